@@ -2,8 +2,6 @@ package main
 
 import (
 	"fmt"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -11,57 +9,6 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 )
-
-// release is set by the linker in release builds.
-var release string
-
-// version returns the release, or else the commit that the Go tool recorded.
-func version() string {
-	if release != "" {
-		return release
-	}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" {
-			return "devel-" + s.Value[:min(12, len(s.Value))]
-		}
-	}
-	return "devel"
-}
-
-func newVersion() *cobra.Command {
-	var asJSON bool
-	cmd := &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  takes(0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			b := build{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
-			if asJSON {
-				return printJSON(cmd.OutOrStdout(), b)
-			}
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "mqedge", b)
-			return err
-		},
-	}
-	jsonFlag(cmd, &asJSON)
-	return cmd
-}
-
-// build is what version prints as JSON.
-type build struct {
-	Version string `json:"version"`
-	Go      string `json:"go"`
-	System  string `json:"os"`
-	CPU     string `json:"arch"`
-}
-
-func (b build) String() string {
-	return fmt.Sprintf("%s (%s, %s/%s)", b.Version, b.Go, b.System, b.CPU)
-}
 
 func newSchema() *cobra.Command {
 	var markdown bool

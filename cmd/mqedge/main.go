@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 
 	"github.com/spf13/cobra"
 )
@@ -66,13 +65,13 @@ cluster. It passes the client's address to them by PROXY protocol.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noCommand,
-		Version:       build{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH}.String(),
+		Version:       thisBuild().String(),
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.AddCommand(
 		newRun(), newCheck(), newImport(), newDoctor(), newKeygen(), newDemo(),
 		newStatus(), newTop(), newEvents(), newMembers(), newConnections(), newRefused(), newKick(), newHealth(), newReload(), newReopen(), newUpgrade(), newStop(), newDrain(), newEnable(), newRebalance(), newRoute(),
-		newExplain(), newSchema(), newVersion(), newCompletion(),
+		newExplain(), newSchema(), newVersion(), newCompletion(), newMan(),
 	)
 	root.SetVersionTemplate("mqedge {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
