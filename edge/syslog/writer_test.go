@@ -1,0 +1,151 @@
+package syslog
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"log/slog"
+	"net"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func writerTo(t *testing.T, server net.Addr, rfc3164 bool) *Writer {
+	w := New(Options{
+		Network: strings.TrimSuffix(server.Network(), "gram"), Address: server.String(),
+		Facility: "local3", Tag: "mqedge", MessageID: "access", RFC3164: rfc3164,
+	})
+	w.host, w.pid = "edge1", 42
+	t.Cleanup(func() { w.Close() })
+	return w
+}
+
+func warning(text string) Message {
+	return Message{time.Date(2026, 3, 4, 5, 6, 7, 8000, time.UTC), slog.LevelWarn, []byte(text)}
+}
+
+func listenPacket(t *testing.T, network, address string) net.PacketConn {
+	server, err := net.ListenPacket(network, address)
+	must(t, err)
+	t.Cleanup(func() { server.Close() })
+	server.SetDeadline(time.Now().Add(time.Minute))
+	return server
+}
+
+func receive(t *testing.T, server net.PacketConn) string {
+	t.Helper()
+	b := make([]byte, 1<<16)
+	n, _, err := server.ReadFrom(b)
+	must(t, err)
+	return string(b[:n])
+}
+
+func listen(t *testing.T, network, address string) net.Listener {
+	server, err := net.Listen(network, address)
+	must(t, err)
+	t.Cleanup(func() { server.Close() })
+	return server
+}
+
+func accept(t *testing.T, server net.Listener) net.Conn {
+	c, err := server.Accept()
+	must(t, err)
+	t.Cleanup(func() { c.Close() })
+	c.SetDeadline(time.Now().Add(time.Minute))
+	return c
+}
+
+func TestEachTransportHasItsHeaderAndFraming(t *testing.T) {
+	t.Chdir(t.TempDir()) // the path of a socket is short
+	const current = "<156>1 2026-03-04T05:06:07.000008Z edge1 mqedge 42 access - grün"
+	for _, test := range []struct {
+		network, address string
+		rfc3164          bool
+		want             string
+	}{
+		{"udp", "127.0.0.1:0", false, current},
+		{"unixgram", "a", false, current},
+		{"tcp", "127.0.0.1:0", false, "65 " + current},
+		{"unix", "b", false, current + "\n"},
+		{"udp", "127.0.0.1:0", true, "<156>Mar  4 05:06:07 edge1 mqedge[42]: grün"},
+		{"unixgram", "c", true, "<156>Mar  4 05:06:07 mqedge[42]: grün"},
+		{"tcp", "127.0.0.1:0", true, "<156>Mar  4 05:06:07 edge1 mqedge[42]: grün\n"},
+	} {
+		var got string
+		if test.network == "udp" || test.network == "unixgram" {
+			server := listenPacket(t, test.network, test.address)
+			must(t, writerTo(t, server.LocalAddr(), test.rfc3164).Send(warning("grün")))
+			got = receive(t, server)
+		} else {
+			server := listen(t, test.network, test.address)
+			w := writerTo(t, server.Addr(), test.rfc3164)
+			must(t, w.Send(warning("grün")))
+			w.Close()
+			all, err := io.ReadAll(accept(t, server))
+			must(t, err)
+			got = string(all)
+		}
+		if got != test.want {
+			t.Errorf("%s: got %q, want %q", test.network, got, test.want)
+		}
+	}
+}
+
+func TestNoMessageIsLostAfterTheServerClosedTheConnection(t *testing.T) {
+	server := listen(t, "tcp", "127.0.0.1:0")
+	w := writerTo(t, server.Addr(), true)
+	for _, text := range []string{"first", "second"} {
+		must(t, w.Send(warning(text)))
+		c := accept(t, server)
+		if line, err := bufio.NewReader(c).ReadString('\n'); !strings.HasSuffix(line, text+"\n") {
+			t.Fatalf("got %q, %v, want %s", line, err, text)
+		}
+		c.Close()
+		for !w.conn.closedByServer() {
+			runtime.Gosched()
+		}
+	}
+}
+
+func TestAUDPPortWithoutAServerIsAnError(t *testing.T) {
+	// A connected socket keeps its port, and refuses datagrams of others.
+	other, err := net.Dial("udp", listenPacket(t, "udp", "127.0.0.1:0").LocalAddr().String())
+	must(t, err)
+	defer other.Close()
+	_, err = writerTo(t, other.LocalAddr(), false).Write([]byte("one\ntwo\nthree\n"))
+	if err == nil || !strings.Contains(err.Error(), "connection refused: start the syslog server") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestALineThatIsTooLongForADatagramIsShortened(t *testing.T) {
+	server := listenPacket(t, "udp", "127.0.0.1:0")
+	lines := strings.Repeat("x", 100_000) + "\nnext\n"
+	n, err := writerTo(t, server.LocalAddr(), false).Write([]byte(lines))
+	must(t, err)
+	if first, second := receive(t, server), receive(t, server); n != len(lines) || len(first) < 2048 || !strings.HasSuffix(second, "- next") {
+		t.Errorf("wrote %d bytes; received %d, then %q", n, len(first), second)
+	}
+}
+
+func TestCloseInterruptsAWriteToAServerThatDoesNotRead(t *testing.T) {
+	server := listen(t, "tcp", "127.0.0.1:0")
+	w := writerTo(t, server.Addr(), false)
+	failed := make(chan error)
+	go func() { failed <- w.Send(Message{Text: bytes.Repeat([]byte{'x'}, 32<<20)}) }()
+	_, err := accept(t, server).Read(make([]byte, 1))
+	must(t, err)
+	w.Close()
+	if err := <-failed; err == nil || !strings.Contains(err.Error(), "closed") {
+		t.Errorf("got %v", err)
+	}
+}
