@@ -24,6 +24,7 @@ type checker struct {
 func (c *checker) run() {
 	c.normalListener, c.normalUpstream = DefaultListener(), DefaultUpstream()
 	c.removeEmpty()
+	c.logs()
 	c.drain()
 	c.admin()
 	c.binds()

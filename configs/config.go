@@ -30,14 +30,16 @@ type Config struct {
 
 // Log is the log of the program's own messages.
 type Log struct {
-	Level  string `yaml:"level" default:"info" one_of:"debug info warn error"`
-	Format string `yaml:"format" default:"text" one_of:"text json"`
+	Level  string  `yaml:"level" default:"info" one_of:"debug info warn error"`
+	Format string  `yaml:"format" default:"text" one_of:"text json"`
+	Syslog *Syslog `yaml:"syslog"` // nil: only stderr
 }
 
 // AccessLog is the log with one line for each connection.
 type AccessLog struct {
-	Path   string `yaml:"path" default:"-" kind:"log"` // "-" is stdout, "" is none
-	Format string `yaml:"format" default:"json" kind:"format"`
+	Path   string  `yaml:"path" default:"-" kind:"log"` // "-" is stdout, "" is none
+	Format string  `yaml:"format" default:"json" kind:"format"`
+	Syslog *Syslog `yaml:"syslog"` // in place of Path; nil: none
 }
 
 // Admin is the HTTP address for people and monitoring.

@@ -152,6 +152,7 @@ func kindTexts() map[string]string {
 		"notification": "the name of a hook whose answer EMQX does not act on, such as client.connected", "service": "a name",
 		"member": "a name", "metadata": "a key of metadata in lower case, such as x-tenant", "alpn": "the name of a protocol", "secret": "a text that no message shows",
 		"certificate_name": "the name of a host, such as mqtt.example.com", "https": "a URL that begins with https://", "email": "an e-mail address",
+		"syslog": "udp://host:port, tcp://host:port, or the path of a socket", "tag": "a name",
 		"pattern": "a text, in which * stands for any characters", "host_pattern": "a host name, in which * stands for any characters",
 	}
 }

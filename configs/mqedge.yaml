@@ -11,6 +11,12 @@
 log:
   level: info                       # debug, info, warn or error
   format: text                      # text to read, json to collect
+  # Send them to a syslog server, too.
+  #syslog:
+    #address: udp://127.0.0.1:514   # udp://HOST:PORT, tcp://HOST:PORT, or a socket such as /dev/log
+    #facility: daemon               # by which the server sorts lines
+    #tag: mqedge                    # the name of the program in each line
+    #format: rfc5424                # rfc3164 for /dev/log of journald and rsyslog
 
 # One line for each connection, when it ends; with protocol http one for each request.
 access_log:
@@ -18,10 +24,16 @@ access_log:
   # json, nginx (the default format of its stream module), or a template as in nginx's log_format with any of
   # $remote_addr $remote_port $proxy_protocol_addr $forwarded_addr $time_local $time_iso8601 $protocol $status $bytes_sent
   # $bytes_received $session_time $upstream_addr $upstream_bytes_sent $upstream_bytes_received
-  # $upstream_connect_time $listener $ssl_protocol $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn
+  # $upstream_connect_time $endpoint_name $listener $ssl_protocol $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn
   # $mqtt_client_id $mqtt_username $mqtt_version $mqtt_keepalive $connack_code $reason $error, and for requests of
   # protocol http $request_method $host $uri $server_protocol $upstream_header_time
   format: json
+  # Send the lines to a syslog server, in place of path.
+  #syslog:
+    #address: udp://127.0.0.1:514   # udp://HOST:PORT, tcp://HOST:PORT, or a socket such as /dev/log
+    #facility: daemon               # by which the server sorts lines
+    #tag: mqedge                    # the name of the program in each line
+    #format: rfc5424                # rfc3164 for /dev/log of journald and rsyslog
 
 # Metrics, health, status and reload over HTTP.
 admin:

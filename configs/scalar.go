@@ -64,7 +64,14 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 		if text == "-" {
 			return text, nil
 		}
+		if strings.HasPrefix(text, "syslog:") || urlScheme.MatchString(text) {
+			return "", fmt.Errorf("%s is not a file: in place of path, write syslog: {address: udp://HOST:514}", shown(text))
+		}
 		return d.resolve(text), nil
+	case "syslog":
+		return checkSyslog(text)
+	case "tag":
+		return text, checkSyslogTag(text)
 	case "file":
 		return d.resolve(text), nil
 	case "format":

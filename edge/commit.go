@@ -15,6 +15,7 @@ const overlap = time.Second
 // commit replaces old by g. It cannot fail.
 func (e *Edge) commit(g, old *generation, plan *component.Plan) {
 	e.journal.Configure(g.config.Log.Level, g.config.Log.Format)
+	e.journal.Forward(syslogOptions(g.config.Log.Syslog, "process"))
 	plan.Commit()
 	g.departed = component.Departed[*proxy.Listener](e.components)
 	for _, l := range g.departed {

@@ -211,20 +211,6 @@ func (e *Edge) load() error {
 	return nil
 }
 
-// ReopenLogs opens log files again after a rotation. It logs an error, too.
-func (e *Edge) ReopenLogs() error {
-	g := e.current.Load()
-	if g.accessLog == nil {
-		return nil
-	}
-	if err := g.accessLog.Reopen(); err != nil {
-		e.log.Error("reopen", "error", err)
-		return err
-	}
-	e.log.Info("log files reopened")
-	return nil
-}
-
 // Addresses returns the addresses on which a listener accepts, with the ports
 // that were chosen where the configuration says 0.
 func (e *Edge) Addresses(listener string) []net.Addr {

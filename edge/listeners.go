@@ -12,29 +12,8 @@ import (
 	"github.com/mqedge/mqedge/edge/migrate"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/proxy"
-	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
-
-func (e *Edge) useAccessLog(plan *component.Plan, c configs.AccessLog) (*accesslog.Log, error) {
-	return component.Use(plan, component.Spec[*accesslog.Log]{
-		Name: "access_log", Settings: c,
-		Open: func(*accesslog.Log) (*accesslog.Log, error) {
-			format, err := accesslog.Compile(c.Format)
-			if err != nil {
-				return nil, fmt.Errorf("access_log.format: %w", err)
-			}
-			log, err := accesslog.Open(c.Path, accesslog.Options{Format: format, Logger: e.log})
-			if err != nil {
-				return nil, fmt.Errorf("access_log.path: %w", err)
-			}
-			return log, nil
-		},
-		Run:    func(ctx context.Context, log *accesslog.Log) { log.Run(ctx) },
-		Close:  (*accesslog.Log).Close,
-		Linger: forOverlap[*accesslog.Log], // for connections that are just ending
-	})
-}
 
 // forOverlap lets a replaced component continue for a moment.
 func forOverlap[T any](ctx context.Context, _ T) { wait(ctx, overlap) }

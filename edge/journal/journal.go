@@ -5,11 +5,14 @@ import (
 	"io"
 	"log/slog"
 	"time"
+
+	"github.com/mqedge/mqedge/edge/syslog"
 )
 
 // Journal has the log, the events and the history of a process.
 type Journal struct {
 	writer  *writer
+	syslog  forwarder
 	level   *levelled
 	events  events
 	history history
@@ -17,8 +20,11 @@ type Journal struct {
 
 // New returns a journal that writes its log to out, as text from level info.
 func New(out io.Writer) *Journal {
-	j := &Journal{writer: newWriter(out), level: newLevelled()}
-	j.Configure("info", "text")
+	j := &Journal{writer: newWriter(out), syslog: forwarder{queue: make(chan syslog.Message, maxQueued)}}
+	j.level = newLevelled(func(r slog.Record, line []byte) {
+		j.writer.Write(line)
+		j.syslog.add(syslog.Message{Time: r.Time, Level: r.Level, Text: line[:len(line)-1]})
+	})
 	return j
 }
 
@@ -28,11 +34,18 @@ func (j *Journal) Logger() *slog.Logger {
 }
 
 // Configure sets the level and the format (text or json) of the log.
-func (j *Journal) Configure(level, format string) { j.level.use(j.writer, level, format) }
+func (j *Journal) Configure(level, format string) { j.level.use(level, format) }
+
+// Forward sends the log to a syslog server as well, or with nil to none.
+func (j *Journal) Forward(to *syslog.Options) { j.syslog.use(to) }
 
 // Run writes the log in the background, so that a slow reader does not block logging. After ctx ends it writes the remaining
 // lines, but does not wait for a reader that is stuck.
-func (j *Journal) Run(ctx context.Context) { j.writer.run(ctx) }
+func (j *Journal) Run(ctx context.Context) {
+	forwarded := inBackground(func() { j.syslog.run(ctx, j.Logger()) })
+	j.writer.run(ctx)
+	<-forwarded
+}
 
 // AddEvent adds an event that happened n times and is not logged.
 func (j *Journal) AddEvent(now time.Time, level slog.Level, text string, attrs []Attribute, n uint64) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -23,6 +24,8 @@ type writer struct {
 	lines chan []byte
 	runs  atomic.Bool
 	lost  atomic.Uint64
+
+	direct sync.Mutex // for writes before run
 }
 
 func newWriter(out io.Writer) *writer {
@@ -31,6 +34,8 @@ func newWriter(out io.Writer) *writer {
 
 func (w *writer) Write(line []byte) (int, error) {
 	if !w.runs.Load() {
+		w.direct.Lock()
+		defer w.direct.Unlock()
 		return w.out.Write(line)
 	}
 	select {
@@ -44,16 +49,7 @@ func (w *writer) Write(line []byte) (int, error) {
 // run writes the queued lines until ctx ends, and then the remaining ones unless the reader is stuck.
 func (w *writer) run(ctx context.Context) {
 	w.runs.Store(true)
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
-		w.write(ctx.Done())
-	}()
-	<-ctx.Done()
-	select {
-	case <-written:
-	case <-time.After(flushTime):
-	}
+	awaitFlush(ctx, inBackground(func() { w.write(ctx.Done()) }))
 }
 
 func (w *writer) write(done <-chan struct{}) {
@@ -77,5 +73,24 @@ func (w *writer) write(done <-chan struct{}) {
 				return
 			}
 		}
+	}
+}
+
+// inBackground starts f, and returns a channel that is closed when f has returned.
+func inBackground(f func()) <-chan struct{} {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		f()
+	}()
+	return done
+}
+
+// awaitFlush waits for the end of ctx, and then at most flushTime for done.
+func awaitFlush(ctx context.Context, done <-chan struct{}) {
+	<-ctx.Done()
+	select {
+	case <-done:
+	case <-time.After(flushTime):
 	}
 }

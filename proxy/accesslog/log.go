@@ -27,6 +27,7 @@ type Options struct {
 // A nil *Log is a disabled log: all methods do nothing.
 type Log struct {
 	path   string
+	isFile bool // path can be opened again
 	format *Format
 	logger *slog.Logger
 	bound  int
@@ -56,21 +57,28 @@ func Open(path string, o Options) (*Log, error) {
 	if path == "" {
 		return nil, nil
 	}
+	out, err := openFile(path)
+	if err != nil {
+		return nil, err
+	}
+	l := New(path, out, o)
+	l.isFile = path != "-"
+	return l, nil
+}
+
+// New is like [Open] for another destination than a file. The name is for messages. Closing out must interrupt a write.
+func New(name string, out io.WriteCloser, o Options) *Log {
 	if o.Buffer <= 0 {
 		o.Buffer = defaultBuffer
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	out, err := openFile(path)
-	if err != nil {
-		return nil, err
-	}
 	return &Log{
-		path: path, format: o.Format, logger: o.Logger, bound: o.Buffer, out: out,
+		path: name, format: o.Format, logger: o.Logger, bound: o.Buffer, out: out,
 		flushWithin: 2 * time.Second, retryAfter: time.Second, reportEvery: 10 * time.Second, gather: 50 * time.Millisecond,
 		lines: make(chan struct{}, 1), halfFull: make(chan struct{}, 1), rotated: make(chan struct{}, 1),
-	}, nil
+	}
 }
 
 // Log formats r and buffers the line. If the buffer is full the line is lost. It never blocks.
@@ -114,7 +122,7 @@ func (l *Log) Lost() uint64 {
 // Reopen opens the path again, after a rotation has moved the file. Earlier lines go to the old file, later ones to
 // the new one. It does not wait for the writer. On error the old file stays in use.
 func (l *Log) Reopen() error {
-	if l == nil || l.path == "-" {
+	if l == nil || !l.isFile {
 		return nil
 	}
 	f, err := openFile(l.path)

@@ -1,0 +1,91 @@
+package journal
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/syslog"
+)
+
+// retryAfter is the pause after a line could not be sent.
+const retryAfter = time.Second
+
+// forwarder sends the log to a syslog server. It has its own queue, so that a server that is down does not hold up standard error.
+type forwarder struct {
+	server atomic.Pointer[syslog.Writer] // nil: none
+	queue  chan syslog.Message
+	lost   atomic.Uint64
+}
+
+// use sets the server, or none with nil. Queued lines go to the new one.
+func (f *forwarder) use(o *syslog.Options) {
+	var next *syslog.Writer
+	if o != nil {
+		if now := f.server.Load(); now != nil && now.Options() == *o {
+			return
+		}
+		next = syslog.New(*o)
+	}
+	if old := f.server.Swap(next); old != nil {
+		old.Close()
+	}
+}
+
+// add never blocks.
+func (f *forwarder) add(m syslog.Message) {
+	if f.server.Load() == nil {
+		return
+	}
+	select {
+	case f.queue <- m:
+	default:
+		f.lost.Add(1)
+	}
+}
+
+// run sends lines until ctx ends, and then the remaining ones for at most flushTime.
+func (f *forwarder) run(ctx context.Context, log *slog.Logger) {
+	sent := inBackground(func() {
+		for ctx.Err() == nil || len(f.queue) > 0 {
+			select {
+			case m := <-f.queue:
+				if !f.send(ctx, m, log) {
+					return
+				}
+			case <-ctx.Done():
+			}
+		}
+	})
+	awaitFlush(ctx, sent)
+	f.use(nil) // interrupts a Send
+	<-sent
+}
+
+// send tries until m is sent or syslog is turned off. It returns false if it gives up because ctx has ended.
+func (f *forwarder) send(ctx context.Context, m syslog.Message, log *slog.Logger) bool {
+	var failed *syslog.Writer
+	for server := f.server.Load(); server != nil; server = f.server.Load() {
+		err := server.Send(m)
+		if err == nil {
+			if failed != nil {
+				log.Info("log.syslog: sending again", "lost_total", f.lost.Load())
+			}
+			break
+		}
+		if server != f.server.Load() {
+			continue // a reload closed it
+		}
+		if server != failed {
+			failed = server
+			log.Warn("log.syslog: cannot send; lines wait, and are still written to stderr", "error", err)
+		}
+		select {
+		case <-time.After(retryAfter):
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}

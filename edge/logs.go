@@ -1,0 +1,59 @@
+package edge
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/syslog"
+	"github.com/mqedge/mqedge/proxy/accesslog"
+)
+
+// ReopenLogs opens log files again after a rotation. It logs an error, too.
+func (e *Edge) ReopenLogs() error {
+	g := e.current.Load()
+	if g.accessLog == nil {
+		return nil
+	}
+	if err := g.accessLog.Reopen(); err != nil {
+		e.log.Error("reopen", "error", err)
+		return err
+	}
+	e.log.Info("log files reopened")
+	return nil
+}
+
+func (e *Edge) useAccessLog(plan *component.Plan, c configs.AccessLog) (*accesslog.Log, error) {
+	return component.Use(plan, component.Spec[*accesslog.Log]{
+		Name: "access_log", Settings: c,
+		Open: func(*accesslog.Log) (*accesslog.Log, error) {
+			format, err := accesslog.Compile(c.Format)
+			if err != nil {
+				return nil, fmt.Errorf("access_log.format: %w", err)
+			}
+			o := accesslog.Options{Format: format, Logger: e.log}
+			if c.Syslog != nil {
+				return accesslog.New(c.Syslog.Address, syslog.New(*syslogOptions(c.Syslog, "access")), o), nil
+			}
+			log, err := accesslog.Open(c.Path, o)
+			if err != nil {
+				return nil, fmt.Errorf("access_log.path: %w", err)
+			}
+			return log, nil
+		},
+		Run:    func(ctx context.Context, log *accesslog.Log) { log.Run(ctx) },
+		Close:  (*accesslog.Log).Close,
+		Linger: forOverlap[*accesslog.Log], // for connections that are just ending
+	})
+}
+
+// syslogOptions returns nil for nil.
+func syslogOptions(c *configs.Syslog, messageID string) *syslog.Options {
+	if c == nil {
+		return nil
+	}
+	o := &syslog.Options{Facility: c.Facility, Tag: c.Tag, MessageID: messageID, RFC3164: c.Format == "rfc3164"}
+	o.Network, o.Address = c.Server()
+	return o
+}
