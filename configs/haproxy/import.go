@@ -46,7 +46,7 @@ func Import(file string, o Options) (*convert.Result, error) {
 			im.frontend(s)
 		}
 	}
-	im.accessLog(sections)
+	im.logs(sections)
 	im.leftovers(sections)
 	if im.Empty() {
 		return &convert.Result{Config: im.Config, Notes: im.Notes()}, nothing(file, sections)

@@ -51,9 +51,8 @@ func (im *importer) accessLog(streams []*directive) {
 func (im *importer) log(d *directive, streams []*directive) bool {
 	path := d.args[0]
 	switch {
-	case strings.HasPrefix(path, "syslog:"):
-		im.add(d, "mqedge does not speak syslog: it goes to stdout, from where the service manager takes it")
-		path = "-"
+	case toSyslog(d):
+		im.Config.AccessLog.Syslog, path = im.syslog(d), "-"
 	case strings.Contains(path, "$"):
 		im.add(d, "mqedge knows no variables in a path: left out")
 		return false

@@ -37,6 +37,7 @@ func Import(file string, o Options) (*convert.Result, error) {
 		im.http(http)
 	}
 	im.accessLog(streams)
+	im.errorLog(root, streams)
 	im.noteUnread(root)
 	im.leftovers(root)
 	if im.Empty() {

@@ -1,6 +1,12 @@
 # Made from emqx-manual.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
 # a section comes from. Every other key has its default: see `mqedge check --print FILE`.
 
+log:
+  syslog: {address: udp://127.0.0.1:514, facility: local3, tag: haproxy, format: rfc3164}
+
+access_log:
+  syslog: {address: udp://127.0.0.1:514, facility: local3, tag: haproxy, format: rfc3164}
+
 listeners:
   mqtt: # emqx-manual.cfg:28
     bind: 0.0.0.0:1883

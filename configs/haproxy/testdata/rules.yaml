@@ -1,6 +1,12 @@
 # Made from rules.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
 # a section comes from. Every other key has its default: see `mqedge check --print FILE`.
 
+log:
+  syslog: {address: udp://10.0.0.9:514, facility: local0, tag: haproxy, format: rfc3164}
+
+access_log:
+  syslog: {address: udp://10.0.0.9:514, facility: local0, tag: haproxy, format: rfc3164}
+
 listeners:
   mqtt: # rules.cfg:11
     bind: 0.0.0.0:1883

@@ -1,15 +1,21 @@
 # Made from log-syslog.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
 # a section comes from. Every other key has its default: see `mqedge check --print FILE`.
 
+log:
+  syslog: {address: /dev/log, facility: syslog, tag: edge, format: rfc3164}
+
+access_log: # log-syslog.conf:6
+  syslog: {address: 'udp://[::1]:514', facility: local7, tag: nginx, format: rfc3164}
+
 listeners:
-  mqtt: # log-syslog.conf:4
+  mqtt: # log-syslog.conf:6
     bind: 0.0.0.0:1883
     upstream: mqtt_1883
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
 upstreams:
-  mqtt_1883: # log-syslog.conf:4
+  mqtt_1883: # log-syslog.conf:6
     balance: round_robin
     connect_timeout: 60s # nginx's default
     tries: 0 # all of them, nginx's default
