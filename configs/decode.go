@@ -68,9 +68,6 @@ func fieldsOf(t reflect.Type) []field {
 
 // section decodes a mapping with fixed keys into a struct that has its defaults.
 func (d *decoder) section(n *yaml.Node, v reflect.Value, p path) {
-	if !d.is(n, yaml.MappingNode, p) {
-		return
-	}
 	fields := fieldsOf(v.Type())
 	named := map[string]field{}
 	for _, f := range fields {
@@ -82,7 +79,7 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, p path) {
 		d.mark(e, at)
 		f, known := named[e.key.Value]
 		if !known {
-			d.unknown(e, fields, at)
+			d.unknown(e, fields, p)
 			continue
 		}
 		before := len(d.problems)
@@ -91,7 +88,7 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, p path) {
 	}
 	for _, f := range fields {
 		remedy, required := f.tag.Lookup("required")
-		if !required || broken[f.key] || !empty(v.Field(f.index)) {
+		if !required || d.unread[p.text] || broken[f.key] || !empty(v.Field(f.index)) {
 			continue
 		}
 		at := p.key(f.key).text
@@ -126,7 +123,12 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p 
 		d.errorf(p.text, "has no value: write one, or remove it")
 		return
 	}
+	if v.Kind() == reflect.Pointer { // also for a wrong value, so that other keys do not miss the section
+		v.Set(reflect.New(v.Type().Elem()))
+		v.Elem().Set(d.defaults.of(v.Type().Elem()))
+	}
 	switch {
+	case !d.hasShape(n, v.Type(), tag, p):
 	case isScalar(v.Type()):
 		d.scalar(n, v, tag, p)
 	case v.Kind() == reflect.Slice:
@@ -134,8 +136,6 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p 
 	case v.Kind() == reflect.Map:
 		d.names(n, v, p)
 	case v.Kind() == reflect.Pointer:
-		v.Set(reflect.New(v.Type().Elem()))
-		v.Elem().Set(d.defaults.of(v.Type().Elem()))
 		d.section(n, v.Elem(), p)
 	default:
 		d.section(n, v, p)
@@ -152,15 +152,12 @@ func isScalar(t reflect.Type) bool {
 
 func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) {
 	item := v.Type().Elem()
-	if n.Kind == yaml.ScalarNode && tag.Get("single") != "" {
+	if n.Kind == yaml.ScalarNode {
 		one := reflect.New(item).Elem()
 		d.scalar(n, one, tag, p)
 		if !one.IsZero() {
 			v.Set(reflect.Append(v, one))
 		}
-		return
-	}
-	if !d.is(n, yaml.SequenceNode, p) {
 		return
 	}
 	v.SetZero() // replaces the default
@@ -180,9 +177,6 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 
 // names decodes a mapping whose keys are chosen by the operator.
 func (d *decoder) names(n *yaml.Node, v reflect.Value, p path) {
-	if !d.is(n, yaml.MappingNode, p) {
-		return
-	}
 	v.SetZero() // {} means the same as no key
 	for _, e := range d.entries(n, p) {
 		name := e.key.Value
@@ -205,9 +199,6 @@ func (d *decoder) names(n *yaml.Node, v reflect.Value, p path) {
 
 // scalar expands ${…} in a value and parses it.
 func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) {
-	if !d.is(n, yaml.ScalarNode, p) {
-		return
-	}
 	text := n.Value
 	if tag.Get("kind") != "format" {
 		expanded, err := d.expand(text)
@@ -221,7 +212,11 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p
 		text = expanded
 	}
 	err := d.read(text, v, tag, p)
-	switch {
+	switch curly := n.Style == 0 && curlyQuoted.MatchString(n.Value); {
+	case curly && err != nil:
+		d.errorf(p.text, "%s", straightQuotes(unlessSecret(n.Value, tag)))
+	case curly: // they may be meant as a part of the value
+		d.warnf(p.text, "%s", straightQuotes(unlessSecret(n.Value, tag)))
 	case err != nil && text != n.Value:
 		d.errorf(p.text, "%v (expanded from %s)", err, shown(n.Value))
 	case err != nil:
@@ -266,29 +261,4 @@ func wanted(t reflect.Type, tag reflect.StructTag) string {
 		return words(choices(tag))
 	}
 	return "a text"
-}
-
-// is reports whether n has the expected kind, and adds a problem if not.
-func (d *decoder) is(n *yaml.Node, kind yaml.Kind, p path) bool {
-	switch n.ShortTag() {
-	case "!!map", "!!seq", "!!str", "!!int", "!!float", "!!bool", "!!timestamp", "!!merge":
-	default:
-		d.errorf(p.text, "the tag %s means nothing here: remove it", n.ShortTag())
-		return false
-	}
-	if n.Kind != kind {
-		d.errorf(p.text, "expected %s, found %s", kindName(kind), kindName(n.Kind))
-		return false
-	}
-	return true
-}
-
-func kindName(kind yaml.Kind) string {
-	switch kind {
-	case yaml.MappingNode:
-		return "a section (key: value)"
-	case yaml.SequenceNode:
-		return "a list"
-	}
-	return "a single value"
 }

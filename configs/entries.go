@@ -23,6 +23,7 @@ func (d *decoder) entries(n *yaml.Node, p path) []entry {
 		case first[key.Value] != nil:
 			d.add(at, p.key(key.Value).text, fmt.Sprintf(
 				"is written twice, first in line %d: remove one of them", first[key.Value].Line), false)
+			d.duplicate = true
 		default:
 			first[key.Value] = key
 			own = append(own, entry{key, value})

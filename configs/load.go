@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"time"
 
 	"gopkg.in/yaml.v3"
@@ -74,11 +75,13 @@ func parse(r *report, name string, data []byte) *Config {
 	d := decoder{report: r, dir: dir, keys: schemaPaths(), defaults: knownDefaults{}}
 	v := reflect.New(reflect.TypeFor[Config]()).Elem()
 	v.Set(defaultOf(v.Type()))
-	d.section(root, v, path{})
+	d.value(root, v, "", path{})
 	cfg := v.Interface().(Config)
 
 	c := checker{report: r, cfg: &cfg, now: time.Now()}
+	decoded := len(r.problems)
 	c.run()
+	r.problems = append(r.problems[:decoded], slices.DeleteFunc(r.problems[decoded:], r.follows)...)
 	return &cfg
 }
 
@@ -133,6 +136,10 @@ func (r *report) document(data []byte) *yaml.Node {
 
 func (r *report) syntax(data []byte, err error) {
 	at := locate(data, err)
+	if at, remedy := mistypedLine(data, at.line); remedy != "" {
+		r.add(at, "", remedy, false)
+		return
+	}
 	r.add(at, "", syntaxMessage(data, at.line, err), false)
 }
 

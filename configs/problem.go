@@ -59,14 +59,16 @@ type position struct{ line, column int }
 
 // report collects problems, and the position of each key in the file.
 type report struct {
-	file     string
-	problems Problems
-	broken   map[string]bool     // paths with an error
-	at       map[string]position // by path; for a section or list the position of its key
+	file      string
+	problems  Problems
+	broken    map[string]bool     // paths with an error
+	unread    map[string]bool     // paths of which something was skipped because of an error
+	duplicate bool                // a key is written twice, so it is not known which value is meant
+	at        map[string]position // by path; for a section or list the position of its key
 }
 
 func newReport(file string) *report {
-	return &report{file: file, broken: map[string]bool{}, at: map[string]position{}}
+	return &report{file: file, broken: map[string]bool{}, unread: map[string]bool{}, at: map[string]position{}}
 }
 
 func (r *report) add(at position, path, message string, warning bool) {
@@ -119,4 +121,14 @@ func (r *report) place(path string) (position, string) {
 		}
 		path = path[:cut]
 	}
+}
+
+// follows reports whether a problem of the checker may only be there because a part of the file was skipped.
+func (r *report) follows(p Problem) bool {
+	for i, c := range p.Path {
+		if (c == '.' || c == '[') && r.unread[p.Path[:i]] {
+			return true
+		}
+	}
+	return r.unread[p.Path] || p.Warning && r.duplicate
 }

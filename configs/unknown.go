@@ -7,8 +7,13 @@ import (
 )
 
 // unknown reports a key that does not exist where it is written, with a remedy.
-func (d *decoder) unknown(e entry, siblings []field, at path) {
+func (d *decoder) unknown(e entry, siblings []field, section path) {
 	key := e.key.Value
+	if remedy := typingMistake(key, siblings); remedy != "" {
+		d.add(position{e.key.Line, e.key.Column}, section.text, remedy, false)
+		d.unread[section.text] = true
+		return
+	}
 	var here []string
 	for _, f := range siblings {
 		if !slices.Contains(here, f.key) {
@@ -22,7 +27,7 @@ func (d *decoder) unknown(e entry, siblings []field, at path) {
 			here = nil
 		}
 	}
-	d.add(position{e.key.Line, e.key.Column}, at.text,
+	d.add(position{e.key.Line, e.key.Column}, section.key(key).text,
 		fmt.Sprintf("unknown key%s", didYouMean(key, here, otherwise)), false)
 }
 

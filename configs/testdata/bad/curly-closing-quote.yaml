@@ -1,0 +1,3 @@
+listeners:
+  mqtt:
+    bind: "0.0.0.0:1884”

@@ -1,0 +1,81 @@
+package configs
+
+import (
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Word processors and web pages replace " and ' by these. YAML takes them for letters.
+const curlyQuotes = "“”„‘’‚«»"
+
+var (
+	curlyQuote  = regexp.MustCompile("[" + curlyQuotes + "]")
+	curlyQuoted = regexp.MustCompile("^[" + curlyQuotes + `].*[` + curlyQuotes + `"']$`)
+	// The second colon is that of Chinese and Japanese keyboards.
+	keyWithoutSpace  = regexp.MustCompile(`^(- +)?([a-z0-9_]+)(?::([^ \t].*)|： *(.*))$`)
+	dashWithoutSpace = regexp.MustCompile(`^-[^- \t]`)
+)
+
+// typingMistake returns the remedy for a line, or a part of one, that YAML reads differently than people do. Otherwise it returns "".
+func typingMistake(text string, keys []field) string {
+	if m := keyWithoutSpace.FindStringSubmatch(text); m != nil {
+		if i := slices.IndexFunc(keys, func(f field) bool { return f.key == m[2] }); i >= 0 {
+			return "a key needs a colon and a space after it: write " + strings.TrimSpace(m[1]+m[2]+": "+unlessSecret(m[3]+m[4], keys[i].tag))
+		}
+	}
+	if slices.ContainsFunc(keys, func(f field) bool { return f.tag.Get("kind") == "secret" && strings.Contains(text, f.key) }) {
+		return ""
+	}
+	switch {
+	case dashWithoutSpace.MatchString(text):
+		return "a space is missing after the dash: write - " + text[1:]
+	case curlyQuote.MatchString(text):
+		return straightQuotes(text)
+	}
+	return ""
+}
+
+func straightQuotes(text string) string {
+	return "curly quotes are not quotes in YAML: write " + curlyQuote.ReplaceAllString(text, `"`)
+}
+
+// mistypedLine looks for the cause of a syntax error. The parser may notice it only in the next line that has content.
+func mistypedLine(data []byte, errorLine int) (position, string) {
+	keys, lines := everyField(reflect.TypeFor[Config]()), strings.Split(string(data), "\n")
+	for n, left := min(errorLine, len(lines)), 2; n > 0 && left > 0; n-- {
+		line, _, _ := strings.Cut(" "+lines[n-1], " #")
+		text := strings.TrimSpace(line)
+		if remedy := typingMistake(text, keys); remedy != "" {
+			return position{n, strings.Index(line, text)}, remedy
+		}
+		if text != "" {
+			left--
+		}
+	}
+	return position{}, ""
+}
+
+// everyField returns the keys of a section and of all sections in it.
+func everyField(t reflect.Type) []field {
+	switch {
+	case isScalar(t):
+		return nil
+	case t.Kind() != reflect.Struct:
+		return everyField(t.Elem())
+	}
+	fields := fieldsOf(t)
+	for i := range t.NumField() {
+		fields = append(fields, everyField(t.Field(i).Type)...)
+	}
+	return fields
+}
+
+// unlessSecret returns a value as a message may show it.
+func unlessSecret(value string, tag reflect.StructTag) string {
+	if tag.Get("kind") == "secret" {
+		return unknownValue
+	}
+	return value
+}
