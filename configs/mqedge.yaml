@@ -1,285 +1,334 @@
 # yaml-language-server: $schema=mqedge.schema.json
 
-# Every key of mqedge at its default. Write only what you want otherwise: listeners and upstreams are the part you
-# need. A key that stands behind a # without a space is off unless written.
+# Every key of mqedge, with its default. Only listeners and upstreams are required.
+# A key directly after a # is off unless you write it.
 #
-# ${VAR}, ${VAR:-default} and ${file:/path} work in every value but access_log.format; $${ is a literal ${.
+# ${VAR}, ${VAR:-default} and ${file:/path} work in every value except access_log.format. $${ is a literal ${.
 # Relative paths start from the folder of this file. Durations are 5s or 1m30s, sizes 64KiB or 1MiB.
-# `mqedge check FILE` finds all mistakes at once; `mqedge check --print FILE` shows what a file amounts to.
+# `mqedge check FILE` finds all mistakes at once. `mqedge check --print FILE` shows a file with its defaults.
 
 # The program's own messages, on stderr.
 log:
-  level: info                       # debug, info, warn or error
-  format: text                      # text to read, json to collect
-  # Send them to a syslog server, too.
+  level: info                       # The lowest level that is logged. debug also logs every refused connection.
+  format: text                      # text (logfmt) or json.
+  # Also sends the messages to a syslog server.
   #syslog:
-    #address: udp://127.0.0.1:514   # udp://HOST:PORT, tcp://HOST:PORT, or a socket such as /dev/log
-    #facility: daemon               # by which the server sorts lines
-    #tag: mqedge                    # the name of the program in each line
-    #format: rfc5424                # rfc3164 for /dev/log of journald and rsyslog
+    #address: udp://127.0.0.1:514   # The server. The default port is 514. The local socket is usually /dev/log.
+    #facility: daemon               # The category by which the server sorts lines.
+    #tag: mqedge                    # The program's name in each line.
+    #format: rfc5424                # The local sockets of journald and rsyslog expect rfc3164.
 
-# One line for each connection, when it ends; with protocol http one for each request.
+# One line for each connection or HTTP request, when it ends.
 access_log:
-  path: "-"                         # "-" is stdout, "" is none; a file is reopened on SIGUSR1
-  # json, nginx (the default format of its stream module), or a template as in nginx's log_format with any of
-  # $remote_addr $remote_port $proxy_protocol_addr $forwarded_addr $time_local $time_iso8601 $protocol $status $bytes_sent
-  # $bytes_received $session_time $upstream_addr $upstream_bytes_sent $upstream_bytes_received
-  # $upstream_connect_time $endpoint_name $listener $ssl_protocol $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn
-  # $mqtt_client_id $mqtt_username $mqtt_version $mqtt_keepalive $connack_code $reason $error, and for requests of
-  # protocol http $request_method $host $uri $server_protocol $upstream_header_time
+  path: "-"                         # "-" is stdout, "" is none. A file or named pipe is appended to, and reopened on SIGUSR1.
+  # json, nginx (the default of its stream module), or a template like nginx's log_format with $remote_addr $remote_port
+  # $proxy_protocol_addr $forwarded_addr $time_local $time_iso8601 $protocol $status $bytes_sent $bytes_received $session_time
+  # $upstream_addr $upstream_bytes_sent $upstream_bytes_received $upstream_connect_time $endpoint_name $listener $ssl_protocol
+  # $ssl_cipher $ssl_server_name $ssl_client_s_dn_cn $mqtt_client_id $mqtt_username $mqtt_version $mqtt_keepalive $connack_code
+  # $reason $error, and for HTTP $request_method $host $uri $server_protocol $upstream_header_time.
   format: json
-  # Send the lines to a syslog server, in place of path.
+  # Sends the lines to a syslog server instead of path.
   #syslog:
-    #address: udp://127.0.0.1:514   # udp://HOST:PORT, tcp://HOST:PORT, or a socket such as /dev/log
-    #facility: daemon               # by which the server sorts lines
-    #tag: mqedge                    # the name of the program in each line
-    #format: rfc5424                # rfc3164 for /dev/log of journald and rsyslog
+    #address: udp://127.0.0.1:514   # The server. The default port is 514. The local socket is usually /dev/log.
+    #facility: daemon               # The category by which the server sorts lines.
+    #tag: mqedge                    # The program's name in each line.
+    #format: rfc5424                # The local sockets of journald and rsyslog expect rfc3164.
 
-# Metrics, health, status and reload over HTTP.
+# Dashboard, metrics, health and commands over HTTP.
 admin:
-  bind: 127.0.0.1:9901              # "" turns it off
-  token_file: ""                    # beyond loopback, calls that change something need this token
+  bind: 127.0.0.1:9901              # "" turns it off.
+  token_file: ""                    # Unless bind is a loopback address, calls that change something need this token.
 
-# What happens on SIGTERM: /readyz says 503 at once, then this.
+# What happens on SIGTERM and SIGINT.
 drain:
-  delay: 0s                         # keep accepting, while load balancers notice
-  over: 30s                         # close connections evenly over this, so that clients do not all return at once
-  deadline: 60s                     # close what is left; not before the end of over
+  # How long clients are still accepted while /readyz answers 503, so that load balancers can react.
+  delay: 0s
+  over: 30s                         # Connections are closed evenly over this time, also those of a drained endpoint.
+  deadline: 60s                     # The rest is cut off this long after the delay. At least as long as over.
 
-# Where clients connect. The name is yours; logs, metrics and reload know the listener by it.
+# Where clients connect. Logs, metrics and reloads use the name that you choose. Only an agent has no listener.
 listeners:
   mqtts:
-    bind: 0.0.0.0:8884              # an address or a list of them; [::]:8884 is IPv4 and IPv6
-    protocol: mqtt                  # mqtt and mqtt_ws read CONNECT first; tcp passes everything through; grpc balances calls, http requests; auto is for all but tcp
-    upstream: emqx                  # the name of one of the upstreams below; "": clients without a route are refused
-    # A client takes the first route of which it meets all conditions. A condition is one value or a list; * stands for any characters.
+    # 0.0.0.0:8884 is every IPv4 address. "[::]:8884" and ":8884" are IPv4 and IPv6. Port 0 is any free port.
+    bind: 0.0.0.0:8884
+    # mqtt checks CONNECT before it picks an endpoint. mqtt_ws does the same over WebSocket. tcp relays everything. grpc
+    # balances calls; idle_timeout and send_proxy do not apply, and TLS offers h2. http forwards requests. auto serves all
+    # except tcp on one port.
+    protocol: mqtt
+    upstream: emqx                  # Where clients go that take no route. "" refuses them.
+    # A client takes the first route whose conditions all match. In texts, * stands for any characters.
     #routes:
-      #- upstream: emqx              # where these clients go
-        #protocol: ""               # mqtt, mqtt_ws, http or grpc; only with protocol auto
-        #source: []                 # addresses or ranges that they come from
-        #source_file: ""            # also those in this file, one a line; a changed file is noticed, this one and the others
-        #sni: []                    # server names that they ask for in TLS, such as "*.example.com"; with tcp also where TLS ends at the endpoint
-        #sni_file: ""               # also those in this file
-        #client_id: []              # such as "gw-*"; for mqtt and mqtt_ws
-        #client_id_file: ""         # also those in this file
-        #username: []               # such as "tenant-b/*"; for mqtt and mqtt_ws
-        #username_file: ""          # also those in this file
-        #client_cn: []              # common names of their certificates
-        #client_cn_file: ""         # also those in this file
-        #host: []                   # of the WebSocket request; for mqtt_ws
-        #host_file: ""              # also those in this file
-        #path: []                   # of the WebSocket request; /mqtt is also /mqtt/x
-        #share: 100%                # a part of all client ids, the same ones on every edge; several shares add up in order
-        #redirect: ""               # https: in place of upstream, send requests to the same URL with https; for http without tls
-        #refuse: false              # true: in place of upstream, refuse these clients
-    # Encryption ends here. Without this section the listener is plain TCP.
+      #- upstream: emqx             # Where these clients go. Required without redirect or refuse.
+        #protocol: ""               # What the client speaks. Only for protocol auto.
+        #source: []                 # The client's real address.
+        #source_file: ""            # More values, one a line. Changes apply automatically, unless they are invalid.
+        #sni: []                    # The server name in TLS, such as "*.example.com". Also where tcp passes TLS through.
+        #sni_file: ""               # Like source_file.
+        #client_id: []              # The MQTT client id, such as "gw-*".
+        #client_id_file: ""         # Like source_file.
+        #username: []               # The MQTT user name, such as "tenant-b/*".
+        #username_file: ""          # Like source_file.
+        #client_cn: []              # The common name of the verified client certificate.
+        #client_cn_file: ""         # Like source_file.
+        #host: []                   # The host of the HTTP or WebSocket request, without the port.
+        #host_file: ""              # Like source_file.
+        #path: []                   # The path of the HTTP or WebSocket request. /mqtt also matches /mqtt/x.
+        #share: 100%                # A part of all client ids, the same on every edge. Shares add up in order.
+        #redirect: ""               # https redirects requests to the same URL with https. For http and auto without tls.
+        #refuse: false              # Refuses these clients, with the reason no_route.
+    # Terminates TLS. Without this section the listener is plain TCP.
     tls:
-      # Chosen by the name the client asks for (SNI), the first if none fits; renewed files are noticed.
+      # The client's server name (SNI) selects one, or else the first is used. Renewed files are loaded automatically.
       certificates:
-        - cert_file: certs/cert.pem # PEM, the server's certificate first, then its chain
-          key_file: certs/key.pem   # PEM, not encrypted
-      # A certificate that an authority such as Let's Encrypt issues and renews. Port 443 with TLS or port 80 must reach mqedge.
+        - cert_file: certs/cert.pem # PEM: the server's certificate, then its chain.
+          key_file: certs/key.pem   # PEM, not encrypted. Can be the same file.
+      # Gets and renews a certificate from an authority such as Let's Encrypt. It must reach port 80, or port 443 with TLS.
       #acme:
-        #names: [mqtt.example.com]  # the hosts that clients connect to, without wildcards
-        #accept_terms: true         # you have read the authority's terms of service, and agree
-        #email: ""                  # where the authority writes if something is wrong
-        #directory: https://acme-v02.api.letsencrypt.org/directory # of the authority
-        #ca_file: ""                # PEM, the CAs of the authority's own address; "": the system's
-        #challenge: auto            # tls-alpn-01 uses port 443 with TLS, http-01 port 80; auto is what the listeners serve
-        #key_type: ecdsa_p256       # ecdsa_p256, ecdsa_p384, rsa_2048 or rsa_4096
-        # An account with the authority, if it wants one (external account binding).
+        #names: [mqtt.example.com]  # The host names that clients connect to, without wildcards.
+        #accept_terms: true         # You agree to the authority's terms of service.
+        #email: ""                  # Where the authority reports problems.
+        #directory: https://acme-v02.api.letsencrypt.org/directory # The authority's address.
+        #ca_file: ""                # PEM: the CAs that verify the authority's address. "" is the system's.
+        #challenge: auto            # tls-alpn-01 uses port 443, http-01 port 80. auto uses what the listeners serve.
+        #key_type: ecdsa_p256       # The type of the certificate's key.
+        # For authorities that require external account binding.
         #external_account:
-          #key_id: my-account       # as the authority gives it
-          #mac_key: c2VjcmV0        # likewise, in base64url; better ${file:/path}
-        #state_dir: /var/lib/mqedge/acme # has the keys and certificates; edges may share it
-      min_version: "1.2"            # "1.0" and "1.1" are insecure, for old devices only
-      max_version: ""               # "" is the newest
-      cipher_suites: []             # of TLS 1.2 and before, such as [default, TLS_RSA_WITH_AES_128_CBC_SHA]; empty: default, the secure ones
-      client_auth: none             # none, request (verified if the client sends one) or require
-      client_ca_file: ""            # PEM, the CAs that sign client certificates
-      client_crl_file: ""           # PEM or DER, the revoked ones, signed by one of those CAs
-      client_expiry_grace: 0s       # how long a client certificate is still accepted after it has expired
-      alpn: []                      # protocol names offered to clients that ask, such as mqtt
-      ticket_keys_file: ""          # keeps sessions over a restart; made if missing, 0600; "": keys in memory
-      # Handshakes that resume no session, which cost the most. Those that resume one never wait for them.
+          #key_id: my-account       # The id from the authority.
+          #mac_key: c2VjcmV0        # The key from the authority, in base64url. Prefer ${file:/path}.
+        #state_dir: /var/lib/mqedge/acme # Stores keys and certificates. Edges can share it.
+      min_version: "1.2"            # "1.0" and "1.1" are insecure. Use them only for old devices.
+      max_version: ""               # "" is the newest, TLS 1.3.
+      # For TLS 1.2 and older; those of TLS 1.3 are always on. default and an empty list stand for the secure ones.
+      cipher_suites: []
+      client_auth: none             # none, request or require. request verifies a certificate if the client sends one.
+      client_ca_file: ""            # PEM: the CAs that sign client certificates.
+      client_crl_file: ""           # PEM or DER: revocation lists, each signed by one of the client CAs.
+      client_expiry_grace: 0s       # How long an expired client certificate is still accepted. Insecure.
+      # Protocols in order of preference, such as mqtt. A client that offers only others is refused. One that offers none is
+      # accepted.
+      alpn: []
+      # Lets sessions resume after a restart, and on edges with the same file. Created with mode 0600 if missing. "" keeps the
+      # keys in memory.
+      ticket_keys_file: ""
+      # Limits the rate of handshakes that do not resume a session.
       full_handshakes:
-        per_second: 0               # 0 is no limit
-        burst: 0                    # as many at once after a pause; 0: as many as in a second
-        queue: 0                    # beyond that, as many wait; 0: none, they are closed
-        wait: 0s                    # no longer than this; 0s: as long as it takes
-      legacy: false                 # true accepts old devices: SHA-1, RSA key exchange and more, which are insecure
-    # Expect a PROXY header from these peers, and believe it from no one else.
+        per_second: 0               # 0 is no limit.
+        burst: 0                    # How many pass at once after a pause. 0 is per_second.
+        queue: 0                    # How many can wait. Others are closed with the reason handshake_rate.
+        wait: 0s                    # The longest wait; 0 is no limit. It does not count towards handshake_timeout.
+      legacy: false                 # Accepts SHA-1, RSA key exchange and more, for old devices. Insecure.
+    # Expects a PROXY header from the load balancer in front.
     #proxy_protocol:
-      #trust: [10.0.0.0/8]          # the load balancers in front
-      #timeout: 15s                 # a trusted peer that sends no header in this time is closed
-    redirect: ""                    # https: with protocol http, send clients to the same URL with https; then no upstream is needed
-    handshake_timeout: 15s          # to the end of the TLS handshake; with http also for the head of a request
-    idle_timeout: 350s              # of silence; for mqtt the client's keepalive counts, and this when it is 0
-    allow: []                       # addresses or ranges that may connect; empty: all
-    allow_file: ""                  # also those in this file, one a line; a changed file is noticed
-    deny: []                        # and those that may not, even if allowed
-    deny_file: ""                   # also those in this file
-    max_connections: 0              # 0 is no limit
-    max_connections_queue: 0        # beyond that, as many wait for others to leave; 0: none, they are refused
-    max_connections_wait: 30s       # no longer than this, then they are refused
-    max_connections_per_ip: 0       # 0 is no limit; many clients can share an address
-    unlimited: []                   # addresses or ranges to which max_connections_per_ip and connect_rate do not apply
-    # How the kernel finds a client that is gone without a word, whatever it speaks.
+      #trust: [10.0.0.0/8]          # These peers must send a header. Headers of others are refused.
+      #timeout: 15s                 # Time for the whole header.
+    redirect: ""                    # https redirects all requests to https. For http without tls and upstream.
+    handshake_timeout: 15s          # Time for the TLS handshake. With http also for the head of a request.
+    # Closes a connection that is silent in both directions. For MQTT clients with a keepalive, that applies instead.
+    idle_timeout: 350s
+    allow: []                       # Who may connect, by the client's real address. Empty is everybody.
+    # More of allow, one a line, with comment lines. Changes apply to new connections automatically. An invalid or empty file is
+    # logged, and the old list stays.
+    allow_file: ""
+    deny: []                        # Who may not connect, even if allow has them.
+    deny_file: ""                   # More of deny, like allow_file. It may be empty.
+    max_connections: 0              # Includes connections in a handshake. 0 is no limit.
+    max_connections_queue: 0        # How many clients over max_connections can wait. Others are refused.
+    max_connections_wait: 30s       # A client that has waited this long is refused.
+    max_connections_per_ip: 0       # 0 is no limit. Behind NAT, many clients share one address.
+    unlimited: []                   # Clients that are exempt from max_connections_per_ip and connect_rate.
+    # How the kernel detects clients that have disappeared. A reload changes it for new connections only.
     tcp:
-      keepalive: 0s                 # silence after which it is probed; 0 is never: devices pay for packets, and MQTT has its own
-      user_timeout: 60s             # that bytes to it may go unacknowledged; 0 is the kernel's quarter of an hour
-    max_half_open: auto             # connections that no endpoint serves yet; 0 is no limit; auto closes slow clients when there are too many
-    # New connections, fair between the networks they come from.
+      # Probes a client after this much silence, in whole seconds. 0 is never: MQTT has its own keepalive, and devices may pay
+      # for packets.
+      keepalive: 0s
+      # Closes the connection if the client acknowledges or accepts no data for this long. 0 is the kernel's 15 minutes. Must be
+      # longer than keepalive. Linux only.
+      user_timeout: 60s
+    # Limits connections in a handshake, before CONNECT, or waiting for a rate. Further ones are closed at once. 0 is no limit.
+    # auto closes slow clients early if there are too many.
+    max_half_open: auto
+    # Limits the rate of new connections. The networks of waiting clients take turns.
     connect_rate:
-      per_second: 0                 # 0 is no limit
-      burst: 0                      # as many at once after a pause; 0: as many as in a second
-      queue: 0                      # beyond that, as many wait; 0: none, they are refused
-      wait: 0s                      # no longer than this; 0s: as long as it takes
-    # Only for the protocols mqtt, mqtt_ws and auto.
+      per_second: 0                 # 0 is no limit.
+      burst: 0                      # How many pass at once after a pause. 0 is per_second; the minimum is 1 % of it.
+      queue: 0                      # How many can wait. Others are refused.
+      wait: 0s                      # A client that has waited this long is refused. 0 is no limit.
+    # For the protocols mqtt, mqtt_ws and auto.
     mqtt:
-      connect_timeout: 15s          # to a whole CONNECT, once connected
-      max_connect_size: 64KiB       # a longer CONNECT is refused; a will and a password are part of it
-      retry: true                   # another endpoint is tried when one closes or declines before it accepts
-      keepalive_multiplier: 1.5     # a client is closed after its keepalive × this without a packet; not below EMQX's mqtt.keepalive_multiplier
-    # Only for the protocols mqtt_ws, http and auto.
+      connect_timeout: 15s          # Time from the end of the handshakes to a complete CONNECT.
+      max_connect_size: 64KiB       # A longer CONNECT is refused. It includes the will and the password.
+      # Tries another endpoint if one fails before it accepts the client. With false, only if it cannot be reached.
+      retry: true
+      # A client is closed after a silence of its keepalive times this. Use EMQX's mqtt.keepalive_multiplier: a lower value
+      # closes clients that EMQX would keep.
+      keepalive_multiplier: 1.5
+    # For the protocols mqtt_ws, http and auto.
     websocket:
-      trust_forwarded: []           # the load balancers whose X-Forwarded-For or Forwarded names the client
-      health_path: ""               # where they ask whether to send clients here, such as /health; "": nowhere
-  # EMQX's hooks, or the calls of any gRPC service. EMQX's exhook server then has the url http://127.0.0.1:9000
+      trust_forwarded: []           # Load balancers whose X-Forwarded-For or Forwarded names the client.
+      health_path: ""               # A path such as /health that answers like /readyz. "" is none.
+  # For EMQX's hooks or any other gRPC service. The url in EMQX is http://127.0.0.1:9000.
   #hooks:
-    #bind: 127.0.0.1:9000           # beside EMQX, or central
-    #protocol: grpc                 # over TLS with a tls section
-    #upstream: hooks                # one with protocol grpc alone
+    #bind: 127.0.0.1:9000
+    #protocol: grpc
+    #upstream: hooks
 
-# Where connections go. The name is yours.
+# Where connections go. You choose the names.
 upstreams:
   emqx:
-    balance: least_conn             # round_robin, least_conn, random_two or hash, all by weight
-    hash_key: client_id             # for hash: client_id, username, source_ip or sni; who has none goes by address
-    hash_metadata: ""               # for hash of gRPC calls that are no hooks: the key of the callers' metadata to go by
-    send_proxy: "off"               # off, v1 or v2: tell EMQX the client's address; its listener must have proxy_protocol = true
-    # Encryption to the endpoints, whose certificates are verified. Without this section it is plain TCP.
+    # All methods use the weights. least_conn picks the endpoint with the fewest connections. round_robin takes turns.
+    # random_two picks the less loaded of two, which suits several edges. hash gives the same hash_key the same endpoint on
+    # every edge.
+    balance: least_conn
+    # For hash. A client without this value is hashed by its address. source_ip and sni can come from a trusted PROXY header.
+    hash_key: client_id
+    hash_metadata: ""               # For hash with gRPC calls that are not hooks: the metadata key to hash.
+    send_proxy: "off"               # Sends the client's address in a PROXY header. EMQX needs proxy_protocol = true.
+    # TLS 1.2 or newer to the endpoints. Their certificates are verified. Without this section it is plain TCP.
     #tls:
-      #ca_file: ""                  # PEM, the CAs of the endpoints; "": the system's
-      #cert_file: ""                # PEM, the certificate shown to the endpoints
-      #key_file: ""                 # PEM, its key
-      #server_name: ""              # the name in the endpoints' certificates; "": the host of the address
-      #legacy: false                # true accepts old endpoints: SHA-1, RSA key exchange and more, which are insecure
-    connect_timeout: 3s             # to one endpoint, then the next is tried
-    connack_timeout: 30s            # for its answer to CONNECT, which may wait for hook servers and databases
-    websocket_port: 8083            # of the endpoints, for clients of protocol auto that use WebSocket
-    response_timeout: 2m            # for the head of an answer to an HTTP request, after the whole request; 0 is no limit
-    tries: 3                        # different endpoints for one connection or HTTP request; 0 is all of them
-    # How the kernel finds an endpoint that is gone without a word.
+      #ca_file: ""                  # PEM: the CAs of the endpoints. "" is the system's.
+      #cert_file: ""                # PEM: mqedge's client certificate.
+      #key_file: ""                 # PEM: the key of cert_file.
+      #server_name: ""              # The name to verify. "" is the host in the endpoint's address.
+      #legacy: false                # Accepts SHA-1, RSA key exchange and more, for old endpoints. Insecure.
+    # Time to connect to one endpoint, with TLS, PROXY header and sending CONNECT. Then the next is tried.
+    connect_timeout: 3s
+    # Time for an endpoint to answer CONNECT. Then the next is tried. A database or hook server that hangs delays EMQX by up to
+    # 25 s.
+    connack_timeout: 30s
+    websocket_port: 8083            # For protocol auto: the endpoints' WebSocket port. EMQX has 8083, and 8084 with TLS.
+    response_timeout: 2m            # For HTTP: time from the end of a request to the head of the answer. 0 is no limit.
+    tries: 3                        # How many endpoints are tried for a connection or request. 0 is all.
+    # How the kernel detects endpoints that have disappeared.
     tcp:
-      keepalive: 30s                # silence after which it is probed; 0 is never
-      user_timeout: 60s             # that bytes, or probes, may go unacknowledged; 0 is the kernel's quarter of an hour
-    source_addresses: []            # of this host, to come from; each has 28,000 ports for each endpoint. Empty: the kernel chooses
-    # An endpoint that appears or comes back gets no more than this at first, as long as others can take the rest.
+      keepalive: 30s                # Probes an endpoint after this much silence, in whole seconds. 0 is never.
+      # Closes the connection if the endpoint acknowledges or accepts nothing for this long. 0 is the kernel's 15 minutes, or
+      # four probes. Must be longer than keepalive. Linux only.
+      user_timeout: 60s
+    source_addresses: []            # Addresses to connect from, for more source ports. Empty lets the kernel choose.
+    # Limits new connections to an endpoint that is new or has recovered, while others can take the rest.
     slow_start:
-      connects_per_second: 0        # 0 is no slow start
-      for: 0s                       # how long it lasts
-    # Once an endpoint that was away is back, clients of the others are sent off to connect anew, until all have their share.
+      connects_per_second: 0        # 0 is no slow start.
+      for: 0s                       # How long the slow start lasts.
+    # After an endpoint has recovered, disconnects clients of the others until each has its share.
     rebalance:
-      disconnects_per_second: 0     # 0 is no rebalancing
-      threshold_percent: 10         # an endpoint keeps its clients up to this much above its share
-    # The servers. More of them are more items like this one.
+      disconnects_per_second: 0     # For all endpoints together. 0 is no rebalancing.
+      threshold_percent: 10         # How far an endpoint can be above its share before it loses clients.
+    # The servers. Required without gossip and dns.
     endpoints:
-      - address: 127.0.0.1:1883     # host:port
-        name: ""                    # for people, such as node2; commands and the API accept it in place of the address
-        weight: 1                   # 2 gets twice the connections of 1
-        max_connections: 0          # 0 is no limit
-        backup: false               # true: only used when all others are down
-    gossip: ""                      # also the endpoints announced under this service name; needs the gossip section below
-    # Also the endpoints that the DNS knows. An answer without any, and a failure, change nothing.
+      - address: 127.0.0.1:1883     # A host name is resolved for every connection.
+        name: ""                    # A name such as node2. Commands and the API accept it instead of the address.
+        weight: 1                   # Weight 2 gets twice as many connections as weight 1.
+        max_connections: 0          # 0 is no limit. If all endpoints are full, clients are refused with no_endpoint.
+        backup: false               # A backup is used only if no other endpoint is available.
+    gossip: ""                      # Also uses the endpoints announced for this service. Needs the gossip section.
+    # Also uses the endpoints in the DNS. An empty or failed answer changes nothing. Settings in endpoints take precedence.
     #dns:
-      #name: emqx.example.com       # asked again and again
-      #port: 1883                   # of the endpoints; srv has ports of its own
-      #type: a                      # a: the addresses of the name, IPv4 and IPv6; srv: hosts with ports and weights
-      #interval: 10s                # between two questions
-      #resolver: ""                 # IP:port of the DNS server; "": the system's
-    # How mqedge learns which endpoints work.
+      #name: emqx.example.com       # The name to look up. "" is none.
+      #port: 1883                   # The port of the endpoints. Required with type a.
+      # a uses all IPv4 and IPv6 addresses. srv uses hosts with ports and weights; all but the best priority are backups.
+      #type: a
+      #interval: 10s                # Time between lookups, varied slightly.
+      #resolver: ""                 # The DNS server. "" is the system's.
+    # How mqedge finds out which endpoints work.
     health:
-      # By asking them.
+      # Regular checks of each endpoint.
       active:
-        # none; tcp connects; mqtt is a client that connects, pings and leaves; http is a GET; emqx asks the node's HTTP API
-        # whether it wants clients, which it does not while it starts or is evacuated; grpc asks grpc.health.v1, or connects.
+        # tcp connects. mqtt connects as a client, pings and disconnects. http sends a GET and expects 200 to 399. emqx asks the
+        # node's API whether it accepts clients. grpc asks grpc.health.v1.
         type: none
-        interval: 5s                # between two checks of an endpoint
-        timeout: 2s                 # of one check
-        rise: 2                     # successes in a row that bring an endpoint up
-        fall: 3                     # failures in a row that take it down
-        port: 0                     # another port of the endpoint's host; 0: its own, and 18083 with emqx
-        path: ""                    # for http and emqx; "": / with http, EMQX's availability_check with emqx
-        username: ""                # for mqtt; not needed, as a node that refuses a client works
-        password: ""                # likewise; ${file:/path} keeps it out of this file
-      # By the connections that clients make anyway. Where the client may be at fault, mqedge asks the endpoint itself.
+        interval: 5s                # Time between checks of an endpoint, varied by 10 %.
+        timeout: 2s                 # Time for one check.
+        rise: 2                     # After this many successes in a row an endpoint is up.
+        fall: 3                     # After this many failures in a row an endpoint is down.
+        # Another port of the endpoint's host. 0 is its own, and 18083 for emqx. tcp and mqtt use the upstream's PROXY header
+        # and TLS there, http and emqx plain HTTP.
+        port: 0
+        path: ""                    # "" is / for http, and the path of availability_check for emqx.
+        username: ""                # For mqtt. Optional, because an endpoint that refuses the check counts as working.
+        password: ""                # For mqtt. ${file:/path} keeps it out of this file.
+      # Health as seen by the clients' connections.
       passive:
-        max_fails: 3                # failures within fail_timeout that take an endpoint out; 0 is never
-        fail_timeout: 10s           # and how often it is asked then whether it is back
-      on_down: keep                 # clients of an endpoint that active takes down: keep, or close if another endpoint can take them
-  # The providers of hooks, which other software calls hook servers.
+        max_fails: 3                # This many failures within fail_timeout eject an endpoint. 0 is never.
+        fail_timeout: 10s           # How long failures count, and how often an ejected endpoint is checked.
+      on_down: keep                 # If a check takes an endpoint down, close disconnects its clients over drain.over.
+  # Hook servers, which EMQX calls providers.
   #hooks:
-    #balance: hash                  # by client id, so that one client's hooks stay on one provider
+    #balance: hash                  # A client's hooks stay on one provider.
     #endpoints:
-      #- address: 127.0.0.1:9001    # a provider
-    # With this section, even an empty one, the calls are understood as those of EMQX's ExHook.
+      #- address: 127.0.0.1:9001
+    # Treats gRPC calls as EMQX's hooks, even if the section is empty.
     #exhook:
-      # What EMQX is told to call whatever providers register, so that it knows also when none is up.
+      # Hooks that EMQX is told to call even if no provider is up. Those that no provider registers are answered with IGNORE.
       #hooks:
-        #- name: client.authenticate    # as providers register it
-          #topics: []               # of message hooks; empty: all
-      #state_file: ""               # keeps what EMQX was told over a restart; "": nowhere
-      #timeout: 0s                  # of a call; 0s: what EMQX leaves, less a margin
-      #retries: 1                   # on other providers, when one surely did not act on the call
-      #hedge_after: 0s              # without an answer a second provider is asked too: authenticate and authorize; 0s: never
-      # What EMQX is answered when no provider did in time. error leaves it to EMQX's failed_action.
+        #- name: client.authenticate # The name that providers use for EMQX 5.
+          #topics: []               # Topic filters for message hooks. Empty is every topic.
+      # Keeps the hooks and the known EMQX nodes over a restart, without passwords. Each upstream needs its own, in a writable
+      # folder.
+      #state_file: ""
+      #timeout: 0s                  # Time for a call. 0 is EMQX's timeout minus a tenth, at most minus 250 ms.
+      # How many other providers are tried if a call was certainly not processed. client.authenticate and client.authorize are
+      # tried again after any failure.
+      #retries: 1
+      # Also asks a second provider to authenticate or authorize after this time. 200ms is a good value. 0 is never.
+      #hedge_after: 0s
+      # The answer if no provider answers in time. error leaves it to EMQX's failed_action.
       #on_failure:
-        #client.authenticate: error    # error, ignore, deny or allow
-        #client.authorize: error    # likewise
-        #message.publish: error     # error, ignore or deny
-      #early_ack: []                # notifications that EMQX need not wait for: answered at once, delivered in order for each client
-      #early_ack_queue: 65536       # of them wait at most; more are dropped
-      #call_as: ""                  # v2 for providers that know no v3, which EMQX speaks from 5.9 on
-      # How many calls one provider gets at once; more wait. Each class has its own, so that none can starve another.
+        #client.authenticate: error # Whether the client may connect.
+        #client.authorize: error    # Whether the client may publish or subscribe.
+        #message.publish: error     # Only deny stops the message.
+      #early_ack: []                # Hooks that are acknowledged at once and delivered later, in order for each client.
+      # How many notifications can wait, within 64 MiB or twice max_message_size. Others are dropped and counted.
+      #early_ack_queue: 65536
+      # The protocol version for providers. "" is that of EMQX, which uses v3 from 5.9 on. v1 of EMQX 4 is not converted.
+      #call_as: ""
+      # Limits concurrent calls to a provider by class, so that messages cannot block logins. Up to 16,384 more of each class
+      # wait, and get on_failure when their time is up.
       #in_flight:
-        #deciding: 1024             # client.authenticate and client.authorize
-        #publish: 512               # message.publish
-        #notifying: 512             # all others
-      #max_message_size: 4MiB       # of a request and of an answer, payload included; on_failure answers for larger ones
+        #deciding: 1024             # client.authenticate and client.authorize.
+        #publish: 512               # message.publish.
+        #notifying: 512             # All other hooks.
+      # Limits requests and answers, with the payload. Larger ones get on_failure. Most gRPC libraries have their own limit of 4
+      # MiB.
+      #max_message_size: 4MiB
 
-# Edges and agents that tell each other which endpoints there are. An agent is a process that only announces.
+# Makes this process a member of a gossip cluster, unless all keys have their defaults. An agent is a member that only
+# announces.
 #gossip:
-  #name: ""                         # of this host, for people; "": the host name
-  #bind: 0.0.0.0:7946               # IP:port, for both TCP and UDP
-  #advertise: ""                    # host or host:port that others use; "": the address on the way to them
-  #join: []                         # host:port of some members, two or three edges; names are resolved again and again
-  #key_file: gossip.keys            # base64 keys, one a line, the first encrypts; mqedge keygen makes one. Needed beyond loopback
-  #label: mqedge                    # keeps clusters apart that share a network and a key
-  #allow: []                        # where members and endpoints must lie; empty: everywhere. Who has the key can announce anything else
-  #state_file: ""                   # keeps what is known over a restart; "": nowhere
-  # What edges tell each other beside endpoints: drains by hand, what is down, keys of session tickets, and with tls.acme certificates with their keys.
+  #name: ""                         # The name of this member. "" is the host name. The start time is appended.
+  #bind: 0.0.0.0:7946               # For both TCP and UDP.
+  #advertise: ""                    # Where other members reach this one. "" is bind, or the address on the route to them.
+  #join: []                         # Two or three members. Names are resolved for every attempt.
+  # Keys from mqedge keygen, one a line. The first encrypts, all decrypt. A reload reads them again. Required unless bind is a
+  # loopback address.
+  #key_file: gossip.keys
+  #label: mqedge                    # Separates clusters that share a network and a key.
+  #allow: []                        # Where members and announced endpoints must be. Empty is everywhere.
+  #state_file: ""                   # Keeps the known endpoints over a restart. "" is none.
+  # What edges share besides endpoints: commands such as drain and kick --for, health reports, keys of session tickets, and
+  # certificates of tls.acme with their keys.
   #share: [drains, health, tickets, certificates]
-  # What this host offers.
+  # The services of this host.
   #announce:
-    #- service: emqx                # the name that edges have at upstreams.NAME.gossip
-      #address: ":1883"             # an empty host is the address that others reach this host at
-      #name: ""                     # as that of an endpoint
-      #weight: 1                    # as that of an endpoint
-      #tags: {}                     # for people, such as zone: b
-      #send_proxy: ""               # off, v1 or v2: what the server expects, for the check and to warn edges that differ; "": not said
-      # It is announced once the check succeeds, and as down or draining when it says so. Keys as in upstreams.NAME.health.active.
+    #- service: emqx                # The name that edges have in upstreams.NAME.gossip.
+      #address: ":1883"             # Without a host, it is the address at which others reach this host.
+      #name: ""                     # The endpoint's name, such as node2.
+      #weight: 1                    # The endpoint's weight.
+      #tags: {}                     # Notes for people, such as zone: b.
+      #send_proxy: ""               # What the server expects. The check uses it, and edges that differ warn. "" is unknown.
+      # The endpoint is announced after its first successful check, and from then on with its state: up, draining or down.
       #check:
-        #type: none                 # none: announced at once, and for good
-        #interval: 5s               # between two checks
-        #timeout: 2s                # of one check
-        #rise: 2                    # successes in a row after which it is up again
-        #fall: 3                    # failures in a row after which it is down
-        #port: 0                    # another port of the host; 0: that of the address, and 18083 with emqx
-        #path: ""                   # for http and emqx
-        #username: ""               # for mqtt
-        #password: ""               # for mqtt
-  # Announces what the labels mqedge.* of this host's containers say, from their start to their end; they are only read.
+        #type: none                 # Like health.active.type, over plain TCP. none announces it at once.
+        #interval: 5s               # Time between checks.
+        #timeout: 2s                # Time for one check.
+        #rise: 2                    # After this many successes in a row it is up again.
+        #fall: 3                    # After this many failures in a row it is down.
+        #port: 0                    # Another port of the host. 0 is that of the address, and 18083 for emqx.
+        #path: ""                   # For http and emqx.
+        #username: ""               # For mqtt.
+        #password: ""               # For mqtt.
+  # Announces this host's containers by their mqedge.* labels. {} is enough.
   #docker:
-    #socket: /var/run/docker.sock   # the Engine's socket, or tcp://HOST:PORT of a proxy that lets reads pass; "": containers are not looked at
-    #host: ""                       # the IP address to announce for ports of the host; "": the one that others reach this host at
+    # The Engine's socket: a path, unix://PATH, or tcp://HOST:PORT of a proxy. ${DOCKER_HOST:-/var/run/docker.sock} uses the
+    # environment. "" turns it off.
+    #socket: /var/run/docker.sock
+    #host: ""                       # The IP address for the host's ports. "" is the one at which others reach this host.
