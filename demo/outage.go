@@ -27,8 +27,20 @@ func (d *demo) load(ctx context.Context) {
 		"for %d devices, hook server 2 from %d and for %d.", len(first.Nodes), len(first.Clients), len(second.Nodes), len(second.Clients))
 }
 
+// awaitCalls waits for a new call for each device, which shows whose it is. Calls of a broker that has just started go to whichever
+// hook server got its OnProviderLoaded first.
+func (d *demo) awaitCalls(ctx context.Context) {
+	began := time.Now()
+	until(ctx, timeout, func() bool {
+		first, _ := d.providers.received(0)
+		second, _ := d.providers.received(1)
+		return after(first, clientsOf(first, second), began)+after(second, clientsOf(second, first), began) >= len(d.fleet.devices)
+	})
+}
+
 func (d *demo) killProvider(ctx context.Context) {
 	v := d.rounds % 2
+	d.awaitCalls(ctx)
 	d.calls.mark()
 	killed := time.Now()
 	other, _ := d.providers.received(1 - v) // before the kill, because the calls go there at once
