@@ -10,6 +10,9 @@ import (
 // Word processors and web pages replace " and ' by these. YAML takes them for letters.
 const curlyQuotes = "“”„‘’‚«»"
 
+// Text that is copied from a web page can have this in place of spaces.
+const noBreakSpace = "\u00a0"
+
 var (
 	curlyQuote  = regexp.MustCompile("[" + curlyQuotes + "]")
 	curlyQuoted = regexp.MustCompile("^[" + curlyQuotes + `].*[` + curlyQuotes + `"']$`)
@@ -20,9 +23,12 @@ var (
 
 // typingMistake returns the remedy for a line, or a part of one, that YAML reads differently than people do. Otherwise it returns "".
 func typingMistake(text string, keys []field) string {
+	if strings.HasPrefix(text, noBreakSpace) || strings.Contains(text, ":"+noBreakSpace) {
+		return "a no-break space (U+00A0) is not a space in YAML: type the spaces of this line again"
+	}
 	if m := keyWithoutSpace.FindStringSubmatch(text); m != nil {
 		if i := slices.IndexFunc(keys, func(f field) bool { return f.key == m[2] }); i >= 0 {
-			return "a key needs a colon and a space after it: write " + strings.TrimSpace(m[1]+m[2]+": "+unlessSecret(m[3]+m[4], keys[i].tag))
+			return "a key needs a colon and a space after it: write " + strings.TrimSpace(m[1]+m[2]+": "+unlessSecret(strings.TrimSpace(m[3]+m[4]), keys[i].tag))
 		}
 	}
 	if slices.ContainsFunc(keys, func(f field) bool { return f.tag.Get("kind") == "secret" && strings.Contains(text, f.key) }) {
@@ -46,7 +52,7 @@ func mistypedLine(data []byte, errorLine int) (position, string) {
 	keys, lines := everyField(reflect.TypeFor[Config]()), strings.Split(string(data), "\n")
 	for n, left := min(errorLine, len(lines)), 2; n > 0 && left > 0; n-- {
 		line, _, _ := strings.Cut(" "+lines[n-1], " #")
-		text := strings.TrimSpace(line)
+		text := strings.Trim(line, " \t\r")
 		if remedy := typingMistake(text, keys); remedy != "" {
 			return position{n, strings.Index(line, text)}, remedy
 		}

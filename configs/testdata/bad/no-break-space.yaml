@@ -1,0 +1,4 @@
+listeners:
+  mqtt:
+    bind: 0.0.0.0:1884
+    upstream: emqx
