@@ -94,7 +94,7 @@ var adminURL = regexp.MustCompile(`http://([^/"\s]+)/`)
 func (e *edge) awaitReady() {
 	e.t.Helper()
 	eventually(e.t, func() string {
-		if e.hasEnded() {
+		if e.hasEnded() && !upgradedTo.MatchString(e.stderr.text()) {
 			e.t.Fatalf("mqedge ended with exit code %d:\n%s", e.cmd.ProcessState.ExitCode(), e.stderr.text())
 		}
 		found := adminURL.FindStringSubmatch(e.stderr.text())

@@ -5,7 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"regexp"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,7 +16,7 @@ import (
 // can be upgraded. The configuration names files of pki.
 //
 // install replaces its program from within the container, so that the text of both programs counts against the limit.
-func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, config string) (e *edge, install func()) {
+func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, config string) (e *edge, c container, install func()) {
 	t.Helper()
 	e = newEdge(t, config)
 	options := []string{"--network=host", "--memory=" + limit, "--memory-swap=" + limit, "-v", e.dir + ":" + e.dir}
@@ -24,7 +25,7 @@ func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, con
 			options = append(options, "-v", dir+":"+dir+":ro")
 		}
 	}
-	c := docker.run(t, options...)
+	c = docker.run(t, options...)
 	program := e.path("mqedge")
 	install = func() {
 		c.docker("exec", c.name, "/bin/cp", mqedge, program+".new")
@@ -47,7 +48,7 @@ func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, con
 		}
 	})
 	e.awaitReady()
-	return e, install
+	return e, c, install
 }
 
 // each calls f with 0 to n-1, a few at once.
@@ -71,57 +72,49 @@ func TestAnUpgradeHappensOnlyIfTwoProcessesFitIntoTheControlGroup(t *testing.T) 
 	}
 	const clients = 3000
 	docker, pki, node := needDocker(t), newAuthority(t), startFake(t, acknowledge)
-	for _, test := range []struct {
-		limit string
-		fits  bool
-	}{{"88m", false}, {"112m", true}} {
-		t.Run(test.limit, func(t *testing.T) {
-			e, install := inGroup(t, docker, test.limit, pki, fmt.Sprintf(`
+	e, c, install := inGroup(t, docker, "88m", pki, fmt.Sprintf(`
 access_log: {path: ""}
 listeners:
   mqtt: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
 upstreams:
   emqx: {endpoints: %s}
 `, pki.server().yaml(), endpoints(node.address())))
-			addr := e.addr("mqtt")
-			devices := make([]*device, clients)
-			each(clients, func(i int) {
-				var err error
-				if devices[i], err = connect(addr, pki.trusting(), fmt.Sprintf("device-%d", i)); err != nil {
-					t.Errorf("client %d: %v", i, err)
-				}
-			})
-			if t.Failed() {
-				return
-			}
-			defer func() {
-				for _, d := range devices {
-					d.Close()
-				}
-			}()
-
-			install()
-			used := e.metrics()["mqedge_memory_used_bytes"]
-			_, complaint, code := run(t, "upgrade", "--admin", e.admin)
-			t.Logf("%.1f MiB in use before: %s", used/(1<<20), complaint)
-			if fits := code == 0; fits != test.fits {
-				t.Fatalf("exit code %d: %s", code, complaint)
-			}
-			if !test.fits && !containsAll(complaint, []string{"no memory for two processes", " MiB of " + strings.TrimSuffix(test.limit, "m") + ".0 MiB", "provide at least"}) {
-				t.Errorf("the reason is %s", complaint)
-			}
-			var lost atomic.Int64
-			each(clients, func(i int) {
-				if devices[i].ping() != nil {
-					lost.Add(1)
-				}
-			})
-			if n := lost.Load(); n > 0 {
-				t.Errorf("%d clients were disconnected", n)
-			}
-			if status, body, err := e.request("GET", "/readyz", ""); err != nil || status != 200 {
-				t.Errorf("/readyz: %d %s %v", status, body, err)
-			}
-		})
+	addr := e.addr("mqtt")
+	devices := make([]*device, clients)
+	each(clients, func(i int) {
+		var err error
+		if devices[i], err = connect(addr, pki.trusting(), fmt.Sprintf("device-%d", i)); err != nil {
+			t.Errorf("client %d: %v", i, err)
+			return
+		}
+		t.Cleanup(func() { devices[i].Close() })
+	})
+	if t.Failed() {
+		return
 	}
+
+	install()
+	_, complaint, code := run(t, "upgrade", "--admin", e.admin)
+	t.Log(complaint)
+	remedy := regexp.MustCompile(`no memory for two processes: .* of 88.0 MiB .* provide at least (\d+)`).FindStringSubmatch(complaint)
+	if code == 0 || remedy == nil {
+		t.Fatalf("exit code %d", code)
+	}
+	// What is in use depends on the kernel and on the last garbage collection. The limit that mqedge asks for must be enough.
+	needed, _ := strconv.Atoi(remedy[1])
+	limit := fmt.Sprintf("%dm", needed+needed/10)
+	c.docker("update", "--memory="+limit, "--memory-swap="+limit, c.name)
+	if _, complaint, code := run(t, "upgrade", "--admin", e.admin); code != 0 {
+		t.Fatalf("exit code %d with %s: %s", code, limit, complaint)
+	}
+	var lost atomic.Int64
+	each(clients, func(i int) {
+		if devices[i].ping() != nil {
+			lost.Add(1)
+		}
+	})
+	if n := lost.Load(); n > 0 {
+		t.Errorf("%d clients were disconnected", n)
+	}
+	e.awaitReady()
 }
