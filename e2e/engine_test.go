@@ -48,7 +48,7 @@ func needDocker(t *testing.T) *dockerHost {
 	}
 	h := &dockerHost{image: fmt.Sprintf("mqedge-test-broker:%d-%d", os.Getpid(), dockerNames.Add(1))}
 	dir := t.TempDir()
-	build := exec.Command("go", "build", "-o", filepath.Join(dir, "broker"), "./testdata/broker")
+	build := exec.Command("go", "build", "-trimpath", "-o", filepath.Join(dir, "broker"), "./testdata/broker")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the broker: %v\n%s", err, out)

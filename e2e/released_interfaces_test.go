@@ -69,7 +69,8 @@ func TestReleasedConfigurationKeysStillExist(t *testing.T) {
 		out, err := exec.Command(program, "schema").Output()
 		must(t, err)
 		return paths(t, out, func(path string) bool {
-			return strings.Contains(path, ".properties.") && !strings.HasSuffix(path, ".minLength") // a key may become optional
+			mandatory := strings.HasSuffix(path, ".minLength") || strings.HasSuffix(path, ".minItems") || strings.HasSuffix(path, ".required")
+			return strings.Contains(path, ".properties.") && !mandatory // a key may become optional
 		})
 	}
 	checkAllExist(t, keys(releasedProgram(t)), keys(mqedge), 100)
