@@ -20,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/refused"
 )
 
 // TestTheAPIKeepsItsFields compares the answers with recorded ones. They may have more fields, and none less.
@@ -28,7 +29,8 @@ func TestTheAPIKeepsItsFields(t *testing.T) {
 	addr := serve(t, &complete{process{config: "log: {level: info}\nlisteners: {mqtts: {bind: [127.0.0.1:1]}}\n"}}, loopback, "")
 	answers := make(map[string]any)
 	for _, path := range []string{
-		"listeners", "upstreams", "members", "announcements", "certificates", "connections", "refused", "version", "events", "events?since=7", "history?since=5", "access", "config",
+		"listeners", "upstreams", "members", "announcements", "certificates", "connections", "refused", "blocked", "drains",
+		"version", "events", "events?since=7", "history?since=5", "access", "config",
 	} {
 		got := ask(t, http.MethodGet, addr, "/api/v1/"+path)
 		var v any
@@ -185,4 +187,12 @@ func (*complete) History(since uint64) journal.History {
 		Listeners: []journal.ListenerHistory{{Name: "mqtts", Active: s, Accepted: s, Refused: s, BytesIn: s, BytesOut: s, MessagesIn: s, MessagesOut: s}},
 		Upstreams: []journal.UpstreamHistory{{Name: "hooks", Connections: s, Connects: s, Failures: s, Answer: s, Slowest: s, Calls: &journal.CallHistory{Rate: s, Errors: s, Mean: s, P99: s}}},
 	}
+}
+
+func (*complete) Refused(refused.Filter) []refused.Entry {
+	return []refused.Entry{{
+		Time: noon, First: noon.Add(-3 * time.Hour), Count: 91, Listener: "mqtts", Protocol: "mqtt", Address: netip.MustParseAddr("203.0.113.7"),
+		ClientID: "\xff", IDBytes: []byte{0xff}, Username: "device", CommonName: "dev-7", ServerName: "mqtt.example.com", TLSVersion: "1.3", Reason: "tls_failed",
+		Error: "the client's certificate expired on 2026-11-02", Remedy: "renew it, or set tls.client_expiry_grace",
+	}}
 }

@@ -1,14 +1,11 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/cluster"
@@ -76,24 +73,4 @@ func (c *Client) Unblock(ctx context.Context, clientID string) error {
 func (c *Client) Blocked(ctx context.Context) ([]Block, error) {
 	list := []Block{}
 	return list, c.call(ctx, http.MethodGet, "/api/v1/blocked", &list)
-}
-
-// RenderBlocked writes the clients that are kept out as a table, as [RenderConnections] does.
-func RenderBlocked(w io.Writer, list []Block, now time.Time, width int) error {
-	if len(list) == 0 {
-		_, err := fmt.Fprintln(w, "no client is blocked")
-		return err
-	}
-	p := page{width: cmp.Or(max(width, 0), 1<<20)}
-	rows := []row{{cells: []string{"CLIENT ID", ">ENDS IN", "BLOCKED ON"}}}
-	for _, b := range list {
-		by := orDash(b.By)
-		if b.Local {
-			by += ", for this edge alone"
-		}
-		rows = append(rows, row{cells: []string{keepEnd(visible(b.ClientID), widestClientID), age(b.Until.Sub(now)), by}})
-	}
-	p.table(rows)
-	_, err := io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
-	return err
 }

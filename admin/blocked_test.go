@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"context"
 	"reflect"
 	"testing"
@@ -28,13 +27,5 @@ func TestClientsAreBlockedListedAndLetInAgain(t *testing.T) {
 	list, err := c.Blocked(ctx)
 	if want := (&process{}).Blocked(); err != nil || !reflect.DeepEqual(list, want) {
 		t.Errorf("got %+v, %v", list, err)
-	}
-	var table bytes.Buffer
-	if err := RenderBlocked(&table, list, noon, 80); err != nil {
-		t.Error(err)
-	}
-	want := "CLIENT ID  ENDS IN  BLOCKED ON\ndev-7        1h30m  edge-1\n\\xff            1s  edge-2, for this edge alone\n"
-	if table.String() != want {
-		t.Errorf("got\n%s\nwant\n%s", &table, want)
 	}
 }

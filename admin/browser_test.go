@@ -1,4 +1,4 @@
-package admin
+package admin_test
 
 import (
 	"context"
@@ -20,6 +20,8 @@ import (
 )
 
 var screenshots = flag.String("screenshots", "", "a folder for pictures of the dashboard")
+
+var noon = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 
 // patience bounds every wait for something that has to happen.
 const patience = 30 * time.Second

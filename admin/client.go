@@ -14,6 +14,9 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	"unicode"
+
+	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
 const (
@@ -40,13 +43,19 @@ func NewClient(addr string) *Client {
 	}
 }
 
-// Status requests everything that Render prints.
+// Status requests all that one screen shows.
 func (c *Client) Status(ctx context.Context) (Status, error) {
 	var s Status
 	if err := c.call(ctx, http.MethodGet, "/api/v1/status", &s); err != nil {
 		return Status{}, err
 	}
 	return s, nil
+}
+
+// Members requests the members of the gossip cluster. There are none if gossip is not configured.
+func (c *Client) Members(ctx context.Context) ([]gossip.Member, error) {
+	members := []gossip.Member{}
+	return members, c.call(ctx, http.MethodGet, "/api/v1/members", &members)
 }
 
 // Connections requests live connections.
@@ -103,7 +112,7 @@ func (c *Client) Health(ctx context.Context) error {
 	case http.StatusOK:
 		return nil
 	case http.StatusServiceUnavailable:
-		return &NotReadyError{Reason: printable(strings.TrimSpace(string(got.body)))}
+		return &NotReadyError{Reason: Printable(strings.TrimSpace(string(got.body)))}
 	}
 	return c.unexpected(got.status, http.MethodGet, "/readyz")
 }
@@ -160,14 +169,14 @@ func (c *Client) refusal(got response, method, path string) error {
 	if json.Unmarshal(got.body, &said) != nil || said.Error == "" {
 		return c.unexpected(got.status, method, path)
 	}
-	return errors.New(printableLines(append([]string{said.Error}, said.Problems...)...))
+	return errors.New(PrintableLines(append([]string{said.Error}, said.Problems...)...))
 }
 
-// printableLines makes lines safe for a terminal.
-func printableLines(text ...string) string {
+// PrintableLines makes lines safe for a terminal.
+func PrintableLines(text ...string) string {
 	lines := strings.Split(strings.Join(text, "\n"), "\n")
 	for i := range lines {
-		lines[i] = printable(lines[i])
+		lines[i] = Printable(lines[i])
 	}
 	return strings.Join(lines, "\n")
 }
@@ -237,4 +246,17 @@ func dialable(addr string) string {
 		host = "::1"
 	}
 	return net.JoinHostPort(host, port)
+}
+
+// Printable replaces control characters, which could change a terminal.
+func Printable(s string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsPrint(r):
+			return r
+		case unicode.IsSpace(r):
+			return ' '
+		}
+		return '?'
+	}, s)
 }

@@ -14,6 +14,14 @@ const stopInterval = 200 * time.Millisecond
 // UnansweredError is returned if no mqedge answers, or one that does not know the call. A signal may reach the process all the same.
 type UnansweredError struct{ error }
 
+func (s *Server) upgrade(w http.ResponseWriter, r *http.Request) {
+	if err := s.o.Control.Upgrade(r.Context()); err != nil {
+		fail(w, http.StatusConflict, err.Error())
+		return
+	}
+	answer(w, http.StatusOK, map[string]bool{"upgrading": true})
+}
+
 func (s *Server) reopen(w http.ResponseWriter, r *http.Request) {
 	if err := s.o.Control.Reopen(r.Context()); err != nil {
 		fail(w, http.StatusConflict, err.Error())
@@ -44,11 +52,14 @@ func (c *Client) command(ctx context.Context, path string) error {
 	return nil
 }
 
+// Upgrade makes the process start its program again. It does not wait for the result, which the status has.
+func (c *Client) Upgrade(ctx context.Context) error { return c.command(ctx, "/api/v1/upgrade") }
+
 // Reopen makes the process open its log files again. After an error it still writes to the old ones.
 func (c *Client) Reopen(ctx context.Context) error { return c.command(ctx, "/api/v1/reopen") }
 
-// Stop makes the process drain, and waits until it has ended. It calls progress with each new text about that.
-func (c *Client) Stop(ctx context.Context, progress func(text string)) error {
+// Stop makes the process drain, and waits until it has ended. It calls progress whenever the number of connections changes.
+func (c *Client) Stop(ctx context.Context, progress func(connections int)) error {
 	before, err := c.Status(ctx)
 	if err != nil {
 		return err
@@ -56,7 +67,7 @@ func (c *Client) Stop(ctx context.Context, progress func(text string)) error {
 	if err := c.command(ctx, "/api/v1/stop"); err != nil {
 		return err
 	}
-	latest := ""
+	latest := -1
 	for {
 		select {
 		case <-ctx.Done():
@@ -71,9 +82,9 @@ func (c *Client) Stop(ctx context.Context, progress func(text string)) error {
 		for _, l := range s.Listeners {
 			n += l.Active
 		}
-		if text := "draining: " + connections(n); err == nil && text != latest {
-			latest = text
-			progress(text)
+		if err == nil && n != latest {
+			latest = n
+			progress(n)
 		}
 	}
 }

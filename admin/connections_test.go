@@ -115,3 +115,14 @@ func TestTheClientListsAndKicksByTheBytesOfAnID(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+func TestAWrongQueryForRefusedClientsSaysWhatToWrite(t *testing.T) {
+	addr := serve(t, &process{}, loopback, "")
+	for query, want := range map[string]string{
+		"address=dev-7": "write an address or a network", "since=10": "write for example 10m", "since=-1m": "write for example 10m", "limit=0": "write a number",
+	} {
+		if got := ask(t, http.MethodGet, addr, "/api/v1/refused?"+query); got.status != http.StatusBadRequest || !strings.Contains(got.body, want) {
+			t.Errorf("%s: %d %s", query, got.status, got.body)
+		}
+	}
+}

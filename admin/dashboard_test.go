@@ -1,9 +1,7 @@
-package admin
+package admin_test
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -16,8 +14,9 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
-	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
@@ -49,16 +48,16 @@ func TestTheDashboard(t *testing.T) {
 }
 
 // watch serves a scene and opens the page.
-func watch(t *testing.T, b *browser, s *scene, before ...chromedp.Action[chromedp.Void]) (p *tab, addr string) {
+func watch(t *testing.T, b *browser, s *admintest.Scene, before ...chromedp.Action[chromedp.Void]) (p *tab, addr string) {
 	t.Helper()
-	addr = serve(t, s, loopback, "")
+	addr = s.Serve(t, admintest.Loopback, "")
 	p = b.open(t, "http://"+addr+"/", before...)
 	p.until(`document.querySelector("#updated").textContent`)
 	return p, addr
 }
 
 func showsAll(t *testing.T, b *browser) {
-	p, addr := watch(t, b, busy(), screen(1440, 900, false))
+	p, addr := watch(t, b, admintest.Busy(), screen(1440, 900, false))
 	for _, text := range []string{
 		"ready", "1.2.3", "mqtts", "0.0.0.0:8884, [::]:8884", "48,210", "mqtt + TLS", "tls: unknown certificate authority",
 		"10.0.0.11:1883", "17,002", "drained by hand", "3 failures in 10s", "answers after 610 ms", "3 of 6 endpoints in use",
@@ -89,25 +88,25 @@ func showsAll(t *testing.T, b *browser) {
 }
 
 func showsChanges(t *testing.T, b *browser) {
-	s := busy()
+	s := admintest.Busy()
 	p, _ := watch(t, b, s)
 	p.says("10.0.0.11:1883")
-	s.endpoint("10.0.0.11:1883", func(e *Endpoint) { e.Up, e.Reason = false, "check failed: it went away" })
-	s.happened("warn", "endpoint is out of use", "upstream", "emqx", "endpoint", "10.0.0.11:1883", "reason", "check failed: it went away")
+	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = false, "check failed: it went away" })
+	s.Happened("warn", "endpoint is out of use", "upstream", "emqx", "endpoint", "10.0.0.11:1883", "reason", "check failed: it went away")
 	const row = `[...document.querySelectorAll("tbody tr")].find((r) => r.children[0].textContent === "10.0.0.11:1883")`
 	p.until(row + `.children[1].textContent === "✕downcheck failed: it went away"`)
 	p.until(`document.querySelector("#live").textContent === "warning: endpoint is out of use emqx 10.0.0.11:1883"`)
 	p.until(`document.querySelector("#event-list li").textContent.includes("it went away")`)
 	p.until(`document.querySelector("#problems").textContent.includes("10.0.0.11:1883 of emqx is down")`)
-	s.locked(func() { s.now.Upstreams[0].Endpoints[0].ConnectsTotal += 50 }) // in the two seconds to the next answer
-	s.endpoint("10.0.0.11:1883", func(e *Endpoint) { e.Up, e.Reason = true, "" })
+	s.Locked(func() { s.Now.Upstreams[0].Endpoints[0].ConnectsTotal += 50 }) // in the two seconds to the next answer
+	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = true, "" })
 	p.until(row + `.children[1].textContent === "●up"`)
 	p.until(`!document.querySelector("#problems").textContent.includes("10.0.0.11:1883")`)
 	p.clean()
 }
 
 func drains(t *testing.T, b *browser) {
-	s := busy()
+	s := admintest.Busy()
 	p, _ := watch(t, b, s)
 	const dialog = `document.querySelector("#drain-dialog")`
 	p.press("Drain 10.0.0.11:1883 of emqx")
@@ -146,15 +145,15 @@ func drains(t *testing.T, b *browser) {
 	p.press("Drain 10.0.0.13:1883 of emqx")
 	p.says("No other endpoint of this upstream is in use")
 	want := []string{"drain over 1m30s emqx 10.0.0.11:1883", "enable emqx 10.0.0.11:1883", "drain keep emqx 10.0.0.12:1883", "drain emqx 10.0.0.11:1883"}
-	if got := s.calls(); !slices.Equal(got, want) {
+	if got := s.Calls(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	p.clean()
 }
 
 func reloads(t *testing.T, b *browser) {
-	s := busy()
-	s.reloadErr = fmt.Errorf("a.yaml:1:2: log: wrong\na.yaml:3:4: drain: wrong")
+	s := admintest.Busy()
+	s.Refusal = fmt.Errorf("a.yaml:1:2: log: wrong\na.yaml:3:4: drain: wrong")
 	p, _ := watch(t, b, s)
 	p.press("Reload…")
 	p.press("Reload")
@@ -168,8 +167,8 @@ func takesToken(t *testing.T, b *browser) {
 	if err := os.WriteFile(file, []byte("s3cret\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := busy()
-	p := b.open(t, "http://"+serve(t, s, anywhere, file)+"/")
+	s := admintest.Busy()
+	p := b.open(t, "http://"+s.Serve(t, admintest.Anywhere, file)+"/")
 	p.says("read-only")
 	const drainButtons = `document.querySelectorAll("td.action button").length`
 	if value[int](p, drainButtons) != 0 {
@@ -188,7 +187,7 @@ func takesToken(t *testing.T, b *browser) {
 	p.press("Drain 10.0.0.11:1883 of emqx")
 	p.press("Drain and move 17,002")
 	p.until(`!document.querySelector("#drain-dialog").open`)
-	if got := s.calls(); !slices.Equal(got, []string{"drain emqx 10.0.0.11:1883"}) {
+	if got := s.Calls(); !slices.Equal(got, []string{"drain emqx 10.0.0.11:1883"}) {
 		t.Errorf("got %q", got)
 	}
 	if kept := value[string](p, `sessionStorage.getItem("mqedge-token") + "," + localStorage.length + "," + document.cookie`); kept != "s3cret,0," {
@@ -204,7 +203,7 @@ func takesToken(t *testing.T, b *browser) {
 }
 
 func isReadOnly(t *testing.T, b *browser) {
-	p := b.open(t, "http://"+serve(t, busy(), anywhere, "")+"/")
+	p := b.open(t, "http://"+admintest.Busy().Serve(t, admintest.Anywhere, "")+"/")
 	p.says("read-only: no admin.token_file")
 	if n := value[int](p, `[...document.querySelectorAll("header button, td.action button")].filter((b) => b.checkVisibility()).length`); n != 0 {
 		t.Errorf("%d buttons", n)
@@ -214,8 +213,8 @@ func isReadOnly(t *testing.T, b *browser) {
 
 func showsText(t *testing.T, b *browser) {
 	const evil = `<img src=x onerror="document.title='owned'"><script>document.title='owned'</script>`
-	s := busy()
-	for _, u := range s.now.Upstreams {
+	s := admintest.Busy()
+	for _, u := range s.Now.Upstreams {
 		for i := range u.Endpoints {
 			u.Endpoints[i].Up, u.Endpoints[i].Reason = false, evil+u.Endpoints[i].Address
 		}
@@ -224,13 +223,13 @@ func showsText(t *testing.T, b *browser) {
 			u.ExHook.Drift = []exhook.DriftStatus{{Node: evil, Unknown: []string{evil}}}
 		}
 	}
-	s.now.Upstreams[0].Endpoints[0].Address = evil
-	s.now.Upstreams[0].Endpoints[0].Source = evil
-	s.now.Listeners[0].LastRefusal, s.now.Listeners[0].Name = evil, evil
-	s.now.Members[1].Host = evil
-	s.now.Certificates[0].Names, s.now.Certificates[0].Error, s.now.Certificates[0].CertFile = []string{evil}, evil, evil
-	s.notReady = evil
-	s.happened("error", evil, evil, evil, "upstream", evil)
+	s.Now.Upstreams[0].Endpoints[0].Address = evil
+	s.Now.Upstreams[0].Endpoints[0].Source = evil
+	s.Now.Listeners[0].LastRefusal, s.Now.Listeners[0].Name = evil, evil
+	s.Now.Members[1].Host = evil
+	s.Now.Certificates[0].Names, s.Now.Certificates[0].Error, s.Now.Certificates[0].CertFile = []string{evil}, evil, evil
+	s.NotReady = evil
+	s.Happened("error", evil, evil, evil, "upstream", evil)
 	p, _ := watch(t, b, s)
 	p.says("not ready: " + evil)
 	p.happensLater(s, evil)
@@ -250,15 +249,15 @@ func showsText(t *testing.T, b *browser) {
 }
 
 // happensLater waits until an event that comes while the page is watched has been announced.
-func (p *tab) happensLater(s *scene, text string) {
+func (p *tab) happensLater(s *admintest.Scene, text string) {
 	p.t.Helper()
-	s.happened("warn", text, "endpoint", text)
+	s.Happened("warn", text, "endpoint", text)
 	p.until(`document.querySelector("#live").textContent.includes("<script>")`)
 }
 
 func resistsOthers(t *testing.T, b *browser) {
-	s := busy()
-	addr := serve(t, s, loopback, "")
+	s := admintest.Busy()
+	addr := s.Serve(t, admintest.Loopback, "")
 	_, port, _ := net.SplitHostPort(addr)
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
@@ -287,22 +286,22 @@ func resistsOthers(t *testing.T, b *browser) {
 	if got := post(rebound, drain, "same-origin"); got != "403" {
 		t.Errorf("a name that was made to lead here: %s", got)
 	}
-	if got := s.calls(); len(got) > 0 {
+	if got := s.Calls(); len(got) > 0 {
 		t.Errorf("done: %q", got)
 	}
 }
 
 func recovers(t *testing.T, b *browser) {
-	first, second := busy(), busy()
-	second.list = journal.EventList{}
-	second.happened("info", "a new life")
-	second.now.Listeners[0].Name = "renamed"
-	l, err := net.Listen("tcp", loopback)
+	first, second := admintest.Busy(), admintest.Busy()
+	second.List = journal.EventList{}
+	second.Happened("info", "a new life")
+	second.Now.Listeners[0].Name = "renamed"
+	l, err := net.Listen("tcp", admintest.Loopback)
 	if err != nil {
 		t.Fatal(err)
 	}
 	addr := l.Addr().String()
-	stop := run(t, first, l, noon)
+	stop := first.Run(t, l, noon)
 	p := b.open(t, "http://"+addr+"/")
 	p.says("endpoint drained by hand")
 	stop()
@@ -313,7 +312,7 @@ func recovers(t *testing.T, b *browser) {
 	if l, err = net.Listen("tcp", addr); err != nil {
 		t.Fatal(err)
 	}
-	stop = run(t, second, l, noon.Add(time.Hour))
+	stop = second.Run(t, l, noon.Add(time.Hour))
 	defer stop()
 	p.says("a new life")
 	p.until(`!document.body.classList.contains("stale") && document.querySelector("#away").hidden && !document.body.innerText.includes("endpoint drained by hand")`)
@@ -322,23 +321,8 @@ func recovers(t *testing.T, b *browser) {
 	p.clean()
 }
 
-// run serves a scene on l until stop is called.
-func run(t *testing.T, s *scene, l net.Listener, started time.Time) (stop func()) {
-	t.Helper()
-	server := New(Options{Source: s, Control: s, Gatherer: prometheus.NewRegistry(), Logger: slog.New(slog.DiscardHandler), Version: Version{Version: "1.2.3", Started: started}})
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- server.Serve(ctx, l) }()
-	return func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("Serve: %v", err)
-		}
-	}
-}
-
 func filters(t *testing.T, b *browser) {
-	s := many(500)
+	s := admintest.Many(500)
 	p, _ := watch(t, b, s, screen(1280, 800, false))
 	p.says("450 of 500 endpoints in use")
 	rows := func(n int) string {
@@ -372,8 +356,8 @@ func filters(t *testing.T, b *browser) {
 }
 
 func saysWhoHasNoHooks(t *testing.T, b *browser) {
-	s := busy()
-	hooks := s.now.Upstreams[1].ExHook
+	s := admintest.Busy()
+	hooks := s.Now.Upstreams[1].ExHook
 	hooks.Drift = []exhook.DriftStatus{}
 	hooks.Nodes[0].Hooks, hooks.Nodes[0].Reason = "missing", "no provider answered"
 	hooks.Nodes[1].Hooks, hooks.Nodes[1].Reason = "partial", "it loaded them before they were known of 10.0.0.22:9000"
@@ -381,7 +365,7 @@ func saysWhoHasNoHooks(t *testing.T, b *browser) {
 	p.says("emqx@10.0.0.11 runs without the hooks of hooks and may accept every client")
 	p.says("It may accept every client: no provider answered")
 	p.says("emqx@10.0.0.12 may not call all hooks of hooks")
-	s.locked(func() {
+	s.Locked(func() {
 		for i := range hooks.Nodes {
 			hooks.Nodes[i].Hooks, hooks.Nodes[i].Reason = "loaded", ""
 		}
@@ -391,20 +375,22 @@ func saysWhoHasNoHooks(t *testing.T, b *browser) {
 }
 
 func saysNothingIsThere(t *testing.T, b *browser) {
-	s := &scene{process: process{config: "drain: {over: 30s}\n"}}
-	s.now.Members = busy().now.Members[:2]
-	s.samples = journal.History{Seconds: 2, Last: 9, Time: time.Now()}
+	s := &admintest.Scene{}
+	s.Now.Members = admintest.Busy().Now.Members[:2]
+	s.Samples = journal.History{Seconds: 2, Last: 9, Time: time.Now()}
 	p, _ := watch(t, b, s)
 	for _, text := range []string{"An agent only announces", "No upstreams are configured", "Nothing has happened yet", "No certificates are in use", "Nothing needs attention", "node-11"} {
 		p.says(text)
 	}
 	p.until(`document.querySelector("#plots-section").hidden`)
-	s.locked(func() { s.now.Upstreams = []Upstream{{Name: "learns", Protocol: "mqtt", Endpoints: []Endpoint{}}} })
+	s.Locked(func() {
+		s.Now.Upstreams = []admin.Upstream{{Name: "learns", Protocol: "mqtt", Endpoints: []admin.Endpoint{}}}
+	})
 	p.says("No endpoints yet")
-	s.locked(func() {
-		s.now.Upstreams = []Upstream{{Name: "hooks", Protocol: "grpc", ExHook: &exhook.Status{
+	s.Locked(func() {
+		s.Now.Upstreams = []admin.Upstream{{Name: "hooks", Protocol: "grpc", ExHook: &exhook.Status{
 			Nodes: []exhook.NodeStatus{}, Hooks: []exhook.HookStatus{}, Drift: []exhook.DriftStatus{},
-		}, Endpoints: []Endpoint{{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.21:9000"}, Provider: &exhook.ProviderStatus{}}}}}
+		}, Endpoints: []admin.Endpoint{{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.21:9000"}, Provider: &exhook.ProviderStatus{}}}}}
 	})
 	p.says("No EMQX node has called yet")
 	p.says("No hook has been called")
@@ -412,7 +398,7 @@ func saysNothingIsThere(t *testing.T, b *browser) {
 }
 
 func fits(t *testing.T, b *browser) {
-	for name, s := range map[string]*scene{"phone": busy(), "phone-many": many(60)} {
+	for name, s := range map[string]*admintest.Scene{"phone": admintest.Busy(), "phone-many": admintest.Many(60)} {
 		p, _ := watch(t, b, s, screen(360, 740, true))
 		p.until(`document.querySelectorAll("#pools tbody tr").length > 5`)
 		const wide = `[...document.querySelectorAll("body *")].filter((e) => e.getBoundingClientRect().right > 361 && !e.closest(".scroll") && !e.closest(".unseen") && !e.closest(".skip")).map((e) => e.outerHTML.slice(0, 80)).join("\n")`

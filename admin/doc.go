@@ -1,11 +1,11 @@
 // Package admin is the HTTP address for operators and their tools, and the client of it that the command line uses.
 //
 // A request is routed by its path (routes.go). If it changes something, it must be allowed (guard.go). The answer is a snapshot of a
-// [Source] or the result of a [Control]. [Client] sends such requests, and [Render] prints the status on one screen.
+// [Source] or the result of a [Control]. [Client] sends such requests.
 //
 // On loopback every local process may change things, unless a token file is configured. Beyond loopback this needs the token. Health,
 // metrics and the API for reading are open to all who reach the address.
 //
 // The answers are the snapshot types of the packages that own the state, joined in types.go. A field that is added to one of them is in
-// the API; what a person should see of it is one more cell in status.go, topscreen.go or the dashboard's files in ui.
+// the API; what a person should see of it is one more cell in package terminal, or in the dashboard's files in ui.
 package admin

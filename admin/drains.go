@@ -84,7 +84,7 @@ func addressOf(upstreams []Upstream, upstream, endpoint string) (address, missin
 		if e.Address == endpoint {
 			return endpoint, ""
 		}
-		all = append(all, e.label())
+		all = append(all, e.Label())
 		if e.Name == endpoint && endpoint != "" {
 			named = append(named, e.Address)
 		}
@@ -99,8 +99,8 @@ func addressOf(upstreams []Upstream, upstream, endpoint string) (address, missin
 		strings.Join(named, " or "), endpoint)
 }
 
-// label returns the name and the address.
-func (e *Endpoint) label() string { return strings.TrimSpace(e.Name + " " + e.Address) }
+// Label returns the name and the address.
+func (e *Endpoint) Label() string { return strings.TrimSpace(e.Name + " " + e.Address) }
 
 // HostDrain is what a drain of a host, or its end, has changed.
 type HostDrain struct {

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/cluster"
 )
 
@@ -48,8 +47,9 @@ func TestAnUpstreamIsRebalanced(t *testing.T) {
 }
 
 func TestANameOfSeveralEndpointsIsNotTakenForOne(t *testing.T) {
-	upstreams := []Upstream{{Name: "emqx", Endpoints: endpoints([]balancer.EndpointStatus{{Address: "10.0.0.1:1883", Name: "a"}, {Address: "[fd00::1]:1883", Name: "a"}})}}
-	if address, missing := addressOf(upstreams, "emqx", "a"); address != "a" || !strings.Contains(missing, "10.0.0.1:1883 or [fd00::1]:1883") {
+	upstreams := (&process{}).Upstreams()
+	upstreams[0].Endpoints[0].Name, upstreams[0].Endpoints[1].Name = "a", "a"
+	if address, missing := addressOf(upstreams, "emqx", "a"); address != "a" || !strings.Contains(missing, "10.0.0.1:1883 or [::1]:1883") {
 		t.Errorf("%s, %s", address, missing)
 	}
 }

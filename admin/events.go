@@ -1,14 +1,9 @@
 package admin
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"io"
 	"net/http"
 	"strconv"
-	"strings"
-	"time"
 
 	"github.com/mqedge/mqedge/edge/journal"
 )
@@ -39,32 +34,4 @@ func (c *Client) Events(ctx context.Context, since uint64) (journal.EventList, e
 	var list journal.EventList
 	err := c.call(ctx, http.MethodGet, "/api/v1/events?since="+strconv.FormatUint(since, 10), &list)
 	return list, err
-}
-
-// RenderEvents writes events, one a line if it fits into the given width; 0 means 80 columns.
-func RenderEvents(w io.Writer, list journal.EventList, width int) error {
-	p := page{width: cmp.Or(max(width, 0), defaultWidth)}
-	for _, e := range list.Events {
-		p.hanging(e.Time.Local().Format(time.DateTime)+"  "+levelName(e.Level)+gap, eventText(e))
-	}
-	if len(list.Events) == 0 {
-		p.line(0, "nothing yet")
-	}
-	_, err := io.WriteString(w, p.text.String())
-	return err
-}
-
-// levelName has the same width for all levels.
-func levelName(level string) string { return fmt.Sprintf("%-5s", level) }
-
-func eventText(e journal.Event) string {
-	var text strings.Builder
-	text.WriteString(e.Text)
-	if e.Count > 1 {
-		fmt.Fprintf(&text, " (%d times)", e.Count)
-	}
-	for _, a := range e.Attributes {
-		text.WriteString(" " + a.Name + "=" + a.Value)
-	}
-	return text.String()
 }

@@ -81,3 +81,10 @@ func TestServeReportsAListenerThatFails(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestAnUpgradeThatCannotBeginIsAConflict(t *testing.T) {
+	addr := serve(t, &process{refusal: errors.New("an upgrade is under way already")}, loopback, "")
+	if got := ask(t, http.MethodPost, addr, "/api/v1/upgrade"); got.status != http.StatusConflict {
+		t.Errorf("%d %s", got.status, got.body)
+	}
+}

@@ -1,4 +1,4 @@
-package admin
+package admin_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/chromedp/cdproto/accessibility"
 	"github.com/chromedp/cdproto/cdp"
+
+	"github.com/mqedge/mqedge/admin/admintest"
 )
 
 // contrast lists all text that stands out less than 4.5:1 from what is behind it (WCAG 2.2, 1.4.3).
@@ -42,7 +44,7 @@ const contrast = `(() => {
 func canBeRead(t *testing.T, b *browser) {
 	var backgrounds []string
 	for _, colours := range []string{"light", "dark"} {
-		p, _ := watch(t, b, busy(), screen(1440, 900, false), scheme(colours))
+		p, _ := watch(t, b, admintest.Busy(), screen(1440, 900, false), scheme(colours))
 		p.says("10.0.0.11:1883")
 		for _, dialog := range []string{"", "drain-dialog", "confirm-dialog", "token-dialog"} {
 			if dialog != "" {
@@ -71,7 +73,7 @@ func canBeRead(t *testing.T, b *browser) {
 }
 
 func hasNames(t *testing.T, b *browser) {
-	p, _ := watch(t, b, busy(), screen(1440, 900, false))
+	p, _ := watch(t, b, admintest.Busy(), screen(1440, 900, false))
 	p.says("10.0.0.11:1883")
 	roles := make(map[string]int)
 	check := func() {

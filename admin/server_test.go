@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"io"
 	"iter"
 	"log/slog"
@@ -31,6 +32,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
+var update = flag.Bool("update", false, "write the golden files")
+
+var noon = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
+
 // process is what a Server reads and changes in these tests.
 type process struct {
 	mu        sync.Mutex
@@ -54,7 +59,10 @@ func (p *process) Listeners() []Listener {
 
 func (p *process) Upstreams() []Upstream {
 	return []Upstream{
-		{Name: "emqx", Protocol: "mqtt", Endpoints: endpoints([]balancer.EndpointStatus{{Address: "10.0.0.1:1883", Weight: 1, Source: "static", Up: true}, {Address: "[::1]:1883", Name: "node2"}})},
+		{Name: "emqx", Protocol: "mqtt", Endpoints: []Endpoint{
+			{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.1:1883", Weight: 1, Source: "static", Up: true}},
+			{EndpointStatus: balancer.EndpointStatus{Address: "[::1]:1883", Name: "node2"}},
+		}},
 		{Name: "none", Protocol: "tcp"},
 	}
 }
@@ -115,13 +123,7 @@ func (p *process) Limits() limits.Usage {
 	return limits.Usage{Memory: 812 << 20, MemoryLimit: 4 << 30, Files: 102_950, FileLimit: 1 << 20}
 }
 
-func (p *process) Refused(f refused.Filter) []refused.Entry {
-	var h refused.History
-	for _, e := range exampleRefused().Refused {
-		h.Add(e)
-	}
-	return h.Find(f)
-}
+func (p *process) Refused(refused.Filter) []refused.Entry { return nil }
 
 func (p *process) Config() []byte { return []byte(p.config) }
 

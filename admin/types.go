@@ -79,19 +79,6 @@ type Listener struct {
 	Shares *migrate.Status `json:"shares,omitempty"` // of routes that have some
 }
 
-// byHand returns how the share of a route was set by hand, or nil.
-func (l *Listener) byHand(route, upstream string) *migrate.ByHand {
-	if l.Shares == nil {
-		return nil
-	}
-	for i, set := range l.Shares.ByHand {
-		if set.Route == route && set.Upstream == upstream {
-			return &l.Shares.ByHand[i]
-		}
-	}
-	return nil
-}
-
 // Upstream is one entry of /api/v1/upstreams.
 type Upstream struct {
 	Name      string         `json:"name"`

@@ -55,17 +55,3 @@ func TestAccessIsWhatAChangingCallWouldMeet(t *testing.T) {
 		}
 	}
 }
-
-func FuzzAnyKeysAreTakenAndLeaveTheScreenWhereItCanBe(f *testing.F) {
-	for _, keys := range []string{"jkq", "\x1b[A\x1b[5~", "\x1b", "ü\x1bO", "sssrp "} {
-		f.Add([]byte(keys), 7)
-	}
-	f.Fuzz(func(t *testing.T, keys []byte, furthest int) {
-		furthest = max(furthest%1000, 0)
-		var l look
-		l.press(keys, furthest)
-		if l.scroll < 0 || l.scroll > furthest || l.order < 0 || l.order >= orders {
-			t.Errorf("%+v", l)
-		}
-	})
-}

@@ -15,7 +15,7 @@ const module = "github.com/mqedge/mqedge/"
 // allowed is who may import whom. Code further down knows nothing of code
 // further up, and only edge, the command and the demo see the file format.
 var allowed = map[string][]string{
-	"cmd/mqedge":         {"admin", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/systemd", "edge/upgrade"},
+	"cmd/mqedge":         {"admin", "admin/terminal", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/systemd", "edge/upgrade"},
 	"demo":               {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/hooks", "discovery/gossip", "edge"},
 	"demo/broker":        {},
 	"demo/hooks":         {},
@@ -36,6 +36,8 @@ var allowed = map[string][]string{
 	"edge/upgrade":       {},
 	"edge/doctor":        {"balancer", "balancer/probe", "certs", "certs/acme", "configs", "discovery/announce", "discovery/docker", "edge/cgroup"},
 	"admin":              {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/cluster", "edge/journal", "edge/limits", "edge/migrate", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
+	"admin/admintest":    {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/journal", "edge/limits", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
+	"admin/terminal":     {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/migrate", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"exhook":             {"balancer", "exhook/grpcrelay", "exhook/hook"},
 	"exhook/carrier":     {"certs", "exhook", "exhook/grpcrelay", "proxy/relay"},
 	"exhook/hook":        {},

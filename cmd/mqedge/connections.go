@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 )
 
 // defaultConnections is the default of --limit.
@@ -47,7 +48,7 @@ Exit codes: 0 success, 1 no answer or, with --client-id, no such client.`,
 				case asJSON:
 					err = printJSON(cmd.OutOrStdout(), list)
 				case !missing:
-					err = admin.RenderConnections(cmd.OutOrStdout(), list, time.Now(), terminalWidth())
+					err = terminal.RenderConnections(cmd.OutOrStdout(), list, time.Now(), terminalWidth())
 				}
 				if missing && err == nil {
 					return fmt.Errorf("no client with the id %q is connected", filter.ClientID)

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 )
 
 func newEvents() *cobra.Command {
@@ -27,7 +28,7 @@ of its log from level info on, without repetitions.`,
 				if asJSON {
 					return printJSON(cmd.OutOrStdout(), list)
 				}
-				return admin.RenderEvents(cmd.OutOrStdout(), list, terminalWidth())
+				return terminal.RenderEvents(cmd.OutOrStdout(), list, terminalWidth())
 			})
 		},
 	}

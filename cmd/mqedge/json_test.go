@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/doctor"
@@ -34,7 +35,7 @@ func printed() []struct {
 		value   any
 	}{
 		{"status", admin.Status{}},
-		{"top", admin.TopReport{}},
+		{"top", terminal.TopReport{}},
 		{"events", journal.EventList{}},
 		{"connections", admin.ConnectionList{}},
 		{"refused", admin.RefusedList{}},

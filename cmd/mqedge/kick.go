@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 )
 
 func newKick() *cobra.Command {
@@ -83,7 +84,7 @@ func (k kick) show(ctx context.Context, c *admin.Client, out io.Writer) error {
 	if k.asJSON {
 		return printJSON(out, list)
 	}
-	return admin.RenderBlocked(out, list, time.Now(), terminalWidth())
+	return terminal.RenderBlocked(out, list, time.Now(), terminalWidth())
 }
 
 func (k kick) run(ctx context.Context, c *admin.Client, out io.Writer, id string) error {

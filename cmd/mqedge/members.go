@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 )
 
 func newMembers() *cobra.Command {
@@ -26,7 +27,7 @@ func newMembers() *cobra.Command {
 				if asJSON {
 					return printJSON(cmd.OutOrStdout(), members)
 				}
-				return admin.RenderMembers(cmd.OutOrStdout(), members, time.Now(), terminalWidth())
+				return terminal.RenderMembers(cmd.OutOrStdout(), members, time.Now(), terminalWidth())
 			})
 		},
 	}

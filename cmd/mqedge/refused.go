@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 )
 
 func newRefused() *cobra.Command {
@@ -39,7 +40,7 @@ reason are one entry.`,
 				if asJSON {
 					return printJSON(cmd.OutOrStdout(), list)
 				}
-				return admin.RenderRefused(cmd.OutOrStdout(), list, time.Now(), terminalWidth())
+				return terminal.RenderRefused(cmd.OutOrStdout(), list, time.Now(), terminalWidth())
 			})
 		},
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 )
 
 func newRoute() *cobra.Command {
@@ -47,13 +48,13 @@ file is the one in the file.`,
 						}
 						return printJSON(cmd.OutOrStdout(), admin.RoutesOf(l))
 					}
-					return admin.RenderRoutes(cmd.OutOrStdout(), s, args[0], terminalWidth())
+					return terminal.RenderRoutes(cmd.OutOrStdout(), s, args[0], terminalWidth())
 				}
 				result, err := c.SetShare(ctx, args[0], args[1], args[2], local)
 				if err != nil {
 					return err
 				}
-				_, err = fmt.Fprintln(cmd.OutOrStdout(), result)
+				_, err = fmt.Fprintln(cmd.OutOrStdout(), terminal.Rerouted(result))
 				return err
 			})
 		},

@@ -49,7 +49,7 @@ Exit codes: 0 ended, 1 no answer.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.askOrSignal("TERM", func(ctx context.Context, c *admin.Client) error {
-				err := c.Stop(ctx, func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
+				err := c.Stop(ctx, func(n int) { fmt.Fprintln(cmd.ErrOrStderr(), "draining:", count(n, "connection")) })
 				if err != nil {
 					return err
 				}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 	"github.com/mqedge/mqedge/configs"
 )
 
@@ -73,7 +74,7 @@ func newStatus() *cobra.Command {
 				if asJSON {
 					return printJSON(cmd.OutOrStdout(), s)
 				}
-				return admin.Render(cmd.OutOrStdout(), s, terminalWidth())
+				return terminal.Render(cmd.OutOrStdout(), s, terminalWidth())
 			})
 		},
 	}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 )
 
 // minInterval limits how often top contacts mqedge.
@@ -41,9 +42,9 @@ exits, and with --json always. If the environment variable NO_COLOR is set, it u
 				return fmt.Errorf("--interval %v: the minimum is %v", interval, minInterval)
 			}
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
-				o := admin.TopOptions{Client: c, Out: cmd.OutOrStdout(), Interval: interval}
+				o := terminal.TopOptions{Client: c, Out: cmd.OutOrStdout(), Interval: interval}
 				if asJSON {
-					report, err := admin.TopRates(ctx, o)
+					report, err := terminal.TopRates(ctx, o)
 					if err != nil {
 						return err
 					}
@@ -51,7 +52,7 @@ exits, and with --json always. If the environment variable NO_COLOR is set, it u
 				}
 				in, out := int(os.Stdin.Fd()), int(os.Stdout.Fd())
 				if !term.IsTerminal(out) || !term.IsTerminal(in) || os.Getenv("TERM") == "dumb" {
-					return admin.TopOnce(ctx, o, terminalWidth())
+					return terminal.TopOnce(ctx, o, terminalWidth())
 				}
 				o.Colour = os.Getenv("NO_COLOR") == ""
 				return topOnTerminal(ctx, o, in, out)
@@ -65,7 +66,7 @@ exits, and with --json always. If the environment variable NO_COLOR is set, it u
 }
 
 // topOnTerminal puts the terminal into raw mode while top runs.
-func topOnTerminal(ctx context.Context, o admin.TopOptions, in, out int) (err error) {
+func topOnTerminal(ctx context.Context, o terminal.TopOptions, in, out int) (err error) {
 	before, err := term.MakeRaw(in)
 	if err != nil {
 		return fmt.Errorf("the terminal cannot be used: %w", err)
@@ -102,5 +103,5 @@ func topOnTerminal(ctx context.Context, o admin.TopOptions, in, out int) (err er
 			keys <- buf[:n]
 		}
 	}()
-	return admin.Top(ctx, o)
+	return terminal.Top(ctx, o)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
 )
 
 func newUpgrade() *cobra.Command {
@@ -24,7 +25,7 @@ continues.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.askOrSignal("USR2", func(ctx context.Context, c *admin.Client) error {
-				result, err := c.Upgrade(ctx, func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
+				result, err := terminal.Upgrade(ctx, c, func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
 				if err != nil {
 					return err
 				}

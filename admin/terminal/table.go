@@ -1,9 +1,10 @@
-package admin
+package terminal
 
 import (
 	"slices"
 	"strings"
-	"unicode"
+
+	"github.com/mqedge/mqedge/admin"
 )
 
 const (
@@ -35,7 +36,7 @@ func (p *page) table(rows []row) {
 	}
 	for _, r := range rows {
 		for i := range r.cells {
-			r.cells[i] = printable(r.cells[i])
+			r.cells[i] = admin.Printable(r.cells[i])
 			widths[i] = max(widths[i], columns(r.cells[i]))
 		}
 	}
@@ -58,7 +59,7 @@ func (p *page) table(rows []row) {
 			}
 			line.WriteString(cell + pad)
 		}
-		p.noted(strings.TrimRight(line.String(), " "), printable(r.note), r.style)
+		p.noted(strings.TrimRight(line.String(), " "), admin.Printable(r.note), r.style)
 	}
 }
 
@@ -84,9 +85,9 @@ func (p *page) line(indent int, text string) { p.hanging(strings.Repeat(" ", ind
 
 // hanging writes text behind a head and breaks it between words. Later lines begin under the text.
 func (p *page) hanging(head, text string) {
-	head = printable(head)
+	head = admin.Printable(head)
 	indent := columns(head)
-	for _, line := range broken(printable(text), max(p.width-indent, 20)) {
+	for _, line := range broken(admin.Printable(text), max(p.width-indent, 20)) {
 		p.text.WriteString(head + line + "\n")
 		head = strings.Repeat(" ", indent)
 	}
@@ -109,19 +110,6 @@ func broken(text string, room int) []string {
 		used += n
 	}
 	return lines
-}
-
-// printable replaces control characters, which could change a terminal.
-func printable(s string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case unicode.IsPrint(r):
-			return r
-		case unicode.IsSpace(r):
-			return ' '
-		}
-		return '?'
-	}, s)
 }
 
 func sum(widths []int) int {

@@ -1,4 +1,4 @@
-package admin
+package terminal
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
 )
@@ -17,7 +18,7 @@ const historySamples = 300
 
 // top is the state of `mqedge top`: the latest answers and what follows from earlier ones.
 type top struct {
-	status    Status
+	status    admin.Status
 	rates     map[string]float64 // a second, by endpointKey and hookKey; none before the second answer
 	listeners map[string]journal.ListenerHistory
 	upstreams map[string]journal.UpstreamHistory
@@ -29,7 +30,7 @@ type top struct {
 }
 
 // ask gets new answers. After an error it keeps the earlier ones.
-func (t *top) ask(ctx context.Context, c *Client) error {
+func (t *top) ask(ctx context.Context, c *admin.Client) error {
 	s, err := c.Status(ctx)
 	if err == nil && !s.Version.Started.Equal(t.status.Version.Started) {
 		*t = top{} // another process
@@ -50,7 +51,7 @@ func (t *top) ask(ctx context.Context, c *Client) error {
 	return err
 }
 
-func (t *top) update(s Status, h journal.History, e journal.EventList) {
+func (t *top) update(s admin.Status, h journal.History, e journal.EventList) {
 	before := t.status
 	t.status = s
 	t.rates = make(map[string]float64)
@@ -73,7 +74,7 @@ func (t *top) update(s Status, h journal.History, e journal.EventList) {
 }
 
 // counters are those whose rates are shown, by endpointKey and hookKey.
-func counters(s Status) map[string]uint64 {
+func counters(s admin.Status) map[string]uint64 {
 	out := make(map[string]uint64)
 	for _, u := range s.Upstreams {
 		for _, e := range u.Endpoints {
@@ -91,8 +92,12 @@ func counters(s Status) map[string]uint64 {
 	return out
 }
 
-func endpointKey(u Upstream, e Endpoint) string      { return "endpoint\x00" + u.Name + "\x00" + e.Address }
-func hookKey(u Upstream, h exhook.HookStatus) string { return "hook\x00" + u.Name + "\x00" + h.Name }
+func endpointKey(u admin.Upstream, e admin.Endpoint) string {
+	return "endpoint\x00" + u.Name + "\x00" + e.Address
+}
+func hookKey(u admin.Upstream, h exhook.HookStatus) string {
+	return "hook\x00" + u.Name + "\x00" + h.Name
+}
 
 // addSamples appends the new samples to the series.
 func (t *top) addSamples(h journal.History) {
@@ -198,9 +203,9 @@ const (
 var orderNames = [orders]string{"state", "address", "active", "rate", "failures"}
 
 // inOrder sorts the endpoints of an upstream, the largest numbers first.
-func (t *top) inOrder(u Upstream, order int, reverse bool) []Endpoint {
+func (t *top) inOrder(u admin.Upstream, order int, reverse bool) []admin.Endpoint {
 	list := slices.Clone(u.Endpoints)
-	slices.SortStableFunc(list, func(a, b Endpoint) int {
+	slices.SortStableFunc(list, func(a, b admin.Endpoint) int {
 		c := 0
 		switch order {
 		case byState:
@@ -222,18 +227,18 @@ func (t *top) inOrder(u Upstream, order int, reverse bool) []Endpoint {
 }
 
 // rank puts the worst first.
-func rank(e Endpoint) int {
+func rank(e admin.Endpoint) int {
 	return slices.Index([]string{"down", "ejected", "draining", "up"}, e.State())
 }
 
-func load(e Endpoint) int64 {
+func load(e admin.Endpoint) int64 {
 	if e.Provider != nil {
 		return int64(e.Provider.InFlight)
 	}
 	return e.Connections
 }
 
-func failures(e Endpoint) uint64 {
+func failures(e admin.Endpoint) uint64 {
 	if e.Provider != nil {
 		return e.Provider.Failures
 	}
@@ -241,7 +246,7 @@ func failures(e Endpoint) uint64 {
 }
 
 // answerTime is that of calls or of CONNACK, in seconds.
-func answerTime(e Endpoint) float64 {
+func answerTime(e admin.Endpoint) float64 {
 	if e.Provider != nil {
 		return e.Provider.Seconds
 	}

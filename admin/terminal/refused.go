@@ -1,4 +1,4 @@
-package admin
+package terminal
 
 import (
 	"fmt"
@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
 // RenderRefused writes clients that were not served as a table for a screen of the given width; 0 means 80 columns.
-func RenderRefused(w io.Writer, list RefusedList, now time.Time, width int) error {
+func RenderRefused(w io.Writer, list admin.RefusedList, now time.Time, width int) error {
 	if width <= 0 {
 		width = defaultWidth
 	}
@@ -50,7 +51,7 @@ func circumstances(e *refused.Entry) string {
 	return " (" + strings.Join(parts, ", ") + ")"
 }
 
-func countRefused(list RefusedList) string {
+func countRefused(list admin.RefusedList) string {
 	switch shown := len(list.Refused); {
 	case shown < list.Total:
 		return fmt.Sprintf("showing the latest %s of %s clients that were not served", grouped(shown), grouped(list.Total))

@@ -1,4 +1,4 @@
-package admin
+package terminal
 
 import (
 	"bytes"
@@ -18,28 +18,34 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/upgrade"
 )
 
+// patience bounds every wait for something that has to happen.
+const patience = 30 * time.Second
+
 // watched is what top knows after it asked a busy process twice.
 func watched() *top {
-	s := busyAt(noon)
+	s := admintest.BusyAt(noon)
+	src := s.Source()
 	t := &top{answered: noon}
-	status := func(at time.Time) Status {
-		return Status{
-			Version: Version{Version: "1.2.0", Started: noon.Add(-75 * time.Hour)}, Ready: true, Time: at,
-			Listeners: s.Listeners(), Upstreams: s.Upstreams(), Members: s.Members(), Certificates: s.Certificates(),
+	status := func(at time.Time) admin.Status {
+		return admin.Status{
+			Version: admin.Version{Version: "1.2.0", Started: noon.Add(-75 * time.Hour)}, Ready: true, Time: at,
+			Listeners: src.Listeners(), Upstreams: src.Upstreams(), Members: src.Members(), Certificates: src.Certificates(),
 		}
 	}
-	t.update(status(noon.Add(-2*time.Second)), s.History(0), journal.EventList{})
-	s.endpoint("10.0.0.11:1883", func(e *Endpoint) { e.ConnectsTotal += 7 })
-	s.endpoint("10.0.0.21:9000", func(e *Endpoint) {
+	t.update(status(noon.Add(-2*time.Second)), src.History(0), journal.EventList{})
+	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.ConnectsTotal += 7 })
+	s.Change("10.0.0.21:9000", func(e *admin.Endpoint) {
 		p := *e.Provider
 		p.Calls += 4600
 		e.Provider = &p
 	})
-	t.update(status(noon), s.History(300), s.Events(0))
+	t.update(status(noon), src.History(300), src.Events(0))
 	return t
 }
 
@@ -63,7 +69,7 @@ func TestTopShowsWhatThereIs(t *testing.T) {
 		{"top_narrow", watched(), look{width: 40, height: 60, keys: true, every: 2 * time.Second}},
 		{"top_upgrading", upgrading, look{width: 80, height: 12}},
 		{"top_hostile", hostile, look{width: 100, problems: true}},
-		{"top_empty", &top{answered: noon, status: Status{Ready: true, Time: noon, Version: Version{Version: "1.2.0", Started: noon}}}, look{width: 80}},
+		{"top_empty", &top{answered: noon, status: admin.Status{Ready: true, Time: noon, Version: admin.Version{Version: "1.2.0", Started: noon}}}, look{width: 80}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			lines, _ := test.top.screen(test.look, noon)
@@ -196,17 +202,17 @@ func (w *terminal) shows(t *testing.T, text string) {
 }
 
 func TestTopGoesOnWhileTheServerIsAwayAndLeavesTheTerminalAsItWas(t *testing.T) {
-	l, err := net.Listen("tcp", loopback)
+	l, err := net.Listen("tcp", admintest.Loopback)
 	if err != nil {
 		t.Fatal(err)
 	}
 	addr := l.Addr().String()
-	s := busy()
-	stop := run(t, s, l, noon)
+	s := admintest.Busy()
+	stop := s.Run(t, l, noon)
 	w := &terminal{}
 	keys, resized := make(chan []byte), make(chan struct{})
 	width := 90
-	o := TopOptions{Client: NewClient(addr), Out: w, Interval: 20 * time.Millisecond, Keys: keys, Resized: resized, Size: func() (int, int) {
+	o := TopOptions{Client: admin.NewClient(addr), Out: w, Interval: 20 * time.Millisecond, Keys: keys, Resized: resized, Size: func() (int, int) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return width, 30
@@ -216,16 +222,16 @@ func TestTopGoesOnWhileTheServerIsAwayAndLeavesTheTerminalAsItWas(t *testing.T) 
 	w.shows(t, "q quit  s sort: state")
 	keys <- []byte("s")
 	w.shows(t, "sort: address")
-	s.endpoint("10.0.0.11:1883", func(e *Endpoint) { e.Up = false })
+	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up = false })
 	w.shows(t, "10.0.0.11:1883       down")
 	stop()
 	w.shows(t, "NO ANSWER for")
 	if l, err = net.Listen("tcp", addr); err != nil {
 		t.Fatal(err)
 	}
-	second := busy()
-	second.happened("info", "a new life")
-	defer run(t, second, l, noon.Add(time.Hour))()
+	second := admintest.Busy()
+	second.Happened("info", "a new life")
+	defer second.Run(t, l, noon.Add(time.Hour))()
 	w.shows(t, "a new life")
 	w.mu.Lock()
 	width = 43
@@ -243,11 +249,11 @@ func TestTopGoesOnWhileTheServerIsAwayAndLeavesTheTerminalAsItWas(t *testing.T) 
 
 func TestTopEndsWithItsContextAndSaysWhenNobodyAnswersAtFirst(t *testing.T) {
 	w := &terminal{}
-	o := TopOptions{Client: NewClient("127.0.0.1:1"), Out: w, Interval: time.Millisecond, Size: func() (int, int) { return 80, 24 }}
+	o := TopOptions{Client: admin.NewClient("127.0.0.1:1"), Out: w, Interval: time.Millisecond, Size: func() (int, int) { return 80, 24 }}
 	if err := Top(context.Background(), o); err == nil || !strings.Contains(err.Error(), "is mqedge running") || w.text() != "" {
 		t.Errorf("%v, and %q was written", err, w.text())
 	}
-	o.Client = NewClient(serve(t, busy(), loopback, ""))
+	o.Client = admin.NewClient(admintest.Busy().Serve(t, admintest.Loopback, ""))
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- Top(ctx, o) }()
@@ -276,7 +282,7 @@ func TestTopEndsAtOnceThoughAnAnswerIsAwaited(t *testing.T) {
 		keys, ended := make(chan []byte), make(chan error, 1)
 		w := &terminal{}
 		o := TopOptions{
-			Client: NewClient(s.Listener.Addr().String()), Out: w, Interval: time.Millisecond, Keys: keys,
+			Client: admin.NewClient(s.Listener.Addr().String()), Out: w, Interval: time.Millisecond, Keys: keys,
 			Size: func() (int, int) { return 80, 24 },
 		}
 		go func() { ended <- Top(t.Context(), o) }()
@@ -301,7 +307,7 @@ func TestTopEndsAtOnceThoughAnAnswerIsAwaited(t *testing.T) {
 
 func TestTopWritesOneScreenWhereThereIsNoTerminal(t *testing.T) {
 	var out bytes.Buffer
-	o := TopOptions{Client: NewClient(serve(t, busy(), loopback, "")), Out: &out, Interval: time.Millisecond}
+	o := TopOptions{Client: admin.NewClient(admintest.Busy().Serve(t, admintest.Loopback, "")), Out: &out, Interval: time.Millisecond}
 	if err := TopOnce(context.Background(), o, 0); err != nil {
 		t.Fatal(err)
 	}
@@ -317,3 +323,17 @@ func TestTopWritesOneScreenWhereThereIsNoTerminal(t *testing.T) {
 type writeError struct{}
 
 func (writeError) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
+
+func FuzzAnyKeysAreTakenAndLeaveTheScreenWhereItCanBe(f *testing.F) {
+	for _, keys := range []string{"jkq", "\x1b[A\x1b[5~", "\x1b", "ü\x1bO", "sssrp "} {
+		f.Add([]byte(keys), 7)
+	}
+	f.Fuzz(func(t *testing.T, keys []byte, furthest int) {
+		furthest = max(furthest%1000, 0)
+		var l look
+		l.press(keys, furthest)
+		if l.scroll < 0 || l.scroll > furthest || l.order < 0 || l.order >= orders {
+			t.Errorf("%+v", l)
+		}
+	})
+}

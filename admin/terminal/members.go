@@ -1,20 +1,12 @@
-package admin
+package terminal
 
 import (
-	"context"
 	"io"
-	"net/http"
 	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/discovery/gossip"
 )
-
-// Members requests the members of the gossip cluster. There are none if gossip is not configured.
-func (c *Client) Members(ctx context.Context) ([]gossip.Member, error) {
-	members := []gossip.Member{}
-	return members, c.call(ctx, http.MethodGet, "/api/v1/members", &members)
-}
 
 // RenderMembers writes the members as plain text for a screen of the given width; 0 means 80 columns.
 func RenderMembers(w io.Writer, members []gossip.Member, now time.Time, width int) error {

@@ -1,4 +1,4 @@
-package admin
+package terminal
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -44,7 +45,7 @@ const readable = 21
 
 // RenderConnections writes a list of connections as a table for a screen of the given width, with as many columns as fit. With width 0
 // it has all of them, and shortens only client ids of more than 64 columns. It writes no control characters.
-func RenderConnections(w io.Writer, list ConnectionList, now time.Time, width int) error {
+func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, width int) error {
 	if width <= 0 {
 		width = 1 << 20
 	}
@@ -86,7 +87,7 @@ func needed(shown []connectionColumn, connections []proxy.Connection, now time.T
 	return total
 }
 
-func count(list ConnectionList) string {
+func count(list admin.ConnectionList) string {
 	shown := len(list.Connections)
 	switch {
 	case shown < list.Total:

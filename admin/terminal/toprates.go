@@ -1,4 +1,4 @@
-package admin
+package terminal
 
 import (
 	"context"
@@ -65,7 +65,7 @@ func TopRates(ctx context.Context, o TopOptions) (TopReport, error) {
 
 func (t *top) report() TopReport {
 	s := t.status
-	out := TopReport{Time: s.Time, Ready: s.Ready, Reason: s.Reason, Listeners: []ListenerRates{}, Upstreams: []UpstreamRates{}, Events: orEmpty(t.events)}
+	out := TopReport{Time: s.Time, Ready: s.Ready, Reason: s.Reason, Listeners: []ListenerRates{}, Upstreams: []UpstreamRates{}, Events: append([]journal.Event{}, t.events...)}
 	for _, l := range s.Listeners {
 		h := t.listeners[l.Name]
 		out.Listeners = append(out.Listeners, ListenerRates{

@@ -1,4 +1,4 @@
-package admin
+package terminal
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/acme"
@@ -26,12 +28,12 @@ var update = flag.Bool("update", false, "write the golden files")
 
 var noon = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 
-func exampleStatus() Status {
-	return Status{
-		Version: Version{Version: "1.2.0", Commit: "0123456789abcdef", Started: noon.Add(-75 * time.Hour)},
+func exampleStatus() admin.Status {
+	return admin.Status{
+		Version: admin.Version{Version: "1.2.0", Commit: "0123456789abcdef", Started: noon.Add(-75 * time.Hour)},
 		Ready:   true,
 		Time:    noon,
-		Listeners: []Listener{
+		Listeners: []admin.Listener{
 			{
 				Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true,
 				Accepts: []string{"legacy algorithms and certificates"},
@@ -51,8 +53,8 @@ func exampleStatus() Status {
 			},
 			{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", Stats: proxy.Stats{BytesIn: 900, BytesOut: 2048}},
 		},
-		Upstreams: []Upstream{
-			{Name: "emqx", Endpoints: endpoints([]balancer.EndpointStatus{
+		Upstreams: []admin.Upstream{
+			{Name: "emqx", Endpoints: admintest.Endpoints([]balancer.EndpointStatus{
 				{Address: "10.0.0.11:1883", Weight: 1, Up: true, Connections: 24000, ConnectsTotal: 900123, AnswerSeconds: 0.4999},
 				{Address: "10.0.0.12:1883", Weight: 1, Up: true, Draining: true, Reason: "by hand", Connections: 210, ConnectsTotal: 500120, FailuresTotal: 2},
 				{
@@ -64,7 +66,7 @@ func exampleStatus() Status {
 			})},
 			{Name: "hooks", Accepts: []string{"legacy algorithms and certificates"}},
 		},
-		Certificates: []Certificate{
+		Certificates: []admin.Certificate{
 			{CertificateStatus: certs.CertificateStatus{
 				CertFile: "/etc/mqedge/tls/edge.pem", Names: []string{"edge.example.com", "*.example.com"}, NotAfter: noon.Add(41 * 24 * time.Hour),
 			}},
@@ -83,9 +85,9 @@ func exampleStatus() Status {
 	}
 }
 
-func agentStatus() Status {
-	return Status{
-		Version: Version{Version: "dev", Started: noon}, Time: noon, Ready: true,
+func agentStatus() admin.Status {
+	return admin.Status{
+		Version: admin.Version{Version: "dev", Started: noon}, Time: noon, Ready: true,
 		Announced: announce.Status{
 			Announcements: []announce.EndpointStatus{
 				{Service: "emqx", Address: "10.0.0.5:1883", Weight: 2, State: "up"},
@@ -107,27 +109,27 @@ func TestStatusFitsOnOneScreen(t *testing.T) {
 	stopping.Ready, stopping.Reason = false, "draining: 210 of 48210 connections are left,\nand \x1b[31mit takes 28s more"
 	for _, test := range []struct {
 		name   string
-		status Status
+		status admin.Status
 		width  int
 	}{
 		{"status", exampleStatus(), 0},
 		{"narrow", stopping, 60},
 		{"agent", agentStatus(), 100},
-		{"engine_away", Status{
-			Version: Version{Version: "dev", Started: noon}, Time: noon, Ready: true,
+		{"engine_away", admin.Status{
+			Version: admin.Version{Version: "dev", Started: noon}, Time: noon, Ready: true,
 			Announced: announce.Status{Docker: &announce.EngineStatus{Socket: "/var/run/docker.sock", Error: "there is no socket /var/run/docker.sock: is Docker installed and running here?"}},
 		}, 80},
-		{"upgraded", Status{
-			Version: Version{Version: "1.3.0", Started: noon.Add(-14 * time.Second)}, Time: noon, Ready: true,
+		{"upgraded", admin.Status{
+			Version: admin.Version{Version: "1.3.0", Started: noon.Add(-14 * time.Second)}, Time: noon, Ready: true,
 			Upgrade: &upgrade.Report{
 				State: upgrade.Done, At: noon.Add(-10 * time.Second), Moved: 9950, Took: 1234 * time.Millisecond, Draining: 12, Reasons: map[string]int{"tls": 7, "connecting": 5},
 			},
 		}, 80},
-		{"upgrade_failed", Status{
-			Version: Version{Version: "1.2.0", Started: noon.Add(-75 * time.Hour)}, Time: noon, Ready: true,
+		{"upgrade_failed", admin.Status{
+			Version: admin.Version{Version: "1.2.0", Started: noon.Add(-75 * time.Hour)}, Time: noon, Ready: true,
 			Upgrade: &upgrade.Report{State: upgrade.Failed, At: noon.Add(-90 * time.Second), Error: "mqedge.yaml:3:20: listeners.mqtt.bindd: unknown key: did you mean \"bind\"?"},
 		}, 80},
-		{"empty", Status{Version: Version{Version: "dev", Started: noon}, Time: noon, Ready: true}, 80},
+		{"empty", admin.Status{Version: admin.Version{Version: "dev", Started: noon}, Time: noon, Ready: true}, 80},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var got bytes.Buffer
@@ -191,7 +193,7 @@ func TestAnAgeHasItsTwoLargestUnits(t *testing.T) {
 }
 
 func TestStatusAndTopSayWhichEMQXNodesRunWithoutHooks(t *testing.T) {
-	s := Status{Time: noon, Ready: true, Upstreams: busyAt(noon).now.Upstreams}
+	s := admin.Status{Time: noon, Ready: true, Upstreams: admintest.BusyAt(noon).Now.Upstreams}
 	nodes := s.Upstreams[1].ExHook.Nodes
 	nodes[0].Hooks, nodes[0].Reason = "missing", "no provider answered"
 	nodes[1].Hooks = "unconfirmed"

@@ -1,4 +1,4 @@
-package admin
+package terminal
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/upgrade"
 )
@@ -87,15 +88,15 @@ func (t *top) head(l look, now time.Time) []string {
 	first := fmt.Sprintf("mqedge %s, up %s, ", s.Version.Version, age(s.Time.Sub(s.Version.Started)))
 	clock := now.Format("15:04:05")
 	room := max(l.width-columns(first)-len(clock)-2, 10)
-	text = keepStart(printable(text), room)
+	text = keepStart(admin.Printable(text), room)
 	gap := strings.Repeat(" ", max(1, l.width-columns(first)-columns(text)-len(clock)))
-	lines := []string{l.paint(styleHead, printable(first)) + l.paint(style, text) + gap + clock}
+	lines := []string{l.paint(styleHead, admin.Printable(first)) + l.paint(style, text) + gap + clock}
 	if r := latestUpgrade(s); r != nil {
 		style := ""
 		if r.State == upgrade.Failed {
 			style = styleBad
 		}
-		lines = append(lines, l.paint(style, keepStart(printable(upgradeText(r, s.Time)), l.width)))
+		lines = append(lines, l.paint(style, keepStart(admin.Printable(upgradeText(r, s.Time)), l.width)))
 	}
 	if len(s.Listeners) == 0 {
 		return lines
@@ -224,7 +225,7 @@ func (p *page) topListeners(t *top) {
 	p.table(rows)
 }
 
-func (p *page) topUpstream(t *top, u Upstream, l look) {
+func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 	head := []string{"UPSTREAM " + u.Name, "STATE", ">ACTIVE", ">NEW/S", ">FAILURES", ">CONNACK"}
 	if u.Protocol == "grpc" {
 		head = []string{"UPSTREAM " + u.Name, "STATE", ">IN FLIGHT", ">CALLS/S", ">FAILURES", ">ANSWER"}
@@ -236,7 +237,7 @@ func (p *page) topUpstream(t *top, u Upstream, l look) {
 			continue
 		}
 		rows = append(rows, row{
-			cells: []string{e.label(), word, grouped(int(load(e))), perSecond(t.rate(endpointKey(u, e))), strconv.FormatUint(failures(e), 10), duration(answerTime(e))},
+			cells: []string{e.Label(), word, grouped(int(load(e))), perSecond(t.rate(endpointKey(u, e))), strconv.FormatUint(failures(e), 10), duration(answerTime(e))},
 			note:  e.Reason,
 			style: map[string]string{"down": styleBad, "ejected": styleWarn, "draining": styleDrain}[word],
 		})
@@ -285,7 +286,7 @@ func (t *top) foot(l look, now time.Time) []string {
 		e := t.events[i]
 		text := e.Time.In(now.Location()).Format("15:04:05") + "  " + eventText(e)
 		style := map[string]string{"warn": styleWarn, "error": styleBad}[e.Level]
-		lines = append(lines, l.paint(style, keepStart(printable(text), l.width)))
+		lines = append(lines, l.paint(style, keepStart(admin.Printable(text), l.width)))
 	}
 	if !l.keys {
 		return lines

@@ -1,4 +1,4 @@
-package admin
+package terminal
 
 import (
 	"bytes"
@@ -8,11 +8,12 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/proxy"
 )
 
-func exampleConnections() ConnectionList {
-	return ConnectionList{Total: 48210, Connections: []proxy.Connection{
+func exampleConnections() admin.ConnectionList {
+	return admin.ConnectionList{Total: 48210, Connections: []proxy.Connection{
 		{
 			Listener: "mqtts", Client: netip.MustParseAddrPort("203.0.113.7:51234"), ClientID: "dev-7", Version: "5", Protocol: "mqtt", TLSVersion: "1.0", TLSCipher: "TLS_RSA_WITH_AES_128_CBC_SHA", KeepAlive: 60,
 			Endpoint: "10.0.0.11:1883", Since: noon.Add(-49 * time.Hour), BytesIn: 10239, BytesOut: 717 << 20,
@@ -26,17 +27,17 @@ func exampleConnections() ConnectionList {
 }
 
 func TestConnectionsAreATable(t *testing.T) {
-	one := ConnectionList{Total: 1, Connections: exampleConnections().Connections[:1]}
+	one := admin.ConnectionList{Total: 1, Connections: exampleConnections().Connections[:1]}
 	for _, test := range []struct {
 		name  string
-		list  ConnectionList
+		list  admin.ConnectionList
 		width int
 	}{
 		{"connections", exampleConnections(), 0},
 		{"connections_80", exampleConnections(), 80},
 		{"connections_narrow", exampleConnections(), 100},
 		{"connections_one", one, 0},
-		{"connections_none", ConnectionList{}, 0},
+		{"connections_none", admin.ConnectionList{}, 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var got bytes.Buffer
@@ -49,7 +50,7 @@ func TestConnectionsAreATable(t *testing.T) {
 				if test.width > 0 && columns(line) > test.width {
 					t.Errorf("wider than %d: %q", test.width, line)
 				}
-				if printable(line) != line || !utf8.ValidString(line) || len(line) > 1000 {
+				if admin.Printable(line) != line || !utf8.ValidString(line) || len(line) > 1000 {
 					t.Errorf("not fit for a terminal: %q", line)
 				}
 			}
@@ -82,7 +83,7 @@ func FuzzWhatIsVisibleIsPrintableAndTellsIDsApart(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, a, b string) {
 		va, vb := visible(a), visible(b)
-		if printable(va) != va || !utf8.ValidString(va) {
+		if admin.Printable(va) != va || !utf8.ValidString(va) {
 			t.Errorf("%q is shown as %q", a, va)
 		}
 		if (va == vb) != (a == b) {

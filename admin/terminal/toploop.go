@@ -1,15 +1,17 @@
-package admin
+package terminal
 
 import (
 	"context"
 	"io"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/admin"
 )
 
 // TopOptions configure Top and TopOnce.
 type TopOptions struct {
-	Client   *Client
+	Client   *admin.Client
 	Out      io.Writer
 	Interval time.Duration // between requests
 	Colour   bool

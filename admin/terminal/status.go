@@ -1,4 +1,4 @@
-package admin
+package terminal
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/exhook"
 )
 
@@ -17,7 +18,7 @@ const defaultWidth = 80
 
 // Render writes s as plain text for a screen of the given width; 0 means 80 columns. It writes no colour and no
 // control characters, even if names and reasons contain some.
-func Render(w io.Writer, s Status, width int) error {
+func Render(w io.Writer, s admin.Status, width int) error {
 	if width <= 0 {
 		width = defaultWidth
 	}
@@ -34,7 +35,7 @@ func Render(w io.Writer, s Status, width int) error {
 	return err
 }
 
-func (p *page) heading(s Status) {
+func (p *page) heading(s admin.Status) {
 	state := "ready"
 	switch {
 	case !s.Ready:
@@ -55,7 +56,7 @@ func (p *page) heading(s Status) {
 	}
 }
 
-func (p *page) listeners(listeners []Listener, now time.Time) {
+func (p *page) listeners(listeners []admin.Listener, now time.Time) {
 	if len(listeners) == 0 {
 		return
 	}
@@ -96,12 +97,12 @@ func waiting(n int) string {
 	return fmt.Sprintf("%d wait for their turn", n)
 }
 
-func (p *page) upstream(u Upstream) {
+func (p *page) upstream(u admin.Upstream) {
 	rows := []row{{cells: []string{"UPSTREAM " + u.Name, "STATE", ">WEIGHT", ">ACTIVE", ">CONNECTS", ">FAILURES"}}}
 	for _, e := range u.Endpoints {
 		rows = append(rows, row{
 			cells: []string{
-				e.label(), e.State(), strconv.FormatUint(uint64(e.Weight), 10), strconv.FormatInt(e.Connections, 10),
+				e.Label(), e.State(), strconv.FormatUint(uint64(e.Weight), 10), strconv.FormatInt(e.Connections, 10),
 				strconv.FormatUint(e.ConnectsTotal, 10), strconv.FormatUint(e.FailuresTotal, 10),
 			},
 			note: sentence(inContainer(e), e.Reason, slowness(e), provider(e.Provider)),
@@ -178,7 +179,7 @@ func provider(v *exhook.ProviderStatus) string {
 	return sentence(loaded, listed("hooks: ", v.Hooks), took, failed)
 }
 
-func (p *page) certificates(certificates []Certificate, now time.Time) {
+func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
 	if len(certificates) == 0 {
 		return
 	}
@@ -203,14 +204,14 @@ func (p *page) certificates(certificates []Certificate, now time.Time) {
 // slow is from how many seconds on the answer time of an endpoint is noted.
 const slow = 0.5
 
-func inContainer(e Endpoint) string {
+func inContainer(e admin.Endpoint) string {
 	if e.Container == "" || e.Container == e.Name {
 		return ""
 	}
 	return "container " + e.Container
 }
 
-func slowness(e Endpoint) string {
+func slowness(e admin.Endpoint) string {
 	if e.AnswerSeconds < slow {
 		return ""
 	}

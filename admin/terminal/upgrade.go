@@ -1,12 +1,12 @@
-package admin
+package terminal
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/upgrade"
 )
 
@@ -16,30 +16,22 @@ const (
 	upgradeShown    = 24 * time.Hour         // from its end, or until no connection drains any more
 )
 
-func (s *Server) upgrade(w http.ResponseWriter, r *http.Request) {
-	if err := s.o.Control.Upgrade(r.Context()); err != nil {
-		fail(w, http.StatusConflict, err.Error())
-		return
-	}
-	answer(w, http.StatusOK, map[string]bool{"upgrading": true})
-}
-
 // Upgrade makes the process start its program again and pass its connections on. It calls progress with each new text about that, waits
 // until the new process has taken over, and returns the result as text. After an error the old process continues, unless the error says
 // otherwise.
-func (c *Client) Upgrade(ctx context.Context, progress func(text string)) (string, error) {
+func Upgrade(ctx context.Context, c *admin.Client, progress func(text string)) (string, error) {
 	before, err := c.Status(ctx)
 	if err != nil {
 		return "", err
 	}
-	if err := c.command(ctx, "/api/v1/upgrade"); err != nil {
+	if err := c.Upgrade(ctx); err != nil {
 		return "", err
 	}
-	return c.awaitUpgrade(ctx, before, progress)
+	return awaitUpgrade(ctx, c, before, progress)
 }
 
 // awaitUpgrade asks until the upgrade has ended. The answers come from the old process at first, then from the new one.
-func (c *Client) awaitUpgrade(ctx context.Context, before Status, progress func(text string)) (string, error) {
+func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, progress func(text string)) (string, error) {
 	latest, answered := "", time.Now()
 	for {
 		select {
@@ -58,11 +50,11 @@ func (c *Client) awaitUpgrade(ctx context.Context, before Status, progress func(
 		r := s.Upgrade
 		switch {
 		case r == nil && !s.Version.Started.Equal(before.Version.Started):
-			return fmt.Sprintf("upgraded: mqedge %s serves, and the connections drain because this version cannot take them", printable(s.Version.Version)), nil
+			return fmt.Sprintf("upgraded: mqedge %s serves, and the connections drain because this version cannot take them", admin.Printable(s.Version.Version)), nil
 		case r == nil || before.Upgrade != nil && r.At.Equal(before.Upgrade.At):
 			continue // it has not begun
 		case r.State == upgrade.Failed:
-			return "", errors.New("the upgrade failed: " + printableLines(r.Error))
+			return "", errors.New("the upgrade failed: " + admin.PrintableLines(r.Error))
 		case r.State == upgrade.Done:
 			return "upgraded" + moved(r), nil
 		}
@@ -74,7 +66,7 @@ func (c *Client) awaitUpgrade(ctx context.Context, before Status, progress func(
 }
 
 // latestUpgrade returns the upgrade that the status shows, or nil.
-func latestUpgrade(s Status) *upgrade.Report {
+func latestUpgrade(s admin.Status) *upgrade.Report {
 	if r := s.Upgrade; r != nil && (r.Draining > 0 || s.Time.Sub(r.At) < upgradeShown) {
 		return r
 	}

@@ -1,0 +1,173 @@
+package admintest
+
+import (
+	"fmt"
+	"math"
+	"net/netip"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/journal"
+	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/refused"
+)
+
+// Busy is a scene with something of everything.
+func Busy() *Scene { return BusyAt(time.Now()) }
+
+// BusyAt is Busy at a certain time.
+func BusyAt(now time.Time) *Scene {
+	s := &Scene{NotServed: Refused(now).Refused}
+	s.Now.Listeners = []admin.Listener{
+		{
+			Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true, Upstream: "emqx",
+			Stats: proxy.Stats{
+				Active: 48210, Accepted: 1903112, Refused: map[string]uint64{"tls_failed": 120, "connect_rate": 7}, BytesIn: 3 << 30, BytesOut: 717 << 20,
+				LastRefusal: "tls_failed: remote error: tls: unknown certificate authority",
+			},
+		},
+		{Name: "wss", Addresses: []string{"0.0.0.0:8084"}, Protocol: "mqtt_ws", TLS: true, Upstream: "emqx", Stats: proxy.Stats{Active: 3121, Accepted: 90231, Refused: map[string]uint64{}}},
+		{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", Upstream: "hooks", Stats: proxy.Stats{Active: 4, Accepted: 12, Refused: map[string]uint64{}}},
+	}
+	s.Now.Upstreams = []admin.Upstream{
+		{Name: "emqx", Protocol: "mqtt", Endpoints: Endpoints([]balancer.EndpointStatus{
+			{Address: "10.0.0.11:1883", Weight: 1, Source: "gossip", Up: true, Connections: 17002, ConnectsTotal: 900123, AnswerSeconds: 0.0042},
+			{Address: "10.0.0.12:1883", Weight: 1, Source: "gossip", Up: true, Connections: 16950, ConnectsTotal: 700120, FailuresTotal: 2, AnswerSeconds: 0.0038},
+			{Address: "10.0.0.13:1883", Weight: 2, Source: "gossip", Up: true, Connections: 17168, ConnectsTotal: 700120, AnswerSeconds: 0.61},
+			{Address: "10.0.0.14:1883", Weight: 1, Source: "static", Up: true, Draining: true, Reason: "drained by hand", Connections: 211, ConnectsTotal: 500120},
+			{
+				Address: "10.0.0.15:1883", Weight: 1, Source: "gossip", Ejected: true, ConnectsTotal: 500120, FailuresTotal: 31,
+				Reason: "3 failures in 10s, the last one while dialling: connection refused; tried again at 12:00:07",
+			},
+			{Address: "[2001:db8::16]:1883", Weight: 1, Source: "dns", Reason: "check failed: no answer within 2s (3 of 3)"},
+		})},
+		{Name: "hooks", Protocol: "grpc", Endpoints: []admin.Endpoint{
+			{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.21:9000", Weight: 1, Source: "static", Up: true}, Provider: &exhook.ProviderStatus{
+				Connected: true, Loaded: true, Nodes: []string{"emqx@10.0.0.11", "emqx@10.0.0.12"},
+				Hooks: []string{"emqx.exhook.v3 client.authenticate", "emqx.exhook.v3 message.publish (#)"}, InFlight: 3, Calls: 120031, Failures: 2, Seconds: 0.0013,
+			}},
+			{
+				EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.22:9000", Weight: 1, Source: "static", Reason: "not connected: connection refused, next try in 2s"},
+				Provider:       &exhook.ProviderStatus{Calls: 100, Failures: 9},
+			},
+		}, ExHook: &exhook.Status{
+			Nodes: []exhook.NodeStatus{{Node: "emqx@10.0.0.11", Version: "5.8.9", Protocol: "emqx.exhook.v3", Calls: 80120}, {Node: "emqx@10.0.0.12", Version: "5.8.9", Protocol: "emqx.exhook.v3", Calls: 39911}},
+			Drift: []exhook.DriftStatus{{Node: "emqx@10.0.0.12", Unknown: []string{"message.dropped"}}},
+			Hooks: []exhook.HookStatus{
+				{Name: "client.authenticate", Providers: 1, Calls: 4210, Seconds: 9, Fallbacks: 3, Errors: 3},
+				{Name: "client.connected", Providers: 1, Calls: 4180, Seconds: 1, EarlyQueued: 4180},
+				{Name: "message.publish", Providers: 1, Calls: 111021, Seconds: 140},
+			},
+		}},
+	}
+	s.Now.Members = []gossip.Member{
+		{Name: "edge-1-a", Host: "edge-1", Addr: netip.MustParseAddrPort("10.0.0.1:7946"), Alive: true, Self: true, Since: now.Add(-75 * time.Hour)},
+		{Name: "node-11-a", Host: "node-11", Addr: netip.MustParseAddrPort("10.0.0.11:7946"), Alive: true, Since: now.Add(-70 * time.Hour)},
+		{Name: "node-15-a", Host: "node-15", Addr: netip.MustParseAddrPort("10.0.0.15:7946"), Since: now.Add(-2 * time.Minute)},
+	}
+	s.Now.Certificates = []admin.Certificate{
+		{
+			CertificateStatus: certs.CertificateStatus{
+				CertFile: "/etc/mqedge/tls/edge.pem", Names: []string{"edge.example.com", "*.example.com"}, NotAfter: now.Add(61*24*time.Hour + time.Hour),
+			},
+			Listeners: []string{"mqtts", "wss"},
+		},
+		{
+			CertificateStatus: certs.CertificateStatus{CertFile: "/etc/mqedge/tls/old.pem", Names: []string{"old.example.com"}, NotAfter: now.Add(9*24*time.Hour + time.Hour)},
+			Listeners:         []string{"mqtts"}, Error: "key.pem: permission denied; the certificate loaded before stays in use",
+		},
+	}
+	s.Samples = journal.History{Seconds: 2, Last: 300, Time: now,
+		Listeners: []journal.ListenerHistory{
+			{Name: "mqtts", Active: wave(47000, 900, 0), Accepted: wave(120, 40, 0), Refused: wave(3, 1.5, 0), BytesIn: wave(9e6, 2e6, 0), BytesOut: wave(4e6, 1e6, 0),
+				MessagesIn: wave(41000, 9000, 0), MessagesOut: wave(18000, 4000, 0)},
+			{Name: "wss", Active: wave(3000, 90, 0), Accepted: wave(9, 4, 0), Refused: wave(0, 0, 0), BytesIn: wave(2e5, 2e4, 0), BytesOut: wave(9e4, 1e4, 0),
+				MessagesIn: wave(900, 90, 0), MessagesOut: wave(410, 45, 0)},
+			{Name: "hooks", Active: wave(4, 0, 60), Accepted: wave(0, 0, 60), Refused: wave(0, 0, 60), BytesIn: wave(3e5, 1e5, 60), BytesOut: wave(1e5, 3e4, 60),
+				MessagesIn: wave(0, 0, 300), MessagesOut: wave(0, 0, 300)},
+		},
+		Upstreams: []journal.UpstreamHistory{
+			{Name: "emqx", Connections: wave(50000, 900, 0), Connects: wave(130, 40, 0), Failures: wave(.2, .1, 0), Answer: wave(.004, .0006, 0), Slowest: wave(.4, .15, 0)},
+			{Name: "hooks", Connections: wave(2, 0, 60), Connects: wave(0, 0, 60), Failures: wave(0, 0, 60), Calls: &journal.CallHistory{
+				Rate: wave(2300, 400, 60), Errors: wave(1, .5, 60), Mean: wave(.0012, .0002, 60), P99: wave(.008, .002, 60),
+			}},
+		},
+	}
+	s.Happened("info", "serving", "listener", "mqtts", "addresses", "0.0.0.0:8884, [::]:8884", "protocol", "mqtt", "tls", "true", "upstream", "emqx")
+	s.Happened("info", "reloaded")
+	s.Happened("info", "gossip member joined", "name", "node-11-a")
+	s.Happened("error", "changed TLS files cannot be used, the old ones stay in use", "name", "mqtts", "error", "key.pem: permission denied")
+	s.Happened("warn", "connections were refused", "listener", "mqtts", "refused", "proxy_header_untrusted", "reason", "10.9.9.9 is not in proxy_protocol.trust")
+	s.Happened("warn", "gossip member is silent, its endpoints are suspected", "name", "node-15-a", "address", "10.0.0.15:7946")
+	s.Happened("warn", "endpoint is out of use", "upstream", "emqx", "endpoint", "10.0.0.15:1883", "reason", "3 failures in 10s, the last one while dialling: connection refused")
+	s.Happened("info", "endpoint drained by hand", "upstream", "emqx", "endpoint", "10.0.0.14:1883", "connections", "16233", "over", "30s")
+	for i := range s.List.Events {
+		s.List.Events[i].Time, s.List.Events[i].FirstTime = now, now
+	}
+	s.List.Events[6].Count, s.List.Events[6].FirstTime = 3, now.Add(-4*time.Minute)
+	return s
+}
+
+// Many is a scene with n endpoints, each tenth of them down.
+func Many(n int) *Scene {
+	s := Busy()
+	u := admin.Upstream{Name: "many", Protocol: "mqtt"}
+	for i := range n {
+		e := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{
+			Address: fmt.Sprintf("10.1.%d.%d:1883", i/200, i%200), Weight: 1, Source: "dns", Up: i%10 != 0, Connections: int64(i), ConnectsTotal: uint64(i),
+		}}
+		if !e.Up {
+			e.Reason = "check failed: connection refused (3 of 3)"
+		}
+		u.Endpoints = append(u.Endpoints, e)
+	}
+	s.Now.Upstreams = []admin.Upstream{u}
+	return s
+}
+
+// Refused returns clients that were not served until that time.
+func Refused(now time.Time) admin.RefusedList {
+	return admin.RefusedList{Total: 812, Refused: []refused.Entry{
+		{
+			Time: now, First: now.Add(-3 * time.Hour), Count: 91, Listener: "mqtts", Protocol: "mqtt", Address: netip.MustParseAddr("203.0.113.7"),
+			CommonName: "dev-7", ServerName: "mqtt.example.com", TLSVersion: "1.3", Reason: "tls_failed",
+			Error: "the client's certificate expired on 2026-11-02", Remedy: "renew it, or set tls.client_expiry_grace",
+		},
+		{
+			Time: now.Add(-time.Minute), First: now.Add(-time.Minute), Count: 1, Listener: "mqtt", Protocol: "mqtt", Address: netip.MustParseAddr("2001:db8::77"),
+			ClientID: "étage \x1b[31m\xff", Username: "ann", Reason: "upstream_declined",
+			Error: "upstream emqx: all 3 endpoints that were tried refused with 'Not authorized'", Remedy: "check the user name and password at EMQX",
+		},
+		{
+			Time: now.Add(-time.Hour), First: now.Add(-time.Hour), Count: 1, Listener: "mqtt", Address: netip.MustParseAddr("203.0.113.8"),
+			Reason: "denied", Error: "the address is in deny",
+		},
+	}}
+}
+
+// Endpoints are those of an upstream that gets no gRPC calls.
+func Endpoints(status []balancer.EndpointStatus) []admin.Endpoint {
+	all := make([]admin.Endpoint, len(status))
+	for i, s := range status {
+		all[i].EndpointStatus = s
+	}
+	return all
+}
+
+// wave is a made-up series.
+func wave(base, swing float64, from int) journal.Series {
+	out := make(journal.Series, 300)
+	for i := range out {
+		if i < from {
+			out[i] = float32(math.NaN())
+			continue
+		}
+		x := float64(i)
+		out[i] = float32(base + swing*(math.Sin(x/23)+.5*math.Sin(x/7+1)+.25*math.Sin(x/2.3)))
+	}
+	return out
+}

@@ -1,0 +1,78 @@
+// Package admintest serves made-up states of a process, for the tests of the dashboard and of the terminal.
+package admintest
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/journal"
+	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/refused"
+)
+
+// Scene is a process whose state a test decides. While it is served, change its fields within [Scene.Locked].
+type Scene struct {
+	Now       admin.Status
+	List      journal.EventList
+	Samples   journal.History
+	Clients   []proxy.Connection
+	NotServed []refused.Entry
+	Blocks    []admin.Block
+	NotReady  string // the reason
+	Refusal   error  // of Reload and Upgrade
+
+	mu    sync.Mutex
+	calls []string
+}
+
+// Locked calls f while no request reads the scene.
+func (s *Scene) Locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+// Calls returns what the process was told to do.
+func (s *Scene) Calls() []string {
+	return get(s, func() []string { return slices.Clone(s.calls) })
+}
+
+// Upgraded is the latest upgrade from now on.
+func (s *Scene) Upgraded(r upgrade.Report) {
+	r.At = time.Now()
+	s.Locked(func() { s.Now.Upgrade = &r })
+}
+
+// Change changes the endpoints with this address.
+func (s *Scene) Change(address string, change func(*admin.Endpoint)) {
+	s.Locked(func() {
+		for _, u := range s.Now.Upstreams {
+			for i := range u.Endpoints {
+				if u.Endpoints[i].Address == address {
+					change(&u.Endpoints[i])
+				}
+			}
+		}
+	})
+}
+
+// Happened adds an event. Attributes are names and values in turn.
+func (s *Scene) Happened(level, text string, attributes ...string) {
+	s.Locked(func() {
+		s.List.Last++
+		e := journal.Event{ID: s.List.Last, FirstID: s.List.Last, Time: time.Now(), FirstTime: time.Now(), Count: 1, Level: level, Text: text}
+		for i := 0; i+1 < len(attributes); i += 2 {
+			e.Attributes = append(e.Attributes, journal.Attribute{Name: attributes[i], Value: attributes[i+1]})
+		}
+		s.List.Events = append(s.List.Events, e)
+	})
+}
+
+func get[T any](s *Scene, f func() T) T {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return f()
+}

@@ -1,0 +1,125 @@
+package terminal
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/migrate"
+)
+
+// RenderRoutes writes the routes of a listener, as [Render] does.
+func RenderRoutes(w io.Writer, s admin.Status, listener string, width int) error {
+	l, err := s.Listener(listener)
+	if err != nil {
+		return err
+	}
+	if len(l.Routes) == 0 {
+		_, err := fmt.Fprintf(w, "%s has no routes: all clients go to %s\n", l.Name, l.Upstream)
+		return err
+	}
+	p := page{width: cmp.Or(max(width, 0), defaultWidth)}
+	p.routes(l, s.Time)
+	_, err = io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
+	return err
+}
+
+// Rerouted says what a new share does, in a sentence.
+func Rerouted(r admin.Rerouting) string {
+	text := fmt.Sprintf("%s: %s of the clients go to %s", r.Listener, percentage(r.Share), r.Upstream)
+	if r.Share != r.Before {
+		text += ", instead of " + percentage(r.Before)
+	}
+	switch over := time.Duration(r.Over * float64(time.Second)); {
+	case r.Clients == 0:
+		text += "; no connected client has to move"
+	case over == 0:
+		text += fmt.Sprintf("; %s now", moving(r.Clients))
+	default:
+		text += fmt.Sprintf("; %s over %s", moving(r.Clients), over)
+	}
+	if r.Edges == 1 {
+		return text + ", on 1 edge"
+	}
+	return text + fmt.Sprintf(", on %d edges", r.Edges)
+}
+
+func clients(n int) string {
+	if n == 1 {
+		return "1 client"
+	}
+	return grouped(n) + " clients"
+}
+
+func moving(n int) string {
+	if n == 1 {
+		return clients(n) + " moves"
+	}
+	return clients(n) + " move"
+}
+
+func percentage(percent float64) string { return strconv.FormatFloat(percent, 'f', -1, 64) + "%" }
+
+// routes shows where the clients of a listener go, if there is more than one way.
+func (p *page) routes(l admin.Listener, now time.Time) {
+	if len(l.Routes) == 0 {
+		return
+	}
+	rows := []row{{cells: []string{"ROUTE OF " + l.Name, "UPSTREAM", ">SHARE", ">CLIENTS"}}}
+	for _, r := range l.Routes {
+		share, note := "", ""
+		if r.Share < 100 {
+			share = percentage(r.Share)
+		}
+		if set := byHand(l, r.Name, r.Upstream); set != nil {
+			share = percentage(r.Share)
+			note = fmt.Sprintf("set %s %s ago; the file says %s", set.By, age(now.Sub(set.Since)), percentage(set.InFile))
+		}
+		rows = append(rows, row{
+			cells: []string{cmp.Or(r.Name, "(the rest)"), cmp.Or(r.Upstream, redirected(r.Redirect), "(refused)"), share, strconv.FormatUint(r.Clients, 10)}, note: note,
+		})
+	}
+	rows[0].note = migration(l, now)
+	p.table(rows)
+}
+
+// redirected names where requests are redirected to, or is "".
+func redirected(to string) string {
+	if to == "" {
+		return ""
+	}
+	return "(to " + to + ")"
+}
+
+// migration describes how far the clients of a listener have moved, while they do.
+func migration(l admin.Listener, now time.Time) string {
+	if l.Shares == nil || l.Shares.Move == nil || l.Shares.Move.Ended {
+		return ""
+	}
+	m := l.Shares.Move
+	text := fmt.Sprintf("%s of %s have moved to their new upstream", grouped(m.Moved), clients(m.Clients))
+	if len(m.Waiting) > 0 {
+		return text + "; waiting for an endpoint of " + strings.Join(m.Waiting, ", ")
+	}
+	if left := time.Duration(m.Over*float64(time.Second)) - now.Sub(m.Began); left > 0 {
+		text += ", the others follow within " + age(left)
+	}
+	return text
+}
+
+// byHand returns how the share of a route was set by hand, or nil.
+func byHand(l admin.Listener, route, upstream string) *migrate.ByHand {
+	if l.Shares == nil {
+		return nil
+	}
+	for i, set := range l.Shares.ByHand {
+		if set.Route == route && set.Upstream == upstream {
+			return &l.Shares.ByHand[i]
+		}
+	}
+	return nil
+}

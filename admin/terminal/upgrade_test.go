@@ -1,0 +1,111 @@
+package terminal
+
+import (
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/upgrade"
+)
+
+func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
+	before, next := &admintest.Scene{}, &admintest.Scene{}
+	before.Now.Upgrade = &upgrade.Report{State: upgrade.Done, At: noon, Moved: 7} // an earlier one
+	l, err := net.Listen("tcp", admintest.Loopback)
+	if err != nil {
+		t.Fatal(err)
+	}
+	addr := l.Addr().String()
+	stop := before.Run(t, l, noon)
+	var texts []string
+	result, err := Upgrade(t.Context(), admin.NewClient(addr), func(text string) {
+		texts = append(texts, text)
+		if len(texts) == 1 {
+			before.Upgraded(upgrade.Report{State: upgrade.Moving, Connections: 9950, Moved: 4200})
+			return
+		}
+		stop()
+		if l, err = net.Listen("tcp", addr); err != nil {
+			t.Fatal(err)
+		}
+		next.Upgraded(upgrade.Report{State: upgrade.Done, Moved: 9950, Took: 1234 * time.Millisecond, Draining: 12})
+		stop = next.Run(t, l, noon.Add(time.Hour))
+	})
+	stop()
+	if want := "upgraded: 9,950 connections moved in 1.2s, 12 draining"; result != want || err != nil {
+		t.Errorf("%q, %v; want %q", result, err, want)
+	}
+	if want := []string{"upgrading: the new process starts", "moving connections: 4,200 of 9,950"}; !slices.Equal(texts, want) {
+		t.Errorf("%q; want %q", texts, want)
+	}
+}
+
+func TestTheClientSaysWhenTheNewProcessIsOfAVersionWithoutReports(t *testing.T) {
+	before := &admintest.Scene{}
+	l, err := net.Listen("tcp", admintest.Loopback)
+	if err != nil {
+		t.Fatal(err)
+	}
+	addr := l.Addr().String()
+	stop := before.Run(t, l, noon)
+	result, err := Upgrade(t.Context(), admin.NewClient(addr), func(string) {
+		stop()
+		if l, err = net.Listen("tcp", addr); err != nil {
+			t.Fatal(err)
+		}
+		stop = (&admintest.Scene{}).Run(t, l, noon.Add(time.Hour))
+	})
+	stop()
+	if err != nil || !strings.Contains(result, "mqedge 1.2.3 serves, and the connections drain") {
+		t.Errorf("%q, %v", result, err)
+	}
+}
+
+func TestWhyThereIsNoUpgradeReachesTheUser(t *testing.T) {
+	refusing := &admintest.Scene{Refusal: errors.New("an upgrade is under way already")}
+	addr := refusing.Serve(t, admintest.Loopback, "")
+	fails := func(addr, want string, failing *admintest.Scene) {
+		t.Helper()
+		_, err := Upgrade(t.Context(), admin.NewClient(addr), func(string) {
+			failing.Upgraded(upgrade.Report{State: upgrade.Failed, Error: "a.yaml:1:2: wrong\na.yaml:3:4:\x1b[31m wrong"})
+		})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v; want %q", err, want)
+		}
+	}
+	fails(addr, "an upgrade is under way already", nil)
+	free, err := net.Listen("tcp", "127.0.77.2:0") // no other test uses this IP address, so that the port stays free
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = free.Close()
+	fails(free.Addr().String(), "connection refused: is mqedge running, and is admin.bind this address?", nil)
+	s := &admintest.Scene{}
+	fails(s.Serve(t, admintest.Loopback, ""), "the upgrade failed: a.yaml:1:2: wrong\na.yaml:3:4:?[31m wrong", s)
+}
+
+func TestAnUpgradeIsShownForADayAndWhileConnectionsDrain(t *testing.T) {
+	for _, test := range []struct {
+		ago      time.Duration
+		draining int
+		want     string
+	}{
+		{23 * time.Hour, 0, "upgraded 23h0m ago: 1 connection moved in 5.0ms"},
+		{25 * time.Hour, 0, ""},
+		{25 * time.Hour, 1, "upgraded 1d1h ago: 1 connection moved in 5.0ms, 1 draining"},
+	} {
+		s := admin.Status{Time: noon, Upgrade: &upgrade.Report{State: upgrade.Done, At: noon.Add(-test.ago), Moved: 1, Took: 5 * time.Millisecond, Draining: test.draining}}
+		got := ""
+		if r := latestUpgrade(s); r != nil {
+			got = upgradeText(r, s.Time)
+		}
+		if got != test.want {
+			t.Errorf("%v ago, %d draining: %q, want %q", test.ago, test.draining, got, test.want)
+		}
+	}
+}
