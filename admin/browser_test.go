@@ -163,6 +163,18 @@ func (p *tab) press(name string) {
 	p.do(chromedp.KeyEvent("\r")) // as from a keyboard
 }
 
+// enter replaces the text of a field, and presses Enter.
+func (p *tab) enter(selector, text string) {
+	p.t.Helper()
+	value[bool](p, fmt.Sprintf(`document.querySelector(%q).focus(), document.activeElement.select(), true`, selector))
+	p.do(chromedp.KeyEvent(text + "\r"))
+}
+
+func (p *tab) click(selector string) {
+	p.t.Helper()
+	value[bool](p, fmt.Sprintf(`document.querySelector(%q).click(), true`, selector))
+}
+
 func (p *tab) clean() {
 	p.t.Helper()
 	p.mu.Lock()

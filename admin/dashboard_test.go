@@ -6,9 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,6 +27,9 @@ func TestTheDashboard(t *testing.T) {
 		"shows an endpoint that goes down, and why":                  showsChanges,
 		"drains and enables after asking":                            drains,
 		"says what is wrong with a file that cannot be loaded":       reloads,
+		"finds, disconnects and keeps out a client":                  handlesClients,
+		"says why clients were refused":                              explainsRefusals,
+		"warns of limits, and knows when it is the only edge":        standsAlone,
 		"takes a token and forgets it":                               takesToken,
 		"is read-only where nobody may change things":                isReadOnly,
 		"shows hostile text as text":                                 showsText,
@@ -59,18 +59,18 @@ func watch(t *testing.T, b *browser, s *admintest.Scene, before ...chromedp.Acti
 func showsAll(t *testing.T, b *browser) {
 	p, addr := watch(t, b, admintest.Busy(), screen(1440, 900, false))
 	for _, text := range []string{
-		"ready", "1.2.3", "mqtts", "0.0.0.0:8884, [::]:8884", "48,210", "mqtt + TLS", "tls: unknown certificate authority",
+		"ready", "1.2.3", "mqtts", "0.0.0.0:8884, [::]:8884", "48,210", "mqtt + TLS", "tls_failed 120",
+		"node1", "down since", "812 MiB", "100,000", "p99", "Hook latency", "Hooks in sync", "Expires in", "Since",
 		"10.0.0.11:1883", "17,002", "drained by hand", "3 failures in 10s", "answers after 610 ms", "3 of 6 endpoints in use",
-		"client.authenticate", "emqx@10.0.0.12", "message.dropped", "9 days left, expires soon", "node-15", "silent",
+		"client.authenticate", "emqx@10.0.0.12", "message.dropped", "old.pem: expires in 9 days", "node-15", "silent",
 		"10.9.9.9 is not in proxy_protocol.trust", "×3", "1 gossip member silent",
 	} {
 		p.says(text)
 	}
-	p.until(`document.title === "(7) mqedge"`)
-	p.until(`document.querySelectorAll("#plots svg[role=img]").length === 7`)
-	p.until(`document.querySelector("#plots svg").getAttribute("aria-label").startsWith("Connections, last ten minutes. open: now ")`)
+	p.until(`document.title === "(7) edge-1 · mqedge"`)
+	p.until(`document.querySelectorAll("#plots svg[role=img]").length === 8`)
+	p.until(`document.querySelector("#plots svg").getAttribute("aria-label").startsWith("Client connections, last ten minutes. open: now 50,055,")`)
 	p.until(`[...document.querySelectorAll("#plots path.line")].every((l) => l.getAttribute("d").length > 1000)`)
-	p.picture("light")
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -93,121 +93,15 @@ func showsChanges(t *testing.T, b *browser) {
 	p.says("10.0.0.11:1883")
 	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = false, "check failed: it went away" })
 	s.Happened("warn", "endpoint is out of use", "upstream", "emqx", "endpoint", "10.0.0.11:1883", "reason", "check failed: it went away")
-	const row = `[...document.querySelectorAll("tbody tr")].find((r) => r.children[0].textContent === "10.0.0.11:1883")`
+	const row = `[...document.querySelectorAll("tbody tr")].find((r) => r.children[0].textContent === "node1 10.0.0.11:1883")`
 	p.until(row + `.children[1].textContent === "✕downcheck failed: it went away"`)
 	p.until(`document.querySelector("#live").textContent === "warning: endpoint is out of use emqx 10.0.0.11:1883"`)
 	p.until(`document.querySelector("#event-list li").textContent.includes("it went away")`)
-	p.until(`document.querySelector("#problems").textContent.includes("10.0.0.11:1883 of emqx is down")`)
+	p.until(`document.querySelector("#problems").textContent.includes("node1 (10.0.0.11:1883) of emqx is down")`)
 	s.Locked(func() { s.Now.Upstreams[0].Endpoints[0].ConnectsTotal += 50 }) // in the two seconds to the next answer
 	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = true, "" })
 	p.until(row + `.children[1].textContent === "●up"`)
 	p.until(`!document.querySelector("#problems").textContent.includes("10.0.0.11:1883")`)
-	p.clean()
-}
-
-func drains(t *testing.T, b *browser) {
-	s := admintest.Busy()
-	p, _ := watch(t, b, s)
-	const dialog = `document.querySelector("#drain-dialog")`
-	p.press("Drain 10.0.0.11:1883 of emqx")
-	p.until(dialog + `.open && ` + dialog + `.contains(document.activeElement)`)
-	p.says("has 17,002 connections")
-	p.until(`document.querySelector("#drain-over").placeholder === "30s"`)
-	p.until(`document.querySelector("#drain-last").hidden`)
-	p.do(chromedp.KeyEvent("\x1b"))
-	p.until(`!` + dialog + `.open`)
-
-	p.press("Drain 10.0.0.11:1883 of emqx")
-	p.until(dialog + `.open`)
-	value[bool](p, `document.querySelector("#drain-over").focus(), true`)
-	p.do(chromedp.KeyEvent("soon"))
-	p.press("Drain and move 17,002")
-	p.says("is no time: write for example 30s")
-	value[bool](p, `document.querySelector("#drain-over").select(), true`)
-	p.do(chromedp.KeyEvent("90s"))
-	p.picture("drain")
-	p.press("Drain and move 17,002")
-	p.until(`!` + dialog + `.open`)
-	p.press("Enable 10.0.0.11:1883 of emqx")
-	p.press("Enable")
-	p.until(`!document.querySelector("dialog[open]")`) // which gives the focus back
-	p.until(`document.activeElement.ariaLabel === "Drain 10.0.0.11:1883 of emqx"`)
-	p.press("Drain 10.0.0.12:1883 of emqx")
-	p.until(dialog + `.open`)
-	value[bool](p, dialog+`.querySelector("[value=keep]").click(), true`)
-	p.press("Drain")
-	p.until(`!` + dialog + `.open`)
-	p.press("Drain 10.0.0.11:1883 of emqx")
-	p.until(dialog + `.open`)
-	p.press("Drain and move 17,002")
-	p.until(`!` + dialog + `.open`)
-	p.until(`document.querySelector("[aria-label='Enable 10.0.0.11:1883 of emqx']")`)
-	p.press("Drain 10.0.0.13:1883 of emqx")
-	p.says("No other endpoint of this upstream is in use")
-	want := []string{"drain over 1m30s emqx 10.0.0.11:1883", "enable emqx 10.0.0.11:1883", "drain keep emqx 10.0.0.12:1883", "drain emqx 10.0.0.11:1883"}
-	if got := s.Calls(); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-	p.clean()
-}
-
-func reloads(t *testing.T, b *browser) {
-	s := admintest.Busy()
-	s.Refusal = fmt.Errorf("a.yaml:1:2: log: wrong\na.yaml:3:4: drain: wrong")
-	p, _ := watch(t, b, s)
-	p.press("Reload…")
-	p.press("Reload")
-	p.says("the configuration was not loaded; the one in effect stays")
-	p.says("a.yaml:3:4: drain: wrong")
-	p.clean()
-}
-
-func takesToken(t *testing.T, b *browser) {
-	file := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(file, []byte("s3cret\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	s := admintest.Busy()
-	p := b.open(t, "http://"+s.Serve(t, admintest.Anywhere, file)+"/")
-	p.says("read-only")
-	const drainButtons = `document.querySelectorAll("td.action button").length`
-	if value[int](p, drainButtons) != 0 {
-		t.Error("there are buttons without a token")
-	}
-	enter := func(token string) {
-		value[bool](p, `document.querySelector("#token-text").focus(), true`)
-		p.do(chromedp.KeyEvent(token + "\r"))
-	}
-	p.press("Enter token…")
-	enter("wrong")
-	p.says("This is not the token")
-	value[bool](p, `document.querySelector("#token-text").select(), true`)
-	enter("s3cret")
-	p.until(`!document.querySelector("#token-dialog").open`)
-	p.press("Drain 10.0.0.11:1883 of emqx")
-	p.press("Drain and move 17,002")
-	p.until(`!document.querySelector("#drain-dialog").open`)
-	if got := s.Calls(); !slices.Equal(got, []string{"drain emqx 10.0.0.11:1883"}) {
-		t.Errorf("got %q", got)
-	}
-	if kept := value[string](p, `sessionStorage.getItem("mqedge-token") + "," + localStorage.length + "," + document.cookie`); kept != "s3cret,0," {
-		t.Errorf("kept: %q", kept)
-	}
-
-	if err := os.WriteFile(file, []byte("another\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	p.until(drainButtons + ` === 0`)
-	p.says("read-only")
-	p.clean()
-}
-
-func isReadOnly(t *testing.T, b *browser) {
-	p := b.open(t, "http://"+admintest.Busy().Serve(t, admintest.Anywhere, "")+"/")
-	p.says("read-only: no admin.token_file")
-	if n := value[int](p, `[...document.querySelectorAll("header button, td.action button")].filter((b) => b.checkVisibility()).length`); n != 0 {
-		t.Errorf("%d buttons", n)
-	}
 	p.clean()
 }
 
@@ -228,6 +122,7 @@ func showsText(t *testing.T, b *browser) {
 	s.Now.Listeners[0].LastRefusal, s.Now.Listeners[0].Name = evil, evil
 	s.Now.Members[1].Host = evil
 	s.Now.Certificates[0].Names, s.Now.Certificates[0].Error, s.Now.Certificates[0].CertFile = []string{evil}, evil, evil
+	s.NotServed[0].Error, s.NotServed[0].Remedy, s.NotServed[0].ServerName, s.Blocks[0].ClientID = evil, evil, evil, evil
 	s.NotReady = evil
 	s.Happened("error", evil, evil, evil, "upstream", evil)
 	p, _ := watch(t, b, s)
@@ -237,7 +132,7 @@ func showsText(t *testing.T, b *browser) {
 		t.Errorf("%d elements were made of text", n)
 	}
 	p.press("Drain " + evil + " of emqx")
-	p.until(`document.querySelector("#drain-title").textContent.includes("<img")`)
+	p.until(`document.querySelector("#dialog-title").textContent.includes("<img")`)
 	if title := value[string](p, "document.title"); strings.Contains(title, "owned") {
 		t.Error("a script ran")
 	}
@@ -408,6 +303,7 @@ func fits(t *testing.T, b *browser) {
 		if got := value[string](p, wide); got != "" {
 			t.Errorf("%s: beyond the edge: %s", name, got)
 		}
+		p.says(map[string]string{"phone": "scroll for more columns", "phone-many": "scroll for more rows"}[name])
 		p.picture(name)
 		p.press(value[string](p, `document.querySelector("td.action button").ariaLabel`))
 		p.until(`document.querySelector("dialog[open]").getBoundingClientRect().right <= 360`)

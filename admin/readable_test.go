@@ -2,7 +2,6 @@ package admin_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"testing"
 
@@ -41,14 +40,32 @@ const contrast = `(() => {
   return JSON.stringify({n, bad: [...bad]});
 })()`
 
+// badFocus lists the elements that have no focus ring, or one that an element around them cuts off.
+const badFocus = `[...document.querySelectorAll("button, a, input, select, [tabindex='0']")].filter((e) => {
+  if (!e.checkVisibility() || e.disabled) return false;
+  e.focus({focusVisible: true});
+  e.scrollIntoView({block: "nearest", inline: "nearest"});
+  const s = getComputedStyle(e), ring = parseFloat(s.outlineWidth) + parseFloat(s.outlineOffset) - 0.5, box = e.getBoundingClientRect();
+  for (let around = e.parentElement; around; around = around.parentElement) {
+    const r = around.getBoundingClientRect(), room = Math.min(box.left - r.left, r.right - box.right, box.top - r.top, r.bottom - box.bottom);
+    if (getComputedStyle(around).overflowX !== "visible" && room < ring) return true;
+  }
+  return document.activeElement !== e || s.outlineStyle === "none" || parseFloat(s.outlineWidth) < 1;
+}).map((e) => e.outerHTML.slice(0, 60)).join("\n")`
+
 func canBeRead(t *testing.T, b *browser) {
 	var backgrounds []string
 	for _, colours := range []string{"light", "dark"} {
-		p, _ := watch(t, b, admintest.Busy(), screen(1440, 900, false), scheme(colours))
-		p.says("10.0.0.11:1883")
-		for _, dialog := range []string{"", "drain-dialog", "confirm-dialog", "token-dialog"} {
+		s := admintest.Busy()
+		s.NotServed[1].ClientID = "sensor-42" // these pictures are in the documentation
+		p, _ := watch(t, b, s, screen(1440, 900, false), scheme(colours))
+		p.press("▲ TLS 1.0: 1")
+		p.says("1 connection on this edge")
+		p.picture(colours)
+		for _, dialog := range []string{"", "Drain 10.0.0.11:1883 of emqx", "Disconnect dev-7"} {
 			if dialog != "" {
-				value[bool](p, fmt.Sprintf(`document.querySelector("#%s .error").append("What went wrong"), document.querySelector("#%[1]s").showModal(), true`, dialog))
+				p.press(dialog)
+				value[bool](p, `document.querySelector("dialog .error").append("What went wrong"), true`)
 			}
 			var found struct {
 				N   int
@@ -61,11 +78,12 @@ func canBeRead(t *testing.T, b *browser) {
 				t.Errorf("%s %s: of %d texts these are too faint: %q", colours, dialog, found.N, found.Bad)
 			}
 			if dialog != "" {
-				value[bool](p, fmt.Sprintf(`document.querySelector("#%s").close(), true`, dialog))
+				p.press("Cancel")
 			}
 		}
 		backgrounds = append(backgrounds, value[string](p, "getComputedStyle(document.body).backgroundColor"))
-		p.picture(colours)
+		p.do(screen(360, 740, true))
+		p.picture("phone-" + colours)
 	}
 	if backgrounds[0] == backgrounds[1] {
 		t.Errorf("light and dark are both %s", backgrounds[0])
@@ -99,10 +117,11 @@ func hasNames(t *testing.T, b *browser) {
 			t.Errorf("%d of role %s, want at least %d: %v", roles[role], role, least, roles)
 		}
 	}
-	for _, dialog := range []string{"drain-dialog", "confirm-dialog", "token-dialog"} {
-		value[bool](p, fmt.Sprintf(`document.querySelector("#%s").showModal(), document.querySelectorAll("#%[1]s h2, #%[1]s [type=submit]").forEach((e) => e.textContent ||= "x"), true`, dialog))
+	p.press("▲ TLS 1.0: 1")
+	for _, dialog := range []string{"Drain 10.0.0.11:1883 of emqx", "Disconnect dev-7", "Keep out…"} {
+		p.press(dialog)
 		check()
-		value[bool](p, fmt.Sprintf(`document.querySelector("#%s").close(), true`, dialog))
+		p.press("Cancel")
 	}
 	if roles["dialog"] != 3 {
 		t.Errorf("%d dialogs", roles["dialog"])
@@ -114,14 +133,11 @@ func hasNames(t *testing.T, b *browser) {
 	if roles["columnheader"] < 20 || roles["cell"] < 40 {
 		t.Errorf("on a telephone: %v", roles)
 	}
-	faint := value[string](p, `[...document.querySelectorAll("button, a, input, [tabindex]")].filter((e) => {
-	  if (!e.checkVisibility() || e.disabled || e.id === "main") return false;
-	  e.focus({focusVisible: true});
-	  const s = getComputedStyle(e);
-	  return document.activeElement !== e || s.outlineStyle === "none" || parseFloat(s.outlineWidth) < 1;
-	}).map((e) => e.outerHTML.slice(0, 60)).join("\n")`)
-	if faint != "" {
-		t.Errorf("the focus cannot be seen on %s", faint)
+	for _, width := range []int64{360, 1440} {
+		p.do(screen(width, 740, width == 360))
+		if bad := value[string](p, badFocus); bad != "" {
+			t.Errorf("at %d pixels the focus ring is missing or cut off on %s", width, bad)
+		}
 	}
 	p.clean()
 }

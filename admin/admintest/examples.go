@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/journal"
+	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -21,31 +22,35 @@ func Busy() *Scene { return BusyAt(time.Now()) }
 
 // BusyAt is Busy at a certain time.
 func BusyAt(now time.Time) *Scene {
-	s := &Scene{NotServed: Refused(now).Refused}
+	s := &Scene{NotServed: Refused(now).Refused, Clients: clients(now)}
+	s.Now.Limits = limits.Usage{Memory: 812 << 20, MemoryLimit: 4 << 30, Files: 102_950, FileLimit: 1 << 20}
+	s.Now.Drains = admin.Drains{On: "all edges", Edges: []string{host, "edge-2"}}
+	s.Blocks = []admin.Block{{ClientID: "meter-113", Until: now.Add(50 * time.Minute), By: "edge-2"}}
 	s.Now.Listeners = []admin.Listener{
 		{
-			Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true, Upstream: "emqx",
+			Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true, Upstream: "emqx", MaxConnections: 100_000,
 			Stats: proxy.Stats{
 				Active: 48210, Accepted: 1903112, Refused: map[string]uint64{"tls_failed": 120, "connect_rate": 7}, BytesIn: 3 << 30, BytesOut: 717 << 20,
 				LastRefusal: "tls_failed: remote error: tls: unknown certificate authority",
+				TLSVersions: map[string]int{"1.3": 40_112, "1.2": 8097, "1.0": 1}, MQTTVersions: map[string]int{"5": 30_200, "3.1.1": 18_010},
 			},
 		},
 		{Name: "wss", Addresses: []string{"0.0.0.0:8084"}, Protocol: "mqtt_ws", TLS: true, Upstream: "emqx", Stats: proxy.Stats{Active: 3121, Accepted: 90231, Refused: map[string]uint64{}}},
-		{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", Upstream: "hooks", Stats: proxy.Stats{Active: 4, Accepted: 12, Refused: map[string]uint64{}}},
+		{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", Upstream: "hooks", Stats: proxy.Stats{Active: 4, ActiveGRPC: 4, Accepted: 12, Refused: map[string]uint64{}}},
 	}
 	s.Now.Upstreams = []admin.Upstream{
 		{Name: "emqx", Protocol: "mqtt", Endpoints: Endpoints([]balancer.EndpointStatus{
-			{Address: "10.0.0.11:1883", Weight: 1, Source: "gossip", Up: true, Connections: 17002, ConnectsTotal: 900123, AnswerSeconds: 0.0042},
-			{Address: "10.0.0.12:1883", Weight: 1, Source: "gossip", Up: true, Connections: 16950, ConnectsTotal: 700120, FailuresTotal: 2, AnswerSeconds: 0.0038},
-			{Address: "10.0.0.13:1883", Weight: 2, Source: "gossip", Up: true, Connections: 17168, ConnectsTotal: 700120, AnswerSeconds: 0.61},
-			{Address: "10.0.0.14:1883", Weight: 1, Source: "static", Up: true, Draining: true, Reason: "drained by hand", Connections: 211, ConnectsTotal: 500120},
+			{Address: "10.0.0.11:1883", Name: "node1", Weight: 1, Source: "gossip", Up: true, Connections: 17002, ConnectsTotal: 900123, AnswerSeconds: 0.0042},
+			{Address: "10.0.0.12:1883", Name: "node2", Weight: 1, Source: "gossip", Up: true, Connections: 16950, ConnectsTotal: 700120, FailuresTotal: 2, AnswerSeconds: 0.0038},
+			{Address: "10.0.0.13:1883", Name: "node3", Weight: 2, Source: "gossip", Up: true, Connections: 17168, ConnectsTotal: 700120, AnswerSeconds: 0.61},
+			{Address: "10.0.0.14:1883", Name: "node4", Weight: 1, Source: "static", Up: true, Draining: true, Reason: "drained by hand", Connections: 211, ConnectsTotal: 500120},
 			{
-				Address: "10.0.0.15:1883", Weight: 1, Source: "gossip", Ejected: true, ConnectsTotal: 500120, FailuresTotal: 31,
+				Address: "10.0.0.15:1883", Name: "node5", Weight: 1, Source: "gossip", Ejected: true, ConnectsTotal: 500120, FailuresTotal: 31,
 				Reason: "3 failures in 10s, the last one while dialling: connection refused; tried again at 12:00:07",
 			},
-			{Address: "[2001:db8::16]:1883", Weight: 1, Source: "dns", Reason: "check failed: no answer within 2s (3 of 3)"},
+			{Address: "[2001:db8::16]:1883", Weight: 1, Source: "dns", DownSince: now.Add(-12 * time.Minute), Reason: "check failed: no answer within 2s (3 of 3)"},
 		})},
-		{Name: "hooks", Protocol: "grpc", Endpoints: []admin.Endpoint{
+		{Name: "hooks", Protocol: "grpc", Rebalances: true, Endpoints: []admin.Endpoint{
 			{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.21:9000", Weight: 1, Source: "static", Up: true}, Provider: &exhook.ProviderStatus{
 				Connected: true, Loaded: true, Nodes: []string{"emqx@10.0.0.11", "emqx@10.0.0.12"},
 				Hooks: []string{"emqx.exhook.v3 client.authenticate", "emqx.exhook.v3 message.publish (#)"}, InFlight: 3, Calls: 120031, Failures: 2, Seconds: 0.0013,
@@ -87,7 +92,7 @@ func BusyAt(now time.Time) *Scene {
 				MessagesIn: wave(41000, 9000, 0), MessagesOut: wave(18000, 4000, 0)},
 			{Name: "wss", Active: wave(3000, 90, 0), Accepted: wave(9, 4, 0), Refused: wave(0, 0, 0), BytesIn: wave(2e5, 2e4, 0), BytesOut: wave(9e4, 1e4, 0),
 				MessagesIn: wave(900, 90, 0), MessagesOut: wave(410, 45, 0)},
-			{Name: "hooks", Active: wave(4, 0, 60), Accepted: wave(0, 0, 60), Refused: wave(0, 0, 60), BytesIn: wave(3e5, 1e5, 60), BytesOut: wave(1e5, 3e4, 60),
+			{Name: "hooks", Active: wave(4, 0, 60), ActiveGRPC: wave(4, 0, 60), Accepted: wave(0, 0, 60), Refused: wave(0, 0, 60), BytesIn: wave(3e5, 1e5, 60), BytesOut: wave(1e5, 3e4, 60),
 				MessagesIn: wave(0, 0, 300), MessagesOut: wave(0, 0, 300)},
 		},
 		Upstreams: []journal.UpstreamHistory{
@@ -139,7 +144,7 @@ func Refused(now time.Time) admin.RefusedList {
 		},
 		{
 			Time: now.Add(-time.Minute), First: now.Add(-time.Minute), Count: 1, Listener: "mqtt", Protocol: "mqtt", Address: netip.MustParseAddr("2001:db8::77"),
-			ClientID: "étage \x1b[31m\xff", Username: "ann", Reason: "upstream_declined",
+			ClientID: "étage \x1b[31m\xff", Username: "sensor", Reason: "upstream_declined",
 			Error: "upstream emqx: all 3 endpoints that were tried refused with 'Not authorized'", Remedy: "check the user name and password at EMQX",
 		},
 		{
@@ -170,4 +175,20 @@ func wave(base, swing float64, from int) journal.Series {
 		out[i] = float32(base + swing*(math.Sin(x/23)+.5*math.Sin(x/7+1)+.25*math.Sin(x/2.3)))
 	}
 	return out
+}
+
+// clients are dev-799 down to dev-700, and then dev-7, which has old versions.
+func clients(now time.Time) []proxy.Connection {
+	all := make([]proxy.Connection, 101)
+	for i := range all {
+		all[i] = proxy.Connection{
+			ID: uint64(i), ClientID: fmt.Sprint("dev-", 799-i), Client: netip.AddrPortFrom(netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}), 50412),
+			Listener: "mqtts", Protocol: "mqtt", Version: "5", TLSVersion: "1.3", TLSCipher: "TLS_AES_128_GCM_SHA256",
+			Endpoint: "10.0.0.11:1883", Name: "node1", Since: now.Add(-5 * time.Hour),
+		}
+	}
+	old := &all[100]
+	old.ClientID, old.Version, old.TLSVersion, old.TLSCipher = "dev-7", "3.1.1", "1.0", "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA"
+	old.Endpoint, old.Name = "10.0.0.12:1883", "node2"
+	return all
 }

@@ -223,7 +223,7 @@ func TestTopGoesOnWhileTheServerIsAwayAndLeavesTheTerminalAsItWas(t *testing.T) 
 	keys <- []byte("s")
 	w.shows(t, "sort: address")
 	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up = false })
-	w.shows(t, "10.0.0.11:1883       down")
+	w.shows(t, "node1 10.0.0.11:1883  down")
 	stop()
 	w.shows(t, "NO ANSWER for")
 	if l, err = net.Listen("tcp", addr); err != nil {

@@ -26,10 +26,16 @@ async function call(method, path, headers = {}) {
     throw new Refused(answer.status, `the answer (${answer.status}) is not mqedge's`);
   }
   if (!answer.ok) throw new Refused(answer.status, body.error || `it answered ${answer.status}`, body.problems);
-  return body;
+  return { body, headers: answer.headers };
 }
 
-export const get = (path) => call("GET", path);
+export const get = async (path, headers) => (await call("GET", path, headers)).body;
+
+// list is get for a list that may be incomplete.
+export async function list(path) {
+  const { body, headers } = await call("GET", path);
+  return { items: body, total: Number(headers.get("X-Total-Count")) };
+}
 
 function authorization() {
   const t = token.get();
@@ -37,9 +43,18 @@ function authorization() {
 }
 
 // access is whether changing calls are allowed with the stored token, or with t.
-export const access = (t) => call("GET", "api/v1/access", t == null ? authorization() : { Authorization: "Bearer " + t });
+export const access = (t) => get("api/v1/access", t == null ? authorization() : { Authorization: "Bearer " + t });
 
-export const post = (path) => call("POST", path, authorization());
+// change makes a changing call. A token that is no longer valid is forgotten.
+export async function change(method, path) {
+  try {
+    return (await call(method, path, authorization())).body;
+  } catch (err) {
+    if (err.status !== 401) throw err;
+    token.set("");
+    throw new Error("The token in admin.token_file has changed: close this and enter it again.");
+  }
+}
 
 export function endpointPath(upstream, address, action) {
   return `api/v1/upstreams/${encodeURIComponent(upstream)}/endpoints/${encodeURIComponent(address)}/${action}`;

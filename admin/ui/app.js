@@ -1,22 +1,26 @@
 // The dashboard: requests the state every two seconds and shows it.
 
 import { access, get, token } from "./api.js";
-import * as dialogs from "./dialogs.js";
+import * as actions from "./actions.js";
+import { Clients } from "./clients.js";
 import { $, className, text } from "./dom.js";
-import { bytes, clock, count, plural, rate, seconds, span } from "./format.js";
+import { bytes, clock, count, endpointLabel, plural, rate, seconds, span } from "./format.js";
 import { History, Rates } from "./history.js";
+import { Limits, nearLimits } from "./limits.js";
 import { Listeners } from "./listeners.js";
 import { Plot } from "./plot.js";
+import { RefusedClients } from "./refused.js";
 import { attention, Certificates, Events, expiry, Members, spoken } from "./side.js";
 import { failedUpgrade, showUpgrade } from "./upgrade.js";
-import { drift, endpointState, nodeName, Upstreams } from "./upstreams.js";
+import { downSince, drift, endpointState, nodeName, Upstreams } from "./upstreams.js";
 
 const every = 2000, late = 3 * every; // milliseconds
 
 const history = new History(), rates = new Rates(), events = new Events();
 const may = { changes: "", allowed: false, reason: "" };
-const page = { history, rates, polled: false, allowed: () => may.allowed, changed: () => poll() };
+const page = { history, rates, now: 0, drains: {}, polled: false, allowed: () => may.allowed, changed: () => poll() };
 const listeners = new Listeners(history), upstreams = new Upstreams(page), certificates = new Certificates(), members = new Members();
+const clients = new Clients(page), refused = new RefusedClients(), limits = new Limits();
 const plots = makePlots();
 
 let failure = null; // why the latest request failed
@@ -28,21 +32,28 @@ function makePlots() {
   const o = { points: history.points(), seconds: 2 };
   const number = (v) => (v == null ? "–" : count(Math.round(v)));
   return [
-    { of: "streams", plot: new Plot("Connections", [{ label: "open", format: number }], { ...o, min: 10 }),
-      values: () => [history.sum("listener", "active")] },
+    { of: "streams", plot: new Plot("Client connections", [{ label: "open", format: number }], { ...o, min: 10 }),
+      values: () => [clientConnections()] },
     { of: "streams", plot: new Plot("New connections a second", [{ label: "accepted", format: rate }, { label: "refused", format: rate }], o),
       values: () => [history.sum("listener", "accepted"), history.sum("listener", "refused")] },
     { of: "streams", plot: new Plot("Traffic a second", [{ label: "in", format: bytes }, { label: "out", format: bytes }], { ...o, min: 1024, base: 1024 }),
       values: () => [history.sum("listener", "bytes_in"), history.sum("listener", "bytes_out")] },
     { of: "mqtt", plot: new Plot("MQTT messages a second", [{ label: "in", format: rate }, { label: "out", format: rate }], o),
       values: () => [history.sum("listener", "messages_in"), history.sum("listener", "messages_out")] },
-    { of: "mqtt", plot: new Plot("Time to CONNACK", [{ label: "median", format: seconds }, { label: "slowest endpoint", format: seconds }], { ...o, min: 0.001 }),
+    { of: "mqtt", plot: new Plot("Time to CONNACK", [{ label: "median", format: seconds }, { label: "slowest", format: seconds }], { ...o, min: 0.001 }),
       values: () => [history.max("upstream", "answer"), history.max("upstream", "slowest")] },
-    { of: "calls", plot: new Plot("Calls a second", [{ label: "all", format: rate }, { label: "errors", format: rate }], o),
+    { of: "calls", plot: new Plot("Hook connections", [{ label: "open", format: number }], { ...o, min: 10 }),
+      values: () => [history.sum("listener", "active_grpc")] },
+    { of: "calls", plot: new Plot("Hook calls a second", [{ label: "all", format: rate }, { label: "errors", format: rate }], o),
       values: () => [history.sum("upstream", "call_rate"), history.sum("upstream", "call_errors")] },
-    { of: "calls", plot: new Plot("Time of a call", [{ label: "mean", format: seconds }, { label: "99 of 100 within", format: seconds }], { ...o, min: 0.001 }),
+    { of: "calls", plot: new Plot("Hook latency", [{ label: "mean", format: seconds }, { label: "p99", format: seconds }], { ...o, min: 0.001 }),
       values: () => [history.max("upstream", "call_mean"), history.max("upstream", "call_p99")] },
   ];
+}
+
+function clientConnections() {
+  const all = history.sum("listener", "active"), hooks = history.sum("listener", "active_grpc");
+  return all.map((n, i) => n && Math.max(0, n - (hooks.at(i - all.length) || 0)));
 }
 
 async function poll() {
@@ -60,11 +71,13 @@ async function poll() {
       events.clear();
       started = s.version.started;
     }
-    const [h, e] = await Promise.all([get(`api/v1/history?since=${history.last}`), get(`api/v1/events?since=${events.last}`)]);
+    const [h, e, blocked] = await Promise.all([
+      get(`api/v1/history?since=${history.last}`), get(`api/v1/events?since=${events.last}`), get("api/v1/blocked"), refused.refresh(),
+    ]);
     lastAnswer = Date.now();
     failure = null;
     Object.assign(may, a);
-    shown = [s, h, e];
+    shown = [s, h, e, blocked];
   } catch (err) {
     failure ||= { why: "" };
     failure.why = err.name === "TimeoutError" ? "it takes longer than 5 s" : err.status ? err.message : "the connection fails";
@@ -84,33 +97,38 @@ async function poll() {
   } else if (!document.hidden) timer = setTimeout(poll, every);
 }
 
-function show(s, h, e) {
+function show(s, h, e, blocked) {
   const now = Date.parse(s.time);
   history.add(h);
   rates.begin(now);
-  page.polled = true;
+  Object.assign(page, { polled: true, now, drains: s.drains });
+  text($("host"), s.host);
   text($("about"), `${s.version.version}${s.version.commit ? ` (${s.version.commit.slice(0, 12)})` : ""} · up ${span((now - Date.parse(s.version.started)) / 1000)}`);
   text($("ready"), s.ready ? "● ready" : `✕ not ready: ${s.reason}`);
   className($("ready"), s.ready ? "state ok" : "state bad");
   listeners.update(s.listeners);
   upstreams.update(s.upstreams);
+  clients.update(s, blocked);
+  $("refused").hidden = !s.listeners.length;
+  limits.update(s);
   certificates.update(s.certificates, now);
-  members.update(s.members, now);
+  members.update(s.members);
   showPlots(s);
   showUpgrade(s, now);
   const problems = problemsOf(s, now);
   attention(problems);
-  document.title = problems.length ? `(${problems.length}) mqedge` : "mqedge";
+  document.title = (problems.length ? `(${problems.length}) ` : "") + (s.host ? `${s.host} · mqedge` : "mqedge");
   const news = events.add(e);
   if (news.length) text($("live"), news.slice(-3).map(spoken).join(". ") + (news.length > 3 ? `. And ${plural(news.length - 3, "more event")}` : ""));
   page.polled = false; // redrawing between two answers changes no rates
 }
 
 function showPlots(s) {
+  const protocols = [...s.listeners, ...s.upstreams].map((one) => one.protocol); // that of a listener may be auto
   const kinds = {
     streams: s.listeners.length > 0,
-    mqtt: s.listeners.some((l) => l.protocol.startsWith("mqtt")),
-    calls: s.listeners.some((l) => l.protocol === "grpc"),
+    mqtt: protocols.some((p) => p.startsWith("mqtt")),
+    calls: protocols.includes("grpc"),
   };
   $("plots-section").hidden = !kinds.streams;
   for (const p of plots) {
@@ -124,7 +142,7 @@ function showPlots(s) {
 const maxProblems = 8;
 
 function problemsOf(s, now) {
-  const found = [];
+  const found = nearLimits(s);
   if (!s.ready) found.push({ level: "bad", what: "not ready", why: s.reason, where: "listeners" });
   else if (s.reason) found.push({ level: "warn", what: "an address is missing", why: s.reason, where: "listeners" });
   const failed = failedUpgrade(s, now);
@@ -133,7 +151,7 @@ function problemsOf(s, now) {
     if (!u.endpoints.length && u.protocol) found.push({ level: "bad", what: `${u.name} has no endpoints`, where: "upstreams" });
     for (const e of u.endpoints) {
       const st = endpointState(e);
-      if (st.rank < 3) found.push({ level: st.level, what: `${e.address} of ${u.name} is ${st.word}`, why: e.reason, where: "upstreams", rank: st.rank });
+      if (st.rank < 3) found.push({ level: st.level, what: `${endpointLabel(e)} of ${u.name} is ${st.word}${downSince(e)}`, why: e.reason, where: "upstreams", rank: st.rank });
     }
     for (const n of u.exhook?.nodes || []) {
       if (n.hooks === "missing") found.push({ level: "bad", what: `${nodeName(n)} runs without the hooks of ${u.name} and may accept every client`, why: n.reason, where: "upstreams" });
@@ -143,7 +161,7 @@ function problemsOf(s, now) {
   }
   for (const c of s.certificates) {
     const x = expiry(c, now);
-    if (x.level === "bad" || x.level === "warn") found.push({ level: x.level, what: `${c.file}: ${x.word}`, why: c.error, where: "certificates" });
+    if (x.level === "bad" || x.level === "warn") found.push({ level: x.level, what: `${c.file}: ${x.problem || x.word}`, why: c.error, where: "certificates" });
   }
   const silent = s.members.filter((m) => !m.alive && !m.left);
   if (silent.length) found.push({ level: "warn", what: `${plural(silent.length, "gossip member")} silent`, why: silent.slice(0, 5).map((m) => m.host).join(", "), where: "members" });
@@ -183,19 +201,15 @@ function showAccess() {
   $("token").hidden = may.changes !== "token";
   text($("token"), has && may.allowed ? "Forget token" : "Enter token…");
   $("reload").hidden = !may.allowed;
-  for (const b of document.querySelectorAll("header button, td.action button")) b.disabled = Boolean(failure);
-  if (page.seen !== page.allowed()) {
-    page.seen = page.allowed();
-    if (upstreams.shown) upstreams.update(upstreams.shown);
-  }
+  for (const b of document.querySelectorAll("header button, button.changes")) b.disabled = Boolean(failure);
 }
 
-$("reload").onclick = () => dialogs.reload(poll);
+$("reload").onclick = () => actions.reload(poll);
 $("token").onclick = () => {
   if (token.get() && may.allowed) {
     token.set("");
     poll();
-  } else dialogs.askToken(poll);
+  } else actions.askToken(poll);
 };
 document.addEventListener("visibilitychange", () => (document.hidden ? clearTimeout(timer) : poll()));
 setInterval(showPresence, 1000);

@@ -56,3 +56,5 @@ function two(n) {
 export function plural(n, one, many) {
   return `${count(n)} ${n === 1 ? one : many || one + "s"}`;
 }
+
+export const endpointLabel = (e) => (e.name ? `${e.name} (${e.address})` : e.address);

@@ -47,12 +47,12 @@ export function refused(l) {
 function why(l) {
   const parts = [];
   if (l.accepts) parts.push("accepts " + l.accepts.join(", "));
+  if (l.active_grpc && l.protocol !== "grpc") parts.push(`${count(l.active_grpc)} of the connections are for hooks`);
   if (l.waiting) parts.push(`${count(l.waiting)} wait for their turn`);
   if (l.routes) parts.push("clients by route: " + l.routes.map((r) => `${r.name || "the rest"} ${count(r.clients_total)}`).join(", "));
   parts.push(...shares(l));
   const reasons = Object.entries(l.refused).filter(([, n]) => n).sort((a, b) => b[1] - a[1]);
   if (reasons.length) parts.push("refused: " + reasons.map(([r, n]) => `${r} ${count(n)}`).join(", "));
-  if (l.last_refusal) parts.push("the last one: " + l.last_refusal);
   return parts.join("; ");
 }
 

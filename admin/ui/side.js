@@ -80,7 +80,7 @@ export function spoken(e) {
   return [words[e.level] ? words[e.level] + ":" : "", e.text, ...e.attributes.filter((a) => ["upstream", "endpoint", "listener", "name"].includes(a.name)).map((a) => a.value)].join(" ").trim();
 }
 
-const day = 86400, soon = 21 * day, verySoon = 7 * day;
+const day = 86400, maxWarning = 21 * day;
 
 // expiry is a certificate's state.
 export function expiry(c, now) {
@@ -88,20 +88,19 @@ export function expiry(c, now) {
   const date = known ? c.not_after.slice(0, 10) : "";
   const why = [c.names.slice(0, 3).join(", ") + (c.names.length > 3 ? ` +${c.names.length - 3}` : ""), date && `until ${date}`, c.error].filter(Boolean).join("; ");
   if (!known) return { ...state(c.error ? "bad" : "info", c.error ? "not usable" : "unknown", why), left: Infinity };
-  let level = "ok", word = left < 2 * day ? `expires in ${span(left)}` : `${Math.floor(left / day)} days left`;
-  if (left <= 0) [level, word] = ["bad", `expired ${span(-left)} ago`];
-  else if (left < verySoon) [level, word] = ["bad", left < 2 * day ? word : word + ", expires very soon"];
-  else if (left < soon) [level, word] = ["warn", word + ", expires soon"];
-  if (c.error && level === "ok") level = "warn";
-  return { ...state(level, word, why), left };
+  if (left <= 0) return { ...state("bad", `expired ${span(-left)} ago`, why), left };
+  const soon = Math.min(maxWarning, (Date.parse(c.not_after) - Date.parse(c.not_before)) / 1000 / 4); // some are made for a few days
+  const level = left < soon / 3 ? "bad" : left < soon || c.error ? "warn" : "ok";
+  const time = left < 2 * day ? span(left) : `${Math.floor(left / day)} days`;
+  return { ...state(level, time, why), left, problem: "expires in " + time };
 }
 
 export class Certificates {
   constructor() {
     this.table = new Table("Certificates", [
       { label: "Certificate", kind: "name", value: (c) => c.file },
-      { label: "Left", kind: "state", value: (c) => c.expiry },
-    ]);
+      { label: "Expires in", kind: "state", value: (c) => c.expiry },
+    ], { stack: true });
     this.none = el("p", { class: "muted" }, "No certificates are in use.");
     $("certificates").append(this.table.element, this.none);
   }
@@ -119,16 +118,16 @@ export class Members {
       { label: "Member", kind: "name", value: (m) => m.host + (m.self ? " (this one)" : "") },
       { label: "Address", kind: "text", value: (m) => m.address },
       { label: "State", kind: "state", value: (m) => (m.alive ? state("ok", "alive", "") : m.left ? state("info", "left", "") : state("warn", "silent", "")) },
-      { label: "For", kind: "number", value: (m) => m.time },
-    ]);
+      { label: "Since", kind: "number", value: (m) => m.time },
+    ], { stack: true });
     this.none = el("p", { class: "muted" }, "Gossip is not configured.");
     $("members").append(this.table.element, this.none);
   }
 
-  update(members, now) {
+  update(members) {
     this.none.hidden = members.length > 0;
     this.table.element.hidden = !members.length;
-    this.table.update(members.map((m) => ({ ...m, key: m.name, time: span((now - Date.parse(m.since)) / 1000) }))
+    this.table.update(members.map((m) => ({ ...m, key: m.name, time: clock(new Date(m.since)).split(" ")[0] }))
       .sort((a, b) => a.alive - b.alive || a.host.localeCompare(b.host)));
   }
 }

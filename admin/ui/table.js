@@ -16,7 +16,12 @@ export class Table {
     this.table = el("table", { role: "table", class: stack ? "stack" : null },
       el("caption", { class: "unseen" }, caption),
       el("thead", { role: "rowgroup" }, el("tr", { role: "row" }, ...this.headings)), this.body);
-    this.element = el("div", { class: "scroll" }, this.table);
+    this.scroller = el("div", { class: "scroll" }, this.table);
+    this.hint = el("p", { class: "more muted", "aria-hidden": "true", hidden: true });
+    this.element = el("div", {}, this.scroller, this.hint);
+    const sizes = new ResizeObserver(() => this.showOverflow());
+    sizes.observe(this.scroller);
+    sizes.observe(this.table);
     this.caption = caption;
   }
 
@@ -62,14 +67,18 @@ export class Table {
       this.fill(row, r);
     }
     if (focused && focused !== document.activeElement) focused.focus({ preventScroll: true });
-    const long = rows.length > 25;
-    if (long !== this.long) {
-      this.long = long;
-      this.element.classList.toggle("long", long);
-      for (const [name, value] of [["tabindex", "0"], ["role", "region"], ["aria-label", this.caption]]) {
-        if (long) this.element.setAttribute(name, value);
-        else this.element.removeAttribute(name);
-      }
+    this.scroller.classList.toggle("long", rows.length > 25);
+  }
+
+  // showOverflow tells that there is more to see, since phones hide their scroll bars, and lets a keyboard scroll there.
+  showOverflow() {
+    const s = this.scroller, wide = s.scrollWidth > s.clientWidth + 1, high = s.scrollHeight > s.clientHeight + 1;
+    this.hint.hidden = !wide && !high;
+    text(this.hint, wide ? "scroll for more columns →" : "scroll for more rows ↓");
+    s.classList.toggle("sideways", wide);
+    for (const [name, value] of [["tabindex", "0"], ["role", "region"], ["aria-label", this.caption]]) {
+      if (wide || high) s.setAttribute(name, value);
+      else s.removeAttribute(name);
     }
   }
 
@@ -95,6 +104,22 @@ export class Table {
       }
     });
   }
+}
+
+// actionColumn has a button in each row for which action returns {verb, object, run}. The button stays the same element, so that
+// it keeps the focus.
+export function actionColumn(action) {
+  return { label: "", kind: "action", value: (row, cell) => {
+    const a = action(row);
+    if (!a) {
+      cell.replaceChildren();
+      return;
+    }
+    const button = cell.firstChild || cell.appendChild(el("button", { type: "button", class: "changes" }));
+    text(button, a.verb + "…");
+    button.ariaLabel = `${a.verb} ${a.object}`;
+    button.onclick = a.run;
+  } };
 }
 
 export function compare(a, b) {

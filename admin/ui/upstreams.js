@@ -1,10 +1,10 @@
 // Upstreams: their endpoints, and of those that know hooks the hooks and EMQX nodes.
 
-import * as dialogs from "./dialogs.js";
+import * as actions from "./actions.js";
 import { $, el, state, text } from "./dom.js";
-import { count, plural, rate, seconds } from "./format.js";
+import { clock, count, endpointLabel, plural, rate, seconds } from "./format.js";
 import { Spark } from "./plot.js";
-import { compare, Table } from "./table.js";
+import { actionColumn, compare, Table } from "./table.js";
 
 // endpointState has the rank by which endpoints are sorted, the worst first.
 export function endpointState(e) {
@@ -14,10 +14,12 @@ export function endpointState(e) {
   return { level: "ok", word: "up", rank: e.reason ? 3 : 4 };
 }
 
+export const downSince = (e) => (e.down_since ? ` since ${clock(new Date(e.down_since))}` : "");
+
 const byHand = (e) => e.draining && e.reason.includes("drained by hand");
 
 export class Upstreams {
-  // page has the history, the rates, whether changes are allowed, and what to call after one.
+  // page has the history, the rates, the drains, whether changes are allowed, and what to call after one.
   constructor(page) {
     this.page = page;
     this.views = new Map();
@@ -58,24 +60,27 @@ class View {
     Object.assign(this, { name, calls, page });
     this.summary = el("span", { class: "muted" });
     this.spark = new Spark(page.history.points());
+    this.rebalance = el("button", {
+      type: "button", class: "changes", "aria-label": `Rebalance ${name}`, onclick: () => actions.rebalance(page.drains, this.upstream, page.changed),
+    }, "Rebalance…");
     this.empty = el("p", { class: "muted" });
     this.endpoints = new Table(`Endpoints of ${name}`, calls ? this.callColumns() : this.streamColumns(), { sortable: true, stack: true });
     this.element = el("div", { class: "pool" },
-      el("div", { class: "bar" }, el("h3", {}, name), this.summary, el("span", { class: "grow" }), this.spark.element),
+      el("div", { class: "bar" }, el("h3", {}, name), this.summary, el("span", { class: "grow" }), this.spark.element, this.rebalance),
       this.endpoints.element, this.empty);
   }
 
   // first are the columns that both kinds have.
   first() {
     return [
-      { label: "Endpoint", kind: "name", sort: (r) => r.address, value: (r) => r.address },
-      { label: "State", kind: "state", sort: (r) => r.rank, value: (r) => state(r.level, r.word, r.why) },
+      { label: "Endpoint", kind: "name", sort: endpointLabel, value: (r) => (r.name ? `${r.name} ${r.address}` : r.address) },
+      { label: "State", kind: "state", sort: (r) => r.rank, value: (r) => state(r.level, r.word + downSince(r), r.why) },
     ];
   }
 
   streamColumns() {
     return [...this.first(),
-      { label: "Active", kind: "number", sort: (r) => r.connections, value: (r) => count(r.connections) },
+      { label: "Active", kind: "number", sort: (r) => r.connections, value: (r) => count(r.connections) + (r.max_connections ? ` of ${count(r.max_connections)}` : "") },
       { label: "New/s", kind: "number", sort: (r) => r.rate || 0, value: (r) => rate(r.rate) },
       { label: "Failures", kind: "number", sort: (r) => r.failures_total, value: (r) => count(r.failures_total) },
       { label: "CONNACK", kind: "number", sort: (r) => r.answer_seconds || 0, value: (r) => seconds(r.answer_seconds) },
@@ -89,42 +94,30 @@ class View {
       { label: "In flight", kind: "number", sort: (r) => r.provider?.in_flight || 0, value: (r) => count(r.provider?.in_flight) },
       { label: "Calls/s", kind: "number", sort: (r) => r.rate || 0, value: (r) => rate(r.rate) },
       { label: "Failures", kind: "number", sort: (r) => r.provider?.failures || 0, value: (r) => count(r.provider?.failures) },
-      { label: "Answer", kind: "number", sort: (r) => r.provider?.seconds || 0, value: (r) => seconds(r.provider?.seconds) },
+      { label: "Latency", kind: "number", sort: (r) => r.provider?.seconds || 0, value: (r) => seconds(r.provider?.seconds) },
       { label: "Weight", kind: "number minor", sort: (r) => r.weight, value: (r) => count(r.weight) },
       { label: "Source", kind: "text minor", sort: (r) => r.source, value: (r) => r.source },
       this.action()];
   }
 
-  // action is a button for what can be done now. It stays the same element, so that it keeps the focus.
   action() {
-    return { label: "", hidden: "Actions", kind: "action", value: (r, cell) => {
-      cell.row = r;
-      const what = !this.page.allowed() ? "" : byHand(r) ? "Enable" : "Drain";
-      if (cell.what === what) return;
-      cell.what = what;
-      if (!what) {
-        cell.replaceChildren();
-        return;
-      }
-      if (!cell.firstChild) cell.append(el("button", { type: "button", onclick: () => this.act(cell.row, cell.what) }));
-      text(cell.firstChild, what + "…");
-      cell.firstChild.setAttribute("aria-label", `${what} ${r.address} of ${this.name}`);
-    } };
-  }
-
-  act(r, what) {
-    if (what === "Enable") dialogs.enable(this.name, r, this.page.changed);
-    else dialogs.drain(this.name, r, this.all.filter((e) => e.address !== r.address && e.up && !e.draining).length, this.page.changed);
+    return actionColumn((r) => this.page.allowed() && {
+      verb: byHand(r) ? "Enable" : "Drain", object: `${r.address} of ${this.name}`,
+      run: () => (byHand(r) ? actions.enable : actions.drain)(this.page.drains, this.upstream, r, this.page.changed),
+    });
   }
 
   update(u, filter, only) {
+    this.upstream = u;
+    this.rebalance.hidden = !this.page.allowed() || u.rebalances || u.endpoints.length < 2;
     const rates = this.page.rates, before = new Map(this.all?.map((r) => [r.address, r.rate]));
+    const drained = new Map(this.page.drains.drained?.filter((d) => d.upstream === u.name).map((d) => [d.endpoint, d]));
     this.all = u.endpoints.map((e) => {
       const s = endpointState(e), total = this.calls ? e.provider?.calls || 0 : e.connects_total;
-      return { ...e, ...s, key: e.address, why: why(e), rate: this.page.polled ? rates.of(`endpoint|${u.name}|${e.address}`, total) : before.get(e.address) ?? null };
+      return { ...e, ...s, key: e.address, why: why(e, drained.get(e.address)), rate: this.page.polled ? rates.of(`endpoint|${u.name}|${e.address}`, total) : before.get(e.address) ?? null };
     });
     const shown = this.all
-      .filter((r) => (!only || r.rank < 4) && (!filter || `${u.name} ${r.address} ${r.word} ${r.why} ${r.source}`.toLowerCase().includes(filter)))
+      .filter((r) => (!only || r.rank < 4) && (!filter || `${u.name} ${endpointLabel(r)} ${r.word} ${r.why} ${r.source}`.toLowerCase().includes(filter)))
       .sort((a, b) => a.rank - b.rank || compare(a.address, b.address));
     this.endpoints.update(shown);
     this.endpoints.element.hidden = !shown.length;
@@ -148,10 +141,10 @@ class View {
     ], { sortable: true }), "Hooks", "No hook has been called, and no provider has registered one.");
     this.nodeTable ||= this.addTable(new Table(`EMQX nodes that call ${this.name}`, [
       { label: "EMQX node", kind: "name", sort: (r) => r.name, value: nodeName },
-      { label: "Hooks there", kind: "state", value: hooksThere },
+      { label: "Hooks in sync", kind: "state", value: hooksInSync },
       { label: "Version", kind: "text", value: (r) => r.version },
       { label: "Calls/s", kind: "number", sort: (r) => r.rate || 0, value: (r) => rate(r.rate) },
-    ], { sortable: true }), "EMQX nodes", "No EMQX node has called yet.");
+    ], { sortable: true, stack: true }), "EMQX nodes", "No EMQX node has called yet.");
     if (!this.page.polled) return;
     const rates = this.page.rates;
     this.fillTable(this.hookTable, x.hooks.map((h) => ({
@@ -175,8 +168,9 @@ class View {
   }
 }
 
-function why(e) {
+function why(e, drained) {
   const parts = e.reason ? [e.reason] : [];
+  for (const other of drained?.elsewhere || []) parts.push(`${count(other.connections)} left on ${other.edge}`);
   const p = e.provider;
   if (p) {
     if (p.nodes?.length) parts.push("loaded for " + p.nodes.join(", "));
@@ -190,12 +184,12 @@ function why(e) {
 // nodeName: EMQX 4.3 does not send its name at first.
 export const nodeName = (n) => n.name || "(unnamed)";
 
-// hooksThere is whether an EMQX node has its hooks, and the right ones.
-function hooksThere(n) {
-  if (n.hooks === "missing") return state("bad", "none", "It may accept every client: " + n.reason);
+// hooksInSync is whether an EMQX node has its hooks, and the right ones.
+function hooksInSync(n) {
+  if (n.hooks === "missing") return state("bad", "no hooks", "It may accept every client: " + n.reason);
   if (n.hooks === "partial") return state("warn", "not all", n.reason);
-  if (n.drift) return state("warn", "differ", n.drift);
-  return n.hooks === "unconfirmed" ? state("info", "not called yet", "") : state("ok", "agree", "");
+  if (n.drift) return state("warn", "no", n.drift);
+  return n.hooks === "unconfirmed" ? state("info", "not called yet", "") : state("ok", "yes", "");
 }
 
 export function drift(d) {

@@ -1,0 +1,138 @@
+package admin_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/admintest"
+)
+
+func drains(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	p, _ := watch(t, b, s)
+	const dialog = `document.querySelector("dialog")`
+	p.press("Drain 10.0.0.11:1883 of emqx")
+	p.until(dialog + `.open && ` + dialog + `.contains(document.activeElement)`)
+	p.says("has 17,002 connections")
+	p.until(`document.querySelector("[name=time]").placeholder === "30s"`)
+	p.until(`!document.querySelector("dialog .warn")`)
+	p.says("all edges: edge-1, edge-2")
+	p.says("To move connected ones back, press Rebalance.")
+	p.do(chromedp.KeyEvent("\x1b"))
+	p.until(`!` + dialog + `.open`)
+
+	p.press("Drain 10.0.0.11:1883 of emqx")
+	p.until(dialog + `.open`)
+	value[bool](p, `document.querySelector("[name=time]").focus(), true`)
+	p.do(chromedp.KeyEvent("soon"))
+	p.press("Drain and move clients")
+	p.says("is no time: write for example 30s")
+	value[bool](p, `document.querySelector("[name=time]").select(), true`)
+	p.do(chromedp.KeyEvent("90"))
+	p.picture("drain")
+	p.press("Drain and move clients")
+	p.until(`!` + dialog + `.open`)
+	p.press("Enable 10.0.0.11:1883 of emqx")
+	p.press("Enable")
+	p.until(`!document.querySelector("dialog[open]")`) // which gives the focus back
+	p.until(`document.activeElement.ariaLabel === "Drain 10.0.0.11:1883 of emqx"`)
+	p.press("Drain 10.0.0.12:1883 of emqx")
+	p.until(dialog + `.open`)
+	p.click("[value=keep]")
+	p.click("[value=local]")
+	p.press("Drain")
+	p.until(`!` + dialog + `.open`)
+	p.press("Drain 10.0.0.11:1883 of emqx")
+	p.until(dialog + `.open`)
+	p.press("Drain and move clients")
+	p.until(`!` + dialog + `.open`)
+	p.until(`document.querySelector("[aria-label='Enable 10.0.0.11:1883 of emqx']")`)
+	p.press("Drain 10.0.0.13:1883 of emqx")
+	p.says("No other endpoint of this upstream is in use")
+	p.press("Cancel")
+	p.press("Rebalance emqx")
+	p.enter("[name=time]", "10m")
+	p.until(`!` + dialog + `.open`)
+	want := []string{
+		"drain over 1m30s emqx 10.0.0.11:1883", "enable emqx 10.0.0.11:1883", "drain keep local emqx 10.0.0.12:1883", "drain emqx 10.0.0.11:1883", "rebalance over 10m0s emqx",
+	}
+	if got := s.Calls(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	p.clean()
+}
+
+func reloads(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	s.Refusal = fmt.Errorf("a.yaml:1:2: log: wrong\na.yaml:3:4: drain: wrong")
+	p, _ := watch(t, b, s)
+	p.press("Reload…")
+	p.press("Reload")
+	p.says("the configuration was not loaded; the one in effect stays")
+	p.says("a.yaml:3:4: drain: wrong")
+	p.clean()
+}
+
+func takesToken(t *testing.T, b *browser) {
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte("s3cret\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := admintest.Busy()
+	p := b.open(t, "http://"+s.Serve(t, admintest.Anywhere, file)+"/")
+	p.says("read-only")
+	const drainButtons = `document.querySelectorAll("td.action button").length`
+	if value[int](p, drainButtons) != 0 {
+		t.Error("there are buttons without a token")
+	}
+	p.press("Enter token…")
+	p.enter("#token-text", "wrong")
+	p.says("This is not the token")
+	p.enter("#token-text", "s3cret")
+	p.until(`!document.querySelector("dialog").open`)
+	p.press("Drain 10.0.0.11:1883 of emqx")
+	p.press("Drain and move clients")
+	p.until(`!document.querySelector("dialog").open`)
+	if got := s.Calls(); !slices.Equal(got, []string{"drain emqx 10.0.0.11:1883"}) {
+		t.Errorf("got %q", got)
+	}
+	if kept := value[string](p, `sessionStorage.getItem("mqedge-token") + "," + localStorage.length + "," + document.cookie`); kept != "s3cret,0," {
+		t.Errorf("kept: %q", kept)
+	}
+
+	if err := os.WriteFile(file, []byte("another\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.until(drainButtons + ` === 0`)
+	p.says("read-only")
+	p.clean()
+}
+
+func isReadOnly(t *testing.T, b *browser) {
+	p := b.open(t, "http://"+admintest.Busy().Serve(t, admintest.Anywhere, "")+"/")
+	p.says("read-only: no admin.token_file")
+	if n := value[int](p, `[...document.querySelectorAll("header button, button.changes")].filter((b) => b.checkVisibility()).length`); n != 0 {
+		t.Errorf("%d buttons", n)
+	}
+	p.clean()
+}
+
+func standsAlone(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	s.Now.Drains, s.Now.Upstreams[0].Rebalances, s.Now.Listeners[0].MaxConnections = admin.Drains{}, true, 50_000
+	s.Now.Certificates[1].NotBefore, s.Now.Certificates[1].Error = time.Now(), "" // made for nine days, so that they are no problem
+	p, _ := watch(t, b, s)
+	p.until(`!document.querySelector("#problems").innerText.includes("old.pem")`)
+	p.says("connections of mqtts: 96% of the limit")
+	p.press("Drain 10.0.0.11:1883 of emqx")
+	p.says("This affects this edge only.")
+	p.says("Clients return by themselves.")
+	p.clean()
+}

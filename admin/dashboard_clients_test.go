@@ -1,0 +1,60 @@
+package admin_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/mqedge/mqedge/admin/admintest"
+)
+
+func handlesClients(t *testing.T, b *browser) {
+	const odd = "a&b \xff" // neither a URL nor JSON has it as it is
+	s := admintest.Busy()
+	s.Clients[0].ClientID = odd
+	p, _ := watch(t, b, s)
+	p.press("▲ TLS 1.0: 1")
+	p.says("1 connection on this edge")
+	p.says("TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA")
+	p.says("mqtt 3.1.1")
+
+	p.press("Clear")
+	p.enter("#client-id", "dev-7")
+	p.says("25 of 100 connections")
+	p.press("Disconnect dev-7") // although it is not among the first 25
+	p.press("Disconnect")
+	p.until(`document.activeElement.textContent === "dev-7 was disconnected."`)
+
+	p.enter("#client-id", "a&b")
+	p.press(`Disconnect a&b \xff`)
+	p.enter("[name=time]", "2h")
+	p.says("is kept out until")
+	p.press(`Let in a&b \xff`)
+	p.press("Let in")
+	p.until(`document.querySelectorAll("#blocked tbody tr").length === 1`)
+
+	p.enter("#client-id", "absent+1")
+	p.says("No such client is connected")
+	p.press("Keep out…")
+	p.click("[value=local]")
+	p.press("Keep out")
+	p.until(`document.querySelector("#blocked").innerText.match(/absent\+1.*on this edge/s)`)
+	want := []string{"kick dev-7", "block " + odd + " 2h0m0s", "unblock " + odd, "block local absent+1 1h0m0s"}
+	if got := s.Calls(); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	p.clean()
+}
+
+func explainsRefusals(t *testing.T, b *browser) {
+	p, _ := watch(t, b, admintest.Busy())
+	for _, text := range []string{"203.0.113.7 ×91", "certificate expired on", "Remedy: renew it", "server name mqtt.example.com", `\x1b[31m\xff at 2001:db8::77`} {
+		p.says(text)
+	}
+	p.enter("#refused [name=address]", "dev-7")
+	p.says("write an address or a network")
+	p.enter("#refused [name=address]", "203.0.113.0/24")
+	p.until(`document.querySelectorAll("#refused li").length === 2`)
+	p.enter("#refused [name=client_id]", "nobody")
+	p.says("No refused client matches.")
+	p.clean()
+}

@@ -1,0 +1,136 @@
+// Finding connected clients, and the list of those that are kept out.
+
+import { get, list } from "./api.js";
+import { idOf, idQuery } from "./clientid.js";
+import * as actions from "./actions.js";
+import { $, el, state, text } from "./dom.js";
+import { count, endpointLabel, plural, span } from "./format.js";
+import { actionColumn, compare, Table } from "./table.js";
+
+const limit = 25;
+
+// Clients searches only when it is asked to, because a search looks at every connection.
+export class Clients {
+  constructor(page) {
+    this.page = page;
+    this.form = $("client-search");
+    this.rows = [];
+    this.searches = 0;
+    this.versions = [
+      ...["1.3", "1.2", "1.1", "1.0"].map((v) => this.version("tls_version", v, `TLS ${v}`, v < "1.2")),
+      this.version("tls_version", "unknown", "TLS unknown"),
+      this.version("tls_version", "none", "no TLS"),
+      ...["5", "3.1.1", "3.1"].map((v) => this.version("mqtt_version", v, `MQTT ${v}`)),
+    ];
+    this.found = this.foundTable();
+    this.blocked = this.blockedTable();
+    $("found").append(this.found.element);
+    $("blocked").append(this.blocked.element);
+    this.form.onsubmit = (e) => {
+      e.preventDefault();
+      this.search();
+    };
+    this.form.onreset = () => {
+      this.searches++;
+      this.show([], "");
+    };
+    $("keep-out").onclick = () => actions.keepOut(page.drains, this.form.elements.client_id_prefix.value, (result) => this.changed(result));
+  }
+
+  // version adds a choice to the form, and a button that counts and lists its clients.
+  version(field, value, label, insecure) {
+    const number = el("b"), select = this.form.elements[field];
+    const button = el("button", { type: "button", class: insecure ? "warn" : null, hidden: true, onclick: () => {
+      this.form.reset();
+      select.value = value;
+      this.search();
+    } }, `${insecure ? "▲ " : ""}${label}: `, number);
+    select.append(el("option", {}, value));
+    $("versions").append(button);
+    return { button, number, of: (listener) => listener[field + "s"]?.[value] || 0 };
+  }
+
+  foundTable() {
+    return new Table("Connected clients", [
+      { label: "Client id", kind: "name", value: (c) => idOf(c) || "–" },
+      { label: "Address", kind: "text", value: (c) => c.client },
+      { label: "Endpoint", kind: "text", value: (c) => c.endpoint_name || c.endpoint || "–" },
+      { label: "Protocol", kind: "text", value: (c) => `${c.protocol} ${c.mqtt_version}`.trim() || "–" },
+      { label: "Encryption", kind: "state", value: (c) => state("plain", c.tls_version ? `TLS ${c.tls_version}` : "no TLS", c.tls_cipher) },
+      { label: "Age", kind: "number", value: (c) => span((this.page.now - Date.parse(c.since)) / 1000) },
+      actionColumn((c) => this.page.allowed() && c.client_id && {
+        verb: "Disconnect", object: idOf(c), run: () => actions.disconnect(this.page.drains, c, (result) => this.changed(result)),
+      }),
+    ], { stack: true });
+  }
+
+  blockedTable() {
+    return new Table("Clients that are kept out", [
+      { label: "Client id", kind: "name", value: idOf },
+      { label: "Expires in", kind: "text", value: (b) => span((Date.parse(b.until) - this.page.now) / 1000) },
+      { label: "Where", kind: "state", value: (b) => state("plain", b.local || !b.by ? "on this edge" : "on all edges", b.by && `set on ${b.by}`) },
+      actionColumn((b) => this.page.allowed() && { verb: "Let in", object: idOf(b), run: () => actions.letIn(b, (result) => this.changed(result)) }),
+    ], { stack: true });
+  }
+
+  update(s, blocked) {
+    $("clients").hidden = $("to-clients").hidden = !s.listeners.length;
+    $("keep-out").hidden = !this.page.allowed();
+    for (const v of this.versions) {
+      const n = s.listeners.filter((l) => l.protocol !== "grpc").reduce((sum, l) => sum + v.of(l), 0);
+      v.button.hidden = !n;
+      text(v.number, count(n));
+    }
+    this.offer(s.upstreams.filter((u) => u.protocol !== "grpc").flatMap((u) => u.endpoints));
+    this.found.update(this.rows);
+    $("blocked").hidden = !blocked.length;
+    this.blocked.update(blocked.map((b) => ({ ...b, key: idQuery(b) + "|" + b.local })));
+  }
+
+  // offer lists endpoints in the form. Replacing the options would close an open list, so it is done only for a change.
+  offer(endpoints) {
+    const select = this.form.elements.endpoint, chosen = select.value;
+    const labels = new Map(endpoints.map((e) => [e.address, endpointLabel(e)])), key = [...labels.values()].join();
+    if (key === this.offered) return;
+    this.offered = key;
+    select.replaceChildren(select.options[0], ...[...labels].map(([value, label]) => el("option", { value }, label)));
+    select.value = labels.has(chosen) ? chosen : "";
+  }
+
+  async search() {
+    const mine = ++this.searches, query = new URLSearchParams(new FormData(this.form));
+    let rows = [], result;
+    try {
+      const { items, total } = await find(query);
+      rows = items;
+      result = total ? `${total > items.length ? `${items.length} of ` : ""}${plural(total, "connection")} on this edge.`
+        : "No such client is connected to this edge. See also the refused clients.";
+    } catch (err) {
+      result = "The search failed: " + err.message;
+    }
+    if (mine === this.searches) this.show(rows, result); // answers may overtake each other
+  }
+
+  show(rows, result) {
+    this.rows = rows.map((c) => ({ ...c, key: `${c.listener}|${c.id}` })).sort((a, b) => compare(a.client_id, b.client_id));
+    this.found.update(this.rows);
+    $("found").hidden = !rows.length;
+    text($("client-result"), result);
+  }
+
+  // changed shows the result of a dialog. That gets the focus, because the button may be gone with its row.
+  changed({ message, gone }) {
+    this.show(this.rows.filter((c) => idQuery(c) !== gone), message);
+    $("client-result").focus();
+    this.page.changed();
+  }
+}
+
+// find makes sure that dev-7 is listed even if a thousand other ids begin with dev-7.
+async function find(query) {
+  const path = `api/v1/connections?${query}&limit=${limit}`, typed = query.get("client_id_prefix");
+  const { items, total } = await list(path);
+  if (!typed || total <= items.length) return { items, total };
+  const exact = await get(`${path}&${idQuery({ client_id: typed })}`);
+  return { items: [...exact, ...items.filter((c) => c.client_id !== typed)].slice(0, limit), total };
+}

@@ -1,0 +1,44 @@
+// How near the process is to its limits.
+
+import { $, state } from "./dom.js";
+import { bytes, count } from "./format.js";
+import { Table } from "./table.js";
+
+const nearly = 80; // percent
+
+// usage lists what is limited. What the process does not measure is 0, and is left out.
+function usage(s) {
+  const row = (key, used, limit, format) => (used || limit) && {
+    key, used: format(used), limit: limit ? format(limit) : "none", percent: limit ? Math.floor((100 * used) / limit) : null,
+  };
+  const process = [
+    row("memory", s.limits.memory_bytes, s.limits.memory_limit_bytes, bytes),
+    row("open files", s.limits.open_files, s.limits.open_files_limit, count),
+  ];
+  const listeners = s.listeners.filter((l) => l.max_connections)
+    .map((l) => row(`connections of ${l.name}`, l.active - l.waiting_max_connections, l.max_connections, count));
+  return [...process, ...listeners].filter(Boolean);
+}
+
+export function nearLimits(s) {
+  return usage(s).filter((r) => r.percent >= nearly)
+    .map((r) => ({ level: "warn", what: `${r.key}: ${r.percent}% of the limit`, why: `${r.used} of ${r.limit}`, where: "limits" }));
+}
+
+export class Limits {
+  constructor() {
+    this.table = new Table("Limits", [
+      { label: "Resource", kind: "name", value: (r) => r.key },
+      { label: "In use", kind: "number", value: (r) => r.used },
+      { label: "Limit", kind: "number", value: (r) => r.limit },
+      { label: "Share", kind: "state", value: (r) => (r.percent == null ? state("plain", "–") : state(r.percent >= nearly ? "warn" : "ok", r.percent + "%")) },
+    ]);
+    $("limits").append(this.table.element);
+  }
+
+  update(s) {
+    const rows = usage(s);
+    $("limits").hidden = !rows.length;
+    this.table.update(rows);
+  }
+}
