@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,31 +17,6 @@ import (
 // widestClientID is the width to which client ids are shortened. They may have 65,535 bytes.
 const widestClientID = 64
 
-// connectionColumn is a column of the table. On a narrow screen, those with the highest rank are left out.
-type connectionColumn struct {
-	name  string
-	rank  int
-	value func(c *proxy.Connection, now time.Time) string
-}
-
-var connectionColumns = []connectionColumn{
-	{"CLIENT ID", 0, func(c *proxy.Connection, _ time.Time) string { return keepEnd(visible(c.ClientID), widestClientID) }},
-	{"ADDRESS", 0, func(c *proxy.Connection, _ time.Time) string { return c.Client.String() }},
-	{"LISTENER", 3, func(c *proxy.Connection, _ time.Time) string { return c.Listener }},
-	{"ENDPOINT", 0, func(c *proxy.Connection, _ time.Time) string { return cmp.Or(c.Name, c.Endpoint) }},
-	{">AGE", 0, func(c *proxy.Connection, now time.Time) string { return age(now.Sub(c.Since)) }},
-	{">IN", 4, func(c *proxy.Connection, _ time.Time) string { return size(c.BytesIn) }},
-	{">OUT", 4, func(c *proxy.Connection, _ time.Time) string { return size(c.BytesOut) }},
-	{">KEEPALIVE", 5, func(c *proxy.Connection, _ time.Time) string { return keepalive(c) }},
-	{"MQTT", 1, func(c *proxy.Connection, _ time.Time) string { return c.Version }},
-	{"TLS", 1, func(c *proxy.Connection, _ time.Time) string { return c.TLSVersion }},
-	{"PROTOCOL", 6, func(c *proxy.Connection, _ time.Time) string { return c.Protocol }},
-	{"CIPHER", 7, func(c *proxy.Connection, _ time.Time) string { return c.TLSCipher }},
-}
-
-// readable is the width that the text of a column needs at least: an IPv4 address with its port fits.
-const readable = 21
-
 // RenderConnections writes a list of connections as a table for a screen of the given width, with as many columns as fit. With width 0
 // it has all of them, and shortens only client ids of more than 64 columns. It writes no control characters.
 func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, width int) error {
@@ -50,41 +24,33 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 		width = 1 << 20
 	}
 	p := page{width: width}
+	hint := ""
 	if len(list.Connections) > 0 {
-		p.table(connectionRows(list.Connections, now, width))
+		rows := connectionRows(list.Connections, now)
+		if fullWidth(rows) > width {
+			hint = "--wide shows all columns in full"
+		}
+		p.table(p.without(rows, "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER"))
 		p.text.WriteByte('\n')
 	}
-	p.line(0, count(list))
+	p.line(0, sentence(count(list), hint))
 	_, err := io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
 	return err
 }
 
-func connectionRows(connections []proxy.Connection, now time.Time, width int) []row {
-	shown := slices.Clone(connectionColumns)
-	for lowest := len(shown); needed(shown, connections, now) > width && lowest > 0; lowest-- {
-		shown = slices.DeleteFunc(shown, func(c connectionColumn) bool { return c.rank >= lowest })
-	}
-	rows := make([]row, 1+len(connections))
-	for _, column := range shown {
-		rows[0].cells = append(rows[0].cells, column.name)
-		for i := range connections {
-			rows[1+i].cells = append(rows[1+i].cells, orDash(column.value(&connections[i], now)))
+func connectionRows(connections []proxy.Connection, now time.Time) []row {
+	rows := []row{{cells: []string{"CLIENT ID", "ADDRESS", "LISTENER", "ENDPOINT", ">AGE", ">IN", ">OUT", ">KEEPALIVE", "MQTT", "TLS", "PROTOCOL", "CIPHER"}}}
+	for _, c := range connections {
+		cells := []string{
+			keepEnd(visible(c.ClientID), widestClientID), c.Client.String(), c.Listener, cmp.Or(c.Name, c.Endpoint), age(now.Sub(c.Since)),
+			size(c.BytesIn), size(c.BytesOut), keepalive(&c), c.Version, c.TLSVersion, c.Protocol, c.TLSCipher,
 		}
+		for i := range cells {
+			cells[i] = orDash(cells[i])
+		}
+		rows = append(rows, row{cells: cells})
 	}
 	return rows
-}
-
-// needed returns the width at which all columns can be read.
-func needed(shown []connectionColumn, connections []proxy.Connection, now time.Time) int {
-	total := -len(gap)
-	for _, column := range shown {
-		widest := len(strings.TrimPrefix(column.name, ">"))
-		for i := range connections {
-			widest = max(widest, min(columns(column.value(&connections[i], now)), readable))
-		}
-		total += len(gap) + widest
-	}
-	return total
 }
 
 func count(list admin.ConnectionList) string {

@@ -26,7 +26,7 @@ func Render(w io.Writer, s admin.Status, width int) error {
 	p.heading(s)
 	p.listeners(s.Listeners, s.Time)
 	for _, u := range s.Upstreams {
-		p.upstream(u)
+		p.upstream(u, s.Time)
 	}
 	p.announcements(s.Announced)
 	p.members(s.Members, s.Time)
@@ -97,7 +97,7 @@ func waiting(n int) string {
 	return fmt.Sprintf("%d wait for their turn", n)
 }
 
-func (p *page) upstream(u admin.Upstream) {
+func (p *page) upstream(u admin.Upstream, now time.Time) {
 	rows := []row{{cells: []string{"UPSTREAM " + u.Name, "STATE", ">WEIGHT", ">ACTIVE", ">CONNECTS", ">FAILURES"}}}
 	for _, e := range u.Endpoints {
 		rows = append(rows, row{
@@ -105,7 +105,7 @@ func (p *page) upstream(u admin.Upstream) {
 				e.Label(), e.State(), strconv.FormatUint(uint64(e.Weight), 10), strconv.FormatInt(e.Connections, 10),
 				strconv.FormatUint(e.ConnectsTotal, 10), strconv.FormatUint(e.FailuresTotal, 10),
 			},
-			note: sentence(inContainer(e), e.Reason, slowness(e), provider(e.Provider)),
+			note: sentence(inContainer(e), downFor(e, now), e.Reason, slowness(e), provider(e.Provider)),
 		})
 	}
 	rows[0].note = listed("accepts ", u.Accepts)
@@ -164,9 +164,9 @@ func provider(v *exhook.ProviderStatus) string {
 	if v == nil {
 		return ""
 	}
-	loaded := ""
-	if len(v.Nodes) > 0 {
-		loaded = "loaded for " + strings.Join(v.Nodes, ", ")
+	loaded := listed("loaded for ", v.Nodes)
+	if len(v.Nodes) > maxListed {
+		loaded = fmt.Sprintf("loaded for %d nodes", len(v.Nodes))
 	}
 	took := ""
 	if v.Calls > 0 {
@@ -176,7 +176,24 @@ func provider(v *exhook.ProviderStatus) string {
 	if v.LastError != "" {
 		failed = "the last failed call: " + v.LastError
 	}
-	return sentence(loaded, listed("hooks: ", v.Hooks), took, failed)
+	return sentence(loaded, registered(v.Hooks), took, failed)
+}
+
+// maxListed is how many nodes or hooks of a provider are named. More are counted.
+const maxListed = 3
+
+// registered describes hooks such as "emqx.exhook.v3 message.publish (#)". A provider may have each for several versions.
+func registered(hooks []string) string {
+	var names []string
+	for _, h := range hooks {
+		if _, name, _ := strings.Cut(h, " "); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) > maxListed {
+		return fmt.Sprintf("%d hooks (--json lists them)", len(names))
+	}
+	return listed("hooks: ", names)
 }
 
 func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
@@ -209,6 +226,13 @@ func inContainer(e admin.Endpoint) string {
 		return ""
 	}
 	return "container " + e.Container
+}
+
+func downFor(e admin.Endpoint, now time.Time) string {
+	if e.DownSince.IsZero() {
+		return ""
+	}
+	return "for " + age(now.Sub(e.DownSince))
 }
 
 func slowness(e admin.Endpoint) string {

@@ -211,3 +211,15 @@ func TestStatusAndTopSayWhichEMQXNodesRunWithoutHooks(t *testing.T) {
 		t.Errorf("top:\n%s", text)
 	}
 }
+
+func TestManyHooksAreCountedOnceForAllVersions(t *testing.T) {
+	var hooks []string
+	for i := range 21 {
+		hooks = append(hooks, fmt.Sprint("emqx.exhook.v2 h", i), fmt.Sprint("emqx.exhook.v3 h", i))
+	}
+	for n, want := range map[int]string{0: "", 4: "hooks: h0, h1", 42: "21 hooks (--json lists them)"} {
+		if got := registered(hooks[:n]); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

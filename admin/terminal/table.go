@@ -63,6 +63,32 @@ func (p *page) table(rows []row) {
 	}
 }
 
+// without removes the named columns, one after the other, until the table fits without shortening a cell.
+func (p *page) without(rows []row, names ...string) []row {
+	for _, name := range names {
+		if fullWidth(rows) <= p.width {
+			break
+		}
+		at := slices.Index(rows[0].cells, name)
+		for i := range rows {
+			rows[i].cells = slices.Delete(rows[i].cells, at, at+1)
+		}
+	}
+	return rows
+}
+
+func fullWidth(rows []row) int {
+	total := -len(gap)
+	for i, header := range rows[0].cells {
+		widest := columns(strings.TrimPrefix(header, ">"))
+		for _, r := range rows[1:] {
+			widest = max(widest, columns(r.cells[i]))
+		}
+		total += len(gap) + widest
+	}
+	return total
+}
+
 func (p *page) noted(line, note, style string) {
 	paint := func(s string) string {
 		if p.paint == nil {
@@ -87,10 +113,19 @@ func (p *page) line(indent int, text string) { p.hanging(strings.Repeat(" ", ind
 func (p *page) hanging(head, text string) {
 	head = admin.Printable(head)
 	indent := columns(head)
-	for _, line := range broken(admin.Printable(text), max(p.width-indent, 20)) {
-		p.text.WriteString(head + line + "\n")
-		head = strings.Repeat(" ", indent)
+	for i, line := range broken(admin.Printable(text), max(p.width-indent, 20)) {
+		if i > 0 { // a long path moves to the left, and stays whole
+			head = strings.Repeat(" ", max(min(indent, p.width-columns(line)), 0))
+		}
+		p.text.WriteString(strings.TrimRight(head+line, " ") + "\n")
 	}
+}
+
+// Hanging returns text behind a head, broken between words for a screen of that width. Later lines begin under the text.
+func Hanging(head, text string, width int) string {
+	p := page{width: width}
+	p.hanging(head, text)
+	return p.text.String()
 }
 
 // broken cuts text between words into lines of at most that many columns if possible. There is at least one line.

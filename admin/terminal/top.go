@@ -110,7 +110,8 @@ func (t *top) addSamples(h journal.History) {
 	for _, l := range h.Listeners {
 		was := listeners[l.Name]
 		t.listeners[l.Name] = journal.ListenerHistory{
-			Name: l.Name, Active: extend(was.Active, l.Active), Accepted: extend(was.Accepted, l.Accepted), Refused: extend(was.Refused, l.Refused),
+			Name: l.Name, Active: extend(was.Active, l.Active), ActiveGRPC: extend(was.ActiveGRPC, l.ActiveGRPC),
+			Accepted: extend(was.Accepted, l.Accepted), Refused: extend(was.Refused, l.Refused),
 			BytesIn: extend(was.BytesIn, l.BytesIn), BytesOut: extend(was.BytesOut, l.BytesOut),
 			MessagesIn: extend(was.MessagesIn, l.MessagesIn), MessagesOut: extend(was.MessagesOut, l.MessagesOut),
 		}
@@ -161,8 +162,9 @@ func merge(all []journal.Series, combine func(a, b float32) float32) journal.Ser
 	return out
 }
 
-func add(a, b float32) float32    { return a + b }
-func larger(a, b float32) float32 { return max(a, b) }
+func subtract(a, b float32) float32 { return max(a-b, 0) }
+func add(a, b float32) float32      { return a + b }
+func larger(a, b float32) float32   { return max(a, b) }
 
 func ofListeners(t *top, of func(journal.ListenerHistory) journal.Series) journal.Series {
 	var all []journal.Series

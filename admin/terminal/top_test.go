@@ -121,6 +121,18 @@ func TestEveryScreenFitsWhateverTheSize(t *testing.T) {
 	}
 }
 
+func TestNothingIsErasedBehindAFullLine(t *testing.T) {
+	var out bytes.Buffer
+	if _, err := draw(TopOptions{Out: &out, Size: func() (int, int) { return 80, 24 }}, watched(), look{keys: true}); err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(strings.TrimPrefix(out.String(), beginFrame)) {
+		if strings.LastIndex(line, eraseLine) != 0 {
+			t.Errorf("%q", line)
+		}
+	}
+}
+
 func TestKeysChangeWhatIsShown(t *testing.T) {
 	var l look
 	for _, step := range []struct {

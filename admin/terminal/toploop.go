@@ -27,7 +27,8 @@ const (
 	enterScreen = "\x1b[?1049h\x1b[?25l\x1b[?7l"
 	leaveScreen = "\x1b[?7h\x1b[?25h\x1b[?1049l"
 	beginFrame  = "\x1b[?2026h\x1b[H" // shown at once by terminals that can
-	endFrame    = "\x1b[J\x1b[?2026l"
+	endFrame    = "\x1b[?2026l"
+	eraseLine   = "\x1b[K" // before the text: after a full line it would erase the last column
 )
 
 // Top draws on a terminal until the user quits or ctx ends, and restores the terminal except for raw mode. An error of the first
@@ -98,7 +99,7 @@ func Top(ctx context.Context, o TopOptions) error {
 func draw(o TopOptions, t *top, l look) (maxScroll int, err error) {
 	l.width, l.height = o.Size()
 	lines, maxScroll := t.screen(l, time.Now())
-	_, err = io.WriteString(o.Out, beginFrame+strings.Join(lines, "\x1b[K\r\n")+"\x1b[K"+endFrame)
+	_, err = io.WriteString(o.Out, beginFrame+eraseLine+strings.Join(lines, "\r\n"+eraseLine)+endFrame)
 	return maxScroll, err
 }
 

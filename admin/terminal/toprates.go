@@ -39,6 +39,7 @@ type UpstreamRates struct {
 // EndpointRates are those of an endpoint. For gRPC they are about calls, else about connections.
 type EndpointRates struct {
 	Address  string   `json:"address"`
+	Name     string   `json:"name,omitempty"`
 	State    string   `json:"state"`
 	Reason   string   `json:"reason"`
 	Active   int64    `json:"active"`
@@ -78,7 +79,8 @@ func (t *top) report() TopReport {
 		rates := UpstreamRates{Name: u.Name, Endpoints: []EndpointRates{}, Hooks: []HookRates{}}
 		for _, e := range t.inOrder(u, byState, false) {
 			rates.Endpoints = append(rates.Endpoints, EndpointRates{
-				Address: e.Address, State: e.State(), Reason: e.Reason, Active: load(e), New: orNull(t.rate(endpointKey(u, e))), Failures: failures(e), Answer: answerTime(e),
+				Address: e.Address, Name: e.Name, State: e.State(), Reason: e.Reason,
+				Active: load(e), New: orNull(t.rate(endpointKey(u, e))), Failures: failures(e), Answer: answerTime(e),
 			})
 		}
 		if u.ExHook != nil {

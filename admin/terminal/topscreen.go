@@ -58,12 +58,25 @@ func (t *top) screen(l look, now time.Time) (lines []string, maxScroll int) {
 		maxScroll = len(middle) - room
 		from := min(max(l.scroll, 0), maxScroll)
 		middle = middle[from : from+room]
+		foot[0] = keepStart(outOfSight(from, maxScroll-from), l.width) // in place of an empty line
 	}
 	for len(head)+len(middle)+len(foot) < l.height {
 		middle = append(middle, "")
 	}
 	lines = append(append(head, middle...), foot...)
 	return lines[:min(len(lines), l.height)], maxScroll
+}
+
+// outOfSight says how many lines scrolling would show.
+func outOfSight(above, below int) string {
+	var parts []string
+	if above > 0 {
+		parts = append(parts, fmt.Sprintf("↑ %d more", above))
+	}
+	if below > 0 {
+		parts = append(parts, fmt.Sprintf("↓ %d more", below))
+	}
+	return strings.Join(parts, gap)
 }
 
 func (p *page) lines() []string {
@@ -120,8 +133,17 @@ func (t *top) plots(l look) []string {
 	refused := ofListeners(t, func(h journal.ListenerHistory) journal.Series { return h.Refused })
 	in := ofListeners(t, func(h journal.ListenerHistory) journal.Series { return h.BytesIn })
 	out := ofListeners(t, func(h journal.ListenerHistory) journal.Series { return h.BytesOut })
+	hooks := ofListeners(t, func(h journal.ListenerHistory) journal.Series { return h.ActiveGRPC })
+	active = merge([]journal.Series{active, hooks}, subtract)
+	open := "-"
+	if n := latest(active); n == n {
+		open = grouped(int(n))
+	}
+	if n := latest(hooks); n > 0 {
+		open = fmt.Sprintf("clients %s  hooks %s", open, grouped(int(n)))
+	}
 	all := []figure{
-		{"connections", active, perSecond(latest(active))},
+		{"connections", active, open},
 		{"new/s", accepted, fmt.Sprintf("%s  refused %s", perSecond(latest(accepted)), perSecond(latest(refused)))},
 		{"traffic/s", in, fmt.Sprintf("in %s  out %s", volume(latest(in)), volume(latest(out)))},
 	}
@@ -141,7 +163,7 @@ func (t *top) plots(l look) []string {
 			figure{"calls/s", rate, fmt.Sprintf("%s  errors %s", perSecond(latest(rate)), perSecond(latest(errors)))},
 			figure{"call time", mean, fmt.Sprintf("mean %s  p99 %s", duration(latest(mean)), duration(latest(p99)))})
 	}
-	width := min(max(l.width-13-32, 0), 60)
+	width := min(max(l.width-13-35, 0), 60)
 	var lines []string
 	for _, f := range all {
 		lines = append(lines, keepStart(fmt.Sprintf("%-11s  %s  %s", f.label, curve(f.series, width), f.text), l.width))
@@ -222,7 +244,7 @@ func (p *page) topListeners(t *top) {
 			note: waiting(l.Waiting),
 		})
 	}
-	p.table(rows)
+	p.table(p.without(rows, "PROTOCOL", ">OUT/S", ">IN/S", ">MSG OUT", ">MSG IN"))
 }
 
 func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
@@ -238,7 +260,7 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 		}
 		rows = append(rows, row{
 			cells: []string{e.Label(), word, grouped(int(load(e))), perSecond(t.rate(endpointKey(u, e))), strconv.FormatUint(failures(e), 10), duration(answerTime(e))},
-			note:  e.Reason,
+			note:  sentence(downFor(e, t.status.Time), e.Reason),
 			style: map[string]string{"down": styleBad, "ejected": styleWarn, "draining": styleDrain}[word],
 		})
 	}
@@ -266,7 +288,7 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 			h.Name, strconv.Itoa(h.Providers), perSecond(t.rate(hookKey(u, h))), duration(meanTime(h)), number(h.Errors), number(h.Fallbacks), number(h.EarlyDropped),
 		}})
 	}
-	p.table(rows)
+	p.table(p.without(rows, ">PROVIDERS"))
 	for _, d := range u.ExHook.Drift {
 		p.line(0, "hooks at "+d.Node+" differ: "+sentence(listed("not called: ", d.Unknown), listed("called and not wanted: ", d.Unserved)))
 	}
