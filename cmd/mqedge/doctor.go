@@ -86,7 +86,7 @@ func examine(ctx context.Context, out io.Writer, file string, o doctor.Options, 
 			return err
 		}
 	} else {
-		fmt.Fprint(out, report.Text())
+		fmt.Fprint(out, report.Text(terminalWidth()))
 	}
 	if !report.Clean() {
 		return &failure{code: exitFailed}

@@ -36,7 +36,7 @@ func TestAnAnnouncedEndpointHasToListenOnTheAnnouncedAddress(t *testing.T) {
 		config := parse(t, fmt.Sprintf(`{gossip: {key_file: %q, %s, announce: [{service: emqx, address: %q, check: {type: mqtt}}]}, admin: {bind: ""}}`, keys, c.gossip, c.address))
 		h := emqxHost(c.listens)
 		h.Endpoints = map[string]error{"gossip.announce[0].address": nil}
-		text := strings.Join(strings.Fields(Report{Findings: findings("ports", config, h)}.Text()), " ")
+		text := strings.Join(strings.Fields(Report{Findings: findings("ports", config, h)}.Text(0)), " ")
 		if c.want == reached && !strings.HasPrefix(text, "clean") || !strings.Contains(text, c.want) {
 			t.Errorf("%s: %s", name, text)
 		}
@@ -62,7 +62,7 @@ func TestACheckOfTheDashboardIsAboutTheProgramWithThePort(t *testing.T) {
 	config := parse(t, `{gossip: {bind: "127.0.0.1:7946", announce: [{service: emqx, address: ":1883", check: {type: emqx}}]}, admin: {bind: ""}}`)
 	report := func(h *Host, err error) string {
 		h.Endpoints = map[string]error{"gossip.announce[0].address": err}
-		return strings.Join(strings.Fields(Report{Findings: findings("ports", config, h)}.Text()), " ")
+		return strings.Join(strings.Fields(Report{Findings: findings("ports", config, h)}.Text(0)), " ")
 	}
 	if text := report(emqxHost("0.0.0.0:18083", "0.0.0.0:1883"), nil); !strings.HasPrefix(text, "clean") {
 		t.Errorf("one program: %s", text)

@@ -76,7 +76,7 @@ func TestAPortOfAContainerThatAnotherProgramHasIsNamedWithTheProgramAndTheRemedy
 		if c.free {
 			h.Binds = map[string]error{"0.0.0.0:21871": nil}
 		}
-		text := strings.Join(strings.Fields(Examine(config, h).Text()), " ")
+		text := strings.Join(strings.Fields(Examine(config, h).Text(0)), " ")
 		if c.want == "" && strings.Contains(text, "taken") || !strings.Contains(text, c.want) {
 			t.Errorf("%s:\ngot  %s\nwant %s", name, text, c.want)
 		}
@@ -145,7 +145,7 @@ func TestNetworksOfARootlessEngineAreNotTakenForTheHosts(t *testing.T) {
 	e.Rootless = true
 	config, h := withContainers(e)
 	h.Sockets = []Socket{listens("0.0.0.0:41871", 812, "")}
-	text := Examine(config, h).Text()
+	text := Examine(config, h).Text(0)
 	if !strings.Contains(text, "error    the Docker Engine is rootless, and --network host is not this host's network") || strings.Contains(text, "41871") {
 		t.Error(text)
 	}

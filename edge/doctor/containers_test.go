@@ -25,7 +25,7 @@ func TestAContainerThatCannotBeAnnouncedIsFound(t *testing.T) {
 		docker.Surveyed{Container: docker.Container{Name: "bad", Wrong: true, Reason: "label mqedge.port is missing"}},
 		docker.Surveyed{Container: docker.Container{Name: "stopped", Reason: "it has stopped"}},
 		docker.Surveyed{Container: docker.Container{Name: "odd", Warnings: []string{"label mqedge.wieght means nothing"}}},
-	))).Text()
+	))).Text(0)
 	for _, want := range []string{"warning  containers have labels, and cannot be announced", "bad: label mqedge.port is missing", "note     containers have labels that mean nothing", "odd: label mqedge.wieght"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
@@ -37,7 +37,7 @@ func TestAContainerThatCannotBeAnnouncedIsFound(t *testing.T) {
 }
 
 func TestAnEngineThatCannotBeAskedIsFound(t *testing.T) {
-	text := Examine(withContainers(Engine{Err: errors.New("this user may not open /var/run/docker.sock")})).Text()
+	text := Examine(withContainers(Engine{Err: errors.New("this user may not open /var/run/docker.sock")})).Text(0)
 	if !strings.Contains(text, "error    no container is announced") || !strings.Contains(text, "gossip.docker.socket: this user may not open") {
 		t.Error(text)
 	}
@@ -60,7 +60,7 @@ func port(at, from string) docker.Port {
 func TestPortsOfContainersMayBeTakenByOutgoingConnections(t *testing.T) {
 	text := Examine(withContainers(engine(
 		onHost("emqx1", port("0.0.0.0:41871", "EMQX_LISTENERS__TCP__DEFAULT__BIND")), onHost("emqx2", port("0.0.0.0:21871", "mqedge.port")),
-	))).Text()
+	))).Text(0)
 	if !strings.Contains(text, "41871  container emqx1") || strings.Contains(text, "21871") {
 		t.Error(text)
 	}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/rogpeppe/go-internal/txtar"
 
@@ -48,7 +49,12 @@ func TestEachHostGetsItsFindings(t *testing.T) {
 				t.Fatal(err)
 			}
 			h, config := readHost(t, archive)
-			got := Examine(config, h).Text()
+			got := Examine(config, h).Text(80)
+			for line := range strings.SplitSeq(got, "\n") {
+				if utf8.RuneCountInString(line) > 80 && !strings.HasPrefix(line, margin+"$ ") && !strings.HasPrefix(line, "  net.") { // these are for copying
+					t.Errorf("too wide: %s", line)
+				}
+			}
 			for i, f := range archive.Files {
 				switch {
 				case f.Name != "want":
@@ -62,6 +68,17 @@ func TestEachHostGetsItsFindings(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestMissingHookServersAreAboutCallsAndNotClients(t *testing.T) {
+	c := parse(t, `
+listeners: {hooks: {bind: "127.0.0.1:9000", protocol: grpc, upstream: hooks}}
+upstreams: {hooks: {endpoints: [{address: "127.0.0.1:9001"}]}}
+`)
+	got := findings("endpoints", c, &Host{Endpoints: map[string]error{"upstreams.hooks.endpoints[0].address": syscall.ECONNREFUSED}})
+	if len(got) != 1 || !strings.HasPrefix(got[0].Why, "No hook call") {
+		t.Errorf("%+v", got)
 	}
 }
 

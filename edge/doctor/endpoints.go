@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"syscall"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -42,7 +43,7 @@ func endpoints(s subject) []Finding {
 			if len(failed) == len(u.endpoints) {
 				f.Severity = Error
 				f.What = fmt.Sprintf("upstream %s: none of its endpoints can be used", u.name)
-				f.Why = "Every client would be refused."
+				f.Why = u.withoutEndpoints()
 			}
 			out = append(out, f)
 		}
@@ -56,6 +57,17 @@ func endpoints(s subject) []Finding {
 		}
 	}
 	return out
+}
+
+// withoutEndpoints says what happens if no endpoint can be used.
+func (u upstream) withoutEndpoints() string {
+	switch {
+	case slices.Contains(u.protocols, "grpc"):
+		return "No hook call or other gRPC call would reach a server."
+	case slices.Contains(u.protocols, "http"):
+		return "Every request would fail."
+	}
+	return "Every client would be refused."
 }
 
 // instead names the program that uses the port of an endpoint on this host, if it is not EMQX.

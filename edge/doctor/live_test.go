@@ -126,7 +126,7 @@ upstreams:
 	if err, asked := h.Endpoints["upstreams.tcp.endpoints[0].address"]; err != nil || !asked {
 		t.Errorf("an open port: %v", err)
 	}
-	report := Examine(c, h).Text()
+	report := Examine(c, h).Text(0)
 	for _, part := range []string{"upstream mqtt: none of its endpoints can be used", closed.Addr().String() + "  connection refused", "does-not-exist.invalid:1883  the name cannot be resolved"} {
 		if !strings.Contains(report, part) {
 			t.Errorf("%q is not in\n%s", part, report)
@@ -206,7 +206,7 @@ func TestAnAnnouncedPortThatAnotherProgramHasIsFound(t *testing.T) {
 		if !offline {
 			Ask(t.Context(), h, Options{Config: c})
 		}
-		return strings.Join(strings.Fields(Report{Findings: findings("ports", c, h)}.Text()), " ")
+		return strings.Join(strings.Fields(Report{Findings: findings("ports", c, h)}.Text(0)), " ")
 	}
 	for name, c := range map[string]struct{ got, want string }{
 		"a check that it fails": {check("mqtt", false), "has port " + port + ", and does not pass the check It listens on 127.0.0.1:" + port},

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,15 +9,17 @@ import (
 )
 
 const (
-	width  = 100         // columns of text; commands are not wrapped
+	widest = 100         // columns of text; commands are not wrapped
 	margin = "         " // indentation below the severity
 )
 
 // persistent is the file for kernel settings that survive a reboot.
 const persistent = "/etc/sysctl.d/60-mqedge.conf"
 
-// Text returns the report for people: a paragraph for each finding, and a summary.
-func (r Report) Text() string {
+// Text returns the report for people: a paragraph for each finding, and a summary. Width is that of the terminal, or 0.
+func (r Report) Text(width int) string {
+	width = min(max(cmp.Or(width, widest), 40), widest)
+	indented := func(text string) string { return wrapped(printable(text), width-len(margin), margin) }
 	var b strings.Builder
 	var keep []Setting
 	for _, f := range r.Findings {
@@ -25,7 +28,7 @@ func (r Report) Text() string {
 			fmt.Fprintf(&b, "%s%s\n", margin, indented(f.Why))
 		}
 		for _, d := range f.Details {
-			fmt.Fprintf(&b, "%s  %s\n", margin, printable(d))
+			fmt.Fprintf(&b, "%s  %s\n", margin, detail(printable(d), width))
 		}
 		for _, s := range f.Sysctls {
 			fmt.Fprintf(&b, "%s$ sysctl -w %s=%s\n", margin, s.Key, quoted(s.Value))
@@ -39,7 +42,7 @@ func (r Report) Text() string {
 		b.WriteByte('\n')
 	}
 	if keep != nil {
-		fmt.Fprintf(&b, "Kernel settings last until the next boot. To keep them, write into %s:\n", persistent)
+		fmt.Fprintln(&b, wrapped("Kernel settings last until the next boot. To keep them, write into "+persistent+":", width, ""))
 		for _, s := range keep {
 			fmt.Fprintf(&b, "  %s = %s\n", s.Key, s.Value)
 		}
@@ -52,12 +55,24 @@ func (r Report) Text() string {
 	if n := r.count(Note); n > 0 {
 		verdict += ", " + plural(n, "note")
 	}
-	fmt.Fprintf(&b, "%s: %s\n", verdict, wrapped("looked at "+strings.Join(r.Checked, ", "), width-utf8.RuneCountInString(verdict)-2, ""))
+	fmt.Fprintln(&b, wrapped(verdict+": looked at "+strings.Join(r.Checked, ", "), width, ""))
 	return b.String()
 }
 
-// indented wraps text and indents it by the margin.
-func indented(text string) string { return wrapped(printable(text), width-len(margin), margin) }
+// detail wraps a line of a list. It keeps the runs of spaces that separate its columns.
+func detail(text string, width int) string {
+	const deeper = margin + "    "
+	var b strings.Builder
+	for room := width - len(margin) - 2; utf8.RuneCountInString(text) > room; room = width - len(deeper) {
+		end := strings.LastIndexByte(string([]rune(text)[:room+1]), ' ')
+		if end <= 0 {
+			break
+		}
+		b.WriteString(strings.TrimRight(text[:end], " ") + "\n" + deeper)
+		text = strings.TrimLeft(text[end:], " ")
+	}
+	return b.String() + text
+}
 
 // wrapped breaks text into lines of at most that many columns if possible. All lines except the first begin with the margin.
 func wrapped(text string, columns int, margin string) string {
