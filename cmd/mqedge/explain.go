@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqedge/mqedge/admin/terminal"
 	"github.com/mqedge/mqedge/configs"
 )
 
@@ -36,7 +37,8 @@ Exit codes: 0 success, 2 no such key.`,
 			if asJSON {
 				return printJSON(cmd.OutOrStdout(), k)
 			}
-			return explain(cmd.OutOrStdout(), k)
+			_, err = io.WriteString(cmd.OutOrStdout(), explain(k, textWidth()))
+			return err
 		},
 		ValidArgsFunction: func(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 			if len(args) > 0 {
@@ -49,42 +51,50 @@ Exit codes: 0 success, 2 no such key.`,
 	return cmd
 }
 
-func explain(out io.Writer, k configs.Key) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+func explain(k configs.Key, width int) string {
+	var b strings.Builder
+	line := func(head, text string) {
+		if text != "" {
+			b.WriteString(terminal.Hanging(head, text, width))
+		}
+	}
 	if k.Path != "" {
-		fmt.Fprintf(w, "%s\n", k.Path)
-		if k.Text != "" {
-			fmt.Fprintf(w, "  %s\n", strings.Join(wrapped(k.Text, 96), "\n  "))
+		line("", k.Path)
+		line("  ", k.Text)
+		b.WriteByte('\n')
+		line("  value    ", k.Value)
+		if k.Required {
+			k.Default = "none, the key is required"
 		}
-		fmt.Fprintf(w, "\n  value\t%s\n", k.Value)
-		switch {
-		case k.Required:
-			fmt.Fprint(w, "  default\tnone, the key is required\n")
-		case k.Default != "":
-			fmt.Fprintf(w, "  default\t%s\n", k.Default)
-		}
-		fmt.Fprintf(w, "  since\t%s\n", k.Since)
+		line("  default  ", k.Default)
+		line("  since    ", k.Since)
 		if len(k.Keys) > 0 {
-			fmt.Fprintln(w)
+			b.WriteByte('\n')
 		}
 	}
-	for _, child := range k.Keys {
-		fmt.Fprintf(w, "  %s\t%s\t%s\n", child.Name(), cmp.Or(child.Default, map[bool]string{true: "required"}[child.Required], "…"), child.Text)
-	}
-	return w.Flush()
+	return b.String() + keyTable(k.Keys, width)
 }
 
-// wrapped breaks a text at spaces into lines of at most width characters.
-func wrapped(text string, width int) []string {
-	var lines []string
-	for word := range strings.FieldsSeq(text) {
-		if n := len(lines); n > 0 && len([]rune(lines[n-1]))+1+len([]rune(word)) <= width {
-			lines[n-1] += " " + word
-		} else {
-			lines = append(lines, word)
-		}
+// keyTable lists keys with their defaults and texts. After a long default, the text begins on the next line.
+func keyTable(keys []configs.Key, width int) string {
+	const maxDefault = len("required")
+	value := func(k configs.Key) string {
+		return cmp.Or(k.Default, map[bool]string{true: "required"}[k.Required], "…")
 	}
-	return lines
+	names, defaults := 0, 0
+	for _, k := range keys {
+		names, defaults = max(names, len(k.Name())), max(defaults, min(utf8.RuneCountInString(value(k)), maxDefault))
+	}
+	var b strings.Builder
+	for _, k := range keys {
+		name, shown := k.Name(), value(k)
+		if len(shown) > maxDefault {
+			b.WriteString(terminal.Hanging(fmt.Sprintf("  %-*s  ", names, name), shown, width))
+			name, shown = "", ""
+		}
+		b.WriteString(terminal.Hanging(fmt.Sprintf("  %-*s  %-*s  ", names, name, defaults, shown), k.Text, width))
+	}
+	return b.String()
 }
 
 // completions returns the paths one level below what is typed.

@@ -76,5 +76,6 @@ cluster. It passes the client's address to them by PROXY protocol.`,
 	root.SetVersionTemplate("mqedge {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
 	root.CompletionOptions.DisableDefaultCmd = true // newCompletion refuses a shell it does not know
+	setUpHelp(root)
 	return root
 }

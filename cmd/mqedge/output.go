@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
 	"os"
@@ -36,3 +37,6 @@ func terminalWidth() int {
 	}
 	return width
 }
+
+// textWidth is the width for sentences, which are hard to read in very long lines.
+func textWidth() int { return min(cmp.Or(terminalWidth(), 80), 120) }
