@@ -67,7 +67,7 @@ func (c *Client) Stop(ctx context.Context, progress func(connections int)) error
 	if err := c.command(ctx, "/api/v1/stop"); err != nil {
 		return err
 	}
-	latest := -1
+	latest := 0
 	for {
 		select {
 		case <-ctx.Done():

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -55,6 +56,15 @@ func (s Status) Listener(name string) (Listener, error) {
 		names = append(names, l.Name)
 	}
 	return Listener{}, fmt.Errorf("there is no listener %.80q: there are %s", name, known(names))
+}
+
+// HasEndpoint reports whether an endpoint has this address, name or host.
+func (s Status) HasEndpoint(which string) bool {
+	return slices.ContainsFunc(s.Upstreams, func(u Upstream) bool {
+		return slices.ContainsFunc(u.Endpoints, func(e Endpoint) bool {
+			return e.Address == which || e.Name == which || balancer.IsOnHost(e.Address, which)
+		})
+	})
 }
 
 // Version is the answer of /api/v1/version.

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -55,10 +56,17 @@ func (f *adminFlags) words(list completer, args []string, typed string) []string
 	if err != nil {
 		return nil // an error message would destroy the line that the user types
 	}
-	return slices.DeleteFunc(all, func(word string) bool {
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), func(word string) bool {
 		value, _, _ := strings.Cut(word, "\t")
-		return !strings.HasPrefix(value, typed) || strings.ContainsFunc(value, unicode.IsControl)
+		return value == "" || !strings.HasPrefix(value, typed) || strings.ContainsFunc(value, unicode.IsControl)
 	})
+}
+
+func oneOf(words ...string) completer {
+	return func(context.Context, *admin.Client, []string, string) ([]string, error) {
+		return slices.Clone(words), nil
+	}
 }
 
 func listenerNames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]string, error) {
@@ -89,6 +97,22 @@ func endpointNames(ctx context.Context, c *admin.Client, args []string, _ string
 		}
 		for _, e := range u.Endpoints {
 			names = append(names, fmt.Sprintf("%s\t%s, %s", e.Address, u.Name, e.State()))
+			if e.Name != "" {
+				names = append(names, fmt.Sprintf("%s\t%s, %s", e.Name, e.Address, e.State()))
+			}
+		}
+	}
+	return names, err
+}
+
+// hostNames returns what --host takes: the hosts and the names of endpoints.
+func hostNames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]string, error) {
+	s, err := c.Status(ctx)
+	var names []string
+	for _, u := range s.Upstreams {
+		for _, e := range u.Endpoints {
+			host, _, _ := net.SplitHostPort(e.Address)
+			names = append(names, host, e.Name)
 		}
 	}
 	return names, err
@@ -115,6 +139,15 @@ func clientIDs(ctx context.Context, c *admin.Client, _ []string, typed string) (
 		if conn.ClientID != "" {
 			ids = append(ids, fmt.Sprintf("%s\tfrom %s", conn.ClientID, conn.Client.Addr()))
 		}
+	}
+	return ids, err
+}
+
+func refusedIDs(ctx context.Context, c *admin.Client, _ []string, _ string) ([]string, error) {
+	list, err := c.Refused(ctx, admin.RefusedQuery{})
+	var ids []string
+	for _, e := range list.Refused {
+		ids = append(ids, e.ID())
 	}
 	return ids, err
 }

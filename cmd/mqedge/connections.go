@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,7 +19,7 @@ const defaultConnections = 100
 func newConnections() *cobra.Command {
 	var f adminFlags
 	var filter admin.ConnectionFilter
-	var asJSON bool
+	var asJSON, wide bool
 	cmd := &cobra.Command{
 		Use:        "connections",
 		Short:      "List the connections of a running mqedge",
@@ -43,10 +44,15 @@ Exit codes: 0 success, 1 no answer or, with --client-id, no such client.`,
 				if err != nil {
 					return err
 				}
+				if list.Total == 0 && filter.Endpoint != "" {
+					noteUnknown(ctx, c, cmd.ErrOrStderr(), filter.Endpoint)
+				}
 				missing := list.Total == 0 && filter.ClientID != ""
 				switch {
 				case asJSON:
 					err = printJSON(cmd.OutOrStdout(), list)
+				case !missing && wide:
+					err = terminal.RenderConnections(cmd.OutOrStdout(), list, time.Now(), 0)
 				case !missing:
 					err = terminal.RenderConnections(cmd.OutOrStdout(), list, time.Now(), terminalWidth())
 				}
@@ -66,10 +72,22 @@ Exit codes: 0 success, 1 no answer or, with --client-id, no such client.`,
 	cmd.Flags().StringVar(&filter.Version, "mqtt-version", "", "show only clients with this `VERSION` of MQTT: 3.1, 3.1.1 or 5")
 	cmd.Flags().StringVar(&filter.Protocol, "protocol", "", "show only connections with this `PROTOCOL`: mqtt, mqtt_ws, tcp, grpc or http")
 	cmd.Flags().IntVar(&filter.Limit, "limit", defaultConnections, "show at most this `NUMBER`")
+	cmd.Flags().BoolVar(&wide, "wide", false, "show all columns, even if the terminal is too narrow")
 	jsonFlag(cmd, &asJSON)
 	f.completeFlag(cmd, "client-id", clientIDs)
 	f.completeFlag(cmd, "listener", listenerNames)
 	f.completeFlag(cmd, "upstream", upstreamNames)
 	f.completeFlag(cmd, "endpoint", endpointNames)
+	f.completeFlag(cmd, "tls-version", oneOf("1.0", "1.1", "1.2", "1.3", "none"))
+	f.completeFlag(cmd, "mqtt-version", oneOf("3.1", "3.1.1", "5"))
+	f.completeFlag(cmd, "protocol", oneOf("mqtt", "mqtt_ws", "tcp", "grpc", "http"))
 	return cmd
+}
+
+// noteUnknown keeps a misspelled endpoint from looking empty. That is no error, because scripts wait for endpoints that have left.
+func noteUnknown(ctx context.Context, c *admin.Client, out io.Writer, endpoint string) {
+	s, err := c.Status(ctx)
+	if err == nil && !s.HasEndpoint(endpoint) {
+		fmt.Fprintf(out, "There is no endpoint %q: mqedge status lists them.\n", endpoint)
+	}
 }

@@ -20,7 +20,7 @@ func newDrain() *cobra.Command {
 	var w wait
 	cmd := &cobra.Command{
 		Use:   "drain UPSTREAM ENDPOINT | --host HOST",
-		Short: "Stop new connections to an endpoint or a host, and disconnect its clients gradually",
+		Short: "Move clients away from an endpoint or a host",
 		Long: `Stop new connections to an endpoint, and disconnect its clients gradually, so that
 they connect to the others. ENDPOINT is an address or a name. With --host, this
 applies to all endpoints of a host in all upstreams. HOST is an IP address, a host
@@ -68,7 +68,8 @@ Exit codes: 0 success, 1 no answer or no such endpoint, 3 clients are left after
 	cmd.Flags().BoolVar(&how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&w.on, "wait", false, "return when this edge has no client left there")
 	cmd.Flags().Var(seconds{&w.timeout}, "timeout", "wait no longer than this `TIME`")
-	cmd.MarkFlagsMutuallyExclusive("over", "keep")
+	cmd.PreRunE = exclusive("over", "keep")
+	f.completeFlag(cmd, "host", hostNames)
 	return cmd
 }
 
@@ -107,6 +108,7 @@ func newEnable() *cobra.Command {
 	f.addToken(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "enable all endpoints of this `HOST`, in all upstreams")
 	cmd.Flags().BoolVar(&local, "local", false, "enable it on this edge only, even if others drain it")
+	f.completeFlag(cmd, "host", hostNames)
 	return cmd
 }
 

@@ -42,7 +42,7 @@ Exit codes: 0 success, 1 no answer or no such client.`,
 			}
 			return takes(1, 1)(cmd, args)
 		},
-		ValidArgsFunction: f.complete(clientIDs),
+		ValidArgsFunction: f.complete(k.candidates),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("for") && k.lasts <= 0 {
 				return errors.New("--for is how long the client is kept out, such as 1h")
@@ -67,7 +67,7 @@ Exit codes: 0 success, 1 no answer or no such client.`,
 	cmd.Flags().BoolVar(&k.list, "list", false, "list the clients that are kept out")
 	cmd.Flags().BoolVar(&k.undo, "undo", false, "let the client in again")
 	jsonFlag(cmd, &k.asJSON)
-	cmd.MarkFlagsMutuallyExclusive("for", "list", "undo")
+	cmd.PreRunE = exclusive("for", "list", "undo")
 	return cmd
 }
 
@@ -76,7 +76,20 @@ type kick struct {
 	local, list, undo, asJSON bool
 }
 
-func (k kick) show(ctx context.Context, c *admin.Client, out io.Writer) error {
+// candidates completes the client id: of connected clients, or with --undo of those that are kept out.
+func (k *kick) candidates(ctx context.Context, c *admin.Client, args []string, typed string) ([]string, error) {
+	if !k.undo {
+		return clientIDs(ctx, c, args, typed)
+	}
+	list, err := c.Blocked(ctx)
+	var ids []string
+	for _, b := range list {
+		ids = append(ids, b.ClientID)
+	}
+	return ids, err
+}
+
+func (k *kick) show(ctx context.Context, c *admin.Client, out io.Writer) error {
 	list, err := c.Blocked(ctx)
 	if err != nil {
 		return err
@@ -87,7 +100,7 @@ func (k kick) show(ctx context.Context, c *admin.Client, out io.Writer) error {
 	return terminal.RenderBlocked(out, list, time.Now(), terminalWidth())
 }
 
-func (k kick) run(ctx context.Context, c *admin.Client, out io.Writer, id string) error {
+func (k *kick) run(ctx context.Context, c *admin.Client, out io.Writer, id string) error {
 	if k.undo {
 		if err := c.Unblock(ctx, id); err != nil {
 			return err
@@ -112,7 +125,7 @@ func (k kick) run(ctx context.Context, c *admin.Client, out io.Writer, id string
 	}
 	fmt.Fprintf(out, "kicked %d\nrefused%s until %s; --undo ends that\n", result.Kicked, scope(result.On), result.Block.Until.Local().Format(time.DateTime))
 	if result.Assigned > 0 {
-		fmt.Fprintln(os.Stderr, "The client has got its id from EMQX, and may get another one. To keep it out, list its address in `deny` of the listener.")
+		fmt.Fprintln(os.Stderr, "The client has got its id from EMQX, and may get another one.\nTo keep it out, list its address in `deny` of the listener.")
 	}
 	return nil
 }

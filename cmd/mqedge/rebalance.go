@@ -52,6 +52,6 @@ func explainReturn(ctx context.Context, c *admin.Client, upstreams ...string) {
 		return // the command has succeeded all the same
 	}
 	for _, name := range admin.Staying(s, upstreams...) {
-		fmt.Fprintf(os.Stderr, "Clients come back as they connect again. To move connected ones: mqedge rebalance %s\n", name)
+		fmt.Fprintf(os.Stderr, "Clients come back as they connect again.\nTo move connected ones: mqedge rebalance %s\n", name)
 	}
 }

@@ -50,5 +50,6 @@ reason are one entry.`,
 	cmd.Flags().Var(seconds{&query.Since}, "since", "show only attempts within this `TIME`, such as 10m")
 	cmd.Flags().IntVar(&query.Limit, "limit", query.Limit, "show at most this `NUMBER`")
 	jsonFlag(cmd, &asJSON)
+	f.completeFlag(cmd, "client-id", refusedIDs)
 	return cmd
 }

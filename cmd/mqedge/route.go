@@ -31,9 +31,7 @@ file is the one in the file.`,
 			}
 			return nil
 		},
-		ValidArgsFunction: f.complete(listenerNames, routeNames, func(context.Context, *admin.Client, []string, string) ([]string, error) {
-			return []string{"file\tthe share in the file"}, nil
-		}),
+		ValidArgsFunction: f.complete(listenerNames, routeNames, oneOf("file\tthe share in the file")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				if len(args) == 1 {
@@ -53,6 +51,9 @@ file is the one in the file.`,
 				result, err := c.SetShare(ctx, args[0], args[1], args[2], local)
 				if err != nil {
 					return err
+				}
+				if asJSON {
+					return printJSON(cmd.OutOrStdout(), result)
 				}
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), terminal.Rerouted(result))
 				return err

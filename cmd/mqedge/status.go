@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"strconv"
 	"strings"
 	"syscall"
 
@@ -29,7 +30,11 @@ func (f *adminFlags) addToken(cmd *cobra.Command) {
 }
 
 func (f *adminFlags) client() (*admin.Client, error) {
-	c := admin.NewClient(f.addr)
+	addr := strings.TrimSuffix(strings.TrimPrefix(f.addr, "http://"), "/") // as copied from the dashboard
+	if _, err := strconv.Atoi(addr); err == nil || strings.Contains(addr, "/") {
+		return nil, &failure{exitUsage, fmt.Errorf("--admin %s: write HOST:PORT, such as %s", f.addr, configs.Default().Admin.Bind)}
+	}
+	c := admin.NewClient(addr)
 	if f.tokenFile != "" {
 		token, err := os.ReadFile(f.tokenFile)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -25,6 +26,17 @@ func takes(least, most int) cobra.PositionalArgs {
 			return fmt.Errorf("%s takes flags only, found %q", cmd.Name(), args[0])
 		case len(args) > most:
 			return fmt.Errorf("%s takes %s only, found also %q", cmd.Name(), wanted, args[most])
+		}
+		return nil
+	}
+}
+
+// exclusive refuses a command line with more than one of these flags.
+func exclusive(flags ...string) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, _ []string) error {
+		set := slices.DeleteFunc(slices.Clone(flags), func(name string) bool { return !cmd.Flags().Changed(name) })
+		if len(set) > 1 {
+			return fmt.Errorf("write either --%s or --%s, not both", set[0], set[1])
 		}
 		return nil
 	}
@@ -90,6 +102,6 @@ func printUsageError(cmd *cobra.Command, err error) {
 	if example, _, _ := strings.Cut(strings.TrimSpace(cmd.Example), "\n"); example != "" {
 		fmt.Fprintf(os.Stderr, "Example: %s\n", example)
 	}
-	path := strings.TrimPrefix(cmd.CommandPath(), "mqedge")
+	path := strings.TrimSuffix(strings.TrimPrefix(cmd.CommandPath(), "mqedge"), " help")
 	fmt.Fprintf(os.Stderr, "Try `mqedge help%s`.\n", path)
 }
