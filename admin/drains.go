@@ -253,11 +253,10 @@ func (h HostDrain) Upstreams() (names []string) {
 // Left is how many connections some drained endpoints have.
 type Left struct {
 	Endpoints int
-	Here      int      // connections of the edge that answers
-	Others    int      // other edges that share drains
-	Reported  int      // those of them that have said how many connections they have
-	Elsewhere int      // connections of these
-	Edges     []string // those that have some
+	Here      int // connections of the edge that answers
+	Others    int // other edges that share drains
+	Reported  int // those of them that have said how many connections they have
+	Elsewhere int // connections of these
 }
 
 // LeftAt adds up the connections of the chosen endpoints.
@@ -273,15 +272,12 @@ func LeftAt(d Drains, chosen func(DrainedEndpoint) bool) Left {
 		l.Reported = min(l.Reported, len(one.Elsewhere))
 		for _, e := range one.Elsewhere {
 			l.Elsewhere += e.Connections
-			if e.Connections > 0 && !slices.Contains(l.Edges, e.Edge) {
-				l.Edges = append(l.Edges, e.Edge)
-			}
 		}
 	}
 	return l
 }
 
-// String says what is known of all edges once the one that answers has no connection left.
+// String says which edges are known to be empty, once Here and Elsewhere are 0.
 func (l Left) String() string {
 	const here = "no connection is left on this edge"
 	switch {
@@ -289,12 +285,6 @@ func (l Left) String() string {
 		return here
 	case l.Reported == 0:
 		return here + "; the others have not said how many they have"
-	case l.Elsewhere > 0:
-		text := fmt.Sprintf("%s; %d on %s", here, l.Elsewhere, strings.Join(l.Edges, ", "))
-		if l.Reported < l.Others {
-			text += fmt.Sprintf("; no report from %d of %d other edges", l.Others-l.Reported, l.Others)
-		}
-		return text
 	case l.Reported < l.Others:
 		return fmt.Sprintf("%s, nor on %d of %d others; the rest has not said how many it has", here, l.Reported, l.Others)
 	}

@@ -65,6 +65,15 @@ func TestWhatIsLeftIsAddedUpForAllEdges(t *testing.T) {
 	at := func(endpoint string, here int64, elsewhere ...cluster.EdgeLoad) DrainedEndpoint {
 		return DrainedEndpoint{Upstream: "emqx", Endpoint: endpoint, Connections: here, Elsewhere: elsewhere}
 	}
+	chosen := func(d DrainedEndpoint) bool { return d.Endpoint != "other" }
+	busy := LeftAt(Drains{Drained: []DrainedEndpoint{
+		at("a", 2, cluster.EdgeLoad{Edge: "edge-2", Connections: 3}),
+		at("b", 0, cluster.EdgeLoad{Edge: "edge-2", Connections: 4}, cluster.EdgeLoad{Edge: "edge-3", Connections: 1}),
+		at("other", 9),
+	}}, chosen)
+	if busy.Here != 2 || busy.Elsewhere != 8 {
+		t.Errorf("%d are left here and %d elsewhere", busy.Here, busy.Elsewhere)
+	}
 	three := []string{"edge-1", "edge-2", "edge-3"}
 	for _, c := range []struct {
 		edges   []string
@@ -75,13 +84,8 @@ func TestWhatIsLeftIsAddedUpForAllEdges(t *testing.T) {
 		{three, []DrainedEndpoint{at("a", 0)}, "no connection is left on this edge; the others have not said how many they have"},
 		{three, []DrainedEndpoint{at("a", 0, cluster.EdgeLoad{Edge: "edge-2"}, cluster.EdgeLoad{Edge: "edge-3"})}, "no connection is left on this edge, nor on the others"},
 		{three, []DrainedEndpoint{at("a", 0, cluster.EdgeLoad{Edge: "edge-2"})}, "no connection is left on this edge, nor on 1 of 2 others; the rest has not said how many it has"},
-		{three, []DrainedEndpoint{
-			at("a", 0, cluster.EdgeLoad{Edge: "edge-2", Connections: 3}),
-			at("b", 0, cluster.EdgeLoad{Edge: "edge-2", Connections: 4}, cluster.EdgeLoad{Edge: "edge-3", Connections: 1}),
-			at("other", 9),
-		}, "no connection is left on this edge; 8 on edge-2, edge-3; no report from 1 of 2 other edges"},
 	} {
-		left := LeftAt(Drains{Edges: c.edges, Drained: c.drained}, func(d DrainedEndpoint) bool { return d.Endpoint != "other" })
+		left := LeftAt(Drains{Edges: c.edges, Drained: c.drained}, chosen)
 		if left.Here != 0 || left.String() != c.want {
 			t.Errorf("%+v: %s, want %s", left, left, c.want)
 		}

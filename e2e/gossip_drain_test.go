@@ -209,6 +209,22 @@ func TestAHostIsDrainedInAllUpstreamsOnAllEdges(t *testing.T) {
 	all[1].awaitDrain("emqx", a.address(), "drained by hand on host-1")
 }
 
+func TestADrainWaitsForTheClientsOfOtherEdges(t *testing.T) {
+	t.Parallel()
+	node := startFake(t, acknowledge).address()
+	all := newCluster(t).edges(2, "endpoints: "+endpoints(node), "")
+	client := mustConnect(t, all[1].addr("mqtt"), nil, "elsewhere")
+	drain := []string{"drain", "emqx", node, "--keep", "--wait"}
+	eventually(t, func() string { // once the edges know of each other
+		if out, errs, code := run(t, append(drain, "--admin", all[0].admin, "--timeout", "1ms")...); code != 3 {
+			return fmt.Sprintf("it did not wait: %d %s%s", code, out, errs)
+		}
+		return ""
+	})
+	client.Close()
+	all[0].command(drain...)
+}
+
 func TestAClientIsKeptOutOfAllEdgesUntilThatIsUndone(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -26,7 +26,7 @@ they connect to the others. ENDPOINT is an address or a name. With --host, this
 applies to all endpoints of a host in all upstreams. HOST is an IP address, a host
 name as in the endpoints' addresses, or a name of endpoints.
 
-With --wait, the command returns when no client of this edge is left there.
+With --wait, the command returns when no edge has a client left there.
 
 Exit codes: 0 success, 1 no answer or no such endpoint, 3 clients are left after
 --timeout. The drain goes on then.`,
@@ -66,7 +66,7 @@ Exit codes: 0 success, 1 no answer or no such endpoint, 3 clients are left after
 	cmd.Flags().Var(seconds{&over}, "over", "disconnect its clients over this `TIME`, such as 30s, instead of drain.over")
 	cmd.Flags().BoolVar(&how.Keep, "keep", false, "keep its clients until they disconnect")
 	cmd.Flags().BoolVar(&how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
-	cmd.Flags().BoolVar(&w.on, "wait", false, "return when this edge has no client left there")
+	cmd.Flags().BoolVar(&w.on, "wait", false, "return when no edge has a client left there")
 	cmd.Flags().Var(seconds{&w.timeout}, "timeout", "wait no longer than this `TIME`")
 	cmd.PreRunE = exclusive("over", "keep")
 	f.completeFlag(cmd, "host", hostNames)

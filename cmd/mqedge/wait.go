@@ -27,7 +27,7 @@ type wait struct {
 	timeout time.Duration // 0 = none
 }
 
-// until returns when this edge has no client left at the chosen endpoints. It reports the progress on a terminal, and then how many clients other edges have.
+// until returns when no edge reports a client at the chosen endpoints. It shows the progress on a terminal.
 func (w wait) until(ctx context.Context, cmd *cobra.Command, c *admin.Client, chosen func(admin.DrainedEndpoint) bool) error {
 	if !w.on {
 		return nil
@@ -50,9 +50,9 @@ func (w wait) until(ctx context.Context, cmd *cobra.Command, c *admin.Client, ch
 			if left.Endpoints == 0 {
 				return errors.New("the drain was ended by another command")
 			}
-			if left.Here > 0 {
+			if left.Here+left.Elsewhere > 0 {
 				empty = time.Time{}
-				progress(fmt.Sprintf("%s left on this edge", count(left.Here, "connection")))
+				progress(count(left.Here+left.Elsewhere, "connection") + " left")
 				break
 			}
 			if empty.IsZero() {
