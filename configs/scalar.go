@@ -77,6 +77,9 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 	case "format":
 		return checkFormat(text)
 	case "bind":
+		if p.schema == "admin.bind" && (text == "off" || text == "none") {
+			return "", errors.New(`to turn it off, write bind: ""`)
+		}
 		return text, checkBind(text)
 	case "address":
 		return text, checkAddress(text)
