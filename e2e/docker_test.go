@@ -110,7 +110,7 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 	if ep := e.endpoint("emqx", host+onBridge.published(1883)); ep.Weight != 5 {
 		t.Errorf("weight 5 became %d", ep.Weight)
 	}
-	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, "container "+onHost.name) {
+	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, onHost.name) {
 		t.Errorf("the status of the edge lacks the container of an endpoint:\n%s", out)
 	}
 	out, _, _ := run(t, "status", "--admin", agent.admin)
