@@ -63,7 +63,7 @@ func (c *Client) Connections(ctx context.Context, f ConnectionFilter) (Connectio
 	q := make(url.Values)
 	for key, value := range map[string]string{
 		"client_id": f.ClientID, "client_id_prefix": f.ClientIDPrefix, "listener": f.Listener, "upstream": f.Upstream, "endpoint": f.Endpoint,
-		"protocol": f.Protocol, "tls_version": f.TLSVersion, "mqtt_version": f.Version,
+		"protocol": f.Protocol, "tls_version": f.TLSVersion, "tls_cipher": f.TLSCipher, "mqtt_version": f.Version,
 	} {
 		if value != "" {
 			q.Set(key, value)

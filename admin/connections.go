@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/mqedge/mqedge/proxy"
 )
@@ -31,6 +32,7 @@ type ConnectionFilter struct {
 	Endpoint       string
 	Protocol       string
 	TLSVersion     string // such as 1.2, or none or unknown
+	TLSCipher      string // a part of its name
 	Version        string // of MQTT
 	Limit          int    // of the list; 0 in a client leaves it to the server
 }
@@ -45,7 +47,7 @@ func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	filter := ConnectionFilter{
 		ClientID: q.Get("client_id"), ClientIDPrefix: q.Get("client_id_prefix"), Listener: q.Get("listener"), Upstream: q.Get("upstream"), Endpoint: q.Get("endpoint"),
-		Protocol: q.Get("protocol"), TLSVersion: q.Get("tls_version"), Version: q.Get("mqtt_version"),
+		Protocol: q.Get("protocol"), TLSVersion: q.Get("tls_version"), TLSCipher: strings.ToUpper(q.Get("tls_cipher")), Version: q.Get("mqtt_version"),
 		Limit: defaultConnections,
 	}
 	if wrong := filter.wrong(); wrong != "" {

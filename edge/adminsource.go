@@ -150,7 +150,7 @@ func (s source) Connections(f admin.ConnectionFilter) (total int, some iter.Seq[
 		}
 		n, conns := l.Connections(proxy.Filter{
 			ClientID: f.ClientID, ClientIDPrefix: f.ClientIDPrefix, Upstream: f.Upstream, Endpoint: f.Endpoint,
-			Protocol: f.Protocol, TLSVersion: f.TLSVersion, Version: f.Version,
+			Protocol: f.Protocol, TLSVersion: f.TLSVersion, TLSCipher: f.TLSCipher, Version: f.Version,
 		}, left)
 		total += n
 		left = max(left-n, 0)

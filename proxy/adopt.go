@@ -32,7 +32,7 @@ func (l *Listener) Adopt(a Adoption) error {
 		l.takePlaceOf(c.from().Addr(), math.MaxInt)
 		c.places |= placedByIP
 	}
-	c.enrol()
+	c.count()
 	l.adopted.Add(1)
 	l.serving.Add(1)
 	if err := c.carry(m, a.Client, a.Upstream); err != nil {

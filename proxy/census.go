@@ -1,52 +1,81 @@
 package proxy
 
 import (
-	"sync/atomic"
+	"crypto/tls"
+	"sync"
 
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// census counts the connections that are served, by what their clients use. Nobody has to look at all of them for that.
+// census counts served connections by what their clients use, so that a scrape need not visit each of them.
 type census struct {
-	byTLS  [len(tlsVersions)]atomic.Int64
-	byMQTT [mqtt.Level5 + 1]atomic.Int64 // by the level in CONNECT; 0 is without MQTT
+	mu sync.Mutex
+	by map[usage]int // keeps its zeros, so that a series of a metric does not vanish
 }
 
-// enrol counts the connection until [conn.strike] is called. What is counted must not change meanwhile.
-func (c *conn) enrol() {
+// usage has only values that mqedge has agreed to, which bounds the census.
+type usage struct {
+	cipher     uint16 // 0 unless the client's TLS ends here
+	tlsVersion tlsVersion
+	mqttLevel  byte // 0 without MQTT
+	protocol   Protocol
+}
+
+// count adds the connection to the census. Its usage must not change until uncount.
+func (c *conn) count() {
 	c.places |= counted
-	c.count(1)
+	c.listener.census.add(c.usage(), 1)
 }
 
-// strike ends enrol. It may be called without it.
-func (c *conn) strike() {
+// uncount may be called without count.
+func (c *conn) uncount() {
 	if c.places&counted != 0 {
 		c.places &^= counted
-		c.count(-1)
+		c.listener.census.add(c.usage(), -1)
 	}
 }
 
-func (c *conn) count(n int64) {
-	of := &c.listener.census
-	of.byTLS[c.tlsVersion].Add(n)
-	of.byMQTT[min(c.connect.level, mqtt.Level5)].Add(n)
+func (c *conn) usage() usage {
+	u := usage{tlsVersion: c.tlsVersion, mqttLevel: min(c.connect.level, mqtt.Level5), protocol: c.protocol()}
+	if x := c.readExtra(); x.reported == nil { // otherwise it is the cipher of a load balancer
+		u.cipher = x.tls.cipher
+	}
+	return u
 }
 
-// tlsVersions returns the numbers by TLS version, with "none" for connections without.
-func (s *census) tlsVersions() map[string]int {
-	out := make(map[string]int, len(s.byTLS))
-	for v := range s.byTLS {
-		out[tlsVersions[v]] = int(s.byTLS[v].Load())
+func (u usage) cipherName() string {
+	if u.cipher == 0 {
+		return ""
 	}
-	return out
+	return tls.CipherSuiteName(u.cipher)
 }
 
-// mqttVersions returns the numbers by MQTT version.
-func (s *census) mqttVersions() map[string]int {
-	out := make(map[string]int, len(s.byMQTT))
-	for level := mqtt.Level31; level <= mqtt.Level5; level++ {
-		c := mqtt.Connect{Level: byte(level)}
-		out[c.Version()] = int(s.byMQTT[level].Load())
+func (s *census) add(u usage, n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.by == nil {
+		s.by = make(map[usage]int)
 	}
-	return out
+	s.by[u] += n
+}
+
+// addTo sets the maps of stats. Those of versions also have the ones that nobody has used.
+func (s *census) addTo(stats *Stats) {
+	stats.TLSVersions, stats.TLSCiphers, stats.Protocols = map[string]int{}, map[string]int{}, map[string]int{}
+	stats.MQTTVersions = map[string]int{"3.1": 0, "3.1.1": 0, "5": 0}
+	for _, name := range tlsVersions {
+		stats.TLSVersions[name] = 0
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for u, n := range s.by {
+		stats.TLSVersions[tlsVersions[u.tlsVersion]] += n
+		stats.Protocols[string(u.protocol)] += n
+		if u.cipher != 0 {
+			stats.TLSCiphers[u.cipherName()] += n
+		}
+		if u.mqttLevel != 0 {
+			stats.MQTTVersions[(&mqtt.Connect{Level: u.mqttLevel}).Version()] += n
+		}
+	}
 }

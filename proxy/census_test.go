@@ -17,10 +17,12 @@ func TestOperatorsSeeWhatClientsUse(t *testing.T) {
 	s.TLS = serverTLS(t)
 	s.TLS.MinVersion = tls.VersionTLS10
 	r := newRig(t, s, e.addr)
+	clients := map[string]net.Conn{}
 	for mqttVersion, version := range map[string]uint16{"3.1": tls.VersionTLS10, "3.1.1": tls.VersionTLS12, "5": tls.VersionTLS13} {
 		config := clientTLS(t)
 		config.MinVersion, config.MaxVersion = tls.VersionTLS10, version
 		client := tlsClient(t, r.dial(t), config)
+		clients[mqttVersion] = client
 		send(t, client, connects("with " + mqttVersion)[mqttVersion])
 		receive(t, client, len(connack))
 	}
@@ -30,17 +32,25 @@ func TestOperatorsSeeWhatClientsUse(t *testing.T) {
 	if got := r.Stats().TLSVersions; got["1.0"] != 1 || got["1.1"] != 0 || got["1.2"] != 1 || got["1.3"] != 1 || got["none"] != 0 {
 		t.Errorf("TLS versions: %v", got)
 	}
-	for _, f := range []Filter{{TLSVersion: "1.0"}, {Version: "3.1"}, {TLSVersion: "1.0", Version: "3.1", Protocol: "mqtt"}} {
+	if got := r.Stats(); got.Protocols["mqtt"] != 3 || len(got.TLSCiphers) != 3 || got.TLSCiphers["TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA"] != 1 {
+		t.Errorf("protocols %v, ciphers %v", got.Protocols, got.TLSCiphers)
+	}
+	for _, f := range []Filter{{TLSVersion: "1.0"}, {TLSCipher: "CBC"}, {Version: "3.1"}, {TLSVersion: "1.0", Version: "3.1", Protocol: "mqtt"}} {
 		total, some := r.Connections(f, math.MaxInt)
 		if all := slices.Collect(some); total != 1 || all[0].ClientID != "with 3.1" || all[0].TLSVersion != "1.0" || all[0].TLSCipher == "" || all[0].Protocol != "mqtt" {
 			t.Errorf("%+v: %+v", f, all)
 		}
 	}
-	for _, f := range []Filter{{TLSVersion: "1.1"}, {TLSVersion: "none"}, {Protocol: "tcp"}, {TLSVersion: "1.0", Version: "5"}} {
+	for _, f := range []Filter{{TLSVersion: "1.1"}, {TLSVersion: "none"}, {TLSCipher: "RC4"}, {Protocol: "tcp"}, {TLSVersion: "1.0", Version: "5"}} {
 		if total, _ := r.Connections(f, 1); total != 0 {
 			t.Errorf("%+v: %d", f, total)
 		}
 	}
+	clients["3.1"].Close()
+	until(t, "the end of the old client", func() bool {
+		got := r.Stats()
+		return got.TLSVersions["1.0"] == 0 && got.TLSCiphers["TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA"] == 0 && got.Protocols["mqtt"] == 2
+	})
 }
 
 func TestTheTLSVersionOfAClientMayComeFromALoadBalancer(t *testing.T) {

@@ -324,7 +324,7 @@ func (c *conn) handOver(add func() (relay.Pair, error)) error {
 		return &refusal{status: 503}
 	}
 	c.releaseHalfOpen()
-	c.enrol() // first, because the connection may end at once
+	c.count() // first, because the connection may end at once
 	pair, err := add()
 	if isLocal(err) {
 		return &refusal{reason: reasonLocalLimit, status: 500, err: err}
@@ -402,7 +402,7 @@ func (c *conn) finish(rec accesslog.Record) {
 // leave releases the connection's places in the listener.
 func (c *conn) leave() {
 	l := c.listener
-	c.strike()
+	c.uncount()
 	l.conns.remove(c)
 	if c.places&placed != 0 {
 		l.places.Add(-1)

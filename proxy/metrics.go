@@ -28,7 +28,9 @@ type Metrics struct {
 	connack   *prometheus.HistogramVec
 	parts     *prometheus.HistogramVec // of connack
 
-	accepted, active, halfOpen, waiting, refused, closed, bytes, acceptErrors, handshakes, connacks, messages, routed, requests, tlsVersions, mqttVersions *prometheus.Desc
+	accepted, active, halfOpen, waiting, refused, closed, bytes, acceptErrors, handshakes, connacks, messages, routed, requests *prometheus.Desc
+
+	tlsVersions, tlsCiphers, mqttVersions, protocols *prometheus.Desc
 }
 
 // NewMetrics returns a collector. It calls listeners at each scrape.
@@ -63,6 +65,8 @@ func NewMetrics(listeners func() []*Listener) *Metrics {
 		requests:     desc("mqedge_http_requests_total", "HTTP requests, by the first digit of the status.", "status"),
 		tlsVersions:  desc("mqedge_connections_by_tls_version", "Connections that are served, by the TLS version of the client.", "version"),
 		mqttVersions: desc("mqedge_connections_by_mqtt_version", "Connections that are served, by the MQTT version of the client.", "version"),
+		tlsCiphers:   desc("mqedge_connections_by_tls_cipher", "Connections that are served, by cipher suite.", "cipher"),
+		protocols:    desc("mqedge_connections_by_protocol", "Connections that are served, by protocol.", "protocol"),
 		messages:     desc("mqedge_mqtt_messages_total", "PUBLISH packets: in from clients, out to clients.", "direction"),
 	}
 }
@@ -72,7 +76,10 @@ func (m *Metrics) Describe(out chan<- *prometheus.Desc) {
 	for _, h := range []*prometheus.HistogramVec{m.seconds, m.connack, m.parts} {
 		h.Describe(out)
 	}
-	for _, d := range []*prometheus.Desc{m.accepted, m.active, m.halfOpen, m.waiting, m.refused, m.closed, m.bytes, m.acceptErrors, m.handshakes, m.connacks, m.messages, m.routed, m.requests, m.tlsVersions, m.mqttVersions} {
+	for _, d := range []*prometheus.Desc{
+		m.accepted, m.active, m.halfOpen, m.waiting, m.refused, m.closed, m.bytes, m.acceptErrors, m.handshakes, m.connacks, m.messages, m.routed, m.requests,
+		m.tlsVersions, m.tlsCiphers, m.mqttVersions, m.protocols,
+	} {
 		out <- d
 	}
 }
@@ -122,6 +129,12 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		}
 		for version, n := range s.TLSVersions {
 			gauge(m.tlsVersions, n, version)
+		}
+		for cipher, n := range s.TLSCiphers {
+			gauge(m.tlsCiphers, n, cipher)
+		}
+		for protocol, n := range s.Protocols {
+			gauge(m.protocols, n, protocol)
 		}
 		for status, n := range s.Requests {
 			counter(m.requests, n, status)

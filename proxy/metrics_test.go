@@ -69,6 +69,8 @@ func TestTheMetricsAreTheReleasedOnes(t *testing.T) {
 		"mqedge_connack_part_seconds": "listener part",
 
 		"mqedge_connections_by_tls_version":  "listener version",
+		"mqedge_connections_by_tls_cipher":   "cipher listener",
+		"mqedge_connections_by_protocol":     "listener protocol",
 		"mqedge_connections_by_mqtt_version": "listener version",
 	}
 	if !maps.Equal(got, want) {

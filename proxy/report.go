@@ -38,6 +38,8 @@ type Stats struct {
 	LastRefusal  string            `json:"last_refusal"`     // as text, of a client that did not simply disconnect; "" for none
 	TLSVersions  map[string]int    `json:"tls_versions"`     // of Active, those that are served, by TLS version: none, 1.0 to 1.3, unknown
 	MQTTVersions map[string]int    `json:"mqtt_versions"`    // the same by MQTT version: 3.1, 3.1.1, 5
+	TLSCiphers   map[string]int    `json:"tls_ciphers"`      // the same by cipher suite, where TLS ends here
+	Protocols    map[string]int    `json:"protocols"`        // the same by protocol
 	Routes       []RouteStats      `json:"routes,omitempty"` // in the order of the file, the listener's own upstream last; nil without routes
 }
 
@@ -61,9 +63,8 @@ func (l *Listener) Stats() Stats {
 		MessagesOut:  l.bytes.MessagesToClient.Load(),
 		Routes:       l.taken.stats(l.settings.Load().Routes),
 		Requests:     make(map[string]uint64),
-		TLSVersions:  l.census.tlsVersions(),
-		MQTTVersions: l.census.mqttVersions(),
 	}
+	l.census.addTo(&s)
 	for digit, n := range l.web.Requests() {
 		if n > 0 {
 			s.Requests[strconv.Itoa(digit)+"xx"] = n
@@ -107,6 +108,7 @@ type Filter struct {
 	Endpoint       string // its address, its name, or its host
 	Protocol       string
 	TLSVersion     string // such as 1.2; "none" and "unknown" also select
+	TLSCipher      string // a part of its name, such as CBC
 	Version        string // of MQTT
 }
 
@@ -150,6 +152,7 @@ func (c *conn) matches(f Filter) bool {
 		(f.Endpoint == "" || lease.Is(f.Endpoint)) &&
 		(f.Protocol == "" || f.Protocol == string(c.protocol())) &&
 		(f.TLSVersion == "" || f.TLSVersion == tlsVersions[c.tlsVersion]) &&
+		(f.TLSCipher == "" || c.pair != nil && strings.Contains(c.usage().cipherName(), f.TLSCipher)) &&
 		(f.Version == "" || f.Version == (&mqtt.Connect{Level: c.connect.level}).Version())
 }
 
@@ -179,9 +182,7 @@ func (c *conn) snapshot() Connection {
 		in, out := c.pair.Bytes()
 		d.BytesIn, d.BytesOut = uint64(c.received)+in, uint64(c.answered)+out
 		d.CommonName, d.ServerName = c.commonName(), c.serverName()
-		if t := c.tls(); t != nil && c.readExtra().reported == nil {
-			d.TLSCipher = t.cipherName()
-		}
+		d.TLSCipher = c.usage().cipherName()
 	}
 	return d
 }

@@ -92,7 +92,7 @@ func (c *conn) continueWithMQTT(s *Settings, own net.Conn, unread []byte, o *ori
 	l := c.listener
 	next := newConn(l, stream)
 	next.extra, next.sharesExtra = c.extra, c.extra != nil
-	c.strike()
+	c.uncount()
 	next.places, c.places, next.tlsVersion = c.places, 0, c.tlsVersion
 	next.setProtocol(MQTTOverWebSocket)
 	next.setup.settings, next.setup.client, next.setup.header = s, client, true

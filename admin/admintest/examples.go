@@ -33,6 +33,7 @@ func BusyAt(now time.Time) *Scene {
 				Active: 48210, Accepted: 1903112, Refused: map[string]uint64{"tls_failed": 120, "connect_rate": 7}, BytesIn: 3 << 30, BytesOut: 717 << 20,
 				LastRefusal: "tls_failed: remote error: tls: unknown certificate authority",
 				TLSVersions: map[string]int{"1.3": 40_112, "1.2": 8097, "1.0": 1}, MQTTVersions: map[string]int{"5": 30_200, "3.1.1": 18_010},
+				TLSCiphers: map[string]int{"TLS_AES_128_GCM_SHA256": 40_112}, Protocols: map[string]int{"mqtt": 48_210},
 			},
 		},
 		{Name: "wss", Addresses: []string{"0.0.0.0:8084"}, Protocol: "mqtt_ws", TLS: true, Upstream: "emqx", Stats: proxy.Stats{Active: 3121, Accepted: 90231, Refused: map[string]uint64{}}},

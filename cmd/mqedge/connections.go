@@ -69,6 +69,7 @@ Exit codes: 0 success, 1 no answer or, with --client-id, no such client.`,
 	cmd.Flags().StringVar(&filter.Upstream, "upstream", "", "show only connections to the upstream `NAME`")
 	cmd.Flags().StringVar(&filter.Endpoint, "endpoint", "", "show only connections to the endpoint with this `ADDRESS`, with or without its port, or name")
 	cmd.Flags().StringVar(&filter.TLSVersion, "tls-version", "", "show only clients with this `VERSION` of TLS, such as 1.0, or none")
+	cmd.Flags().StringVar(&filter.TLSCipher, "tls-cipher", "", "show only clients with this `TEXT` in their cipher suite, such as CBC")
 	cmd.Flags().StringVar(&filter.Version, "mqtt-version", "", "show only clients with this `VERSION` of MQTT: 3.1, 3.1.1 or 5")
 	cmd.Flags().StringVar(&filter.Protocol, "protocol", "", "show only connections with this `PROTOCOL`: mqtt, mqtt_ws, tcp, grpc or http")
 	cmd.Flags().IntVar(&filter.Limit, "limit", defaultConnections, "show at most this `NUMBER`")
