@@ -1,0 +1,98 @@
+{{/* The configuration file of each role: its `config`, and what follows from other values. */}}
+
+{{- define "mqedge.edge.config" -}}
+{{- $config := deepCopy .Values.edge.config -}}
+{{- range $name, $upstream := $config.upstreams -}}
+  {{- if not (or $upstream.endpoints $upstream.dns $upstream.gossip) -}}
+    {{- $port := get $.Values.emqx.ports $name | required (printf "edge.config.upstreams.%s has no endpoints: set emqx.ports.%[1]s, or give it endpoints, dns or gossip" $name) -}}
+    {{- if $.Values.agent.enabled -}}
+      {{- $_ := set $upstream "gossip" $name -}}
+    {{- else -}}
+      {{- $_ := set $upstream "dns" (dict "name" $.Values.emqx.service "port" $port) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- if or .Values.gossip.secret $config.gossip -}}
+  {{- $config = mergeOverwrite (include "mqedge.gossip" (list . "${POD_NAME}") | fromYaml) $config -}}
+{{- end -}}
+{{ include "mqedge.admin" . }}
+{{- with .Values.edge.drain }}
+drain: {delay: {{ int .delaySeconds }}s, over: {{ int .overSeconds }}s, deadline: {{ add .overSeconds 15 }}s}
+{{- end }}
+{{ toYaml $config }}
+{{- end }}
+
+{{- define "mqedge.agent.config" -}}
+{{- $config := include "mqedge.gossip" (list . "${NODE_NAME}") | fromYaml -}}
+{{- $announce := list -}}
+{{- range $name, $port := .Values.emqx.ports -}}
+  {{- $header := dig "upstreams" $name "send_proxy" "off" $.Values.edge.config -}}
+  {{- $announce = append $announce (dict "service" $name "address" (printf ":%d" (int $port)) "send_proxy" $header "check" (dict "type" "tcp")) -}}
+{{- end -}}
+{{- $_ := set $config.gossip "announce" $announce -}}
+admin: {bind: "127.0.0.1:{{ .Values.agent.adminPort }}"}
+drain: {over: 1s, deadline: 10s}
+{{ mergeOverwrite $config .Values.agent.config | toYaml }}
+{{- end }}
+
+{{- define "mqedge.sidecar.config" -}}
+{{- $sidecar := .Values.sidecar -}}
+{{- $server := $sidecar.hookServer -}}
+{{- $listener := dict "bind" (printf "127.0.0.1:%d" (int $sidecar.port)) "protocol" "grpc" "upstream" "hooks" -}}
+{{- $config := mergeOverwrite (deepCopy $sidecar.config) (dict "listeners" (dict "hooks" $listener)) -}}
+{{- $upstream := $config.upstreams.hooks -}}
+{{- if $server.container -}}
+  {{- if eq (int $server.port) (int $sidecar.port) -}}
+    {{- fail "sidecar.port and sidecar.hookServer.port are the same port in one pod: change one of them" -}}
+  {{- end -}}
+  {{- $_ := set $upstream "endpoints" (prepend ($upstream.endpoints | default list) (dict "address" (printf "127.0.0.1:%d" (int $server.port)))) -}}
+{{- else if not (or $upstream.endpoints $upstream.dns $upstream.gossip) -}}
+  {{- $_ := set $upstream "dns" (dict "name" $server.service "port" $server.port) -}}
+{{- end -}}
+{{ include "mqedge.admin" . }}
+drain: {over: 1s, deadline: 15s}
+{{ toYaml $config }}
+{{- end }}
+
+{{/* Probes come to the pod's address, which can be IPv4 or IPv6. */}}
+{{- define "mqedge.admin" -}}
+admin: {bind: "[::]:9901", token_file: /secrets/admin/token}
+{{- end }}
+
+{{/* Takes (list $ MEMBER_NAME). */}}
+{{- define "mqedge.gossip" -}}
+{{- $ := first . -}}
+{{- $gossip := $.Values.gossip -}}
+{{- $_ := required "gossip.secret is empty: run `mqedge keygen gossip.keys` and `kubectl create secret generic mqedge-gossip --from-file=gossip.keys`, then set it to mqedge-gossip" $gossip.secret -}}
+{{- $join := $gossip.join -}}
+{{- if $.Values.edge.enabled -}}
+  {{- $join = prepend $join (printf "%s-gossip:%d" (include "mqedge.name" $) (int $gossip.port)) -}}
+{{- else if not $join -}}
+  {{- fail "gossip.join is empty, and this release has no edges: list host:port of some edges" -}}
+{{- end -}}
+gossip:
+  name: {{ last . }}
+  bind: "[::]:{{ $gossip.port }}"
+  advertise: ${POD_IP}
+  key_file: /secrets/gossip/gossip.keys
+  state_file: /var/lib/mqedge/gossip.json
+  join: {{ toJson $join }}
+  allow: {{ toJson $gossip.allow }}
+{{- end }}
+
+{{/* The ports that clients connect to, as a map from the number to a valid name for a Service. */}}
+{{- define "mqedge.edge.ports" -}}
+{{- $ports := dict -}}
+{{- range $name, $listener := .Values.edge.config.listeners -}}
+  {{- range ternary $listener.bind (list $listener.bind) (kindIs "slice" $listener.bind) -}}
+    {{- $port := toString . | regexFind ":[1-9][0-9]*$" | trimPrefix ":" | required (printf "edge.config.listeners.%s.bind has no port number: write it as \"[::]:1883\"" $name) -}}
+    {{- if not (regexMatch `^(127\.|\[::1\]|localhost:)` .) -}}
+      {{- $_ := printf "%s-%s" (regexReplaceAll "[^a-z0-9]+" (lower $name) "-" | trunc 57) $port | trimPrefix "-" | set $ports $port -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- if not $ports -}}
+  {{- fail "edge.config.listeners has none that clients can reach: add one, or set edge.enabled to false" -}}
+{{- end -}}
+{{- toYaml $ports -}}
+{{- end }}
