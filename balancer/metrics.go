@@ -15,23 +15,26 @@ func NewCollector(pools func() []*Pool) prometheus.Collector {
 		failures: desc("connect_failures_total", "Connections to the endpoint that failed to be set up or were refused."),
 		retries:  desc("retries_total", "Connections attempted at the endpoint after another endpoint had failed."),
 		up:       desc("endpoint_up", "1 unless the endpoint is ejected for its failures or fails its check. Draining does not change it."),
+		states:   prometheus.NewDesc("mqedge_upstream_endpoints", "Endpoints by state: up, draining or down.", []string{"upstream", "state"}, nil),
 	}
 }
 
 type collector struct {
-	pools                                   func() []*Pool
-	active, connects, failures, retries, up *prometheus.Desc
+	pools                                           func() []*Pool
+	active, connects, failures, retries, up, states *prometheus.Desc
 }
 
 func (c *collector) Describe(descs chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{c.active, c.connects, c.failures, c.retries, c.up} {
+	for _, d := range []*prometheus.Desc{c.active, c.connects, c.failures, c.retries, c.up, c.states} {
 		descs <- d
 	}
 }
 
 func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 	for _, p := range c.pools() {
+		states := map[string]float64{"up": 0, "draining": 0, "down": 0} // an empty pool needs series, too
 		for _, m := range p.current.Load().members {
+			states[stateLabel(m)]++
 			n := m.node
 			send := func(d *prometheus.Desc, t prometheus.ValueType, value float64) {
 				metrics <- prometheus.MustNewConstMetric(d, t, value, p.name, m.Addr)
@@ -46,5 +49,18 @@ func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 			send(c.retries, prometheus.CounterValue, float64(n.retries.Load()))
 			send(c.up, prometheus.GaugeValue, up)
 		}
+		for state, n := range states {
+			metrics <- prometheus.MustNewConstMetric(c.states, prometheus.GaugeValue, n, p.name, state)
+		}
 	}
+}
+
+func stateLabel(m member) string {
+	switch {
+	case !m.node.up():
+		return "down"
+	case m.draining || verdict(m.node.verdict.Load()) == leaving:
+		return "draining"
+	}
+	return "up"
 }

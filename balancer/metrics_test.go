@@ -39,6 +39,14 @@ mqedge_upstream_connects_total{endpoint="B",upstream="emqx"} 1
 # TYPE mqedge_upstream_endpoint_up gauge
 mqedge_upstream_endpoint_up{endpoint="A",upstream="emqx"} 0
 mqedge_upstream_endpoint_up{endpoint="B",upstream="emqx"} 1
+# HELP mqedge_upstream_endpoints Endpoints by state: up, draining or down.
+# TYPE mqedge_upstream_endpoints gauge
+mqedge_upstream_endpoints{state="down",upstream="empty"} 0
+mqedge_upstream_endpoints{state="draining",upstream="empty"} 0
+mqedge_upstream_endpoints{state="up",upstream="empty"} 0
+mqedge_upstream_endpoints{state="down",upstream="emqx"} 1
+mqedge_upstream_endpoints{state="draining",upstream="emqx"} 0
+mqedge_upstream_endpoints{state="up",upstream="emqx"} 1
 # HELP mqedge_upstream_retries_total Connections attempted at the endpoint after another endpoint had failed.
 # TYPE mqedge_upstream_retries_total counter
 mqedge_upstream_retries_total{endpoint="A",upstream="emqx"} 0
@@ -54,8 +62,8 @@ mqedge_upstream_retries_total{endpoint="B",upstream="emqx"} 1
 		t.Error(problems, err)
 	}
 	p.Update(set[:1])
-	if n := testutil.CollectAndCount(c); n != 5 {
-		t.Errorf("%d series after B left, want the 5 of A", n)
+	if n := testutil.CollectAndCount(c); n != 5+2*3 {
+		t.Errorf("%d series after B left, want the 5 of A and 3 of each pool", n)
 	}
 }
 
@@ -70,8 +78,13 @@ func TestTheMetricFollowsTheCheckButNotDraining(t *testing.T) {
 # TYPE mqedge_upstream_endpoint_up gauge
 mqedge_upstream_endpoint_up{endpoint="A",upstream="emqx"} 0
 mqedge_upstream_endpoint_up{endpoint="B",upstream="emqx"} 1
+# HELP mqedge_upstream_endpoints Endpoints by state: up, draining or down.
+# TYPE mqedge_upstream_endpoints gauge
+mqedge_upstream_endpoints{state="down",upstream="emqx"} 1
+mqedge_upstream_endpoints{state="draining",upstream="emqx"} 1
+mqedge_upstream_endpoints{state="up",upstream="emqx"} 0
 `
-		if err := testutil.CollectAndCompare(c, strings.NewReader(want), "mqedge_upstream_endpoint_up"); err != nil {
+		if err := testutil.CollectAndCompare(c, strings.NewReader(want), "mqedge_upstream_endpoint_up", "mqedge_upstream_endpoints"); err != nil {
 			t.Error(err)
 		}
 	})

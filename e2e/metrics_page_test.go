@@ -34,11 +34,15 @@ listeners:
     tls: {certificates: [%s], full_handshakes: {per_second: 1000, queue: 10, wait: 1s}}
   hooks: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks}
   web: {bind: 127.0.0.1:0, protocol: http, redirect: https}
+  automatic:
+    bind: 127.0.0.1:0
+    upstream: emqx
+    tls: {acme: {names: [mqtt.example.com], accept_terms: true, directory: "https://%s/", state_dir: acme}}
 upstreams:
   emqx: {send_proxy: v2, source_addresses: [127.0.0.1], gossip: emqx, endpoints: %s, health: {active: %s}}
   next: {endpoints: %s}
   hooks: {balance: hash, endpoints: %s, exhook: {early_ack: [client.connected]}}
-`, pki.server().yaml(), endpoints(node.Addr()), mqttCheck, endpoints(node.Addr()), endpoints(hook.addr)) +
+`, pki.server().yaml(), deadAddress(t), endpoints(node.Addr()), mqttCheck, endpoints(node.Addr()), endpoints(hook.addr)) +
 		strings.Replace(c.section(`{service: emqx, address: ":1"}`), "gossip: {", "gossip: {docker: {socket: /nowhere}, ", 1))
 	e.launch()
 	e.awaitReady()

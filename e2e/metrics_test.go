@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -115,4 +116,28 @@ upstreams:
 	if m[`mqedge_tls_handshakes_total{listener="after",result="full"}`] != 1 {
 		t.Error("the new listener has no metrics")
 	}
+}
+
+func TestMetricsShowDrainedEndpointsAndAnEdgeThatIsNotReady(t *testing.T) {
+	t.Parallel()
+	node := startFake(t, acknowledge).address()
+	e := start(t, fmt.Sprintf(`
+drain: {delay: 1h}
+listeners:
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx}
+upstreams:
+  emqx: {endpoints: %s}
+`, endpoints(node)))
+	e.awaitMetric("mqedge_ready", 1)
+	e.awaitMetric(`mqedge_upstream_endpoints{state="up",upstream="emqx"}`, 1)
+
+	e.call("POST", "/api/v1/upstreams/emqx/endpoints/"+node+"/drain")
+	e.awaitMetric(`mqedge_upstream_endpoints{state="draining",upstream="emqx"}`, 1)
+	e.awaitMetric(`mqedge_upstream_endpoints{state="up",upstream="emqx"}`, 0)
+
+	e.signal(syscall.SIGTERM)
+	e.awaitMetric("mqedge_ready", 0)
+	e.call("GET", "/livez") // a liveness probe must not end the drain
+	e.signal(syscall.SIGTERM)
+	e.exit()
 }

@@ -36,13 +36,19 @@ func (e *Edge) registerMetrics() {
 		Name: "mqedge_build_info", Help: "Always 1; the version is a label.", ConstLabels: prometheus.Labels{"version": e.options.Version},
 	})
 	info.Set(1)
+	readiness := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "mqedge_ready", Help: "1 while /readyz answers 200."}, func() float64 {
+		if ok, _ := (source{e}).Ready(); ok {
+			return 1
+		}
+		return 0
+	})
 	e.proxyMetrics = proxy.NewMetrics(e.listeners)
 
 	now := inForce{e}
 	e.registry = prometheus.NewRegistry()
 	e.registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		info, e.reloads, e.lastReload, &e.upgrades, upgrade.ReportCollector(e.report.Load), e.stalls, journal.NewCollector(e.journal),
+		info, readiness, e.reloads, e.lastReload, &e.upgrades, upgrade.ReportCollector(e.report.Load), e.stalls, journal.NewCollector(e.journal),
 		e.proxyMetrics, accesslog.NewCollector(now.accessLog), ports.NewCollector(now.ports), certs.NewCollector(e.certificates), acme.NewCollector(e.automatic),
 		balancer.NewCollector(now.pools), exhook.NewCollector(now.calls), endpoints.NewCollector(now.checks),
 		gossip.NewCollector(now.node, cluster.Kinds()...), announce.NewCollector(now.announcer), e.cluster, e.migrator,

@@ -111,12 +111,14 @@ var (
 	connectionsDesc = prometheus.NewDesc("mqedge_upgrade_connections",
 		"Connections at the latest upgrade: moved to the new process, or why they could not move.", []string{"result"}, nil)
 	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that the process before the latest upgrade still has.", nil, nil)
+	progressDesc = prometheus.NewDesc("mqedge_upgrade_in_progress", "1 from the start of an upgrade until the old process has no connections.", nil, nil)
 )
 
 // Describe implements [prometheus.Collector].
 func (ReportCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- connectionsDesc
 	out <- drainingDesc
+	out <- progressDesc
 }
 
 // Collect implements [prometheus.Collector].
@@ -133,4 +135,9 @@ func (latest ReportCollector) Collect(out chan<- prometheus.Metric) {
 		gauge(connectionsDesc, n, reason)
 	}
 	gauge(drainingDesc, r.Draining)
+	inProgress := 0
+	if r.State == Starting || r.State == Moving || r.Draining > 0 {
+		inProgress = 1
+	}
+	gauge(progressDesc, inProgress)
 }

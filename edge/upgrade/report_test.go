@@ -42,8 +42,8 @@ func TestAReportExplainsWhyConnectionsStay(t *testing.T) {
 func TestTheLatestReportIsExported(t *testing.T) {
 	var latest *Report
 	c := ReportCollector(func() *Report { return latest })
-	if n := testutil.CollectAndCount(c); n != 2 {
-		t.Errorf("%d series without an upgrade, want moved and draining connections", n)
+	if n := testutil.CollectAndCount(c); n != 3 {
+		t.Errorf("%d series without an upgrade, want moved and draining connections, and the progress", n)
 	}
 	latest = &Report{Moved: 9950, Draining: 12, Reasons: map[string]int{"tls": 15}}
 	want := `
@@ -55,7 +55,22 @@ mqedge_upgrade_connections{result="tls"} 15
 # TYPE mqedge_upgrade_connections_draining gauge
 mqedge_upgrade_connections_draining 12
 `
-	if err := testutil.CollectAndCompare(c, strings.NewReader(want)); err != nil {
+	if err := testutil.CollectAndCompare(c, strings.NewReader(want), "mqedge_upgrade_connections", "mqedge_upgrade_connections_draining"); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAnUpgradeIsInProgressUntilTheOldProcessIsEmpty(t *testing.T) {
+	const head = `
+# HELP mqedge_upgrade_in_progress 1 from the start of an upgrade until the old process has no connections.
+# TYPE mqedge_upgrade_in_progress gauge
+mqedge_upgrade_in_progress `
+	for r, want := range map[*Report]string{
+		nil: "0", {State: Starting}: "1", {State: Moving}: "1", {State: Done, Draining: 1}: "1", {State: Done}: "0", {State: Failed}: "0",
+	} {
+		c := ReportCollector(func() *Report { return r })
+		if err := testutil.CollectAndCompare(c, strings.NewReader(head+want+"\n"), "mqedge_upgrade_in_progress"); err != nil {
+			t.Errorf("%+v: %v", r, err)
+		}
 	}
 }
