@@ -69,7 +69,7 @@ func TestEveryAlertIsDocumentedAndTested(t *testing.T) {
 	}
 	tests := string(read(t, "prometheus/mqedge.rules_test.yaml"))
 	for _, name := range names {
-		if !strings.Contains(tests, fmt.Sprintf(`'{alertname="%s"}'`, name)) {
+		if !strings.Contains(tests, fmt.Sprintf(`labels: '{alertname="%s"`, name)) {
 			t.Errorf("no unit test makes %s fire", name)
 		}
 	}

@@ -1,6 +1,6 @@
 # promtool test rules mqedge.rules_test.yaml
 #
-# What is broken makes every alert fire, and what is merely life makes none.
+# Each alert fires for its problem, and none in normal operation.
 rule_files: [mqedge.rules.yaml]
 evaluation_interval: 1m
 
@@ -161,3 +161,86 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="MqedgeAbsent"}', value: 1}
+
+  - name: an edge stays unready, and another only drains
+    interval: 1m
+    input_series:
+      - {series: 'mqedge_ready{instance="unready"}', values: '0x10'}
+      - {series: 'mqedge_ready{instance="drains"}', values: '1x3 0x2'}
+      - {series: 'mqedge_ready{instance="ready"}', values: '1x10'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing", alertname!="MqedgeAbsent"})
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="MqedgeNotReady",instance="unready"}', value: 1}
+
+  - name: each upstream that takes no clients has one alert
+    interval: 1m
+    input_series:
+      - {series: 'mqedge_upstream_endpoints{upstream="empty",state="up"}', values: '0x3'}
+      - {series: 'mqedge_upstream_endpoints{upstream="drained",state="up"}', values: '0x3'}
+      - {series: 'mqedge_upstream_endpoint_up{upstream="drained",endpoint="a"}', values: '1x3'}
+      - {series: 'mqedge_upstream_endpoints{upstream="drained-or-down",state="up"}', values: '0x3'}
+      - {series: 'mqedge_upstream_endpoint_up{upstream="drained-or-down",endpoint="a"}', values: '1x3'}
+      - {series: 'mqedge_upstream_endpoint_up{upstream="drained-or-down",endpoint="b"}', values: '0x3'}
+      - {series: 'mqedge_upstream_endpoints{upstream="down",state="up"}', values: '0x3'}
+      - {series: 'mqedge_upstream_endpoint_up{upstream="down",endpoint="a"}', values: '0x3'}
+      - {series: 'mqedge_upstream_endpoints{upstream="one-drained",state="up"}', values: '1x3'}
+      - {series: 'mqedge_upstream_endpoint_up{upstream="one-drained",endpoint="a"}', values: '1x3'}
+      - {series: 'mqedge_upstream_endpoint_up{upstream="one-drained",endpoint="b"}', values: '1x3'}
+    promql_expr_test:
+      - expr: count by (alertname, upstream) (ALERTS{alertstate="firing", alertname!="MqedgeAbsent"})
+        eval_time: 0m
+        exp_samples: []
+      - expr: count by (alertname, upstream) (ALERTS{alertstate="firing", alertname!="MqedgeAbsent"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="MqedgeUpstreamEmpty",upstream="empty"}', value: 1}
+          - {labels: '{alertname="MqedgeUpstreamEmpty",upstream="drained"}', value: 1}
+          - {labels: '{alertname="MqedgeUpstreamEmpty",upstream="drained-or-down"}', value: 1}
+          - {labels: '{alertname="MqedgeNoEndpointUp",upstream="down"}', value: 1}
+
+  - name: EMQX is slow, later the edge, and clients always
+    interval: 1m
+    input_series:
+      - {series: 'mqedge_connack_part_seconds_bucket{part="client",le="1"}', values: '0x60'}
+      - {series: 'mqedge_connack_part_seconds_bucket{part="client",le="5"}', values: '0+100x60'}
+      - {series: 'mqedge_connack_part_seconds_bucket{part="client",le="+Inf"}', values: '0+100x60'}
+      - {series: 'mqedge_connack_part_seconds_bucket{part="emqx",le="1"}', values: '0+90x20 1900+100x39'}
+      - {series: 'mqedge_connack_part_seconds_bucket{part="emqx",le="5"}', values: '0+100x60'}
+      - {series: 'mqedge_connack_part_seconds_bucket{part="emqx",le="+Inf"}', values: '0+100x60'}
+      - {series: 'mqedge_connack_part_seconds_bucket{part="edge",le="1"}', values: '0+100x30 3090+90x29'}
+      - {series: 'mqedge_connack_part_seconds_bucket{part="edge",le="5"}', values: '0+100x60'}
+      - {series: 'mqedge_connack_part_seconds_bucket{part="edge",le="+Inf"}', values: '0+100x60'}
+    promql_expr_test:
+      - expr: count by (alertname, part) (ALERTS{alertstate="firing", alertname!="MqedgeAbsent"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, part) (ALERTS{alertstate="firing", alertname!="MqedgeAbsent"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="MqedgeConnackSlow",part="emqx"}', value: 1}
+      - expr: count by (alertname, part) (ALERTS{alertstate="firing", alertname!="MqedgeAbsent"})
+        eval_time: 30m
+        exp_samples: []
+      - expr: count by (alertname, part) (ALERTS{alertstate="firing", alertname!="MqedgeAbsent"})
+        eval_time: 50m
+        exp_samples:
+          - {labels: '{alertname="MqedgeConnackSlow",part="edge"}', value: 1}
+
+  - name: upgrades and orders of certificates may take some minutes
+    interval: 1m
+    input_series:
+      - {series: 'mqedge_upgrade_in_progress{instance="stuck"}', values: '1x20'}
+      - {series: 'mqedge_upgrade_in_progress{instance="slow"}', values: '1x10 0x10'}
+      - {series: 'mqedge_acme_failed{instance="stuck"}', values: '1x20'}
+      - {series: 'mqedge_acme_failed{instance="slow"}', values: '1x10 0x10'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing", alertname!="MqedgeAbsent"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing", alertname!="MqedgeAbsent"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="MqedgeUpgradeStuck",instance="stuck"}', value: 1}
+          - {labels: '{alertname="MqedgeCertificateNotObtained",instance="stuck"}', value: 1}

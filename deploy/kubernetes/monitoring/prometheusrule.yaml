@@ -7,6 +7,16 @@ spec:
   groups:
     - name: mqedge-clients
       rules:
+        # A process that stops is not ready either, so `for` must be longer than drain.delay and drain.deadline together.
+        - alert: MqedgeNotReady
+          expr: mqedge_ready == 0
+          for: 5m
+          labels: {severity: critical}
+          annotations:
+            summary: "{{ $labels.instance }}: not ready for five minutes"
+            description: Load balancers send no clients here. `mqedge health` prints the reason.
+            runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgenotready
+
         - alert: MqedgeNoEndpointUp
           expr: max by (job, instance, upstream) (mqedge_upstream_endpoint_up) == 0
           for: 1m
@@ -15,6 +25,18 @@ spec:
             summary: "{{ $labels.instance }}: no endpoint of {{ $labels.upstream }} is up"
             description: Clients and calls of this upstream are not served by this edge.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgenoendpointup
+
+        # If all endpoints are down, only MqedgeNoEndpointUp fires.
+        - alert: MqedgeUpstreamEmpty
+          expr: |
+            sum by (job, instance, upstream) (mqedge_upstream_endpoints{state="up"}) == 0
+            unless max by (job, instance, upstream) (mqedge_upstream_endpoint_up) == 0
+          for: 1m
+          labels: {severity: critical}
+          annotations:
+            summary: "{{ $labels.instance }}: {{ $labels.upstream }} has no endpoint for new clients"
+            description: None was discovered, or all that work are draining.
+            runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeupstreamempty
 
         - alert: MqedgeClientsNotServed
           expr: |
@@ -65,6 +87,16 @@ spec:
             summary: "{{ $labels.instance }}: EMQX refuses {{ $value | humanizePercentage }} of the clients of {{ $labels.listener }}"
             description: CONNACK with another code than 0.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeconnackfailures
+
+        # Slow networks of clients cause no alert.
+        - alert: MqedgeConnackSlow
+          expr: histogram_quantile(0.99, sum by (job, instance, listener, part, le) (rate(mqedge_connack_part_seconds_bucket{part!="client"}[5m]))) > 1
+          for: 10m
+          labels: {severity: warning}
+          annotations:
+            summary: "{{ $labels.instance }}: 1 % of the clients of {{ $labels.listener }} wait over {{ $value | humanizeDuration }} for {{ $labels.part }}"
+            description: The label part tells whether the edge or EMQX delays the CONNACK.
+            runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeconnackslow
 
     - name: mqedge-endpoints
       rules:
@@ -243,6 +275,15 @@ spec:
             description: The old ones are in use, until they expire.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgecertificatereloadfailed
 
+        - alert: MqedgeCertificateNotObtained
+          expr: mqedge_acme_failed == 1
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: "{{ $labels.instance }}: the automatic certificate {{ $labels.certificate }} cannot be obtained"
+            description: It is missing, or is not renewed. `mqedge status` shows the reason.
+            runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgecertificatenotobtained
+
         - alert: MqedgeReloadFailed
           expr: increase(mqedge_reloads_total{result="failed"}[15m]) > 0
           labels: {severity: warning}
@@ -258,6 +299,15 @@ spec:
             summary: "{{ $labels.instance }}: an upgrade failed"
             description: The old process continues. A restart may fail for the same reason.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeupgradefailed
+
+        - alert: MqedgeUpgradeStuck
+          expr: mqedge_upgrade_in_progress == 1
+          for: 15m
+          labels: {severity: warning}
+          annotations:
+            summary: "{{ $labels.instance }}: an upgrade has not finished after 15 minutes"
+            description: The old process still has connections.
+            runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeupgradestuck
 
     - name: mqedge-host
       rules:
