@@ -41,7 +41,7 @@ func configurations(t *testing.T) []string {
 	t.Helper()
 	var files []string
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
-		if path == "helm" { // deploy/validate renders the chart
+		if path == "helm" || path == "validate" { // their files are values of the chart
 			return fs.SkipDir
 		}
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".yaml") {
@@ -75,9 +75,6 @@ func load(t *testing.T, file string) *configs.Config {
 	}
 	c, problems := configs.Parse(filepath.Join(root, "mqedge.yaml"), text)
 	for _, p := range problems {
-		if p.Warning && p.Path == "admin.bind" && strings.Contains(string(text), "so there is no token") {
-			continue // the file explains it
-		}
 		t.Errorf("%s: %v", file, p)
 	}
 	if c == nil {

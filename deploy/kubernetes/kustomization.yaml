@@ -8,4 +8,4 @@ components:
   - sidecar
   #- monitoring    # needs the Prometheus operator
 images:
-  - {name: mqedge, newName: mqedge, newTag: latest} # where you pushed the image of `make image`
+  - {name: ghcr.io/mqedge/mqedge, newTag: latest} # write a version here

@@ -3,10 +3,10 @@
 package validate_test
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 
 	monitoring "github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring/v1"
@@ -14,6 +14,7 @@ import (
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
@@ -22,6 +23,8 @@ import (
 // kinds are the types of the objects in deploy, by apiVersion and kind.
 var kinds = map[string]reflect.Type{
 	"v1 ConfigMap":                            reflect.TypeFor[core.ConfigMap](),
+	"v1 Secret":                               reflect.TypeFor[core.Secret](),
+	"apps.emqx.io/v2beta1 EMQX":               reflect.TypeFor[emqx](),
 	"v1 Service":                              reflect.TypeFor[core.Service](),
 	"apps/v1 Deployment":                      reflect.TypeFor[apps.Deployment](),
 	"apps/v1 StatefulSet":                     reflect.TypeFor[apps.StatefulSet](),
@@ -32,59 +35,54 @@ var kinds = map[string]reflect.Type{
 	"monitoring.coreos.com/v1 PrometheusRule": reflect.TypeFor[monitoring.PrometheusRule](),
 }
 
-// objects are the results of a kustomization, by "Kind name".
+// objects are the results of a kustomization or of the chart, by "Kind name".
 type objects map[string]any
 
-// build runs kustomize and decodes each object strictly: unknown keys, repeated keys and wrong types are errors.
-func build(t *testing.T, dir string) objects {
+// decode reads manifests strictly: unknown keys, repeated keys and wrong types are errors.
+func decode(t *testing.T, manifests string) objects {
 	t.Helper()
-	made, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
 	all := make(objects)
-	for _, r := range made.Resources() {
-		text, err := r.AsYAML()
-		if err != nil {
-			t.Fatal(err)
+	for text := range strings.SplitSeq(manifests, "\n---\n") {
+		head := parse[*meta.PartialObjectMetadata](t, text)
+		if head == nil {
+			continue
 		}
-		kind, known := kinds[r.GetApiVersion()+" "+r.GetKind()]
-		if !known {
-			t.Fatalf("%s: no type is known of %s %s", dir, r.GetApiVersion(), r.GetKind())
+		name := head.Kind + " " + head.Name
+		kind, known := kinds[head.APIVersion+" "+head.Kind]
+		if !known || all[name] != nil {
+			t.Fatalf("%s is repeated, or has no known type:\n%s", name, text)
 		}
-		object := reflect.New(kind).Interface()
-		if err := yaml.UnmarshalStrict(text, object); err != nil {
-			t.Errorf("%s: %s %s: %v", dir, r.GetKind(), r.GetName(), err)
+		all[name] = reflect.New(kind).Interface()
+		if err := yaml.UnmarshalStrict([]byte(text), all[name]); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
-		all[r.GetKind()+" "+r.GetName()] = object
+		if head.Kind == "EMQX" && *crd != "" {
+			checkAgainstCRD(t, text)
+		}
 	}
 	return all
 }
 
-// withMonitoring writes a kustomization that adds the component monitoring to the one in dir.
-func withMonitoring(t *testing.T, dir string) string {
+// kustomize returns the manifests of a folder.
+func kustomize(t *testing.T, dir string) string {
 	t.Helper()
-	at := filepath.Join(t.TempDir(), "kustomization.yaml")
-	relative := func(to string) string {
-		here, err := filepath.EvalSymlinks(filepath.Dir(at))
-		if err != nil {
-			t.Fatal(err)
-		}
-		to, err = filepath.Abs(to)
-		if err == nil {
-			to, err = filepath.Rel(here, to)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		return to
+	made, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
+	must(t, err)
+	text, err := made.AsYaml()
+	must(t, err)
+	return string(text)
+}
+
+// buildWith applies components of deploy/kubernetes to manifests.
+func buildWith(t *testing.T, manifests string, components ...string) objects {
+	t.Helper()
+	dir := t.TempDir()
+	for _, c := range components {
+		must(t, os.CopyFS(filepath.Join(dir, c), os.DirFS(filepath.Join(kubernetes, c))))
 	}
-	text := fmt.Sprintf("apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources: [%q]\ncomponents: [%q]\n",
-		relative(dir), relative(kubernetes+"/monitoring"))
-	if err := os.WriteFile(at, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return filepath.Dir(at)
+	write(t, filepath.Join(dir, "own.yaml"), manifests)
+	write(t, filepath.Join(dir, "kustomization.yaml"), "resources: [own.yaml]\ncomponents: ["+strings.Join(components, ", ")+"]")
+	return decode(t, kustomize(t, dir))
 }
 
 func get[T any](t *testing.T, all objects, kind, name string) *T {

@@ -5,6 +5,7 @@ metadata:
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: mqedge-agent}
+  minReadySeconds: 20 # time to announce the node again
   updateStrategy:
     rollingUpdate: {maxUnavailable: 1} # one after the other: an agent that ends withdraws its EMQX
   template:
@@ -24,7 +25,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: mqedge
-          image: mqedge:latest
+          image: ghcr.io/mqedge/mqedge:latest
           imagePullPolicy: IfNotPresent
           args: [run, -c, /etc/mqedge/mqedge.yaml]
           env:
@@ -35,11 +36,11 @@ spec:
           ports:
             - {name: gossip-tcp, containerPort: 7946, hostPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, hostPort: 7946, protocol: UDP}
-          livenessProbe: # on the host's loopback, where only the container itself can ask
-            exec: {command: [/mqedge, health, --live, --admin, "127.0.0.1:9911"]}
+          livenessProbe: # not exec: a second mqedge would count against the memory limit
+            httpGet: {host: 127.0.0.1, path: /livez, port: 9911}
             periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
+            timeoutSeconds: 10
+            failureThreshold: 18
           resources:
             requests: {cpu: 20m, memory: 32Mi}
             limits: {memory: 128Mi}

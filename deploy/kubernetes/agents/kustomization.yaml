@@ -18,4 +18,4 @@ configMapGenerator:
     files: [mqedge.yaml=mqedge-agent.yaml]
     options: {disableNameSuffixHash: true}
 images:
-  - {name: mqedge, newName: mqedge, newTag: latest}
+  - {name: ghcr.io/mqedge/mqedge, newTag: latest} # write a version here

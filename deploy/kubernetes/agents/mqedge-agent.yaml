@@ -3,7 +3,7 @@
 admin:
   bind: 127.0.0.1:9911              # of the host; 9901 may be that of an edge there
 
-drain: {over: 1s, deadline: 10s}    # it has no clients to part with
+drain: {over: 1s, deadline: 10s}    # it has no clients
 
 gossip:
   name: ${NODE_NAME}

@@ -1,7 +1,7 @@
 # The edge's configuration where EMQX runs on the network of its hosts: the agents there announce it.
 
 admin:
-  bind: 0.0.0.0:9901
+  bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
   token_file: /secrets/admin/token
 
 drain: {delay: 20s, over: 60s, deadline: 75s}

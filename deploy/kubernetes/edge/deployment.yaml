@@ -35,7 +35,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: mqedge}
       containers:
         - name: mqedge
-          image: mqedge:latest
+          image: ghcr.io/mqedge/mqedge:latest
           imagePullPolicy: IfNotPresent
           args: [run, -c, /etc/mqedge/mqedge.yaml]
           ports:
@@ -45,17 +45,18 @@ spec:
           startupProbe: # until the process serves HTTP
             httpGet: {path: /livez, port: admin}
             periodSeconds: 1
-            failureThreshold: 60
+            timeoutSeconds: 10
+            failureThreshold: 180
           livenessProbe: # never /readyz here: it is 503 during a drain and while memory is short, and a restart would end every client
             httpGet: {path: /livez, port: admin}
             periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          readinessProbe: # 503 until EMQX is found, while memory is short, and from SIGTERM on; 5 × 5 s is more than drain.delay
+            timeoutSeconds: 10
+            failureThreshold: 18
+          readinessProbe: # 503 until EMQX is found, while memory is short, and from SIGTERM on; 6 failures take longer than drain.delay
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 5
-            timeoutSeconds: 3
-            failureThreshold: 5
+            timeoutSeconds: 5
+            failureThreshold: 6
           resources:
             requests: {cpu: 500m, memory: 512Mi}
             limits: {memory: 1Gi} # mqedge sets GOMEMLIMIT to 90 % of it, and accepts no more clients before it is reached

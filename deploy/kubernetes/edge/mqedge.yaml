@@ -2,7 +2,7 @@
 # loaded by `mqedge reload` in the running pods, and no client is disconnected for it.
 
 admin:
-  bind: 0.0.0.0:9901              # probes and scrapes come from outside the pod
+  bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
   token_file: /secrets/admin/token
 
 # delay: until the load balancer in front sends nobody here any more. The readiness probe tolerates 25 s of 503, so that kube-proxy
@@ -29,11 +29,11 @@ listeners:
 upstreams:
   emqx:
     send_proxy: v2
-    dns: {name: emqx-headless, port: 1883}
+    dns: {name: "${EMQX_SERVICE:-emqx-headless}", port: 1883}
     health:
       active: {type: emqx}
   emqx-ws:
     send_proxy: v2
-    dns: {name: emqx-headless, port: 8083}
+    dns: {name: "${EMQX_SERVICE:-emqx-headless}", port: 8083}
     health:
       active: {type: emqx}

@@ -10,13 +10,13 @@ spec:
   policyTypes: [Ingress, Egress]
   ingress:
     - ports:
-        - {port: mqtts}
-        - {port: wss}
+        - {port: 8883}
+        - {port: 8084}
     - from:
         - namespaceSelector:
             matchLabels: {kubernetes.io/metadata.name: monitoring}
       ports:
-        - {port: admin}
+        - {port: 9901}
   egress:
     - ports:
         - {port: 53, protocol: UDP}

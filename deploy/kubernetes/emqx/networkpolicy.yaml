@@ -13,9 +13,9 @@ spec:
         - podSelector:
             matchLabels: {app.kubernetes.io/name: mqedge}
       ports:
-        - {port: mqtt}
-        - {port: ws}
-        - {port: dashboard}
+        - {port: 1883}
+        - {port: 8083}
+        - {port: 18083}
     - from:
         - podSelector:
             matchLabels: {app.kubernetes.io/name: emqx}

@@ -13,7 +13,6 @@ kind: PodMonitor
 metadata:
   name: mqedge-sidecar
 spec:
-  selector:
-    matchLabels: {app.kubernetes.io/name: emqx}
+  selector: {} # only sidecars have a port with this name
   podMetricsEndpoints:
     - {port: mqedge-admin, interval: 15s}

@@ -2,7 +2,10 @@
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
-  - path: statefulset-patch.yaml
+  - path: workload-patch.yaml
+    target: {kind: StatefulSet|Deployment, name: emqx}
+  - path: operator-patch.yaml
+    target: {group: apps.emqx.io, kind: EMQX}
   - path: networkpolicy-patch.yaml
     target: {kind: NetworkPolicy, name: emqx}
 configMapGenerator:

@@ -2,7 +2,8 @@
 # headless service hookserver. All sidecars choose the same one for a client, without talking to each other.
 
 admin:
-  bind: 0.0.0.0:9901                # for the probe; nothing is changed here, so there is no token
+  bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
+  token_file: /secrets/admin/token
 
 drain: {over: 1s, deadline: 15s}    # it ends after EMQX, so there are no calls left; what was answered early is delivered
 

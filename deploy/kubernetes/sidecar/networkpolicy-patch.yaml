@@ -6,4 +6,4 @@
       - namespaceSelector:
           matchLabels: {kubernetes.io/metadata.name: monitoring}
     ports:
-      - {port: mqedge-admin}
+      - {port: 9901}

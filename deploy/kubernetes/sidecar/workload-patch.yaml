@@ -1,3 +1,4 @@
+# For a StatefulSet or a Deployment: the target in kustomization.yaml replaces kind and name.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -7,21 +8,22 @@ spec:
     spec:
       initContainers:
         - name: mqedge
-          image: mqedge:latest
+          image: ghcr.io/mqedge/mqedge:latest
           imagePullPolicy: IfNotPresent
           restartPolicy: Always # a sidecar: up before EMQX asks for its hooks, and ended after EMQX
           args: [run, -c, /etc/mqedge/mqedge.yaml]
           ports:
             - {name: mqedge-admin, containerPort: 9901}
           startupProbe: # EMQX starts after this; not /readyz, or EMQX would not start while no hook server is there
-            httpGet: {path: /livez, port: mqedge-admin}
+            httpGet: {path: /livez, port: 9901}
             periodSeconds: 1
-            failureThreshold: 60
+            timeoutSeconds: 10
+            failureThreshold: 180
           livenessProbe:
-            httpGet: {path: /livez, port: mqedge-admin}
+            httpGet: {path: /livez, port: 9901}
             periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
+            timeoutSeconds: 10
+            failureThreshold: 18
           resources:
             requests: {cpu: 50m, memory: 48Mi}
             limits: {memory: 256Mi}
@@ -35,6 +37,7 @@ spec:
           volumeMounts:
             - {name: mqedge-config, mountPath: /etc/mqedge, readOnly: true}
             - {name: mqedge-state, mountPath: /var/lib/mqedge}
+            - {name: mqedge-admin, mountPath: /secrets/admin, readOnly: true}
       containers:
         - name: emqx
           env:
@@ -47,3 +50,5 @@ spec:
           configMap: {name: mqedge-sidecar}
         - name: mqedge-state
           emptyDir: {}
+        - name: mqedge-admin
+          secret: {secretName: mqedge-admin, defaultMode: 0444} # the pod may have no fsGroup

@@ -1,0 +1,14 @@
+# The nodes that take clients. The operator's own headless Service has only core nodes.
+apiVersion: v1
+kind: Service
+metadata:
+  name: emqx-nodes
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true # the edges check the nodes themselves
+  selector:
+    apps.emqx.io/instance: emqx
+    apps.emqx.io/db-role: replicant # core, if there are no replicants
+  ports:
+    - {name: mqtt, port: 1883}
+    - {name: ws, port: 8083}

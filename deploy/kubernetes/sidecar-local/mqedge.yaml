@@ -1,0 +1,28 @@
+# As ../sidecar/mqedge.yaml, for a hook server in the same pod.
+
+admin:
+  bind: "[::]:9901"
+  token_file: /secrets/admin/token
+
+drain: {over: 1s, deadline: 15s}
+
+listeners:
+  hooks:
+    bind: 127.0.0.1:9000
+    protocol: grpc
+    upstream: hooks
+
+upstreams:
+  hooks:
+    endpoints: [{address: 127.0.0.1:9001}]
+    health:
+      active: {type: grpc}
+    exhook:
+      # What your hook servers register. With it EMQX has its hooks also when it starts before any hook server; without, it would
+      # let everybody in until then.
+      hooks:
+        - {name: client.authenticate}
+        - {name: client.authorize}
+        - {name: message.publish}
+      state_file: /var/lib/mqedge/exhook.json
+      timeout: 2s

@@ -1,0 +1,115 @@
+package validate_test
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"text/template"
+
+	"github.com/Masterminds/sprig/v3"
+	"github.com/santhosh-tekuri/jsonschema/v6"
+	"sigs.k8s.io/yaml"
+)
+
+// Helm takes minutes to compile, also as a library. So by default the tests render the chart with the libraries that Helm uses for it.
+var helm = flag.String("helm", "", "lint and render the chart with this Helm `program`")
+
+const chart = "../helm/mqedge"
+
+// render returns the manifests of the release mqedge. values is YAML.
+func render(t *testing.T, values string) (string, error) {
+	t.Helper()
+	if *helm == "" {
+		return renderWithoutHelm(t, values)
+	}
+	file := filepath.Join(t.TempDir(), "values.yaml")
+	write(t, file, values)
+	out, err := exec.Command(*helm, "template", "mqedge", chart, "--namespace", "default", "--values", file).CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%w: %s", err, out)
+	}
+	if report, err := exec.Command(*helm, "lint", "--strict", chart, "--values", file).CombinedOutput(); err != nil {
+		t.Errorf("helm lint: %v\n%s", err, report)
+	}
+	return string(out), nil
+}
+
+func renderWithoutHelm(t *testing.T, text string) (string, error) {
+	t.Helper()
+	values := parse[map[string]any](t, read(t, chart+"/values.yaml"))
+	override(values, parse[map[string]any](t, text))
+	schema, err := jsonschema.NewCompiler().Compile(chart + "/values.schema.json")
+	must(t, err)
+	if err := schema.Validate(values); err != nil {
+		return "", err
+	}
+	all := template.New("").Option("missingkey=zero")
+	_, err = all.Funcs(helmFunctions(t, all)).ParseGlob(chart + "/templates/*")
+	must(t, err)
+	top := map[string]any{
+		"Values":  values,
+		"Chart":   parse[struct{ AppVersion string }](t, read(t, chart+"/Chart.yaml")),
+		"Release": map[string]any{"Name": "mqedge", "Namespace": "default", "Service": "Helm"},
+	}
+	files, err := os.ReadDir(chart + "/templates")
+	must(t, err)
+	var manifests []string
+	for _, file := range files {
+		var out strings.Builder
+		if err := all.ExecuteTemplate(&out, file.Name(), top); err != nil {
+			return "", err
+		}
+		if strings.HasSuffix(file.Name(), ".yaml") {
+			manifests = append(manifests, out.String())
+		}
+	}
+	return strings.Join(manifests, "\n---\n"), nil
+}
+
+// override merges values as Helm does: maps key by key, and null removes a key.
+func override(values, with map[string]any) {
+	for key, value := range with {
+		old, wasMap := values[key].(map[string]any)
+		switch inner, isMap := value.(map[string]any); {
+		case value == nil:
+			delete(values, key)
+		case wasMap && isMap:
+			override(old, inner)
+		default:
+			values[key] = value
+		}
+	}
+}
+
+// helmFunctions returns Sprig's functions, and those of Helm that the chart uses.
+func helmFunctions(t *testing.T, all *template.Template) template.FuncMap {
+	functions := sprig.TxtFuncMap()
+	maps.Copy(functions, template.FuncMap{
+		"fromYaml":      func(text string) map[string]any { return parse[map[string]any](t, text) },
+		"fromYamlArray": func(text string) []any { return parse[[]any](t, text) },
+		"lookup":        func(...string) map[string]any { return map[string]any{} },
+		"toYaml": func(v any) (string, error) {
+			text, err := yaml.Marshal(v)
+			return string(bytes.TrimSpace(text)), err
+		},
+		"include": func(name string, data any) (string, error) {
+			var out strings.Builder
+			err := all.ExecuteTemplate(&out, name, data)
+			return out.String(), err
+		},
+		"required": func(message string, v any) (any, error) {
+			if v == nil || v == "" {
+				return nil, errors.New(message)
+			}
+			return v, nil
+		},
+	})
+	return functions
+}

@@ -1,0 +1,3 @@
+edge: {enabled: false}
+agent: {enabled: true, adminPort: 9912}
+gossip: {secret: mqedge-gossip, join: ["edge.example.com:7946"]}
