@@ -74,6 +74,9 @@ func checkSidecar(t *testing.T, p instance) {
 	if c.RestartPolicy == nil || *c.RestartPolicy != core.ContainerRestartPolicyAlways || c.StartupProbe == nil {
 		t.Errorf("%s: EMQX does not start after the sidecar", p.name)
 	}
+	if c.SecurityContext.RunAsUser == nil {
+		t.Errorf("%s: the sidecar would not start in a pod that runs as root", p.name)
+	}
 	if c.ReadinessProbe != nil {
 		t.Errorf("%s: a readiness probe would take EMQX out of its Services", p.name)
 	}

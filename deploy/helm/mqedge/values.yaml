@@ -88,6 +88,7 @@ sidecar:
   enabled: false
   target: statefulset             # what runs EMQX: statefulset, deployment, operator or operator-with-replicants
   emqxContainer: emqx
+  runAsUser: 65532                # null: the user of EMQX's pods, who must not be root
   port: 9000                      # where EMQX calls the sidecar
   hookServer:
     service: hookserver           # a headless Service

@@ -55,6 +55,9 @@ livenessProbe: {httpGet: {{ toJson $live }}, periodSeconds: 10, timeoutSeconds: 
 resources: {{ toJson $values.resources }}
 securityContext:
   runAsNonRoot: true
+  {{- with $values.runAsUser }}
+  runAsUser: {{ int . }}
+  {{- end }}
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
