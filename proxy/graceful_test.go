@@ -244,6 +244,26 @@ func TestTheNewestConnectionsWithoutASessionAreRebalancedFirst(t *testing.T) {
 	}
 }
 
+func TestAManualRebalanceTakesTheWholeSurplusWithoutAPause(t *testing.T) {
+	a, b := newEndpoint(t, answers(connackOf(4, 0))), newEndpoint(t, answers(connackOf(4, 0)))
+	r := newRig(t, settings(MQTT), a.addr)
+	for range 20 {
+		client := r.dial(t)
+		send(t, client, connects("dev-7")["3.1.1"])
+		receive(t, client, len(connackOf(4, 0)))
+		go func() { io.Copy(io.Discard, client); client.Close() }()
+	}
+	until(t, "all are relayed", func() bool { return !slices.ContainsFunc(r.conns.all(), isSettingUp) })
+	r.pool.Update([]balancer.Endpoint{{Addr: a.addr}, {Addr: b.addr}})
+	if chosen := (Rebalancing{}).choose(r.conns.all(), r.pool, r.pool.Surplus(0)); len(chosen) != 10 {
+		t.Errorf("a round has %d connections, want 10", len(chosen))
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel() // so it returns at its first wait
+	RebalanceOver(ended, func() []*Listener { return []*Listener{r.Listener} }, r.pool, Rebalancing{}, time.Hour)
+	until(t, "the first has moved", func() bool { return r.Stats().Closed["rebalanced"] == 1 })
+}
+
 func TestRebalancingStopsWhenAnEndpointCanTakeNoMore(t *testing.T) {
 	a, b := newEndpoint(t, answers(connackOf(5, 0))), newEndpoint(t, answers(connackOf(5, 0)))
 	s := settings(MQTT)
@@ -261,7 +281,7 @@ func TestRebalancingStopsWhenAnEndpointCanTakeNoMore(t *testing.T) {
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		(Rebalancing{PerSecond: 1}).shed(t.Context(), pool, r.conns.all()) // the first at once, the others within 10 s
+		shed(t.Context(), pool, r.conns.all(), time.Second) // the first at once, the others within 10 s
 	}()
 	r.wantClosed(t, "rebalanced")
 	pool.SetDrains(map[string]string{b.addr: "drained by hand"})

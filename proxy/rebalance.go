@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -44,44 +45,44 @@ func Rebalance(ctx context.Context, listeners func() []*Listener, p *balancer.Po
 			continue
 		}
 		period = rebalancePeriod
-		r.shed(ctx, p, chosen)
+		shed(ctx, p, chosen, time.Second/time.Duration(r.PerSecond))
 	}
 }
 
-// rebalanceRetry is the interval of checks whether a slow start or another obstacle is over.
-const rebalanceRetry = time.Second
+// rebalanceRounds bounds RebalanceOver. One round is enough with least_conn and hash. With other methods, some clients return to an
+// endpoint that has too many.
+const rebalanceRounds = 10
 
-// RebalanceOver spreads the connections of p evenly once, over about the given time. It waits a little for endpoints that are not ready for more. PerSecond of r is not
-// used.
+// RebalanceOver closes the whole surplus of p evenly over the given time, and what remains of it at the same rate. It returns after a
+// minute in which no client could move. PerSecond of r is not used.
 func RebalanceOver(ctx context.Context, listeners func() []*Listener, p *balancer.Pool, r Rebalancing, over time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, over+rebalanceRest)
-	defer cancel()
-	for {
-		total := 0
-		for _, n := range p.Surplus(r.Threshold) {
-			total += n
+	r.PerSecond = 0
+	var interval time.Duration // between two closes
+	for rounds, moved := 0, time.Now(); rounds < rebalanceRounds && time.Since(moved) < rebalanceRest; {
+		var chosen []*conn
+		if surplus := p.Surplus(r.Threshold); len(surplus) > 0 {
+			chosen = r.choose(all(listeners()), p, surplus)
 		}
-		if total > 0 {
-			r.PerSecond = total/max(int(over/time.Second), 1) + 1
-			Rebalance(ctx, listeners, p, r)
-			return
+		if len(chosen) > 0 {
+			interval = cmp.Or(interval, max(over, time.Second)/time.Duration(len(chosen)))
+			shed(ctx, p, chosen, interval)
+			rounds, moved = rounds+1, time.Now()
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(rebalanceRetry):
+		case <-time.After(rebalancePeriod):
 		}
 	}
 }
 
-// shed closes the chosen connections, while there are endpoints for them.
-func (r Rebalancing) shed(ctx context.Context, p *balancer.Pool, chosen []*conn) {
-	over := time.Duration(len(chosen)) * time.Second / time.Duration(r.PerSecond)
-	closeEvenly(ctx, chosen, over, rebalanced, func() bool { return len(p.Surplus(0)) == 0 })
+// shed closes the chosen connections, one in each interval, while there are endpoints for them.
+func shed(ctx context.Context, p *balancer.Pool, chosen []*conn, interval time.Duration) {
+	closeEvenly(ctx, chosen, time.Duration(len(chosen))*interval, rebalanced, func() bool { return len(p.Surplus(0)) == 0 })
 }
 
-// choose returns the connections to close until the next check: for each endpoint at most its surplus, first those
-// without a session to lose, and of these the newest.
+// choose returns the connections to close until the next check, or all without PerSecond: for each endpoint at most its surplus,
+// first those without a session to lose, and of these the newest.
 func (r Rebalancing) choose(conns []*conn, p *balancer.Pool, surplus map[string]int) []*conn {
 	candidates := slices.DeleteFunc(conns, func(c *conn) bool { return !c.misplaced(p, r.HashKey, surplus) })
 	slices.SortFunc(candidates, func(a, b *conn) int {
@@ -97,7 +98,7 @@ func (r Rebalancing) choose(conns []*conn, p *balancer.Pool, surplus map[string]
 	var chosen []*conn
 	for _, c := range candidates {
 		addr := c.lease.Addr()
-		if len(chosen) == limit {
+		if limit > 0 && len(chosen) == limit {
 			break
 		}
 		if surplus[addr] > 0 {
