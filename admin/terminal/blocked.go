@@ -17,7 +17,7 @@ func RenderBlocked(w io.Writer, list []admin.Block, now time.Time, width int) er
 		return err
 	}
 	p := page{width: cmp.Or(max(width, 0), 1<<20)}
-	rows := []row{{cells: []string{"CLIENT ID", ">ENDS IN", "BLOCKED ON"}}}
+	rows := []row{{cells: []string{"CLIENT ID", ">ENDS IN", "SET BY"}}}
 	for _, b := range list {
 		by := orDash(b.By)
 		if b.Local {

@@ -123,7 +123,10 @@ func (k *kick) run(ctx context.Context, c *admin.Client, out io.Writer, id strin
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "kicked %d\nrefused%s until %s; --undo ends that\n", result.Kicked, scope(result.On), result.Block.Until.Local().Format(time.DateTime))
+	if result.Kicked > 0 { // otherwise it may have been connected to another edge
+		fmt.Fprintf(out, "kicked %d\n", result.Kicked)
+	}
+	fmt.Fprintf(out, "refused%s until %s; --undo ends that\n", scope(result.On), result.Block.Until.Local().Format(time.DateTime))
 	if result.Assigned > 0 {
 		fmt.Fprintln(os.Stderr, "The client has got its id from EMQX, and may get another one.\nTo keep it out, list its address in `deny` of the listener.")
 	}
