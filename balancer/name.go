@@ -42,12 +42,12 @@ func (p *Pool) NameOf(addr string) string {
 	return ""
 }
 
-// LogName returns the name of an endpoint as an attribute for the log. Handlers leave it out if there is none.
-func LogName(name string) slog.Attr {
+// LogName returns the name of an endpoint as a value for the log. Handlers leave it out if there is none.
+func LogName(name string) slog.Value {
 	if name == "" {
-		return slog.Attr{}
+		return slog.GroupValue()
 	}
-	return slog.String("name", name)
+	return slog.StringValue(name)
 }
 
 // IsOnHost reports whether an address has this host, which is an IP address in any notation, or a name.

@@ -72,8 +72,8 @@ func everyField(t reflect.Type) []field {
 		return everyField(t.Elem())
 	}
 	fields := fieldsOf(t)
-	for i := range t.NumField() {
-		fields = append(fields, everyField(t.Field(i).Type)...)
+	for f := range t.Fields() {
+		fields = append(fields, everyField(f.Type)...)
 	}
 	return fields
 }

@@ -36,7 +36,7 @@ var source = sync.OnceValues(func() (dir string, err error) {
 		return "", fmt.Errorf("%w: %s", err, out)
 	}
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", "mqedge", "./cmd/mqedge") // with -trimpath the cache works in every folder
-	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0") // as make build, whose compiled packages it can use
+	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0")                                    // as make build, whose compiled packages it can use
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the released version: %w: %s", err, out)
 	}

@@ -47,8 +47,8 @@ func (e *Edge) nameResolved(name string, err error) {
 
 func (e *Edge) endpointChanged(c balancer.Change) {
 	if c.Up {
-		e.log.Info("endpoint is back", "upstream", c.Upstream, "endpoint", c.Address, balancer.LogName(c.Name), "reason", c.Reason)
+		e.log.Info("endpoint is back", "upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "reason", c.Reason)
 		return
 	}
-	e.log.Warn("endpoint is out of use", "upstream", c.Upstream, "endpoint", c.Address, balancer.LogName(c.Name), "reason", c.Reason)
+	e.log.Warn("endpoint is out of use", "upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "reason", c.Reason)
 }

@@ -177,7 +177,7 @@ func (s *State) applyDrains() {
 		up, known := s.config.Upstreams[e.Upstream]
 		if _, drained := s.drains.inForce[e]; !drained && known {
 			s.stopMove(target{up.Pool, e.Address})
-			s.options.Log.Info("endpoint enabled by hand", "upstream", e.Upstream, "endpoint", e.Address, balancer.LogName(up.Pool.NameOf(e.Address)))
+			s.options.Log.Info("endpoint enabled by hand", "upstream", e.Upstream, "endpoint", e.Address, "name", balancer.LogName(up.Pool.NameOf(e.Address)))
 		}
 	}
 }
@@ -188,11 +188,11 @@ func (s *State) moveDrained(d Drain) {
 	name := balancer.LogName(t.pool.NameOf(d.Address))
 	if d.Keep {
 		s.stopMove(t)
-		log.Info("endpoint drained by hand; its connections stay", "upstream", d.Upstream, "endpoint", d.Address, name, "reason", d.Reason)
+		log.Info("endpoint drained by hand; its connections stay", "upstream", d.Upstream, "endpoint", d.Address, "name", name, "reason", d.Reason)
 		return
 	}
 	over := s.drainOver(d)
-	log.Info("endpoint drained by hand", "upstream", d.Upstream, "endpoint", d.Address, name, "reason", d.Reason,
+	log.Info("endpoint drained by hand", "upstream", d.Upstream, "endpoint", d.Address, "name", name, "reason", d.Reason,
 		"connections", t.pool.Connections(t.addr), "over", over.String())
 	s.startMove(t, over)
 }

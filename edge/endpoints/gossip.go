@@ -155,16 +155,16 @@ func (g *Gossip) moveClients(endpoints []gossip.Endpoint) {
 			over, connections := time.Duration(g.drainOver.Load()), pool.Connections(ep.Addr)
 			if o.Drains.Withdraw(o.Upstream, pool, ep.Addr, over) {
 				g.moving[ep.Addr] = true
-				o.Log.Info("endpoint was withdrawn", "upstream", o.Upstream, "endpoint", ep.Addr, balancer.LogName(ep.Name), "connections", connections, "over", over.String())
+				o.Log.Info("endpoint was withdrawn", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name), "connections", connections, "over", over.String())
 			}
 		case withdrawn:
 			if g.last[ep.Addr] = true; !last[ep.Addr] {
 				o.Log.Warn("endpoint was withdrawn, and there is no other: its clients stay, new ones are refused", "upstream", o.Upstream,
-					"endpoint", ep.Addr, balancer.LogName(ep.Name), "connections", pool.Connections(ep.Addr))
+					"endpoint", ep.Addr, "name", balancer.LogName(ep.Name), "connections", pool.Connections(ep.Addr))
 			}
 		case moving[ep.Addr]:
 			if o.Drains.Announced(o.Upstream, pool, ep.Addr) {
-				o.Log.Info("endpoint is announced again", "upstream", o.Upstream, "endpoint", ep.Addr, balancer.LogName(ep.Name))
+				o.Log.Info("endpoint is announced again", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name))
 			}
 		}
 	}
@@ -181,7 +181,7 @@ func (g *Gossip) compareProxy(endpoints []gossip.Endpoint) {
 		}
 		g.differ[ep.Addr] = true
 		if !before[ep.Addr] {
-			o.Log.Warn("endpoint is announced with another send_proxy than the upstream's", "upstream", o.Upstream, "endpoint", ep.Addr, balancer.LogName(ep.Name),
+			o.Log.Warn("endpoint is announced with another send_proxy than the upstream's", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name),
 				"announced", expects, "send_proxy", o.SendProxy)
 		}
 	}
