@@ -14,7 +14,7 @@ import (
 var release string
 
 // archive is filled in by `git archive`, so that a source archive knows its version: the tag, if it has one, and the commit.
-const archive = "$Format:%(describe:tags=true) %H$"
+const archive = "$Format:%(describe:tags=true,match=v[0-9]*) %H$"
 
 // version returns the version without a leading v, however the program was built.
 func version() string {
@@ -37,6 +37,9 @@ func archived(text string) string {
 		return ""
 	}
 	tag, commit, _ := strings.Cut(text, " ")
+	if strings.HasPrefix(tag, "%") { // git before 2.35 does not know the placeholder
+		tag = ""
+	}
 	return cmp.Or(strings.TrimPrefix(tag, "v"), devel(commit))
 }
 

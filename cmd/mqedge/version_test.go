@@ -7,9 +7,10 @@ import (
 
 func TestVersionOfASourceArchive(t *testing.T) {
 	for text, want := range map[string]string{
-		archive: "", // in a checkout
+		"$Format:%H$": "", // in a checkout
 		"v1.2.3 0123456789abcdef0123456789abcdef01234567":            "1.2.3",
 		"v1.2.3-4-g0123456 0123456789abcdef0123456789abcdef01234567": "1.2.3-4-g0123456",
+		"%(describe) 0123456789abcdef0123456789abcdef01234567":       "devel-0123456789ab",
 		" 0123456789abcdef0123456789abcdef01234567":                  "devel-0123456789ab",
 	} {
 		if got := archived(text); got != want {
