@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/user"
 	"path/filepath"
-	"strconv"
-	"syscall"
 )
 
 // maxFile is well above the size of a CRL with a million entries (about 40 MiB). It prevents that a wrong path exhausts the memory.
@@ -40,7 +37,7 @@ func readFile(name string) (file, error) {
 func unreadable(name string, err error) error {
 	if errors.Is(err, fs.ErrPermission) {
 		if path, info := obstacle(name); info != nil {
-			return fmt.Errorf("cannot read %s: permission denied: %s", name, denied(path, info))
+			return fmt.Errorf("cannot read %s: permission denied: %s", name, denied(path, info, account{os.Geteuid(), os.Getegid()}))
 		}
 	}
 	return fmt.Errorf("cannot read %s: %w", name, cause(err))
@@ -81,38 +78,4 @@ func obstacle(path string) (string, fs.FileInfo) {
 		}
 	}
 	return "", nil
-}
-
-// denied describes the owner and mode of the file or folder, the user of this process, and how to give it permission.
-func denied(path string, info fs.FileInfo) string {
-	stat, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return "let mqedge's user read it"
-	}
-	right := "r"
-	if info.IsDir() {
-		right = "x"
-	}
-	remedy := fmt.Sprintf("chgrp %s %s && chmod g+%s %s", groupName(os.Getegid()), path, right, path)
-	if int(stat.Uid) == os.Geteuid() {
-		remedy = fmt.Sprintf("chmod u+%s %s", right, path)
-	}
-	return fmt.Sprintf("%s belongs to %s:%s with mode %04o and mqedge runs as %s: %s",
-		path, userName(int(stat.Uid)), groupName(int(stat.Gid)), info.Mode().Perm(), userName(os.Geteuid()), remedy)
-}
-
-func userName(id int) string {
-	number := strconv.Itoa(id)
-	if u, err := user.LookupId(number); err == nil {
-		return u.Username
-	}
-	return number // containers have users without a name
-}
-
-func groupName(id int) string {
-	number := strconv.Itoa(id)
-	if g, err := user.LookupGroupId(number); err == nil {
-		return g.Name
-	}
-	return number
 }

@@ -22,17 +22,25 @@ func (o owned) ModTime() time.Time { return time.Time{} }
 func (o owned) Sys() any           { return &syscall.Stat_t{Uid: o.uid, Gid: o.gid} }
 
 func TestAMissingPermissionIsReportedWithTheOwnerAndARemedy(t *testing.T) {
-	me, group := userName(os.Geteuid()), groupName(os.Getegid())
-	const nobody = 4_000_000_000 // has no name
+	const me, other = 700001, 700002 // have no names
+	private, shared := owned{uid: other, gid: other, mode: 0o600}, owned{gid: other, mode: 0o640}
 	for _, test := range []struct {
+		path string
 		info owned
+		user int
 		want string
 	}{
-		{owned{uid: nobody, gid: nobody, mode: 0o600}, "/k belongs to 4000000000:4000000000 with mode 0600 and mqedge runs as " + me + ": chgrp " + group + " /k && chmod g+r /k"},
-		{owned{uid: nobody, gid: nobody, mode: fs.ModeDir | 0o700}, "chgrp " + group + " /k && chmod g+x /k"},
-		{owned{uid: uint32(os.Geteuid()), gid: nobody, mode: 0}, "/k belongs to " + me + ":4000000000 with mode 0000 and mqedge runs as " + me + ": chmod u+r /k"},
+		{"/k", private, me, "/k belongs to 700002:700002 with mode 0600 and mqedge runs as 700001: chgrp 700001 /k && chmod g+r /k"},
+		{"/k", owned{mode: fs.ModeDir | 0o750}, me, ": chgrp 700001 /k && chmod g+x /k"},
+		{"/it's mine", owned{uid: me}, me, `: chmod u+r '/it'\''s mine'`},
+		{"/k", shared, me, ": usermod -aG 700002 700001, and restart"},
+		{"/k", private, imageUser, "--user 700002, or run on the host, with its path: chgrp 65532 /k && chmod g+r /k"},
+		{"/k", shared, imageUser, "--group-add 700002"},
+		{"/k", private, minDynamicUser, "chgrp ssl-cert /k && chmod g+r /k, then add SupplementaryGroups=ssl-cert to [Service] with systemctl edit mqedge, and restart"},
+		{"/k", shared, maxDynamicUser, ": add SupplementaryGroups=700002 to [Service] with systemctl edit mqedge, and restart"},
+		{"/root", owned{mode: fs.ModeDir}, me, "hides /root: move the file to /etc/mqedge"},
 	} {
-		if got := denied("/k", test.info); !strings.HasSuffix(got, test.want) {
+		if got := denied(test.path, test.info, account{test.user, test.user}); !strings.HasSuffix(got, test.want) {
 			t.Errorf("got  %s\nwant %s", got, test.want)
 		}
 	}
