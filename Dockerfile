@@ -1,18 +1,19 @@
 # The image holds one static binary, the CA certificates and an empty folder for state files, nothing else.
+# deploy/release builds the published images with the same settings.
 FROM golang:1.26 AS build
-WORKDIR /var/lib/mqedge
+RUN mkdir -p -m 770 /state/mqedge
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-ARG VERSION=devel
+ARG VERSION
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=${VERSION}" -o /mqedge ./cmd/mqedge
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /mqedge /mqedge
-# For state files: a new volume there belongs to the user below.
-COPY --from=build --chown=65532:65532 /var/lib/mqedge /var/lib/mqedge
+# For state files: a new volume there belongs to the user below. Group 0 is that of `docker run --user NUMBER`.
+COPY --from=build --chown=65532:0 /state /var/lib
 # No user exists in here but this number; ports below 1024 need
 # --sysctl net.ipv4.ip_unprivileged_port_start=0, which Docker sets by default.
 USER 65532:65532
