@@ -1,17 +1,26 @@
 # What there is to make. `make demo` and `make test` need Go alone.
 LINT        = go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-VERSION    ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo devel)
+ACTIONLINT  = go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GO_BUILD    = CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=$(VERSION)"
 FUZZ_TIME  ?= 20s
+PREFIX     ?= /usr/local
+
+# Without VERSION, the program takes its version from git or from the source archive.
+VERSION           ?=
+SOURCE_DATE_EPOCH ?= $(shell test -e .git && git log -1 --format=%ct)
 
 # What takes longer than a few seconds, and so is left to `make test`: packages that wait for real time-outs, and tests that start other programs.
 SLOW_PACKAGES = /(balancer/probe|bench.*|cmd/mqedge|demo|discovery/gossip|e2e|exhook|proxy|proxy/relay)$$
 SLOW_TESTS    = TestTheDashboard|TestEveryCommandOfTheDocsRuns
 
-.PHONY: build demo unit test race lint check check-deploy fuzz bench image tools clean
+.PHONY: build install demo unit test race lint check check-deploy fuzz bench image release check-release test-release tools release-tools clean
 
 build: ## the program, static: ./mqedge
 	$(GO_BUILD) -o mqedge ./cmd/mqedge
+
+# Builds only a missing program, because sudo often has no Go in its PATH.
+install: $(if $(wildcard mqedge),,build) ## ./mqedge, manual pages, completion and units, below DESTDIR and PREFIX
+	DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" deploy/packages/install ./mqedge
 
 demo: build ## the product at work on loopback, until Ctrl-C
 	./mqedge demo
@@ -49,12 +58,28 @@ fuzz: ## each fuzz target for FUZZ_TIME
 bench: build ## side by side with nginx and HAProxy; see bench/README.md
 	go run ./bench --mqedge ./mqedge $(BENCH)
 
-image: ## the container image mqedge:latest
-	docker build --build-arg VERSION=$(VERSION) -t mqedge .
+image: ## the container image mqedge:latest, also under its published name
+	docker build --build-arg VERSION=$(or $(VERSION),$(shell test -e .git && git describe --tags --always --dirty)) \
+	  -t mqedge -t ghcr.io/mqedge/mqedge .
+
+release: ## all files of the release VERSION, in dist
+	rm -rf dist
+	cd deploy/release && SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) go run . -version "$(VERSION)"
+
+check-release: ## the quick tests of install and release, for this host's platform
+	cd deploy/release && go test -count=1 .
+
+test-release: ## the workflows, and every way to install dist; needs root and Docker, see CONTRIBUTING.md
+	$(ACTIONLINT)
+	shellcheck deploy/packages/*install deploy/packages/*remove
+	cd deploy/release && $(LINT) run --build-tags dist . && go test -count=1 -timeout 30m -tags dist -v .
 
 tools: ## what bench and the tests with real clients use, on Debian
-	apt-get install -y -q nginx libnginx-mod-stream haproxy mosquitto-clients openssl iproute2 chromium
+	apt-get install -y -q nginx libnginx-mod-stream haproxy mosquitto-clients openssl iproute2 chromium rsyslog jq man-db
 	apt-get install -y -q --no-install-recommends prometheus docker-compose # promtool; the compose files
 
+release-tools: ## what test-release uses, on Debian
+	apt-get install -y -q --no-install-recommends debootstrap debian-archive-keyring skopeo qemu-user shellcheck mosquitto-clients openssl jq man-db
+
 clean:
-	rm -f mqedge
+	rm -rf mqedge dist

@@ -72,6 +72,7 @@ var allowed = map[string][]string{
 	"e2e":                {}, // tests only
 	"docs":               {}, // tests only
 	"deploy":             {}, // tests only
+	"deploy/release":     {}, // a module of its own
 	"deploy/standin":     {"demo/broker"},
 	"deploy/validate":    {},           // tests only, and a module of its own
 	"certs/acme/pebble":  {"certs/ca"}, // for tests
