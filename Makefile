@@ -37,6 +37,7 @@ race: ## the same under the race detector
 lint: ## format and mistakes, in all modules; .golangci.yml says which
 	$(LINT) run ./...
 	cd deploy/validate && $(LINT) run ./...
+	cd deploy/release && $(LINT) run --build-tags dist .
 
 check: lint ## lint, that go.mod is tidy, and that other systems build
 	go mod tidy -diff
@@ -72,7 +73,7 @@ check-release: ## the quick tests of install and release, for this host's platfo
 test-release: ## the workflows, and every way to install dist; needs root and Docker, see CONTRIBUTING.md
 	$(ACTIONLINT)
 	shellcheck deploy/packages/*install deploy/packages/*remove
-	cd deploy/release && $(LINT) run --build-tags dist . && go test -count=1 -timeout 30m -tags dist -v .
+	cd deploy/release && go test -count=1 -timeout 30m -tags dist -v .
 
 tools: ## what bench and the tests with real clients use, on Debian
 	apt-get install -y -q nginx libnginx-mod-stream haproxy mosquitto-clients openssl iproute2 chromium rsyslog jq man-db

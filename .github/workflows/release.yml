@@ -24,6 +24,8 @@ jobs:
           go-version: "1.26"
           check-latest: true
           cache: false
+      - name: Test the chart with Helm
+        run: cd deploy/validate && go test . -helm helm
       - run: make release VERSION="$GITHUB_REF_NAME"
       - name: Test every way to install, and that another user builds the same files
         run: |
