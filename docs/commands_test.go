@@ -25,6 +25,7 @@ var notRun = map[string]string{
 	"docker ":                   "needs images; tested by .ci/image and .ci/compose",
 	"sudo chown":                "needs root",
 	"echo \"EMQX_COOKIE":        "needs a compose file; tested by .ci/compose",
+	"helm ":                     "needs a cluster; deploy/validate checks the chart",
 	"kubectl ":                  "needs a cluster; deploy/validate checks the manifests",
 	"for pod in $(kubectl":      "needs a cluster",
 	"systemctl ":                "needs systemd",
@@ -163,7 +164,7 @@ func firstLine(text string) string {
 func requireTools(t *testing.T) {
 	t.Helper()
 	missing := ""
-	for _, name := range []string{"unshare", "ip", "openssl", "curl", "mosquitto_pub", "pidof"} {
+	for _, name := range []string{"unshare", "ip", "openssl", "curl", "mosquitto_pub", "pidof", "jq"} {
 		if _, err := exec.LookPath(name); err != nil {
 			missing = name + " is not installed"
 		}

@@ -144,7 +144,7 @@ func pages(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return append(append(list, more...), "../README.md", "../CHANGELOG.md", "../deploy/README.md")
+	return append(append(list, more...), "../README.md", "../CHANGELOG.md", "../deploy/README.md", "../deploy/helm/mqedge/README.md")
 }
 
 func read(t *testing.T, file string) string {
