@@ -11,16 +11,27 @@ import (
 // ChallengeProtocol is the only protocol that an authority offers when it asks for the answer to a challenge (RFC 8737 section 4).
 const ChallengeProtocol = "acme-tls/1"
 
-// present returns the certificates without awaited ones that do not exist yet. One that was in use must not go: its absence is an error, and it
-// stays in use.
-func (s *Store) present(pairs []KeyPair) []KeyPair {
-	return slices.DeleteFunc(slices.Clone(pairs), func(p KeyPair) bool {
-		if !p.Awaited || s.reloader != nil && slices.ContainsFunc(s.current.Load().certificates, func(c CertificateStatus) bool { return c.CertFile == p.CertFile }) {
-			return false
+// present returns the certificates that can be loaded now. An awaited one is replaced by its interim one, or left out.
+func (s *Store) present(pairs []KeyPair) (present []KeyPair) {
+	for _, p := range pairs {
+		if s.awaits(p) {
+			p = KeyPair{CertFile: p.Interim, KeyFile: p.Interim}
+			if _, err := p.Load(); err != nil {
+				continue
+			}
 		}
-		_, err := os.Stat(p.CertFile)
-		return errors.Is(err, fs.ErrNotExist)
-	})
+		present = append(present, p)
+	}
+	return present
+}
+
+// awaits reports whether a certificate does not exist yet. One that was in use must not go: its absence is an error, and it stays in use.
+func (s *Store) awaits(p KeyPair) bool {
+	if !p.Awaited || s.reloader != nil && slices.ContainsFunc(s.current.Load().certificates, func(c CertificateStatus) bool { return c.CertFile == p.CertFile }) {
+		return false
+	}
+	_, err := os.Stat(p.CertFile)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 func asksForAnswer(hello *tls.ClientHelloInfo) bool {

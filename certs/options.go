@@ -48,6 +48,8 @@ type KeyPair struct {
 
 	// Awaited means that CertFile may not exist yet. It is used as soon as it does.
 	Awaited bool
+	// Interim is a file with a certificate and its key, which is used while CertFile is awaited; "": none.
+	Interim string
 }
 
 // ClientAuth is whether clients need a certificate.

@@ -184,3 +184,35 @@ upstreams:
 		return "no metric"
 	})
 }
+
+func TestTheCertificateStaysInUseUntilThatForNewNamesIsIssued(t *testing.T) {
+	t.Parallel()
+	c, dir, node := newCluster(t), t.TempDir(), startFake(t, acknowledge)
+	host := c.net + "11"
+	port := freePortAt(t, host)
+	a, bind := pebble.Start(t, pebble.Options{Addresses: []string{host}, TLSPort: port}), fmt.Sprintf("%s:%d", host, port)
+	config := func(names string) string {
+		return fmt.Sprintf(`
+listeners:
+  mqtts:
+    bind: %s
+    upstream: emqx
+    tls: {acme: {names: [%s], accept_terms: true, directory: %q, ca_file: %q, challenge: tls-alpn-01, state_dir: %q}}
+upstreams:
+  emqx: {endpoints: %s}
+`, bind, names, a.Directory, a.CAFile, dir, endpoints(node.address()))
+	}
+	e := &acmeEdge{start(t, config(hostOfEdges)), bind}
+	first, roots := awaitSame(t, a, "", e), a.Roots()
+
+	a.Stop()
+	e.reload(config("added.example.com, " + hostOfEdges))
+	if serial, err := e.serial(roots); serial != first {
+		t.Fatalf("while the order fails, clients get %q, %v", serial, err)
+	}
+	a.Run()
+	if !e.hup() {
+		t.Fatal("the reload failed")
+	}
+	awaitSame(t, a, first, e)
+}

@@ -65,8 +65,8 @@ func certOptions(protocol string, t *configs.TLS) certs.Options {
 		o.Certificates = append(o.Certificates, certs.KeyPair{CertFile: c.CertFile, KeyFile: c.KeyFile})
 	}
 	if t.ACME != nil {
-		file := acmeOptions(t.ACME, nil).File()
-		o.Certificates = append(o.Certificates, certs.KeyPair{CertFile: file, KeyFile: file, Awaited: true})
+		a := acmeOptions(t.ACME, nil)
+		o.Certificates = append(o.Certificates, certs.KeyPair{CertFile: a.File(), KeyFile: a.File(), Awaited: true, Interim: a.Interim()})
 	}
 	switch t.ClientAuth {
 	case "request":

@@ -134,7 +134,9 @@ func (c *Certificate) turn(ctx context.Context) time.Duration {
 
 // renew orders a certificate and writes it. before is the one that it replaces, or nil.
 func (c *Certificate) renew(ctx context.Context, before *bundle) {
-	if before == nil {
+	if interim := c.options.Interim(); interim != "" {
+		c.log.Info("an earlier certificate stays in use until the authority has issued the new one", "names", c.options.Names, "file", interim)
+	} else if before == nil {
 		c.log.Warn("there is no certificate yet, and clients cannot connect with TLS until the authority has issued it", "names", c.options.Names, "authority", c.options.Directory)
 	}
 	c.update(func(s *Status) { s.Ordering = true })

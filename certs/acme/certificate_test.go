@@ -171,7 +171,7 @@ func TestTheAuthorityDecidesWhenToRenew(t *testing.T) {
 
 func TestAnExternalAccountIsBound(t *testing.T) {
 	t.Parallel()
-	const key = "zWNDZM6eQGHWpSRTPal5eIUYFTu7EajVIoguysqZ9wG44nMEtx3MUAsUDkMTQ12W"
+	const key = "zWNDZM6eQGHWpSRTPal5eIUYFTu7EajVIoguysqZ9wG44nMEtx3MUAsUDkMTQ12WAA"
 	f := startFront(t)
 	a := f.authority(t, map[string]string{"customer": key})
 	o := options(t, a, "http-01", "mqtt.example.com")
@@ -180,7 +180,7 @@ func TestAnExternalAccountIsBound(t *testing.T) {
 	if !strings.Contains(s.Error, "the authority says") || !strings.Contains(s.Error, "externalAccountRequired") || s.NextTry.IsZero() {
 		t.Errorf("%+v", s)
 	}
-	o.KeyID, o.MACKey, o.StateDir = "customer", key, t.TempDir()
+	o.KeyID, o.MACKey, o.StateDir = "customer", key+"==", t.TempDir() // some authorities show it with padding
 	run(t, o, &f.Answers).await(t, "issued", issued)
 }
 
@@ -222,5 +222,12 @@ func TestEdgesWithACommonFolderOrderOnceAndAnswerForEachOther(t *testing.T) {
 	release()
 	if s := asked.await(t, "issued", issued); s.Orders != 0 {
 		t.Errorf("both have ordered: %+v", s)
+	}
+}
+
+func TestTheOrderOfNamesDoesNotMakeAnotherCertificate(t *testing.T) {
+	a, b := Options{Names: []string{"a.example", "b.example"}}, Options{Names: []string{"b.example", "a.example"}}
+	if a.ID() != b.ID() {
+		t.Errorf("%s and %s", a.ID(), b.ID())
 	}
 }

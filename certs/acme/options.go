@@ -38,7 +38,7 @@ const (
 func (o Options) ID() string {
 	names := slices.Sorted(slices.Values(o.Names))
 	sum := sha256.Sum256([]byte(strings.Join(append([]string{o.Directory, string(o.KeyType)}, names...), "\n")))
-	return o.Names[0][:min(len(o.Names[0]), maxNameInID)] + "-" + hex.EncodeToString(sum[:4])
+	return names[0][:min(len(names[0]), maxNameInID)] + "-" + hex.EncodeToString(sum[:4])
 }
 
 // maxNameInID keeps the names of files, and the keys of gossip, within their limits.

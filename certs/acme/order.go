@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -98,7 +99,8 @@ func (o *order) account(ctx context.Context) (acme.Account, error) {
 		account.Contact = []string{"mailto:" + o.options.Email}
 	}
 	if o.options.KeyID != "" {
-		if err := account.SetExternalAccountBinding(ctx, o.client.Client, acme.EAB{KeyID: o.options.KeyID, MACKey: o.options.MACKey}); err != nil {
+		unpadded := strings.TrimRight(o.options.MACKey, "=")
+		if err := account.SetExternalAccountBinding(ctx, o.client.Client, acme.EAB{KeyID: o.options.KeyID, MACKey: unpadded}); err != nil {
 			return acme.Account{}, err
 		}
 	}

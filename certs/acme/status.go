@@ -4,7 +4,7 @@ import "time"
 
 // The states of a certificate.
 const (
-	Missing = "missing" // clients cannot connect
+	Missing = "missing" // clients cannot connect, unless there is an interim certificate
 	Issued  = "issued"
 )
 

@@ -1,0 +1,43 @@
+package acme
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/certs/ca"
+)
+
+func TestTheInterimCertificateIsTheOneThatMostClientsAccept(t *testing.T) {
+	o := Options{Names: []string{"a.example", "b.example", "c.example"}, Directory: "https://real.test/dir", StateDir: t.TempDir()}
+	root, err := ca.New()
+	must(t, err)
+	want := ""
+	for i, added := range []struct {
+		authority string
+		names     []string
+		left      time.Duration
+		better    bool
+	}{
+		{"real.test", []string{"other.example"}, time.Hour, false},
+		{"real.test", o.Names, -time.Minute, false},
+		{"staging.test", o.Names, 9 * time.Hour, true},
+		{"real.test", o.Names[:1], 5 * time.Hour, true},
+		{"real.test", o.Names[:2], time.Hour, true},
+		{"real.test", o.Names[:2], 3 * time.Hour, true},
+		{"real.test", o.Names[:2], 2 * time.Hour, false},
+	} {
+		cert, key, err := root.Issue(ca.Leaf{DNSNames: added.names, NotAfter: time.Now().Add(added.left)})
+		must(t, err)
+		file := filepath.Join(o.StateDir, fmt.Sprintf("%d.pem", i))
+		must(t, os.WriteFile(file, fmt.Appendf(nil, "%shttps://%s/1\n%s%s", accountLine, added.authority, key, cert), 0o600))
+		if added.better {
+			want = file
+		}
+		if got := o.Interim(); got != want {
+			t.Errorf("with %+v: got %q, want %q", added, got, want)
+		}
+	}
+}
