@@ -462,7 +462,23 @@ func TestRoutesRedirectAndRefuseRequests(t *testing.T) {
 			t.Errorf("%s: %q, want %q", path, got, want)
 		}
 	}
+	for _, path := range []string{"//closed", "/./closed", "/open/../closed", "/open/%2e%2e/closed", "/closed/..%2fopen"} {
+		if answer, text := r.do(t, "GET", path, ""); answer.StatusCode != http.StatusNotFound {
+			t.Errorf("%s is served: %q", path, text)
+		}
+	}
+	if _, text := r.do(t, "GET", "/open//a/", ""); text != "/open//a/" {
+		t.Errorf("the endpoint got %q", text)
+	}
 	if got := r.Stats().Routes[0]; got.Redirect != "https" || got.Clients != 1 {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestRoutesSeeThePathThatATargetMeans(t *testing.T) {
+	for target, want := range map[string]string{"/%6dqtt?a=/..": "/mqtt", "//mqtt//": "/mqtt/", "/a/b/..": "/a/", "/..": "/", "/.a": "/.a", "/%zz?a": "/%zz"} {
+		if got := plainPath(pathOf(target)); got != want {
+			t.Errorf("%s: %q, want %q", target, got, want)
+		}
 	}
 }

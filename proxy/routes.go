@@ -2,6 +2,8 @@ package proxy
 
 import (
 	"net"
+	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -51,8 +53,7 @@ func (c *conn) chooseRoute(stream *relay.Conn) error {
 		}
 	}
 	if u := c.setup.upgrade; u != nil && routes.Table.ReadsRequests() {
-		path, _, _ := strings.Cut(u.Target, "?")
-		c.ensureExtra().request = &request{hostOf(u.Host), path}
+		c.ensureExtra().request = &request{hostOf(u.Host), pathOf(u.Target)}
 	}
 	client := c.client()
 	chosen := routes.choose(&client)
@@ -64,8 +65,39 @@ func (c *conn) chooseRoute(stream *relay.Conn) error {
 	return nil
 }
 
-// choose returns the way of a client.
+// choose returns the way of a client. Most endpoints take //a and /b/../a for /a, but not all. So a path that is refused in either reading
+// is refused.
 func (r *Routes) choose(c *route.Client) *Choice {
+	chosen := r.find(c)
+	if plain := plainPath(c.Path); plain != c.Path && chosen.Upstream != "" {
+		same := *c
+		same.Path = plain
+		return r.find(&same)
+	}
+	return chosen
+}
+
+// plainPath removes repeated slashes, and dot segments as in RFC 3986 section 5.2.4.
+func plainPath(p string) string {
+	if !strings.Contains(p, "//") && !strings.Contains(p, "/.") {
+		return p
+	}
+	if _, last := path.Split(p); last == "" || last == "." || last == ".." {
+		return strings.TrimSuffix(path.Clean(p), "/") + "/"
+	}
+	return path.Clean(p)
+}
+
+// pathOf returns the decoded path of a request's target, as net/http does for other requests.
+func pathOf(target string) string {
+	if u, err := url.ParseRequestURI(target); err == nil {
+		return u.Path
+	}
+	p, _, _ := strings.Cut(target, "?")
+	return p
+}
+
+func (r *Routes) find(c *route.Client) *Choice {
 	i := r.Table.Find(c)
 	if i < 0 {
 		i = len(r.Choices) - 1
