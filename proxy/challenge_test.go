@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/proxy/refused"
 )
 
 func TestAnAuthorityThatAsksOverTLSIsNotARefusedClient(t *testing.T) {
@@ -40,6 +41,9 @@ func TestAnAuthorityThatAsksOverTLSIsNotARefusedClient(t *testing.T) {
 					t.Errorf("%+v", c.ConnectionState())
 				}
 				r.wantClosed(t, "acme_challenge")
+				if listed := r.Refused(refused.Filter{}); len(listed) != 0 {
+					t.Errorf("the authority was served, but is listed: %+v", listed)
+				}
 
 				config.ServerName = "unknown.test"
 				if tls.Client(r.dial(t), config).Handshake() == nil {

@@ -68,7 +68,7 @@ func (c *conn) explain(r *refusal) explanation {
 	case reasonClientGone:
 		return c.explainGone(r)
 	case reasonNoRoute:
-		return explanation{"the client meets the conditions of no route", remedyNoRoute}
+		return explanation{"the client meets the conditions of no route, or of one that refuses", remedyNoRoute}
 	case reasonNoEndpoint, reasonConnectFailed, reasonDeclined, reasonLocalLimit:
 		return c.explainUnserved(r)
 	}

@@ -45,7 +45,7 @@ func (c *conn) entry(reason string, x explanation) refused.Entry {
 
 // rememberRefusal keeps why a connection was refused, and returns it as text. The setup has not ended.
 func (c *conn) rememberRefusal(r *refusal) string {
-	if r.reason == reasonHealthCheck {
+	if r.reason == reasonHealthCheck || r.reason == reasonChallenge && r.err == nil {
 		return ""
 	}
 	x := c.explain(r)
@@ -90,7 +90,7 @@ func (c *conn) rememberRequest(r *accesslog.Record, err error) string {
 	case r.Reason == reasonDenied:
 		x = explainDenied(c.listener.settings.Load(), e.Address)
 	case r.Reason == reasonNoRoute:
-		x.what, x.remedy = x.what+"no route is for this request", remedyNoRoute
+		x.what, x.remedy = x.what+"no route is for this request, or one refuses it", remedyNoRoute
 	case r.Reason == reasonClientGone:
 		x.what, x.remedy = x.what+"the client closed the connection before the answer", "see upstream_header_time in the access log if the endpoint may be slow"
 	case err == nil:

@@ -5,6 +5,7 @@ import (
 	"container/list"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -75,6 +76,9 @@ func (h *History) repeat(known *list.Element, e *Entry) {
 		return
 	}
 	old.Time, old.Error, old.TLSVersion, old.Protocol = e.Time, cut(e.Error, maxText), e.TLSVersion, e.Protocol
+	if old.Username != e.Username || old.ServerName != e.ServerName {
+		old.Username, old.ServerName = strings.Clone(cut(e.Username, maxName)), cut(e.ServerName, maxName)
+	}
 	h.kinds[old.kind()].MoveToBack(known)
 }
 

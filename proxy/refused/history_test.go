@@ -36,6 +36,18 @@ func TestTheAttemptsOfAClientAreOneEntry(t *testing.T) {
 	}
 }
 
+func TestAnEntryHasTheNamesOfTheLatestAttempt(t *testing.T) {
+	var h History
+	for second, name := range []string{"mistyped", "corrected"} {
+		e := entry(1, second, "declined")
+		e.Username, e.ServerName = name, name
+		h.Add(e)
+	}
+	if e := h.Find(Filter{})[0]; e.Username != "corrected" || e.ServerName != "corrected" {
+		t.Errorf("got %+v", e)
+	}
+}
+
 func TestManyRefusalsOfOneKindDisplaceNoOthers(t *testing.T) {
 	var h History
 	h.Add(entry(1, 0, "tls_failed"))
