@@ -12,8 +12,8 @@ import (
 
 // access imports who may connect, and with how many connections. If the result would accept nearly all clients that HAProxy refuses, it
 // returns why the listener cannot be imported.
-func (im *importer) access(f, b *section, first bind, l *configs.Listener, comments map[string]string) (why string) {
-	r := ruleReader{importer: im, listener: l, tracked: map[string]convert.Addresses{}, other: map[string]bool{}}
+func (im *importer) access(f, b *section, first bind, r *ruleReader, comments map[string]string) (why string) {
+	l := r.listener
 	r.lists(f, b) // first pass: a rule with a limit may precede the one that counts connections
 	r.secondPass = true
 	peers, clients := r.lists(f, b)
@@ -22,7 +22,7 @@ func (im *importer) access(f, b *section, first bind, l *configs.Listener, comme
 	} else {
 		why = im.behindProxy(peers, clients, r.senders, first, l, comments)
 	}
-	im.requests(f, b, &r, l)
+	im.requests(f, b, r, l)
 	return why
 }
 
@@ -32,14 +32,11 @@ func (r *ruleReader) lists(f, b *section) (peers, clients ruleLists) {
 	peers = ruleLists{r.list(f, "tcp-request", "connection")}
 	r.peers = peers
 	clients = ruleLists{r.list(f, "tcp-request", "session"), r.list(f, "tcp-request", "content")}
-	if b != f {
-		clients = append(clients, r.list(b, "tcp-request", "content"))
-	}
 	if f.http() {
 		clients = append(clients, r.list(f, "http-request"))
 	}
-	if b != f && b.http() {
-		clients = append(clients, r.list(b, "http-request"))
+	if b != f && !r.routed {
+		clients = append(clients, r.ofBackend(b)...)
 	}
 	return peers, append(clients, r.backends(f))
 }

@@ -207,7 +207,13 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		im.note(limit, "clients beyond it wait for others to leave, but only for max_connections_wait, 30s; HAProxy lets them wait until they give up")
 	}
 	im.protocolOf(f, b, &l, calls, comments)
-	if why := im.access(f, b, first, &l, comments); why != "" {
+	if l.Protocol == "mqtt_ws" && l.TLS != nil { // a client that chose h2 could not open its WebSocket
+		if l.TLS.ALPN = slices.DeleteFunc(l.TLS.ALPN, func(name string) bool { return name == "h2" }); len(l.TLS.ALPN) == 0 {
+			l.TLS.ALPN = nil
+		}
+	}
+	rules := im.newRuleReader(f, &l, calls)
+	if why := im.access(f, b, first, rules, comments); why != "" {
 		im.note(first.from, "left out, as %s", why)
 		return
 	}
@@ -219,7 +225,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	im.rate(f, &l)
 	if calls != streams && calls != requests {
 		l.Upstream = im.use(b, &l, calls, port)
-	} else if im.lead(f, &l, calls, port); l.Upstream == "" && l.Routes == nil {
+	} else if im.lead(f, rules, calls, port); l.Upstream == "" && l.Routes == nil {
 		im.note(first.from, "left out, as it would lead nowhere")
 		return
 	}

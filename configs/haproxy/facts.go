@@ -114,11 +114,16 @@ func (r *ruleReader) test(l *line, words []string) []test {
 			return known(false)
 		}
 		t.request = true
-	default:
+	case !isShare(text):
 		t.usual = usually(name, values)
 		t.counts = t.usual
 	}
 	return []test{t}
+}
+
+// isShare reports whether a test selects a part of the clients, by chance or by a hash.
+func isShare(text string) bool {
+	return strings.HasPrefix(text, "rand") || strings.Contains(text, ",mod(")
 }
 
 // usually returns the result of a comparison with a number for nearly all clients: counters about a client's behaviour are 0, and there are

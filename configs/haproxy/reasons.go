@@ -57,7 +57,7 @@ func sectionReasons() map[string]string {
 		"mailers":     "mqedge sends no mail: alert on its metrics",
 		"program":     "mqedge starts no programs: leave that to the service manager",
 		"cache":       "is about HTTP: left out",
-		"ring":        "mqedge logs to stdout and stderr: left out",
+		"ring":        "left out: write its server as tcp://HOST:PORT into log.syslog.address and access_log.syslog.address",
 		"log-forward": "mqedge passes on no logs: left out",
 		"http-errors": "is about HTTP: left out",
 		"fcgi-app":    "is about HTTP: left out",

@@ -52,9 +52,13 @@ func (im *importer) fallback(f *section) *section {
 }
 
 // lead writes the routes and the upstream of a listener for streams.
-func (im *importer) lead(f *section, l *configs.Listener, calls callKind, port int) {
+func (im *importer) lead(f *section, rules *ruleReader, calls callKind, port int) {
+	l := rules.listener
 	to := im.leading(f, l)
 	slices.Reverse(to.routes)
+	if rules.routed {
+		to = rules.withRefusals(f, to)
+	}
 	if l.Protocol == "auto" {
 		im.leadRequests(to, l, calls, port)
 		return
@@ -63,7 +67,9 @@ func (im *importer) lead(f *section, l *configs.Listener, calls callKind, port i
 		l.Routes = append(l.Routes, r.Route)
 	}
 	for i, r := range to.routes { // when it is known whether they go by server names
-		l.Routes[i].Upstream = im.use(r.to, l, calls, port)
+		if !r.Refuse {
+			l.Routes[i].Upstream = im.use(r.to, l, calls, port)
+		}
 	}
 	if to.rest == nil {
 		return
@@ -90,7 +96,9 @@ func (im *importer) leadRequests(to leading, l *configs.Listener, calls callKind
 		case r.Host == nil && r.HostFile == "" && r.Path == nil:
 			r.Protocol = "http"
 		}
-		r.Upstream = im.use(r.to, &as, calls, port)
+		if !r.Refuse {
+			r.Upstream = im.use(r.to, &as, calls, port)
+		}
 		l.Routes = append(l.Routes, r.Route)
 	}
 }
@@ -142,8 +150,12 @@ func (im *importer) leading(f *section, l *configs.Listener) leading {
 			im.noteCopied(rule{condition: c}, "the source of routes")
 		}
 		if unclear != "" {
-			im.note(line, "depends on %s, which mqedge cannot choose by: clients that HAProxy sends to %s go %s; give them a listener with an address of its own",
-				convert.Shown(unclear), convert.Shown(line.arg(1)), now.name())
+			remedy := "give them a listener with an address of its own"
+			if isShare(unclear) {
+				remedy = "add an upstream for them, and a route with share, such as {share: 10%, upstream: NAME}"
+			}
+			im.note(line, "depends on %s, which mqedge cannot choose by: clients that HAProxy sends to %s go %s; %s",
+				convert.Shown(unclear), convert.Shown(line.arg(1)), now.name(), remedy)
 		}
 	}
 	return now

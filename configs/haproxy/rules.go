@@ -46,6 +46,7 @@ type ruleReader struct {
 	importer *importer
 	listener *configs.Listener
 	section  *section // the section whose ACLs apply
+	routed   bool     // routes choose between backends, so the rules of a backend are not for all clients
 
 	senders    convert.Addresses            // peers that must send a PROXY header
 	tracked    map[string]convert.Addresses // clients whose connections are counted by address, by counter
@@ -54,6 +55,13 @@ type ruleReader struct {
 	changed    bool                         // src is not the address of the client any more
 	peers      ruleLists                    // the rules about connections
 	forwarders convert.Addresses            // peers whose requests name the client
+}
+
+func (im *importer) newRuleReader(f *section, l *configs.Listener, calls callKind) *ruleReader {
+	return &ruleReader{
+		importer: im, listener: l, tracked: map[string]convert.Addresses{}, other: map[string]bool{},
+		routed: (calls == streams || calls == requests) && len(im.reachable(f)) > 1,
+	}
 }
 
 // list parses the rules of a section that begin with words, after which the action follows. Those of its defaults come first.

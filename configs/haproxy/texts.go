@@ -64,6 +64,9 @@ func (r *ruleReader) textOf(words []string) (t textTest) {
 		return textTest{}
 	}
 	for _, value := range values {
+		if host, _, hasPort := strings.Cut(value, ":"); key == "host" && hasPort && slices.Contains(values, host) {
+			continue // mqedge compares hosts without their port
+		}
 		if key == "path" && method == "str" && strings.HasSuffix(value, "/") {
 			return textTest{} // it would be all below it
 		}

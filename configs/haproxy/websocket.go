@@ -122,6 +122,9 @@ func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bo
 	if !readsRequests(r.listener) || !strings.Contains(strings.ToLower(strings.Join(args, " ")), "forwarded") {
 		return false
 	}
+	if r.routed && r.section.kind == "backend" { // trust_forwarded would be for all routes
+		return false
+	}
 	peers := r.condition(l, words).holds(situation{}).surely
 	accepted := append(slices.Clone(r.peers), before).served(situation{}).surely
 	switch {

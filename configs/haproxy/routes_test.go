@@ -1,0 +1,58 @@
+package haproxy
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// withBackends returns a frontend that leads to main, unless its rule chooses other.
+func withBackends(rule, ofMain, ofOther string) string {
+	return fmt.Sprintf("frontend f\n bind :1883\n %s\n default_backend main\nbackend main\n %s\n server a 10.0.0.1:1883\n"+
+		"backend other\n %s\n server b 10.0.0.2:1883\n", rule, ofMain, ofOther)
+}
+
+// wantImport imports a text, and looks for parts of the result and of its notes. Those that begin with ! must not be there.
+func wantImport(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	result, err := importText(t, text, Options{})
+	must(t, err)
+	got := strings.Join(strings.Fields(fmt.Sprintf("%s %v", result.YAML, result.Notes)), " ")
+	for _, part := range parts {
+		if words, absent := strings.CutPrefix(part, "!"); strings.Contains(got, words) == absent {
+			t.Errorf("want %q for\n%s\ngot %s", part, text, got)
+		}
+	}
+}
+
+func TestACanaryDoesNotGetAllClients(t *testing.T) {
+	for _, condition := range []string{"rand(100) lt 10", "rand(10) eq 0", "src,crc32,mod(100) lt 5"} {
+		wantImport(t, withBackends("use_backend other if { "+condition+" }", "", ""), "upstream: main", "!upstream: other", "a route with share")
+	}
+}
+
+func TestTheRulesOfABackendApplyToItsClientsAlone(t *testing.T) {
+	const (
+		gateways = "use_backend other if { req.payload(0,0),mqtt_field_value(connect,client_identifier) -m beg gw- }"
+		reject   = "tcp-request content reject if { src 192.0.2.0/24 }"
+	)
+	wantImport(t, withBackends(gateways, "", reject), "!deny",
+		"- {source: 192.0.2.0/24, client_id: gw-*, refuse: true} - {client_id: gw-*, upstream: other}")
+	wantImport(t, withBackends(gateways, reject, ""), "!deny",
+		"- {client_id: gw-*, upstream: other} - {source: 192.0.2.0/24, refuse: true}")
+	wantImport(t, withBackends("", reject, ""), "deny: [192.0.2.0/24]")
+	wantImport(t, withBackends(gateways, "", "tcp-request content reject if { src_conn_rate gt 9 }"), "they are let in")
+	wantImport(t, withBackends(gateways, "", "tcp-request content reject unless { var(sess.ok) -m found }"),
+		"{client_id: gw-*, refuse: true}", "!upstream: other", "they are refused")
+	wantImport(t, withBackends(gateways, "", "tcp-request content reject if { src_conn_cur gt 9 }"), "set max_connections_per_ip")
+}
+
+func TestAWebSocketListenerDoesNotOfferHTTP2(t *testing.T) {
+	wantImport(t, "listen ws\n mode http\n bind :8084 ssl crt "+folder(t)+"/certs/both.pem alpn h2,http/1.1\n server a emqx_ws:8083\n",
+		"protocol: mqtt_ws", "alpn: [http/1.1]")
+}
+
+func TestAHostMayAlsoBeListedWithItsPort(t *testing.T) {
+	wantImport(t, "defaults\n mode http\nfrontend f\n bind :80\n use_backend b if { hdr(host) -i a.example a.example:80 }\n"+
+		" default_backend c\nbackend b\n server b 10.0.0.1:18083\nbackend c\n server c 10.0.0.1:80\n", "{host: a.example, upstream: b}")
+}
