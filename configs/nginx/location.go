@@ -37,12 +37,12 @@ func (im *importer) webRoutes(server *directive, secure bool) (routes []webRoute
 			return nil, "", false
 		}
 	}
-	expressions := slices.ContainsFunc(routes, func(r webRoute) bool { return r.expression })
+	early := im.beforeExpressions(routes)
 	slices.SortStableFunc(routes, func(a, b webRoute) int {
 		if a.expression && b.expression {
 			return 0 // nginx takes the first
 		}
-		return cmp.Or(b.precedence(expressions)-a.precedence(expressions), len(strings.Join(b.paths, ""))-len(strings.Join(a.paths, "")))
+		return cmp.Or(b.precedence(early)-a.precedence(early), len(strings.Join(b.paths, ""))-len(strings.Join(a.paths, "")))
 	})
 	return withoutFolders(routes), healthPath, slices.ContainsFunc(routes, func(r webRoute) bool { return !r.refuses })
 }
@@ -101,12 +101,37 @@ func (im *importer) namesClients(location *directive) bool {
 	return true
 }
 
-// precedence is higher for locations that nginx compares first. Others are compared by length. expressions means that the server has some.
-func (r *webRoute) precedence(expressions bool) int {
+// beforeExpressions returns the locations with ^~, and the longer ones that these would hide. Without expressions there are none.
+func (im *importer) beforeExpressions(routes []webRoute) map[*directive]bool {
+	if !slices.ContainsFunc(routes, func(r webRoute) bool { return r.expression }) {
+		return nil
+	}
+	early, prefixes := map[*directive]bool{}, map[string]bool{}
+	for _, r := range routes {
+		if args := r.location.args; args[0] == "^~" {
+			early[r.location], prefixes[args[1]] = true, true
+		}
+	}
+	for _, r := range routes {
+		path := r.location.args[0]
+		for end := range len(path) {
+			if !prefixes[path[:end]] {
+				continue
+			}
+			if early[r.location] = true; !r.refuses {
+				im.add(r.location, "nginx tries the locations with ~ before this one, mqedge does not: add routes for those that must apply below %s", convert.Shown(path))
+			}
+		}
+	}
+	return early
+}
+
+// precedence is higher for locations that nginx compares first. Others are compared by length.
+func (r *webRoute) precedence(beforeExpressions map[*directive]bool) int {
 	switch {
 	case r.location.args[0] == "=":
 		return 3
-	case r.location.args[0] == "^~" && expressions:
+	case beforeExpressions[r.location]:
 		return 2
 	case r.expression:
 		return 1

@@ -8,6 +8,8 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
+const refusedByNginx = "nginx refuses these clients"
+
 // destination is where a server sends the clients that meet some conditions.
 type destination struct {
 	choice
@@ -34,11 +36,16 @@ func (im *importer) destinations(server *directive) (all []destination, why stri
 	var reasons []string
 	found := false
 	for _, c := range choices {
-		d, why := destination{choice: c}, "nginx refuses these clients"
+		d, why := destination{choice: c}, refusedByNginx
 		if c.to != "" {
 			if d.target, why = im.targetOf(c.from, c.to); d.target != nil && !d.target.known && c.from != pass {
 				d.target.label = hostOf(c.from.name)
 			}
+		}
+		if c.to == "" && !convert.Unconditional(c.conditions) {
+			d.conditions.Refuse = true
+			all = append(all, d)
+			continue
 		}
 		if d.target == nil {
 			failed, reasons = append(failed, d), append(reasons, why)
@@ -49,7 +56,7 @@ func (im *importer) destinations(server *directive) (all []destination, why stri
 		found = found || d.target != nil
 	}
 	if !found {
-		return nil, reasons[0]
+		return nil, append(reasons, refusedByNginx)[0]
 	}
 	for i, d := range failed {
 		switch {
@@ -107,7 +114,9 @@ func (im *importer) lead(s *directive, to []destination, l *configs.Listener) {
 		im.add(s.named("proxy_pass")[0], "without ssl_preread nginx knows no server names, and sends everybody where those without one go; mqedge reads them, and goes by them")
 	}
 	for i, d := range routes { // when it is known whether they go by server names
-		l.Routes[i].Upstream = im.use(s, d.target, l)
+		if d.target != nil {
+			l.Routes[i].Upstream = im.use(s, d.target, l)
+		}
 	}
 	if rest == nil {
 		return

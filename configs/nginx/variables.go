@@ -68,9 +68,13 @@ func (im *importer) choices(text string, from *directive, left *int) (all []choi
 		if *left--; *left < 0 || len(text) > maxValue {
 			return nil, convert.Shown(from.name) + " has too many values"
 		}
-		inner := []choice{{conditions: convert.AnyClient(), to: v.to, from: v.from}}
-		if v.to != "" && d.name != "geo" { // whose values are no variables
-			if inner, why = im.choices(text[:at[0]]+v.to+text[at[1]:], v.from, left); why != "" {
+		whole := text[:at[0]] + v.to + text[at[1]:]
+		if strings.HasPrefix(whole, ":") { // a port without a host
+			whole = ""
+		}
+		inner := []choice{{conditions: convert.AnyClient(), to: whole, from: v.from}}
+		if d.name != "geo" || !strings.Contains(v.to, "$") { // whose values are no variables
+			if inner, why = im.choices(whole, v.from, left); why != "" {
 				return nil, why
 			}
 		}
@@ -222,14 +226,29 @@ func (t *table) read(d *directive) {
 			t.without = &choice{conditions: convert.AnyClient(), to: to, from: e}
 		case name[0] == '~':
 			t.expression(e, name, to)
+			t.noteCase(d, name)
 		default:
 			t.name(e, strings.TrimPrefix(name, `\`), to, hostnames)
+			t.noteCase(d, name)
 		}
 	}
 }
 
 func (t *table) skip(e *directive, format string, args ...any) {
 	t.add(e, format+": left out, its clients take the next entry that is for them, or the default", args...)
+}
+
+// impossible reports whether no client sends such a text. Client ids and user names can have any characters.
+func (t *table) impossible(text string) bool {
+	return t.key == "sni" && strings.ContainsAny(text, "/: ")
+}
+
+// noteCase adds a note if nginx takes more spellings of a key than mqedge. It has one for the whole map.
+func (t *table) noteCase(d *directive, name string) {
+	ignored := !strings.HasPrefix(name, "~") || strings.HasPrefix(name, "~*")
+	if t.key != "sni" && ignored && strings.ToLower(name) != strings.ToUpper(name) {
+		t.add(d, "nginx ignores case here, mqedge does not: write each spelling that clients use into %s of the routes", t.key)
+	}
 }
 
 func (t *table) name(e *directive, name, to string, hostnames bool) {
@@ -246,7 +265,7 @@ func (t *table) name(e *directive, name, to string, hostnames bool) {
 		t.beginnings = append(t.beginnings, convert.Entry[string]{Key: name, To: to})
 	case strings.Contains(plain, "*") || plain != name && !hostnames:
 		t.skip(e, "nginx compares this with names as it is, so nobody meets it; `hostnames;` in the map would make * a wildcard")
-	case strings.ContainsFunc(name, convert.Control) || strings.ContainsAny(name, "/: "):
+	case strings.ContainsFunc(name, convert.Control) || t.impossible(name):
 		t.skip(e, "is not a name that clients could send")
 	default:
 		t.names = append(t.names, convert.Entry[string]{Key: name, To: to})
@@ -260,7 +279,7 @@ func (t *table) expression(e *directive, name, to string) {
 	}
 	patterns, exact := convert.Patterns(expression)
 	switch {
-	case patterns == nil || slices.ContainsFunc(patterns, func(p string) bool { return strings.ContainsAny(p, "/: ") }):
+	case patterns == nil || slices.ContainsFunc(patterns, t.impossible):
 		t.skip(e, "mqedge has only patterns with *, which cannot say this")
 		return
 	case !exact:

@@ -67,7 +67,7 @@ func (im *importer) settleRedirect(server *directive) {
 	}
 	for _, location := range locations(server) {
 		if location.used = true; !slices.Contains(location.block, d) {
-			im.skip(location, "mqedge serves no files: its requests are redirected, too; if certificates are renewed by them, let the client for that use DNS, or another address")
+			im.skip(location, "mqedge serves no files: its requests are redirected, too; if certificates are renewed by them, that fails now: set tls.acme, or let certbot use DNS")
 		}
 	}
 	redirect := d
