@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -56,7 +57,7 @@ func TestTheSchemaRefusesWhatItCanSeeIsWrong(t *testing.T) {
 
 func TestTheSchemaHasDescriptionsAndDefaults(t *testing.T) {
 	level := under(t, "properties", "log", "properties", "level")
-	if level["default"] != "info" || level["description"] != "debug, info, warn or error" {
+	if text, _ := level["description"].(string); level["default"] != "info" || !strings.HasPrefix(text, "The lowest level") {
 		t.Errorf("log.level is %v", level)
 	}
 	size := under(t, "properties", "listeners", "additionalProperties", "properties", "mqtt", "properties", "max_connect_size")

@@ -52,6 +52,10 @@ func (d *decoder) reshaped(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 		return "begin with listeners: and upstreams:"
 	case t.Kind() == reflect.Slice && n.Kind == yaml.MappingNode && len(n.Content) > 0 && !isScalar(t.Elem()):
 		return fmt.Sprintf("begin each item with a dash and a space: - %s: %s", strings.TrimPrefix(n.Content[0].Value, "-"), unknownValue)
+	case word == "syslog" && (p.schema == "log" || p.schema == "access_log"):
+		return write + "{syslog: {address: " + unknownValue + "}}"
+	case word == "stdout" && p.schema == "access_log":
+		return write + `{path: "-"}`
 	case slices.Contains([]string{"true", "on", "yes"}, word):
 		values = nil
 	case !slices.Contains([]string{"false", "off", "no", "none"}, word):
