@@ -231,7 +231,7 @@ serve() { (mqedge run -c mqedge.yaml; true) >> run.log 2>&1 & await_ready; # a c
 
 page() {
   stop
-  mkdir -p "$DIR/$(basename "$1")"; cd "$DIR/$(basename "$1")"
+  cd "$(mktemp -d -p "$DIR")"
   printf secret > token
   case "$1" in
   ../README.md) ;;
