@@ -108,6 +108,13 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 			note: sentence(inContainer(e), downFor(e, now), e.Reason, slowness(e), provider(e.Provider)),
 		})
 	}
+	if fullWidth(rows) > p.width { // commands need the whole name
+		for i, e := range u.Endpoints {
+			if r := &rows[i+1]; e.Name != "" {
+				r.cells[0], r.note = e.Address, sentence(e.Name, r.note)
+			}
+		}
+	}
 	rows[0].note = listed("accepts ", u.Accepts)
 	if len(u.Endpoints) == 0 {
 		rows[0].note = sentence("no endpoints yet", rows[0].note)

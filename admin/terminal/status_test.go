@@ -223,3 +223,13 @@ func TestManyHooksAreCountedOnceForAllVersions(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusDoesNotShortenTheNameOfAnEndpoint(t *testing.T) {
+	u := exampleStatus().Upstreams[0]
+	u.Endpoints[0].Name = "production-frankfurt-emqx-replicant-1"
+	p := page{width: 80}
+	p.upstream(u, noon)
+	if text := p.text.String(); !strings.Contains(text, u.Endpoints[0].Name) || !strings.Contains(text, u.Endpoints[0].Address) {
+		t.Errorf("got%s", text)
+	}
+}
