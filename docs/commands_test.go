@@ -234,7 +234,7 @@ page() {
   cd "$(mktemp -d -p "$DIR")"
   printf secret > token
   case "$1" in
-  ../README.md) ;;
+  ../README.md) cp "$DIR/mqedge.yaml" . ;; # as the reader saves it
   host-network.md) # the page creates the rest
     cp -r "$DIR/configs" .
     mkdir certs; cp "$DIR/cert.pem" certs/cert.pem; cp "$DIR/cert.pem" certs/key.pem ;;
