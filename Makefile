@@ -29,7 +29,7 @@ unit: ## the quick tests, for use while working: under 30 seconds once they are 
 	go test -p 6 -skip '$(SLOW_TESTS)' $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
 
 test: ## every test, end to end too
-	go test -count=1 -timeout 30m -p 3 -parallel 6 ./e2e ./proxy/relay ./... # most of them wait most of the time; the longest first
+	go test -count=1 -timeout 30m -p 5 -parallel 6 ./e2e ./proxy/relay ./proxy ./... # most of them wait most of the time; the longest first
 
 race: ## the same under the race detector
 	go test -count=1 -timeout 30m -race ./...
