@@ -199,6 +199,7 @@ func TestAnEndpointOfTwoAnnouncersGoesWhenBothWithdrawIt(t *testing.T) {
 		}
 		return ""
 	})
+	members(t, 3, edge, a, b) // the edge can know a before a knows anybody to tell
 	a.leave()
 	eventually(t, func() string {
 		if e := edge.Endpoints("emqx"); len(e) != 1 || len(e[0].Announced) != 1 || e[0].Health != Down || e[0].State != Present {

@@ -120,6 +120,7 @@ func TestAPoolFollowsWhatIsAnnounced(t *testing.T) {
 	has("127.0.0.1:1883 x3 gossip")
 	announce(t, other, at("emqx", "10.0.0.3:1883")...)
 	has("10.0.0.3:1883 x1 gossip", "127.0.0.1:1883 x3 gossip")
+	members(t, 3, agent) // so that it has somebody to tell
 	agent.leave()
 	has("10.0.0.3:1883 x1 gossip")
 	other.kill()
