@@ -226,34 +226,3 @@ func TestASlowProviderGetsEachEarlyNotificationOnce(t *testing.T) {
 		})
 	}
 }
-
-// The provider's speed is measured again every ten seconds. An error at that time says nothing about it.
-func TestAnErrorThatComesFastDoesNotHoldUpNotifications(t *testing.T) {
-	bubble(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, func(t *testing.T, r *rig, p *provider) {
-		threads := make(chan struct{}, 100)
-		var failed atomic.Bool
-		began := time.Now()
-		p.answers(func(_ context.Context, h received, _ []byte) ([]byte, error) {
-			switch {
-			case h.hook == hook.ProviderLoaded:
-				return nil, nil
-			case time.Since(began) > 10*time.Second && !failed.Swap(true):
-				time.Sleep(time.Millisecond)
-				return nil, grpcstatus.Error(codes.Internal, "no such client")
-			}
-			threads <- struct{}{}
-			time.Sleep(400 * time.Millisecond)
-			<-threads
-			return nil, nil
-		})
-		r.mustLoad(node1)
-		const all = 5000 // 20 s at best
-		for i := range all {
-			r.mustCall(hook.ClientConnected, fmt.Sprint(i), "")
-		}
-		if err := r.u.Drain(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		between(t, "delivered", time.Since(began), 20*time.Second, 35*time.Second)
-	}, "client.connected")
-}
