@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"crypto/tls"
 	"sync"
 
 	"github.com/mqedge/mqedge/proxy/mqtt"
@@ -44,10 +43,7 @@ func (c *conn) usage() usage {
 }
 
 func (u usage) cipherName() string {
-	if u.cipher == 0 {
-		return ""
-	}
-	return tls.CipherSuiteName(u.cipher)
+	return (&tlsInfo{cipher: u.cipher}).cipherName()
 }
 
 func (s *census) add(u usage, n int) {
