@@ -1,0 +1,59 @@
+// Package atomicfile writes files so that readers, and the next start after a crash, see either the previous content or the complete new
+// content. Only the owner can read the files. Errors do not name the temporary file, so callers add the path that the operator knows.
+package atomicfile
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// Write replaces the file at path, or creates it. If the data cannot be written, the previous file is unchanged.
+func Write(path string, data []byte) error { return publish(path, data, os.Rename) }
+
+// Create is like Write, but fails with [fs.ErrExist] if the file exists, even if another process has only just created it.
+func Create(path string, data []byte) error { return publish(path, data, os.Link) }
+
+func publish(path string, data []byte, install func(temp, path string) error) error {
+	dir := filepath.Dir(path)
+	temp, err := os.CreateTemp(dir, ".mqedge-*") // with mode 0600
+	if err != nil {
+		return cause(err)
+	}
+	defer os.Remove(temp.Name())
+	_, err = temp.Write(data)
+	if err = syncAndClose(temp, err); err != nil {
+		return cause(err)
+	}
+	if err := install(temp.Name(), path); err != nil {
+		return cause(err)
+	}
+	// Syncing the directory makes the new name survive a power failure. Some file systems and permissions do not allow that, and the
+	// file is in place anyway.
+	if d, err := os.Open(dir); err == nil {
+		_ = syncAndClose(d, nil)
+	}
+	return nil
+}
+
+// syncAndClose closes f and returns the first error, beginning with that of an earlier step.
+func syncAndClose(f *os.File, err error) error {
+	if err == nil {
+		err = f.Sync()
+	}
+	if closing := f.Close(); err == nil {
+		err = closing
+	}
+	return err
+}
+
+func cause(err error) error {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return e.Err
+	}
+	if e, ok := errors.AsType[*os.LinkError](err); ok {
+		return e.Err
+	}
+	return err
+}

@@ -1,0 +1,141 @@
+// Package watch loads files again when they change, and retries when that fails. Certificates and lists use it.
+//
+// Files are polled instead of watched with inotify. A path may lead to another file at any time: Kubernetes renames a symlink on the way to
+// the file. But inotify watches inodes. It would need a watch for each directory of each link, renewed after each change without a gap, and
+// it does not work for network file systems and for single files that are mounted into a container. A stat takes about a microsecond and
+// always works.
+package watch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"time"
+)
+
+const (
+	// PollInterval is how often files are checked for changes.
+	PollInterval = 500 * time.Millisecond
+
+	// RetryInterval is how soon a failed load is repeated. Some causes end without a change to a file, such as a lack of file descriptors.
+	RetryInterval = 3 * time.Second
+
+	// A load that takes long is repeated less often, so that a large invalid file costs at most 1 % of a CPU.
+	retryCostFactor  = 100
+	maxRetryInterval = time.Minute
+
+	// maxChanging is how long Run waits for files to stop changing. Without a limit, a file that is appended to all the time would never be loaded.
+	maxChanging = 15 * time.Second
+)
+
+// ErrUnfinished is returned by a load that suspects that a file is still being written. The load is repeated at each poll, and is not reported.
+var ErrUnfinished = errors.New("the file may still be being written")
+
+// Options tell [Watcher.Run] what to do. Only Load is required.
+type Options struct {
+	// Load reads the files and puts their content in use. After an error, the previous content must stay in use.
+	Load func() error
+	// Report gets the error of a failed load, unless it is the same as that of the attempt before.
+	Report func(error)
+	// Tick is called after every poll.
+	Tick func(now time.Time)
+
+	// Settle postpones the report until a retry has failed as well. It is for files that only fit together once all of them are written.
+	Settle bool
+	// Atomic means that the files are only replaced by renaming, so they are loaded without waiting for a poll that finds no further change.
+	Atomic bool
+	// Interval replaces PollInterval.
+	Interval time.Duration
+}
+
+// Watcher remembers the state of files at the time they were loaded. It is not safe for concurrent use.
+type Watcher struct {
+	files  []string
+	tried  state // Taken before the latest load, so that a change during the load is noticed. It is nil before the first load.
+	failed bool
+}
+
+// New returns a watcher of files that have not been loaded yet. Empty names are ignored.
+func New(files ...string) *Watcher {
+	return &Watcher{files: slices.DeleteFunc(slices.Clone(files), func(file string) bool { return file == "" })}
+}
+
+// Refresh calls load and returns its error, unless the files are unchanged since a successful load.
+func (w *Watcher) Refresh(load func() error) error {
+	now := stateOf(w.files)
+	if !w.failed && now.equal(w.tried) {
+		return nil
+	}
+	err := load()
+	w.tried, w.failed = now, err != nil
+	return err
+}
+
+// Run loads the files whenever they have changed and after a failure, until ctx ends.
+func (w *Watcher) Run(ctx context.Context, o Options) {
+	ticker := time.NewTicker(cmp.Or(o.Interval, PollInterval))
+	defer ticker.Stop()
+	previous, stableAt := w.tried, time.Now()
+	var retryAt time.Time
+	var reported string
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		now, seen := time.Now(), stateOf(w.files)
+		if o.Atomic || seen.equal(previous) || now.Sub(stableAt) >= maxChanging {
+			stableAt = now
+			if changed := !seen.equal(w.tried); changed || w.failed && !now.Before(retryAt) {
+				err := w.Refresh(o.Load)
+				retryAt = now.Add(retryDelay(err, time.Since(now)))
+				switch {
+				case err == nil:
+					reported = ""
+				case errors.Is(err, ErrUnfinished), o.Settle && changed, o.Report == nil:
+				case err.Error() != reported:
+					reported = err.Error()
+					o.Report(err)
+				}
+			}
+		}
+		previous = seen
+		if o.Tick != nil {
+			o.Tick(now)
+		}
+	}
+}
+
+func retryDelay(err error, took time.Duration) time.Duration {
+	if errors.Is(err, ErrUnfinished) {
+		return 0
+	}
+	return min(max(RetryInterval, retryCostFactor*took), maxRetryInterval)
+}
+
+// state describes files; nil stands for a missing one.
+type state []os.FileInfo
+
+// stateOf follows symlinks.
+func stateOf(files []string) state {
+	s := make(state, len(files))
+	for i, file := range files {
+		if info, err := os.Stat(file); err == nil {
+			s[i] = info
+		}
+	}
+	return s
+}
+
+// equal compares device, inode, size, modification time and mode, since a missing permission may have been the problem.
+func (s state) equal(other state) bool {
+	return other != nil && slices.EqualFunc(s, other, func(a, b os.FileInfo) bool {
+		if a == nil || b == nil {
+			return a == nil && b == nil
+		}
+		return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime()) && a.Mode() == b.Mode()
+	})
+}
