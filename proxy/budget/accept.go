@@ -1,0 +1,112 @@
+package budget
+
+// ConnectionMemory is the maximum memory of a connection until it is relayed, with both of its sockets. 34 KiB of that are free again after the
+// TLS handshake.
+const ConnectionMemory = 48 << 10
+
+// Clients says who connects to a listening socket.
+type Clients uint8
+
+const (
+	// NoHooks never get the reserve.
+	NoHooks Clients = iota
+	// Calls are gRPC connections that are not known to be for hooks. They get a quarter of the reserve.
+	Calls
+	// SomeHooks may or may not speak gRPC. If there is no other room they get three quarters of the reserve, until it is known what they are.
+	SomeHooks
+	// OnlyHooks get the whole reserve.
+	OnlyHooks
+)
+
+// cost returns what a new connection is charged. gRPC connections have none of their own to an endpoint.
+func (c Clients) cost() Amount {
+	if c == Calls || c == OnlyHooks {
+		return Amount{ConnectionMemory, 1}
+	}
+	return Amount{ConnectionMemory, 2}
+}
+
+// Admission is whether a connection may be accepted.
+type Admission uint8
+
+const (
+	// Wait means that the connection stays in the kernel's queue.
+	Wait Admission = iota
+	// Admitted means that it may be accepted.
+	Admitted
+	// OnlyIfHook means that it may be accepted, but must be refused if it turns out not to be for hooks while the budget is [Budget.Full].
+	OnlyIfHook
+)
+
+// Waiter waits until it may accept a connection. It must be comparable.
+type Waiter interface {
+	// Wake must not block.
+	Wake()
+}
+
+// Admit returns whether w may accept a connection. After Wait, w is woken once when it may, unless [Budget.Forget] is called.
+func (b *Budget) Admit(c Clients, w Waiter) Admission {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	a := b.admission(c)
+	if a == Wait {
+		b.waitingFor[w] = c
+		b.want()
+	}
+	return a
+}
+
+// Forget removes a waiter that has ended.
+func (b *Budget) Forget(w Waiter) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.waitingFor, w)
+}
+
+// Accepted charges a new connection. The charge ends with the first measurement that begins later, which includes the connection.
+func (b *Budget) Accepted(c Clients) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.accepted = b.accepted.plus(c.cost())
+	b.wantIfStale()
+}
+
+// AddStarting changes the number of connections that are being set up. Measurements add their full cost, because they may still need it.
+func (b *Budget) AddStarting(n int) { b.starting.Add(int64(n)) }
+
+// Starting returns how many connections are being set up; most of them are in a handshake.
+func (b *Budget) Starting() int { return int(b.starting.Load()) }
+
+// Full reports whether clients would find no room even if no connection were being set up. That tells a shortage from a burst of handshakes.
+func (b *Budget) Full() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.full()
+}
+
+func (b *Budget) full() bool {
+	cost, starting := NoHooks.cost(), b.starting.Load()
+	return !b.free(Connection).plus(Amount{starting * cost.Memory, starting * cost.Files}).covers(cost)
+}
+
+func (b *Budget) admission(c Clients) Admission {
+	free, cost := b.free(Connection), c.cost()
+	switch {
+	case free.covers(cost), c == Calls && free.plus(b.reserve().quarters(1)).covers(cost), c == OnlyHooks && b.free(Hook).covers(cost):
+		return Admitted
+	case c == SomeHooks && b.full() && free.plus(b.reserve().quarters(3)).covers(cost):
+		return OnlyIfHook
+	}
+	return Wait
+}
+
+// takeWaiters removes and returns the waiters that may accept.
+func (b *Budget) takeWaiters() (woken []Waiter) {
+	for w, c := range b.waitingFor {
+		if b.admission(c) != Wait {
+			woken = append(woken, w)
+			delete(b.waitingFor, w)
+		}
+	}
+	return woken
+}
