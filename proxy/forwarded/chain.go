@@ -1,0 +1,166 @@
+package forwarded
+
+import (
+	"errors"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"golang.org/x/net/http/httpguts"
+)
+
+// Errors of [Fields.Chain]. With both, the client may have written the fields itself.
+var (
+	errMalformed     = errors.New("the field Forwarded is malformed")
+	errContradictory = errors.New("X-Forwarded-For and Forwarded name different clients: let the load balancer remove the one that it does not write")
+)
+
+// Chain is the client of a request, followed by the trusted proxies that the request has passed. A port is 0 if it is unknown.
+type Chain []netip.AddrPort
+
+// Client returns the zero value if the chain is empty.
+func (c Chain) Client() netip.AddrPort {
+	if len(c) == 0 {
+		return netip.AddrPort{}
+	}
+	return c[0]
+}
+
+// Chain finds the client: the last address that is not trusted, or the first if all are trusted. Addresses before it are dropped,
+// because the client may have made them up. Call Chain only if the request comes from a trusted proxy.
+//
+// A proxy may not know or not tell whom it serves. Then its own address counts if another proxy names it. Otherwise the chain is empty.
+func (f Fields) Chain(trusted func(netip.Addr) bool) (Chain, error) {
+	old, standard := parser{trusted: trusted}, parser{trusted: trusted}
+	for _, value := range f.XForwardedFor {
+		for element := range strings.SplitSeq(value, ",") {
+			if element = strings.Trim(element, " \t"); element != "" {
+				old.add(parseNode(strings.Trim(element, `"`)))
+			}
+		}
+	}
+	for _, value := range f.Forwarded {
+		if !standard.addForwarded(value) {
+			return nil, errMalformed
+		}
+	}
+	switch {
+	case !old.seen:
+		return standard.chain, nil
+	case standard.seen && standard.chain.Client().Addr() != old.chain.Client().Addr():
+		return nil, errContradictory // proxies write one of the two, and pass on the other as it came
+	}
+	return old.chain, nil
+}
+
+// parser builds a chain from the nodes that a request has passed, in their order.
+type parser struct {
+	trusted func(netip.Addr) bool
+	seen    bool
+	chain   Chain
+}
+
+// add adds a node; it is not valid if its address is unknown.
+func (p *parser) add(node netip.AddrPort) {
+	p.seen = true
+	if !node.IsValid() || !p.trusted(node.Addr()) {
+		p.chain = p.chain[:0]
+	}
+	if node.IsValid() {
+		p.chain = append(p.chain, node)
+	}
+}
+
+// addForwarded adds the nodes in a value of Forwarded (RFC 7239 section 4). It returns false if the value is malformed:
+// with an open quote a client could hide what a proxy has appended.
+func (p *parser) addForwarded(value string) bool {
+	var node netip.AddrPort
+	named, empty := false, true
+	for rest := value; ; {
+		name, text, after, ok := cutPair(rest)
+		if !ok {
+			return false
+		}
+		empty = empty && name == ""
+		if strings.EqualFold(name, "for") {
+			if named {
+				return false
+			}
+			node, named = parseNode(text), true
+		}
+		if after != "" && after[0] == ';' {
+			rest = after[1:]
+			continue
+		}
+		if !empty {
+			p.add(node)
+		}
+		if after == "" {
+			return true
+		}
+		node, named, empty = netip.AddrPort{}, false, true
+		rest = after[1:]
+	}
+}
+
+// cutPair cuts name=value from the start of s, or nothing if there is only space. after is empty or begins with the
+// separator, a semicolon or a comma. A value without quotes may have colons and brackets, which some proxies do not
+// quote.
+func cutPair(s string) (name, value, after string, ok bool) {
+	s = strings.TrimLeft(s, " \t")
+	if s == "" || s[0] == ';' || s[0] == ',' {
+		return "", "", s, true
+	}
+	name, rest, found := strings.Cut(s, "=")
+	if !found || !httpguts.ValidHeaderFieldName(name) {
+		return "", "", "", false
+	}
+	end := 0
+	if strings.HasPrefix(rest, `"`) {
+		if end = endOfQuoted(rest); end < 0 {
+			return "", "", "", false
+		}
+		value = rest[1 : end-1]
+	} else {
+		if end = strings.IndexAny(rest, "\" \t;,"); end < 0 {
+			end = len(rest)
+		}
+		value = rest[:end]
+	}
+	after = strings.TrimLeft(rest[end:], " \t")
+	return name, value, after, end > 0 && (after == "" || after[0] == ';' || after[0] == ',')
+}
+
+// endOfQuoted returns the index after the quoted string at the start of s, or -1 if it has no end.
+func endOfQuoted(s string) int {
+	for i := 1; i < len(s); i++ {
+		switch s[i] {
+		case '\\':
+			i++
+		case '"':
+			return i + 1
+		}
+	}
+	return -1
+}
+
+// parseNode parses an address with or without a port (RFC 7239 section 6). It returns the zero value for "unknown" and
+// for names that proxies use to hide an address.
+func parseNode(s string) netip.AddrPort {
+	host, port := s, ""
+	if strings.HasPrefix(s, "[") {
+		host, port, _ = strings.Cut(s[1:], "]")
+		port = strings.TrimPrefix(port, ":")
+	} else if strings.Count(s, ":") == 1 {
+		host, port, _ = strings.Cut(s, ":")
+	}
+	addr, err := netip.ParseAddr(host)
+	if err != nil {
+		return netip.AddrPort{}
+	}
+	number, err := strconv.ParseUint(port, 10, 16)
+	if err != nil {
+		number = 0 // ports may be hidden, too
+	}
+	return netip.AddrPortFrom(addr.Unmap().WithZone(""), uint16(number))
+}

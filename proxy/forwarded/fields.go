@@ -1,0 +1,69 @@
+// Package forwarded reads the header fields with which load balancers name the client of an HTTP request or a gRPC call:
+// X-Forwarded-For and Forwarded (RFC 7239). It also has the rules by which an operator sets or removes other fields.
+package forwarded
+
+import "strings"
+
+// Names of fields, as net/http writes them.
+const (
+	For    = "X-Forwarded-For" // in which mqedge names the client to endpoints
+	RealIP = "X-Real-Ip"
+)
+
+// Fields are the values of the fields that name a client, in the order of the request.
+type Fields struct{ XForwardedFor, Forwarded []string }
+
+// Add adds a field of a request, if it is one of the two.
+func (f *Fields) Add(name, value string) {
+	switch {
+	case strings.EqualFold(name, For):
+		f.XForwardedFor = append(f.XForwardedFor, value)
+	case strings.EqualFold(name, "Forwarded"):
+		f.Forwarded = append(f.Forwarded, value)
+	}
+}
+
+// Reserved reports whether applications take a field for the word of a proxy, so that a client must not be able to set it.
+// Names are compared as in [SameName].
+func Reserved(name string) bool {
+	return strings.EqualFold(name, "forwarded") || SameName(name, "x-forwarded") ||
+		hasPrefix(name, "x-forwarded-") || hasPrefix(name, "x-real-")
+}
+
+// Passes reports whether an endpoint may get a field of a request. A trusted proxy may send reserved fields, except for those that
+// name the client, which mqedge writes itself, and spellings with other punctuation than hyphens, which proxies pass on from clients unchecked.
+func Passes(name string, trusted bool) bool {
+	return !Reserved(name) || trusted && !strings.EqualFold(name, For) && !strings.EqualFold(name, "Forwarded") &&
+		!strings.ContainsFunc(name, func(c rune) bool { return c != '-' && !isAlphanumeric(c) })
+}
+
+// SameName reports whether applications may take two fields for the same one. Case is ignored, and all punctuation counts as a
+// hyphen, because CGI and its successors turn it into underscores.
+func SameName(a, b string) bool { return len(a) == len(b) && hasPrefix(a, b) }
+
+// hasPrefix compares like [SameName].
+func hasPrefix(name, prefix string) bool {
+	if len(name) < len(prefix) {
+		return false
+	}
+	for i := range len(prefix) {
+		if fold(name[i]) != fold(prefix[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+func fold(c byte) byte {
+	switch {
+	case 'A' <= c && c <= 'Z':
+		return c + 'a' - 'A'
+	case isAlphanumeric(rune(c)):
+		return c
+	}
+	return '-'
+}
+
+func isAlphanumeric(c rune) bool {
+	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
+}

@@ -1,0 +1,17 @@
+// Package proxyheader reads and writes the header of the PROXY protocol, versions 1 and 2. Section numbers refer to
+// https://www.haproxy.org/download/3.2/doc/proxy-protocol.txt.
+package proxyheader
+
+import "net/netip"
+
+const (
+	signatureV1 = "PROXY "
+	signatureV2 = "\r\n\r\n\x00\r\nQUIT\n"
+)
+
+// Header is what a header says about a client. It is zero for a connection of the peer itself, such as a health check (section 2.2).
+type Header struct {
+	Source      netip.AddrPort // the client
+	Destination netip.AddrPort // the address that the client dialled
+	TLS         TLS
+}

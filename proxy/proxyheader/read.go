@@ -1,0 +1,97 @@
+package proxyheader
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"strings"
+
+	"github.com/pires/go-proxyproto"
+)
+
+const (
+	maxHeaderV1 = 107  // section 2.1
+	maxHeaderV2 = 4096 // the length field permits 64 KiB; addresses and known TLVs need much less
+)
+
+var errNotProxyHeader = errors.New("the peer is in proxy_protocol.trust but does not begin with a PROXY header")
+
+// Read reads a header, which may come in pieces, and returns the bytes after it.
+func Read(r io.Reader) (Header, []byte, error) {
+	raw, rest, err := readHeader(r)
+	if err != nil || raw.Command.IsLocal() {
+		return Header{}, rest, err
+	}
+	source, destination, ok := raw.TCPAddrs()
+	if !ok {
+		return Header{}, rest, errors.New("the PROXY header names no TCP addresses")
+	}
+	h := Header{Source: unmap(source.AddrPort()), Destination: unmap(destination.AddrPort())}
+	if tlvs, err := raw.TLVs(); err == nil {
+		h.TLS = readTLS(tlvs)
+	}
+	return h, rest, nil
+}
+
+// Begins reports whether a stream that starts with b begins with a header. known is false if more bytes are needed to tell.
+func Begins(b []byte) (begins, known bool) {
+	if bytes.HasPrefix(b, []byte(signatureV1)) || bytes.HasPrefix(b, []byte(signatureV2)) {
+		return true, true
+	}
+	return false, !strings.HasPrefix(signatureV1, string(b)) && !strings.HasPrefix(signatureV2, string(b))
+}
+
+func unmap(ap netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port()) }
+
+// readHeader reads no more than the bounded size of a header before the library parses it.
+func readHeader(r io.Reader) (*proxyproto.Header, []byte, error) {
+	buf := make([]byte, 0, 512)
+	for {
+		n, err := r.Read(buf[len(buf):cap(buf)])
+		buf = buf[:len(buf)+n]
+		size, herr := headerSize(buf)
+		if herr != nil {
+			return nil, nil, herr
+		}
+		if size > 0 && len(buf) >= size {
+			h, herr := proxyproto.Read(bufio.NewReader(bytes.NewReader(buf[:size])))
+			return h, buf[size:], herr
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		if len(buf) == cap(buf) {
+			buf = append(make([]byte, 0, maxHeaderV2+16), buf...)
+		}
+	}
+}
+
+// headerSize returns the size of the header at the start of b, or 0 if more bytes are needed to tell.
+func headerSize(b []byte) (int, error) {
+	switch {
+	case bytes.HasPrefix(b, []byte(signatureV1)):
+		if end := bytes.Index(b[:min(len(b), maxHeaderV1)], []byte("\r\n")); end >= 0 {
+			return end + 2, nil
+		}
+		if len(b) >= maxHeaderV1 {
+			return 0, fmt.Errorf("a PROXY v1 header of more than %d bytes", maxHeaderV1)
+		}
+		return 0, nil
+	case bytes.HasPrefix(b, []byte(signatureV2)):
+		if len(b) < 16 {
+			return 0, nil
+		}
+		n := int(binary.BigEndian.Uint16(b[14:]))
+		if n > maxHeaderV2 {
+			return 0, fmt.Errorf("a PROXY v2 header of %d bytes, at most %d", n, maxHeaderV2)
+		}
+		return 16 + n, nil
+	case strings.HasPrefix(signatureV1, string(b)), strings.HasPrefix(signatureV2, string(b)):
+		return 0, nil
+	}
+	return 0, errNotProxyHeader
+}
