@@ -1,0 +1,41 @@
+package served
+
+import "time"
+
+// Obstacles and reasons for fallbacks, in addition to those of package takeover. They are part of the API and the metrics.
+const (
+	NotMQTT     = "not_mqtt"         // mqedge does not read MQTT on this connection.
+	NotEnabled  = "not_enabled"      // The upstream does not move clients live.
+	NotKept     = "connect_not_kept" // The client connected while its upstream did not move clients live.
+	Unsupported = "unsupported"      // The operating system or the cipher suite does not allow it.
+	Busy        = "busy"             // The connection is being set up, moved, closed or passed to another process.
+	NoEndpoint  = "no_endpoint"      // No other endpoint is available.
+	LocalLimit  = "local_limit"      // This process is short of memory or open files.
+)
+
+// MoveOutcome is what became of a client in [Conn].Move.
+type MoveOutcome uint8
+
+// The outcomes of a live move.
+const (
+	Stayed MoveOutcome = iota // The old endpoint still serves the client.
+	Moved                     // Another endpoint serves it.
+	Ended                     // Its connection has ended.
+)
+
+// MoveResult is the result of [Conn].Move.
+type MoveResult struct {
+	Outcome  MoveOutcome
+	Reason   string        // Why the client did not move; empty if it did.
+	Endpoint string        // The address of the new endpoint, if the client moved.
+	Pause    time.Duration // How long the client's packets were held.
+}
+
+// Immovable has the methods Obstacle and Move of a [Conn] that is not an MQTT connection.
+type Immovable struct{}
+
+// Obstacle returns [NotMQTT].
+func (Immovable) Obstacle() string { return NotMQTT }
+
+// Move reports that the connection stays.
+func (Immovable) Move(_ string, done func(MoveResult)) { done(MoveResult{Reason: NotMQTT}) }

@@ -1,0 +1,72 @@
+// Package served describes the connections of a listener to the code that decides which of them have to move.
+//
+// Selecting a connection and ending it are separate steps: a [Conn] can be examined, kept for later, and closed when its turn has come.
+package served
+
+import "time"
+
+// Conn is a client's connection, or one endless response on an HTTP connection. It stays valid after the connection has ended, and its methods
+// may be called from any goroutine.
+type Conn interface {
+	// Info describes the connection as it is now. It does not allocate, because it is called for a million connections at a time.
+	Info() Info
+	// Destination returns the upstream that the client would reach if it connected again now, and whether a share takes part in that decision,
+	// or did when the client connected or at an earlier call. The upstream is empty if the client would be refused, if its listener has been
+	// removed, or if Info has no upstream.
+	Destination() (upstream string, byShare bool)
+	// Misplaced reports whether the client might reach another endpoint of its upstream if it connected again now. It is false if its hash key
+	// belongs to the endpoint that it has.
+	Misplaced() bool
+	// Revoked reports whether the listener's CRLs name the client's certificate or a CA above it. It is false if the certificate is not known.
+	Revoked() bool
+	// Close ends the connection at the next packet boundary, with one of the reasons of package reason. An unfinished exchange may take the given
+	// time. A revoked client is closed at once. Close does not wait.
+	Close(reason string, within time.Duration)
+	// Obstacle returns why the client cannot move to another endpoint without reconnecting, or "" if it can. If its upstream does not move clients
+	// live, the result is what it would otherwise be, as far as that is known.
+	Obstacle() string
+	// Move tries to give the client another endpoint of its upstream while it stays connected. It does not wait, and calls done once, possibly
+	// before it returns. done must not block. If the attempt costs the client its connection, the access log has the given reason.
+	Move(reason string, done func(MoveResult))
+}
+
+// State is the stage of a connection's life.
+type State uint8
+
+// The states, in the order in which a connection has them.
+const (
+	Connecting State = iota // It has no endpoint yet.
+	Open
+	Closing // Close was called, or the connection has ended.
+)
+
+// Info describes a connection.
+type Info struct {
+	State    State
+	Listener string
+	Since    time.Time // When the connection was accepted.
+
+	// Upstream and Endpoint, an address, are empty while the connection is being set up, and if each of its requests or calls has its own.
+	Upstream, Endpoint string
+	// Calls is set for gRPC connections, which a process that stops keeps until all others have ended.
+	Calls bool
+	// Opaque is set if mqedge does not read what the connection carries, and so cannot know whether it has an MQTT session.
+	Opaque bool
+
+	ClientID string // Empty without MQTT, and before CONNECT.
+	Assigned bool   // The endpoint chose the client id.
+	// Persistent is set if the client chose its id and its MQTT session outlives the connection.
+	Persistent bool
+	// Key recognises the client when it connects again. It is a hash of the client id that it chose, or else of its IP address. All edges compute
+	// the same key.
+	Key uint64
+}
+
+// Arrival is the outcome of a client's attempt to reach an upstream.
+type Arrival struct {
+	Key        uint64 // As in [Info].
+	Persistent bool   // As in [Info].
+	At         time.Time
+	Upstream   string
+	Endpoint   string // The address of the endpoint that accepted the client. It is empty if the client was refused.
+}
