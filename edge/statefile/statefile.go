@@ -1,0 +1,185 @@
+// Package statefile keeps the store of records in a file, so that commands such as drain survive a restart. The file holds the store's
+// snapshot without secrets.
+package statefile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+const (
+	writeInterval = 2 * time.Second // the minimum time between two writes in the background
+	// shortLived is the lifetime below which a changed record does not cause a write in the background. Health reports change all the time.
+	shortLived = time.Minute
+	// releaseTimeout is how long Save waits for the previous process to stop writing.
+	releaseTimeout = 10 * time.Second
+	maxSize        = 64 << 20
+	// unusableSuffix is added to the name of a file that could not be read, so that it is not overwritten.
+	unusableSuffix = ".unusable"
+)
+
+var (
+	// ErrNoFile means that no state file is configured, so a restart forgets the records.
+	ErrNoFile = errors.New("no state_file is configured")
+
+	errNotOwner = errors.New("another process writes it during an upgrade or a shutdown; repeat the command")
+)
+
+// Options are the settings of a File. All are required.
+type Options struct {
+	Path  string
+	Store *records.Store
+	// Released is closed when no previous process writes the file.
+	Released <-chan struct{}
+	Log      *slog.Logger
+}
+
+// File is the state file. It is safe for concurrent use.
+type File struct {
+	o Options
+
+	mu       sync.Mutex // held during a write
+	current  bool       // The file holds the store's records as of revision.
+	revision uint64
+	unusable bool // The file could not be read, and has not been moved aside yet.
+	stopped  bool
+}
+
+// New returns a file that has been neither read nor written.
+func New(o Options) *File { return &File{o: o} }
+
+// Load merges the file into the store. A missing file is normal. Any other problem is logged, and the file is renamed before the first
+// write: an edge that serves without its drains is better than one that does not start.
+func (f *File) Load() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	data, err := read(f.o.Path)
+	if err == nil {
+		err = f.o.Store.Restore(data, time.Now())
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		f.unusable = true
+		f.o.Log.Error("state file cannot be restored; check `mqedge status` and repeat the commands that are missing",
+			"file", f.o.Path, "kept_as", f.o.Path+unusableSuffix, "error", err)
+	}
+}
+
+func read(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if info.Size() > maxSize {
+		return nil, fmt.Errorf("its %d bytes exceed the maximum of %d", info.Size(), maxSize)
+	}
+	return os.ReadFile(path)
+}
+
+// Save returns when the file holds all changes that were made before the call. After an error the previous file is unchanged, and Run
+// keeps trying. A nil File returns [ErrNoFile].
+func (f *File) Save() error {
+	if f == nil {
+		return ErrNoFile
+	}
+	err := errNotOwner
+	select {
+	case <-f.o.Released:
+		err = f.write(0)
+	case <-time.After(releaseTimeout):
+	}
+	if err != nil {
+		return fmt.Errorf("cannot write the state file %s: %w", f.o.Path, err)
+	}
+	return nil
+}
+
+// Run writes the file at once, after changes, and a last time when ctx ends. After that the file may belong to another process, and Save
+// fails.
+func (f *File) Run(ctx context.Context) {
+	defer f.stop()
+	changed, unsubscribe := f.o.Store.Subscribe()
+	defer unsubscribe()
+	select {
+	case <-f.o.Released:
+	case <-ctx.Done():
+		return
+	}
+	var failure error
+	for ctx.Err() == nil {
+		failure = f.report(f.write(shortLived), failure)
+		select {
+		case <-time.After(writeInterval):
+		case <-ctx.Done():
+		}
+		if failure == nil {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// stop writes what is still missing, unless the previous process never released the file.
+func (f *File) stop() {
+	select {
+	case <-f.o.Released:
+		f.report(f.write(0), nil)
+	default:
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.stopped = true
+}
+
+// report logs the result of a write if it differs from the previous one, and returns it.
+func (f *File) report(err, previous error) error {
+	switch {
+	case err != nil && (previous == nil || err.Error() != previous.Error()):
+		f.o.Log.Error("state file cannot be written; a restart will forget commands such as drain", "file", f.o.Path, "error", err)
+	case err == nil && previous != nil:
+		f.o.Log.Info("state file can be written again", "file", f.o.Path)
+	}
+	return err
+}
+
+// write replaces the file, unless no record has changed that belongs in it and is remembered for longer than minLifetime.
+func (f *File) write(minLifetime time.Duration) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.stopped {
+		return errNotOwner
+	}
+	now := time.Now()
+	changed, revision := f.o.Store.Since(f.revision, now)
+	matters := func(r records.Record) bool { return !r.Secret && r.Remembered.Sub(now) > minLifetime }
+	if f.current && !slices.ContainsFunc(changed, matters) {
+		return nil
+	}
+	f.current = false
+	if f.unusable {
+		if err := os.Rename(f.o.Path, f.o.Path+unusableSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return withRemedy(err)
+		}
+		f.unusable = false
+	}
+	if err := atomicfile.Write(f.o.Path, f.o.Store.Snapshot(now, false)); err != nil {
+		return withRemedy(err)
+	}
+	f.current, f.revision = true, revision
+	return nil
+}
+
+func withRemedy(err error) error {
+	return fmt.Errorf("%w; mqedge's user needs a writable directory with free space there, or set state_file", err)
+}
