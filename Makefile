@@ -11,7 +11,7 @@ SOURCE_DATE_EPOCH ?= $(shell test -e .git && git log -1 --format=%ct)
 
 # What takes longer than a few seconds, and so is left to `make test`: packages that wait for real time-outs, and tests that start other programs.
 SLOW_PACKAGES = /(balancer/probe|bench.*|cmd/mqedge|demo|discovery/gossip|e2e|exhook|proxy|proxy/relay)$$
-SLOW_TESTS    = TestTheDashboard|TestEveryCommandOfTheDocsRuns
+SLOW_TESTS    = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestSimulated
 
 .PHONY: build install demo unit test race lint check check-deploy fuzz bench image release check-release test-release tools release-tools clean
 

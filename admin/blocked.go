@@ -8,19 +8,15 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/cluster"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
 // Block keeps an MQTT client out until a time. A list of them is the answer of /api/v1/blocked.
-type Block = cluster.Block
+type Block = intent.Ban
 
 // Blocking is what a new block has done.
-type Blocking struct {
-	Block    Block  `json:"block"`
-	On       string `json:"on,omitempty"` // which edges; "" if there is only one
-	Kicked   int    `json:"kicked"`       // connections that were closed on this edge
-	Assigned int    `json:"assigned"`     // those of them whose client id came from the endpoint, and may be another one the next time
-}
+type Blocking = maintenance.Banning
 
 func (s *Server) block(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
@@ -39,13 +35,12 @@ func (s *Server) block(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusConflict, err.Error())
 		return
 	}
-	result.On = s.o.Control.DrainsOn(local)
 	answer(w, http.StatusOK, result)
 }
 
 func (s *Server) unblock(w http.ResponseWriter, r *http.Request) {
 	switch err := s.o.Control.Unblock(r.URL.Query().Get("client_id")); {
-	case errors.Is(err, cluster.ErrNotBlocked):
+	case errors.Is(err, intent.ErrNotBanned):
 		fail(w, http.StatusNotFound, err.Error())
 	case err != nil:
 		fail(w, http.StatusConflict, err.Error())

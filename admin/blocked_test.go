@@ -12,7 +12,7 @@ func TestClientsAreBlockedListedAndLetInAgain(t *testing.T) {
 	ctx := context.Background()
 	const id = "a/&\xff\n"
 	got, err := c.Block(ctx, id, time.Hour, true)
-	if want := (Blocking{Block: Block{ClientID: id, Until: noon.Add(time.Hour), Local: true}, On: "this edge alone", Kicked: 1}); err != nil || !reflect.DeepEqual(got, want) {
+	if want := (Blocking{Outcome: outcome(true), Ban: Block{ClientID: id, Until: noon.Add(time.Hour), Local: true}, Kicked: 1}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	if _, err := c.Block(ctx, "", time.Hour, false); err == nil || err.Error() != "the client id is empty" {

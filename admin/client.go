@@ -25,6 +25,9 @@ const (
 	maxAnswer     = 64 << 20
 )
 
+// ErrUnknownPath means that the server does not have a path of the API, because it is older than the client.
+var ErrUnknownPath = errors.New("it is too old for this request")
+
 // Client sends requests to the admin address of a running mqedge.
 type Client struct {
 	// Token is sent with changing calls when it is not empty.
@@ -63,7 +66,7 @@ func (c *Client) Connections(ctx context.Context, f ConnectionFilter) (Connectio
 	q := make(url.Values)
 	for key, value := range map[string]string{
 		"client_id": f.ClientID, "client_id_prefix": f.ClientIDPrefix, "listener": f.Listener, "upstream": f.Upstream, "endpoint": f.Endpoint,
-		"protocol": f.Protocol, "tls_version": f.TLSVersion, "tls_cipher": f.TLSCipher, "mqtt_version": f.Version,
+		"protocol": f.Protocol, "tls_version": f.TLSVersion, "tls_cipher": f.TLSCipher, "mqtt_version": f.Version, "identity": f.Identity,
 	} {
 		if value != "" {
 			q.Set(key, value)
@@ -168,6 +171,9 @@ func (c *Client) refusal(got response, method, path string) error {
 	}
 	if json.Unmarshal(got.body, &said) != nil || said.Error == "" {
 		return c.unexpected(got.status, method, path)
+	}
+	if got.status == http.StatusNotFound && strings.HasPrefix(said.Error, unknownPath) {
+		return fmt.Errorf("the mqedge at %s responds, but %w", c.addr, ErrUnknownPath)
 	}
 	return errors.New(PrintableLines(append([]string{said.Error}, said.Problems...)...))
 }

@@ -27,6 +27,7 @@ const (
 type ConnectionFilter struct {
 	ClientID       string
 	ClientIDPrefix string // what the client id begins with
+	Identity       string // in the client's certificate
 	Listener       string
 	Upstream       string
 	Endpoint       string
@@ -48,7 +49,7 @@ func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
 	filter := ConnectionFilter{
 		ClientID: q.Get("client_id"), ClientIDPrefix: q.Get("client_id_prefix"), Listener: q.Get("listener"), Upstream: q.Get("upstream"), Endpoint: q.Get("endpoint"),
 		Protocol: q.Get("protocol"), TLSVersion: q.Get("tls_version"), TLSCipher: strings.ToUpper(q.Get("tls_cipher")), Version: q.Get("mqtt_version"),
-		Limit: defaultConnections,
+		Identity: q.Get("identity"), Limit: defaultConnections,
 	}
 	if wrong := filter.wrong(); wrong != "" {
 		fail(w, http.StatusBadRequest, wrong)

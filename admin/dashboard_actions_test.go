@@ -12,7 +12,25 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/maintenance"
 )
+
+func maintained(t *testing.T, b *browser) {
+	s := admintest.UnderMaintenance()
+	s.Now.Certificates, s.Now.Members, s.Now.Upstreams = nil, nil, slices.Delete(s.Now.Upstreams, 1, 2) // The list of problems has only eight places.
+	s.Now.Drains.Live = []maintenance.LiveMoves{{Upstream: "emqx", Moved: 8120, Fallbacks: map[string]int{"topic_aliases": 30}, PauseP99: 0.035}}
+	p, _ := watch(t, b, s)
+	p.says("30 topic_aliases")
+	p.says("35 ms")
+	p.says("node2 (10.0.0.12:1883) of emqx is absent")
+	p.says("2 of 6 endpoints in use")
+	p.says("removed from the configuration")
+	p.says("the move from emqx 10.0.0.14:1883 is paused")
+	p.says("Clients being moved")
+	p.says("the drain applies again if it returns")
+	p.press("Enable 10.0.0.19:1883 of emqx")
+	p.says("Enable node9")
+}
 
 func drains(t *testing.T, b *browser) {
 	s := admintest.Busy()

@@ -46,7 +46,10 @@ func handlesClients(t *testing.T, b *browser) {
 }
 
 func explainsRefusals(t *testing.T, b *browser) {
-	p, _ := watch(t, b, admintest.Busy())
+	s := admintest.Busy()
+	s.NotServed[0].Username = "<i>\u202eadmin"
+	p, _ := watch(t, b, s)
+	p.says(`user <i>\u{202e}admin`)
 	for _, text := range []string{"203.0.113.7 ×91", "certificate expired on", "Remedy: renew it", "server name mqtt.example.com", `\x1b[31m\xff at 2001:db8::77`} {
 		p.says(text)
 	}

@@ -25,6 +25,7 @@ func TestTheDashboard(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *browser){
 		"shows all there is and asks nobody else":                    showsAll,
 		"shows an endpoint that goes down, and why":                  showsChanges,
+		"shows moves, and endpoints that are absent or gone":         maintained,
 		"drains and enables after asking":                            drains,
 		"says what is wrong with a file that cannot be loaded":       reloads,
 		"finds, disconnects and keeps out a client":                  handlesClients,

@@ -2,32 +2,104 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
-func (s *Server) drain(w http.ResponseWriter, r *http.Request) {
-	how, err := parseDrain(r.URL.Query())
-	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
-		return
-	}
-	s.change(w, r, true, how.Local, func(upstream, endpoint string) error { return s.o.Control.Drain(upstream, endpoint, how) })
+// Change is the response to a drain, to its preview, and to its end. It has either Host, or Upstream and Endpoint.
+type Change struct {
+	intent.Target      // With the address of an endpoint, even if the request had its name.
+	Draining      bool `json:"draining"` // It is false in a preview.
+	maintenance.Change
 }
 
-func (s *Server) enable(w http.ResponseWriter, r *http.Request) {
+// Upstreams returns the names of the endpoints' upstreams.
+func (c Change) Upstreams() (names []string) {
+	for _, e := range c.Endpoints {
+		names = append(names, e.Upstream)
+	}
+	return names
+}
+
+func (s *Server) drain(w http.ResponseWriter, r *http.Request) {
+	changeTarget(w, r, true, s.o.Control.Drain)
+}
+
+func (s *Server) previewDrain(w http.ResponseWriter, r *http.Request) {
+	changeTarget(w, r, false, func(t intent.Target, how Drain) (maintenance.Change, error) {
+		return s.o.Control.PreviewDrain(t, how.Local)
+	})
+}
+
+func (s *Server) forecastDrain(w http.ResponseWriter, r *http.Request) {
 	local, err := parseFlag(r.URL.Query(), "local")
 	if err != nil {
 		fail(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	s.change(w, r, false, local, func(upstream, endpoint string) error { return s.o.Control.Enable(upstream, endpoint, local) })
+	f, err := s.o.Control.ForecastDrain(r.Context(), targetOf(r), local)
+	if err != nil {
+		failTarget(w, err)
+		return
+	}
+	answer(w, http.StatusOK, f)
+}
+
+func (s *Server) enable(w http.ResponseWriter, r *http.Request) {
+	changeTarget(w, r, false, func(t intent.Target, how Drain) (maintenance.Change, error) {
+		return s.o.Control.Enable(t, how.Local)
+	})
+}
+
+// changeTarget runs a command for the host or the endpoint that the request names.
+func changeTarget(w http.ResponseWriter, r *http.Request, draining bool, do func(intent.Target, Drain) (maintenance.Change, error)) {
+	how, err := parseDrain(r.URL.Query())
+	if err != nil {
+		fail(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	t := targetOf(r)
+	change, err := do(t, how)
+	if err != nil {
+		failTarget(w, err)
+		return
+	}
+	if t.Host == "" && len(change.Endpoints) > 0 {
+		// A renamed upstream can have the endpoint under both names. The one of the request takes precedence.
+		at := max(slices.IndexFunc(change.Endpoints, func(e maintenance.Endpoint) bool { return e.Upstream == t.Upstream }), 0)
+		t.Upstream, t.Endpoint = change.Endpoints[at].Upstream, change.Endpoints[at].Endpoint
+	}
+	change.Endpoints = orEmpty(change.Endpoints)
+	answer(w, http.StatusOK, Change{t, draining, change})
+}
+
+func targetOf(r *http.Request) intent.Target {
+	return intent.Target{Host: r.PathValue("host"), Upstream: r.PathValue("upstream"), Endpoint: r.PathValue("endpoint")}
+}
+
+// failTarget responds with the error of a command for a host or an endpoint.
+func failTarget(w http.ResponseWriter, err error) {
+	status := http.StatusConflict
+	if _, missing := errors.AsType[intent.NotFoundError](err); missing {
+		status = http.StatusNotFound
+	}
+	fail(w, status, err.Error())
+}
+
+func (s *Server) drainProgress(w http.ResponseWriter, r *http.Request) {
+	p, err := s.o.Control.DrainProgress(r.PathValue("command"))
+	if err != nil {
+		fail(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	answer(w, http.StatusOK, p)
 }
 
 // parseDrain reads the parameters over, keep and local.
@@ -45,167 +117,47 @@ func parseDrain(q url.Values) (how Drain, err error) {
 	return how, err
 }
 
-// change drains or enables the endpoint that the request names.
-func (s *Server) change(w http.ResponseWriter, r *http.Request, draining, local bool, do func(upstream, endpoint string) error) {
-	upstream, endpoint := r.PathValue("upstream"), r.PathValue("endpoint")
-	address, missing := addressOf(s.o.Source.Upstreams(), upstream, endpoint)
-	if missing != "" && draining { // a drained one may be enabled while it is absent
-		fail(w, http.StatusNotFound, missing)
-		return
-	}
-	if err := do(upstream, address); err != nil {
-		if missing != "" {
-			fail(w, http.StatusNotFound, missing)
-			return
-		}
-		fail(w, http.StatusConflict, err.Error())
-		return
-	}
-	result := map[string]any{"upstream": upstream, "endpoint": address, "draining": draining}
-	if on := s.o.Control.DrainsOn(local); on != "" {
-		result["on"] = on
-	}
-	answer(w, http.StatusOK, result)
+// Drain stops new connections to an endpoint or a host, and begins to move its clients to others.
+func (c *Client) Drain(ctx context.Context, t intent.Target, how Drain) (Change, error) {
+	return c.change(ctx, http.MethodPost, t, "/drain"+drainQuery(how))
 }
 
-// addressOf returns the address of an endpoint that is given by its address or its name. If there is none, or several have the name, missing says so, and the
-// address is the given text.
-func addressOf(upstreams []Upstream, upstream, endpoint string) (address, missing string) {
-	i := slices.IndexFunc(upstreams, func(u Upstream) bool { return u.Name == upstream })
-	if i < 0 {
-		var names []string
-		for _, u := range upstreams {
-			names = append(names, u.Name)
-		}
-		return endpoint, fmt.Sprintf("there is no upstream %.80q: there are %s", upstream, known(names))
-	}
-	var all, named []string
-	for _, e := range upstreams[i].Endpoints {
-		if e.Address == endpoint {
-			return endpoint, ""
-		}
-		all = append(all, e.Label())
-		if e.Name == endpoint && endpoint != "" {
-			named = append(named, e.Address)
-		}
-	}
-	switch len(named) {
-	case 0:
-		return endpoint, fmt.Sprintf("upstream %s has no endpoint %.80q: there are %s", upstream, endpoint, known(all))
-	case 1:
-		return named[0], ""
-	}
-	return endpoint, fmt.Sprintf("%d endpoints of upstream %s have the name %.80q: write an address, %s, or `--host %s` for all", len(named), upstream, endpoint,
-		strings.Join(named, " or "), endpoint)
+// PreviewDrain returns what Drain would change. It has its own path, because an older server would ignore a parameter and drain the target. The error
+// is [ErrUnknownPath] for such a server.
+func (c *Client) PreviewDrain(ctx context.Context, t intent.Target, local bool) (Change, error) {
+	return c.change(ctx, http.MethodGet, t, "/drain/preview"+drainQuery(Drain{Local: local}))
 }
 
-// Label returns the name and the address.
-func (e *Endpoint) Label() string { return strings.TrimSpace(e.Name + " " + e.Address) }
-
-// HostDrain is what a drain of a host, or its end, has changed.
-type HostDrain struct {
-	Host      string         `json:"host"`
-	Draining  bool           `json:"draining"`
-	On        string         `json:"on,omitempty"` // which edges; "" if there is only one
-	Endpoints []HostEndpoint `json:"endpoints"`
+// ForecastDrain returns how the clients would leave in a drain. The error is [ErrUnknownPath] for a server that is too old to tell.
+func (c *Client) ForecastDrain(ctx context.Context, t intent.Target, local bool) (f maintenance.Forecast, err error) {
+	err = c.call(ctx, http.MethodGet, pathOf(t)+"/drain/forecast"+drainQuery(Drain{Local: local}), &f)
+	return f, err
 }
 
-// HostEndpoint is an endpoint on a host.
-type HostEndpoint struct {
-	Upstream string `json:"upstream"`
-	Endpoint string `json:"endpoint"` // its address
-	Name     string `json:"name,omitempty"`
+// Enable puts an endpoint or a host back into use.
+func (c *Client) Enable(ctx context.Context, t intent.Target, local bool) (Change, error) {
+	return c.change(ctx, http.MethodPost, t, "/enable"+drainQuery(Drain{Local: local}))
 }
 
-func (s *Server) drainHost(w http.ResponseWriter, r *http.Request) {
-	how, err := parseDrain(r.URL.Query())
-	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
-		return
+func pathOf(t intent.Target) string {
+	path := "/endpoints/" + url.PathEscape(t.Endpoint)
+	switch {
+	case t.Host != "":
+		path = "/hosts/" + url.PathEscape(t.Host)
+	case t.Upstream != "":
+		path = "/upstreams/" + url.PathEscape(t.Upstream) + path
 	}
-	s.changeHost(w, HostDrain{Host: r.PathValue("host"), Draining: true, On: s.o.Control.DrainsOn(how.Local)}, func(e HostEndpoint) error {
-		return s.o.Control.Drain(e.Upstream, e.Endpoint, how)
-	})
+	return "/api/v1" + path
 }
 
-func (s *Server) enableHost(w http.ResponseWriter, r *http.Request) {
-	local, err := parseFlag(r.URL.Query(), "local")
-	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
-		return
+func (c *Client) change(ctx context.Context, method string, t intent.Target, action string) (result Change, err error) {
+	err = c.call(ctx, method, pathOf(t)+action, &result)
+	switch {
+	case errors.Is(err, ErrUnknownPath) && t.Host == "" && t.Upstream == "":
+		return result, fmt.Errorf("%w: write the upstream before the endpoint", err)
+	case err == nil && result.Endpoints == nil: // Older servers have this list only for a host.
+		result.Endpoints = []maintenance.Endpoint{{Upstream: result.Upstream, Endpoint: result.Endpoint}}
 	}
-	s.changeHost(w, HostDrain{Host: r.PathValue("host"), On: s.o.Control.DrainsOn(local)}, func(e HostEndpoint) error {
-		return s.o.Control.Enable(e.Upstream, e.Endpoint, local)
-	})
-}
-
-// changeHost drains or enables all endpoints of a host.
-func (s *Server) changeHost(w http.ResponseWriter, result HostDrain, do func(HostEndpoint) error) {
-	var hosts []string
-	result.Endpoints, hosts = s.onHost(result.Host)
-	if len(result.Endpoints) == 0 {
-		fail(w, http.StatusNotFound, fmt.Sprintf("no endpoint is on host %.80q: there are %s", result.Host, known(hosts)))
-		return
-	}
-	for i, e := range result.Endpoints {
-		if err := do(e); err != nil {
-			fail(w, http.StatusConflict, fmt.Sprintf("%s of upstream %s: %v; %d of %d endpoints of the host are done", e.Endpoint, e.Upstream, err, i, len(result.Endpoints)))
-			return
-		}
-	}
-	answer(w, http.StatusOK, result)
-}
-
-// onHost returns the endpoints whose host or name this is, with those that are drained and absent, and all hosts.
-func (s *Server) onHost(host string) (found []HostEndpoint, hosts []string) {
-	add := func(upstream, address, name string) {
-		e := HostEndpoint{upstream, address, name}
-		if own := address[:max(strings.LastIndexByte(address, ':'), 0)]; !slices.Contains(hosts, own) {
-			hosts = append(hosts, own)
-		}
-		if host != "" && (balancer.IsOnHost(address, host) || name == host) && !slices.Contains(found, e) {
-			found = append(found, e)
-		}
-	}
-	for _, u := range s.o.Source.Upstreams() {
-		for _, e := range u.Endpoints {
-			add(u.Name, e.Address, e.Name)
-		}
-	}
-	for _, d := range s.o.Source.Drains().Drained {
-		add(d.Upstream, d.Endpoint, d.Name)
-	}
-	return found, hosts
-}
-
-// Drain stops new connections to an endpoint and begins to move its clients to others. On names the edges that drain it, or is "" if
-// there is only one.
-func (c *Client) Drain(ctx context.Context, upstream, endpoint string, how Drain) (on string, err error) {
-	return c.changeEndpoint(ctx, endpointPath(upstream, endpoint, "drain")+how.query())
-}
-
-// Enable puts an endpoint back into use. On is as for Drain.
-func (c *Client) Enable(ctx context.Context, upstream, endpoint string, local bool) (on string, err error) {
-	return c.changeEndpoint(ctx, endpointPath(upstream, endpoint, "enable")+Drain{Local: local}.query())
-}
-
-func (c *Client) changeEndpoint(ctx context.Context, path string) (on string, err error) {
-	var said struct {
-		On string `json:"on"`
-	}
-	err = c.call(ctx, http.MethodPost, path, &said)
-	return said.On, err
-}
-
-// DrainHost is Drain for all endpoints of a host, in all upstreams.
-func (c *Client) DrainHost(ctx context.Context, host string, how Drain) (result HostDrain, err error) {
-	err = c.call(ctx, http.MethodPost, "/api/v1/hosts/"+url.PathEscape(host)+"/drain"+how.query(), &result)
-	return result, err
-}
-
-// EnableHost is Enable for all endpoints of a host.
-func (c *Client) EnableHost(ctx context.Context, host string, local bool) (result HostDrain, err error) {
-	err = c.call(ctx, http.MethodPost, "/api/v1/hosts/"+url.PathEscape(host)+"/enable"+Drain{Local: local}.query(), &result)
 	return result, err
 }
 
@@ -215,8 +167,72 @@ func (c *Client) Drains(ctx context.Context) (d Drains, err error) {
 	return d, err
 }
 
-// query returns the parameters of a request, with the question mark.
-func (d Drain) query() string {
+// DrainWatch requests the progress of one drain.
+type DrainWatch struct {
+	client *Client
+	drain  Change
+}
+
+// Watch returns a watch for the result of [Client.Drain].
+func (c *Client) Watch(drain Change) *DrainWatch { return &DrainWatch{c, drain} }
+
+// Progress returns how far all edges are. If the server is too old to report, all edges have the state [maintenance.TooOld]. That lasts even if it is
+// upgraded again, because nobody has counted the clients that it has moved in the meantime.
+func (w *DrainWatch) Progress(ctx context.Context) (p maintenance.Progress, err error) {
+	if w.drain.Command != "" {
+		if err := w.client.call(ctx, http.MethodGet, "/api/v1/drains/"+url.PathEscape(w.drain.Command), &p); !errors.Is(err, ErrUnknownPath) {
+			w.awaitStranded(p.Edges)
+			return p, err
+		}
+		w.drain.Command = ""
+	}
+	d, err := w.client.Drains(ctx)
+	if err != nil {
+		return p, err
+	}
+	return progressOf(d, w.drain.Endpoints), nil
+}
+
+// awaitStranded counts stranded clients as away, unless the operator was warned that this drain leaves no endpoint. Otherwise a later drain of the last
+// endpoint would make this one succeed while the sessions are still on the node.
+func (w *DrainWatch) awaitStranded(edges []maintenance.EdgeProgress) {
+	if len(w.drain.Emptied) > 0 {
+		return
+	}
+	for i, e := range edges {
+		edges[i].Away, edges[i].Stranded = e.Away+e.Stranded, 0
+	}
+}
+
+// progressOf derives the progress of a drain from the connections of its endpoints, which is all that an older server knows.
+func progressOf(d Drains, endpoints []maintenance.Endpoint) maintenance.Progress {
+	p := maintenance.Progress{Alone: len(d.Edges) == 0}
+	hosts := d.Edges
+	if p.Alone {
+		hosts = []string{""}
+	}
+	for _, host := range hosts {
+		p.Edges = append(p.Edges, maintenance.EdgeProgress{Edge: host, Report: maintenance.Report{State: maintenance.TooOld}})
+	}
+	drained := 0
+	for _, one := range d.Drained {
+		if !slices.ContainsFunc(endpoints, func(e maintenance.Endpoint) bool { return e.Upstream == one.Upstream && e.Endpoint == one.Endpoint }) {
+			continue
+		}
+		drained++
+		p.Edges[0].Connections += int(one.Connections)
+		for _, load := range one.Elsewhere {
+			p.Edges[max(slices.Index(hosts, load.Edge), 0)].Connections += load.Connections
+		}
+	}
+	if drained == 0 {
+		p.Edges[0].State = maintenance.Enabled
+	}
+	return p
+}
+
+// drainQuery returns the parameters of a request, with the question mark.
+func drainQuery(d Drain) string {
 	q := url.Values{}
 	if d.Over != nil {
 		q.Set("over", d.Over.String())
@@ -231,62 +247,4 @@ func (d Drain) query() string {
 		return ""
 	}
 	return "?" + q.Encode()
-}
-
-func endpointPath(upstream, endpoint, action string) string {
-	return "/api/v1/upstreams/" + url.PathEscape(upstream) + "/endpoints/" + url.PathEscape(endpoint) + "/" + action
-}
-
-// Has reports whether a drained endpoint is one of the host's.
-func (h HostDrain) Has(d DrainedEndpoint) bool {
-	return slices.ContainsFunc(h.Endpoints, func(e HostEndpoint) bool { return e.Upstream == d.Upstream && e.Endpoint == d.Endpoint })
-}
-
-// Upstreams returns the names of the endpoints' upstreams.
-func (h HostDrain) Upstreams() (names []string) {
-	for _, e := range h.Endpoints {
-		names = append(names, e.Upstream)
-	}
-	return names
-}
-
-// Left is how many connections some drained endpoints have.
-type Left struct {
-	Endpoints int
-	Here      int // connections of the edge that answers
-	Others    int // other edges that share drains
-	Reported  int // those of them that have said how many connections they have
-	Elsewhere int // connections of these
-}
-
-// LeftAt adds up the connections of the chosen endpoints.
-func LeftAt(d Drains, chosen func(DrainedEndpoint) bool) Left {
-	l := Left{Others: max(len(d.Edges)-1, 0)}
-	l.Reported = l.Others
-	for _, one := range d.Drained {
-		if !chosen(one) {
-			continue
-		}
-		l.Endpoints++
-		l.Here += int(one.Connections)
-		l.Reported = min(l.Reported, len(one.Elsewhere))
-		for _, e := range one.Elsewhere {
-			l.Elsewhere += e.Connections
-		}
-	}
-	return l
-}
-
-// String says which edges are known to be empty, once Here and Elsewhere are 0.
-func (l Left) String() string {
-	const here = "no connection is left on this edge"
-	switch {
-	case l.Others == 0:
-		return here
-	case l.Reported == 0:
-		return here + "; the others have not said how many they have"
-	case l.Reported < l.Others:
-		return fmt.Sprintf("%s, nor on %d of %d others; the rest has not said how many it has", here, l.Reported, l.Others)
-	}
-	return here + ", nor on the others"
 }

@@ -1,56 +1,169 @@
 package admin
 
 import (
-	"context"
+	"errors"
+	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/cluster"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
-func TestAHostIsDrainedAndEnabledInAllUpstreams(t *testing.T) {
-	p := &process{}
+func TestTargetsAndOptionsOfDrainsReachTheProcess(t *testing.T) {
+	p, over := &process{}, 90*time.Second
 	c := NewClient(serve(t, p, loopback, ""))
-	ctx := context.Background()
-	got, err := c.DrainHost(ctx, "::1", Drain{Keep: true})
-	if want := (HostDrain{"::1", true, "all edges", []HostEndpoint{{"emqx", "[::1]:1883", "node2"}}}); err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, %v", got, err)
-	}
-	for _, host := range []string{"node2", "10.0.0.9"} { // by name; drained and absent
-		if _, err := c.EnableHost(ctx, host, true); err != nil {
+	for _, target := range []intent.Target{{Host: "::1"}, {Upstream: "a/b c", Endpoint: "[::1]:1883"}, {Endpoint: "node2"}} {
+		if _, err := c.Drain(t.Context(), target, Drain{Over: &over, Keep: true, Local: true}); err != nil {
+			t.Error(err)
+		}
+		if _, err := c.Enable(t.Context(), target, false); err != nil {
 			t.Error(err)
 		}
 	}
-	if want := []string{"drain keep emqx [::1]:1883", "enable local emqx [::1]:1883", "enable local emqx 10.0.0.9:1883"}; !reflect.DeepEqual(p.drained, want) {
+	want := []string{
+		"drain over 1m30s keep local host ::1", "enable host ::1",
+		"drain over 1m30s keep local a/b c [::1]:1883", "enable a/b c [::1]:1883",
+		"drain over 1m30s keep local  node2", "enable  node2",
+	}
+	if !reflect.DeepEqual(p.drained, want) {
 		t.Errorf("got %q", p.drained)
 	}
-	if _, err := c.DrainHost(ctx, "10.0.0.2", Drain{}); err == nil || err.Error() != `no endpoint is on host "10.0.0.2": there are 10.0.0.1, [::1], 10.0.0.9` {
+}
+
+func TestResponsesToDrainsKeepTheirFields(t *testing.T) {
+	const (
+		endpoint  = `{"upstream":"emqx","endpoint":"[::1]:1883",`
+		endpoints = `"endpoints":[{"upstream":"emqx","endpoint":"[::1]:1883","name":"node2"}]`
+		drained   = `"draining":true,"on":"all edges","unsaved":"no state file",` + endpoints + `,"command":"drain-1","emptied":["emqx"]}`
+	)
+	addr := serve(t, &process{}, loopback, "")
+	for path, want := range map[string]string{
+		"upstreams/emqx/endpoints/[::1]:1883/drain": endpoint + drained,
+		"endpoints/node2/drain":                     endpoint + drained,
+		"hosts/node2/drain":                         `{"host":"node2",` + drained,
+		"endpoints/node2/enable?local=true":         endpoint + `"draining":false,"on":"this edge alone",` + endpoints + "}",
+	} {
+		if got := ask(t, http.MethodPost, addr, "/api/v1/"+path); strings.TrimSpace(got.body) != want {
+			t.Errorf("%s:\n got %s\nwant %s", path, got.body, want)
+		}
+	}
+}
+
+func TestBadRequestsAboutDrainsAreRefused(t *testing.T) {
+	p := &process{}
+	addr := serve(t, p, loopback, "")
+	for request, want := range map[string]int{
+		"POST endpoints/node2/drain?over=30":       http.StatusBadRequest,
+		"POST endpoints/node2/drain?over=-1s":      http.StatusBadRequest,
+		"POST endpoints/node2/drain?keep=yes":      http.StatusBadRequest,
+		"POST endpoints/node2/enable?local=1":      http.StatusBadRequest,
+		"GET drains/other":                         http.StatusBadRequest,
+		"POST upstreams/missing/endpoints/a/drain": http.StatusNotFound,
+		"POST hosts/missing/enable":                http.StatusNotFound,
+		"GET endpoints/missing/drain/preview":      http.StatusNotFound,
+	} {
+		method, path, _ := strings.Cut(request, " ")
+		if got := ask(t, method, addr, "/api/v1/"+path); got.status != want {
+			t.Errorf("%s: %d %s, want %d", request, got.status, got.body, want)
+		}
+	}
+	if len(p.drained) > 0 {
+		t.Errorf("the process was told to %q", p.drained)
+	}
+	if _, err := NewClient(addr).Drain(t.Context(), intent.Target{Endpoint: "missing"}, Drain{}); err == nil || err.Error() != "there is no missing" {
 		t.Errorf("got %v", err)
 	}
-	if d, err := c.Drains(ctx); err != nil || d.On != "all edges" || len(d.Drained) != 1 {
-		t.Errorf("got %+v, %v", d, err)
+}
+
+func TestAPreviewDrainsNothing(t *testing.T) {
+	p := &process{}
+	got, err := NewClient(serve(t, p, loopback, "")).PreviewDrain(t.Context(), intent.Target{Host: "node2"}, false)
+	if err != nil || got.Draining || !reflect.DeepEqual(got.Emptied, []string{"emqx"}) || len(p.drained) > 0 {
+		t.Errorf("got %+v, %v; the process was told to %q", got, err, p.drained)
+	}
+}
+
+func TestAWatchRequestsTheProgressOfItsCommand(t *testing.T) {
+	p := &process{}
+	c := NewClient(serve(t, p, loopback, ""))
+	change, err := c.Drain(t.Context(), intent.Target{Host: "node2"}, Drain{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want, _ := p.DrainProgress("drain-1")
+	if got, err := c.Watch(change).Progress(t.Context()); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestClientsThatAnotherDrainHasStrandedAreStillAwaited(t *testing.T) {
+	c := NewClient(serve(t, &process{}, loopback, ""))
+	p, err := c.Watch(Change{Change: maintenance.Change{Command: "drain-1"}}).Progress(t.Context())
+	if s := p.Sum(); err != nil || s.Away != 5 || s.Stranded != 0 {
+		t.Errorf("got %+v, %v", s, err)
+	}
+}
+
+// olderServer responds to drains as 155e789 does.
+func olderServer(t *testing.T) *Client {
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /api/v1/upstreams/emqx/endpoints/node2/drain", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"upstream":"emqx","endpoint":"b:1883","draining":true,"on":"all edges"}`)
+	})
+	mux.HandleFunc("GET /api/v1/drains", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"edges":["edge-1","edge-2"],"drained":[{"upstream":"emqx","endpoint":"a:1883","connections":100},
+			{"upstream":"emqx","endpoint":"b:1883","connections":2,"elsewhere":[{"edge":"edge-2","connections":3}]}]}`)
+	})
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		fail(w, http.StatusNotFound, "there is nothing at "+r.URL.Path+": GET /api/v1/ lists what there is")
+	})
+	server := httptest.NewServer(mux)
+	t.Cleanup(server.Close)
+	return NewClient(server.Listener.Addr().String())
+}
+
+func TestAnOlderServerIsWatchedByItsConnections(t *testing.T) {
+	c := olderServer(t)
+	change, err := c.Drain(t.Context(), intent.Target{Upstream: "emqx", Endpoint: "node2"}, Drain{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, change.Command = range []string{"", "from-before-a-downgrade"} {
+		p, err := c.Watch(change).Progress(t.Context())
+		want := map[maintenance.ReportState][]string{maintenance.TooOld: {"edge-1", "edge-2"}}
+		if s := p.Sum(); err != nil || s.Connections != 5 || !reflect.DeepEqual(s.Hosts, want) {
+			t.Errorf("command %q: %+v, %v", change.Command, s, err)
+		}
+	}
+	change.Endpoints[0].Endpoint = "enabled:1883"
+	if p, err := c.Watch(change).Progress(t.Context()); err != nil || new(maintenance.Wait).Judge(p, noon) != maintenance.Ended {
+		t.Errorf("for an endpoint that is not drained: %+v, %v", p, err)
+	}
+}
+
+func TestAnOlderServerNeedsTheUpstreamAndHasNoPreview(t *testing.T) {
+	c := olderServer(t)
+	if _, err := c.Drain(t.Context(), intent.Target{Endpoint: "node2"}, Drain{}); err == nil || !strings.Contains(err.Error(), "write the upstream") {
+		t.Errorf("without an upstream: %v", err)
+	}
+	if _, err := c.PreviewDrain(t.Context(), intent.Target{Upstream: "emqx", Endpoint: "node2"}, false); !errors.Is(err, ErrUnknownPath) {
+		t.Errorf("preview: %v", err)
 	}
 }
 
 func TestAnUpstreamIsRebalanced(t *testing.T) {
 	c, over := NewClient(serve(t, &process{}, loopback, "")), 90*time.Second
-	got, err := c.Rebalance(context.Background(), "emqx", Drain{Over: &over})
+	got, err := c.Rebalance(t.Context(), "emqx", Drain{Over: &over})
 	if want := "emqx: clients of endpoints with more than their share move to the others over 90s, on all edges"; err != nil || got.String() != want {
 		t.Errorf("%s, %v", got, err)
 	}
-	if _, err := c.Rebalance(context.Background(), "other", Drain{}); err == nil {
+	if _, err := c.Rebalance(t.Context(), "other", Drain{}); err == nil {
 		t.Error("there is no such upstream")
-	}
-}
-
-func TestANameOfSeveralEndpointsIsNotTakenForOne(t *testing.T) {
-	upstreams := (&process{}).Upstreams()
-	upstreams[0].Endpoints[0].Name, upstreams[0].Endpoints[1].Name = "a", "a"
-	if address, missing := addressOf(upstreams, "emqx", "a"); address != "a" || !strings.Contains(missing, "10.0.0.1:1883 or [::1]:1883") {
-		t.Errorf("%s, %s", address, missing)
 	}
 }
 
@@ -61,33 +174,12 @@ func TestTheStatusSaysWhichEdgesADrainAffects(t *testing.T) {
 	}
 }
 
-func TestWhatIsLeftIsAddedUpForAllEdges(t *testing.T) {
-	at := func(endpoint string, here int64, elsewhere ...cluster.EdgeLoad) DrainedEndpoint {
-		return DrainedEndpoint{Upstream: "emqx", Endpoint: endpoint, Connections: here, Elsewhere: elsewhere}
+func TestTheClientRequestsTheForecastOfADrain(t *testing.T) {
+	c := NewClient(serve(t, &process{}, loopback, ""))
+	if got, err := c.ForecastDrain(t.Context(), intent.Target{Host: "node2"}, true); err != nil || got.Live != 7 || got.On != "this edge alone" {
+		t.Errorf("got %+v, %v", got, err)
 	}
-	chosen := func(d DrainedEndpoint) bool { return d.Endpoint != "other" }
-	busy := LeftAt(Drains{Drained: []DrainedEndpoint{
-		at("a", 2, cluster.EdgeLoad{Edge: "edge-2", Connections: 3}),
-		at("b", 0, cluster.EdgeLoad{Edge: "edge-2", Connections: 4}, cluster.EdgeLoad{Edge: "edge-3", Connections: 1}),
-		at("other", 9),
-	}}, chosen)
-	if busy.Here != 2 || busy.Elsewhere != 8 {
-		t.Errorf("%d are left here and %d elsewhere", busy.Here, busy.Elsewhere)
-	}
-	three := []string{"edge-1", "edge-2", "edge-3"}
-	for _, c := range []struct {
-		edges   []string
-		drained []DrainedEndpoint
-		want    string
-	}{
-		{nil, []DrainedEndpoint{at("a", 0)}, "no connection is left on this edge"},
-		{three, []DrainedEndpoint{at("a", 0)}, "no connection is left on this edge; the others have not said how many they have"},
-		{three, []DrainedEndpoint{at("a", 0, cluster.EdgeLoad{Edge: "edge-2"}, cluster.EdgeLoad{Edge: "edge-3"})}, "no connection is left on this edge, nor on the others"},
-		{three, []DrainedEndpoint{at("a", 0, cluster.EdgeLoad{Edge: "edge-2"})}, "no connection is left on this edge, nor on 1 of 2 others; the rest has not said how many it has"},
-	} {
-		left := LeftAt(Drains{Edges: c.edges, Drained: c.drained}, chosen)
-		if left.Here != 0 || left.String() != c.want {
-			t.Errorf("%+v: %s, want %s", left, left, c.want)
-		}
+	if _, err := c.ForecastDrain(t.Context(), intent.Target{Endpoint: "missing"}, false); err == nil || errors.Is(err, ErrUnknownPath) {
+		t.Errorf("an unknown endpoint gives %v", err)
 	}
 }

@@ -91,6 +91,12 @@ func (g *guard) profile(r *http.Request) *refusal {
 	if !g.loopback || err != nil || !peer.Addr().Unmap().IsLoopback() || !localName(r.Host) {
 		return &refusal{http.StatusForbidden, "profiles are served on loopback only: bind admin to 127.0.0.1 and ask from this host"}
 	}
+	// A page of another origin cannot read a profile, but it could start one. The check lets every GET pass, so it is asked about a POST.
+	costly := *r
+	costly.Method = http.MethodPost
+	if g.origins.Check(&costly) != nil {
+		return &refusal{http.StatusForbidden, "profiles are refused to web pages of another origin: enter the URL in the browser, or use go tool pprof"}
+	}
 	return nil
 }
 

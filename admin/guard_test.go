@@ -98,7 +98,7 @@ func TestAPageWhoseNameWasMadeToResolveToThisHostIsToldNothing(t *testing.T) {
 	}
 }
 
-func TestProfilesAreForLoopbackOnly(t *testing.T) {
+func TestProfilesAreForLoopbackOnlyAndNotForForeignPages(t *testing.T) {
 	local, public := serve(t, &process{}, loopback, ""), serve(t, &process{}, anywhere, "")
 	for _, path := range []string{"/debug/pprof/", "/debug/pprof/goroutine?debug=1", "/debug/pprof/cmdline"} {
 		if got := ask(t, http.MethodGet, local, path); got.status != http.StatusOK {
@@ -106,6 +106,14 @@ func TestProfilesAreForLoopbackOnly(t *testing.T) {
 		}
 		if got := ask(t, http.MethodGet, local, path, "Host: evil.example"); got.status != http.StatusForbidden {
 			t.Errorf("%s by a rebound name: %d", path, got.status)
+		}
+		for field, want := range map[string]int{
+			"Sec-Fetch-Site: cross-site": http.StatusForbidden, "Sec-Fetch-Site: same-site": http.StatusForbidden, "Origin: https://evil.example": http.StatusForbidden,
+			"Sec-Fetch-Site: same-origin": http.StatusOK, "Sec-Fetch-Site: none": http.StatusOK,
+		} {
+			if got := ask(t, http.MethodGet, local, path, field); got.status != want {
+				t.Errorf("%s with %s: %d, want %d", path, field, got.status, want)
+			}
 		}
 		// The peer is loopback here too, but the address is not.
 		if got := ask(t, http.MethodGet, public, path); got.status != http.StatusForbidden {

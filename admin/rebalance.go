@@ -21,17 +21,17 @@ func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	upstream := r.PathValue("upstream")
-	over, err := s.o.Control.Rebalance(upstream, how.Over, how.Local)
+	over, outcome, err := s.o.Control.Rebalance(upstream, how)
 	if err != nil {
 		fail(w, http.StatusConflict, err.Error())
 		return
 	}
-	answer(w, http.StatusOK, Rebalance{upstream, over.Seconds(), s.o.Control.DrainsOn(how.Local)})
+	answer(w, http.StatusOK, Rebalance{upstream, over.Seconds(), outcome.On})
 }
 
 // Rebalance spreads the connected clients of an upstream evenly over its endpoints. Keep of how is not used.
 func (c *Client) Rebalance(ctx context.Context, upstream string, how Drain) (result Rebalance, err error) {
-	err = c.call(ctx, http.MethodPost, "/api/v1/upstreams/"+url.PathEscape(upstream)+"/rebalance"+how.query(), &result)
+	err = c.call(ctx, http.MethodPost, "/api/v1/upstreams/"+url.PathEscape(upstream)+"/rebalance"+drainQuery(how), &result)
 	return result, err
 }
 

@@ -48,9 +48,21 @@ POST /api/v1/upstreams/NAME/endpoints/ADDR/enable  ?local=true
 POST /api/v1/upstreams/NAME/rebalance   ?over=30s &local=true
 POST /api/v1/hosts/HOST/drain      the same for all endpoints of a host
 POST /api/v1/hosts/HOST/enable
-GET  /api/v1/drains                what is drained by hand, and which edges a drain affects
+POST /api/v1/endpoints/ADDR/drain  the same for an endpoint that only one upstream has
+POST /api/v1/endpoints/ADDR/enable
+GET  /api/v1/upstreams/NAME/endpoints/ADDR/drain/preview   what the drain would change: ?local=true
+GET  /api/v1/hosts/HOST/drain/preview
+GET  /api/v1/endpoints/ADDR/drain/preview
+GET  /api/v1/upstreams/NAME/endpoints/ADDR/drain/forecast  how many clients of all edges would move live, and why not the others: ?local=true
+GET  /api/v1/hosts/HOST/drain/forecast
+GET  /api/v1/endpoints/ADDR/drain/forecast
+GET  /api/v1/drains                what is drained by hand, which edges a drain affects, and the moves of clients
+GET  /api/v1/drains/COMMAND        how far all edges are with a drain; COMMAND is in the response to it
 GET  /debug/pprof/                 on loopback only
 `
+
+// unknownPath begins the error for a path without a handler, in all versions. Clients recognise an older server by it.
+const unknownPath = "there is nothing at"
 
 // methods are the handlers of one path. GET answers HEAD too; all others change something.
 type methods map[string]http.HandlerFunc
@@ -98,11 +110,14 @@ func (s *Server) handler(loopback bool) http.Handler {
 	route("/api/v1/blocked", methods{
 		http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, orEmpty(src.Blocked())) }, http.MethodPost: s.block, http.MethodDelete: s.unblock,
 	})
-	route("/api/v1/hosts/{host}/drain", methods{http.MethodPost: s.drainHost})
-	route("/api/v1/hosts/{host}/enable", methods{http.MethodPost: s.enableHost})
+	route("/api/v1/drains/{command}", methods{http.MethodGet: s.drainProgress})
 	route("/api/v1/upstreams/{upstream}/rebalance", methods{http.MethodPost: s.rebalance})
-	route("/api/v1/upstreams/{upstream}/endpoints/{endpoint}/drain", methods{http.MethodPost: s.drain})
-	route("/api/v1/upstreams/{upstream}/endpoints/{endpoint}/enable", methods{http.MethodPost: s.enable})
+	for _, target := range []string{"/api/v1/hosts/{host}", "/api/v1/upstreams/{upstream}/endpoints/{endpoint}", "/api/v1/endpoints/{endpoint}"} {
+		route(target+"/drain", methods{http.MethodPost: s.drain})
+		route(target+"/drain/preview", methods{http.MethodGet: s.previewDrain})
+		route(target+"/drain/forecast", methods{http.MethodGet: s.forecastDrain})
+		route(target+"/enable", methods{http.MethodPost: s.enable})
+	}
 
 	for path, h := range map[string]http.HandlerFunc{
 		"": pprof.Index, "cmdline": pprof.Cmdline, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace,
@@ -116,7 +131,7 @@ func (s *Server) handler(loopback bool) http.Handler {
 		}})
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		fail(w, http.StatusNotFound, fmt.Sprintf("there is nothing at %.200s: GET /api/v1/ lists what there is", r.URL.Path))
+		fail(w, http.StatusNotFound, fmt.Sprintf("%s %.200s: GET /api/v1/ lists what there is", unknownPath, r.URL.Path))
 	})
 	return mux
 }

@@ -13,8 +13,10 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -52,31 +54,31 @@ type Control interface {
 	Reopen(context.Context) error
 	// Stop begins to drain the process, which then ends. It does not wait for that.
 	Stop(context.Context) error
-	// Drain stops new connections to an endpoint and begins to move its clients to others.
-	Drain(upstream, endpoint string, how Drain) error
-	// Enable puts an endpoint back into use, with local on this edge alone. Clients that were not moved yet stay.
-	Enable(upstream, endpoint string, local bool) error
-	// DrainsOn describes the edges that Drain and Enable change, or returns "" if there is only one.
-	DrainsOn(local bool) string
-	// Rebalance spreads the connected clients of an upstream evenly over its endpoints, once, over a time that it returns. A nil one is drain.over.
-	Rebalance(upstream string, over *time.Duration, local bool) (time.Duration, error)
+	// Drain stops new connections to an endpoint or a host, and begins to move its clients to others. The error is an [intent.NotFoundError] if the
+	// target names no endpoint, as for the next three methods.
+	Drain(t intent.Target, how Drain) (maintenance.Change, error)
+	// PreviewDrain returns what Drain would change, and changes nothing.
+	PreviewDrain(t intent.Target, local bool) (maintenance.Change, error)
+	// ForecastDrain returns how the clients of all edges would leave in such a drain, and changes nothing.
+	ForecastDrain(ctx context.Context, t intent.Target, local bool) (maintenance.Forecast, error)
+	// Enable puts an endpoint or a host back into use, with local on this edge alone. Clients that were not moved yet stay.
+	Enable(t intent.Target, local bool) (maintenance.Change, error)
+	// DrainProgress returns how far all edges are with the command that Drain has returned.
+	DrainProgress(command string) (maintenance.Progress, error)
+	// Rebalance spreads the connected clients of an upstream evenly over its endpoints, once, over a time that it returns. It ignores how.Keep.
+	Rebalance(upstream string, how Drain) (time.Duration, maintenance.Outcome, error)
 	// SetShare sets the share of a listener's route to an upstream by hand.
 	SetShare(ctx context.Context, listener, upstream string, how ShareChange) (Rerouting, error)
 	// Kick closes the connections of an MQTT client and returns how many there were.
 	Kick(clientID string) int
 	// Block closes the connections of an MQTT client, and refuses it for a time: on all edges, or with local on this edge alone.
 	Block(clientID string, lasts time.Duration, local bool) (Blocking, error)
-	// Unblock ends that. The error is [cluster.ErrNotBlocked] if there is nothing to end.
+	// Unblock ends that. The error is [intent.ErrNotBanned] if there is nothing to end.
 	Unblock(clientID string) error
 }
 
 // Drain is how an endpoint is drained. The zero value moves its clients over the time in the configuration.
-type Drain struct {
-	Over *time.Duration // nil means drain.over of the configuration
-	Keep bool           // clients stay
-
-	Local bool // on this edge alone, not on all that share drains by gossip
-}
+type Drain = intent.How
 
 // ShareChange is how a share is set.
 type ShareChange struct {
@@ -93,6 +95,8 @@ type Rerouting struct {
 	Clients  int     `json:"clients"` // that move, on all edges
 	Over     float64 `json:"over_seconds"`
 	Edges    int     `json:"edges"` // that have followed
+	// Unsaved says why a restart will end the share. It is empty if the share is in the state file.
+	Unsaved string `json:"unsaved,omitempty"`
 }
 
 // Options configure a Server. TokenFile and Logger are optional.

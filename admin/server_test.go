@@ -11,7 +11,6 @@ import (
 	"math"
 	"net"
 	"net/http"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,9 +23,10 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/edge/cluster"
+	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -68,7 +68,7 @@ func (p *process) Upstreams() []Upstream {
 }
 
 func (p *process) Drains() Drains {
-	return Drains{On: "all edges", Edges: []string{"edge-1"}, Drained: []cluster.DrainedEndpoint{{Upstream: "emqx", Endpoint: "10.0.0.9:1883", Name: "gone", Elsewhere: []cluster.EdgeLoad{}}}}
+	return Drains{On: "all edges", Edges: []string{"edge-1"}, Drained: []DrainedEndpoint{{Upstream: "emqx", Endpoint: "10.0.0.9:1883", Name: "gone", Elsewhere: []maintenance.EdgeLoad{}}}}
 }
 func (p *process) Blocked() []Block {
 	return []Block{{ClientID: "dev-7", Until: noon.Add(90 * time.Minute), By: "edge-1"}, {ClientID: "\xff", Until: noon.Add(time.Second), By: "edge-2", Local: true}}
@@ -78,21 +78,21 @@ func (p *process) Block(id string, lasts time.Duration, local bool) (Blocking, e
 	if id == "" {
 		return Blocking{}, errors.New("the client id is empty")
 	}
-	return Blocking{Block: Block{ClientID: id, Until: noon.Add(lasts), Local: local}, Kicked: 1}, nil
+	return Blocking{Outcome: outcome(local), Ban: Block{ClientID: id, Until: noon.Add(lasts), Local: local}, Kicked: 1}, nil
 }
 
-func (p *process) Rebalance(upstream string, over *time.Duration, _ bool) (time.Duration, error) {
+func (p *process) Rebalance(upstream string, how Drain) (time.Duration, maintenance.Outcome, error) {
 	if upstream != "emqx" {
-		return 0, errors.New("there is no upstream")
+		return 0, maintenance.Outcome{}, errors.New("there is no upstream")
 	}
-	return *over, nil
+	return *how.Over, outcome(how.Local), nil
 }
 
 func (p *process) Unblock(id string) error {
 	if id == "dev-7" {
 		return nil
 	}
-	return cluster.ErrNotBlocked
+	return intent.ErrNotBanned
 }
 func (p *process) Certificates() []Certificate { return nil }
 func (p *process) Members() []gossip.Member    { return nil }
@@ -153,7 +153,24 @@ func (p *process) Stop(context.Context) error {
 
 func (p *process) LatestUpgrade() *upgrade.Report { return nil }
 
-func (p *process) Drain(upstream, endpoint string, how Drain) error {
+func outcome(local bool) maintenance.Outcome {
+	return maintenance.Outcome{On: map[bool]string{true: "this edge alone", false: "all edges"}[local]}
+}
+
+// PreviewDrain finds node2 for any target that does not contain "missing".
+func (p *process) PreviewDrain(t intent.Target, local bool) (maintenance.Change, error) {
+	if strings.Contains(t.Host+t.Upstream+t.Endpoint, "missing") {
+		return maintenance.Change{}, intent.NotFoundError("there is no " + t.Host + t.Upstream + t.Endpoint)
+	}
+	return maintenance.Change{Outcome: outcome(local), Endpoints: []maintenance.Endpoint{{Upstream: "emqx", Endpoint: "[::1]:1883", Name: "node2"}}, Emptied: []string{"emqx"}}, nil
+}
+
+func (p *process) ForecastDrain(_ context.Context, t intent.Target, local bool) (maintenance.Forecast, error) {
+	change, err := p.PreviewDrain(t, local)
+	return maintenance.Forecast{Change: change, Clients: maintenance.Clients{Live: 7}}, err
+}
+
+func (p *process) Drain(t intent.Target, how Drain) (maintenance.Change, error) {
 	action := "drain"
 	if how.Over != nil {
 		action += " over " + how.Over.String()
@@ -161,22 +178,37 @@ func (p *process) Drain(upstream, endpoint string, how Drain) error {
 	if how.Keep {
 		action += " keep"
 	}
-	if how.Local {
-		action += " local"
+	change, err := p.changeTarget(action, t, how.Local)
+	change.Command, change.Unsaved = "drain-1", "no state file"
+	return change, err
+}
+
+func (p *process) Enable(t intent.Target, local bool) (maintenance.Change, error) {
+	change, err := p.changeTarget("enable", t, local)
+	change.Emptied = nil
+	return change, err
+}
+
+func (p *process) changeTarget(action string, t intent.Target, local bool) (maintenance.Change, error) {
+	change, err := p.PreviewDrain(t, local)
+	if err != nil {
+		return change, err
 	}
-	return p.change(action, upstream, endpoint)
-}
-
-func (p *process) DrainsOn(local bool) string {
-	return map[bool]string{true: "this edge alone", false: "all edges"}[local]
-}
-
-func (p *process) Enable(upstream, endpoint string, local bool) error {
-	action := "enable"
 	if local {
 		action += " local"
 	}
-	return p.change(action, upstream, endpoint)
+	if t.Host != "" {
+		return change, p.change(action, "host", t.Host)
+	}
+	return change, p.change(action, t.Upstream, t.Endpoint)
+}
+
+func (p *process) DrainProgress(command string) (maintenance.Progress, error) {
+	if command != "drain-1" {
+		return maintenance.Progress{}, errors.New("this is not the command of a drain")
+	}
+	report := maintenance.Report{State: maintenance.Complete, Connections: 1, Away: 2, Stranded: 3, Opaque: 4, Paused: "an upgrade is running"}
+	return maintenance.Progress{Edges: []maintenance.EdgeProgress{{Edge: "edge-1", Report: report}}, Uncounted: []string{"edge-2"}}, nil
 }
 
 func (p *process) SetShare(_ context.Context, listener, upstream string, how ShareChange) (Rerouting, error) {
@@ -346,36 +378,9 @@ func TestAReloadThatFailsListsItsProblems(t *testing.T) {
 	}
 }
 
-func TestAnEndpointIsDrainedByNameEscapedOrNot(t *testing.T) {
+func TestADrainThatFailsIsAConflict(t *testing.T) {
 	p := &process{}
 	addr := serve(t, p, loopback, "")
-	for _, endpoint := range []string{"10.0.0.1:1883", "[::1]:1883", "%5B%3A%3A1%5D%3A1883", "node2"} {
-		got := ask(t, http.MethodPost, addr, "/api/v1/upstreams/emqx/endpoints/"+endpoint+"/drain")
-		if got.status != http.StatusOK || !strings.Contains(got.body, `"draining":true`) {
-			t.Errorf("%s: %d %s", endpoint, got.status, got.body)
-		}
-	}
-	ask(t, http.MethodPost, addr, "/api/v1/upstreams/emqx/endpoints/[::1]:1883/enable")
-	want := []string{"drain emqx 10.0.0.1:1883", "drain emqx [::1]:1883", "drain emqx [::1]:1883", "drain emqx [::1]:1883", "enable emqx [::1]:1883"}
-	if !reflect.DeepEqual(p.drained, want) {
-		t.Errorf("got %q", p.drained)
-	}
-
-	for _, wrong := range []string{"over=30", "over=-1s", "keep=yes", "local=1"} {
-		if got := ask(t, http.MethodPost, addr, "/api/v1/upstreams/emqx/endpoints/10.0.0.1:1883/drain?"+wrong); got.status != http.StatusBadRequest {
-			t.Errorf("%s: %d %s", wrong, got.status, got.body)
-		}
-	}
-	for path, want := range map[string]string{
-		"emqx/endpoints/10.0.0.2:1883": `upstream emqx has no endpoint \"10.0.0.2:1883\": there are 10.0.0.1:1883, node2 [::1]:1883`,
-		"emqqx/endpoints/x":            `there is no upstream \"emqqx\": there are emqx, none`,
-		"none/endpoints/x":             `upstream none has no endpoint \"x\": there are none`,
-	} {
-		got := ask(t, http.MethodPost, addr, "/api/v1/upstreams/"+path+"/drain")
-		if got.status != http.StatusNotFound || !strings.Contains(got.body, want) {
-			t.Errorf("%s: %d %s", path, got.status, got.body)
-		}
-	}
 	p.drainErr = errors.New("it has just left")
 	if got := ask(t, http.MethodPost, addr, "/api/v1/upstreams/emqx/endpoints/10.0.0.1:1883/drain"); got.status != http.StatusConflict {
 		t.Errorf("%d %s", got.status, got.body)

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqedge/mqedge/edge/migrate"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -62,10 +62,10 @@ func (c *Client) SetShare(ctx context.Context, listener, upstream, share string,
 
 // RouteList has where the clients of a listener go.
 type RouteList struct {
-	Listener string             `json:"listener"`
-	Upstream string             `json:"upstream"` // of clients without a route
-	Routes   []proxy.RouteStats `json:"routes"`
-	Shares   *migrate.Status    `json:"shares,omitempty"`
+	Listener string              `json:"listener"`
+	Upstream string              `json:"upstream"` // of clients without a route
+	Routes   []proxy.RouteStats  `json:"routes"`
+	Shares   *maintenance.Shares `json:"shares,omitempty"`
 }
 
 // RoutesOf returns the routes of a listener.

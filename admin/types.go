@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -10,9 +11,9 @@ import (
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/edge/cluster"
+	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/limits"
-	"github.com/mqedge/mqedge/edge/migrate"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
@@ -41,10 +42,10 @@ type Status struct {
 }
 
 // Drains is the answer of /api/v1/drains.
-type Drains = cluster.Drains
+type Drains = maintenance.Drains
 
 // DrainedEndpoint is an endpoint that was drained by hand.
-type DrainedEndpoint = cluster.DrainedEndpoint
+type DrainedEndpoint = maintenance.DrainedEndpoint
 
 // Listener returns the listener of this name, or an error that lists the others.
 func (s Status) Listener(name string) (Listener, error) {
@@ -86,7 +87,7 @@ type Listener struct {
 
 	MaxConnections int `json:"max_connections"` // 0 = no limit
 	proxy.Stats
-	Shares *migrate.Status `json:"shares,omitempty"` // of routes that have some
+	Shares *maintenance.Shares `json:"shares,omitempty"` // of routes that have some
 }
 
 // Upstream is one entry of /api/v1/upstreams.
@@ -97,19 +98,29 @@ type Upstream struct {
 	Endpoints []Endpoint     `json:"endpoints"`
 	ExHook    *exhook.Status `json:"exhook,omitempty"` // of an upstream that knows hooks
 
-	Rebalances bool `json:"rebalances"` // endpoints that return get their share of the clients; else only as clients connect again
+	// UnmatchedNodes are EMQX nodes that would get clients without their hooks, because their endpoints are not certain.
+	UnmatchedNodes []hookgate.Unmatched `json:"unmatched_nodes,omitempty"`
+
+	Removed    bool `json:"removed,omitempty"` // It is not in the configuration any more, but still has connections.
+	Rebalances bool `json:"rebalances"`        // endpoints that return get their share of the clients; else only as clients connect again
 }
 
 // Endpoint is one address of an Upstream.
 type Endpoint struct {
 	balancer.EndpointStatus
+	Absent    string                 `json:"absent,omitempty"`    // Why it is not in the pool any more, although it has connections.
 	Container string                 `json:"container,omitempty"` // that it is announced to be in
 	Provider  *exhook.ProviderStatus `json:"provider,omitempty"`  // of gRPC calls
 }
 
-// State is draining, ejected, down or up.
+// Label returns the name and the address.
+func (e *Endpoint) Label() string { return strings.TrimSpace(e.Name + " " + e.Address) }
+
+// State is absent, draining, ejected, down or up.
 func (e Endpoint) State() string {
 	switch {
+	case e.Absent != "":
+		return "absent"
 	case e.Draining:
 		return "draining"
 	case e.Ejected:

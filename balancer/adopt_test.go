@@ -1,6 +1,7 @@
 package balancer_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -8,11 +9,11 @@ import (
 
 func TestAnAdoptedConnectionCountsLikeOthers(t *testing.T) {
 	p := newPool(balancer.Options{Policy: balancer.LeastConn}, endpoints(1, 1))
-	adopted := p.AdoptConnection("A")
+	adopted := p.AdoptConnection("A", "")
 	if l := pick(t, p); l.Addr() != "B" {
 		t.Errorf("%s was picked, though it has more connections", l.Addr())
 	}
-	if !adopted.To(p, "A") || adopted.Upstream() != "emqx" {
+	if adopted.Addr() != "A" || adopted.Upstream() != "emqx" {
 		t.Errorf("the lease is for %s of %s", adopted.Addr(), adopted.Upstream())
 	}
 	if a := status(t, p, "A"); a.Connections != 1 || a.ConnectsTotal != 0 {
@@ -27,7 +28,7 @@ func TestAnAdoptedConnectionCountsLikeOthers(t *testing.T) {
 func TestAConnectionIsAdoptedAboveTheLimitOfItsEndpoint(t *testing.T) {
 	p := newPool(balancer.Options{}, []balancer.Endpoint{{Addr: "A", MaxConnections: 1}})
 	pick(t, p)
-	p.AdoptConnection("A")
+	p.AdoptConnection("A", "")
 	if a := status(t, p, "A"); a.Connections != 2 {
 		t.Errorf("%d connections, want 2", a.Connections)
 	}
@@ -36,7 +37,7 @@ func TestAConnectionIsAdoptedAboveTheLimitOfItsEndpoint(t *testing.T) {
 
 func TestAConnectionMayBeAdoptedBeforeItsEndpointIsFound(t *testing.T) {
 	p := balancer.New("emqx", balancer.Options{})
-	adopted := p.AdoptConnection("A")
+	adopted := p.AdoptConnection("A", "")
 	mustFindNone(t, p)
 	if n := p.Connections("A"); n != 1 {
 		t.Errorf("%d connections, want 1", n)
@@ -51,9 +52,29 @@ func TestAConnectionMayBeAdoptedBeforeItsEndpointIsFound(t *testing.T) {
 func TestTheEndOfAnAdoptedConnectionDoesNotRestoreItsEndpoint(t *testing.T) {
 	p := newPool(balancer.Options{MaxFails: 1}, endpoints(1, 1))
 	p.Adopt([]balancer.HealthState{{Addr: "A", Ejected: true, Cause: "refused clients"}}, false)
-	l := p.AdoptConnection("A")
+	l := p.AdoptConnection("A", "")
 	l.Done(balancer.Served)
 	if a := status(t, p, "A"); !a.Ejected {
 		t.Errorf("%+v, want it ejected: the connection was made before", a)
+	}
+}
+
+func TestRemovedEndpointsAreListedWhileTheyHaveConnections(t *testing.T) {
+	p := newPool(balancer.Options{}, []balancer.Endpoint{{Addr: "A"}, {Addr: "C", Name: "node3"}, {Addr: "D"}})
+	takeAt(t, p, "A")
+	last := takeAt(t, p, "C")
+	p.AdoptConnection("B", "node2")
+	drain(p, "C", "D")
+	p.Update(endpoints(1))
+	want := []balancer.EndpointStatus{
+		{Address: "B", Name: "node2", Up: true, Connections: 1},
+		{Address: "C", Name: "node3", Up: true, Draining: true, Reason: "drained by hand", Connections: 1, ConnectsTotal: 1},
+	}
+	if got := p.Absent(); !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	last.Done(balancer.Served)
+	if got := p.Absent(); !slices.Equal(got, want[:1]) {
+		t.Errorf("after the last connection of C: %+v", got)
 	}
 }

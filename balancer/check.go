@@ -5,18 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
-	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
-// Prober checks an endpoint. It returns nil if the endpoint is healthy, a [Draining] if it wants no new connections, and any other error if
-// it must not be used. It returns when the context ends. Errors of this host (no file, port or memory left, or no resolver that answers) say
-// nothing about the endpoint and are ignored.
+// Prober checks an endpoint. It returns nil if the endpoint is healthy, a [Draining] if it wants no new connections, an [Inconclusive] if
+// it could not find out, and any other error if the endpoint must not be used. It returns when the context ends.
 type Prober interface {
 	Probe(ctx context.Context, addr string) error
 }
@@ -28,6 +24,20 @@ type Draining struct {
 
 func (d Draining) Error() string {
 	return "draining: " + d.Reason
+}
+
+// Inconclusive is the error of a [Prober] that failed for a reason on this host. It says nothing about the endpoint, and is ignored.
+type Inconclusive struct {
+	Err error
+}
+
+func (i Inconclusive) Error() string { return i.Err.Error() }
+func (i Inconclusive) Unwrap() error { return i.Err }
+
+// IsInconclusive reports whether the result of a probe is an [Inconclusive].
+func IsInconclusive(err error) bool {
+	_, is := errors.AsType[Inconclusive](err)
+	return is
 }
 
 // CheckOptions are the settings of [Pool.Check]. Values of 0 or less mean the default.
@@ -141,15 +151,16 @@ func (c *checker) watch(ctx context.Context, n *node) {
 		case c.slots <- struct{}{}:
 		}
 		c.late(n, time.Since(due))
+		began := n.pool.now()
 		err := probeWithin(ctx, c.Timeout, c.Prober, n.addr)
 		<-c.slots
 		if ctx.Err() != nil {
 			return // the probe was interrupted, which says nothing about the endpoint
 		}
-		if IsLocal(err) {
+		if IsInconclusive(err) {
 			continue
 		}
-		n.recordCheck(err, c.Rise, c.Fall)
+		n.recordCheck(err, began, c.Rise, c.Fall)
 	}
 }
 
@@ -165,10 +176,10 @@ func probeWithin(ctx context.Context, limit time.Duration, prober Prober, addr s
 	defer cancel()
 	err := prober.Probe(ctx, addr)
 	switch {
-	case IsLocal(err), !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, os.ErrDeadlineExceeded):
+	case IsInconclusive(err), !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, os.ErrDeadlineExceeded):
 		return err
 	case time.Since(began) > limit+ownDelay:
-		return errBusy
+		return Inconclusive{errBusy}
 	}
 	return fmt.Errorf("no answer within %v", limit)
 }
@@ -177,17 +188,6 @@ func probeWithin(ctx context.Context, limit time.Duration, prober Prober, addr s
 func isAlive(err error) bool {
 	_, drains := errors.AsType[Draining](err)
 	return err == nil || drains
-}
-
-// IsLocal reports whether a probe failed because this host lacks a resource. Every endpoint would fail in the same way, and ejecting them
-// would move their load to the remaining ones. The same applies if the resolver does not answer.
-func IsLocal(err error) bool {
-	if lookup, failed := errors.AsType[*net.DNSError](err); failed && !lookup.IsNotFound {
-		return true
-	}
-	return slices.ContainsFunc([]error{
-		syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM, errBusy,
-	}, func(e error) bool { return errors.Is(err, e) })
 }
 
 // verdict is the result of the active check. Only an endpoint that is passing gets connections.
@@ -205,6 +205,8 @@ type check struct {
 	rises   int    // successes in a row
 	falls   int    // failures in a row
 	reason  string // why the latest probe did not succeed; empty if the endpoint is passing
+
+	began time.Duration // the pool time at which the latest probe began; 0 if the verdict does not come from a probe of Check
 }
 
 // after returns the state after one more probe. Draining is the endpoint's own statement, so it takes effect at the first answer, and so
@@ -231,11 +233,11 @@ func (c check) after(err error, rise, fall int) check {
 	return c
 }
 
-// recordCheck records the result of a probe.
+// recordCheck records the result of a probe that began at that pool time.
 //
 // The check may use another port, so its success does not end an ejection. But after Rise successes [Pool.Verify] probes at once, if the
 // endpoint was ejected because it could not be reached.
-func (n *node) recordCheck(err error, rise, fall int) {
+func (n *node) recordCheck(err error, began time.Duration, rise, fall int) {
 	n.mu.Lock()
 	if !n.present.Load() {
 		n.mu.Unlock()
@@ -244,6 +246,7 @@ func (n *node) recordCheck(err error, rise, fall int) {
 	n.recordProbe(err)
 	before := n.check.verdict
 	n.check = n.check.after(err, rise, fall)
+	n.check.began = began
 	if retryAt := n.retryAt.Load(); retryAt != 0 && n.why == ConnectFailed && n.check.rises == rise {
 		n.retryAt.CompareAndSwap(retryAt, min(retryAt, int64(n.pool.now())))
 		n.pool.requestProbes()

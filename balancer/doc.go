@@ -16,6 +16,8 @@
 // An endpoint is available unless it is drained by hand, has its MaxConnections, is one that the caller avoids, is unhealthy, is in backoff
 // while the client retries, or is at the limit of its slow start. The first three also hold in step 5.
 //
+// [Pool.Exclude] keeps endpoints out of all five steps. Unless it is strict, it has no effect while all other endpoints are down.
+//
 // # Hash
 //
 // [Hash] is weighted rendezvous hashing of [PickInfo].Key over the available endpoints. Every edge makes the same choice, without a table
@@ -35,7 +37,8 @@
 //     ejects it if two probes in a row fail.
 //
 // Verify also probes each ejected endpoint once per FailTimeout. The first success restores it. If it was ejected for refusing clients,
-// which a probe may not detect, a single further refusal ejects it again.
+// which a probe may not detect, a single further refusal ejects it again. With [Options].Trials such an endpoint is only restored by the caller's
+// own test.
 //
 // # Backoff
 //
@@ -60,5 +63,5 @@
 // An endpoint that appears while others serve, or returns, gets a limited number of connections per second for a while.
 //
 // Pick only reads an immutable snapshot behind an atomic pointer, and atomic counters of the endpoints. So it takes no lock and allocates
-// nothing. Update, Configure and SetDrains build a new snapshot under a lock.
+// nothing. Update, Configure, SetDrains and Exclude build a new snapshot under a lock.
 package balancer

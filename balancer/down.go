@@ -1,19 +1,68 @@
 package balancer
 
-// Down returns the addresses of the endpoints that fail their check, in the order of Update. It returns nil if no other endpoint takes connections.
-func (p *Pool) Down() []string {
-	var down []string
-	others := false
+import (
+	"math"
+	"time"
+)
+
+// Takes reports whether a new client would get a working endpoint: one that is healthy, and neither drained, excluded, leaving nor full.
+func (p *Pool) Takes() bool {
 	for _, m := range p.current.Load().members {
-		switch {
-		case verdict(m.node.verdict.Load()) == failing:
-			down = append(down, m.Addr)
-		case !m.draining && !m.node.unhealthy() && !m.node.full(m.node.active.Load()):
-			others = true
+		if m.takes() {
+			return true
 		}
 	}
-	if !others {
-		return nil
+	return false
+}
+
+// Down returns the addresses of the endpoints that fail their check, in the order of Update. It leaves out an endpoint whose latest probe
+// succeeded. It also leaves out one whose latest probe began before another endpoint worked, because all endpoints may have recovered at
+// once, and this one is only probed later.
+//
+// If no endpoint works, Down lists the failing ones although their clients have nowhere to go. Call [Pool.Takes] first to find that out.
+func (p *Pool) Down() []string {
+	s := p.current.Load()
+	var down []string
+	var since time.Duration
+	known := false
+	for _, m := range s.members {
+		if verdict(m.node.verdict.Load()) != failing {
+			continue
+		}
+		if !known {
+			since, known = s.takingSince(), true
+		}
+		if m.node.failedProbeSince(since) {
+			down = append(down, m.Addr)
+		}
 	}
 	return down
+}
+
+func (m *member) takes() bool {
+	return !m.draining && m.excluded == "" && !m.node.unhealthy() && !m.node.full(m.node.active.Load())
+}
+
+// takingSince returns the earliest pool time since which one of the endpoints that take clients has been up, or 0 if none takes clients.
+func (s *snapshot) takingSince() time.Duration {
+	const never = time.Duration(math.MaxInt64)
+	since := never
+	for _, m := range s.members {
+		m.node.mu.Lock()
+		if m.takes() {
+			since = min(since, time.Duration(m.node.upAt.Load()))
+		}
+		m.node.mu.Unlock()
+	}
+	if since == never {
+		return 0
+	}
+	return since
+}
+
+// failedProbeSince reports whether the node fails its check, and its latest probe failed and began no earlier than the given pool time.
+func (n *node) failedProbeSince(since time.Duration) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.check.verdict == failing && n.check.rises == 0 && n.check.began >= since
 }

@@ -46,6 +46,10 @@ type Options struct {
 
 	SlowStart SlowStart
 
+	// Trials means that a probe does not restore an endpoint that was ejected for refusing connections. It only allows the caller to test the
+	// endpoint with [Pool.TakeTrial].
+	Trials bool
+
 	// OnChange is called when health takes an endpoint out of use or restores it. It is called without locks, on the goroutine that reported
 	// a connection or changed the pool. So it must not block, and calls may overlap.
 	OnChange func(Change)

@@ -17,8 +17,9 @@ type passive struct {
 
 // failure is one that counts against an endpoint.
 type failure struct {
-	at     time.Duration
-	client Key // the client that was refused; 0 if that does not matter
+	at       time.Duration
+	client   Key  // the client that was refused; 0 if that does not matter
+	decisive bool // it ejects the endpoint without any others
 }
 
 // threshold is how many failures eject an endpoint. A refusal may be the client's fault, for example if it reconnects faster than EMQX
@@ -48,17 +49,18 @@ func (p *passive) forgetRefusals() {
 }
 
 // fail counts a failure and ejects the node if it reached the threshold.
-func (n *node) fail(o Outcome, client Key, err error) {
+func (n *node) fail(f failure, o Outcome, err error) {
 	n.failures.Add(1)
 	n.failedAt.Store(max(int64(n.pool.now()), 1))
+	n.pool.signalFailure()
 	n.beginBackoff(o)
-	if reason, ejected := n.judge(o, client, cause(o, err)); ejected {
+	if reason, ejected := n.judge(f, o, cause(o, err)); ejected {
 		n.pool.notify([]Change{n.change(false, reason)})
 	}
 }
 
 // judge reports whether this failure ejected the node, and why.
-func (n *node) judge(o Outcome, client Key, cause string) (reason string, ejected bool) {
+func (n *node) judge(f failure, o Outcome, cause string) (reason string, ejected bool) {
 	n.pool.ejecting.Lock()
 	defer n.pool.ejecting.Unlock()
 	n.mu.Lock()
@@ -72,9 +74,13 @@ func (n *node) judge(o Outcome, client Key, cause string) (reason string, ejecte
 		return "", false
 	}
 	now := n.pool.now()
-	n.add(failure{now, client}, s)
-	if len(n.recent) < n.threshold(s.MaxFails) || s.single || o != ConnectFailed && s.atMaxEjected() {
+	f.at = now
+	n.add(f, s)
+	if !f.decisive && len(n.recent) < n.threshold(s.MaxFails) || s.single || o != ConnectFailed && s.atMaxEjected() {
 		return "", false
+	}
+	if f.decisive {
+		n.recent = nil // the reason would show a count below the threshold
 	}
 	n.eject(now, s.FailTimeout)
 	return n.reason(s, now), true
@@ -83,6 +89,7 @@ func (n *node) judge(o Outcome, client Key, cause string) (reason string, ejecte
 // eject takes the node out of use until Verify or a connection finds that it works. n.mu is held.
 func (n *node) eject(now, failTimeout time.Duration) {
 	n.probe = ""
+	n.trialDue.Store(false)
 	n.check.rises = 0 // only later probes can restore it sooner
 	n.slowUntil.Store(0)
 	n.backoff.Store(0)
@@ -163,6 +170,8 @@ func (n *node) forget() {
 	n.answer.Store(0)
 	n.workedAt.Store(0)
 	n.failedAt.Store(0)
+	n.workedBefore.Store(false)
+	n.failedBefore.Store(false)
 	n.passive, n.check, n.downAt = passive{}, check{}, 0
 }
 

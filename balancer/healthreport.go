@@ -1,8 +1,6 @@
 package balancer
 
-import (
-	"time"
-)
+import "time"
 
 // HealthReport is what this edge has recently observed of an endpoint itself. At most one of Good and Bad is true.
 type HealthReport struct {
@@ -42,6 +40,7 @@ func (n *node) recordProbe(err error) {
 		n.workedAt.Store(now)
 	} else {
 		n.failedAt.Store(now)
+		n.pool.signalFailure()
 	}
 }
 
@@ -50,7 +49,7 @@ func (n *node) recordProbe(err error) {
 // and Check does not run, for the only endpoint, or if more than MaxEjected percent would be out of use. The endpoint is restored as after
 // any other failure.
 func (p *Pool) Corroborate(addr string, err error) bool {
-	if IsLocal(err) {
+	if IsInconclusive(err) {
 		return false
 	}
 	s := p.current.Load()
@@ -86,6 +85,7 @@ func (n *node) confirmDown(cause string) (reason string, out bool) {
 	if n.pool.checked.Load() {
 		n.check = check{verdict: failing, falls: n.check.falls + 1, reason: "check failed: " + cause}
 		n.verdict.Store(uint32(failing))
+		n.noteDown()
 		return n.check.reason, true
 	}
 	if s.MaxFails == 0 {

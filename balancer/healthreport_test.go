@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"strings"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -95,7 +94,7 @@ func TestProbesOfACheckAreReported(t *testing.T) {
 func TestOneFailedProbeIsEnoughIfOthersReportTheEndpointAsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPool(balancer.Options{MaxFails: 3, FailTimeout: 10 * time.Second}, endpoints(1, 1, 1, 1))
-		if p.Corroborate("A", nil) || p.Corroborate("A", syscall.EMFILE) || p.Corroborate("X", errProbe) || !status(t, p, "A").Up {
+		if p.Corroborate("A", nil) || p.Corroborate("A", errNoFiles) || p.Corroborate("X", errProbe) || !status(t, p, "A").Up {
 			t.Error("out without a reason")
 		}
 		if healthReport(t, p, "A") != "good" {
@@ -155,7 +154,7 @@ func TestTheCheckRestoresAnEndpointThatOthersReportedAsDown(t *testing.T) {
 
 func TestDrainsHoldForEndpointsThatAreYetToCome(t *testing.T) {
 	p := newPool(balancer.Options{}, endpoints(1))
-	p.SetDrains(map[string]string{"A": "drained by hand on edge-2", "B": "drained by hand", "Z": ""})
+	p.SetDrains(ruleOf(map[string]string{"A": "drained by hand on edge-2", "B": "drained by hand", "Z": ""}))
 	if s := status(t, p, "A"); !s.Draining || s.Reason != "drained by hand on edge-2" {
 		t.Errorf("%+v", s)
 	}
@@ -202,7 +201,7 @@ func TestWhateverComesAndGoesADrainedEndpointGetsNothing(t *testing.T) {
 						drains[e.Addr] = "why"
 					}
 				}
-				p.SetDrains(maps.Clone(drains))
+				p.SetDrains(ruleOf(maps.Clone(drains)))
 			}
 			l, err := p.Pick(balancer.PickInfo{Key: balancer.Key(random.Uint64())})
 			if _, drained := drains[l.Addr()]; err == nil && drained {

@@ -2,7 +2,7 @@ package balancer
 
 import "time"
 
-// HealthState is the health of an endpoint that is not in full use. It is passed to the pool of the next process, which would otherwise send
+// HealthState is the health of an endpoint. It is passed to the pool of the next process, which would otherwise send
 // clients to a dead endpoint until it finds out by itself. Drains by hand are not part of it; see [Pool.SetDrains].
 type HealthState struct {
 	Addr string `json:"addr"`
@@ -17,15 +17,19 @@ type HealthState struct {
 	RetryIn     time.Duration `json:"retry_in,omitempty"`    // until the next probe
 
 	DownFor time.Duration `json:"down_for,omitempty"` // 0 if it is not known
+
+	// Neither of these is set by an older version, whose unhealthy endpoints are assumed to have worked.
+	Worked      bool `json:"worked,omitempty"`       // it has worked at some time
+	NeverWorked bool `json:"never_worked,omitempty"` // it has been tried, and has only ever failed
 }
 
-// HealthStates returns the health of the endpoints that are ejected, failing or draining.
+// HealthStates returns the health of the endpoints that have been tried.
 func (p *Pool) HealthStates() []HealthState {
 	var out []HealthState
 	now := p.now()
 	for _, m := range p.current.Load().members {
 		n := m.node
-		s := HealthState{Addr: m.Addr}
+		s := HealthState{Addr: m.Addr, Worked: n.hasWorked(), NeverWorked: n.neverWorked()}
 		n.mu.Lock()
 		s.Failing, s.Leaving, s.Check = n.check.verdict == failing, n.check.verdict == leaving, n.check.reason
 		if retryAt := time.Duration(n.retryAt.Load()); retryAt != 0 {
@@ -36,7 +40,7 @@ func (p *Pool) HealthStates() []HealthState {
 			s.DownFor = max(now-time.Duration(n.downAt), 0)
 		}
 		n.mu.Unlock()
-		if s.Failing || s.Leaving || s.Ejected {
+		if s.Failing || s.Leaving || s.Ejected || s.Worked || s.NeverWorked {
 			out = append(out, s)
 		}
 	}
@@ -67,6 +71,11 @@ func (n *node) adopt(s HealthState, checked bool, now *snapshot) {
 			n.downAt -= int64(max(s.DownFor, 0)) // before this pool, so it may be negative
 		}
 	}()
+	if s.NeverWorked {
+		n.failedBefore.Store(true)
+	} else {
+		n.workedBefore.Store(true)
+	}
 	if checked && (s.Failing || s.Leaving) {
 		n.check = check{verdict: leaving, reason: s.Check}
 		if s.Failing {

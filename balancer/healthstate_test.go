@@ -80,7 +80,7 @@ func TestOlderAndNewerReleasesReadEachOthersHealthStates(t *testing.T) {
 		}
 		p.Adopt(before, false)
 		written, err := json.Marshal(p.HealthStates())
-		const want = `[{"addr":"A","ejected":true,"unreachable":true,"cause":"connect failed: refused","retry_in":10000000000}]`
+		const want = `[{"addr":"A","ejected":true,"unreachable":true,"cause":"connect failed: refused","retry_in":10000000000,"worked":true}]`
 		if err != nil || string(written) != want {
 			t.Errorf("%v\n%s, want\n%s", err, written, want)
 		}

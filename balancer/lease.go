@@ -9,6 +9,7 @@ type Lease struct {
 	ejection  uint32 // the ejection that this connection may end; 0 if the endpoint was not ejected when picked
 	done      bool
 	backedOff bool // the endpoint was in backoff when picked
+	otherPort bool // see UseOtherPort
 }
 
 // newLease takes over a connection that is reserved on the node.
@@ -70,11 +71,6 @@ func (l *Lease) Upstream() string {
 	return l.node.pool.name
 }
 
-// To reports whether the lease is for the endpoint at addr in pool p.
-func (l *Lease) To(p *Pool, addr string) bool {
-	return l.node != nil && l.node.pool == p && l.node.addr == addr
-}
-
 // ID identifies the endpoint in [PickInfo].Avoid, so that the next pick takes another one. It stays valid after Done.
 func (l *Lease) ID() NodeID {
 	if l.node == nil {
@@ -83,10 +79,14 @@ func (l *Lease) ID() NodeID {
 	return l.node.id
 }
 
+// UseOtherPort declares that the connection goes to another port of the endpoint's host. It still counts as a connection of the endpoint,
+// but neither its failure nor its success changes the endpoint's health. A failure only requests a probe of the endpoint's own port.
+func (l *Lease) UseOtherPort() { l.otherPort = true }
+
 // Established reports that the endpoint accepted the connection, and how long that took. It restores an endpoint that was ejected because it
 // could not be reached. It is separate from Done because an MQTT connection may last for days. Done must still be called.
 func (l *Lease) Established(took time.Duration) {
-	if l.node == nil {
+	if l.node == nil || l.otherPort {
 		return
 	}
 	l.node.connect.Store(int64(took))
@@ -99,7 +99,7 @@ func (l *Lease) Established(took time.Duration) {
 // whatever it was ejected for, so callers that report Refused must also report this. Done must still be called.
 func (l *Lease) Answered(took time.Duration) {
 	n := l.node
-	if n == nil {
+	if n == nil || l.otherPort {
 		return
 	}
 	n.answeredAt.Store(max(int64(n.pool.now()), 1))
@@ -161,10 +161,17 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 		return
 	}
 	l.done = true
+	if l.otherPort {
+		if o != Served && o != Broken {
+			l.node.suspect()
+		}
+		l.node.release()
+		return
+	}
 	// Update the health first, so that the next pick knows it when the connection is released.
 	switch o {
 	case ConnectFailed, Refused:
-		l.node.fail(o, client, err)
+		l.node.fail(failure{client: client}, o, err)
 	case Unserved:
 		l.node.failures.Add(1)
 		l.node.beginBackoff(o)

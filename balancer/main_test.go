@@ -43,7 +43,7 @@ func drain(p *balancer.Pool, addrs ...string) {
 	for _, addr := range addrs {
 		drains[addr] = "drained by hand"
 	}
-	p.SetDrains(drains)
+	p.SetDrains(ruleOf(drains))
 }
 
 func newPool(o balancer.Options, set []balancer.Endpoint) *balancer.Pool {
@@ -128,4 +128,12 @@ func status(t testing.TB, p *balancer.Pool, addr string) balancer.EndpointStatus
 	}
 	t.Fatalf("no endpoint %q in the status", addr)
 	return balancer.EndpointStatus{}
+}
+
+// ruleOf drains the endpoints that have a reason in the map, by address.
+func ruleOf(reasons map[string]string) balancer.DrainRule {
+	return func(addr, _ string) (string, bool) {
+		reason, drained := reasons[addr]
+		return reason, drained
+	}
 }

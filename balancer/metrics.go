@@ -33,8 +33,9 @@ func (c *collector) Describe(descs chan<- *prometheus.Desc) {
 func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 	for _, p := range c.pools() {
 		states := map[string]float64{"up": 0, "draining": 0, "down": 0} // an empty pool needs series, too
-		for _, m := range p.current.Load().members {
-			states[stateLabel(m)]++
+		s := p.current.Load()
+		for _, m := range s.members {
+			states[s.stateLabel(m)]++
 			n := m.node
 			send := func(d *prometheus.Desc, t prometheus.ValueType, value float64) {
 				metrics <- prometheus.MustNewConstMetric(d, t, value, p.name, m.Addr)
@@ -55,11 +56,11 @@ func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 	}
 }
 
-func stateLabel(m member) string {
+func (s *snapshot) stateLabel(m member) string {
 	switch {
 	case !m.node.up():
 		return "down"
-	case m.draining || verdict(m.node.verdict.Load()) == leaving:
+	case m.draining || s.keepsOut(m) || verdict(m.node.verdict.Load()) == leaving:
 		return "draining"
 	}
 	return "up"

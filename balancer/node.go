@@ -24,6 +24,7 @@ type node struct {
 	present    atomic.Bool   // in the current set of endpoints
 	suspected  atomic.Bool   // a probe is needed
 	verifying  atomic.Bool   // a probe is running
+	trialDue   atomic.Bool   // see Pool.TakeTrial
 	connect    atomic.Int64  // duration of the latest connect
 	answer     atomic.Int64  // median of answers; 0 while there are too few
 	answeredAt atomic.Int64  // the pool time of the latest answer to a client; 0 before
@@ -37,6 +38,10 @@ type node struct {
 
 	workedAt atomic.Int64 // the pool time at which it last worked; 0 before
 	failedAt atomic.Int64 // the pool time at which it last failed; 0 before
+	upAt     atomic.Int64 // the pool time at which it joined the pool or last came up again
+
+	// What the previous process knew; see [node.neverWorked].
+	workedBefore, failedBefore atomic.Bool
 
 	mu sync.Mutex // guards the fields below, verdict, and every change of retryAt except to an earlier time
 	passive
@@ -49,12 +54,13 @@ func (n *node) unrestricted() bool {
 	return n.retryAt.Load()|n.slowUntil.Load()|n.backoff.Load()|int64(n.verdict.Load()) == 0
 }
 
-// noteDown remembers since when the node is not up. n.mu is held.
+// noteDown remembers since when the node is down, or up again. n.mu is held.
 func (n *node) noteDown() {
 	switch {
-	case n.up():
+	case n.up() && n.downAt != 0:
 		n.downAt = 0
-	case n.downAt == 0:
+		n.upAt.Store(max(int64(n.pool.now()), 1))
+	case !n.up() && n.downAt == 0:
 		n.downAt = max(int64(n.pool.now()), 1)
 	}
 }
@@ -71,6 +77,15 @@ func (n *node) change(up bool, reason string) Change {
 // unhealthy reports whether health keeps the node out of use.
 func (n *node) unhealthy() bool {
 	return n.retryAt.Load() != 0 || verdict(n.verdict.Load()) != passing
+}
+
+// hasWorked reports whether the node has accepted a connection or passed a probe, in this process or an earlier one.
+func (n *node) hasWorked() bool { return n.workedAt.Load() != 0 || n.workedBefore.Load() }
+
+// neverWorked reports whether the node has been tried and has only ever failed, like a port that is listed for an instance that does not
+// run yet.
+func (n *node) neverWorked() bool {
+	return !n.hasWorked() && (n.failedAt.Load() != 0 || n.failedBefore.Load())
 }
 
 // acquire reserves a connection unless the node is full.

@@ -24,12 +24,16 @@ type Pool struct {
 	ejecting sync.Mutex    // makes MaxEjected hold for endpoints that fail at the same time; taken before node.mu
 
 	probeRequests chan struct{} // signals Verify that an endpoint needs a probe
+	failures      chan struct{} // see Failures
 
 	mu     sync.Mutex        // serializes the building of snapshots
 	known  map[string]*node  // by address; also endpoints that left and still have connections or a drain
-	drains map[string]string // reasons of drains by hand, by address, also of unknown endpoints
+	rule   DrainRule         // nil if nothing is drained by hand
+	drains map[string]string // its reasons for the known endpoints, by address
 	lastID NodeID
 	began  time.Duration // when it got its first endpoints; 0 before
+
+	exclusions Exclusions // guarded by mu
 }
 
 // PickInfo is the input of a policy for one connection. The zero value accepts any endpoint.
@@ -52,13 +56,19 @@ type Member struct {
 
 // New returns an empty pool. The name is that of the upstream.
 func New(name string, o Options) *Pool {
-	p := &Pool{name: name, started: time.Now(), known: make(map[string]*node), updated: make(chan struct{}, 1), probeRequests: make(chan struct{}, 1)}
+	p := &Pool{
+		name: name, started: time.Now(), known: make(map[string]*node),
+		updated: make(chan struct{}, 1), probeRequests: make(chan struct{}, 1), failures: make(chan struct{}, 1),
+	}
 	for i := range p.turns {
 		p.turns[i].Store(uint64(rand.Uint32())) // edges that start together should not all begin with the same endpoint
 	}
 	p.current.Store(newSnapshot(p, o.withDefaults(), nil))
 	return p
 }
+
+// Name returns the name of the upstream.
+func (p *Pool) Name() string { return p.name }
 
 // Pick chooses an endpoint and reserves a connection to it. The caller must call [Lease.Done] once. The error is ErrNoEndpoint.
 func (p *Pool) Pick(info PickInfo) (Lease, error) {
@@ -77,25 +87,30 @@ func (p *Pool) Pick(info PickInfo) (Lease, error) {
 // connections themselves and report how they fare. The caller must call [Lease.Done] once. The error is ErrNoEndpoint if the endpoint has
 // left the pool, is drained by hand, or has its MaxConnections.
 func (p *Pool) Take(id NodeID) (Lease, error) {
-	for _, m := range p.current.Load().members {
-		if m.node.id != id {
-			continue
-		}
-		if m.draining || !m.node.acquire() {
-			break
-		}
-		m.node.connects.Add(1)
-		return newLease(m.node), nil
+	m := p.current.Load().member(id)
+	if m == nil || m.draining || !m.node.acquire() {
+		return Lease{}, ErrNoEndpoint
 	}
-	return Lease{}, ErrNoEndpoint
+	m.node.connects.Add(1)
+	return newLease(m.node), nil
+}
+
+// InUse reports whether an endpoint is in the pool, healthy and not drained.
+func (p *Pool) InUse(id NodeID) bool {
+	m := p.current.Load().member(id)
+	return m != nil && !m.draining && !m.node.unhealthy()
 }
 
 // AdoptConnection counts a connection to the endpoint at addr that another process made, regardless of limits. The endpoint may have left the
-// pool, or not be in it yet. The caller must call [Lease.Done] once.
-func (p *Pool) AdoptConnection(addr string) Lease {
+// pool, or not be in it yet; then it gets the name that it had in the other process. The caller must call [Lease.Done] once.
+func (p *Pool) AdoptConnection(addr, name string) Lease {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := p.node(addr)
+	if !n.present.Load() && name != "" {
+		n.setName(name)
+	}
+	n.workedBefore.Store(true)
 	n.active.Add(1) // under the lock, as Update forgets endpoints without connections
 	return Lease{node: n}
 }
@@ -108,7 +123,7 @@ func (p *Pool) Members() []Member {
 
 // Update replaces the set of endpoints. Connections, counters and health of an endpoint with the same Addr are kept; of several with one
 // Addr the first counts. An endpoint that disappears leaves Status and the metrics at once, but its leases stay valid. The pool remembers it
-// while it has connections (so that MaxConnections holds when it returns) or is drained by hand.
+// while it has connections (see [Pool.Absent]; MaxConnections holds when it returns) or is drained by hand.
 //
 // A new endpoint starts slowly, except within SlowStart.For after the pool got its first endpoints: limiting those that discovery finds last
 // would overload those that it finds first.
@@ -127,13 +142,17 @@ func (p *Pool) Update(endpoints []Endpoint) {
 		present[e.Addr] = true
 		e.Weight = max(e.Weight, 1)
 		n := p.node(e.Addr)
-		if !n.present.Load() && !beginning {
-			n.startSlowly()
+		if !n.present.Load() {
+			n.upAt.Store(max(int64(p.now()), 1))
+			if !beginning {
+				n.startSlowly()
+			}
 		}
 		n.limit.Store(int64(max(e.MaxConnections, 0)))
 		n.setName(e.Name)
 		members = append(members, member{node: n, Endpoint: e})
 	}
+	p.drains = p.drained()
 	for addr, n := range p.known {
 		if present[addr] {
 			n.present.Store(true)
@@ -174,25 +193,42 @@ func (p *Pool) Configure(o Options) {
 	p.notify(changes)
 }
 
-// SetDrains replaces the drains by hand, with the reasons that Status shows. Drained endpoints get no new connections, but keep those that they
-// have. A drain also applies to addresses that are not endpoints yet, and when an endpoint leaves and returns.
-func (p *Pool) SetDrains(drains map[string]string) {
+// DrainRule reports whether an endpoint is drained by hand, with the reason that Status shows. It is called with a lock of the pool held.
+type DrainRule func(addr, name string) (reason string, drained bool)
+
+// SetDrains replaces the rule for drains by hand. Drained endpoints get no new connections, but keep those that they have. The rule also
+// applies to endpoints that appear later, before they get their first connection.
+func (p *Pool) SetDrains(rule DrainRule) {
 	p.mu.Lock()
-	if maps.Equal(drains, p.drains) {
-		p.mu.Unlock()
-		return
+	p.rule = rule
+	var changes []Change
+	if drains := p.drained(); !maps.Equal(drains, p.drains) {
+		before := p.drains
+		p.drains = drains
+		changes = p.republish(before, drains)
 	}
-	changes := p.drain(maps.Clone(drains))
 	p.mu.Unlock()
 	p.notify(changes)
 }
 
-// drain replaces the drains. p.mu is held.
-func (p *Pool) drain(drains map[string]string) []Change {
-	before := p.drains
-	p.drains = drains
+// drained applies the rule to the known endpoints. p.mu is held.
+func (p *Pool) drained() map[string]string {
+	if p.rule == nil {
+		return nil
+	}
+	drains := make(map[string]string)
+	for addr, n := range p.known {
+		if reason, drained := p.rule(addr, n.nameOrNone()); drained {
+			drains[addr] = reason
+		}
+	}
+	return drains
+}
+
+// republish makes a new snapshot after the drains or the exclusions have changed. The endpoints that return start slowly. p.mu is held.
+func (p *Pool) republish(before, after map[string]string) []Change {
 	for addr := range before {
-		if _, still := drains[addr]; still {
+		if _, still := after[addr]; still {
 			continue
 		}
 		if n := p.known[addr]; n != nil {
@@ -217,6 +253,7 @@ func (p *Pool) Connections(addr string) int64 {
 func (p *Pool) publish(o Options, members []member) []Change {
 	s := newSnapshot(p, o, members)
 	p.current.Store(s)
+	p.signalFailure() // the last endpoint that works may be gone or drained
 
 	var reason string
 	switch {
@@ -238,6 +275,9 @@ func (p *Pool) publish(o Options, members []member) []Change {
 
 // notify calls OnChange. No lock may be held.
 func (p *Pool) notify(changes []Change) {
+	if len(changes) > 0 {
+		p.signalFailure()
+	}
 	onChange := p.current.Load().OnChange
 	if onChange == nil {
 		return

@@ -7,6 +7,8 @@ type snapshot struct {
 	public  []Member // the same, for callers
 	tiers   []tier   // primary before backup; without empty ones
 	single  bool     // the pool has only one endpoint
+
+	lastResort *snapshot // the same without exclusions; nil if there are none, or if they are strict
 }
 
 // member is a node with the properties that may change from one snapshot to the next.
@@ -15,6 +17,7 @@ type member struct {
 	node     *node
 	draining bool
 	drained  string // the reason, if draining
+	excluded string // the reason; "" if it is not excluded
 }
 
 // tier is a set of candidates that is only used if the tiers before it have none available.
@@ -23,16 +26,25 @@ type tier struct {
 	picker     picker
 }
 
-// newSnapshot reads the drains of p. p.mu is held, or p is not shared yet.
+// newSnapshot reads the drains and exclusions of p. p.mu is held, or p is not shared yet.
 func newSnapshot(p *Pool, o Options, members []member) *snapshot {
+	s := snapshotWithout(p.exclusions.Reasons, p, o, members)
+	if len(p.exclusions.Reasons) > 0 && !p.exclusions.Strict {
+		s.lastResort = snapshotWithout(nil, p, o, members)
+	}
+	return s
+}
+
+func snapshotWithout(excluded map[string]string, p *Pool, o Options, members []member) *snapshot {
 	s := &snapshot{Options: o, members: make([]member, len(members)), public: make([]Member, len(members)), single: len(members) == 1}
 	var primary, backup []candidate
 	for i, m := range members {
 		m.drained, m.draining = p.drains[m.Addr]
+		m.excluded = excluded[m.Addr]
 		s.members[i], s.public[i] = m, Member{m.node.id, m.Addr}
 		c := candidate{node: m.node, weight: m.Weight}
 		switch {
-		case m.draining:
+		case m.draining, m.excluded != "":
 		case m.Backup:
 			backup = append(backup, c)
 		default:
@@ -47,8 +59,21 @@ func newSnapshot(p *Pool, o Options, members []member) *snapshot {
 	return s
 }
 
+// member returns the endpoint with this ID, or nil.
+func (s *snapshot) member(id NodeID) *member {
+	for i := range s.members {
+		if s.members[i].node.id == id {
+			return &s.members[i]
+		}
+	}
+	return nil
+}
+
 // pick reserves a connection on a node, or returns nil.
 func (s *snapshot) pick(q query) *node {
+	if s.usesExcluded() {
+		s = s.lastResort
+	}
 	q.snapshot = s
 	for _, ignoreBackoff := range [...]bool{false, true} {
 		q.ignoreBackoff, q.ignoreSlowStart = ignoreBackoff, false
@@ -96,7 +121,7 @@ func (s *snapshot) byPolicy(q query) *node {
 	return nil
 }
 
-// allUnhealthy reports whether health keeps every endpoint out of use that is not drained by hand.
+// allUnhealthy reports whether health keeps every endpoint out of use that is neither drained manually nor excluded.
 func (s *snapshot) allUnhealthy() bool {
 	for _, t := range s.tiers {
 		for _, c := range t.candidates {

@@ -2,6 +2,7 @@ package balancer
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -21,9 +22,11 @@ type EndpointStatus struct {
 	Source   string `json:"source"`
 	Backup   bool   `json:"backup"`
 	Up       bool   `json:"up"`       // neither ejected nor failing its check
-	Draining bool   `json:"draining"` // by hand, or because it asked for it when checked
+	Draining bool   `json:"draining"` // manually, because it asked for it when checked, or because it is excluded
 	Ejected  bool   `json:"ejected"`  // by passive health
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
+
+	Excluded bool `json:"excluded,omitempty"` // it gets no new connections because its EMQX node lacks its hooks
 
 	DownSince time.Time `json:"down_since,omitzero"` // zero if it is up
 
@@ -46,6 +49,30 @@ func (p *Pool) Status() Status {
 	return status
 }
 
+// Absent describes the endpoints that are not in the pool any more but still have connections, ordered by address. Only their addresses,
+// names, counters and drains are known.
+func (p *Pool) Absent() []EndpointStatus {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var absent []EndpointStatus
+	for addr, n := range p.known {
+		if n.present.Load() {
+			continue
+		}
+		active := n.active.Load()
+		if active == 0 {
+			continue
+		}
+		why, drained := p.drains[addr]
+		absent = append(absent, EndpointStatus{
+			Address: addr, Name: n.nameOrNone(), Up: true, Draining: drained, Reason: why, Connections: active,
+			ConnectsTotal: n.connects.Load(), FailuresTotal: n.failures.Load(), RetriesTotal: n.retries.Load(),
+		})
+	}
+	slices.SortFunc(absent, func(a, b EndpointStatus) int { return strings.Compare(a.Address, b.Address) })
+	return absent
+}
+
 func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	n := m.node
 	now := p.now()
@@ -63,6 +90,12 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	var reasons []string
 	if m.draining {
 		reasons = append(reasons, m.drained)
+	}
+	excluded := s.keepsOut(m)
+	if excluded {
+		reasons = append(reasons, m.excluded)
+	} else if m.excluded != "" {
+		reasons = append(reasons, m.excluded+", in use because there is no alternative")
 	}
 	if probes.reason != "" {
 		reasons = append(reasons, probes.reason)
@@ -87,7 +120,8 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Source:         m.Source,
 		Backup:         m.Backup,
 		Up:             !ejected && probes.verdict != failing,
-		Draining:       m.draining || probes.verdict == leaving,
+		Draining:       m.draining || excluded || probes.verdict == leaving,
+		Excluded:       excluded,
 		Ejected:        ejected,
 		Reason:         strings.Join(reasons, "; "),
 		DownSince:      downSince,

@@ -1,54 +1,93 @@
 package balancer
 
-import "math"
+import (
+	"fmt"
+	"math"
+)
 
 // Surplus returns by how many connections each endpoint exceeds its fair share, if that is more than threshold percent. The fair share is
-// the part of the pool's connections that its weight gives it. A backup has no share while there are primary endpoints.
+// the part of the connections that its weight gives it. A backup has no share while there are primary endpoints. With [Hash], the key of a
+// connection decides where it belongs; see [Lease.Misplaced].
 //
-// With [Hash], the key of a connection decides where it belongs; see [Pool.Misplaced].
+// Endpoints that have failed and never worked are ignored. With all, every other endpoint has to be in use. Without it, those that are
+// drained, excluded or unhealthy are ignored too, with their connections.
 //
-// The result is empty while an endpoint is ejected, fails its check, drains, starts slowly, or is full with less than its share, because it
-// could not take the connections.
-func (p *Pool) Surplus(threshold int) map[string]int {
+// There is no surplus while an endpoint that counts could not take its share: because it is not in use, starts slowly, or is full. Then
+// waitsFor is a sentence that names this endpoint.
+func (p *Pool) Surplus(threshold int, all bool) (surplus map[string]int, waitsFor string) {
 	s := p.current.Load()
-	if len(s.tiers) == 0 {
-		return nil
+	counted, waitsFor := p.balanced(s, all)
+	if waitsFor != "" {
+		return nil, waitsFor
 	}
-	var total, weights float64
-	q := query{pool: p, snapshot: s}
-	for _, m := range s.members {
-		if m.draining || m.node.unhealthy() || q.slow(m.node) {
-			return nil
-		}
+	var total, primaryWeights, backupWeights float64
+	for _, m := range counted {
 		total += float64(m.node.active.Load())
+		if m.Backup {
+			backupWeights += float64(m.Weight)
+		} else {
+			primaryWeights += float64(m.Weight)
+		}
 	}
-	for _, c := range s.tiers[0].candidates {
-		weights += float64(c.weight)
-	}
-	surplus := make(map[string]int)
-	for _, m := range s.members {
+	surplus = make(map[string]int)
+	for _, m := range counted {
 		connections := m.node.active.Load()
-		active := float64(connections)
-		share := 0.0
-		if !m.Backup || len(s.tiers) == 1 {
-			share = total * float64(m.Weight) / weights
+		active, share := float64(connections), 0.0
+		switch {
+		case !m.Backup:
+			share = total * float64(m.Weight) / primaryWeights
+		case primaryWeights == 0:
+			share = total * float64(m.Weight) / backupWeights
 		}
 		if m.node.full(connections) && active < math.Floor(share) {
-			return nil
+			return nil, m.sentence("is full")
 		}
 		excess := active - math.Ceil(share)
 		if excess >= 1 && excess > share*float64(threshold)/100 {
 			surplus[m.Addr] = int(excess)
 		}
 	}
-	return surplus
+	return surplus, ""
+}
+
+// balanced returns the endpoints over which Surplus spreads the connections, or the one for which it has to wait.
+func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor string) {
+	counted = make([]*member, 0, len(s.members))
+	q := query{pool: p, snapshot: s}
+	for i := range s.members {
+		switch m := &s.members[i]; {
+		case m.node.neverWorked(), !all && (m.draining || m.excluded != "" || m.node.unhealthy()):
+		case m.excluded != "":
+			return nil, m.sentence("is excluded: " + m.excluded)
+		case m.draining, verdict(m.node.verdict.Load()) == leaving:
+			return nil, m.sentence("is drained")
+		case m.node.unhealthy():
+			return nil, m.sentence("is down")
+		case q.slow(m.node):
+			return nil, m.sentence("is in slow start")
+		default:
+			counted = append(counted, m)
+		}
+	}
+	return counted, ""
+}
+
+func (m *member) sentence(predicate string) string {
+	if m.Name == "" {
+		return fmt.Sprintf("endpoint %s %s", m.Addr, predicate)
+	}
+	return fmt.Sprintf("endpoint %s (%s) %s", m.Name, m.Addr, predicate)
 }
 
 // Misplaced reports whether the key belongs to another endpoint than that of l, and that one has room. Without a key, and for policies that
 // use none, all endpoints are equal, and it returns true.
-func (p *Pool) Misplaced(l *Lease, key Key) bool {
+func (l *Lease) Misplaced(key Key) bool {
+	if l.node == nil {
+		return true
+	}
+	p := l.node.pool
 	s := p.current.Load()
-	if s.Policy != Hash || key == 0 || l.node == nil || len(s.tiers) == 0 {
+	if s.Policy != Hash || key == 0 || len(s.tiers) == 0 {
 		return true
 	}
 	r, ok := s.tiers[0].picker.(*rendezvous)

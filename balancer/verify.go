@@ -105,7 +105,7 @@ func (v *verifier) verify(ctx context.Context, n *node) {
 	n.suspected.Store(false)
 	err := probeWithin(ctx, verifyTimeout, v.prober, n.addr)
 	switch {
-	case ctx.Err() != nil, IsLocal(err): // the result says nothing, so the probe is still needed
+	case ctx.Err() != nil, IsInconclusive(err): // the result says nothing, so the probe is still needed
 		n.suspect()
 	case isAlive(err):
 		n.probeSucceeded(ejection)
@@ -133,7 +133,9 @@ func (n *node) probeSucceeded(ejection uint32) {
 	n.recordProbe(nil)
 	n.passedAt.Store(max(int64(n.pool.now()), 1))
 	n.endBackoff(true)
-	n.restore(ejection, probes, "a probe succeeded")
+	if !n.offerTrial() {
+		n.restore(ejection, probes, "a probe succeeded")
+	}
 }
 
 // probeFailed counts a failed probe that began at that time. It reports whether that ejected the node, and why.

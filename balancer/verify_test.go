@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -196,7 +195,7 @@ func TestEveryEndpointIsProbedThoughManyHang(t *testing.T) {
 func TestAProbeThatThisHostCannotMakeEndsNothing(t *testing.T) {
 	verified(t, func(t *testing.T, p *balancer.Pool, asked *prober) {
 		for _, addr := range []string{"A", "B"} {
-			asked.answer(addr, syscall.EMFILE)
+			asked.answer(addr, errNoFiles)
 		}
 		unserved(t, p, "A")
 		failAt(t, p, "B", 3, nil)

@@ -61,7 +61,7 @@ func (r *runner) present(ctx context.Context, result *report.Report) (present []
 		fmt.Fprintln(r.progress, "left out:", err)
 	}
 	binary := r.mqedge
-	if binary == "" && wanted(r.peers, "mqedge") {
+	if binary == "" && (wanted(r.peers, "mqedge") || wanted(r.peers, "mqedge-live")) {
 		if binary, err = build(ctx, r.dir); err != nil {
 			leaveOut(err)
 		}

@@ -89,7 +89,7 @@ func names() (all []string) {
 }
 
 // takes reports whether a peer takes part. Default configurations always do, tuned variants only where their buffers can matter: small ones
-// everywhere except in bulk scenarios.
+// everywhere except in bulk scenarios. The variant with move: live takes part in everything but calls.
 func (s scenario) takes(p peers.Peer, set settings) bool {
 	switch {
 	case p.Tuned == "":
@@ -98,6 +98,8 @@ func (s scenario) takes(p peers.Peer, set settings) bool {
 		return false
 	case s.grpc || p.Tuned == "grpc":
 		return s.grpc && p.Tuned == "grpc"
+	case p.Tuned == "live":
+		return true
 	case p.Tuned == "4k":
 		return s.buffers != "64k"
 	default:

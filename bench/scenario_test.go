@@ -23,11 +23,11 @@ func TestTunedVariantsTakePartWhereTheirBuffersMatter(t *testing.T) {
 	}
 	full, quick := settings{tuned: true}, settings{}
 	for name, want := range map[string]string{
-		"idle-tls":        "nginx nginx-4k haproxy haproxy-4k mqedge",
-		"setup-plain":     "nginx nginx-4k haproxy haproxy-4k mqedge",
-		"bulk-tls-up-1":   "nginx nginx-64k haproxy haproxy-64k mqedge",
-		"msg-tls-9000c":   "nginx nginx-4k haproxy haproxy-4k mqedge",
-		"bulk-plain-up-8": "nginx nginx-64k haproxy haproxy-64k mqedge",
+		"idle-tls":        "nginx nginx-4k haproxy haproxy-4k mqedge mqedge-live",
+		"setup-plain":     "nginx nginx-4k haproxy haproxy-4k mqedge mqedge-live",
+		"bulk-tls-up-1":   "nginx nginx-64k haproxy haproxy-64k mqedge mqedge-live",
+		"msg-tls-9000c":   "nginx nginx-4k haproxy haproxy-4k mqedge mqedge-live",
+		"bulk-plain-up-8": "nginx nginx-64k haproxy haproxy-64k mqedge mqedge-live",
 		"grpc-full":       "nginx nginx-grpc haproxy haproxy-grpc mqedge",
 		"grpc-idle":       "nginx nginx-grpc haproxy haproxy-grpc mqedge",
 	} {

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -15,7 +16,8 @@ var errMalformed = errors.New("malformed")
 //
 // A certificate is identified by its issuer's name and its serial number (RFC 5280, section 5), so several lists of one issuer are merged.
 type revocations struct {
-	byIssuer map[string]*serials // by the subject of the CA in DER
+	byIssuer map[string]*serials                 // by the canonical name of the CA
+	above    map[certificateID]*x509.Certificate // for a CA of the client CA file, the revoked CA above it
 	lists    []CRLStatus
 }
 
@@ -49,14 +51,25 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &revocations{byIssuer: map[string]*serials{}}
+	r := &revocations{byIssuer: map[string]*serials{}, above: map[certificateID]*x509.Certificate{}}
+	named := bySubject(cas)
 	for _, list := range lists {
-		if err := r.add(list, cas); err != nil {
+		candidates := named[string(canonicalName(list.RawIssuer))]
+		if len(candidates) == 0 { // The text of a name also ignores the order of its attributes.
+			candidates = slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return ca.Subject.String() != list.Issuer.String() })
+		}
+		if err := r.add(list, candidates); err != nil {
 			return nil, fmt.Errorf("%s %s, of %s: %w", f.name, list.at, list.Issuer, err)
 		}
 	}
 	for _, s := range r.byIssuer {
 		s.compact()
+	}
+	h := newHierarchy(cas)
+	for _, ca := range cas {
+		if revoked := h.revokedAbove(ca, r.listed); revoked != nil {
+			r.above[idOf(ca)] = revoked
+		}
 	}
 	return r, nil
 }
@@ -109,7 +122,7 @@ func (r *revocations) add(list *crl, cas []*x509.Certificate) error {
 	if err := list.checkExtensions(); err != nil {
 		return err
 	}
-	issuer := string(signer.RawSubject)
+	issuer := string(canonicalName(signer.RawSubject))
 	if r.byIssuer[issuer] == nil {
 		r.byIssuer[issuer] = &serials{byLength: map[int][]byte{}}
 	}
@@ -118,7 +131,7 @@ func (r *revocations) add(list *crl, cas []*x509.Certificate) error {
 		return err
 	}
 	r.lists = append(r.lists, CRLStatus{
-		Issuer:     list.Issuer.String(),
+		Issuer:     signer.Subject.String(),
 		Entries:    entries,
 		ThisUpdate: list.ThisUpdate,
 		NextUpdate: list.NextUpdate,
@@ -126,10 +139,14 @@ func (r *revocations) add(list *crl, cas []*x509.Certificate) error {
 	return nil
 }
 
-// verify requires one chain without a revoked certificate, including the CAs.
+// verify requires one chain without a revoked certificate, including the CAs. A chain that another one continues does not count, because
+// it may end just below a revoked CA.
 func (r *revocations) verify(chains [][]*x509.Certificate) error {
 	err := errors.New("client certificate was not verified")
 	for _, chain := range chains {
+		if isContinued(chain, chains) {
+			continue
+		}
 		if err = r.verifyChain(chain); err == nil {
 			return nil
 		}
@@ -139,12 +156,22 @@ func (r *revocations) verify(chains [][]*x509.Certificate) error {
 
 func (r *revocations) verifyChain(chain []*x509.Certificate) error {
 	for _, cert := range chain {
-		revoked := r.byIssuer[string(cert.RawIssuer)]
-		if revoked != nil && revoked.has(serialBytes(cert.SerialNumber)) {
-			return fmt.Errorf("%w: %s, serial %x, issued by %s", ErrRevoked, cert.Subject, cert.SerialNumber, cert.Issuer)
+		id := idOf(cert)
+		revoked := r.above[id]
+		if r.listed(id) {
+			revoked = cert
+		}
+		if revoked != nil {
+			return fmt.Errorf("%w: %s, serial %x, issued by %s", ErrRevoked, revoked.Subject, revoked.SerialNumber, revoked.Issuer)
 		}
 	}
 	return nil
+}
+
+// listed reports whether a list names the certificate itself.
+func (r *revocations) listed(id certificateID) bool {
+	revoked := r.byIssuer[id.issuer]
+	return revoked != nil && revoked.has([]byte(id.serial))
 }
 
 // crl is a list whose entries are not decoded. x509.ParseRevocationList allocates about half a kilobyte for each, which is too much for a
@@ -156,7 +183,7 @@ type crl struct {
 }
 
 // parseCRL parses the first list in der and returns the rest. crypto/x509 parses everything except the entries: it gets the list without
-// them, and the original bytes to verify the signature.
+// them and with the only version that it reads, and the original bytes to verify the signature.
 func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 	outer, rest, ok := readTagged(der, tagSequence)
 	if !ok {
@@ -167,9 +194,16 @@ func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 		return nil, nil, errMalformed
 	}
 
-	// TBSCertList: version, signature, issuer, thisUpdate, nextUpdate?, revokedCertificates?, [0] extensions?
-	fields := tbs.body
-	for range 4 {
+	// TBSCertList: version?, signature, issuer, thisUpdate, nextUpdate?, revokedCertificates?, [0] extensions?
+	version, body := []byte{tagInteger, 1, 1}, tbs.body // version 2, which only adds extensions to version 1
+	if given, after, ok := readTagged(body, tagInteger); ok {
+		body = after
+		if !bytes.Equal(given.body, []byte{0}) { // version 1 is normally omitted
+			version = given.full
+		}
+	}
+	fields := body
+	for range 3 {
 		if _, fields, ok = readElement(fields); !ok {
 			return nil, nil, errMalformed
 		}
@@ -178,13 +212,11 @@ func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 		fields = after
 	}
 	entries, after, found := readTagged(fields, tagSequence)
-	remaining := tbs.body
 	if found {
-		before := tbs.body[:len(tbs.body)-len(fields)]
-		remaining = slices.Concat(before, []byte{tagSequence, 0}, after)
+		body = slices.Concat(body[:len(body)-len(fields)], []byte{tagSequence, 0}, after)
 	}
 
-	slim, err := sequence(remaining)
+	slim, err := sequence(slices.Concat(version, body))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -202,20 +234,17 @@ func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 	return &crl{RevocationList: parsed, entries: entries.body}, rest, nil
 }
 
-// signer returns the CA that signed the list. Its name has to match the issuer, in any string type.
+// signer returns the CA that signed the list, among the CAs that have the name of its issuer.
 func (l *crl) signer(cas []*x509.Certificate) (*x509.Certificate, error) {
 	err := errors.New("the client CA file has no CA of this name: add that CA, or remove the list")
 	for _, ca := range cas {
-		if ca.Subject.String() != l.Issuer.String() {
-			continue
-		}
 		if err = l.CheckSignatureFrom(ca); err == nil {
 			return ca, nil
 		}
 		if errors.As(err, &x509.ConstraintViolationError{}) {
 			err = errors.New("the CA's certificate does not allow it to sign CRLs (keyUsage lacks cRLSign)")
 		} else {
-			err = fmt.Errorf("signature: %w", err)
+			err = cmp.Or(CheckPublicKey(ca), fmt.Errorf("signature: %w", Explain(err)))
 		}
 	}
 	return nil, err

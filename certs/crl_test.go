@@ -24,10 +24,15 @@ import (
 // subordinate is a CA below another.
 func subordinate(t testing.TB, of *ca.CA) *ca.CA {
 	t.Helper()
+	return subordinateNamed(t, of, "subordinate")
+}
+
+func subordinateNamed(t testing.TB, of *ca.CA, name string) *ca.CA {
+	t.Helper()
 	key := must[*ecdsa.PrivateKey](t)(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	der := must[[]byte](t)(x509.CreateCertificate(rand.Reader, &x509.Certificate{
 		SerialNumber:          big.NewInt(4711),
-		Subject:               pkix.Name{CommonName: "subordinate"},
+		Subject:               pkix.Name{CommonName: name},
 		NotBefore:             of.Cert.NotBefore,
 		NotAfter:              of.Cert.NotAfter,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
@@ -329,7 +334,7 @@ func BenchmarkLoadingAMillionRevocations(b *testing.B) {
 			b.Fatal(err)
 		}
 		held := 0
-		for _, numbers := range r.byIssuer[string(authority.Cert.RawSubject)].byLength {
+		for _, numbers := range r.byIssuer[string(canonicalName(authority.Cert.RawSubject))].byLength {
 			held += cap(numbers)
 		}
 		b.ReportMetric(float64(held)/n, "held-B/entry")

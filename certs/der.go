@@ -51,6 +51,14 @@ func readTagged(der []byte, tag byte) (e element, rest []byte, ok bool) {
 	return e, rest, true
 }
 
+// readElements returns the values that follow one another in der, up to the first that is malformed.
+func readElements(der []byte) (all []element) {
+	for e, rest, ok := readElement(der); ok; e, rest, ok = readElement(rest) {
+		all = append(all, e)
+	}
+	return all
+}
+
 func sequence(body []byte) ([]byte, error) {
 	return asn1.Marshal(asn1.RawValue{Tag: asn1.TagSequence, IsCompound: true, Bytes: body})
 }

@@ -2,8 +2,8 @@
 // to an upstream ([ClientStore]).
 //
 // A store loads all of its files together and returns a configuration that crypto/tls may use indefinitely. While [Store.Run] runs, it loads
-// all files again when one of them changes. New handshakes use the new files; established connections are not affected. Files that cannot be
-// loaded never replace those in use.
+// all files again when one of them changes. New handshakes use the new files. Files that cannot be loaded never replace those in use. An open
+// connection keeps its [Chains], so that [Store.Revoked] can apply later CRLs to it.
 //
 // # Files
 //
@@ -30,6 +30,7 @@
 // [Options].Legacy, [Options].ExpiryGrace and [ClientOptions].ServerName accept certificates that crypto/tls rejects. It has no settings for
 // that, so for such a store it verifies no certificate, and VerifyConnection verifies all of them. Of the GODEBUG settings, which apply to
 // the whole process, only x509negativeserial=1 is used. A store without Legacy rejects negative serial numbers itself.
+// VerifyConnection also verifies if there are too many client CAs to name them in a handshake, or if one of them has an RSA-PSS key.
 //
 // The package knows nothing of listeners and configuration files: callers read [Status].
 package certs

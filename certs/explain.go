@@ -2,6 +2,8 @@ package certs
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -21,9 +23,13 @@ func Explain(err error) error {
 
 // Remedy returns what [Explain] adds to an error, or "". It is one of a few texts. It compares texts because crypto/tls and crypto/x509 have no types for most of these errors.
 func Remedy(err error) string {
+	if remedy := remedyForCertificates(err); remedy != "" {
+		return remedy
+	}
 	text := err.Error()
 	if _, offered, found := strings.Cut(text, "no cipher suite supported by both client and server; client offered: ["); found {
-		return remedyForSuites(strings.Fields(strings.TrimRight(offered, "]")))
+		offered, _, _ = strings.Cut(offered, "]")
+		return remedyForSuites(strings.Fields(offered))
 	}
 	for _, e := range remedies {
 		if strings.Contains(text, e.part) {
@@ -33,12 +39,36 @@ func Remedy(err error) string {
 	return ""
 }
 
-// remedyForSuites returns what helps a client with these cipher suites, in hexadecimal. Those of TLS 1.3 never fail: the listener does not
-// have that version.
+// remedyForCertificates returns a remedy for causes that only the rejected certificates show, and not the text of the error.
+func remedyForCertificates(err error) string {
+	bad, ok := errors.AsType[*tls.CertificateVerificationError](err)
+	if !ok {
+		return ""
+	}
+	for _, cert := range bad.UnverifiedCertificates {
+		switch {
+		case errors.As(err, &x509.UnknownAuthorityError{}) && checkPSS(cert) != nil:
+			return remedyPSSKey
+		case errors.As(err, &x509.UnhandledCriticalExtension{}) && len(cert.UnhandledCriticalExtensions) == 1 &&
+			cert.UnhandledCriticalExtensions[0].Equal(subjectAltName):
+			return remedyHardwareName
+		}
+	}
+	return ""
+}
+
+// remedyForSuites returns what helps a client with these cipher suites, in hexadecimal. Go's own suites of TLS 1.3 are only among them if the
+// listener does not have that version.
 func remedyForSuites(offered []string) string {
 	among := func(suites []*tls.CipherSuite) bool {
 		return slices.ContainsFunc(suites, func(s *tls.CipherSuite) bool {
 			return s.SupportedVersions[0] != tls.VersionTLS13 && slices.Contains(offered, strconv.FormatUint(uint64(s.ID), 16))
+		})
+	}
+	within := func(ranges [][2]uint64) bool {
+		return slices.ContainsFunc(offered, func(hex string) bool {
+			id, _ := strconv.ParseUint(hex, 16, 16) // 0 is in no range
+			return slices.ContainsFunc(ranges, func(r [2]uint64) bool { return r[0] <= id && id <= r[1] })
 		})
 	}
 	switch {
@@ -47,19 +77,49 @@ func remedyForSuites(offered []string) string {
 			"tls.legacy adds cipher suites that need neither, but an RSA certificate"
 	case among(tls.InsecureCipherSuites()):
 		return "tls.legacy adds older ones, most of which need an RSA certificate, and tls.cipher_suites any by its name"
+	case within(pskSuites):
+		return "the client uses a pre-shared key (TLS-PSK), which Go does not support: give it a certificate, or " + remedyPassThrough
+	case within(ccmSuites):
+		return "the client uses AES-CCM, which Go does not support: enable AES-GCM in it, or " + remedyPassThrough
 	}
 	return "Go supports none of these, such as those with DHE key exchange: keep nginx or HAProxy for this client"
 }
 
+// Ranges of cipher suites in IANA's registry.
+var (
+	ccmSuites = [][2]uint64{{0x1304, 0x1305}, {0xc09c, 0xc0a3}, {0xc0ac, 0xc0af}}
+	pskSuites = [][2]uint64{
+		{0x2c, 0x2e}, {0x8a, 0x95}, {0xa8, 0xb9}, {0xc033, 0xc03b}, {0xc064, 0xc071}, {0xc08e, 0xc09b}, {0xc0a4, 0xc0ab},
+		{0xccab, 0xccae}, {0xd001, 0xd005},
+	}
+)
+
+// RemedyNoCertificate lists why a client that has a certificate may not send it.
+const RemedyNoCertificate = "install a certificate in the client. If it has one, its TLS library has withheld it because Go does not support it: " +
+	"issue it again for an RSA key (not RSA-PSS or DSA) or a key on P-256, P-384 or P-521 (with a named curve and uncompressed points), and not with MD5"
+
 const (
-	remedySHA1      = "tls.legacy accepts SHA-1 if the CA is in the configured file"
-	remedySignature = "the client may only support SHA-1: tls.legacy serves it by RSA key exchange, which needs an RSA certificate"
+	remedyPassThrough = "pass its TLS through to EMQX on a listener with protocol: tcp and without tls"
+	remedyPSSKey      = "Go does not support RSA-PSS keys: create an ordinary key with openssl genrsa -out new-key.pem 2048, " +
+		"and issue the certificate again for it"
+	remedyHardwareName = "the critical subject alternative name has only a hardware name or another uncommon kind of name: tls.legacy accepts it"
+	remedySHA1         = "tls.legacy accepts SHA-1 if the CA is in the configured file"
+	remedySignature    = "the client may only support SHA-1: tls.legacy serves it by RSA key exchange, which needs an RSA certificate"
 )
 
 var remedies = []struct{ part, remedy string }{
 	{"tls: error decoding message", // the alert that crypto/tls sends
 		"Go cannot read what the client sent. Usually its server name ends with a dot, or is empty, which Go does not support: configure it without the dot"},
 	{"invalid PrintableString", "Go does not support a PrintableString with characters such as _ or @: issue the certificate again with UTF8String"},
+	{"invalid ECDSA parameters",
+		"Go does not support explicit curve parameters: convert the key with " + convertECKey("KEY") + ", and issue the certificate again for KEY.new, " +
+			remedyLibreSSL},
+	{"invalid uncompressed public key",
+		"Go does not support compressed points: convert the key with " + convertECKey("KEY") + ", and issue the certificate again for KEY.new"},
+	{errPSSKey.Error(), remedyPSSKey},
+	{"unsupported public key of type <nil>", "Go supports RSA, ECDSA and Ed25519 keys, but not RSA-PSS or Ed448: issue the certificate again for a supported key"},
+	{"algorithm unimplemented", "Go does not support the algorithm of the signature. For RSA-PSS, sign again with -sigopt rsa_pss_saltlen:-1, or without PSS"},
+	{"local error: tls: missing extension", "the client may use only a pre-shared key (TLS-PSK), which Go does not support: give it a certificate, or " + remedyPassThrough},
 	{"unsupported elliptic curve", "Go supports P-256, P-384 and P-521: issue the certificate again with one of them"},
 	{"-bit keys are insecure", "Go supports RSA keys from 1024 bits: issue the certificate again with a longer one"},
 	{"insecure algorithm SHA1", remedySHA1},
@@ -69,6 +129,5 @@ var remedies = []struct{ part, remedy string }{
 	{"relies on legacy Common Name", "write the name in tls.server_name to accept it"},
 	{"missing signature_algorithms from TLS 1.2 peer", remedySignature},
 	{"peer doesn't support any of the certificate's signature algorithms", remedySignature},
-	{"client didn't provide a certificate",
-		"it has none, or one that Go does not support, such as one signed with MD5 or DSA, or with an elliptic curve other than P-256, P-384 and P-521"},
+	{"client didn't provide a certificate", RemedyNoCertificate},
 }

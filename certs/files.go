@@ -77,7 +77,7 @@ func (f file) privateKey() (*pem.Block, error) {
 			return nil, fmt.Errorf("%s is encrypted, and nobody is there to type its passphrase: openssl pkey -in %s -out %s.new",
 				f.name, f.name, f.name)
 		case strings.HasSuffix(b.Type, "PRIVATE KEY"):
-			return b.Block, nil
+			return b.Block, f.checkKeyForm(b.Bytes)
 		}
 	}
 	return nil, f.without(privateKey, blocks)
@@ -133,22 +133,4 @@ func joinPair(chain []*x509.Certificate, key *pem.Block) (*tls.Certificate, erro
 	}
 	pair, err := tls.X509KeyPair(text.Bytes(), pem.EncodeToMemory(&pem.Block{Type: key.Type, Bytes: key.Bytes}))
 	return &pair, err
-}
-
-// authorities are the CAs of one file.
-type authorities struct {
-	pool  *x509.CertPool
-	certs []*x509.Certificate
-}
-
-func loadAuthorities(name string) (*authorities, error) {
-	certs, err := ReadCertificates(name)
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	for _, cert := range certs {
-		pool.AddCert(cert)
-	}
-	return &authorities{pool, certs}, nil
 }

@@ -78,7 +78,7 @@ func (f file) binary(want kind) error {
 	if len(f.data) == 0 || f.data[0] != tagSequence {
 		return nil
 	}
-	is, command := "", ""
+	is, command, suffix := "", "", ".pem"
 	switch holds, known := kindOfDER(f.data); {
 	case known && holds != want:
 		return fmt.Errorf("%s is a %v in DER and no %v: name the file that holds one", f.name, holds, want)
@@ -90,12 +90,13 @@ func (f file) binary(want kind) error {
 	case isPKCS12(f.data) && want != revocationList:
 		is = "a PKCS#12 file"
 		command = [...]string{"pkcs12 -nokeys", "pkcs12 -nocerts -nodes"}[want]
+		suffix = [...]string{".cert.pem", ".key.pem"}[want] // both come from the same file
 	case isPKCS7(f.data) && want != privateKey:
 		is, command = "PKCS#7 in DER", "pkcs7 -inform DER -print_certs"
 	default:
 		return nil
 	}
-	return fmt.Errorf("%s is %s, and has to be PEM: openssl %s -in %s -out %s.pem", f.name, is, command, f.name, f.name)
+	return fmt.Errorf("%s is %s, and has to be PEM: openssl %s -in %s -out %s%s", f.name, is, command, f.name, f.name, suffix)
 }
 
 func kindOfDER(der []byte) (k kind, known bool) {
@@ -105,10 +106,14 @@ func kindOfDER(der []byte) (k kind, known bool) {
 	if _, _, err := parseCRL(der); err == nil {
 		return revocationList, true
 	}
+	return privateKey, isPrivateKey(der)
+}
+
+func isPrivateKey(der []byte) bool {
 	_, pkcs8 := x509.ParsePKCS8PrivateKey(der)
 	_, pkcs1 := x509.ParsePKCS1PrivateKey(der)
 	_, ec := x509.ParseECPrivateKey(der)
-	return privateKey, pkcs8 == nil || pkcs1 == nil || ec == nil
+	return pkcs8 == nil || pkcs1 == nil || ec == nil
 }
 
 // isPKCS12 detects a PFX (RFC 7292, section 4) by its version, which is 3, and the sequence that follows.

@@ -27,12 +27,15 @@ type Options struct {
 	ClientCAFile  string // PEM; required for Request and Require
 	ClientCRLFile string // PEM or DER, one list or several, each signed by a CA of ClientCAFile
 
+	// Identity is the field of client certificates that session tickets have to keep.
+	Identity Identity
+
 	// ExpiryGrace is how long a client certificate is accepted after it has expired, or a CA in its chain.
 	ExpiryGrace time.Duration
 
 	// Legacy accepts what OpenSSL accepts and crypto/tls rejects: cipher suites with CBC and SHA-256 or with RSA key exchange, unless
-	// CipherSuites is set, and client certificates that are signed with SHA-1 or have a negative serial number. The latter needs
-	// GODEBUG=x509negativeserial=1.
+	// CipherSuites is set, and client certificates that name their issuer in another string type, have only a hardware name in a critical
+	// subject alternative name, are signed with SHA-1 or have a negative serial number. The last needs GODEBUG=x509negativeserial=1.
 	Legacy bool
 
 	// TicketKeysFile contains up to four secrets of 32 bytes, one per line in base64. Ticket keys are derived from them instead of being

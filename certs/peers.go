@@ -14,8 +14,9 @@ var errNegativeSerial = errors.New("x509: negative serial number")
 // clientRule verifies client certificates beyond what crypto/tls does.
 type clientRule struct {
 	legacy   bool
-	verifier *verifier    // nil: crypto/tls verifies
-	revoked  *revocations // nil: none
+	verifier *verifier      // nil: crypto/tls verifies
+	revoked  *revocations   // nil: none
+	verdicts issuerVerdicts // What revoked says about the issuers of open connections.
 }
 
 // verify implements tls.Config.VerifyConnection, which every handshake calls, including those that resume a session.

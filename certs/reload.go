@@ -7,36 +7,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/mqedge/mqedge/certs/filestate"
-)
-
-const (
-	pollInterval = 500 * time.Millisecond
-
-	// settleTime is how long files may be invalid before that is reported: copying may take a while, and a key is often written after its
-	// certificate. Valid files are used at once.
-	settleTime = 3 * time.Second
-
-	// retryInterval is how often invalid files are read again, for problems that are solved without a change to a file, such as a lack of
-	// file descriptors or a wrong owner.
-	retryInterval = time.Minute
+	"github.com/mqedge/mqedge/internal/watch"
 )
 
 // reloader keeps the latest successful result of load, and calls it again when a file changes.
-//
-// Files are polled instead of watched with inotify. A path may lead to another file at any time: Kubernetes renames a symlink on the way to
-// the file. But inotify watches inodes. It would need a watch for each directory of each link, renewed after each change without a gap, and
-// it does not work for network file systems and for single files that are mounted into a container. A stat takes about a microsecond and
-// always works.
 type reloader[M any] struct {
-	name  string
-	log   *slog.Logger
-	files []string
-	load  func() (*M, error)
-	poll  time.Duration
+	name    string
+	log     *slog.Logger
+	watcher *watch.Watcher // only used by newReloader and run
+	load    func() (*M, error)
+	poll    time.Duration
 
 	current atomic.Pointer[M]
-	tried   filestate.State // of the files at the latest load; only used by newReloader and run
+	loads   atomic.Uint64 // counts the changes of current, after each
 
 	mu       sync.Mutex
 	loadedAt time.Time
@@ -45,65 +28,39 @@ type reloader[M any] struct {
 }
 
 func newReloader[M any](name string, log *slog.Logger, files []string, load func() (*M, error)) (*reloader[M], error) {
-	r := &reloader[M]{name: name, log: log, load: load, poll: pollInterval}
-	for _, file := range files {
-		if file != "" {
-			r.files = append(r.files, file)
-		}
-	}
-	r.tried = filestate.Of(r.files...)
-	loaded, err := load()
-	if err != nil {
+	r := &reloader[M]{name: name, log: log, watcher: watch.New(files...), load: load, poll: watch.PollInterval}
+	if err := r.watcher.Refresh(r.replace); err != nil {
 		return nil, err
 	}
-	r.current.Store(loaded)
-	r.loadedAt = time.Now()
 	return r, nil
 }
 
-// run polls until ctx ends, and calls each after every poll.
+// run polls until ctx ends, and calls each after every poll. Invalid files are not reported at once: copying may take a while, and a key is
+// often written after its certificate.
 func (r *reloader[M]) run(ctx context.Context, each func(now time.Time)) {
-	ticker := time.NewTicker(r.poll)
-	defer ticker.Stop()
-	before := r.tried
-	var triedAt time.Time
-	settling := false // the files are invalid, but that is not reported yet
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
-		now := time.Now()
-		seen := filestate.Of(r.files...)
-		still := seen.Same(before) // otherwise several files may just be being written
-		before = seen
-		changed := !seen.Same(r.tried)
-		age := now.Sub(triedAt)
-		retry := settling && age >= settleTime || r.failure() != nil && age >= retryInterval
-		if still && (changed || retry) {
-			r.tried, triedAt = seen, now // from before loading, so that a change in the meantime is noticed
-			err := r.reload()
-			settling = err != nil && changed
-			if err != nil && !settling {
-				r.report(err)
-			}
-		}
-		each(now)
-	}
+	r.watcher.Run(ctx, watch.Options{Load: r.reload, Report: r.report, Tick: each, Settle: true, Interval: r.poll})
 }
 
-// reload replaces the current result unless load returns an error.
-func (r *reloader[M]) reload() error {
+// replace replaces the current result unless load returns an error.
+func (r *reloader[M]) replace() error {
 	loaded, err := r.load()
 	if err != nil {
 		return err
 	}
-	before := r.failure()
 	r.current.Store(loaded)
+	r.loads.Add(1)
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	r.broken, r.since, r.loadedAt = nil, time.Time{}, time.Now()
-	r.mu.Unlock()
+	return nil
+}
+
+// reload is replace with a line in the log.
+func (r *reloader[M]) reload() error {
+	before := r.failure()
+	if err := r.replace(); err != nil {
+		return err
+	}
 	if before != nil {
 		r.log.Info("TLS files are good again and in use", "name", r.name)
 	} else {
@@ -113,16 +70,13 @@ func (r *reloader[M]) reload() error {
 }
 
 func (r *reloader[M]) report(err error) {
-	before := r.failure()
-	if before == nil || before.Error() != err.Error() {
-		r.log.Error("changed TLS files cannot be used, the old ones stay in use", "name", r.name, "error", err)
-	}
+	r.log.Error("changed TLS files cannot be used, the old ones stay in use", "name", r.name, "error", err)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.broken = err
-	if before == nil {
+	if r.broken == nil {
 		r.since = time.Now()
 	}
+	r.broken = err
 }
 
 func (r *reloader[M]) failure() error {

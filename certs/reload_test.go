@@ -5,17 +5,16 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
-	"errors"
 	"io"
 	"os"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/watch"
 )
 
 // start runs a store until the function it returns is called.
@@ -179,14 +178,14 @@ func TestAFileThatIsWrittenWithPausesIsInUseOnceItIsCompleteAndNoErrorIsReported
 		list := crlOf(t, m.authority, m.device)
 		for _, part := range []int{0, 100, 300} {
 			m.put("crl.pem", list[:part])
-			<-time.After(settleTime)
+			<-time.After(watch.RetryInterval)
 			synctest.Wait()
 			if store.Status().LoadedAt != loaded || store.Status().Error != "" {
 				t.Fatalf("after %d bytes: %s", part, store.Status().Error)
 			}
 		}
 		m.put("crl.pem", list)
-		<-time.After(2 * pollInterval)
+		<-time.After(2 * watch.PollInterval)
 		synctest.Wait()
 		if store.Status().CRLs[0].Entries != 1 || count(&log, "ERROR") != 0 {
 			t.Errorf("%+v\nlog: %s", store.Status(), log.String())
@@ -225,7 +224,7 @@ func TestACRLFileThatLostTheListOfATrustedCAIsNotTakenByARunningStore(t *testing
 		m.put("crl.pem", slices.Concat(first, other))
 		store := open(t, m.o, nil)
 		defer start(t, store)()
-		wait := func() { <-time.After(settleTime + 2*time.Second); synctest.Wait() }
+		wait := func() { <-time.After(watch.RetryInterval + 2*time.Second); synctest.Wait() }
 
 		m.put("crl.pem", first)
 		wait()
@@ -239,71 +238,6 @@ func TestACRLFileThatLostTheListOfATrustedCAIsNotTakenByARunningStore(t *testing
 		}
 		open(t, m.o, nil) // which a reload does
 	})
-}
-
-func TestFilesThatStillChangeAreWaitedFor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		files := newFolder(t)
-		file := files.put("file", []byte("0"))
-		var loads atomic.Int32
-		r := must[*reloader[int]](t)(newReloader("", quiet, []string{file, ""}, func() (*int, error) {
-			loads.Add(1)
-			return new(int), nil
-		}))
-		defer start(t, running{r})()
-		<-time.After(pollInterval / 2) // so that each change lies between two polls
-		for range 20 {
-			files.put("file", []byte("1"))
-			<-time.After(pollInterval)
-		}
-		synctest.Wait()
-		if n := loads.Load(); n != 1 {
-			t.Errorf("loaded %d times while the file changed", n-1)
-		}
-		<-time.After(time.Hour)
-		synctest.Wait()
-		if n := loads.Load(); n != 2 {
-			t.Errorf("loaded %d times after it held still, want once", n-1)
-		}
-	})
-}
-
-func TestAFailureNoFileChangeEndsIsTriedAgainEachMinute(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		files := newFolder(t)
-		file := files.put("file", []byte("0"))
-		var failing atomic.Bool
-		var loads atomic.Int32
-		r := must[*reloader[int]](t)(newReloader("", quiet, []string{file}, func() (*int, error) {
-			loads.Add(1)
-			if failing.Load() {
-				return nil, errors.New("too many open files")
-			}
-			return new(int), nil
-		}))
-		defer start(t, running{r})()
-		failing.Store(true)
-		files.put("file", []byte("1"))
-		<-time.After(10*time.Minute + 30*time.Second)
-		synctest.Wait()
-		if n := loads.Load(); n < 10 || n > 13 {
-			t.Errorf("%d loads in ten minutes", n)
-		}
-		failing.Store(false)
-		<-time.After(time.Minute)
-		synctest.Wait()
-		if r.failure() != nil {
-			t.Error("not tried again")
-		}
-	})
-}
-
-// running gives a reloader the Run that start wants.
-type running struct{ *reloader[int] }
-
-func (r running) Run(ctx context.Context) error {
-	r.run(ctx, func(time.Time) {})
-	return nil
 }
 
 func TestStatusTellsWhatIsInUseInPlainJSON(t *testing.T) {

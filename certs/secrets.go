@@ -10,9 +10,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/atomicfile"
 )
 
 const (
@@ -114,16 +115,7 @@ func createSecrets(name string) error {
 }
 
 func publishSecret(file string) error {
-	temp, err := os.CreateTemp(filepath.Dir(file), ".ticket-keys-*") // with mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temp.Name())
 	secret := make([]byte, secretSize)
 	rand.Read(secret) // never fails: see crypto/rand
-	_, err = temp.WriteString(base64.StdEncoding.EncodeToString(secret) + "\n")
-	if err = errors.Join(err, temp.Sync(), temp.Close()); err != nil {
-		return err
-	}
-	return os.Link(temp.Name(), file) // unlike a rename, it does not replace the file of another process that was faster
+	return atomicfile.Create(file, []byte(base64.StdEncoding.EncodeToString(secret)+"\n"))
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/watch"
 )
 
 // secretLine is a line of a file of secrets.
@@ -180,7 +181,7 @@ func TestABrokenTicketKeysFileKeepsTheKeysAndIsReported(t *testing.T) {
 		began := inUse.generation
 		for _, broken := range []string{secretLine(1) + "broken\n", ""} {
 			files.put("keys", []byte(broken))
-			<-time.After(settleTime + 2*time.Second)
+			<-time.After(watch.RetryInterval + 2*time.Second)
 			synctest.Wait()
 			if status := store.Status(); store.current.Load() != inUse || !strings.Contains(status.Error, files.file("keys")) {
 				t.Errorf("%q: %+v", broken, status)

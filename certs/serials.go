@@ -2,7 +2,6 @@ package certs
 
 import (
 	"bytes"
-	"encoding/asn1"
 	"math/big"
 	"slices"
 	"sort"
@@ -19,8 +18,7 @@ func serialBytes(n *big.Int) []byte {
 	if n.Sign() >= 0 {
 		return n.Bytes()
 	}
-	der, _ := asn1.Marshal(n) // has no error for numbers
-	encoded, _, _ := readTagged(der, tagInteger)
+	encoded, _, _ := readTagged(encodeSerial(n), tagInteger)
 	return decodeSerial(encoded.body)
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/asn1"
 	"slices"
 	"time"
 
@@ -16,19 +17,21 @@ import (
 //
 // A ticket keeps what a resumed session is checked for: the names, serial numbers and dates of the verified certificates. Nobody else can
 // create a ticket, so no signature is needed again. The client CAs are found by their hash: a ticket is only good for the same ones.
+// An [Identity] from another field of the certificate has an entry of its own.
 //
 // Earlier versions do a full handshake when they get such a ticket, because its session has no cipher suite. Their tickets remain valid here.
 type sessions struct {
-	config *tls.Config // has the ticket keys
-	cas    map[[sha256.Size]byte][]byte
-	rule   *clientRule
+	config   *tls.Config // has the ticket keys
+	cas      map[[sha256.Size]byte][]byte
+	rule     *clientRule
+	identity Identity
 }
 
 // clientEntry is the prefix of the entry in SessionState.Extra, which may have other entries.
 const clientEntry = "mqedge client "
 
-func newSessions(config *tls.Config, cas *authorities, rule *clientRule) *sessions {
-	s := &sessions{config, map[[sha256.Size]byte][]byte{}, rule}
+func newSessions(config *tls.Config, cas *authorities, rule *clientRule, identity Identity) *sessions {
+	s := &sessions{config, map[[sha256.Size]byte][]byte{}, rule, identity}
 	for _, ca := range cas.certs {
 		s.cas[sha256.Sum256(ca.Raw)] = ca.Raw
 	}
@@ -54,11 +57,11 @@ func (s *sessions) unwrap(ticket []byte, cs tls.ConnectionState) (*tls.SessionSt
 
 // shrink returns the session without certificates, or nil if that is not possible.
 func (s *sessions) shrink(cs tls.ConnectionState, session *tls.SessionState) *tls.SessionState {
-	chains := cs.VerifiedChains
-	if len(chains) == 0 && len(cs.PeerCertificates) > 0 && s.rule.verifier != nil {
-		chains, _ = s.rule.verifier.verify(cs.PeerCertificates, "", time.Now())
+	if len(cs.PeerCertificates) == 0 {
+		return nil
 	}
-	if len(chains) == 0 {
+	chains, err := s.rule.verifiedChains(cs)
+	if err != nil {
 		return nil
 	}
 	encoded, err := session.Bytes()
@@ -71,7 +74,7 @@ func (s *sessions) shrink(cs tls.ConnectionState, session *tls.SessionState) *tl
 	}
 	small := replaceClient(encoded, []byte{0, 0}, make([]byte, 2*3)) // two empty lists
 	if small != nil {
-		small.Extra = append(small.Extra, entry)
+		small.Extra = s.identity.addTo(append(small.Extra, entry), cs.PeerCertificates[0])
 	}
 	return small
 }
@@ -82,7 +85,11 @@ func (s *sessions) restore(session *tls.SessionState, now time.Time) *tls.Sessio
 	if i < 0 {
 		return session
 	}
-	suite, certs, ok := s.decode(session.Extra[i][len(clientEntry):], now)
+	identity, ok := s.identity.takeFrom(session.Extra)
+	if !ok {
+		return nil
+	}
+	suite, certs, ok := s.decode(session.Extra[i][len(clientEntry):], identity, now)
 	if !ok {
 		return nil
 	}
@@ -106,7 +113,7 @@ func (s *sessions) encode(suite []byte, chains [][]*x509.Certificate) ([]byte, e
 				id := short[:]
 				if s.cas[short] == nil {
 					var err error
-					if id, err = identity(cert); err != nil {
+					if id, err = summarize(cert); err != nil {
 						b.SetError(err)
 						return
 					}
@@ -127,7 +134,7 @@ func (s *sessions) exceptions() uint8 {
 }
 
 // decode returns the cipher suite and the certificates as in a SessionState. It leaves out chains that are not valid any more.
-func (s *sessions) decode(entry cryptobyte.String, now time.Time) (suite, certs []byte, ok bool) {
+func (s *sessions) decode(entry cryptobyte.String, identity []byte, now time.Time) (suite, certs []byte, ok bool) {
 	var exceptions uint8
 	if !entry.ReadBytes(&suite, 2) || !entry.ReadUint8(&exceptions) || exceptions > s.exceptions() {
 		return nil, nil, false
@@ -139,7 +146,7 @@ func (s *sessions) decode(entry cryptobyte.String, now time.Time) (suite, certs 
 		if !entry.ReadUint16LengthPrefixed(&list) {
 			return nil, nil, false
 		}
-		if chain := s.chain(list, now); len(chain) > 0 {
+		if chain := s.chain(list, identity, now); len(chain) > 0 {
 			leaf = chain[0]
 			chains.AddUint24LengthPrefixed(func(b *cryptobyte.Builder) {
 				for _, cert := range chain[1:] {
@@ -162,7 +169,7 @@ func (s *sessions) decode(entry cryptobyte.String, now time.Time) (suite, certs 
 }
 
 // chain returns the certificates of a chain, or nil if one is unknown or not valid at this time.
-func (s *sessions) chain(list cryptobyte.String, now time.Time) [][]byte {
+func (s *sessions) chain(list cryptobyte.String, identity []byte, now time.Time) [][]byte {
 	var ids [][]byte
 	for !list.Empty() {
 		var id cryptobyte.String
@@ -174,10 +181,10 @@ func (s *sessions) chain(list cryptobyte.String, now time.Time) [][]byte {
 	chain := make([][]byte, len(ids))
 	var issuer []byte
 	for i, id := range slices.Backward(ids) {
-		if len(id) == sha256.Size { // shorter than an identity
+		if len(id) == sha256.Size { // shorter than a summary
 			chain[i] = s.cas[[sha256.Size]byte(id)]
 		} else {
-			chain[i], _ = identified(id, issuer) // nil if it is malformed
+			chain[i], _ = fromSummary(id, issuer, identity) // nil if it is malformed
 		}
 		cert, err := x509.ParseCertificate(chain[i])
 		if err != nil || now.Before(cert.NotBefore) || now.After(cert.NotAfter.Add(s.rule.grace())) {
@@ -213,8 +220,8 @@ func replaceClient(encoded, suite, certs []byte) *tls.SessionState {
 	return session
 }
 
-// identity returns the serial number, the dates and the subject of a certificate. In a chain, the next one has the issuer.
-func identity(cert *x509.Certificate) ([]byte, error) {
+// summarize returns the serial number, the dates and the subject of a certificate. In a chain, the next one has the issuer.
+func summarize(cert *x509.Certificate) ([]byte, error) {
 	tbs, _, ok := readTagged(cert.RawTBSCertificate, tagSequence)
 	if !ok {
 		return nil, errMalformed
@@ -234,9 +241,10 @@ func identity(cert *x509.Certificate) ([]byte, error) {
 	return slices.Concat(parts[0], parts[3], parts[4]), nil
 }
 
-// identified returns a certificate with this identity and issuer. It has no key, signature and extensions.
-func identified(id, issuer []byte) ([]byte, error) {
-	serial, rest, ok := readTagged(id, tagInteger)
+// fromSummary returns a certificate with this summary and issuer. It has no key and no extensions. The client's identity takes the place of the
+// signature, because the certificates are all that crypto/tls passes on from a ticket to the connection.
+func fromSummary(summary, issuer, identity []byte) ([]byte, error) {
+	serial, rest, ok := readTagged(summary, tagInteger)
 	if !ok {
 		return nil, errMalformed
 	}
@@ -244,7 +252,19 @@ func identified(id, issuer []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return sequence(slices.Concat(tbs, noAlgorithm, noBits))
+	signature, err := asn1.Marshal(asn1.BitString{Bytes: identity, BitLength: 8 * len(identity)})
+	if err != nil {
+		return nil, err
+	}
+	return sequence(slices.Concat(tbs, noAlgorithm, signature))
+}
+
+// restoredIdentity returns the identity in a certificate of fromSummary. No client can present such a certificate, because it has no key.
+func restoredIdentity(cert *x509.Certificate) (identity string, restored bool) {
+	if !bytes.Equal(cert.RawSubjectPublicKeyInfo, noKey) {
+		return "", false
+	}
+	return string(cert.Signature), true
 }
 
 const tagVersion = 0xa0

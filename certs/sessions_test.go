@@ -128,21 +128,21 @@ func TestASessionEndsWithTheFirstCertificateOfItsChain(t *testing.T) {
 	leaf := pairOf(t, large.device).Leaf
 	for _, grace := range []time.Duration{0, 24 * time.Hour} {
 		rule := &clientRule{verifier: &verifier{grace: grace}}
-		s := newSessions(config, cas, rule)
+		s := newSessions(config, cas, rule, "")
 		entry := must[[]byte](t)(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))
 		for after, want := range map[time.Duration]bool{-time.Minute: true, grace - time.Minute: true, grace + time.Minute: false} {
-			if _, _, ok := s.decode(entry[len(clientEntry):], leaf.NotAfter.Add(after)); ok != want {
+			if _, _, ok := s.decode(entry[len(clientEntry):], nil, leaf.NotAfter.Add(after)); ok != want {
 				t.Errorf("grace %v, %v after the expiry: valid: %v", grace, after, ok)
 			}
 		}
 		rule.legacy = true
 		legacy := must[[]byte](t)(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))
 		rule.legacy = false
-		if _, _, ok := s.decode(legacy[len(clientEntry):], leaf.NotBefore); ok {
+		if _, _, ok := s.decode(legacy[len(clientEntry):], nil, leaf.NotBefore); ok {
 			t.Error("a session with exceptions is valid where there are none")
 		}
 		for n := range len(entry) - len(clientEntry) {
-			s.decode(entry[len(clientEntry):][:n], leaf.NotBefore) // must not panic
+			s.decode(entry[len(clientEntry):][:n], nil, leaf.NotBefore) // must not panic
 		}
 	}
 }

@@ -3,6 +3,7 @@ package certs
 import (
 	"cmp"
 	"context"
+	"crypto/fips140"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -108,12 +109,13 @@ func (s *Store) maintain(now time.Time) {
 	}
 }
 
-// material is the result of loading all files. Handshakes only use config, whose ticket keys may change while it is in use. The rest is for
-// Open and Run.
+// material is the result of loading all files. Connections only use config, whose ticket keys may change while it is in use, and
+// clients. The rest is for Open and Run.
 type material struct {
 	config       *tls.Config
 	unsigned     *tls.Config // for clients for which crypto/tls can sign nothing; nil: config
 	rule         []byte      // for client certificates; tickets are bound to it
+	clients      *clientRule // nil without client CAs
 	tickets      ticketKeys
 	generation   uint64 // of the ticket keys in config
 	expiries     []expiry
@@ -215,18 +217,24 @@ func (m *material) loadClientRule(o Options) error {
 		m.cas = append(m.cas, ca.Subject.String())
 	}
 	if o.ClientAuth != None {
+		if fips140.Enabled() && cas.namesSize() > maxCANamesSizeInTLS {
+			return fmt.Errorf("%s has more CAs than a TLS handshake can name, which FIPS mode requires: use several listeners", o.ClientCAFile)
+		}
 		m.config.ClientCAs = cas.pool
 		m.rule = append(m.rule, cas.digest()...)
 	}
 	rule := &clientRule{legacy: o.Legacy}
-	m.config.VerifyConnection = rule.verify
-	if o.ClientAuth != None && (o.Legacy || o.ExpiryGrace > 0) {
+	m.clients, m.config.VerifyConnection = rule, rule.verify
+	if o.ClientAuth != None && (o.Legacy || o.ExpiryGrace > 0 || cas.needVerifier()) {
 		rule.verifier = newVerifier(cas, x509.ExtKeyUsageClientAuth, o.Legacy, o.ExpiryGrace)
 		m.config.ClientAuth = o.ClientAuth.unverifiedMode()
 		m.rule = append(m.rule, "verified by mqedge"...)
+		if cas.namesSize() > maxCANamesSize {
+			m.config.ClientCAs = nil // now only the source of the names that clients get
+		}
 	}
 	if o.ClientAuth != None {
-		small := newSessions(m.config, cas, rule)
+		small := newSessions(m.config, cas, rule, o.Identity)
 		m.config.WrapSession, m.config.UnwrapSession = small.wrap, small.unwrap
 	}
 	if o.ClientCRLFile == "" {

@@ -2,6 +2,7 @@ package certs
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
 	"crypto/hmac"
 	"crypto/rand"
@@ -20,15 +21,15 @@ import (
 // maxPresented limits the certificates of a peer that a verifier looks at, because it compares each with the others.
 const maxPresented = 10
 
-// verifier verifies the certificates of peers where crypto/tls is too strict. It accepts what crypto/x509 accepts, and the exceptions that its
-// fields allow.
+// verifier verifies the certificates of peers where crypto/tls is too strict. It accepts what crypto/x509 accepts, the harmless
+// differences that [normalize] removes, and the exceptions that its fields allow.
 //
 // crypto/x509 has no settings for exceptions. So the verifier checks signatures and dates itself, and gives crypto/x509 copies of the
-// certificates in which these follow the rules. Everything else, such as names, key usages and the length of a chain, remains up to
+// certificates in which these follow the rules. Everything else, such as key usages, constraints and the length of a chain, remains up to
 // crypto/x509.
 type verifier struct {
 	cas   *x509.CertPool      // nil: the system's
-	list  []*x509.Certificate // of cas
+	list  []*x509.Certificate // The certificates in cas, normalized.
 	usage x509.ExtKeyUsage
 	sha1  bool          // accept signatures with SHA-1; not of the system's CAs, which have none
 	grace time.Duration // accept certificates that expired no longer ago
@@ -40,23 +41,20 @@ type verifier struct {
 // newVerifier returns a verifier for the CAs, which are the system's if cas is nil.
 func newVerifier(cas *authorities, usage x509.ExtKeyUsage, sha1 bool, grace time.Duration) *verifier {
 	v := &verifier{usage: usage, sha1: sha1, grace: grace}
-	if cas == nil || !sha1 && grace == 0 {
-		if cas != nil {
-			v.cas = cas.pool
-		}
+	if cas == nil {
 		return v
 	}
-	v.cas, v.list = cas.pool, cas.certs
+	v.cas, v.list = cas.pool, normalize(cas.certs)
 	v.secret = make([]byte, sha256.Size)
 	rand.Read(v.secret) // never fails: see crypto/rand
 	v.relaxed = x509.NewCertPool()
-	for _, ca := range cas.certs {
+	for _, ca := range v.list {
 		v.relaxed.AddCert(v.relax(ca, nil))
 	}
 	return v
 }
 
-// verify returns the chains from the first certificate to a CA. They may consist of copies: only use their names and serial numbers. If name
+// verify returns the chains from the first certificate to a CA. They may consist of copies: only use their serial numbers and canonical names. If name
 // is not empty, the first certificate must be for it.
 func (v *verifier) verify(presented []*x509.Certificate, name string, now time.Time) ([][]*x509.Certificate, error) {
 	chains, err := v.chains(presented, v.cas, name, now)
@@ -66,13 +64,20 @@ func (v *verifier) verify(presented []*x509.Certificate, name string, now time.T
 	if len(presented) > maxPresented {
 		return nil, fmt.Errorf("%w (no exceptions for more than %d certificates)", err, maxPresented)
 	}
-	issuers := append(presented[1:len(presented):len(presented)], v.list...)
+	normalized := normalize(presented)
+	issuers := slices.Concat(normalized[1:], v.list)
 	copies := make([]*x509.Certificate, len(presented))
-	for i, cert := range presented {
+	for i, cert := range normalized {
 		copies[i] = v.relax(cert, issuers)
 	}
-	chains, err = v.chains(copies, v.relaxed, name, now)
-	return chains, v.explain(err)
+	chains, relaxedErr := v.chains(copies, v.relaxed, name, now)
+	switch {
+	case relaxedErr == nil:
+		return chains, nil
+	case errors.As(relaxedErr, &x509.UnknownAuthorityError{}) && slices.ContainsFunc(presented, hasUnsupportedSignature):
+		return nil, cmp.Or(checkIssuerKeys(presented, issuers), err) // Only the first error names the algorithm.
+	}
+	return nil, cmp.Or(checkIssuerKeys(presented, issuers), v.explain(relaxedErr))
 }
 
 func (v *verifier) chains(presented []*x509.Certificate, roots *x509.CertPool, name string, now time.Time) ([][]*x509.Certificate, error) {
@@ -87,6 +92,19 @@ func (v *verifier) chains(presented []*x509.Certificate, roots *x509.CertPool, n
 		options.Intermediates.AddCert(cert)
 	}
 	return presented[0].Verify(options)
+}
+
+// normalize returns copies whose names are canonical, and whose subject alternative name may be critical even if it holds only kinds of names
+// that crypto/x509 ignores, such as the hardware name of IEEE 802.1AR. The bytes that signatures cover do not change.
+func normalize(certs []*x509.Certificate) []*x509.Certificate {
+	copies := make([]*x509.Certificate, len(certs))
+	for i, cert := range certs {
+		c := *cert
+		c.RawSubject, c.RawIssuer = canonicalName(c.RawSubject), canonicalName(c.RawIssuer)
+		c.UnhandledCriticalExtensions = slices.DeleteFunc(slices.Clone(c.UnhandledCriticalExtensions), subjectAltName.Equal)
+		copies[i] = &c
+	}
+	return copies
 }
 
 // relax returns a copy that is valid for longer, and signed by a stand-in of the issuer that signed the certificate.
@@ -118,7 +136,7 @@ func (v *verifier) standIn(cert *x509.Certificate) ed25519.PrivateKey {
 
 // explain takes out of an error what is only true of the copies.
 func (v *verifier) explain(err error) error {
-	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](err); ok && v.sha1 {
 		return x509.UnknownAuthorityError{Cert: unknown.Cert}
 	}
 	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)

@@ -93,6 +93,18 @@ func checkHost(host string) error {
 	return nil
 }
 
+// checkAuthority checks the :authority of HTTP/2, which is a host with an optional port.
+func checkAuthority(text string) error {
+	address := text
+	if !strings.Contains(text, ":") || strings.HasSuffix(text, "]") {
+		address += ":443"
+	}
+	if checkAddress(address) != nil {
+		return fmt.Errorf("%s is not a host or host:port: write it without scheme and path, such as hooks.example.com", shown(text))
+	}
+	return nil
+}
+
 // checkHostPattern checks a host name in which * stands for any characters.
 func checkHostPattern(text string) error {
 	if _, err := netip.ParseAddr(text); err != nil && strings.ContainsAny(text, "/: ") {

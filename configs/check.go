@@ -29,6 +29,7 @@ func (c *checker) run() {
 	c.admin()
 	c.binds()
 	c.index()
+	c.ownStateFile()
 	c.references()
 	c.purpose()
 	c.gossip()
@@ -43,6 +44,7 @@ func (c *checker) run() {
 		c.active(name, at)
 		c.onDown(name, at)
 		c.requests(name, at)
+		c.move(name, at)
 		c.discovery(c.cfg.Upstreams[name], at)
 	}
 }
@@ -131,14 +133,22 @@ func (c *checker) listener(l *Listener, path string) {
 	}
 	c.tcp(l.TCP, path+".tcp")
 	c.rates(l, path)
-	c.addresses(l, path)
+	checkList(c, path+".allow_file", l.AllowFile, ParseAllowed)
+	checkList(c, path+".deny_file", l.DenyFile, ParseNetworks)
 	if l.Protocol == "grpc" {
 		c.grpcListener(l, path)
 	}
 	c.routes(l, path)
+	c.requestHeaders(l.RequestHeaders, l.Protocol, path+".request_headers")
 	c.auto(l, path)
 	c.webSocket(l, path+".websocket")
 	c.redirect(l, path)
+	if n := l.MQTT.KeepAliveMultiplier.Float(); 0 < n && n < 1 {
+		c.errorf(path+".mqtt.keepalive_multiplier", "would close clients before their keepalive is over: write at least 1, or remove this")
+	}
+	if lacking := l.lacking("client_cn", l.Protocol); l.MQTT.MatchIdentity != "" && lacking != "" && !c.failed(path+".tls.client_auth") {
+		c.errorf(path+".mqtt.match_identity", "%s", lacking)
+	}
 	if l.Protocol != "mqtt" && l.Protocol != "mqtt_ws" && l.Protocol != "auto" && l.MQTT != c.normalListener.MQTT {
 		c.warnf(path+".mqtt", "has no effect with protocol %s: remove it", l.Protocol)
 	}
@@ -207,6 +217,14 @@ func (c *checker) users(upstream string, protocols ...string) []string {
 		}
 	}
 	return names
+}
+
+// move warns about live moves in an upstream whose clients mqedge does not read as MQTT.
+func (c *checker) move(upstream, path string) {
+	others := c.users(upstream, "tcp", "http", "grpc")
+	if c.cfg.Upstreams[upstream].MovesLive() && len(others) > 0 && len(others) == len(c.leading[upstream]) {
+		c.warnf(path+".move", "has no effect, because only clients of the protocols mqtt and mqtt_ws can move live: remove it, or change the protocol of listener %s", others[0])
+	}
 }
 
 func (c *checker) hash(upstream, path string) {

@@ -1,9 +1,12 @@
 package configs
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
+	"unicode"
 )
 
 // dashboardPort is the default port of EMQX's HTTP API.
@@ -22,6 +25,12 @@ func (c *checker) active(upstream, path string) {
 	}
 	if a.Path != "" && a.Type != "http" && a.Type != "emqx" {
 		c.warnf(path+".path", "has no effect with type %s: remove it", a.Type)
+	}
+	switch {
+	case strings.ContainsFunc(a.Authorization, unicode.IsControl):
+		c.errorf(path+".authorization", "has a control character: write the value of the header on one line")
+	case a.Authorization != "" && a.Type != "http" && a.Type != "emqx":
+		c.warnf(path+".authorization", "has no effect with type %s: remove it", a.Type)
 	}
 	if a.Type != "mqtt" {
 		for key, value := range map[string]string{"username": a.Username, "password": a.Password} {
@@ -53,8 +62,9 @@ func (c *checker) onDown(upstream, path string) {
 
 // activePort warns if endpoints do not speak the protocol of the check: they would all be down.
 func (c *checker) activePort(upstream, path string) {
-	a := c.cfg.Upstreams[upstream].Health.Active
-	if a.Port != 0 {
+	u := c.cfg.Upstreams[upstream]
+	a := u.Health.Active
+	if a.Port != 0 || len(u.Endpoints) > 0 && !slices.ContainsFunc(u.Endpoints, func(e Endpoint) bool { return e.CheckPort == 0 }) {
 		return
 	}
 	switch a.Type {
@@ -76,25 +86,24 @@ func (c *checker) activePort(upstream, path string) {
 // sharedPort warns if endpoints on one host share the port that is checked.
 func (c *checker) sharedPort(u *Upstream, path string) {
 	a := u.Health.Active
-	port := a.Port
-	if port == 0 && a.Type == "emqx" {
-		port = dashboardPort
-	}
-	if port == 0 {
-		return
+	common := a.Port
+	if common == 0 && a.Type == "emqx" {
+		common = dashboardPort
 	}
 	first := map[string]string{}
 	for _, endpoint := range u.Endpoints {
 		address, err := splitAddress(endpoint.Address)
-		if err != nil {
+		port := cmp.Or(endpoint.CheckPort, common)
+		if err != nil || port == 0 {
 			continue
 		}
-		if other, seen := first[address.host]; seen {
-			c.warnf(path+".type", "port %d of one host answers for %s and %s both: use tcp or mqtt without port, which ask each endpoint itself",
+		checked := fmt.Sprint(address.host, " ", port)
+		if other, seen := first[checked]; seen {
+			c.warnf(path+".type", "port %d of one host answers for %s and %s both: use tcp or mqtt without port, which ask each endpoint itself, or give each its check_port",
 				port, other, endpoint.Address)
 			return
 		}
-		first[address.host] = endpoint.Address
+		first[checked] = endpoint.Address
 	}
 }
 

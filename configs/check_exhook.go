@@ -46,9 +46,6 @@ func (c *checker) calls(upstream, path string) {
 	if u.SendProxy != "off" {
 		c.errorf(path+".send_proxy", "providers of gRPC take no PROXY header: remove it")
 	}
-	if len(u.SourceAddresses) > 0 {
-		c.warnf(path+".source_addresses", "has no effect on gRPC, whose calls share one connection to each endpoint: remove it")
-	}
 	if u.Rebalance != c.normalUpstream.Rebalance {
 		c.warnf(path+".rebalance", "has no effect on gRPC, where every call is balanced: remove it")
 	}
@@ -57,6 +54,7 @@ func (c *checker) calls(upstream, path string) {
 	}
 	c.hashOfCalls(u, path)
 	c.knownHooks(u.ExHook, path+".exhook")
+	c.ingress(u.ExHook, path+".exhook")
 	c.stateFile(upstream, path)
 }
 
@@ -67,6 +65,13 @@ func (c *checker) knownHooks(x *ExHook, path string) {
 	}
 	c.warnf(path, "an EMQX node that starts while no hook server is up runs without hooks and accepts every client: "+
 		"list them under hooks, or set state_file")
+}
+
+// ingress checks that providers can be called for message.ingress, if it is configured.
+func (c *checker) ingress(x *ExHook, path string) {
+	if x != nil && x.CallAs == "v2" && slices.ContainsFunc(x.Hooks, func(h HookSpec) bool { return h.Name == "message.ingress" }) {
+		c.errorf(path+".call_as", "v2 has no message.ingress: remove call_as, or remove that hook from hooks")
+	}
 }
 
 // stateFile checks that no other upstream writes the same file.
@@ -93,6 +98,9 @@ func (c *checker) streamsOnly(upstream, path, listener string, grpc []string) {
 		c.errorf(path+".exhook", "listeners.%s is not of protocol grpc: set that, or remove exhook", listener)
 	case u.Health.Active.Type == "grpc":
 		c.errorf(path+".health.active.type", "listeners.%s is not of protocol grpc: set it to tcp, mqtt, http or emqx", listener)
+	}
+	if u.Authority != "" {
+		c.warnf(path+".authority", "has no effect with protocol %s: remove it", c.protocols[listener][upstream])
 	}
 	if u.HashMetadata != "" {
 		c.warnf(path+".hash_metadata", "has no effect with protocol %s: remove it", c.protocols[listener][upstream])

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -26,7 +27,7 @@ func (r *Route) conditions(l *Listener) []condition {
 	list := []condition{
 		{key: "sni", patterns: r.SNI, file: r.SNIFile}, {key: "client_id", patterns: r.ClientID, file: r.ClientIDFile},
 		{key: "username", patterns: r.Username, file: r.UsernameFile}, {key: "client_cn", patterns: r.ClientCN, file: r.ClientCNFile},
-		{key: "host", patterns: r.Host, file: r.HostFile}, {key: "path", patterns: r.Path},
+		{key: "host", patterns: r.Host, file: r.HostFile}, {key: "path", patterns: r.Path}, {key: "exact_path", patterns: r.ExactPath},
 	}
 	for i := range list {
 		list[i].lacking = l.lacking(list[i].key, cmp.Or(r.Protocol, l.Protocol))
@@ -44,11 +45,13 @@ func (l *Listener) lacking(key, protocol string) string {
 		return fmt.Sprintf("protocol %s does not read CONNECT: set it to mqtt, or remove this", protocol)
 	case key == "client_cn" && !certificates:
 		return "the listener asks for no client certificates: set tls.client_auth to request or require, or remove this"
-	case (key == "host" || key == "path") && protocol != "mqtt_ws" && protocol != "http" && protocol != "auto":
-		return fmt.Sprintf("clients of protocol %s send no request of HTTP: set it to mqtt_ws or http, or remove this", protocol)
+	case (key == "host" || isPath(key)) && !sendsRequests(protocol):
+		return noRequests(protocol)
 	}
 	return ""
 }
+
+func isPath(key string) bool { return key == "path" || key == "exact_path" }
 
 // routes checks the routes of a listener.
 func (c *checker) routes(l *Listener, path string) {
@@ -63,11 +66,8 @@ func (c *checker) routes(l *Listener, path string) {
 		}
 		c.protocolOf(l, &l.Routes[i], at)
 		c.destination(l, &l.Routes[i], at)
-		if r.SourceFile != "" && !c.failed(at+".source_file") {
-			if _, err := ReadNetworks(r.SourceFile); err != nil {
-				c.errorf(at+".source_file", "%v", err)
-			}
-		}
+		c.rewrite(&l.Routes[i], cmp.Or(r.Protocol, l.Protocol), at)
+		checkList(c, at+".source_file", r.SourceFile, ParseNetworks)
 		if r.Share == all || c.failed(at+".share") {
 			continue
 		}
@@ -107,7 +107,7 @@ func (c *checker) destination(l *Listener, r *Route, at string) {
 func (c *checker) unreachable(l *Listener, path string) {
 	everybody, protocols, byProtocol := false, l.Protocols(), map[[2]string]*takenClients{} // clients of another protocol take other routes
 	for i := range l.Routes {
-		r, conditions := &l.Routes[i], written(l.Routes[i].conditions(l))
+		r, conditions := &l.Routes[i], l.Routes[i].compared(l)
 		key := [2]string{protocols[r.Upstream], r.Protocol}
 		if l.Protocol != "auto" {
 			key[0] = l.Protocol // all clients, also those that are refused or redirected
@@ -130,6 +130,11 @@ func (c *checker) unreachable(l *Listener, path string) {
 // condition checks that clients can meet a condition, and its file.
 func (c *checker) condition(cond condition, at string) {
 	key, file := at+"."+cond.key, at+"."+cond.key+"_file"
+	parse := ParseNames
+	if cond.key == "sni" || cond.key == "host" {
+		parse = ParseHosts
+	}
+	defer checkList(c, file, cond.file, parse) // It does nothing if the key turns out to be an error.
 	if cond.lacking != "" {
 		problem := c.errorf
 		if cond.key == "client_cn" { // the route is ready for the day when there are certificates
@@ -144,13 +149,11 @@ func (c *checker) condition(cond condition, at string) {
 		return
 	}
 	for i, pattern := range cond.patterns {
-		if cond.key == "path" && strings.Contains(pattern, "?") {
+		if isPath(cond.key) && strings.Contains(pattern, "?") {
 			c.errorf(fmt.Sprintf("%s[%d]", key, i), "requests are compared without their query: write only what is before the ?")
 		}
-	}
-	if cond.file != "" && !c.failed(file) {
-		if _, err := ReadNames(cond.file); err != nil {
-			c.errorf(file, "%v", err)
+		if decoded, err := url.PathUnescape(pattern); isPath(cond.key) && err == nil && decoded != pattern {
+			c.warnf(fmt.Sprintf("%s[%d]", key, i), "paths are compared after they are decoded: write %q", decoded)
 		}
 	}
 }
@@ -193,7 +196,7 @@ func (t *takenClients) add(r *Route, conditions []condition) {
 		if t.texts[key] == nil {
 			t.texts[key] = new(route.Patterns)
 		}
-		for _, pattern := range conditions[0].matched() {
+		for _, pattern := range conditions[0].patterns {
 			t.texts[key].Add(pattern)
 		}
 	}
@@ -209,7 +212,7 @@ func (t *takenClients) haveAll(r *Route, conditions []condition) bool {
 		return true
 	}
 	for _, cond := range conditions {
-		if taken := t.texts[cond.key]; taken != nil && cond.file == "" && every(cond.matched(), taken.Match) {
+		if taken := t.texts[cond.key]; taken != nil && cond.file == "" && every(cond.patterns, taken.Match) {
 			return true
 		}
 	}
@@ -225,10 +228,18 @@ func every[T any](list []T, is func(T) bool) bool {
 	return true
 }
 
-// written returns the conditions that are not empty.
-func written(conditions []condition) []condition {
+// compared returns the conditions that are not empty, with their patterns in the form in which clients are compared with them.
+func (r *Route) compared(l *Listener) []condition {
 	var out []condition
-	for _, cond := range conditions {
+	for _, cond := range r.conditions(l) {
+		switch cond.key {
+		case "sni", "host":
+			cond.patterns = lower(cond.patterns)
+		case "path":
+			cond.patterns = r.Paths()
+		case "exact_path": // a part of path
+			continue
+		}
 		if len(cond.patterns) > 0 || cond.file != "" {
 			out = append(out, cond)
 		}
@@ -236,21 +247,10 @@ func written(conditions []condition) []condition {
 	return out
 }
 
-// matched returns the patterns in the form in which clients are compared with them.
-func (cond condition) matched() []string {
-	switch cond.key {
-	case "sni", "host":
-		return lower(cond.patterns)
-	case "path":
-		return route.PathPatterns(cond.patterns)
-	}
-	return cond.patterns
-}
-
 func lower(list []string) []string {
 	out := make([]string, len(list))
 	for i, s := range list {
-		out[i] = strings.ToLower(s)
+		out[i] = route.HostName(s)
 	}
 	return out
 }

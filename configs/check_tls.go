@@ -27,6 +27,13 @@ func (c *checker) tls(t *TLS, path string) {
 	}
 	c.legacy(t.Legacy, path)
 	c.clientCertificates(t, path)
+	switch {
+	case t.Identity == "" || c.failed(path+".client_auth"):
+	case t.ClientAuth == "none":
+		c.warnf(path+".identity", "has no effect with client_auth none: set that to require")
+	case t.ClientAuth == "request":
+		c.warnf(path+".identity", "refuses clients without a certificate, although client_auth is request: give those another listener")
+	}
 	if t.TicketKeysFile != "" {
 		c.ticketKeys(t.TicketKeysFile, path+".ticket_keys_file")
 	}

@@ -4,7 +4,14 @@ import "strings"
 
 func (c *checker) webSocket(l *Listener, path string) {
 	w := l.WebSocket
-	if l.Protocol != "mqtt_ws" && l.Protocol != "http" && l.Protocol != "auto" {
+	switch l.Protocol {
+	case "mqtt_ws", "http", "auto":
+	case "grpc":
+		if w.HealthPath != "" {
+			c.warnf(path+".health_path", "has no effect with protocol grpc: remove it")
+		}
+		return
+	default:
 		if len(w.TrustForwarded) > 0 || w.HealthPath != "" {
 			c.warnf(path, "has no effect with protocol %s: remove it", l.Protocol)
 		}

@@ -15,6 +15,7 @@ import (
 //	          "auto" for a number that may also be Auto
 //	single    a list of one item may be written without brackets
 //	required  the key must be there and not be empty; the text is the remedy
+//	restricts the key selects clients or peers, and selects all of them if it and its KEY_file are empty; writing it so causes a warning
 //	since     the version that added the key; without the tag it is the first release
 
 // Config is a whole configuration, with its defaults. Paths in it are absolute.
@@ -23,6 +24,7 @@ type Config struct {
 	AccessLog AccessLog            `yaml:"access_log"`
 	Admin     Admin                `yaml:"admin"`
 	Drain     Drain                `yaml:"drain"`
+	StateFile string               `yaml:"state_file" kind:"file"` // "": see StatePath
 	Listeners map[string]*Listener `yaml:"listeners"`
 	Upstreams map[string]*Upstream `yaml:"upstreams"`
 	Gossip    *Gossip              `yaml:"gossip"` // nil: none
@@ -53,33 +55,36 @@ type Drain struct {
 	Delay    time.Duration `yaml:"delay"`
 	Over     time.Duration `yaml:"over" default:"30s"`
 	Deadline time.Duration `yaml:"deadline" default:"60s"`
+
+	SendDisconnect bool `yaml:"send_disconnect"`
 }
 
 // Listener is one place where clients connect.
 type Listener struct {
-	Bind                []string       `yaml:"bind" kind:"bind" single:"yes" required:"write an address such as 0.0.0.0:8884"`
-	Protocol            string         `yaml:"protocol" default:"mqtt" one_of:"mqtt mqtt_ws tcp grpc http auto"`
-	Upstream            string         `yaml:"upstream"`                  // "": clients without a route are refused
-	Redirect            string         `yaml:"redirect" one_of:"- https"` // "": requests are forwarded
-	Routes              []Route        `yaml:"routes"`
-	TLS                 *TLS           `yaml:"tls"`            // nil: plain TCP
-	ProxyProtocol       *ProxyProtocol `yaml:"proxy_protocol"` // nil: no header is expected or honoured
-	HandshakeTimeout    time.Duration  `yaml:"handshake_timeout" default:"15s" min:"1ms"`
-	IdleTimeout         time.Duration  `yaml:"idle_timeout" default:"350s" min:"1ms"`
-	Allow               []netip.Prefix `yaml:"allow"`
-	AllowFile           string         `yaml:"allow_file" kind:"file"`
-	Deny                []netip.Prefix `yaml:"deny"`
-	DenyFile            string         `yaml:"deny_file" kind:"file"`
-	MaxConnections      int            `yaml:"max_connections" min:"0"`
-	MaxConnectionsQueue int            `yaml:"max_connections_queue" min:"0" max:"1000000"` // 0: none wait
-	MaxConnectionsWait  time.Duration  `yaml:"max_connections_wait" default:"30s" min:"1ms"`
-	MaxConnectionsPerIP int            `yaml:"max_connections_per_ip" min:"0"`
-	Unlimited           []netip.Prefix `yaml:"unlimited"` // without MaxConnectionsPerIP and ConnectRate
-	TCP                 TCP            `yaml:"tcp"`
-	MaxHalfOpen         int            `yaml:"max_half_open" default:"auto" kind:"auto" min:"0"`
-	ConnectRate         Rate           `yaml:"connect_rate"`
-	MQTT                MQTT           `yaml:"mqtt"`
-	WebSocket           WebSocket      `yaml:"websocket"`
+	Bind                []string          `yaml:"bind" kind:"bind" single:"yes" required:"write an address such as 0.0.0.0:8884"`
+	Protocol            string            `yaml:"protocol" default:"mqtt" one_of:"mqtt mqtt_ws tcp grpc http auto"`
+	Upstream            string            `yaml:"upstream"`                  // "": clients without a route are refused
+	Redirect            string            `yaml:"redirect" one_of:"- https"` // "": requests are forwarded
+	Routes              []Route           `yaml:"routes"`
+	RequestHeaders      map[string]string `yaml:"request_headers" kind:"secret"` // "" removes a header
+	TLS                 *TLS              `yaml:"tls"`                           // nil: plain TCP
+	ProxyProtocol       *ProxyProtocol    `yaml:"proxy_protocol"`                // nil: no header is expected or honoured
+	HandshakeTimeout    time.Duration     `yaml:"handshake_timeout" default:"15s" min:"1ms"`
+	IdleTimeout         time.Duration     `yaml:"idle_timeout" default:"350s" min:"1ms"`
+	Allow               []netip.Prefix    `yaml:"allow" restricts:"yes"`
+	AllowFile           string            `yaml:"allow_file" kind:"file" restricts:"yes"`
+	Deny                []netip.Prefix    `yaml:"deny"`
+	DenyFile            string            `yaml:"deny_file" kind:"file"`
+	MaxConnections      int               `yaml:"max_connections" min:"0"`
+	MaxConnectionsQueue int               `yaml:"max_connections_queue" min:"0" max:"1000000"` // 0: none wait
+	MaxConnectionsWait  time.Duration     `yaml:"max_connections_wait" default:"30s" min:"1ms"`
+	MaxConnectionsPerIP int               `yaml:"max_connections_per_ip" min:"0"`
+	Unlimited           []netip.Prefix    `yaml:"unlimited"` // without MaxConnectionsPerIP and ConnectRate
+	TCP                 TCP               `yaml:"tcp"`
+	MaxHalfOpen         int               `yaml:"max_half_open" default:"auto" kind:"auto" min:"0"`
+	ConnectRate         Rate              `yaml:"connect_rate"`
+	MQTT                MQTT              `yaml:"mqtt"`
+	WebSocket           WebSocket         `yaml:"websocket"`
 }
 
 // TCP is how the kernel detects a dead peer.
@@ -98,7 +103,8 @@ type TLS struct {
 	ClientAuth        string        `yaml:"client_auth" default:"none" one_of:"none request require"`
 	ClientCAFile      string        `yaml:"client_ca_file" kind:"file"`
 	ClientCRLFile     string        `yaml:"client_crl_file" kind:"file"`
-	ClientExpiryGrace time.Duration `yaml:"client_expiry_grace"` // 0: expired certificates are refused
+	ClientExpiryGrace time.Duration `yaml:"client_expiry_grace"`                                                    // 0: expired certificates are refused
+	Identity          string        `yaml:"identity" one_of:"- cn serial subject sha256 san_uri san_dns san_email"` // "": the common name, which may be missing
 	ALPN              []string      `yaml:"alpn" kind:"alpn"`
 	TicketKeysFile    string        `yaml:"ticket_keys_file" kind:"file"` // "": keys in memory; made when it is not there
 	FullHandshakes    Rate          `yaml:"full_handshakes"`
@@ -129,9 +135,10 @@ type ProxyProtocol struct {
 type MQTT struct {
 	ConnectTimeout time.Duration `yaml:"connect_timeout" default:"15s" min:"1ms"`
 	MaxConnectSize int64         `yaml:"max_connect_size" default:"64KiB" kind:"size" min:"128" max:"16MiB"`
-	Retry          bool          `yaml:"retry" default:"true"` // another endpoint is tried after one that has seen CONNECT
+	Retry          bool          `yaml:"retry" default:"true"`                              // another endpoint is tried after one that has seen CONNECT
+	MatchIdentity  string        `yaml:"match_identity" one_of:"- client_id username both"` // "": CONNECT is not compared with the certificate
 
-	KeepAliveMultiplier Factor `yaml:"keepalive_multiplier" default:"1.5" min:"1" max:"65535"`
+	KeepAliveMultiplier Factor `yaml:"keepalive_multiplier" min:"0" max:"65535"` // 0: the broker decides
 }
 
 // WebSocket is about the requests with which clients of mqtt_ws begin.
@@ -145,6 +152,7 @@ type Upstream struct {
 	Balance         string        `yaml:"balance" default:"least_conn" one_of:"round_robin least_conn random_two hash"`
 	HashKey         string        `yaml:"hash_key" default:"client_id" one_of:"client_id username source_ip sni"` // what hash keeps together
 	HashMetadata    string        `yaml:"hash_metadata" kind:"metadata"`                                          // "": none; for calls without exhook
+	Authority       string        `yaml:"authority" kind:"authority"`                                             // The :authority of gRPC calls; "": the endpoint
 	SendProxy       string        `yaml:"send_proxy" default:"off" one_of:"off v1 v2"`
 	TLS             *UpstreamTLS  `yaml:"tls"` // nil: plain TCP to the endpoints
 	ConnectTimeout  time.Duration `yaml:"connect_timeout" default:"3s" min:"1ms"`
@@ -156,12 +164,16 @@ type Upstream struct {
 	SourceAddresses []string      `yaml:"source_addresses" kind:"source"` // empty: the kernel chooses
 	SlowStart       SlowStart     `yaml:"slow_start"`
 	Rebalance       Rebalance     `yaml:"rebalance"`
+	Move            string        `yaml:"move" default:"reconnect" one_of:"reconnect live"` // how clients get to another endpoint
 	Endpoints       []Endpoint    `yaml:"endpoints"`
 	Gossip          string        `yaml:"gossip" kind:"service"` // the service whose endpoints are used too; "": none
 	DNS             *DNS          `yaml:"dns"`                   // nil: none
 	Health          Health        `yaml:"health"`
 	ExHook          *ExHook       `yaml:"exhook"` // nil: the calls are those of any gRPC service
 }
+
+// MovesLive reports whether MQTT clients get another endpoint without being disconnected.
+func (u *Upstream) MovesLive() bool { return u.Move == "live" }
 
 // UpstreamTLS is how the edge verifies endpoints, and identifies itself to them.
 type UpstreamTLS struct {
@@ -191,6 +203,7 @@ type Endpoint struct {
 	Weight         int    `yaml:"weight" default:"1" min:"1" max:"65535"`
 	MaxConnections int    `yaml:"max_connections" min:"0"`
 	Backup         bool   `yaml:"backup"`
+	CheckPort      int    `yaml:"check_port" min:"0" max:"65535"` // 0: the port of Health.Active
 }
 
 // Health is how an upstream finds out which endpoints work.
@@ -198,6 +211,8 @@ type Health struct {
 	Active  Active  `yaml:"active"`
 	Passive Passive `yaml:"passive"`
 	OnDown  string  `yaml:"on_down" default:"keep" one_of:"keep close"` // what happens to the clients of an endpoint that Active takes out
+
+	WithoutHooks string `yaml:"without_hooks" default:"avoid" one_of:"avoid refuse use"` // whether an EMQX node that lacks its hooks gets new clients
 }
 
 // Active is a check of the endpoints at an interval.
@@ -211,6 +226,8 @@ type Active struct {
 	Path     string        `yaml:"path" kind:"path"`         // of http and emqx
 	Username string        `yaml:"username"`                 // of mqtt
 	Password string        `yaml:"password" kind:"secret"`   // likewise
+
+	Authorization string `yaml:"authorization" kind:"secret"` // The header of http and emqx; "" is none.
 }
 
 // Passive ejects endpoints at which connections of clients fail.

@@ -86,6 +86,7 @@ func (d *decoder) section(n *yaml.Node, v reflect.Value, p path) {
 		d.value(e.value, v.Field(f.index), f.tag, at)
 		broken[f.key] = len(d.problems) > before
 	}
+	d.emptyRestrictions(v, fields, broken, p)
 	for _, f := range fields {
 		remedy, required := f.tag.Lookup("required")
 		if !required || d.unread[p.text] || broken[f.key] || !empty(v.Field(f.index)) {
@@ -134,7 +135,7 @@ func (d *decoder) value(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p 
 	case v.Kind() == reflect.Slice:
 		d.list(n, v, tag, p)
 	case v.Kind() == reflect.Map:
-		d.names(n, v, p)
+		d.names(n, v, tag, p)
 	case v.Kind() == reflect.Pointer:
 		d.section(n, v.Elem(), p)
 	default:
@@ -176,7 +177,7 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 }
 
 // names decodes a mapping whose keys are chosen by the operator.
-func (d *decoder) names(n *yaml.Node, v reflect.Value, p path) {
+func (d *decoder) names(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p path) {
 	v.SetZero() // {} means the same as no key
 	for _, e := range d.entries(n, p) {
 		name := e.key.Value
@@ -187,7 +188,7 @@ func (d *decoder) names(n *yaml.Node, v reflect.Value, p path) {
 			continue
 		}
 		element := reflect.New(v.Type().Elem()).Elem()
-		d.value(e.value, element, "", at)
+		d.value(e.value, element, reflect.StructTag(`kind:"`+tag.Get("kind")+`"`), at)
 		if element.Kind() != reflect.Pointer || !element.IsNil() {
 			if v.IsNil() {
 				v.Set(reflect.MakeMap(v.Type()))

@@ -4,16 +4,17 @@ import "time"
 
 // ExHook makes an upstream treat calls as hooks of EMQX.
 type ExHook struct {
-	Hooks         []HookSpec    `yaml:"hooks"`
-	StateFile     string        `yaml:"state_file" kind:"file"` // "": none
-	Timeout       time.Duration `yaml:"timeout"`                // 0: the caller's timeout, less a margin
-	Retries       int           `yaml:"retries" default:"1" min:"0" max:"10"`
-	HedgeAfter    time.Duration `yaml:"hedge_after"` // 0: never
-	OnFailure     OnFailure     `yaml:"on_failure"`
-	EarlyAck      []string      `yaml:"early_ack" kind:"notification"`
-	EarlyAckQueue int           `yaml:"early_ack_queue" default:"65536" min:"1" max:"10000000"`
-	CallAs        string        `yaml:"call_as" one_of:"- v2 v3"` // "": as EMQX calls
-	InFlight      InFlight      `yaml:"in_flight"`
+	Hooks          []HookSpec    `yaml:"hooks"`
+	StateFile      string        `yaml:"state_file" kind:"file"` // "": none
+	Timeout        time.Duration `yaml:"timeout"`                // 0: the caller's timeout, less a margin
+	Retries        int           `yaml:"retries" default:"1" min:"0" max:"10"`
+	RetryCancelled bool          `yaml:"retry_cancelled" default:"true"`
+	HedgeAfter     time.Duration `yaml:"hedge_after"` // 0: never
+	OnFailure      OnFailure     `yaml:"on_failure"`
+	EarlyAck       []string      `yaml:"early_ack" kind:"notification"`
+	EarlyAckQueue  int           `yaml:"early_ack_queue" default:"65536" min:"1" max:"10000000"`
+	CallAs         string        `yaml:"call_as" one_of:"- v2 v3"` // "": as EMQX calls
+	InFlight       InFlight      `yaml:"in_flight"`
 
 	MaxMessageSize int64 `yaml:"max_message_size" default:"4MiB" kind:"size" min:"64KiB" max:"512MiB"` // of a request, and of an answer
 }
@@ -28,6 +29,7 @@ type HookSpec struct {
 type OnFailure struct {
 	Authenticate string `yaml:"client.authenticate" default:"error" one_of:"error ignore deny allow"`
 	Authorize    string `yaml:"client.authorize" default:"error" one_of:"error ignore deny allow"`
+	Ingress      string `yaml:"message.ingress" default:"error" one_of:"error ignore deny"`
 	Publish      string `yaml:"message.publish" default:"error" one_of:"error ignore deny"`
 }
 
@@ -40,7 +42,7 @@ type InFlight struct {
 
 // DecidingHooks returns the hooks whose answer EMQX acts on, by the names of EMQX 5 and 6.
 func DecidingHooks() []string {
-	return []string{"client.authenticate", "client.authorize", "message.publish"}
+	return []string{"client.authenticate", "client.authorize", "message.ingress", "message.publish"}
 }
 
 // NotificationHooks returns the hooks whose answer EMQX ignores.

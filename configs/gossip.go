@@ -22,7 +22,7 @@ type Gossip struct {
 	Join      []string       `yaml:"join" kind:"address"`
 	KeyFile   string         `yaml:"key_file" kind:"file"` // "": none, on loopback
 	Label     string         `yaml:"label" default:"mqedge"`
-	Allow     []netip.Prefix `yaml:"allow"`                                                                                               // empty: all
+	Allow     []netip.Prefix `yaml:"allow" restricts:"yes"`                                                                               // empty: all
 	StateFile string         `yaml:"state_file" kind:"file"`                                                                              // "": none
 	Share     []string       `yaml:"share" default:"[drains, health, tickets, certificates]" one_of:"drains health tickets certificates"` // what edges share beside endpoints
 	Announce  []Announcement `yaml:"announce"`

@@ -76,7 +76,7 @@ func (b keyBuilder) of(v reflect.Value, tag reflect.StructTag, p path, shown str
 		items := b.of(defaultOf(t.Elem()), tag, p.index(0), shown+"[]")
 		k.Value, k.Keys = "a list of sections", items.Keys
 	case t.Kind() == reflect.Map && isScalar(t.Elem()):
-		k.Value = "texts by names of your choice"
+		k.Value, k.Default = "texts by names of your choice", "{}"
 	case t.Kind() == reflect.Map:
 		items := b.of(defaultOf(element(t)), "", p.name("*"), shown+".NAME")
 		k.Value, k.Keys, k.named = "sections by names of your choice", items.Keys, true
@@ -90,7 +90,7 @@ func (b keyBuilder) of(v reflect.Value, tag reflect.StructTag, p path, shown str
 		return k
 	}
 	if !required && (isScalar(t) || t.Kind() == reflect.Slice) {
-		k.Default = flow(printed(v, tag))
+		k.Default = flow(new(printer).node(v, tag))
 	}
 	return k
 }
@@ -150,7 +150,8 @@ func kindTexts() map[string]string {
 		"host": "a host name or an address", "path": "a path of HTTP such as /status", "source": "an address of this host", "resolver": "IP:port",
 		"suite": "the name of a cipher suite, as IANA has it, or default", "hook": "the name of a hook, such as client.authenticate",
 		"notification": "the name of a hook whose answer EMQX does not act on, such as client.connected", "service": "a name",
-		"member": "a name", "metadata": "a key of metadata in lower case, such as x-tenant", "alpn": "the name of a protocol", "secret": "a text that no message shows",
+		"authority": "host or host:port",
+		"member":    "a name", "metadata": "a key of metadata in lower case, such as x-tenant", "alpn": "the name of a protocol", "secret": "a text that no message shows",
 		"certificate_name": "the name of a host, such as mqtt.example.com", "https": "a URL that begins with https://", "email": "an e-mail address",
 		"syslog": "udp://host:port, tcp://host:port, or the path of a socket", "tag": "a name",
 		"pattern": "a text, in which * stands for any characters", "host_pattern": "a host name, in which * stands for any characters",

@@ -44,7 +44,7 @@ func TestAKeyThatIsNotThereIsGuessed(t *testing.T) {
 		"client_auth":            `there is no key "client_auth": did you mean listeners.NAME.tls.client_auth?`,
 		"active.rise":            `there is no key "active.rise": did you mean upstreams.NAME.health.active.rise?`,
 		"log.level.x":            `there is no key "log.level.x": log.level has none below it`,
-		"drain.zzzzzzzz":         `there is no key "drain.zzzzzzzz": the keys of drain are delay, over or deadline`,
+		"drain.zzzzzzzz":         `there is no key "drain.zzzzzzzz": the keys of drain are delay, over, deadline or send_disconnect`,
 		"zzzzzzzzz":              `there is no key "zzzzzzzzz": the keys of the file are `,
 	} {
 		if _, err := root.Find(text); err == nil || !strings.HasPrefix(err.Error(), want) {
@@ -58,7 +58,7 @@ func TestEveryKeyIsExplained(t *testing.T) {
 	root := Keys()
 	for _, k := range root.All() {
 		paths = append(paths, strings.ReplaceAll(k.Path, "NAME", "*"))
-		if k.Text == "" || k.Value == "" || k.Since == "" || k.Required == (k.Default != "") && len(k.Keys) == 0 && k.Path != "gossip.announce[].tags" {
+		if k.Text == "" || k.Value == "" || k.Since == "" || k.Required == (k.Default != "") && len(k.Keys) == 0 {
 			t.Errorf("%s: %+v", k.Path, k)
 		}
 		if found, err := root.Find(k.Path); err != nil || found.Path != k.Path {

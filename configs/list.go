@@ -1,71 +1,91 @@
 package configs
 
 import (
+	"errors"
 	"fmt"
 	"iter"
-	"net/netip"
 	"strings"
 )
 
-// maxListFile is enough for some 100,000 names.
-const maxListFile = 8 << 20
+const (
+	// maxListFile is enough for some 100,000 names.
+	maxListFile = 8 << 20
+	// maxListProblems is how many errors, and how many warnings, are described for a file. The others are only counted.
+	maxListProblems = 100
+)
 
-// ReadNames reads a file with one name a line. Empty lines and lines that begin with # do not count.
-func ReadNames(file string) ([]string, error) {
-	lines, err := readList(file)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for number, line := range lines {
-		if strings.ContainsFunc(line, unprintable) {
-			return nil, fmt.Errorf("%s line %d: %s holds a control character: remove it", file, number, shown(line))
-		}
-		names = append(names, line)
-	}
-	return names, nil
-}
+// ListParser returns the values in the data of a list file, which has one value on each line. Warnings are about lines that can be used
+// but probably do not say what their author meant. The error has a line for each mistake. Both name the file, the line and a remedy.
+type ListParser[T any] func(file string, data []byte) (values []T, warnings []string, err error)
 
-// ReadNetworks reads a file with one address or range a line. It is like that of ReadNames.
-func ReadNetworks(file string) ([]netip.Prefix, error) {
-	lines, err := readList(file)
-	if err != nil {
-		return nil, err
-	}
-	var networks []netip.Prefix
-	for number, line := range lines {
-		network, err := parsePrefix(line)
-		if err != nil {
-			return nil, fmt.Errorf("%s line %d: %w", file, number, err)
-		}
-		networks = append(networks, network)
-	}
-	return networks, nil
-}
+// ReadList returns the data of a list file.
+func ReadList(file string) ([]byte, error) { return readRegular(file, maxListFile) }
 
-// ReadAllowed is ReadNetworks for a list of those who may connect. Such a list must not be empty, because that would mean everybody.
-func ReadAllowed(file string) ([]netip.Prefix, error) {
-	networks, err := ReadNetworks(file)
-	if err == nil && len(networks) == 0 {
-		return nil, fmt.Errorf("%s has no address, so nobody could connect: write some into it, such as 10.0.0.0/8", file)
-	}
-	return networks, err
-}
-
-// readList returns the lines that count, with their numbers.
-func readList(file string) (iter.Seq2[int, string], error) {
-	data, err := readRegular(file, maxListFile)
-	if err != nil {
-		return nil, err
-	}
+// listLines returns the lines that are not blank, with their numbers and without surrounding spaces. A file that was put together from
+// several others can have different line ends, and byte order marks in the middle.
+func listLines(data []byte) iter.Seq2[int, string] {
+	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n").Replace(string(Text(data)))
 	return func(yield func(int, string) bool) {
 		number := 0
-		for line := range strings.Lines(string(Text(data))) {
+		for line := range strings.Lines(text) {
 			number++
-			line = strings.TrimSpace(line)
-			if line != "" && line[0] != '#' && !yield(number, line) {
+			line = strings.TrimSpace(strings.TrimLeft(line, "\uFEFF"))
+			if line != "" && !yield(number, line) {
 				return
 			}
 		}
-	}, nil
+	}
+}
+
+// listProblems collects the errors or the warnings of a file.
+type listProblems struct {
+	file     string
+	messages []string
+	omitted  int
+	next     int // The line of the first omitted problem.
+}
+
+func (p *listProblems) add(line int, message string) {
+	switch {
+	case len(p.messages) < maxListProblems:
+		p.messages = append(p.messages, fmt.Sprintf("%s line %d: %s", p.file, line, message))
+	case p.omitted == 0:
+		p.omitted, p.next = 1, line
+	default:
+		p.omitted++
+	}
+}
+
+func (p *listProblems) all() []string {
+	if p.omitted == 0 {
+		return p.messages
+	}
+	return append(p.messages, fmt.Sprintf("%s line %d: %d more lines from here on have problems: correct those above to see them", p.file, p.next, p.omitted))
+}
+
+func (p *listProblems) err() error {
+	if len(p.messages) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(p.all(), "\n"))
+}
+
+// checkList reports the problems of the list file at a path of the configuration.
+func checkList[T any](c *checker, path, file string, parse ListParser[T]) {
+	if file == "" || c.failed(path) {
+		return
+	}
+	data, err := ReadList(file)
+	var warnings []string
+	if err == nil {
+		_, warnings, err = parse(file, data)
+	}
+	if err != nil {
+		for mistake := range strings.SplitSeq(err.Error(), "\n") {
+			c.errorf(path, "%s", mistake)
+		}
+	}
+	for _, warning := range warnings {
+		c.warnf(path, "%s", warning)
+	}
 }

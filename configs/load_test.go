@@ -165,7 +165,7 @@ listeners:
 func TestKeysOfDiscoveryMayStandAtTheirDefaults(t *testing.T) {
 	cfg, problems := parseText(t.TempDir(), `
 gossip:
-  {name: "", bind: "0.0.0.0:7946", advertise: "", join: [], key_file: "", label: mqedge, allow: [], announce: [],
+  {name: "", bind: "0.0.0.0:7946", advertise: "", join: [], key_file: "", label: mqedge, announce: [],
    docker: {socket: "", host: ""}}
 listeners:
   mqtt: {bind: "0.0.0.0:1883", upstream: emqx}

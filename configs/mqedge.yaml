@@ -45,6 +45,12 @@ drain:
   delay: 0s
   over: 30s                         # Connections are closed evenly over this time, also those of a drained endpoint.
   deadline: 60s                     # The rest is cut off this long after the delay. At least as long as over.
+  # Whether MQTT 5 clients get a DISCONNECT packet when they are moved, or when mqedge stops. Some libraries do not connect again after it.
+  send_disconnect: false
+
+# Keeps drains, shares and bans over a restart. "" is a file in $STATE_DIRECTORY, which systemd sets, or else one next to
+# gossip.state_file, or else none.
+state_file: ""
 
 # Where clients connect. Logs, metrics and reloads use the name that you choose. Only an agent has no listener.
 listeners:
@@ -56,7 +62,8 @@ listeners:
     # except tcp on one port.
     protocol: mqtt
     upstream: emqx                  # Where clients go that take no route. "" refuses them.
-    # A client takes the first route whose conditions all match. In texts, * stands for any characters.
+    # A client takes the first route whose conditions all match. In texts, * stands for any characters. An empty condition is ignored,
+    # with a warning.
     #routes:
       #- upstream: emqx             # Where these clients go. Required without redirect or refuse.
         #protocol: ""               # What the client speaks. Only for protocol auto.
@@ -68,14 +75,22 @@ listeners:
         #client_id_file: ""         # Like source_file.
         #username: []               # The MQTT user name, such as "tenant-b/*".
         #username_file: ""          # Like source_file.
-        #client_cn: []              # The common name of the verified client certificate.
+        #client_cn: []              # The common name of the verified client certificate, or its tls.identity.
         #client_cn_file: ""         # Like source_file.
         #host: []                   # The host of the HTTP or WebSocket request, without the port.
         #host_file: ""              # Like source_file.
         #path: []                   # The path of the HTTP or WebSocket request. /mqtt also matches /mqtt/x.
+        #exact_path: []             # Like path, but /mqtt does not match /mqtt/x. With both keys, one of them is enough.
         #share: 100%                # A part of all client ids, the same on every edge. Shares add up in order.
         #redirect: ""               # https redirects requests to the same URL with https. For http and auto without tls.
         #refuse: false              # Refuses these clients, with the reason no_route.
+        #strip_path: false          # Removes the route's path from requests: /emqx/api becomes /api. /emqx is redirected to /emqx/.
+        #add_path: ""               # Is put in front of the path of requests, after strip_path.
+        #request_headers: {}        # Like the listener's request_headers, to which these are added.
+    # Sets headers of HTTP, WebSocket and gRPC requests, such as {X-Real-IP: $remote_addr}. "" removes a header. The client's own
+    # values never pass. The variables are $remote_addr $remote_port $server_addr $server_port $scheme $host $http_host $request_uri
+    # $proxy_add_x_forwarded_for $ssl_server_name $ssl_protocol $ssl_cipher $ssl_client_verify $ssl_client_s_dn_cn. $$ is a dollar sign.
+    request_headers: {}
     # Terminates TLS. Without this section the listener is plain TCP.
     tls:
       # The client's server name (SNI) selects one, or else the first is used. Renewed files are loaded automatically.
@@ -104,6 +119,9 @@ listeners:
       client_ca_file: ""            # PEM: the CAs that sign client certificates.
       client_crl_file: ""           # PEM or DER: revocation lists, each signed by one of the client CAs.
       client_expiry_grace: 0s       # How long an expired client certificate is still accepted. Insecure.
+      # The field of a client certificate that endpoints, routes and logs get as its common name: cn, serial, subject, sha256,
+      # san_uri, san_dns or san_email. A client without exactly one usable value is refused. "" is cn, but refuses none.
+      identity: ""
       # Protocols in order of preference, such as mqtt. A client that offers only others is refused. One that offers none is
       # accepted.
       alpn: []
@@ -122,13 +140,14 @@ listeners:
       #trust: [10.0.0.0/8]          # These peers must send a header. Headers of others are refused.
       #timeout: 15s                 # Time for the whole header.
     redirect: ""                    # https redirects all requests to https. For http without tls and upstream.
-    handshake_timeout: 15s          # Time for the TLS handshake. With http also for the head of a request.
-    # Closes a connection that is silent in both directions. For MQTT clients with a keepalive, that applies instead.
+    handshake_timeout: 15s          # Time for the TLS handshake. With http and grpc also for the head of a request, or the preface.
+    # Closes a connection that is silent in both directions. An MQTT client with a keepalive must send something itself, and has
+    # at least 1.5 keepalives for that.
     idle_timeout: 350s
-    allow: []                       # Who may connect, by the client's real address. Empty is everybody.
+    #allow: []                      # Who may connect, by the client's real address. Without it, everybody. Empty causes a warning.
     # More of allow, one a line, with comment lines. Changes apply to new connections automatically. An invalid or empty file is
     # logged, and the old list stays.
-    allow_file: ""
+    #allow_file: ""
     deny: []                        # Who may not connect, even if allow has them.
     deny_file: ""                   # More of deny, like allow_file. It may be empty.
     max_connections: 0              # Includes connections in a handshake. 0 is no limit.
@@ -141,8 +160,8 @@ listeners:
       # Probes a client after this much silence, in whole seconds. 0 is never: MQTT has its own keepalive, and devices may pay
       # for packets.
       keepalive: 0s
-      # Closes the connection if the client acknowledges or accepts no data for this long. 0 is the kernel's 15 minutes. Must be
-      # longer than keepalive. Linux only.
+      # Closes the connection if the client acknowledges no data for this long. A device that only accepts no data stays while it
+      # keeps pinging. 0 is the kernel's 15 minutes. Must be longer than keepalive. Linux only.
       user_timeout: 60s
     # Limits connections in a handshake, before CONNECT, or waiting for a rate. Further ones are closed at once. 0 is no limit.
     # auto closes slow clients early if there are too many.
@@ -159,12 +178,14 @@ listeners:
       max_connect_size: 64KiB       # A longer CONNECT is refused. It includes the will and the password.
       # Tries another endpoint if one fails before it accepts the client. With false, only if it cannot be reached.
       retry: true
-      # A client is closed after a silence of its keepalive times this. Use EMQX's mqtt.keepalive_multiplier: a lower value
-      # closes clients that EMQX would keep.
-      keepalive_multiplier: 1.5
+      # client_id, username or both: refuses a client unless that equals the identity of its certificate. "" does not compare.
+      match_identity: ""
+      # Closes a client after a silence of its keepalive times this, even if the broker would keep it. Without this key, or with 0,
+      # the broker decides, and mqedge waits for the longer of 1.5 keepalives and idle_timeout.
+      #keepalive_multiplier: 1.5
     # For the protocols mqtt_ws, http and auto.
     websocket:
-      trust_forwarded: []           # Load balancers whose X-Forwarded-For or Forwarded names the client.
+      trust_forwarded: []           # Load balancers whose X-Forwarded-For or Forwarded names the client. Also for http and grpc.
       health_path: ""               # A path such as /health that answers like /readyz. "" is none.
   # For EMQX's hooks or any other gRPC service. The url in EMQX is http://127.0.0.1:9000.
   #hooks:
@@ -182,6 +203,9 @@ upstreams:
     # For hash. A client without this value is hashed by its address. source_ip and sni can come from a trusted PROXY header.
     hash_key: client_id
     hash_metadata: ""               # For hash with gRPC calls that are not hooks: the metadata key to hash.
+    # The :authority of gRPC calls and checks, as host or host:port, for endpoints behind an ingress. "" is the endpoint's
+    # address, with tls.server_name as its host if that is set.
+    authority: ""
     send_proxy: "off"               # Sends the client's address in a PROXY header. EMQX needs proxy_protocol = true.
     # TLS 1.2 or newer to the endpoints. Their certificates are verified. Without this section it is plain TCP.
     #tls:
@@ -204,7 +228,7 @@ upstreams:
       # Closes the connection if the endpoint acknowledges or accepts nothing for this long. 0 is the kernel's 15 minutes, or
       # four probes. Must be longer than keepalive. Linux only.
       user_timeout: 60s
-    source_addresses: []            # Addresses to connect from, for more source ports. Empty lets the kernel choose.
+    source_addresses: []            # Addresses that connections and health checks come from. Empty lets the kernel choose.
     # Limits new connections to an endpoint that is new or has recovered, while others can take the rest.
     slow_start:
       connects_per_second: 0        # 0 is no slow start.
@@ -213,13 +237,17 @@ upstreams:
     rebalance:
       disconnects_per_second: 0     # For all endpoints together. 0 is no rebalancing.
       threshold_percent: 10         # How far an endpoint can be above its share before it loses clients.
+    # How drains, withdrawals and rebalances move MQTT clients. reconnect disconnects them. live keeps them connected where that is
+    # safe, and keeps each client's CONNECT, with its password, in memory. The endpoints must be nodes of one EMQX cluster.
+    move: reconnect
     # The servers. Required without gossip and dns.
     endpoints:
-      - address: 127.0.0.1:1883     # A host name is resolved for every connection.
+      - address: 127.0.0.1:1883     # A host name is resolved again after a second, or if none of its addresses works.
         name: ""                    # A name such as node2. Commands and the API accept it instead of the address.
         weight: 1                   # Weight 2 gets twice as many connections as weight 1.
         max_connections: 0          # 0 is no limit. If all endpoints are full, clients are refused with no_endpoint.
         backup: false               # A backup is used only if no other endpoint is available.
+        check_port: 0               # Replaces health.active.port for this endpoint, as for several nodes on one host.
     gossip: ""                      # Also uses the endpoints announced for this service. Needs the gossip section.
     # Also uses the endpoints in the DNS. An empty or failed answer changes nothing. Settings in endpoints take precedence.
     #dns:
@@ -227,7 +255,7 @@ upstreams:
       #port: 1883                   # The port of the endpoints. Required with type a.
       # a uses all IPv4 and IPv6 addresses. srv uses hosts with ports and weights; all but the best priority are backups.
       #type: a
-      #interval: 10s                # Time between lookups, varied slightly.
+      #interval: 10s                # Time between lookups, varied slightly. While no endpoint works, it is a second.
       #resolver: ""                 # The DNS server. "" is the system's.
     # How mqedge finds out which endpoints work.
     health:
@@ -246,11 +274,15 @@ upstreams:
         path: ""                    # "" is / for http, and the path of availability_check for emqx.
         username: ""                # For mqtt. Optional, because an endpoint that refuses the check counts as working.
         password: ""                # For mqtt. ${file:/path} keeps it out of this file.
+        authorization: ""           # The Authorization header for http and emqx, such as "Basic a2V5OnNlY3JldA==".
       # Health as seen by the clients' connections.
       passive:
         max_fails: 3                # This many failures within fail_timeout eject an endpoint. 0 is never.
         fail_timeout: 10s           # How long failures count, and how often an ejected endpoint is checked.
       on_down: keep                 # If a check takes an endpoint down, close disconnects its clients over drain.over.
+      # An EMQX node that lacks its client.authenticate or client.authorize hook accepts everybody. With avoid it gets new clients only
+      # if no other node works, with refuse never, and with use like any other node. Its connected clients always stay.
+      without_hooks: avoid
   # Hook servers, which EMQX calls providers.
   #hooks:
     #balance: hash                  # A client's hooks stay on one provider.
@@ -266,15 +298,19 @@ upstreams:
       # folder.
       #state_file: ""
       #timeout: 0s                  # Time for a call. 0 is EMQX's timeout minus a tenth, at most minus 250 ms.
-      # How many other providers are tried if a call was certainly not processed. client.authenticate and client.authorize are
-      # tried again after any failure.
+      # How many other providers are tried if client.authenticate or client.authorize fails. A call that a provider has not
+      # processed is always sent again, and does not count.
       #retries: 1
+      # A call counts as not processed if the provider sends GOAWAY and then answers only CANCELLED, as grpcio does when it
+      # stops. Turn it off if your handlers can answer CANCELLED themselves and a message must never arrive twice.
+      #retry_cancelled: true
       # Also asks a second provider to authenticate or authorize after this time. 200ms is a good value. 0 is never.
       #hedge_after: 0s
       # The answer if no provider answers in time. error leaves it to EMQX's failed_action.
       #on_failure:
         #client.authenticate: error # Whether the client may connect.
         #client.authorize: error    # Whether the client may publish or subscribe.
+        #message.ingress: error     # Whether EMQX 6.3 or later accepts the message.
         #message.publish: error     # Only deny stops the message.
       #early_ack: []                # Hooks that are acknowledged at once and delivered later, in order for each client.
       # How many notifications can wait, within 64 MiB or twice max_message_size. Others are dropped and counted.
@@ -285,7 +321,7 @@ upstreams:
       # wait, and get on_failure when their time is up.
       #in_flight:
         #deciding: 1024             # client.authenticate and client.authorize.
-        #publish: 512               # message.publish.
+        #publish: 512               # message.publish and message.ingress.
         #notifying: 512             # All other hooks.
       # Limits requests and answers, with the payload. Larger ones get on_failure. Most gRPC libraries have their own limit of 4
       # MiB.
@@ -302,7 +338,7 @@ upstreams:
   # loopback address.
   #key_file: gossip.keys
   #label: mqedge                    # Separates clusters that share a network and a key.
-  #allow: []                        # Where members and announced endpoints must be. Empty is everywhere.
+  #allow: []                        # Where members and announced endpoints must be. Without it, anywhere. Empty causes a warning.
   #state_file: ""                   # Keeps the known endpoints over a restart. "" is none.
   # What edges share besides endpoints: commands such as drain and kick --for, health reports, keys of session tickets, and
   # certificates of tls.acme with their keys.
@@ -326,6 +362,7 @@ upstreams:
         #path: ""                   # For http and emqx.
         #username: ""               # For mqtt.
         #password: ""               # For mqtt.
+        #authorization: ""          # For http and emqx.
   # Announces this host's containers by their mqedge.* labels. {} is enough.
   #docker:
     # The Engine's socket: a path, unix://PATH, or tcp://HOST:PORT of a proxy. ${DOCKER_HOST:-/var/run/docker.sock} uses the

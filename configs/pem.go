@@ -57,6 +57,9 @@ func (c *checker) authorities(file, path string) []*x509.Certificate {
 	cas := c.certificates(file, path)
 	var last time.Time
 	for _, ca := range cas {
+		if err := certs.CheckPublicKey(ca); err != nil {
+			c.warnf(path, "%s has a CA whose certificates will be refused: %v", file, err)
+		}
 		if ca.NotAfter.After(last) {
 			last = ca.NotAfter
 		}

@@ -11,88 +11,121 @@ import (
 	"time"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
-// YAML returns the whole configuration, including defaults and passwords. Parsing it returns an equal Config.
-func (c *Config) YAML() []byte {
+// YAML returns the whole configuration, including defaults and passwords. Parsing it returns an equal Config. Empty conditions are left out,
+// because they would cause warnings.
+func (c *Config) YAML() []byte { return printer{}.file(c) }
+
+// printer writes values as in a file.
+type printer struct{ emptyConditions bool }
+
+func (p printer) file(c *Config) []byte {
 	var b bytes.Buffer
 	encoder := yaml.NewEncoder(&b)
 	encoder.SetIndent(2)
 	// A tree of nodes made here cannot fail to encode, nor can a buffer to be written.
-	if err := encoder.Encode(printed(reflect.ValueOf(*c), "")); err != nil {
+	if err := encoder.Encode(p.node(reflect.ValueOf(*c), "")); err != nil {
 		panic(err)
 	}
 	encoder.Close()
 	return b.Bytes()
 }
 
-// Public is YAML without passwords.
+func (a *Active) hideSecrets() {
+	for _, secret := range []*string{&a.Password, &a.Authorization} {
+		if *secret != "" {
+			*secret = "(hidden)"
+		}
+	}
+}
+
+// Public is YAML without passwords. It has the empty conditions too, because clients of the API rely on these fields.
 func (c *Config) Public() []byte {
 	public := *c
 	public.Upstreams = maps.Clone(c.Upstreams)
 	for name, u := range c.Upstreams {
-		if u.Health.Active.Password != "" {
-			hidden := *u
-			hidden.Health.Active.Password = "(hidden)"
-			public.Upstreams[name] = &hidden
-		}
+		hidden := *u
+		hidden.Health.Active.hideSecrets()
+		public.Upstreams[name] = &hidden
 	}
 	public.Listeners = maps.Clone(c.Listeners)
 	for name, l := range c.Listeners {
-		if l.TLS != nil && l.TLS.ACME != nil && l.TLS.ACME.ExternalAccount != nil {
-			hidden, tls, acme, account := *l, *l.TLS, *l.TLS.ACME, *l.TLS.ACME.ExternalAccount
-			account.MACKey = "(hidden)"
-			hidden.TLS, tls.ACME, acme.ExternalAccount = &tls, &acme, &account
-			public.Listeners[name] = &hidden
-		}
+		public.Listeners[name] = l.public()
 	}
-	if g := c.Gossip; g != nil && slices.ContainsFunc(g.Announce, func(a Announcement) bool { return a.Check.Password != "" }) {
+	if g := c.Gossip; g != nil {
 		hidden := *g
 		hidden.Announce = slices.Clone(g.Announce)
 		for i := range hidden.Announce {
-			if hidden.Announce[i].Check.Password != "" {
-				hidden.Announce[i].Check.Password = "(hidden)"
-			}
+			hidden.Announce[i].Check.hideSecrets()
 		}
 		public.Gossip = &hidden
 	}
-	return public.YAML()
+	return printer{emptyConditions: true}.file(&public)
 }
 
-// printed returns v as it is written in a file.
-func printed(v reflect.Value, tag reflect.StructTag) *yaml.Node {
+// public returns a copy of the listener without secrets.
+func (l *Listener) public() *Listener {
+	hidden := *l
+	if l.TLS != nil && l.TLS.ACME != nil && l.TLS.ACME.ExternalAccount != nil {
+		tls, acme, account := *l.TLS, *l.TLS.ACME, *l.TLS.ACME.ExternalAccount
+		account.MACKey = "(hidden)"
+		hidden.TLS, tls.ACME, acme.ExternalAccount = &tls, &acme, &account
+	}
+	hidden.RequestHeaders, hidden.Routes = publicHeaders(l.RequestHeaders), slices.Clone(l.Routes)
+	for i, r := range l.Routes {
+		hidden.Routes[i].RequestHeaders = publicHeaders(r.RequestHeaders)
+	}
+	return &hidden
+}
+
+// publicHeaders hides all literal values, because any header can carry a token.
+func publicHeaders(headers map[string]string) map[string]string {
+	public := maps.Clone(headers)
+	for name, value := range headers {
+		if rule, err := forwarded.ParseRule(name, value); err != nil || rule.MayBeSecret() {
+			public[name] = "(hidden)"
+		}
+	}
+	return public
+}
+
+// node returns v as it is written in a file.
+func (p printer) node(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 	switch {
 	case isScalar(v.Type()):
 		return printedScalar(v, tag)
 	case v.Kind() == reflect.Pointer:
-		return printed(v.Elem(), tag)
+		return p.node(v.Elem(), tag)
 	case v.Kind() == reflect.Slice:
-		return printedList(v, tag)
+		return p.list(v, tag)
 	case v.Kind() == reflect.Map:
 		n := &yaml.Node{Kind: yaml.MappingNode}
 		for _, name := range sorted(stringMap(v)) {
-			n.Content = append(n.Content, text(name), printed(v.MapIndex(reflect.ValueOf(name)), ""))
+			n.Content = append(n.Content, text(name), p.node(v.MapIndex(reflect.ValueOf(name)), ""))
 		}
 		return n
 	}
 	n := &yaml.Node{Kind: yaml.MappingNode}
 	for _, f := range fieldsOf(v.Type()) {
 		value := v.Field(f.index)
-		if value.Kind() == reflect.Pointer && value.IsNil() {
+		if value.Kind() == reflect.Pointer && value.IsNil() || f.restricts() && empty(value) && !p.emptyConditions {
 			continue
 		}
-		n.Content = append(n.Content, text(f.key), printed(value, f.tag))
+		n.Content = append(n.Content, text(f.key), p.node(value, f.tag))
 	}
 	return n
 }
 
-func printedList(v reflect.Value, tag reflect.StructTag) *yaml.Node {
+func (p printer) list(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.SequenceNode}
 	if isScalar(v.Type().Elem()) {
 		n.Style = yaml.FlowStyle
 	}
 	for i := range v.Len() {
-		item := printed(v.Index(i), tag)
+		item := p.node(v.Index(i), tag)
 		if item.Kind == yaml.MappingNode {
 			item.Style = yaml.FlowStyle
 		}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -39,6 +40,7 @@ listeners:
 		t.Run(name, func(t *testing.T) {
 			first, problems := parseText(dir, text)
 			must(t, problems.Err())
+			problems = slices.DeleteFunc(problems, func(p Problem) bool { return strings.Contains(p.Message, "restricts nothing") }) // Such keys are not printed.
 			second, again := parseText(dir, string(first.YAML()))
 			if len(again) != len(problems) {
 				t.Errorf("printed it has other problems: %v", again)
@@ -59,6 +61,7 @@ func TestThePublicConfigHidesPasswordsAndLeavesTheConfigAlone(t *testing.T) {
 	cfg, problems := parseText(t.TempDir(), `
 upstreams:
   emqx: {health: {active: {type: mqtt, username: monitor, password: hush}}, endpoints: [{address: "10.0.0.1:1883"}]}
+  other: {health: {active: {type: emqx, authorization: Basic hush}}, endpoints: [{address: "10.0.0.2:1883"}]}
 listeners: {mqtt: {bind: "0.0.0.0:1883", upstream: emqx}}
 `)
 	must(t, problems.Err())

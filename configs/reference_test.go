@@ -36,7 +36,7 @@ func TestTheCommentedKeysOfTheReferenceFileAreTheDefaultsToo(t *testing.T) {
 	fixtures(t, dir)
 	cfg, problems := parseText(dir, string(fullReference()))
 	for _, p := range problems {
-		if wanted := p.Path == "listeners.mqtts.tls.acme" && p.Warning && strings.Contains(p.Message, "port 443 or 80"); !wanted {
+		if wanted := p.Warning && (strings.Contains(p.Message, "port 443 or 80") || strings.Contains(p.Message, "restricts nothing")); !wanted {
 			t.Fatal(p)
 		}
 	}

@@ -5,37 +5,64 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/proxy/route"
 )
 
 // Route sends the clients that meet all of its conditions to an upstream, or answers them. A condition is a list of values, of which a client has one; "*" in a text stands for
-// any characters. All clients meet an empty condition.
+// any characters. All clients meet an empty condition, so writing one causes a warning.
 type Route struct {
-	Protocol     string         `yaml:"protocol" one_of:"- mqtt mqtt_ws http grpc"` // "": all that the upstream is for
-	Source       []netip.Prefix `yaml:"source" single:"yes"`
-	SourceFile   string         `yaml:"source_file" kind:"file"`
-	SNI          []string       `yaml:"sni" kind:"host_pattern" single:"yes"`
-	SNIFile      string         `yaml:"sni_file" kind:"file"`
-	ClientID     []string       `yaml:"client_id" kind:"pattern" single:"yes"`
-	ClientIDFile string         `yaml:"client_id_file" kind:"file"`
-	Username     []string       `yaml:"username" kind:"pattern" single:"yes"`
-	UsernameFile string         `yaml:"username_file" kind:"file"`
-	ClientCN     []string       `yaml:"client_cn" kind:"pattern" single:"yes"`
-	ClientCNFile string         `yaml:"client_cn_file" kind:"file"`
-	Host         []string       `yaml:"host" kind:"host_pattern" single:"yes"`
-	HostFile     string         `yaml:"host_file" kind:"file"`
-	Path         []string       `yaml:"path" kind:"path" single:"yes"`
+	Protocol     string         `yaml:"protocol" one_of:"- mqtt mqtt_ws http grpc" restricts:"yes"` // "": all that the upstream is for
+	Source       []netip.Prefix `yaml:"source" single:"yes" restricts:"yes"`
+	SourceFile   string         `yaml:"source_file" kind:"file" restricts:"yes"`
+	SNI          []string       `yaml:"sni" kind:"host_pattern" single:"yes" restricts:"yes"`
+	SNIFile      string         `yaml:"sni_file" kind:"file" restricts:"yes"`
+	ClientID     []string       `yaml:"client_id" kind:"pattern" single:"yes" restricts:"yes"`
+	ClientIDFile string         `yaml:"client_id_file" kind:"file" restricts:"yes"`
+	Username     []string       `yaml:"username" kind:"pattern" single:"yes" restricts:"yes"`
+	UsernameFile string         `yaml:"username_file" kind:"file" restricts:"yes"`
+	ClientCN     []string       `yaml:"client_cn" kind:"pattern" single:"yes" restricts:"yes"`
+	ClientCNFile string         `yaml:"client_cn_file" kind:"file" restricts:"yes"`
+	Host         []string       `yaml:"host" kind:"host_pattern" single:"yes" restricts:"yes"`
+	HostFile     string         `yaml:"host_file" kind:"file" restricts:"yes"`
+	Path         []string       `yaml:"path" kind:"path" single:"yes" restricts:"yes"`
+	ExactPath    []string       `yaml:"exact_path" kind:"path" single:"yes" restricts:"yes"`
 	Share        Percent        `yaml:"share" default:"100%" min:"0%" max:"100%"`
 	Upstream     string         `yaml:"upstream"`                  // "" with one of the following
 	Redirect     string         `yaml:"redirect" one_of:"- https"` // "": clients are not redirected
 	Refuse       bool           `yaml:"refuse"`
+
+	StripPath      bool              `yaml:"strip_path"`
+	AddPath        string            `yaml:"add_path" kind:"path"`
+	RequestHeaders map[string]string `yaml:"request_headers" kind:"secret"` // in addition to the listener's; "" removes a header
 }
 
-// Group is the same for routes that differ only in their share and in where they lead. Their shares add up in order.
+// Group is the same for routes that differ only in their share and in what they do with their clients. Their shares add up in order.
 func (r *Route) Group() string {
 	others := *r
 	others.Share, others.Upstream, others.Redirect, others.Refuse = 0, "", "", false
+	others.StripPath, others.AddPath, others.RequestHeaders = false, "", nil
 	text, _ := json.Marshal(others) // lists and texts cannot fail to encode
 	return string(text)
+}
+
+// Paths returns the patterns for the paths of requests. path and exact_path are one condition.
+func (r *Route) Paths() []string {
+	prefixes := r.Path
+	if r.StripPath { // /emqx belongs to the route of /emqx/, which redirects it
+		prefixes = r.PathPrefixes()
+	}
+	return append(route.PathPatterns(prefixes), r.ExactPath...)
+}
+
+// PathPrefixes returns the values of path without a slash at the end.
+func (r *Route) PathPrefixes() []string {
+	var prefixes []string
+	for _, path := range r.Path {
+		prefixes = append(prefixes, strings.TrimSuffix(path, "/"))
+	}
+	return prefixes
 }
 
 // Files returns the files of the conditions, by their keys.
@@ -95,6 +122,16 @@ func (l *Listener) Protocols() map[string]string {
 	return all
 }
 
+// ServesMQTT reports whether a listener may send MQTT clients to an upstream: with mqtt, mqtt_ws or tcp, or with auto.
+func (c *Config) ServesMQTT(upstream string) bool {
+	for _, l := range c.Listeners {
+		if protocol := l.Protocols()[upstream]; protocol == "mqtt" || protocol == "mqtt_ws" || protocol == "tcp" {
+			return true
+		}
+	}
+	return false
+}
+
 // purpose returns the protocol that a route of a listener with auto is for, judging by itself.
 func (r *Route) purpose() string {
 	switch {
@@ -102,7 +139,7 @@ func (r *Route) purpose() string {
 		return r.Protocol
 	case len(r.ClientID) > 0 || r.ClientIDFile != "" || len(r.Username) > 0 || r.UsernameFile != "":
 		return "mqtt"
-	case len(r.Host) > 0 || r.HostFile != "" || len(r.Path) > 0:
+	case len(r.Host) > 0 || r.HostFile != "" || len(r.Path)+len(r.ExactPath) > 0:
 		return "http"
 	}
 	return "mqtt"

@@ -85,6 +85,8 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 		return text, checkAddress(text)
 	case "host":
 		return text, checkHost(text)
+	case "authority":
+		return text, checkAuthority(text)
 	case "path":
 		return text, checkPath(text)
 	case "host_pattern":

@@ -52,7 +52,7 @@ func (b schemaBuilder) of(v reflect.Value, tag reflect.StructTag, p path) object
 	if _, required := tag.Lookup("required"); !required && p.schema != "" && !strings.HasSuffix(p.schema, "[]") {
 		if isScalar(v.Type()) || v.Kind() == reflect.Slice {
 			var value any
-			if err := printed(v, tag).Decode(&value); err == nil {
+			if err := new(printer).node(v, tag).Decode(&value); err == nil {
 				s["default"] = value
 			}
 		}

@@ -92,7 +92,7 @@ func (d *decoder) example(t reflect.Type, tag reflect.StructTag, values []string
 	case t.Kind() == reflect.Pointer:
 		return d.example(t.Elem(), tag, values)
 	case t.Kind() == reflect.Map:
-		return "{NAME: " + d.example(t.Elem(), "", values) + "}"
+		return "{NAME: " + d.example(t.Elem(), tag, values) + "}"
 	case t.Kind() == reflect.Slice:
 		items := []string{d.example(t.Elem(), tag, values)}
 		for i := 1; i < len(values); i++ {

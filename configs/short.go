@@ -125,6 +125,11 @@ func (w *shortWriter) field(v, normal reflect.Value, f field, path string, depth
 			item := v.Index(i)
 			w.line("- "+flow(shortNode(item, w.defaults.of(item.Type()), f.tag)), fmt.Sprintf("%s[%d]", path, i), depth+1)
 		}
+	case v.Kind() == reflect.Map && isScalar(v.Type().Elem()):
+		w.line(f.key+":", path, depth)
+		for _, name := range sorted(stringMap(v)) {
+			w.line(flow(text(name))+": "+flow(printedScalar(v.MapIndex(reflect.ValueOf(name)), f.tag)), join(path, name), depth+1)
+		}
 	case v.Kind() == reflect.Map:
 		w.line(f.key+":", path, depth)
 		for i, name := range sorted(stringMap(v)) {
@@ -194,7 +199,7 @@ func shortNode(v, normal reflect.Value, tag reflect.StructTag) *yaml.Node {
 	case v.Kind() == reflect.Slice && tag.Get("single") != "" && v.Len() == 1:
 		return printedScalar(v.Index(0), tag)
 	case v.Kind() != reflect.Struct:
-		return printed(v, tag)
+		return new(printer).node(v, tag)
 	}
 	n := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
 	for _, f := range fieldsOf(v.Type()) {

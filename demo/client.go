@@ -2,17 +2,17 @@ package demo
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"sync"
 	"time"
 
 	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/mqedge/mqedge/demo/codec"
 )
 
 const (
@@ -88,6 +88,18 @@ func (c *client) publish(topic string, payload []byte, id uint16) error {
 	})
 }
 
+// echo publishes to a topic that the client subscribes to, and waits for the message.
+func (c *client) echo(topic string) error {
+	if err := c.publish(topic, []byte("echo"), 1); err != nil {
+		return err
+	}
+	for {
+		if pk, err := c.read(); err != nil || pk.FixedHeader.Type == packets.Publish {
+			return err
+		}
+	}
+}
+
 func (c *client) acknowledge(id uint16) error {
 	return c.write(packets.Packet{FixedHeader: packets.FixedHeader{Type: packets.Puback}, PacketID: id})
 }
@@ -101,63 +113,21 @@ func (c *client) disconnect() {
 func (c *client) close() { _ = c.conn.Close() }
 
 func (c *client) write(pk packets.Packet) error {
-	pk.ProtocolVersion = c.version
-	var buf bytes.Buffer
-	var err error
-	switch pk.FixedHeader.Type {
-	case packets.Connect:
-		err = pk.ConnectEncode(&buf)
-	case packets.Subscribe:
-		err = pk.SubscribeEncode(&buf)
-	case packets.Publish:
-		err = pk.PublishEncode(&buf)
-	case packets.Puback:
-		err = pk.PubackEncode(&buf)
-	case packets.Disconnect:
-		err = pk.DisconnectEncode(&buf)
-	}
-	if err != nil {
-		return err
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
-	_, err = c.conn.Write(buf.Bytes())
-	return err
+	return codec.Write(c.conn, c.version, pk)
 }
 
-// read returns the next packet. Types that only servers receive are not decoded.
+// read returns the next packet. DISCONNECT is an error.
 func (c *client) read() (packets.Packet, error) {
 	if err := c.conn.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
 		return packets.Packet{}, err
 	}
-	pk := packets.Packet{ProtocolVersion: c.version}
-	first, err := c.r.ReadByte()
-	if err != nil {
-		return pk, err
-	}
-	if err := pk.FixedHeader.Decode(first); err != nil {
-		return pk, err
-	}
-	if pk.FixedHeader.Remaining, _, err = packets.DecodeLength(c.r); err != nil {
-		return pk, err
-	}
-	body := make([]byte, pk.FixedHeader.Remaining)
-	if _, err := io.ReadFull(c.r, body); err != nil {
-		return pk, err
-	}
-	switch pk.FixedHeader.Type {
-	case packets.Connack:
-		err = pk.ConnackDecode(body)
-	case packets.Suback:
-		err = pk.SubackDecode(body)
-	case packets.Publish:
-		err = pk.PublishDecode(body)
-	case packets.Puback:
-		err = pk.PubackDecode(body)
-	case packets.Disconnect:
+	pk, err := codec.Read(c.r, c.version)
+	if err == nil && pk.FixedHeader.Type == packets.Disconnect {
 		err = errors.New("the server sent DISCONNECT")
 	}
 	return pk, err

@@ -37,8 +37,9 @@ type front struct {
 	caFile string // for mosquitto_sub
 	keys   string // the gossip key file
 
-	maxConnections atomic.Int64           // in the configuration at the next reload
-	newCluster     atomic.Pointer[string] // likewise: the address of its broker
+	maxConnections atomic.Int64             // in the configuration at the next reload
+	newCluster     atomic.Pointer[string]   // likewise: the address of its broker
+	liveNodes      atomic.Pointer[[]string] // likewise: the endpoints of the upstream with move: live
 	plan           plan
 
 	beginDrain, stopNow context.CancelFunc
@@ -56,7 +57,7 @@ func startFront(p plan, version string, loops int) (*front, error) {
 	}
 	f.edge = edge.New(edge.Options{
 		Load: f.load, LogOutput: f.log, Version: version, Loops: loops,
-		Certificates: map[string][]certs.KeyPair{listenerName: {pair}},
+		Certificates: map[string][]certs.KeyPair{listenerName: {pair}, liveName: {pair}},
 	})
 	if err := f.edge.Start(); err != nil {
 		return nil, errors.Join(err, f.removeFiles())
@@ -135,6 +136,9 @@ func (f *front) load() (*configs.Config, configs.Problems) {
 		c.Upstreams[newClusterName] = &n
 		l.Routes = []configs.Route{{Upstream: newClusterName}} // share 0%
 	}
+	if nodes := f.liveNodes.Load(); nodes != nil && len(*nodes) > 0 {
+		c.Listeners[liveName], c.Upstreams[liveName] = liveSections(*nodes)
+	}
 	return &c, nil
 }
 
@@ -181,6 +185,12 @@ func (f *front) reload(ctx context.Context, maxConnections int) error {
 // reloadWith reloads with a route to a new cluster at addr, for no device yet, or without it if addr is empty.
 func (f *front) reloadWith(ctx context.Context, addr string) error {
 	f.newCluster.Store(&addr)
+	return f.reloadNow(ctx)
+}
+
+// reloadWithLive reloads with a listener and an upstream for live moves between these nodes, or without them if there are none.
+func (f *front) reloadWithLive(ctx context.Context, nodes []string) error {
+	f.liveNodes.Store(&nodes)
 	return f.reloadNow(ctx)
 }
 

@@ -26,6 +26,7 @@ func startProviders() (*providers, error) {
 			p.close()
 			return nil, err
 		}
+		p.addrs[i] = p.running[i].Addr() // It never changes again, so the display reads it without the lock.
 	}
 	return p, nil
 }
@@ -38,7 +39,7 @@ func (p *providers) revive(i int) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.addrs[i], p.running[i] = started.Addr(), started
+	p.running[i] = started
 	return nil
 }
 

@@ -79,8 +79,8 @@ func commands(t *testing.T, page string) []command {
 	return found
 }
 
-// The commands run exactly as written, page by page, in namespaces with their own network, processes and /etc. There a stand-in for
-// EMQX listens on port 1883, and mqedge runs with the configuration of the README.
+// The commands run exactly as written, page by page, in namespaces with their own network, processes, /etc and /run. There a
+// stand-in for EMQX listens on port 1883, and mqedge runs with the configuration of the README.
 func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 	t.Parallel()
 	requireTools(t)
@@ -99,7 +99,7 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 		started := false
 		for _, c := range commands(t, page) {
 			if why := reasonNotRun(c); why != "" {
-				t.Logf("not run: %s:%d: $ %s (%s)", c.page, c.line, firstLine(c.text), why)
+				logVerbose(t, "not run: %s:%d: $ %s (%s)", c.page, c.line, firstLine(c.text), why)
 				continue
 			}
 			if !started {
@@ -118,7 +118,7 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 		case !found:
 			t.Errorf("%s:%d: $ %s\ndid not run", c.page, c.line, c.text)
 		case code == "0", code == "1" && runner(c.text) == "run_report":
-			t.Logf("ran: %s:%d: $ %s", c.page, c.line, firstLine(c.text))
+			logVerbose(t, "ran: %s:%d: $ %s", c.page, c.line, firstLine(c.text))
 		default:
 			out, _ := os.ReadFile(filepath.Join(dir, fmt.Sprintf("output-%d", i)))
 			t.Errorf("%s:%d: $ %s\nended with %s:\n%s", c.page, c.line, c.text, code, out)
@@ -126,6 +126,14 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 	}
 	if len(all) < 40 {
 		t.Errorf("found only %d commands", len(all))
+	}
+}
+
+// logVerbose logs only with -v. Otherwise a failure would be buried in the list of all commands.
+func logVerbose(t *testing.T, format string, args ...any) {
+	t.Helper()
+	if testing.Verbose() {
+		t.Logf(format, args...)
 	}
 }
 
@@ -213,21 +221,34 @@ cp "$DIR/nginx.conf" /etc/nginx/nginx.conf
 cp "$DIR/nginx.conf" /etc/nginx/tcpstream.conf
 cp "$DIR/cert.pem" /etc/nginx/certs/cert.pem
 cp "$DIR/cert.pem" /etc/nginx/certs/key.pem
+mount -t tmpfs tmpfs /run || exit # hides the host's Docker socket
 mount -t tmpfs tmpfs /var/log
 mkdir /var/log/nginx
 mount -t tmpfs tmpfs /var/lib
 mkdir /var/lib/mqedge
-standin > "$DIR/standin.log" 2>&1 &
 printf '#!/bin/sh\nexec "$@"\n' > "$DIR/bin/sudo" # the commands run as root already
 chmod +x "$DIR/bin/sudo"
 
-alive() { mqedge health --live >/dev/null 2>&1 || mqedge health --live --admin 127.0.0.1:9902 >/dev/null 2>&1; } # the admin address of the agent
-await_ready() { for n in $(seq 200); do alive && return; sleep 0.05; done; }
-await_client() { for n in $(seq 200); do mqedge connections 2>/dev/null | grep -q "$1" && return; sleep 0.05; done; }
-await_exit() { for n in $(seq 200); do pidof mqedge >/dev/null || return; sleep 0.05; done; kill -9 $(pidof mqedge); }
+await() { for n in $(seq 200); do "$@" && return; sleep 0.05; done; echo "gave up waiting for: $*"; return 1; }
+alive() { mqedge health --live --admin "127.0.0.1:$1" >/dev/null 2>&1; }
+connected() { mqedge connections 2>/dev/null | grep -q "$1"; }
+at_most() { [ "$(pidof mqedge | wc -w)" -le "$1" ]; }
+await_exit() { await at_most 0 || kill -9 $(pidof mqedge); }
 stop() { kill $(pidof mosquitto_sub) 2>/dev/null; kill -TERM $(pidof mqedge) 2>/dev/null; await_exit; }
-serve() { (mqedge run -c mqedge.yaml; true) >> run.log 2>&1 & await_ready; # a child of process 1 could not be upgraded
-  mosquitto_sub -i dev-7 -h localhost -p 8884 --cafile cert.pem -t none >/dev/null 2>&1 & await_client dev-7; }
+serve() { (mqedge run -c mqedge.yaml; true) >> run.log 2>&1 & await alive 9901; await device_connected; } # a child of process 1 could not be upgraded
+
+# mosquitto_sub exits when it is refused, as happens if it reconnects while its only endpoint is drained. A device would try again.
+device=
+device_connected() {
+  kill -0 "$device" 2>/dev/null || { mosquitto_sub -i dev-7 -h localhost -p 8884 --cafile cert.pem -t none >/dev/null 2>&1 & device=$!; }
+  connected dev-7
+}
+
+start_standin() { # the ports for MQTT and the dashboard
+  EMQX_LISTENERS__TCP__DEFAULT__BIND=$1 EMQX_DASHBOARD__LISTENERS__HTTP__BIND=$2 standin > "$DIR/standin-$1.log" 2>&1 &
+  await curl -s --noproxy '*' -o /dev/null "http://127.0.0.1:$2/status"
+}
+start_standin 1883 18083
 
 page() {
   stop
@@ -246,13 +267,13 @@ page() {
   esac
   case "$1" in replace.md) # a client connects through nginx's configuration
     cp cert.pem key.pem /etc/nginx/certs
-    EMQX_LISTENERS__TCP__DEFAULT__BIND=21871 EMQX_DASHBOARD__LISTENERS__HTTP__BIND=28083 standin > standin.log 2>&1 & ;;
+    start_standin 21871 28083 ;;
   esac
 }
 run() {
   case "$(cat "$1")" in
   *"kill -TERM"* | *"mqedge stop"*) kill $(pidof mosquitto_sub) 2>/dev/null ;; # otherwise the drain waits for it
-  *dev-7*) await_client dev-7 ;;
+  *dev-7*) await device_connected ;;
   *"drain emqx"*) mqedge status --json | grep -q '"emqx"' || { stop; cp "$DIR/mqedge.yaml" .; serve; } ;; # the page has replaced the configuration
   esac
   local processes="$(pidof mqedge | wc -w)"
@@ -260,7 +281,7 @@ run() {
   echo "$2 $?" >> "$DIR/results"
   case "$(cat "$1")" in
   *"kill -TERM"* | *"mqedge stop"*) await_exit; serve ;;
-  *"mqedge upgrade"*) for n in $(seq 200); do [ "$(pidof mqedge | wc -w)" -le "$processes" ] && break; sleep 0.05; done ;; # the old one drains
+  *"mqedge upgrade"*) await at_most "$processes" ;; # the old one drains
   esac
 }
 run_report() { run "$@"; }
@@ -269,7 +290,11 @@ run_server() {
   [ -f mqedge.yaml ] || cp "$DIR/mqedge.yaml" .
   bash -eo pipefail "$1" > "$DIR/output-$2" 2>&1 < /dev/null &
   local job=$!
-  case "$(cat "$1")" in *"mqedge run"*) await_ready; alive ;; *) await_client mqtts; kill -0 $job ;; esac
+  case "$(cat "$1")" in
+  *"-c agent.yaml"*) await alive 9902 ;;
+  *"mqedge run"*) await alive 9901 ;;
+  *) await connected mqtts && kill -0 $job ;;
+  esac
   echo "$2 $?" >> "$DIR/results"
 }
 `
@@ -281,8 +306,8 @@ func runScript(t *testing.T, dir, script string) map[string]string {
 	cmd.Env = append(os.Environ(), "DIR="+dir)
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Logf("%v\n%s", err, out)
+	if err != nil || len(out) > 0 {
+		t.Logf("the script ended with %v:\n%s", err, out)
 	}
 	results := make(map[string]string)
 	text, _ := os.ReadFile(filepath.Join(dir, "results"))

@@ -49,8 +49,8 @@ func TestImportsPrintWhatTheDocsShow(t *testing.T) {
 		page, language, file string
 		convert              func(file string) (*convert.Result, error)
 	}{
-		{"nginx.md", "nginx", "/etc/nginx/tcpstream.conf", func(file string) (*convert.Result, error) { return nginx.Import(file, nginx.Options{}) }},
-		{"from-haproxy.md", "haproxy", "/etc/haproxy/haproxy.cfg", func(file string) (*convert.Result, error) { return haproxy.Import(file, haproxy.Options{}) }},
+		{"nginx.md", "nginx", "/etc/nginx/tcpstream.conf", func(file string) (*convert.Result, error) { return nginx.Import(file, convert.Options{}) }},
+		{"from-haproxy.md", "haproxy", "/etc/haproxy/haproxy.cfg", func(file string) (*convert.Result, error) { return haproxy.Import(file, convert.Options{}) }},
 	} {
 		page := read(t, c.page)
 		conf := filepath.Join(t.TempDir(), filepath.Base(c.file))
@@ -114,7 +114,7 @@ func TestTheMetricsPageMatchesTheSource(t *testing.T) {
 
 func TestEveryReasonIsDocumented(t *testing.T) {
 	page := read(t, "troubleshooting.md")
-	reasons := append(constants(t, "../proxy/errors.go"), constants(t, "../proxy/relay/relay.go")...)
+	reasons := append(constants(t, "../proxy/reason/reason.go"), constants(t, "../proxy/relay/relay.go")...)
 	if len(reasons) < 20 {
 		t.Errorf("found only %q", reasons)
 	}

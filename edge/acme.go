@@ -27,10 +27,11 @@ func (e *Edge) useACME(plan *component.Plan, g *generation) error {
 		}
 		c, err := component.Use(plan, component.Spec[*acme.Certificate]{
 			Name: "acme." + o.File(), Settings: o,
+			Stateless: "the account, the certificate and the recent orders are in state_dir, and an upgrade tries a failed order again as a reload does",
 			Open: func(*acme.Certificate) (*acme.Certificate, error) {
 				return acme.New(o, &e.answers, e.cluster, e.log), nil
 			},
-			Configure: (*acme.Certificate).Retry, // a reload tries again at once
+			Configure: (*acme.Certificate).Retry, // a reload tries again sooner
 			Run:       func(ctx context.Context, c *acme.Certificate) { c.Run(ctx) },
 		})
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
@@ -29,6 +30,7 @@ type adminServer struct {
 func (e *Edge) useAdmin(plan *component.Plan, g, old *generation) (*adminServer, error) {
 	return component.Use(plan, component.Spec[*adminServer]{
 		Name: "admin", Settings: g.config.Admin,
+		State: component.State[*adminServer]{Save: (*adminServer).save},
 		Open: func(replaced *adminServer) (*adminServer, error) {
 			return e.openAdmin(g.config.Admin, replaced, slices.Concat(g.inUse(), old.inUse()))
 		},
@@ -36,6 +38,14 @@ func (e *Edge) useAdmin(plan *component.Plan, g, old *generation) (*adminServer,
 		Close:  func(a *adminServer) { a.listener.Close() },
 		Linger: forOverlap[*adminServer], // it may have the request that caused the reload
 	})
+}
+
+// save passes the socket on to the next process.
+func (a *adminServer) save(h *handover.State) error {
+	if a.from.Held() {
+		return nil // It is among the inherited sockets.
+	}
+	return sockets.Pass(h, sockets.Admin, a.config.Bind, a.listener)
 }
 
 // openAdmin uses the socket of the replaced server, an inherited one, or opens one.
@@ -62,7 +72,7 @@ func (e *Edge) openAdmin(c configs.Admin, replaced *adminServer, taken []*socket
 // until it has released the address.
 func (e *Edge) serveAdmin(ctx context.Context, a *adminServer) {
 	defer close(a.ended)
-	e.awaitRelease(ctx)
+	e.upgrades.AwaitRelease(ctx)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {

@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/datapath"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/upgrade"
@@ -30,7 +32,7 @@ func (s source) Listeners() []admin.Listener {
 	var out []admin.Listener
 	for _, name := range slices.Sorted(maps.Keys(g.listeners)) {
 		l, c := g.listeners[name], g.config.Listeners[name]
-		a := admin.Listener{Name: name, Addresses: []string{}, Protocol: c.Protocol, TLS: l.certs != nil, Upstream: c.Upstream, MaxConnections: c.MaxConnections, Stats: l.proxy.Stats(), Shares: s.e.migrator.Status(name)}
+		a := admin.Listener{Name: name, Addresses: []string{}, Protocol: c.Protocol, TLS: l.certs != nil, Upstream: c.Upstream, MaxConnections: c.MaxConnections, Stats: l.proxy.Stats(), Shares: s.e.maintenance.Shares(name)}
 		if l.certs != nil {
 			a.Accepts = l.certs.Status().Exceptions
 		}
@@ -47,7 +49,7 @@ func (s source) Upstreams() []admin.Upstream {
 	var out []admin.Upstream
 	for _, name := range slices.Sorted(maps.Keys(g.upstreams)) {
 		up := g.upstreams[name]
-		u := admin.Upstream{Name: name, Protocol: g.protocols[name], Endpoints: []admin.Endpoint{}}
+		u := admin.Upstream{Name: name, Protocol: g.protocols[name], Endpoints: []admin.Endpoint{}, UnmatchedNodes: s.e.hookGate.Unmatched(name)}
 		u.Rebalances = g.config.Upstreams[name].Rebalance.DisconnectsPerSecond > 0 || g.protocols[name] == string(proxy.GRPC) || g.protocols[name] == string(proxy.HTTP)
 		if up.certs != nil {
 			u.Accepts = up.certs.Status().Exceptions
@@ -60,10 +62,32 @@ func (s source) Upstreams() []admin.Upstream {
 		if up.calls != nil {
 			up.calls.describe(&u)
 		}
+		for _, ep := range up.pool.Absent() {
+			u.Endpoints = append(u.Endpoints, absentEndpoint(ep, up.gossip.Absence(ep.Address)))
+		}
 		out = append(out, u)
+	}
+	for _, pool := range g.departedPools {
+		u := admin.Upstream{Name: pool.Name(), Removed: true}
+		for _, ep := range datapath.Connected(pool) {
+			u.Endpoints = append(u.Endpoints, absentEndpoint(ep, "its upstream was removed"))
+		}
+		if len(u.Endpoints) > 0 {
+			out = append(out, u)
+		}
 	}
 	return out
 }
+
+// absentEndpoint describes an endpoint that gets no new connections but still has some.
+func absentEndpoint(ep balancer.EndpointStatus, why string) admin.Endpoint {
+	ep.Up, ep.Reason = false, strings.TrimSuffix(why+"; "+ep.Reason, "; ")
+	return admin.Endpoint{EndpointStatus: ep, Absent: why}
+}
+
+func (s source) Blocked() []admin.Block { return s.e.maintenance.Bans(time.Now()) }
+
+func (s source) Drains() admin.Drains { return s.e.maintenance.Drains(time.Now()) }
 
 // describe adds what is known of providers and EMQX nodes.
 func (c *calls) describe(u *admin.Upstream) {
@@ -149,7 +173,7 @@ func (s source) Connections(f admin.ConnectionFilter) (total int, some iter.Seq[
 			continue
 		}
 		n, conns := l.Connections(proxy.Filter{
-			ClientID: f.ClientID, ClientIDPrefix: f.ClientIDPrefix, Upstream: f.Upstream, Endpoint: f.Endpoint,
+			ClientID: f.ClientID, ClientIDPrefix: f.ClientIDPrefix, Identity: f.Identity, Upstream: f.Upstream, Endpoint: f.Endpoint,
 			Protocol: f.Protocol, TLSVersion: f.TLSVersion, TLSCipher: f.TLSCipher, Version: f.Version,
 		}, left)
 		total += n
@@ -182,7 +206,7 @@ func (s source) History(since uint64) journal.History { return s.e.journal.Histo
 
 func (s source) Config() []byte { return s.e.current.Load().config.Public() }
 
-func (s source) LatestUpgrade() *upgrade.Report { return s.e.report.Load() }
+func (s source) LatestUpgrade() *upgrade.Report { return s.e.upgrades.Report() }
 
 // control executes commands of the admin server.
 type control struct{ e *Edge }

@@ -168,7 +168,7 @@ func (e *Edge) claimFree() (more bool, err error) {
 	if e.draining.Load() || len(old.awaited) == 0 {
 		return false, nil
 	}
-	if e.upgrading.Load() {
+	if e.upgrades.Frozen() {
 		return true, nil
 	}
 	var free, taken []sockets.Awaited

@@ -2,35 +2,46 @@ package edge
 
 import (
 	"context"
-	"crypto/tls"
+	"encoding/json"
 	"net"
 	"slices"
-	"sync/atomic"
+	"time"
 
-	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/carrier"
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
+// stateTimeout is how long an upstream of hooks may take to return its state.
+const stateTimeout = 2 * time.Second
+
 // calls serves the gRPC calls of an upstream. A reload keeps its connections and what it knows of providers.
 type calls struct {
-	carrier *carrier.Carrier                  // nil until commit
-	certs   atomic.Pointer[certs.ClientStore] // those of the generation in force; nil = plain TCP
-	aware   bool                              // of hooks
+	carrier *carrier.Carrier // nil until commit
+	aware   bool             // of hooks
 }
 
 // Add implements [proxy.Calls].
-func (c *calls) Add(client net.Conn, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
-	return c.carrier.Add(client, counters, done)
+func (c *calls) Add(client net.Conn, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
+	return c.carrier.Add(client, gate, counters, done)
 }
 
+// Adopt implements [proxy.Calls].
+func (c *calls) Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
+	return c.carrier.Adopt(s, fd, gate, counters, done)
+}
+
+// Carrier implements [carrier.Destination].
+func (c *calls) Carrier() *carrier.Carrier { return c.carrier }
+
 // state returns what is known of the hooks, for the next process; nil without any. c may be nil.
-func (c *calls) state() []byte {
+func (c *calls) state() json.RawMessage {
 	if c == nil {
 		return nil
 	}
@@ -39,23 +50,36 @@ func (c *calls) state() []byte {
 	return c.carrier.State(ctx)
 }
 
+// hookStates returns what is known of the hooks, by upstream.
+func (g *generation) hookStates() map[string]json.RawMessage {
+	states := make(map[string]json.RawMessage)
+	for name, up := range g.upstreams {
+		if state := up.calls.state(); state != nil {
+			states[name] = state
+		}
+	}
+	return states
+}
+
 func (up *upstreamPlan) useCalls() (err error) {
 	if up.g.protocols[up.name] != string(proxy.GRPC) {
 		return nil
 	}
 	e, u := up.e, up.config
+	var before json.RawMessage
 	up.calls, err = component.Use(up.plan, component.Spec[*calls]{
 		Name: up.component("calls"), Settings: u.ExHook != nil,
-		Open: func(*calls) (*calls, error) { return &calls{aware: u.ExHook != nil}, nil },
+		State: component.Carry(&before, (*calls).state, "upstreams", up.name, "hooks"),
+		Open:  func(*calls) (*calls, error) { return &calls{aware: u.ExHook != nil}, nil },
 		Configure: func(c *calls) {
-			c.certs.Store(up.certs)
-			s := callSettings(u, e.relay, c.certs.Load)
+			s := callSettings(u, e.relay, up.dialer)
 			if c.carrier != nil {
 				c.carrier.Configure(s)
 				return
 			}
 			c.carrier = carrier.New(e.relay, e.nextLoop(), exhook.Options{
-				Name: up.name, Pool: up.pool, Logger: e.log, State: e.inherited.upstream(up.name).Hooks, Settings: s,
+				Name: up.name, Pool: up.pool, Logger: e.log, State: before, Settings: s, Observed: e.hookGate.Wake,
+				HoldNotifications: e.takeover.holdNotifications(up.name, c, before),
 			})
 		},
 		Run:    func(ctx context.Context, c *calls) { c.carrier.Run(ctx) },
@@ -79,42 +103,11 @@ func (e *Edge) finishCalls(ctx context.Context, c *calls) {
 	}
 }
 
-// deliverNotifications waits until providers have received the early-acknowledged notifications, or ctx ends. Calls are still served, so that EMQX does not wait
-// for the next process while a provider is down.
-func (e *Edge) deliverNotifications(ctx context.Context, g *generation) {
-	for _, up := range g.upstreams {
-		if up.calls != nil {
-			up.calls.carrier.Deliver(ctx)
-		}
-	}
-}
-
-// drainCalls waits until the connections are closed and early-acknowledged notifications are delivered, or ctx ends.
-func (e *Edge) drainCalls(ctx context.Context, g *generation, callers []*proxy.Listener) {
-	if !e.waitForConnections(ctx, callers) {
-		e.log.Warn("drain.deadline reached with gRPC calls under way", "connections", active(callers))
-		return
-	}
-	for name, up := range g.upstreams {
-		if up.calls != nil && up.calls.carrier.Drain(ctx) != nil {
-			e.log.Warn("drain.deadline reached before all early-acknowledged notifications were delivered", "upstream", name)
-		}
-	}
-}
-
 // callSettings translates the configuration of an upstream.
-func callSettings(u *configs.Upstream, r *relay.Relay, store func() *certs.ClientStore) exhook.Settings {
-	tcp := tcpOptions(u.TCP)
-	secure := u.TLS != nil
+func callSettings(u *configs.Upstream, r *relay.Relay, d dial.Dialer) exhook.Settings {
 	s := exhook.Settings{
-		TLS: secure, HashHeader: u.HashMetadata, Retries: max(u.Tries-1, 0),
-		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-			var config func(string) *tls.Config
-			if secure {
-				config = func(host string) *tls.Config { return store().ClientConfig(host) }
-			}
-			return carrier.Dial(ctx, r, addr, tcp, config)
-		},
+		TLS: d.TLS != nil, Authority: d.AuthorityOf, HashHeader: u.HashMetadata, Retries: max(u.Tries-1, 0),
+		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return d.DialHTTP2(ctx, r, addr) },
 	}
 	if u.ExHook != nil {
 		s.Retries, s.Hooks = u.ExHook.Retries, hooks(u.ExHook)
@@ -125,11 +118,12 @@ func callSettings(u *configs.Upstream, r *relay.Relay, store func() *certs.Clien
 func hooks(x *configs.ExHook) *exhook.Hooks {
 	h := &exhook.Hooks{
 		StateFile: x.StateFile, Timeout: x.Timeout, HedgeAfter: x.HedgeAfter, EarlyAckQueue: x.EarlyAckQueue,
-		MaxMessage: int(x.MaxMessageSize),
-		Limits:     exhook.Limits{Deciding: x.InFlight.Deciding, Publish: x.InFlight.Publish, Notifying: x.InFlight.Notifying},
+		MaxMessage: int(x.MaxMessageSize), RetryCancelled: x.RetryCancelled,
+		Limits: exhook.Limits{Deciding: x.InFlight.Deciding, Publish: x.InFlight.Publish, Notifying: x.InFlight.Notifying},
 		OnFailure: map[hook.Hook]hook.Fallback{
 			hook.ClientAuthenticate: fallback(hook.ClientAuthenticate, x.OnFailure.Authenticate),
 			hook.ClientAuthorize:    fallback(hook.ClientAuthorize, x.OnFailure.Authorize),
+			hook.MessageIngress:     fallback(hook.MessageIngress, x.OnFailure.Ingress),
 			hook.MessagePublish:     fallback(hook.MessagePublish, x.OnFailure.Publish),
 		},
 	}

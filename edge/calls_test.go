@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 // configs may not import what knows the hooks, so the names stand there again.
@@ -40,8 +40,11 @@ func TestTheWordsOfExHookBecomeItsSettings(t *testing.T) {
 	x.EarlyAck, x.CallAs = []string{"client.connected"}, "v2"
 	x.InFlight = configs.InFlight{Deciding: 1, Publish: 2, Notifying: 3}
 	x.MaxMessageSize = 5 << 20
-	s := callSettings(&u, nil, func() *certs.ClientStore { return nil })
+	s := callSettings(&u, nil, dial.Dialer{Authority: "hooks.example.com"})
 	h := s.Hooks
+	if authority := s.Authority("10.0.0.1:9000"); authority != "hooks.example.com" || !h.RetryCancelled || !poolOptions(&u, nil).Trials {
+		t.Errorf("%q %+v", authority, h)
+	}
 	if h.StateFile != "/state" || h.Timeout != time.Second || h.HedgeAfter != time.Minute || s.Retries != 2 || h.EarlyAckQueue != 9 || h.MaxMessage != 5<<20 ||
 		h.Limits != (exhook.Limits{Deciding: 1, Publish: 2, Notifying: 3}) || h.CallAs != hook.V2 {
 		t.Errorf("%+v %+v", s, h)
@@ -59,7 +62,7 @@ func TestTheWordsOfExHookBecomeItsSettings(t *testing.T) {
 		}
 	}
 	u.ExHook = nil
-	if s := callSettings(&u, nil, nil); s.Hooks != nil || s.HashHeader != "x-tenant" || s.Retries != 3 {
+	if s := callSettings(&u, nil, dial.Dialer{}); s.Hooks != nil || s.HashHeader != "x-tenant" || s.Retries != 3 {
 		t.Errorf("%+v", s)
 	}
 }

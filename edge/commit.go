@@ -24,9 +24,10 @@ func (e *Edge) commit(g, old *generation, plan *component.Plan) {
 	for name := range old.listeners {
 		if g.listeners[name] == nil {
 			e.proxyMetrics.Forget(name)
-			e.migrator.Forget(name)
 		}
 	}
+	g.departedPools = component.Departed[*balancer.Pool](e.components)
+	e.maintenance.Configure(func() { e.path.SetRemoved(g.departedPools, g.departed) }, time.Now())
 	e.current.Store(g)
 	close(g.inForce)
 }

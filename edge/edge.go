@@ -18,13 +18,16 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/datapath"
+	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
-	"github.com/mqedge/mqedge/edge/migrate"
-	"github.com/mqedge/mqedge/edge/move"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -33,6 +36,8 @@ type Options struct {
 	// Load reads the configuration, at the start and for every reload. The
 	// configuration is nil when the problems contain an error.
 	Load func() (*configs.Config, configs.Problems)
+	// ConfigFile is the file that Load reads, if any. The default state file is named after it.
+	ConfigFile string
 
 	LogOutput io.Writer // nil = standard error
 	Version   string
@@ -72,17 +77,23 @@ type Edge struct {
 	log          *slog.Logger
 	journal      *journal.Journal
 	relay        *relay.Relay
+	names        *dial.Names // of endpoints
 	registry     *prometheus.Registry
 	proxyMetrics *proxy.Metrics
+	records      *records.Store // for the whole life of the process
 	cluster      *cluster.State
 	answers      acme.Answers // to authorities that issue certificates
-	migrator     *migrate.Migrator
+	maintenance  *maintenance.Coordinator
+	hookGate     *hookgate.Gate
+	path         datapath.Path // Only the coordinator uses it.
 	reloads      *prometheus.CounterVec
 	lastReload   prometheus.Gauge
 	stalls       prometheus.Counter
 	started      time.Time
 	probeName    string // what the client ids of probes begin with
 	limits       *limits.Limits
+	upgrades     *upgrade.Tracker
+	takeover     *takeover // nil unless an upgrade has started this process
 
 	mu               sync.Mutex // one start, reload or end at a time; guards what follows
 	reads            int        // of the configuration
@@ -93,14 +104,7 @@ type Edge struct {
 	ending           sync.Mutex // taken before mu: when a drain begins, and when an upgrade releases what only one process can have
 	lingering        sync.WaitGroup
 	inheritedSockets sockets.Set
-	inherited        *handover // nil once the first configuration is in force
-	released         <-chan struct{}
-	upgrading        atomic.Bool // reloads fail
-	succeeded        atomic.Bool // a new process has replaced this one
-	upgrades         upgrade.Counters
-	report           atomic.Pointer[upgrade.Report] // nil if there was no upgrade
-	receiver         *move.Receiver                 // of the connections of the process before; nil if none can come
-	living           context.Context                // ends when everything is closed
+	living           context.Context // ends when everything is closed
 	end              context.CancelFunc
 }
 
@@ -109,15 +113,15 @@ func New(o Options) *Edge {
 	if o.LogOutput == nil {
 		o.LogOutput = os.Stderr
 	}
-	e := &Edge{
-		options: o, started: time.Now(), probeName: probeName(),
-		components: component.NewSet(), released: o.Predecessor.Released(),
-	}
+	e := &Edge{options: o, started: time.Now(), probeName: probeName(), upgrades: upgrade.NewTracker(o.Version, o.Predecessor)}
 	e.living, e.end = context.WithCancel(context.Background())
 	e.journal = journal.New(o.LogOutput)
 	e.log = e.journal.Logger()
-	e.cluster = e.newCluster()
-	e.migrator = migrate.New(migrate.Options{Log: e.log, ByHand: e.cluster.Shares, Await: e.awaitRelease})
+	e.records = records.New(ownerWithoutGossip())
+	e.components = component.NewSet(e.log)
+	e.cluster = cluster.New(cluster.Options{Log: e.log, Answers: &e.answers})
+	e.maintenance = e.newMaintenance()
+	e.hookGate = e.newHookGate()
 	e.current.Store(&generation{})
 	e.registerMetrics()
 	return e
@@ -132,9 +136,10 @@ func (e *Edge) Log() *slog.Logger { return e.log }
 // If another mqedge drains and has the same addresses, Start waits until some of the listeners' are free. The edge takes over the others later.
 func (e *Edge) Start() error {
 	var err error
-	if e.relay, err = relay.New(relay.RelayOptions{Loops: e.options.Loops, OnStall: e.loopStalled, OnName: e.nameResolved}); err != nil {
+	if e.relay, err = relay.New(relay.RelayOptions{Loops: e.options.Loops, OnStall: e.loopStalled}); err != nil {
 		return err
 	}
+	e.names = dial.NewNames(e.nameResolved)
 	e.openLimits()
 	if err = e.inherit(); err == nil {
 		err = e.load()
@@ -154,6 +159,18 @@ func (e *Edge) Start() error {
 		e.lingering.Go(e.claim)
 	}
 	return nil
+}
+
+// inherit declares the residents, and takes over the sockets and the state that this process was started with.
+func (e *Edge) inherit() error {
+	for _, f := range e.options.Sockets {
+		e.inheritedSockets.Add(sockets.Systemd, f.Name(), f)
+	}
+	err := e.components.Add(e.residents()...)
+	if previous := e.options.Predecessor; err == nil && previous != nil {
+		e.takeover, err = newTakeover(e, previous)
+	}
+	return err
 }
 
 func (e *Edge) logAdminAddress() {
@@ -176,16 +193,25 @@ func (e *Edge) Reload() error {
 	return nil
 }
 
-func (e *Edge) load() error {
+// lockUnlessDraining locks e.mu and returns true, unless a shutdown has begun. It does not wait for the end of the shutdown, which holds the lock.
+func (e *Edge) lockUnlessDraining() bool {
 	if e.draining.Load() {
-		return errDraining // without waiting for the end of the drain
+		return false
 	}
 	e.mu.Lock()
-	defer e.mu.Unlock()
 	if e.draining.Load() {
+		e.mu.Unlock()
+		return false
+	}
+	return true
+}
+
+func (e *Edge) load() error {
+	if !e.lockUnlessDraining() {
 		return errDraining
 	}
-	if e.upgrading.Load() {
+	defer e.mu.Unlock()
+	if e.upgrades.Frozen() {
 		return errUpgrading
 	}
 	c, problems := e.options.Load()
@@ -204,7 +230,6 @@ func (e *Edge) load() error {
 	}
 	e.commit(g, old, plan)
 	e.inheritedSockets.Settle(g.inUse(), e.log)
-	e.inherited = nil
 	for _, p := range problems {
 		e.log.Warn("configuration: " + p.String())
 	}
@@ -250,18 +275,23 @@ func (e *Edge) LeaveWithin() time.Duration {
 // Run serves until drain ends, drains, and returns when everything has ended. If stop ends, it closes the remaining connections at once.
 func (e *Edge) Run(drain, stop context.Context) {
 	defer start(e.journal.Run)() // ends last
-	endRelay := start(func(ctx context.Context) { e.relay.Run(ctx) })
+	defer e.names.Close()
 	defer start(e.limits.Run)()
+	<-e.limits.Applied() // clients that already wait in the kernel's queue could otherwise take every file
+	endRelay := start(func(ctx context.Context) { e.relay.Run(ctx) })
 	defer start(e.sample)()
-	if e.receiver != nil {
-		defer start(e.receiver.Run)()
+	defer start(e.maintenance.Run)()
+	defer start(e.hookGate.Run)()
+	if e.takeover != nil {
+		defer start(e.takeover.run)()
 	}
+	s := &shutdown{e: e, stop: stop}
 	select {
 	case <-drain.Done():
-		e.drain(stop)
+		s.drain()
 	case <-stop.Done():
 	}
-	e.shutDown()
+	s.close()
 	e.lingering.Wait() // removed upstreams may still pass connections to the relay
 	endRelay()
 }
@@ -283,4 +313,13 @@ func (e *Edge) all() []*proxy.Listener {
 		out = append(out, l.proxy)
 	}
 	return out
+}
+
+// active counts the connections of the listeners.
+func active(listeners []*proxy.Listener) int {
+	n := 0
+	for _, l := range listeners {
+		n += l.Stats().Active
+	}
+	return n
 }

@@ -6,12 +6,14 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/sockets"
+	"github.com/mqedge/mqedge/edge/statefile"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/ports"
@@ -19,30 +21,33 @@ import (
 
 // generation is a configuration with the components that serve it.
 type generation struct {
-	config    *configs.Config
-	upstreams map[string]*upstream
-	listeners map[string]*listener
-	sockets   map[string]*socket           // by socketKey
-	owners    map[*socket]string           // the names of their listeners
-	protocols map[string]string            // of upstreams: that of the first listener that uses it
-	forHTTP   map[string]bool              // upstreams that get HTTP requests
-	automatic map[string]*acme.Certificate // by file
-	departed  []*proxy.Listener            // removed, but may have connections
-	accessLog *accesslog.Log               // nil = none
-	admin     *adminServer                 // nil = off
-	gossip    *member                      // nil = not a member
-	awaited   []sockets.Awaited            // configured addresses that another process still has
-	inForce   chan struct{}                // closed when the generation is
+	config        *configs.Config
+	upstreams     map[string]*upstream
+	listeners     map[string]*listener
+	sockets       map[string]*socket           // by socketKey
+	owners        map[*socket]string           // the names of their listeners
+	protocols     map[string]string            // of upstreams: that of the first listener that uses it
+	forHTTP       map[string]bool              // upstreams that get HTTP requests
+	automatic     map[string]*acme.Certificate // by file
+	departed      []*proxy.Listener            // removed, but may have connections
+	departedPools []*balancer.Pool             // likewise
+	accessLog     *accesslog.Log               // nil = none
+	stateFile     *statefile.File              // nil = none
+	admin         *adminServer                 // nil = off
+	gossip        *member                      // nil = not a member
+	awaited       []sockets.Awaited            // configured addresses that another process still has
+	inForce       chan struct{}                // closed when the generation is
 
 	// These read files of the host, for all listeners and upstreams together.
 	slowClients, localPorts func() int
 }
 
 type listener struct {
-	proxy   *proxy.Listener
-	certs   *certs.Store   // nil = plain TCP from clients
-	tickets *certs.Tickets // of certs
-	sockets []*socket
+	proxy    *proxy.Listener
+	settings *proxy.Settings // with the shares of the file
+	certs    *certs.Store    // nil = plain TCP from clients
+	tickets  *certs.Tickets  // of certs
+	sockets  []*socket
 }
 
 type socket struct {
@@ -85,6 +90,9 @@ func (e *Edge) prepare(c *configs.Config, old *generation, without []sockets.Awa
 	if g.accessLog, err = e.useAccessLog(plan, c.AccessLog); err != nil {
 		return nil, nil, err
 	}
+	if err = e.useStateFile(plan, g, old.config == nil); err != nil {
+		return nil, nil, err
+	}
 	if err = e.useGossip(plan, g, old.config == nil); err != nil {
 		return nil, nil, err
 	}
@@ -101,6 +109,8 @@ func (e *Edge) prepare(c *configs.Config, old *generation, without []sockets.Awa
 			return nil, nil, err
 		}
 	}
+	e.useHookGate(plan, g)
+	e.useMaintenance(plan, g)
 	for _, name := range slices.Sorted(maps.Keys(c.Listeners)) {
 		for i, addr := range c.Listeners[name].Bind {
 			if g.awaits(sockets.Listener, addr) {
@@ -115,6 +125,9 @@ func (e *Edge) prepare(c *configs.Config, old *generation, without []sockets.Awa
 		if g.admin, err = e.useAdmin(plan, g, old); err != nil {
 			return nil, nil, fmt.Errorf("admin.bind: %w", err)
 		}
+	}
+	if err = e.takeover.useDestinations(plan, g); err != nil {
+		return nil, nil, err
 	}
 	return g, plan, nil
 }

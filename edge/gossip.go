@@ -2,8 +2,11 @@ package edge
 
 import (
 	"context"
+	"encoding/json"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
@@ -41,7 +44,10 @@ type member struct {
 func (e *Edge) useGossip(plan *component.Plan, g *generation, first bool) (err error) {
 	_, err = component.Use(plan, component.Spec[*cluster.State]{
 		Name: gossipShare, Settings: g.inForce, // it runs anew for each generation
-		Open: func(*cluster.State) (*cluster.State, error) { return e.cluster, nil },
+		Stateless: "it only runs the cluster state, which is a resident",
+		Open:      func(*cluster.State) (*cluster.State, error) { return e.cluster, nil },
+		// The first records arrive before the generation is in force, and the certificates decide which of them are kept.
+		Configure: func(s *cluster.State) { s.Serve(slices.Collect(maps.Values(g.automatic))) },
 		Run: func(ctx context.Context, s *cluster.State) {
 			select {
 			case <-g.inForce:
@@ -58,8 +64,9 @@ func (e *Edge) useGossip(plan *component.Plan, g *generation, first bool) (err e
 	} else if g.gossip, err = e.useMember(plan, c); err != nil {
 		return err
 	}
+	upgraded := plan.Inherited() != nil
 	plan.Then(func() {
-		if m := g.gossip; m != nil && first && len(m.config.Join) > 0 && e.inherited == nil { // after an upgrade the process knows the drains already
+		if m := g.gossip; m != nil && first && len(m.config.Join) > 0 && !upgraded { // after an upgrade the process knows the drains already
 			m.waitForOthers()
 		}
 		e.cluster.Configure(clusterConfig(g))
@@ -70,11 +77,13 @@ func (e *Edge) useGossip(plan *component.Plan, g *generation, first bool) (err e
 func (e *Edge) useMember(plan *component.Plan, c *configs.Gossip) (*member, error) {
 	m := &member{config: c}
 	var announced announce.Config
+	var before announce.Handover
 	var err error
 	m.announcer, err = component.Use(plan, component.Spec[*announce.Announcer]{
-		Name: gossipAnnounce,
+		Name:  gossipAnnounce,
+		State: component.Carry(&before, (*announce.Announcer).Handover, "gossip"),
 		Open: func(*announce.Announcer) (*announce.Announcer, error) {
-			return announce.New(announce.Options{Log: e.log, ClientID: e.probeName + "/announced", Before: e.inherited.announced()}), nil
+			return announce.New(announce.Options{Log: e.log, ClientID: e.probeName + "/announced", Before: before}), nil
 		},
 		Configure: func(a *announce.Announcer) { a.Configure(announced) },
 		Run:       func(ctx context.Context, a *announce.Announcer) { a.Run(ctx) },
@@ -94,11 +103,13 @@ func (e *Edge) useNode(plan *component.Plan, c *configs.Gossip) (*gossip.Node, e
 	settings := *c
 	settings.Announce, settings.Share, settings.Docker = nil, nil, nil // they change while it runs
 	runs := true
+	var known json.RawMessage
 	return component.Use(plan, component.Spec[*gossip.Node]{
 		Name: gossipNode, Settings: settings,
+		State: nodeState(&known, c.Bind),
 		Open: func(replaced *gossip.Node) (*gossip.Node, error) {
 			runs = false
-			return e.openNode(c, replaced)
+			return e.openNode(c, replaced, known)
 		},
 		Configure: func(n *gossip.Node) {
 			if runs {
@@ -106,7 +117,10 @@ func (e *Edge) useNode(plan *component.Plan, c *configs.Gossip) (*gossip.Node, e
 					e.log.Error("gossip keys not reloaded; the old ones stay in use", "error", err)
 				}
 			}
-			e.cluster.Join(cluster.Member{Node: n, Label: c.Label, Share: c.Share})
+			e.cluster.Join(cluster.Member{Node: n, Share: c.Share})
+			e.useLabel(c.Label)
+			e.records.SetOwner(n.Name())
+			n.Restore() // Clients are served before the node runs, so its records are needed now.
 		},
 		Run:   e.runNode,
 		Close: (*gossip.Node).Close,
@@ -115,18 +129,18 @@ func (e *Edge) useNode(plan *component.Plan, c *configs.Gossip) (*gossip.Node, e
 }
 
 // openNode returns a node with open sockets, unless it takes those of the replaced one.
-func (e *Edge) openNode(c *configs.Gossip, replaced *gossip.Node) (*gossip.Node, error) {
+func (e *Edge) openNode(c *configs.Gossip, replaced *gossip.Node, known []byte) (*gossip.Node, error) {
 	var before gossip.Predecessor
-	if replaced == nil {
+	if known != nil {
 		var err error
-		if before, err = e.predecessor(c.Bind); err != nil {
+		if before, err = inheritedNode(&e.inheritedSockets, c.Bind, known); err != nil {
 			return nil, err
 		}
 	}
 	node, err := gossip.New(gossip.Options{
 		Predecessor: before,
 		Name:        c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, KeyFile: c.KeyFile, Label: c.Label,
-		Allow: c.Allow, StateFile: c.StateFile, Log: e.log,
+		Allow: c.Allow, StateFile: c.StateFile, Records: e.records, Admit: e.cluster.Admit, Receive: e.receive, Log: e.log,
 	})
 	if err != nil {
 		return nil, err
@@ -142,9 +156,16 @@ func (e *Edge) openNode(c *configs.Gossip, replaced *gossip.Node) (*gossip.Node,
 	return node, nil
 }
 
+// receive passes a direct message of another member to its owner.
+func (e *Edge) receive(from string, message []byte) {
+	if !e.cluster.Receive(from, message) {
+		e.maintenance.Receive(from, message, time.Now())
+	}
+}
+
 // runNode runs a node until ctx ends. Its address can only be in use if it was taken over from another node.
 func (e *Edge) runNode(ctx context.Context, node *gossip.Node) {
-	e.awaitRelease(ctx)
+	e.upgrades.AwaitRelease(ctx)
 	for {
 		if ctx.Err() != nil {
 			return
@@ -189,6 +210,7 @@ func (e *Edge) announcements(plan *component.Plan, c *configs.Gossip, node *goss
 	var err error
 	a.Docker, err = component.Use(plan, component.Spec[*docker.Agent]{
 		Name: "gossip.docker", Settings: settings{*c.Docker, node.Name()},
+		Stateless: "the announcer passes on the containers",
 		Open: func(*docker.Agent) (*docker.Agent, error) {
 			host, _ := netip.ParseAddr(c.Docker.Host) // if it is empty, the address of the node is used
 			return docker.New(docker.Options{
@@ -204,7 +226,7 @@ func announcedEndpoint(c configs.Announcement) announce.Endpoint {
 	ep := announce.Endpoint{
 		Announcement: gossip.Announcement{Service: c.Service, Addr: c.Address, Weight: uint32(c.Weight), Tags: c.Tags},
 		Check: announce.Check{
-			Type: c.Check.Type, Path: c.Check.Path, Username: c.Check.Username, Password: c.Check.Password,
+			Type: c.Check.Type, Path: c.Check.Path, Username: c.Check.Username, Password: c.Check.Password, Authorization: c.Check.Authorization,
 			Interval: c.Check.Interval, Timeout: c.Check.Timeout, Rise: c.Check.Rise, Fall: c.Check.Fall,
 		},
 	}

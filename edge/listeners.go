@@ -5,14 +5,18 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/migrate"
+	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/forwarded"
+	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // forOverlap lets a replaced component continue for a moment.
@@ -21,10 +25,13 @@ func forOverlap[T any](ctx context.Context, _ T) { wait(ctx, overlap) }
 func (e *Edge) useListener(plan *component.Plan, name string, g *generation) (*listener, error) {
 	c, l := g.config.Listeners[name], &listener{}
 	s := settings(c)
+	s.SendDisconnect = g.config.Drain.SendDisconnect
 	if len(g.automatic) > 0 {
 		s.Challenge = e.answers.HTTP
 	}
-	s.Ready, s.Blocked = e.takesClients, e.cluster.Blocked
+	l.settings, s.Ready = s, e.takesClients
+	s.Blocked = func(clientID string) bool { return e.maintenance.Banned(clientID, time.Now()) }
+	s.Arrived = func(a served.Arrival) { e.maintenance.Arrived(a, time.Now()) }
 	if c.MaxHalfOpen == configs.Auto {
 		s.SlowClients = g.slowClients()
 	}
@@ -36,6 +43,9 @@ func (e *Edge) useListener(plan *component.Plan, name string, g *generation) (*l
 	if err != nil {
 		return nil, err
 	}
+	if s.Headers, err = forwarded.ParseRules(c.RequestHeaders); err != nil {
+		return nil, fmt.Errorf("listeners.%s.request_headers: %w", name, err)
+	}
 	if s.Routes, err = e.useRoutes(plan, name, g, protocols, &s.Route); err != nil {
 		return nil, err
 	}
@@ -43,37 +53,34 @@ func (e *Edge) useListener(plan *component.Plan, name string, g *generation) (*l
 		if err = e.useCertificates(plan, name, g, l); err != nil {
 			return nil, err
 		}
-		s.TLS, s.ClientsVerified = l.certs.ServerConfig(), true
+		s.TLS, s.Certificates, s.ClientsVerified = l.certs.ServerConfig(), l.certs, true
 	}
+	var before []refused.Entry
 	l.proxy, err = component.Use(plan, component.Spec[*proxy.Listener]{
-		Name: "listeners." + name,
+		Name:  "listeners." + name,
+		State: component.Carry(&before, latestRefusals, "refused", name).Optional(),
 		Open: func(*proxy.Listener) (*proxy.Listener, error) {
 			l := proxy.NewListener(name, e.relay, e.proxyMetrics, e.log, s)
-			if e.inherited != nil {
-				l.RestoreRefused(e.inherited.Refused[name])
-			}
+			l.RestoreRefused(before)
 			return l, nil
 		},
-		Configure: func(p *proxy.Listener) {
-			e.migrator.Configure(name, migrate.Config{
-				Listener: p, Settings: s, Upstream: c.Upstream, Settable: settable(c), Over: g.config.Drain.Over, Ready: g.takesClients,
-			})
-			p.LogTo(g.accessLog)
-		},
-		InUse: func(p *proxy.Listener) bool { return p.Stats().Active > 0 },
+		Configure: func(p *proxy.Listener) { p.LogTo(g.accessLog) }, // Its settings follow in useMaintenance.
+		InUse:     func(p *proxy.Listener) bool { return p.Stats().Active > 0 },
 	})
 	return l, err
 }
 
+func latestRefusals(l *proxy.Listener) []refused.Entry { return l.Refused(refused.Filter{}) }
+
 func (e *Edge) useCertificates(plan *component.Plan, name string, g *generation, l *listener) (err error) {
 	c := g.config.Listeners[name]
+	var keys certs.TicketKeys
 	l.tickets, err = component.Use(plan, component.Spec[*certs.Tickets]{
-		Name: "listeners." + name + ".tickets",
+		Name:  "listeners." + name + ".tickets",
+		State: component.Carry(&keys, (*certs.Tickets).Keys, "tickets", name),
 		Open: func(*certs.Tickets) (*certs.Tickets, error) {
 			t := certs.NewSharedTickets(name, e.cluster.TicketSecrets())
-			if e.inherited != nil {
-				t.Restore(e.inherited.Tickets[name])
-			}
+			t.Restore(keys)
 			return t, nil
 		},
 		InUse: func(*certs.Tickets) bool { return true }, // else every client would do a full handshake if the listener came back
@@ -84,6 +91,7 @@ func (e *Edge) useCertificates(plan *component.Plan, name string, g *generation,
 	var before *certs.Store
 	l.certs, err = component.Use(plan, component.Spec[*certs.Store]{
 		Name: "listeners." + name + ".tls", Settings: e.reads,
+		Stateless: "it is read from files",
 		Open: func(replaced *certs.Store) (*certs.Store, error) {
 			before = replaced
 			o := certOptions(c.Protocol, c.TLS)
@@ -118,9 +126,10 @@ func (e *Edge) useSocket(plan *component.Plan, listener string, i int, addr stri
 		}
 		name = s.component
 	}
-	l := g.listeners[listener]
+	l, grpc := g.listeners[listener], g.config.Listeners[listener].Protocol == string(proxy.GRPC)
 	s, err := component.Use(plan, component.Spec[*socket]{
-		Name: name,
+		Name:  name,
+		State: component.State[*socket]{Save: func(s *socket, h *handover.State) error { return s.save(h, key) }},
 		Open: func(*socket) (*socket, error) {
 			from := e.inheritedSockets.Find(sockets.Listener, listener, key, addr, slices.Concat(g.inUse(), old.inUse()))
 			bound, err := e.bind(addr, from, tcpOptions(g.config.Listeners[listener].TCP))
@@ -129,11 +138,14 @@ func (e *Edge) useSocket(plan *component.Plan, listener string, i int, addr stri
 			}
 			return &socket{Socket: bound, component: name, from: from}, nil
 		},
-		Configure: func(s *socket) { s.Assign(l.proxy) },
+		Configure: func(s *socket) {
+			s.Assign(l.proxy)
+			s.Expect(clientsOf(g.config, listener))
+		},
 		Run: func(ctx context.Context, s *socket) {
 			defer context.AfterFunc(ctx, s.finish)()
-			if g.config.Listeners[listener].Protocol == string(proxy.GRPC) {
-				e.awaitRelease(ctx) // the process before answers EMQX until it has passed on the state of the hooks
+			if grpc {
+				e.upgrades.AwaitRelease(ctx) // the process before answers EMQX until it has passed on the state of the hooks
 			}
 			s.Serve()
 		},
@@ -145,6 +157,18 @@ func (e *Edge) useSocket(plan *component.Plan, listener string, i int, addr stri
 	g.sockets[key], g.owners[s] = s, listener
 	l.sockets = append(l.sockets, s)
 	return nil
+}
+
+// save passes the socket on to the next process.
+func (s *socket) save(h *handover.State, key string) error {
+	if s.from.Held() {
+		return nil // It is among the inherited sockets.
+	}
+	f, err := s.File()
+	if err == nil {
+		h.AddSocket(handover.Socket{Role: string(sockets.Listener), Key: key, File: f})
+	}
+	return err
 }
 
 // finish stops accepting. Connections in the kernel's queue are left to systemd if it has the socket, too. Otherwise the kernel would reset them, so they are

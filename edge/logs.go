@@ -27,6 +27,7 @@ func (e *Edge) ReopenLogs() error {
 func (e *Edge) useAccessLog(plan *component.Plan, c configs.AccessLog) (*accesslog.Log, error) {
 	return component.Use(plan, component.Spec[*accesslog.Log]{
 		Name: "access_log", Settings: c,
+		Stateless: "the old process writes the lines that it has queued",
 		Open: func(*accesslog.Log) (*accesslog.Log, error) {
 			format, err := accesslog.Compile(c.Format)
 			if err != nil {
@@ -34,6 +35,7 @@ func (e *Edge) useAccessLog(plan *component.Plan, c configs.AccessLog) (*accessl
 			}
 			o := accesslog.Options{Format: format, Logger: e.log}
 			if c.Syslog != nil {
+				o.MaxLine = syslog.MaxText
 				return accesslog.New(c.Syslog.Address, syslog.New(*syslogOptions(c.Syslog, "access")), o), nil
 			}
 			log, err := accesslog.Open(c.Path, o)

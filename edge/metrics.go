@@ -3,6 +3,7 @@ package edge
 import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	"slices"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
@@ -11,8 +12,9 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/endpoints"
+	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
-	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/accesslog"
@@ -48,10 +50,10 @@ func (e *Edge) registerMetrics() {
 	e.registry = prometheus.NewRegistry()
 	e.registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		info, readiness, e.reloads, e.lastReload, &e.upgrades, upgrade.ReportCollector(e.report.Load), e.stalls, journal.NewCollector(e.journal),
+		info, readiness, e.reloads, e.lastReload, e.upgrades, e.stalls, journal.NewCollector(e.journal),
 		e.proxyMetrics, accesslog.NewCollector(now.accessLog), ports.NewCollector(now.ports), certs.NewCollector(e.certificates), acme.NewCollector(e.automatic),
 		balancer.NewCollector(now.pools), exhook.NewCollector(now.calls), endpoints.NewCollector(now.checks),
-		gossip.NewCollector(now.node, cluster.Kinds()...), announce.NewCollector(now.announcer), e.cluster, e.migrator,
+		gossip.NewCollector(now.node, slices.Concat(maintenance.Kinds(), cluster.Kinds(), []string{hookgate.Kind})...), announce.NewCollector(now.announcer), e.cluster, e.maintenance,
 	)
 }
 

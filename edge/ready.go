@@ -35,7 +35,7 @@ func (s source) Ready() (bool, string) {
 // takesClients is the answer to load balancers that ask a listener. After an upgrade the next process has the address.
 func (e *Edge) takesClients() bool {
 	ok, _ := source{e}.Ready()
-	return ok || e.Succeeded()
+	return ok || e.Replaced()
 }
 
 // missing names the addresses of listeners that another process still has, or returns "". The edge is ready, as its other listeners serve.
@@ -53,6 +53,7 @@ func (g *generation) missing() string {
 type reach struct {
 	upstream          string
 	endpoints, usable int
+	excluded          bool // some lack their hooks
 }
 
 // reaches returns the counts for the upstreams that listeners use.
@@ -65,8 +66,9 @@ func reaches(g *generation) []reach {
 		up, r := g.upstreams[name], reach{upstream: name}
 		for _, ep := range up.pool.Status().Endpoints {
 			r.endpoints++
+			r.excluded = r.excluded || ep.Excluded
 			// If all checks fail, all endpoints are still tried, as the check may be wrong. Hook calls are answered without a provider, too.
-			if !ep.Ejected || up.calls != nil {
+			if !ep.Ejected && !ep.Excluded || up.calls != nil {
 				r.usable++
 			}
 		}
@@ -84,6 +86,8 @@ func ready(all []reach, up time.Duration) (bool, string) {
 		case r.endpoints == 0:
 			unknown = true
 			wrong = append(wrong, fmt.Sprintf("upstream %s has no endpoints yet", r.upstream))
+		case r.usable == 0 && r.excluded:
+			wrong = append(wrong, fmt.Sprintf("upstream %s has no endpoint that can be reached and has its hooks", r.upstream))
 		case r.usable == 0:
 			wrong = append(wrong, fmt.Sprintf("upstream %s has no endpoint that can be reached", r.upstream))
 		}

@@ -7,7 +7,7 @@ import (
 )
 
 func TestAnEdgeIsReadyWhileAnyUpstreamCanServe(t *testing.T) {
-	works, empty, down := reach{"works", 2, 1}, reach{"empty", 0, 0}, reach{"down", 2, 0}
+	works, empty, down := reach{"works", 2, 1, false}, reach{"empty", 0, 0, false}, reach{"down", 2, 0, false}
 	for _, test := range []struct {
 		all   []reach
 		up    time.Duration
@@ -20,6 +20,7 @@ func TestAnEdgeIsReadyWhileAnyUpstreamCanServe(t *testing.T) {
 		{[]reach{works, empty}, time.Hour, true, nil},
 		{[]reach{works, down}, time.Second, true, nil},
 		{[]reach{empty, down}, time.Hour, false, []string{"upstream empty has no endpoints", "upstream down has no endpoint that can be reached"}},
+		{[]reach{{"open", 2, 0, true}}, time.Hour, false, []string{"upstream open has no endpoint that can be reached and has its hooks"}},
 		{[]reach{empty}, time.Hour, false, []string{"upstream empty"}},
 	} {
 		ready, wrong := ready(test.all, test.up)

@@ -2,7 +2,6 @@ package edge
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,10 +9,10 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/lists"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/access"
+	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/route"
-	"github.com/mqedge/mqedge/proxy/web"
 )
 
 // useRoutes returns the routes of a listener, whose own route is rest, or nil without any. The files of their conditions become components.
@@ -32,6 +31,8 @@ func (e *Edge) useRoutes(plan *component.Plan, name string, g *generation, proto
 			return nil, u.err
 		}
 		switch {
+		case l.Protocol == string(proxy.Auto) && refusesAllRequests(c):
+			rules[i].Protocols = append(clientsFor("", string(proxy.HTTP)), string(proxy.MQTTOverWebSocket))
 		case l.Protocol != string(proxy.Auto), c.Refuse && c.Protocol == "": // all clients
 		case c.Redirect != "":
 			rules[i].Protocols = clientsFor("", string(proxy.HTTP))
@@ -42,18 +43,43 @@ func (e *Edge) useRoutes(plan *component.Plan, name string, g *generation, proto
 		if names[text]++; names[text] > 1 {
 			text = fmt.Sprintf("%s (%d)", text, names[text])
 		}
-		way := &proxy.Route{} // refuses
-		switch {
-		case c.Upstream != "":
+		way := &proxy.Route{} // refuses or redirects
+		if c.Upstream != "" {
 			way = g.way(l, c.Upstream, protocols[c.Upstream])
-		case c.Redirect != "":
-			way.Requests = web.ToHTTPS()
 		}
-		r.Choices = append(r.Choices, proxy.Choice{Name: text, Kind: kind, Upstream: c.Upstream, Redirect: c.Redirect, Share: rules[i].Share, Route: way})
+		rewrite, err := rewriteOf(l, c)
+		if err != nil {
+			return nil, fmt.Errorf("%srequest_headers: %w", u.at, err)
+		}
+		r.Choices = append(r.Choices, proxy.Choice{
+			Name: text, Kind: kind, Upstream: c.Upstream, Redirect: c.Redirect, Share: rules[i].Share, Route: way, Rewrite: rewrite,
+		})
 	}
 	r.Choices = append(r.Choices, proxy.Choice{Kind: "rest", Upstream: l.Upstream, Route: rest})
 	r.Table = route.NewTable(rules)
 	return r, nil
+}
+
+// rewriteOf returns how a route changes requests, or nil if only the listener's request_headers apply.
+func rewriteOf(l *configs.Listener, c *configs.Route) (*access.Rewrite, error) {
+	if !c.StripPath && c.AddPath == "" && len(c.RequestHeaders) == 0 {
+		return nil, nil
+	}
+	headers, err := forwarded.ParseRules(l.RequestHeaders, c.RequestHeaders)
+	w := &access.Rewrite{Headers: headers, AddPath: c.AddPath}
+	if c.StripPath {
+		w.StripPrefixes, w.StripExact = c.PathPrefixes(), c.ExactPath
+	}
+	return w, err
+}
+
+// refusesAllRequests reports whether a route refuses every host and path, and names no protocol. That closes the rest of a web site,
+// and must not take away the hooks of a later route, although calls have hosts and paths too.
+func refusesAllRequests(c *configs.Route) bool {
+	anyHost := len(c.Host) == 0 && c.HostFile == "" || slices.Contains(c.Host, "*")
+	paths := c.Paths()
+	anyPath := len(paths) == 0 || slices.Contains(paths, "/*") || slices.Contains(paths, "*")
+	return c.Refuse && c.Protocol == "" && len(c.Host)+len(paths) > 0 && anyHost && anyPath
 }
 
 // way returns how clients of a listener get to an upstream whose endpoints speak a protocol.
@@ -99,13 +125,13 @@ type ruleUser struct {
 
 func (u *ruleUser) rule(c *configs.Route) route.Rule {
 	r := route.Rule{
-		ServerName: u.names("sni_file", lower(c.SNI), c.SNIFile, lower),
-		ClientID:   u.names("client_id_file", c.ClientID, c.ClientIDFile, slices.Clone),
-		Username:   u.names("username_file", c.Username, c.UsernameFile, slices.Clone),
-		CommonName: u.names("client_cn_file", c.ClientCN, c.ClientCNFile, slices.Clone),
-		Host:       u.names("host_file", lower(c.Host), c.HostFile, lower),
-		Path:       u.names("", route.PathPatterns(c.Path), "", nil),
-		Source:     u.addresses("source_file", c.Source, c.SourceFile, configs.ReadNetworks),
+		ServerName: useList(u, "sni_file", c.SNI, c.SNIFile, hostList()),
+		ClientID:   useList(u, "client_id_file", c.ClientID, c.ClientIDFile, nameList()),
+		Username:   useList(u, "username_file", c.Username, c.UsernameFile, nameList()),
+		CommonName: useList(u, "client_cn_file", c.ClientCN, c.ClientCNFile, nameList()),
+		Host:       useList(u, "host_file", c.Host, c.HostFile, hostList()),
+		Path:       useList(u, "", c.Paths(), "", nameList()),
+		Source:     useList(u, "source_file", c.Source, c.SourceFile, addressList()),
 		Share:      shareOf(c),
 		Group:      c.Group(),
 	}
@@ -118,45 +144,6 @@ func shareOf(c *configs.Route) route.Share {
 		return 0
 	}
 	return route.ShareOf(int(c.Share))
-}
-
-// names returns the condition with the patterns of a list and those of a file, or nil if there are neither.
-func (u *ruleUser) names(key string, list []string, file string, form func([]string) []string) route.Condition[string] {
-	if file == "" && len(list) == 0 {
-		return nil
-	}
-	if file == "" {
-		return route.NewPatterns(list)
-	}
-	return useList(u, key, file, func() (route.Condition[string], error) {
-		more, err := configs.ReadNames(file)
-		return route.NewPatterns(slices.Concat(list, form(more))), err
-	})
-}
-
-func useList[T any](u *ruleUser, key, file string, read func() (route.Condition[T], error)) route.Condition[T] {
-	if u.err != nil {
-		return nil
-	}
-	list, err := component.Use(u.plan, component.Spec[*lists.List[T]]{
-		Name: u.at + key, Settings: u.e.reads,
-		Open: func(*lists.List[T]) (*lists.List[T], error) {
-			return lists.Open(lists.Options[T]{Key: u.at + key, File: file, Read: read, Log: u.e.log})
-		},
-		Run: func(ctx context.Context, l *lists.List[T]) { l.Run(ctx) },
-	})
-	if err != nil {
-		u.err = fmt.Errorf("%s%s: %w", u.at, key, err)
-	}
-	return list
-}
-
-func lower(list []string) []string {
-	out := make([]string, len(list))
-	for i, s := range list {
-		out[i] = strings.ToLower(s)
-	}
-	return out
 }
 
 const (
@@ -195,6 +182,7 @@ func conditionsOf(c *configs.Route) (text, kind string) {
 	add("client_cn", c.ClientCN, c.ClientCNFile)
 	add("host", c.Host, c.HostFile)
 	add("path", c.Path, "")
+	add("exact_path", c.ExactPath, "")
 	if c.Share < configs.Percent(route.All) {
 		parts, keys = append(parts, "share"), append(keys, "share")
 	}

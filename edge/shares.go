@@ -7,10 +7,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/edge/cluster"
+	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
@@ -40,20 +41,6 @@ func settable(l *configs.Listener) map[string]int {
 		}
 	}
 	return found
-}
-
-// takesClients reports whether an endpoint of an upstream works. One that is not in the configuration any more is nothing to wait for.
-func (g *generation) takesClients(upstream string) bool {
-	up := g.upstreams[upstream]
-	if up == nil {
-		return true
-	}
-	for _, ep := range up.pool.Status().Endpoints {
-		if ep.Up && !ep.Draining {
-			return true
-		}
-	}
-	return false
 }
 
 // SetShare sets the share of a route by hand.
@@ -89,13 +76,14 @@ func (c control) SetShare(ctx context.Context, listener, upstream string, how ad
 	if size < int(route.All) && total > int(route.All) {
 		return result, fmt.Errorf("with the other shares of listener %s that would be %g%%: make it at most %g%%", listener, float64(total)/1000, float64(int(route.All)-total+size)/1000)
 	}
-	r := cluster.Route{Listener: listener, Upstream: upstream}
-	if err := c.e.cluster.SetShare(cluster.Share{Route: r, Size: size, InFile: inFile}, how.Local); err != nil {
+	r := intent.Route{Listener: listener, Upstream: upstream}
+	clients, outcome, err := c.e.maintenance.SetShare(r, size, inFile, how.Local, time.Now())
+	if err != nil {
 		return result, err
 	}
-	result.Edges, result.Clients = 1, c.e.migrator.Refresh()[listener]
+	result.Edges, result.Clients, result.Unsaved = 1, clients, outcome.Unsaved
 	if !how.Local {
-		edges, clients := c.e.cluster.AwaitMoves(ctx, r)
+		edges, clients := c.e.maintenance.AwaitFollowers(ctx, r)
 		result.Edges += edges
 		result.Clients += clients
 	}

@@ -1,6 +1,9 @@
 package edge
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // start runs a function until stop is called, which waits for its end.
 func start(run func(context.Context)) (stop func()) {
@@ -13,5 +16,13 @@ func start(run func(context.Context)) (stop func()) {
 	return func() {
 		cancel()
 		<-ended
+	}
+}
+
+// wait returns after d, or when ctx ends.
+func wait(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
 	}
 }

@@ -47,8 +47,8 @@ func certOptions(protocol string, t *configs.TLS) certs.Options {
 		MinVersion: tlsVersion(t.MinVersion), MaxVersion: tlsVersion(t.MaxVersion),
 		CipherSuites: cipherSuites(t.CipherSuites), ALPN: t.ALPN,
 		ClientCAFile: t.ClientCAFile, ClientCRLFile: t.ClientCRLFile,
-		TicketKeysFile: t.TicketKeysFile,
-		ExpiryGrace:    t.ClientExpiryGrace, Legacy: t.Legacy,
+		TicketKeysFile: t.TicketKeysFile, Identity: certs.Identity(t.Identity),
+		ExpiryGrace: t.ClientExpiryGrace, Legacy: t.Legacy,
 	}
 	if protocol == string(proxy.GRPC) && len(o.ALPN) == 0 {
 		o.ALPN = []string{"h2"} // RFC 9113 section 3.2
@@ -97,6 +97,7 @@ func poolOptions(u *configs.Upstream, onChange func(balancer.Change)) balancer.O
 		Policy:   balancer.Policy(u.Balance),
 		MaxFails: u.Health.Passive.MaxFails, FailTimeout: u.Health.Passive.FailTimeout,
 		SlowStart: balancer.SlowStart{ConnectsPerSecond: u.SlowStart.ConnectsPerSecond, For: u.SlowStart.For},
+		Trials:    u.ExHook != nil,
 		OnChange:  onChange,
 	}
 }
@@ -106,7 +107,19 @@ func checkSettings(u *configs.Upstream) endpoints.CheckSettings {
 	return endpoints.CheckSettings{
 		Type: a.Type, Interval: a.Interval, Timeout: a.Timeout, Rise: a.Rise, Fall: a.Fall,
 		Port: a.Port, Path: a.Path, Username: a.Username, Password: a.Password, SendProxy: sendProxy(u.SendProxy), TLS: u.TLS != nil,
+		Authorization: a.Authorization,
 	}
+}
+
+// checkPorts returns the ports of the endpoints that have their own for checks.
+func checkPorts(u *configs.Upstream) map[string]int {
+	ports := map[string]int{}
+	for _, e := range u.Endpoints {
+		if e.CheckPort != 0 {
+			ports[e.Address] = e.CheckPort
+		}
+	}
+	return ports
 }
 
 // hashKey returns the key for `balance: hash`, or "".
@@ -151,11 +164,9 @@ func sourceAddresses(upstream string, texts []string) ([]netip.Addr, error) {
 	return out, nil
 }
 
-// routeTo translates all but the pool, TLS, the source addresses and the calls.
+// routeTo translates all but the pool, the dialler and the calls.
 func routeTo(u *configs.Upstream) *proxy.Route {
-	return &proxy.Route{
-		SendProxy: sendProxy(u.SendProxy), TCP: tcpOptions(u.TCP), ConnectTimeout: u.ConnectTimeout, ConnackTimeout: u.ConnackTimeout, Tries: u.Tries, HashKey: hashKey(u),
-	}
+	return &proxy.Route{ConnackTimeout: u.ConnackTimeout, Tries: u.Tries, HashKey: hashKey(u), MoveLive: u.MovesLive()}
 }
 
 // settings translates all but TLS, the addresses of clients, the limit for slow ones, and the routes.
@@ -169,14 +180,17 @@ func settings(l *configs.Listener) *proxy.Settings {
 		MaxConnections: l.MaxConnections, MaxWaiting: l.MaxConnectionsQueue, MaxWait: l.MaxConnectionsWait,
 		MaxConnectionsPerIP: l.MaxConnectionsPerIP,
 		MaxHalfOpen:         l.MaxHalfOpen, ConnectRate: limit(l.ConnectRate),
-		TrustForwarded: l.WebSocket.TrustForwarded, HealthPath: l.WebSocket.HealthPath,
+		Policy: proxy.Policy{TrustForwarded: l.WebSocket.TrustForwarded}, HealthPath: l.WebSocket.HealthPath,
 		KeepAliveMultiplier: l.MQTT.KeepAliveMultiplier.Float(),
 	}
 	if l.MaxHalfOpen == configs.Auto { // a limit that refuses clients would also refuse those of a reconnect storm
 		s.MaxHalfOpen = 0
 	}
+	s.MatchClientID = l.MQTT.MatchIdentity == "client_id" || l.MQTT.MatchIdentity == "both"
+	s.MatchUsername = l.MQTT.MatchIdentity == "username" || l.MQTT.MatchIdentity == "both"
 	if l.TLS != nil {
 		s.FullHandshakes = limit(l.TLS.FullHandshakes)
+		s.Identity, s.NeedsIdentity = certs.Identity(l.TLS.Identity), l.TLS.Identity != "" && l.TLS.ClientAuth != "none"
 	}
 	if p := l.ProxyProtocol; p != nil {
 		s.Trust, s.ProxyTimeout = append([]netip.Prefix{}, p.Trust...), p.Timeout

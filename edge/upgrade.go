@@ -2,11 +2,17 @@ package edge
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
+	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/move"
+	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/proxy"
 )
 
 // UpgradeOptions describe the next process.
@@ -22,104 +28,191 @@ type UpgradeOptions struct {
 // Upgrade starts a process that serves on the same sockets instead of this one. After it returns nil, the caller ends the drain context of [Edge.Run]. On error,
 // or if ctx ends before the new process serves, this process continues unchanged. Reloads fail meanwhile. Only one call at a time is allowed.
 func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
-	e.report.Store(&upgrade.Report{State: upgrade.Starting, At: time.Now(), Version: e.options.Version})
-	pid, err := e.upgrade(ctx, o)
-	if err != nil {
-		e.upgrades.Failed.Add(1)
-		e.report.Store(&upgrade.Report{State: upgrade.Failed, At: time.Now(), Version: e.options.Version, Error: err.Error()})
-		e.upgrading.Store(false)
-		e.cluster.Resume()
+	e.upgrades.Begin(time.Now())
+	u := &upgrader{e: e, options: o, state: handover.New(e.options.Version)}
+	if err := u.run(ctx); err != nil {
+		e.components.Resume()
+		e.upgrades.Fail(time.Now(), err)
 		e.log.Error("upgrade failed, this process goes on", "program", o.Program, "error", err)
 		return err
 	}
-	e.upgrades.OK.Add(1)
-	e.log.Info("upgraded: the new process serves, this one drains", "pid", pid)
+	e.log.Info("upgraded: the new process serves, this one drains", "pid", u.successor.Pid())
 	return nil
 }
 
-func (e *Edge) upgrade(ctx context.Context, o UpgradeOptions) (pid int, err error) {
+// Replaced reports whether a new process has replaced this one.
+func (e *Edge) Replaced() bool { return e.upgrades.Replaced() }
+
+// upgrader is one attempt of the old process to pass its work to a new one. Its counterpart there is [takeover].
+type upgrader struct {
+	e       *Edge
+	options UpgradeOptions
+
+	state     *handover.State
+	channel   *upgrade.Channel // for connections; nil if this system does not support it
+	successor *upgrade.Successor
+	sender    *move.Sender // nil if no connection can move
+}
+
+func (u *upgrader) run(ctx context.Context) (err error) {
+	e := u.e
+	defer func() {
+		u.state.Close()
+		if u.channel != nil && (err != nil || u.sender == nil) { // Otherwise the sender goes on using it.
+			u.channel.Close()
+		}
+	}()
 	if err := e.limits.FitsSuccessor(); err != nil {
-		return 0, err
+		return err
 	}
-	h, err := e.handOver()
-	if err != nil {
-		return 0, err
+	if err := u.save(); err != nil {
+		return err
 	}
-	defer h.close()
-	e.log.Info("upgrading", "program", o.Program)
-	state, err := json.Marshal(h.handover)
-	if err != nil {
-		return 0, fmt.Errorf("encode the handover state: %w", err)
+	if err := u.startSuccessor(ctx); err != nil {
+		return err
 	}
-	s, err := upgrade.Start(upgrade.Options{Path: o.Program, Args: o.Args, State: state, Sockets: h.files, Without: o.Without})
-	h.closeFiles() // so that the channel ends with the new process
+	e.ending.Lock() // A shutdown begins either before connections move, or when this process has been replaced.
+	defer e.ending.Unlock()
+	if e.draining.Load() {
+		u.successor.Abandon()
+		return errDraining
+	}
+	if err := u.moveConnections(); err != nil {
+		return err
+	}
+	u.release()
+	if u.options.Serving != nil {
+		u.options.Serving(u.successor.Pid())
+	}
+	u.successor.Release()
+	if u.sender != nil {
+		e.lingering.Go(func() {
+			u.sender.Linger(e.living, func() int { return active(e.all()) + e.upgrades.PreviousClients() }, e.current.Load().notifiers())
+		})
+	}
+	go u.watchSuccessor()
+	return nil
+}
+
+// save collects the state of all components, and prevents reloads from changing it.
+func (u *upgrader) save() error {
+	e := u.e
+	if !e.lockUnlessDraining() {
+		return errDraining
+	}
+	defer e.mu.Unlock()
+	e.upgrades.Freeze()
+	if err := e.components.Save(u.state); err != nil {
+		return err
+	}
+	channel, other, err := upgrade.NewChannelPair()
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
 	if err != nil {
-		return 0, err
+		return fmt.Errorf("cannot open the channel for connections: %w", err)
+	}
+	u.channel = channel
+	u.state.AddSocket(handover.Socket{Role: string(sockets.Connections), File: other}) // Older versions close a socket whose role they do not know.
+	return nil
+}
+
+// startSuccessor returns when the new process serves.
+func (u *upgrader) startSuccessor(ctx context.Context) error {
+	o := u.options
+	u.e.log.Info("upgrading", "program", o.Program)
+	state, files, err := u.state.Encode()
+	if err != nil {
+		return fmt.Errorf("cannot encode the handover state: %w", err)
+	}
+	u.successor, err = upgrade.Start(upgrade.Options{Path: o.Program, Args: o.Args, State: state, Sockets: files, Without: o.Without})
+	u.state.Close() // The channel must end with the new process.
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.Within)
 	defer cancel()
-	if err := s.Serves(ctx); err != nil {
-		return 0, err
+	return u.successor.Serves(ctx)
+}
+
+// moveConnections moves the connections to the new process, which accepts clients already. Those that cannot move stay here.
+// After an error the new process is dead, and this one continues.
+func (u *upgrader) moveConnections() (err error) {
+	if u.channel == nil {
+		return nil
 	}
-	e.ending.Lock() // a drain begins before connections move, or when this process has been replaced
-	defer e.ending.Unlock()
-	if e.draining.Load() {
-		s.Abandon()
-		return 0, errDraining
-	}
-	sender, err := e.moveConnections(h.channel, s)
+	e := u.e
+	_, clients := proxy.Split(e.all()) // Listeners for gRPC only take part if the new process can adopt their connections.
+	report := upgrade.Report{State: upgrade.Moving, At: time.Now(), Connections: active(clients)}
+	var took time.Duration
+	u.sender, err = move.Connect(move.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Moved: func(total int) {
+		took, report.Moved = time.Since(report.At), total
+		e.upgrades.Publish(report)
+	}})
 	if err != nil {
-		return 0, err
+		e.log.Info("connections cannot move to the new process, so they drain", "reason", err)
+		report.Reasons, report.Draining = map[string]int{"version": report.Connections}, report.Connections
+		e.upgrades.Publish(report)
+		return nil
 	}
-	e.release()
-	if o.Serving != nil {
-		o.Serving(s.Pid())
+	if u.sender.TakesCalls() {
+		if err = u.sender.Prepare(e.current.Load().preparation()); err != nil {
+			return err
+		}
+		clients = e.all()
+		report.At, report.Connections = time.Now(), active(clients)
 	}
-	s.Release()
-	if sender != nil {
-		h.channel = nil // reportDraining closes it
-		e.lingering.Go(func() { e.reportDraining(sender) })
+	e.upgrades.Publish(report)
+	for _, s := range e.current.Load().socketsOf(clients) {
+		s.Pause()
+		defer func() {
+			if err != nil {
+				s.Resume()
+			}
+		}()
 	}
-	go e.watchSuccessor(s)
-	return s.Pid(), nil
+	final, err := u.sender.MoveAll(e.living, clients, settleWithin)
+	if err != nil {
+		return err
+	}
+	final.Took, final.Hooks, final.State = took, e.current.Load().hookStates(), u.saveAgain()
+	final.Notifying = slices.Collect(maps.Keys(e.current.Load().notifiers()))
+	if err = u.sender.Complete(final); err != nil {
+		return err
+	}
+	e.log.Info("connections moved to the new process", "connections", final.Moved, "took", final.Took.String(), "staying", final.Staying)
+	return nil
 }
 
-// watchSuccessor logs if the new process ends while this one still drains: nobody accepts connections then.
-func (e *Edge) watchSuccessor(s *upgrade.Successor) {
-	select {
-	case <-s.Ended():
-		e.log.Error("the new process has ended, and this one does not accept connections any more: start mqedge", "pid", s.Pid(), "how", s.End())
-	case <-e.living.Done():
+// saveAgain returns the state that has changed during the upgrade. The new process has the connections by now, so an error must not
+// make the upgrade fail.
+func (u *upgrader) saveAgain() (state []byte) {
+	h := handover.New(u.e.options.Version)
+	err := u.e.components.SaveAgain(h)
+	if err == nil {
+		state, _, err = h.Encode()
 	}
-}
-
-// handOver returns the state for the next process and prevents reloads from changing it.
-func (e *Edge) handOver() (*outgoing, error) {
-	if e.draining.Load() {
-		return nil, errDraining // without waiting for the end of the drain
+	if err != nil {
+		u.e.log.Warn("the new process keeps the state from the start of the upgrade", "error", err)
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.draining.Load() {
-		return nil, errDraining
-	}
-	e.upgrading.Store(true)
-	return e.buildHandover()
+	return state
 }
 
 // release gives up what only one process can have: the member of gossip, which does not leave, as the next one announces the same endpoints; the state files; and
 // the admin address.
-func (e *Edge) release() {
+func (u *upgrader) release() {
+	e := u.e
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.succeeded.Store(true)
+	e.upgrades.Replace()
 	g := e.current.Load()
 	e.stopGossip()
+	e.components.Stop(stateFileComponent)
 	for name, up := range g.upstreams {
-		if u := g.config.Upstreams[name]; up.calls != nil && u.ExHook != nil {
-			stateless, hooks := *u, *u.ExHook
+		if c := g.config.Upstreams[name]; up.calls != nil && c.ExHook != nil {
+			stateless, hooks := *c, *c.ExHook
 			hooks.StateFile, stateless.ExHook = "", &hooks
-			up.calls.carrier.Configure(callSettings(&stateless, e.relay, up.calls.certs.Load))
+			up.calls.carrier.Configure(callSettings(&stateless, e.relay, up.dialer))
 		}
 	}
 	if g.admin != nil {
@@ -127,5 +220,12 @@ func (e *Edge) release() {
 	}
 }
 
-// Succeeded reports whether a new process has replaced this one.
-func (e *Edge) Succeeded() bool { return e.succeeded.Load() }
+// watchSuccessor logs if the new process ends while this one still drains: nobody accepts connections then.
+func (u *upgrader) watchSuccessor() {
+	s := u.successor
+	select {
+	case <-s.Ended():
+		u.e.log.Error("the new process has ended, and this one does not accept connections any more: start mqedge", "pid", s.Pid(), "how", s.End())
+	case <-u.e.living.Done():
+	}
+}

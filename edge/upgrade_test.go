@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/edge/handover"
 )
 
 // successor is a program that takes a process's place as soon as a word is written to the file that is returned, and that ends
@@ -27,13 +29,32 @@ func successor(t *testing.T, then string) (o UpgradeOptions, say *os.File) {
 	return UpgradeOptions{Program: "/bin/sh", Args: []string{"-c", "read word <" + fifo + "; echo serves >&4; " + then}, Within: time.Minute}, say
 }
 
+// handoverState returns the state that an upgrade would pass on, without sockets: the next edge opens its own.
+func (h *harness) handoverState() []byte {
+	h.t.Helper()
+	state := handover.New("test")
+	defer state.Close()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err := h.components.Save(state); err != nil {
+		h.t.Fatal(err)
+	}
+	h.components.Resume()
+	state.Sockets = nil
+	data, _, err := state.Encode()
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return data
+}
+
 func TestAProcessThatBeginsToDrainBeforeTheNewOneServesIsNotReplaced(t *testing.T) {
 	h := startEdge(t, "drain: {delay: 1h}\n"+plainListener, Options{})
 	o, say := successor(t, "exec cat <&3 >/dev/null")
 	o.Serving = func(int) { t.Error("it gives way all the same") }
 	upgraded := make(chan error, 1)
 	go func() { upgraded <- h.Upgrade(t.Context(), o) }()
-	eventually(t, func() bool { return h.upgrading.Load() })
+	eventually(t, func() bool { return h.upgrades.Frozen() })
 	h.drain()
 	eventually(t, func() bool { return h.draining.Load() })
 	if _, err := say.WriteString("now\n"); err != nil {

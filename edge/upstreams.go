@@ -3,20 +3,20 @@ package edge
 import (
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"fmt"
 	"net/netip"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/dns"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/datapath"
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/web"
 )
@@ -32,6 +32,7 @@ type upstream struct {
 	sources    *ports.Set         // source ports of connections to endpoints; empty where the kernel chooses
 	addresses  []netip.Addr       // of sources
 	certs      *certs.ClientStore // nil = plain TCP to the endpoints
+	dialer     dial.Dialer        // for everything that connects to the endpoints
 	requests   *web.Upstream      // nil for upstreams without HTTP
 	calls      *calls             // nil for upstreams of streams
 	route      *proxy.Route       // how connections get here
@@ -45,24 +46,23 @@ type upstreamPlan struct {
 	name   string
 	g      *generation
 	config *configs.Upstream
+
+	inheritedHealth []balancer.HealthState // from the previous process; applied once the pool has endpoints
 }
 
 // useUpstream adds an upstream. What fills the pool comes before what watches over its endpoints.
 func (e *Edge) useUpstream(plan *component.Plan, name string, g *generation) (*upstream, error) {
 	up := &upstreamPlan{upstream: &upstream{}, e: e, plan: plan, name: name, g: g, config: g.config.Upstreams[name]}
 	for _, use := range []func() error{
-		up.usePool, up.useSourceAddresses, up.useTLS, up.useMerger, up.useDNS, up.useGossip, up.useVerifier, up.useCheck, up.useRebalancing, up.useOnDown, up.useCalls,
-		up.useRequests,
+		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useMerger, up.useDNS, up.useGossip, up.useVerifier, up.useCheck,
+		up.useCalls, up.useRequests,
 	} {
 		if err := use(); err != nil {
 			return nil, err
 		}
 	}
 	up.route = routeTo(up.config)
-	up.route.Name, up.route.Upstream, up.route.TLS = up.name, up.pool, up.clientTLS()
-	if len(up.addresses) > 0 {
-		up.route.Sources = up.sources
-	}
+	up.route.Name, up.route.Upstream, up.route.Dialer = up.name, up.pool, up.dialer
 	if up.calls != nil {
 		up.route.Calls = up.calls
 	}
@@ -76,6 +76,7 @@ func (up *upstreamPlan) usePool() (err error) {
 	o := poolOptions(up.config, up.e.endpointChanged)
 	up.pool, err = component.Use(up.plan, component.Spec[*balancer.Pool]{
 		Name:      up.component("pool"),
+		State:     component.Carry(&up.inheritedHealth, (*balancer.Pool).HealthStates, "upstreams", up.name, "standings"),
 		Open:      func(*balancer.Pool) (*balancer.Pool, error) { return balancer.New(up.name, o), nil },
 		Configure: func(p *balancer.Pool) { p.Configure(o) },
 		InUse:     isConnected,
@@ -83,15 +84,13 @@ func (up *upstreamPlan) usePool() (err error) {
 	return err
 }
 
-// isConnected reports whether there are connections through p.
-func isConnected(p *balancer.Pool) bool {
-	for _, ep := range p.Status().Endpoints {
-		if ep.Connections > 0 {
-			return true
-		}
-	}
-	return false
+// whileConnected keeps a component of a removed upstream while its pool has connections, without keeping the rest of its configuration.
+func whileConnected[T any](p *balancer.Pool) func(T) bool {
+	return func(T) bool { return isConnected(p) }
 }
+
+// isConnected reports whether there are connections through p.
+func isConnected(p *balancer.Pool) bool { return len(datapath.Connected(p)) > 0 }
 
 func (up *upstreamPlan) useSourceAddresses() (err error) {
 	if up.addresses, err = sourceAddresses(up.name, up.config.SourceAddresses); err != nil {
@@ -99,9 +98,10 @@ func (up *upstreamPlan) useSourceAddresses() (err error) {
 	}
 	up.sources, err = component.Use(up.plan, component.Spec[*ports.Set]{
 		Name:      up.component("source_addresses"),
+		Stateless: "each connection that moves brings its source port",
 		Open:      func(*ports.Set) (*ports.Set, error) { return ports.New(), nil },
 		Configure: func(s *ports.Set) { s.Configure(up.addresses, up.g.localPorts()) },
-		InUse:     func(*ports.Set) bool { return isConnected(up.pool) },
+		InUse:     whileConnected[*ports.Set](up.pool),
 	})
 	return err
 }
@@ -113,6 +113,7 @@ func (up *upstreamPlan) useTLS() (err error) {
 	}
 	up.certs, err = component.Use(up.plan, component.Spec[*certs.ClientStore]{
 		Name: up.component("tls"), Settings: up.e.reads,
+		Stateless: "it is read from files",
 		Open: func(*certs.ClientStore) (*certs.ClientStore, error) {
 			s, err := certs.OpenClient(up.name, clientOptions(c), up.e.log)
 			if err != nil {
@@ -125,39 +126,46 @@ func (up *upstreamPlan) useTLS() (err error) {
 	return err
 }
 
-// clientTLS returns nil for plain TCP.
-func (up *upstream) clientTLS() func(host string) *tls.Config {
-	if up.certs == nil {
-		return nil
+func (up *upstreamPlan) useDialer() error {
+	c := up.config
+	up.dialer = dial.Dialer{Names: up.e.names, TCP: tcpOptions(c.TCP), Proxy: sendProxy(c.SendProxy), Timeout: c.ConnectTimeout, Authority: c.Authority}
+	if len(up.addresses) > 0 {
+		up.dialer.Sources = up.sources
 	}
-	return up.certs.ClientConfig
+	if up.certs != nil {
+		up.dialer.TLS = up.certs.ClientConfig
+	}
+	return nil
 }
 
 func (up *upstreamPlan) useMerger() (err error) {
-	before := up.e.inherited.upstream(up.name)
+	var before endpoints.Handover
 	up.merger, err = component.Use(up.plan, component.Spec[*endpoints.Merger]{
-		Name: up.component("endpoints"),
+		Name:  up.component("endpoints"),
+		State: component.Carry(&before, (*endpoints.Merger).Handover, "upstreams", up.name),
 		Open: func(*endpoints.Merger) (*endpoints.Merger, error) {
-			return endpoints.NewMerger(up.pool, before.Handover), nil
+			return endpoints.NewMerger(up.pool, before), nil
 		},
 		Configure: func(m *endpoints.Merger) {
 			m.Configure(staticEndpoints(up.config.Endpoints), up.config.DNS != nil, up.config.Gossip != "")
-			up.pool.Adopt(before.Standings, up.check != nil)
+			up.pool.Adopt(up.inheritedHealth, up.check != nil)
 		},
 	})
 	return err
 }
 
 func (up *upstreamPlan) useDNS() error {
-	c := up.config.DNS
+	c, merger := up.config.DNS, up.merger
 	if c == nil {
 		return nil
 	}
 	_, err := component.Use(up.plan, component.Spec[*dns.Source]{
 		Name: up.component("dns"), Settings: *c,
+		Stateless: "the merger passes on the endpoints",
 		Open: func(*dns.Source) (*dns.Source, error) {
 			source, err := dns.New(dns.Options{
-				Name: c.Name, Port: uint16(c.Port), Type: dns.Type(c.Type), Interval: c.Interval, Resolver: c.Resolver, Log: up.e.log.With("upstream", up.name),
+				Name: c.Name, Port: uint16(c.Port), Type: dns.Type(c.Type), Interval: c.Interval, Resolver: c.Resolver,
+				Pool: up.pool, Log: up.e.log.With("upstream", up.name),
 			})
 			if err != nil {
 				return nil, fmt.Errorf("upstreams.%s.dns: %w", up.name, err)
@@ -165,7 +173,7 @@ func (up *upstreamPlan) useDNS() error {
 			return source, nil
 		},
 		Run: func(ctx context.Context, source *dns.Source) {
-			source.Run(ctx, func(found []balancer.Endpoint) { up.merger.Update(endpoints.FromDNS, found) })
+			source.Run(ctx, func(found []balancer.Endpoint) { merger.Update(endpoints.FromDNS, found) })
 		},
 	})
 	return err
@@ -179,30 +187,27 @@ func (up *upstreamPlan) useGossip() (err error) {
 	settings := endpoints.GossipSettings{Member: node.Name(), Service: up.config.Gossip, SendProxy: up.config.SendProxy}
 	up.gossip, err = component.Use(up.plan, component.Spec[*endpoints.Gossip]{
 		Name: up.component("gossip"), Settings: settings,
+		Stateless: "the merger passes on the endpoints",
 		Open: func(replaced *endpoints.Gossip) (*endpoints.Gossip, error) {
-			newNode := up.e.inherited != nil
+			newNode := up.plan.Inherited() != nil
 			if replaced != nil {
 				was := replaced.Settings()
 				newNode = newNode || was.Service == settings.Service && was.Member != settings.Member
 			}
 			return endpoints.NewGossip(endpoints.GossipOptions{
-				GossipSettings: settings, Node: node, Upstream: up.name, Merger: up.merger, Drains: up.e.cluster,
-				Serving: up.e.serving, KeepKnown: newNode, Log: up.e.log,
+				GossipSettings: settings, Node: node, Upstream: up.name, Merger: up.merger, Changed: up.e.maintenance.Wake,
+				KeepKnown: newNode, Log: up.e.log,
 			}), nil
 		},
-		Configure: func(s *endpoints.Gossip) { s.Configure(up.g.config.Drain.Over) },
-		Run:       func(ctx context.Context, s *endpoints.Gossip) { s.Run(ctx) },
+		Run: func(ctx context.Context, s *endpoints.Gossip) { s.Run(ctx) },
 	})
 	return err
 }
 
-// serving reports whether a configuration is in force and the edge does not drain.
-func (e *Edge) serving() bool { return e.current.Load().config != nil && !e.draining.Load() }
-
 func (up *upstreamPlan) useVerifier() (err error) {
-	version := sendProxy(up.config.SendProxy)
 	up.mismatches, err = component.Use(up.plan, component.Spec[*endpoints.Mismatches]{
-		Name: up.component("send_proxy"), Settings: version,
+		Name: up.component("send_proxy"), Settings: up.dialer.Proxy,
+		Stateless: "the next failed probe finds a mismatch again",
 		Open: func(*endpoints.Mismatches) (*endpoints.Mismatches, error) {
 			return endpoints.NewMismatches(up.name, up.e.log), nil
 		},
@@ -211,11 +216,12 @@ func (up *upstreamPlan) useVerifier() (err error) {
 		return err
 	}
 	up.verifier, err = component.Use(up.plan, component.Spec[*endpoints.Verifier]{
-		Name: up.component("health.passive"),
-		Open: func(*endpoints.Verifier) (*endpoints.Verifier, error) { return endpoints.NewVerifier(up.pool), nil },
+		Name:      up.component("health.passive"),
+		Stateless: "the pool passes on the health states",
+		Open:      func(*endpoints.Verifier) (*endpoints.Verifier, error) { return endpoints.NewVerifier(up.pool), nil },
 		Configure: func(v *endpoints.Verifier) {
 			v.Configure(endpoints.VerifierSettings{
-				Protocol: proxy.Protocol(up.g.protocols[up.name]), SendProxy: version, TLS: up.clientTLS(), Mismatches: up.mismatches,
+				Protocol: proxy.Protocol(up.g.protocols[up.name]), Dialer: up.dialer, Mismatches: up.mismatches,
 			})
 		},
 		Run: func(ctx context.Context, v *endpoints.Verifier) { v.Run(ctx) },
@@ -227,58 +233,19 @@ func (up *upstreamPlan) useCheck() (err error) {
 	if up.config.Health.Active.Type == "none" {
 		return nil
 	}
-	settings := checkSettings(up.config)
+	settings, ports := checkSettings(up.config), checkPorts(up.config)
 	up.check, err = component.Use(up.plan, component.Spec[*endpoints.Check]{
-		Name: up.component("health.active"), Settings: settings,
+		Name: up.component("health.active"), Settings: []any{settings, ports},
+		Stateless: "the pool passes on the health states",
 		Open: func(*endpoints.Check) (*endpoints.Check, error) {
 			return endpoints.NewCheck(endpoints.CheckOptions{
-				CheckSettings: settings, Upstream: up.name, Pool: up.pool, ClientID: up.e.probeName + "-" + up.name, Mismatches: up.mismatches, Log: up.e.log,
+				CheckSettings: settings, Ports: ports, Upstream: up.name, Pool: up.pool, ClientID: up.e.probeName + "-" + up.name, Mismatches: up.mismatches, Log: up.e.log,
 			}), nil
 		},
-		Configure: func(c *endpoints.Check) { c.Configure(up.clientTLS(), up.gossip) },
+		Configure: func(c *endpoints.Check) { c.Configure(up.dialer, up.gossip) },
 		Run:       func(ctx context.Context, c *endpoints.Check) { c.Run(ctx) },
 	})
 	return err
-}
-
-func (up *upstreamPlan) useRebalancing() error {
-	c := up.config
-	if c.Rebalance.DisconnectsPerSecond == 0 {
-		return nil
-	}
-	_, err := component.Use(up.plan, component.Spec[proxy.Rebalancing]{
-		Name: rebalancing(up.name), Settings: [2]any{c.Rebalance, hashKey(c)},
-		Open: func(proxy.Rebalancing) (proxy.Rebalancing, error) {
-			return proxy.Rebalancing{PerSecond: c.Rebalance.DisconnectsPerSecond, Threshold: c.Rebalance.ThresholdPercent, HashKey: hashKey(c)}, nil
-		},
-		Run: func(ctx context.Context, r proxy.Rebalancing) { proxy.Rebalance(ctx, up.e.open, up.pool, r) },
-	})
-	return err
-}
-
-func rebalancing(upstream string) string { return "upstreams." + upstream + ".rebalance" }
-
-func (up *upstreamPlan) useOnDown() error {
-	if up.config.Health.OnDown != "close" || up.check == nil {
-		return nil
-	}
-	over := up.g.config.Drain.Over
-	_, err := component.Use(up.plan, component.Spec[time.Duration]{
-		Name: onDown(up.name), Settings: over,
-		Open: func(time.Duration) (time.Duration, error) { return over, nil },
-		Run:  func(ctx context.Context, over time.Duration) { proxy.LeaveDown(ctx, up.e.open, up.pool, over) },
-	})
-	return err
-}
-
-func onDown(upstream string) string { return "upstreams." + upstream + ".health.on_down" }
-
-// open returns all listeners, or none while clients that are disconnected could not come back, or some are at another process.
-func (e *Edge) open() []*proxy.Listener {
-	if accepting, _ := e.limits.Accepting(); !accepting || e.draining.Load() || e.upgrading.Load() || !e.hasReleased() {
-		return nil
-	}
-	return e.all()
 }
 
 // probeName is what the client ids of this process's probes begin with. EMQX closes the older of two connections with one id, so no

@@ -17,7 +17,13 @@ type call struct {
 	rpc          *grpcrelay.Call
 	method       hook.Method // zero: not a hook
 	attempts     [2]attempt
-	attemptsMade int // that count as retries
+	attemptsMade int           // that count as retries
+	unprocessed  int           // attempts that do not count, because the provider did not process them
+	interrupted  int           // how often it was sent again because of an outage; see outlastsOutage and resumeRechecked
+	hedgeAfter   time.Duration // when a second provider is asked as well; 0: never
+	repeatable   bool          // the hook is idempotent, or no provider has processed the call
+	rechecking   bool          // it is queued until the result of a recheck is known
+	exhausted    bool          // it fails unless the recheck finds an outage
 	hedged       bool
 	timedOut     bool       // by Hooks.Timeout, which is shorter than the client's
 	won          bool       // one attempt succeeded
@@ -26,7 +32,10 @@ type call struct {
 
 	truncated []byte // the request, if it was too large to keep
 
-	loading *loading // of OnProviderLoaded and OnProviderUnloaded
+	loading *loading // It is nil unless the call is OnProviderLoaded.
+
+	mayBeLong bool      // it is not a hook, whether or not the upstream knows hooks
+	long      *longCall // nil unless it is listed; see LongCalls
 
 	queued     bool
 	next, prev *call
@@ -52,6 +61,8 @@ func (h handler) Call(rpc *grpcrelay.Call) {
 	u.calls++
 	if !rpc.Buffered() {
 		c.class, c.path = general, rpc.Method()
+		_, isHook := hook.ParseMethod(c.path)
+		c.mayBeLong = !isHook
 		if name := u.rules.HashHeader; name != "" {
 			c.key = balancer.KeyOf(rpc.Header().Value(name))
 		}
@@ -84,11 +95,7 @@ func (h handler) Call(rpc *grpcrelay.Call) {
 	c.key, c.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
 	c.node = u.nodeOf(c.method, fields.Node, rpc.Message())
 	if c.node != nil {
-		c.node.calls.Add(1)
-		c.node.lastCall = u.ticks
-		if c.node.hooks != HooksLoaded {
-			u.hooksAre(c.node, HooksLoaded, "")
-		}
+		u.hookCalled(c.node, rpc.Source())
 	}
 	if u.rules.early[c.hook] {
 		u.queueNotification(c)
@@ -131,6 +138,8 @@ func (u *Upstream) newCall(rpc *grpcrelay.Call) *call {
 	return c
 }
 
+const noProvider = "no provider is available for this call"
+
 // send forwards the call, queues it, or responds.
 func (u *Upstream) send(c *call) {
 	for {
@@ -140,25 +149,34 @@ func (u *Upstream) send(c *call) {
 			if u.forward(c, p, lease) {
 				return
 			}
-		case state == busy && u.waiting[c.class].length < u.rules.waiting:
-			u.waiting[c.class].push(c)
-			c.rpc.Hold()
-			return
 		case state == busy:
-			u.fail(c, codes.Unavailable, "too many calls wait for a provider")
+			if c.rechecking = u.recheckTried(c); !u.enqueue(c) {
+				u.fail(c, codes.Unavailable, "too many calls wait for a provider")
+			}
 			return
 		case state == notWanted:
 			reply, _ := hook.Neutral(c.hook)
 			c.rpc.Reply([]byte(reply))
 			return
 		case c.code != codes.OK:
-			u.fail(c, c.code, c.text)
+			u.giveUp(c)
 			return
 		default:
-			u.fail(c, codes.Unavailable, "no provider is available for this call")
+			u.fail(c, codes.Unavailable, noProvider)
 			return
 		}
 	}
+}
+
+// enqueue lets the call wait. It returns false if the queue is full.
+func (u *Upstream) enqueue(c *call) bool {
+	q := &u.waiting[c.class]
+	if q.length >= u.rules.waiting {
+		return false
+	}
+	q.push(c)
+	c.rpc.Hold()
+	return true
 }
 
 // forward sends the call to a provider. It returns false if the provider could not take it.
@@ -184,8 +202,13 @@ func (u *Upstream) forward(c *call, p *provider, lease balancer.Lease) bool {
 		return false
 	}
 	c.attemptsMade++
-	if u.rules.hedge > 0 && !c.hedged && idempotent(c.hook) {
-		u.setTimer(c, u.rules.hedge)
+	if c.mayBeLong {
+		c.rpc.SetTimer(longAfter)
+	}
+	if !c.hedged && idempotent(c.hook) {
+		if c.hedgeAfter = u.hedgeDelay(c, p); c.hedgeAfter > 0 {
+			u.setTimer(c, c.hedgeAfter)
+		}
 	}
 	return true
 }
@@ -208,6 +231,10 @@ func (h handler) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	u, a := h.Upstream, o.Data.(*attempt)
 	c, p := a.call, a.provider
 	u.ended(p, c.class)
+	u.unlistLong(c)
+	if o.Abandoned && c.hook != hook.None && u.rules.Hooks.RetryCancelled {
+		o.Unprocessed = true
+	}
 	v := u.judge(c, p, o)
 	shown := v.redacted(c.method, rpc.Message())
 	p.record(c.hook, shown, o.Took, &a.lease)
@@ -229,37 +256,45 @@ func (h handler) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 		return
 	}
 	c.code, c.text = v.code, v.text
-	if !o.Unprocessed || p.conn != nil && p.conn.Ready() {
+	c.repeatable = idempotent(c.hook) || o.Unprocessed
+	if u.outlastsOutage(c, o) {
+		c.interrupted++
+		c.attemptsMade--
+	} else if !u.mayReturn(c, p, o) {
 		c.tried = append(c.tried, p.id)
 	}
-	again := o.Unprocessed || idempotent(c.hook) && v.code != codes.DeadlineExceeded && (!v.fromProvider || retryable(v.code))
+	again := u.mayRetry(c, p, o, v)
 	switch {
 	case rpc.InFlight() > 0:
 		rpc.Hold() // the other provider may respond better
-	case again && c.attemptsMade <= u.rules.Retries:
+	case again:
 		u.send(c)
 	case c.hook == hook.None:
 		// The relay sends the status.
-	case v.fromProvider && !v.failure:
+	case v.fromProvider && !v.failure && !o.Unprocessed:
 		// The same: it is the provider's decision.
 	default:
-		u.fail(c, v.code, v.text)
+		u.giveUp(c)
 	}
 }
 
 // TimerExpired implements grpcrelay.Handler.
 func (h handler) TimerExpired(rpc *grpcrelay.Call) {
 	u, c := h.Upstream, rpc.Data.(*call)
+	if c.mayBeLong {
+		u.longTimerExpired(c)
+		return
+	}
 	if c.loading != nil {
 		u.loadingTimerExpired(c)
 		return
 	}
 	if t := u.rules.timeout; t > 0 && rpc.Took() >= t {
 		c.timedOut = true
-		u.fail(c, codes.DeadlineExceeded, "no provider answered within the timeout of the upstream")
+		u.expire(c, "no provider answered within the timeout of the upstream")
 		return
 	}
-	if u.rules.hedge > 0 && !c.hedged && idempotent(c.hook) && rpc.InFlight() == 1 && !rpc.Answered() {
+	if c.hedgeAfter > 0 && !c.hedged && rpc.InFlight() == 1 && !rpc.Answered() {
 		c.hedged = true
 		u.hedge(c)
 	}
@@ -289,7 +324,16 @@ func (h handler) DeadlineExceeded(rpc *grpcrelay.Call) {
 		h.answerLoading(c, true)
 		return
 	}
-	h.fail(c, codes.DeadlineExceeded, "no provider answered in time")
+	h.expire(c, "no provider answered in time")
+}
+
+// expire fails a call whose time is up. If it has waited through an outage, the status names that instead.
+func (u *Upstream) expire(c *call, text string) {
+	if c.queued && u.inOutage(&c.requirements) {
+		u.fail(c, codes.Unavailable, noProvider)
+		return
+	}
+	u.fail(c, codes.DeadlineExceeded, text)
 }
 
 // Ended implements grpcrelay.Handler.
@@ -301,9 +345,7 @@ func (h handler) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
 	}
 	if c.loading != nil {
 		u.removeLoading(c)
-		if c.loading.unloading < 0 {
-			u.loadEnded(c, e)
-		}
+		u.loadEnded(c, e)
 	}
 	u.stats.called(c.method.Hook, e)
 	u.endedCalls = append(u.endedCalls, c)

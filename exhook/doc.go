@@ -8,6 +8,7 @@
 //
 //   - OnProviderLoaded goes to every provider. One that connects later gets it before any other call of that EMQX node.
 //     EMQX gets the merged response in time, even if providers are slow or down. See load.go and registration.go.
+//   - OnProviderUnloaded is answered at once, and delivered to the providers afterwards. See unload.go.
 //   - Every other hook goes to one provider that registered it. If none did, EMQX gets the neutral response at once. See
 //     pick.go.
 //   - If no provider responds, EMQX gets the configured response. See result.go.

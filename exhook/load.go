@@ -28,11 +28,10 @@ const (
 	answered           // or the provider does not implement the version, and so wants no hooks
 )
 
-// loading is an OnProviderLoaded or OnProviderUnloaded of EMQX without a response yet.
+// loading is an OnProviderLoaded of EMQX without a response yet.
 type loading struct {
-	node      *node
-	unloading int  // providers without a response to OnProviderUnloaded; -1: this is OnProviderLoaded
-	waited    bool // waitTime has passed
+	node   *node
+	waited bool // waitTime has passed
 }
 
 // loadState returns the state of a node's OnProviderLoaded. For an unknown node it is that of all nodes together.
@@ -64,9 +63,9 @@ func (u *Upstream) loadedCalled(c *call) {
 	}
 	n := u.addNode(c.method.Version, b, request)
 	n.calls.Add(1)
-	n.lastCall = u.ticks
+	n.lastCall, n.source = u.ticks, c.rpc.Source()
 	u.logEvent(slog.LevelInfo, "an EMQX node loads its hooks", "node", b.Node, "version", b.Version, "protocol", c.method.Version.String())
-	c.loading = &loading{node: n, unloading: -1}
+	c.loading = &loading{node: n}
 	n.asking = c
 	u.loading = append(u.loading, c)
 	wait := waitTime
@@ -90,6 +89,7 @@ func (u *Upstream) loadNode(n *node) {
 
 // loadAll sends a provider each OnProviderLoaded that it has not responded to.
 func (u *Upstream) loadAll(p *provider, now time.Time) {
+	u.sendUnloads(p, now)
 	loaded := true
 	for _, n := range u.nodes.all {
 		s := &p.loads[n.slot]
@@ -119,7 +119,7 @@ func (u *Upstream) loadedAs(v hook.Version) hook.Version {
 
 func (u *Upstream) load(p *provider, n *node) {
 	s, conn := &p.loads[n.slot], p.conn
-	if conn == nil {
+	if conn == nil || p.unloads[n.broker.Node] != nil { // the end of the unload calls loadAll
 		return
 	}
 	as := u.loadedAs(n.version)
@@ -127,6 +127,7 @@ func (u *Upstream) load(p *provider, n *node) {
 		Header: u.headers[as], Path: hook.Method{Version: as, Hook: hook.ProviderLoaded}.Path(),
 		Message: n.request, Timeout: loadTimeout,
 		Done: func(r grpcrelay.Response) {
+			p.releaseUnload(n)
 			if p.conn == conn && n.slot >= 0 {
 				u.loadAnswered(p, n, as, r)
 			}
@@ -150,7 +151,7 @@ func (u *Upstream) loadAnswered(p *provider, n *node, as hook.Version, r grpcrel
 	switch r.Code {
 	case codes.OK:
 		*s = load{state: answered}
-		u.registered(p, as, specs, true)
+		u.registered(p, as, n.broker.Complete(specs, p.specs[as]), true)
 	case codes.Unimplemented:
 		*s = load{state: answered, problem: "it does not serve " + as.String()}
 		u.logEvent(slog.LevelWarn, "a provider does not serve the protocol of an EMQX node", "endpoint", p.addr, "protocol", as.String(), "node", n.broker.Node)
@@ -188,7 +189,7 @@ func sameSpec(a, b hook.Spec) bool { return a.Name == b.Name && slices.Equal(a.T
 // checkLoading responds to each OnProviderLoaded of EMQX that need not wait any longer.
 func (u *Upstream) checkLoading() {
 	for _, c := range slices.Clone(u.loading) {
-		if c.loading.unloading < 0 && u.settled(c.loading) {
+		if u.settled(c.loading) {
 			u.answerLoading(c, false)
 		}
 	}
@@ -202,7 +203,7 @@ func (u *Upstream) settled(o *loading) bool {
 	for _, p := range u.providers {
 		switch {
 		case p.ready && p.loadState(o.node) > asked:
-		case o.waited, !p.ready && u.reconnecting(p) == unavailable:
+		case o.waited, !p.ready && p.reconnecting(waitTime) == unavailable:
 		default:
 			return false
 		}
@@ -212,21 +213,17 @@ func (u *Upstream) settled(o *loading) bool {
 
 func (u *Upstream) loadingTimerExpired(c *call) {
 	c.loading.waited = true
-	u.answerLoading(c, c.loading.unloading >= 0)
+	u.answerLoading(c, false)
 }
 
 // answerLoading responds to EMQX. If no hooks are known it waits on, unless this is the last moment.
 func (u *Upstream) answerLoading(c *call, last bool) {
 	o := c.loading
-	if o.unloading >= 0 {
-		c.rpc.Reply([]byte(hook.EmptySuccess))
-		return
-	}
 	specs, ok := u.loadedResponse(o.node.version)
 	switch {
 	case ok:
 		u.nodeAnswered(o.node, specs)
-		c.rpc.Reply(hook.AppendLoaded(nil, specs))
+		c.rpc.Reply(hook.AppendLoaded(nil, o.node.sent))
 	case last:
 		c.text = noAnswer
 		if as := u.loadedAs(o.node.version); u.registrations[as].unserved {
@@ -236,46 +233,7 @@ func (u *Upstream) answerLoading(c *call, last bool) {
 	}
 }
 
-// forgetLoading is called when the call has ended.
+// removeLoading is called when the call has ended.
 func (u *Upstream) removeLoading(c *call) {
 	u.loading = slices.DeleteFunc(u.loading, func(other *call) bool { return other == c })
-}
-
-// unloadedCalled handles OnProviderUnloaded of EMQX: it goes to every provider that got the node's OnProviderLoaded.
-func (u *Upstream) unloadedCalled(c *call, name []byte) {
-	n := u.nodes.byName[c.method.Version][string(name)]
-	if n == nil || !n.unloadedAt.IsZero() {
-		c.rpc.Reply([]byte(hook.EmptySuccess))
-		return
-	}
-	n.unloadedAt = time.Now()
-	u.stateChanged = true
-	u.logEvent(slog.LevelInfo, "an EMQX node unloads its hooks", "node", n.broker.Node)
-	o := &loading{node: n}
-	c.loading = o
-	u.loading = append(u.loading, c)
-	method := hook.Method{Version: c.version, Hook: hook.ProviderUnloaded}
-	rpc := c.rpc
-	for _, p := range u.providers {
-		if !p.ready || p.loads[n.slot].state == notAsked {
-			continue
-		}
-		err := u.group.Call(p.conn, grpcrelay.OwnCall{
-			Header: u.headers[c.version], Path: method.Path(), Message: rpc.Message(), Timeout: loadTimeout,
-			Done: func(grpcrelay.Response) {
-				if o.unloading--; o.unloading == 0 && c.loading == o {
-					rpc.Reply([]byte(hook.EmptySuccess))
-				}
-			},
-		})
-		if err == nil {
-			o.unloading++
-		}
-		p.loads[n.slot].state = notAsked
-	}
-	if o.unloading == 0 {
-		rpc.Reply([]byte(hook.EmptySuccess))
-		return
-	}
-	rpc.SetTimer(waitTime)
 }

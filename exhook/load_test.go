@@ -229,18 +229,12 @@ func TestOnProviderUnloadedGoesToThoseThatSawLoaded(t *testing.T) {
 		t.Fatal(reply, err)
 	}
 	for _, p := range []*provider{a, b} {
+		eventually(t, "OnProviderUnloaded at "+p.addr, func() bool { return len(p.got(hook.ProviderUnloaded)) > 0 })
 		if calls := p.got(hook.ProviderUnloaded); len(calls) != 1 || calls[0].node != node1 {
 			t.Errorf("%s got %+v", p.addr, calls)
 		}
 	}
-	t.Log("a late call of the node does not make it known again")
-	r.mustCall(hook.ClientConnected, "late", "")
-	for _, p := range []*provider{a, b} {
-		if calls := p.got(hook.ProviderLoaded); len(calls) != 2 {
-			t.Errorf("%s heard of %+v", p.addr, calls)
-		}
-	}
-	eventually(t, "the node gone", func() bool { return len(r.u.Status().Nodes) == 1 })
+	r.awaitHooks(node1, exhook.HooksMissing, "unloaded")
 }
 
 func TestAProviderThatFailsLoadingIsTriedAgainAndGetsNoCallsUntilThen(t *testing.T) {

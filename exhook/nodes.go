@@ -2,6 +2,7 @@ package exhook
 
 import (
 	"log/slog"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -17,7 +18,10 @@ type node struct {
 	request    []byte // its OnProviderLoaded, or one derived from its other calls
 	slot       int    // index in provider.loads
 	unloadedAt time.Time
-	lastCall   int64 // in ticks
+	lastCall   int64      // in ticks
+	source     netip.Addr // The address that its latest call came from.
+	ranAt      time.Time  // when it was last known to run without its hooks
+	stopped    bool       // it has unloaded its hooks, and its endpoints do not respond
 
 	answered     bool
 	sent         []hook.Spec // the hooks in the latest response, if answered
@@ -25,7 +29,7 @@ type node struct {
 
 	hooks   NodeHooks
 	problem string            // why the hooks are missing
-	since   time.Time         // of hooks
+	since   time.Time         // when hooks was last seen to be true; zero if it is only assumed
 	asking  *call             // its OnProviderLoaded in progress
 	client  *grpcrelay.Client // the connection of the latest response, while EMQX may not have received it
 
@@ -48,8 +52,20 @@ func (n *nodes) slotCount() int { return len(n.slots) }
 // to 5.8 does not repeat OnProviderLoaded after a restart of this process.
 func (u *Upstream) nodeOf(m hook.Method, name, request []byte) *node {
 	if n := u.nodes.byName[m.Version][string(name)]; n != nil {
+		if !n.unloadedAt.IsZero() && time.Since(n.unloadedAt) > lateCalls { // it has loaded its hooks at another process
+			u.loadNode(u.addNode(n.version, n.broker, n.request))
+		}
 		return n
 	}
+	n := u.addCaller(m, name, request)
+	if n != nil {
+		u.loadNode(n)
+	}
+	return n
+}
+
+// addCaller adds the unknown node that sent a request. It returns nil if there are too many.
+func (u *Upstream) addCaller(m hook.Method, name, request []byte) *node {
 	if len(u.nodes.all) >= maxNodes {
 		return nil
 	}
@@ -63,7 +79,6 @@ func (u *Upstream) nodeOf(m hook.Method, name, request []byte) *node {
 	n := u.addNode(m.Version, b, hook.AppendLoadedRequest(nil, b))
 	u.logEvent(slog.LevelInfo, "found an EMQX node by its calls", "node", b.Node, "version", b.Version, "protocol", m.Version.String())
 	u.stateChanged = true
-	u.loadNode(n)
 	return n
 }
 
@@ -71,7 +86,7 @@ func (u *Upstream) nodeOf(m hook.Method, name, request []byte) *node {
 // a node without a name is left out once named ones are known, unless its hooks are missing.
 func (u *Upstream) shownNodes() []*node {
 	return slices.DeleteFunc(slices.Clone(u.nodes.all), func(n *node) bool {
-		return !n.unloadedAt.IsZero() || n.broker.Node == "" && n.hooks != HooksMissing && len(u.nodes.byName[n.version]) > 1
+		return n.stopped || n.broker.Node == "" && n.hooks != HooksMissing && len(u.nodes.byName[n.version]) > 1
 	})
 }
 
@@ -93,7 +108,7 @@ func (u *Upstream) addNode(v hook.Version, b hook.Broker, request []byte) *node 
 		n.slots = append(n.slots, false)
 	}
 	n.slots[at] = true
-	added := &node{version: v, broker: b, request: request, slot: at, lastCall: u.ticks, hooks: HooksUnconfirmed, since: time.Now()}
+	added := &node{version: v, broker: b, request: request, slot: at, lastCall: u.ticks, hooks: HooksUnconfirmed}
 	n.all = append(n.all, added)
 	n.byName[v][b.Node] = added
 	u.clearSlot(at)
@@ -114,13 +129,4 @@ func (u *Upstream) dropSilentNode() {
 		return
 	}
 	u.dropNode(slices.MinFunc(u.nodes.all, func(a, b *node) int { return int(a.lastCall - b.lastCall) }))
-}
-
-// expire removes nodes that unloaded their hooks.
-func (n *nodes) expire(u *Upstream, now time.Time) {
-	for _, one := range slices.Clone(n.all) {
-		if !one.unloadedAt.IsZero() && now.Sub(one.unloadedAt) > unloadedFor {
-			u.dropNode(one)
-		}
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // notifications are acknowledged to EMQX before their delivery. Each client has a queue with one notification in flight,
@@ -18,8 +19,10 @@ type notifications struct {
 	last     *clientQueue
 	length   int // all notifications, including those in flight
 	bytes    int
-	paused   []*clientQueue // queues that wait before a retry
+	memory   budget.Meter   // is charged for bytes
+	paused   []*clientQueue // queues that wait before a retry, or because of hold
 	free     []*notification
+	hold     hold
 }
 
 // clientQueue has the notifications of one client.
@@ -28,6 +31,7 @@ type clientQueue struct {
 	first, last *notification
 	next        *clientQueue
 	retryAt     time.Time
+	inFlight    bool // first is at a provider
 }
 
 // notification is one acknowledged call.
@@ -42,6 +46,8 @@ type notification struct {
 	lease    balancer.Lease
 	done     func(grpcrelay.Response)
 	next     *notification
+
+	acknowledged int64 // Unix time in nanoseconds
 }
 
 const (
@@ -59,7 +65,8 @@ func (ns *notifications) idle() bool { return ns.length == 0 }
 func (u *Upstream) queueNotification(c *call) {
 	ns := &u.notifications
 	size := len(c.rpc.Message()) + notificationOverhead
-	if ns.length >= u.rules.maxNotifications || ns.bytes+size > u.rules.maxNotificationBytes {
+	full := ns.length >= u.rules.maxNotifications && !ns.hold.all // the wait for the previous process must not cost notifications
+	if u.stopping || full || ns.bytes+size > u.rules.maxNotificationBytes || !ns.take(size) {
 		u.stats.earlyDropped[c.hook].Add(1)
 		c.rpc.Reply([]byte(hook.EmptySuccess))
 		return
@@ -67,7 +74,7 @@ func (u *Upstream) queueNotification(c *call) {
 	u.stats.earlyQueued[c.hook].Add(1)
 	n := ns.newNotification(u)
 	n.message = append(n.message[:0], c.rpc.Message()...)
-	n.header, n.attempts = c.rpc.Header(), 0
+	n.header, n.attempts, n.acknowledged = c.rpc.Header(), 0, time.Now().UnixNano()
 	n.hook, n.version, n.class, n.key, n.node, n.early = c.hook, c.version, c.class, c.key, c.node, true
 	if fields, ok := hook.Scan(c.method, n.message); ok {
 		n.topic = fields.Topic
@@ -76,11 +83,7 @@ func (u *Upstream) queueNotification(c *call) {
 	ns.bytes += size
 	c.rpc.Reply([]byte(hook.EmptySuccess))
 
-	q := ns.byClient[n.key]
-	if q == nil {
-		q = &clientQueue{key: n.key}
-		ns.byClient[n.key] = q
-	}
+	q := ns.queueOf(n.key)
 	n.queue = q
 	if q.first == nil {
 		q.first, q.last = n, n
@@ -89,6 +92,25 @@ func (u *Upstream) queueNotification(c *call) {
 		return
 	}
 	q.last.next, q.last = n, n
+}
+
+// queueOf returns the queue of a client, which may be new and empty.
+func (ns *notifications) queueOf(client balancer.Key) *clientQueue {
+	q := ns.byClient[client]
+	if q == nil {
+		q = &clientQueue{key: client}
+		ns.byClient[client] = q
+	}
+	return q
+}
+
+// take charges the budget for a notification, and reports whether it fits.
+func (ns *notifications) take(size int) bool {
+	fits := ns.memory.Take(size)
+	if !fits {
+		ns.memory.CountRefusal()
+	}
+	return fits
 }
 
 func (ns *notifications) newNotification(u *Upstream) *notification {
@@ -147,6 +169,10 @@ func (u *Upstream) sendNotifications() {
 
 // sendNext sends the first notification of a queue. It returns false if that must wait.
 func (u *Upstream) sendNext(q *clientQueue) bool {
+	if ns := &u.notifications; ns.hold.applies(q.key) {
+		ns.paused = append(ns.paused, q)
+		return true
+	}
 	n := q.first
 	p, lease, state := u.pick(&n.requirements, true)
 	switch state {
@@ -158,13 +184,14 @@ func (u *Upstream) sendNext(q *clientQueue) bool {
 		n.tried = n.tried[:0] // they may do better next time
 		return false
 	}
-	n.provider, n.lease = p, lease
+	n.provider, n.lease, q.inFlight = p, lease, true
 	p.begin(n.class)
 	p.window.inFlight++
 	err := u.group.Call(p.conn, grpcrelay.OwnCall{
 		Header: n.header, Path: hook.Method{Version: n.version, Hook: n.hook}.Path(), Message: n.message, Timeout: deliveryTimeout, Done: n.done,
 	})
 	if err != nil {
+		q.inFlight = false
 		u.ended(p, n.class)
 		p.window.end(time.Now(), 0, result{inconclusive: true})
 		n.lease.Done(balancer.Broken)
@@ -176,6 +203,7 @@ func (u *Upstream) sendNext(q *clientQueue) bool {
 // answered handles the provider's response.
 func (n *notification) answered(r grpcrelay.Response) {
 	u, p := n.u, n.provider
+	n.queue.inFlight = false
 	u.ended(p, n.class)
 	v := result{ok: r.Code == codes.OK, code: r.Code, text: r.Text}
 	closed := p.conn == nil || !p.conn.Ready()
@@ -213,6 +241,7 @@ func (n *notification) answered(r grpcrelay.Response) {
 
 // tick makes queues ready whose retry is due.
 func (ns *notifications) tick(now time.Time) {
+	ns.memory.Settle()
 	waiting := ns.paused[:0]
 	for _, q := range ns.paused {
 		if now.Before(q.retryAt) {
@@ -233,8 +262,14 @@ func (u *Upstream) removeNotification(n *notification) {
 	} else {
 		delete(ns.byClient, q.key)
 	}
+	ns.release(n)
+}
+
+// release frees a notification that has left its queue.
+func (ns *notifications) release(n *notification) {
 	ns.length--
 	ns.bytes -= len(n.message) + notificationOverhead
+	ns.memory.Add(-len(n.message) - notificationOverhead)
 	n.requirements = requirements{tried: n.tried[:0]}
 	n.queue, n.header, n.provider, n.next = nil, nil, nil, nil
 	if cap(n.message) <= maxKeptMessage && len(ns.free) < maxFreeNotifications {
@@ -250,4 +285,11 @@ func (ns *notifications) dropAll(u *Upstream) {
 		}
 	}
 	ns.byClient, ns.first, ns.last, ns.paused = make(map[balancer.Key]*clientQueue), nil, nil, nil
+}
+
+// releaseAll ends the charge for the notifications that dropAll has dropped.
+func (ns *notifications) releaseAll() {
+	ns.memory.Add(-ns.bytes)
+	ns.memory.Settle()
+	ns.bytes = 0
 }

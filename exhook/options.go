@@ -9,6 +9,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // Loop runs one grpcrelay group: all of its events, one at a time.
@@ -27,19 +28,27 @@ type Options struct {
 	Name   string // for logs and the status
 	Pool   *balancer.Pool
 	Logger *slog.Logger // nil: none
+	// Budget is charged for calls and for notifications that wait. Nil: no bounds.
+	Budget *budget.Budget
 	// State is what [Upstream.State] of the previous process returned. It replaces the state file. Nil: there is none.
 	State []byte
+	// Observed is called in the loop when [Upstream.Observations] shows that a node has lost or regained its hooks. It may be nil.
+	Observed func()
+	// HoldNotifications keeps acknowledged notifications until [Upstream.AddNotifications], because the previous process may have older ones.
+	HoldNotifications bool
 	Settings
 }
 
 // Settings may be replaced by [Upstream.Configure], except that Hooks must stay nil or not nil.
 type Settings struct {
-	// Dial connects to an endpoint, within 5 s.
+	// Dial connects to an endpoint. It must limit the time for that itself.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	TLS  bool // Dial returns TLS connections; only sets the :scheme of requests
+	// Authority returns the :authority of the calls to an endpoint. Nil: its address.
+	Authority func(addr string) string
 	// HashHeader names the metadata field (lower case) that keeps calls together if the pool hashes. Hooks use the client id instead.
 	HashHeader string
-	// Retries is how many other providers are tried.
+	// Retries is how many other providers are tried. Hooks that a provider did not process do not count, nor do calls that crossed a GOAWAY.
 	Retries int
 	// Hooks enables the handling of ExHook. Nil: all calls are treated alike.
 	Hooks *Hooks
@@ -55,6 +64,8 @@ type Hooks struct {
 	Timeout time.Duration
 	// HedgeAfter is when a second provider is asked as well, for authenticate and authorize only. 0: never.
 	HedgeAfter time.Duration
+	// RetryCancelled treats a hook as unprocessed if the provider abandoned it; see [grpcrelay.Outcome].
+	RetryCancelled bool
 	// OnFailure is the response when no provider gave one. hook.ParseFallback checks which are allowed.
 	OnFailure map[hook.Hook]hook.Fallback
 	// EarlyAck lists the notifications that are acknowledged before delivery. EarlyAckQueue bounds how many may wait. Default 65536.
@@ -70,7 +81,7 @@ type Hooks struct {
 // Limits keep a flood of one class of calls from starving the others. In addition, a quarter of a provider's
 // MAX_CONCURRENT_STREAMS is reserved for deciding calls.
 type Limits struct {
-	// Deciding (authenticate, authorize), Publish (message.publish) and Notifying (the rest) bound the calls in flight
+	// Deciding (authenticate, authorize), Publish (message.publish, message.ingress) and Notifying (the rest) bound the calls in flight
 	// of a class at each provider. Defaults 1024, 512, 512.
 	Deciding, Publish, Notifying int
 	// Waiting bounds how many calls of each class may wait for a provider. Default 16384.
@@ -93,15 +104,20 @@ func set(p *int, value int) {
 
 const (
 	// margin is how long before EMQX's deadline a call ends, at most a tenth of it. EMQX's deadline starts before the request is sent.
-	margin      = 250 * time.Millisecond
-	dialTimeout = 5 * time.Second
+	margin = 250 * time.Millisecond
 	// loadTimeout bounds OnProviderLoaded and OnProviderUnloaded at a provider.
 	loadTimeout = 5 * time.Second
-	// waitTime is how long calls wait for a provider whose connection was lost, and how long EMQX's OnProviderLoaded
+	// waitTime is how long after the loss of a provider calls still wait for it, and how long EMQX's OnProviderLoaded
 	// waits for providers when there is a response without them.
 	waitTime = time.Second
-	// unloadedFor is how long calls may still arrive from a node that sent OnProviderUnloaded.
+	// outageTime replaces waitTime for hooks whose response EMQX acts on; each of these calls waits until its deadline. EMQX
+	// caches a failed client.authorize as "deny" for a minute, so a short outage must not fail it. After this time the outage
+	// is not short, and a quick failure serves clients better than a slow one.
+	outageTime = 30 * time.Second
+	// unloadedFor is how long OnProviderUnloaded waits for a provider.
 	unloadedFor = 10 * time.Second
+	// lateCalls is how long calls that a node began before its OnProviderUnloaded may still arrive.
+	lateCalls = time.Second
 	// deliveryTimeout bounds one attempt to deliver an acknowledged notification. It is long because nobody waits for
 	// it, and a retry may deliver it twice.
 	deliveryTimeout = 30 * time.Second
@@ -131,6 +147,9 @@ const hookSlots = 32
 func newRules(s Settings) *rules {
 	r := &rules{Settings: s, waiting: Limits{}.withDefaults().Waiting, maxMessage: 4 << 20}
 	r.Retries = max(r.Retries, 0)
+	if r.Authority == nil {
+		r.Authority = func(addr string) string { return addr }
+	}
 	h := s.Hooks
 	if h == nil {
 		return r
@@ -179,7 +198,7 @@ func classOf(h hook.Hook) class {
 	switch {
 	case h == hook.None:
 		return general
-	case h == hook.MessagePublish:
+	case h == hook.MessagePublish, h == hook.MessageIngress:
 		return publish
 	case h.Class() == hook.Deciding:
 		return deciding

@@ -38,15 +38,17 @@ const (
 func (u *Upstream) pick(need *requirements, lastResort bool) (*provider, balancer.Lease, availability) {
 	best := notWanted
 	switch {
-	case len(u.providers) == 0 && time.Since(u.began) < waitTime:
+	case len(u.providers) == 0 && time.Since(u.emptySince) < need.patience():
 		best = busy
 	case len(u.providers) == 0 || u.registrations[need.version].unserved:
 		best = unavailable
 	}
 	u.unfit = u.unfit[:0]
+	soon := false // a provider that works will have capacity soon
 	for _, p := range u.providers {
 		state := u.availability(p, need)
 		best = max(best, state)
+		soon = soon || state == busy && (p.ready || p.renewing) && !p.trial.active && p.lastLoadState(need.node) != failed
 		if state != available {
 			u.unfit = append(u.unfit, p.id)
 		}
@@ -58,26 +60,41 @@ func (u *Upstream) pick(need *requirements, lastResort bool) (*provider, balance
 	if best != available {
 		return nil, balancer.Lease{}, best
 	}
-	fresh := false // the pool has a new endpoint that syncEndpoints has not added yet
+	unfit := len(u.unfit)
+	for _, p := range u.providers {
+		if !p.trialAdmits(need) {
+			u.unfit = append(u.unfit, p.id)
+		}
+	}
+	p, lease, state := u.pickFromPool(need)
+	if state == unavailable && !soon && len(u.unfit) > unfit {
+		u.unfit = u.unfit[:unfit] // a provider on trial is better than none
+		p, lease, state = u.pickFromPool(need)
+	}
+	switch {
+	case state != unavailable || !lastResort:
+		return p, lease, state
+	case soon:
+		return nil, balancer.Lease{}, busy
+	}
+	return u.takeAny()
+}
+
+// pickFromPool lets the pool choose among the providers that are not in u.unfit.
+func (u *Upstream) pickFromPool(need *requirements) (*provider, balancer.Lease, availability) {
+	state := unavailable
 	for {
 		lease, err := u.pool.Pick(balancer.PickInfo{Key: need.key, Avoid: need.tried, Unfit: u.unfit})
 		if err != nil {
-			break
+			return nil, balancer.Lease{}, state
 		}
 		if p := u.byID[lease.ID()]; p != nil {
 			return p, lease, available
 		}
 		u.unfit = append(u.unfit, lease.ID())
 		lease.Done(balancer.Broken)
-		fresh = true
+		state = busy // the pool has a new endpoint, which the next tick adds
 	}
-	if fresh {
-		return nil, balancer.Lease{}, busy // until the next tick adds it
-	}
-	if !lastResort {
-		return nil, balancer.Lease{}, unavailable
-	}
-	return u.takeAny()
 }
 
 // takeAny takes the available provider with the fewest calls, whatever its health: its connection works, and no other
@@ -109,14 +126,14 @@ func (u *Upstream) availability(p *provider, need *requirements) availability {
 	case len(need.tried) > 0 && slices.Contains(need.tried, p.id):
 		return unavailable
 	case p.conn == nil || !p.ready:
-		return u.reconnecting(p)
+		return p.reconnecting(need.patience())
 	case need.hook == hook.None && !p.nodesLoaded:
 		return busy
 	case need.hook != hook.None && (p.loadState(need.node) != answered || p.interests[need.version] == nil):
 		if p.loadState(need.node) <= asked {
 			return busy
 		}
-		return u.reconnecting(p)
+		return p.reconnecting(need.patience())
 	case p.conn.FreeStreams() == 0 || u.full(p, need):
 		return busy
 	}
@@ -144,9 +161,24 @@ func (u *Upstream) interest(p *provider, v hook.Version) *hook.Interest {
 	return u.registrations[v].assumed
 }
 
+// patience returns for how long after the loss of a provider such calls wait for its return.
+func (need *requirements) patience() time.Duration {
+	if need.hook.Class() == hook.Deciding {
+		return outageTime
+	}
+	return waitTime
+}
+
+// inOutage reports whether a call waits for providers that are away, rather than for one that is at its limit.
+func (u *Upstream) inOutage(need *requirements) bool {
+	return !slices.ContainsFunc(u.providers, func(p *provider) bool {
+		return p.ready && p.lastLoadState(need.node) != failed && u.availability(p, need) >= busy
+	})
+}
+
 // reconnecting tells whether a provider that is not ready is worth waiting for.
-func (u *Upstream) reconnecting(p *provider) availability {
-	if time.Since(p.since) < waitTime {
+func (p *provider) reconnecting(patience time.Duration) availability {
+	if min(time.Since(p.since), time.Since(p.recheckedAt)) < patience {
 		return busy
 	}
 	return unavailable

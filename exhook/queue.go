@@ -69,6 +69,9 @@ func (u *Upstream) hasCapacity(need *requirements) bool {
 
 // retry sends or answers a call that waits. It returns false if the call must wait on.
 func (u *Upstream) retry(q *callQueue, c *call) bool {
+	if c.rechecking {
+		return u.resumeRechecked(q, c)
+	}
 	p, lease, state := u.pick(&c.requirements, true)
 	switch {
 	case state == busy:

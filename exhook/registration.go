@@ -85,9 +85,9 @@ func (u *Upstream) loadedResponse(v hook.Version) ([]hook.Spec, bool) {
 	return specs, m.known || len(configured) > 0
 }
 
-// nodeAnswered records which hooks EMQX was told.
+// nodeAnswered records the hooks for a response to EMQX. The node gets those of them that it knows.
 func (u *Upstream) nodeAnswered(n *node, specs []hook.Spec) {
-	n.answered, n.sent, n.unregistered = true, specs, u.unregistered(u.loadedAs(n.version))
+	n.answered, n.sent, n.unregistered = true, n.broker.Known(specs), u.unregistered(u.loadedAs(n.version))
 	if len(n.unregistered) > 0 {
 		u.logEvent(slog.LevelWarn, "an EMQX node loads its hooks before all providers have named theirs, and will not call what is missing",
 			"node", n.broker.Node, "endpoints", addresses(n.unregistered))
@@ -124,7 +124,7 @@ func (u *Upstream) driftOf(n *node) hook.Drift {
 	if n.hooks == HooksMissing || !answered || !m.known {
 		return hook.Drift{}
 	}
-	d := hook.Compare(sent, m.merged)
+	d := hook.Compare(n.broker.Known(sent), n.broker.Known(m.merged))
 	if !m.complete {
 		d.Unserved = nil // perhaps by a provider that has not responded
 	}
@@ -146,7 +146,7 @@ func (u *Upstream) reportDrift() {
 		m := &u.registrations[v]
 		if texts[v] != m.loggedDrift && texts[v] != "" {
 			u.logEvent(slog.LevelWarn, "providers registered hooks that EMQX does not know of: disable and enable the exhook there",
-				"hooks", strings.TrimSuffix(texts[v], "; "))
+				"hooks", strings.TrimSuffix(texts[v], "; "), "caution", "a node admits every client while its exhook is disabled")
 		}
 		m.loggedDrift = texts[v]
 	}
@@ -186,11 +186,16 @@ func (u *Upstream) state() hook.State {
 		}
 	}
 	for _, n := range u.nodes.all {
-		if n.unloadedAt.IsZero() {
-			s.Nodes.Put(hook.Loaded{Version: n.version, Broker: n.broker, Request: n.request, Problem: n.problem})
-		}
+		s.Nodes.Put(n.saved())
 	}
 	return s
+}
+
+func (n *node) saved() hook.Loaded {
+	return hook.Loaded{
+		Version: n.version, Broker: n.broker, Request: n.request, Problem: n.problem,
+		Since: n.since, Source: n.source, Unloaded: !n.unloadedAt.IsZero(),
+	}
 }
 
 // State returns the content of the state file for the next process. It is nil if the upstream does not handle hooks, or
@@ -199,19 +204,11 @@ func (u *Upstream) State(ctx context.Context) []byte {
 	if !u.hooksAware {
 		return nil
 	}
-	content := make(chan []byte, 1)
-	if !u.do(func() {
+	content, _ := query(ctx, u, func() []byte {
 		data, _ := u.state().Encode() // cannot fail: all of it is plain data
-		content <- data
-	}) {
-		return nil
-	}
-	select {
-	case data := <-content:
 		return data
-	case <-ctx.Done():
-		return nil
-	}
+	})
+	return content
 }
 
 // Restore adds what [Upstream.State] of the previous process returned after this one had started with an earlier state.
@@ -236,13 +233,7 @@ func (u *Upstream) applyState(s hook.State) {
 		}
 	}
 	for _, n := range s.Nodes.All() {
-		if u.nodes.byName[n.Version][n.Broker.Node] == nil && len(u.nodes.all) < maxNodes {
-			added := u.addNode(n.Version, n.Broker, n.Request)
-			if n.Problem != "" {
-				u.hooksMissing(added, n.Problem)
-			}
-			u.loadNode(added)
-		}
+		u.restoreNode(n)
 	}
 	u.assumeInterests()
 	u.mergeRegistrations()

@@ -42,7 +42,7 @@ func (u *Upstream) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 	switch {
 	case o.Cancelled && c.won:
 		// The hedge was faster.
-		v.failure = o.Took >= u.rules.hedge
+		v.failure = o.Took >= c.hedgeAfter
 		v.inconclusive = !v.failure
 		v.code, v.text = codes.DeadlineExceeded, "slower than another that was asked later"
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
@@ -50,7 +50,7 @@ func (u *Upstream) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 		v.failure = o.Took >= minBlameTime && o.Took >= c.rpc.Took()/2
 		v.inconclusive = !v.failure
 		v.code, v.text = codes.DeadlineExceeded, "the provider did not answer in time"
-	case o.Cancelled:
+	case o.Cancelled, o.OverBudget:
 		v.inconclusive = true
 	case o.Code == codes.OK:
 		v.ok = true
@@ -67,6 +67,44 @@ func (u *Upstream) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 		v.failure = isProviderFailure(o.Code) || o.Code == codes.Canceled && c.hook != hook.None // EMQX did not cancel it: the provider is shutting down
 	}
 	return v
+}
+
+// maxUnprocessed is how often a call is sent again because it was not processed. It ends the loop with a provider that takes no call
+// on any connection. It is high because a burst needs many connections if the provider takes only a few calls on each.
+const maxUnprocessed = 64
+
+// mayRetry counts a failed attempt, and reports whether the call may be sent again.
+func (u *Upstream) mayRetry(c *call, p *provider, o grpcrelay.Outcome, v result) bool {
+	switch {
+	case o.Unprocessed && c.hook == hook.None && o.Provider.Ready(): // the provider refused a call of another service
+		return c.attemptsMade <= u.rules.Retries
+	case o.Unprocessed:
+		c.attemptsMade--
+		c.unprocessed++
+		return c.unprocessed <= maxUnprocessed
+	case !idempotent(c.hook) || o.OverBudget:
+		return false
+	case p.trial.active && v.failure: // the client must not pay for the trial
+		c.attemptsMade--
+		return true
+	}
+	return c.attemptsMade <= u.rules.Retries && v.code != codes.DeadlineExceeded && (!v.fromProvider || retryable(v.code))
+}
+
+// mayReturn reports whether a call may be sent to the same provider again: on its next connection, or once more after a refused stream
+// if no other provider can replace it.
+func (u *Upstream) mayReturn(c *call, p *provider, o grpcrelay.Outcome) bool {
+	return o.Unprocessed && (!o.Provider.Ready() || c.hook != hook.None && c.unprocessed == 0 && !u.replaceable(p))
+}
+
+// maxInterruptions is how often a call is sent again because of an outage. The request itself may be what crashes providers.
+const maxInterruptions = 3
+
+// outlastsOutage reports whether a call whose connection broke may go to any provider again, including the same one, without
+// using up a retry. When all providers stop at once, the call would otherwise fail before it could wait for their return.
+func (u *Upstream) outlastsOutage(c *call, o grpcrelay.Outcome) bool {
+	broke := o.Provider.Closed() && !o.FromProvider && !o.Unprocessed
+	return broke && idempotent(c.hook) && u.rules.Retries > 0 && c.interrupted < maxInterruptions
 }
 
 // isProviderFailure reports whether a status tells of trouble at the provider, not of the request.
@@ -151,6 +189,7 @@ func (p *provider) record(h hook.Hook, v result, took time.Duration, lease *bala
 			}
 			p.latency += (took - p.latency) / 16
 			lease.Answered(took)
+			p.trial.callAnswered(took)
 		}
 		lease.Done(balancer.Served)
 	default:
@@ -158,12 +197,20 @@ func (p *provider) record(h hook.Hook, v result, took time.Duration, lease *bala
 		if *row < maxConsecutive {
 			*row++
 		}
+		if h != hook.None && p.trial.includes(took) {
+			p.trial.begin()
+			lease.Eject(failure{v.code, v.text})
+			return
+		}
 		// A single kind of request that a provider cannot handle must not eject it, however often it comes.
 		if (v.fromProvider && v.code != codes.Unavailable || v.code == codes.DeadlineExceeded) && *row < maxConsecutive {
 			lease.Done(balancer.Broken)
 			return
 		}
 		lease.DoneError(balancer.Refused, failure{v.code, v.text})
+		if h != hook.None && lease.Ejected() {
+			p.trial.begin()
+		}
 	}
 }
 

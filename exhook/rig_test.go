@@ -23,6 +23,8 @@ import (
 	"github.com/mqedge/mqedge/exhook/carrier"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -83,6 +85,11 @@ func specs(hooks ...string) []hook.Spec {
 		all = append(all, hook.Spec{Name: words[0], Topics: slices.Clone(words[1:])})
 	}
 	return all
+}
+
+// withHooks returns settings with configured hooks.
+func withHooks(hooks ...string) exhook.Settings {
+	return exhook.Settings{Hooks: &exhook.Hooks{Configured: specs(hooks...)}}
 }
 
 func (p *provider) answers(f func(ctx context.Context, h received, request []byte) ([]byte, error)) {
@@ -220,6 +227,7 @@ type setup struct {
 	margin   time.Duration // instead of that of production; needs a network
 	general  bool          // not hook-aware
 	state    []byte
+	budget   *budget.Budget // needs a network
 }
 
 func aRig(t testing.TB, s setup, providers ...*provider) *rig {
@@ -234,12 +242,13 @@ func aRigAt(t testing.TB, s setup, addrs ...string) *rig {
 	if s.pool.Policy == "" {
 		s.pool.Policy = balancer.Hash
 	}
+	s.pool.Trials = !s.general
 	r := &rig{t: t, pool: balancer.New("hooks", s.pool), log: &logged{}}
 	r.endpoints(addrs...)
 	if s.settings.Hooks == nil && !s.general {
 		s.settings.Hooks = &exhook.Hooks{}
 	}
-	o := exhook.Options{Name: "hooks", Pool: r.pool, Logger: slog.New(slog.NewTextHandler(r.log, nil)), State: s.state, Settings: s.settings}
+	o := exhook.Options{Name: "hooks", Pool: r.pool, Logger: slog.New(slog.NewTextHandler(r.log, nil)), State: s.state, Budget: s.budget, Settings: s.settings}
 	var all, upstream sync.WaitGroup
 	ticking, stopTicking := context.WithCancel(context.Background())
 	var accept func(net.Conn)
@@ -295,7 +304,7 @@ func (r *rig) useEventLoop(o exhook.Options, start func(run func(context.Context
 		r.t.Fatal(err)
 	}
 	r.dialProvider = func(ctx context.Context, addr string) (net.Conn, error) {
-		return carrier.Dial(ctx, loops, addr, relay.TCP{}, nil)
+		return new(dial.Dialer).DialHTTP2(ctx, loops, addr)
 	}
 	if o.Dial == nil {
 		o.Dial = r.dialProvider
@@ -306,7 +315,7 @@ func (r *rig) useEventLoop(o exhook.Options, start func(run func(context.Context
 	return func(nc net.Conn) {
 		conn, err := relay.NewConn(nc.(*net.TCPConn), nil)
 		if err == nil {
-			_, err = c.Add(conn, &relay.Counters{}, func(relay.Result) {})
+			_, err = c.Add(conn, nil, &relay.Counters{}, func(relay.Result) {})
 		}
 		if err != nil {
 			r.t.Error(err)
@@ -435,7 +444,7 @@ func loadedRequest(node string) []byte {
 // metaField is the number of meta in the request.
 var metaField = map[hook.Hook]protowire.Number{
 	hook.ProviderUnloaded: 1, hook.ClientConnect: 3, hook.ClientConnack: 4, hook.ClientConnected: 2, hook.ClientDisconnected: 3,
-	hook.ClientAuthenticate: 3, hook.ClientAuthorize: 5, hook.SessionCreated: 2, hook.MessagePublish: 2, hook.MessageDelivered: 3,
+	hook.ClientAuthenticate: 3, hook.ClientAuthorize: 5, hook.SessionCreated: 2, hook.MessageIngress: 3, hook.MessagePublish: 2, hook.MessageDelivered: 3,
 	hook.MessageAcked: 3, hook.MessageDropped: 3,
 }
 

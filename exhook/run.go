@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"sync"
 	"time"
 
@@ -17,8 +16,7 @@ import (
 type dialRequest struct {
 	provider *provider
 	lease    balancer.Lease
-	dial     func(ctx context.Context, addr string) (net.Conn, error)
-	tls      bool
+	rules    *rules // in force when it was made
 }
 
 // logLine is written by Run, because writing may block.
@@ -73,6 +71,7 @@ func (u *Upstream) stop() {
 	for conn := range u.connections {
 		conn.Close()
 	}
+	u.notifications.releaseAll() // after those in flight have ended
 	for {
 		select {
 		case d := <-u.dials:
@@ -88,13 +87,11 @@ func (u *Upstream) stop() {
 // dial opens a connection and hands it to the loop.
 func (u *Upstream) dial(ctx context.Context, d dialRequest) {
 	began := time.Now()
-	within, cancel := context.WithTimeout(ctx, dialTimeout)
-	nc, err := d.dial(within, d.provider.addr)
-	cancel()
+	nc, err := d.rules.Dial(ctx, d.provider.addr)
 	took := time.Since(began)
 	if err == nil {
 		changed := func(conn *grpcrelay.Provider) { u.connectionChanged(d.provider, conn) }
-		o := grpcrelay.ProviderOptions{TLS: d.tls, Authority: d.provider.addr, Changed: changed}
+		o := grpcrelay.ProviderOptions{TLS: d.rules.TLS, Authority: d.rules.Authority(d.provider.addr), Changed: changed}
 		err = u.loop.AddProvider(nc, o, func(conn *grpcrelay.Provider) { u.connectionOpened(d, conn, took) })
 	}
 	if err != nil {
@@ -129,27 +126,10 @@ func (u *Upstream) loadState() {
 // Deliver waits until no acknowledged notification waits for a provider; some may still be in flight. Calls are served
 // meanwhile. It returns ctx's error if that ends earlier.
 func (u *Upstream) Deliver(ctx context.Context) error {
-	t := time.NewTicker(tickEvery)
-	defer t.Stop()
-	for {
-		waiting := make(chan bool, 1)
-		if !u.do(func() { waiting <- u.notifications.first != nil || len(u.notifications.paused) > 0 }) {
-			return nil
-		}
-		select {
-		case some := <-waiting:
-			if !some {
-				return nil
-			}
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	if u.await(ctx, func() bool { return u.notifications.first == nil && len(u.notifications.paused) == 0 }) {
+		return nil
 	}
+	return ctx.Err()
 }
 
 // writeFiles writes the log and the state file, which may block.

@@ -2,6 +2,7 @@ package exhook
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +21,8 @@ type Status struct {
 	EarlyWaiting int              `json:"early_waiting"` // notifications that are answered and not delivered yet
 
 	Relay grpcrelay.Stats `json:"-"` // what was wrong with connections and calls of clients
+
+	observations []Observation
 }
 
 // ProviderStatus is one provider.
@@ -78,8 +81,10 @@ func (u *Upstream) publish(now time.Time) {
 	for i := range u.waiting {
 		s.Waiting += u.waiting[i].length
 	}
+	s.observations = u.observations()
+	loading := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
 	for _, p := range u.providers {
-		s.Providers = append(s.Providers, u.providerStatus(p, nodes, now))
+		s.Providers = append(s.Providers, u.providerStatus(p, loading, now))
 	}
 	for _, n := range nodes {
 		hooks, why := u.hooksOf(n)
@@ -129,7 +134,7 @@ const waitsForLoaded = "has not answered OnProviderLoaded yet"
 func (p *provider) reason(now time.Time) string {
 	switch {
 	case p.ready:
-		return ""
+		return p.trial.reason()
 	case p.conn != nil || p.dialling && p.err == nil:
 		return "connecting"
 	case p.err != nil:

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -94,15 +95,17 @@ func TestACallThatWaitsGoesOnWhenTheProviderIsBack(t *testing.T) {
 	}, "client.connected")
 }
 
-func TestReconnectsBackOff(t *testing.T) {
+func TestReconnectsBackOffWhileAnotherProviderServes(t *testing.T) {
 	var dials atomic.Int64
-	var last atomic.Int64 // nanoseconds
-	refuse := func(context.Context, string) (net.Conn, error) {
-		dials.Add(1)
-		last.Store(time.Now().UnixNano())
-		return nil, errors.New("connection refused")
-	}
-	bubble(t, setup{settings: exhook.Settings{Dial: refuse}}, func(t *testing.T, r *rig, p *provider) {
+	bubble(t, setup{}, func(t *testing.T, r *rig, other *provider) {
+		r.mustLoad(node1)
+		refuse := func(context.Context, string) (net.Conn, error) {
+			dials.Add(1)
+			return nil, errors.New("connection refused")
+		}
+		r.configure(exhook.Settings{Dial: refuse})
+		p := aProviderIn(t, r.net, "refusing")
+		r.endpoints(other.addr, p.addr)
 		time.Sleep(time.Second)
 		if n := dials.Load(); n < 2 || n > 8 {
 			t.Errorf("%d in the first second", n)
@@ -118,6 +121,16 @@ func TestReconnectsBackOff(t *testing.T) {
 		time.Sleep(6 * time.Second)
 		if s := r.status(p.addr); !s.Connected || s.Reason != "" {
 			t.Errorf("%+v", s)
+		}
+	})
+}
+
+func TestAProviderIsNotBlamedIfThisHostCannotConnect(t *testing.T) {
+	noFiles := func(context.Context, string) (net.Conn, error) { return nil, syscall.EMFILE }
+	bubble(t, setup{settings: exhook.Settings{Dial: noFiles}}, func(t *testing.T, r *rig, _ *provider) {
+		time.Sleep(time.Minute)
+		if e := r.pool.Status().Endpoints[0]; e.FailuresTotal != 0 {
+			t.Errorf("%+v", e)
 		}
 	})
 }

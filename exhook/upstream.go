@@ -1,6 +1,7 @@
 package exhook
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // Upstream sends the calls of one grpcrelay group to the endpoints of one pool. Its exported methods may be called from
@@ -19,19 +21,21 @@ type Upstream struct {
 	hooksAware bool
 	loop       Loop
 	log        *slog.Logger
+	budget     *budget.Budget
+	observed   func() // see Options.Observed
 
 	inherited []byte // state of the previous process; used by Run only
 
 	// The following fields, up to stats, belong to the group's loop.
 	group      *grpcrelay.Group // nil before Run
 	rules      *rules
-	began      time.Time
 	tryWaiting bool // something changed that calls or notifications may wait for
 	tryAll     bool // try all that waits, even if no provider has capacity
 	stopping   bool
 
 	endpoints   []balancer.Member
 	providers   []*provider // in the order of endpoints
+	emptySince  time.Time   // when providers last became empty
 	byID        map[balancer.NodeID]*provider
 	connections map[*grpcrelay.Provider]struct{} // including those of removed providers that still have calls
 	unfit       []balancer.NodeID                // scratch of pick
@@ -47,14 +51,16 @@ type Upstream struct {
 	registrations [hook.V3 + 1]registration
 	refusalLogged time.Time // last time; once a minute
 	maxMessage    int       // as set in the group
+	hooksChanged  bool      // a node has lost or regained its hooks in this turn
 	stateChanged  bool      // since the state file was written
-	loading       []*call   // OnProviderLoaded and OnProviderUnloaded of EMQX, in progress
+	loading       []*call   // OnProviderLoaded of EMQX, in progress
 	headers       [hook.V3 + 1]*grpcrelay.Header
 	idleWaiters   []chan struct{} // closed when no call is in progress
 	ticks         int64
 
 	// Shared with other goroutines.
 	stats        stats
+	long         longCalls
 	status       atomic.Pointer[Status]
 	dials        chan dialRequest
 	logLines     chan logLine
@@ -66,17 +72,19 @@ type Upstream struct {
 // New makes an upstream, but starts nothing. Its group must be made with the result of [Upstream.Relay].
 func New(o Options, loop Loop) *Upstream {
 	u := &Upstream{
-		name: o.Name, pool: o.Pool, hooksAware: o.Hooks != nil, loop: loop, log: o.Logger, inherited: o.State,
-		rules: newRules(o.Settings), began: time.Now(),
+		name: o.Name, pool: o.Pool, hooksAware: o.Hooks != nil, loop: loop, log: o.Logger, budget: cmp.Or(o.Budget, budget.New()), inherited: o.State,
+		rules: newRules(o.Settings), observed: o.Observed, emptySince: time.Now(),
 		byID: make(map[balancer.NodeID]*provider), connections: make(map[*grpcrelay.Provider]struct{}),
 		dials: make(chan dialRequest, 64), logLines: make(chan logLine, 256), save: make(chan struct{}, 1),
 	}
 	if u.log == nil {
 		u.log = slog.New(slog.DiscardHandler)
 	}
+	u.notifications.hold.all = o.HoldNotifications
+	u.notifications.memory = u.budget.Meter(budget.Notification)
 	u.notifications.byClient = make(map[balancer.Key]*clientQueue)
 	for v := hook.V1; v <= hook.V3; v++ {
-		u.headers[v] = grpcrelay.NewHeader(hook.Method{Version: v, Hook: hook.ProviderLoaded}.Path(), "")
+		u.headers[v] = grpcrelay.NewHeader(hook.Method{Version: v, Hook: hook.ProviderLoaded}.Path())
 		u.nodes.byName[v] = make(map[string]*node)
 	}
 	u.assumeInterests()
@@ -86,7 +94,7 @@ func New(o Options, loop Loop) *Upstream {
 
 // Relay returns the options for the group of this upstream. Unset options may be added.
 func (u *Upstream) Relay() grpcrelay.Options {
-	o := grpcrelay.Options{Handler: handler{u}, Margin: margin}
+	o := grpcrelay.Options{Handler: handler{u}, Margin: margin, Budget: u.budget, Essential: isEssential}
 	if u.hooksAware {
 		o.Buffered = func(path string) bool {
 			_, known := hook.ParseMethod(path)
@@ -94,6 +102,13 @@ func (u *Upstream) Relay() grpcrelay.Options {
 		}
 	}
 	return o
+}
+
+// isEssential reports whether EMQX needs a method to decide about clients. It also applies to upstreams that are not for hooks, because
+// they may pass calls on to one that is.
+func isEssential(path string) bool {
+	m, known := hook.ParseMethod(path)
+	return known && (classOf(m.Hook) == deciding || m.Hook.Class() == hook.Loading)
 }
 
 // Configure replaces the settings. Connections, registered hooks and calls in progress stay.
@@ -154,6 +169,12 @@ func (h handler) EndTurn() {
 	if u.tryWaiting {
 		u.sendWaiting()
 	}
+	if u.hooksChanged { // clients must not go to the node until the next tick
+		u.hooksChanged = false
+		if u.publish(time.Now()); u.observed != nil {
+			u.observed()
+		}
+	}
 	for i, c := range u.endedCalls {
 		*c = call{requirements: requirements{tried: c.tried[:0]}}
 		if len(u.freeCalls) < maxFreeCalls {
@@ -162,7 +183,7 @@ func (h handler) EndTurn() {
 		u.endedCalls[i] = nil
 	}
 	u.endedCalls = u.endedCalls[:0]
-	if len(u.idleWaiters) > 0 && u.calls == 0 && u.notifications.idle() {
+	if len(u.idleWaiters) > 0 && u.calls == 0 && u.notifications.idle() && !u.unloading() {
 		for _, idle := range u.idleWaiters {
 			close(idle)
 		}
@@ -191,10 +212,10 @@ func (u *Upstream) tick() {
 	}
 	u.syncEndpoints(now)
 	for _, p := range u.providers {
+		u.sendUnloads(p, now)
 		u.maintain(p, now)
 	}
 	u.confirmHooks(now)
-	u.nodes.expire(u, now)
 	u.checkLoading()
 	u.notifications.tick(now)
 	u.tryAll = true

@@ -16,7 +16,7 @@ var errSilentClient = errors.New("the client did not answer the endpoint's AUTH 
 func (c *conn) exchangeAuth(upstream net.Conn, b []byte) error {
 	s := c.setup
 	s.authenticating = true
-	f := c.newFollower()
+	f := c.framing().newFollower(c)
 	buf := s.scratch.opening[:]
 	for {
 		_, ok := f.FromServer(b)

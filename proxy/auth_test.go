@@ -38,6 +38,7 @@ func TestTheServersKeepAliveAppliesAfterAnAuthExchange(t *testing.T) {
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, challenging(t, connackWithKeepAlive))
 		s := settings(MQTT)
+		s.KeepAliveMultiplier = 1.5
 		secure(s)
 		r := newRig(t, s, e.addr)
 		client := enter(r.dial(t))

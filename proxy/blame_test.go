@@ -238,10 +238,10 @@ func TestALateConnackCountsAndAClosedClientEndsTheWait(t *testing.T) {
 			})
 			s := settings(MQTT)
 			if secure {
-				s.Route.TLS = upstreamTLS(t)
+				s.Route.Dialer.TLS = upstreamTLS(t)
 			}
 			p, asked := judging(t, s, 1, e, newEndpoint(t, answers(nil)))
-			p.SetDrains(map[string]string{p.Members()[1].Addr: "drained by hand"})
+			p.SetDrains(drainOf(p.Members()[1].Addr))
 			r := newRig(t, s)
 			patient, impatient := r.dial(t), r.dial(t)
 			send(t, patient, connects("patient")["3.1.1"])
@@ -319,4 +319,9 @@ func TestALateRefusalCountsOnlyIfOthersServedMeanwhile(t *testing.T) {
 	if a.compare(&next); a.stalled {
 		t.Error("not blamed though another endpoint served meanwhile")
 	}
+}
+
+// drainOf drains one endpoint by hand.
+func drainOf(drained string) balancer.DrainRule {
+	return func(addr, _ string) (string, bool) { return "drained by hand", addr == drained }
 }

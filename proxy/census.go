@@ -18,6 +18,7 @@ type usage struct {
 	tlsVersion tlsVersion
 	mqttLevel  byte // 0 without MQTT
 	protocol   Protocol
+	upstream   string // "" if each request or call has its own
 }
 
 // count adds the connection to the census. Its usage must not change until uncount.
@@ -35,7 +36,7 @@ func (c *conn) uncount() {
 }
 
 func (c *conn) usage() usage {
-	u := usage{tlsVersion: c.tlsVersion, mqttLevel: min(c.connect.level, mqtt.Level5), protocol: c.protocol()}
+	u := usage{tlsVersion: c.tlsVersion, mqttLevel: min(c.connect.level, mqtt.Level5), protocol: c.protocol().name, upstream: c.lease.Upstream()}
 	if x := c.readExtra(); x.reported == nil { // otherwise it is the cipher of a load balancer
 		u.cipher = x.tls.cipher
 	}
@@ -55,7 +56,7 @@ func (s *census) add(u usage, n int) {
 	s.by[u] += n
 }
 
-// addTo sets the maps of stats. Those of versions also have the ones that nobody has used.
+// addTo sets the maps of stats, and the connections of its routes. The maps of versions also have the ones that nobody has used.
 func (s *census) addTo(stats *Stats) {
 	stats.TLSVersions, stats.TLSCiphers, stats.Protocols = map[string]int{}, map[string]int{}, map[string]int{}
 	stats.MQTTVersions = map[string]int{"3.1": 0, "3.1.1": 0, "5": 0}
@@ -67,6 +68,11 @@ func (s *census) addTo(stats *Stats) {
 	for u, n := range s.by {
 		stats.TLSVersions[tlsVersions[u.tlsVersion]] += n
 		stats.Protocols[string(u.protocol)] += n
+		for i := range stats.Routes {
+			if r := &stats.Routes[i]; u.upstream != "" && r.Upstream == u.upstream {
+				r.Connections += n
+			}
+		}
 		if u.cipher != 0 {
 			stats.TLSCiphers[u.cipherName()] += n
 		}

@@ -3,7 +3,7 @@ package proxy
 import (
 	"net/netip"
 
-	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/route"
 )
 
 // reported is what trusted load balancers say about the client, in addition to its address in a PROXY header. It does
@@ -55,51 +55,17 @@ func (c *conn) serverName() string {
 	return ""
 }
 
-// allowed returns a refusal if allow or deny exclude the client.
-func (c *conn) allowed() error {
-	if !c.setup.settings.allows(c.from().Addr()) {
-		return &refusal{reason: reasonDenied, status: 403}
-	}
-	return nil
-}
+// request is what routes have compared of the HTTP request with which a connection began.
+type request struct{ host, path string }
 
-func (s *Settings) allows(client netip.Addr) bool {
-	return (s.Deny == nil || !s.Deny.Match(client)) && (s.Allow == nil || s.Allow.Match(client))
-}
-
-// isUnlimited reports whether the limits for one address and for new connections do not apply to the client.
-func (c *conn) isUnlimited() bool {
-	u := c.setup.settings.Unlimited
-	return u != nil && u.Match(c.from().Addr())
-}
-
-// takePlaceByIP counts the connection towards the limit for the client's address, which must not change afterwards.
-func (c *conn) takePlaceByIP() error {
-	limit := c.setup.settings.MaxConnectionsPerIP
-	if limit == 0 || c.isUnlimited() {
-		return nil
+// client returns what routes know of a client that is served.
+func (c *conn) client() route.Client {
+	client := route.Client{
+		Protocol: string(c.protocol().name), Source: c.from().Addr(), ServerName: c.serverName(), CommonName: c.commonName(),
+		ClientID: c.connect.chosenID(), Username: c.connect.unpack().Username,
 	}
-	if !c.listener.takePlaceOf(c.from().Addr(), limit) {
-		return &refusal{reason: reasonMaxPerIP, status: 503, limit: true}
+	if r := c.readExtra().request; r != nil {
+		client.Host, client.Path = r.host, r.path
 	}
-	c.places |= placedByIP
-	return nil
-}
-
-// isForwarder reports whether the peer, or the client in its PROXY header, is a load balancer whose requests name the
-// client.
-func (c *conn) isForwarder() bool {
-	p := c.protocol()
-	return (p == MQTTOverWebSocket || p == HTTP || p == Auto) && contains(c.setup.settings.TrustForwarded, c.from().Addr())
-}
-
-// admitForwarded applies the limits for clients to one whose address is only known from its request.
-func (c *conn) admitForwarded(stream *relay.Conn) error {
-	if !c.setup.forwards {
-		return nil
-	}
-	if err := c.takePlaceByIP(); err != nil {
-		return err
-	}
-	return c.waitTurn(stream)
+	return client
 }

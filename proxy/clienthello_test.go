@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/sniff"
 )
 
 // helloOf returns the first bytes of a Go client.
@@ -81,32 +81,32 @@ func TestTheServerNameIsFoundInEveryClientHello(t *testing.T) {
 		hello := helloOf(t, config)
 		for _, size := range []int{1, 100, 1 << 14} {
 			stream := fragmented(hello, size)
-			var hello clientHello
+			var hello sniff.ClientHello
 			for n := range len(stream) {
-				if hello.read(stream[:n]) {
+				if hello.Add(stream[:n]) {
 					t.Fatalf("%s in records of %d bytes: complete after %d of %d bytes", name, size, n, len(stream))
 				}
 			}
-			done := hello.read(append(stream, "more"...))
-			if got := relay.ServerName(hello.message); !done || got != config.ServerName {
+			done := hello.Add(append(stream, "more"...))
+			if got := relay.ServerName(hello.Message); !done || got != config.ServerName {
 				t.Errorf("%s in records of %d bytes: %q, complete: %v", name, size, got, done)
 			}
 		}
 	}
-	var hello clientHello
-	if done := hello.read(helloOf(t, &tls.Config{InsecureSkipVerify: true})); !done || hello.message == nil || relay.ServerName(hello.message) != "" {
-		t.Errorf("without a name: %q, complete: %v", relay.ServerName(hello.message), done)
+	var hello sniff.ClientHello
+	if done := hello.Add(helloOf(t, &tls.Config{InsecureSkipVerify: true})); !done || hello.Message == nil || relay.ServerName(hello.Message) != "" {
+		t.Errorf("without a name: %q, complete: %v", relay.ServerName(hello.Message), done)
 	}
 }
 
 func TestWhatIsNoClientHelloHasNoServerName(t *testing.T) {
 	for _, text := range []string{"\x10\x0c\x00\x04MQTT", "GET / HTTP/1.1", "\x16\x02", "\x16\x03\x01\x00\x00", "\x16\x03\x01\x00\x01\x02"} {
-		var hello clientHello
-		if done := hello.read([]byte(text)); !done || hello.message != nil {
-			t.Errorf("%q: %q, complete: %v", text, hello.message, done)
+		var hello sniff.ClientHello
+		if done := hello.Add([]byte(text)); !done || hello.Message != nil {
+			t.Errorf("%q: %q, complete: %v", text, hello.Message, done)
 		}
 	}
-	if new(clientHello).read(nil) {
+	if new(sniff.ClientHello).Add(nil) {
 		t.Error("nothing is complete")
 	}
 }
@@ -114,8 +114,8 @@ func TestWhatIsNoClientHelloHasNoServerName(t *testing.T) {
 func FuzzClientHello(f *testing.F) {
 	f.Add(helloOf(f, &tls.Config{ServerName: "a.example.com"}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var hello clientHello
-		if hello.read(b) && len(relay.ServerName(hello.message)) > len(b) {
+		var hello sniff.ClientHello
+		if hello.Add(b) && len(relay.ServerName(hello.Message)) > len(b) {
 			t.Error("the name is longer than the input")
 		}
 	})
@@ -198,8 +198,8 @@ func TestAClientHelloAndEarlyDataMayComeWithThePROXYHeader(t *testing.T) {
 	r := newRig(t, s, rest.addr)
 	hello := append(largeHello("a.example.com", 100), make([]byte, 3000)...) // with early data
 	nothing := append([]byte{4, 600 >> 8, 600 & 0xff}, make([]byte, 600)...) // so long that the rest is read with the header
-	address := netip.MustParseAddrPort("192.0.2.1:1234")
-	send(t, r.dial(t), append(appendHeaderV2(nil, address, address, nothing), hello...))
+	addresses := []byte{192, 0, 2, 1, 192, 0, 2, 1, 4, 0, 4, 0}
+	send(t, r.dial(t), append(rawV2(0x21, 0x11, 12+603, append(addresses, nothing...)), hello...))
 	got := make([]byte, len(hello))
 	_, err := io.ReadFull(a.next(t), got)
 	must(t, err)

@@ -3,10 +3,10 @@ package proxy
 import (
 	"math"
 	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/ports"
@@ -21,9 +21,23 @@ type extra struct {
 	reported *reported      // nil for most
 	zone     *string        // of the peer's address; nil for most
 	tls      tlsInfo
-	request  *request            // nil unless a route depends on it
-	source   ports.Use           // the source port, if the upstream has source addresses
-	failed   []accesslog.Attempt // failed attempts before the endpoint that served
+	chains   *certs.Chains        // nil unless the listener had a CRL when the client presented its certificate
+	request  *request             // nil unless a route depends on it
+	source   ports.Use            // the source port, if the upstream has source addresses
+	failed   *[]accesslog.Attempt // nil for most; see failedAttempts
+}
+
+// failedAttempts returns the attempts before the endpoint that served.
+func (x *extra) failedAttempts() []accesslog.Attempt {
+	if x.failed == nil {
+		return nil
+	}
+	return *x.failed
+}
+
+func (x *extra) addFailed(attempts ...accesslog.Attempt) {
+	all := append(x.failedAttempts(), attempts...)
+	x.failed = &all
 }
 
 // noExtra is returned for connections without extra. It is never written to.
@@ -123,6 +137,15 @@ type packedConnect struct {
 	level      byte // 0 without CONNECT
 	cleanStart bool
 	assigned   bool // the endpoint chose the client id in its CONNACK
+	persistent bool // the session outlives the connection, as the client asked for or the CONNACK says
+}
+
+// chosenID returns the client id if the client chose it, and otherwise "".
+func (g *packedConnect) chosenID() string {
+	if g.assigned {
+		return ""
+	}
+	return g.names[:g.idSize]
 }
 
 // assign stores the client id that an endpoint chose for a client without one.
@@ -135,7 +158,7 @@ func (g *packedConnect) assign(clientID string) {
 func packConnect(c mqtt.Connect) packedConnect {
 	return packedConnect{
 		names: c.ClientID + c.Username, idSize: uint16(len(c.ClientID)),
-		keepAlive: c.KeepAlive, level: c.Level, cleanStart: c.CleanStart,
+		keepAlive: c.KeepAlive, level: c.Level, cleanStart: c.CleanStart, persistent: c.Persistent(),
 	}
 }
 
@@ -144,19 +167,6 @@ func (g *packedConnect) unpack() mqtt.Connect {
 		ClientID: g.names[:g.idSize], Username: g.names[g.idSize:],
 		KeepAlive: g.keepAlive, Level: g.level, CleanStart: g.cleanStart,
 	}
-}
-
-// protocols are indexed by conn.protocolIndex.
-var protocols = [...]Protocol{"", MQTT, MQTTOverWebSocket, TCP, GRPC, HTTP, Auto}
-
-func protocolIndexOf(p Protocol) byte { return byte(max(slices.Index(protocols[:], p), 0)) }
-
-func (c *conn) protocol() Protocol { return protocols[c.protocolIndex] }
-
-func (c *conn) setProtocol(p Protocol) {
-	c.mu.Lock() // Connections may read it
-	c.protocolIndex = protocolIndexOf(p)
-	c.mu.Unlock()
 }
 
 // micros is a duration of up to an hour, in microseconds.

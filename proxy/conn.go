@@ -1,23 +1,22 @@
 package proxy
 
 import (
-	"errors"
-	"io"
+	"bytes"
 	"net"
-	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/takeover"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
-
-// mqttLinger is how long one direction of an MQTT connection may outlive the other. MQTT does not use half-close; the
-// time is for bytes on their way.
-const mqttLinger = 5 * time.Second
 
 // conn is one client connection, from accept to the line in the access log. There may be a million for days, so what
 // is only needed for the setup is in setupState.
@@ -42,41 +41,54 @@ type conn struct {
 	protocolIndex byte   // index into protocols
 	tlsVersion    tlsVersion
 	places        places
-	sharesExtra   bool   // extra is read-only; see tlsExtras
-	leaving       bool   // closePair was called; c.mu guards it
-	connectTime   micros // to the endpoint that accepted it
-	sent          uint32 // bytes to the endpoint during setup
-	received      uint32 // bytes from the client during setup
-	answered      uint32 // bytes from the endpoint during setup
+	kind          takeover.Reason // why its CONNECT and CONNACK keep an MQTT client from moving live; c.mu guards it
+	sharesExtra   bool            // extra is read-only; see tlsExtras
+	byShare       bool            // a share has taken part in where the client belongs; c.mu guards it
+	closing       atomic.Bool     // it was told to end, has ended, or has moved to another process
+	connectTime   micros          // to the endpoint that accepted it
+	sent          uint32          // bytes to the endpoint during setup
+	received      uint32          // bytes from the client during setup
+	answered      uint32          // bytes from the endpoint during setup
 }
 
-// setupState is what a connection needs only until it is relayed.
+// setupState is what a connection needs only until it is served.
 type setupState struct {
-	settings     *Settings
-	route        *Route // where the client goes; set by chooseRoute
-	stream       *relay.Conn
-	dialled      netip.AddrPort // the address that the client dialled, according to its PROXY header; else zero
-	closing      string         // reason to end the connection; "" for none
-	pendingClose gracefulClose  // how to end it once it is relayed; zero for none
-	aborted      bool           // it was ended at once
-	connackSent  bool           // the client got the endpoint's CONNACK
-	header       bool           // the PROXY header was read, if there is one
-	halfOpen     bool           // counted in listener.halfOpen
-	refusing     bool           // it is read only to be refused with a CONNACK
+	settings *Settings
+	stream   *relay.Conn
+	client   net.Conn // stream, or the TLS over it
+	scratch  *scratchBuffers
+	awaited  awaitedLinks
 
-	authenticating bool // the client got an AUTH packet of an endpoint
-	awaited        awaitedLinks
+	peer     access.Peer
+	decision access.Decision[Route]
+	route    *Route // the upstream of the decision
 
-	client    net.Conn       // from CONNECT on, or if it has carried requests; stream, or the TLS over it
-	held      []byte         // what the client sent after CONNECT; see forwardHeld
-	pending   pendingConnack // reads the endpoint's answer to CONNECT
-	scratch   *scratchBuffers
-	offloaded *tlsNames   // of the client's TLS connection, if it ends at a load balancer
-	forwards  bool        // the peer forwards requests of clients, to whom the limits apply
-	upgrade   *ws.Upgrade // of MQTT over WebSocket
-	http2     bool        // the client has begun with HTTP/2
-	redirect  bool        // the client sends HTTP where TLS is required
-	rest      []byte      // bytes from the endpoint after its answer to the upgrade
+	resumed    bool // it has carried requests, and was admitted before them
+	headerRead bool // the PROXY header was read, if there is one
+	forwards   bool // the peer forwards requests of clients, to whom the limits apply
+	halfOpen   bool // counted in listener.halfOpen
+	refusing   bool // it is over a limit, and is read only to be told so
+
+	// c.mu guards these:
+	opened       bool          // its first message has come, while the listener still took such clients
+	closing      string        // reason to end the connection; "" for none
+	pendingClose gracefulClose // how to end it once it is served; zero for none
+	aborted      bool          // it was ended at once
+	connackSent  bool          // the client got the endpoint's CONNACK
+
+	// Of MQTT:
+	first          []byte         // CONNECT, as it came
+	kept           []byte         // the CONNECT packet that the endpoint gets; nil unless the client may move live
+	held           []byte         // what the client sent after it; see forwardHeld
+	pending        pendingConnack // reads the endpoint's answer
+	authenticating bool           // the client got an AUTH packet of an endpoint
+	upgrade        *ws.Upgrade    // the request for a WebSocket
+	rest           []byte         // bytes from the endpoint after its answer to that
+
+	// Of HTTP:
+	http1    bool // the head of a request has come
+	http2    bool // the client has begun with HTTP/2
+	redirect bool // the client sends HTTP where TLS is required
 }
 
 func newConn(l *Listener, stream *relay.Conn) *conn {
@@ -85,13 +97,9 @@ func newConn(l *Listener, stream *relay.Conn) *conn {
 		listener: l, id: l.lastID.Add(1), accepted: time.Since(l.began),
 		protocolIndex: protocolIndexOf(s.Protocol), connackCode: -1, setup: l.setupPool.Get().(*setupState),
 	}
-	*c.setup = setupState{settings: s, stream: stream}
-	c.setPeer(unmap(stream.Peer()))
+	*c.setup = setupState{settings: s, stream: stream, client: stream, peer: access.NewPeer(stream)}
+	c.setPeer(c.setup.peer.Addr())
 	return c
-}
-
-func unmap(ap netip.AddrPort) netip.AddrPort {
-	return netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port())
 }
 
 // since returns when the connection was accepted.
@@ -101,219 +109,86 @@ func (c *conn) since() time.Time { return c.listener.began.Add(c.accepted) }
 type scratchBuffers struct {
 	first   [512]byte // from the client
 	answer  [512]byte // from the endpoint
-	opening [768]byte // to the endpoint
+	opening [768]byte // to the endpoint; before that, what peek reads
 }
 
-// serve is the setup of a connection. It ends when the relay has taken over, or the connection was refused.
+// serve is the setup of a connection. It ends when the connection has been handed over or refused.
 func (c *conn) serve() {
-	stream := c.setup.stream
 	scratch := c.listener.scratchPool.Get().(*scratchBuffers)
 	defer c.listener.scratchPool.Put(scratch)
 	c.setup.scratch = scratch
-	if err := c.identify(stream); err != nil {
-		c.refuseUnread(stream, err)
-		return
-	}
-	client, err := c.handshake(stream)
-	if err != nil {
-		c.refuse(stream, err)
-		return
-	}
-	if c.protocol() == Auto {
-		if err := c.detect(client); err != nil {
-			c.refuse(client, err)
-			return
-		}
-	}
-	if c.protocol() == HTTP {
-		if err := c.serveRequests(client); err != nil {
-			c.refuse(client, err)
-		}
-		return
-	}
-	first, err := c.readConnect(client)
-	if err != nil {
-		c.refuse(client, err)
-		return
-	}
-	if err := c.admitForwarded(stream); err != nil {
-		c.refuse(client, err)
-		return
-	}
-	if err := c.chooseRoute(stream); err != nil {
-		c.refuse(client, err)
-		return
-	}
-	if c.protocol() == GRPC {
-		if err := c.serveCalls(client); err != nil {
-			c.refuse(client, err)
-		}
-		return
-	}
-	upstream, answer, err := c.reach(first)
-	if err != nil {
-		c.refuse(client, err)
-		return
-	}
-	if err := c.relay(client, upstream, first, answer); err != nil {
-		upstream.Close()
-		c.releaseSource()
-		c.lease.Done(balancer.Broken)
-		c.refuse(client, err)
+	if err := c.setUp(); err != nil {
+		c.refuse(err)
 	}
 }
 
-// identify finds out who the client is, from the PROXY header if the peer is trusted to send one, and whether it is
-// allowed to connect.
-func (c *conn) identify(stream *relay.Conn) error {
-	if c.setup.client != nil { // it has carried requests, and was identified before them
-		return c.takeHalfOpen()
-	}
-	if err := c.takePlace(stream); err != nil {
+// setUp has the steps that are the same for every protocol.
+func (c *conn) setUp() error {
+	if err := c.admit(); err != nil {
+		c.readBeforeRefusing(err)
 		return err
 	}
-	s := c.setup.settings
-	trusted := contains(s.Trust, c.peer().Addr())
-	if trusted {
-		if err := c.readProxyHeader(stream); err != nil {
-			return err
-		}
-	}
-	c.setup.header = true
-	if c.setup.forwards = c.isForwarder(); !c.setup.forwards {
-		if err := c.allowed(); err != nil {
-			return err
-		}
-		if err := c.takePlaceByIP(); err != nil {
-			return err
-		}
-	}
-	if err := c.takeHalfOpen(); err != nil {
+	if err := c.handshake(); err != nil {
 		return err
 	}
-	if s.Trust != nil && !trusted {
-		if err := c.refuseProxyHeader(stream); err != nil {
-			return err
-		}
+	if err := c.checkRevoked(); err != nil {
+		return err
 	}
-	if c.setup.forwards {
-		return nil
+	if err := c.protocol().read(c); err != nil { // with Auto, this detects the protocol
+		return err
 	}
-	return c.waitTurn(stream)
+	if err := c.checkStopping(); err != nil {
+		return err
+	}
+	if err := c.checkReserve(); err != nil {
+		return err
+	}
+	return c.protocol().serve(c)
 }
 
-// readConnect reads the CONNECT packet of an MQTT client, to be forwarded unchanged. What came after it is held.
-func (c *conn) readConnect(client net.Conn) ([]byte, error) {
-	s := c.setup.settings
-	if !c.protocol().isMQTT() {
-		return nil, nil
+// unreader is a client's connection. All types that the relay returns implement it.
+type unreader interface {
+	net.Conn
+	Unread([]byte)
+}
+
+// peek reads from the client until enough returns true. What it has read stays to be read. A timeout of 0 means none.
+func (c *conn) peek(timeout time.Duration, enough func([]byte) bool) ([]byte, error) {
+	client := c.setup.client.(unreader)
+	if timeout > 0 {
+		client.SetReadDeadline(time.Now().Add(timeout))
+		defer client.SetReadDeadline(time.Time{})
 	}
-	client.SetReadDeadline(time.Now().Add(s.ConnectTimeout))
 	c.awaitClient()
 	defer c.clientCame()
-	var connect mqtt.Connect
-	var first []byte
-	var err error
-	if c.protocol() == MQTTOverWebSocket {
-		connect, first, err = c.readUpgradedConnect(client)
-	} else {
-		connect, first, err = mqtt.ReadConnect(client, c.setup.scratch.first[:], s.MaxConnectSize)
+	buf := c.setup.scratch.opening[:0]
+	for {
+		n, err := client.Read(buf[len(buf):cap(buf)])
+		buf = buf[:len(buf)+n]
+		if done := enough(buf); done || err != nil {
+			buf = bytes.Clone(buf) // the connection may keep it for longer than the setup
+			client.Unread(buf)
+			if done {
+				err = nil
+			}
+			return buf, err
+		}
+		if len(buf) == cap(buf) {
+			buf = append(make([]byte, 0, 2*cap(buf)), buf...)
+		}
 	}
-	c.countReceived(len(first))
-	if err == nil {
-		c.setup.client = client
-		first, c.setup.held = c.split(first, connect.Size)
-		c.mu.Lock() // Connections may read it from now on
-		c.connect = packConnect(connect)
-		c.mu.Unlock()
-		return first, c.checkBlocked() // after the above, so that a block finds the connection in one of the two places
-	}
-	if r, ok := errors.AsType[*refusal](err); ok {
-		return nil, r
-	}
-	reason, status := reasonClientGone, 400
-	var bad *ws.RefusalError
-	switch {
-	case errors.As(err, &bad):
-		reason, status = reasonNotWebSocket, bad.Status
-	case errors.Is(err, ws.ErrProtocol), errors.Is(err, ws.ErrText):
-		reason = reasonNotWebSocket
-	case errors.Is(err, mqtt.ErrTooLarge):
-		reason = reasonConnectTooLarge
-	case errors.Is(err, mqtt.ErrNotConnect):
-		reason = reasonNotMQTT
-	case errors.Is(err, mqtt.ErrMalformed):
-		reason = reasonMalformedConnect
-	case isTimeout(err):
-		reason = reasonConnectTimeout
-	}
-	if err == io.EOF {
-		err = nil // a port scan, or the health check of a load balancer
-	}
-	return nil, &refusal{reason: reason, status: status, err: err}
 }
 
-// relay sends the endpoint's answer to the client, and hands both connections to the relay. On error it has taken
-// neither.
-func (c *conn) relay(client, upstream net.Conn, first, answer []byte) error {
-	if c.isClosing() {
-		return &refusal{status: 503}
+// incomplete returns the refusal after peek has failed. timeout is the reason if the time was up.
+func incomplete(received []byte, err error, timeout string) *refusal {
+	r := &refusal{reason: reason.ClientGone, status: 400, err: err}
+	if isTimeout(err) {
+		r.reason = timeout
 	}
-	if c.connect.assigned { // else it was checked before an endpoint was tried
-		if err := c.checkBlocked(); err != nil {
-			return err
-		}
+	if len(received) == 0 {
+		r.err = nil // a port scan, or the health check of a load balancer
 	}
-	s := c.setup.settings
-	o := relay.Options{Idle: s.IdleTimeout, Counters: &c.listener.bytes}
-	var packets follower
-	if c.protocol().isMQTT() {
-		o.Linger = mqttLinger
-		packets = c.follow(first, answer)
-		o.Follow = packets
-		if c.keepAlive > 0 {
-			o.Idle, o.IdleClient = s.keepAliveTimeout(c.keepAlive), true
-		}
-	}
-	if len(answer) > 0 {
-		forwarded := c.connackCode <= 0 && c.forwardHeld(client, upstream, packets)
-		c.mu.Lock()
-		c.setup.connackSent = true
-		c.mu.Unlock()
-		// Count first: a client that has the answer may read the counters at once.
-		c.countConnack()
-		c.observeConnack()
-		c.listener.bytes.ToClient.Add(uint64(len(answer)))
-		client.SetWriteDeadline(time.Now().Add(finalPacketTimeout))
-		if _, err := client.Write(answer); err != nil && !forwarded { // else the endpoint still has to read what it got
-			return &refusal{reason: reasonClientGone, status: 400, err: err}
-		}
-		c.answered += uint32(len(answer))
-	}
-	return c.handOver(func() (relay.Pair, error) {
-		client.SetDeadline(time.Time{})
-		upstream.SetDeadline(time.Time{})
-		return c.listener.relay.Add(client, upstream, o, c.done)
-	})
-}
-
-// serveCalls hands the connection to the component that serves gRPC calls. On error it was not taken.
-func (c *conn) serveCalls(client net.Conn) error {
-	if c.isClosing() {
-		return &refusal{status: 503}
-	}
-	c.listener.callers.Add(1)
-	err := c.handOver(func() (relay.Pair, error) {
-		client.SetDeadline(time.Time{})
-		return c.setup.route.Calls.Add(client, &c.listener.bytes, func(res relay.Result) {
-			c.listener.callers.Add(-1)
-			c.done(res)
-		})
-	})
-	if err != nil {
-		c.listener.callers.Add(-1)
-	}
-	return err
+	return r
 }
 
 // handOver calls add, which takes over the connection, and ends the setup.
@@ -326,11 +201,8 @@ func (c *conn) handOver(add func() (relay.Pair, error)) error {
 	c.releaseHalfOpen()
 	c.count() // first, because the connection may end at once
 	pair, err := add()
-	if isLocal(err) {
-		return &refusal{reason: reasonLocalLimit, status: 500, err: err}
-	}
 	if err != nil {
-		return &refusal{reason: reasonClientGone, status: 500, err: err}
+		return notTaken(err)
 	}
 	pendingClose := c.setup.pendingClose
 	// Reuse the state. If it were garbage between long-lived objects, half of that memory would be wasted. It is not
@@ -344,26 +216,12 @@ func (c *conn) handOver(add func() (relay.Pair, error)) error {
 	return nil
 }
 
-// takeHalfOpen counts the connection towards MaxHalfOpen.
-func (c *conn) takeHalfOpen() error {
-	if c.setup.halfOpen = take(&c.listener.halfOpen, c.setup.settings.MaxHalfOpen); !c.setup.halfOpen {
-		return &refusal{reason: reasonMaxHalfOpen, status: 503}
+// notTaken returns the refusal for a connection that could not be handed over.
+func notTaken(err error) *refusal {
+	if dial.IsLocal(err) {
+		return &refusal{reason: reason.LocalLimit, status: 500, err: err}
 	}
-	return nil
-}
-
-// releaseHalfOpen stops counting the connection as half open.
-func (c *conn) releaseHalfOpen() {
-	if c.setup.halfOpen {
-		c.setup.halfOpen = false
-		c.listener.halfOpen.Add(-1)
-	}
-}
-
-func (c *conn) countConnack() {
-	if c.connackCode >= 0 {
-		c.listener.connacks[c.connackCode].Add(1)
-	}
+	return &refusal{reason: reason.ClientGone, status: 400, err: err}
 }
 
 // done is called when both ends are closed.
@@ -373,17 +231,23 @@ func (c *conn) done(res relay.Result) {
 		outcome = balancer.Broken
 	}
 	c.releaseSource()
-	c.lease.Done(outcome)
-	reason := string(res.Reason)
-	if c.keepAlive > 0 && res.Reason == relay.IdleTimeout {
-		reason = reasonKeepAlive
+	c.releaseLease(outcome)
+	why := string(res.Reason)
+	if c.missedKeepAlive(res) {
+		why = reason.KeepAlive
 	}
-	c.listener.closed.add(reason)
+	c.listener.closed.add(why)
 	c.finish(accesslog.Record{
-		Status: 200, Reason: reason, Error: c.rememberEnd(res),
+		Status: 200, Reason: why, Error: c.rememberEnd(res),
 		BytesReceived: uint64(c.received) + res.FromClient, BytesSent: uint64(c.answered) + res.ToClient,
 		UpstreamBytesSent: uint64(c.sent) + res.ToUpstream, UpstreamBytesReceived: uint64(c.answered) + res.FromUpstream,
 	})
+}
+
+// releaseLease ends the lease of a served connection.
+func (c *conn) releaseLease(outcome balancer.Outcome) {
+	lease := c.lease // Done writes to it, while a live move may copy the original.
+	lease.Done(outcome)
 }
 
 // finish is the common end of refuse and done.
@@ -402,6 +266,7 @@ func (c *conn) finish(rec accesslog.Record) {
 // leave releases the connection's places in the listener.
 func (c *conn) leave() {
 	l := c.listener
+	c.closing.Store(true)
 	c.uncount()
 	l.conns.remove(c)
 	if c.places&placed != 0 {

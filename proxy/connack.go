@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
@@ -33,7 +34,7 @@ func (d *declined) Error() string {
 
 // awaitConnack reads the endpoint's answer to CONNECT. The client does not get it while another endpoint may accept.
 func (c *conn) awaitConnack(upstream net.Conn, lease *balancer.Lease) ([]byte, error) {
-	if !c.protocol().isMQTT() {
+	if !c.protocol().mqtt {
 		return nil, nil
 	}
 	s := c.setup.settings
@@ -71,11 +72,12 @@ func (c *conn) awaitConnack(upstream net.Conn, lease *balancer.Lease) ([]byte, e
 	} else {
 		lease.Answered(time.Since(asked))
 	}
-	if connack.AssignedClientID != "" {
-		c.mu.Lock() // Connections may read it
-		c.connect.assign(connack.AssignedClientID)
-		c.mu.Unlock()
+	c.mu.Lock() // Connections and Conns may read it
+	c.connect.assign(connack.AssignedClientID)
+	if connack.HasSessionExpiry { // MQTT 5.0 section 3.2.2.3.2
+		c.connect.persistent = connack.SessionExpiry > 0
 	}
+	c.mu.Unlock()
 	c.connackCode = int16(connack.ReasonCode)
 	if connack.HasServerKeepAlive { // MQTT-3.2.2-21
 		c.keepAlive = connack.ServerKeepAlive
@@ -154,19 +156,14 @@ func (a *attempt) settle(accepted bool, client balancer.Key) {
 }
 
 // clientKey identifies a client that chose its own id; it is 0 for others.
-func (c *conn) clientKey() balancer.Key {
-	if id := c.connect.unpack().ClientID; id != "" && !c.connect.assigned {
-		return balancer.KeyOf(id)
-	}
-	return 0
-}
+func (c *conn) clientKey() balancer.Key { return balancer.KeyOf(c.connect.chosenID()) }
 
 // mayBeClientFault reports whether the client may have caused an endpoint's failure.
 func mayBeClientFault(err error) bool {
 	var d *declined
 	var status *ws.StatusError
 	switch {
-	case isLocal(err):
+	case dial.IsLocal(err):
 		return false
 	case errors.As(err, &d):
 		return !isClientFault(d)
@@ -180,11 +177,17 @@ func isClientFault(d *declined) bool {
 	return d.level == mqtt.Level5 && (d.code == mqtt.ServerBusy || d.code == mqtt.QuotaExceeded)
 }
 
-// outcomeOf returns the outcome of an endpoint that failed without a fault of the client.
+// hasAnswered reports whether an endpoint failed by an answer of its own, so that it is done with the client.
+func hasAnswered(err error) bool {
+	_, refused := errors.AsType[*declined](err)
+	_, notUpgraded := errors.AsType[*ws.StatusError](err)
+	return refused || notUpgraded
+}
+
+// outcomeOf returns the outcome of an attempt that is not kept until the next endpoint has answered.
 func outcomeOf(err error) balancer.Outcome {
-	var d *declined
-	if isLocal(err) || err == errEjected || errors.As(err, &d) {
+	if err == errEjected || hasAnswered(err) {
 		return balancer.Broken
 	}
-	return balancer.ConnectFailed
+	return dial.Outcome(err)
 }

@@ -62,7 +62,7 @@ func TestAConnectInSingleBytesArrivesWhole(t *testing.T) {
 func TestGarbageNeverReachesAnEndpoint(t *testing.T) {
 	tooLarge := []byte{0x10, 0xff, 0xff, 0x7f} // announces 2 MiB and sends nothing of it
 	malformed := connect("x", 0)
-	malformed[9] |= 1 // the reserved flag
+	malformed[13]++ // the length of the client id
 	cases := []struct {
 		name   string
 		bytes  []byte
@@ -74,7 +74,7 @@ func TestGarbageNeverReachesAnEndpoint(t *testing.T) {
 		{"another packet", []byte("\xc0\x00"), "not_mqtt"},
 		{"another protocol name", packet(body("HTTP", 4, 2, 0, nil), text("x")), "not_mqtt"},
 		{"too large by its announcement", tooLarge, "connect_too_large"},
-		{"a reserved flag", malformed, "malformed_connect"},
+		{"a client id beyond the packet", malformed, "malformed_connect"},
 		{"an endless length", []byte("\x10\xff\xff\xff\xff\x01"), "malformed_connect"},
 	}
 	for _, c := range cases {
@@ -216,7 +216,7 @@ func TestNoDeadlineOfTheSetupOutlivesIt(t *testing.T) {
 		const timeout = 700 * time.Millisecond
 		e := newEndpoint(t, broker)
 		s := settings(MQTT)
-		s.HandshakeTimeout, s.ConnectTimeout, s.ProxyTimeout, s.Route.ConnectTimeout = timeout, timeout, timeout, timeout
+		s.HandshakeTimeout, s.ConnectTimeout, s.ProxyTimeout, s.Route.Dialer.Timeout = timeout, timeout, timeout, timeout
 		secure(s)
 		r := newRig(t, s, e.addr)
 		client := enter(r.dial(t))

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -29,7 +28,7 @@ func sourcesOf(n int, addresses ...string) *ports.Set {
 
 func fromSources(p Protocol, set *ports.Set) *Settings {
 	s := settings(p)
-	s.Route.Sources = set
+	s.Route.Dialer.Sources = set
 	return s
 }
 
@@ -51,9 +50,9 @@ func wantInUse(t testing.TB, set *ports.Set, want map[string]int) {
 	}
 }
 
-// served is the endpoint's end of a new connection whose bytes reach it, and
+// dialThrough returns the endpoint's end of a new connection whose bytes reach it, and
 // where it comes from.
-func served(t testing.TB, r *rig, e *endpoint) (conn *net.TCPConn, source string) {
+func dialThrough(t testing.TB, r *rig, e *endpoint) (conn *net.TCPConn, source string) {
 	t.Helper()
 	client := r.dial(t)
 	conn = e.next(t)
@@ -74,7 +73,7 @@ func TestConnectionsAreSpreadOverTheSourceAddresses(t *testing.T) {
 		came := make(map[string]int)
 		var conns []*net.TCPConn
 		for range 6 {
-			conn, source := served(t, r, e)
+			conn, source := dialThrough(t, r, e)
 			conns = append(conns, conn)
 			came[source]++
 		}
@@ -95,15 +94,15 @@ func TestWhenASourceIsFullTheNextServesAndThenTheNextEndpoint(t *testing.T) {
 	set := sourcesOf(1, here, alsoHere)
 	s := fromSources(TCP, set)
 	r := newRig(t, inOrder(s, a.addr, b.addr))
-	first, source := served(t, r, a)
+	first, source := dialThrough(t, r, a)
 	if source != here {
 		t.Errorf("the first came from %s", source)
 	}
-	if _, source = served(t, r, a); source != alsoHere {
+	if _, source = dialThrough(t, r, a); source != alsoHere {
 		t.Errorf("the second came from %s", source)
 	}
-	served(t, r, b)
-	served(t, r, b)
+	dialThrough(t, r, b)
+	dialThrough(t, r, b)
 	receiveEnd(t, r.dial(t))
 	line := r.lines(t, 1)[0]
 	if line.Reason != "local_limit" || line.Status != 500 {
@@ -123,7 +122,7 @@ func TestWhenASourceIsFullTheNextServesAndThenTheNextEndpoint(t *testing.T) {
 	first.SetLinger(0)
 	first.Close()
 	until(t, "a port of the first endpoint", func() bool { return inUse(set)[here] == 1 }) // the other is that of the second endpoint
-	served(t, r, a)
+	dialThrough(t, r, a)
 }
 
 func TestASourceThatTheKernelRefusesIsSkipped(t *testing.T) {
@@ -131,7 +130,7 @@ func TestASourceThatTheKernelRefusesIsSkipped(t *testing.T) {
 	set := sourcesOf(100, nowhere, here)
 	r := newRig(t, fromSources(TCP, set), e.addr)
 	for range 3 {
-		if _, source := served(t, r, e); source != here {
+		if _, source := dialThrough(t, r, e); source != here {
 			t.Errorf("came from %s", source)
 		}
 	}
@@ -165,14 +164,6 @@ func TestTheRefusalOfANameIsThatOfAnAddressOfTheRightFamily(t *testing.T) {
 	r := newRig(t, fromSources(TCP, sourcesOf(100, here)), "localhost:"+port)
 	receiveEnd(t, r.dial(t))
 	r.wantRefused(t, "upstream_failed", 502)
-	refused, family := error(syscall.ECONNREFUSED), fmt.Errorf("to ::1: %w", ports.ErrFamily)
-	for _, c := range []struct{ before, err, want error }{
-		{nil, family, family}, {family, refused, refused}, {refused, family, refused}, {nil, refused, refused},
-	} {
-		if got := moreTelling(c.before, c.err); got != c.want {
-			t.Errorf("%v, then %v: %v", c.before, c.err, got)
-		}
-	}
 }
 
 func TestEveryFailureReleasesThePort(t *testing.T) {
@@ -185,7 +176,7 @@ func TestEveryFailureReleasesThePort(t *testing.T) {
 		"the dial is refused":        {nil, nil, "upstream_failed"},
 		"CONNECT is declined":        {answers(connackOf(5, 0x88)), nil, "upstream_declined"},
 		"it closes before an answer": {answers(nil), nil, "upstream_failed"},
-		"TLS cannot be agreed":       {func(c *net.TCPConn) { c.Write([]byte("no TLS here")) }, func(s *Settings) { s.Route.TLS = upstreamTLS(t) }, "upstream_failed"},
+		"TLS cannot be agreed":       {func(c *net.TCPConn) { c.Write([]byte("no TLS here")) }, func(s *Settings) { s.Route.Dialer.TLS = upstreamTLS(t) }, "upstream_failed"},
 		"it is kicked meanwhile":     {func(c *net.TCPConn) { io.Copy(io.Discard, c) }, nil, "kicked"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -222,9 +213,24 @@ func TestAConnectionThatWaitedWhileTheSourcesWereTakenAwayIsServed(t *testing.T)
 	r.awaitWaiting(t, 1)
 	set.Configure(nil, 100)
 	after := *s
-	after.ConnectRate, after.Route.Sources = admit.Limit{}, nil
+	after.ConnectRate, after.Route.Dialer.Sources = admit.Limit{}, nil
 	r.Configure(&after)
 	send(t, c, []byte("hello"))
 	receiveText(t, c, "hello")
 	wantInUse(t, set, map[string]int{})
+}
+
+func TestARequestWithoutASourcePortIsALocalLimit(t *testing.T) {
+	s := settings(HTTP)
+	r := newWebRig(t, s, newEndpoint(t, nil).addr)
+	u := upstreamSettings()
+	u.Dialer.Sources = sourcesOf(0, here)
+	s.Route.Requests.Configure(u)
+	r.do(t, "GET", "/", "")
+	if line := r.lines(t, 1)[0]; line.Reason != "local_limit" || line.Status != 500 {
+		t.Errorf("access log: %+v", line)
+	}
+	if e := r.pool.Status().Endpoints[0]; e.FailuresTotal != 0 {
+		t.Errorf("the endpoint is blamed: %+v", e)
+	}
 }

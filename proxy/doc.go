@@ -1,9 +1,11 @@
-// Package proxy connects each client to one endpoint.
+// Package proxy leads each client connection from accept to its line in the access log.
 //
-// A [Socket] accepts connections for the [Listener] that it is assigned to. The setup of a connection is blocking
-// code in conn.go: identify the client, TLS, read the MQTT CONNECT, reach an endpoint (pick, dial, send PROXY header
-// and CONNECT in one write). Before TLS, and within it, a connection may have to wait for its turn (pace.go). Then
-// the relay carries the bytes, and the outcome is recorded at the end.
+// A [Socket] accepts connections for the [Listener] that it is assigned to. The setup of a connection is blocking code in conn.go,
+// and the same for every protocol: admit the client, end TLS, read its first message, and serve it. The last two steps belong to
+// the protocol's handler; protocol.go lists them, and each has a file of its own. A handler gets its upstream from package access,
+// and then passes the connection to the relay, to the HTTP server or to a gRPC upstream.
+//
+// The package does not decide which connections have to leave, or when. [Listener.Conns] shows them to the code that does.
 //
 // During an upgrade, a [Mover] moves connections to the next process, where [Listener.Adopt] serves them.
 //

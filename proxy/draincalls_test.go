@@ -2,10 +2,13 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"net"
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -28,7 +31,11 @@ type caller struct {
 	reason relay.Reason // belongs to the loop
 }
 
-func (c callers) Add(client net.Conn, _ *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
+func (callers) Adopt(relay.SavedStream, int, grpcrelay.Gate, *relay.Counters, func(relay.Result)) (relay.Pair, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (c callers) Add(client net.Conn, _ grpcrelay.Gate, _ *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
 	one := &caller{group: c.group, done: done}
 	err := c.group.Add(client, func(s relay.Stream) relay.Handler {
 		one.stream = s
@@ -58,7 +65,7 @@ func TestADrainOfCallsServesTheLatestConnections(t *testing.T) {
 	s.Route.Calls = calls
 	s.Trust = prefixes("127.0.0.1/32") // so that a connection waits for a header
 	r := newRig(t, s)
-	header := []byte("PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n")
+	header := []byte("PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n" + http2Preface)
 	idle, late := r.dial(t), r.dial(t)
 	send(t, idle, header)
 	<-calls.served
@@ -80,7 +87,7 @@ func TestADrainOfCallsServesTheLatestConnections(t *testing.T) {
 	wantEnd(t, late)
 	<-drained
 	r.Wait()
-	if s := r.Stats(); s.Closed[ReasonShutdown] != 2 {
+	if s := r.Stats(); s.Closed[reason.Shutdown] != 2 {
 		t.Errorf("closed %v, refused %v", s.Closed, s.Refused)
 	}
 }
@@ -106,3 +113,6 @@ func wantEnd(t *testing.T, c net.Conn) {
 		t.Errorf("the connection goes on: %d bytes, %v", n, err)
 	}
 }
+
+// http2Preface is what a gRPC client sends first.
+const http2Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"

@@ -23,7 +23,7 @@ import (
 func behindBalancer() *Settings {
 	s := settings(MQTTOverWebSocket)
 	s.TrustForwarded = prefixes("127.0.0.1/32", "10.0.0.0/8")
-	s.Route.SendProxy = 2
+	s.Route.Dialer.Proxy = 2
 	return s
 }
 
@@ -210,7 +210,7 @@ func TestTheCertificateOfAnHTTPBalancerIsNotTheClients(t *testing.T) {
 	r := newRig(t, s, broker)
 	config := clientTLS(t)
 	config.Certificates = []tls.Certificate{certificate(t, ca.Leaf{CommonName: "balancer", Client: true})}
-	for fields, want := range map[string]string{"X-Forwarded-For": "", "X-Other": "balancer"} {
+	for fields, want := range map[string]string{"X-Forwarded-For": "", "X-Other": ""} {
 		client := forwardedClient(t, tlsClient(t, r.dial(t), config), http.Header{fields: {"203.0.113.9"}})
 		introduce(t, client, fields)
 		if got := r.relayed(t, fields); got.CommonName != want {

@@ -3,15 +3,14 @@ package proxy
 import (
 	"time"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/web"
-	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// gracefulClose is why and how to close a client's connection. Clients of MQTT 5 get a DISCONNECT with the code
-// (section 3.14.2.1). Earlier versions have no such packet.
+// gracefulClose is why and how to close a client's connection. The code is for the DISCONNECT of MQTT 5 (section 3.14.2.1).
+// Earlier versions have no such packet.
 type gracefulClose struct {
 	reason   string
 	code     byte
@@ -19,39 +18,34 @@ type gracefulClose struct {
 	atOnce   bool          // a client that is not served yet is closed without a packet
 }
 
+// noDisconnect is the code with which a connection is closed without a DISCONNECT. mqedge never sends the reason code 0.
+const noDisconnect = 0
+
 // No client acts on a Server Reference, so none is sent. "Use another server" is temporary, unlike "Server moved":
 // the client should connect here again.
 var (
-	shuttingDown    = gracefulClose{reason: ReasonShutdown, code: mqtt.ServerShuttingDown}
-	endpointDrained = gracefulClose{reason: reasonEndpointDrained, code: mqtt.UseAnotherServer}
-	endpointDown    = gracefulClose{reason: reasonEndpointDown, code: mqtt.UseAnotherServer}
-	rebalanced      = gracefulClose{reason: reasonRebalanced, code: mqtt.UseAnotherServer, qos2Wait: 10 * time.Second}
-	rerouted        = gracefulClose{reason: reasonRerouted, code: mqtt.UseAnotherServer, qos2Wait: 10 * time.Second}
-	kicked          = gracefulClose{reason: reasonKicked, code: mqtt.AdministrativeAction, atOnce: true}
+	shuttingDown    = gracefulClose{reason: reason.Shutdown, code: mqtt.ServerShuttingDown}
+	endpointDrained = gracefulClose{reason: reason.EndpointDrained, code: mqtt.UseAnotherServer}
+	endpointDown    = gracefulClose{reason: reason.EndpointDown, code: mqtt.UseAnotherServer}
+	rebalanced      = gracefulClose{reason: reason.Rebalanced, code: mqtt.UseAnotherServer, qos2Wait: 10 * time.Second}
+	rerouted        = gracefulClose{reason: reason.Rerouted, code: mqtt.UseAnotherServer, qos2Wait: 10 * time.Second}
+	kicked          = gracefulClose{reason: reason.Kicked, code: mqtt.AdministrativeAction, atOnce: true}
 )
 
-// follow returns a Follower of what is relayed after first, from the client, and answer, from the endpoint. It counts
-// their messages.
-func (c *conn) follow(first, answer []byte) follower {
-	f := c.newFollower()
-	in, _ := f.FromClient(first)
-	out, _ := f.FromServer(answer)
-	c.listener.bytes.MessagesFromClient.Add(uint64(in))
-	c.listener.bytes.MessagesToClient.Add(uint64(out))
-	return f
-}
-
-func (c *conn) newFollower() follower {
-	if c.protocol() == MQTTOverWebSocket {
-		return new(ws.Follower)
+// gracefulCloseFor returns how to close a connection for a reason. Any other reason than those above is treated like a drain.
+func gracefulCloseFor(why string) gracefulClose {
+	for _, g := range [...]gracefulClose{shuttingDown, endpointDrained, endpointDown, rebalanced, rerouted, kicked} {
+		if g.reason == why {
+			return g
+		}
 	}
-	c.packets = mqtt.Follower{}
-	return &c.packets
+	return gracefulClose{reason: why, code: mqtt.UseAnotherServer}
 }
 
 // closeGracefully closes the connection at the next packet boundary. It waits for an open QoS 2 exchange for maxWait
 // or the minimum of g. A client that is not served yet is refused after its CONNECT.
 func (c *conn) closeGracefully(g gracefulClose, maxWait time.Duration) {
+	c.closing.Store(true)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.pair != nil {
@@ -74,42 +68,25 @@ func (c *conn) closePair(g gracefulClose, maxWait time.Duration) {
 	if _, requests := c.pair.(*web.Conn); requests {
 		maxWait = max(maxWait, nextRequest)
 	}
-	c.leaving = true
-	c.pair.CloseGracefully(relay.Reason(g.reason), c.finalPacket(g.code), max(maxWait, g.qos2Wait))
+	c.closing.Store(true)
+	c.pair.CloseGracefully(relay.Reason(g.reason), c.finalPacket(g), max(maxWait, g.qos2Wait))
 }
 
-// finalPacket returns the last packet for a client that is served, or nil.
-func (c *conn) finalPacket(code byte) []byte {
-	if !c.protocol().isMQTT() {
-		return nil
+// finalPacket returns the last bytes for a client that is closed gracefully.
+func (c *conn) finalPacket(g gracefulClose) []byte {
+	// Some libraries never connect again after a DISCONNECT, so clients that are expected back get none by default.
+	if g.reason != reason.Kicked && !c.listener.settings.Load().SendDisconnect {
+		g.code = noDisconnect
 	}
-	var packet []byte
-	if c.connect.level == mqtt.Level5 && c.connackCode == 0 {
-		packet = mqtt.AppendDisconnect(nil, code)
-	}
-	if c.protocol() != MQTTOverWebSocket {
-		return packet
-	}
-	if packet != nil {
-		packet = ws.AppendFrame(nil, packet)
-	}
-	return ws.AppendClose(packet, ws.CloseGoingAway)
-}
-
-// uses reports whether the endpoint at addr of p serves the connection.
-func (c *conn) uses(p *balancer.Pool, addr string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if w, ok := c.pair.(*web.Conn); ok {
-		lease, upgraded := w.Lease()
-		return upgraded && lease.To(p, addr)
-	}
-	return c.pair != nil && c.lease.To(p, addr)
+	return c.protocol().finalPacket(c, g.code)
 }
 
 // close ends the connection, whether it is relayed or not.
 func (c *conn) close(why string) {
+	c.closing.Store(true)
 	if !c.closeUnserved(why) {
+		c.mu.Lock() // A live move may replace the pair.
+		defer c.mu.Unlock()
 		c.pair.Close(relay.Reason(why))
 	}
 }

@@ -3,11 +3,13 @@ package proxy
 import (
 	"crypto/tls"
 	"errors"
-	"net"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
-	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/proxyheader"
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 // tlsInfo is what is known of the client's TLS handshake.
@@ -16,20 +18,17 @@ type tlsInfo struct {
 	verified        bool // the client sent a certificate, and it was verified
 	serverName      string
 	alpn            string
-	clientCN        string // of a verified certificate
+	clientCN        string // the identity in a verified certificate
 }
 
 // complete reports whether the handshake has ended without an error.
 func (t *tlsInfo) complete() bool { return t.cipher != 0 }
 
 // handshake terminates TLS if the listener has it.
-func (c *conn) handshake(stream *relay.Conn) (net.Conn, error) {
-	if c.setup.client != nil { // it has carried requests
-		return c.setup.client, nil
-	}
-	s := c.setup.settings
-	if s.TLS == nil || c.protocol() == Auto && c.beginsWithoutTLS(stream) {
-		return stream, nil
+func (c *conn) handshake() error {
+	s, stream, p := c.setup.settings, c.setup.stream, c.protocol()
+	if s.TLS == nil || c.setup.resumed || p.name == Auto && c.beginsWithoutTLS() {
+		return nil
 	}
 	start := time.Now()
 	t := handshakeGate{conn: c, stream: stream, expires: start.Add(s.HandshakeTimeout)}
@@ -38,30 +37,30 @@ func (c *conn) handshake(stream *relay.Conn) (net.Conn, error) {
 	if s.FullHandshakes.PerSecond > 0 {
 		full = t.pass
 	}
-	if c.protocol().isMQTT() || c.protocol() == Auto { // the CONNACK, at least, will be written
+	if p.mqtt || p.name == Auto { // the CONNACK, at least, will be written
 		stream.DelayTicket()
 	}
 	c.awaitClient()
 	secure, state, err := c.listener.relay.Handshake(stream, s.TLS, full)
 	c.clientCame()
 	if t.refused != nil {
-		return nil, t.refused
+		return t.refused
 	}
 	if errors.Is(err, certs.ErrNoAnswer) {
-		return nil, &refusal{reason: reasonChallenge, status: 400, err: err}
+		return &refusal{reason: reason.Challenge, status: 400, err: err}
 	}
 	took := time.Since(start) - t.waited
 	if err != nil {
 		c.listener.countHandshake(handshakeFailed, took)
-		reason := reasonTLSFailed
+		why := reason.TLSFailed
 		switch {
 		case isTimeout(err):
-			reason = reasonTLSTimeout
+			why = reason.TLSTimeout
 		case isGone(err):
-			reason = reasonClientGone
+			why = reason.ClientGone
 		}
 		c.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}) // as far as they are known
-		return nil, &refusal{reason: reason, status: 400, err: explainHandshake(err), commonName: rejectedName(state, err)}
+		return &refusal{reason: why, status: 400, err: explainHandshake(err), commonName: rejectedName(state, err)}
 	}
 	result := handshakeFull
 	if state.DidResume {
@@ -69,15 +68,21 @@ func (c *conn) handshake(stream *relay.Conn) (net.Conn, error) {
 	}
 	c.listener.countHandshake(result, took)
 	if state.NegotiatedProtocol == certs.ChallengeProtocol {
-		return nil, &refusal{reason: reasonChallenge, status: 200} // the handshake was the answer
+		return &refusal{reason: reason.Challenge, status: 200} // the handshake was the answer
 	}
 	info := tlsInfo{version: state.Version, cipher: state.CipherSuite, serverName: state.ServerName, alpn: state.NegotiatedProtocol}
+	var unidentified error
 	if len(state.VerifiedChains) > 0 || s.ClientsVerified && len(state.PeerCertificates) > 0 {
 		info.verified = true
-		info.clientCN = state.PeerCertificates[0].Subject.CommonName
+		info.clientCN, unidentified = s.Identity.Of(state.PeerCertificates[0])
 	}
 	c.setTLS(info)
-	return secure, nil
+	c.setup.client = secure
+	c.setup.peer.UseTLS(proxyheader.TLS{
+		ALPN: info.alpn, ServerName: info.serverName, Version: info.versionName(), Cipher: info.cipherName(),
+		CommonName: info.clientCN, Verified: info.verified,
+	}, unidentified)
+	return c.keepChains(state)
 }
 
 // rejectedName returns the common name in the certificate of a client whose handshake failed, or "".
@@ -90,4 +95,17 @@ func rejectedName(state tls.ConnectionState, err error) string {
 		return ""
 	}
 	return sent[0].Subject.CommonName
+}
+
+// explainHandshake adds to an error of crypto/tls what it means, if that is not obvious.
+func explainHandshake(err error) error {
+	text := err.Error()
+	switch {
+	case strings.Contains(text, "bad record MAC"):
+		return fmt.Errorf("%w (a client that does not trust the certificate, such as OpenSSL, causes this error)", err)
+	case strings.Contains(text, "unsupported versions"):
+		named := strings.NewReplacer("300", "SSL 3.0", "301", "TLS 1.0", "302", "TLS 1.1", "303", "TLS 1.2", "304", "TLS 1.3").Replace(text)
+		return fmt.Errorf("%s: see tls.min_version", named)
+	}
+	return certs.Explain(err)
 }

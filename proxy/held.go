@@ -6,7 +6,6 @@ import (
 
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/relay"
-	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 // A client need not wait for its CONNACK (MQTT 3.1.1 section 3.1.4): a device may connect, publish, disconnect and
@@ -30,14 +29,6 @@ const (
 // noWait is a read deadline for what has arrived.
 var noWait = time.Unix(1, 0)
 
-// split separates CONNECT, a packet of size bytes, from what the client sent after it.
-func (c *conn) split(received []byte, size int) (connect, held []byte) {
-	if c.setup.upgrade != nil {
-		return ws.Split(received, size)
-	}
-	return received[:size:size], received[size:]
-}
-
 // clientLeft reports whether the client has given up: it closed the connection and left nothing that an endpoint should
 // get.
 func (c *conn) clientLeft() bool {
@@ -45,28 +36,16 @@ func (c *conn) clientLeft() bool {
 	if !s.stream.PeerClosed() {
 		return false
 	}
-	next, ok := c.nextPacket()
+	next, ok := c.framing().nextByte(s.held)
 	if !ok {
 		buf := make([]byte, 512)
 		s.client.SetReadDeadline(noWait)
 		n, _ := s.client.Read(buf)
 		c.countReceived(n)
 		s.held = append(s.held, buf[:n]...)
-		next, ok = c.nextPacket()
+		next, ok = c.framing().nextByte(s.held)
 	}
 	return !ok || next == mqtt.DisconnectType
-}
-
-// nextPacket returns the first byte of the first packet that is held.
-func (c *conn) nextPacket() (first byte, ok bool) {
-	held := c.setup.held
-	switch {
-	case c.setup.upgrade != nil:
-		return ws.NextByte(held)
-	case len(held) > 0:
-		return held[0], true
-	}
-	return 0, false
 }
 
 // follower also finds the packet boundaries of the client.

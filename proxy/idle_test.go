@@ -30,7 +30,7 @@ func TestAClientThatMissesItsKeepAliveIsClosed(t *testing.T) {
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, chatter) // what the endpoint sends does not count
 		s := settings(MQTT)
-		s.IdleTimeout = 100 * time.Millisecond // is for clients without a keep alive
+		s.IdleTimeout = 100 * time.Millisecond // the longer time counts
 		secure(s)
 		r := newRig(t, s, e.addr)
 		client := enter(r.dial(t))
@@ -109,4 +109,39 @@ func TestTheKeepAliveIsMultipliedAsConfigured(t *testing.T) {
 	receiveEnd(t, client)
 	wantTook(t, start, 2500*time.Millisecond)
 	r.wantClosed(t, "keepalive_timeout")
+}
+
+// EMQX can lengthen the keep alive of a connected client without sending a packet.
+func TestByDefaultASilentClientHasTheIdleTimeout(t *testing.T) {
+	t.Parallel()
+	s := settings(MQTT)
+	s.IdleTimeout = 3 * time.Second
+	r := newRig(t, s, newEndpoint(t, broker).addr)
+	client := r.dial(t)
+	start := time.Now()
+	send(t, client, connect("parked", 1))
+	receiveEnd(t, client)
+	if took := time.Since(start); took < s.IdleTimeout {
+		t.Errorf("closed after %v", took)
+	}
+	r.wantClosed(t, "keepalive_timeout")
+}
+
+func TestTheBrokersCloseOfASilentClientIsAKeepAliveTimeout(t *testing.T) {
+	t.Parallel()
+	for keepAlive, want := range map[uint16]string{1: "keepalive_timeout", 600: "upstream_closed"} {
+		e := newEndpoint(t, func(c *net.TCPConn) {
+			c.Read(make([]byte, 100))
+			c.Write(connack)
+			c.SetReadDeadline(time.Now().Add(3 * time.Second))
+			c.Read(make([]byte, 1))
+			c.Close()
+		})
+		r := newRig(t, settings(MQTT), e.addr)
+		client := r.dial(t)
+		send(t, client, connect("silent", keepAlive))
+		receiveEnd(t, client)
+		client.Close()
+		r.wantClosed(t, want)
+	}
 }

@@ -14,7 +14,7 @@ func connectOfLevel(level byte) []byte {
 
 func TestAClientOfAnUnknownLevelGetsAConnack(t *testing.T) {
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
-		for level, want := range map[byte]string{3: "\x20\x02\x00\x01", 6: "\x20\x03\x00\x84\x00"} {
+		for level, want := range map[byte]string{2: "\x20\x02\x00\x01", 6: "\x20\x03\x00\x84\x00"} {
 			e := newEndpoint(t, nil)
 			s := settings(MQTT)
 			secure(s)

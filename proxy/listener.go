@@ -23,6 +23,8 @@ type Listener struct {
 	log       *slog.Logger
 	metrics   *Metrics
 	settings  atomic.Pointer[Settings]
+	retired   atomic.Bool              // see Retire
+	successor atomic.Pointer[Listener] // of a retired one; nil without any
 	accessLog atomic.Pointer[accesslog.Log]
 
 	conns   table
@@ -33,6 +35,7 @@ type Listener struct {
 	waiting        waitingList  // for one of the places
 	halfOpen       atomic.Int64 // counts towards MaxHalfOpen
 	callers        atomic.Int64 // connections for gRPC calls that are served
+	onlyCalls      atomic.Bool  // the process is stopping, and accepts connections only for them
 	awaited        awaited      // for SlowClients
 	connectPacer   *pacer       // for ConnectRate
 	handshakePacer *pacer       // for FullHandshakes
@@ -59,12 +62,15 @@ type Listener struct {
 	lastRefusal  atomic.Pointer[string]
 	unserved     refused.History
 	census       census
+
+	cutoverTimeout time.Duration // Tests change it.
 }
 
 // NewListener returns a listener with the settings s. The relay must run while it serves.
 func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *Settings) *Listener {
 	l := &Listener{name: name, began: time.Now(), relay: r, metrics: m, log: log.With("listener", name), perIP: make(map[netip.Addr]int)}
-	l.web = web.NewServer(l.log)
+	l.web = web.NewServer(l.log, r.Budget())
+	l.cutoverTimeout = cutoverTimeout
 	l.use(s)
 	l.lastID.Store(uint64(l.began.UnixMicro())) // so that ids stay unique when connections of another process come
 	l.setupPool.New = func() any { return new(setupState) }
@@ -86,11 +92,27 @@ func (l *Listener) Configure(s *Settings) {
 	l.handshakePacer.configure(s.FullHandshakes)
 }
 
+// Retire records that the listener was removed from the configuration. If its clients connect again, they reach the successor, or nothing if
+// that is nil. Configure undoes it.
+func (l *Listener) Retire(successor *Listener) {
+	l.successor.Store(successor)
+	l.retired.Store(true)
+}
+
+// nextSettings returns the settings that a client of the listener would meet if it connected again, or nil if it could not.
+func (l *Listener) nextSettings() *Settings {
+	if l.retired.Load() {
+		if l = l.successor.Load(); l == nil {
+			return nil
+		}
+	}
+	return l.settings.Load()
+}
+
 func (l *Listener) use(s *Settings) {
 	l.settings.Store(s)
-	if s.Protocol == HTTP || s.Protocol == Auto {
-		l.web.Configure(s.web())
-	}
+	l.retired.Store(false)
+	l.web.Configure(s.web())
 }
 
 // LogTo sets the access log for all connections that end from now on, also for those accepted before; nil means none.

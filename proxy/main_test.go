@@ -1,8 +1,6 @@
 package proxy
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -116,5 +114,3 @@ func echo(c *net.TCPConn) {
 	io.Copy(c, c)
 	c.CloseWrite()
 }
-
-func newBufio(b []byte) *bufio.Reader { return bufio.NewReader(bytes.NewReader(b)) }

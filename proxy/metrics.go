@@ -120,7 +120,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 				counter(m.handshakes, l.handshakes[i].Load(), name)
 			}
 		}
-		if p := l.settings.Load().Protocol; p.isMQTT() || p == Auto {
+		if p := l.settings.Load().Protocol; p.properties().mqtt || p == Auto {
 			counter(m.messages, s.MessagesIn, "in")
 			counter(m.messages, s.MessagesOut, "out")
 			for version, n := range s.MQTTVersions {

@@ -73,6 +73,9 @@ func TestAMovedConnectionIsListedAsBefore(t *testing.T) {
 	before, after := newRig(t, s, e.addr), newProcess(t, s, e.addr)
 	client, broker := attend(t, before, e, func(c *net.TCPConn) stream { return tlsClient(t, c, clientTLS(t)) }, "5")
 	exchange(t, client, broker)
+	until(t, "the message is counted", func() bool { // That happens after it has been written.
+		return int(before.list("device", 0)[0].BytesOut) > len(published)
+	})
 	was := before.list("device", 0)[0]
 	before.moveTo(t, after)
 	if n := len(before.list("", 0)); n != 0 {
@@ -102,7 +105,7 @@ func TestNoByteIsLostWhileAConnectionMoves(t *testing.T) {
 				secure(s)
 				e := newEndpoint(t, echo)
 				if toTLS {
-					s.Route.TLS = upstreamTLS(t)
+					s.Route.Dialer.TLS = upstreamTLS(t)
 					e = newEndpoint(t, func(c *net.TCPConn) {
 						server := tls.Server(c, &tls.Config{Certificates: []tls.Certificate{leaf}})
 						io.Copy(server, server)

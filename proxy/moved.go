@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -16,6 +17,9 @@ type Moved struct {
 	Listener string // its name
 	Upstream string // the name of the upstream
 	Endpoint string // the address of the endpoint
+
+	EndpointName string // "" if it has none, or from an older version
+	ByShare      bool   // a share has taken part in where the client belongs
 
 	ID       uint64
 	Saved    time.Time     // now, by the wall clock
@@ -39,7 +43,10 @@ type Moved struct {
 	ReceivedBefore uint32 // the same, from the client
 	AnsweredBefore uint32 // the same, from the endpoint
 
+	Live *SavedLive // nil unless the client may move to another endpoint, or from an older version
+
 	Pair      relay.Saved
+	Calls     *SavedCalls         // with protocol grpc, which has no Pair, Upstream and Endpoint
 	MQTT      *mqtt.SavedFollower // with protocol mqtt
 	WebSocket *ws.SavedFollower   // with protocol mqtt_ws
 }
@@ -60,7 +67,8 @@ type SavedTLS struct {
 	Verified        bool   // the client sent a certificate, and it was verified
 	ServerName      string
 	ALPN            string
-	CommonName      string // of a verified certificate
+	CommonName      string             // the identity in a verified certificate
+	Chains          *certs.SavedChains // nil without a CRL or a certificate, or from an older version
 }
 
 // SavedConnect is what is known from CONNECT and CONNACK.
@@ -73,17 +81,22 @@ type SavedConnect struct {
 	Assigned   bool   // the endpoint chose the client id
 	Agreed     uint16 // the keep alive that the endpoint wants
 	Code       int16  // of the CONNACK that the client got; -1 for none
+
+	// Whether the session outlives the connection. An older version sets neither; then a session without CleanStart is assumed to.
+	Persistent, Transient bool
+
+	Obstacle string // why this kind of client cannot move live; "" if it can, or from an older version
 }
 
 // save describes the connection. The relay must have detached it.
 func (c *conn) save(d *relay.Detached) Moved {
 	x, now := c.readExtra(), time.Now()
 	m := Moved{
-		Listener: c.listener.name, Upstream: c.lease.Upstream(), Endpoint: c.lease.Addr(),
-		ID: c.id, Saved: now, Age: now.Sub(c.since()), Protocol: c.protocol(), Peer: c.peer(), Client: x.client,
-		Source: x.source.Source(), SourceEndpoint: x.source.Endpoint(), ConnectTime: c.connectTime.duration(), Failed: x.failed,
+		Listener: c.listener.name, Upstream: c.lease.Upstream(), Endpoint: c.lease.Addr(), EndpointName: c.lease.Name(),
+		ID: c.id, Saved: now, Age: now.Sub(c.since()), Protocol: c.protocol().name, Peer: c.peer(), Client: x.client,
+		Source: x.source.Source(), SourceEndpoint: x.source.Endpoint(), ConnectTime: c.connectTime.duration(), Failed: x.failedAttempts(),
 		SentBefore: c.sent, ReceivedBefore: c.received, AnsweredBefore: c.answered,
-		Pair: d.Saved, TLSVersion: c.tlsVersion.String(),
+		Pair: d.Saved, TLSVersion: c.tlsVersion.String(), ByShare: c.noteShare(false),
 	}
 	if r := x.reported; r != nil {
 		m.Reported = &SavedReport{r.client, r.commonName, r.serverName}
@@ -92,16 +105,21 @@ func (c *conn) save(d *relay.Detached) Moved {
 		m.Request = &SavedRequest{r.host, r.path}
 	}
 	if t := c.tls(); t != nil {
-		m.TLS = &SavedTLS{t.version, t.cipher, t.verified, t.serverName, t.alpn, t.clientCN}
+		m.TLS = &SavedTLS{t.version, t.cipher, t.verified, t.serverName, t.alpn, t.clientCN, x.chains.Save()}
 	}
-	if c.protocol().isMQTT() {
+	if c.protocol().mqtt {
 		g := c.connect.unpack()
 		m.Connect = &SavedConnect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,
 			Assigned: c.connect.assigned, Agreed: c.keepAlive, Code: c.connackCode,
+			Persistent: c.connect.persistent, Transient: !c.connect.persistent, Obstacle: c.kind.String(),
 		}
 	}
-	switch f := d.Follow.(type) {
+	follow := d.Follow
+	if live, ok := follow.(*movable); ok {
+		m.Live, follow = live.save(), live.packets
+	}
+	switch f := follow.(type) {
 	case *mqtt.Follower:
 		s := f.Save()
 		m.MQTT = &s
@@ -116,7 +134,7 @@ func (c *conn) save(d *relay.Detached) Moved {
 func (m *Moved) restore(l *Listener) *conn {
 	c := &conn{
 		listener: l, id: m.ID, accepted: time.Since(l.began) - m.age(), protocolIndex: protocolIndexOf(m.Protocol), connackCode: -1,
-		connectTime: microsOf(m.ConnectTime), sent: m.SentBefore, received: m.ReceivedBefore, answered: m.AnsweredBefore,
+		connectTime: microsOf(m.ConnectTime), sent: m.SentBefore, received: m.ReceivedBefore, answered: m.AnsweredBefore, byShare: m.ByShare,
 	}
 	c.setPeer(m.Peer)
 	if m.TLSVersion != "" {
@@ -132,18 +150,21 @@ func (m *Moved) restore(l *Listener) *conn {
 		c.ensureExtra().request = &request{r.Host, r.Path}
 	}
 	if len(m.Failed) > 0 {
-		c.ensureExtra().failed = m.Failed
+		c.ensureExtra().addFailed(m.Failed...)
 	}
 	if t := m.TLS; t != nil {
 		c.setTLS(tlsInfo{
 			version: t.Version, cipher: t.Cipher, verified: t.Verified, serverName: t.ServerName, alpn: t.ALPN, clientCN: t.CommonName,
 		})
+		c.setChains(t.Chains.Restore())
 	}
 	if g := m.Connect; g != nil {
 		c.connect = packConnect(mqtt.Connect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,
 		})
 		c.connect.assigned, c.keepAlive, c.connackCode = g.Assigned, g.Agreed, g.Code
+		c.kind = obstacleNamed(g.Obstacle)
+		c.connect.persistent = g.Persistent || !g.Transient && !g.CleanStart
 	}
 	return c
 }
@@ -157,7 +178,7 @@ func (m *Moved) age() time.Duration {
 }
 
 // follower returns the follower of c, or nil if nothing has to be followed.
-func (m *Moved) follower(c *conn) relay.Follower {
+func (m *Moved) follower(c *conn) follower {
 	switch {
 	case m.MQTT != nil:
 		c.packets = *mqtt.RestoreFollower(*m.MQTT)

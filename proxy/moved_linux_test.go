@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 func onTCP(c *net.TCPConn) stream { return c }
@@ -25,13 +27,13 @@ func TestAMovedClientIsToldOfADrainBetweenTwoPackets(t *testing.T) {
 		send(t, broker, firstHalf)
 		receive(t, client, len(firstHalf))
 		before.moveTo(t, after)
-		Drain(t.Context(), []*Listener{after.Listener}, 0)
+		after.closeEach(reason.Shutdown, 0)
 		send(t, broker, secondHalf)
 		if got, want := receiveEnd(t, client), slices.Concat(secondHalf, []byte{0xe0, 2, 0x8b, 0}); !bytes.Equal(got, want) {
 			t.Errorf("the client got %x, want %x", got, want)
 		}
 		receiveEnd(t, broker)
-		after.wantClosed(t, ReasonShutdown)
+		after.wantClosed(t, reason.Shutdown)
 	})
 }
 
@@ -41,8 +43,7 @@ func TestAMovedClientLeavesADrainedEndpoint(t *testing.T) {
 	client, broker := attend(t, before, e, onTCP, "5")
 	exchange(t, client, broker)
 	before.moveTo(t, after)
-	after.pool.SetDrains(map[string]string{e.addr: "drained by hand"})
-	Move(t.Context(), func() []*Listener { return []*Listener{after.Listener} }, after.pool, e.addr, 0)
+	after.at(e.addr)[0].Close(reason.EndpointDrained, 0)
 	if got, want := receiveEnd(t, client), []byte{0xe0, 2, 0x9c, 0}; !bytes.Equal(got, want) {
 		t.Errorf("the client got %x, want %x", got, want)
 	}
@@ -171,12 +172,12 @@ func TestAMovedConnectionKeepsItsSourcePort(t *testing.T) {
 	before := newRig(t, fromSources(TCP, sourcesOf(100, here)), e.addr)
 	set := sourcesOf(100, here, alsoHere)
 	after := newProcess(t, fromSources(TCP, set), e.addr)
-	_, source := served(t, before, e)
+	_, source := dialThrough(t, before, e)
 	if n := before.moveTo(t, after); n != 1 || source != here {
 		t.Fatalf("%d moved from %s", n, source)
 	}
 	wantInUse(t, set, map[string]int{here: 1})
-	if _, source := served(t, after, e); source != alsoHere {
+	if _, source := dialThrough(t, after, e); source != alsoHere {
 		t.Errorf("the next one comes from %s", source)
 	}
 }
@@ -190,16 +191,17 @@ func TestAMovedClientCanBeRebalanced(t *testing.T) {
 	}
 	before.moveTo(t, after)
 	after.pool.Update([]balancer.Endpoint{{Addr: a.addr}, {Addr: b.addr}})
-	if chosen := (Rebalancing{PerSecond: 10}).choose(after.conns.all(), after.pool, after.pool.Surplus(0)); len(chosen) != 1 {
-		t.Errorf("%d were chosen of two at one of two endpoints, want 1", len(chosen))
+	if surplus, _ := after.pool.Surplus(0, true); surplus[a.addr] != 1 || !after.at(a.addr)[0].Misplaced() {
+		t.Errorf("two clients at one of two endpoints make a surplus of %v, want 1 that can move", surplus)
 	}
 }
 
 func TestASilentClientIsClosedOnTimeAfterAMove(t *testing.T) {
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
-	s.KeepAliveMultiplier = 1
-	before, after := newRig(t, s, e.addr), newProcess(t, settings(MQTT), e.addr)
+	next := settings(MQTT)
+	s.KeepAliveMultiplier, next.KeepAliveMultiplier = 1, 1
+	before, after := newRig(t, s, e.addr), newProcess(t, next, e.addr)
 	client := before.dial(t)
 	send(t, client, connect("device", 2))
 	broker := e.next(t)
@@ -247,11 +249,11 @@ func TestAConnectionCanBeClosedWhileItMoves(t *testing.T) {
 	r := newRig(t, settings(MQTT), e.addr)
 	client, broker := attend(t, r, e, onTCP, "5")
 	exchange(t, client, broker)
-	NewMover([]*Listener{r.Listener}, everything).Next(1)[0].Close(ReasonShutdown)
+	NewMover([]*Listener{r.Listener}, everything).Next(1)[0].Close(reason.Shutdown)
 	if got := receiveEnd(t, client); len(got) > 0 {
 		t.Errorf("the client got %x", got)
 	}
-	r.wantClosed(t, ReasonShutdown)
+	r.wantClosed(t, reason.Shutdown)
 }
 
 func TestAConnectionThatCannotBeServedAfterAMoveIsClosedAndLogged(t *testing.T) {
@@ -260,7 +262,7 @@ func TestAConnectionThatCannotBeServedAfterAMoveIsClosedAndLogged(t *testing.T) 
 	client, broker := attend(t, before, e, onTCP, "5")
 	exchange(t, client, broker)
 	m := NewMover([]*Listener{before.Listener}, everything).Next(1)[0]
-	a := Adoption{Moved: m.Moved, Pool: after.pool, Client: duplicate(t, m.Client), Upstream: duplicate(t, m.Upstream)}
+	a := Adoption{Moved: m.Moved, Pool: after.pool, Files: []int{duplicate(t, m.Files[0]), duplicate(t, m.Files[1])}}
 	a.Moved.Pair.Reason, a.Moved.Pair.Client.Ended = "", true // which contradict each other
 	m.Release()
 	if err := after.Adopt(a); err == nil {
@@ -268,7 +270,7 @@ func TestAConnectionThatCannotBeServedAfterAMoveIsClosedAndLogged(t *testing.T) 
 	}
 	receiveEnd(t, client)
 	receiveEnd(t, broker)
-	if l, sent := after.wantClosed(t, ReasonShutdown), len(connects("device")["5"])+len(published); l.ClientID != "device" || l.BytesReceived != sent {
+	if l, sent := after.wantClosed(t, reason.Shutdown), len(connects("device")["5"])+len(published); l.ClientID != "device" || l.BytesReceived != sent {
 		t.Errorf("access log: %+v; want %d bytes from the client", l, sent)
 	}
 }
@@ -294,7 +296,7 @@ func TestConnectionsThatCannotMoveAreCountedByReason(t *testing.T) {
 	hooks := settings(GRPC)
 	hooks.Route.Calls = calls
 	callers := newRig(t, hooks)
-	callers.dial(t)
+	send(t, callers.dial(t), []byte(http2Preface))
 	<-calls.served
 
 	listeners := []*Listener{legacy.Listener, plain.Listener, callers.Listener}
@@ -347,4 +349,23 @@ func TestAConnectionMovesOnceItIsServed(t *testing.T) {
 		return len(moving) > 0
 	})
 	exchange(t, client, broker)
+}
+
+func TestAnAdoptedConnectionArrivesWithItsOriginalTime(t *testing.T) {
+	e, s := newEndpoint(t, answers(connackOf(5, 0))), settings(MQTT)
+	reported := arrivals(s)
+	before, after := newProcess(t, s, e.addr), newProcess(t, s, e.addr)
+	send(t, before.dial(t), connects("device")["5"])
+	want, old := nextArrival(t, reported), before.open(t, 1)[0]
+	moved := time.Now()
+	until(t, "it has moved", func() bool { return before.moveTo(t, after) == 1 })
+	got := nextArrival(t, reported)
+	if want.At = got.At; got != want || !got.At.Before(moved) {
+		t.Errorf("got %+v, want %+v from before %v", got, want, moved)
+	}
+	if state := old.Info().State; state != served.Closing {
+		t.Errorf("its state in the previous process is %v", state)
+	}
+	old.Close(reason.EndpointDrained, 0) // This must not reach the connection any more.
+	after.open(t, 1)
 }

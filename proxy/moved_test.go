@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/ports"
@@ -26,17 +27,18 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 	pool := newPool("10.0.0.9:1883")
 	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
 	c := &conn{
-		listener: l, id: 7, accepted: -time.Hour, lease: pool.AdoptConnection("10.0.0.9:1883"),
-		connect: packConnect(mqtt.Connect{Level: 5, CleanStart: true, KeepAlive: 60, ClientID: "\xff", Username: "ann"}),
+		listener: l, id: 7, accepted: -time.Hour, lease: pool.AdoptConnection("10.0.0.9:1883", ""),
+		connect: packConnect(mqtt.Connect{Level: 5, CleanStart: true, SessionExpiry: 60, KeepAlive: 60, ClientID: "\xff", Username: "ann"}),
 		extra: &extra{
 			client:   at("192.0.2.1:1"),
 			reported: &reported{client: at("192.0.2.2:2"), commonName: "device", serverName: "edge.test"},
 			tls:      tlsInfo{version: 0x303, cipher: 0xc02f, verified: true, serverName: "edge.test", alpn: "mqtt", clientCN: "balancer"},
 			request:  &request{"edge.test", "/mqtt"},
 			source:   use,
-			failed:   []accesslog.Attempt{{Addr: "10.0.0.8:1883", ConnectTime: time.Second, Failed: true}},
+			chains:   (&certs.SavedChains{Serial: []byte("serial"), Issuer: []byte("issuer")}).Restore(),
+			failed:   &[]accesslog.Attempt{{Addr: "10.0.0.8:1883", ConnectTime: time.Second, Failed: true}},
 		},
-		keepAlive: 30, connackCode: 3, tlsVersion: tlsVersionNamed("TLSv1.1"), protocolIndex: protocolIndexOf(MQTT), connectTime: 8, sent: 9, received: 10, answered: 11,
+		keepAlive: 30, connackCode: 3, tlsVersion: tlsVersionNamed("TLSv1.1"), protocolIndex: protocolIndexOf(MQTT), connectTime: 8, byShare: true, sent: 9, received: 10, answered: 11,
 	}
 	c.connect.assigned = true
 	c.setPeer(at("[fe80::1%eth0]:3")) // sets extra.zone
@@ -75,9 +77,10 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 		ConnectTime              micros
 		Sent, Received, Answered uint32
 		TLSVersion               tlsVersion
+		ByShare                  bool
 	}
 	of := func(c *conn) fixed {
-		return fixed{c.id, c.connect, c.peer(), c.keepAlive, c.connackCode, c.protocol(), c.connectTime, c.sent, c.received, c.answered, c.tlsVersion}
+		return fixed{c.id, c.connect, c.peer(), c.keepAlive, c.connackCode, c.protocol().name, c.connectTime, c.sent, c.received, c.answered, c.tlsVersion, c.byShare}
 	}
 	if of(got) != of(c) {
 		t.Errorf("got %+v, want %+v", of(got), of(c))
@@ -113,5 +116,19 @@ func TestAConnectionOfTheFirstVersionIsStillUnderstood(t *testing.T) {
 	must(t, json.Unmarshal(content, &want))
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v\nwant %+v", got, want)
+	}
+}
+
+func TestASessionFromAnOlderVersionIsPersistentWithoutCleanStart(t *testing.T) {
+	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
+	for saved, want := range map[SavedConnect]bool{
+		{ClientID: "d", Level: 5}:                   true,
+		{ClientID: "d", Level: 5, CleanStart: true}: false,
+		{ClientID: "d", Level: 5, Transient: true}:  false,
+	} {
+		m := Moved{Protocol: MQTT, Connect: &saved}
+		if got := m.restore(l).isPersistent(); got != want {
+			t.Errorf("%+v: persistent is %v", saved, got)
+		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 
 // Reasons of [Mover.Staying], in addition to those of [relay.Stay]. They are part of the API and the metrics.
 const (
-	staysConnecting = "connecting" // no endpoint served it at the last try
-	staysCalls      = "calls"      // it is for gRPC: its calls are balanced one by one, and it is closed between two of them
+	staysConnecting = "connecting" // no endpoint served it at the last try, or it was moving to another one
+	staysCalls      = "calls"      // it is for gRPC, and has not moved with [Mover.NextCalls]: it is closed between two calls
 	staysRequests   = "requests"   // it is for HTTP: the next process gets the requests after the current one
 	staysRemoved    = "removed"    // the next process does not have its listener or its upstream
 )
@@ -20,6 +20,8 @@ const (
 type Receiver struct {
 	Listeners []string // names
 	Upstreams []string // names
+
+	CallListeners []string // those of Listeners that adopt gRPC connections; none from an older version
 }
 
 // Mover moves the connections of listeners to another process, in batches. Its methods must not be called concurrently.
@@ -28,6 +30,9 @@ type Mover struct {
 	to        Receiver
 	round     []*conn          // to be tried before Next returns none; nil between rounds
 	stays     map[*conn]string // why those stay that were tried; "" if they have ended
+
+	detachedCalls  chan detachedCalls // results of DetachCalls
+	detachingCalls int                // results that NextCalls has not read
 }
 
 // NewMover returns a mover for the connections of the listeners, which have the same relay. It moves those that the
@@ -77,10 +82,13 @@ func (m *Mover) detach(batch []*conn) []*Moving {
 		c, d := served[i], r.Detached
 		if d == nil {
 			m.stays[c] = string(r.Stays)
+			if r.Stays == "" && !c.closing.Load() { // A live move has taken the pair meanwhile.
+				m.stays[c] = staysConnecting
+			}
 			continue
 		}
 		delete(m.stays, c)
-		moving = append(moving, &Moving{Moved: c.save(d), Client: d.Client, Upstream: d.Upstream, conn: c, detached: d})
+		moving = append(moving, &Moving{Moved: c.save(d), Files: []int{d.Client, d.Upstream}, conn: c, detached: d})
 	}
 	return moving
 }
@@ -90,11 +98,9 @@ func (m *Mover) pairOf(c *conn) (pair relay.Pair, stays string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.protocol() == GRPC:
-		return nil, staysCalls
-	case c.protocol() == HTTP:
-		return nil, staysRequests
-	case c.pair == nil:
+	case c.protocol().stays != "":
+		return nil, c.protocol().stays
+	case c.pair == nil, c.isMoving():
 		return nil, staysConnecting
 	case !slices.Contains(m.to.Listeners, c.listener.name), !slices.Contains(m.to.Upstreams, c.lease.Upstream()):
 		return nil, staysRemoved
@@ -125,11 +131,15 @@ func (m *Mover) Staying() map[string]int {
 // Moving is a connection that nobody serves, because it moves to another process. Exactly one of Resume, Release and Close
 // must be called, once.
 type Moving struct {
-	Moved            Moved
-	Client, Upstream int // descriptors, which belong to this process
+	Moved Moved
+	Files []int // descriptors of the client and, except for gRPC, of the endpoint; they belong to this process
 
 	conn     *conn
-	detached *relay.Detached
+	detached interface {
+		Resume()
+		Release()
+		Close(why relay.Reason)
+	}
 }
 
 // Resume serves the connection again, as if nothing had happened.
@@ -140,7 +150,7 @@ func (m *Moving) Release() {
 	c := m.conn
 	m.detached.Release()
 	c.releaseSource()
-	c.lease.Done(balancer.Broken)
+	c.releaseLease(balancer.Broken)
 	c.listener.moved.Add(1)
 	c.leave()
 	c.listener.serving.Done()

@@ -54,8 +54,8 @@ func pass(t testing.TB, moving *Moving, next *rig) {
 	var wire bytes.Buffer
 	must(t, gob.NewEncoder(&wire).Encode(moving.Moved))
 	a := Adoption{
-		Pool: next.pool, Sources: next.settings.Load().Route.Sources,
-		Client: duplicate(t, moving.Client), Upstream: duplicate(t, moving.Upstream),
+		Pool: next.pool, Sources: next.settings.Load().Route.Dialer.Sources,
+		Files: []int{duplicate(t, moving.Files[0]), duplicate(t, moving.Files[1])},
 	}
 	must(t, gob.NewDecoder(&wire).Decode(&a.Moved))
 	moving.Release()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/admit"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -146,13 +147,13 @@ func (p *pacer) admitWaiting() {
 }
 
 // waitTurn waits until connect_rate admits the connection.
-func (c *conn) waitTurn(stream *relay.Conn) error {
-	s := c.setup.settings
-	if s.ConnectRate.PerSecond == 0 || c.isUnlimited() {
+func (c *conn) waitTurn() error {
+	s, stream := c.setup.settings, c.setup.stream
+	if s.ConnectRate.PerSecond == 0 || !s.Limits(c.from().Addr()) {
 		return nil
 	}
-	if err := c.listener.connectPacer.pass(stream, c.from().Addr(), s.halfClose()); err != nil {
-		r := notPassed(err, reasonConnectRate)
+	if err := c.listener.connectPacer.pass(stream, c.from().Addr(), c.mayHalfClose()); err != nil {
+		r := notPassed(err, reason.ConnectRate)
 		r.limit = err == errTooMany && s.TLS == nil // the limit protects against handshakes, so do not make one only to say so
 		return r
 	}
@@ -163,23 +164,23 @@ func (c *conn) waitTurn(stream *relay.Conn) error {
 // renewSettings applies the settings of a reload while the connection waited, unless the kind of listener has changed.
 func (c *conn) renewSettings() {
 	s, now := c.setup.settings, c.listener.settings.Load()
-	if now.Protocol == s.Protocol && (now.TLS == nil) == (s.TLS == nil) {
+	if !c.setup.refusing && now.Protocol == s.Protocol && (now.TLS == nil) == (s.TLS == nil) {
 		c.setup.settings = now
 	}
 }
 
-// halfClose reports whether a client may close its side after its request, because the protocol is unknown.
-func (s *Settings) halfClose() bool { return s.Protocol == TCP && s.TLS == nil }
+// mayHalfClose reports whether the client may have closed its side after its request, before anything was read.
+func (c *conn) mayHalfClose() bool { return c.protocol().opaque && c.setup.settings.TLS == nil }
 
 // notPassed returns the refusal for an error of pass.
-func notPassed(err error, reason string) *refusal {
+func notPassed(err error, why string) *refusal {
 	switch {
 	case err == errTooMany:
-		return &refusal{reason: reason, status: 503}
+		return &refusal{reason: why, status: 503}
 	case err == errLeftQueue, errors.Is(err, net.ErrClosed):
-		return &refusal{reason: reasonClientGone, status: 400, err: err}
+		return &refusal{reason: reason.ClientGone, status: 400, err: err}
 	}
-	return &refusal{reason: reasonLocalLimit, status: 500, err: err}
+	return &refusal{reason: reason.LocalLimit, status: 500, err: err}
 }
 
 // handshakeGate makes a full handshake wait for its turn.
@@ -203,7 +204,7 @@ func (t *handshakeGate) pass() error {
 	}
 	t.waited = time.Since(began)
 	if err != nil {
-		t.refused = notPassed(err, reasonHandshakeRate)
+		t.refused = notPassed(err, reason.HandshakeRate)
 		t.stream.Close()
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/proxy/admit"
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 // limit has a rate that no test waits for: after exhaust.
@@ -172,7 +173,7 @@ func TestWaitingConnectionsAreClosedWithTheOthers(t *testing.T) {
 	r := newPacedRig(t, settings(TCP), limit(10, 0), e.addr)
 	c := r.dial(t)
 	r.awaitWaiting(t, 1)
-	CloseAll([]*Listener{r.Listener}, ReasonShutdown)
+	CloseAll([]*Listener{r.Listener}, reason.Shutdown)
 	receiveEnd(t, c)
 	r.Wait() // also for the goroutine of the pacer
 	if s := r.Stats(); s.Refused["shutdown"] != 1 || s.Waiting != 0 {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -67,19 +68,19 @@ func (l *Listener) admitWaiting() {
 }
 
 // takePlace counts the connection towards MaxConnections. If all places are taken, it waits for one.
-func (c *conn) takePlace(stream *relay.Conn) error {
+func (c *conn) takePlace() error {
 	l, s := c.listener, c.setup.settings
 	if l.waiting.n.Load() == 0 && take(&l.places, s.MaxConnections) {
 		c.places |= placed
 		return nil
 	}
-	if s.MaxWaiting > 0 && !contains(s.Trust, c.peer().Addr()) && !c.isForwarder() {
-		if err := c.allowed(); err != nil { // it would only keep others from waiting
+	if s.MaxWaiting > 0 && !s.SendsHeader(c.peer().Addr()) && !c.isForwarder() {
+		if err := c.identify(nil); err != nil { // it would only keep others from waiting
 			return err
 		}
 	}
-	if err := c.awaitPlace(stream); err != nil {
-		r := notPassed(err, reasonMaxConnections)
+	if err := c.awaitPlace(c.setup.stream); err != nil {
+		r := notPassed(err, reason.MaxConnections)
 		r.limit = err == errTooMany
 		return r
 	}
@@ -102,7 +103,7 @@ func (c *conn) awaitPlace(stream *relay.Conn) error {
 		err := stream.Park()
 		switch {
 		case err != nil:
-		case !s.halfClose() && stream.PeerClosed():
+		case !c.mayHalfClose() && stream.PeerClosed():
 			err = errLeftQueue
 		case !time.Now().Before(until):
 			err = errTooMany

@@ -112,7 +112,7 @@ func TestADrainEndsClientsThatWaitForAPlace(t *testing.T) {
 	r, served := newFullRig(t, settings(TCP), 10, time.Hour)
 	client := r.dial(t)
 	r.awaitPlaces(t, 1)
-	Drain(t.Context(), []*Listener{r.Listener}, 0)
+	FinishDrain([]*Listener{r.Listener})
 	receiveEnd(t, client)
 	receiveEnd(t, served)
 	r.lines(t, 2)

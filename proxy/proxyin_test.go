@@ -32,7 +32,7 @@ func headerOf(t testing.TB, version byte, tlvs ...proxyproto.TLV) []byte {
 
 // rawV2 is a v2 header with any command, family and content.
 func rawV2(command, family byte, length int, content []byte) []byte {
-	b := append([]byte(signatureV2), command, family)
+	b := append([]byte("\r\n\r\n\x00\r\nQUIT\n"), command, family)
 	return append(binary.BigEndian.AppendUint16(b, uint16(length)), content...)
 }
 
@@ -40,7 +40,7 @@ func rawV2(command, family byte, length int, content []byte) []byte {
 func trusting(p Protocol) *Settings {
 	s := settings(p)
 	s.Trust = prefixes("127.0.0.1/32")
-	s.Route.SendProxy = 2
+	s.Route.Dialer.Proxy = 2
 	return s
 }
 

@@ -22,7 +22,7 @@ func TestTheHeaderAndTheConnectAreOneWrite(t *testing.T) {
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 				e := newEndpoint(t, nil)
 				s := settings(MQTT)
-				s.Route.SendProxy = version
+				s.Route.Dialer.Proxy = version
 				secure(s)
 				r := newRig(t, s, e.addr)
 				client := enter(r.dial(t))
@@ -87,7 +87,7 @@ func told(t *testing.T, mode tls.ClientAuthType, resume bool, certificates ...tl
 	t.Helper()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
-	s.Route.SendProxy = 2
+	s.Route.Dialer.Proxy = 2
 	s.TLS = serverTLS(t)
 	s.TLS.NextProtos = []string{"mqtt"}
 	s.TLS.SetSessionTicketKeys([][32]byte{{1}})
@@ -203,7 +203,7 @@ func TestV2HasNoCommonNameOfAnUnverifiedCertificate(t *testing.T) {
 func TestV2OfAPlainConnectionHasNoTLVs(t *testing.T) {
 	e := newEndpoint(t, nil)
 	s := settings(TCP)
-	s.Route.SendProxy = 2
+	s.Route.Dialer.Proxy = 2
 	r := newRig(t, s, e.addr)
 	r.dial(t)
 	h, _ := receiveHeader(t, e.next(t))
@@ -216,7 +216,7 @@ func TestTheHeaderHasIPv6Addresses(t *testing.T) {
 	for version := byte(1); version <= 2; version++ {
 		e := newEndpoint(t, nil)
 		s := settings(TCP)
-		s.Route.SendProxy = version
+		s.Route.Dialer.Proxy = version
 		r := prepareRig(t, "[::1]:0", s, e.addr)
 		r.serve()
 		client := r.dial(t)
@@ -231,7 +231,7 @@ func TestTheHeaderHasIPv6Addresses(t *testing.T) {
 func TestAnIPv4ClientOfADualStackSocketHasAnIPv4Header(t *testing.T) {
 	e := newEndpoint(t, nil)
 	s := settings(TCP)
-	s.Route.SendProxy = 2
+	s.Route.Dialer.Proxy = 2
 	r := prepareRig(t, "[::]:0", s, e.addr)
 	r.serve()
 	r.addr = fmt.Sprintf("127.0.0.1:%d", netip.MustParseAddrPort(r.addr).Port())
@@ -251,7 +251,7 @@ func TestAHeaderOfBothFamiliesIsIPv6(t *testing.T) {
 		for version := byte(1); version <= 2; version++ {
 			e := newEndpoint(t, nil)
 			s := settings(TCP)
-			s.Route.SendProxy, s.Trust = version, prefixes("127.0.0.0/8")
+			s.Route.Dialer.Proxy, s.Trust = version, prefixes("127.0.0.0/8")
 			r := newRig(t, s, e.addr)
 			send(t, r.dial(t), []byte(in))
 			h, _ := receiveHeader(t, e.next(t))
@@ -259,7 +259,7 @@ func TestAHeaderOfBothFamiliesIsIPv6(t *testing.T) {
 			if !ok || h.TransportProtocol != proxyproto.TCPv6 {
 				t.Fatalf("v%d: %+v", version, h)
 			}
-			got := fmt.Sprint(unmap(source.AddrPort()), unmap(destination.AddrPort()))
+			got := fmt.Sprint(source, destination)
 			if got != "192.0.2.7:4000 [2001:db8::1]:8883" && got != "[2001:db8::1]:8883 192.0.2.7:4000" {
 				t.Errorf("v%d: %s", version, got)
 			}

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"strconv"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
-	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
@@ -33,6 +33,9 @@ func (c *conn) reach(first []byte) (upstream net.Conn, answer []byte, err error)
 	for i := range unserved {
 		unserved[i].settle(accepted, c.clientKey())
 	}
+	if isUpstreamFault(err) {
+		c.reportArrival(c.identity(), c.setup.route.Name, "")
+	}
 	return upstream, answer, err
 }
 
@@ -52,32 +55,27 @@ func (c *conn) tryEach(first []byte, unserved *[]attempt) (net.Conn, []byte, err
 			if last != nil {
 				return nil, nil, unreachable(last)
 			}
-			return nil, nil, &refusal{reason: reasonNoEndpoint, status: 502, err: err}
+			return nil, nil, &refusal{reason: reason.NoEndpoint, status: 502, err: err}
 		}
 		for i := range *unserved {
 			(*unserved)[i].compare(&lease)
 		}
 		start := time.Now()
-		upstream, err := c.connectTo(c.addrOf(&lease), first, began)
+		upstream, err := c.connectTo(c.addrOf(r, &lease), first, began)
 		took := time.Since(start)
 		if err == nil {
 			lease.Established(took)
 			var answer []byte
-			answer, err = c.awaitConnack(upstream, &lease)
-			if err == nil {
-				c.mu.Lock()
-				c.lease, c.connectTime = lease, microsOf(took)
-				c.mu.Unlock()
-				return upstream, answer, nil
+			if answer, err = c.awaitConnack(upstream.Conn, &lease); err == nil {
+				return c.commit(&upstream, lease, took), answer, nil
 			}
-			upstream.Close()
+			abandon(&upstream, err)
 		}
-		c.releaseSource()
 		x := c.ensureExtra()
-		x.failed = append(x.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: took, Failed: true})
+		x.addFailed(accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: took, Failed: true})
 		if err == errClientLeft || err == errSilentClient {
 			lease.Done(balancer.Broken)
-			return nil, nil, &refusal{reason: reasonClientGone, status: 400, err: err}
+			return nil, nil, &refusal{reason: reason.ClientGone, status: 400, err: err}
 		}
 		last = last.next(&lease, err)
 		info.Avoid = append(info.Avoid, lease.ID())
@@ -100,7 +98,7 @@ func (c *conn) key(by string) balancer.Key {
 	case "":
 		return 0
 	case "client_id":
-		key = c.connect.unpack().ClientID
+		key = c.connect.chosenID()
 	case "username":
 		key = c.connect.unpack().Username
 	case "sni":
@@ -112,69 +110,76 @@ func (c *conn) key(by string) balancer.Key {
 	return balancer.KeyOf(key)
 }
 
-// addrOf returns where to connect to the endpoint of a lease.
-func (c *conn) addrOf(l *balancer.Lease) string {
-	port := c.setup.route.WebSocketPort
-	if port == 0 || c.protocol() != MQTTOverWebSocket {
+// addrOf returns where to connect to the endpoint of a lease. What happens at its WebSocket port says nothing about its
+// MQTT port, so addrOf marks the lease then.
+func (c *conn) addrOf(r *Route, l *balancer.Lease) string {
+	if c.protocol().name != MQTTOverWebSocket {
 		return l.Addr()
 	}
-	host, _, err := net.SplitHostPort(l.Addr())
-	if err != nil {
+	addr, err := dial.AtPort(l.Addr(), r.WebSocketPort)
+	if err != nil || addr == l.Addr() {
 		return l.Addr()
 	}
-	return net.JoinHostPort(host, strconv.Itoa(port))
+	l.UseOtherPort()
+	return addr
 }
 
-// connectTo dials addr and sends the PROXY header and the client's first bytes, in one write unless there is TLS
-// between them. EMQX expects the complete header first.
-func (c *conn) connectTo(addr string, first []byte, began time.Time) (net.Conn, error) {
-	r := c.setup.route
+// connectTo dials addr and sends the PROXY header and the client's first bytes. The client has waited since began.
+func (c *conn) connectTo(addr string, first []byte, began time.Time) (dial.Conn, error) {
+	d := &c.setup.route.Dialer
 	c.sent = 0
-	deadline := time.Now().Add(r.ConnectTimeout)
-	stream, err := c.dial(addr, deadline)
+	header, err := d.AppendHeader(c.setup.scratch.opening[:0], &c.setup.decision.Client)
 	if err != nil {
-		return nil, err
+		return dial.Conn{}, err
 	}
-	if time.Since(began) > staleAfter && c.protocol().isMQTT() && c.clientLeft() {
-		stream.Close()
-		return nil, errClientLeft
-	}
-	opening := c.setup.scratch.opening[:0]
-	if version := r.SendProxy; version != 0 {
-		if opening, err = c.appendProxyHeader(opening, version); err != nil {
-			stream.Close()
-			return nil, err
-		}
-	}
-	upstream, err := c.open(stream, addr, deadline, opening, first)
+	upstream, unsent, err := d.Open(c.listener.relay, c.setup.stream, addr, header)
 	if err != nil {
-		stream.Close()
-		return nil, certs.Explain(err)
+		return dial.Conn{}, err
+	}
+	c.sent = uint32(len(header) - len(unsent))
+	if u := c.setup.upgrade; u != nil {
+		err, unsent = c.upgrade(upstream.Conn, u, unsent), nil
+	}
+	if err == nil && time.Since(began) > staleAfter && c.protocol().mqtt && c.clientLeft() {
+		upstream.Close() // the endpoint has nothing to act on
+		return dial.Conn{}, errClientLeft
+	}
+	if err == nil {
+		err = c.sendFirst(upstream.Conn, unsent, first)
+	}
+	if err != nil {
+		abandon(&upstream, err)
+		return dial.Conn{}, certs.Explain(err)
 	}
 	return upstream, nil
 }
 
-func (c *conn) open(stream *relay.Conn, addr string, deadline time.Time, header, first []byte) (net.Conn, error) {
-	stream.SetDeadline(deadline)
-	r := c.setup.route
-	upstream := net.Conn(stream)
-	if r.TLS != nil {
-		if err := c.send(stream, header); err != nil {
-			return nil, err
-		}
-		header = nil
-		host, _, err := net.SplitHostPort(addr)
-		if err != nil {
-			return nil, err
-		}
-		if upstream, err = c.listener.relay.ClientHandshake(stream, r.TLS(host)); err != nil {
-			return nil, fmt.Errorf("TLS: %w", err)
-		}
+// abandon ends an attempt that failed. No message is lost by a reset, because those after CONNECT are still held.
+func abandon(upstream *dial.Conn, err error) {
+	if hasAnswered(err) {
+		upstream.Close() // EMQX logs a warning for a reset
+		return
 	}
-	if u := c.setup.upgrade; u != nil {
-		return upstream, c.upgrade(upstream, u, header, first)
+	upstream.Reset()
+}
+
+// commit makes the client's connection the owner of the lease and the source port.
+func (c *conn) commit(upstream *dial.Conn, lease balancer.Lease, took time.Duration) net.Conn {
+	stream, source := upstream.Commit()
+	if source.Source().IsValid() {
+		c.ensureExtra().source = source
 	}
-	return upstream, c.sendFirst(upstream, header, first)
+	c.mu.Lock()
+	c.lease, c.connectTime = lease, microsOf(took)
+	c.mu.Unlock()
+	return stream
+}
+
+// releaseSource releases the source port, if there is one.
+func (c *conn) releaseSource() {
+	if c.extra != nil {
+		c.extra.source.Release()
+	}
 }
 
 // sendFirst sends the client's first bytes. If the endpoint does not accept them, they may be the cause.
@@ -195,16 +200,12 @@ func (c *conn) send(upstream net.Conn, b []byte) error {
 	return err
 }
 
-// upgrade requests a WebSocket from the endpoint, and sends the client's frames on.
-func (c *conn) upgrade(upstream net.Conn, u *ws.Upgrade, header, first []byte) error {
-	key := ws.NewKey()
-	if err := c.send(upstream, u.AppendRequest(header, key, c.from())); err != nil {
-		return err
+// upgrade requests a WebSocket from the endpoint.
+func (c *conn) upgrade(upstream net.Conn, u *ws.Upgrade, header []byte) (err error) {
+	key, out := ws.NewKey(), &c.setup.decision.Outgoing
+	u.Rewrite(out.Target, out.Edits)
+	if err = c.send(upstream, u.AppendRequest(header, key, c.setup.decision.Client.Addr())); err == nil {
+		c.setup.rest, err = ws.ReadAccepted(upstream, key)
 	}
-	rest, err := ws.ReadAccepted(upstream, key)
-	if err != nil {
-		return err
-	}
-	c.setup.rest = rest
-	return c.sendFirst(upstream, nil, first)
+	return err
 }

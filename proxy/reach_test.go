@@ -16,6 +16,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 func TestAConnectFailureMovesOnToAnotherEndpoint(t *testing.T) {
@@ -110,7 +111,7 @@ func TestTheHeaderGoesInClearBeforeTLSToAnEndpoint(t *testing.T) {
 		for _, p := range []Protocol{MQTT, TCP} {
 			e := newEndpoint(t, nil)
 			s := settings(p)
-			s.Route.SendProxy, s.Route.TLS = version, upstreamTLS(t)
+			s.Route.Dialer.Proxy, s.Route.Dialer.TLS = version, upstreamTLS(t)
 			r := newRig(t, s, e.addr)
 			client := r.dial(t)
 			packet := connect("secret-both-ways", 0)
@@ -160,7 +161,7 @@ func TestAnEndpointWithAnotherNameOrAuthorityGetsNothing(t *testing.T) {
 	good := newEndpoint(t, serve(certificate(t, ca.Leaf{IPs: []net.IP{net.IPv4(127, 0, 0, 1)}}), right))
 
 	s := settings(MQTT)
-	s.Route.TLS = upstreamTLS(t)
+	s.Route.Dialer.TLS = upstreamTLS(t)
 	first := newPool(other.addr, stray.addr)
 	s.Route.Upstream = first
 	alone := newRig(t, s)
@@ -180,7 +181,7 @@ func TestAnEndpointWithAnotherNameOrAuthorityGetsNothing(t *testing.T) {
 	}
 
 	s2 := settings(MQTT)
-	s2.Route.TLS = upstreamTLS(t)
+	s2.Route.Dialer.TLS = upstreamTLS(t)
 	r := newRig(t, s2, other.addr, good.addr)
 	for range 2 { // in turns: one of them meets the wrong one first
 		client = r.dial(t)
@@ -196,7 +197,7 @@ func TestAnEndpointThatNeverAnswersFailsAtTheConnectTimeout(t *testing.T) {
 	t.Parallel()
 	silent := newEndpoint(t, func(c *net.TCPConn) { io.Copy(io.Discard, c) })
 	s := settings(MQTT)
-	s.Route.TLS, s.Route.ConnectTimeout = upstreamTLS(t), 200*time.Millisecond
+	s.Route.Dialer.TLS, s.Route.Dialer.Timeout = upstreamTLS(t), 200*time.Millisecond
 	r := newRig(t, s, silent.addr)
 	client := r.dial(t)
 	start := time.Now()
@@ -213,7 +214,7 @@ func TestAConnectionThatIsToEndTriesNoFurtherEndpoint(t *testing.T) {
 	silent := func(c *net.TCPConn) { io.Copy(io.Discard, c) }
 	a, b := newEndpoint(t, silent), newEndpoint(t, silent)
 	s := settings(MQTT)
-	s.Route.TLS, s.Route.ConnectTimeout = upstreamTLS(t), 2*testTimeout // the dial under way is given up too
+	s.Route.Dialer.TLS, s.Route.Dialer.Timeout = upstreamTLS(t), 2*testTimeout // the dial under way is given up too
 	r := newRig(t, s, a.addr, b.addr)
 	client := r.dial(t)
 	send(t, client, connect("unwanted", 0))
@@ -238,16 +239,16 @@ func TestErrorsOfThisHostAreNotBlamedOnTheEndpoint(t *testing.T) {
 		return fmt.Errorf("10.0.0.1:1883: %w", &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", errno)})
 	}
 	for _, errno := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM} {
-		if err := dialError(errno); !isLocal(err) || unreachable(err).reason != "local_limit" || unreachable(err).status != 500 {
+		if err := dialError(errno); !dial.IsLocal(err) || unreachable(err).reason != "local_limit" || unreachable(err).status != 500 {
 			t.Errorf("%v: %+v", err, unreachable(err))
 		}
 	}
 	for _, errno := range []syscall.Errno{syscall.ECONNREFUSED, syscall.ETIMEDOUT, syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.ECONNRESET} {
-		if err := dialError(errno); isLocal(err) || unreachable(err).reason != "upstream_failed" || unreachable(err).status != 502 {
+		if err := dialError(errno); dial.IsLocal(err) || unreachable(err).reason != "upstream_failed" || unreachable(err).status != 502 {
 			t.Errorf("%v: %+v", err, unreachable(err))
 		}
 	}
-	if isLocal(errors.New("no idea")) || isLocal(nil) {
+	if dial.IsLocal(errors.New("no idea")) || dial.IsLocal(nil) {
 		t.Error("an unknown error is taken for a fault of this host")
 	}
 	for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENFILE} {

@@ -2,73 +2,57 @@ package proxy
 
 import (
 	"errors"
-	"net"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/accesslog"
-	"github.com/mqedge/mqedge/proxy/mqtt"
-	"github.com/mqedge/mqedge/proxy/relay"
-	"github.com/mqedge/mqedge/proxy/ws"
+	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 const (
 	// finalPacketTimeout is how long a client may take to read its refusal.
 	finalPacketTimeout = 2 * time.Second
-	// maxRefusing limits how many connections over a limit are read up to CONNECT, for at most refuseTimeout, so that
-	// they can be refused in MQTT. The others are closed.
+	// maxRefusing limits how many connections over a limit are read up to their first message, for at most refuseTimeout,
+	// so that they can be told why. The others are closed.
 	maxRefusing   = 64
 	refuseTimeout = 3 * time.Second
 )
 
-// refuseUnread refuses a connection of which nothing was read. If it is over a limit, its CONNECT is read first, so
-// that a CONNACK can tell the client why.
-func (c *conn) refuseUnread(stream *relay.Conn, err error) {
-	client := net.Conn(stream)
-	var r *refusal
-	if errors.As(err, &r) && r.limit && (c.protocol().isMQTT() || c.protocol() == Auto) {
-		defer c.listener.refusing.Add(-1)
-		if c.listener.refusing.Add(1) <= maxRefusing {
-			client = c.readBeforeRefusing(stream)
-		}
+// readBeforeRefusing reads the first message of a client that is over a limit, so that the refusal can answer it.
+func (c *conn) readBeforeRefusing(err error) {
+	if r, ok := errors.AsType[*refusal](err); !ok || !r.limit || !c.protocol().answers {
+		return
 	}
-	c.refuse(client, err)
-}
-
-// readBeforeRefusing reads up to CONNECT, and returns the connection on which to answer the client.
-func (c *conn) readBeforeRefusing(stream *relay.Conn) net.Conn {
+	defer c.listener.refusing.Add(-1)
+	if c.listener.refusing.Add(1) > maxRefusing {
+		return
+	}
 	s := *c.setup.settings
 	s.HandshakeTimeout, s.ConnectTimeout = min(s.HandshakeTimeout, refuseTimeout), min(s.ConnectTimeout, refuseTimeout)
 	s.ProxyTimeout = min(s.ProxyTimeout, refuseTimeout)
 	c.setup.settings, c.setup.refusing = &s, true
-	if !c.setup.header && contains(s.Trust, c.peer().Addr()) && c.readProxyHeader(stream) != nil {
-		return stream
+	if c.readProxyHeader() == nil && c.handshake() == nil {
+		c.protocol().read(c) // whatever happens here, the limit is the reason
 	}
-	client, err := c.handshake(stream)
-	if err != nil {
-		return stream
-	}
-	if c.protocol() != Auto || c.detect(client) == nil {
-		c.readConnect(client)
-	}
-	return client
 }
 
-// refuse closes a connection that is not served. If the client has sent a CONNECT, a CONNACK tells it why (MQTT 5.0
-// section 3.2.2.2).
-func (c *conn) refuse(client net.Conn, err error) {
+// refuse closes a connection that is not served. The client is told why, if its protocol can do that.
+func (c *conn) refuse(err error) {
 	c.mu.Lock()
 	closing, aborted := c.setup.closing, c.setup.aborted
 	c.mu.Unlock()
-	r := &refusal{reason: reasonClientGone, status: 400, err: err}
+	r := &refusal{reason: reason.ClientGone, status: 400, err: err}
 	errors.As(err, &r)
+	if errors.Is(r.err, budget.ErrUsedUp) { // whichever step was reading
+		r = &refusal{reason: reason.LocalLimit, status: 503, err: budget.ErrUsedUp}
+	}
 	if closing != "" { // the error is only a consequence
 		r = &refusal{reason: closing, status: 503}
 	}
-	if packet := c.refusalPacket(r); packet != nil && !aborted {
-		c.countConnack() // first, because a client that has the answer may read the counters at once
-		c.sendFinal(client, packet)
+	if !aborted {
+		c.sendFinal(c.protocol().answer(c, r))
 	}
-	if t, ok := client.(interface{ CloseWrite() error }); ok {
+	if t, ok := c.setup.client.(interface{ CloseWrite() error }); ok {
 		t.CloseWrite() // close_notify, if there is TLS
 	}
 	c.setup.stream.Close()
@@ -76,9 +60,9 @@ func (c *conn) refuse(client net.Conn, err error) {
 	c.releaseHalfOpen()
 	text := r.Error()
 	switch r.reason {
-	case reasonHealthCheck, reasonChallenge:
+	case reason.HealthCheck, reason.Challenge:
 		l.closed.add(r.reason)
-	case reasonClientGone:
+	case reason.ClientGone:
 		l.refused.add(r.reason)
 	default:
 		l.refused.add(r.reason)
@@ -91,41 +75,13 @@ func (c *conn) refuse(client net.Conn, err error) {
 	})
 }
 
-// refusalPacket returns the CONNACK that refuses the client, the endpoint's own if there is one, or nil for none.
-func (c *conn) refusalPacket(r *refusal) []byte {
-	if unknown, ok := errors.AsType[*mqtt.LevelError](r.err); ok {
-		return c.refusalFrame(unknown.AppendConnack(nil), ws.CloseProtocolError)
-	}
-	if c.connect.level == 0 || c.setup.connackSent {
-		return nil
-	}
-	if d, ok := errors.AsType[*declined](r.err); ok {
-		c.connackCode = int16(d.code)
-		return d.answer
-	}
-	code, ok := connackFor(r.reason)
-	if !ok {
-		return nil
-	}
-	closeCode := uint16(ws.CloseTryAgainLater)
-	if code == mqtt.Banned {
-		closeCode = ws.ClosePolicyViolation
-	}
-	return c.refusalFrame(mqtt.AppendConnack(nil, c.connect.level, code), closeCode)
-}
-
-// refusalFrame returns a CONNACK as the client expects it; over WebSocket a close frame with closeCode follows.
-func (c *conn) refusalFrame(connack []byte, closeCode uint16) []byte {
-	c.connackCode = int16(connack[3]) // in every version
-	if c.setup.upgrade == nil {
-		return connack
-	}
-	return ws.AppendClose(ws.AppendFrame(nil, connack), closeCode)
-}
-
-// sendFinal sends the last packet to the client, and gives it time to read it. Closing a socket with unread bytes
+// sendFinal sends the last packet, if there is one, to the client, and gives it time to read it. Closing a socket with unread bytes
 // would make the kernel discard the packet (RFC 2525 section 2.17).
-func (c *conn) sendFinal(client net.Conn, packet []byte) {
+func (c *conn) sendFinal(packet []byte) {
+	if packet == nil {
+		return
+	}
+	client := c.setup.client
 	until := time.Now().Add(finalPacketTimeout)
 	client.SetDeadline(until)
 	n, err := client.Write(packet)

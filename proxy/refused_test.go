@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -116,7 +117,7 @@ func TestOperatorsLearnWhyAClientWasNotServed(t *testing.T) {
 				t.Fatalf("got %+v", all)
 			}
 			got, want := all[0], c.want
-			if text := (explanation{got.Error, got.Remedy}).String(); line.Error != text {
+			if text := (refused.Explanation{What: got.Error, Remedy: got.Remedy}).String(); line.Error != text {
 				t.Errorf("the access log has %q, want %q", line.Error, text)
 			}
 			if !strings.Contains(got.Error, want.Error) || want.Remedy != "" && got.Remedy != want.Remedy || got.Remedy == "" {
@@ -166,6 +167,6 @@ func BenchmarkRefusalsAreRemembered(b *testing.B) {
 	for n := range b.N {
 		c := &conn{listener: l, setup: &setupState{settings: s}}
 		c.setPeer(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)}), 1))
-		c.rememberRefusal(&refusal{reason: reasonDenied})
+		c.rememberRefusal(&refusal{reason: reason.Denied})
 	}
 }

@@ -2,12 +2,13 @@ package proxy
 
 import (
 	"cmp"
-	"fmt"
+	"errors"
 	"net/http"
+	"net/netip"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -27,11 +28,11 @@ func (l *Listener) RestoreRefused(entries []refused.Entry) {
 }
 
 // entry describes the client, which was not served.
-func (c *conn) entry(reason string, x explanation) refused.Entry {
+func (c *conn) entry(why string, x refused.Explanation) refused.Entry {
 	e := refused.Entry{
-		Time: time.Now(), Listener: c.listener.name, Protocol: string(c.protocol()), Address: c.from().Addr().WithZone(""),
+		Time: time.Now(), Listener: c.listener.name, Protocol: string(c.protocol().name), Address: c.from().Addr().WithZone(""),
 		CommonName: c.commonName(), ServerName: c.serverName(), TLSVersion: c.tlsVersion.String(),
-		Reason: reason, Error: x.what, Remedy: x.remedy,
+		Reason: why, Error: x.What, Remedy: x.Remedy,
 	}
 	if e.Protocol == string(Auto) {
 		e.Protocol = ""
@@ -45,7 +46,7 @@ func (c *conn) entry(reason string, x explanation) refused.Entry {
 
 // rememberRefusal keeps why a connection was refused, and returns it as text. The setup has not ended.
 func (c *conn) rememberRefusal(r *refusal) string {
-	if r.reason == reasonHealthCheck || r.reason == reasonChallenge && r.err == nil {
+	if r.reason == reason.HealthCheck || r.reason == reason.Challenge && r.err == nil {
 		return ""
 	}
 	x := c.explain(r)
@@ -57,51 +58,67 @@ func (c *conn) rememberRefusal(r *refusal) string {
 
 // rememberEnd keeps why a client was not served although its connection has reached an endpoint. It returns that as text, or "".
 func (c *conn) rememberEnd(res relay.Result) string {
+	if failure, ok := errors.AsType[moveError](res.Err); ok {
+		return failure.Error()
+	}
 	endpoint := "upstream " + c.lease.Upstream() + ": " + c.lease.Addr()
-	reason := string(res.Reason)
-	var x explanation
+	why := string(res.Reason)
+	var x refused.Explanation
 	switch {
 	case c.connackCode > 0:
-		reason, x = reasonDeclined, explainCode(endpoint, c.connect.level, byte(c.connackCode))
+		why, x = reason.UpstreamDeclined, refused.ExplainConnack(endpoint, c.connect.level, byte(c.connackCode))
 	case res.Reason != relay.UpstreamClosed && res.Reason != relay.UpstreamReset:
 		return ""
-	case c.protocol() == TCP && res.FromUpstream == 0:
-		x = explanation{endpoint + " closed the connection without an answer", "check that it expects what the client sends, and whether both sides use the PROXY protocol"}
-	case c.protocol() == MQTT && time.Since(c.since()) < earlyEnd && !c.packets.ClientLeft():
-		x = explanation{endpoint + " closed the connection soon after it had accepted the client", "see EMQX's log: another client may have the same client id"}
+	case c.protocol().opaque && res.FromUpstream == 0:
+		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that it expects what the client sends, and whether both sides use the PROXY protocol"}
+	case c.protocol().name == MQTT && time.Since(c.since()) < earlyEnd && !c.packets.ClientLeft():
+		x = refused.Explanation{What: endpoint + " closed the connection soon after it had accepted the client", Remedy: "see EMQX's log: another client may have the same client id"}
 	default:
 		return ""
 	}
-	c.listener.unserved.Add(c.entry(reason, x))
+	c.listener.unserved.Add(c.entry(why, x))
 	return x.String()
 }
 
-// rememberRequest keeps why an HTTP request was not served, and returns it as text, or "".
+// rememberRequest keeps why an HTTP request or a gRPC call was not served, and returns it as text, or "".
 func (c *conn) rememberRequest(r *accesslog.Record, err error) string {
-	if r.Reason == "" || r.Status < http.StatusBadRequest {
+	if r.Reason == "" || r.Reason == reason.HealthCheck || r.Status < http.StatusBadRequest {
 		return ""
 	}
-	e := c.entry(r.Reason, explanation{})
-	if r.ForwardedAddr.IsValid() {
-		e.Address = r.ForwardedAddr.WithZone("")
-	}
-	x := explanation{what: fmt.Sprintf("%s %s%s: ", r.Method, r.Host, r.Path)}
-	switch {
-	case r.Reason == reasonDenied:
-		x = explainDenied(c.listener.settings.Load(), e.Address)
-	case r.Reason == reasonNoRoute:
-		x.what, x.remedy = x.what+"no route is for this request, or one refuses it", remedyNoRoute
-	case r.Reason == reasonClientGone:
-		x.what, x.remedy = x.what+"the client closed the connection before the answer", "see upstream_header_time in the access log if the endpoint may be slow"
-	case err == nil:
-		x.what += (&refusal{reason: r.Reason}).text()
-	default:
-		for _, a := range r.Attempts {
-			x.what += a.Addr + ": "
-		}
-		x.what, x.remedy = x.what+balancer.Describe(err), "see mqedge status"
-	}
-	e.Error, e.Remedy = x.what, x.remedy
+	client := cmp.Or(r.ForwardedAddr, c.from().Addr())
+	x := refused.ExplainRequest(r, err, c.listener.settings.Load().facts(client))
+	e := c.entry(r.Reason, x)
+	e.Address = client.WithZone("")
 	c.listener.unserved.Add(e)
 	return x.String()
+}
+
+// explain explains a refusal. The setup has not ended.
+func (c *conn) explain(r *refusal) refused.Explanation {
+	if r.reason == reason.NoEndpoint {
+		return refused.Explanation{What: "upstream " + c.setup.route.Name + " has no endpoint that takes clients", Remedy: "see why in mqedge status"}
+	}
+	if e, tried := errors.AsType[*unservedError](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
+		return e.explain()
+	}
+	s, t := c.setup.settings, c.tls()
+	f := s.facts(c.from().Addr())
+	if t != nil {
+		f.TLSVersion = t.version
+	}
+	switch {
+	case errors.Is(r.err, errClientLeft), errors.Is(r.err, errSilentClient), errors.Is(r.err, errLeftQueue):
+		f.Progress = refused.Waiting
+	case c.connect.level != 0:
+		f.Progress = refused.SentConnect
+	case s.TLS != nil && t != nil && !t.complete():
+		f.Progress = refused.InHandshake
+	case c.received > 0 && (s.TLS == nil || t != nil):
+		f.Progress = refused.InFirstPacket
+	}
+	return refused.Explain(r.reason, r.err, f)
+}
+
+func (s *Settings) facts(client netip.Addr) refused.Facts {
+	return refused.Facts{InDeny: s.Deny != nil && s.Deny.Match(client), MaxConnections: s.MaxConnections, MaxConnectionsPerIP: s.MaxConnectionsPerIP}
 }

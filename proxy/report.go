@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/web"
 )
 
@@ -91,19 +92,22 @@ type Connection struct {
 	TLSVersion string         `json:"tls_version"` // of the client's own TLS connection, such as 1.2; "" without one
 	TLSCipher  string         `json:"tls_cipher"`  // "" if its TLS connection ends at a load balancer
 	ServerName string         `json:"server_name"`
-	CommonName string         `json:"common_name"`  // of the client's verified certificate
+	CommonName string         `json:"common_name"`  // of the client's verified certificate, or the field that tls.identity names
 	ClientID   string         `json:"client_id"`    // MQTT
 	Username   string         `json:"username"`     // MQTT
 	Version    string         `json:"mqtt_version"` // MQTT
 	KeepAlive  uint16         `json:"keepalive"`    // MQTT, seconds
 	BytesIn    uint64         `json:"bytes_in"`
 	BytesOut   uint64         `json:"bytes_out"`
+	CanMove    bool           `json:"can_move"`      // to another endpoint, without reconnecting
+	Obstacle   string         `json:"move_obstacle"` // why it cannot; "" if it can
 }
 
 // Filter selects connections. Empty fields match all.
 type Filter struct {
 	ClientID       string // MQTT
 	ClientIDPrefix string // what the client id begins with
+	Identity       string // as in Connection.CommonName
 	Upstream       string
 	Endpoint       string // its address, its name, or its host
 	Protocol       string
@@ -148,9 +152,10 @@ func (c *conn) matches(f Filter) bool {
 		clientID = c.connect.unpack().ClientID
 	}
 	return (f.ClientID == "" || f.ClientID == clientID) && strings.HasPrefix(clientID, f.ClientIDPrefix) &&
+		(f.Identity == "" || c.pair != nil && f.Identity == c.commonName()) &&
 		(f.Upstream == "" || f.Upstream == lease.Upstream()) &&
 		(f.Endpoint == "" || lease.Is(f.Endpoint)) &&
-		(f.Protocol == "" || f.Protocol == string(c.protocol())) &&
+		(f.Protocol == "" || f.Protocol == string(c.protocol().name)) &&
 		(f.TLSVersion == "" || f.TLSVersion == tlsVersions[c.tlsVersion]) &&
 		(f.TLSCipher == "" || c.pair != nil && strings.Contains(c.usage().cipherName(), f.TLSCipher)) &&
 		(f.Version == "" || f.Version == (&mqtt.Connect{Level: c.connect.level}).Version())
@@ -175,7 +180,11 @@ func (c *conn) snapshot() Connection {
 		ClientID: connect.ClientID, Username: connect.Username,
 		Version: connect.Version(), KeepAlive: connect.KeepAlive, TLSVersion: c.tlsVersion.String(),
 	}
-	if p := c.protocol(); p != Auto {
+	if d.Obstacle = c.obstacle(); c.protocol().mqtt && c.pair != nil && c.liveRoute() == nil {
+		d.Obstacle = served.NotEnabled
+	}
+	d.CanMove = d.Obstacle == ""
+	if p := c.protocol().name; p != Auto {
 		d.Protocol = string(p)
 	}
 	if c.pair != nil {
@@ -204,7 +213,7 @@ func (c *conn) describe(r *pooledRecord) {
 	if reported := c.readExtra().reported; reported != nil {
 		r.ForwardedAddr = reported.client.Addr()
 	}
-	r.Attempts = append(r.attempt[:0], c.readExtra().failed...)
+	r.Attempts = append(r.attempt[:0], c.readExtra().failedAttempts()...)
 	if addr := c.lease.Addr(); addr != "" {
 		r.Attempts = append(r.Attempts, accesslog.Attempt{Addr: addr, Name: c.lease.Name(), ConnectTime: c.connectTime.duration()})
 	}

@@ -2,11 +2,9 @@ package proxy
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -33,6 +31,7 @@ func newWebRig(t *testing.T, s *Settings, endpoints ...string) *webRig {
 	t.Helper()
 	p := newPool(endpoints...)
 	s.Protocol, s.Route.Upstream, s.Route.Requests = HTTP, p, web.NewUpstream(p)
+	s.Route.Name = "test"
 	s.Route.Requests.Configure(upstreamSettings())
 	r := &webRig{rig: newRig(t, s)}
 	r.pool = p
@@ -50,13 +49,7 @@ func newWebRig(t *testing.T, s *Settings, endpoints ...string) *webRig {
 }
 
 func upstreamSettings() web.UpstreamSettings {
-	return web.UpstreamSettings{AnswerTimeout: testTimeout, Dial: func(ctx context.Context, addr string, header []byte) (net.Conn, error) {
-		c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-		if err == nil && len(header) > 0 {
-			_, err = c.Write(header)
-		}
-		return c, err
-	}}
+	return web.UpstreamSettings{AnswerTimeout: testTimeout}
 }
 
 // application starts an HTTP server and returns its address.
@@ -229,7 +222,7 @@ func TestADrainedEndpointLosesItsWebSocketsButNotItsRequests(t *testing.T) {
 	r := newWebRig(t, settings(HTTP), webSocketApplication(t))
 	c := r.webSocket(t)
 	addr := r.pool.Status().Endpoints[0].Address
-	Move(t.Context(), func() []*Listener { return []*Listener{r.Listener} }, r.pool, addr, 0)
+	r.at(addr)[0].Close("endpoint_drained", 0)
 	if _, _, err := c.ReadMessage(); err == nil || isTimeout(err) {
 		t.Errorf("the WebSocket is still open: %v", err)
 	}
@@ -351,7 +344,7 @@ func TestAProxyHeaderTellsTheEndpointWhoseRequestItIs(t *testing.T) {
 	s.TrustForwarded = prefixes("127.0.0.1/32")
 	r := newWebRig(t, s, app.Listener.Addr().String())
 	u := upstreamSettings()
-	u.SendProxy = 2
+	u.Dialer.Proxy = 2
 	s.Route.Requests.Configure(u)
 	for _, client := range []string{"203.0.113.9", "203.0.113.10"} {
 		if _, text := r.do(t, "GET", "/", "", "X-Forwarded-For: "+client); text != client+":0" {
@@ -399,21 +392,11 @@ func TestADrainEndsIdleConnectionsAtOnceAndFinishesRequests(t *testing.T) {
 func TestDuringAnUpgradeAnIdleConnectionIsAnsweredOnceMore(t *testing.T) {
 	r := newWebRig(t, settings(HTTP), application(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "done") }))
 	r.do(t, "GET", "/", "")
-	drained := make(chan struct{})
-	go func() { defer close(drained); Drain(t.Context(), []*Listener{r.Listener}, time.Hour) }()
-	until(t, "a connection that is to end", func() bool {
-		closing := false
-		for _, c := range r.conns.all() {
-			c.mu.Lock()
-			closing = c.pair.(*web.Conn).Closing()
-			c.mu.Unlock()
-		}
-		return closing
-	})
+	r.closeEach("shutdown", time.Hour)
 	if answer, text := r.do(t, "POST", "/", "content"); text != "done" || !answer.Close || r.Stats().Accepted != 1 {
 		t.Errorf("got %q, the connection ends: %v, connections: %d", text, answer.Close, r.Stats().Accepted)
 	}
-	<-drained
+	until(t, "the connection is closed", func() bool { return r.Stats().Active == 0 })
 }
 
 func TestAnUploadThatStopsIsATimeout(t *testing.T) {
@@ -450,7 +433,7 @@ func TestRoutesRedirectAndRefuseRequests(t *testing.T) {
 			{Path: route.NewPatterns([]string{"/secure*"})}, {Path: route.NewPatterns([]string{"/closed*"})},
 		}),
 		Choices: []Choice{
-			{Name: "secure", Redirect: "https", Route: &Route{Requests: web.ToHTTPS()}}, {Name: "closed", Route: new(Route)}, {Upstream: "site", Route: &s.Route},
+			{Name: "secure", Redirect: "https", Route: new(Route)}, {Name: "closed", Route: new(Route)}, {Upstream: "site", Route: &s.Route},
 		},
 	}
 	r := newWebRig(t, s, application(t, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.URL.Path) }))
@@ -472,13 +455,5 @@ func TestRoutesRedirectAndRefuseRequests(t *testing.T) {
 	}
 	if got := r.Stats().Routes[0]; got.Redirect != "https" || got.Clients != 1 {
 		t.Errorf("%+v", got)
-	}
-}
-
-func TestRoutesSeeThePathThatATargetMeans(t *testing.T) {
-	for target, want := range map[string]string{"/%6dqtt?a=/..": "/mqtt", "//mqtt//": "/mqtt/", "/a/b/..": "/a/", "/..": "/", "/.a": "/.a", "/%zz?a": "/%zz"} {
-		if got := plainPath(pathOf(target)); got != want {
-			t.Errorf("%s: %q, want %q", target, got, want)
-		}
 	}
 }

@@ -36,7 +36,7 @@ func TestAnEndpointIsNotBlamedForTheResolver(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			resolvesBy(t, dial)
 			s := settings(TCP)
-			s.Route.ConnectTimeout = 300 * time.Millisecond
+			s.Route.Dialer.Timeout = 300 * time.Millisecond
 			r := newRig(t, s, name+".invalid:1883")
 			receiveEnd(t, r.dial(t))
 			r.wantRefused(t, "upstream_failed", 502)

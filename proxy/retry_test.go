@@ -180,7 +180,9 @@ func TestTheServersKeepAliveApplies(t *testing.T) {
 	t.Parallel()
 	answer := []byte{0x20, 6, 0, 0, 3, 0x13, 0, 1} // Server Keep Alive: 1 s
 	e := newEndpoint(t, answers(answer))
-	r := newRig(t, settings(MQTT), e.addr)
+	s := settings(MQTT)
+	s.KeepAliveMultiplier = 1.5
+	r := newRig(t, s, e.addr)
 	client := r.dial(t)
 	start := time.Now()
 	send(t, client, connects("device")["5"]) // which promises a packet a minute
@@ -217,7 +219,7 @@ func TestTheSameClientGoesToTheSameEndpoint(t *testing.T) {
 func TestAClientOverTheLimitGetsAConnackAfterAProxyHeaderToo(t *testing.T) {
 	e := newEndpoint(t, answers(connackOf(5, 0)))
 	s := trusting(MQTT)
-	s.Route.SendProxy, s.MaxConnections = 0, 1
+	s.Route.Dialer.Proxy, s.MaxConnections = 0, 1
 	r := newRig(t, s, e.addr)
 	header := "PROXY TCP4 192.0.2.1 192.0.2.2 1000 1883\r\n"
 	first, second := r.dial(t), r.dial(t)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/route"
 )
@@ -38,12 +39,13 @@ type rig struct {
 func settings(p Protocol) *Settings {
 	return &Settings{
 		Protocol:         p,
-		Route:            Route{ConnectTimeout: 5 * time.Second, ConnackTimeout: 30 * time.Second},
+		Policy:           Policy{Route: Route{Dialer: dial.Dialer{Timeout: 5 * time.Second}, ConnackTimeout: 30 * time.Second}},
 		HandshakeTimeout: 5 * time.Second,
 		ProxyTimeout:     5 * time.Second,
 		ConnectTimeout:   5 * time.Second,
 		MaxConnectSize:   64 << 10,
 		IdleTimeout:      time.Minute,
+		SendDisconnect:   true, // so that tests see where in the stream a connection was closed, and why
 	}
 }
 
@@ -64,7 +66,7 @@ func prepareRigOn(t testing.TB, carrier *relay.Relay, bind string, s *Settings, 
 	t.Helper()
 	r := &rig{pool: newPool(endpoints...), log: filepath.Join(t.TempDir(), "access.log"), served: make(chan struct{})}
 	if s.Route.Upstream == nil {
-		s.Route.Upstream = r.pool
+		s.Route.Name, s.Route.Upstream = "test", r.pool
 	}
 	format, err := accesslog.Compile("json")
 	must(t, err)
@@ -131,7 +133,7 @@ func (r *rig) checkNothingIsLeft(t testing.TB) {
 	if s.Active != 0 || r.places.Load() != 0 || len(r.perIP) != 0 || s.HalfOpen != 0 || s.Waiting != 0 || s.WaitingFull != 0 {
 		t.Errorf("%d active, %d places taken, by address %v, after the end: %+v", s.Active, r.places.Load(), r.perIP, s)
 	}
-	if set := r.settings.Load().Route.Sources; set != nil {
+	if set := r.settings.Load().Route.Dialer.Sources; set != nil {
 		for _, p := range set.Pairs() {
 			if p.Used != 0 {
 				t.Errorf("source ports were not given back: %+v", p)

@@ -30,7 +30,7 @@ func routesTo(s *Settings, passedThrough bool, list ...choice) *Routes {
 	var rules []route.Rule
 	for _, c := range list {
 		to := s.Route
-		to.Upstream = newPool(c.endpoint)
+		to.Upstream = poolOf("of "+c.name, c.endpoint)
 		rules = append(rules, c.rule)
 		r.Choices = append(r.Choices, Choice{Name: c.name, Kind: "test", Upstream: "of " + c.name, Share: c.rule.Share, Route: &to})
 	}
@@ -95,10 +95,11 @@ func TestNewRoutesApplyToNewConnectionsAndKeepTheNumbersOfOthers(t *testing.T) {
 	r.Configure(&after)
 	r.dial(t)
 	latest.next(t)
+	r.open(t, 2)
 	send(t, first, []byte("still here"))
 	receiveText(t, served, "still here")
 	if got := fmt.Sprint(r.Stats().Routes); got != fmt.Sprint([]RouteStats{
-		{Name: "nobody", Upstream: "of nobody"}, {Name: "all", Upstream: "of all", Share: 100, Clients: 2}, {Upstream: "test", Share: 100},
+		{Name: "nobody", Upstream: "of nobody"}, {Name: "all", Upstream: "of all", Share: 100, Clients: 2, Connections: 2}, {Upstream: "test", Share: 100},
 	}) {
 		t.Errorf("the routes have %s", got)
 	}

@@ -3,6 +3,8 @@ package proxy
 import (
 	"sync"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 const (
@@ -91,7 +93,7 @@ func (l *Listener) closeSlow() {
 	for now := range t.C {
 		crowded, slow := l.takeSlow(now)
 		for _, c := range slow {
-			c.closeUnserved(reasonMaxHalfOpen)
+			c.closeUnserved(reason.MaxHalfOpen)
 		}
 		if !crowded {
 			return

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 // behaviours are what clients do in one connection, well or badly. The
@@ -61,7 +63,7 @@ func TestFiveHundredMixedConnectionsLeaveNothingBehind(t *testing.T) {
 	dead := closedPort(t)
 	plain, secure, opaque := settings(MQTT), settings(MQTT), settings(TCP)
 	plain.MaxConnections, plain.MaxConnectionsPerIP = 8, 6
-	secure.TLS, secure.Route.SendProxy = serverTLS(t), 2
+	secure.TLS, secure.Route.Dialer.Proxy = serverTLS(t), 2
 	rigs := []*rig{newRig(t, plain, dead, e.addr), newRig(t, secure, e.addr, dead), newRig(t, opaque, e.addr)}
 	config := clientTLS(t)
 	for _, r := range rigs { // whatever starts with the first connection has started
@@ -108,7 +110,7 @@ func TestFiveHundredMixedConnectionsLeaveNothingBehind(t *testing.T) {
 			}
 			for _, c := range rigs[2].conns.all() { // these have no client id
 				if time.Since(c.since()) > 100*time.Millisecond {
-					c.close(reasonKicked)
+					c.close(reason.Kicked)
 				}
 			}
 		}

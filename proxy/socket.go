@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -120,6 +121,19 @@ func (s *Socket) Assign(l *Listener) {
 	if err := s.acceptor.Configure(l.settings.Load().TCP); err != nil {
 		s.log.Error("the tcp settings of the listener could not be applied", "address", s.Addr(), "error", err)
 	}
+}
+
+// Expect says who connects to the socket, which decides how much of the budget's reserve for hooks they get. At first they get none.
+func (s *Socket) Expect(c budget.Clients) { s.acceptor.Expect(c) }
+
+// checkReserve refuses a client that was accepted from the reserve for hooks and has turned out not to make calls.
+func (c *conn) checkReserve() error {
+	b := c.listener.relay.Budget()
+	if !c.setup.stream.OnlyIfHook() || c.protocol().calls || !b.Full() {
+		return nil
+	}
+	b.CountRefusal(budget.Connection)
+	return budget.ErrUsedUp
 }
 
 // Pause stops accepting until [Socket.Resume]. Connections wait in the kernel's queue, where the next process finds them if

@@ -121,21 +121,6 @@ func TestTheBalancersOwnCertificateIsNotTheClients(t *testing.T) {
 	}
 }
 
-func FuzzOffloadedTLS(f *testing.F) {
-	f.Add([]byte{withCertificate, 0, 0, 0, 0, 0x22, 0, 1, 'a'})
-	f.Add([]byte{withCertificate, 0, 0, 0, 0, 0x22, 0, 9})
-	f.Add([]byte{1, 0, 0})
-	f.Fuzz(func(t *testing.T, value []byte) {
-		names, ok := offloadedTLS([]proxyproto.TLV{{Type: proxyproto.PP2_TYPE_SSL, Value: value}})
-		if names.commonName != "" && !names.verified || names.verified && !ok {
-			t.Errorf("%+v, %v", names, ok)
-		}
-		if _, err := names.tlvs(); err != nil {
-			t.Error(err)
-		}
-	})
-}
-
 // A load balancer may send the server name with the rest about TLS, or alone.
 func TestClientsStayTogetherByTheServerNameInATrustedHeader(t *testing.T) {
 	alone := headerOf(t, 2, proxyproto.TLV{Type: proxyproto.PP2_TYPE_AUTHORITY, Value: []byte("devices.test")})

@@ -58,7 +58,7 @@ func TestAPeerThatVanishesIsDetected(t *testing.T) {
 			t.Parallel()
 			e := newEndpoint(t, nil)
 			s := settings(TCP)
-			s.TCP, s.Route.TCP = c.client, c.upstream
+			s.TCP, s.Route.Dialer.TCP = c.client, c.upstream
 			r := newRig(t, s, e.addr)
 			client := r.dial(t)
 			endpoint := e.next(t)

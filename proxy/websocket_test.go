@@ -27,8 +27,8 @@ func webSocketEndpoint(t *testing.T, answer []byte) (addr string) {
 		if _, b, err := c.ReadMessage(); err != nil || b[0] != 0x10 {
 			return
 		}
-		for c.WriteMessage(websocket.BinaryMessage, answer) == nil {
-			if _, answer, err = c.ReadMessage(); err != nil {
+		for next := answer; c.WriteMessage(websocket.BinaryMessage, next) == nil; {
+			if _, next, err = c.ReadMessage(); err != nil {
 				return
 			}
 		}

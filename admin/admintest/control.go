@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
 )
@@ -27,25 +30,73 @@ func (s control) Upgrade(context.Context) error {
 	return s.Refusal
 }
 
-func (s control) Drain(upstream, endpoint string, how admin.Drain) error {
-	s.record("drain", how, upstream, endpoint)
-	s.Change(endpoint, func(e *admin.Endpoint) { e.Draining, e.Reason = true, "drained by hand" })
-	s.Happened("info", "endpoint drained by hand", "upstream", upstream, "endpoint", endpoint)
-	return nil
+// find resolves a target as a real edge does.
+func (s control) find(t intent.Target) (change maintenance.Change, err error) {
+	var state intent.State
+	upstreams := s.Source().Upstreams()
+	for _, u := range upstreams {
+		for _, e := range u.Endpoints {
+			var one intent.EndpointState
+			one.Upstream, one.Address, one.Name = u.Name, e.Address, e.Name
+			state.Endpoints = append(state.Endpoints, one)
+		}
+	}
+	if t, err = state.Find(t); err != nil {
+		return change, err
+	}
+	for _, e := range state.Endpoints {
+		if t.Host == e.Name && t.Host != "" || balancer.IsOnHost(e.Address, t.Host) || t.Upstream == e.Upstream && t.Endpoint == e.Address {
+			change.Endpoints = append(change.Endpoints, maintenance.Endpoint{Upstream: e.Upstream, Endpoint: e.Address, Name: e.Name})
+		}
+	}
+	change.Unsaved = s.Unsaved
+	return change, nil
 }
 
-func (s control) Enable(upstream, endpoint string, local bool) error {
-	s.record("enable", admin.Drain{Local: local}, upstream, endpoint)
-	s.Change(endpoint, func(e *admin.Endpoint) { e.Draining, e.Reason = false, "" })
-	s.Happened("info", "endpoint enabled by hand", "upstream", upstream, "endpoint", endpoint)
-	return nil
+func (s control) PreviewDrain(t intent.Target, _ bool) (maintenance.Change, error) {
+	change, err := s.find(t)
+	change.Emptied = s.Emptied
+	return change, err
 }
 
-func (control) DrainsOn(bool) string { return "" }
+func (s control) ForecastDrain(_ context.Context, t intent.Target, local bool) (maintenance.Forecast, error) {
+	change, err := s.PreviewDrain(t, local)
+	return maintenance.Forecast{Change: change}, err
+}
 
-func (s control) Rebalance(upstream string, over *time.Duration, local bool) (time.Duration, error) {
-	s.record("rebalance", admin.Drain{Over: over, Local: local}, upstream)
-	return 30 * time.Second, nil
+func (s control) Drain(t intent.Target, how admin.Drain) (maintenance.Change, error) {
+	change, err := s.PreviewDrain(t, how.Local)
+	for _, one := range change.Endpoints {
+		s.record("drain", how, one.Upstream, one.Endpoint)
+		s.Change(one.Endpoint, func(e *admin.Endpoint) { e.Draining, e.Reason = true, "drained by hand" })
+		s.Happened("info", "endpoint drained by hand", "upstream", one.Upstream, "endpoint", one.Endpoint)
+	}
+	change.Command = "drain-1"
+	return change, err
+}
+
+func (s control) Enable(t intent.Target, local bool) (maintenance.Change, error) {
+	change, err := s.find(t)
+	for _, one := range change.Endpoints {
+		s.record("enable", admin.Drain{Local: local}, one.Upstream, one.Endpoint)
+		s.Change(one.Endpoint, func(e *admin.Endpoint) { e.Draining, e.Reason = false, "" })
+		s.Happened("info", "endpoint enabled by hand", "upstream", one.Upstream, "endpoint", one.Endpoint)
+	}
+	return change, err
+}
+
+func (s control) DrainProgress(string) (maintenance.Progress, error) {
+	return get(s.Scene, func() maintenance.Progress { return s.Progress }), nil
+}
+
+func (s control) Rebalance(upstream string, how admin.Drain) (time.Duration, maintenance.Outcome, error) {
+	s.record("rebalance", how, upstream)
+	return 30 * time.Second, maintenance.Outcome{}, nil
+}
+
+func (s control) SetShare(_ context.Context, listener, upstream string, how admin.ShareChange) (admin.Rerouting, error) {
+	s.record("share", admin.Drain{Local: how.Local}, listener, upstream)
+	return admin.Rerouting{Listener: listener, Upstream: upstream, Edges: 1, Unsaved: s.Unsaved}, nil
 }
 
 func (s control) Kick(id string) int {
@@ -57,7 +108,7 @@ func (s control) Block(id string, lasts time.Duration, local bool) (admin.Blocki
 	s.record("block", admin.Drain{Local: local}, id, lasts.String())
 	b := admin.Block{ClientID: id, Until: time.Now().Add(lasts), By: host, Local: local}
 	s.Locked(func() { s.Blocks = append(s.Blocks, b) })
-	return admin.Blocking{Block: b, Kicked: s.disconnect(id)}, nil
+	return admin.Blocking{Outcome: maintenance.Outcome{Unsaved: s.Unsaved}, Ban: b, Kicked: s.disconnect(id)}, nil
 }
 
 func (s control) Unblock(id string) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -192,4 +193,20 @@ func clients(now time.Time) []proxy.Connection {
 	old.ClientID, old.Version, old.TLSVersion, old.TLSCipher = "dev-7", "3.1.1", "1.0", "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA"
 	old.Endpoint, old.Name = "10.0.0.12:1883", "node2"
 	return all
+}
+
+// UnderMaintenance is Busy with an absent endpoint, a removed upstream, a drain whose endpoint is gone, and a paused move.
+func UnderMaintenance() *Scene {
+	s := Busy()
+	s.Change("10.0.0.12:1883", func(e *admin.Endpoint) {
+		e.Up, e.Absent, e.Reason = false, "withdrawn by its host", "withdrawn by its host"
+	})
+	s.Now.Upstreams = append(s.Now.Upstreams, admin.Upstream{Name: "old", Protocol: "mqtt", Removed: true, Endpoints: []admin.Endpoint{
+		{EndpointStatus: balancer.EndpointStatus{Address: "10.0.1.1:1883", Connections: 77}, Absent: "its upstream was removed"},
+	}})
+	s.Now.Drains.Drained = []admin.DrainedEndpoint{{Upstream: "emqx", Endpoint: "10.0.0.19:1883", Name: "node9", Reason: "drained by hand", Gone: true}}
+	s.Now.Drains.Moves = []maintenance.Move{
+		{Reason: "drained", Upstream: "emqx", Endpoint: "10.0.0.14:1883", Left: 211, Moved: 40, Remaining: 25, Paused: "emqx refuses most of the moved clients"},
+	}
+	return s
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -23,6 +24,10 @@ type Scene struct {
 	Blocks    []admin.Block
 	NotReady  string // the reason
 	Refusal   error  // of Reload and Upgrade
+
+	Unsaved  string               // Why commands are not saved.
+	Emptied  []string             // The upstreams that any drain leaves without an endpoint.
+	Progress maintenance.Progress // Of any drain.
 
 	mu    sync.Mutex
 	calls []string

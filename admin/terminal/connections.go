@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // widestClientID is the width to which client ids are shortened. They may have 65,535 bytes.
@@ -30,7 +32,7 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 		if fullWidth(rows) > width {
 			hint = "--wide shows all columns in full"
 		}
-		p.table(p.without(rows, "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER"))
+		p.table(p.without(rows, "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER", "IDENTITY"))
 		p.text.WriteByte('\n')
 	}
 	p.line(0, sentence(count(list), hint))
@@ -40,10 +42,27 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 
 func connectionRows(connections []proxy.Connection, now time.Time) []row {
 	rows := []row{{cells: []string{"CLIENT ID", "ADDRESS", "LISTENER", "ENDPOINT", ">AGE", ">IN", ">OUT", ">KEEPALIVE", "MQTT", "TLS", "PROTOCOL", "CIPHER"}}}
+	identities := slices.ContainsFunc(connections, func(c proxy.Connection) bool { return c.CommonName != "" })
+	if identities {
+		rows[0].cells = append(rows[0].cells, "IDENTITY")
+	}
+	// The column would only repeat itself unless an upstream moves clients live.
+	live := slices.ContainsFunc(connections, func(c proxy.Connection) bool {
+		return c.CanMove || c.Obstacle != "" && c.Obstacle != served.NotEnabled && c.Obstacle != served.NotMQTT
+	})
+	if live {
+		rows[0].cells = append(rows[0].cells, "MOVE")
+	}
 	for _, c := range connections {
 		cells := []string{
 			keepEnd(visible(c.ClientID), widestClientID), c.Client.String(), c.Listener, cmp.Or(c.Name, c.Endpoint), age(now.Sub(c.Since)),
 			size(c.BytesIn), size(c.BytesOut), keepalive(&c), c.Version, c.TLSVersion, c.Protocol, c.TLSCipher,
+		}
+		if identities {
+			cells = append(cells, keepEnd(visible(c.CommonName), widestClientID))
+		}
+		if live {
+			cells = append(cells, cmp.Or(c.Obstacle, "live"))
 		}
 		for i := range cells {
 			cells[i] = orDash(cells[i])
@@ -78,7 +97,7 @@ func keepalive(c *proxy.Connection) string {
 }
 
 // visible formats a client id, which may be any bytes, so that different ones look different. Bytes that do not print are written as in
-// $'…' of a shell, so that the text can be passed to other commands.
+// $'…' of a shell, so that the text can be passed to other commands. That includes the apostrophe, which would end the quoting.
 func visible(s string) string {
 	var b strings.Builder
 	for len(s) > 0 {
@@ -86,7 +105,7 @@ func visible(s string) string {
 		switch {
 		case r == '\\':
 			b.WriteString(`\\`)
-		case unicode.IsPrint(r) && (r != utf8.RuneError || n > 1):
+		case unicode.IsPrint(r) && r != '\'' && (r != utf8.RuneError || n > 1):
 			b.WriteRune(r)
 		default:
 			for _, c := range []byte(s[:n]) {

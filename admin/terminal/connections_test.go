@@ -96,3 +96,9 @@ func FuzzWhatIsVisibleIsPrintableAndTellsIDsApart(f *testing.F) {
 		}
 	})
 }
+
+func TestAShownIDCannotEndTheQuotingOfAShell(t *testing.T) {
+	if got := visible(`a';b;'\`); got != `a\x27;b;\x27\\` {
+		t.Error(got)
+	}
+}

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/edge/migrate"
+	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
 // RenderRoutes writes the routes of a listener, as [Render] does.
@@ -23,7 +24,7 @@ func RenderRoutes(w io.Writer, s admin.Status, listener string, width int) error
 		return err
 	}
 	p := page{width: cmp.Or(max(width, 0), defaultWidth)}
-	p.routes(l, s.Time)
+	p.routes(l, s.Drains.Moves, s.Time)
 	_, err = io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
 	return err
 }
@@ -65,13 +66,16 @@ func moving(n int) string {
 func percentage(percent float64) string { return strconv.FormatFloat(percent, 'f', -1, 64) + "%" }
 
 // routes shows where the clients of a listener go, if there is more than one way.
-func (p *page) routes(l admin.Listener, now time.Time) {
+func (p *page) routes(l admin.Listener, moves []maintenance.Move, now time.Time) {
 	if len(l.Routes) == 0 {
 		return
 	}
-	rows := []row{{cells: []string{"ROUTE OF " + l.Name, "UPSTREAM", ">SHARE", ">CLIENTS"}}}
+	rows := []row{{cells: []string{"ROUTE OF " + l.Name, "UPSTREAM", ">SHARE", ">CLIENTS", ">CONNECTED"}}}
 	for _, r := range l.Routes {
-		share, note := "", ""
+		share, note, connected := "", "", ""
+		if r.Upstream != "" {
+			connected = strconv.Itoa(r.Connections)
+		}
 		if r.Share < 100 {
 			share = percentage(r.Share)
 		}
@@ -80,10 +84,11 @@ func (p *page) routes(l admin.Listener, now time.Time) {
 			note = fmt.Sprintf("set %s %s ago; the file says %s", set.By, age(now.Sub(set.Since)), percentage(set.InFile))
 		}
 		rows = append(rows, row{
-			cells: []string{cmp.Or(r.Name, "(the rest)"), cmp.Or(r.Upstream, redirected(r.Redirect), "(refused)"), share, strconv.FormatUint(r.Clients, 10)}, note: note,
+			cells: []string{cmp.Or(r.Name, "(the rest)"), cmp.Or(r.Upstream, redirected(r.Redirect), "(refused)"), share, strconv.FormatUint(r.Clients, 10), connected},
+			note:  note,
 		})
 	}
-	rows[0].note = migration(l, now)
+	rows[0].note = migration(l, moves)
 	p.table(rows)
 }
 
@@ -96,23 +101,26 @@ func redirected(to string) string {
 }
 
 // migration describes how far the clients of a listener have moved, while they do.
-func migration(l admin.Listener, now time.Time) string {
+func migration(l admin.Listener, moves []maintenance.Move) string {
 	if l.Shares == nil || l.Shares.Move == nil || l.Shares.Move.Ended {
 		return ""
 	}
 	m := l.Shares.Move
-	text := fmt.Sprintf("%s of %s have moved to their new upstream", grouped(m.Moved), clients(m.Clients))
-	if len(m.Waiting) > 0 {
+	text := fmt.Sprintf("%s of %s have moved to their new upstream, %s left to move", grouped(m.Moved), clients(m.Clients), grouped(m.Clients-m.Moved))
+	switch {
+	case m.Paused != "":
+		return sentence(text, paused(m.Paused))
+	case len(m.Waiting) > 0: // An older server gives no reason.
 		return text + "; waiting for an endpoint of " + strings.Join(m.Waiting, ", ")
 	}
-	if left := time.Duration(m.Over*float64(time.Second)) - now.Sub(m.Began); left > 0 {
-		text += ", the others follow within " + age(left)
+	if i := slices.IndexFunc(moves, func(m maintenance.Move) bool { return m.Listener == l.Name }); i >= 0 {
+		text += " within " + timeLeft(moves[i])
 	}
 	return text
 }
 
 // byHand returns how the share of a route was set by hand, or nil.
-func byHand(l admin.Listener, route, upstream string) *migrate.ByHand {
+func byHand(l admin.Listener, route, upstream string) *maintenance.ByHand {
 	if l.Shares == nil {
 		return nil
 	}

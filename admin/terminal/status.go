@@ -24,10 +24,11 @@ func Render(w io.Writer, s admin.Status, width int) error {
 	}
 	p := page{width: width}
 	p.heading(s)
-	p.listeners(s.Listeners, s.Time)
+	p.listeners(s)
 	for _, u := range s.Upstreams {
 		p.upstream(u, s.Time)
 	}
+	p.drains(s.Drains)
 	p.announcements(s.Announced)
 	p.members(s.Members, s.Time)
 	p.certificates(s.Certificates, s.Time)
@@ -56,12 +57,12 @@ func (p *page) heading(s admin.Status) {
 	}
 }
 
-func (p *page) listeners(listeners []admin.Listener, now time.Time) {
-	if len(listeners) == 0 {
+func (p *page) listeners(s admin.Status) {
+	if len(s.Listeners) == 0 {
 		return
 	}
 	rows := []row{{cells: []string{"LISTENER", "ADDRESS", "PROTOCOL", ">ACTIVE", ">ACCEPTED", ">REFUSED"}}}
-	for _, l := range listeners {
+	for _, l := range s.Listeners {
 		protocol := l.Protocol
 		if l.TLS {
 			protocol += "+tls"
@@ -84,8 +85,8 @@ func (p *page) listeners(listeners []admin.Listener, now time.Time) {
 		})
 	}
 	p.table(rows)
-	for _, l := range listeners {
-		p.routes(l, now)
+	for _, l := range s.Listeners {
+		p.routes(l, s.Drains.Moves, s.Time)
 	}
 }
 
@@ -115,14 +116,26 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 			}
 		}
 	}
-	rows[0].note = listed("accepts ", u.Accepts)
+	rows[0].note = sentence(removed(u), listed("accepts ", u.Accepts))
 	if len(u.Endpoints) == 0 {
 		rows[0].note = sentence("no endpoints yet", rows[0].note)
 	}
 	p.table(rows)
+	if len(u.UnmatchedNodes) > 0 {
+		p.unmatched(u)
+	}
 	if u.ExHook != nil {
 		p.exhook(u.ExHook)
 	}
+}
+
+// unmatched lists the EMQX nodes whose endpoints are not certain.
+func (p *page) unmatched(u admin.Upstream) {
+	rows := []row{{cells: []string{"UNMATCHED NODE"}, note: "would get clients of " + u.Name + " without its hooks: give its endpoint the node's name"}}
+	for _, n := range u.UnmatchedNodes {
+		rows = append(rows, row{cells: []string{n.Node}, note: "its endpoint is not certain: " + n.Reason})
+	}
+	p.table(rows)
 }
 
 // exhook lists the EMQX nodes that call, with the hooks that differ from those of the providers.
@@ -131,7 +144,7 @@ func (p *page) exhook(x *exhook.Status) {
 	drift := make(map[string]string)
 	for _, d := range x.Drift {
 		drift[d.Node] = sentence(
-			listed("does not call, until its exhook is disabled and enabled: ", d.Unknown),
+			listed("does not call, until its exhook is disabled (which admits every client meanwhile) and enabled: ", d.Unknown),
 			listed("calls what no provider wants: ", d.Unserved))
 	}
 	for _, n := range x.Nodes {

@@ -19,7 +19,7 @@ import (
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/edge/migrate"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
 )
@@ -33,6 +33,7 @@ func exampleStatus() admin.Status {
 		Version: admin.Version{Version: "1.2.0", Commit: "0123456789abcdef", Started: noon.Add(-75 * time.Hour)},
 		Ready:   true,
 		Time:    noon,
+		Drains:  admin.Drains{Moves: []maintenance.Move{{Reason: "rerouted", Listener: "mqtts", Left: 800, Moved: 700, Remaining: 300}}},
 		Listeners: []admin.Listener{
 			{
 				Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true,
@@ -41,14 +42,14 @@ func exampleStatus() admin.Status {
 					Active: 48210, Accepted: 1903112, Refused: map[string]uint64{"rate": 7, "tls_failed": 120, "denied": 0}, BytesIn: 3 << 30, BytesOut: 717 << 20,
 					LastRefusal: "tls_failed: remote error: tls: unknown certificate authority",
 					Routes: []proxy.RouteStats{
-						{Name: "client_id gw-*", Share: 100, Upstream: "gateways", Clients: 12},
-						{Name: "share", Share: 2.5, Upstream: "emqx-new", Clients: 1200},
+						{Name: "client_id gw-*", Share: 100, Upstream: "gateways", Clients: 12, Connections: 3},
+						{Name: "share", Share: 2.5, Upstream: "emqx-new", Clients: 1200, Connections: 705},
 						{Share: 100, Clients: 1901900},
 					},
 				},
-				Shares: &migrate.Status{
-					ByHand: []migrate.ByHand{{Route: "share", Upstream: "emqx-new", InFile: 1, By: "by hand on edge-2", Since: noon.Add(-5 * time.Minute)}},
-					Move:   &migrate.Progress{Clients: 1500, Moved: 700, Began: noon.Add(-5 * time.Minute), Over: 600},
+				Shares: &maintenance.Shares{
+					ByHand: []maintenance.ByHand{{Route: "share", Upstream: "emqx-new", InFile: 1, By: "by hand on edge-2", Since: noon.Add(-5 * time.Minute)}},
+					Move:   &maintenance.ShareMove{Clients: 1500, Moved: 700, Began: noon.Add(-5 * time.Minute), Over: 600},
 				},
 			},
 			{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", Stats: proxy.Stats{BytesIn: 900, BytesOut: 2048}},

@@ -70,6 +70,9 @@ func (p *page) without(rows []row, names ...string) []row {
 			break
 		}
 		at := slices.Index(rows[0].cells, name)
+		if at < 0 {
+			continue
+		}
 		for i := range rows {
 			rows[i].cells = slices.Delete(rows[i].cells, at, at+1)
 		}

@@ -217,6 +217,7 @@ func (t *top) middle(l look) []string {
 	for _, u := range t.status.Upstreams {
 		p.topUpstream(t, u, l)
 	}
+	p.drains(t.status.Drains)
 	p.members(t.status.Members, t.status.Time)
 	p.certificates(t.status.Certificates, t.status.Time)
 	return p.lines()
@@ -261,7 +262,7 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 		rows = append(rows, row{
 			cells: []string{e.Label(), word, grouped(int(load(e))), perSecond(t.rate(endpointKey(u, e))), strconv.FormatUint(failures(e), 10), duration(answerTime(e))},
 			note:  sentence(downFor(e, t.status.Time), e.Reason),
-			style: map[string]string{"down": styleBad, "ejected": styleWarn, "draining": styleDrain}[word],
+			style: map[string]string{"down": styleBad, "ejected": styleWarn, "draining": styleDrain, "absent": styleDrain}[word],
 		})
 	}
 	if len(u.Endpoints) == 0 {
@@ -269,6 +270,7 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 	} else if hidden := len(u.Endpoints) - (len(rows) - 1); hidden > 0 {
 		rows[0].note = fmt.Sprintf("%d without problems", hidden)
 	}
+	rows[0].note = sentence(removed(u), rows[0].note)
 	p.table(rows)
 	if u.ExHook == nil {
 		return

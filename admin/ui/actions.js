@@ -9,7 +9,7 @@ import { clock, endpointLabel, plural } from "./format.js";
 export function drain(drains, u, e, done) {
   const calls = u.protocol === "grpc", over = drainTime(), edges = edgeChoice(drains);
   const clients = choice("Its clients", { move: ["move away over ", over.element], keep: ["stay until they disconnect"] });
-  const last = !u.endpoints.some((o) => o.address !== e.address && o.up && !o.draining);
+  const last = !u.removed && !u.endpoints.some((o) => o.address !== e.address && o.up && !o.draining && !o.absent);
   ask({
     title: `Drain ${endpointLabel(e)}?`,
     parts: [

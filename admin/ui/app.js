@@ -4,6 +4,7 @@ import { access, get, token } from "./api.js";
 import * as actions from "./actions.js";
 import { Clients } from "./clients.js";
 import { $, className, text } from "./dom.js";
+import { fallbacksOf, movingFrom } from "./drains.js";
 import { bytes, clock, count, endpointLabel, plural, rate, seconds, span } from "./format.js";
 import { History, Rates } from "./history.js";
 import { Limits, nearLimits } from "./limits.js";
@@ -157,7 +158,14 @@ function problemsOf(s, now) {
       if (n.hooks === "missing") found.push({ level: "bad", what: `${nodeName(n)} runs without the hooks of ${u.name} and may accept every client`, why: n.reason, where: "upstreams" });
       if (n.hooks === "partial") found.push({ level: "warn", what: `${nodeName(n)} may not call all hooks of ${u.name}`, why: n.reason, where: "upstreams" });
     }
+    for (const n of u.unmatched_nodes || []) found.push({ level: "warn", what: `the endpoint of ${n.node} in ${u.name} is not certain, so it would get clients without its hooks`, why: n.reason, where: "upstreams" });
     for (const d of u.exhook?.drift || []) found.push({ level: "warn", what: `hooks at ${d.node} differ from those of ${u.name}`, why: drift(d), where: "upstreams" });
+  }
+  for (const m of s.drains.moves || []) {
+    if (m.paused) found.push({ level: "warn", what: `the move from ${movingFrom(m)} is paused`, why: m.paused, where: "upstreams" });
+  }
+  for (const l of s.drains.live || []) {
+    if (l.suspended) found.push({ level: "warn", what: `live moves in ${l.upstream} are suspended, so clients reconnect`, why: fallbacksOf(l), where: "upstreams" });
   }
   for (const c of s.certificates) {
     const x = expiry(c, now);

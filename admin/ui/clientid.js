@@ -9,8 +9,8 @@ const hex = (prefix, bytes) => bytes.map((b) => prefix + b.toString(16).padStart
 // idOf returns the id for people. What cannot be seen is written as \xff, so that one client cannot pass for another.
 export function idOf(c) {
   const id = c.client_id_base64
-    ? atob(c.client_id_base64).replace(/[^ -~]|\\/g, (b) => hex("\\x", [b.charCodeAt(0)]))
-    : c.client_id.replace(/[\p{C}\\]/gu, (r) => hex("\\x", encode(r)));
+    ? atob(c.client_id_base64).replace(/[^ -~]|[\\']/g, (b) => hex("\\x", [b.charCodeAt(0)]))
+    : c.client_id.replace(/[\p{C}\p{Zl}\p{Zp}\\']/gu, (r) => hex("\\x", encode(r)));
   return id.length > maxShown ? "…" + id.slice(-maxShown) : id;
 }
 

@@ -9,13 +9,19 @@ export function el(tag, attributes, ...children) {
     if (name === "onclick") e.addEventListener("click", value);
     else e.setAttribute(name, value === true ? "" : value);
   }
-  e.append(...children.filter((c) => c != null && c !== ""));
+  e.append(...children.filter((c) => c != null && c !== "").map(printable));
   return e;
+}
+
+// printable spells out control and format characters in a string. A bidirectional override in a user name would reverse the text after it.
+function printable(s) {
+  return typeof s === "string" ? s.replace(/(?![\n\t])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (c) => `\\u{${c.codePointAt(0).toString(16)}}`) : s;
 }
 
 // text sets the text of an element if it differs.
 export function text(e, s) {
-  if (e.textContent !== s) e.textContent = s;
+  const shown = printable(s);
+  if (e.textContent !== shown) e.textContent = shown;
 }
 
 export function className(e, s) {

@@ -63,10 +63,11 @@ function shares(l) {
     const set = byHand.find((s) => s.route === r.name && s.upstream === r.upstream);
     if (!set && r.share >= 100) return [];
     const source = set ? `set ${set.by} on ${new Date(set.since).toLocaleString()}, ${set.share_in_file}% in the file` : "as in the file";
-    return [`${r.share}% of the clients go to ${r.upstream}, ${source}`];
+    return [`${r.share}% of the clients go to ${r.upstream}, ${source} (${count(r.connections)} connected)`];
   });
   const move = l.shares?.move;
-  if (move && !move.ended) parts.push(`${count(move.moved)} of ${count(move.clients)} clients have moved to their new upstream`);
-  if (move?.waiting_for) parts.push("waiting for an endpoint of " + move.waiting_for.join(", "));
+  if (move && !move.ended) parts.push(`${count(move.moved)} of ${count(move.clients)} clients have moved to their new upstream, ${count(move.clients - move.moved)} left to move`);
+  if (move?.paused) parts.push("paused: " + move.paused);
+  else if (move?.waiting_for) parts.push("waiting for an endpoint of " + move.waiting_for.join(", "));
   return parts;
 }

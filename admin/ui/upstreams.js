@@ -2,12 +2,14 @@
 
 import * as actions from "./actions.js";
 import { $, el, state, text } from "./dom.js";
+import { DrainTables } from "./drains.js";
 import { clock, count, endpointLabel, plural, rate, seconds } from "./format.js";
 import { Spark } from "./plot.js";
 import { actionColumn, compare, Table } from "./table.js";
 
 // endpointState has the rank by which endpoints are sorted, the worst first.
 export function endpointState(e) {
+  if (e.absent) return { level: "drain", word: "absent", rank: 2 };
   if (e.ejected) return { level: "warn", word: "ejected", rank: 1 };
   if (!e.up) return { level: "bad", word: "down", rank: 0 };
   if (e.draining) return { level: "drain", word: "draining", rank: 2 };
@@ -24,12 +26,15 @@ export class Upstreams {
     this.page = page;
     this.views = new Map();
     this.none = el("p", { class: "muted" }, "No upstreams are configured.");
+    this.drains = new DrainTables(page);
     $("pools").append(this.none);
+    $("pools").after(this.drains.element);
     for (const id of ["filter", "only"]) $(id).addEventListener("input", () => this.update(this.shown || []));
   }
 
   update(upstreams) {
     this.shown = upstreams;
+    this.drains.update();
     this.none.hidden = upstreams.length > 0;
     const names = new Set(upstreams.map((u) => u.name));
     for (const [name, view] of this.views) {
@@ -109,7 +114,7 @@ class View {
 
   update(u, filter, only) {
     this.upstream = u;
-    this.rebalance.hidden = !this.page.allowed() || u.rebalances || u.endpoints.length < 2;
+    this.rebalance.hidden = !this.page.allowed() || u.rebalances || u.removed || u.endpoints.length < 2;
     const rates = this.page.rates, before = new Map(this.all?.map((r) => [r.address, r.rate]));
     const drained = new Map(this.page.drains.drained?.filter((d) => d.upstream === u.name).map((d) => [d.endpoint, d]));
     this.all = u.endpoints.map((e) => {
@@ -195,13 +200,14 @@ function hooksInSync(n) {
 export function drift(d) {
   if (!d) return "";
   const parts = [];
-  if (d.unknown?.length) parts.push("EMQX does not call, until its exhook is disabled and enabled: " + d.unknown.join(", "));
+  if (d.unknown?.length) parts.push("EMQX does not call, until its exhook is disabled (which admits every client meanwhile) and enabled: " + d.unknown.join(", "));
   if (d.unserved?.length) parts.push("EMQX calls what no provider wants: " + d.unserved.join(", "));
   return parts.join("; ");
 }
 
 function summary(u, all, shown) {
-  const parts = [`${all.filter((e) => e.up && !e.draining).length} of ${plural(all.length, "endpoint")} in use`];
+  const parts = [`${all.filter((e) => e.up && !e.draining && !e.absent).length} of ${plural(all.length, "endpoint")} in use`];
+  if (u.removed) parts.unshift("removed from the configuration");
   const waiting = u.exhook?.waiting || 0, early = u.exhook?.early_waiting || 0;
   if (waiting) parts.push(`${plural(waiting, "call")} wait for a provider`);
   if (early) parts.push(`${plural(early, "notification")} to be delivered`);

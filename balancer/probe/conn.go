@@ -2,14 +2,13 @@ package probe
 
 import (
 	"context"
-	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"time"
 
-	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/pires/go-proxyproto"
 )
 
@@ -24,10 +23,10 @@ var past = time.Unix(1, 0)
 
 // conn is a connection whose operations end when the context of the probe does.
 type conn struct {
-	net.Conn // tcp, or TLS over it
-	tcp      *net.TCPConn
-	ctx      context.Context
-	release  func() bool
+	*dial.Conn
+	dialer  dial.Dialer
+	ctx     context.Context
+	release func() bool
 }
 
 // withDeadline gives ctx a deadline if it has none.
@@ -38,35 +37,29 @@ func withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, maxProbe)
 }
 
-// dial requires a context with a deadline.
-func dial(ctx context.Context, addr string) (*conn, error) {
-	dialer := net.Dialer{KeepAlive: -1}
-	raw, err := dialer.DialContext(ctx, "tcp", addr)
+// connect makes the TCP connection. It requires a context with a deadline.
+func connect(ctx context.Context, d dial.Dialer, addr string) (*conn, error) {
+	c, err := d.Connect(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
-	return &conn{
-		Conn:    raw,
-		tcp:     raw.(*net.TCPConn),
-		ctx:     ctx,
-		release: context.AfterFunc(ctx, func() { raw.SetDeadline(past) }),
-	}, nil
+	tcp := c.Conn
+	return &conn{Conn: c, dialer: d, ctx: ctx, release: context.AfterFunc(ctx, func() { tcp.SetDeadline(past) })}, nil
 }
 
-// startTLS does nothing without a config.
-func (c *conn) startTLS(config func(serverName string) *tls.Config, addr string) error {
-	if config == nil {
-		return nil
-	}
-	host, _, err := net.SplitHostPort(addr)
+// start sends the PROXY header and performs the TLS handshake, as far as the dialler has them.
+func (c *conn) start() error {
+	header, err := c.proxyHeader()
 	if err != nil {
 		return err
 	}
-	secure := tls.Client(c.tcp, config(host))
-	if err := secure.Handshake(); err != nil {
-		return missing("TLS handshake", certs.Explain(err))
+	err = c.dialer.Start(c.Conn, header)
+	if handshake, ok := errors.AsType[*dial.HandshakeError](err); ok {
+		return missing("TLS handshake", handshake.Err)
 	}
-	c.Conn = secure
+	if err != nil {
+		return endsAtOnce(err)
+	}
 	return nil
 }
 
@@ -84,13 +77,11 @@ func (c *conn) staysOpen(within time.Duration) error {
 // hangUp closes the connection without a reset: it waits until the endpoint has closed its side too, or has had time to do so.
 func (c *conn) hangUp() {
 	defer c.release()
-	defer c.tcp.Close()
+	defer c.Close()
 	if !c.allow(closeTimeout) {
 		return
 	}
-	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
-		half.CloseWrite()
-	}
+	c.CloseWrite()
 	io.CopyN(io.Discard, c, maxAfterClose)
 }
 
@@ -108,32 +99,21 @@ func (c *conn) allow(d time.Duration) bool {
 	return true
 }
 
-// sendProxyHeader does nothing for version 0.
-func (c *conn) sendProxyHeader(version byte) error {
-	header, err := c.proxyHeader(version)
-	if err != nil || len(header) == 0 {
-		return err
-	}
-	if _, err := c.Write(header); err != nil {
-		return endsAtOnce(err)
-	}
-	return nil
-}
-
 // unknownV1 is the header of version 1 that says that the edge itself is the client. It has the maximum length (section 2.1 of the
 // specification), because an MQTT listener that expects no header parses it as a packet of 84 bytes, and closes only after these.
 const unknownV1 = "PROXY UNKNOWN ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff 65535 65535\r\n"
 
 // proxyHeader returns the PROXY header, which is empty for version 0. In version 2 its command is LOCAL, because the edge itself is the
 // client. It has an address block, because without one EMQX discards the bytes that follow the header.
-func (c *conn) proxyHeader(version byte) ([]byte, error) {
+func (c *conn) proxyHeader() ([]byte, error) {
+	version := c.dialer.Proxy
 	switch version {
 	case 0:
 		return nil, nil
 	case 1:
 		return []byte(unknownV1), nil
 	}
-	h := proxyproto.HeaderProxyFromAddrs(version, c.tcp.LocalAddr(), c.tcp.RemoteAddr())
+	h := proxyproto.HeaderProxyFromAddrs(version, c.LocalAddr(), c.RemoteAddr())
 	h.Command = proxyproto.LOCAL
 	b, err := h.Format()
 	if err != nil {

@@ -1,7 +1,8 @@
 // Package probe checks whether an endpoint works. Its types implement [balancer.Prober]: nil means alive, a [balancer.Draining] means alive
-// but to get no new connections, and any other error means failed and describes what was observed. A probe opens its own connections. When
-// it returns, it has closed them and ended its goroutines. It respects the deadline of its context, reads a limited number of bytes, and may
-// run concurrently. If the context is canceled, the result is [context.Canceled] and says nothing about the endpoint.
+// but to get no new connections, a [balancer.Inconclusive] means that this host could not probe, and any other error means failed and
+// describes what was observed. A probe opens its own connections, with the dialler that clients use. When it returns, it has closed them
+// and ended its goroutines. It respects the deadline of its context, reads a limited number of bytes, and may run concurrently. If the
+// context is canceled, the result is [context.Canceled] and says nothing about the endpoint.
 //
 // What a probe costs the endpoint, and what it detects:
 //
@@ -21,5 +22,6 @@
 // A failed probe may be followed by others, to find out whether PROXY protocol is on at one side only. They only use the opposite setting if
 // the endpoint has rejected a connection, so that a slow endpoint logs no error about a missing header.
 //
-// Connections are closed with FIN after the other side has closed its side, because EMQX logs a reset as a WARNING socket_error.
+// Connections are closed with FIN after the other side has closed its side, because EMQX logs a reset as a WARNING socket_error. Only a
+// connection whose CONNECT is not answered is reset.
 package probe

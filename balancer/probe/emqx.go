@@ -1,16 +1,18 @@
 package probe
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"sync"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 const (
@@ -25,9 +27,11 @@ const (
 // EMQX asks the HTTP API of the node whether it accepts clients (availability_check) or, if it has no such API, whether it runs (/status).
 // It remembers which API an address has until /status fails. The zero value is ready to use. It must not be copied.
 type EMQX struct {
-	Port int                                 // of the dashboard; 0 = 18083. EMQX 4 has /status on 8081
-	Path string                              // of availability_check; "" is that of EMQX 5 and later
-	TLS  func(serverName string) *tls.Config // nil = http
+	Port   int    // of the dashboard; 0 = 18083. EMQX 4 has /status on 8081
+	Path   string // of availability_check; "" is that of EMQX 5 and later
+	Dialer dial.Dialer
+
+	Authorization string // The value of that header, which availability_check requires before EMQX 5.4; "" is none.
 
 	mu         sync.Mutex
 	statusOnly map[string]bool // addresses without availability_check
@@ -39,14 +43,15 @@ var errNoSuchAPI = errors.New("no availability_check")
 func (e *EMQX) Probe(ctx context.Context, addr string) error {
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
-	return unlessCanceled(ctx, e.probe(ctx, addr))
+	return result(ctx, e.probe(ctx, addr))
+}
+
+func (e *EMQX) api() HTTP {
+	return HTTP{Port: cmp.Or(e.Port, dashboardPort), Dialer: e.Dialer, Authorization: e.Authorization}
 }
 
 func (e *EMQX) probe(ctx context.Context, addr string) error {
-	api := HTTP{Port: e.Port, TLS: e.TLS}
-	if api.Port == 0 {
-		api.Port = dashboardPort
-	}
+	api := e.api()
 	if !e.hasOnlyStatus(addr) {
 		path := e.Path
 		if path == "" {
@@ -59,6 +64,16 @@ func (e *EMQX) probe(ctx context.Context, addr string) error {
 	err := api.get(ctx, addr, statusPath, judgeStatus)
 	e.remember(addr, err == nil)
 	return err
+}
+
+// Inherit copies what a prober that e replaces has learned, so that no node logs another warning about a missing API.
+func (e *EMQX) Inherit(before *EMQX) {
+	before.mu.Lock()
+	statusOnly := maps.Clone(before.statusOnly)
+	before.mu.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.statusOnly = statusOnly
 }
 
 func (e *EMQX) hasOnlyStatus(addr string) bool {

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 var errClosed = errors.New("the endpoint closed the connection")
@@ -27,10 +30,15 @@ func reason(err error) error {
 	return err
 }
 
-// unlessCanceled returns err, or the error of the context if that was canceled: then err is only a consequence.
-func unlessCanceled(ctx context.Context, err error) error {
-	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+// result returns what a probe reports for err. If the context was canceled, err is only a consequence of that.
+func result(ctx context.Context, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(ctx.Err(), context.Canceled):
 		return ctx.Err()
+	case dial.IsLocal(err):
+		return balancer.Inconclusive{Err: err}
 	}
 	return err
 }

@@ -2,10 +2,11 @@ package probe
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"net"
+	"sync/atomic"
 
+	"github.com/mqedge/mqedge/proxy/dial"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -17,28 +18,28 @@ import (
 // GRPC asks grpc.health.v1 about the server as a whole. A server without that service is alive if it answers so, which takes a working
 // connection.
 type GRPC struct {
-	TLS       func(serverName string) *tls.Config // nil = no encryption
-	AnyStatus bool                                // every answer except NOT_SERVING is alive: the server has another purpose
+	Dialer    dial.Dialer
+	AnyStatus bool // every answer except NOT_SERVING is alive: the server has another purpose
 }
 
 // Probe implements [balancer.Prober].
 func (p GRPC) Probe(ctx context.Context, addr string) error {
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
-	return unlessCanceled(ctx, p.probe(ctx, addr))
+	return result(ctx, p.probe(ctx, addr))
 }
 
 func (p GRPC) probe(ctx context.Context, addr string) error {
-	host, _, err := net.SplitHostPort(addr)
+	conn, err := connect(ctx, p.Dialer.ForHTTP2(), addr)
 	if err != nil {
 		return err
 	}
-	secure := insecure.NewCredentials()
-	if p.TLS != nil {
-		secure = credentials.NewTLS(p.TLS(host))
+	defer conn.release()
+	defer conn.Close()
+	if err := conn.start(); err != nil {
+		return err
 	}
-	c, err := grpc.NewClient("passthrough:///"+addr,
-		grpc.WithTransportCredentials(secure), grpc.WithUserAgent("mqedge-probe"), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
+	c, err := p.clientOver(conn, addr)
 	if err != nil {
 		return err
 	}
@@ -62,3 +63,33 @@ func (p GRPC) probe(ctx context.Context, addr string) error {
 	}
 	return fmt.Errorf("grpc.health.v1: %s", s.Message())
 }
+
+// clientOver returns a client that uses conn and makes no connection of its own. The caller still has to close conn.
+func (p GRPC) clientOver(c *conn, addr string) (*grpc.ClientConn, error) {
+	security := insecure.NewCredentials()
+	if p.Dialer.TLS != nil {
+		security = handshakeDone{credentials.NewTLS(nil)}
+	}
+	stream := c.Conn.Conn
+	var used atomic.Bool
+	once := func(context.Context, string) (net.Conn, error) {
+		if used.Swap(true) {
+			return nil, errClosed
+		}
+		return stream, nil
+	}
+	return grpc.NewClient("passthrough:///"+addr, grpc.WithContextDialer(once), grpc.WithTransportCredentials(security),
+		grpc.WithAuthority(p.Dialer.AuthorityOf(addr)), grpc.WithUserAgent("mqedge-probe"), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
+}
+
+// handshakeDone tells grpc-go that a connection has TLS already, so that its requests get the right scheme. The dialler has made the
+// handshake, so a probe accepts the same peers as calls do. grpc-go's own handshake would refuse those without ALPN.
+type handshakeDone struct {
+	credentials.TransportCredentials
+}
+
+func (handshakeDone) ClientHandshake(_ context.Context, _ string, c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return c, credentials.TLSInfo{CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}, nil
+}
+
+func (h handshakeDone) Clone() credentials.TransportCredentials { return h }

@@ -1,6 +1,8 @@
 package probe_test
 
 import (
+	"context"
+	"crypto/tls"
 	"net"
 	"strings"
 	"testing"
@@ -9,9 +11,11 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/metadata"
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 // startGRPC runs a server, with the health service if there is one.
@@ -86,4 +90,30 @@ func TestWithAnyStatusAGRPCServerIsAliveUnlessItSaysThatItIsNot(t *testing.T) {
 	defer func() { denies.Stop(); <-served }()
 	mustBeAlive(t, probe.GRPC{AnyStatus: true}.Probe(within(t, patience), l.Addr().String()))
 	mustFail(t, probe.GRPC{}.Probe(within(t, patience), l.Addr().String()), "who are you")
+}
+
+func TestGRPCSendsTheAuthorityOfCallsAndNeedsNoALPN(t *testing.T) {
+	server, client := certificate(t) // the server has no protocols for ALPN
+	l, err := tls.Listen("tcp", "127.0.0.1:0", server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	authorities := make(chan string, 1)
+	s := grpc.NewServer(grpc.UnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
+		authorities <- metadata.ValueFromIncomingContext(ctx, ":authority")[0]
+		return h(ctx, request)
+	}))
+	grpc_health_v1.RegisterHealthServer(s, health.NewServer())
+	served := make(chan struct{})
+	go func() { defer close(served); s.Serve(l) }()
+	defer func() { s.Stop(); <-served }()
+	addr := l.Addr().String()
+	for authority, want := range map[string]string{"": addr, "hooks.example.com": "hooks.example.com"} {
+		if err := (probe.GRPC{Dialer: dial.Dialer{TLS: client, Authority: authority}}).Probe(within(t, patience), addr); err != nil {
+			t.Fatal(err)
+		}
+		if got := <-authorities; got != want {
+			t.Errorf(":authority is %q, want %q", got, want)
+		}
+	}
 }

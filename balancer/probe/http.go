@@ -3,11 +3,12 @@ package probe
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 // maxResponse limits what is read of a response, including its header.
@@ -17,12 +18,13 @@ const maxResponse = 64 << 10
 //
 // If the endpoint cannot parse the request because PROXY protocol is on at one side only, the result is a [*ProxyMismatch].
 type HTTP struct {
-	Proxy     byte                                // version of the PROXY header: 1, 2, or 0 for none
-	AnyStatus bool                                // every answer is alive: the server has another purpose, such as MQTT over WebSocket
-	Path      string                              // with a query, if any; "" is /
-	Port      int                                 // instead of the endpoint's; 0 = the endpoint's
-	Host      string                              // the Host header; "" is the address
-	TLS       func(serverName string) *tls.Config // nil = http
+	Dialer    dial.Dialer
+	AnyStatus bool   // every answer is alive: the server has another purpose, such as MQTT over WebSocket
+	Path      string // with a query, if any; "" is /
+	Port      int    // instead of the endpoint's; 0 = the endpoint's
+	Host      string // the Host header; "" is the address
+
+	Authorization string // The value of that header; "" is none.
 }
 
 // Probe implements [balancer.Prober].
@@ -31,13 +33,13 @@ func (h HTTP) Probe(ctx context.Context, addr string) error {
 	defer cancel()
 	parsed, err := h.request(ctx, addr)
 	if !parsed && h.Port == 0 {
-		err = explain(ctx, opening{addr, h.Proxy, h.TLS, beginsHTTP}, err, func(proxy byte) bool {
-			h.Proxy, h.AnyStatus = proxy, true // a WebSocket server may answer any GET with 400
+		err = explain(ctx, opening{h.Dialer, addr, beginsHTTP}, err, func(other dial.Dialer) bool {
+			h.Dialer, h.AnyStatus = other, true // a WebSocket server may answer any GET with 400
 			_, err := h.request(ctx, addr)
-			return err == nil && !opening{addr, proxy, h.TLS, beginsHTTP}.rejected(ctx)
+			return err == nil && !opening{other, addr, beginsHTTP}.rejected(ctx)
 		})
 	}
-	return unlessCanceled(ctx, err)
+	return result(ctx, err)
 }
 
 // request reports whether the endpoint could parse the request, and the result of the probe.
@@ -56,7 +58,7 @@ func (h HTTP) request(ctx context.Context, addr string) (parsed bool, err error)
 //
 // It does not use http.Transport, whose goroutines outlive the request, because every connection is only used once.
 func (h HTTP) get(ctx context.Context, addr, path string, judge func(path string, r *http.Response) error) error {
-	addr, err := withPort(addr, h.Port)
+	addr, err := dial.AtPort(addr, h.Port)
 	if err != nil {
 		return err
 	}
@@ -67,19 +69,19 @@ func (h HTTP) get(ctx context.Context, addr, path string, judge func(path string
 	}
 	request.Close = true
 	request.Header.Set("User-Agent", "mqedge-probe")
+	if h.Authorization != "" {
+		request.Header.Set("Authorization", h.Authorization)
+	}
 	if h.Host != "" {
 		request.Host = h.Host
 	}
 
-	c, err := dial(ctx, addr)
+	c, err := connect(ctx, h.Dialer, addr)
 	if err != nil {
 		return err
 	}
 	defer c.hangUp()
-	if err := c.sendProxyHeader(h.Proxy); err != nil {
-		return err
-	}
-	if err := c.startTLS(h.TLS, addr); err != nil {
+	if err := c.start(); err != nil {
 		return err
 	}
 	what := "response to GET " + path

@@ -16,6 +16,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 func TestAnHTTPEndpointIsAliveFrom200To399(t *testing.T) {
@@ -52,7 +53,7 @@ func TestHTTPSIsProbed(t *testing.T) {
 	s.TLS = server
 	s.StartTLS()
 	defer s.Close()
-	mustBeAlive(t, probe.HTTP{TLS: client}.Probe(within(t, patience), s.Listener.Addr().String()))
+	mustBeAlive(t, probe.HTTP{Dialer: dial.Dialer{TLS: client}}.Probe(within(t, patience), s.Listener.Addr().String()))
 }
 
 func TestOnlyTheHeadOfAResponseIsWaitedFor(t *testing.T) {
@@ -271,7 +272,7 @@ func TestWithAnyStatusAWebServerIsAliveBehindAPROXYHeaderToo(t *testing.T) {
 		io.WriteString(c, "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
 	}
 	mustBeAlive(t, probe.HTTP{AnyStatus: true}.Probe(within(t, patience), listen(t, notFound)))
-	mustBeAlive(t, probe.HTTP{AnyStatus: true, Proxy: 2}.Probe(within(t, patience), listen(t, withProxy(notFound))))
+	mustBeAlive(t, probe.HTTP{Dialer: dial.Dialer{Proxy: 2}, AnyStatus: true}.Probe(within(t, patience), listen(t, withProxy(notFound))))
 	mustFail(t, probe.HTTP{}.Probe(within(t, patience), listen(t, notFound)), "404 Not Found")
 }
 
@@ -288,7 +289,7 @@ func TestAMismatchIsNamedOfAWebServerToo(t *testing.T) {
 	plain := serve(t, http.NotFound)
 	mustMismatch(t, probe.HTTP{AnyStatus: true}.Probe(within(t, patience), expects), true, "expects a PROXY header")
 	for _, version := range []byte{1, 2} {
-		mustBeAlive(t, probe.HTTP{AnyStatus: true, Proxy: version}.Probe(within(t, patience), expects))
-		mustMismatch(t, probe.HTTP{AnyStatus: true, Proxy: version}.Probe(within(t, patience), plain), false, "does not expect a PROXY header")
+		mustBeAlive(t, probe.HTTP{Dialer: dial.Dialer{Proxy: version}, AnyStatus: true}.Probe(within(t, patience), expects))
+		mustMismatch(t, probe.HTTP{Dialer: dial.Dialer{Proxy: version}, AnyStatus: true}.Probe(within(t, patience), plain), false, "does not expect a PROXY header")
 	}
 }

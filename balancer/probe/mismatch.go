@@ -2,11 +2,12 @@ package probe
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"os"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 // ProxyMismatch means that PROXY protocol is on at one side only. The endpoint answers if the probe does the opposite: sends a PROXY header
@@ -46,10 +47,9 @@ const rejectionTimeout = 500 * time.Millisecond
 
 // opening is the beginning of a probe's connection.
 type opening struct {
+	dialer dial.Dialer
 	addr   string
-	proxy  byte                                // version of the PROXY header, 0 for none
-	secure func(serverName string) *tls.Config // nil = plain TCP
-	begins string                              // what follows
+	begins string // what follows the PROXY header
 }
 
 // explain returns the failure of a probe or, if PROXY protocol is the reason, a [*ProxyMismatch]. To find out, answers repeats the probe
@@ -57,29 +57,30 @@ type opening struct {
 //
 // EMQX logs an error for each connection that lacks an expected header. So the probe is only repeated if the endpoint rejects the mere
 // beginning of a connection. No endpoint does that for being slow.
-func explain(ctx context.Context, o opening, failure error, answers func(proxy byte) bool) error {
-	other := byte(0)
-	if o.proxy == 0 {
-		other = 2
+func explain(ctx context.Context, o opening, failure error, answers func(other dial.Dialer) bool) error {
+	other := o.dialer
+	other.Proxy = 0
+	if o.dialer.Proxy == 0 {
+		other.Proxy = 2
 	}
 	if isDial(failure) || !o.rejected(ctx) || !answers(other) {
 		return failure
 	}
-	return &ProxyMismatch{Expects: o.proxy == 0}
+	return &ProxyMismatch{Expects: o.dialer.Proxy == 0}
 }
 
 // rejected reports whether the endpoint closes or answers a connection of which it only received the beginning.
 func (o opening) rejected(ctx context.Context) bool {
-	c, err := dial(ctx, o.addr)
+	c, err := connect(ctx, o.dialer, o.addr)
 	if err != nil {
 		return false
 	}
 	defer c.hangUp()
-	b, err := c.proxyHeader(o.proxy)
+	b, err := c.proxyHeader()
 	if err != nil {
 		return false
 	}
-	if o.secure != nil {
+	if o.dialer.TLS != nil {
 		o.begins = beginsTLS
 	}
 	if !c.allow(rejectionTimeout) {
@@ -93,5 +94,5 @@ func (o opening) rejected(ctx context.Context) bool {
 
 func isDial(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial"
+	return ok && op.Op == "dial" || dial.IsLocal(err)
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -30,9 +31,8 @@ const (
 // An endpoint that does not answer CONNECT in time is alive if it reacts to a [Ping]: one hung node, or a hook server, can keep all nodes
 // of a cluster from accepting clients.
 type MQTT struct {
-	Proxy byte                                // version of the PROXY header: 1, 2, or 0 for none
-	TLS   func(serverName string) *tls.Config // nil = plain TCP
-	Level byte                                // 4 is MQTT 3.1.1; 5 or 0 is MQTT 5.0, which alone tells evacuation from failure
+	Dialer dial.Dialer
+	Level  byte // 4 is MQTT 3.1.1; 5 or 0 is MQTT 5.0, which alone tells evacuation from failure
 
 	// ClientID is the first part of the client id. The address follows, because all nodes of a cluster are probed at the same time, and
 	// a client id is unique in a cluster. For the same reason, each edge needs another ClientID.
@@ -40,74 +40,73 @@ type MQTT struct {
 	ClientID string
 	Username string
 	Password string
+
+	SkipPing bool // It disconnects right after CONNACK.
 }
 
 // Probe implements [balancer.Prober].
 func (m MQTT) Probe(ctx context.Context, addr string) error {
 	ctx, cancel := withDeadline(ctx)
 	defer cancel()
-	return unlessCanceled(ctx, m.probe(ctx, addr))
+	return result(ctx, m.probe(ctx, addr))
 }
 
 func (m MQTT) probe(ctx context.Context, addr string) error {
-	connect, err := m.connectPacket(addr)
+	packet, err := m.connectPacket(addr)
 	if err != nil {
 		return err
 	}
-	parsed, err := m.exchange(ctx, addr, connect)
+	parsed, err := m.exchange(ctx, addr, packet)
 	switch {
 	case parsed, err == nil:
 		return err
-	case errors.Is(err, os.ErrDeadlineExceeded) && (Ping{m.Proxy, m.TLS}).probe(ctx, addr) == nil:
+	case errors.Is(err, os.ErrDeadlineExceeded) && (Ping{m.Dialer}).probe(ctx, addr) == nil:
 		return nil
 	}
-	return explain(ctx, opening{addr, m.Proxy, m.TLS, beginsMQTT}, err, func(proxy byte) bool {
-		m.Proxy = proxy
+	return explain(ctx, opening{m.Dialer, addr, beginsMQTT}, err, func(other dial.Dialer) bool {
+		m.Dialer = other
 		return m.answers(ctx, addr)
 	})
 }
 
 // answers reports whether the endpoint can parse what the probe sends.
 func (m MQTT) answers(ctx context.Context, addr string) bool {
-	connect, err := m.connectPacket(addr)
+	packet, err := m.connectPacket(addr)
 	if err != nil {
 		return false
 	}
-	parsed, _ := m.exchange(ctx, addr, connect)
+	parsed, _ := m.exchange(ctx, addr, packet)
 	return parsed
 }
 
 // exchange is a whole connection. It reports whether the endpoint could parse CONNECT: a later failure has nothing to do with PROXY
 // protocol.
-func (m MQTT) exchange(ctx context.Context, addr string, connect []byte) (parsed bool, err error) {
-	c, err := dial(ctx, addr)
+func (m MQTT) exchange(ctx context.Context, addr string, packet []byte) (parsed bool, err error) {
+	c, err := connect(ctx, m.Dialer, addr)
 	if err != nil {
 		return false, err
 	}
 	defer c.hangUp()
-	header, err := c.proxyHeader(m.Proxy)
+	var header []byte // without TLS it is sent in one write with CONNECT, as for a client
+	if m.Dialer.TLS == nil {
+		header, err = c.proxyHeader()
+	} else {
+		err = c.start()
+	}
 	if err != nil {
-		return false, err
+		_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
+		return distrusted, err
 	}
-	if m.TLS != nil {
-		if len(header) > 0 {
-			if _, err := c.Write(header); err != nil {
-				return false, missing("TLS handshake", err)
-			}
-		}
-		if err := c.startTLS(m.TLS, addr); err != nil {
-			_, distrusted := errors.AsType[*tls.CertificateVerificationError](err)
-			return distrusted, err
-		}
-		header = nil
-	}
-	if _, err := c.Write(append(header, connect...)); err != nil {
+	if _, err := c.Write(append(header, packet...)); err != nil {
 		return false, missing("CONNACK", err)
 	}
 	r := bufio.NewReader(io.LimitReader(c, maxAnswer))
 	deadline, _ := ctx.Deadline()
 	c.allow(time.Until(deadline) * 3 / 4) // the rest is for a Ping
 	answer, err := readConnack(r, m.level())
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		c.Reset() // a node that runs again would otherwise let this CONNECT take over the session of a later probe
+	}
 	if err != nil {
 		return false, err
 	}
@@ -115,7 +114,17 @@ func (m MQTT) exchange(ctx context.Context, addr string, connect []byte) (parsed
 	if !answer.accepted() {
 		return !answer.malformed(), answer.refusal()
 	}
+	if m.SkipPing {
+		return true, disconnect(c)
+	}
 	return true, m.ping(c, r)
+}
+
+func disconnect(w io.Writer) error {
+	if _, err := w.Write([]byte{mqtt.DisconnectType, 0}); err != nil {
+		return fmt.Errorf("DISCONNECT: %w", reason(err))
+	}
+	return nil
 }
 
 // ping sends PINGREQ and, after PINGRESP, DISCONNECT. It skips packets that EMQX sends in between, such as retained messages of an
@@ -131,10 +140,7 @@ func (m MQTT) ping(w io.Writer, r *bufio.Reader) error {
 		}
 		switch packet[0] & 0xf0 {
 		case mqtt.PingrespType:
-			if _, err := w.Write([]byte{mqtt.DisconnectType, 0}); err != nil {
-				return fmt.Errorf("DISCONNECT: %w", reason(err))
-			}
-			return nil
+			return disconnect(w)
 		case mqtt.DisconnectType:
 			return disconnected(body)
 		}
@@ -142,8 +148,8 @@ func (m MQTT) ping(w io.Writer, r *bufio.Reader) error {
 }
 
 func (m MQTT) connectPacket(addr string) ([]byte, error) {
-	connect := mqtt.Connect{Level: m.level(), CleanStart: true, KeepAlive: keepAlive, ClientID: m.clientID(addr), Username: m.Username}
-	return mqtt.AppendConnect(nil, connect, m.Password)
+	packet := mqtt.Connect{Level: m.level(), CleanStart: true, KeepAlive: keepAlive, ClientID: m.clientID(addr), Username: m.Username}
+	return mqtt.AppendConnect(nil, packet, m.Password)
 }
 
 func (m MQTT) level() byte {

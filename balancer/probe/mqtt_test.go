@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 var accepted5 = []byte{0x20, 3, 0, 0, 0}
@@ -51,6 +52,19 @@ func TestAProbeIsAWholeCleanConnectionThatEndsInOrder(t *testing.T) {
 		if err := <-end; err != io.EOF {
 			t.Errorf("level %d: the connection ended with %v, want a FIN", level, err)
 		}
+	}
+}
+
+func TestWithSkipPingAProbeDisconnectsAfterCONNACK(t *testing.T) {
+	heard := make(chan []byte, 1)
+	addr := listen(t, func(c net.Conn) {
+		readPacket(c)
+		c.Write(accepted5)
+		heard <- readPacket(c)
+	})
+	mustBeAlive(t, probe.MQTT{SkipPing: true}.Probe(within(t, patience), addr))
+	if got := <-heard; string(got) != "\xe0\x00" {
+		t.Errorf("heard %q, want DISCONNECT", got)
 	}
 }
 
@@ -100,9 +114,9 @@ func TestABrokerIsAliveWithAndWithoutProxyAndTLS(t *testing.T) {
 	for _, proxy := range []byte{0, 1, 2} {
 		for _, secure := range []bool{false, true} {
 			o := broker.Options{ProxyProtocol: proxy != 0}
-			p := probe.MQTT{Proxy: proxy}
+			p := probe.MQTT{Dialer: dial.Dialer{Proxy: proxy}}
 			if secure {
-				o.TLS, p.TLS = server, client
+				o.TLS, p.Dialer.TLS = server, client
 			}
 			b := start(t, o)
 			for _, p.Level = range []byte{4, 5} {
@@ -122,7 +136,7 @@ func TestTheVersion2HeaderIsLOCALWithAnAddressBlock(t *testing.T) {
 		heard <- header
 		answer(accepted5...)(c)
 	})
-	mustBeAlive(t, probe.MQTT{Proxy: 2}.Probe(within(t, patience), addr))
+	mustBeAlive(t, probe.MQTT{Dialer: dial.Dialer{Proxy: 2}}.Probe(within(t, patience), addr))
 	if got := <-heard; string(got[:16]) != "\r\n\r\n\x00\r\nQUIT\n\x20\x11\x00\x0c" || string(got[20:24]) != "\x7f\x00\x00\x01" {
 		t.Errorf("header %q, want LOCAL with the addresses of the connection", got)
 	}
@@ -130,9 +144,9 @@ func TestTheVersion2HeaderIsLOCALWithAnAddressBlock(t *testing.T) {
 
 func TestAMissingHeaderIsNamedBeforeTheEndpointGivesUp(t *testing.T) {
 	server, client := certificate(t)
-	for _, p := range []probe.MQTT{{}, {Level: 4}, {TLS: client}} {
+	for _, p := range []probe.MQTT{{}, {Level: 4}, {Dialer: dial.Dialer{TLS: client}}} {
 		addr := listen(t, withProxy(func(c net.Conn) {
-			if p.TLS != nil {
+			if p.Dialer.TLS != nil {
 				c = tls.Server(c, server)
 			}
 			answer(0x20, 2, 0, 5)(c)
@@ -164,13 +178,13 @@ func TestANeedlessHeaderIsNamed(t *testing.T) {
 		talk func(net.Conn)
 		p    probe.MQTT
 	}{
-		"version 1 is waited out":      {withoutProxy(answer(accepted5...)), probe.MQTT{Proxy: 1}},
-		"version 2 is closed for":      {withoutProxy(answer(accepted5...)), probe.MQTT{Proxy: 2}},
-		"a protocol error":             {rejects(0x20, 3, 0, 0x82, 0), probe.MQTT{Proxy: 2}},
-		"a protocol error in 3.1.1":    {rejects(0x20, 2, 0, 1), probe.MQTT{Proxy: 2, Level: 4}},
-		"garbage":                      {rejects([]byte("h\x03h?")...), probe.MQTT{Proxy: 2}},
-		"TLS":                          {func(c net.Conn) { answer(accepted5...)(tls.Server(c, server)) }, probe.MQTT{Proxy: 2, TLS: client}},
-		"it refuses for other reasons": {withoutProxy(answer(0x20, 3, 0, 0x97, 0)), probe.MQTT{Proxy: 2}},
+		"version 1 is waited out":      {withoutProxy(answer(accepted5...)), probe.MQTT{Dialer: dial.Dialer{Proxy: 1}}},
+		"version 2 is closed for":      {withoutProxy(answer(accepted5...)), probe.MQTT{Dialer: dial.Dialer{Proxy: 2}}},
+		"a protocol error":             {rejects(0x20, 3, 0, 0x82, 0), probe.MQTT{Dialer: dial.Dialer{Proxy: 2}}},
+		"a protocol error in 3.1.1":    {rejects(0x20, 2, 0, 1), probe.MQTT{Dialer: dial.Dialer{Proxy: 2}, Level: 4}},
+		"garbage":                      {rejects([]byte("h\x03h?")...), probe.MQTT{Dialer: dial.Dialer{Proxy: 2}}},
+		"TLS":                          {func(c net.Conn) { answer(accepted5...)(tls.Server(c, server)) }, probe.MQTT{Dialer: dial.Dialer{Proxy: 2, TLS: client}}},
+		"it refuses for other reasons": {withoutProxy(answer(0x20, 3, 0, 0x97, 0)), probe.MQTT{Dialer: dial.Dialer{Proxy: 2}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			mustMismatch(t, c.p.Probe(within(t, patience), listen(t, c.talk)), false, "does not expect a PROXY header")
@@ -212,7 +226,7 @@ func TestACertificateThatIsNotTrustedIsNoMismatch(t *testing.T) {
 		connections.Add(1)
 		answer(accepted5...)(tls.Server(c, server))
 	})
-	mustFail(t, probe.MQTT{TLS: stranger}.Probe(within(t, patience), addr), "no TLS handshake", "unknown authority")
+	mustFail(t, probe.MQTT{Dialer: dial.Dialer{TLS: stranger}}.Probe(within(t, patience), addr), "no TLS handshake", "unknown authority")
 	if n := connections.Load(); n != 1 {
 		t.Errorf("%d connections, want 1", n)
 	}
@@ -253,7 +267,7 @@ func TestASlowEndpointSeesNoConnectionTheOtherWay(t *testing.T) {
 					}
 					talk(&begun{Conn: c, r: r})
 				})
-				for _, p := range []balancer.Prober{probe.MQTT{Proxy: version}, probe.Ping{Proxy: version}, probe.HTTP{Proxy: version}} {
+				for _, p := range []balancer.Prober{probe.MQTT{Dialer: dial.Dialer{Proxy: version}}, probe.Ping{Dialer: dial.Dialer{Proxy: version}}, probe.HTTP{Dialer: dial.Dialer{Proxy: version}}} {
 					p.Probe(within(t, time.Second), addr)
 				}
 				if right.Load() < 3 || wrong.Load() != 0 {
@@ -269,14 +283,22 @@ func TestAPingNamesAMismatch(t *testing.T) {
 	for _, c := range []struct {
 		p       probe.Ping
 		expects bool
-	}{{probe.Ping{}, true}, {probe.Ping{TLS: client}, true}, {probe.Ping{Proxy: 1}, false}, {probe.Ping{Proxy: 2}, false}, {probe.Ping{Proxy: 2, TLS: client}, false}} {
-		t.Run(fmt.Sprint(c.p.Proxy, " TLS ", c.p.TLS != nil), func(t *testing.T) {
+	}{{probe.Ping{}, true}, {probe.Ping{Dialer: dial.Dialer{TLS: client}}, true}, {probe.Ping{Dialer: dial.Dialer{Proxy: 1}}, false}, {probe.Ping{Dialer: dial.Dialer{Proxy: 2}}, false}, {probe.Ping{Dialer: dial.Dialer{Proxy: 2, TLS: client}}, false}} {
+		t.Run(fmt.Sprint(c.p.Dialer.Proxy, " TLS ", c.p.Dialer.TLS != nil), func(t *testing.T) {
 			t.Parallel()
-			o := broker.Options{ProxyProtocol: c.expects}
-			if c.p.TLS != nil {
+			// A broker that stops waiting for the header closes the connection, which looks like a reaction to PINGREQ. Its
+			// default of 3 s is as long as this ping waits.
+			o := broker.Options{ProxyProtocol: c.expects, ProxyTimeout: time.Hour}
+			if c.p.Dialer.TLS != nil {
 				o.TLS = server
 			}
-			mustMismatch(t, c.p.Probe(within(t, 4*time.Second), start(t, o).Addr()), c.expects, "send_proxy", "proxy_protocol = ")
+			// A busy broker may reject the header only after the ping, which also looks like a reaction. A later probe finds out.
+			addr := start(t, o).Addr()
+			var err error
+			for tries := 0; err == nil && tries < 20; tries++ {
+				err = c.p.Probe(within(t, 4*time.Second), addr)
+			}
+			mustMismatch(t, err, c.expects, "send_proxy", "proxy_protocol = ")
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 func TestManyProbesAtOnceLeaveNoDescriptorBehind(t *testing.T) {
@@ -17,7 +18,7 @@ func TestManyProbesAtOnceLeaveNoDescriptorBehind(t *testing.T) {
 	web := serve(t, (&emqx{availability: noSuchAPI, status: running}).ServeHTTP)
 	addrs := []string{alive, web, listen(t, silent), listen(t, reset), listen(t, func(net.Conn) {})}
 	probers := []balancer.Prober{
-		probe.TCP{}, probe.Ping{}, probe.MQTT{}, probe.MQTT{Proxy: 2}, probe.MQTT{TLS: client}, probe.HTTP{}, &probe.EMQX{Port: portOf(t, web)},
+		probe.TCP{}, probe.Ping{}, probe.MQTT{}, probe.MQTT{Dialer: dial.Dialer{Proxy: 2}}, probe.MQTT{Dialer: dial.Dialer{TLS: client}}, probe.HTTP{}, &probe.EMQX{Port: portOf(t, web)},
 	}
 	before := descriptors(t)
 	var wg sync.WaitGroup

@@ -2,13 +2,13 @@ package probe
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"syscall"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -16,10 +16,10 @@ import (
 // lock, authenticates or calls a hook. So while one hung node or hook server keeps the whole cluster from accepting clients, all nodes
 // react except the one that hangs.
 //
-// If it fails because PROXY protocol is on at one side only, the result is a [*ProxyMismatch].
+// If it fails because PROXY protocol is on at one side only, the result is a [*ProxyMismatch]. That requires a deadline below EMQX's
+// proxy_protocol_timeout (3 s by default), because closing for a missing header looks like a reaction.
 type Ping struct {
-	Proxy byte                                // version of the PROXY header: 1, 2, or 0 for none
-	TLS   func(serverName string) *tls.Config // nil = plain TCP
+	Dialer dial.Dialer
 }
 
 // Probe implements [balancer.Prober].
@@ -31,11 +31,11 @@ func (p Ping) Probe(ctx context.Context, addr string) error {
 	err := p.probe(ping, addr)
 	cancelPing()
 	if err != nil {
-		err = explain(ctx, opening{addr, p.Proxy, p.TLS, beginsMQTT}, err, func(proxy byte) bool {
-			return MQTT{Proxy: proxy, TLS: p.TLS}.answers(ctx, addr)
+		err = explain(ctx, opening{p.Dialer, addr, beginsMQTT}, err, func(other dial.Dialer) bool {
+			return MQTT{Dialer: other}.answers(ctx, addr)
 		})
 	}
-	return unlessCanceled(ctx, err)
+	return result(ctx, err)
 }
 
 func (p Ping) probe(ctx context.Context, addr string) error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 // stalled is a node of EMQX whose cluster waits for a hung one: it answers no CONNECT, but closes for anything else.
@@ -29,10 +30,10 @@ func TestANodeThatWaitsForItsClusterIsAliveAndAHungOneIsNot(t *testing.T) {
 	}{"plain": {}, "PROXY": {proxy: 2}, "TLS": {secure: true}, "PROXY and TLS": {1, true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ping, mqtt := probe.Ping{Proxy: c.proxy}, probe.MQTT{Proxy: c.proxy}
+			ping, mqtt := probe.Ping{Dialer: dial.Dialer{Proxy: c.proxy}}, probe.MQTT{Dialer: dial.Dialer{Proxy: c.proxy}}
 			waits, hangs := stalled, silent
 			if c.secure {
-				ping.TLS, mqtt.TLS = client, client
+				ping.Dialer.TLS, mqtt.Dialer.TLS = client, client
 				waits, hangs = overTLS(waits), overTLS(hangs)
 			}
 			if c.proxy != 0 {

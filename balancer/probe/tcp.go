@@ -2,9 +2,10 @@ package probe
 
 import (
 	"context"
-	"crypto/tls"
 	"fmt"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 // settleTime is how long a connection must stay open: an overloaded EMQX accepts connections and resets them at once.
@@ -12,8 +13,7 @@ const settleTime = 50 * time.Millisecond
 
 // TCP connects, sends the PROXY header and performs the TLS handshake if configured, waits whether the connection stays open, and closes it.
 type TCP struct {
-	Proxy byte                                // version of the PROXY header: 1, 2, or 0 for none
-	TLS   func(serverName string) *tls.Config // nil = plain TCP
+	Dialer dial.Dialer
 }
 
 // Probe implements [balancer.Prober].
@@ -22,7 +22,7 @@ func (p TCP) Probe(ctx context.Context, addr string) error {
 	defer cancel()
 	c, err := p.open(ctx, addr)
 	if err != nil {
-		return unlessCanceled(ctx, err)
+		return result(ctx, err)
 	}
 	c.hangUp()
 	return nil
@@ -30,22 +30,19 @@ func (p TCP) Probe(ctx context.Context, addr string) error {
 
 // open returns a connection that has stayed open. It requires a context with a deadline.
 func (p TCP) open(ctx context.Context, addr string) (*conn, error) {
-	c, err := dial(ctx, addr)
+	c, err := connect(ctx, p.Dialer, addr)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.prepare(c, addr); err != nil {
+	if err := p.prepare(c); err != nil {
 		c.hangUp()
 		return nil, err
 	}
 	return c, nil
 }
 
-func (p TCP) prepare(c *conn, addr string) error {
-	if err := c.sendProxyHeader(p.Proxy); err != nil {
-		return err
-	}
-	if err := c.startTLS(p.TLS, addr); err != nil {
+func (p TCP) prepare(c *conn) error {
+	if err := c.start(); err != nil {
 		return err
 	}
 	if err := c.staysOpen(settleTime); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 func TestATCPProbeSendsNothingAndEndsWithFIN(t *testing.T) {
@@ -27,11 +28,11 @@ func TestATCPProbeSendsNothingAndEndsWithFIN(t *testing.T) {
 	if got := <-ends; got != (heard{}) {
 		t.Errorf("%q, then %v; want nothing, then FIN", got.bytes, got.err)
 	}
-	mustBeAlive(t, probe.TCP{Proxy: 2}.Probe(within(t, patience), addr))
+	mustBeAlive(t, probe.TCP{Dialer: dial.Dialer{Proxy: 2}}.Probe(within(t, patience), addr))
 	if got := <-ends; len(got.bytes) != 28 || got.err != nil {
 		t.Errorf("%q, then %v; want a header of 28 bytes, then FIN", got.bytes, got.err)
 	}
-	mustBeAlive(t, probe.TCP{Proxy: 1}.Probe(within(t, patience), addr))
+	mustBeAlive(t, probe.TCP{Dialer: dial.Dialer{Proxy: 1}}.Probe(within(t, patience), addr))
 	if got := <-ends; len(got.bytes) < 6 || got.bytes[:6] != "PROXY " || got.err != nil {
 		t.Errorf("%q, then %v; want a header of version 1, then FIN", got.bytes, got.err)
 	}
@@ -53,8 +54,8 @@ func TestATCPProbeFindsAnEndpointWhoseCertificateIsNotTrusted(t *testing.T) {
 			talk = withProxy(talk)
 		}
 		addr := listen(t, talk)
-		mustBeAlive(t, probe.TCP{Proxy: proxy, TLS: client}.Probe(within(t, patience), addr))
-		mustFail(t, probe.TCP{Proxy: proxy, TLS: stranger}.Probe(within(t, patience), addr), "no TLS handshake", "unknown authority")
+		mustBeAlive(t, probe.TCP{Dialer: dial.Dialer{Proxy: proxy, TLS: client}}.Probe(within(t, patience), addr))
+		mustFail(t, probe.TCP{Dialer: dial.Dialer{Proxy: proxy, TLS: stranger}}.Probe(within(t, patience), addr), "no TLS handshake", "unknown authority")
 	}
 }
 
@@ -115,7 +116,7 @@ func TestAProbeThatIsCalledOffSaysSo(t *testing.T) {
 func all(t *testing.T, addr string) []balancer.Prober {
 	_, client := certificate(t)
 	return []balancer.Prober{
-		probe.TCP{}, probe.Ping{}, probe.Ping{Proxy: 2, TLS: client}, probe.MQTT{}, probe.MQTT{Proxy: 1}, probe.MQTT{TLS: client}, probe.HTTP{}, probe.HTTP{TLS: client},
+		probe.TCP{}, probe.Ping{}, probe.Ping{Dialer: dial.Dialer{Proxy: 2, TLS: client}}, probe.MQTT{}, probe.MQTT{Dialer: dial.Dialer{Proxy: 1}}, probe.MQTT{Dialer: dial.Dialer{TLS: client}}, probe.HTTP{}, probe.HTTP{Dialer: dial.Dialer{TLS: client}},
 		&probe.EMQX{Port: portOf(t, addr)},
 	}
 }

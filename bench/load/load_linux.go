@@ -175,7 +175,8 @@ func newClient(c net.Conn, tcp *net.TCPConn) *client {
 }
 
 func (c *client) greet(id string, firstPublish int) error {
-	err := c.exchange(mqtt.AppendConnect(nil, id, keepalive), mqtt.Connack)
+	// A clean session cannot move live, so move: live would cost nothing for it.
+	err := c.exchange(mqtt.AppendPersistentConnect(nil, id, keepalive), mqtt.Connack)
 	if err == nil && firstPublish > 0 {
 		err = c.exchange(mqtt.AppendPublish(nil, topic, 1, 1, make([]byte, firstPublish)), mqtt.Puback)
 	}

@@ -31,9 +31,18 @@ var ErrTooLarge = errors.New("MQTT packet too large")
 
 // AppendConnect appends a CONNECT with a clean session.
 func AppendConnect(dst []byte, clientID string, keepalive uint16) []byte {
+	return appendConnect(dst, clientID, keepalive, 1<<1)
+}
+
+// AppendPersistentConnect appends a CONNECT with a persistent session.
+func AppendPersistentConnect(dst []byte, clientID string, keepalive uint16) []byte {
+	return appendConnect(dst, clientID, keepalive, 0)
+}
+
+func appendConnect(dst []byte, clientID string, keepalive uint16, flags byte) []byte {
 	dst = append(dst, Connect<<4)
 	dst = appendLength(dst, 10+2+len(clientID))
-	dst = append(dst, 0, 4, 'M', 'Q', 'T', 'T', 4, 1<<1)
+	dst = append(dst, 0, 4, 'M', 'Q', 'T', 'T', 4, flags)
 	dst = binary.BigEndian.AppendUint16(dst, keepalive)
 	return appendString(dst, clientID)
 }

@@ -20,7 +20,7 @@ type Peer struct {
 	Name   string
 	Family string // the name of the peer that this is a variant of
 	// Tuned names the purpose of a tuned variant; "" is the default configuration. "4k" and "64k" are sizes of buffers. With 64k,
-	// HAProxy can also splice plain TCP. "grpc" is for calls.
+	// HAProxy can also splice plain TCP. "grpc" is for calls. "live" is mqedge with move: live.
 	Tuned string
 
 	binary     string
@@ -47,7 +47,7 @@ func All(mqedge string) []Peer {
 	}
 	all := []Peer{nginx, nginx.buffers(4), nginx.buffers(64), nginx.tuned("grpc"), haproxy, haproxy.buffers(4), haproxy.buffers(64), haproxy.tuned("grpc")}
 	if mqedge != "" {
-		all = append(all, Mqedge(mqedge))
+		all = append(all, Mqedge(mqedge), Mqedge(mqedge).tuned("live"))
 	}
 	return all
 }
@@ -125,7 +125,7 @@ type settings struct {
 	Addr, AdminAddr string
 	Addrs           []string // of all listeners
 	BufferSize      int
-	Tuned           bool   // for calls
+	Tuned           bool   // for calls, or with move: live
 	Module          string // nginx's stream module, unless it is built in
 }
 

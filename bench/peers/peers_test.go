@@ -210,6 +210,23 @@ func TestTheConfigurationOfMqedgeForMixedConnectionsIsValid(t *testing.T) {
 	}
 }
 
+func TestOnlyTheLiveVariantOfMqedgeMovesLive(t *testing.T) {
+	for name, want := range map[string]string{"mqedge": "reconnect", "mqedge-live": "live"} {
+		opts := Options{Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}}
+		path, err := named(t, name).writeConfig(t.Context(), settings{Options: opts, Addr: "127.0.0.1:5", AdminAddr: "127.0.0.1:6"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		config, problems := configs.Load(path)
+		if config == nil {
+			t.Fatal(problems)
+		}
+		if got := config.Upstreams["sink"].Move; got != want {
+			t.Errorf("%s has move: %s, want %s", name, got, want)
+		}
+	}
+}
+
 func TestAProgramThatEndsAtOnceFailsWithItsOutput(t *testing.T) {
 	p := shell("broken", "echo unknown directive; exit 1")
 	if _, err := p.Start(t.Context(), Options{Dir: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "unknown directive") {

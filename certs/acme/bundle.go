@@ -14,10 +14,15 @@ import (
 // it (RFC 9773 section 5).
 const accountLine = "# ordered by "
 
-// bundle is the content of a certificate's file: the account, the private key, and the chain.
+// timeLine begins the second line, which says when the certificate was ordered. The certificate itself does not tell which of two is newer:
+// CAs shorten lifetimes, and move the start of validity back by minutes or to midnight.
+const timeLine = "# ordered at "
+
+// bundle is the content of a certificate's file: the account, the time of the order, the private key, and the chain.
 type bundle struct {
-	data []byte
-	leaf *x509.Certificate
+	data    []byte
+	leaf    *x509.Certificate
+	ordered time.Time // In files of released versions it is the start of validity.
 }
 
 func parseBundle(data []byte) (*bundle, error) {
@@ -25,7 +30,13 @@ func parseBundle(data []byte) (*bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &bundle{data, pair.Leaf}, nil
+	b := &bundle{data, pair.Leaf, pair.Leaf.NotBefore}
+	_, rest, _ := strings.Cut(string(data), "\n"+timeLine)
+	text, _, _ := strings.Cut(rest, "\n")
+	if ordered, err := time.Parse(time.RFC3339Nano, text); err == nil {
+		b.ordered = ordered
+	}
+	return b, nil
 }
 
 // account returns the URL of the account that ordered the certificate, or "".

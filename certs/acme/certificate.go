@@ -2,12 +2,14 @@ package acme
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/mqedge/mqedge/certs/filestate"
+	"github.com/mqedge/mqedge/internal/watch"
 )
 
 const (
@@ -23,6 +25,10 @@ type Peers interface {
 	Claim(ctx context.Context, id string) (release func(), ok bool)
 	// Answer tells the other edges all current answers for the certificate.
 	Answer(id string, challenges []Challenge) error
+	// Series returns what any edge has last passed to ShareSeries.
+	Series(id string) Series
+	// ShareSeries tells the other edges about the recent orders of the certificate.
+	ShareSeries(id string, s Series)
 }
 
 // Certificate is one certificate that an authority issues. Its methods may be called concurrently.
@@ -35,30 +41,35 @@ type Certificate struct {
 	look    chan struct{} // Run looks at once
 
 	// These are only used by Run.
-	seen     filestate.State
+	watcher  *watch.Watcher
 	advice   advice
 	last     *bundle
 	failures int // in a row
 	retryAt  time.Time
 	barred   time.Time // until when the authority wants to be left alone
+	ordered  Series    // as of the last order of this process
+	askedAt  time.Time // The time of the start, or of the last Retry.
+	paused   time.Time // the end of the last pause that was logged
 
 	mu      sync.Mutex
 	current *bundle // of the file; nil: none
 	status  Status
-	asked   bool // for a new attempt
+	asked   bool      // for a new attempt
+	deleted time.Time // Certificates that were ordered before then must not return, because the file of one was deleted.
 }
 
 // New returns a certificate that [Certificate.Run] obtains and renews.
 func New(o Options, answers *Answers, peers Peers, log *slog.Logger) *Certificate {
-	c := &Certificate{options: o, id: o.ID(), answers: answers, peers: peers, log: log, look: make(chan struct{}, 1)}
+	c := &Certificate{options: o, id: o.ID(), answers: answers, peers: peers, log: log, look: make(chan struct{}, 1), watcher: watch.New(o.File())}
 	c.status = Status{File: o.File(), Names: o.Names, Directory: o.Directory, State: Missing}
+	c.askedAt = time.Now()
 	return c
 }
 
 // ID identifies the certificate on all edges.
 func (c *Certificate) ID() string { return c.id }
 
-// Retry asks the authority again whether to renew, and repeats a failed order, at once unless the authority has said when.
+// Retry asks the authority again whether to renew, and repeats a failed order as soon as the CA and the limit on orders allow.
 func (c *Certificate) Retry() {
 	c.mu.Lock()
 	c.asked = true
@@ -101,14 +112,10 @@ func (c *Certificate) turn(ctx context.Context) time.Duration {
 	if current != c.last || asked {
 		c.last, c.failures, c.retryAt, c.advice = current, 0, c.barred, advice{}
 	}
-	var due time.Time
-	if current != nil {
-		c.askWhenToRenew(ctx, current)
-		due = renewal(current.leaf, c.advice.window)
+	if asked {
+		c.askedAt = time.Now()
 	}
-	c.update(func(s *Status) { s.RenewAt = due })
-	now := time.Now()
-	if wait := max(due.Sub(now), c.retryAt.Sub(now)); wait > 0 {
+	if wait := time.Until(c.schedule(ctx, current)); wait > 0 {
 		return min(wait, maxPause)
 	}
 	release, ok, err := lock(c.options.StateDir)
@@ -125,11 +132,35 @@ func (c *Certificate) turn(ctx context.Context) time.Duration {
 		return busyPause
 	}
 	defer giveBack()
-	if c.read(); c.bundle() != current {
+	if c.read(); c.bundle() != current || time.Now().Before(c.nextOrder(current)) {
 		return 0 // another edge was faster
 	}
 	c.renew(ctx, current)
 	return 0
+}
+
+// schedule returns when to order a certificate, and puts that time into the status. current may be nil.
+func (c *Certificate) schedule(ctx context.Context, current *bundle) time.Time {
+	var due time.Time
+	if current != nil {
+		c.askWhenToRenew(ctx, current)
+		due = renewal(current.leaf, c.advice.window)
+		if unwanted := c.replaceBefore(); current.ordered.Before(unwanted) {
+			due = unwanted
+		}
+	}
+	now, pauseEnds := time.Now(), c.nextOrder(current)
+	if now.After(due) && now.After(c.retryAt) && now.Before(pauseEnds) && !pauseEnds.Equal(c.paused) {
+		c.paused = pauseEnds
+		c.log.Warn("certificate order postponed, because several orders were placed recently", "names", c.options.Names, "next_try", pauseEnds.Sub(now).Round(time.Second))
+	}
+	at := slices.MaxFunc([]time.Time{due, c.retryAt, pauseEnds}, time.Time.Compare)
+	c.update(func(s *Status) {
+		if s.RenewAt = due; s.Error != "" {
+			s.NextTry = at
+		}
+	})
+	return at
 }
 
 // renew orders a certificate and writes it. before is the one that it replaces, or nil.
@@ -151,9 +182,16 @@ func (c *Certificate) renew(ctx context.Context, before *bundle) {
 	if ctx.Err() != nil {
 		return // the process ends
 	}
+	if earlier := c.Status().Error; errors.Is(err, errTooManyOrders) && earlier != "" {
+		err = errors.New(earlier) // It names the cause, which acmez drops when it repeats an order.
+	}
 	if err != nil {
 		c.failed(explain(err), o.client.retryAfter())
 		return
+	}
+	c.ordered.Failed = false
+	if err := c.saveSeries(c.ordered); err != nil {
+		c.log.Warn("successful certificate order not recorded", "names", c.options.Names, "error", err)
 	}
 	c.update(func(s *Status) { s.Orders++ })
 	c.log.Info("certificate obtained", "names", c.options.Names, "expires", made.leaf.NotAfter, "file", c.options.File())
@@ -165,14 +203,15 @@ func (c *Certificate) failed(err error, wait time.Duration) {
 	c.barred = time.Now().Add(wait)
 	wait = max(jittered(retryAfter(c.failures)), wait)
 	c.retryAt = time.Now().Add(wait)
+	wait = max(wait, time.Until(c.nextOrder(c.bundle())))
 	c.update(func(s *Status) {
 		s.Failures++
-		s.NextTry, s.Error = c.retryAt, err.Error()
+		s.NextTry, s.Error = time.Now().Add(wait), err.Error()
 		if s.ErrorSince.IsZero() {
 			s.ErrorSince = time.Now()
 		}
 	})
-	c.log.Error("certificate not obtained; mqedge reload repeats it at once", "names", c.options.Names, "next_try", wait.Round(time.Second), "error", err)
+	c.log.Error("certificate not obtained; mqedge reload repeats it sooner", "names", c.options.Names, "next_try", wait.Round(time.Second), "error", err)
 }
 
 // take writes a certificate to the file, from which the listeners read it.
@@ -198,65 +237,41 @@ func (c *Certificate) use(b *bundle) {
 	}
 }
 
-// read reads the file if it has changed.
+// read reads the file if it has changed or could not be read before. If that fails, the current certificate stays.
 func (c *Certificate) read() {
-	now := filestate.Of(c.options.File())
-	if c.seen != nil && now.Same(c.seen) {
-		return
+	if err := c.watcher.Refresh(c.load); err != nil {
+		c.log.Error("certificate cannot be read", "error", err)
 	}
-	c.seen = now
-	data, err := os.ReadFile(c.options.File())
+}
+
+func (c *Certificate) load() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err != nil {
-		if !os.IsNotExist(err) {
-			c.log.Error("certificate cannot be read", "error", err)
+	data, err := os.ReadFile(c.options.File())
+	switch {
+	case os.IsNotExist(err):
+		if c.current != nil {
+			c.deleted = c.current.ordered.Add(time.Nanosecond)
 		}
 		c.use(nil)
-		return
-	}
-	if c.current != nil && string(c.current.data) == string(data) {
-		return
+		return nil
+	case err != nil:
+		return err
+	case c.current != nil && string(c.current.data) == string(data):
+		return nil
 	}
 	b, err := parseBundle(data)
 	if err != nil {
 		c.log.Error("certificate cannot be used, a new one is ordered", "file", c.options.File(), "error", err)
 	}
 	c.use(b)
+	return nil
 }
 
 func (c *Certificate) bundle() *bundle {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.current
-}
-
-// Data returns the certificate with its private key, as it is to be given to other edges, and when it expires. It is nil if there is none.
-func (c *Certificate) Data() (data []byte, expires time.Time) {
-	if b := c.bundle(); b != nil {
-		return b.data, b.leaf.NotAfter
-	}
-	return nil, time.Time{}
-}
-
-// Accept uses a certificate of another edge if it expires later than the own one.
-func (c *Certificate) Accept(data []byte) error {
-	b, err := parseBundle(data)
-	if err != nil {
-		return err
-	}
-	if before := c.bundle(); before != nil && !b.leaf.NotAfter.After(before.leaf.NotAfter) {
-		return nil
-	}
-	if err := os.MkdirAll(c.options.StateDir, 0o700); err != nil {
-		return unwritable(c.options.StateDir, err)
-	}
-	if err := c.take(b); err != nil {
-		return err
-	}
-	c.log.Info("certificate received from another edge", "names", c.options.Names, "expires", b.leaf.NotAfter)
-	c.wake()
-	return nil
 }
 
 // SetPeerAnswers replaces the answers of other edges, for all certificates.

@@ -26,6 +26,8 @@ type alone struct{}
 
 func (alone) Claim(context.Context, string) (func(), bool) { return func() {}, true }
 func (alone) Answer(string, []Challenge) error             { return nil }
+func (alone) Series(string) Series                         { return Series{} }
+func (alone) ShareSeries(string, Series)                   {}
 
 // front is the part of an edge that answers the challenges.
 type front struct {
@@ -147,7 +149,7 @@ func TestACertificateIsObtainedWithEachChallenge(t *testing.T) {
 					t.Errorf("%s has mode %v, %v", file.Name(), info.Mode(), err)
 				}
 			}
-			if len(files) != 3 { // the certificate, the account and the lock
+			if len(files) != 4 { // the certificate, the recent orders, the account and the lock
 				t.Errorf("files are left: %v", files)
 			}
 		})

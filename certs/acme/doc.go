@@ -12,5 +12,7 @@
 //     answers, and then the certificate.
 //   - [Peers], which are the other edges by encrypted gossip.
 //
-// If neither works for a moment, two edges may order the same certificate. Both are valid, and the one that expires last stays in use.
+// If neither works for a moment, two edges may order the same certificate. Both are valid, and the newer one stays in use.
+//
+// Pauses between orders grow, whether the orders succeed or not. Edges share the count in the same two ways: see [Series].
 package acme

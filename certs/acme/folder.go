@@ -9,15 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 
-	"github.com/mqedge/mqedge/certs/filestate"
+	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/watch"
 )
 
-const (
-	lookInterval = 500 * time.Millisecond // between two looks at the answers of other edges
-	maxAnswers   = 1 << 20                // bytes of a file
-)
+const maxAnswers = 1 << 20 // bytes of a file
 
 // lock makes this process the only one that orders certificates in the state folder. The kernel releases it if the process dies. ok is false
 // while another one has it.
@@ -50,16 +47,7 @@ func unwritable(dir string, err error) error {
 
 // replace writes a file that only its owner can read, atomically.
 func replace(file string, data []byte) error {
-	temp, err := os.CreateTemp(filepath.Dir(file), ".new-*") // with mode 0600
-	if err != nil {
-		return unwritable(filepath.Dir(file), err)
-	}
-	defer os.Remove(temp.Name())
-	_, err = temp.Write(data)
-	if err = errors.Join(err, temp.Sync(), temp.Close()); err == nil {
-		err = os.Rename(temp.Name(), file)
-	}
-	if err != nil {
+	if err := atomicfile.Write(file, data); err != nil {
 		return unwritable(filepath.Dir(file), err)
 	}
 	return nil
@@ -68,34 +56,29 @@ func replace(file string, data []byte) error {
 // followAnswers uses the answers that any edge with the same state folder has written to a file, until ctx ends.
 func (c *Certificate) followAnswers(ctx context.Context) {
 	file := c.options.path(".answers")
-	ticker := time.NewTicker(lookInterval)
-	defer ticker.Stop()
-	var before filestate.State
-	for {
-		if now := filestate.Of(file); before == nil || !now.Same(before) {
-			before = now
-			if err := c.answers.set("file "+file, readAnswers(file)); err != nil {
-				c.log.Warn("a challenge of an authority cannot be answered", "certificate", c.id, "error", err)
-			}
+	defer c.answers.set("file "+file, nil)
+	load := func() error {
+		challenges, err := readAnswers(file)
+		if err != nil {
+			return err
 		}
-		select {
-		case <-ctx.Done():
-			c.answers.set("file "+file, nil)
-			return
-		case <-ticker.C:
-		}
+		return c.answers.set("file "+file, challenges)
 	}
+	watcher := watch.New(file)
+	_ = watcher.Refresh(load) // Run repeats and reports a failure.
+	watcher.Run(ctx, watch.Options{Load: load, Atomic: true, Report: func(err error) {
+		c.log.Warn("a challenge of an authority cannot be answered", "certificate", c.id, "error", err)
+	}})
 }
 
-// readAnswers returns nothing if there is no usable file: the order that they are for then fails, and is reported and repeated.
-func readAnswers(file string) (challenges []Challenge) {
-	info, err := os.Stat(file)
-	if err != nil || !info.Mode().IsRegular() || info.Size() > maxAnswers {
-		return nil
+// readAnswers returns nothing if the file is missing or invalid: the order that the answers are for then fails, and is reported and repeated.
+// An error means that reading again may succeed.
+func readAnswers(file string) (challenges []Challenge, err error) {
+	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && info.Size() <= maxAnswers {
+		data, err := os.ReadFile(file)
+		if err != nil || json.Unmarshal(data, &challenges) != nil {
+			return nil, err
+		}
 	}
-	data, err := os.ReadFile(file)
-	if err != nil || json.Unmarshal(data, &challenges) != nil {
-		return nil
-	}
-	return challenges
+	return challenges, nil
 }

@@ -51,5 +51,5 @@ func (o Options) rank(file string) []int64 {
 	if u, err := url.Parse(o.Directory); err == nil && strings.HasPrefix(b.account(), "https://"+u.Host+"/") {
 		sameAuthority = 1
 	}
-	return []int64{sameAuthority, names, b.leaf.NotAfter.Unix()}
+	return []int64{sameAuthority, names, b.ordered.UnixNano()}
 }

@@ -19,20 +19,22 @@ func TestTheInterimCertificateIsTheOneThatMostClientsAccept(t *testing.T) {
 		authority string
 		names     []string
 		left      time.Duration
+		age       time.Duration
 		better    bool
 	}{
-		{"real.test", []string{"other.example"}, time.Hour, false},
-		{"real.test", o.Names, -time.Minute, false},
-		{"staging.test", o.Names, 9 * time.Hour, true},
-		{"real.test", o.Names[:1], 5 * time.Hour, true},
-		{"real.test", o.Names[:2], time.Hour, true},
-		{"real.test", o.Names[:2], 3 * time.Hour, true},
-		{"real.test", o.Names[:2], 2 * time.Hour, false},
+		{"real.test", []string{"other.example"}, time.Hour, 0, false},
+		{"real.test", o.Names, -time.Minute, 0, false},
+		{"staging.test", o.Names, 9 * time.Hour, 0, true},
+		{"real.test", o.Names[:1], 5 * time.Hour, 0, true},
+		{"real.test", o.Names[:2], 3 * time.Hour, 3 * time.Hour, true},
+		{"real.test", o.Names[:2], time.Hour, time.Hour, true},
+		{"real.test", o.Names[:2], 4 * time.Hour, 2 * time.Hour, false},
 	} {
 		cert, key, err := root.Issue(ca.Leaf{DNSNames: added.names, NotAfter: time.Now().Add(added.left)})
 		must(t, err)
 		file := filepath.Join(o.StateDir, fmt.Sprintf("%d.pem", i))
-		must(t, os.WriteFile(file, fmt.Appendf(nil, "%shttps://%s/1\n%s%s", accountLine, added.authority, key, cert), 0o600))
+		ordered := time.Now().Add(-added.age).Format(time.RFC3339Nano)
+		must(t, os.WriteFile(file, fmt.Appendf(nil, "%shttps://%s/1\n%s%s\n%s%s", accountLine, added.authority, timeLine, ordered, key, cert), 0o600))
 		if added.better {
 			want = file
 		}

@@ -46,6 +46,11 @@ func (o *order) obtain(ctx context.Context, before *bundle) (*bundle, error) {
 	if err != nil {
 		return nil, err
 	}
+	directory, err := o.client.GetDirectory(ctx)
+	if err != nil {
+		return nil, err
+	}
+	header := accountLine + account.Location + "\n" + timeLine + o.orderTime(before).UTC().Format(time.RFC3339Nano) + "\n"
 	key, err := newKey(o.options.KeyType)
 	if err != nil {
 		return nil, err
@@ -58,13 +63,18 @@ func (o *order) obtain(ctx context.Context, before *bundle) (*bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	if before != nil && before.account() == account.Location {
+	// A CA without renewal information may refuse the field (RFC 9773 section 5).
+	if directory.RenewalInfo != "" && before != nil && before.account() == account.Location {
 		params.Replaces = before.leaf
 	}
 	client := acmez.Client{Client: o.client.Client, ChallengeSolvers: make(map[string]acmez.Solver)}
 	for _, kind := range o.options.Challenges {
 		client.ChallengeSolvers[kind] = solver{o}
 	}
+	if err := o.saveSeries(o.series().with(time.Now())); err != nil {
+		return nil, err
+	}
+	o.client.HTTPClient.Transport = &repeats{RoundTripper: o.client.HTTPClient.Transport, newOrder: directory.NewOrder, count: o.countRepeat}
 	defer o.present(nil)
 	chains, err := client.ObtainCertificate(ctx, params)
 	if err != nil {
@@ -77,7 +87,7 @@ func (o *order) obtain(ctx context.Context, before *bundle) (*bundle, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parseBundle(slices.Concat([]byte(accountLine+account.Location+"\n"), private, chains[0].ChainPEM))
+	return parseBundle(slices.Concat([]byte(header), private, chains[0].ChainPEM))
 }
 
 // account returns the account of the state folder. It is made if the authority does not know it.

@@ -23,8 +23,10 @@ func renewal(leaf *x509.Certificate, w window) time.Time {
 	return leaf.NotAfter.Add(-life/3 - time.Duration(fraction*float64(life)/20))
 }
 
-// retryAfter returns how long to wait after a number of failures. Let's Encrypt allows five failed attempts an hour for each name.
+// retryDelays stay within the limit of Let's Encrypt, which allows five failed attempts an hour for each name.
+var retryDelays = [...]time.Duration{10 * time.Second, time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour}
+
+// retryAfter returns how long to wait after a number of failures.
 func retryAfter(failures int) time.Duration {
-	delays := [...]time.Duration{10 * time.Second, time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour}
-	return delays[min(max(failures, 1), len(delays))-1]
+	return retryDelays[min(max(failures, 1), len(retryDelays))-1]
 }

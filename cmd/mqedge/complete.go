@@ -2,8 +2,8 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -19,10 +19,18 @@ const (
 	completeWithin = 500 * time.Millisecond
 	// maxCompletions is as many client ids as anybody looks through.
 	maxCompletions = 100
+	// maxWord is the size of the longest word that is offered.
+	maxWord = 255
 )
 
-// completer returns words that may follow args, each with a description after a tab if it has one.
-type completer func(ctx context.Context, c *admin.Client, args []string, typed string) ([]string, error)
+// candidate is a word that a shell may insert.
+type candidate struct {
+	word        string
+	description string // optional
+}
+
+// completer returns the candidates that may follow args.
+type completer func(ctx context.Context, c *admin.Client, args []string, typed string) ([]candidate, error)
 
 // complete completes arguments with what the running mqedge knows. If it does not answer soon, there are none. The functions are for
 // the first argument, the second and so on.
@@ -56,49 +64,76 @@ func (f *adminFlags) words(list completer, args []string, typed string) []string
 	if err != nil {
 		return nil // an error message would destroy the line that the user types
 	}
-	slices.Sort(all)
-	return slices.DeleteFunc(slices.Compact(all), func(word string) bool {
-		value, _, _ := strings.Cut(word, "\t")
-		return value == "" || !strings.HasPrefix(value, typed) || strings.ContainsFunc(value, unicode.IsControl)
-	})
+	slices.SortStableFunc(all, func(a, b candidate) int { return strings.Compare(a.word, b.word) })
+	var lines []string
+	// If a word came twice, bash would also insert the common beginning of its descriptions.
+	for _, c := range slices.CompactFunc(all, func(a, b candidate) bool { return a.word == b.word }) {
+		if strings.HasPrefix(c.word, typed) && isPlainWord(c.word) {
+			lines = append(lines, strings.TrimSuffix(c.word+"\t"+admin.Printable(c.description), "\t"))
+		}
+	}
+	return lines
+}
+
+// isPlainWord reports whether a word means only itself in every shell, and is not a flag. Others are not offered, because clients choose
+// their ids: the completion scripts evaluate the command line, and bash inserts the common beginning of several words without quoting it.
+// Leaving such words out also protects users whose installed script is older than the program.
+func isPlainWord(word string) bool {
+	if address, err := netip.ParseAddrPort(word); err == nil && address.Addr().Zone() == "" {
+		return true // The brackets of an IPv6 address are harmless.
+	}
+	for i, r := range word {
+		punctuation := "_-.:/@+=,%"
+		if i == 0 {
+			punctuation = "_:/"
+		}
+		if !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune(punctuation, r) {
+			return false
+		}
+	}
+	return word != "" && len(word) <= maxWord
 }
 
 func oneOf(words ...string) completer {
-	return func(context.Context, *admin.Client, []string, string) ([]string, error) {
-		return slices.Clone(words), nil
+	return func(context.Context, *admin.Client, []string, string) ([]candidate, error) {
+		var all []candidate
+		for _, word := range words {
+			all = append(all, candidate{word: word})
+		}
+		return all, nil
 	}
 }
 
-func listenerNames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]string, error) {
+func listenerNames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
 	s, err := c.Status(ctx)
-	var names []string
+	var names []candidate
 	for _, l := range s.Listeners {
-		names = append(names, fmt.Sprintf("%s\t%s, %s", l.Name, l.Protocol, strings.Join(l.Addresses, ", ")))
+		names = append(names, candidate{l.Name, l.Protocol + ", " + strings.Join(l.Addresses, ", ")})
 	}
 	return names, err
 }
 
-func upstreamNames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]string, error) {
+func upstreamNames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
 	s, err := c.Status(ctx)
-	var names []string
+	var names []candidate
 	for _, u := range s.Upstreams {
-		names = append(names, fmt.Sprintf("%s\t%s", u.Name, count(len(u.Endpoints), "endpoint")))
+		names = append(names, candidate{u.Name, count(len(u.Endpoints), "endpoint")})
 	}
 	return names, err
 }
 
 // endpointNames returns the endpoints of the upstream in args, or all.
-func endpointNames(ctx context.Context, c *admin.Client, args []string, _ string) ([]string, error) {
+func endpointNames(ctx context.Context, c *admin.Client, args []string, _ string) ([]candidate, error) {
 	s, err := c.Status(ctx)
-	var names []string
+	var names []candidate
 	for _, u := range s.Upstreams {
 		if len(args) > 0 && args[0] != u.Name {
 			continue
 		}
 		for _, e := range u.Endpoints {
-			names = append(names, fmt.Sprintf("%s\t%s, %s", e.Address, u.Name, e.State()))
+			names = append(names, candidate{e.Address, u.Name + ", " + e.State()})
 			if e.Name != "" {
-				names = append(names, fmt.Sprintf("%s\t%s, %s", e.Name, e.Address, e.State()))
+				names = append(names, candidate{e.Name, e.Address + ", " + e.State()})
 			}
 		}
 	}
@@ -106,48 +141,46 @@ func endpointNames(ctx context.Context, c *admin.Client, args []string, _ string
 }
 
 // hostNames returns what --host takes: the hosts and the names of endpoints.
-func hostNames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]string, error) {
+func hostNames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
 	s, err := c.Status(ctx)
-	var names []string
+	var names []candidate
 	for _, u := range s.Upstreams {
 		for _, e := range u.Endpoints {
 			host, _, _ := net.SplitHostPort(e.Address)
-			names = append(names, host, e.Name)
+			names = append(names, candidate{word: host}, candidate{word: e.Name})
 		}
 	}
 	return names, err
 }
 
 // routeNames returns the upstreams of the routes of the listener in args.
-func routeNames(ctx context.Context, c *admin.Client, args []string, _ string) ([]string, error) {
+func routeNames(ctx context.Context, c *admin.Client, args []string, _ string) ([]candidate, error) {
 	s, err := c.Status(ctx)
-	var names []string
+	var names []candidate
 	for _, l := range s.Listeners {
 		for _, r := range l.Routes {
-			if l.Name == args[0] && r.Upstream != "" && !slices.Contains(names, r.Upstream) {
-				names = append(names, r.Upstream)
+			if l.Name == args[0] {
+				names = append(names, candidate{word: r.Upstream})
 			}
 		}
 	}
 	return names, err
 }
 
-func clientIDs(ctx context.Context, c *admin.Client, _ []string, typed string) ([]string, error) {
+func clientIDs(ctx context.Context, c *admin.Client, _ []string, typed string) ([]candidate, error) {
 	list, err := c.Connections(ctx, admin.ConnectionFilter{ClientIDPrefix: typed, Limit: maxCompletions})
-	var ids []string
+	var ids []candidate
 	for _, conn := range list.Connections {
-		if conn.ClientID != "" {
-			ids = append(ids, fmt.Sprintf("%s\tfrom %s", conn.ClientID, conn.Client.Addr()))
-		}
+		ids = append(ids, candidate{conn.ClientID, "from " + conn.Client.Addr().String()})
 	}
 	return ids, err
 }
 
-func refusedIDs(ctx context.Context, c *admin.Client, _ []string, _ string) ([]string, error) {
+func refusedIDs(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
 	list, err := c.Refused(ctx, admin.RefusedQuery{})
-	var ids []string
+	var ids []candidate
 	for _, e := range list.Refused {
-		ids = append(ids, e.ID())
+		ids = append(ids, candidate{word: e.ID()})
 	}
 	return ids, err
 }

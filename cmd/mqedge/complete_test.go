@@ -24,15 +24,37 @@ func TestNamesAreCompletedFromTheRunningProcess(t *testing.T) {
 		"connections --mqtt-version 3": "3.1 3.1.1",
 	} {
 		words := strings.Split(line, " ")
-		var got []string
-		// Completion gives up soon, which may happen on a busy host.
-		for deadline := time.Now().Add(20 * time.Second); got == nil && time.Now().Before(deadline); {
-			got = completed(t, slices.Concat(words[:1], []string{"--admin", dashboard}, words[1:]))
-		}
+		got := awaitCompletion(t, slices.Concat(words[:1], []string{"--admin", dashboard}, words[1:])...)
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: got %q, want %s", line, got, want)
 		}
 	}
+}
+
+func TestCompletionOffersOnlyIDsThatNoShellInterprets(t *testing.T) {
+	s := admintest.Busy()
+	entry := s.NotServed[0]
+	s.NotServed = nil
+	plain := []string{"00:1b:44", "[fd00::1]:1883", "tenant/dev-1@a.example", "zähler_2"}
+	for _, id := range append([]string{
+		"a$(b)", "a`b`", "a(b)", "a;b", "a|b", "a&b", "a>b", "a b", "a\tb", "a\nb", "a'b", `a"b`, "a’b", `a\b`, "a*", "a{b,c}", "a!b", "a#b", "~root", "=ls", "@a",
+		"--admin=192.0.2.1:1", "a\x1b[2J", "a\u202eb", "a\xff", "[fd00::1%$(b)]:1", strings.Repeat("a", maxWord+1),
+	}, plain...) {
+		entry.ClientID = id
+		s.NotServed = append(s.NotServed, entry, entry)
+	}
+	if got := awaitCompletion(t, "refused", "--admin", s.Serve(t, admintest.Loopback, ""), "--client-id", ""); !slices.Equal(got, plain) {
+		t.Errorf("got %q, want %q", got, plain)
+	}
+}
+
+// awaitCompletion tries again, because completion gives up soon, which may happen on a busy host.
+func awaitCompletion(t *testing.T, args ...string) (words []string) {
+	t.Helper()
+	for deadline := time.Now().Add(20 * time.Second); words == nil && time.Now().Before(deadline); {
+		words = completed(t, args)
+	}
+	return words
 }
 
 func completed(t *testing.T, args []string) (words []string) {

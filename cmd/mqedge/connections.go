@@ -65,6 +65,7 @@ Exit codes: 0 success, 1 no answer or, with --client-id, no such client.`,
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&filter.ClientID, "client-id", "", "show only the client with this MQTT client `ID`")
+	cmd.Flags().StringVar(&filter.Identity, "identity", "", "show only clients whose certificate has this `NAME`: its common name, or what tls.identity chooses")
 	cmd.Flags().StringVar(&filter.Listener, "listener", "", "show only connections of the listener `NAME`")
 	cmd.Flags().StringVar(&filter.Upstream, "upstream", "", "show only connections to the upstream `NAME`")
 	cmd.Flags().StringVar(&filter.Endpoint, "endpoint", "", "show only connections to the endpoint with this `ADDRESS`, with or without its port, or name")

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge"
 	"github.com/mqedge/mqedge/edge/doctor"
 )
@@ -76,6 +78,7 @@ func examine(ctx context.Context, out io.Writer, file string, o doctor.Options, 
 	h := doctor.Read(ctx, o)
 	if o.Config != nil && !o.Offline {
 		doctor.Ask(ctx, h, o)
+		h.Unmatched = unmatchedNodes(ctx, o.Config)
 	}
 	if err := ctx.Err(); err != nil {
 		return &failure{code: exitFailed, err: errors.New("interrupted")}
@@ -92,4 +95,22 @@ func examine(ctx context.Context, out io.Writer, file string, o doctor.Options, 
 		return &failure{code: exitFailed}
 	}
 	return nil
+}
+
+// unmatchedNodes asks the edge that runs with this configuration which EMQX nodes it cannot match to endpoints. It returns nil if none runs.
+func unmatchedNodes(ctx context.Context, c *configs.Config) map[string][]string {
+	if c.Admin.Bind == "" || !doctor.LearnsOfHooks(c) {
+		return nil
+	}
+	status, err := admin.NewClient(c.Admin.Bind).Status(ctx)
+	if err != nil {
+		return nil
+	}
+	unmatched := make(map[string][]string)
+	for _, u := range status.Upstreams {
+		for _, n := range u.UnmatchedNodes {
+			unmatched[u.Name] = append(unmatched[u.Name], fmt.Sprintf("%q  %s", n.Node, n.Reason))
+		}
+	}
+	return unmatched
 }

@@ -1,76 +1,169 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
 func newDrain() *cobra.Command {
 	var f adminFlags
-	var how admin.Drain
 	var over time.Duration
 	var host string
-	var w wait
+	d := drain{wait: wait{returnTime: maintenance.DefaultReturnTime}}
 	cmd := &cobra.Command{
-		Use:   "drain UPSTREAM ENDPOINT | --host HOST",
+		Use:   "drain [UPSTREAM] ENDPOINT | --host HOST",
 		Short: "Move clients away from an endpoint or a host",
 		Long: `Stop new connections to an endpoint, and disconnect its clients gradually, so that
-they connect to the others. ENDPOINT is an address or a name. With --host, this
-applies to all endpoints of a host in all upstreams. HOST is an IP address, a host
-name as in the endpoints' addresses, or a name of endpoints.
+they connect to the others. ENDPOINT is an address or a name. UPSTREAM may be left
+out if only one upstream has it. With --host, this applies to all endpoints of a
+host in all upstreams. HOST is an IP address, a host name as in the endpoints'
+addresses, or a name of endpoints. On a terminal, the command asks before it
+leaves an upstream without any endpoint.
 
-With --wait, the command returns when no edge has a client left there.
+If the upstream has move: live, MQTT clients stay connected while they move, as far
+as that is safe. --dry-run changes nothing. It says how many clients of all edges
+can move live and why the others reconnect, or what move: live would gain.
 
-Exit codes: 0 success, 1 no answer or no such endpoint, 3 clients are left after
---timeout. The drain goes on then.`,
+With --wait, the command succeeds when every edge has reported that no client is
+left there, and that the moved clients with persistent sessions are back. Sessions
+of offline devices stay on the node; only EMQX's own evacuation moves them.
+
+Exit codes: 0 success, 1 no answer, no such endpoint, or the drain was ended, 3 not
+finished after --timeout, 4 an edge is silent or too old to report, 5 the node is
+empty, but some clients are not back. The drain goes on after 3, 4 and 5.`,
 		SuggestFor:        []string{"disable", "evacuate"},
-		Example:           "  mqedge drain emqx node2\n  mqedge drain --host 10.0.0.12 --over 5m --wait\n  mqedge enable --host 10.0.0.12",
+		Example:           "  mqedge drain emqx node2\n  mqedge drain node2 --wait\n  mqedge drain --host node2 --dry-run\n  mqedge drain --host 10.0.0.12 --over 5m --wait\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
 		ValidArgsFunction: f.complete(upstreamNames, endpointNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("over") {
-				how.Over = &over
+				d.how.Over = &over
 			}
-			if w.timeout > 0 && !w.on {
+			if d.wait.timeout > 0 && !d.wait.on {
 				return errors.New("--timeout is how long --wait waits: write --wait --timeout 10m")
 			}
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
-				if host == "" {
-					on, err := c.Drain(ctx, args[0], args[1], how)
-					if err != nil {
-						return err
-					}
-					fmt.Fprintf(cmd.OutOrStdout(), "%s %s: draining%s\n", args[0], args[1], scope(on))
-					return w.until(ctx, cmd, c, func(d admin.DrainedEndpoint) bool {
-						return d.Upstream == args[0] && (d.Endpoint == args[1] || d.Name == args[1])
-					})
-				}
-				result, err := c.DrainHost(ctx, host, how)
-				if err != nil {
-					return err
-				}
-				printHost(cmd.OutOrStdout(), result, "draining")
-				return w.until(ctx, cmd, c, result.Has)
-			})
+			if cmd.Flags().Changed("return-timeout") && !d.wait.on {
+				return errors.New("--return-timeout is how long --wait waits for moved clients: write --wait --return-timeout 2m")
+			}
+			if d.asJSON && !d.dryRun {
+				return &failure{exitUsage, errors.New("--json prints the result of a dry run: write --dry-run --json")}
+			}
+			run := d.run
+			if d.dryRun {
+				run = d.forecast
+			}
+			return f.ask(func(ctx context.Context, c *admin.Client) error { return run(ctx, cmd, c, targetOf(host, args)) })
 		},
 	}
 	f.addToken(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "drain all endpoints of this `HOST`, in all upstreams")
 	cmd.Flags().Var(seconds{&over}, "over", "disconnect its clients over this `TIME`, such as 30s, instead of drain.over")
-	cmd.Flags().BoolVar(&how.Keep, "keep", false, "keep its clients until they disconnect")
-	cmd.Flags().BoolVar(&how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
-	cmd.Flags().BoolVar(&w.on, "wait", false, "return when no edge has a client left there")
-	cmd.Flags().Var(seconds{&w.timeout}, "timeout", "wait no longer than this `TIME`")
+	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "keep its clients until they disconnect")
+	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
+	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask before leaving an upstream without any endpoint")
+	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "return when no edge has a client left there, and the moved clients are back")
+	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", "wait no longer than this `TIME`")
+	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", "once it is empty, wait this `TIME` for moved clients; 0 does not wait")
+	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say how many clients would move live or reconnect")
+	jsonFlag(cmd, &d.asJSON)
 	cmd.PreRunE = exclusive("over", "keep")
 	f.completeFlag(cmd, "host", hostNames)
 	return cmd
+}
+
+type drain struct {
+	how  admin.Drain
+	yes  bool
+	wait wait
+
+	dryRun, asJSON bool
+}
+
+// forecast is the dry run.
+func (d *drain) forecast(ctx context.Context, cmd *cobra.Command, c *admin.Client, t intent.Target) error {
+	f, err := c.ForecastDrain(ctx, t, d.how.Local)
+	if errors.Is(err, admin.ErrUnknownPath) {
+		return &failure{exitUnreported, errors.New("this edge is too old for a dry run; nothing was drained")}
+	}
+	if err != nil {
+		return err
+	}
+	out := cmd.OutOrStdout()
+	if d.asJSON {
+		err = printJSON(out, f)
+	} else {
+		_, err = io.WriteString(out, terminal.DryRun(f, d.how.Keep))
+		for _, upstream := range f.Emptied {
+			fmt.Fprintf(out, "warning: no endpoint would be left in %s; clients would be refused\n", admin.Printable(upstream))
+		}
+	}
+	if unasked := terminal.Unasked(f); err == nil && unasked != "" {
+		return &failure{exitUnreported, fmt.Errorf("the numbers are incomplete: %s", unasked)}
+	}
+	return err
+}
+
+func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t intent.Target) error {
+	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
+	if !d.yes && isTerminal(cmd.InOrStdin()) && isTerminal(out) {
+		if err := d.confirm(ctx, cmd, c, t); err != nil {
+			return err
+		}
+	}
+	change, err := c.Drain(ctx, t, d.how)
+	if err != nil {
+		return err
+	}
+	printChange(out, t, change, "draining")
+	warnUnsaved(errs, change.Unsaved)
+	if d.wait.on {
+		err = d.wait.until(ctx, c.Watch(change).Progress, out, errs)
+	}
+	if err != nil && len(change.Emptied) > 0 {
+		err = reportNow(errs, err) // The warning is to be the last line, also where both streams go to one log.
+	}
+	for _, upstream := range change.Emptied {
+		fmt.Fprintf(out, "warning: no endpoint is left in %s; clients will be refused\n", admin.Printable(upstream))
+	}
+	return err
+}
+
+// confirm asks the operator if the drain would leave an upstream without any endpoint.
+func (d *drain) confirm(ctx context.Context, cmd *cobra.Command, c *admin.Client, t intent.Target) error {
+	preview, err := c.PreviewDrain(ctx, t, d.how.Local)
+	if errors.Is(err, admin.ErrUnknownPath) {
+		return nil // An older server cannot tell.
+	}
+	if err != nil || len(preview.Emptied) == 0 {
+		return err
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "This leaves no endpoint in %s, so clients will be refused.\nDrain anyway? [y/N] ", admin.Printable(strings.Join(preview.Emptied, ", ")))
+	typed := make(chan string, 1)
+	go func() { // Ctrl-C cannot interrupt this read. It ends with the process.
+		line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
+		typed <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case word := <-typed:
+		if word == "y" || word == "yes" {
+			return nil
+		}
+	case <-ctx.Done():
+	}
+	return errors.New("nothing was drained")
 }
 
 func newEnable() *cobra.Command {
@@ -78,7 +171,7 @@ func newEnable() *cobra.Command {
 	var local bool
 	var host string
 	cmd := &cobra.Command{
-		Use:               "enable UPSTREAM ENDPOINT | --host HOST",
+		Use:               "enable [UPSTREAM] ENDPOINT | --host HOST",
 		SuggestFor:        []string{"undrain", "resume", "restore"},
 		Short:             "End the drain of an endpoint or a host",
 		Example:           "  mqedge enable emqx node2\n  mqedge enable --host 10.0.0.12",
@@ -86,21 +179,14 @@ func newEnable() *cobra.Command {
 		ValidArgsFunction: f.complete(upstreamNames, endpointNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
-				if host != "" {
-					result, err := c.EnableHost(ctx, host, local)
-					if err != nil {
-						return err
-					}
-					printHost(cmd.OutOrStdout(), result, "enabled")
-					explainReturn(ctx, c, result.Upstreams()...)
-					return nil
-				}
-				on, err := c.Enable(ctx, args[0], args[1], local)
+				t := targetOf(host, args)
+				change, err := c.Enable(ctx, t, local)
 				if err != nil {
 					return err
 				}
-				fmt.Fprintf(cmd.OutOrStdout(), "%s %s: enabled%s\n", args[0], args[1], scope(on))
-				explainReturn(ctx, c, args[0])
+				printChange(cmd.OutOrStdout(), t, change, "enabled")
+				warnUnsaved(cmd.ErrOrStderr(), change.Unsaved)
+				explainReturn(ctx, c, change.Upstreams()...)
 				return nil
 			})
 		},
@@ -112,7 +198,7 @@ func newEnable() *cobra.Command {
 	return cmd
 }
 
-// endpointOrHost requires either two arguments or the flag --host.
+// endpointOrHost requires either an endpoint, with or without its upstream, or the flag --host.
 func endpointOrHost(host *string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -120,13 +206,26 @@ func endpointOrHost(host *string) cobra.PositionalArgs {
 			return errors.New("--host is empty")
 		case cmd.Flags().Changed("host") && len(args) > 0:
 			return fmt.Errorf("--host replaces UPSTREAM and ENDPOINT, found also %q", args[0])
-		case !cmd.Flags().Changed("host") && len(args) < 2:
-			return fmt.Errorf("%s needs UPSTREAM and ENDPOINT, or --host", cmd.Name())
+		case !cmd.Flags().Changed("host") && len(args) == 0:
+			return fmt.Errorf("%s needs an ENDPOINT, or --host", cmd.Name())
 		case len(args) > 2:
 			return fmt.Errorf("%s takes UPSTREAM and ENDPOINT only, found also %q", cmd.Name(), args[2])
+		case slices.Contains(args, ""):
+			return errors.New("UPSTREAM or ENDPOINT is empty")
 		}
 		return nil
 	}
+}
+
+// targetOf returns the target of a command line that endpointOrHost has accepted.
+func targetOf(host string, args []string) intent.Target {
+	switch len(args) {
+	case 0:
+		return intent.Target{Host: host}
+	case 1:
+		return intent.Target{Endpoint: args[0]}
+	}
+	return intent.Target{Upstream: args[0], Endpoint: args[1]}
 }
 
 func scope(on string) string {
@@ -136,12 +235,19 @@ func scope(on string) string {
 	return " on " + on
 }
 
-func printHost(w io.Writer, h admin.HostDrain, done string) {
-	for _, e := range h.Endpoints {
-		name := ""
+// printChange writes one line for an endpoint, as it was typed, or one for each endpoint of a host.
+func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) {
+	line := func(upstream, endpoint string) {
+		fmt.Fprintln(w, admin.Printable(fmt.Sprintf("%s %s: %s%s", upstream, endpoint, done, scope(c.On))))
+	}
+	if typed.Host == "" {
+		line(c.Upstream, typed.Endpoint)
+		return
+	}
+	for _, e := range c.Endpoints {
 		if e.Name != "" {
-			name = " (" + e.Name + ")"
+			e.Endpoint += " (" + e.Name + ")"
 		}
-		fmt.Fprintf(w, "%s %s%s: %s%s\n", e.Upstream, e.Endpoint, name, done, scope(h.On))
+		line(e.Upstream, e.Endpoint)
 	}
 }

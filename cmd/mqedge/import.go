@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +11,15 @@ import (
 	"github.com/mqedge/mqedge/configs/haproxy"
 	"github.com/mqedge/mqedge/configs/nginx"
 )
+
+const importNotes = `For each line that is omitted or changed, there is a note on stderr:
+  FILE:LINE: directive: severity: the reason, and what mqedge does instead
+
+The severity is "information", "stricter than before" or "looser than before".
+A syntax error or a directive that mqedge does not know counts as looser, because
+it may be what protects the server. A listener with a looser note is left out,
+unless you accept that risk with --accept-looser=FILE:LINE, or all risks with
+--accept-looser.`
 
 func newImport() *cobra.Command {
 	cmd := &cobra.Command{
@@ -26,29 +36,26 @@ func newImport() *cobra.Command {
 }
 
 func newImportNginx() *cobra.Command {
-	var o nginx.Options
+	var o convert.Options
 	cmd := &cobra.Command{
 		Use:   "nginx FILE",
-		Short: "Convert an nginx configuration: stream {} and grpc_pass",
-		Long: `Print a configuration that does the same as stream {} and grpc_pass in an nginx
-configuration. FILE is the main file, such as /etc/nginx/nginx.conf, or a file
-that is included in stream {} or http {}. Files that it includes are read too.
+		Short: "Convert an nginx configuration: stream {}, proxy_pass and grpc_pass",
+		Long: `Print a configuration that does the same as the servers of an nginx configuration
+that pass clients on: those in stream {}, and those with proxy_pass or grpc_pass.
+FILE is the main file, such as /etc/nginx/nginx.conf, or a file that is included
+in stream {} or http {}. Files that it includes are read too.
 FILE can also be the output of nginx -T from another host.
 
-The result accepts only clients that nginx accepts. Where that is not possible, a
-line on stderr names the clients that are treated differently, or the reason why
-a server is omitted.
-
-For each directive that is omitted or changed, there is a line on stderr:
-  FILE:LINE: directive: the reason, and what mqedge does instead
+` + importNotes + `
 
 Then follow the messages of mqedge check for the result on this machine.
 
-An nginx configuration does not name the protocol. Ports and names that EMQX uses
-become protocol mqtt or mqtt_ws, which mqedge understands. Everything else becomes
-tcp, and so does TLS that nginx passes through.
+An nginx configuration does not name the protocol. A listener gets protocol mqtt or
+mqtt_ws only if directives, ports and names give good evidence of it. Everything
+else becomes tcp, which always works, and so does TLS that nginx passes through.
 
-Exit codes: 0 success, 2 nothing to import, or FILE is not an nginx configuration.`,
+Exit codes: 0 success, 1 a listener was left out because it would be looser,
+2 nothing to import, or FILE is not an nginx configuration.`,
 		Example: "  mqedge import nginx /etc/nginx/nginx.conf > mqedge.yaml",
 		Args:    takes(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -59,12 +66,12 @@ Exit codes: 0 success, 2 nothing to import, or FILE is not an nginx configuratio
 			return imported(cmd, result, err)
 		},
 	}
-	protocolFlag(cmd, &o.Protocol)
+	importFlags(cmd, &o)
 	return cmd
 }
 
 func newImportHAProxy() *cobra.Command {
-	var o haproxy.Options
+	var o convert.Options
 	cmd := &cobra.Command{
 		Use:   "haproxy FILE",
 		Short: "Convert an HAProxy configuration: frontends and backends",
@@ -73,20 +80,16 @@ func newImportHAProxy() *cobra.Command {
 /etc/haproxy/haproxy.cfg. HAProxy does not have to be installed. If FILE uses
 environment variables, run the command in the environment of HAProxy.
 
-The result accepts only clients that HAProxy accepts. Where that is not possible,
-a line on stderr names the clients that are treated differently, or the reason
-why a listener is omitted.
-
-For each keyword that is omitted or changed, there is a line on stderr:
-  FILE:LINE: keyword: the reason, and what mqedge does instead
+` + importNotes + `
 
 Then follow the messages of mqedge check for the result on this machine.
 
-An HAProxy configuration does not name the protocol. Rules for MQTT, and ports and
-names that EMQX uses, become protocol mqtt or mqtt_ws, which mqedge understands.
-Everything else becomes tcp, and so does TLS that HAProxy passes through.
+An HAProxy configuration does not name the protocol. A listener gets protocol mqtt
+or mqtt_ws only if rules, ports and names give good evidence of it. Everything else
+becomes tcp, which always works, and so does TLS that HAProxy passes through.
 
-Exit codes: 0 success, 2 nothing to import, or FILE is not an HAProxy configuration.`,
+Exit codes: 0 success, 1 a listener was left out because it would be looser,
+2 nothing to import, or FILE is not an HAProxy configuration.`,
 		Example: "  mqedge import haproxy /etc/haproxy/haproxy.cfg > mqedge.yaml",
 		Args:    takes(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -97,12 +100,14 @@ Exit codes: 0 success, 2 nothing to import, or FILE is not an HAProxy configurat
 			return imported(cmd, result, err)
 		},
 	}
-	protocolFlag(cmd, &o.Protocol)
+	importFlags(cmd, &o)
 	return cmd
 }
 
-func protocolFlag(cmd *cobra.Command, protocol *string) {
-	cmd.Flags().StringVar(protocol, "protocol", "", "the protocol of all listeners, `mqtt|tcp`, instead of a guess")
+func importFlags(cmd *cobra.Command, o *convert.Options) {
+	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the line at `FILE:LINE` makes it looser than before; can be repeated")
+	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
+	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol of all listeners, `mqtt|tcp`, instead of a guess")
 	cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions([]string{"mqtt", "tcp"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
@@ -128,6 +133,10 @@ func imported(cmd *cobra.Command, result *convert.Result, err error) error {
 	}
 	if _, err := cmd.OutOrStdout().Write(result.YAML); err != nil {
 		return &failure{code: exitFailed, err: err}
+	}
+	if len(result.LeftOut) > 0 {
+		return &failure{code: exitFailed, err: fmt.Errorf("the listeners for %s are left out, because they could admit clients that are refused today: "+
+			"see the notes that say %q", strings.Join(result.LeftOut, ", "), convert.Looser)}
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/doctor"
 	"github.com/mqedge/mqedge/edge/journal"
+	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
 var update = flag.Bool("update", false, "write the fields that the commands print now into docs/json.md")
@@ -40,6 +41,7 @@ func printed() []struct {
 		{"connections", admin.ConnectionList{}},
 		{"refused", admin.RefusedList{}},
 		{"kick --list", []admin.Block{}},
+		{"drain --dry-run", maintenance.Forecast{}},
 		{"members", []gossip.Member{}},
 		{"route LISTENER", admin.RouteList{}},
 		{"route LISTENER UPSTREAM SHARE", admin.Rerouting{}},

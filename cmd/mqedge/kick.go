@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,8 +21,8 @@ func newKick() *cobra.Command {
 		Short: "Disconnect an MQTT client, and keep it out for a time",
 		Long: `Close the connections of an MQTT client to this edge. The client can connect
 again, unless --for keeps it out: then all edges of the gossip cluster disconnect
-and refuse it. Without gossip, a restart ends that. EMQX has a list of banned
-clients, too, which applies to all its listeners.
+and refuse it. EMQX has a list of banned clients, too, which applies to all its
+listeners.
 
 Only clients of MQTT can be kept out. On a tcp listener nobody reads their id.
 Write -- before an id that begins with a dash.
@@ -57,7 +56,7 @@ Exit codes: 0 success, 1 no answer or no such client.`,
 				if k.list {
 					return k.show(ctx, c, cmd.OutOrStdout())
 				}
-				return k.run(ctx, c, cmd.OutOrStdout(), args[0])
+				return k.run(ctx, c, cmd.OutOrStdout(), cmd.ErrOrStderr(), args[0])
 			})
 		},
 	}
@@ -77,14 +76,14 @@ type kick struct {
 }
 
 // candidates completes the client id: of connected clients, or with --undo of those that are kept out.
-func (k *kick) candidates(ctx context.Context, c *admin.Client, args []string, typed string) ([]string, error) {
+func (k *kick) candidates(ctx context.Context, c *admin.Client, args []string, typed string) ([]candidate, error) {
 	if !k.undo {
 		return clientIDs(ctx, c, args, typed)
 	}
 	list, err := c.Blocked(ctx)
-	var ids []string
+	var ids []candidate
 	for _, b := range list {
-		ids = append(ids, b.ClientID)
+		ids = append(ids, candidate{word: b.ClientID})
 	}
 	return ids, err
 }
@@ -100,7 +99,7 @@ func (k *kick) show(ctx context.Context, c *admin.Client, out io.Writer) error {
 	return terminal.RenderBlocked(out, list, time.Now(), terminalWidth())
 }
 
-func (k *kick) run(ctx context.Context, c *admin.Client, out io.Writer, id string) error {
+func (k *kick) run(ctx context.Context, c *admin.Client, out, errs io.Writer, id string) error {
 	if k.undo {
 		if err := c.Unblock(ctx, id); err != nil {
 			return err
@@ -126,9 +125,10 @@ func (k *kick) run(ctx context.Context, c *admin.Client, out io.Writer, id strin
 	if result.Kicked > 0 { // otherwise it may have been connected to another edge
 		fmt.Fprintf(out, "kicked %d\n", result.Kicked)
 	}
-	fmt.Fprintf(out, "refused%s until %s; --undo ends that\n", scope(result.On), result.Block.Until.Local().Format(time.DateTime))
+	fmt.Fprintf(out, "refused%s until %s; --undo ends that\n", scope(result.On), result.Ban.Until.Local().Format(time.DateTime))
+	warnUnsaved(errs, result.Unsaved)
 	if result.Assigned > 0 {
-		fmt.Fprintln(os.Stderr, "The client has got its id from EMQX, and may get another one.\nTo keep it out, list its address in `deny` of the listener.")
+		fmt.Fprintln(errs, "The client has got its id from EMQX, and may get another one.\nTo keep it out, list its address in `deny` of the listener.")
 	}
 	return nil
 }

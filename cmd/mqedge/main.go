@@ -9,6 +9,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -19,6 +20,9 @@ const (
 	exitFailed  = 1 // the command failed
 	exitUsage   = 2 // bad command line or configuration
 	exitTimeout = 3 // what the command waits for has not happened in time
+
+	exitUnreported = 4 // an edge is silent, or too old to report on a drain
+	exitNotBack    = 5 // a drained node is empty, but some of its clients are not back
 )
 
 // failure is an error with an exit code.
@@ -32,6 +36,14 @@ func (f *failure) Error() string {
 		return fmt.Sprintf("exit %d", f.code)
 	}
 	return f.err.Error()
+}
+
+// reportNow prints the error of a command that has more to write, and returns a failure with its exit code that is not printed again.
+func reportNow(w io.Writer, err error) error {
+	f := &failure{code: exitFailed}
+	errors.As(err, &f)
+	fmt.Fprintf(w, "mqedge: %v\n", err)
+	return &failure{code: f.code}
 }
 
 func main() {

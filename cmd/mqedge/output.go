@@ -1,14 +1,19 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"strconv"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/internal/safetext"
 )
 
 // jsonFlag adds --json. docs/json.md lists the fields of each command.
@@ -17,10 +22,15 @@ func jsonFlag(cmd *cobra.Command, asJSON *bool) {
 }
 
 func printJSON(out io.Writer, value any) error {
-	enc := json.NewEncoder(out)
+	var document bytes.Buffer
+	enc := json.NewEncoder(&document)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
-	if err := enc.Encode(value); err != nil {
+	err := enc.Encode(value)
+	if err == nil {
+		_, err = out.Write(safetext.JSON(document.Bytes()))
+	}
+	if err != nil {
 		return &failure{code: exitFailed, err: err}
 	}
 	return nil
@@ -40,3 +50,16 @@ func terminalWidth() int {
 
 // textWidth is the width for sentences, which are hard to read in very long lines.
 func textWidth() int { return min(cmp.Or(terminalWidth(), 80), 120) }
+
+// isTerminal reports whether a reader or a writer is a terminal.
+func isTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// warnUnsaved passes on the server's note that a restart will end the effect of a command. The note includes the remedy, and is empty if the command was saved.
+func warnUnsaved(w io.Writer, reason string) {
+	if reason != "" {
+		fmt.Fprintf(w, "note: %s\n", admin.Printable(reason))
+	}
+}

@@ -21,7 +21,7 @@ func newRebalance() *cobra.Command {
 		Long: `Disconnect clients of endpoints that have more than their share, so that they
 connect to the others: once, and gradually. Use it after an endpoint was added or
 has returned. Where the configuration has upstreams.NAME.rebalance, this happens
-by itself.`,
+by itself. With move: live, clients stay connected as far as that is safe.`,
 		Example:           "  mqedge rebalance emqx --over 10m",
 		Args:              takes(1, 1),
 		ValidArgsFunction: f.complete(upstreamNames),

@@ -18,7 +18,8 @@ func newRoute() *cobra.Command {
 		Use:        "route LISTENER [UPSTREAM SHARE]",
 		Short:      "Show the routes of a listener, or set the share of one",
 		SuggestFor: []string{"routes", "split"},
-		Long: `Without UPSTREAM, route shows where the clients of a listener go.
+		Long: `Without UPSTREAM, route shows where the clients of a listener go, how many are
+connected to each upstream, and how many are left to move.
 
 With UPSTREAM and SHARE, such as 20%, it sets the share of the route to that
 upstream, on all edges of the gossip cluster. Clients whose place changes move
@@ -52,6 +53,7 @@ file is the one in the file.`,
 				if err != nil {
 					return err
 				}
+				defer warnUnsaved(cmd.ErrOrStderr(), result.Unsaved)
 				if asJSON {
 					return printJSON(cmd.OutOrStdout(), result)
 				}

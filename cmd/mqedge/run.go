@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,6 +22,9 @@ import (
 	"github.com/mqedge/mqedge/edge/systemd"
 	"github.com/mqedge/mqedge/edge/upgrade"
 )
+
+// printTimeout is how long a process that cannot start waits for the reader of standard error.
+const printTimeout = 5 * time.Second
 
 func newRun() *cobra.Command {
 	var config configFlag
@@ -61,13 +65,14 @@ func run(file string) error {
 	program, noProgram := upgrade.Program()
 	predecessor, err := upgrade.Inherit()
 	if err != nil {
-		return &failure{code: exitFailed, err: err}
+		return startFailure(err)
 	}
 	upgrades := make(upgradeRequests)
 	e := edge.New(edge.Options{
 		Version: version(), Loops: eventLoops(), PaceGC: os.Getenv("GOGC") == "",
 		WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
 		Load:        func() (*configs.Config, configs.Problems) { return edge.Load(file) },
+		ConfigFile:  file,
 		Predecessor: predecessor, Sockets: sockets, Holder: holder, Upgrade: upgrades.ask,
 		Stop: sync.OnceFunc(func() { signals <- syscall.SIGTERM }), // a second signal would end it at once
 	})
@@ -77,19 +82,35 @@ func run(file string) error {
 	}
 	if err != nil {
 		predecessor.Fail(err)
-		if bad, ok := errors.AsType[*edge.ConfigError](err); ok {
-			for _, p := range bad.Problems {
-				fmt.Fprintln(os.Stderr, p)
-			}
-			return &failure{code: exitUsage}
-		}
-		return &failure{code: exitFailed, err: err}
+		return startFailure(err)
 	}
 	if noProgram != nil {
 		e.Log().Warn("USR2 will not upgrade: the path of the program is not known", "error", noProgram)
 	}
 	newService(e, program).run(signals, upgrades, predecessor)
 	return nil
+}
+
+// startFailure prints why the edge cannot start, and returns the exit code. The process must end even if nobody reads standard error,
+// so that its supervisor notices the failure.
+func startFailure(err error) *failure {
+	code, text := exitFailed, fmt.Sprintf("mqedge: %v\n", err)
+	if bad, ok := errors.AsType[*edge.ConfigError](err); ok {
+		code, text = exitUsage, ""
+		for _, p := range bad.Problems {
+			text += p.String() + "\n"
+		}
+	}
+	printed := make(chan struct{})
+	go func() {
+		defer close(printed)
+		fmt.Fprint(os.Stderr, text)
+	}()
+	select {
+	case <-printed:
+	case <-time.After(printTimeout):
+	}
+	return &failure{code: code}
 }
 
 // eventLoops returns the number of event loops: one for each processor. Call it once.

@@ -70,7 +70,7 @@ func (r upgradeRequests) ask(ctx context.Context) error {
 func logOnce(log *slog.Logger) func(error) {
 	var once sync.Once
 	return func(err error) {
-		once.Do(func() { log.Warn("systemd cannot be told how the service does", "error", err) })
+		once.Do(func() { log.Warn("cannot notify systemd", "error", err) })
 	}
 }
 
@@ -127,7 +127,7 @@ func (s *service) handle(sig os.Signal) (exitNow bool) {
 		if s.terminating.Swap(true) {
 			return true
 		}
-		if !s.edge.Succeeded() { // after an upgrade systemd watches the new process
+		if !s.edge.Replaced() { // after an upgrade systemd watches the new process
 			s.systemd.Stopping(s.edge.LeaveWithin(), "draining")
 		}
 		s.drain()
@@ -226,7 +226,7 @@ func (s *service) notifyWatchdog(interval time.Duration) {
 			return
 		case <-t.C:
 		}
-		if s.edge.Succeeded() {
+		if s.edge.Replaced() {
 			return // the new process does it now
 		}
 		if s.edge.Stuck() > 0 {

@@ -4,75 +4,85 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"io"
 	"time"
 
-	"github.com/spf13/cobra"
-	"golang.org/x/term"
-
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
 const (
-	waitInterval = 500 * time.Millisecond // between two looks
-	// waitSilence is how long mqedge may not answer while a command waits. An upgrade takes less.
-	waitSilence = 10 * time.Second
-	// waitOthers is how long a command waits for the reports of other edges, which come every two seconds.
-	waitOthers = 5 * time.Second
+	waitInterval = 500 * time.Millisecond // Between two requests.
+	// waitSilence is how long mqedge may fail to respond while a command waits. An upgrade takes less.
+	waitSilence = 30 * time.Second
 )
 
-// wait is the flag --wait with its limit.
+// wait is the flag --wait with its limits.
 type wait struct {
-	on      bool
-	timeout time.Duration // 0 = none
+	on         bool
+	timeout    time.Duration // Zero means no limit.
+	returnTime time.Duration // How long moved clients may take to come back.
 }
 
-// until returns when no edge reports a client at the chosen endpoints. It shows the progress on a terminal.
-func (w wait) until(ctx context.Context, cmd *cobra.Command, c *admin.Client, chosen func(admin.DrainedEndpoint) bool) error {
-	if !w.on {
-		return nil
+// until polls the progress of a drain until there is a verdict, and writes what is known to out. It shows the progress if errs is a terminal.
+func (w wait) until(ctx context.Context, progress func(context.Context) (maintenance.Progress, error), out, errs io.Writer) error {
+	line := statusLine{errs}
+	defer line.show("")
+	var timeout <-chan time.Time
+	if w.timeout > 0 {
+		timeout = time.After(w.timeout)
 	}
-	progress := func(string) {}
-	if term.IsTerminal(int(os.Stderr.Fd())) {
-		progress = func(text string) { fmt.Fprintf(os.Stderr, "\r\x1b[K%s", text) }
-		defer progress("")
-	}
-	began := time.Now()
-	answered, empty := began, time.Time{}
-	for {
-		d, err := c.Drains(ctx)
-		switch {
-		case err != nil && (ctx.Err() != nil || time.Since(answered) > waitSilence):
-			return err
+	judge := maintenance.Wait{ReturnTime: w.returnTime}
+	for responded := time.Now(); ; {
+		var waitingFor string
+		switch p, err := progress(ctx); {
 		case err == nil:
-			answered = time.Now()
-			left := admin.LeftAt(d, chosen)
-			if left.Endpoints == 0 {
-				return errors.New("the drain was ended by another command")
+			responded, p = time.Now(), judge.Complete(p)
+			if verdict := judge.Judge(p, responded); verdict != maintenance.Waiting {
+				line.show("")
+				return conclude(verdict, p, out)
 			}
-			if left.Here+left.Elsewhere > 0 {
-				empty = time.Time{}
-				progress(count(left.Here+left.Elsewhere, "connection") + " left")
-				break
-			}
-			if empty.IsZero() {
-				empty = answered
-			}
-			if left.Reported == left.Others || time.Since(empty) > waitOthers {
-				progress("")
-				_, err := fmt.Fprintln(cmd.OutOrStdout(), left)
-				return err
-			}
-			progress("no connection left on this edge; asking the others")
+			waitingFor = terminal.WaitingFor(p.Sum())
+		case errors.Is(err, admin.ErrUnknownPath):
+			return &failure{exitUnreported, errors.New("this edge is too old to report; the drain goes on")}
+		case ctx.Err() != nil || time.Since(responded) > waitSilence:
+			return err
+		default:
+			waitingFor = err.Error()
 		}
-		if w.timeout > 0 && empty.IsZero() && time.Since(began) >= w.timeout {
-			progress("")
-			return &failure{code: exitTimeout, err: fmt.Errorf("connections are left after %v; the drain goes on", w.timeout)}
-		}
+		line.show(waitingFor)
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
+			return errors.New("interrupted; the drain goes on")
+		case <-timeout:
+			return &failure{exitTimeout, fmt.Errorf("not finished after %v: %s; the drain goes on", w.timeout, waitingFor)}
 		case <-time.After(waitInterval):
 		}
+	}
+}
+
+// conclude writes the result of a wait, and returns an error with the exit code unless the drain is finished.
+func conclude(verdict maintenance.Verdict, p maintenance.Progress, out io.Writer) error {
+	if verdict == maintenance.Ended {
+		return errors.New("the drain was ended by another command, or by a restart")
+	}
+	_, err := io.WriteString(out, terminal.Drained(p))
+	switch s := p.Sum(); verdict {
+	case maintenance.Done:
+		return err
+	case maintenance.NotBack:
+		return &failure{exitNotBack, fmt.Errorf("%s did not come back in time: stopping the node now loses persistent sessions", count(s.Away, "moved client"))}
+	default:
+		return &failure{exitUnreported, fmt.Errorf("the drain cannot be confirmed: %s", terminal.Unreported(s))}
+	}
+}
+
+// statusLine is a line of a terminal that each text replaces. Other writers get nothing.
+type statusLine struct{ w io.Writer }
+
+func (l statusLine) show(text string) {
+	if isTerminal(l.w) {
+		fmt.Fprintf(l.w, "\r\x1b[K\x1b[?7l%s\x1b[?7h", text) // Wrapping is off, because only one row can be replaced.
 	}
 }

@@ -54,7 +54,7 @@ func (d *Draft) Claim(binds []Bind) []string {
 				d.Note(b.At, "%s is part of %s in mqedge, which is written for both", b.Address, at)
 			}
 		default:
-			d.Note(b.At, "%s is taken by %s of %v, mqedge has one listener for an address: left out%s", b.Address, at, taken, b.Else)
+			d.Stricter(b.At, "%s is taken by %s of %v, mqedge has one listener for an address: left out%s", b.Address, at, taken, b.Else)
 		}
 	}
 	return mine

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"path/filepath"
@@ -8,6 +9,17 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 )
+
+// Options are the operator's choices for an import.
+type Options struct {
+	// Protocol is mqtt or tcp for all listeners. "" means that it is chosen from the evidence in the file.
+	Protocol string
+	// Accept has the places (FILE:LINE) at which the result may be looser than the original, or [AcceptAll].
+	Accept []string
+}
+
+// ErrNothing is returned for a file that contains nothing for mqedge. The notes of the Result say why.
+var ErrNothing = errors.New("there is nothing to import")
 
 // Draft is a configuration under construction.
 type Draft struct {
@@ -19,6 +31,11 @@ type Draft struct {
 	noted                map[Note]bool
 	listeners, upstreams numbers
 	taken                map[string]map[string]claim // what listeners use, by port and by the normal form of the host
+
+	accept   []string
+	unit     *unit    // The server that is being imported, or else the whole file.
+	harmless []risk   // The risks of servers that have no listener.
+	leftOut  []string // The addresses of listeners that were left out for a risk.
 }
 
 // Result is an imported configuration.
@@ -26,32 +43,35 @@ type Result struct {
 	Config configs.Config
 	YAML   []byte // Config with comments
 	Notes  []Note // in the order of the imported configuration
+	// LeftOut has the addresses of the listeners that would be looser than the original. If all were left out, YAML is nil.
+	LeftOut []string
 	// Problems is the output of `mqedge check` for YAML on this host, as the file mqedge.yaml: mainly files that are not here. It does not
 	// repeat what is in Notes.
 	Problems configs.Problems
 }
 
 // NewDraft returns an empty draft for importing a file.
-func NewDraft(file string) (*Draft, error) {
+func NewDraft(file string, o Options) (*Draft, error) {
 	dir, err := filepath.Abs(filepath.Dir(file))
 	if err != nil {
 		return nil, err
 	}
 	d := &Draft{
-		Config: configs.Default(), Comments: map[string]string{}, dir: dir,
+		Config: configs.Default(), Comments: map[string]string{}, dir: dir, accept: o.Accept, unit: &unit{},
 		noted: map[Note]bool{}, listeners: numbers{}, upstreams: numbers{}, taken: map[string]map[string]claim{},
 	}
 	d.Config.Listeners, d.Config.Upstreams = map[string]*configs.Listener{}, map[string]*configs.Upstream{}
 	return d, nil
 }
 
-// Empty reports whether there is no listener yet.
-func (d *Draft) Empty() bool { return len(d.Config.Listeners) == 0 }
+// Empty reports whether no listener was added yet, not even one that was left out afterwards.
+func (d *Draft) Empty() bool { return len(d.Config.Listeners)+len(d.leftOut) == 0 }
 
 // AddListener adds a listener, which is named after its protocol. The comments are by the path below it.
 func (d *Draft) AddListener(l *configs.Listener, comments map[string]string) {
 	name := d.listenerName(l)
 	d.Config.Listeners[name] = l
+	d.unit.listeners = append(d.unit.listeners, name)
 	for at, comment := range comments {
 		d.Comments["listeners."+name+at] = comment
 	}
@@ -88,11 +108,16 @@ func (d *Draft) File(name string) string {
 }
 
 // Finish moves admin.bind if a listener uses its default, prints the draft with a header that names the file and the program, and checks it.
+// Without listeners, the result has only notes.
 func (d *Draft) Finish(file, program, remark string) *Result {
+	d.settleRisks()
+	if len(d.Config.Listeners) == 0 {
+		return &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}
+	}
 	d.moveAdmin()
 	head := "# Made from " + Shown(filepath.Base(file)) + " by `mqedge import " + program + "`. A remark such as " + remark +
 		" names the line that\n# a section comes from. Every other key has its default: see `mqedge check --print FILE`.\n\n"
-	result := &Result{Config: d.Config, Notes: d.Notes()}
+	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}
 	result.YAML = append([]byte(head), d.Config.Short(d.Comments)...)
 	_, problems := configs.Parse("mqedge.yaml", result.YAML)
 	for _, p := range problems {

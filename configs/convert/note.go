@@ -22,24 +22,48 @@ type Place struct {
 // String returns FILE:LINE.
 func (p Place) String() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
 
+// Severity says how a note affects who is served.
+type Severity int
+
+const (
+	Information Severity = iota // The same clients and requests are served as before.
+	Stricter                    // Some that were served before are not.
+	Looser                      // Some that were refused before may be served, or an endpoint may get what it did not get before.
+)
+
+func (s Severity) String() string {
+	return [...]string{"information", "stricter than before", "looser than before"}[s]
+}
+
 // Note is about a directive that was not imported, or was changed.
 type Note struct {
 	File      string
 	Line      int
 	Directive string
+	Severity  Severity
 	Text      string // why, and what mqedge does instead
 
 	order int
 }
 
-// String returns FILE:LINE: directive: text.
+// String returns FILE:LINE: directive: severity: text.
 func (n Note) String() string {
-	return fmt.Sprintf("%s:%d: %s: %s", n.File, n.Line, n.Directive, n.Text)
+	return fmt.Sprintf("%s:%d: %s: %s: %s", n.File, n.Line, n.Directive, n.Severity, n.Text)
 }
 
-// Note adds a note about a place. Repeated notes are ignored, since outer sections are read for every part of them.
+// Note adds information about a place.
 func (d *Draft) Note(at Place, format string, args ...any) {
-	note := Note{at.File, at.Line, Shown(at.Word), fmt.Sprintf(format, args...), at.Order}
+	d.add(at, Information, fmt.Sprintf(format, args...))
+}
+
+// Stricter notes that the result does not serve some clients or requests that the original serves.
+func (d *Draft) Stricter(at Place, format string, args ...any) {
+	d.add(at, Stricter, fmt.Sprintf(format, args...))
+}
+
+// add ignores a repeated note, because outer sections are read for every part of them.
+func (d *Draft) add(at Place, s Severity, text string) {
+	note := Note{at.File, at.Line, Shown(at.Word), s, text, at.Order}
 	if !d.noted[note] {
 		d.noted[note] = true
 		d.notes = append(d.notes, note)

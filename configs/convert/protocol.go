@@ -28,10 +28,9 @@ const TLSPassed = "TLS is passed on as it is"
 //  1. TLS that does not end here, by ports or the words wss and mqtts in names, can only be passed on: tcp, and why is
 //     TLSPassed.
 //  2. Directives for MQTT: mqtt.
-//  3. The endpoints have ports of MQTT: mqtt.
-//  4. The endpoints have ports that say nothing, and the listener has one of MQTT: mqtt.
-//  5. Two things speak for MQTT over WebSocket, as none is enough: see webSocket.
-//  6. tcp.
+//  3. Enough evidence of plain MQTT: mqtt. See [Stream.mqtt].
+//  4. Enough evidence of MQTT over WebSocket: mqtt_ws. See [Stream.webSocket].
+//  5. tcp.
 func (s Stream) Protocol() (protocol, why string) {
 	endsHere := s.TLS || len(s.Behind) > 0 && all(s.Behind, plainMQTT, plainWebSocket)
 	passed := all(s.Behind, secure) && !s.TLSBehind || !endsHere && slices.ContainsFunc(s.Front, secure) ||
@@ -45,7 +44,7 @@ func (s Stream) Protocol() (protocol, why string) {
 	silent := !slices.ContainsFunc(s.Behind, webSocketPort) && !slices.ContainsFunc(s.Behind, otherPort) && !slices.ContainsFunc(s.Behind, httpPort)
 	webSocket, doubtful := s.webSocket(silent)
 	switch {
-	case s.MQTT, all(s.Behind, mqttPort), silent && all(s.Front, mqttPort):
+	case s.MQTT, s.mqtt(silent):
 		return "mqtt", ""
 	case webSocket:
 		return "mqtt_ws", ""
@@ -57,14 +56,26 @@ func (s Stream) Protocol() (protocol, why string) {
 	return "tcp", "if this is MQTT, write mqtt: mqedge can do more for it then"
 }
 
+// mqtt reports whether the listener is for plain MQTT. Endpoints on the ports that IANA has registered for it are enough. Any other port is
+// also used for WebSocket or for other services, so it needs a second piece of evidence. silent means that the ports of the endpoints say nothing.
+func (s Stream) mqtt(silent bool) bool {
+	if s.WebSocket || slices.ContainsFunc(s.Names, namesWebSocket) {
+		return false
+	}
+	front, broker := all(s.Front, mqttPort), slices.ContainsFunc(s.Names, namesBroker)
+	if all(s.Behind, mqttPort) {
+		return front || broker || all(s.Behind, registeredMQTT)
+	}
+	return silent && front && broker && !slices.Contains(s.Behind, mosquittoWebSocket)
+}
+
 // webSocket reports whether the listener is for MQTT over WebSocket. Brokers have ports for it that others use too, and names can be about
 // other services. silent means that the ports of the endpoints say nothing.
 func (s Stream) webSocket(silent bool) (sure, doubtful bool) {
 	port := all(s.Behind, webSocketPort) || silent && all(s.Front, webSocketPort)
 	named := s.WebSocket || slices.ContainsFunc(s.Names, namesWebSocket)
 	broker := slices.ContainsFunc(s.Names, namesBroker)
-	overHTTP := s.HTTP || s.TLS || all(s.Front, httpPort)
-	sure = port && (named || broker || s.TLS && all(s.Front, secureWebSocket)) || named && broker && overHTTP
+	sure = port && (named || broker || s.TLS && all(s.Front, secureWebSocket)) || s.WebSocket && broker && !slices.ContainsFunc(s.Behind, DashboardPort)
 	return sure, port || named
 }
 
@@ -79,6 +90,14 @@ func all(ports []int, kinds ...func(int) bool) bool {
 
 // The ports are those of EMQX, and variants for several nodes on one host: 11883, 21883. 15675 and 15676 are those of RabbitMQ for MQTT over
 // WebSocket.
+
+// mosquittoWebSocket is the port that Mosquitto's examples use for WebSocket. Other services use it too.
+const mosquittoWebSocket = 9001
+
+// DashboardPort reports whether a port is that of EMQX's dashboard, whose upstream often has a broker's name.
+func DashboardPort(port int) bool { return port == 18083 || port == 18084 }
+
+func registeredMQTT(port int) bool { return port == 1883 || port == 8883 }
 
 func plainMQTT(port int) bool { return port == 1884 || port%10000 == 1883 }
 func plainWebSocket(port int) bool {
@@ -99,7 +118,7 @@ func httpPort(port int) bool { return port == 80 || port == 443 || port == 8443 
 
 // otherPort reports whether a port is for another service near a broker: its dashboard and API, databases, SSH.
 func otherPort(port int) bool {
-	return slices.Contains([]int{22, 3306, 5432, 5672, 6379, 8080, 8081, 9000, 9092, 18083, 18084, 27017}, port)
+	return DashboardPort(port) || slices.Contains([]int{22, 3306, 5432, 5672, 6379, 8080, 8081, 9000, 9092, 27017}, port)
 }
 
 func namesBroker(name string) bool {

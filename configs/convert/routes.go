@@ -124,7 +124,7 @@ func Lacking(r configs.Route, l *configs.Listener) string {
 	certificates := l.TLS != nil && l.TLS.ClientAuth != "none" || l.ProxyProtocol != nil
 	has := map[string]bool{
 		"sni": l.TLS != nil || l.ProxyProtocol != nil || l.Protocol == "tcp", "client_id": connect, "username": connect, "client_cn": certificates,
-		"host": requests, "path": requests,
+		"host": requests || l.Protocol == "grpc", "path": requests || l.Protocol == "grpc",
 	}
 	all := texts(&r)
 	for _, key := range slices.Sorted(maps.Keys(all)) {

@@ -63,6 +63,9 @@ func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere s
 			t.Errorf("%s: got\n%s\nwant\n%s", filepath.Base(want+end), got, expected)
 		}
 	}
+	if result.YAML == nil {
+		return
+	}
 	here := string(result.YAML)
 	if elsewhere != "" {
 		here = strings.ReplaceAll(here, elsewhere, filepath.Join(dir, "certs"))

@@ -10,62 +10,79 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-// access imports who may connect, and with how many connections. If the result would accept nearly all clients that HAProxy refuses, it
-// returns why the listener cannot be imported.
+// access imports who may connect, and with how many connections. It returns why the listener cannot be imported, if that is so.
 func (im *importer) access(f, b *section, first bind, r *ruleReader, comments map[string]string) (why string) {
 	l := r.listener
 	r.lists(f, b) // first pass: a rule with a limit may precede the one that counts connections
 	r.secondPass = true
 	peers, clients := r.lists(f, b)
+	clients = r.byAddress(clients)
 	if !first.like.proxy && r.senders.Empty() {
-		why = im.serve(slices.Concat(peers, clients), l)
+		im.serve(slices.Concat(peers, clients), l)
 	} else {
 		why = im.behindProxy(peers, clients, r.senders, first, l, comments)
 	}
 	im.requests(f, b, r, l)
+	if len(r.headers) > 0 {
+		l.RequestHeaders = r.headers
+	}
 	return why
+}
+
+// byAddress returns the part of the lists that depends on addresses, and keeps the rest for routes.
+func (r *ruleReader) byAddress(lists ruleLists) (kept ruleLists) {
+	for _, list := range lists {
+		byAddress, byRoutes := r.split(list)
+		kept = append(kept, byAddress)
+		if len(byRoutes) > 0 {
+			r.refusals = append(r.refusals, byRoutes)
+		}
+	}
+	return kept
 }
 
 // lists returns the rules about connections, whose src is always the peer, and the others, whose src is the client of a PROXY header.
 func (r *ruleReader) lists(f, b *section) (peers, clients ruleLists) {
-	r.changed = false
+	r.changed, r.hostChanged = false, false
+	clear(r.headers)
 	peers = ruleLists{r.list(f, "tcp-request", "connection")}
 	r.peers = peers
 	clients = ruleLists{r.list(f, "tcp-request", "session"), r.list(f, "tcp-request", "content")}
 	if f.http() {
-		clients = append(clients, r.list(f, "http-request"))
+		clients = append(clients, r.list(f, "http-request"), r.list(f, "redirect"))
 	}
+	r.forwardFor(f)
+	clients = append(clients, r.backends(f))
+	r.hostChangedInFrontend = r.hostChanged
 	if b != f && !r.routed {
 		clients = append(clients, r.ofBackend(b)...)
 	}
-	return peers, append(clients, r.backends(f))
+	return peers, clients
 }
 
-// backends returns use_backend rules as rules that accept or refuse: a backend without a server refuses.
+// backends returns use_backend rules as rules that accept or refuse: see [ruleReader.serves].
 func (r *ruleReader) backends(f *section) ruleList {
 	var list ruleList
-	refuses := false
+	lastRefusal := 0
 	r.section = f
 	for _, l := range f.own("use_backend") {
-		to := r.importer.backends[l.arg(1)]
-		refuses = refuses || to.refuses()
-		list = append(list, rule{line: l, accept: !to.refuses(), condition: r.condition(l, l.words[min(2, len(l.words)):])})
+		if strings.Contains(l.arg(1), "%[") {
+			continue
+		}
+		r.noteRefused(l, l.arg(1))
+		next := rule{line: l, accept: r.serves(r.importer.backends[l.arg(1)]), condition: r.condition(l, l.from(2))}
+		if list = append(list, next); !next.accept {
+			lastRefusal = len(list)
+		}
 	}
-	if !refuses {
-		return nil
-	}
-	return list
+	return list[:lastRefusal]
 }
 
 // serve writes the result of rules about the client.
-func (im *importer) serve(lists ruleLists, l *configs.Listener) (why string) {
-	served, s, why := im.decide(lists)
-	if why != "" {
-		return why
-	}
+func (im *importer) serve(lists ruleLists, l *configs.Listener) {
+	served, s := im.decide(lists)
 	im.writeAccess(served, lists, l)
 	im.writePerIP(lists, s, l)
-	return ""
 }
 
 // maxDoubts is how many rules that mqedge cannot evaluate get a note of their own. Each takes another look at all rules.
@@ -73,7 +90,7 @@ const maxDoubts = 100
 
 // decide returns the clients that the rules accept, as far as mqedge can evaluate them, and adds notes about those for whom the result may
 // differ.
-func (im *importer) decide(lists ruleLists) (served convert.Addresses, s situation, why string) {
+func (im *importer) decide(lists ruleLists) (served convert.Addresses, s situation) {
 	served = lists.served(s).surely
 	if served.Empty() {
 		served, s = lists.asking()
@@ -88,21 +105,18 @@ func (im *importer) decide(lists ruleLists) (served convert.Addresses, s situati
 		}
 	}
 	if doubts == nil {
-		return served, s, ""
+		return served, s
 	}
 	in, out := lists.uncertain(s, unknown)
-	if served.Empty() && !out.Empty() {
-		for _, r := range doubts {
-			r.line.used = true
+	if served.Empty() && !out.Empty() { // Such a listener would be useless, so the operator has to decide.
+		for _, r := range doubts[:min(len(doubts), maxDoubts)] {
+			im.looser(r.line, "HAProxy lets in only some clients, depending on %s, which mqedge does not check: all of them would be served", convert.Shown(strings.Join(r.unknown(), ", ")))
 		}
-		return served, s, fmt.Sprintf("HAProxy lets in only some, depending on %s, which mqedge does not check: this would be open to everybody", convert.Shown(strings.Join(unknown, ", ")))
+		return out, s
 	}
 	if len(doubts) > maxDoubts {
-		for _, r := range doubts {
-			r.line.used = true
-		}
 		im.noteDifference(doubts[0].line, unknown, served, in, out)
-		return served, s, ""
+		return served, s
 	}
 	for _, r := range doubts {
 		alsoIn, alsoOut := lists.uncertain(s, r.unknown())
@@ -111,7 +125,7 @@ func (im *importer) decide(lists ruleLists) (served convert.Addresses, s situati
 	}
 	last := doubts[len(doubts)-1]
 	im.noteDifference(last.line, last.unknown(), served, in, out) // decided by several rules together
-	return served, s, ""
+	return served, s
 }
 
 // asking finds the properties that HTTP requests need if the rules accept no others: a single one if that is enough, such as a path.
@@ -178,25 +192,19 @@ func (im *importer) noteDifference(l *line, unknown []string, served, in, out co
 		if strings.Contains(about, "_rate") {
 			instead = "; connect_rate limits a listener, and those that wait are taken in turn by their networks"
 		}
-		im.note(l, "HAProxy refuses some %s, depending on %s, which mqedge does not check: they are let in%s", who, about, instead)
+		im.looser(l, "HAProxy refuses some %s, depending on %s, which mqedge does not check: they are let in%s", who, about, instead)
 	}
 	if !out.Empty() {
-		im.note(l, "HAProxy lets in some clients from %s, depending on %s, which mqedge does not check: they are refused", strings.Replace(out.String(), "everybody", "everywhere", 1), about)
+		im.stricter(l, "HAProxy lets in some clients from %s, depending on %s, which mqedge does not check: they are refused", strings.Replace(out.String(), "everybody", "everywhere", 1), about)
 	}
 }
 
 // behindProxy writes the result of rules if peers send a PROXY header.
 func (im *importer) behindProxy(peers, clients ruleLists, senders convert.Addresses, first bind, l *configs.Listener, comments map[string]string) (why string) {
-	accepted, _, why := im.decide(peers)
-	if why != "" {
-		return why
-	}
-	served, asked, why := im.decide(clients)
-	if why != "" {
-		return why
-	}
+	accepted, _ := im.decide(peers)
+	served, asked := im.decide(clients)
 	if first.like.proxy && !senders.Empty() && !senders.Not().Empty() {
-		im.note(first.from, "accept-proxy wants the header from everybody, the rule names who sends it: proxy_protocol.trust has those; others are refused if they send one, and served if they send none")
+		im.looser(first.from, "accept-proxy wants the header from everybody, the rule names who sends it: proxy_protocol.trust has those; others are refused if they send one, and served if they send none")
 	}
 	if senders.Empty() {
 		senders = convert.Everyone()
@@ -207,15 +215,15 @@ func (im *importer) behindProxy(peers, clients ruleLists, senders convert.Addres
 			"let a firewall do that, remove the rule and name the load balancers by expect-proxy layer4 if { src … }", accepted)
 	}
 	if !refused.Empty() {
-		im.note(first.from, "HAProxy refuses connections of %s, but serves these as clients of a load balancer: here they are refused there too", refused)
+		im.stricter(first.from, "HAProxy refuses connections of %s, but serves these as clients of a load balancer: here they are refused there too", refused)
 	}
 	im.writeAccess(served, slices.Concat(peers, clients), l)
 	im.writePerIP(clients, asked, l)
 	if n, exempt := im.perIP(peers, situation{}); n > 0 && (l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP) {
 		l.MaxConnectionsPerIP = n
-		im.note(first.from, "HAProxy counts the connections of a load balancer, mqedge those of each client behind it: max_connections_per_ip %d", n)
+		im.looser(first.from, "HAProxy counts the connections of a load balancer, mqedge those of each client behind it: max_connections_per_ip %d", n)
 		if !exempt.Empty() {
-			im.note(first.from, "HAProxy has no such limit for connections of %s, mqedge has one for the clients behind them", exempt)
+			im.stricter(first.from, "HAProxy has no such limit for connections of %s, mqedge has one for the clients behind them", exempt)
 		}
 	}
 	if trust.Empty() {

@@ -130,17 +130,15 @@ func (r *randomRules) lists() func(netip.Addr, int) bool {
 }
 
 // TestWhoMayConnectIsAsInHAProxy compares random rules with what HAProxy does by them. Where that depends on something that
-// mqedge does not check, there has to be a line about it.
+// mqedge does not check, the listener is left out, or refuses more with a note about that.
 func TestWhoMayConnectIsAsInHAProxy(t *testing.T) {
 	for seed := range uint64(300) {
 		r := randomRules{Rand: rand.New(rand.NewPCG(seed, 1))}
 		served := r.lists()
-		result, err := importText(t, listenWith(r.text.String()), Options{})
-		told := slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return n.Directive == "tcp-request" || n.Directive == "bind" })
-		if err != nil {
-			if !told {
-				t.Errorf("nothing is said about\n%s", r.text.String())
-			}
+		result, err := importText(t, listenWith(r.text.String()), convert.Options{})
+		stricter := slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return n.Severity == convert.Stricter })
+		must(t, err)
+		if result.LeftOut != nil {
 			continue
 		}
 		l := result.Config.Listeners["mqtt"]
@@ -150,7 +148,7 @@ func TestWhoMayConnectIsAsInHAProxy(t *testing.T) {
 		}
 		for _, a := range addresses {
 			for hold := range 1 << unknownTests {
-				if got, want := serves(l, a), served(a, hold); got != want && !told {
+				if got, want := serves(l, a), served(a, hold); got != want && (got || !stricter) {
 					t.Fatalf("%v: %v, with HAProxy it is %v; allow %v, deny %v, and not a line about it\n%s", a, got, want, l.Allow, l.Deny, r.text.String())
 				}
 			}
@@ -179,7 +177,7 @@ func TestRulesGoByWhatTheListenerIs(t *testing.T) {
 		"tcp-request connection track-sc0 src\n tcp-request connection reject if { src 10.0.0.0/8 } || { sc0_conn_cur gt 5 }":           "[] [10.0.0.0/8] 5",
 		"tcp-request connection track-sc0 src\n tcp-request connection accept if { src_conn_cur lt 5 }\n tcp-request connection reject": "[] [] 5",
 	} {
-		result, err := importText(t, listenWith(rules), Options{})
+		result, err := importText(t, listenWith(rules), convert.Options{})
 		must(t, err)
 		l := result.Config.Listeners["mqtt"]
 		if got := fmt.Sprint(l.Allow, l.Deny, l.MaxConnectionsPerIP); got != want {
@@ -201,7 +199,7 @@ func TestWhomImportTreatsOtherwiseIsNamed(t *testing.T) {
 		"tcp-request content reject unless { src 10.0.0.0/8 } or { src_get_gpc0 gt 0 }":                                                             "HAProxy lets in some clients from everywhere but 10.0.0.0/8, depending on src_get_gpc0 gt 0, which mqedge does not check: they are refused",
 		"tcp-request connection reject if { src -f nowhere.lst }":                                                                                   "cannot read the file: no such file or directory: import where that file is",
 	} {
-		result, err := importText(t, listenWith(rules), Options{})
+		result, err := importText(t, listenWith(rules), convert.Options{})
 		must(t, err)
 		if !slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return strings.Contains(n.Text, want) }) {
 			t.Errorf("%s: %v, want %s", rules, result.Notes, want)
@@ -212,7 +210,7 @@ func TestWhomImportTreatsOtherwiseIsNamed(t *testing.T) {
 func TestWhoIsSentToABackendWithoutServersIsRefused(t *testing.T) {
 	const text = "defaults\n mode tcp\nfrontend a\n bind :1883\n acl blocked src 10.0.0.0/8\n use_backend nowhere if blocked\n default_backend b\n" +
 		"backend nowhere\nbackend b\n server a 10.0.0.1:1883\n"
-	result, err := importText(t, text, Options{})
+	result, err := importText(t, text, convert.Options{})
 	must(t, err)
 	if l := result.Config.Listeners["mqtt"]; fmt.Sprint(l.Deny) != "[10.0.0.0/8]" {
 		t.Errorf("deny %v", l.Deny)
@@ -224,7 +222,7 @@ func TestRulesOfDefaultsComeFirst(t *testing.T) {
 	const text = "defaults base\n mode tcp\n acl some src 10.0.0.1\n tcp-request connection accept if some\n" +
 		"frontend a from base\n bind :1883\n acl some src 10.0.0.0/8\n tcp-request connection reject if some\n default_backend b\n" +
 		"defaults other\n mode tcp\nbackend b from other\n server a 10.0.0.1:1883\n"
-	result, err := importText(t, text, Options{})
+	result, err := importText(t, text, convert.Options{})
 	must(t, err)
 	l := result.Config.Listeners["mqtt"]
 	for address, want := range map[string]bool{"10.0.0.1": true, "10.0.0.2": false, "192.0.2.1": true} {
@@ -235,7 +233,7 @@ func TestRulesOfDefaultsComeFirst(t *testing.T) {
 }
 
 func TestRulesByPortMakeAListenerOfEachPort(t *testing.T) {
-	result, err := importText(t, listenWith("bind :1884,:1885\n tcp-request connection reject if !{ src 10.0.0.0/8 } { dst_port 1884 }"), Options{})
+	result, err := importText(t, listenWith("bind :1884,:1885\n tcp-request connection reject if !{ src 10.0.0.0/8 } { dst_port 1884 }"), convert.Options{})
 	must(t, err)
 	got := map[string]string{}
 	for _, l := range result.Config.Listeners {
@@ -248,12 +246,11 @@ func TestRulesByPortMakeAListenerOfEachPort(t *testing.T) {
 
 func TestAListenerThatWouldBeOpenToNearlyEverybodyIsLeftOut(t *testing.T) {
 	for rules, want := range map[string]string{
-		"tcp-request content reject unless { req.payload(0,0),mqtt_field_value(connect,username) -m str a }": "HAProxy lets in only some, depending on req.payload(0,0),mqtt_field_value(connect,username) -m str a",
-		"tcp-request connection reject if !{ src -f nowhere.lst }":                                           "HAProxy lets in only some, depending on src -f nowhere.lst",
-		"tcp-request connection reject if { src_get_gpc0 eq 0 }":                                             "HAProxy lets in only some, depending on src_get_gpc0 eq 0",
-		"bind :1884 accept-proxy\n tcp-request connection reject if !{ src 10.0.0.0/8 }":                     "HAProxy accepts connections of 10.0.0.0/8 alone, whoever the client is",
+		"tcp-request connection reject if !{ src -f nowhere.lst }":                       "HAProxy lets in only some clients, depending on src -f nowhere.lst",
+		"tcp-request connection reject if { src_get_gpc0 eq 0 }":                         "HAProxy lets in only some clients, depending on src_get_gpc0 eq 0",
+		"bind :1884 accept-proxy\n tcp-request connection reject if !{ src 10.0.0.0/8 }": "HAProxy accepts connections of 10.0.0.0/8 alone, whoever the client is",
 	} {
-		result, err := importText(t, listenWith(rules), Options{})
+		result, err := importText(t, listenWith(rules), convert.Options{})
 		if result == nil || !slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return strings.Contains(n.Text, want) }) {
 			t.Errorf("%s: %v, %v, want %s", rules, result, err, want)
 			continue

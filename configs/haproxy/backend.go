@@ -8,73 +8,76 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-// backendOf returns the backend of a frontend, or nil and the reason why it cannot be imported.
+// backendOf returns the backend that decides the protocol of a frontend, or nil and the reason why it cannot be imported.
 func (im *importer) backendOf(f *section) (*section, string) {
-	if f.statistics() {
-		return nil, "it is HAProxy's page of statistics: mqedge has its own at the admin address, with metrics at /metrics"
-	}
-	if !f.http() || im.isWeb(f) {
-		if all := im.reachable(f); len(all) > 0 {
-			return all[0], ""
-		}
-		if name := f.last("default_backend").arg(1); name != "" && im.backends[name] == nil {
-			return nil, "there is no backend " + convert.Shown(name)
-		}
+	all, name := im.reachable(f), f.last("default_backend").arg(1)
+	switch {
+	case len(all) > 0:
+	case name != "" && im.backends[name] == nil:
+		return nil, "there is no backend " + convert.Shown(name)
+	case f.redirects():
+		return nil, "it only redirects requests, which mqedge does not: keep HAProxy for this port, or browsers that ask for http:// get no answer"
+	default:
 		return nil, "it leads to no backend with servers"
 	}
-	name, others := im.destinations(f)
-	im.noteOthers(f, name, others)
-	switch b := im.backends[name]; {
-	case name == "" && (len(f.own("server")) > 0 || len(f.own("server-template")) > 0):
-		return f, ""
-	case name == "" && f.redirects():
-		return nil, "it only redirects requests, which mqedge does not: keep HAProxy for this port, or browsers that ask for http:// get no answer"
-	case name == "":
-		return nil, "it names no servers for its clients"
-	case strings.Contains(name, "%["):
-		return nil, "where it leads is worked out for each connection, where mqedge has one upstream for a listener"
-	case b == nil:
-		return nil, "there is no backend " + convert.Shown(name)
-	default:
-		return b, ""
+	preferred := []func(*section) bool{im.hasServers}
+	if im.readsHTTP(f) && !im.isWeb(f) { // EMQX is what mqedge is for.
+		hooks := func(b *section) bool { return im.http2(b) && im.callsOf(f, b) == hookCalls }
+		preferred = []func(*section) bool{hooks, im.webSocket, im.hasServers}
 	}
+	for _, wanted := range preferred {
+		if i := slices.IndexFunc(all, wanted); i >= 0 {
+			return all[i], ""
+		}
+	}
+	return all[0], ""
 }
 
-// destinations returns the name of the backend that a listener for HTTP gets, and the use_backend rules, some of which lead elsewhere.
-func (im *importer) destinations(f *section) (name string, rules []*line) {
-	fallback := f.last("default_backend")
-	name = fallback.arg(1)
-	for _, l := range f.own("use_backend") {
-		l.used = false
-		switch {
-		case len(l.words) == 2 && name == fallback.arg(1): // without a condition it comes before default_backend
-			name, l.used = l.words[1], true
-		case convert.NamesExHook(l.text()) && f.http(): // EMQX's calls are what mqedge is for
-			name, l.used = l.arg(1), true
-		default:
-			rules = append(rules, l)
-		}
-	}
-	if ws := slices.IndexFunc(rules, func(l *line) bool { return im.webSocket(im.backends[l.arg(1)]) }); ws >= 0 && f.http() && !im.webSocket(im.backends[name]) {
-		if im.backends[name] != nil && fallback.arg(1) == name {
-			im.note(fallback, "only what goes to %s is carried over, which is MQTT over WebSocket: the other requests are HTTP, keep HAProxy for them at another address", convert.Shown(rules[ws].arg(1)))
-		}
-		name = rules[ws].arg(1)
-	}
-	return name, rules
+// readsHTTP reports whether all clients of a frontend send HTTP. A frontend in mode tcp gets that from backends in mode http.
+func (im *importer) readsHTTP(f *section) bool {
+	return f.http() || !slices.ContainsFunc(im.reachable(f), func(b *section) bool { return !b.http() })
 }
 
-// noteOthers adds notes about the clients for whom HAProxy has another backend than name.
-func (im *importer) noteOthers(f *section, name string, rules []*line) {
-	if name == "" && len(f.own("server")) > 0 {
-		name = f.name
+// callsOf returns whether a backend for gRPC gets EMQX's hooks, judging by names, rules and comments.
+func (im *importer) callsOf(f, b *section) callKind {
+	alone := len(im.reachable(f)) == 1
+	texts := append([]string{b.name}, b.comments...)
+	if alone {
+		texts = append(append(texts, f.name), f.comments...)
 	}
-	for _, l := range rules {
-		if l.arg(1) == name || im.backends[l.arg(1)].refuses() {
-			l.used = true
-			continue
+	for _, l := range f.lines {
+		if alone || l.begins("use_backend", b.name) {
+			texts = append(texts, l.text())
 		}
-		im.note(l, "mqedge has one upstream for a listener of this protocol: left out; give what goes to %s a listener with an address of its own", convert.Shown(l.arg(1)))
+	}
+	if slices.ContainsFunc(texts, convert.NamesExHook) || slices.ContainsFunc(b.lines, func(l *line) bool { return convert.NamesExHook(l.text()) }) {
+		return hookCalls
+	}
+	return anyCalls
+}
+
+func (im *importer) hasServers(b *section) bool {
+	return len(im.servers(b, 1)) > 0 || im.template(b, &configs.Upstream{}) != nil
+}
+
+// serves reports whether the clients of a listener can be sent to a backend. If they cannot, they are refused: no other backend may get them.
+func (r *ruleReader) serves(b *section) bool {
+	im := r.importer
+	switch {
+	case b == nil || b.refuses() || !im.hasServers(b):
+		return false
+	case r.calls == anyCalls:
+		return im.http2(b)
+	case r.calls == websocket:
+		return !r.routed || im.webSocket(b)
+	}
+	return true
+}
+
+// noteRefused adds a note if HAProxy serves the clients of a backend that mqedge refuses.
+func (r *ruleReader) noteRefused(l *line, name string) {
+	if b := r.importer.backends[name]; name != "" && !b.refuses() && !r.serves(b) {
+		r.importer.stricter(l, "there is no backend %s with servers for a listener of protocol %s: its clients are refused", convert.Shown(name), r.listener.Protocol)
 	}
 }
 
@@ -96,7 +99,7 @@ func (im *importer) findPaths(sections []*section) {
 		}
 		r := ruleReader{importer: im, listener: &configs.Listener{Protocol: "http"}, section: f}
 		for _, l := range f.own("use_backend") {
-			for _, t := range r.condition(l, l.words[min(2, len(l.words)):]).tests() {
+			for _, t := range r.condition(l, l.from(2)).tests() {
 				if t.text.key == "path" && slices.ContainsFunc(t.text.patterns, func(p string) bool { return strings.HasPrefix(p, "/mqtt") }) {
 					im.mqttPath[im.backends[l.arg(1)]] = true
 				}

@@ -10,59 +10,66 @@ import (
 func (r *ruleReader) ofBackend(b *section) ruleLists {
 	lists := ruleLists{r.list(b, "tcp-request", "content")}
 	if b.http() {
-		lists = append(lists, r.list(b, "http-request"))
+		lists = append(lists, r.list(b, "http-request"), r.list(b, "redirect"))
 	}
+	r.forwardFor(b)
 	return lists
 }
 
-// withRefusals puts a route that refuses before each one whose backend refuses some addresses. The routes are in their final order.
-func (r *ruleReader) withRefusals(f *section, to leading) leading {
-	known := map[*section]convert.Addresses{f: {}} // the listener has the rules of f
-	var now leading
-	servesSome := func(route routed) bool {
-		refused, read := known[route.to]
-		if !read {
-			refused = r.refusedBy(route.to)
-			known[route.to] = refused
-		}
-		if refused.Empty() {
-			return true
-		}
-		from, some := convert.AnyClient(), !refused.Not().Empty()
-		if some {
-			from.Source = refused.Prefixes()
-		}
-		if both, ok := convert.Both(route.Route, from); ok {
-			route.Route = both
-			route.Refuse = true
-			now.routes = append(now.routes, route)
-		}
-		return some
-	}
-	for _, route := range to.routes {
-		if servesSome(route) {
-			now.routes = append(now.routes, route)
-		}
-	}
-	if to.rest != nil && servesSome(routed{Route: convert.AnyClient(), to: to.rest}) {
-		now.rest = to.rest
-	}
-	return now
+// backendRules are the rules of one of several backends.
+type backendRules struct {
+	decision decision // for all clients that are sent to it
+	headers  map[string]string
 }
 
-// refusedBy returns the addresses that a backend refuses, and adds notes about the rules that routes cannot have.
-func (r *ruleReader) refusedBy(b *section) convert.Addresses {
-	own := *r // set-src in one backend changes nothing for the others
-	im, lists := r.importer, own.ofBackend(b)
-	served, _, why := im.decide(lists)
-	for _, each := range slices.Concat(lists...) {
-		im.noteCopied(each, "the source of routes")
-		if why != "" && each.unknown() != nil {
-			im.noteDifference(each.line, each.unknown(), served, convert.Addresses{}, convert.Everyone())
+// withBackendRules replaces each route by those that the rules of its backend need.
+func (r *ruleReader) withBackendRules(f *section, routes decision) decision {
+	known := map[*section]backendRules{}
+	var all decision
+	for _, route := range routes {
+		if route.Refuse || route.to == f { // The listener has the rules of f.
+			all = append(all, route)
+			continue
 		}
-		if slices.ContainsFunc(each.condition.tests(), func(t test) bool { return t.limit > 0 }) {
-			im.note(each.line, "left out, so these clients have no limit: set max_connections_per_ip, which is for all clients of a listener")
+		rules, read := known[route.to]
+		if !read {
+			rules = r.rulesOf(route.to)
+			known[route.to] = rules
+		}
+		narrowed, ok := rules.decision.within(route.Route)
+		if !ok {
+			r.importer.looser(route.to.head, "routes cannot combine its rules with those that lead to it, so clients that it refuses are served")
+			narrowed = decision{route}
+		}
+		for _, each := range narrowed {
+			if !each.Refuse && len(rules.headers) > 0 {
+				each.RequestHeaders = rules.headers
+			}
+			all = append(all, each)
 		}
 	}
-	return served.Not()
+	return all
+}
+
+// rulesOf translates the rules of a backend, and adds notes about those that routes cannot have.
+func (r *ruleReader) rulesOf(b *section) backendRules {
+	own := *r // set-src in one backend changes nothing for the others
+	own.refusals, own.headers = nil, map[string]string{}
+	im, lists := r.importer, own.byAddress(own.ofBackend(b))
+	served, _ := im.decide(lists)
+	for _, each := range slices.Concat(lists...) {
+		im.noteCopied(each, "the source of routes")
+		if slices.ContainsFunc(each.condition.tests(), func(t test) bool { return t.limit > 0 }) {
+			im.looser(each.line, "left out, so these clients have no limit: set max_connections_per_ip, which is for all clients of a listener")
+		}
+	}
+	d := own.guarded(decision{{Route: convert.AnyClient(), to: b}}, own.refusals)
+	switch refused := refusal(); {
+	case served.Empty():
+		d = refused
+	case !served.Not().Empty():
+		refused[0].Source = served.Not().Prefixes()
+		d = append(refused, d...)
+	}
+	return backendRules{d, own.headers}
 }

@@ -71,9 +71,6 @@ func (im *importer) sticky(b *section, l *configs.Listener, u *configs.Upstream)
 			}
 		}
 	}
-	if found {
-		b.own("stick-table")
-	}
 }
 
 // balanceCalls reads the balancing policy of a backend for gRPC. Hooks are hashed by client id, other calls by metadata.

@@ -2,6 +2,7 @@ package haproxy
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ import (
 // bind is a bind line. If those of one frontend differ in more than the address, they become several listeners.
 type bind struct {
 	like  bindLike
-	tls   []string // the words about TLS, if it is terminated here
+	tls   []parameter // those about TLS, if it is terminated here
 	from  *line
 	binds []string
 	only6 bool // without IPv4, which Linux would include
@@ -55,7 +56,7 @@ func (im *importer) binds(f *section) []bind {
 
 func (im *importer) bind(l *line) (b bind, ok bool) {
 	if len(l.words) < 2 {
-		im.note(l, "has no address: left out")
+		im.stricter(l, "has no address: left out")
 		return bind{}, false
 	}
 	b.from = l
@@ -63,7 +64,7 @@ func (im *importer) bind(l *line) (b bind, ok bool) {
 	for text := range strings.SplitSeq(l.words[1], ",") {
 		switch addresses, why := bindAddresses(text); {
 		case why != "":
-			im.note(l, "%s: %s", convert.Shown(text), why)
+			im.stricter(l, "%s: %s", convert.Shown(text), why)
 		default:
 			b.binds = append(b.binds, addresses...)
 		}
@@ -105,55 +106,31 @@ func bindAddresses(text string) (addresses []string, why string) {
 	return addresses, ""
 }
 
-// withValue returns the words about TLS that have a value.
-func withValue() []string {
-	return []string{
-		"crt", "default-crt", "crt-list", "ca-file", "ca-verify-file", "ca-sign-file", "ca-sign-pass", "verify", "crl-file", "alpn", "npn", "ssl-min-ver", "ssl-max-ver",
-		"ciphers", "ciphersuites", "curves", "ecdhe", "tls-ticket-keys", "sigalgs", "client-sigalgs", "ca-ignore-err", "crt-ignore-err", "ocsp-update", "ech",
-	}
-}
-
 func (b *bind) options(im *importer, words []string) {
-	for i := 0; i < len(words); i++ {
-		word, value := words[i], ""
-		if i+1 < len(words) {
-			value = words[i+1]
-		}
-		switch {
-		case slices.Contains(withValue(), word):
-			b.tls = append(b.tls, word, value)
-			i++
-		case word == "ssl" || strings.HasPrefix(word, "no-") || strings.HasPrefix(word, "force-") || word == "strict-sni" || word == "allow-0rtt" ||
-			word == "prefer-client-ciphers" || word == "generate-certificates":
-			b.tls = append(b.tls, word, "")
-		case word == "accept-proxy":
+	var tls []parameter
+	for _, p := range im.keywords.parameters("bind", words) {
+		switch p.name {
+		case "accept-proxy":
 			b.like.proxy = true
-		case word == "maxconn":
-			n, ok := convert.Count(value)
+		case "maxconn":
+			n, ok := convert.Count(p.value)
 			if !ok {
-				im.note(b.from, "%s is not understood: left out", convert.Shown(word+" "+value))
+				b.from.risk("%s is not understood, so there is no limit", p)
 			}
 			b.like.maxConnections = n
-			i++
-		case word == "tcp-ut":
-			b.like.userTimeout, _ = parseTime(value)
-			i++
-		case word == "v6only":
+		case "tcp-ut":
+			b.like.userTimeout, _ = parseTime(p.value)
+		case "v6only":
 			b.only6 = true
-		case word == "v4v6" || word == "defer-accept" || word == "tfo" || word == "quic-force-retry":
-		case slices.Contains([]string{"backlog", "name", "nice", "id", "idle-ping", "process", "thread", "shards", "user", "group", "mode", "uid", "gid", "level", "proto", "severity-output", "guid-prefix"}, word):
-			i++
-		case word == "interface" || word == "namespace" || word == "mss" || word == "label" || word == "tcp-md5sig" || word == "cc":
-			im.note(b.from, "%s: mqedge has nothing like it, the address is listened on without", convert.Shown(word+" "+value))
-			i++
 		default:
-			im.note(b.from, "%s: mqedge has nothing like it, the address is listened on without", convert.Shown(word))
+			if p.class == guard || p.class == setting {
+				tls = append(tls, p)
+			}
 		}
 	}
-	if !slices.Contains(b.tls, "ssl") {
-		b.tls = nil
+	if slices.ContainsFunc(tls, func(p parameter) bool { return p.name == "ssl" }) {
+		b.tls, b.like.ssl = tls, fmt.Sprint(tls)
 	}
-	b.like.ssl = strings.Join(b.tls, " ")
 }
 
 // sameKind returns the first bind together with all that only differ from it in the address, and the others.
@@ -179,6 +156,49 @@ func (im *importer) claim(kind []bind) []string {
 	return im.Claim(claims)
 }
 
+// bindPort is a port on which a bind line has a specific address.
+type bindPort struct {
+	from *line
+	port int
+}
+
+func isWildcard(address string) bool {
+	return strings.HasPrefix(address, "0.0.0.0:") || strings.HasPrefix(address, "[::]:")
+}
+
+// findSpecific collects the ports on which a section listens at a specific address.
+func (im *importer) findSpecific(s *section) {
+	for _, l := range slices.Concat(s.lines, s.conditional) {
+		if !l.begins("bind") || s.disabled() {
+			continue
+		}
+		for text := range strings.SplitSeq(l.arg(1), ",") {
+			addresses, _ := bindAddresses(text)
+			for _, port := range convert.Ports(slices.DeleteFunc(addresses, isWildcard)) {
+				im.specific = append(im.specific, bindPort{l, port})
+			}
+		}
+	}
+}
+
+// checkWildcards reports a risk if a listener on all addresses gets more clients than in HAProxy: those with IPv4, or those of a bind line
+// with a specific address, which the kernel prefers.
+func (im *importer) checkWildcards(kind []bind, addresses []string) {
+	ports := convert.Ports(slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return !isWildcard(a) }))
+	for _, b := range kind {
+		for _, address := range b.binds {
+			if port, six := strings.CutPrefix(address, "[::]:"); six && b.only6 && !slices.ContainsFunc(kind, func(b bind) bool { return slices.Contains(b.binds, "0.0.0.0:"+port) }) {
+				im.looser(b.from, "v6only: mqedge would also serve clients with IPv4")
+			}
+		}
+	}
+	for _, other := range im.specific {
+		if slices.Contains(ports, other.port) && !slices.ContainsFunc(kind, func(b bind) bool { return b.from == other.from }) {
+			im.looser(kind[0].from, "this listener would also get the clients of line %d, without the rules there: give it a specific address", other.from.at.Line)
+		}
+	}
+}
+
 // ofLinux is how many clients wait in a socket at most, unless net.core.somaxconn is changed.
 const ofLinux = 4096
 
@@ -189,7 +209,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	if first.tls != nil {
 		tls, why := im.tls(first, comments)
 		if tls == nil {
-			im.note(first.from, "left out, as %s", why)
+			im.stricter(first.from, "left out, as %s", why)
 			return
 		}
 		l.TLS = tls
@@ -204,7 +224,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	}
 	if l.MaxConnections > 0 {
 		l.MaxConnectionsQueue = min(cmp.Or(im.number(f.last("backlog")), l.MaxConnections), ofLinux)
-		im.note(limit, "clients beyond it wait for others to leave, but only for max_connections_wait, 30s; HAProxy lets them wait until they give up")
+		im.stricter(limit, "clients beyond it wait for others to leave, but only for max_connections_wait, 30s; HAProxy lets them wait until they give up")
 	}
 	im.protocolOf(f, b, &l, calls, comments)
 	if l.Protocol == "mqtt_ws" && l.TLS != nil { // a client that chose h2 could not open its WebSocket
@@ -214,7 +234,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	}
 	rules := im.newRuleReader(f, &l, calls)
 	if why := im.access(f, b, first, rules, comments); why != "" {
-		im.note(first.from, "left out, as %s", why)
+		im.stricter(first.from, "left out, as %s", why)
 		return
 	}
 	if l.Protocol == "auto" {
@@ -223,12 +243,12 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		im.listenerTimes(f, b, first, &l, comments)
 	}
 	im.rate(f, &l)
-	if calls != streams && calls != requests {
-		l.Upstream = im.use(b, &l, calls, port)
-	} else if im.lead(f, rules, calls, port); l.Upstream == "" && l.Routes == nil {
-		im.note(first.from, "left out, as it would lead nowhere")
+	if im.lead(f, rules, port); l.Upstream == "" && !slices.ContainsFunc(l.Routes, func(r configs.Route) bool { return !r.Refuse }) {
+		im.stricter(first.from, "left out, as it would lead nowhere")
 		return
 	}
+	im.checkWildcards(kind, l.Bind)
+	im.noteCommonName(f, first, &l)
 	im.AddListener(&l, comments)
 }
 
@@ -240,97 +260,7 @@ func (im *importer) number(l *line) int {
 	n, ok := convert.Count(l.arg(1))
 	if !ok {
 		n = 0
-		im.note(l, "%s is not a number that mqedge can take: left out", convert.Shown(l.arg(1)))
+		l.risk("%s is not a number that mqedge can take: left out", convert.Shown(l.arg(1)))
 	}
 	return n
-}
-
-// stream collects the properties from which the protocol of a frontend is guessed.
-func (im *importer) stream(f, b *section, l *configs.Listener) convert.Stream {
-	backends := []*section{b}
-	if !f.http() && f.head != nil {
-		backends = im.reachable(f)
-	}
-	st := rulesOf(f)
-	st.Said, st.Names, st.HTTP = im.protocol, []string{f.name}, f.http() || b.http()
-	for _, b := range backends {
-		of := im.evidenceOf(b)
-		st.Behind, st.Names, st.TLSBehind = append(st.Behind, of.Behind...), append(st.Names, of.Names...), st.TLSBehind || of.TLSBehind
-		st.Passed, st.WebSocket, st.MQTT = st.Passed || of.Passed, st.WebSocket || of.WebSocket, st.MQTT || of.MQTT
-	}
-	if l != nil {
-		st.TLS, st.Front = l.TLS != nil, convert.Ports(l.Bind)
-		return st
-	}
-	for _, line := range f.own("bind") {
-		addresses, _ := bindAddresses(line.arg(1))
-		st.Front, st.TLS = append(st.Front, convert.Ports(addresses)...), st.TLS || slices.Contains(line.words, "ssl")
-	}
-	return st
-}
-
-// evidenceOf returns what a backend says about the protocol.
-func (im *importer) evidenceOf(b *section) convert.Stream {
-	if known, is := im.evidence[b]; is {
-		return known
-	}
-	st := rulesOf(b)
-	st.WebSocket = st.WebSocket || im.mqttPath[b]
-	var addresses []string
-	for _, s := range b.own("server") {
-		if address, ok := serverAddress(s.arg(2), 0); ok {
-			addresses = append(addresses, address)
-			if host := address[:strings.LastIndexByte(address, ':')]; strings.Trim(host, "0123456789.") != "" {
-				st.Names = append(st.Names, host)
-			}
-		}
-		st.TLSBehind = st.TLSBehind || slices.Contains(s.words, "ssl")
-	}
-	for _, d := range b.under("default-server") {
-		st.TLSBehind = st.TLSBehind || slices.Contains(d.words, "ssl")
-	}
-	st.Behind, st.Names = convert.Ports(addresses), append(st.Names, b.name)
-	slices.Sort(st.Behind)
-	st.Behind = slices.Compact(st.Behind) // since every listener that leads here looks at them
-	im.evidence[b] = st
-	return st
-}
-
-// rulesOf returns what the rules of a section say about the protocol.
-func rulesOf(s *section) convert.Stream {
-	return convert.Stream{
-		Passed:    s.mentions("req.ssl_") || s.mentions("req_ssl_") || s.mentions("ssl_hello"),
-		WebSocket: s.mentions("websocket") || s.mentions("WebSocket") || s.mentions("/mqtt"),
-		MQTT:      s.mentions("mqtt_is_valid") || s.mentions("mqtt_field_value"),
-	}
-}
-
-func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKind, comments map[string]string) {
-	switch calls {
-	case anyCalls, hookCalls:
-		l.Protocol = "grpc"
-		if l.TLS != nil {
-			l.TLS.ALPN = nil // mqedge always offers h2
-		}
-		return
-	case requests:
-		if l.Protocol = "http"; im.broker(f) != nil {
-			l.Protocol = "auto"
-			if l.TLS != nil {
-				l.TLS.ALPN = nil // mqedge chooses by what else a client offers
-			}
-		}
-		return
-	case websocket:
-		l.Protocol = "mqtt_ws"
-		im.note(f.head, "mode http: carried over as MQTT over WebSocket, which mqedge serves by itself; rules about HTTP are not")
-		return
-	}
-	var why string
-	if l.Protocol, why = im.stream(f, b, l).Protocol(); why != "" {
-		comments[".protocol"] = why
-	}
-	if why == convert.TLSPassed && im.protocol == "mqtt" {
-		im.note(f.head, "its TLS does not end here, so it stays protocol tcp: mqedge could not read what clients say")
-	}
 }

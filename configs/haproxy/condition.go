@@ -45,6 +45,15 @@ func (c condition) holds(s situation) answer {
 	return any
 }
 
+// undecided returns for whom the condition is true if the tests that are not about addresses may have any result.
+func (c condition) undecided() answer {
+	s := situation{open: map[string]bool{}}
+	for _, t := range c.tests() {
+		s.open[t.unknown] = true
+	}
+	return c.holds(s)
+}
+
 func (l literal) holds(s situation) answer {
 	var any answer
 	for _, t := range l.tests {
@@ -54,6 +63,11 @@ func (l literal) holds(s situation) answer {
 		return any.not()
 	}
 	return any
+}
+
+// only reports whether the literal is not negated, and has only tests of one kind.
+func (l literal) only(kind func(test) bool) bool {
+	return !l.not && !slices.ContainsFunc(l.tests, func(t test) bool { return !kind(t) })
 }
 
 // ofWebSocket returns the condition without tests that are true of all requests for a WebSocket, and whether there are any. With not, it is
@@ -77,7 +91,7 @@ func (c condition) ofWebSocket(not bool) (rest condition, asks bool) {
 // asksForWebSocket reports whether a test is about fields that only requests for a WebSocket have.
 func (t test) asksForWebSocket() bool {
 	text := strings.ToLower(t.unknown)
-	return t.request && (strings.Contains(text, "hdr(upgrade)") || strings.Contains(text, "hdr(connection)") && strings.Contains(text, "upgrade") || strings.Contains(text, "(sec-websocket-"))
+	return strings.Contains(text, "hdr") && ofEveryWebSocket.MatchString(text)
 }
 
 // tests returns all tests of a condition.
@@ -111,6 +125,17 @@ func (r *ruleReader) condition(l *line, words []string) condition {
 		last := &c.terms[len(c.terms)-1]
 		*last = append(*last, next)
 	}
+	for i, term := range c.terms {
+		if len(term) == 0 {
+			l.risk("a part of the condition is empty: correct the line")
+		}
+		if slices.ContainsFunc(term, func(l literal) bool { return l.only(func(t test) bool { return t.text.key == "sni" }) }) {
+			// Only a ClientHello has a server name.
+			c.terms[i] = slices.DeleteFunc(term, func(l literal) bool {
+				return l.only(func(t test) bool { return strings.HasSuffix(t.unknown, "ssl_hello_type 1") })
+			})
+		}
+	}
 	return c
 }
 
@@ -124,19 +149,20 @@ func (r *ruleReader) literal(l *line, words []string) (literal, []string) {
 		}
 	}
 	if words[0] != "{" {
-		next.tests = r.named(words[0])
+		next.tests = r.named(l, words[0])
 		return next, words[1:]
 	}
 	end := slices.Index(words, "}")
 	if end < 0 {
 		end = len(words)
+		l.risk("{ is not closed: correct the line")
 	}
 	next.tests = r.test(l, words[1:end])
 	return next, words[min(end+1, len(words)):]
 }
 
 // named returns the tests of an ACL. An ACL of the file overrides HAProxy's own.
-func (r *ruleReader) named(name string) []test {
+func (r *ruleReader) named(l *line, name string) []test {
 	if acls := r.section.own("acl", name); acls != nil {
 		var tests []test
 		for _, acl := range acls {
@@ -149,10 +175,15 @@ func (r *ruleReader) named(name string) []test {
 		return []test{{from: convert.Everyone()}}
 	case "FALSE":
 		return []test{{}}
+	case "METH_GET", "METH_POST":
+		return r.test(nil, []string{"method", strings.TrimPrefix(name, "METH_")})
 	case "LOCALHOST":
 		return r.test(nil, []string{"src", "127.0.0.1/8", "::1"})
 	}
 	t := test{unknown: name, request: strings.HasPrefix(name, "METH_") || strings.HasPrefix(name, "HTTP")}
+	if !t.request && name != "RDP_COOKIE" {
+		l.risk("there is no ACL %s in this section: correct the line", convert.Shown(name))
+	}
 	if t.request && r.listener.Protocol == "mqtt" {
 		return known(false)
 	}

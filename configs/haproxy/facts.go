@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,8 +27,7 @@ type test struct {
 	usual   bool   // the result of an unknown test for nearly all clients
 	request bool   // it is about the content of an HTTP request
 
-	text   textTest // if it is also a condition of routes
-	counts bool     // it is about the number of servers or connections
+	text textTest // if it is also a condition of routes
 }
 
 // situation is what is assumed about a connection, apart from its address.
@@ -109,16 +109,28 @@ func (r *ruleReader) test(l *line, words []string) []test {
 		if holds, ok := ofAll(listener, values); ok {
 			return known(holds)
 		}
+	case listener.Protocol == "mqtt_ws" && ofEveryWebSocket.MatchString(text), listener.Protocol == "grpc" && ofEveryCall.MatchString(text):
+		return known(true)
 	case isRequest(name, text):
-		if mqtt {
+		if mqtt && !r.section.http() {
 			return known(false)
 		}
 		t.request = true
 	case !isShare(text):
 		t.usual = usually(name, values)
-		t.counts = t.usual
 	}
 	return []test{t}
+}
+
+// These tests are true of all requests that a listener for MQTT over WebSocket or for gRPC serves.
+var (
+	ofEveryWebSocket = regexp.MustCompile(`^(method get|(req\.)?hdr(_beg|_sub)?\((upgrade|connection|sec-websocket-(key|version|protocol))\)( -i| -m (str|beg|sub))* (websocket|upgrade|mqtt|-m found))$`)
+	ofEveryCall      = regexp.MustCompile(`^(method post|(req\.)?hdr(_beg|_sub)?\(content-type\)( -i| -m (beg|sub))* application/grpc)$`)
+)
+
+// countsServers reports whether a test is about the state of servers, and not about the client.
+func countsServers(text string) bool {
+	return slices.ContainsFunc([]string{"nbsrv", "srv_", "connslots", "be_conn", "queue", "avg_queue"}, func(start string) bool { return strings.HasPrefix(text, start) })
 }
 
 // isShare reports whether a test selects a part of the clients, by chance or by a hash.
@@ -153,7 +165,7 @@ func compare(n int, values []string) (holds bool, limit int) {
 // isMQTT reports whether a test detects MQTT: with HAProxy's own function, or by the first bytes of CONNECT.
 func isMQTT(text string) bool {
 	payload := strings.HasPrefix(text, "req.payload") || strings.HasPrefix(text, "payload")
-	return strings.Contains(text, "mqtt_is_valid") ||
+	return strings.Contains(text, "mqtt_is_valid") && !strings.HasSuffix(text, " 0") ||
 		payload && (strings.HasSuffix(text, "(0,1) -m bin 10") || strings.Contains(text, "4d515454") || strings.HasSuffix(text, "-m str mqtt"))
 }
 

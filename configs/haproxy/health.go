@@ -1,6 +1,8 @@
 package haproxy
 
 import (
+	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,7 +13,6 @@ import (
 // judged has the check settings of a server. mqedge has one set for an upstream.
 type judged struct {
 	check      bool
-	port       int
 	inter      time.Duration
 	rise, fall int
 	leaves     bool
@@ -26,7 +27,7 @@ func (im *importer) health(b *section, servers []server, l *configs.Listener, u 
 		if !s.check {
 			return judged{}
 		}
-		return judged{true, s.checkPort, s.inter, s.rise, s.fall, s.leaves && l.Protocol != "grpc"}
+		return judged{true, s.inter, s.rise, s.fall, s.leaves && l.Protocol != "grpc"}
 	}
 	most := mostly(servers, of)
 	if !most.check { // a single checked server represents all
@@ -48,7 +49,8 @@ func (im *importer) health(b *section, servers []server, l *configs.Listener, u 
 		return
 	}
 	a := &u.Health.Active
-	a.Interval, a.Rise, a.Fall, a.Port = max(most.inter, 100*time.Millisecond), max(most.rise, 1), max(most.fall, 1), most.port
+	a.Interval, a.Rise, a.Fall = max(most.inter, 100*time.Millisecond), max(most.rise, 1), max(most.fall, 1)
+	a.Port = checkPorts(servers, u)
 	a.Timeout = min(a.Interval, configs.DefaultUpstream().Health.Active.Timeout)
 	if t, line := im.timeout(b, "check"); line != nil {
 		a.Timeout = min(max(t, 100*time.Millisecond), a.Interval)
@@ -57,9 +59,41 @@ func (im *importer) health(b *section, servers []server, l *configs.Listener, u 
 	if most.leaves {
 		u.Health.OnDown = "close"
 	}
-	if a.Port > 65535 {
+	if a.Port > math.MaxUint16 {
 		a.Port = 0
 	}
+}
+
+// checkPorts returns the port at which all servers are checked. If they differ in it, it returns 0 and gives the endpoints their own.
+func checkPorts(servers []server, u *configs.Upstream) int {
+	first := servers[slices.IndexFunc(servers, func(s server) bool { return s.check })].checkPort
+	if !slices.ContainsFunc(servers, func(s server) bool { return s.check && s.checkPort != first }) {
+		return first
+	}
+	for i := range u.Endpoints { // They are the first of the servers.
+		u.Endpoints[i].CheckPort = servers[i].checkPort
+	}
+	return 0
+}
+
+// authorization returns the Authorization header of a check: from http-check send, or from the version in option httpchk.
+func authorization(lines []*line) (value string) {
+	for _, l := range lines {
+		for i, word := range l.words {
+			if word == "hdr" && strings.EqualFold(l.arg(i+1), "Authorization") {
+				value = l.arg(i + 2)
+			}
+			for field := range strings.SplitSeq(word, "\r\n") {
+				if name, text, found := strings.Cut(field, ":"); found && strings.EqualFold(name, "Authorization") {
+					value = strings.TrimSpace(text)
+				}
+			}
+		}
+	}
+	if strings.ContainsFunc(value, convert.Control) {
+		return ""
+	}
+	return value
 }
 
 // checkType reads the type of the check.
@@ -68,12 +102,6 @@ func (im *importer) checkType(b *section, l *configs.Listener, a *configs.Active
 	http := b.last("option", "httpchk")
 	rules := append(b.under("tcp-check", "send"), append(b.under("tcp-check", "send-binary"), b.under("tcp-check", "expect")...)...)
 	connect := b.last("tcp-check", "connect")
-	b.on("tcp-check")
-	for _, name := range []string{"ssl-hello-chk", "smtpchk", "mysql-check", "pgsql-check", "redis-check", "ldap-check", "external-check", "spop-check"} {
-		if line := b.last("option", name); line != nil {
-			im.note(line, "mqedge has no such check: endpoints are connected to; mqtt, emqx and http see more, see health.active")
-		}
-	}
 	switch {
 	case l.Protocol == "grpc":
 		a.Type = "grpc"
@@ -137,6 +165,7 @@ func (im *importer) httpCheck(b *section, option *line, a *configs.Active) {
 	default:
 		a.Type, a.Path = "http", path
 	}
+	a.Authorization = authorization(append([]*line{option}, b.under("http-check", "send")...))
 	const dashboard = 18083
 	if a.Type == "emqx" && a.Port == dashboard {
 		a.Port = 0

@@ -2,40 +2,29 @@ package haproxy
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-// Options of Import. The zero value works.
-type Options struct {
-	// Protocol is mqtt or tcp for all listeners. "" means that it is guessed from ports, names and rules about MQTT.
-	Protocol string
-}
-
-// ErrNothing is returned for a file that contains nothing for mqedge. The notes of the Result say why.
-var ErrNothing = errors.New("there is nothing to import")
-
 // Import converts an HAProxy configuration to one of mqedge. It fails if the file cannot be read, if it is not an HAProxy configuration, or
 // if it contains nothing that mqedge can use.
-func Import(file string, o Options) (*convert.Result, error) {
-	sections, err := read(file)
+func Import(file string, o convert.Options) (*convert.Result, error) {
+	sections, macros, err := read(file)
 	if err != nil {
 		return nil, err
 	}
 	if len(sections) == 0 {
-		return nil, fmt.Errorf("%s: %w: it is empty", file, ErrNothing)
+		return nil, fmt.Errorf("%s: %w: it is empty", file, convert.ErrNothing)
 	}
-	draft, err := convert.NewDraft(file)
+	draft, err := convert.NewDraft(file, o)
 	if err != nil {
 		return nil, err
 	}
 	im := importer{
-		Draft: draft, protocol: o.Protocol, global: &section{kind: "global"},
+		Draft: draft, protocol: o.Protocol, keywords: keywords(), global: &section{kind: "global", head: &line{}},
 		backends: map[string]*section{}, resolvers: map[string]*section{}, reached: map[*section]bool{}, made: map[string]string{},
 		used: map[use]string{}, known: map[*section][]server{}, evidence: map[*section]convert.Stream{}, mqttPath: map[*section]bool{},
 	}
@@ -43,31 +32,47 @@ func Import(file string, o Options) (*convert.Result, error) {
 	im.findPaths(sections)
 	for _, s := range sections {
 		if s.kind == "frontend" || s.kind == "listen" {
-			im.frontend(s)
+			im.Server(func() {
+				im.frontend(s)
+				if !s.skipped {
+					im.audit(im.scope(s)...)
+				}
+			})
 		}
 	}
 	im.logs(sections)
-	im.leftovers(sections)
-	if im.Empty() {
-		return &convert.Result{Config: im.Config, Notes: im.Notes()}, nothing(file, sections)
+	im.audit(im.global, &section{head: &line{}, lines: macros})
+	for _, l := range macros {
+		if l.begins(".if") && !l.conditional {
+			im.stricter(l, "mqedge cannot evaluate the condition: all lines up to .endif are left out")
+		}
 	}
-	return im.Finish(file, "haproxy", "haproxy.cfg:12"), nil
+	for _, s := range sections {
+		im.remarks(s)
+	}
+	result := im.Finish(file, "haproxy", "haproxy.cfg:12")
+	if im.Empty() {
+		return result, nothing(file, sections)
+	}
+	return result, nil
 }
 
 func nothing(file string, sections []*section) error {
 	for _, s := range sections {
 		if (s.kind == "frontend" || s.kind == "listen") && !s.http() && len(s.own("bind")) > 0 {
-			return fmt.Errorf("%s: %w: no frontend or listen could be carried over", file, ErrNothing)
+			return fmt.Errorf("%s: %w: no frontend or listen could be carried over", file, convert.ErrNothing)
 		}
 	}
-	return fmt.Errorf("%s: %w: it has no frontend or listen that passes clients on to servers in a way that mqedge knows", file, ErrNothing)
+	return fmt.Errorf("%s: %w: it has no frontend or listen that passes clients on to servers in a way that mqedge knows", file, convert.ErrNothing)
 }
 
 // importer collects the result.
 type importer struct {
 	*convert.Draft
 	protocol string
-	global   *section
+	keywords table
+	global   *section   // The lines of all global sections.
+	specific []bindPort // See [importer.checkWildcards].
 
 	backends  map[string]*section // including listen sections
 	resolvers map[string]*section
@@ -79,10 +84,24 @@ type importer struct {
 	mqttPath  map[*section]bool           // backends for requests with the usual path of MQTT over WebSocket
 }
 
-// note adds a note about a line and marks it as used.
-func (im *importer) note(l *line, format string, args ...any) {
-	l.used = true
-	im.Note(l.place(), format, args...)
+func (im *importer) note(l *line, format string, args ...any) { im.Note(l.place(), format, args...) }
+
+func (im *importer) stricter(l *line, format string, args ...any) {
+	im.Stricter(l.place(), format, args...)
+}
+
+// looser records a risk for the frontend that is being imported. For a risk that does not depend on the frontend, see [line.risk].
+func (im *importer) looser(l *line, format string, args ...any) {
+	im.Looser(l.place(), format, args...)
+}
+
+// differs adds a note that is either looser or stricter.
+func (im *importer) differs(looser bool, l *line, format string, args ...any) {
+	if looser {
+		im.looser(l, format, args...)
+	} else {
+		im.stricter(l, format, args...)
+	}
 }
 
 // place names a line by its keyword, and an option also by its name.
@@ -94,38 +113,40 @@ func (l *line) place() convert.Place {
 	return at
 }
 
-// collect finds the sections that others refer to.
+// collect classifies all lines, and finds the sections that others refer to.
 func (im *importer) collect(sections []*section) {
 	for _, s := range sections {
+		im.classify(s)
+		im.findSpecific(s)
 		named := map[string]map[string]*section{"backend": im.backends, "listen": im.backends, "resolvers": im.resolvers}[s.kind]
 		switch {
-		case s.kind == "global" && im.global.head == nil:
-			im.global = s
 		case s.kind == "global":
-			im.global.lines = append(im.global.lines, s.lines...)
-			s.lines = nil
-		case named != nil && named[s.name] != nil:
-			im.note(s.head, "%s is there already in line %d, which HAProxy refuses: the first is taken", convert.Shown(s.name), named[s.name].head.at.Line)
-		case named != nil:
+			im.global.lines, im.global.conditional = append(im.global.lines, s.lines...), append(im.global.conditional, s.conditional...)
+			im.global.conditional = append(im.global.conditional, s.head) // It is audited, but not imported.
+		case named == nil || s.head.conditional:
+		case named[s.name] != nil:
+			named[s.name].head.risk("line %d has the same name, which HAProxy refuses: the rules there are left out", s.head.at.Line)
+		default:
 			named[s.name] = s
-		}
-		for _, l := range s.lines {
-			for _, name := range l.unset {
-				im.Note(l.place(), "the variable %s is not set here, so it is empty: run this with the environment of HAProxy", convert.Shown(name))
-			}
 		}
 	}
 }
 
 // frontend imports the listeners of a frontend or a listen section.
 func (im *importer) frontend(f *section) {
-	if off := f.own("disabled"); off != nil {
-		im.skip(f, "is disabled: left out")
+	if f.disabled() || f.head.conditional {
+		f.skipped = true
+		im.note(f.head, "left out, as it is disabled, or within .if")
+		return
+	}
+	if f.statistics() {
+		f.skipped = true
+		im.note(f.head, "left out, as it is HAProxy's page of statistics: mqedge has its own at the admin address, with metrics at /metrics")
 		return
 	}
 	binds := im.binds(f)
-	if to := f.toHTTPS(); to != nil {
-		binds = im.redirect(f, binds, to)
+	if f.toHTTPS() != nil {
+		binds = im.redirect(f, binds)
 	}
 	b, why := im.backendOf(f)
 	if len(binds) == 0 && f.toHTTPS() != nil {
@@ -145,7 +166,7 @@ func (im *importer) frontend(f *section) {
 		return
 	}
 	ports := portsOf(binds)
-	if len(im.servers(b, ports[0])) == 0 && im.template(b, &configs.Upstream{}) == nil {
+	if !im.hasServers(b) {
 		im.skip(f, "left out, as %s %s has no server that can be carried over", b.kind, convert.Shown(b.name))
 		return
 	}
@@ -182,28 +203,18 @@ const (
 
 // calls returns the content of a frontend, or why mqedge cannot use it.
 func (im *importer) calls(f, b *section) (kind callKind, why string) {
-	if frontend, backend := f.http(), b.http(); !frontend && !backend {
+	switch {
+	case !im.readsHTTP(f):
 		return streams, ""
-	}
-	if im.isWeb(f) {
+	case im.isWeb(f):
 		return requests, ""
-	}
-	if im.http2(b) {
-		texts := slices.Concat([]string{f.name, b.name}, f.comments, b.comments)
-		for _, s := range []*section{f, b} {
-			for _, l := range s.lines {
-				texts = append(texts, l.text())
-			}
-		}
-		if slices.ContainsFunc(texts, convert.NamesExHook) {
-			return hookCalls, ""
-		}
+	case im.http2(b):
 		return anyCalls, ""
 	}
 	if protocol, _ := im.stream(f, b, nil).Protocol(); protocol == "mqtt_ws" {
 		return websocket, ""
 	}
-	return streams, "is HTTP whose requests are changed on the way, or need a password: left out, keep HAProxy for it"
+	return streams, "left out, as mqedge cannot change its requests in this way, or serve them next to gRPC: keep HAProxy for it"
 }
 
 // http2 reports whether the servers of a backend get HTTP/2, which gRPC needs.
@@ -218,31 +229,8 @@ func (im *importer) http2(b *section) bool {
 	return false
 }
 
-// skip adds a note that a section is not imported, and marks its content as used.
+// skip adds a note that a frontend is not imported.
 func (im *importer) skip(s *section, format string, args ...any) {
-	im.note(s.head, format, args...)
-	for _, l := range s.lines {
-		l.used = true
-	}
-}
-
-// leftovers adds a note for every line that was not used.
-func (im *importer) leftovers(sections []*section) {
-	for _, s := range sections {
-		switch {
-		case s.head.used && (s.kind == "frontend" || s.kind == "listen"):
-		case s.kind == "backend" && !im.reached[s]:
-			im.skip(s, "no frontend that is imported leads to %s: left out", convert.Shown(s.name))
-		case s.kind == "resolvers" && !im.reached[s]:
-			im.skip(s, "the system's resolver is asked for the names of endpoints: if it does not know one, write dns: {name: …, port: …, resolver: …} into the upstream")
-		}
-		if text := sectionReasons()[s.kind]; text != "" {
-			im.skip(s, "%s", text)
-		}
-		for _, l := range s.lines {
-			if !l.used && !slices.ContainsFunc(ignored(), func(k string) bool { return l.begins(strings.Fields(k)...) }) {
-				im.note(l, "%s", im.reason(s, l))
-			}
-		}
-	}
+	s.skipped = true
+	im.stricter(s.head, format, args...)
 }

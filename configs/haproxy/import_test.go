@@ -55,14 +55,17 @@ func TestEachConfigurationBecomesWhatIsWrittenBesideIt(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(file, func(t *testing.T) {
-			result, err := Import(file, Options{})
+			result, err := Import(file, acceptingAll())
 			must(t, err)
 			golden.Compare(t, dir, filepath.Join(testdata, strings.TrimSuffix(file, ".cfg")), result, "", *update)
 		})
 	}
 }
 
-func importText(t testing.TB, text string, o Options) (*convert.Result, error) {
+// acceptingAll shows what an import does with the listeners that are looser.
+func acceptingAll() convert.Options { return convert.Options{Accept: []string{convert.AcceptAll}} }
+
+func importText(t testing.TB, text string, o convert.Options) (*convert.Result, error) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")
 	must(t, os.WriteFile(file, []byte(text), 0o600))
@@ -72,7 +75,7 @@ func importText(t testing.TB, text string, o Options) (*convert.Result, error) {
 func TestTheProtocolCanBeSetForAll(t *testing.T) {
 	const text = "listen a\n bind :8083\n server a emqx_ws:8083\nlisten b\n bind :7777\n server b b:7777\nlisten c\n bind :8883\n server c c:8883\n"
 	golden.Protocols(t, func(protocol string) (*convert.Result, error) {
-		return importText(t, text, Options{Protocol: protocol})
+		return importText(t, text, convert.Options{Protocol: protocol})
 	})
 }
 
@@ -89,15 +92,15 @@ func TestAnInvalidConfigurationIsReportedWithItsPlace(t *testing.T) {
 		"\x7fELF\x00\x01\x02":                 "this is not an HAProxy configuration",
 		"listeners:\n  mqtts: {bind: \":1\"}": "this is not an HAProxy configuration",
 	} {
-		result, err := importText(t, text, Options{})
+		result, err := importText(t, text, convert.Options{})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
-		if result != nil && !errors.Is(err, ErrNothing) {
+		if result != nil && !errors.Is(err, convert.ErrNothing) {
 			t.Errorf("%q: a result with %v", text, err)
 		}
 	}
-	if _, err := Import(t.TempDir(), Options{}); err == nil || !strings.Contains(err.Error(), "cannot read the file: is a directory") {
+	if _, err := Import(t.TempDir(), convert.Options{}); err == nil || !strings.Contains(err.Error(), "cannot read the file: is a directory") {
 		t.Errorf("a folder: %v", err)
 	}
 }
@@ -140,7 +143,7 @@ func TestWordsAreTakenApartAsHAProxyDoes(t *testing.T) {
 func TestAddressesMayHaveVariablesWithoutQuotes(t *testing.T) {
 	t.Setenv("MQTT_PORT", "2883")
 	t.Setenv("MQTT_HOST", "10.0.0.7")
-	result, err := importText(t, "\ufefflisten a\n bind 127.0.0.1:${MQTT_PORT}\n server a $MQTT_HOST:1883\n server b ${MISSING}:1883\n", Options{})
+	result, err := importText(t, "\ufefflisten a\n bind 127.0.0.1:${MQTT_PORT}\n server a $MQTT_HOST:1883\n server b ${MISSING}:1883\n", convert.Options{})
 	must(t, err)
 	yaml := string(result.YAML)
 	if !strings.Contains(yaml, "bind: 127.0.0.1:2883") || !strings.Contains(yaml, "address: 10.0.0.7:1883") {
@@ -152,7 +155,7 @@ func TestAddressesMayHaveVariablesWithoutQuotes(t *testing.T) {
 }
 
 func TestServersWithoutAPortGetTheOneOfTheListener(t *testing.T) {
-	result, err := importText(t, "listen a\n bind 127.0.0.1:1883,127.0.0.1:1884\n bind 127.0.0.2:1883\n server a 10.0.0.1\n", Options{})
+	result, err := importText(t, "listen a\n bind 127.0.0.1:1883,127.0.0.1:1884\n bind 127.0.0.2:1883\n server a 10.0.0.1\n", convert.Options{})
 	must(t, err)
 	for port, binds := range map[string]int{"1883": 2, "1884": 1} {
 		found := false
@@ -184,7 +187,7 @@ func FuzzImport(f *testing.F) {
 		}
 		file := filepath.Join(dir, "fuzz.cfg")
 		must(t, os.WriteFile(file, []byte(text), 0o600))
-		result, err := Import(file, Options{Protocol: protocol})
+		result, err := Import(file, convert.Options{Protocol: protocol})
 		golden.Sound(t, file, result, err)
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/configs/convert"
 )
 
 func TestAFileThatDecidesAloneStaysAFile(t *testing.T) {
@@ -24,7 +26,7 @@ func TestAFileThatDecidesAloneStaysAFile(t *testing.T) {
 		"tcp-request connection reject if { src -f " + masks + " }":                                                "[]  [10.0.0.0/8] ",
 		"tcp-request connection reject if { src -f LIST }\n tcp-request connection reject if { src 192.0.2.8/32 }": "[]  [192.0.2.7/32 192.0.2.8/32 198.51.100.0/24] ",
 	} {
-		result, err := importText(t, listenWith(strings.ReplaceAll(rules, "LIST", list)), Options{})
+		result, err := importText(t, listenWith(strings.ReplaceAll(rules, "LIST", list)), convert.Options{})
 		must(t, err)
 		l := result.Config.Listeners["mqtt"]
 		if got := strings.ReplaceAll(fmt.Sprint(l.Allow, " ", l.AllowFile, " ", l.Deny, " ", l.DenyFile), list, "LIST"); got != want {
@@ -44,7 +46,7 @@ func TestNetworksWithoutALimitStayWithoutIt(t *testing.T) {
 		track + " if !{ src 10.0.0.1 }\n tcp-request content reject if { sc0_conn_cur ge 10 }":        "10 [10.0.0.1/32]",
 		track + "\n tcp-request connection reject if { src_conn_cur gt 50 }\n rate-limit sessions 10": "50 []",
 	} {
-		result, err := importText(t, listenWith(rules), Options{})
+		result, err := importText(t, listenWith(rules), convert.Options{})
 		must(t, err)
 		if l := result.Config.Listeners["mqtt"]; fmt.Sprint(l.MaxConnectionsPerIP, l.Unlimited) != want {
 			t.Errorf("%s: %d %v, want %s", rules, l.MaxConnectionsPerIP, l.Unlimited, want)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/configs/convert"
 )
 
 func TestVeryManyRulesOfAKindGetOneNote(t *testing.T) {
@@ -15,7 +17,7 @@ func TestVeryManyRulesOfAKindGetOneNote(t *testing.T) {
 		for i := range 199 {
 			fmt.Fprintf(&rules, " "+rule+"\n", i+1)
 		}
-		result, err := importText(t, "defaults\n mode tcp\nlisten a\n bind :1883\n tcp-request connection track-sc0 src\n"+rules.String()+" server a 10.0.0.1:1883\n", Options{})
+		result, err := importText(t, "defaults\n mode tcp\nlisten a\n bind :1883\n tcp-request connection track-sc0 src\n"+rules.String()+" server a 10.0.0.1:1883\n", convert.Options{})
 		must(t, err)
 		if len(result.Notes) != 1 || !strings.HasPrefix(result.Notes[0].Text, want) {
 			t.Errorf("%d notes, the first is %v", len(result.Notes), result.Notes[0])

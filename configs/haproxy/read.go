@@ -20,7 +20,10 @@ type line struct {
 	words []string
 	at    convert.Place
 	unset []string // environment variables in it that are not set
-	used  bool     // it was imported, or there is a note about it
+
+	conditional bool      // It is between .if and .endif.
+	risks       []string  // See [line.risk].
+	remarks     []keyword // The notes of the table for it.
 }
 
 // section is the line that begins a section, and the lines up to the next.
@@ -30,6 +33,9 @@ type section struct {
 	lines      []*line
 	comments   []string
 	defaults   *section // nil: none
+
+	conditional []*line // Lines between .if and .endif, which are not imported.
+	skipped     bool    // There is a note that it is not imported.
 }
 
 func kinds() []string {
@@ -39,21 +45,24 @@ func kinds() []string {
 	}
 }
 
-// read returns the sections of a file.
-func read(file string) ([]*section, error) {
+// read returns the sections of a file, and its lines that begin with a dot.
+func read(file string) (sections []*section, macros []*line, err error) {
 	data, err := contents(file)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	r := reader{file: file, env: map[string]string{}}
 	number := 0
 	for text := range strings.Lines(string(data)) {
 		number++
 		if err := r.line(strings.TrimRight(text, "\r\n"), number); err != nil {
-			return nil, fmt.Errorf("%s:%d: this is not an HAProxy configuration: %w", file, number, err)
+			return nil, nil, fmt.Errorf("%s:%d: this is not an HAProxy configuration: %w", file, number, err)
 		}
 	}
-	return r.sections, nil
+	for _, b := range r.blocks {
+		b.from.risk("it has no .endif, so the rest of the file is left out: correct the file")
+	}
+	return r.sections, r.macros, nil
 }
 
 func contents(file string) ([]byte, error) {
@@ -77,9 +86,17 @@ type reader struct {
 	file     string
 	env      map[string]string // variables that the file sets
 	sections []*section
-	skipped  []*line  // .if lines before the first section
-	skip     int      // open conditional blocks, whose lines are skipped
+	current  *section // The section of the next line.
+	macros   []*line
+	blocks   []block  // The open conditional blocks.
+	doubtful bool     // A section began in a conditional block, so the next line may belong to that one instead.
 	comments []string // that belong to the next line
+}
+
+// block is an .if line, and the section in which it stands.
+type block struct {
+	from    *line
+	section *section
 }
 
 func (r *reader) line(text string, number int) error {
@@ -100,21 +117,23 @@ func (r *reader) line(text string, number int) error {
 		}
 		unset = append(unset, missing...)
 	}
-	l := &line{words: words, unset: unset, at: convert.Place{File: r.file, Line: number, Word: words[0], Order: number}}
-	if strings.HasPrefix(words[0], ".") {
-		r.macro(l)
-		return nil
-	}
+	l := &line{words: words, unset: unset, conditional: len(r.blocks) > 0, at: convert.Place{File: r.file, Line: number, Word: words[0], Order: number}}
+	s := r.current
 	switch {
-	case r.skip > 0:
+	case strings.HasPrefix(words[0], "."):
+		r.macro(l)
 		return nil
 	case slices.Contains(kinds(), words[0]):
 		r.begin(l)
 		return nil
-	case len(r.sections) == 0:
+	case s == nil:
 		return fmt.Errorf("%s is not in a section such as frontend or backend", convert.Shown(words[0]))
+	case l.conditional:
+		s.conditional = append(s.conditional, l)
+		return nil
+	case r.doubtful:
+		l.risk("the section of this line depends on an .if, which mqedge cannot evaluate")
 	}
-	s := r.sections[len(r.sections)-1]
 	s.lines, s.comments, r.comments = append(s.lines, l), append(s.comments, r.comments...), nil
 	if s.kind == "global" && len(words) > 2 && (words[0] == "setenv" || words[0] == "presetenv") {
 		if _, there := r.lookup(words[1]); !there || words[0] == "setenv" {
@@ -159,41 +178,52 @@ func (r *reader) expand(word string) (expanded string, unset []string, err error
 	return b.String(), unset, nil
 }
 
-// macro skips conditional lines, since only HAProxy can evaluate the condition, and keeps the line with the condition.
+// macro tracks conditional blocks. Only HAProxy can evaluate their conditions.
 func (r *reader) macro(l *line) {
+	r.macros = append(r.macros, l)
 	switch l.words[0] {
 	case ".if":
-		r.skip++
-		switch {
-		case r.skip > 1: // is left out with the other
-		case len(r.sections) == 0:
-			r.skipped = append(r.skipped, l)
-		default:
-			s := r.sections[len(r.sections)-1]
-			s.lines = append(s.lines, l)
+		r.blocks = append(r.blocks, block{l, r.current})
+	case ".elif", ".else", ".endif":
+		if len(r.blocks) == 0 {
+			l.risk("it has no .if: correct the file")
+			return
 		}
-	case ".endif":
-		r.skip = max(r.skip-1, 0)
+		last := len(r.blocks) - 1
+		if outer := r.blocks[last].section; outer != nil && outer != r.current {
+			r.current, r.doubtful = outer, true
+		}
+		if l.words[0] == ".endif" {
+			r.blocks = r.blocks[:last]
+		}
+	case ".diag", ".notice", ".warning", ".alert":
+	default:
+		l.risk("mqedge does not know this directive, which may decide about any line")
 	}
 }
 
 func (r *reader) begin(l *line) {
 	s := &section{kind: l.words[0], head: l, comments: r.comments}
-	s.lines, r.skipped = r.skipped, nil
-	r.comments = nil
+	r.current, r.comments, r.doubtful = s, nil, false
 	args := l.words[1:]
 	if len(args) > 0 && args[0] != "from" {
 		s.name, args = args[0], args[1:]
 	}
 	var from string
 	if len(args) > 1 && args[0] == "from" {
-		from = args[1]
+		from, args = args[1], args[2:]
+	}
+	if len(args) > 0 {
+		l.risk("%s is not expected here: correct the line", convert.Shown(strings.Join(args, " ")))
 	}
 	for _, before := range slices.Backward(r.sections) {
-		if before.kind == "defaults" && (from == "" || before.name == from) && s.kind != "global" && (from != "" || s.kind != "defaults") {
+		if before.kind == "defaults" && (from == "" || before.name == from) && s.kind != "global" && (from != "" || s.kind != "defaults" || l.conditional) {
 			s.defaults = before
 			break
 		}
+	}
+	if from != "" && s.defaults == nil {
+		l.risk("there are no defaults %s in this file, so their rules are missing", convert.Shown(from))
 	}
 	r.sections = append(r.sections, s)
 }

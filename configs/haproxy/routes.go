@@ -1,7 +1,6 @@
 package haproxy
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -9,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-// leading is where a frontend for streams sends its clients.
+// leading is where a frontend sends its clients.
 type leading struct {
 	routes []routed // the last one first, since rules are read in that order
 	rest   *section // of those who take no route; nil: they are refused
@@ -23,11 +22,16 @@ type routed struct {
 	noWebSocket bool // requests for a WebSocket do not take it
 }
 
-// reachable returns the backends of a frontend for streams. The first is that of clients for whom there is no rule, if it has servers.
+// reachable returns the backends of a frontend that have servers. The first is that of clients for whom there is no rule, if it has some.
 func (im *importer) reachable(f *section) []*section {
+	return slices.DeleteFunc(im.backendsOf(f), (*section).refuses)
+}
+
+// backendsOf returns all backends that a frontend can choose.
+func (im *importer) backendsOf(f *section) []*section {
 	var all []*section
 	add := func(b *section) {
-		if b != nil && !b.refuses() && !slices.Contains(all, b) {
+		if b != nil && !slices.Contains(all, b) {
 			all = append(all, b)
 		}
 	}
@@ -51,31 +55,51 @@ func (im *importer) fallback(f *section) *section {
 	return nil
 }
 
-// lead writes the routes and the upstream of a listener for streams.
-func (im *importer) lead(f *section, rules *ruleReader, calls callKind, port int) {
+// lead writes the routes and the upstream of a listener.
+func (im *importer) lead(f *section, rules *ruleReader, port int) {
 	l := rules.listener
-	to := im.leading(f, l)
-	slices.Reverse(to.routes)
-	if rules.routed {
-		to = rules.withRefusals(f, to)
-	}
+	to := im.leading(f, *rules)
+	routes := to.decision()
 	if l.Protocol == "auto" {
-		im.leadRequests(to, l, calls, port)
-		return
+		routes = im.withProtocols(routes)
 	}
-	for _, r := range to.routes {
-		l.Routes = append(l.Routes, r.Route)
+	if rules.routed {
+		routes = rules.withBackendRules(f, routes)
 	}
-	for i, r := range to.routes { // when it is known whether they go by server names
-		if !r.Refuse {
-			l.Routes[i].Upstream = im.use(r.to, l, calls, port)
+	routes = im.stripped(rules.guarded(routes, rules.refusals))
+	if last := routes[len(routes)-1]; last.Refuse && (to.rest == nil || l.Protocol == "auto") && len(routes) > 1 {
+		routes = routes[:len(routes)-1] // Clients without a route are refused anyway.
+	}
+	for _, r := range routes {
+		l.Routes = append(l.Routes, finalPaths(r.Route))
+	}
+	for i, r := range routes { // when it is known whether they go by server names
+		if r.Refuse {
+			continue
 		}
+		as, calls := *l, rules.calls // what the endpoints speak
+		switch {
+		case l.Protocol == "auto" && im.webSocket(r.to):
+			as.Protocol = "mqtt_ws"
+		case l.Protocol == "auto":
+			as.Protocol = "http"
+		case l.Protocol == "grpc":
+			calls = im.callsOf(f, r.to)
+		}
+		l.Routes[i].Upstream = im.use(r.to, &as, calls, port)
 	}
-	if to.rest == nil {
+	useUpstream(l)
+}
+
+// useUpstream replaces the last routes of a listener by its upstream, if they are for all clients and do nothing else.
+func useUpstream(l *configs.Listener) {
+	plain := func(r configs.Route) bool { return !r.Refuse && !r.StripPath && r.RequestHeaders == nil }
+	last := l.Routes[len(l.Routes)-1]
+	if !plain(last) || !convert.Unconditional(last) || last.ExactPath != nil {
 		return
 	}
-	l.Upstream = im.use(to.rest, l, calls, port)
-	for n := len(l.Routes) - 1; n >= 0 && l.Routes[n].Upstream == l.Upstream; n-- {
+	l.Upstream = last.Upstream
+	for n := len(l.Routes) - 1; n >= 0 && plain(l.Routes[n]) && l.Routes[n].Upstream == l.Upstream; n-- {
 		l.Routes = l.Routes[:n]
 	}
 	if len(l.Routes) == 0 {
@@ -83,24 +107,45 @@ func (im *importer) lead(f *section, rules *ruleReader, calls callKind, port int
 	}
 }
 
-// leadRequests writes the routes of a listener for web sites and MQTT over WebSocket. Its upstream would be for MQTT without a request, which HAProxy refuses.
-func (im *importer) leadRequests(to leading, l *configs.Listener, calls callKind, port int) {
-	if to.rest != nil {
-		to.routes = append(to.routes, routed{Route: convert.AnyClient(), to: to.rest})
+// decision returns the routes in their final order.
+func (to leading) decision() decision {
+	d := slices.Clone(to.routes)
+	slices.Reverse(d)
+	if to.rest == nil {
+		return append(d, refusal()...)
 	}
-	for _, r := range im.brokersFirst(to.routes) {
-		as := *l // what the endpoints speak
-		switch as.Protocol = "http"; {
-		case im.webSocket(r.to):
-			as.Protocol, r.Protocol = "mqtt_ws", "mqtt_ws"
-		case r.Host == nil && r.HostFile == "" && r.Path == nil:
+	return append(d, routed{Route: convert.AnyClient(), to: to.rest})
+}
+
+// leading is the inverse of [leading.decision].
+func (d decision) leading() leading {
+	to := leading{routes: slices.Clone(d[:len(d)-1]), rest: d[len(d)-1].to}
+	slices.Reverse(to.routes)
+	return to
+}
+
+// withProtocols prepares routes for a listener with web sites and MQTT over WebSocket. It refuses MQTT without a request, as HAProxy does.
+func (im *importer) withProtocols(routes decision) decision {
+	if routes[len(routes)-1].Refuse {
+		routes = routes[:len(routes)-1]
+	}
+	site := func(r routed) bool { return !r.Refuse && !im.webSocket(r.to) }
+	var all decision
+	for i, r := range routes {
+		var others decision
+		switch {
+		case site(r) && r.Host == nil && r.HostFile == "" && r.Path == nil:
 			r.Protocol = "http"
+		case !site(r) && !r.Refuse && r.Protocol == "":
+			if slices.ContainsFunc(routes[i:], site) { // HAProxy also sends other requests to the broker, so they must not reach a later site.
+				others = decision{{Route: r.Route, noWebSocket: true}}
+				others[0].Refuse = true
+			}
+			r.Protocol = "mqtt_ws"
 		}
-		if !r.Refuse {
-			r.Upstream = im.use(r.to, &as, calls, port)
-		}
-		l.Routes = append(l.Routes, r.Route)
+		all = append(append(all, r), others...)
 	}
+	return append(im.brokersFirst(all), refusal()...)
 }
 
 // brokersFirst moves routes to brokers before those that only exclude requests for a WebSocket, which all routes for HTTP take.
@@ -117,48 +162,55 @@ func (im *importer) brokersFirst(routes []routed) []routed {
 }
 
 // leading reads the use_backend rules from the last to the first, since a rule that excludes clients leaves them to those after it.
-func (im *importer) leading(f *section, l *configs.Listener) leading {
-	now := leading{rest: im.fallback(f)}
-	if now.rest.refuses() {
-		now.rest = nil
+func (im *importer) leading(f *section, r ruleReader) leading {
+	r.section, r.hostChanged = f, r.hostChangedInFrontend
+	var fallback leading
+	if b := im.fallback(f); r.serves(b) {
+		fallback.rest = b
+	} else if l := f.last("default_backend"); l != nil {
+		r.noteRefused(l, l.arg(1))
 	}
-	r := ruleReader{importer: im, listener: l, section: f}
-	for _, line := range slices.Backward(f.own("use_backend")) {
-		if strings.Contains(line.arg(1), "%[") {
-			now = im.mapped(line, l, now)
-			continue
-		}
-		to := im.backends[line.arg(1)]
-		if to.refuses() {
-			continue // see ruleReader.backends
-		}
-		if to == nil || len(im.servers(to, 1)) == 0 && len(to.own("server-template")) == 0 {
-			im.note(line, "there is no backend %s with a server that can be carried over: its clients go %s", convert.Shown(line.arg(1)), now.name())
-			continue
-		}
-		c := r.condition(line, line.words[min(2, len(line.words)):])
-		who, excludes, unclear := im.clientsOf(c, to, l)
-		before := len(now.routes)
-		if unclear == "" {
-			now, unclear = now.with(who, to)
-		}
-		for i := before; excludes && i < len(now.routes); i++ {
-			now.routes[i].noWebSocket = true
-		}
-		if unclear == "" {
-			im.noteAssumed(line, c)
-			im.noteCopied(rule{condition: c}, "the source of routes")
-		}
-		if unclear != "" {
-			remedy := "give them a listener with an address of its own"
-			if isShare(unclear) {
-				remedy = "add an upstream for them, and a route with share, such as {share: 10%, upstream: NAME}"
-			}
-			im.note(line, "depends on %s, which mqedge cannot choose by: clients that HAProxy sends to %s go %s; %s",
-				convert.Shown(unclear), convert.Shown(line.arg(1)), now.name(), remedy)
+	now := fallback
+	for _, l := range slices.Backward(f.own("use_backend")) {
+		switch to := im.backends[l.arg(1)]; {
+		case strings.Contains(l.arg(1), "%["):
+			now = r.mapped(l, now, fallback)
+		case r.serves(to): // For the others, see [ruleReader.backends].
+			now = r.useBackend(l, to, now)
 		}
 	}
 	return now
+}
+
+// useBackend returns where clients go if a use_backend rule precedes the later ones.
+func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
+	im, c := r.importer, r.condition(l, l.from(2))
+	who, excludes, unclear := im.clientsOf(c, to, r.listener)
+	now := later
+	if unclear == "" {
+		now, unclear = later.with(who, to)
+	}
+	for i := len(later.routes); excludes && i < len(now.routes); i++ {
+		now.routes[i].noWebSocket = true
+	}
+	if unclear != "" && c.routable(r.listener) {
+		if d, ok := c.choose(r.listener, decision{{Route: convert.AnyClient(), to: to}}, later.decision()); ok {
+			now, unclear = d.leading(), ""
+		}
+	}
+	if unclear == "" {
+		im.noteAssumed(l, c, to)
+		im.noteCopied(rule{condition: c}, "the source of routes")
+		return now
+	}
+	remedy := "give them a listener with an address of its own"
+	if isShare(unclear) {
+		remedy = "add an upstream for them, and a route with share, such as {share: 10%, upstream: NAME}"
+	}
+	elsewhere := later.rest != nil && later.rest != to || slices.ContainsFunc(later.routes, func(r routed) bool { return !r.Refuse && r.to != to })
+	im.differs(elsewhere && !countsServers(unclear), l, "depends on %s, which mqedge cannot choose by: clients that HAProxy sends to %s go %s; %s",
+		convert.Shown(unclear), convert.Shown(l.arg(1)), later.name(), remedy)
+	return later
 }
 
 // clientsOf returns for whom a condition of a rule is true that leads to a backend, and whether it excludes requests for a WebSocket.
@@ -186,15 +238,17 @@ func (im *importer) clientsOf(c condition, to *section, l *configs.Listener) (wh
 }
 
 // noteAssumed adds notes about the tests of a route that are not exactly those of HAProxy.
-func (im *importer) noteAssumed(l *line, c condition) {
+func (im *importer) noteAssumed(l *line, c condition, to *section) {
 	for _, t := range c.tests() {
 		switch {
 		case t.text.wider:
-			im.note(l, "mqedge has only patterns with *: it is %s now, which is for more texts than the expression", convert.Shown(strings.Join(t.text.patterns, ", ")))
-		case t.text.cased:
-			im.note(l, "mqedge distinguishes upper and lower case in paths: only requests for %s take this route", convert.Shown(strings.Join(t.text.patterns, ", ")))
-		case t.counts:
-			im.note(l, "mqedge does not choose by %s, and takes it for true: for servers that are used when the others fail, write them into the same upstream, with backup: true", convert.Shown(t.unknown))
+			im.looser(l, widerPatterns, t.text)
+		case t.text.cased: // With another spelling, a client could get around the rules of the backend.
+			im.differs(to.under("http-request") != nil || to.under("tcp-request") != nil, l, casedPatterns, t.text)
+		case t.usual && countsServers(t.unknown):
+			im.stricter(l, "mqedge does not choose by %s, and takes it for true: for servers that are used when the others fail, write them into the same upstream, with backup: true", convert.Shown(t.unknown))
+		case t.usual && t.text.key == "":
+			im.looser(l, "mqedge does not choose by %s, and takes it for true: other clients reach %s too", convert.Shown(t.unknown), convert.Shown(to.name))
 		}
 	}
 }
@@ -229,94 +283,14 @@ func (to leading) with(c clients, b *section) (now leading, unclear string) {
 	}
 	for _, r := range to.routes {
 		for _, excepted := range c.routes {
-			if both, ok := convert.Both(excepted, r.Route); ok {
+			both, some, exact := intersect(r.Route, excepted)
+			if !exact {
+				return to, "two conditions of the same kind"
+			}
+			if some {
 				now.routes = append(now.routes, routed{Route: both, to: r.to})
 			}
 		}
 	}
 	return leading{now.routes, b}, ""
-}
-
-// clients are those that take one of the routes, or all except them.
-type clients struct {
-	routes []configs.Route
-	except bool
-}
-
-// clients returns for whom a condition is true, or what it depends on if routes cannot say that.
-func (c condition) clients(l *configs.Listener) (found clients, unclear string) {
-	single := len(c.terms) == 1 && len(c.terms[0]) == 1
-	if single && c.terms[0][0].not != c.unless {
-		found.routes, unclear = c.terms[0][0].routes(l, false)
-		found.except = true
-		if len(found.routes) == 0 && unclear == "" { // nobody is excepted
-			return clients{routes: []configs.Route{convert.AnyClient()}}, ""
-		}
-		return found, unclear
-	}
-	if c.unless && !single {
-		return found, "several conditions after unless"
-	}
-	for _, term := range c.terms {
-		all := []configs.Route{convert.AnyClient()}
-		for _, literal := range term {
-			alternatives, unclear := literal.routes(l, literal.not && !single)
-			if unclear != "" {
-				return found, unclear
-			}
-			var narrower []configs.Route
-			for _, a := range all {
-				for _, b := range alternatives {
-					if both, ok := convert.Both(a, b); ok {
-						narrower = append(narrower, both)
-					} else if a.Source == nil || b.Source == nil {
-						return found, "two conditions of the same kind"
-					}
-				}
-			}
-			all = narrower
-		}
-		found.routes = append(found.routes, all...)
-	}
-	return found, ""
-}
-
-// routes returns routes for the clients of which a test is true, or with not those of which none is.
-func (l literal) routes(listener *configs.Listener, not bool) (all []configs.Route, unclear string) {
-	var from convert.Addresses
-	texts := map[string]textTest{}
-	for _, t := range l.tests {
-		switch {
-		case t.limit > 0:
-			return nil, "a number of connections"
-		case t.unknown == "":
-			from = from.Or(t.from)
-		case t.text.key != "" && !not && convert.Lacking(convert.TextRoute(t.text.key, []string{"*"}), listener) == "":
-			texts[t.text.key] = texts[t.text.key].and(t.text)
-		case t.usual && !not && !l.not:
-			from = convert.Everyone()
-		default:
-			return nil, t.unknown
-		}
-	}
-	if not {
-		from = from.Not()
-	}
-	if from.Not().Empty() {
-		return []configs.Route{convert.AnyClient()}, ""
-	}
-	if !from.Empty() {
-		r := convert.AnyClient()
-		r.Source = from.Prefixes()
-		all = append(all, r)
-	}
-	for _, key := range slices.Sorted(maps.Keys(texts)) {
-		if t := texts[key]; t.patterns != nil {
-			all = append(all, convert.TextRoute(key, t.patterns))
-		}
-		for _, file := range texts[key].files {
-			all = append(all, convert.FileRoute(key, file))
-		}
-	}
-	return all, ""
 }

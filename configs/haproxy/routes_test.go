@@ -15,7 +15,7 @@ func withBackends(rule, ofMain, ofOther string) string {
 // wantImport imports a text, and looks for parts of the result and of its notes. Those that begin with ! must not be there.
 func wantImport(t *testing.T, text string, parts ...string) {
 	t.Helper()
-	result, err := importText(t, text, Options{})
+	result, err := importText(t, text, acceptingAll())
 	must(t, err)
 	got := strings.Join(strings.Fields(fmt.Sprintf("%s %v", result.YAML, result.Notes)), " ")
 	for _, part := range parts {
@@ -43,7 +43,7 @@ func TestTheRulesOfABackendApplyToItsClientsAlone(t *testing.T) {
 	wantImport(t, withBackends("", reject, ""), "deny: [192.0.2.0/24]")
 	wantImport(t, withBackends(gateways, "", "tcp-request content reject if { src_conn_rate gt 9 }"), "they are let in")
 	wantImport(t, withBackends(gateways, "", "tcp-request content reject unless { var(sess.ok) -m found }"),
-		"{client_id: gw-*, refuse: true}", "!upstream: other", "they are refused")
+		"looser than before: HAProxy lets in only some clients")
 	wantImport(t, withBackends(gateways, "", "tcp-request content reject if { src_conn_cur gt 9 }"), "set max_connections_per_ip")
 }
 

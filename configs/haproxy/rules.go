@@ -11,6 +11,7 @@ import (
 // rule accepts or refuses the clients for whom its condition is true.
 type rule struct {
 	line      *line
+	action    string
 	accept    bool
 	condition condition
 }
@@ -46,7 +47,8 @@ type ruleReader struct {
 	importer *importer
 	listener *configs.Listener
 	section  *section // the section whose ACLs apply
-	routed   bool     // routes choose between backends, so the rules of a backend are not for all clients
+	calls    callKind
+	routed   bool // routes choose between backends, so the rules of a backend are not for all clients
 
 	senders    convert.Addresses            // peers that must send a PROXY header
 	tracked    map[string]convert.Addresses // clients whose connections are counted by address, by counter
@@ -55,12 +57,18 @@ type ruleReader struct {
 	changed    bool                         // src is not the address of the client any more
 	peers      ruleLists                    // the rules about connections
 	forwarders convert.Addresses            // peers whose requests name the client
+
+	refusals    ruleLists         // The rules that need routes.
+	headers     map[string]string // The request headers that the rules set or remove.
+	hostChanged bool              // Later rules see another Host header than routes do.
+
+	hostChangedInFrontend bool // That was so before use_backend.
 }
 
 func (im *importer) newRuleReader(f *section, l *configs.Listener, calls callKind) *ruleReader {
 	return &ruleReader{
 		importer: im, listener: l, tracked: map[string]convert.Addresses{}, other: map[string]bool{},
-		routed: (calls == streams || calls == requests) && len(im.reachable(f)) > 1,
+		calls: calls, routed: len(im.reachable(f)) > 1, headers: map[string]string{},
 	}
 }
 
@@ -76,22 +84,21 @@ func (r *ruleReader) list(s *section, words ...string) ruleList {
 		}
 		r.section = s
 		action, rest := l.words[len(words)], l.words[len(words)+1:]
-		start := slices.IndexFunc(rest, func(w string) bool { return w == "if" || w == "unless" })
-		if start < 0 {
-			start = len(rest)
+		if words[0] == "redirect" {
+			action = "redirect"
 		}
-		decides := rule{line: l}
+		args, condition := cutCondition(rest)
+		decides := rule{line: l, action: action}
 		switch action {
 		case "accept", "allow":
 			decides.accept = true
 		case "reject", "deny", "silent-drop", "tarpit", "auth", "redirect", "return", "use-service":
 		default:
-			r.sideRule(list, l, action, rest[:start], rest[start:])
+			r.sideRule(list, l, action, args, condition)
 			continue
 		}
-		l.used = true
-		decides.condition = r.condition(l, rest[start:])
-		if !r.answersHealth(action, rest[:start], decides.condition) {
+		decides.condition = r.condition(l, condition)
+		if !r.answersHealth(action, args, decides.condition) {
 			list = append(list, decides)
 		}
 	}
@@ -107,24 +114,26 @@ func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, con
 	counter, tracks := strings.CutPrefix(action, "track-")
 	switch {
 	case tracks && at(args, 0) == "src":
-		l.used = true
-		r.section.own("stick-table")
 		r.tracked[counter] = r.tracked[counter].Or(reached.And(r.condition(l, condition).holds(situation{}).surely))
 	case tracks:
-		l.used = true
 		r.other[counter] = true
 	case action == "expect-proxy":
-		l.used = true
-		sends := rule{l, false, r.condition(l, condition)}
+		sends := rule{line: l, condition: r.condition(l, condition)}
 		r.importer.noteCopied(sends, "proxy_protocol.trust")
 		r.senders = r.senders.Or(reached.And(sends.condition.holds(situation{}).surely))
 		if about := sends.unknown(); about != nil {
-			r.importer.note(l, "who sends a PROXY header depends on %s, which mqedge does not check: write who it is into proxy_protocol.trust", convert.Shown(strings.Join(about, ", ")))
+			r.importer.looser(l, "who sends a PROXY header depends on %s, which mqedge does not check: write who it is into proxy_protocol.trust", convert.Shown(strings.Join(about, ", ")))
 		}
-	case l.words[0] == "http-request" && action != "set-src":
+	case action == "set-header" || action == "add-header" || action == "del-header":
+		r.headerRule(before, l, args, r.condition(l, condition))
+	case action == "set-path" || action == "replace-path":
+		if strip, _ := r.section.strips(); strip != l || !readsRequests(r.listener) {
+			r.importer.looser(l, "mqedge cannot change the path in this way, so clients can reach other paths of the endpoints")
+		}
+	case action != "set-src": // The table decides about all other actions.
 	case l.words[0] == "http-request" && r.forwards(before, l, args, condition):
 	default:
-		r.changed = r.changed || action == "set-src"
-		r.importer.note(l, "%s: mqedge has nothing like it: left out", convert.Shown(action))
+		r.changed = true
+		r.importer.looser(l, "mqedge cannot replace the client's address, so rules and endpoints see that of the peer")
 	}
 }

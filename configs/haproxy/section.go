@@ -5,14 +5,12 @@ import (
 	"strings"
 )
 
-// under returns the lines of a section that begin with words, followed by those of its defaults, and marks them as used. The caller must
-// import them or add notes.
+// under returns the lines of a section that begin with words, followed by those of its defaults.
 func (s *section) under(words ...string) []*line {
 	var found []*line
 	for at := s; at != nil; at = at.defaults {
 		for _, l := range at.lines {
 			if l.begins(words...) {
-				l.used = true
 				found = append(found, l)
 			}
 		}
@@ -25,7 +23,6 @@ func (s *section) own(words ...string) []*line {
 	var found []*line
 	for _, l := range s.lines {
 		if l.begins(words...) {
-			l.used = true
 			found = append(found, l)
 		}
 	}
@@ -49,10 +46,8 @@ func (s *section) on(option string) bool {
 		for _, l := range slices.Backward(at.lines) {
 			switch {
 			case l.begins("option", option):
-				l.used = true
 				return true
-			case l.begins("no", "option", option):
-				l.used = true
+			case l.begins("no", "option", option), l.begins("default", "option", option):
 				return false
 			}
 		}
@@ -67,6 +62,9 @@ func (l *line) arg(i int) string {
 	}
 	return l.words[i]
 }
+
+// from returns the words of the line from an index on.
+func (l *line) from(i int) []string { return l.words[min(i, len(l.words)):] }
 
 func (l *line) begins(words ...string) bool {
 	return len(l.words) >= len(words) && slices.Equal(l.words[:len(words)], words)
@@ -84,11 +82,20 @@ func (s *section) tests(name string) bool {
 	return s.mentions(name) || s.defaults != nil && s.defaults.tests(name)
 }
 
-// refuses reports whether a backend has no server. Such a backend is used to refuse clients.
+// refuses reports whether a backend has no server or is disabled. Such a backend is used to refuse clients.
 func (s *section) refuses() bool {
-	return s != nil && s.kind == "backend" && !slices.ContainsFunc(s.lines, func(l *line) bool {
-		return slices.Contains([]string{"server", "server-template", "dispatch", "use-server"}, l.words[0])
-	})
+	return s != nil && (s.disabled() || !slices.ContainsFunc(s.lines, func(l *line) bool { return l.words[0] == "server" || l.words[0] == "server-template" }))
+}
+
+func (s *section) disabled() bool {
+	for at := s; at != nil; at = at.defaults {
+		for _, l := range slices.Backward(at.lines) {
+			if l.begins("disabled") || l.begins("enabled") {
+				return l.begins("disabled")
+			}
+		}
+	}
+	return false
 }
 
 // statistics reports whether the section only shows HAProxy's statistics. stats in defaults is for every section, and has no effect on streams.

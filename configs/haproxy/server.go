@@ -67,10 +67,10 @@ func (im *importer) readServers(b *section, port int) []server {
 		s.from = l
 		var ok bool
 		if s.endpoint.Address, ok = serverAddress(l.arg(2), port); !ok || l.arg(1) == "" {
-			im.note(l, "%s is not an address of TCP with a port: left out", convert.Shown(l.arg(2)))
+			im.stricter(l, "%s is not an address of TCP with a port: left out", convert.Shown(l.arg(2)))
 			continue
 		}
-		im.options(&s, l, l.words[min(3, len(l.words)):])
+		im.options(&s, l, l.from(3))
 		if s.disabled {
 			im.note(l, "disabled: left out; add it to endpoints once it is back (`mqedge drain` takes one out while running)")
 			continue
@@ -122,129 +122,76 @@ func serverAddress(text string, port int) (string, bool) {
 	return "", false
 }
 
-// options parses the words after the address of a server, or those of default-server.
+// options parses the words after the address of a server, or those of default-server. The table has the notes for those that are not here.
 func (im *importer) options(s *server, l *line, words []string) {
-	for i := 0; i < len(words); i++ {
-		word, value := words[i], ""
-		if i+1 < len(words) {
-			value = words[i+1]
-		}
-		if im.flag(s, l, word) {
-			continue
-		}
-		i++ // all other words have a value
-		n, isNumber := convert.Number(value)
-		t, isTime := parseTime(value)
-		wrong := func(ok bool) bool {
-			if !ok {
-				im.note(l, "%s is not understood: left out", convert.Shown(word+" "+value))
-			}
-			return !ok
-		}
-		switch word {
+	numbers := map[string]*int{"weight": &s.endpoint.Weight, "port": &s.checkPort, "rise": &s.rise, "fall": &s.fall, "error-limit": &s.errors}
+	times := map[string]*time.Duration{"inter": &s.inter, "tcp-ut": &s.timeout}
+	for _, p := range im.keywords.parameters("server", words) {
+		valid := true
+		switch p.name {
 		case "maxconn":
-			if n, ok := convert.Count(value); !wrong(ok) {
-				s.endpoint.MaxConnections = n
-			}
+			s.endpoint.MaxConnections, valid = convert.Count(p.value)
 		case "weight", "port", "rise", "fall", "error-limit":
-			if wrong(isNumber) {
-				continue
+			var n int
+			if n, valid = convert.Number(p.value); valid {
+				*numbers[p.name] = min(n, mostWeight)
 			}
-			*map[string]*int{"weight": &s.endpoint.Weight, "port": &s.checkPort,
-				"rise": &s.rise, "fall": &s.fall, "error-limit": &s.errors}[word] = min(n, mostWeight)
-		case "inter":
-			if !wrong(isTime) {
-				s.inter = t
+		case "inter", "tcp-ut":
+			var t time.Duration
+			if t, valid = parseTime(p.value); valid {
+				*times[p.name] = t
 			}
-		case "tcp-ut":
-			if !wrong(isTime) {
-				s.timeout = t
-			}
-		case "verify":
-			s.verify = value
-		case "verifyhost":
-			s.name = value
-		case "sni":
-			im.sni(s, l, value)
-		case "ca-file":
-			s.caFile = im.caFile(l, value)
-		case "crt":
-			s.cert = im.pem(value, "crt-base")
-		case "observe":
-			s.observe = value == "layer4" || value == "layer7"
-		case "resolvers":
-			s.resolvers = value
-		case "source":
-			s.source = im.source(l, value)
-			i += im.sourceOptions(l, words[min(i+1, len(words)):])
-		case "slowstart":
-			im.note(l, "slowstart %s: mqedge has a rate instead, such as slow_start: {connects_per_second: 50, for: 30s} of the upstream", convert.Shown(value))
-		case "on-marked-down":
-			s.leaves = value == "shutdown-sessions"
-		case "proxy-v2-options":
-			if strings.Contains(value, "unique-id") || strings.Contains(value, "crc32c") {
-				im.note(l, "%s: send_proxy v2 carries TLS, the name asked for and a verified common name by itself, and neither unique-id nor crc32c", convert.Shown(value))
-			}
-		case "minconn", "maxqueue":
-			im.note(l, "%s: connections do not wait for an endpoint: at max_connections another is taken", word)
-		case "track", "agent-port", "agent-inter", "agent-addr", "agent-send", "addr":
-			im.note(l, "%s: mqedge asks each endpoint itself: left out, see health.active", word)
-		case "fastinter", "downinter":
-			im.note(l, "%s: mqedge has one interval for all checks, inter: left out", word)
-		case "on-error", "on-marked-up":
-			im.note(l, "%s: mqedge has nothing like it, what fails of connections is for health.passive: left out", convert.Shown(word+" "+value))
-		case "resolve-prefer", "resolve-net":
-			im.note(l, "%s: mqedge connects to whichever address of a name works: left out", convert.Shown(word+" "+value))
-		case "init-addr", "resolve-opts", "cookie", "id", "alpn", "proto", "check-proto", "check-alpn", "check-sni",
-			"pool-max-conn", "pool-purge-delay", "pool-low-conn", "max-reuse", "log-proto", "guid", "ws", "hash-key", "pool-conn-name", "idle-ping":
-		case "ssl-min-ver", "ssl-max-ver", "ciphers", "ciphersuites", "curves", "crl-file", "npn", "sigalgs":
-			im.note(l, "%s: left out, Go's secure defaults hold towards endpoints", word)
 		default:
-			if strings.HasPrefix(word, "set-proxy-v2-tlv-fmt(") {
-				im.note(l, "%s: send_proxy v2 carries TLS, the name asked for and a verified common name, and nothing else: left out", convert.Shown(word))
-				continue
-			}
-			i-- // it is unknown whether this one has a value
-			im.note(l, "%s: mqedge has nothing like it, the endpoint is used without", convert.Shown(word))
+			im.option(s, l, p)
+		}
+		if !valid {
+			l.risk("%s is not understood: correct the line", p)
 		}
 	}
 }
 
-// flag processes a word without a value, and reports whether it was one.
-func (im *importer) flag(s *server, l *line, word string) bool {
-	switch word {
-	case "check":
-		s.check = true
-	case "no-check":
-		s.check = false
-	case "backup":
-		s.endpoint.Backup = true
-	case "no-backup":
-		s.endpoint.Backup = false
-	case "disabled":
-		s.disabled = true
-	case "enabled":
-		s.disabled = false
-	case "ssl":
-		s.ssl = true
-	case "no-ssl":
-		s.ssl = false
+// option processes a parameter that has neither a number nor a time.
+func (im *importer) option(s *server, l *line, p parameter) {
+	switch p.name {
+	case "check", "no-check":
+		s.check = p.name == "check"
+	case "backup", "no-backup":
+		s.endpoint.Backup = p.name == "backup"
+	case "disabled", "enabled":
+		s.disabled = p.name == "disabled"
+	case "ssl", "no-ssl":
+		s.ssl = p.name == "ssl"
 	case "send-proxy":
 		s.proxy = "v1"
 	case "send-proxy-v2", "send-proxy-v2-ssl", "send-proxy-v2-ssl-cn":
 		s.proxy = "v2"
 	case "no-send-proxy", "no-send-proxy-v2", "no-send-proxy-v2-ssl", "no-send-proxy-v2-ssl-cn":
 		s.proxy = "off"
-	case "check-send-proxy", "no-check-send-proxy", "check-ssl", "no-check-ssl", "stick", "non-stick", "no-tls-tickets", "tls-tickets", "no-ssl-reuse", "ssl-reuse",
-		"no-verifyhost", "no-sslv3", "no-tlsv10", "no-tlsv11", "tfo", "no-tfo", "allow-0rtt", "check-reuse-pool":
-	case "agent-check":
-		im.note(l, "agent-check: mqedge asks the endpoints themselves: left out, see health.active")
-	case "force-sslv3", "force-tlsv10", "force-tlsv11", "force-tlsv12", "force-tlsv13", "no-tlsv12", "no-tlsv13":
-		im.note(l, "%s: left out, Go's secure defaults hold towards endpoints", word)
-	default:
-		return false
+	case "verify":
+		s.verify = p.value
+	case "verifyhost":
+		s.name = p.value
+	case "sni":
+		im.sni(s, l, p.value)
+	case "ca-file":
+		s.caFile = im.caFile(l, p.value)
+	case "crt":
+		s.cert = im.pem(p.value, "crt-base")
+	case "observe":
+		s.observe = p.value == "layer4" || p.value == "layer7"
+	case "resolvers":
+		s.resolvers = p.value
+	case "source":
+		s.source = im.source(l, p.value)
+	case "usesrc", "interface":
+		im.sourceOption(l, p)
+	case "on-marked-down":
+		s.leaves = p.value == "shutdown-sessions"
+	case "proxy-v2-options":
+		if strings.Contains(p.value, "unique-id") || strings.Contains(p.value, "crc32c") {
+			im.note(l, "%s: send_proxy v2 carries TLS, the name asked for and a verified common name by itself, and neither unique-id nor crc32c", convert.Shown(p.value))
+		}
 	}
-	return true
 }
 
 func (im *importer) sni(s *server, l *line, expression string) {
@@ -253,24 +200,19 @@ func (im *importer) sni(s *server, l *line, expression string) {
 		s.name = name
 		return
 	}
-	im.note(l, "sni %s: mqedge sends one name to an endpoint: write tls.server_name if that is not the host of the address", convert.Shown(expression))
+	im.stricter(l, "sni %s: mqedge sends one name to an endpoint: write tls.server_name if that is not the host of the address", convert.Shown(expression))
 }
 
-// sourceOptions adds notes about what follows a source address, and returns the number of words.
-func (im *importer) sourceOptions(l *line, words []string) int {
-	n := 0
-	for ; n < len(words); n += 2 {
-		text := convert.Shown(strings.Join(words[n:min(n+2, len(words))], " "))
-		switch words[n] {
-		case "usesrc":
-			im.note(l, "%s: %s", text, convert.NotTransparent)
-		case "interface":
-			im.note(l, "%s: left out, the kernel chooses the interface by its routes", text)
-		default:
-			return n
-		}
+// sourceOption adds a note about a parameter that follows a source address.
+func (im *importer) sourceOption(l *line, p parameter) {
+	switch p.name {
+	case "interface":
+		im.note(l, "%s: left out, the kernel chooses the interface by its routes", p)
+	case "usesrc":
+		l.risk("%s: the endpoint's rules about addresses no longer apply, because %s", p, convert.NotTransparent)
+	default:
+		l.risk("%s is not expected here: correct the line", p)
 	}
-	return min(n, len(words))
 }
 
 // source parses a source address. Its port is ignored.
@@ -281,7 +223,7 @@ func (im *importer) source(l *line, text string) string {
 	}
 	address, ok := convert.SourceAddress(host)
 	if !ok && host != "0.0.0.0" && host != "*" {
-		im.note(l, "source %s is not an address to come from: left out, the kernel chooses", convert.Shown(text))
+		im.stricter(l, "source %s is not an address to come from: left out, the kernel chooses", convert.Shown(text))
 	}
 	return address
 }

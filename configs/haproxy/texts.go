@@ -2,6 +2,7 @@ package haproxy
 
 import (
 	"net/netip"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,6 +24,16 @@ func (t textTest) and(other textTest) textTest {
 	return textTest{other.key, slices.Concat(t.patterns, other.patterns), slices.Concat(t.files, other.files), t.wider || other.wider, t.cased || other.cased}
 }
 
+func (t textTest) String() string { return convert.Shown(strings.Join(t.patterns, ", ")) }
+
+// fits reports whether the routes of a listener can have the test.
+func (t textTest) fits(l *configs.Listener) bool {
+	if (t.key == "client_id" || t.key == "username") && l.Protocol != "mqtt" { // HAProxy finds no CONNECT within a WebSocket.
+		return false
+	}
+	return t.key != "" && convert.Lacking(convert.TextRoute(t.key, []string{"*"}), l) == ""
+}
+
 // textOf parses the words of a test.
 func (r *ruleReader) textOf(words []string) (t textTest) {
 	subject, method := strings.ToLower(words[0]), "str"
@@ -31,10 +42,10 @@ func (r *ruleReader) textOf(words []string) (t textTest) {
 			subject, method = before+after, suffix
 		}
 	}
-	if subject == "ssl_fc_has_sni" && len(words) == 1 {
+	if subject == "ssl_fc_has_sni" && len(words) == 1 && r.listener.TLS != nil {
 		return textTest{key: "sni", patterns: []string{"*"}}
 	}
-	key := textKey(subject)
+	key := r.textKey(subject)
 	ignoresCase := key == "sni" || key == "host"
 	values := words[1:]
 	var files []string
@@ -67,10 +78,10 @@ func (r *ruleReader) textOf(words []string) (t textTest) {
 		if host, _, hasPort := strings.Cut(value, ":"); key == "host" && hasPort && slices.Contains(values, host) {
 			continue // mqedge compares hosts without their port
 		}
-		if key == "path" && method == "str" && strings.HasSuffix(value, "/") {
-			return textTest{} // it would be all below it
-		}
 		patterns, exact := patternsFor(method, value, ignoresCase)
+		if key == "path" {
+			patterns = rooted(patterns)
+		}
 		if patterns == nil || slices.ContainsFunc(patterns, func(p string) bool { return !isPattern(key, p) }) {
 			return textTest{}
 		}
@@ -79,18 +90,39 @@ func (r *ruleReader) textOf(words []string) (t textTest) {
 	return t
 }
 
-// textKey returns the condition for a sample, or "".
-func textKey(subject string) string {
-	switch fetch, _, _ := strings.Cut(subject, ","); fetch {
-	case "ssl_c_s_dn(cn)":
-		return "client_cn"
-	case "hdr(host)", "req.hdr(host)":
-		return "host"
-	case "path":
-		return "path"
+// rooted returns patterns for the same paths that begin with a slash.
+func rooted(patterns []string) (all []string) {
+	for _, p := range patterns {
+		rest, anyStart := strings.CutPrefix(p, "*")
+		if anyStart {
+			all = append(all, "/"+p)
+		}
+		if !anyStart || strings.HasPrefix(rest, "/") {
+			all = append(all, rest)
+		}
 	}
-	if key := hashKey(subject); key != "source_ip" {
-		return key
+	return all
+}
+
+var (
+	hostSample = regexp.MustCompile(`^(req\.)?hdr\(host\)(,(lower|host_only|(field|word)\(1,:\)|regsub\(:\[0-9\]\+\$,\)))*$`)
+	mqttSample = regexp.MustCompile(`^(req\.)?payload\(0,0\),mqtt_field_value\(connect,\w+\)$`)
+)
+
+// textKey returns the condition for a sample, or "". A converter that changes the text leaves none.
+func (r *ruleReader) textKey(subject string) string {
+	name, terminated := strings.TrimSuffix(subject, ",lower"), r.listener.TLS != nil
+	switch {
+	case subject == "ssl_c_s_dn(cn)" && terminated:
+		return "client_cn"
+	case subject == "path" || subject == "path,url_dec":
+		return "path"
+	case hostSample.MatchString(subject) && !r.hostChanged:
+		return "host"
+	case name == "ssl_fc_sni" && terminated, (name == "req.ssl_sni" || name == "req_ssl_sni") && !terminated, name == "fc_pp_authority":
+		return "sni"
+	case mqttSample.MatchString(subject):
+		return hashKey(subject)
 	}
 	return ""
 }
@@ -102,7 +134,7 @@ func isPattern(key, pattern string) bool {
 	case key == "sni" || key == "host":
 		return !strings.ContainsAny(pattern, "/: ")
 	case key == "path":
-		return isPath(pattern)
+		return isPath(pattern) && !strings.Contains(pattern, "%") && path.Clean(pattern+"x") == pattern+"x" // Routes see the decoded and cleaned path.
 	}
 	return true
 }
@@ -170,46 +202,54 @@ func (im *importer) namesOf(l *line) []string {
 	return names
 }
 
-// mapped returns where clients go if a map chooses for some of them.
-func (im *importer) mapped(l *line, listener *configs.Listener, to leading) leading {
+// mapped returns where clients go if a map chooses for them. HAProxy skips the later rules then, and uses fallback if the map names no backend.
+func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
+	im := r.importer
 	subject, entries, otherwise, ok := im.mapEntries(l)
-	key := textKey(subject)
-	if !ok || subject != "src" && (key == "" || convert.Lacking(convert.TextRoute(key, []string{"*"}), listener) != "") {
-		im.note(l, "where it leads is worked out for each connection, which mqedge does only for maps of names and addresses that it can read: its clients go %s", to.name())
-		return to
+	key := r.textKey(subject)
+	if !ok || subject != "src" && !(textTest{key: key}).fits(r.listener) {
+		im.differs(later.rest != nil || later.routes != nil, l,
+			"where it leads is worked out for each connection, which mqedge does only for maps of names and addresses that it can read: its clients go %s", later.name())
+		return later
 	}
 	im.note(l, "the map is copied into the routes: change them there from now on")
 	var names []convert.Entry[string]
 	var networks []convert.Entry[netip.Prefix]
 	for _, e := range entries {
-		p, isNetwork := network(e[0])
-		switch b := im.backends[e[1]]; {
-		case b == nil || b.refuses():
-			im.note(l, "%s leads to %s, which is no backend with servers: these clients go %s", convert.Shown(e[0]), convert.Shown(e[1]), to.name())
+		switch p, isNetwork := network(e[0]); {
 		case subject == "src" && isNetwork:
 			networks = append(networks, convert.Entry[netip.Prefix]{Key: p[0], To: e[1]})
 		case subject != "src" && isPattern(key, e[0]) && !strings.Contains(e[0], "*"):
 			names = append(names, convert.Entry[string]{Key: e[0], To: e[1]})
+		default:
+			im.looser(l, "routes cannot have the entry %s, so its clients go where all others go", convert.Shown(e[0]))
 		}
 	}
-	var routes []routed
-	for _, group := range convert.NetworkGroups(networks) {
-		r := convert.AnyClient()
-		for _, e := range group {
-			r.Source = append(r.Source, e.Key)
+	lead := func(route configs.Route, name string) routed {
+		b := im.backends[name]
+		if b == nil {
+			b = fallback.rest
 		}
-		routes = append(routes, routed{Route: r, to: im.backends[group[0].To]})
+		if !r.serves(b) {
+			r.noteRefused(l, name)
+			route.Refuse, b = true, nil
+		}
+		return routed{Route: route, to: b}
+	}
+	var d decision
+	for _, group := range convert.NetworkGroups(networks) {
+		route := convert.AnyClient()
+		for _, e := range group {
+			route.Source = append(route.Source, e.Key)
+		}
+		d = append(d, lead(route, group[0].To))
 	}
 	for _, group := range convert.NameGroups(names) {
 		var patterns []string
 		for _, e := range group {
 			patterns = append(patterns, e.Key)
 		}
-		routes = append(routes, routed{Route: convert.TextRoute(key, patterns), to: im.backends[group[0].To]})
+		d = append(d, lead(convert.TextRoute(key, patterns), group[0].To))
 	}
-	slices.Reverse(routes)
-	if b := im.backends[otherwise]; b != nil && !b.refuses() {
-		return leading{routes, b}
-	}
-	return leading{append(to.routes, routes...), to.rest}
+	return append(d, lead(convert.AnyClient(), otherwise)).leading()
 }

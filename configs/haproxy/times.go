@@ -73,7 +73,7 @@ func (im *importer) listenerTimes(f, b *section, from bind, l *configs.Listener,
 		case l.Protocol != "http" && server > 0 && (client == 0 || server < client): // see response_timeout
 			idle, from = server, serverLine
 			if client > 0 {
-				im.note(serverLine, "mqedge has one time for silence in both directions, idle_timeout: it is this, the shorter one")
+				im.stricter(serverLine, "mqedge has one time for silence in both directions, idle_timeout: it is this, the shorter one")
 			}
 		}
 		l.IdleTimeout, comments[".idle_timeout"] = noLimit, "HAProxy has no limit here"
@@ -124,12 +124,14 @@ func (im *importer) rate(f *section, l *configs.Listener) {
 		return
 	}
 	n, ok := convert.Number(limit.arg(2))
+	if !ok {
+		limit.risk("%s is not a number, so there is no limit", convert.Shown(limit.arg(2)))
+	}
 	if !ok || n == 0 {
-		im.note(limit, "%s is not a limit: left out", convert.Shown(limit.arg(2)))
 		return
 	}
 	l.ConnectRate = configs.Rate{PerSecond: n, Queue: min(10*n, 1_000_000)}
-	im.note(limit, "those beyond it wait in HAProxy's socket, here in a queue that is fair between networks: connect_rate.queue %d is a guess, what ten seconds bring", l.ConnectRate.Queue)
+	im.stricter(limit, "those beyond it wait in HAProxy's socket, here in a queue that is fair between networks: connect_rate.queue %d is a guess, what ten seconds bring", l.ConnectRate.Queue)
 	if l.Unlimited != nil {
 		im.note(limit, "HAProxy limits the rate of everybody, mqedge not that of %s, because max_connections_per_ip does not apply to them: see unlimited", convert.From(l.Unlimited...))
 	}

@@ -13,34 +13,29 @@ import (
 // tls imports the TLS settings of a bind line. If that is impossible, it returns nil and the reason.
 func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, string) {
 	t := configs.DefaultTLS()
-	var own [][2]string
-	for i := 0; i+1 < len(b.tls); i += 2 {
-		own = append(own, [2]string{b.tls[i], b.tls[i+1]})
-	}
-	words := append(im.defaultBindOptions(), own...)
+	words := append(im.defaultBindOptions(), b.tls...)
 	auth := "none"
 	for _, w := range words {
-		switch w[0] {
+		switch w.name {
 		case "default-crt": // for clients that name no known server, which get the first one here
 			others := t.Certificates
-			t.Certificates = append(im.certificates(b.from, w[1]), others...)
+			t.Certificates = append(im.certificates(b.from, w.value), others...)
 		case "crt":
-			t.Certificates = append(t.Certificates, im.certificates(b.from, w[1])...)
+			t.Certificates = append(t.Certificates, im.certificates(b.from, w.value)...)
 		case "crt-list":
-			t.Certificates = append(t.Certificates, im.certificateList(b.from, w[1])...)
+			t.Certificates = append(t.Certificates, im.certificateList(b, w.value)...)
 		case "ca-file":
-			t.ClientCAFile = im.caFile(b.from, w[1])
+			t.ClientCAFile = im.caFile(b.from, w.value)
 		case "crl-file":
-			t.ClientCRLFile = im.pem(w[1], "ca-base")
+			t.ClientCRLFile = im.pem(w.value, "ca-base")
 		case "verify":
-			auth = w[1]
+			auth = w.value
 		case "alpn":
-			t.ALPN = protocols(w[1])
+			t.ALPN = protocols(w.value)
 		}
 	}
 	im.versions(b.from, words, &t)
-	im.cipherSuites(b.from, own, &t, comments)
-	im.tlsNotes(b.from, own)
+	im.cipherSuites(b.from, b.tls, &t, comments)
 	if t.Certificates == nil {
 		return nil, "it has no certificate that mqedge can have: write cert_file and key_file for it"
 	}
@@ -60,21 +55,12 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 }
 
 // defaultBindOptions returns the options in global for all bind lines.
-func (im *importer) defaultBindOptions() [][2]string {
-	var words [][2]string
+func (im *importer) defaultBindOptions() []parameter {
+	var all []parameter
 	for _, l := range im.global.own("ssl-default-bind-options") {
-		before := len(words)
-		for i := 1; i < len(l.words); i++ {
-			w := [2]string{l.words[i], ""}
-			if slices.Contains(withValue(), l.words[i]) {
-				i++
-				w[1] = l.arg(i)
-			}
-			words = append(words, w)
-		}
-		im.tlsNotes(l, words[before:])
+		all = append(all, im.keywords.parameters("bind", l.from(1))...)
 	}
-	return words
+	return all
 }
 
 func protocols(list string) []string {
@@ -98,12 +84,12 @@ func (im *importer) pem(name, base string) string {
 // caFile returns the path of a file of CAs; "" for a folder and other values.
 func (im *importer) caFile(from *line, name string) string {
 	if strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
-		im.note(from, "ca-file %s: mqedge verifies with a PEM file: write the path of one", convert.Shown(name))
+		im.stricter(from, "ca-file %s: mqedge verifies with a PEM file: write the path of one", convert.Shown(name))
 		return ""
 	}
 	file := im.pem(name, "ca-base")
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
-		im.note(from, "ca-file %s is a folder: put its files into one, which mqedge verifies with", convert.Shown(name))
+		im.stricter(from, "ca-file %s is a folder: put its files into one, which mqedge verifies with", convert.Shown(name))
 		return ""
 	}
 	return file
@@ -112,7 +98,7 @@ func (im *importer) caFile(from *line, name string) string {
 // certificates returns the certificate of a file, or those of every file in a folder.
 func (im *importer) certificates(from *line, name string) []configs.Certificate {
 	if name == "" || strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
-		im.note(from, "crt %s is not a file: left out", convert.Shown(name))
+		im.stricter(from, "crt %s is not a file: left out", convert.Shown(name))
 		return nil
 	}
 	path := im.pem(name, "crt-base")
@@ -138,7 +124,7 @@ func (im *importer) certificates(from *line, name string) []configs.Certificate 
 func (im *importer) folder(from *line, dir string) []configs.Certificate {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		im.note(from, "crt: cannot read the folder %s: write its certificates", convert.Shown(dir))
+		im.stricter(from, "crt: cannot read the folder %s: write its certificates", convert.Shown(dir))
 		return nil
 	}
 	var found []configs.Certificate
@@ -168,34 +154,47 @@ func pair(file string) configs.Certificate {
 	return c
 }
 
-// certificateList reads a crt-list.
-func (im *importer) certificateList(from *line, name string) []configs.Certificate {
+// certificateList reads a crt-list. Its lines have a file, options in brackets, and names.
+func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 	file := im.pem(name, "crt-base")
 	data, err := contents(file)
 	if err != nil {
-		im.note(from, "crt-list: cannot read %s: write its certificates", convert.Shown(file))
+		im.looser(b.from, "crt-list: cannot read %s, whose options may require certificates of clients: import where that file is", convert.Shown(file))
 		return nil
 	}
 	var found []configs.Certificate
 	for text := range strings.Lines(string(data)) {
-		words := strings.Fields(text)
-		if len(words) == 0 || strings.HasPrefix(words[0], "#") || strings.ContainsFunc(words[0], convert.Control) {
+		text, _, _ = strings.Cut(text, "#")
+		before, options, hasOptions := strings.Cut(text, "[")
+		options, _, _ = strings.Cut(options, "]")
+		words := strings.Fields(before)
+		if len(words) == 0 || strings.ContainsFunc(words[0], convert.Control) {
 			continue
 		}
 		found = append(found, pair(im.pem(words[0], "crt-base")))
-		if len(words) > 1 {
-			im.note(from, "crt-list: names and settings in %s are left out, certificates are chosen by the names in them", convert.Shown(name))
+		if len(words) > 1 || hasOptions {
+			im.note(b.from, "crt-list: names and settings in %s are left out, certificates are chosen by the names in them", convert.Shown(name))
+		}
+		for _, p := range im.keywords.parameters("crt-list", strings.Fields(options)) {
+			same := slices.ContainsFunc(b.tls, func(own parameter) bool { return own.name == p.name && own.value == p.value })
+			switch {
+			case p.class != risky || same:
+			case p.name == "verify" && p.value == "none":
+				im.stricter(b.from, "crt-list %s: %s: %s", convert.Shown(name), p, p.note)
+			default:
+				im.looser(b.from, "crt-list %s: %s: %s", convert.Shown(name), p, p.note)
+			}
 		}
 	}
 	return found
 }
 
 // versions imports the enabled versions of TLS.
-func (im *importer) versions(from *line, words [][2]string, t *configs.TLS) {
+func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 	names, versions := []string{"TLSV10", "TLSV11", "TLSV12", "TLSV13"}, []string{"1.0", "1.1", "1.2", "1.3"}
 	oldest, newest := 2, 3 // HAProxy's default since 2.2
 	for _, w := range words {
-		word, value := w[0], strings.ToUpper(strings.ReplaceAll(w[1], ".", ""))
+		word, value := w.name, strings.ToUpper(strings.ReplaceAll(w.value, ".", ""))
 		i := slices.Index(names, value)
 		off := slices.Index([]string{"no-tlsv10", "no-tlsv11", "no-tlsv12", "no-tlsv13"}, word)
 		forced := slices.Index([]string{"force-tlsv10", "force-tlsv11", "force-tlsv12", "force-tlsv13"}, word)
@@ -215,7 +214,7 @@ func (im *importer) versions(from *line, words [][2]string, t *configs.TLS) {
 		}
 	}
 	if oldest > newest || oldest >= len(versions) {
-		im.note(from, "no version of TLS is left: mqedge's default is taken, 1.2 and 1.3")
+		im.looser(from, "no version of TLS is left: mqedge's default is taken, 1.2 and 1.3")
 		return
 	}
 	t.MinVersion = versions[oldest]
@@ -228,14 +227,14 @@ func (im *importer) versions(from *line, words [][2]string, t *configs.TLS) {
 }
 
 // cipherSuites suggests those that the file allows and mqedge does not by default.
-func (im *importer) cipherSuites(from *line, own [][2]string, t *configs.TLS, comments map[string]string) {
+func (im *importer) cipherSuites(from *line, own []parameter, t *configs.TLS, comments map[string]string) {
 	at, word, text := im.global.last("ssl-default-bind-ciphers"), "", ""
 	if at != nil {
 		text = at.arg(1)
 	}
 	for _, w := range own {
-		if w[0] == "ciphers" {
-			at, word, text = from, "ciphers: ", w[1]
+		if w.name == "ciphers" {
+			at, word, text = from, "ciphers: ", w.value
 		}
 	}
 	if at != nil {
@@ -243,21 +242,10 @@ func (im *importer) cipherSuites(from *line, own [][2]string, t *configs.TLS, co
 	}
 }
 
-// tlsNotes adds notes about TLS options that mqedge replaces by others, or does not have.
-func (im *importer) tlsNotes(from *line, words [][2]string) {
-	const secure = "Go chooses among the secure ones: nothing to set"
-	reasons := map[string]string{
-		"ciphersuites": "the suites of TLS 1.3 are always on: left out", "strict-sni": "who asks for no known name gets the first certificate: left out",
-		"tls-ticket-keys": "files of HAProxy's format cannot be used: tickets are on with keys in memory; tls.ticket_keys_file keeps them over a restart and shares them between edges",
-		"ca-verify-file":  "mqedge has one file of CAs, client_ca_file: left out", "crt-ignore-err": "mqedge ignores no error of a certificate: left out; tls.client_expiry_grace accepts expired ones for a time",
-		"ca-ignore-err": "mqedge ignores no error of a certificate: left out", "generate-certificates": "mqedge makes no certificates: left out",
-		"no-tls-tickets": "sessions resume by tickets, whose keys change by themselves: they are always on", "npn": "ALPN has taken its place: left out",
-		"curves": secure, "ecdhe": secure, "sigalgs": secure, "client-sigalgs": secure, "ocsp-update": "mqedge does not staple OCSP responses: left out",
-		"ca-sign-file": "mqedge makes no certificates: left out", "allow-0rtt": "mqedge takes no early data: left out", "ech": "mqedge has no ECH: left out",
-	}
-	for _, w := range words {
-		if text := reasons[w[0]]; text != "" {
-			im.note(from, "%s: %s", w[0], text)
-		}
+// noteCommonName adds a note if routes or endpoints use the common name of clients' certificates.
+func (im *importer) noteCommonName(f *section, b bind, l *configs.Listener) {
+	uses := func(s *section) bool { return s.tests("ssl-cn") || s.tests("cert-cn") || s.tests("ssl_c_s_dn") }
+	if l.TLS != nil && l.TLS.ClientAuth != "none" && slices.ContainsFunc(append(im.reachable(f), f), uses) {
+		im.note(b.from, "if a client's certificate has two common names, HAProxy uses the first and mqedge the last: check that your CA issues none of these")
 	}
 }

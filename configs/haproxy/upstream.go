@@ -81,10 +81,14 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 	first, backups := servers[0], 0
 	for _, s := range servers {
 		switch {
+		case s.proxy != "off" && u.SendProxy == "off":
+			s.from.risk("the other servers get no PROXY header, and mqedge has one setting for an upstream: clients could send this one a header of their own")
+		case s.ssl && !secure:
+			s.from.risk("the other servers have no TLS, and mqedge has one setting for an upstream: this one would be reached without TLS")
 		case s.proxy != u.SendProxy:
-			im.note(s.from, "its PROXY protocol is not that of the other servers: mqedge has one for an upstream, send_proxy %s", u.SendProxy)
+			im.stricter(s.from, "its PROXY protocol is not that of the other servers: mqedge has one for an upstream, send_proxy %s", u.SendProxy)
 		case s.ssl != secure:
-			im.note(s.from, "TLS is on for some of the servers only: mqedge has it for an upstream: give this one an upstream of its own")
+			im.stricter(s.from, "TLS is on for some of the servers only: mqedge has it for an upstream: give this one an upstream of its own")
 		}
 		if s.ssl && !first.ssl {
 			first = s
@@ -104,21 +108,23 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 		if address := im.source(line, line.arg(1)); address != "" {
 			u.SourceAddresses = []string{address}
 		}
-		im.sourceOptions(line, line.words[min(2, len(line.words)):])
+		for _, p := range im.keywords.parameters("server", line.from(2)) {
+			im.sourceOption(line, p)
+		}
 	}
 	if l.Protocol == "grpc" {
-		u.SendProxy, u.SourceAddresses = "off", nil // providers accept no PROXY header, and calls share one connection
+		u.SendProxy = "off" // providers accept no PROXY header
 	}
 	if secure {
 		u.TLS = im.upstreamTLS(first)
 		for _, s := range servers {
 			if s.ssl && (s.verify != first.verify || s.caFile != first.caFile || s.cert != first.cert || s.name != first.name) {
-				im.note(s.from, "its TLS is not that of line %d: mqedge has one for an upstream, which is that: give this one an upstream of its own", first.from.at.Line)
+				im.stricter(s.from, "its TLS is not that of line %d: mqedge has one for an upstream, which is that: give this one an upstream of its own", first.from.at.Line)
 			}
 		}
 	}
 	if i := slices.IndexFunc(servers, func(s server) bool { return s.endpoint.MaxConnections > 0 }); i >= 0 && l.Protocol != "grpc" {
-		im.note(servers[i].from, "HAProxy lets clients wait when every server has its maxconn, mqedge refuses them: raise max_connections of the endpoints if that happens")
+		im.stricter(servers[i].from, "HAProxy lets clients wait when every server has its maxconn, mqedge refuses them: raise max_connections of the endpoints if that happens")
 	}
 	if backups > 1 && !b.on("allbackups") {
 		im.note(b.head, "HAProxy uses the first backup alone, mqedge all of them together: leave the others out if that must not be")
@@ -149,9 +155,9 @@ func (im *importer) upstreamTLS(s server) *configs.UpstreamTLS {
 	}
 	switch {
 	case s.verify == "none":
-		im.note(s.from, "verify none takes any certificate, mqedge verifies it always: write tls.ca_file, and tls.server_name if the certificate is not for the host of the address")
+		im.stricter(s.from, "verify none takes any certificate, mqedge verifies it always: write tls.ca_file, and tls.server_name if the certificate is not for the host of the address")
 	case u.ServerName == "":
-		im.note(s.from, "HAProxy verifies no name without verifyhost or sni, mqedge that of the address: write tls.server_name if the certificate is for another")
+		im.stricter(s.from, "HAProxy verifies no name without verifyhost or sni, mqedge that of the address: write tls.server_name if the certificate is for another")
 	}
 	return &u
 }
@@ -167,7 +173,6 @@ func (im *importer) upstreamTimes(b *section, u *configs.Upstream, comments map[
 			comments[".tries"] = im.Origin(l.at) + ", each at another endpoint"
 		}
 	}
-	b.on("redispatch") // mqedge always does this
 	if b.on("srvtcpka") || b.on("tcpka") {
 		if b.last("srvtcpka-idle") != nil {
 			u.TCP.KeepAlive = im.probes(b, "srvtcpka-idle")
@@ -196,13 +201,13 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 		return nil
 	}
 	for _, l := range lines[1:] {
-		im.note(l, "mqedge asks for one name in an upstream, that of line %d: left out, write its endpoints", lines[0].at.Line)
+		im.stricter(l, "mqedge asks for one name in an upstream, that of line %d: left out, write its endpoints", lines[0].at.Line)
 	}
 	l, s := lines[0], plainServer()
 	for _, d := range inForce(b) {
 		im.options(&s, d, d.words[1:])
 	}
-	im.options(&s, l, l.words[min(4, len(l.words)):])
+	im.options(&s, l, l.from(4))
 	s.from = l
 	dns := configs.DefaultDNS()
 	name := l.arg(3)
@@ -214,7 +219,7 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 		dns.Type, dns.Port = "srv", 0
 	}
 	if !convert.IsHost(name) || dns.Type == "a" && (dns.Port < 1 || dns.Port > 65535) {
-		im.note(l, "%s is not a name with a port, or of SRV records: left out", convert.Shown(l.arg(3)))
+		im.stricter(l, "%s is not a name with a port, or of SRV records: left out", convert.Shown(l.arg(3)))
 		return nil
 	}
 	dns.Name = name

@@ -9,19 +9,19 @@ import (
 
 // isWeb reports whether a frontend passes HTTP requests on to other applications than brokers and gRPC services, without changing them.
 func (im *importer) isWeb(f *section) bool {
-	if !f.http() || f.statistics() {
+	if !im.readsHTTP(f) {
 		return false
 	}
 	all := im.reachable(f)
 	if slices.ContainsFunc(all, im.http2) || !slices.ContainsFunc(all, func(b *section) bool { return !im.webSocket(b) }) {
 		return false
 	}
-	return !slices.ContainsFunc(append(all, f), func(s *section) bool { return slices.ContainsFunc(s.lines, changesRequests) })
+	return !slices.ContainsFunc(append(all, f), (*section).rewrites)
 }
 
-// changesRequests reports whether endpoints get another path because of a line, or clients another answer.
+// changesRequests reports whether endpoints get another path because of a line.
 func changesRequests(l *line) bool {
-	return l.words[0] == "reqrep" || l.words[0] == "http-request" && slices.ContainsFunc([]string{"set-path", "replace-", "set-uri", "set-query", "lua.", "auth"}, func(action string) bool {
+	return l.words[0] == "reqrep" || l.words[0] == "http-request" && slices.ContainsFunc([]string{"set-path", "replace-path", "replace-uri", "set-uri", "set-query"}, func(action string) bool {
 		return strings.HasPrefix(l.arg(1), action)
 	})
 }
@@ -50,7 +50,7 @@ func (s *section) toHTTPS() *line {
 }
 
 // redirect adds listeners that redirect for the binds without TLS, and returns the others.
-func (im *importer) redirect(f *section, binds []bind, to *line) (others []bind) {
+func (im *importer) redirect(f *section, binds []bind) (others []bind) {
 	var plain []bind
 	for _, b := range binds {
 		if b.tls == nil {
@@ -70,6 +70,5 @@ func (im *importer) redirect(f *section, binds []bind, to *line) (others []bind)
 		im.listenerTimes(f, f, kind[0], &l, comments)
 		im.AddListener(&l, comments)
 	}
-	to.used, f.head.used = true, true
 	return others
 }

@@ -35,7 +35,7 @@ func (im *importer) requests(f, b *section, r *ruleReader, l *configs.Listener) 
 		switch except := im.except(line).And(served); {
 		case except.Empty():
 		case served.Not().Most():
-			im.note(line, onlyBalancers, except)
+			im.stricter(line, onlyBalancers, except)
 		default:
 			trusted = trusted.Or(except)
 		}
@@ -55,13 +55,11 @@ func (im *importer) except(l *line) (peers convert.Addresses) {
 		case "except":
 			p, ok := network(value)
 			if !ok {
-				im.note(l, "%s is not an address or a range: left out", convert.Shown(value))
+				im.stricter(l, "%s is not an address or a range: left out", convert.Shown(value))
 			}
 			peers = convert.From(p...)
-		case "header":
-			im.note(l, "the field %s: mqedge writes X-Forwarded-For, which EMQX reads by default", convert.Shown(value))
 		case "if-none":
-			im.note(l, "if-none "+believesAll)
+			im.stricter(l, "if-none "+believesAll)
 		}
 	}
 	return peers
@@ -74,11 +72,11 @@ func (im *importer) healthPath(f *section, l *configs.Listener) {
 		return
 	}
 	if !isPath(uri.arg(1)) {
-		im.note(uri, "%s is not a path without a query: left out", convert.Shown(uri.arg(1)))
+		im.stricter(uri, "%s is not a path without a query: left out", convert.Shown(uri.arg(1)))
 		return
 	}
 	if other := l.WebSocket.HealthPath; other != "" && other != uri.arg(1) {
-		im.note(uri, "mqedge has one path for health checks, which is %s here", other)
+		im.stricter(uri, "mqedge has one path for health checks, which is %s here", other)
 		return
 	}
 	l.WebSocket.HealthPath = uri.arg(1)
@@ -130,12 +128,11 @@ func (r *ruleReader) forwards(before ruleList, l *line, args, words []string) bo
 	switch {
 	case peers.Most():
 		r.changed = true
-		r.importer.note(l, believesAll)
+		r.importer.stricter(l, believesAll)
 	case accepted.Not().Most():
 		r.changed = true
-		r.importer.note(l, onlyBalancers, peers)
+		r.importer.looser(l, onlyBalancers, peers)
 	default:
-		l.used = true
 		r.forwarders = r.forwarders.Or(peers.And(accepted))
 	}
 	return true

@@ -41,7 +41,7 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 		return fmt.Sprintf("nginx accepts connections of %s alone, whoever the client is; mqedge would serve everybody else who sends no PROXY header: "+
 			"let a firewall do that, and name the load balancers by set_real_ip_from instead of allow", a.Peers)
 	case !refused.Empty():
-		im.add(first.from, "nginx refuses connections of %s, but serves these as clients of a load balancer: here they are refused there too", refused)
+		im.stricter(first.from, "nginx refuses connections of %s, but serves these as clients of a load balancer: here they are refused there too", refused)
 	}
 	l.Allow, l.Deny = served.Lists()
 	im.perIP(s, l, !replaced)
@@ -52,15 +52,25 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 	p.Trust = trust.Prefixes()
 	if !named {
 		comments[".proxy_protocol.trust"] = "dangerous: name the load balancers"
-		im.add(first.from, "proxy_protocol without set_real_ip_from: mqedge believes the header, so anybody could claim any address: "+
+		report := im.note
+		if trust.Most() && im.reliesOnAddress(s, l) {
+			report = im.looser
+		}
+		report(first.from, "proxy_protocol without set_real_ip_from: mqedge believes the header, so anybody could claim any address: "+
 			"write the load balancers' addresses into proxy_protocol.trust instead of everybody's")
 	} else if !balancers.Not().Empty() {
-		im.add(first.from, "nginx wants a PROXY header from everybody, and believes that of %s; mqedge refuses others if they send one, and serves them if they send none: "+
+		im.stricter(first.from, "nginx wants a PROXY header from everybody, and believes that of %s; mqedge refuses others if they send one, and serves them if they send none: "+
 			"name all load balancers in proxy_protocol.trust", balancers)
 	}
 	p.Timeout = im.orDefault(s, "proxy_protocol_timeout", 30*time.Second, ".proxy_protocol.timeout", comments)
 	l.ProxyProtocol = &p
 	return ""
+}
+
+// reliesOnAddress reports whether a limit, a route or the endpoints of a stream server use the client's address.
+func (im *importer) reliesOnAddress(s *directive, l *configs.Listener) bool {
+	byVariable := slices.ContainsFunc(s.named("proxy_pass"), func(d *directive) bool { return strings.Contains(strings.Join(d.args, ""), "$") })
+	return l.MaxConnectionsPerIP > 0 || s.section() == inStream && (byVariable || im.sendProxy(s) != "off")
 }
 
 // replaces reports whether an accepted PROXY header replaces the address of the client. In http, other headers can do so too.
@@ -82,13 +92,13 @@ func (im *importer) balancers(s *directive) convert.Addresses {
 		if p, ok := convert.Prefix(text); ok {
 			all = all.Or(convert.From(p))
 		} else if text != "unix:" {
-			im.add(d, "%s is not an address or a range: left out", convert.Shown(text))
+			d.risk("%s is not an address or a range, so rules see that load balancer instead of its clients", convert.Shown(text))
 		}
 	}
 	return all
 }
 
-// served returns who may connect by allow and deny, of which the first match decides.
+// served returns who may connect by allow and deny, of which the first match decides, and by if blocks about the address.
 func (im *importer) served(s *directive) convert.Addresses {
 	served := convert.Everyone()
 	for _, d := range slices.Backward(im.ruleList(s)) {
@@ -101,7 +111,7 @@ func (im *importer) served(s *directive) convert.Addresses {
 			from = convert.Everyone()
 		case text == "unix:": // mqedge does not listen on these
 		default:
-			im.add(d, "%s is not an address or a range, which nginx refuses: left out", convert.Shown(text))
+			d.risk("%s is not an address or a range, so this rule is lost", convert.Shown(text))
 		}
 		if d.name == "allow" {
 			served = served.Or(from)
@@ -109,13 +119,13 @@ func (im *importer) served(s *directive) convert.Addresses {
 			served = served.Without(from)
 		}
 	}
-	return served
+	return served.Without(im.guardOf(s).refused)
 }
 
 // ruleList returns the effective rules in their order: those of a server replace those of the blocks around it.
 func (im *importer) ruleList(s *directive) []*directive {
 	for at := s; at != nil && at.parent != nil; at = at.parent {
-		if list := slices.Concat(at.all("allow"), at.all("deny")); list != nil {
+		if list := slices.Concat(at.named("allow"), at.named("deny")); list != nil {
 			slices.SortFunc(list, func(a, b *directive) int { return cmp.Compare(a.order, b.order) })
 			return list
 		}
@@ -127,23 +137,26 @@ func (im *importer) ruleList(s *directive) []*directive {
 func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
 	for _, d := range s.inherited("limit_conn") {
 		if len(d.args) != 2 {
-			im.add(d, "is not understood, a zone and a number are expected: left out")
-			continue
+			continue // The audit reports it.
 		}
 		n, ok := convert.Count(d.args[1])
 		key, unlimited := counted(s, im.zoneKey(s, d.args[0]))
 		switch {
-		case !ok || n == 0:
-			im.add(d, "%s is not a limit: left out", convert.Shown(d.args[1]))
-		case key == "":
-			im.add(d, "there is no limit_conn_zone of the name %s: left out", convert.Shown(d.args[0]))
-		case !slices.Contains([]string{"binary_remote_addr", "remote_addr", "proxy_protocol_addr"}, variable(key)):
-			im.add(d, "mqedge does not count by %s: left out; max_connections limits a listener, max_connections_per_ip an address", convert.Shown(key))
 		case im.on(s, "limit_conn_dry_run", false):
-			im.add(d, "is a dry run: left out")
+			im.note(d, "it is a dry run: left out")
+		case !ok || n == 0:
+			im.looser(d, "%s is not a limit, so connections are not limited", convert.Shown(d.args[1]))
+		case key == "":
+			im.looser(d, "there is no limit_conn_zone named %s, so connections are not limited", convert.Shown(d.args[0]))
+		case slices.Contains([]string{"server_port", "server_addr"}, variable(key)) && s.section() == inStream:
+			if l.MaxConnections == 0 || n < l.MaxConnections {
+				l.MaxConnections = n
+			}
+		case !slices.Contains([]string{"binary_remote_addr", "remote_addr", "proxy_protocol_addr"}, variable(key)):
+			im.looser(d, "mqedge does not count by %s, so this limit is lost; max_connections limits a listener, max_connections_per_ip an address", convert.Shown(key))
 		default:
 			if ofPeers && variable(key) != "proxy_protocol_addr" {
-				im.add(d, "nginx counts the connections of a load balancer, mqedge those of each client behind it")
+				im.note(d, "nginx counts the connections of a load balancer, mqedge those of each client behind it")
 			}
 			if l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP {
 				l.MaxConnectionsPerIP, l.Unlimited = n, unlimited.Prefixes()

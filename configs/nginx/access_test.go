@@ -36,7 +36,7 @@ func TestWhoMayConnectIsAsInNginx(t *testing.T) {
 		case 1:
 			text.WriteString("allow all;")
 		}
-		result, err := importText(t, "stream { server { listen 1883; proxy_pass a:1883; "+text.String()+"} }", Options{})
+		result, err := importText(t, "stream { server { listen 1883; proxy_pass a:1883; "+text.String()+"} }", convert.Options{})
 		must(t, err)
 		l := result.Config.Listeners["mqtt"]
 		for _, addr := range []netip.Addr{
@@ -67,7 +67,7 @@ func TestRulesBehindALoadBalancerAreForWhomNginxComparesThemWith(t *testing.T) {
 		"allow 10.0.0.0/8; deny all;":                                "left out, as nginx accepts connections of 10.0.0.0/8 alone, whoever the client is",
 		"deny 128.0.0.0/2;":                                          "trust [0.0.0.0/1 192.0.0.0/2 ::/0] allow [] deny [128.0.0.0/2]: nginx refuses connections of 128.0.0.0/2, but serves these as clients of a load balancer: here they are refused there too",
 	} {
-		result, err := importText(t, "stream { server { listen 1883 proxy_protocol; proxy_pass a:1883; "+rules+" } }", Options{})
+		result, err := importText(t, "stream { server { listen 1883 proxy_protocol; proxy_pass a:1883; "+rules+" } }", convert.Options{})
 		var got string
 		if l := result.Config.Listeners["mqtt"]; l != nil {
 			got = fmt.Sprintf("trust %v allow %v deny %v: ", l.ProxyProtocol.Trust, l.Allow, l.Deny)

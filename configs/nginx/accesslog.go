@@ -14,24 +14,24 @@ import (
 func (im *importer) accessLog(streams []*directive) {
 	var logs []*directive
 	for _, stream := range streams {
-		logs = append(logs, stream.all("access_log")...)
+		logs = append(logs, stream.named("access_log")...)
 	}
 	for _, stream := range streams {
-		for _, server := range stream.all("server") {
-			logs = append(logs, server.all("access_log")...)
+		for _, server := range stream.named("server") {
+			logs = append(logs, server.named("access_log")...)
 		}
 	}
 	var chosen *directive
 	for _, d := range logs {
 		switch {
 		case len(d.args) == 0:
-			im.add(d, "has no file: left out")
+			im.note(d, "has no file: left out")
 		case d.args[0] == "off" && chosen != nil:
-			im.add(d, "mqedge has one access log for all listeners: their connections are in that of line %d", chosen.line)
+			im.note(d, "mqedge has one access log for all listeners: their connections are in that of line %d", chosen.line)
 		case d.args[0] == "off":
 		case chosen != nil && slices.Equal(d.args, chosen.args):
 		case chosen != nil:
-			im.add(d, "mqedge has one access log for all listeners, that of line %d: left out; $listener tells them apart", chosen.line)
+			im.note(d, "mqedge has one access log for all listeners, that of line %d: left out; $listener tells them apart", chosen.line)
 		case im.log(d, streams):
 			chosen = d
 		}
@@ -54,16 +54,16 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 	case toSyslog(d):
 		im.Config.AccessLog.Syslog, path = im.syslog(d), "-"
 	case strings.Contains(path, "$"):
-		im.add(d, "mqedge knows no variables in a path: left out")
+		im.note(d, "mqedge knows no variables in a path: left out")
 		return false
 	case strings.ContainsFunc(path, convert.Control):
-		im.add(d, "holds a control character: left out")
+		im.note(d, "holds a control character: left out")
 		return false
 	case path == "/dev/stdout":
 		path = "-"
 	case !filepath.IsAbs(path):
 		path = im.File(path)
-		im.add(d, "nginx looks for %s below the folder it was built for, mqedge writes %s", convert.Shown(d.args[0]), convert.Shown(path))
+		im.note(d, "nginx looks for %s below the folder it was built for, mqedge writes %s", convert.Shown(d.args[0]), convert.Shown(path))
 	}
 	im.Config.AccessLog.Path = path
 	name := "combined"
@@ -73,9 +73,9 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 	for _, option := range d.args[1:] {
 		switch key, _, _ := strings.Cut(option, "="); key {
 		case "buffer", "flush", "gzip":
-			im.add(d, "%s: left out, mqedge has a buffer of its own and writes plain text", convert.Shown(option))
+			im.note(d, "%s: left out, mqedge has a buffer of its own and writes plain text", convert.Shown(option))
 		case "if":
-			im.add(d, "%s: mqedge has no conditions, every connection is logged", convert.Shown(option))
+			im.note(d, "%s: mqedge has no conditions, every connection is logged", convert.Shown(option))
 		}
 	}
 	im.Config.AccessLog.Format = im.format(d, name, streams)
@@ -100,7 +100,7 @@ func (im *importer) peerVariable(d *directive, v string) string {
 	case im.direct == 0:
 		return "$proxy_protocol_addr"
 	}
-	im.add(d, "$remote_addr is the load balancer in mqedge, where nginx logs the client behind it: add $proxy_protocol_addr to access_log.format, which is that client")
+	im.note(d, "$remote_addr is the load balancer in mqedge, where nginx logs the client behind it: add $proxy_protocol_addr to access_log.format, which is that client")
 	return v
 }
 
@@ -109,14 +109,14 @@ func (im *importer) peerVariable(d *directive, v string) string {
 func (im *importer) format(log *directive, name string, streams []*directive) string {
 	var d *directive
 	for _, stream := range streams {
-		for _, f := range stream.all("log_format") {
+		for _, f := range stream.named("log_format") {
 			if len(f.args) > 1 && f.args[0] == name {
 				d = f
 			}
 		}
 	}
 	if d == nil {
-		im.add(log, "there is no log_format %s in stream: lines are JSON", convert.Shown(name))
+		im.note(log, "there is no log_format %s in stream: lines are JSON", convert.Shown(name))
 		return configs.Default().AccessLog.Format
 	}
 	parts := d.args[1:]
@@ -127,12 +127,12 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 		case "json", "default":
 			escape = "escape=" + value + " "
 		default:
-			im.add(d, "%s: left out, mqedge always escapes what a client could forge lines with", convert.Shown("escape="+value))
+			im.note(d, "%s: left out, mqedge always escapes what a client could forge lines with", convert.Shown("escape="+value))
 		}
 	}
 	text := lineBreaks.ReplaceAllString(strings.TrimSpace(strings.Join(parts, "")), " ")
 	if strings.ContainsFunc(text, convert.Control) {
-		im.add(d, "control characters, such as tabs, become spaces")
+		im.note(d, "control characters, such as tabs, become spaces")
 		text = strings.Map(func(c rune) rune {
 			if convert.Control(c) {
 				return ' '
@@ -153,10 +153,10 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 		return "-"
 	})
 	if len(unknown) > 0 {
-		im.add(d, "mqedge does not have %s: there is a - in their place", convert.Shown(strings.Join(unknown, " ")))
+		im.note(d, "mqedge does not have %s: there is a - in their place", convert.Shown(strings.Join(unknown, " ")))
 	}
 	if !some {
-		im.add(d, "has no variable that mqedge has: lines are JSON")
+		im.note(d, "has no variable that mqedge has: lines are JSON")
 		return configs.Default().AccessLog.Format
 	}
 	return escape + strings.TrimSpace(text)

@@ -6,12 +6,6 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-// add adds a note about d and marks it as used.
-func (im *importer) add(d *directive, format string, args ...any) {
-	d.used = true
-	im.Note(d.place(), format, args...)
-}
-
 func (d *directive) place() convert.Place {
 	return convert.Place{File: d.file, Line: d.line, Word: d.name, Order: d.order}
 }
@@ -27,37 +21,41 @@ func (d *directive) named(name string) []*directive {
 	return d.index[name]
 }
 
-// all is named, and marks the directives as used. The caller must import them or add notes.
-func (d *directive) all(name string) []*directive {
-	found := d.named(name)
-	for _, child := range found {
-		child.used = true
+func has(d *directive, name string) bool { return len(d.named(name)) > 0 }
+
+func within(inner, outer *directive) bool {
+	for at := inner; at != nil; at = at.parent {
+		if at == outer {
+			return true
+		}
 	}
-	return found
+	return false
 }
 
 // inherited returns the directives of the block itself, or else those of the nearest outer block that has some. nginx inherits nothing into
 // stream and http.
 func (d *directive) inherited(name string) []*directive {
 	for at := d; at != nil && at.parent != nil; at = at.parent {
-		if found := at.all(name); found != nil {
+		if found := at.named(name); found != nil {
 			return found
 		}
 	}
 	return nil
 }
 
-// one returns the only effective directive of that name, if it has one value.
+// one returns the only effective directive of that name, if it has a value.
 func (im *importer) one(d *directive, name string) *directive {
 	found := d.inherited(name)
 	if len(found) == 0 {
 		return nil
 	}
 	for _, again := range found[1:] {
-		im.add(again, "is there twice, which nginx refuses: the first is taken")
+		again.risk("nginx does not allow it twice, and only the first is imported")
 	}
 	if len(found[0].args) != 1 {
-		im.add(found[0], "is not understood, one value is expected: left out")
+		found[0].risk("one value is expected, so a rule may be lost")
+	}
+	if len(found[0].args) == 0 {
 		return nil
 	}
 	return found[0]
@@ -73,7 +71,7 @@ func (im *importer) on(d *directive, name string, normal bool) bool {
 	case strings.EqualFold(found.args[0], "off"):
 		return false
 	default:
-		im.add(found, "%s is neither on nor off: left out", convert.Shown(found.args[0]))
+		found.risk("%s is neither on nor off, so a rule may be lost", convert.Shown(found.args[0]))
 		return normal
 	}
 }
@@ -85,11 +83,11 @@ func (im *importer) word(d *directive, name string) (string, *directive) {
 		return "", nil
 	}
 	if strings.Contains(found.args[0], "$") {
-		im.add(found, "mqedge knows no variables here: left out")
+		found.risk("mqedge has no variables here, so this setting is lost")
 		return "", found
 	}
 	if strings.ContainsFunc(found.args[0], convert.Control) {
-		im.add(found, "holds a control character: left out")
+		found.risk("it has a control character, so this setting is lost")
 		return "", found
 	}
 	return found.args[0], found

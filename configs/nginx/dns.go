@@ -38,11 +38,12 @@ func (im *importer) discovered(s *directive) (*configs.DNS, configs.Passive) {
 	like := *s
 	like.args = append([]string{address}, others...)
 	e, passive, ok := im.endpoint(&like)
+	s.risks = like.risks
 	if !ok {
 		return nil, passive
 	}
 	if e.Address = ""; e != configs.DefaultEndpoint() {
-		im.add(s, "weight, max_conns and backup are those of SRV records, or the default for each address")
+		im.note(s, "weight, max_conns and backup are those of SRV records, or the default for each address")
 	}
 	im.resolver(s.parent, &dns)
 	return &dns, passive
@@ -51,6 +52,7 @@ func (im *importer) discovered(s *directive) (*configs.DNS, configs.Passive) {
 // resolver reads which DNS server is asked, and how often.
 func (im *importer) resolver(upstream *directive, dns *configs.DNS) {
 	for _, d := range upstream.inherited("resolver") {
+		d.translated = true
 		for _, arg := range d.args {
 			if valid, ok := strings.CutPrefix(arg, "valid="); ok {
 				if t, ok := parseTime(valid); ok {
@@ -67,7 +69,7 @@ func (im *importer) resolver(upstream *directive, dns *configs.DNS) {
 			case dns.Resolver == "":
 				dns.Resolver = net.JoinHostPort(ip.String(), port)
 			default:
-				im.add(d, "mqedge asks one server of the DNS, the first: without dns.resolver those of the system")
+				im.note(d, "mqedge asks one server of the DNS, the first: without dns.resolver those of the system")
 			}
 		}
 	}
@@ -80,7 +82,7 @@ func (im *importer) noteName(t *target) {
 	}
 	host, port, _ := net.SplitHostPort(t.endpoints[0].Address)
 	if _, err := netip.ParseAddr(convert.SameHost(host)); err != nil {
-		im.add(t.places[0], "if %s has several addresses, nginx uses them all, and mqedge the first that accepts: "+
+		im.note(t.places[0], "if %s has several addresses, nginx uses them all, and mqedge the first that accepts: "+
 			"write dns: {name: %s, port: %s} in place of the endpoint then", host, host, port)
 	}
 }

@@ -3,68 +3,37 @@ package nginx
 import (
 	"path"
 	"strings"
+	"time"
 
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
 // http imports what EMQX uses of an http block. The rest needs an HTTP server.
 func (im *importer) http(http *directive) {
 	im.readUpstreams(http)
-	im.calls = true
-	defer func() { im.calls = false }()
+	im.readVariables(http)
 	im.readSites(http)
-	whole := true
-	for _, server := range http.all("server") {
-		if !im.httpServer(server) {
-			whole = false
+	for _, server := range http.named("server") {
+		if !im.redirects(server) {
+			im.forwards(server)
 		}
 	}
-	for _, server := range http.all("server") {
-		if s := im.sites[server]; s != nil && s.left {
+	whole := true
+	for _, server := range http.named("server") {
+		s := im.sites[server]
+		if s.left {
 			im.leaveOut(s)
 		}
-	}
-	carried := im.carriedHTTP
-	for _, child := range http.block {
-		if child.name != "server" && (child.name != "upstream" || im.targets[child] == nil) {
-			child.used = true
-			child.settle()
-		}
+		whole = whole && !s.left
 	}
 	switch {
 	case http.order == 0: // the file is only meant to be included in one
-	case !carried:
-		im.skip(http, "mqedge passes requests on, but serves no files: keep nginx for this")
+	case !im.carriedHTTP:
+		im.note(http, "mqedge passes requests on, but serves no files: keep nginx for this")
 	case !whole:
-		im.add(http, "mqedge passes requests on, but serves no files: keep nginx for what is left out")
+		im.note(http, "mqedge passes requests on, but serves no files: keep nginx for what is left out")
 	}
-}
-
-// httpServer imports a server with grpc_pass or for MQTT over WebSocket, and reports whether that was possible.
-func (im *importer) httpServer(server *directive) bool {
-	var passes []*directive
-	upgrade := (*directive)(nil)
-	for _, location := range locations(server) {
-		for _, d := range location.block {
-			if d.name == "grpc_pass" {
-				passes = append(passes, d)
-			}
-		}
-		if upgrades(location) {
-			upgrade = location
-		}
-	}
-	switch {
-	case passes != nil:
-		return im.grpc(server, passes)
-	case upgrade != nil && len(im.company(server)) == 0 && im.webSocket(server, upgrade), im.redirects(server), im.forwards(server):
-		return true
-	case im.sites[server].left:
-		return false
-	}
-	server.used = true // there is a note about its address, or it refuses everybody
-	server.settle()
-	return im.sites[server].routes == nil
 }
 
 // locations returns the locations of a block, including nested ones.
@@ -78,75 +47,49 @@ func locations(d *directive) []*directive {
 	return found
 }
 
-// otherLocations adds notes about the locations that are not imported.
-func (im *importer) otherLocations(server *directive, carried *directive) {
-	for _, location := range locations(server) {
-		if location.used || within(location, carried) || within(carried, location) {
-			location.used = true
-			continue
-		}
-		_, to := im.passOf(location)
-		_, here := im.passOf(carried)
-		switch {
-		case to != "" && to == here: // one of several methods
-			location.used = true
-			location.settle()
-		case to != "":
-			im.skip(location, "mqedge has one upstream for a listener, that of line %d: left out, give these calls a listener of their own", carried.line)
-		case answersCalls(location):
-			im.skip(location, "mqedge answers failures with a status of gRPC by itself: nothing to set")
-		default:
-			im.skip(location, "left out, as it does more than pass all requests on: keep nginx for it")
-		}
-	}
-}
-
-// answersCalls reports whether a location only converts an error page to a gRPC status.
-func answersCalls(location *directive) bool {
-	for _, d := range location.block {
-		if d.name == "internal" || d.name == "add_header" && len(d.args) > 0 && strings.HasPrefix(strings.ToLower(d.args[0]), "grpc-") {
-			return true
-		}
-	}
-	return false
-}
-
-func within(inner, outer *directive) bool {
-	for at := inner; at != nil; at = at.parent {
-		if at == outer {
-			return true
-		}
-	}
-	return false
-}
-
-// aboutHooks returns a text which shows that calls are those of EMQX's ExHook, or "".
-func aboutHooks(server, location *directive, to string, t *target) string {
-	texts := append([]string{to, t.name}, location.args...)
-	for _, name := range server.block {
-		if name.name == "server_name" {
-			texts = append(texts, name.args...)
-		}
-	}
-	for _, d := range []*directive{location, server, t.from} {
-		texts = append(texts, d.comments...)
-	}
-	for _, text := range texts {
-		if convert.NamesExHook(text) {
-			return text
-		}
-	}
-	return ""
-}
-
-// schemeOf removes grpc:// or grpcs://, and adds nginx's default port if there is none.
-func schemeOf(to string) (rest string, secure bool) {
-	scheme, rest, found := strings.Cut(to, "://")
+// webTarget returns the target of a proxy_pass or grpc_pass and whether it uses TLS, or nil and the reason why it cannot be imported.
+func (im *importer) webTarget(pass *directive) (t *target, secure bool, why string) {
+	scheme, to, found := strings.Cut(pass.args[0], "://")
 	if !found {
-		return to, false
+		scheme, to = "", scheme
 	}
-	rest, _, _ = strings.Cut(rest, "/")
-	return rest, strings.EqualFold(scheme, "grpcs")
+	secure = strings.EqualFold(scheme, "https") || strings.EqualFold(scheme, "grpcs")
+	to, _, _ = strings.Cut(to, "/")
+	if im.blocks[to] == nil && !strings.Contains(to, "$") && !strings.HasPrefix(to, "unix:") {
+		to = withPort(to, secure)
+	}
+	t, why = im.targetOf(pass, to)
+	return t, secure, why
+}
+
+// withPort adds nginx's default port to a host without one.
+func withPort(host string, secure bool) string {
+	if _, ok := convert.Address(host); ok {
+		return host
+	}
+	if secure {
+		return host + ":443"
+	}
+	return host + ":80"
+}
+
+// useWeb returns the name of the upstream for a location with proxy_pass.
+func (im *importer) useWeb(r webRoute, l *configs.Listener) string {
+	u, comments := configs.DefaultUpstream(), map[string]string{"": im.Origin(r.target.from.place())}
+	t, s := r.target, r.location
+	u.DNS = t.dns
+	u.Endpoints, u.Health.Passive, u.Balance, u.HashKey = t.endpoints, t.passive, t.balance, t.hashKey
+	u.ConnectTimeout = im.orDefault(s, "proxy_connect_timeout", time.Minute, ".connect_timeout", comments)
+	if l.Protocol == "http" {
+		u.ResponseTimeout = im.orDefault(s, "proxy_read_timeout", time.Minute, ".response_timeout", comments)
+	}
+	u.Tries = im.tries(s, "proxy_next_upstream", comments)
+	u.SourceAddresses = im.source(s, "proxy_bind")
+	u.TCP.KeepAlive = im.probes(s, "proxy_socket_keepalive", u.TCP.KeepAlive)
+	if r.secure {
+		u.TLS = im.upstreamTLS(s, r.pass, "proxy_ssl", t)
+	}
+	return im.upstreamFor(t, &u, comments, l)
 }
 
 // isRoot reports whether a location is for all paths without their own location.

@@ -1,63 +1,55 @@
 package nginx
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-// Options of Import. The zero value works.
-type Options struct {
-	// Protocol is mqtt or tcp for all listeners. "" means that it is guessed from ports and names.
-	Protocol string
-}
-
 // Import converts an nginx configuration to one of mqedge. It fails if the file or an included one cannot be read, if it is not an nginx
 // configuration, or if it contains nothing that mqedge can use.
-func Import(file string, o Options) (*convert.Result, error) {
+func Import(file string, o convert.Options) (*convert.Result, error) {
 	root, err := parse(file)
 	if err != nil {
 		return nil, err
 	}
-	draft, err := convert.NewDraft(root.file)
+	draft, err := convert.NewDraft(root.file, o)
 	if err != nil {
 		return nil, err
 	}
 	im := importer{
 		Draft: draft, protocol: o.Protocol,
 		blocks: map[string]*directive{}, targets: map[*directive]*target{}, made: map[string]string{}, variables: map[string]*definition{}, redirecting: map[string]bool{},
+		outer: map[*directive][]*directive{}, audited: map[*directive]bool{}, sockets: map[string][]socket{},
 	}
-	streams := streamsOf(root)
+	streams, https := streamsOf(root), httpsOf(root)
+	for _, block := range slices.Concat(streams, https) {
+		im.readSockets(block)
+	}
+	im.errorLog(root, streams)
 	for _, stream := range streams {
 		im.stream(stream)
 	}
-	for _, http := range httpsOf(root) {
+	for _, http := range https {
 		im.http(http)
 	}
 	im.accessLog(streams)
-	im.errorLog(root, streams)
-	im.noteUnread(root)
-	im.leftovers(root)
+	result := im.Finish(file, "nginx", "nginx.conf:12")
 	if im.Empty() {
-		notes := im.Notes()
-		return &convert.Result{Config: im.Config, Notes: notes}, nothing(file, streams, notes)
+		return result, nothing(file, streams, result.Notes)
 	}
-	return im.Finish(file, "nginx", "nginx.conf:12"), nil
+	return result, nil
 }
-
-// ErrNothing is returned for a file that contains nothing for mqedge. The notes of the Result say why.
-var ErrNothing = errors.New("there is nothing to import")
 
 func nothing(file string, streams []*directive, notes []convert.Note) error {
 	switch {
 	case len(notes) > 0 && len(streams) > 0:
-		return fmt.Errorf("%s: %w: no server of stream {} could be carried over", file, ErrNothing)
+		return fmt.Errorf("%s: %w: no server of stream {} could be carried over", file, convert.ErrNothing)
 	case len(streams) > 0:
-		return fmt.Errorf("%s: %w: stream {} has no server", file, ErrNothing)
+		return fmt.Errorf("%s: %w: stream {} has no server", file, convert.ErrNothing)
 	}
-	return fmt.Errorf("%s: %w: it has no server that only passes clients on: no stream {} block, grpc_pass or proxy_pass that mqedge can replace", file, ErrNothing)
+	return fmt.Errorf("%s: %w: it has no server that only passes clients on: no stream {} block, grpc_pass or proxy_pass that mqedge can replace", file, convert.ErrNothing)
 }
 
 // importer collects the result.
@@ -73,8 +65,10 @@ type importer struct {
 
 	behind, direct int // listeners for which nginx takes $remote_addr from PROXY headers, and others
 
-	calls       bool // the current upstreams are in http
-	webSockets  bool // the current upstream is for MQTT over WebSocket
+	outer   map[*directive][]*directive // See inheritable.
+	audited map[*directive]bool         // What is in the scope of an imported server.
+	sockets map[string][]socket         // The addresses of all servers, by port.
+
 	carriedHTTP bool // there is a listener for something in http
 
 	redirecting map[string]bool // addresses whose clients are redirected to https
@@ -96,16 +90,14 @@ func httpsOf(root *directive) []*directive {
 	return blocksOf(root, "http", func(server *directive) bool { return len(locations(server)) > 0 })
 }
 
-func has(d *directive, name string) bool { return len(d.named(name)) > 0 }
-
 func blocksOf(root *directive, name string, isServer func(*directive) bool) []*directive {
-	if blocks := root.all(name); len(blocks) > 0 {
+	if blocks := root.named(name); len(blocks) > 0 {
 		return blocks
 	}
 	if !slices.ContainsFunc(root.block, func(d *directive) bool { return d.name == "server" && d.block != nil && isServer(d) }) {
 		return nil
 	}
-	block := &directive{name: name, file: root.file, line: 1, parent: root, block: root.block, used: true}
+	block := &directive{name: name, file: root.file, line: 1, parent: root, block: root.block}
 	for _, d := range block.block {
 		d.parent = block
 	}
@@ -117,25 +109,21 @@ func (im *importer) stream(stream *directive) {
 	im.readUpstreams(stream)
 	im.readScripts(stream)
 	im.readVariables(stream)
-	for _, s := range stream.all("server") {
-		im.server(s)
+	for _, s := range stream.named("server") {
+		im.Server(func() { im.server(s) })
 	}
-	for _, u := range stream.all("upstream") {
-		if im.targets[u] == nil && len(u.args) == 1 {
-			im.skip(u, "no server that is imported passes to %s: left out", convert.Shown(u.args[0]))
-		}
-	}
+	im.noteUnused(stream)
 }
 
 // readUpstreams records the upstreams of a block by name.
 func (im *importer) readUpstreams(block *directive) {
 	clear(im.blocks)
-	for _, u := range block.all("upstream") {
+	for _, u := range block.named("upstream") {
 		switch {
 		case len(u.args) != 1 || u.block == nil:
-			im.add(u, "is not understood, a name and a block are expected: left out")
+			// The audit reports it.
 		case im.blocks[u.args[0]] != nil:
-			im.add(u, "%s is there already in line %d, which nginx refuses: the first is taken", convert.Shown(u.args[0]), im.blocks[u.args[0]].line)
+			im.blocks[u.args[0]].risk("nginx does not allow it twice, and the one in line %d is not imported", u.line)
 		default:
 			im.blocks[u.args[0]] = u
 		}
@@ -154,39 +142,5 @@ func (im *importer) readScripts(block *directive) {
 				im.scripts = append(im.scripts, child)
 			}
 		}
-	}
-}
-
-// skip adds a note that a block is not imported, and marks its content as used.
-func (im *importer) skip(d *directive, format string, args ...any) {
-	im.add(d, format, args...)
-	d.settle()
-}
-
-func (d *directive) settle() {
-	for _, child := range d.block {
-		child.used = true
-		child.settle()
-	}
-}
-
-// noteUnread adds notes about files that could not be read and are not needed.
-func (im *importer) noteUnread(d *directive) {
-	for _, child := range d.block {
-		if child.unread != "" {
-			im.add(child, "%s: left out, as mqedge needs nothing of it", child.unread)
-		}
-		im.noteUnread(child)
-	}
-}
-
-// leftovers adds a note for every directive that was not used.
-func (im *importer) leftovers(d *directive) {
-	for _, child := range d.block {
-		if !child.used && !slices.Contains(ignored(), child.name) {
-			im.skip(child, "%s", reason(child))
-			continue
-		}
-		im.leftovers(child)
 	}
 }

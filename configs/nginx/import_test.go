@@ -33,14 +33,14 @@ func TestEachConfigurationBecomesWhatIsWrittenBesideIt(t *testing.T) {
 	}
 	for _, file := range append(files, "included/nginx.conf") {
 		t.Run(file, func(t *testing.T) {
-			result, err := Import(file, Options{})
+			result, err := Import(file, convert.Options{Accept: []string{convert.AcceptAll}}) // The notes show what is looser.
 			must(t, err)
 			golden.Compare(t, dir, filepath.Join(testdata, strings.TrimSuffix(file, ".conf")), result, "/etc/nginx/certs", *update)
 		})
 	}
 }
 
-func importText(t testing.TB, text string, o Options) (*convert.Result, error) {
+func importText(t testing.TB, text string, o convert.Options) (*convert.Result, error) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "nginx.conf")
 	must(t, os.WriteFile(file, []byte(text), 0o600))
@@ -54,7 +54,7 @@ func TestTheProtocolCanBeSetForAll(t *testing.T) {
   server { listen 8883; proxy_pass somewhere:8883; }
 }`
 	golden.Protocols(t, func(protocol string) (*convert.Result, error) {
-		return importText(t, text, Options{Protocol: protocol})
+		return importText(t, text, convert.Options{Protocol: protocol})
 	})
 }
 
@@ -79,15 +79,15 @@ func TestAnInvalidConfigurationIsReportedWithItsPlace(t *testing.T) {
 		"\x7fELF\x00\x01\x02":                   "this is not an nginx configuration",
 		"listeners:\n  mqtts: {bind: \":1\"}\n": "this is not an nginx configuration",
 	} {
-		result, err := importText(t, text, Options{})
+		result, err := importText(t, text, convert.Options{})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
-		if errors.Is(err, ErrNothing) != (result != nil) {
+		if errors.Is(err, convert.ErrNothing) != (result != nil) {
 			t.Errorf("%q: a result %v with %v", text, result, err)
 		}
 	}
-	if _, err := Import(t.TempDir(), Options{}); err == nil || !strings.Contains(err.Error(), "cannot read the file: is a directory") {
+	if _, err := Import(t.TempDir(), convert.Options{}); err == nil || !strings.Contains(err.Error(), "cannot read the file: is a directory") {
 		t.Errorf("a folder: %v", err)
 	}
 }
@@ -104,7 +104,7 @@ func TestMissingFilesMatterOnlyWhereSomethingIsImported(t *testing.T) {
 		"stream { SERVER } http { server { include missing.conf; location / { proxy_pass http://a:1; UPGRADE } } }": true,
 	} {
 		text = strings.NewReplacer("SERVER", "server { listen 1883; proxy_pass 10.0.0.1:1883; }", "UPGRADE", "proxy_set_header Upgrade $http_upgrade;").Replace(text)
-		_, err := importText(t, text, Options{})
+		_, err := importText(t, text, convert.Options{})
 		if (err != nil) != needed || err != nil && !strings.Contains(err.Error(), "copy it here, or import what `nginx -T` prints") {
 			t.Errorf("%s: %v", text, err)
 		}
@@ -133,7 +133,7 @@ func FuzzImport(f *testing.F) {
 		}
 		file := filepath.Join(dir, "fuzz.conf")
 		must(t, os.WriteFile(file, []byte(text), 0o600))
-		result, err := Import(file, Options{Protocol: protocol})
+		result, err := Import(file, convert.Options{Protocol: protocol})
 		golden.Sound(t, file, result, err)
 	})
 }

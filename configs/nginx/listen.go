@@ -27,7 +27,7 @@ type listen struct {
 // listens reads the listen directives of a server.
 func (im *importer) listens(server *directive) []listen {
 	var all []listen
-	for _, d := range server.all("listen") {
+	for _, d := range server.named("listen") {
 		if l, ok := im.listen(d); ok {
 			l.ssl = l.ssl || im.on(server, "ssl", false) || im.secure[l.key()] // the directive is of nginx before 1.25.1
 			l.proxy = l.proxy || im.headed[l.key()]
@@ -46,21 +46,21 @@ func (im *importer) listens(server *directive) []listen {
 
 func (im *importer) listen(d *directive) (l listen, ok bool) {
 	if len(d.args) == 0 {
-		im.add(d, "has no address: left out")
+		im.stricter(d, "has no address: left out")
 		return listen{}, false
 	}
 	l.from = d
 	if strings.HasPrefix(d.args[0], "unix:") {
-		im.add(d, "mqedge does not listen on unix sockets: left out")
+		im.stricter(d, "mqedge does not listen on unix sockets: left out")
 		return listen{}, false
 	}
 	if slices.Contains(d.args[1:], "udp") || slices.Contains(d.args[1:], "quic") {
-		im.add(d, "mqedge has neither UDP nor QUIC: left out, keep nginx for it")
+		im.stricter(d, "mqedge has neither UDP nor QUIC: left out, keep nginx for it")
 		return listen{}, false
 	}
-	l.binds = binds(d.args[0])
+	l.binds = listenBinds(d)
 	if l.binds == nil {
-		im.add(d, "%s is not an address with a port, or has more than 256 ports: left out", convert.Shown(d.args[0]))
+		im.stricter(d, "%s is not an address with a port, or has more than 256 ports: left out", convert.Shown(d.args[0]))
 		return listen{}, false
 	}
 	l.only6 = strings.HasPrefix(l.binds[0], "[::]:")
@@ -86,8 +86,10 @@ func (im *importer) listenOption(l *listen, option string) {
 	case "default_server", "default":
 		l.first = true
 	case "http2": // always used for calls
+	case "rcvbuf", "sndbuf", "fastopen", "setfib", "accept_filter", "multipath", "spdy":
+		im.note(l.from, "%s: left out, mqedge has nothing like it", convert.Shown(option))
 	default:
-		im.add(l.from, "%s: mqedge has nothing like it, the address is listened on without", convert.Shown(option))
+		l.from.risk("mqedge does not know the parameter %s, and it may be what keeps clients out", convert.Shown(option))
 	}
 }
 
@@ -103,13 +105,21 @@ func (im *importer) soKeepalive(d *directive, value string) time.Duration {
 	}
 	t, ok := parseTime(idle)
 	if !parts || !ok || t < time.Second {
-		im.add(d, "so_keepalive=%s is not understood: left out", convert.Shown(value))
+		im.note(d, "so_keepalive=%s is not understood: left out", convert.Shown(value))
 		return 0
 	}
 	if strings.Trim(rest, ":") != "" {
-		im.add(d, "so_keepalive: the time is kept; mqedge chooses the interval and the number of the probes, four of at most 15 s")
+		im.note(d, "so_keepalive: the time is kept; mqedge chooses the interval and the number of the probes, four of at most 15 s")
 	}
 	return min(t, 9*time.Hour)
+}
+
+// listenBinds returns the addresses of a listen directive. In http, the port defaults to 80.
+func listenBinds(d *directive) []string {
+	if all := binds(d.args[0]); all != nil || d.section() != inHTTP || strings.Trim(d.args[0], "0123456789-") == "" {
+		return all
+	}
+	return binds(d.args[0] + ":80")
 }
 
 // binds returns the addresses of a listen directive in mqedge's form, or nil.
@@ -162,17 +172,13 @@ func (im *importer) claim(kind []listen) []string {
 	for _, l := range kind {
 		other := ""
 		switch {
-		case im.webSockets && im.redirecting[l.binds[0]]:
+		case len(l.binds) > 0 && im.redirecting[l.binds[0]]:
 			other = ", and its clients are redirected to https"
-		case im.webSockets:
-			other = ", and its clients get what that serves: add routes with host there"
-		case l.ssl:
+		case l.ssl && l.from.section() == inStream:
 			other = "; if the servers differ in their certificates only, add these to tls.certificates there: they are chosen by SNI"
-		case im.calls:
-			other = ", and its clients get what that serves"
 		}
 		for _, bind := range l.binds {
-			all = append(all, convert.Bind{Address: bind, At: l.from.place(), Only6: l.only6, Else: other})
+			all = append(all, convert.Bind{Address: bind, At: l.from.place(), Else: other})
 		}
 	}
 	return im.Claim(all)

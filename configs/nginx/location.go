@@ -2,229 +2,244 @@ package nginx
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-// webRoutes returns the locations of a server, the narrowest first, and the path at which it answers health checks. secure means that its clients use TLS. ok is
-// false if mqedge cannot do what one of the locations does.
-func (im *importer) webRoutes(server *directive, secure bool) (routes []webRoute, healthPath string, ok bool) {
-	if refusesAll(server) {
-		return nil, "", true
-	}
-	for _, location := range locations(server) {
-		switch path := answersCheck(location); {
-		case path != "" && healthPath == "":
-			healthPath = path
-			continue
-		case isErrorPage(location):
-			continue
-		}
-		r := webRoute{location: location, refuses: refusesAll(location)}
-		if !r.read() || !im.readLocation(&r, secure) {
-			return nil, "", false
-		}
-		routes = append(routes, r)
-	}
-	all := slices.ContainsFunc(routes, func(r webRoute) bool { return r.paths == nil }) // so no request is for a file
-	for at := server; at != nil && at.parent != nil; at = at.parent {
-		if slices.ContainsFunc(at.block, func(d *directive) bool {
-			return changesRequests(d) && (d.name != "root" || !all) || at == server && d.unread != "" && !d.isUsual()
-		}) {
-			return nil, "", false
-		}
-	}
-	early := im.beforeExpressions(routes)
-	slices.SortStableFunc(routes, func(a, b webRoute) int {
-		if a.expression && b.expression {
-			return 0 // nginx takes the first
-		}
-		return cmp.Or(b.precedence(early)-a.precedence(early), len(strings.Join(b.paths, ""))-len(strings.Join(a.paths, "")))
-	})
-	return withoutFolders(routes), healthPath, slices.ContainsFunc(routes, func(r webRoute) bool { return !r.refuses })
+// webRoute is a location with what it does to its requests.
+type webRoute struct {
+	location, pass *directive // pass is nil unless requests get to endpoints.
+	paths          []string   // nil means all.
+	exact          bool       // The paths do not include what is below them.
+	stripPath      bool
+	addPath        string
+	headers        map[string]string
+
+	target *target
+	secure bool // The endpoints use TLS.
+	mqtt   bool // It is for MQTT over WebSocket.
+	calls  bool // It is for gRPC.
+
+	redirects, refuses bool    // These replace target.
+	access             *access // nil means that of the server.
+	guard              guard
 }
 
-// readLocation finds out what a location does with its requests, and reports whether mqedge can do that.
-func (im *importer) readLocation(r *webRoute, secure bool) bool {
-	normal := slices.Concat(ofUpgrades(), ofForwarding(), []string{
-		"proxy_pass", "add_header", "proxy_hide_header", "proxy_next_upstream", "proxy_next_upstream_tries", "proxy_next_upstream_timeout", "proxy_socket_keepalive", "proxy_bind", "proxy_ssl_verify",
-		"proxy_ssl_name", "proxy_ssl_server_name", "proxy_ssl_trusted_certificate", "proxy_ssl_certificate", "proxy_ssl_certificate_key", "proxy_ssl_session_reuse", "allow", "deny", "limit_req", "limit_req_status", "limit_req_log_level",
-	})
-	if r.refuses {
+// webRoutes reads the locations of a site into routes, in the order in which nginx tries them. secure means that its clients use TLS. It
+// returns false if the site has to stay in nginx.
+func (im *importer) webRoutes(s *site, secure bool) bool {
+	if refusesAll(s.server) {
 		return true
 	}
-	for _, d := range r.location.block {
-		switch {
-		case d.name == "return" && len(d.args) == 2 && strings.HasPrefix(d.args[0], "30") && d.keepsURL() && !secure && !has(r.location, "proxy_pass"):
-			r.redirects = true
-			return true
-		case !slices.Contains(normal, d.name):
-			return false
-		case d.name == "proxy_pass" && len(d.args) == 1:
-			r.pass = d
+	var routes []webRoute
+	for _, location := range locations(s.server) {
+		path := answersCheck(location)
+		if s.calls || s.healthPath != "" {
+			path = ""
+		}
+		s.healthPath = cmp.Or(s.healthPath, path)
+		if len(location.args) > 0 && (path == "" || location.args[0] != "=") && !isErrorPage(location) {
+			routes = append(routes, im.readLocation(s, location, secure))
 		}
 	}
-	if r.pass == nil {
+	// A server for MQTT or gRPC is the reason for the import, so what it loses is reported as a risk. A web site can stay in nginx.
+	s.forBroker = s.calls || onlyMQTT(s.server, routes)
+	if !s.forBroker && needsNginx(s.server, routes) {
 		return false
 	}
-	scheme, to, _ := strings.Cut(r.pass.args[0], "://")
-	to, path, rewrites := strings.Cut(to, "/")
-	r.rewrites = rewrites && "/"+path != r.location.args[len(r.location.args)-1]
-	r.secure = strings.EqualFold(scheme, "https")
-	if im.blocks[to] == nil && !strings.Contains(to, "$") {
-		to = withPort(to, r.secure)
-	}
-	if r.target, _ = im.targetOf(r.pass, to); r.target == nil {
-		return false
-	}
-	if r.mqtt = r.isMQTT(); !r.mqtt && r.rewrites {
-		return false // clients would get other pages
-	}
-	if has(r.location, "allow") || has(r.location, "deny") {
-		r.access = new(access)
-		r.access.allow, r.access.deny = im.served(r.location).Lists()
-		return im.namesClients(r.location)
-	}
-	return true
-}
-
-// namesClients reports whether rules in a location are about clients, and not about load balancers that send a PROXY header.
-func (im *importer) namesClients(location *directive) bool {
-	for at := location; at != nil; at = at.parent {
-		if at.name == "server" {
-			return im.replaces(at) || !slices.ContainsFunc(im.addresses(at), func(l listen) bool { return l.proxy })
-		}
-	}
-	return true
-}
-
-// beforeExpressions returns the locations with ^~, and the longer ones that these would hide. Without expressions there are none.
-func (im *importer) beforeExpressions(routes []webRoute) map[*directive]bool {
-	if !slices.ContainsFunc(routes, func(r webRoute) bool { return r.expression }) {
-		return nil
-	}
-	early, prefixes := map[*directive]bool{}, map[string]bool{}
+	passing := len(slices.DeleteFunc(slices.Clone(routes), func(r webRoute) bool { return r.pass == nil }))
 	for _, r := range routes {
-		if args := r.location.args; args[0] == "^~" {
-			early[r.location], prefixes[args[1]] = true, true
+		if r.pass == nil && !r.redirects && !r.refuses {
+			if !s.forBroker {
+				return false
+			}
+			r.refuses = true
+			im.stricter(r.location, "mqedge cannot do what this location does, and refuses its requests: keep nginx for it")
 		}
-	}
-	for _, r := range routes {
-		path := r.location.args[0]
-		for end := range len(path) {
-			if !prefixes[path[:end]] {
+		if risk := cmp.Or(im.readPaths(&r, passing == 1), im.readURI(&r)); risk != "" {
+			if !s.forBroker {
+				return false
+			}
+			if r.location.risk("%s", risk); r.pass == nil && r.paths == nil {
 				continue
 			}
-			if early[r.location] = true; !r.refuses {
-				im.add(r.location, "nginx tries the locations with ~ before this one, mqedge does not: add routes for those that must apply below %s", convert.Shown(path))
-			}
+		}
+		s.routes = append(s.routes, r)
+		if r.stripPath && !r.exact && !strings.HasSuffix(r.written(), "/") { // nginx also sends /ab to location /a, and the route does not take it.
+			s.routes = append(s.routes, webRoute{location: r.location, paths: []string{r.written() + "*"}, refuses: true})
+		}
+		if bare, needed := withoutSlash(r, routes); needed {
+			s.routes = append(s.routes, bare)
 		}
 	}
-	return early
+	im.sortRoutes(s.routes)
+	im.readAccess(s)
+	return slices.ContainsFunc(s.routes, func(r webRoute) bool { return !r.refuses })
 }
 
-// precedence is higher for locations that nginx compares first. Others are compared by length.
-func (r *webRoute) precedence(beforeExpressions map[*directive]bool) int {
-	switch {
-	case r.location.args[0] == "=":
-		return 3
-	case beforeExpressions[r.location]:
-		return 2
-	case r.expression:
-		return 1
+// readLocation finds out what a location does with its requests. If mqedge cannot do that, the result neither passes, redirects nor refuses.
+func (im *importer) readLocation(s *site, location *directive, secure bool) webRoute {
+	r := webRoute{location: location, refuses: refusesAll(location), calls: s.calls}
+	name := "proxy_pass"
+	if s.calls {
+		name = "grpc_pass"
 	}
-	return 0
+	switch answers := location.named("return"); {
+	case r.refuses:
+	case answers != nil:
+		d := answers[0]
+		r.redirects = !s.calls && !secure && len(d.args) == 2 && strings.HasPrefix(d.args[0], "30") && d.keepsURL()
+	case has(location, name):
+		pass := im.one(location, name)
+		if pass == nil {
+			break
+		}
+		var why string
+		if r.target, r.secure, why = im.webTarget(pass); r.target == nil {
+			s.why = cmp.Or(s.why, why)
+			break
+		}
+		r.pass, r.guard = pass, im.guardOf(location)
+		r.mqtt = r.isMQTT()
+	}
+	return r
 }
 
-// exception is a part of a regular expression that keeps it from matching some texts.
-var exception = regexp.MustCompile(`\(\?![^()]*\)`)
-
-// read sets the paths of a location. It returns false if mqedge cannot compare them.
-func (r *webRoute) read() bool {
-	args := r.location.args
-	if len(args) == 2 && args[0] == "~" {
-		r.expression = true
-		expression := args[1]
-		if r.refuses { // rather too much than too little
-			expression = exception.ReplaceAllString(expression, "")
+// readAccess finds the rules that differ between the locations of a site. If only one passes requests on, its settings become those of the site.
+func (im *importer) readAccess(s *site) {
+	passing := s.passing()
+	if len(passing) == 1 {
+		s.settings = passing[0]
+		return
+	}
+	for i, r := range s.routes {
+		if r.pass == nil {
+			continue
 		}
-		patterns, exact := convert.Patterns(expression)
-		exact = exact || r.refuses && patterns != nil
-		for _, p := range patterns {
-			if rest, anywhere := strings.CutPrefix(p, "*"); anywhere { // each path begins with a slash
-				r.paths = append(r.paths, "/"+p)
-				if p = rest; !strings.HasPrefix(p, "/") {
-					continue
-				}
+		for _, name := range []string{"limit_conn", "set_real_ip_from", "real_ip_header"} {
+			if found := r.location.inherited(name); found != nil && found[0].parent.name == "location" {
+				found[0].risk("mqedge has this setting for a whole listener and not for one path, so the clients that it keeps out are served")
 			}
-			r.paths = append(r.paths, p)
 		}
-		return exact && !slices.ContainsFunc(r.paths, func(p string) bool { return !strings.HasPrefix(p, "/") || strings.Contains(p, "?") })
+		var own access
+		own.allow, own.deny = im.served(r.location).Lists()
+		if allow, deny := im.served(s.server).Lists(); slices.Equal(own.allow, allow) && slices.Equal(own.deny, deny) {
+			continue
+		}
+		s.routes[i].access = &own
+		if !im.replaces(s.server) && slices.ContainsFunc(s.listens, func(l listen) bool { return l.proxy }) {
+			r.location.risk("nginx compares the rules of this location with the load balancer's address, and mqedge with the address in the PROXY header")
+		}
 	}
-	if len(args) == 0 || len(args) > 2 || len(args) == 2 && args[0] != "=" && args[0] != "^~" {
+}
+
+// onlyMQTT reports whether a server passes on MQTT over WebSocket, and has no other content.
+func onlyMQTT(server *directive, routes []webRoute) bool {
+	other := func(r webRoute) bool { return !r.mqtt && !r.refuses && !has(r.location, "return") }
+	return !has(server, "root") && slices.ContainsFunc(routes, func(r webRoute) bool { return r.mqtt }) && !slices.ContainsFunc(routes, other)
+}
+
+// needsNginx reports whether a web site serves files, or has a known directive that changes what it serves.
+func needsNginx(server *directive, routes []webRoute) bool {
+	catchAll := slices.ContainsFunc(routes, func(r webRoute) bool {
+		return isRoot(r.location) && len(r.location.args) == 1 || r.location.args[0] == "^~" && isRoot(r.location)
+	})
+	blocks := []*directive{server, server.parent}
+	for _, r := range routes {
+		if r.pass != nil {
+			blocks = append(blocks, r.location)
+		}
+	}
+	return slices.ContainsFunc(blocks, func(block *directive) bool {
+		return slices.ContainsFunc(block.block, func(d *directive) bool {
+			switch d.name {
+			case "server", "limit_req": // A lost rate limit is a risk that the operator may accept.
+				return false
+			case "root":
+				return !catchAll
+			case "error_page":
+				return !forFailures(d)
+			}
+			r, known := d.row()
+			return known && (r.effect == looser || r.effect == stricter) && !d.translated && !d.is("off")
+		})
+	})
+}
+
+// isMQTT reports whether a location is for MQTT over WebSocket. Names of upstreams are not enough, since a broker's dashboard has them too.
+func (r *webRoute) isMQTT() bool {
+	addresses := r.target.addresses()
+	ports := convert.Ports(addresses)
+	if !upgrades(r.location) || slices.ContainsFunc(ports, convert.DashboardPort) {
 		return false
 	}
-	path := args[len(args)-1]
-	switch {
-	case !strings.HasPrefix(path, "/") || strings.ContainsAny(path, "*?") || strings.ContainsFunc(path, convert.Control):
-		return false
-	case args[0] == "=" && strings.HasSuffix(path, "/"):
-		return false // which would be all below it
-	case args[0] == "=":
-		r.paths = []string{path}
-	case path != "/":
-		r.paths = []string{path + "*"}
+	if strings.HasSuffix(strings.TrimRight(strings.ToLower(r.written()), "/$"), "mqtt") {
+		return true
 	}
-	return true
+	protocol, _ := convert.Stream{Behind: ports, HTTP: true, WebSocket: true}.Protocol()
+	return protocol == "mqtt_ws"
+}
+
+// upgrades reports whether nginx passes on the upgrades of a location, to a WebSocket among others.
+func upgrades(location *directive) bool {
+	return has(location, "proxy_pass") && slices.ContainsFunc(location.inherited("proxy_set_header"), func(d *directive) bool {
+		return len(d.args) == 2 && strings.EqualFold(d.args[0], "upgrade") && d.args[1] != ""
+	})
 }
 
 // answersCheck returns the path of a location that is only for health checks, or "".
 func answersCheck(location *directive) string {
-	args, status := location.args, statusOf(location)
-	if status == "200" && len(args) == 2 && args[0] == "=" && strings.HasPrefix(args[1], "/") && args[1] != "/" {
-		return args[1]
+	args := location.args
+	if statusOf(location) != "200" || len(args) != 1 && (len(args) != 2 || args[0] != "=") {
+		return ""
+	}
+	if path := args[len(args)-1]; isPlainPath(path) && path != "/" {
+		return path
 	}
 	return ""
 }
 
 // refusesAll reports whether a server or a location serves nobody.
 func refusesAll(block *directive) bool {
-	if status := statusOf(block); strings.HasPrefix(status, "4") || status == "204" {
+	status := statusOf(block)
+	if isRefusal(status) || status == "204" || block.inherited("internal") != nil {
 		return true
 	}
-	denies := false
-	for _, d := range block.block {
-		switch d.name {
-		case "deny":
-			denies = denies || slices.Equal(d.args, []string{"all"})
-		case "internal":
-			denies = true
-		case "ssl_reject_handshake":
-			return slices.Contains(d.args, "on")
-		case "access_log", "log_not_found", "server_name", "listen":
-		default:
+	if block.name == "server" {
+		reject := block.inherited("ssl_reject_handshake")
+		if reject != nil && reject[0].is("on") {
+			return true
+		}
+	}
+	// Locations can have other rules, and return comes before the rules.
+	return status == "" && locations(block) == nil && !has(block, "allow") && slices.ContainsFunc(block.named("deny"), func(d *directive) bool { return d.is("all") })
+}
+
+func isRefusal(status string) bool { return len(status) == 3 && (status[0] == '4' || status[0] == '5') }
+
+// statusOf returns the status of the first return in a block, or "".
+func statusOf(block *directive) string {
+	if found := block.named("return"); found != nil && len(found[0].args) > 0 {
+		return found[0].args[0]
+	}
+	return ""
+}
+
+// forFailures reports whether an error_page is only for the responses that nginx gives when no endpoint has one.
+func forFailures(d *directive) bool {
+	for _, status := range d.args[:max(0, len(d.args)-1)] {
+		if n, ok := convert.Number(status); status != "=" && (!ok || n < 500) {
 			return false
 		}
 	}
-	return denies
+	return len(d.args) > 1
 }
 
-// statusOf returns the status with which a server or a location answers all requests, or "".
-func statusOf(block *directive) string {
-	status := ""
-	for _, d := range block.block {
-		switch d.name {
-		case "return":
-			status = strings.Join(d.args[:min(1, len(d.args))], "")
-		case "access_log", "default_type", "add_header", "log_not_found", "listen", "server_name", "server_tokens", "internal", "allow", "deny", "error_log":
-		default:
-			if !strings.HasPrefix(d.name, "ssl_") {
-				return ""
-			}
-		}
-	}
-	return status
+// isErrorPage reports whether a location is only for such responses, or has a name that clients cannot ask for.
+func isErrorPage(location *directive) bool {
+	path := location.args[len(location.args)-1]
+	return strings.HasPrefix(location.args[0], "@") || location.args[0] == "=" && !has(location, "proxy_pass") && !has(location, "deny") &&
+		slices.ContainsFunc(location.inherited("error_page"), func(d *directive) bool { return forFailures(d) && d.args[len(d.args)-1] == path })
 }

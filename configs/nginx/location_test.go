@@ -3,17 +3,28 @@ package nginx
 import (
 	"fmt"
 	"testing"
+
+	"github.com/mqedge/mqedge/configs/convert"
 )
 
 func TestALongerLocationComesBeforeOneThatSkipsExpressions(t *testing.T) {
 	result, err := importText(t, `http { server { listen 80; location ^~ /a/ { proxy_pass http://10.0.0.1:81; }
-		location /a/private/ { deny all; } location ~ ^/b { deny all; } location / { proxy_pass http://10.0.0.1:82; } } }`, Options{})
+		location /a/private/ { deny all; } location ~ ^/b { deny all; } location / { proxy_pass http://10.0.0.1:82; } } }`, convert.Options{})
 	must(t, err)
 	var paths []string
 	for _, r := range result.Config.Listeners["http"].Routes {
 		paths = append(paths, r.Path...)
 	}
-	if fmt.Sprint(paths) != "[/a/private/* /a/* /b*]" {
+	if fmt.Sprint(paths) != "[/a/private/* /a/* /a /b*]" {
+		t.Errorf("%s", result.YAML)
+	}
+}
+
+func TestAServerNameThatConflictsWithAnEarlierOneIsIgnored(t *testing.T) {
+	result, err := importText(t, `http { server { listen 80; server_name a.example; location / { proxy_pass http://10.0.0.1:81; } }
+		server { listen 80; server_name .a.example b.example; location / { proxy_pass http://10.0.0.1:82; } } }`, convert.Options{})
+	must(t, err)
+	if routes := result.Config.Listeners["http"].Routes; len(routes) != 1 || fmt.Sprint(routes[0].Host) != "[b.example]" {
 		t.Errorf("%s", result.YAML)
 	}
 }

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/convert"
 )
 
 const (
@@ -30,11 +32,15 @@ type directive struct {
 	order  int // in the order that nginx reads them
 	parent *directive
 	block  []*directive            // nil: not a block
-	used   bool                    // it was imported, or there is a note about it
 	index  map[string][]*directive // of block, by name; see named
 
 	comments []string // in a block, and above it
 	unread   string   // why an include could not be read
+
+	// The translation leaves these for the audit.
+	translated bool         // The note in the table does not apply, because this form of the directive was translated.
+	risks      []string     // See risk.
+	upstreams  []*directive // The upstreams that it passes clients to.
 }
 
 func (d *directive) String() string { return fmt.Sprintf("%s:%d", d.file, d.line) }
@@ -63,19 +69,66 @@ func parse(file string) (*directive, error) {
 	if err != nil && r.err == nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	root := &directive{file: file, line: 1, used: true, block: []*directive{}}
+	root := &directive{file: file, line: 1, block: []*directive{}}
 	if payload != nil {
 		next := 0
 		for _, config := range payload.Config {
 			root.add(config.Parsed, &next)
 		}
+		root.keepRejected(payload.Errors)
 	}
 	if r.err != nil {
 		if err := r.errors(payload, root); err != nil {
 			return nil, err
 		}
 	}
+	if r.dump == nil {
+		root.findMissingDirectories(filepath.Dir(file))
+	}
 	return root, nil
+}
+
+// keepRejected puts the lines back that the parser drops, such as a map entry with too many values. They have no arguments, so the audit
+// reports them. If their block is in another file, they concern all servers.
+func (d *directive) keepRejected(rejected []crossplane.PayloadError) {
+	for _, e := range rejected {
+		p, ok := errors.AsType[*crossplane.ParseError](e.Error)
+		if !ok || p.File == nil || p.Line == nil || strings.HasPrefix(p.Statement, "include") {
+			continue
+		}
+		block := cmp.Or(d.lastBlock(p.BlockCtx, *p.File, *p.Line), d)
+		name, _, _ := strings.Cut(p.Statement, " ")
+		block.block = append(block.block, &directive{name: name, file: *p.File, line: *p.Line, order: block.order, parent: block})
+	}
+}
+
+// lastBlock returns the last block with a name that begins in a file up to a line, or nil.
+func (d *directive) lastBlock(name, file string, line int) (found *directive) {
+	for _, child := range d.block {
+		if child.name == name && child.block != nil && child.file == file && child.line <= line {
+			found = child
+		}
+		found = cmp.Or(child.lastBlock(name, file, line), found)
+	}
+	return found
+}
+
+// findMissingDirectories marks includes within servers and maps whose pattern names a directory that cannot be read. nginx accepts that, but
+// here it usually means that the file was copied without its rules.
+func (d *directive) findMissingDirectories(base string) {
+	for _, child := range d.block {
+		child.findMissingDirectories(base)
+		if child.name != "include" || len(child.args) != 1 || child.unread != "" || d.parent == nil || d.parent.parent == nil {
+			continue
+		}
+		dir := filepath.Dir(child.args[0])
+		if !filepath.IsAbs(dir) {
+			dir = filepath.Join(base, dir)
+		}
+		if _, err := os.ReadDir(dir); err != nil {
+			child.unread = fmt.Sprintf("%s: cannot read the directory: %v", convert.Shown(dir), cause(err))
+		}
+	}
 }
 
 func (d *directive) add(parsed crossplane.Directives, next *int) {
@@ -180,7 +233,8 @@ func (d *directive) includeOf(what, file string, line int) *directive {
 	return nil
 }
 
-// needless reports whether an included file cannot matter to mqedge: by its usual name, or because of where it is included.
+// needless reports whether the import can go on without an included file: by its usual name, or because it is not for MQTT or gRPC. The audit
+// still blocks the servers that have it in their scope.
 func (d *directive) needless() bool {
 	if d.isUsual() {
 		return true
@@ -203,7 +257,11 @@ const certbotOptions = "options-ssl-nginx.conf"
 // isUsual reports whether an included file is one that comes with nginx or certbot, and holds nothing that mqedge needs.
 func (d *directive) isUsual() bool {
 	name := strings.ToLower(filepath.Base(strings.Join(d.args, " ")))
-	return name == "mime.types" || name == certbotOptions || strings.HasSuffix(name, "_params") || strings.HasPrefix(name, "fastcgi") || strings.Contains(d.args[0], "/modules")
+	if d.parent.parent == nil {
+		return strings.Contains(d.args[0], "/modules")
+	}
+	usual := []string{"mime.types", certbotOptions, "proxy_params", "fastcgi.conf", "fastcgi_params", "scgi_params", "uwsgi_params"}
+	return d.section() == inHTTP && slices.Contains(usual, name)
 }
 
 func (r *reader) read(file string) ([]byte, error) {

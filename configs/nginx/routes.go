@@ -19,13 +19,12 @@ type destination struct {
 // destinations returns where a server leads, in the order of routes. The last one is for all clients that take no other. If there is none, why
 // says why the server cannot be imported.
 func (im *importer) destinations(server *directive) (all []destination, why string) {
-	passes := server.all("proxy_pass")
-	if len(passes) == 0 {
+	if !has(server, "proxy_pass") {
 		return nil, "it has no proxy_pass"
 	}
-	pass := passes[0]
-	if len(pass.args) != 1 {
-		return nil, "its proxy_pass is not understood"
+	pass := im.one(server, "proxy_pass")
+	if pass == nil {
+		return nil, "its proxy_pass has no address"
 	}
 	left := maxChoices
 	choices, why := im.choices(pass.args[0], pass, &left)
@@ -50,9 +49,9 @@ func (im *importer) destinations(server *directive) (all []destination, why stri
 		if d.target == nil {
 			failed, reasons = append(failed, d), append(reasons, why)
 		}
-		if d.target != nil || convert.Unconditional(c.conditions) {
-			all = append(all, d)
-		}
+		// Without a route of their own, the clients of an address that is left out would get to another one.
+		d.conditions.Refuse = d.target == nil && !convert.Unconditional(c.conditions)
+		all = append(all, d)
 		found = found || d.target != nil
 	}
 	if !found {
@@ -61,11 +60,11 @@ func (im *importer) destinations(server *directive) (all []destination, why stri
 	for i, d := range failed {
 		switch {
 		case !convert.Unconditional(d.conditions):
-			im.add(d.from, "left out, as %s: here they take the next route that they meet, or go to the listener's upstream", reasons[i])
+			im.stricter(d.from, "left out, as %s: its clients are refused", reasons[i])
 		case d.port != 0:
-			im.add(d.from, "left out, as %s: there is no listener for this port", reasons[i])
+			im.stricter(d.from, "left out, as %s: there is no listener for this port", reasons[i])
 		case d.to != "":
-			im.add(d.from, "left out, as %s: clients that take no route are refused", reasons[i])
+			im.stricter(d.from, "left out, as %s: clients that take no route are refused", reasons[i])
 		}
 	}
 	return all, ""
@@ -103,15 +102,17 @@ func (im *importer) lead(s *directive, to []destination, l *configs.Listener) {
 		switch key := convert.Lacking(d.conditions, l); {
 		case convert.Unconditional(d.conditions):
 			rest = d.target
+		case key != "" && key != "sni" && im.on(s, "mqtt_preread", false):
+			im.looser(d.from, "with protocol %s mqedge does not read the %s, so these clients go where others go", l.Protocol, key)
 		case key != "":
-			im.add(d.from, "clients of %s have no %s that mqedge or nginx could read: left out, nobody goes there", l.Bind[0], key)
+			im.note(d.from, "clients of %s have no %s that mqedge or nginx could read: left out, nobody goes there", l.Bind[0], key)
 		default:
 			routes = append(routes, d)
 			l.Routes = append(l.Routes, d.conditions)
 		}
 	}
 	if l.ReadsServerNames() && !im.on(s, "ssl_preread", false) {
-		im.add(s.named("proxy_pass")[0], "without ssl_preread nginx knows no server names, and sends everybody where those without one go; mqedge reads them, and goes by them")
+		im.looser(s.named("proxy_pass")[0], "without ssl_preread nginx sends everybody to the default, but mqedge reads server names, so clients reach the other upstreams")
 	}
 	for i, d := range routes { // when it is known whether they go by server names
 		if d.target != nil {

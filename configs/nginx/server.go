@@ -18,18 +18,17 @@ func (im *importer) server(s *directive) {
 	kinds := im.listens(s)
 	to, why := im.destinations(s)
 	if to == nil {
-		im.skip(s, "left out, as %s", why)
+		im.stricter(s, "left out, as %s", why)
 		return
 	}
 	if len(kinds) == 0 {
-		im.skip(s, "left out, as it has no listen that mqedge can have")
+		im.stricter(s, "left out, as it has no listen that mqedge can have")
 		return
 	}
 	if !slices.ContainsFunc(kinds, func(l listen) bool { return l.ssl }) {
-		for _, d := range s.all("ssl_certificate") {
-			im.add(d, "listen has no ssl, so TLS does not end here, and nginx passes on what comes: write tls.certificates if that is not meant")
+		for _, d := range s.named("ssl_certificate") {
+			im.note(d, "listen has no ssl, so TLS does not end here, and nginx passes on what comes: write tls.certificates if that is not meant")
 		}
-		s.all("ssl_certificate_key")
 	}
 	if slices.ContainsFunc(to, func(d destination) bool { return d.port != 0 }) {
 		kinds = byPort(kinds)
@@ -39,6 +38,7 @@ func (im *importer) server(s *directive) {
 		kind, kinds = sameKind(kinds)
 		im.listener(s, to, kind)
 	}
+	im.audit(s, []*directive{s})
 }
 
 func (im *importer) listener(s *directive, to []destination, kind []listen) {
@@ -47,7 +47,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	if kind[0].ssl {
 		tls, why := im.tls(s, comments)
 		if tls == nil {
-			im.add(from, "left out, as %s", why)
+			im.stricter(from, "left out, as %s", why)
 			return
 		}
 		l.TLS = tls
@@ -57,10 +57,11 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		return
 	}
 	if why := im.access(s, kind[0], &l, comments); why != "" {
-		im.add(from, "left out, as %s", why)
+		im.stricter(from, "left out, as %s", why)
 		return
 	}
 	l.TCP = kind[0].tcp(comments)
+	im.identity(s, &l)
 
 	to = forPort(to, kind[0].port)
 	var why string
@@ -73,9 +74,11 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		comments[".idle_timeout"] = strings.TrimPrefix(comments[".idle_timeout"]+", for clients without keepalive", ", ")
 	}
 	if im.lead(s, to, &l); l.Upstream == "" && l.Routes == nil {
-		im.add(from, "left out, as it would lead nowhere")
+		im.stricter(from, "left out, as it would lead nowhere")
 		return
 	}
+	im.refuseIPv4(kind, &l)
+	im.noteOverlap(&l, s)
 	im.AddListener(&l, comments)
 }
 
@@ -102,14 +105,16 @@ func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
 	u.Balance, u.HashKey = t.balance, t.hashKey
 	if u.HashKey == "sni" && !l.HasServerNames() {
 		u.HashKey = "source_ip"
-		for _, d := range t.from.all("hash") {
-			im.add(d, "mqedge knows the server name only of TLS that ends in it, from a PROXY header, or with routes that go by sni: clients of %v go by their address", s)
+		for _, d := range t.from.named("hash") {
+			im.note(d, "mqedge knows the server name only of TLS that ends in it, from a PROXY header, or with routes that go by sni: clients of %v go by their address", s)
 		}
 	}
-	u.SendProxy = im.sendProxy(s)
+	if u.SendProxy = im.sendProxy(s); l.TLS != nil && l.TLS.Identity != "" {
+		u.SendProxy = "v2" // Only this version has a field for the identity.
+	}
 	u.ConnectTimeout = im.orDefault(s, "proxy_connect_timeout", time.Minute, ".connect_timeout", comments)
 	u.Tries = im.tries(s, "proxy_next_upstream", comments)
-	u.SourceAddresses = im.source(s)
+	u.SourceAddresses = im.source(s, "proxy_bind")
 	u.TCP.KeepAlive = im.probes(s, "proxy_socket_keepalive", u.TCP.KeepAlive)
 	if im.on(s, "proxy_ssl", false) {
 		u.TLS = im.upstreamTLS(s, s.inherited("proxy_ssl")[0], "proxy_ssl", t)
@@ -164,10 +169,10 @@ func (im *importer) tries(s *directive, next string, comments map[string]string)
 	text, d := im.word(s, next+"_tries")
 	n, ok := convert.Number(text)
 	if d != nil && !ok {
-		im.add(d, "%s is not a number: nginx's default, all of them, is written instead", convert.Shown(text))
+		d.risk("%s is not a number, so all endpoints are tried", convert.Shown(text))
 	}
 	if limit := im.one(s, next+"_timeout"); limit != nil && strings.Trim(limit.args[0], "0smhdwMy") != "" {
-		im.add(limit, "mqedge has no limit for all tries together: tries times connect_timeout is the longest it can take")
+		im.note(limit, "mqedge has no limit for all tries together: tries times connect_timeout is the longest it can take")
 	}
 	switch {
 	case im.never(s, next):
@@ -181,7 +186,7 @@ func (im *importer) tries(s *directive, next string, comments map[string]string)
 // never reports whether no other endpoint may be tried. The directive is on or off for streams, and a list of cases for calls, of which
 // mqedge supports the safe ones.
 func (im *importer) never(s *directive, next string) bool {
-	if next == "proxy_next_upstream" && !im.webSockets {
+	if s.section() == inStream {
 		return !im.on(s, next, true)
 	}
 	for _, d := range s.inherited(next) {
@@ -189,23 +194,23 @@ func (im *importer) never(s *directive, next string) bool {
 			return true
 		}
 		for _, when := range d.args {
-			if when != "error" && when != "timeout" && !im.webSockets {
-				im.add(d, "%s: mqedge tries another endpoint where a call surely was not acted on, whatever it failed of", convert.Shown(when))
+			if when != "error" && when != "timeout" && next == "grpc_next_upstream" {
+				im.note(d, "%s: mqedge tries another endpoint where a call surely was not acted on, whatever it failed of", convert.Shown(when))
 			}
 		}
 	}
 	return false
 }
 
-// source reads proxy_bind.
-func (im *importer) source(s *directive) []string {
-	binds := s.inherited("proxy_bind")
+// source reads proxy_bind or grpc_bind.
+func (im *importer) source(s *directive, name string) []string {
+	binds := s.inherited(name)
 	if len(binds) == 0 || len(binds[0].args) == 0 || binds[0].args[0] == "off" {
 		return nil
 	}
 	d := binds[0]
 	if slices.Contains(d.args, "transparent") {
-		im.add(d, "%s", convert.NotTransparent)
+		im.note(d, "%s", convert.NotTransparent)
 		return nil
 	}
 	if split := im.split(s, d.args[0]); split != nil {
@@ -213,7 +218,7 @@ func (im *importer) source(s *directive) []string {
 	}
 	address, ok := convert.SourceAddress(d.args[0])
 	if !ok {
-		im.add(d, "%s is not an address to come from: left out, the kernel chooses; several can stand in source_addresses", convert.Shown(d.args[0]))
+		im.note(d, "%s is not an address to come from: left out, the kernel chooses; several can stand in source_addresses", convert.Shown(d.args[0]))
 		return nil
 	}
 	return []string{address}
@@ -236,8 +241,6 @@ func (im *importer) split(s *directive, name string) []string {
 					all = append(all, address)
 				}
 			}
-			d.used = true
-			d.settle()
 			return all
 		}
 	}

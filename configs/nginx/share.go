@@ -19,13 +19,44 @@ func (im *importer) webSettings(s *site, from listen) (l configs.Listener, comme
 			return l, nil, why
 		}
 	}
-	if why := im.access(s.server, from, &l, comments); why != "" {
+	if why := im.access(s.settings, from, &l, comments); why != "" {
 		return l, nil, why
 	}
-	l.HandshakeTimeout = im.orDefault(s.server, "client_header_timeout", time.Minute, ".handshake_timeout", comments)
-	l.WebSocket = configs.WebSocket{TrustForwarded: im.forwarders(s.server, from).Prefixes(), HealthPath: s.healthPath}
+	if from.ssl || !s.forBroker || len(im.at[from.key()]) > 1 {
+		l.HandshakeTimeout = im.orDefault(s.server, "client_header_timeout", time.Minute, ".handshake_timeout", comments)
+	}
+	l.WebSocket = configs.WebSocket{TrustForwarded: im.forwarders(s, from).Prefixes(), HealthPath: s.healthPath}
 	l.TCP = from.tcp(comments)
 	return l, comments, ""
+}
+
+// forwarders returns the peers whose requests name the client. Where mqedge cannot follow nginx, rules see the load balancer instead of the client.
+func (im *importer) forwarders(s *site, first listen) convert.Addresses {
+	header, from := im.word(s.settings, "real_ip_header")
+	trusted := im.balancers(s.settings)
+	switch {
+	case trusted.Empty() || strings.EqualFold(header, "proxy_protocol"):
+		return convert.Addresses{}
+	case from == nil:
+		header, from = "X-Real-IP", s.settings.inherited("set_real_ip_from")[0]
+	}
+	var why string
+	switch {
+	case !strings.EqualFold(header, "X-Forwarded-For"):
+		why = "mqedge reads X-Forwarded-For and Forwarded, not " + convert.Shown(header) + ": let the load balancers write one of them, and name them in websocket.trust_forwarded"
+	case first.proxy:
+		why = "behind a PROXY header mqedge uses the address in it: name the load balancers that it has in websocket.trust_forwarded"
+	case trusted.Most():
+		why = "it trusts everybody, so anybody could claim any address: write the load balancers in front into websocket.trust_forwarded"
+	default:
+		return trusted
+	}
+	if slices.ContainsFunc(s.passing(), func(location *directive) bool { return !im.served(location).Not().Empty() }) {
+		im.looser(from, "%s. Until then, allow and deny see the load balancer, so the clients that they refuse are served", why)
+	} else {
+		im.note(from, "%s", why)
+	}
+	return convert.Addresses{}
 }
 
 // differences returns the first key of two sites that would have to be the same for one listener, or "".
@@ -48,13 +79,13 @@ func differences(a, b *configs.Listener) string {
 func (im *importer) join(l, other *configs.Listener, from listen) {
 	switch path := other.WebSocket.HealthPath; {
 	case path != "" && l.WebSocket.HealthPath != "" && path != l.WebSocket.HealthPath:
-		im.add(from.from, "%s: mqedge has one path for health checks, which is %s here", path, l.WebSocket.HealthPath)
+		im.stricter(from.from, "%s: mqedge has one path for health checks, which is %s here", path, l.WebSocket.HealthPath)
 	default:
 		l.WebSocket.HealthPath = cmp.Or(l.WebSocket.HealthPath, path)
 	}
 	if mine, theirs := l.MaxConnectionsPerIP, other.MaxConnectionsPerIP; mine != theirs || !slices.Equal(l.Unlimited, other.Unlimited) {
 		l.MaxConnectionsPerIP, l.Unlimited = 0, nil
-		im.add(from.from, "limit_conn is not the same for all sites at this address, where mqedge has one limit: left out, write max_connections_per_ip if it may be for all")
+		im.looser(from.from, "limit_conn differs between the sites at this address and mqedge has one limit, so there is none until you write max_connections_per_ip")
 	}
 	if l.TLS == nil {
 		return
@@ -69,7 +100,7 @@ func (im *importer) join(l, other *configs.Listener, from listen) {
 			l.TLS.ClientCAFile, l.TLS.ClientCRLFile = other.TLS.ClientCAFile, other.TLS.ClientCRLFile
 		}
 		l.TLS.ClientAuth = "request"
-		im.add(from.from, "ssl_verify_client is not the same for all sites at this address: now all clients are asked for a certificate, and only some sites require it, "+
+		im.stricter(from.from, "ssl_verify_client is not the same for all sites at this address: now all clients are asked for a certificate, and only some sites require it, "+
 			"by client_cn in their routes; it must have a common name, and an invalid one is refused everywhere")
 	}
 }
@@ -123,16 +154,16 @@ func (m *member) accessOf(r webRoute) access {
 
 // leaveOut adds a note about a site that does more than mqedge can.
 func (im *importer) leaveOut(s *site) {
-	const why = "left out, as it does more than pass all requests on"
+	why := "left out, as " + cmp.Or(s.why, "it does more than pass all requests on")
 	upgrade := slices.IndexFunc(locations(s.server), upgrades)
 	switch {
 	case s.refusedAt != "":
-		im.skip(s.server, why+": its clients at %s are refused (404) now; give nginx another address for it, and write that as the upstream of its route, in place of refuse", s.refusedAt)
+		im.stricter(s.server, "%s: its clients at %s are refused (404) now; give nginx another address for it, and write that as the upstream of its route, in place of refuse", why, s.refusedAt)
 	case upgrade >= 0:
-		im.skip(s.server, why+"; mqedge can stand in front of nginx: give this server another address, and write a listener with protocol auto, "+
+		im.stricter(s.server, "%s; mqedge can stand in front of nginx: give this server another address, and write a listener with protocol auto, "+
 			"with a route for location %s to EMQX's WebSocket listener (protocol: mqtt_ws), and one to nginx for all else (protocol: http)",
-			convert.Shown(strings.Join(locations(s.server)[upgrade].args, " ")))
+			why, convert.Shown(strings.Join(locations(s.server)[upgrade].args, " ")))
 	default:
-		im.skip(s.server, why+": keep nginx for it")
+		im.stricter(s.server, "%s: keep nginx for it", why)
 	}
 }

@@ -16,17 +16,18 @@ type site struct {
 	names      hostNames  // if others share its address
 	routes     []webRoute // none: it refuses all requests
 	healthPath string
-	left       bool   // it does more than to pass on, redirect or refuse requests
-	redirects  bool   // all requests
-	served     bool   // by a listener
-	refusedAt  string // a listener that others of its address have
+	settings   *directive // The block whose access settings apply: the server, or its only location that passes requests on.
+	calls      bool       // It has grpc_pass.
+	forBroker  bool       // It is only for gRPC or for MQTT over WebSocket.
+	why        string     // Why a proxy_pass or grpc_pass cannot be imported.
+	left       bool       // it does more than to pass on, redirect or refuse requests
+	redirects  bool       // all requests
+	refusedAt  string     // a listener that others of its address have
 }
 
 // readSites finds the sites of an http block, and those that share an address.
 func (im *importer) readSites(http *directive) {
 	im.sites, im.at, im.done = map[*directive]*site{}, map[string][]*site{}, map[string]bool{}
-	im.webSockets = true // whose upstreams are read in the same way
-	defer func() { im.webSockets = false }()
 	im.secure, im.headed = map[string]bool{}, map[string]bool{}
 	for _, server := range http.named("server") { // nginx uses ssl and proxy_protocol for all servers of an address
 		for _, l := range im.addresses(server) {
@@ -34,18 +35,14 @@ func (im *importer) readSites(http *directive) {
 			im.headed[l.key()] = im.headed[l.key()] || l.proxy
 		}
 	}
-	for _, server := range http.all("server") {
-		if slices.ContainsFunc(locations(server), func(l *directive) bool { return has(l, "grpc_pass") }) {
-			continue
-		}
-		s := &site{server: server, listens: im.addresses(server)}
+	for _, server := range http.named("server") {
+		s := &site{server: server, settings: server, listens: im.addresses(server)}
+		s.calls = slices.ContainsFunc(locations(server), func(l *directive) bool { return has(l, "grpc_pass") })
 		secure := slices.ContainsFunc(s.listens, func(l listen) bool { return l.ssl })
 		if s.redirects = toHTTPS(server) != nil && !secure; s.redirects {
 			s.routes = []webRoute{{location: server, redirects: true}}
-		} else {
-			var ok bool
-			s.routes, s.healthPath, ok = im.webRoutes(server, secure)
-			s.left = !ok
+		} else if s.left = !im.webRoutes(s, secure); s.left {
+			s.routes = nil
 		}
 		if !s.left && has(server, "listen") {
 			s.listens = im.listens(server)
@@ -59,17 +56,37 @@ func (im *importer) readSites(http *directive) {
 	}
 }
 
+// passing returns the locations of a site that pass requests on.
+func (s *site) passing() []*directive {
+	var all []*directive
+	for _, r := range s.routes {
+		if r.pass != nil {
+			all = append(all, r.location)
+		}
+	}
+	return all
+}
+
+// isOpen reports whether a site passes on all requests of all clients.
+func (im *importer) isOpen(s *site) bool {
+	restricted := func(r webRoute) bool {
+		return refusesAll(r.location) || !has(r.location, "proxy_pass") || has(r.location, "if") || !im.served(r.location).Not().Empty()
+	}
+	return slices.ContainsFunc(s.routes, func(r webRoute) bool { return r.paths == nil }) && !slices.ContainsFunc(s.routes, restricted) &&
+		!has(s.server, "if") && s.server.inherited("ssl_verify_client") == nil
+}
+
 // addresses returns the listen directives of a server that may be left out. So there are no notes about them.
 func (im *importer) addresses(server *directive) []listen {
-	if !has(server, "listen") {
+	if !has(server, "listen") && server.section() == inHTTP {
 		return []listen{{from: server, binds: []string{"0.0.0.0:80"}}} // nginx's default
 	}
 	var all []listen
 	for _, d := range server.named("listen") {
-		if len(d.args) == 0 || binds(d.args[0]) == nil || slices.Contains(d.args, "quic") {
+		if len(d.args) == 0 || listenBinds(d) == nil || slices.Contains(d.args, "quic") || slices.Contains(d.args, "udp") {
 			continue
 		}
-		l := listen{from: d, binds: binds(d.args[0]), ssl: slices.Contains(d.args, "ssl"), proxy: slices.Contains(d.args, "proxy_protocol")}
+		l := listen{from: d, binds: listenBinds(d), ssl: slices.Contains(d.args, "ssl"), proxy: slices.Contains(d.args, "proxy_protocol")}
 		l.first = slices.Contains(d.args, "default_server") || slices.Contains(d.args, "default")
 		for _, on := range server.named("ssl") { // before nginx 1.25.1
 			l.ssl = l.ssl || slices.Contains(on.args, "on")
@@ -100,14 +117,12 @@ func (im *importer) company(server *directive) []*site {
 	return slices.DeleteFunc(others, func(s *site) bool { return s.server == server })
 }
 
-// forwards imports a site together with those that share its addresses, and reports whether it has a listener.
-func (im *importer) forwards(server *directive) bool {
+// forwards imports a site together with those that share its addresses.
+func (im *importer) forwards(server *directive) {
 	s := im.sites[server]
-	if s == nil || s.left || s.routes == nil {
-		return false
+	if s.routes == nil {
+		return
 	}
-	im.webSockets = true
-	defer func() { im.webSockets = false }()
 	var kinds []listen
 	for _, l := range s.listens {
 		if im.done[l.key()] { // it was imported with another site
@@ -121,9 +136,8 @@ func (im *importer) forwards(server *directive) bool {
 	for len(kinds) > 0 {
 		var kind []listen
 		kind, kinds = sameKind(kinds)
-		im.webListener(kind)
+		im.Server(func() { im.webListener(kind) })
 	}
-	return s.served
 }
 
 // inOrder returns sites with the one first that gets clients with an unknown name.
@@ -168,15 +182,24 @@ func (im *importer) webListener(kind []listen) {
 	}
 	im.divide(together, l)
 	im.leadRequests(together, l, comments)
+	im.refuseIPv4(claimed, l)
 	im.AddListener(l, comments)
 	im.carriedHTTP = true
+	var servers []*directive
 	for _, s := range together {
-		if s.refused {
-			s.refusedAt = l.Bind[0]
-		} else {
-			im.settleSite(s.site)
+		if !s.refused {
+			servers = append(servers, s.server)
+			im.noteSite(s.site)
+			im.audit(s.server, s.passing())
 		}
 	}
+	for _, s := range im.at[key] {
+		if !slices.Contains(servers, s.server) {
+			servers, s.refusedAt = append(servers, s.server), l.Bind[0]
+			im.auditNames(s.server)
+		}
+	}
+	im.noteOverlap(l, servers...)
 }
 
 // share returns one listener for the sites of an address, or nil if none of them can be imported.
@@ -184,7 +207,7 @@ func (im *importer) share(sites []*site, key string) (l *configs.Listener, comme
 	var first *site // that was imported
 	for i, s := range sites {
 		if len(sites) > 1 {
-			s.names = im.readHostNames(s.server)
+			s.names = im.readHostNames(s.server, im.isOpen(sites[0]))
 		}
 		m := &member{site: s, routes: slices.Clone(s.routes)}
 		together = append(together, m)
@@ -194,20 +217,24 @@ func (im *importer) share(sites []*site, key string) (l *configs.Listener, comme
 			m.refused = true
 			continue
 		case i > 0 && s.names.none():
-			im.add(from.from, "left out, as nginx sends nobody here: it has no server_name, and %s gets clients with unknown names", im.Origin(sites[0].server.place()))
+			im.note(from.from, "left out, as nginx sends nobody here: it has no server_name, and %s gets clients with unknown names", im.Origin(sites[0].server.place()))
 			together = together[:len(together)-1]
 			continue
 		}
 		own, ownComments, why := im.webSettings(s, from)
 		if why == "" && l != nil {
-			if different := differences(l, &own); different != "" {
+			different := differences(l, &own)
+			if s.calls != first.calls {
+				different = "the protocol (grpc_pass or proxy_pass)"
+			}
+			if different != "" {
 				why = fmt.Sprintf("%s is not that of %s, and mqedge has one for an address: give it an address of its own", different, im.Origin(first.server.place()))
 			}
 		}
 		switch {
 		case why != "":
 			m.refused = true
-			im.add(from.from, "left out, as %s; until then its clients are refused", why)
+			im.stricter(from.from, "left out, as %s; until then its clients are refused", why)
 			continue
 		case l == nil:
 			l, comments, first = &own, ownComments, s

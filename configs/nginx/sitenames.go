@@ -14,12 +14,14 @@ type hostNames struct {
 	plain       []string // and those that begin with *.
 	beginnings  []string // such as mail.*
 	expressions []string
+	dotted      []string // written as .NAME; plain has both NAME and *.NAME for these
 }
 
 func (n hostNames) none() bool { return n.plain == nil && n.beginnings == nil && n.expressions == nil }
 
-// readHostNames converts server_name. It adds a note about each name that mqedge cannot compare as nginx does.
-func (im *importer) readHostNames(server *directive) hostNames {
+// readHostNames converts server_name. It adds a note about each name that mqedge cannot compare as nginx does. open means that the site
+// for unknown names serves everybody.
+func (im *importer) readHostNames(server *directive, open bool) hostNames {
 	var n hostNames
 	for _, d := range server.named("server_name") {
 		for _, name := range d.args {
@@ -28,14 +30,15 @@ func (im *importer) readHostNames(server *directive) hostNames {
 			switch {
 			case name == "_" || name == "":
 			case name[0] == '~':
-				n.expressions = append(n.expressions, im.hostExpression(d, name)...)
-			case strings.Contains(name, "$"): // nginx's own host name, or a mistake
+				n.expressions = append(n.expressions, im.hostExpression(d, name, open)...)
+			case strings.Contains(name, "$"):
+				d.risk("mqedge does not know the name that %s stands for, so its clients get the site for unknown names", convert.Shown(name))
 			case begins && convert.IsHost(beginning):
 				n.beginnings = append(n.beginnings, name)
 			case !convert.IsHost(strings.TrimPrefix(rest, "*.")):
-				im.add(d, "%s is not a name that clients could ask for: left out", convert.Shown(name))
+				im.note(d, "%s is not a name that clients could ask for: left out", convert.Shown(name))
 			case both:
-				n.plain = append(n.plain, rest, "*."+rest)
+				n.plain, n.dotted = append(n.plain, rest, "*."+rest), append(n.dotted, rest)
 			default:
 				n.plain = append(n.plain, name)
 			}
@@ -45,7 +48,7 @@ func (im *importer) readHostNames(server *directive) hostNames {
 }
 
 // hostExpression returns patterns for a regular expression.
-func (im *importer) hostExpression(d *directive, name string) []string {
+func (im *importer) hostExpression(d *directive, name string, open bool) []string {
 	expression := name[1:]
 	if strings.ToLower(expression) != expression { // then nginx ignores case
 		expression = "(?i)" + expression
@@ -53,13 +56,34 @@ func (im *importer) hostExpression(d *directive, name string) []string {
 	patterns, exact := convert.Patterns(expression)
 	switch {
 	case patterns == nil || slices.ContainsFunc(patterns, func(p string) bool { return strings.ContainsAny(p, "/: ") }):
-		im.add(d, "%s: mqedge has only patterns with *, which cannot say this: clients with such names get what those with unknown names get, write routes with host for them", convert.Shown(name))
+		d.risk("mqedge has only patterns with *, which cannot express %s, so clients with such names get the site for unknown names", convert.Shown(name))
 		return nil
+	case !exact && open:
+		im.note(d, "%s becomes %s, as mqedge has only patterns with *: this site also gets some unknown names", convert.Shown(name), convert.Shown(strings.Join(patterns, ", ")))
 	case !exact:
-		im.add(d, "%s is %s now, as mqedge has only patterns with *: other names that this is for get here, too; write the names into host of the routes if there are few",
+		d.risk("%s becomes %s, as mqedge has only patterns with *, so this site also gets names that nginx sends elsewhere",
 			convert.Shown(name), convert.Shown(strings.Join(patterns, ", ")))
 	}
 	return patterns
+}
+
+// unclaimedNames returns the plain names of sites, which are in the order of the file, without those that nginx ignores because an
+// earlier site has them. It ignores all of .NAME if either NAME or *.NAME is taken.
+func unclaimedNames(sites []*member) map[*member][]string {
+	names, taken := map[*member][]string{}, map[string]bool{}
+	for _, s := range sites {
+		for _, name := range s.names.plain {
+			base := strings.TrimPrefix(name, "*.")
+			conflicts := taken[name] || slices.Contains(s.names.dotted, base) && (taken[base] || taken["*."+base])
+			if !conflicts {
+				names[s] = append(names[s], name)
+			}
+		}
+		for _, name := range names[s] {
+			taken[name] = true
+		}
+	}
+	return names
 }
 
 // hostGroup is a list of hosts whose requests go to one site.
@@ -72,6 +96,7 @@ type hostGroup struct {
 // go elsewhere.
 func hostGroups(sites []*member) []hostGroup {
 	inFile := slices.SortedFunc(slices.Values(sites), func(a, b *member) int { return cmp.Compare(a.server.order, b.server.order) })
+	plain := unclaimedNames(inFile)
 	var later []hostGroup // one for each name
 	for _, s := range inFile {
 		for _, name := range s.names.beginnings {
@@ -89,7 +114,7 @@ func hostGroups(sites []*member) []hostGroup {
 	}
 	var patterns []string
 	for _, s := range sites[1:] {
-		patterns = slices.Concat(patterns, s.names.plain)
+		patterns = slices.Concat(patterns, plain[s])
 	}
 	for _, g := range later {
 		patterns = slices.Concat(patterns, g.hosts)
@@ -100,7 +125,7 @@ func hostGroups(sites []*member) []hostGroup {
 	for _, s := range sites {
 		to := s.key()
 		keys[to] = s
-		for _, name := range s.names.plain {
+		for _, name := range plain[s] {
 			if s != sites[0] || others.Match(name) || strings.HasPrefix(name, "*") && len(later) > 0 {
 				entries = append(entries, convert.Entry[string]{Key: name, To: to})
 			}

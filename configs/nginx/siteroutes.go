@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/proxy/route"
 )
 
 // member is a site at an address that it may share with others.
@@ -36,13 +37,23 @@ func (m *member) key() string {
 // leadRequests writes the protocol, the routes and the upstream of a listener for sites, the first of which gets clients with an unknown name.
 func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments map[string]string) {
 	l.Protocol = "http"
-	var mqtt, others int
+	var mqtt, calls, others int
+	var passing []*webRoute
 	for _, s := range sites {
 		if s.refused {
 			continue
 		}
-		for _, r := range s.routes {
-			if !r.mqtt {
+		for i, r := range s.routes {
+			if r.pass != nil {
+				passing = append(passing, &s.routes[i])
+			}
+			switch {
+			case r.refuses:
+				continue
+			case r.calls:
+				calls++
+				continue
+			case !r.mqtt:
 				others++
 				continue
 			}
@@ -53,16 +64,19 @@ func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments 
 		}
 	}
 	switch {
+	case calls > 0:
+		l.Protocol = "grpc"
 	case others == 0:
 		l.Protocol = "mqtt_ws"
 	case mqtt > 0:
 		l.Protocol = "auto"
 	}
+	im.readHeaders(passing, l)
 	for _, group := range hostGroups(sites) {
 		im.siteRoutes(group.site, group.hosts, l)
 	}
 	im.siteRoutes(sites[0], nil, l)
-	if last := len(l.Routes) - 1; last > 0 && l.Routes[last].Refuse && l.Routes[last].Path == nil { // of all clients that are left
+	if last := len(l.Routes) - 1; last > 0 && l.Routes[last].Refuse && l.Routes[last].Paths() == nil && l.Upstream == "" { // The last route refuses all clients that are left.
 		for last--; last >= 0 && l.Routes[last].Refuse; last-- {
 			l.Routes = slices.Delete(l.Routes, last, last+1)
 		}
@@ -83,28 +97,53 @@ func (im *importer) siteRoutes(s *member, hosts []string, l *configs.Listener) {
 		denied.Source = s.deny
 		l.Routes = append(l.Routes, refusing(denied))
 	}
-	for _, r := range s.routes {
+	for i, r := range s.routes {
 		to, by := whole, s.accessOf(r)
-		to.Path = r.paths
+		if to.Path = r.paths; r.exact {
+			to.Path, to.ExactPath = nil, r.paths
+		}
 		if differ && by.deny != nil {
 			denied := to
 			denied.Source = by.deny
 			l.Routes = append(l.Routes, refusing(denied))
 		}
-		served := to
-		if served.Source = by.allow; by.certificate {
+		if denied, some := forHosts(to, r.guard.notHosts...); some {
+			l.Routes = append(l.Routes, refusing(denied))
+		}
+		served, some := to, true
+		if r.guard.host != "" {
+			served, some = forHosts(to, r.guard.host)
+		}
+		certificate := by.certificate || r.guard.certificate && l.TLS != nil && l.TLS.ClientAuth == "request"
+		if served.Source = by.allow; certificate {
 			served.ClientCN = []string{"*"}
 		}
-		im.locationRoute(r, &served, l)
-		all, someOnly := r.paths == nil && (!r.mqtt || l.Protocol == "mqtt_ws"), by.allow != nil || by.certificate
+		if some {
+			im.locationRoute(r, &served, l)
+		}
+		all, someOnly := r.paths == nil && (!r.mqtt || l.Protocol == "mqtt_ws"), by.allow != nil || certificate || r.guard.host != ""
 		if all && !someOnly {
 			return
 		}
-		if differ && !all && someOnly {
+		// A route for MQTT takes only WebSockets, and nginx does not give the other requests of its location to another application.
+		diverted := r.mqtt && l.Protocol == "auto" && slices.ContainsFunc(s.routes[i+1:], func(later webRoute) bool {
+			return later.pass != nil && !later.mqtt && later.target != r.target
+		})
+		if !all && (diverted || someOnly && (differ || r.guard.certificate || r.guard.host != "")) {
 			l.Routes = append(l.Routes, refusing(to))
 		}
 	}
 	l.Routes = append(l.Routes, refusing(whole))
+}
+
+// forHosts narrows a route to some host names. some is false if it is for none of them.
+func forHosts(r configs.Route, names ...string) (narrowed configs.Route, some bool) {
+	if r.Host != nil {
+		patterns := route.NewPatterns(r.Host)
+		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !patterns.Match(name) })
+	}
+	r.Host = names
+	return r, len(names) > 0
 }
 
 func refusing(r configs.Route) configs.Route {
@@ -120,13 +159,10 @@ func (im *importer) locationRoute(r webRoute, to *configs.Route, l *configs.List
 	case r.redirects:
 		to.Redirect = "https"
 	default:
-		as := *l // what the endpoints speak
-		if as.Protocol = "http"; r.mqtt {
-			as.Protocol = "mqtt_ws"
-		}
-		to.Upstream = im.useWebSocket(webSocketServer{location: r.location, pass: r.pass, target: r.target, secure: r.secure}, &as)
+		to.Upstream = im.useLocation(r, *l)
+		to.StripPath, to.AddPath, to.RequestHeaders = r.stripPath, r.addPath, r.headers
 		switch all := to.Host == nil && r.paths == nil; {
-		case all && convert.Unconditional(*to) && l.Protocol != "auto":
+		case all && convert.Unconditional(*to) && r.headers == nil && l.Protocol != "auto":
 			l.Upstream = to.Upstream
 			return
 		case l.Protocol == "auto" && r.mqtt:
@@ -138,55 +174,25 @@ func (im *importer) locationRoute(r webRoute, to *configs.Route, l *configs.List
 	l.Routes = append(l.Routes, *to)
 }
 
-// settleSite marks what was imported of a site as used.
-func (im *importer) settleSite(s *site) {
-	s.served = true
+// useLocation returns the name of the upstream for a location. It sets the protocol of its copy of the listener to that of the endpoints.
+func (im *importer) useLocation(r webRoute, l configs.Listener) string {
+	if r.calls {
+		return im.useCalls(r, &l)
+	}
+	if l.Protocol = "http"; r.mqtt {
+		l.Protocol = "mqtt_ws"
+	}
+	return im.useWeb(r, &l)
+}
+
+// noteSite adds the notes about a site that has a listener.
+func (im *importer) noteSite(s *site) {
 	if s.redirects {
-		im.settleRedirect(s.server)
-		return
+		im.noteRedirect(s.server)
 	}
 	for _, r := range s.routes {
-		if r.location.used = true; r.pass == nil {
-			r.location.settle()
-			switch {
-			case statusOf(r.location) == "204":
-				im.add(r.location, "mqedge answers 404 here, not 204")
-			case r.refuses && exception.MatchString(strings.Join(r.location.args, " ")):
-				im.add(r.location, "mqedge has only patterns with *: %s are refused, without the exceptions", convert.Shown(strings.Join(r.paths, ", ")))
-			}
-			continue
-		}
-		r.pass.used = true
-		if r.rewrites {
-			im.add(r.pass, "mqedge passes on the path that clients ask for: it must be the one that EMQX expects, /mqtt by default")
-		}
-		if r.mqtt { // the answer is that of mqedge
-			for _, name := range []string{"add_header", "proxy_hide_header"} {
-				for _, d := range r.location.named(name) {
-					d.used = true
-				}
-			}
-		} else {
-			im.noteHeaders(r.location)
-		}
-		im.settleWeb(r.location)
-		for _, d := range r.location.inherited("limit_req") {
-			im.add(d, "mqedge does not limit requests: left out; max_connections_per_ip and connect_rate limit connections")
+		if statusOf(r.location) == "204" && !s.calls {
+			im.stricter(r.location, "mqedge answers 404 here, not 204")
 		}
 	}
-	for _, location := range locations(s.server) {
-		if !location.used {
-			location.used = true
-			location.settle()
-		}
-	}
-	for _, d := range s.server.block {
-		switch d.name {
-		case "error_page":
-			im.add(d, "mqedge answers failures with a short text of its own: left out")
-		case "root":
-			d.used = true // see webRoutes
-		}
-	}
-	im.settleWeb(s.server)
 }

@@ -15,10 +15,11 @@ func (im *importer) errorLog(root *directive, streams []*directive) {
 			switch {
 			case !toSyslog(d):
 			case im.Config.Log.Syslog == nil:
-				d.used = true
+				d.translated = true
 				im.Config.Log.Syslog = im.syslog(d)
 			default:
-				im.skip(d, "left out, mqedge sends its messages to one server: see log.syslog")
+				d.translated = true
+				im.note(d, "left out, mqedge sends its messages to one server: see log.syslog")
 			}
 		}
 	}
@@ -42,9 +43,9 @@ func (im *importer) syslog(log *directive) *configs.Syslog {
 		case key == "tag":
 			s.Tag = value
 		case key == "severity" && value != "info" && log.name == "access_log":
-			im.add(log, "%s: left out, connections have the severity info", convert.Shown(option))
+			im.note(log, "%s: left out, connections have the severity info", convert.Shown(option))
 		case key == "nohostname" && !strings.Contains(log.args[0], "server=unix:"):
-			im.add(log, "nohostname: left out, lines that are sent over the network have the name of the host")
+			im.note(log, "nohostname: left out, lines that are sent over the network have the name of the host")
 		}
 	}
 	return im.Syslog(log.place(), s)

@@ -15,7 +15,7 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 	certificates, keys := s.inherited("ssl_certificate"), s.inherited("ssl_certificate_key")
 	for i, d := range certificates {
 		if i >= len(keys) {
-			im.add(d, "has no ssl_certificate_key: left out")
+			im.stricter(d, "has no ssl_certificate_key: left out")
 			continue
 		}
 		certificate, ok1 := im.pemFile(d)
@@ -32,6 +32,7 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 	}
 	im.versions(s, &t)
 	im.cipherSuites(s, &t, comments)
+	im.noteCommands(s)
 	for _, d := range s.inherited("ssl_alpn") {
 		for _, name := range d.args {
 			if len(name) <= 255 && !strings.ContainsFunc(name, func(c rune) bool { return c < ' ' || c > '~' }) {
@@ -49,13 +50,13 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 func (im *importer) pemFile(d *directive) (string, bool) {
 	switch {
 	case len(d.args) != 1 || d.args[0] == "":
-		im.add(d, "is not understood, one file is expected: left out")
+		im.stricter(d, "is not understood, one file is expected: left out")
 	case strings.Contains(d.args[0], "$"):
-		im.add(d, "mqedge knows no variables here: left out; several certificates are chosen by SNI, write each")
+		im.stricter(d, "mqedge knows no variables here: left out; several certificates are chosen by SNI, write each")
 	case strings.ContainsFunc(d.args[0], convert.Control):
-		im.add(d, "holds a control character: left out")
+		im.stricter(d, "holds a control character: left out")
 	case strings.HasPrefix(d.args[0], "data:"), strings.HasPrefix(d.args[0], "engine:"), strings.HasPrefix(d.args[0], "store:"):
-		im.add(d, "mqedge reads keys and certificates from PEM files only: left out")
+		im.stricter(d, "mqedge reads keys and certificates from PEM files only: left out")
 	default:
 		return im.File(d.args[0]), true
 	}
@@ -69,7 +70,7 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	}
 	if len(listed) == 0 {
 		d := s.inherited("ssl_certificate")[0]
-		im.add(d, "there is no ssl_protocols: nginx before 1.27.3 takes TLSv1 and TLSv1.1 then, mqedge begins at 1.2: "+
+		im.stricter(d, "there is no ssl_protocols: nginx before 1.27.3 takes TLSv1 and TLSv1.1 then, mqedge begins at 1.2: "+
 			`if old devices need less, write tls.min_version: "1.0"`)
 		return
 	}
@@ -80,13 +81,13 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	for _, arg := range d.args {
 		i := slices.Index(names, arg)
 		if i < 0 {
-			im.add(d, "mqedge does not have %s: left out, devices that know nothing newer are cut off", convert.Shown(arg))
+			im.stricter(d, "mqedge does not have %s: left out, devices that know nothing newer are cut off", convert.Shown(arg))
 			continue
 		}
 		on = append(on, i)
 	}
 	if on == nil {
-		im.add(d, "names no version that mqedge has: the default is taken, 1.2 and 1.3")
+		im.looser(d, "it names no version that mqedge has, so TLS 1.2 and 1.3 are accepted")
 		return
 	}
 	slices.Sort(on)
@@ -97,24 +98,35 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 		t.MaxVersion = versions[last]
 	}
 	if last-first >= len(on) {
-		im.add(d, "mqedge has a first and a last version: those between are on too")
+		im.looser(d, "mqedge has a minimum and a maximum version, so those in between are accepted too")
 	}
 	if first < 2 {
-		im.add(d, `carried over, but TLS %s is insecure: make tls.min_version "1.2" as soon as no device needs less`, versions[first])
+		im.note(d, `carried over, but TLS %s is insecure: make tls.min_version "1.2" as soon as no device needs less`, versions[first])
+	}
+}
+
+// noteCommands adds notes about OpenSSL's commands. Those that do not only choose algorithms can decide who is accepted.
+func (im *importer) noteCommands(s *directive) {
+	for _, d := range s.inherited("ssl_conf_command") {
+		if len(d.args) > 0 && slices.Contains([]string{"options", "ciphersuites", "cipherstring", "curves", "groups", "signaturealgorithms"}, strings.ToLower(d.args[0])) {
+			im.note(d, "left out, Go's secure defaults apply")
+		} else {
+			im.looser(d, "mqedge does not understand OpenSSL's commands, so the clients that this one refuses are accepted")
+		}
 	}
 }
 
 // cipherSuites suggests those that the file allows and mqedge does not by default.
 func (im *importer) cipherSuites(s *directive, t *configs.TLS, comments map[string]string) {
 	if text, d := im.word(s, "ssl_ciphers"); text != "" {
-		im.add(d, "%s", convert.SuggestCipherSuites(t, text, im.Origin(d.place()), comments))
+		im.note(d, "%s", convert.SuggestCipherSuites(t, text, im.Origin(d.place()), comments))
 	}
 }
 
 // clientCertificates returns a reason if clients cannot be verified as by nginx.
 func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	verify, d := im.word(s, "ssl_verify_client")
-	switch verify {
+	switch strings.ToLower(verify) {
 	case "on":
 		t.ClientAuth = "require"
 	case "optional":
@@ -122,7 +134,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	case "", "off":
 		return ""
 	case "optional_no_ca":
-		im.add(d, "mqedge verifies a certificate or asks for none: none is asked for")
+		im.note(d, "mqedge verifies a certificate or asks for none: none is asked for")
 		return ""
 	default:
 		return "ssl_verify_client " + convert.Shown(verify) + " is not understood"
@@ -131,7 +143,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	more, trusted := im.word(s, "ssl_trusted_certificate")
 	switch {
 	case file != "" && more != "" && file != more:
-		im.add(trusted, "mqedge has one file of CAs, client_ca_file, made of ssl_client_certificate: put both into it, clients of the others are refused")
+		im.stricter(trusted, "mqedge has one file of CAs, client_ca_file, made of ssl_client_certificate: put both into it, clients of the others are refused")
 	case file == "":
 		file, from = more, trusted
 	}
@@ -143,7 +155,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 		t.ClientCRLFile = im.File(crl)
 	}
 	if depth := im.one(s, "ssl_verify_depth"); depth != nil {
-		im.add(depth, "mqedge has no limit for the length of a chain: every CA in it has to be valid all the same")
+		im.note(depth, "mqedge has no limit for the length of a chain: every CA in it has to be valid all the same")
 	}
 	return ""
 }
@@ -155,18 +167,24 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 	if ca, _ := im.word(s, ssl+"_trusted_certificate"); ca != "" {
 		u.CAFile = im.File(ca)
 	}
-	name, named := im.word(s, ssl+"_name")
+	name, named := "", im.one(s, ssl+"_name")
+	if named != nil {
+		name = named.args[0]
+	}
 	verified := im.on(s, ssl+"_verify", false)
 	switch {
 	case !verified:
-		im.add(on, "without %s_verify nginx takes any certificate, mqedge verifies it always: write tls.ca_file, and tls.server_name if the certificate is not for the host of the address", ssl)
+		im.stricter(on, "without %s_verify nginx takes any certificate, mqedge verifies it always: write tls.ca_file, and tls.server_name if the certificate is not for the host of the address", ssl)
 	case named == nil && t.known:
 		name = t.name // the name that nginx verifies
+	}
+	if crl := im.one(s, ssl+"_crl"); crl != nil && verified {
+		im.looser(crl, "mqedge has no CRL for endpoints, so it connects to one whose certificate is revoked")
 	}
 	if convert.IsHost(name) {
 		u.ServerName = name
 	} else if name != "" {
-		im.add(on, "the name that nginx verifies, %s, is not one of a host: write tls.server_name if the certificate is not for the host of the address", convert.Shown(name))
+		im.note(on, "the name that nginx verifies, %s, is not one of a host: write tls.server_name if the certificate is not for the host of the address", convert.Shown(name))
 	}
 	certificates, keys := s.inherited(ssl+"_certificate"), s.inherited(ssl+"_certificate_key")
 	if len(certificates) > 0 && len(keys) > 0 {
@@ -178,7 +196,7 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 	}
 	for _, d := range s.inherited(ssl + "_server_name") {
 		if !strings.EqualFold(strings.Join(d.args, " "), "on") {
-			im.add(d, "mqedge always sends the name, as SNI")
+			im.note(d, "mqedge always sends the name, as SNI")
 		}
 	}
 	return &u

@@ -43,10 +43,6 @@ func counted(s *directive, key string) (by string, unlimited convert.Addresses) 
 	if variable(by) == "" {
 		return key, convert.Addresses{}
 	}
-	for _, d := range []*directive{choice, networks} {
-		d.used = true
-		d.settle()
-	}
 	return by, unlimited
 }
 

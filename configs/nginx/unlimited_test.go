@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/configs/convert"
 )
 
 func TestNetworksWithoutALimitOfConnectionsStayWithoutIt(t *testing.T) {
@@ -15,7 +17,7 @@ func TestNetworksWithoutALimitOfConnectionsStayWithoutIt(t *testing.T) {
 		geo + "map $limited $key { 0 $server_port; default $binary_remote_addr; }":                               "0 []",
 		geo + "map $ssl_server_name $key { a 1; default $binary_remote_addr; }":                                  "0 []",
 	} {
-		result, err := importText(t, "stream { "+blocks+" limit_conn_zone $key zone=z:10m; server { listen 1883; limit_conn z 20; proxy_pass 10.0.0.1:1883; } }", Options{})
+		result, err := importText(t, "stream { "+blocks+" limit_conn_zone $key zone=z:10m; server { listen 1883; limit_conn z 20; proxy_pass 10.0.0.1:1883; } }", convert.Options{Accept: []string{convert.AcceptAll}})
 		if err != nil {
 			t.Fatal(err)
 		}

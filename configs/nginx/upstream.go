@@ -38,8 +38,9 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	}
 	if u := im.blocks[to]; u != nil {
 		if im.targets[u] == nil {
-			im.targets[u] = im.upstream(u)
+			im.targets[u] = im.upstream(u, pass.name == "grpc_pass")
 		}
+		pass.upstreams = append(pass.upstreams, u)
 		t := im.targets[u]
 		if len(t.endpoints) == 0 && t.dns == nil {
 			return nil, "upstream " + convert.Shown(to) + " has no server that can be carried over"
@@ -64,12 +65,13 @@ func nginxPassive() configs.Passive {
 	return configs.Passive{MaxFails: 1, FailTimeout: 10 * time.Second}
 }
 
-func (im *importer) upstream(u *directive) *target {
+// upstream reads an upstream block. calls means that it is used for gRPC.
+func (im *importer) upstream(u *directive, calls bool) *target {
 	t := &target{name: u.args[0], from: u, known: true, hashKey: configs.DefaultUpstream().HashKey}
 	var judged []configs.Passive
 	known := map[string]int{} // indices of endpoints, by address
 	ofName := nginxPassive()
-	for _, s := range u.all("server") {
+	for _, s := range u.named("server") {
 		if t.dns == nil {
 			if t.dns, ofName = im.discovered(s); t.dns != nil {
 				continue
@@ -80,7 +82,7 @@ func (im *importer) upstream(u *directive) *target {
 			continue
 		}
 		if i, is := known[convert.SameAddress(endpoint.Address)]; is {
-			im.add(s, "%s is there already in line %d: its weight is added to that one", endpoint.Address, t.places[i].line)
+			im.note(s, "%s is there already in line %d: its weight is added to that one", endpoint.Address, t.places[i].line)
 			t.endpoints[i].Weight = min(t.endpoints[i].Weight+endpoint.Weight, mostWeight)
 			continue
 		}
@@ -91,7 +93,7 @@ func (im *importer) upstream(u *directive) *target {
 		t.passive = ofName
 	}
 	im.noteName(t)
-	im.balance(u, t)
+	im.balance(u, t, calls)
 	return t
 }
 
@@ -106,7 +108,7 @@ func (im *importer) passive(t *target, judged []configs.Passive) configs.Passive
 	}
 	for i, p := range judged {
 		if p != best {
-			im.add(t.places[i], "max_fails=%d fail_timeout=%s is not that of the other servers: mqedge has one for an upstream, max_fails %d and fail_timeout %s",
+			im.note(t.places[i], "max_fails=%d fail_timeout=%s is not that of the other servers: mqedge has one for an upstream, max_fails %d and fail_timeout %s",
 				p.MaxFails, p.FailTimeout, best.MaxFails, best.FailTimeout)
 		}
 	}
@@ -132,24 +134,24 @@ func serviceOf(args []string) string {
 
 func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passive, ok bool) {
 	if len(s.args) == 0 {
-		im.add(s, "has no address: left out")
+		im.stricter(s, "has no address: left out")
 		return e, p, false
 	}
 	text := s.args[0]
 	if strings.HasPrefix(text, "unix:") {
-		im.add(s, "mqedge does not connect to unix sockets: left out, let the server listen on TCP")
+		im.stricter(s, "mqedge does not connect to unix sockets: left out, let the server listen on TCP")
 		return e, p, false
 	}
 	e, p = configs.DefaultEndpoint(), nginxPassive()
 	if name := serviceOf(s.args); name != "" {
-		im.add(s, "left out, as mqedge asks for one name in an upstream: write the endpoints of %s", convert.Shown(name))
+		im.stricter(s, "left out, as mqedge asks for one name in an upstream: write the endpoints of %s", convert.Shown(name))
 		return e, p, false
 	}
-	if im.calls {
+	if s.parent.section() == inHTTP {
 		text = withPort(text, false)
 	}
 	if e.Address, ok = convert.Address(text); !ok {
-		im.add(s, "%s is not host:port: left out", convert.Shown(text))
+		im.stricter(s, "%s is not host:port: left out", convert.Shown(text))
 		return e, p, false
 	}
 	for _, option := range s.args[1:] {
@@ -161,13 +163,13 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 		switch key {
 		case "weight", "max_fails", "max_conns":
 			if !isNumber || key == "weight" && n == 0 {
-				im.add(s, "%s is not understood: left out", convert.Shown(option))
+				s.risk("%s is not understood, so this setting is lost", convert.Shown(option))
 				continue
 			}
 			switch key {
 			case "weight":
 				if n > mostWeight {
-					im.add(s, "weight=%d is more than mqedge takes: it is %d now", n, mostWeight)
+					im.note(s, "weight=%d is more than mqedge takes: it is %d now", n, mostWeight)
 				}
 				e.Weight = min(n, mostWeight)
 			case "max_fails":
@@ -179,7 +181,7 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 			if t, ok := parseTime(value); ok && t > 0 {
 				p.FailTimeout = t
 			} else {
-				im.add(s, "%s is not a time that mqedge can take: it is %s", convert.Shown(option), p.FailTimeout)
+				im.note(s, "%s is not a time that mqedge can take: it is %s", convert.Shown(option), p.FailTimeout)
 			}
 		case "backup":
 			e.Backup = true
@@ -188,47 +190,49 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 			if _, err := netip.ParseAddr(host); err == nil {
 				continue // nothing to resolve
 			}
-			im.add(s, "resolve: the name is one endpoint, resolved at every connection; with dns: {name: %s, port: %s} in place of it each of its addresses is one", host, port)
-		case "down":
-			im.add(s, "down: left out; add it to endpoints once it is back (`mqedge drain` takes one out while running)")
+			im.note(s, "resolve: the name is one endpoint, resolved at every connection; with dns: {name: %s, port: %s} in place of it each of its addresses is one", host, port)
+		case "route":
+			im.note(s, "%s: left out, mqedge has no sticky routes", convert.Shown(option))
+		case "down", "drain":
+			im.note(s, "it is down: left out; add it to endpoints once it is back (`mqedge drain` takes one out while running)")
 			return e, p, false
 		case "slow_start":
-			im.add(s, "%s: mqedge has a rate instead, such as slow_start: {connects_per_second: 50, for: 30s} of the upstream", convert.Shown(option))
+			im.note(s, "%s: mqedge has a rate instead, such as slow_start: {connects_per_second: 50, for: 30s} of the upstream", convert.Shown(option))
 		default:
-			im.add(s, "%s: mqedge has nothing like it, the endpoint is used without", convert.Shown(option))
+			s.risk("mqedge does not know the parameter %s, and it may be what keeps clients away from this endpoint", convert.Shown(option))
 		}
 	}
 	return e, p, true
 }
 
 // balance reads the balancing policy of an upstream, and the key for hash.
-func (im *importer) balance(u *directive, t *target) {
+func (im *importer) balance(u *directive, t *target, calls bool) {
 	t.balance = "round_robin"
 	switch {
-	case len(u.all("least_conn")) > 0:
+	case len(u.named("least_conn")) > 0:
 		t.balance = "least_conn"
-	case len(u.all("hash")) > 0 && im.calls && !im.webSockets:
-		im.hashOfCalls(u.all("hash")[0], t)
-	case len(u.all("hash")) > 0:
-		im.hash(u.all("hash")[0], t)
-	case len(u.all("random")) > 0:
+	case len(u.named("hash")) > 0 && calls:
+		im.hashOfCalls(u.named("hash")[0], t)
+	case len(u.named("hash")) > 0:
+		im.hash(u.named("hash")[0], t)
+	case len(u.named("random")) > 0:
 		t.balance = "random_two"
-		if d := u.all("random")[0]; len(d.args) == 0 || d.args[0] != "two" {
-			im.add(d, "one at random: mqedge takes the better of two, random_two, which is at least as even")
+		if d := u.named("random")[0]; len(d.args) == 0 || d.args[0] != "two" {
+			im.note(d, "one at random: mqedge takes the better of two, random_two, which is at least as even")
 		} else if len(d.args) > 1 && d.args[1] != "least_conn" {
-			im.add(d, "%s: mqedge takes the one with fewer connections of two", convert.Shown(d.args[1]))
+			im.note(d, "%s: mqedge takes the one with fewer connections of two", convert.Shown(d.args[1]))
 		}
-	case len(u.all("least_time")) > 0:
+	case len(u.named("least_time")) > 0:
 		t.balance = "least_conn"
-		im.add(u.all("least_time")[0], "mqedge does not go by time: least_conn is written instead")
-	case len(u.all("ip_hash")) > 0:
+		im.note(u.named("least_time")[0], "mqedge does not go by time: least_conn is written instead")
+	case len(u.named("ip_hash")) > 0:
 		t.balance, t.hashKey = "hash", "source_ip"
 	}
 }
 
 func (im *importer) hash(d *directive, t *target) {
 	if len(d.args) == 0 {
-		im.add(d, "goes by nothing: left out")
+		im.note(d, "goes by nothing: left out")
 		return
 	}
 	t.balance = "hash"
@@ -244,14 +248,14 @@ func (im *importer) hash(d *directive, t *target) {
 	default:
 		if key := im.scripted(variable(d.args[0])); key != "" {
 			t.hashKey = key
-			im.add(d, "carried over as hash_key %s, as a script seems to read that: mqedge reads CONNECT by itself; clients change their server once, when you switch", key)
+			im.note(d, "carried over as hash_key %s, as a script seems to read that: mqedge reads CONNECT by itself; clients change their server once, when you switch", key)
 			return
 		}
 		t.balance = "least_conn"
-		im.add(d, "mqedge does not hash by %s, only by client_id, username, source_ip or sni: least_conn is written instead", convert.Shown(d.args[0]))
+		im.note(d, "mqedge does not hash by %s, only by client_id, username, source_ip or sni: least_conn is written instead", convert.Shown(d.args[0]))
 		return
 	}
-	im.add(d, "carried over, by another function than nginx's, always consistent: clients change their server once, when you switch")
+	im.note(d, "carried over, by another function than nginx's, always consistent: clients change their server once, when you switch")
 }
 
 // scripted guesses the meaning of a js_set variable from its name and that of its function.

@@ -121,7 +121,6 @@ func (im *importer) values(d *directive) (all []choice, why string) {
 			return nil, "mqedge does not choose by " + convert.Shown(d.args[0])
 		}
 	}
-	d.used = true
 	t.read(d)
 	return t.choices(), ""
 }
@@ -144,10 +143,8 @@ func (im *importer) mapped(d *directive, inner *definition) (all []choice, why s
 		if len(e.args) != 1 || strings.HasPrefix(name, "~") {
 			return nil, "mqedge does not choose by expressions about " + convert.Shown(d.args[0])
 		}
-		e.used = true
 		results[strings.TrimPrefix(name, `\`)] = e
 	}
-	d.used = true
 	for _, c := range inner.values {
 		if strings.Contains(c.to, "$") {
 			return nil, "mqedge does not choose by " + convert.Shown(c.to)
@@ -179,7 +176,8 @@ func nameKey(name string) string {
 // table collects the entries of a map or geo.
 type table struct {
 	*importer
-	key string // what they are compared with
+	key     string // what they are compared with
+	refuses bool   // Some clients get no value.
 
 	ports       []choice
 	networks    []convert.Entry[netip.Prefix]
@@ -193,17 +191,14 @@ type table struct {
 
 func (t *table) read(d *directive) {
 	hostnames := slices.ContainsFunc(d.block, func(e *directive) bool { return e.name == "hostnames" && len(e.args) == 0 })
+	t.refuses = !has(d, "default") || slices.ContainsFunc(d.block, func(e *directive) bool { return e.is("") })
 	t.from = map[string]*directive{}
 	for _, e := range d.block {
 		if e.name == "include" {
-			continue // there is no such file
+			continue // The audit reports it.
 		}
-		e.used = true
 		if len(e.args) != 1 {
-			if e.name != "hostnames" && e.name != "volatile" {
-				t.add(e, "is not understood, one value is expected: left out")
-			}
-			continue
+			continue // It is a parameter, or the audit reports it.
 		}
 		to, name := e.args[0], unescape(e.name)
 		if t.from[to] == nil {
@@ -221,21 +216,23 @@ func (t *table) read(d *directive) {
 		case t.key == "port":
 			if n, ok := convert.Number(name); ok && n > 0 {
 				t.ports = append(t.ports, choice{convert.AnyClient(), n, to, e})
+			} else {
+				t.skip(e, "%s is not a port", convert.Shown(name))
 			}
 		case name == "":
 			t.without = &choice{conditions: convert.AnyClient(), to: to, from: e}
 		case name[0] == '~':
 			t.expression(e, name, to)
-			t.noteCase(d, name)
+			t.noteCase(d, name, to)
 		default:
 			t.name(e, strings.TrimPrefix(name, `\`), to, hostnames)
-			t.noteCase(d, name)
+			t.noteCase(d, name, to)
 		}
 	}
 }
 
 func (t *table) skip(e *directive, format string, args ...any) {
-	t.add(e, format+": left out, its clients take the next entry that is for them, or the default", args...)
+	e.risk(format+", so its clients take the next entry that is for them, or the default", args...)
 }
 
 // impossible reports whether no client sends such a text. Client ids and user names can have any characters.
@@ -244,10 +241,14 @@ func (t *table) impossible(text string) bool {
 }
 
 // noteCase adds a note if nginx takes more spellings of a key than mqedge. It has one for the whole map.
-func (t *table) noteCase(d *directive, name string) {
+func (t *table) noteCase(d *directive, name, to string) {
 	ignored := !strings.HasPrefix(name, "~") || strings.HasPrefix(name, "~*")
-	if t.key != "sni" && ignored && strings.ToLower(name) != strings.ToUpper(name) {
-		t.add(d, "nginx ignores case here, mqedge does not: write each spelling that clients use into %s of the routes", t.key)
+	switch {
+	case t.key == "sni" || !ignored || strings.ToLower(name) == strings.ToUpper(name):
+	case to == "":
+		d.risk("nginx ignores case here and mqedge does not, so a %s that is refused is served in another spelling", t.key)
+	default:
+		t.note(d, "nginx ignores case here, mqedge does not: write each spelling that clients use into %s of the routes", t.key)
 	}
 }
 
@@ -264,9 +265,9 @@ func (t *table) name(e *directive, name, to string, hostnames bool) {
 	case hostnames && begins && !strings.Contains(beginning, "*"):
 		t.beginnings = append(t.beginnings, convert.Entry[string]{Key: name, To: to})
 	case strings.Contains(plain, "*") || plain != name && !hostnames:
-		t.skip(e, "nginx compares this with names as it is, so nobody meets it; `hostnames;` in the map would make * a wildcard")
+		t.note(e, "left out: nginx compares this with names as it is, so nobody meets it; `hostnames;` in the map would make * a wildcard")
 	case strings.ContainsFunc(name, convert.Control) || t.impossible(name):
-		t.skip(e, "is not a name that clients could send")
+		t.note(e, "left out: it is not a name that clients could send")
 	default:
 		t.names = append(t.names, convert.Entry[string]{Key: name, To: to})
 	}
@@ -280,10 +281,12 @@ func (t *table) expression(e *directive, name, to string) {
 	patterns, exact := convert.Patterns(expression)
 	switch {
 	case patterns == nil || slices.ContainsFunc(patterns, t.impossible):
-		t.skip(e, "mqedge has only patterns with *, which cannot say this")
+		t.skip(e, "mqedge has only patterns with *, which cannot express this")
 		return
+	case !exact && t.refuses && to != "":
+		e.risk("mqedge has only patterns with *, and %s also serves clients that nginx refuses", convert.Shown(strings.Join(patterns, ", ")))
 	case !exact:
-		t.add(e, "mqedge has only patterns with *: it is %s now, which is for more texts than this", convert.Shown(strings.Join(patterns, ", ")))
+		t.note(e, "mqedge has only patterns with *: it is %s now, which is for more texts than this", convert.Shown(strings.Join(patterns, ", ")))
 	}
 	if last := len(t.expressions) - 1; last >= 0 && t.expressions[last].to == to {
 		patterns = append(patternsOf(t.key, t.expressions[last].conditions), patterns...)
@@ -324,7 +327,7 @@ func (t *table) choices() []choice {
 			t.rest.conditions = convert.TextRoute(t.key, []string{"*"})
 			all = append(all, t.rest)
 		} else {
-			t.add(t.without.from, "nginx refuses clients that send another text, and serves those that send none: here both go to %s", convert.Shown(t.without.to))
+			t.without.from.risk("nginx serves only the clients that send no name, but mqedge also sends those with an unknown name to %s", convert.Shown(t.without.to))
 		}
 		return append(all, *t.without)
 	}
@@ -334,9 +337,7 @@ func (t *table) choices() []choice {
 // shares returns the parts of split_clients. mqedge chooses them by client id, so that they are the same on every edge.
 func (t *table) shares(d *directive) (all []choice, why string) {
 	left := convert.AllClients
-	d.used = true
 	for _, e := range d.block {
-		e.used = true
 		if len(e.args) != 1 {
 			continue
 		}
@@ -360,7 +361,7 @@ func (t *table) shares(d *directive) (all []choice, why string) {
 
 func (t *table) noted(d *directive, all []choice) []choice {
 	if len(all) > 0 {
-		t.add(d, "carried over as shares of the client ids, which are the same on every edge: they are as large as in nginx, and have other clients")
+		t.note(d, "carried over as shares of the client ids, which are the same on every edge: they are as large as in nginx, and have other clients")
 	}
 	return all
 }

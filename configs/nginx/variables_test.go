@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/configs/convert"
 )
 
 func TestVariablesThatContainThemselvesDoNotKeepTheImportBusy(t *testing.T) {
@@ -13,7 +15,7 @@ func TestVariablesThatContainThemselvesDoNotKeepTheImportBusy(t *testing.T) {
 		fmt.Fprintf(&text, "n%d.example.com $a; ", i)
 	}
 	text.WriteString("} server { listen 443; ssl_preread on; proxy_pass $a; } server { listen 1883; proxy_pass 10.0.0.1:1883; } }")
-	result, err := importText(t, text.String(), Options{})
+	result, err := importText(t, text.String(), convert.Options{})
 	must(t, err)
 	if len(result.Config.Listeners) != 1 || !strings.Contains(fmt.Sprint(result.Notes), "has too many values") {
 		t.Errorf("%s\n%v", result.YAML, result.Notes)
@@ -31,7 +33,7 @@ func TestVariablesLeadWhereTheyDoInNginx(t *testing.T) {
 		users + `guest ""; }`:          "{username: guest, refuse: true}",
 	} {
 		result, err := importText(t, "stream { upstream emqx1 { server 10.0.0.1:1883; } upstream emqx2 { server 10.0.0.2:1883; } "+
-			block+" server { listen 1883; mqtt_preread on; proxy_pass $v; } }", Options{})
+			block+" server { listen 1883; mqtt_preread on; proxy_pass $v; } }", convert.Options{Accept: []string{convert.AcceptAll}})
 		if err != nil {
 			t.Errorf("%s: %v", block, err)
 		} else if got := fmt.Sprintf("%s%v", result.YAML, result.Notes); !strings.Contains(strings.ReplaceAll(got, "'", ""), want) {

@@ -67,6 +67,9 @@ func configOf(t *testing.T, made objects, pod core.PodSpec, c core.Container) *c
 	}
 	for _, e := range c.Env {
 		t.Setenv(e.Name, cmp.Or(e.Value, "10.1.0.7"))
+		if e.Name == "STATE_DIRECTORY" {
+			read(t, filepath.Join(root, e.Value, writable))
+		}
 	}
 	file := filepath.Join(root, c.Args[slices.Index(c.Args, "-c")+1])
 	text := regexp.MustCompile(`(_file: *)/`).ReplaceAllString(read(t, file), "${1}"+root+"/")

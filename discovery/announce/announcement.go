@@ -34,6 +34,7 @@ type Check struct {
 	Addr               string // the address to check, in the form of the endpoint's; "" = the endpoint itself
 	Path               string // for http and emqx
 	Username, Password string // for mqtt
+	Authorization      string // for http and emqx
 
 	Interval, Timeout time.Duration
 	Rise, Fall        int // successes and failures in a row that change the health

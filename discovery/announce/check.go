@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 const (
@@ -72,20 +73,20 @@ func (e Endpoint) prober(clientID string) balancer.Prober {
 	c, proxy := e.Check, proxyVersion(e.Facts[FactSendProxy])
 	switch c.Type {
 	case "mqtt":
-		return probe.MQTT{Proxy: proxy, ClientID: clientID, Username: c.Username, Password: c.Password}
+		return probe.MQTT{Dialer: dial.Dialer{Proxy: proxy}, ClientID: clientID, Username: c.Username, Password: c.Password}
 	case "http":
 		if c.Addr != "" {
 			proxy = 0 // another port, such as that of a dashboard
 		}
-		return probe.HTTP{Proxy: proxy, Path: c.Path}
+		return probe.HTTP{Dialer: dial.Dialer{Proxy: proxy}, Path: c.Path, Authorization: c.Authorization}
 	case "grpc":
 		return probe.GRPC{}
 	case "emqx":
 		_, port, _ := net.SplitHostPort(c.Addr)
 		number, _ := strconv.Atoi(port) // 0 = the usual port of the dashboard
-		return &probe.EMQX{Path: c.Path, Port: number}
+		return &probe.EMQX{Path: c.Path, Port: number, Authorization: c.Authorization}
 	}
-	return probe.TCP{Proxy: proxy}
+	return probe.TCP{Dialer: dial.Dialer{Proxy: proxy}}
 }
 
 func proxyVersion(expects string) byte {

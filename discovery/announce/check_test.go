@@ -7,6 +7,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
@@ -15,11 +16,11 @@ func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
 		sendProxy string
 		want      balancer.Prober
 	}{
-		"tcp":                    {Check{Type: "tcp"}, "v1", probe.TCP{Proxy: 1}},
-		"tcp, any header":        {Check{Type: "tcp"}, "on", probe.TCP{Proxy: 2}},
-		"mqtt":                   {Check{Type: "mqtt", Username: "u", Password: "p"}, "v2", probe.MQTT{Proxy: 2, ClientID: "id", Username: "u", Password: "p"}},
+		"tcp":                    {Check{Type: "tcp"}, "v1", probe.TCP{Dialer: dial.Dialer{Proxy: 1}}},
+		"tcp, any header":        {Check{Type: "tcp"}, "on", probe.TCP{Dialer: dial.Dialer{Proxy: 2}}},
+		"mqtt":                   {Check{Type: "mqtt", Username: "u", Password: "p"}, "v2", probe.MQTT{Dialer: dial.Dialer{Proxy: 2}, ClientID: "id", Username: "u", Password: "p"}},
 		"mqtt, no header":        {Check{Type: "mqtt"}, "off", probe.MQTT{ClientID: "id"}},
-		"http":                   {Check{Type: "http", Path: "/x"}, "v1", probe.HTTP{Proxy: 1, Path: "/x"}},
+		"http":                   {Check{Type: "http", Path: "/x"}, "v1", probe.HTTP{Dialer: dial.Dialer{Proxy: 1}, Path: "/x"}},
 		"http at another port":   {Check{Type: "http", Path: "/x", Addr: ":80"}, "v1", probe.HTTP{Path: "/x"}},
 		"grpc":                   {Check{Type: "grpc"}, "", probe.GRPC{}},
 		"emqx at its usual port": {Check{Type: "emqx"}, "", &probe.EMQX{}},

@@ -19,7 +19,7 @@ type healthState struct {
 func (h healthState) after(err error, rise, fall int) healthState {
 	_, drains := errors.AsType[balancer.Draining](err)
 	switch {
-	case h.announced && balancer.IsLocal(err): // says nothing about the endpoint
+	case h.announced && balancer.IsInconclusive(err): // says nothing about the endpoint
 	case err == nil:
 		h.rises, h.falls = h.rises+1, 0
 		if !h.announced || h.current != gossip.Down || h.rises >= rise {

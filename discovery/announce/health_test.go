@@ -11,7 +11,7 @@ import (
 
 func TestTheHealthStateFollowsFromTheChecks(t *testing.T) {
 	good, bad, leaving := error(nil), errors.New("refused"), error(balancer.Draining{Reason: "evacuated"})
-	noPort := error(syscall.EADDRNOTAVAIL) // on this host
+	noPort := error(balancer.Inconclusive{Err: syscall.EADDRNOTAVAIL}) // on this host
 	for name, c := range map[string]struct {
 		checks    []error
 		announced bool

@@ -30,6 +30,13 @@ type Options struct {
 	Timeout  time.Duration // of one query; 0 means 5 s
 	Resolver string        // IP:port of the DNS server; empty means those of the system
 	Log      *slog.Logger  // nil means none
+	Pool     Pool          // while it is failing, queries do not wait for Interval; may be nil
+}
+
+// Pool says whether the known endpoints work. See [balancer.Pool].
+type Pool interface {
+	Failing() bool
+	Failures() <-chan struct{}
 }
 
 const (
@@ -37,6 +44,11 @@ const (
 	defaultTimeout  = 5 * time.Second
 	firstRetry      = time.Second // until the first good answer
 	maxEndpoints    = 1024
+
+	// While no endpoint works, there are minPause between two queries, and pausePerTarget more for each SRV target, which needs queries of
+	// its own.
+	minPause       = time.Second
+	pausePerTarget = 20 * time.Millisecond
 )
 
 // Source finds the endpoints that the DNS has for a name.
@@ -106,10 +118,33 @@ func (s *Source) Run(ctx context.Context, update func([]balancer.Endpoint)) {
 			wait = retry
 			retry = min(2*retry, s.o.Interval)
 		}
+		if !s.wait(ctx, minPause+time.Duration(len(targets))*pausePerTarget, wait) {
+			return
+		}
+	}
+}
+
+// wait returns when the next query is due: after about the interval or, if no endpoint works, as soon as the pause is over. It returns false
+// if ctx has ended.
+func (s *Source) wait(ctx context.Context, pause, interval time.Duration) bool {
+	due := time.After(interval*9/10 + rand.N(interval/5+1))
+	var paused <-chan time.Time
+	var failures <-chan struct{}
+	if s.o.Pool != nil {
+		paused = time.After(pause)
+	}
+	for {
 		select {
 		case <-ctx.Done():
-			return
-		case <-time.After(wait*9/10 + rand.N(wait/5+1)):
+			return false
+		case <-due:
+			return true
+		case <-paused:
+			failures = s.o.Pool.Failures()
+		case <-failures:
+		}
+		if s.o.Pool.Failing() {
+			return true
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package dns_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -27,7 +28,7 @@ type running struct {
 func run(t *testing.T, o dns.Options) *running {
 	t.Helper()
 	r := &running{make(chan []balancer.Endpoint, 100), make(chan string, 100)}
-	o.Interval, o.Timeout = 20*time.Millisecond, 10*time.Second
+	o.Interval, o.Timeout = cmp.Or(o.Interval, 20*time.Millisecond), 10*time.Second
 	o.Log = slog.New(slog.NewTextHandler(lines(r.log), nil))
 	s, err := dns.New(o)
 	if err != nil {
@@ -101,6 +102,22 @@ func TestAddressesOfBothFamiliesAreUsedInOrder(t *testing.T) {
 
 	s.set("emqx.test.", a("10.0.0.10"), a("10.0.0.11"))
 	r.next(t, "10.0.0.10:1883 x1", "10.0.0.11:1883 x1")
+}
+
+func TestTheNameIsResolvedAgainWhenNoEndpointWorks(t *testing.T) {
+	s := serve(t)
+	s.set("emqx.test.", a("10.0.0.1"))
+	pool := balancer.New("emqx", balancer.Options{})
+	pool.Update([]balancer.Endpoint{{Addr: "10.0.0.1:1883"}})
+	r := run(t, dns.Options{Name: "emqx.test.", Port: 1883, Resolver: s.addr, Interval: time.Hour, Pool: pool})
+	r.next(t, "10.0.0.1:1883 x1")
+	s.set("emqx.test.", a("10.0.0.2"))
+	lease, err := pool.Pick(balancer.PickInfo{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	lease.Done(balancer.ConnectFailed)
+	r.next(t, "10.0.0.2:1883 x1")
 }
 
 func TestTheLastGoodAnswerIsKept(t *testing.T) {

@@ -15,17 +15,6 @@ const (
 	memberMemory = 7 * 24 * time.Hour
 )
 
-// Member is a node of the cluster.
-type Member struct {
-	Name  string         `json:"name"` // unique: it has the time of start in it
-	Host  string         `json:"host"` // the name without what makes it unique
-	Addr  netip.AddrPort `json:"address"`
-	Alive bool           `json:"alive"`
-	Left  bool           `json:"left"`  // not alive: it announced its end, or another process has taken its place
-	Self  bool           `json:"self"`  // this node
-	Since time.Time      `json:"since"` // when it was first seen alive, or found dead
-}
-
 // catalog holds the members and their announcements. It is not safe for concurrent use: Node.mu guards it.
 type catalog struct {
 	own      ownSet
@@ -75,7 +64,7 @@ func (c *catalog) memberJoined(name string, addr netip.AddrPort, now time.Time) 
 		m.Alive, m.Left, m.Since = true, over || s != nil && s.left, now
 		c.aliveCount++
 	}
-	m.Addr = addr
+	m.Addr, m.Unconfirmed = addr, false
 	if before := c.members[other]; other != name && before != nil && !before.Alive {
 		before.Left = true // another process has its address now
 	}
@@ -105,6 +94,11 @@ func (c *catalog) memberGone(name string, now time.Time) {
 func (c *catalog) replaced(m *Member) bool {
 	other := c.at[m.Addr]
 	return m.Addr == c.ownAddr || other != m.Name && c.alive(other)
+}
+
+// wasReplaced is like replaced, but stays true after the other process has ended too.
+func (c *catalog) wasReplaced(m *Member) bool {
+	return c.replaced(m) || !m.Alive && bootOf(c.at[m.Addr]) > bootOf(m.Name)
 }
 
 func (c *catalog) alive(name string) bool {

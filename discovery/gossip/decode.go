@@ -5,9 +5,11 @@ import (
 	"math"
 	"net/netip"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/records"
 )
 
-// decode returns a delta, []wireSet, request, []wireFact or state that shares no memory with b. The error is errMalformed.
+// decode returns a delta, []wireSet, request, []wireFact, state or direct that shares no memory with b. The error is errMalformed.
 func decode(b []byte) (any, error) {
 	r := &reader{rest: b}
 	if r.byte() != format {
@@ -25,6 +27,8 @@ func decode(b []byte) (any, error) {
 		message = list(r, maxFacts, (*reader).fact)
 	case kindState:
 		message = state{list(r, maxSets, (*reader).set), list(r, maxSets, (*reader).digest), list(r, maxFacts, (*reader).fact)}
+	case kindDirect:
+		message = direct{r.name(), append([]byte(nil), r.bytes(MaxPayload)...)}
 	default:
 		return nil, errMalformed
 	}
@@ -191,8 +195,8 @@ func (r *reader) set() wireSet {
 func (r *reader) digest() digest { return digest{r.name(), r.number()} }
 
 func (r *reader) fact() wireFact {
-	f := wireFact{kind: r.name(), key: r.text(maxValue)}
-	f.value = append([]byte(nil), r.bytes(MaxFactValue)...)
+	f := wireFact{kind: r.name(), key: r.text(records.MaxSharedKey)}
+	f.value = append([]byte(nil), r.bytes(records.MaxSharedValue)...)
 	f.owner, f.stamp, f.ttl = r.name(), r.number(), r.duration()
 	f.deleted, f.secret = r.bool(), r.bool()
 	return f

@@ -35,10 +35,9 @@ func (d delegate) NotifyMsg(b []byte) {
 			n.receiveSet(s, now)
 		}
 	case []wireFact:
-		for _, f := range m {
-			n.receiveFact(f, now)
-			n.relayNewFact(f)
-		}
+		n.receiveFacts(m, now)
+	case direct:
+		n.receiveDirect(m)
 	case request:
 		n.answer(m)
 	default:

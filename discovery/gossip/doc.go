@@ -25,9 +25,14 @@
 // Changes are published in batches. An endpoint that appears and disappears several times within a minute is held back until it has been
 // present for a while, unless there is no other. A withdrawal always takes effect at once.
 //
-// # Facts
+// # Records
 //
-// Nodes also share small facts ([Node.Share]). The latest write to a key wins, and every fact expires.
+// A node carries the shared records of a store that it does not own ([Options].Records). It broadcasts each new version in the store, and
+// merges what it receives. The regular exchanges contain all shared records, so they repair lost broadcasts and spread prolonged times.
+//
+// # Direct messages
+//
+// [Node.Send] passes a payload to one member, for data that is too large or too short-lived for a record, or that other members must not get.
 //
 // # Trust
 //

@@ -16,6 +16,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 // memberlist's own timers sleep on for up to a few probe intervals after it was shut down.
@@ -242,4 +244,48 @@ func prefixes(texts ...string) []netip.Prefix {
 		all = append(all, netip.MustParsePrefix(text))
 	}
 	return all
+}
+
+var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func drain(key, value string) records.Record {
+	return records.Record{Kind: "drain", Key: key, Value: []byte(value)}
+}
+
+// write stores a record that ends after ttl in the store of a node.
+func write(t testing.TB, n interface{ Records() *records.Store }, r records.Record, ttl time.Duration) records.Record {
+	t.Helper()
+	now := time.Now()
+	r.Until = now.Add(ttl)
+	r, err := n.Records().Write(r, now)
+	must(t, err)
+	return r
+}
+
+// applying returns the records of a kind that apply, each as key=value.
+func applying(store *records.Store, kind string, now time.Time) (list []string) {
+	for _, r := range store.List(kind, now) {
+		if r.Applies(now) {
+			list = append(list, r.Key+"="+string(r.Value))
+		}
+	}
+	return list
+}
+
+// holds waits until exactly these records of a kind apply at a node.
+func holds(t testing.TB, n *running, kind string, want ...string) {
+	t.Helper()
+	eventually(t, func() string {
+		if got := applying(n.Records(), kind, time.Now()); !slices.Equal(got, want) {
+			return fmt.Sprintf("%s has the %s records %q, want %q", n.name, kind, got, want)
+		}
+		return ""
+	})
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 // Node is this process as a member of the cluster. Its methods may be called concurrently and, unless documented otherwise, before Run.
@@ -27,38 +29,46 @@ type Node struct {
 	refusals *refusals
 	ring     *memberlist.Keyring // nil: not encrypted
 
-	broadcasts   *memberlist.TransmitLimitedQueue
-	aliveCount   atomic.Int64 // other members
-	sends        chan send
-	dropped      atomic.Uint64 // sends that did not fit into the queue
-	wake         chan struct{}
-	joined       chan struct{} // closed after the first attempt to join
-	watchers     watchers
-	factWatchers watchers
+	broadcasts *memberlist.TransmitLimitedQueue
+	aliveCount atomic.Int64 // other members
+	sends      chan send
+	dropped    atomic.Uint64 // sends that did not fit into the queue
+	wake       chan struct{}
+	joined     chan struct{} // closed after the first attempt to join
+	watchers   watchers
+	inbox      chan direct // for Options.Receive
+	restoring  sync.Once
 
 	listening sync.Mutex // held by Listen
 	transport *transport // set by Listen
 
-	mu          sync.Mutex // guards the fields below; never held while memberlist is called, because its callbacks take it
-	list        *memberlist.Memberlist
-	leaving     sync.WaitGroup // calls of Leave that use list
-	catalog     *catalog
-	facts       *facts
-	views       map[string]*view
-	missing     map[string]*missingSet
-	relayed     map[string]uint64 // by origin, the newest sequence number that was relayed
-	toAnnounce  []Announcement    // nil: nothing has changed
-	published   time.Time         // when the own set last changed
-	due         time.Time         // when to rebuild views; zero: not needed
-	maintained  time.Time         // when maintain last ran
-	unsaved     bool
-	unreachable unreachable
-	left        bool
-	ended       bool
+	mu             sync.Mutex // guards the fields below; never held while memberlist is called, because its callbacks take it
+	list           *memberlist.Memberlist
+	leaving        sync.WaitGroup // calls of Leave that use list
+	catalog        *catalog
+	revision       uint64                      // of the store, up to which records were relayed
+	relayedRecords map[recordID]records.Record // the latest version that was relayed, without its value
+	inboxBytes     int
+	savedSets      []savedSet // from Restore, until Run begins
+	running        time.Time  // when Run began
+	views          map[string]*view
+	missing        map[string]*missingSet
+	relayed        map[string]uint64 // by origin, the newest sequence number that was relayed
+	toAnnounce     []Announcement    // nil: nothing has changed
+	published      time.Time         // when the own set last changed
+	due            time.Time         // when to rebuild views; zero: not needed
+	maintained     time.Time         // when maintain last ran
+	unsaved        bool
+	unreachable    unreachable
+	left           bool
+	ended          bool
 }
 
 // ErrNotRunning means that Run has not begun or has ended.
 var ErrNotRunning = errors.New("gossip is not running")
+
+// ErrNoMember means that no live member has the given name.
+var ErrNoMember = errors.New("no live member has this name")
 
 // New reads the key file but opens nothing else. Errors name the configuration key to change.
 func New(o Options) (*Node, error) {
@@ -74,6 +84,9 @@ func New(o Options) (*Node, error) {
 		views:    make(map[string]*view),
 		missing:  make(map[string]*missingSet),
 		relayed:  make(map[string]uint64),
+		inbox:    make(chan direct, maxInbox),
+
+		relayedRecords: make(map[recordID]records.Record),
 	}
 	var err error
 	if n.bind, err = parseBind(o.Bind); err != nil {
@@ -107,7 +120,9 @@ func New(o Options) (*Node, error) {
 		return nil, fmt.Errorf("gossip.key_file: needed because gossip.bind %s can be reached from other hosts; make a file with `mqedge keygen` and copy it to every host", o.Bind)
 	}
 	n.catalog = newCatalog(n.name, o.Allow, o.SuspectLimit, n.refusals)
-	n.facts = newFacts(n.name, n.refusals)
+	if o.Records == nil {
+		n.o.Records = records.New(n.name)
+	}
 	n.broadcasts = &memberlist.TransmitLimitedQueue{
 		NumNodes:       func() int { return int(n.aliveCount.Load()) + 1 },
 		RetransmitMult: memberlist.DefaultLANConfig().RetransmitMult,

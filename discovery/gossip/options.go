@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 // Options are the settings of a node. Only Bind is required.
@@ -22,6 +24,15 @@ type Options struct {
 
 	StateFile    string        // keeps the known endpoints over a restart; empty means none
 	SuspectLimit time.Duration // how long a suspected endpoint stays if others are present; 0 means 10 minutes
+
+	// Records is the store whose shared records the node sends and receives. It may outlive the node. Nil means a store of its own.
+	Records *records.Store
+	// Admit decides what the store gets of a record that a member or the previous process has sent: the record that it returns, if ok. It is
+	// called with a lock held, and must not call the node. Nil admits all records unchanged.
+	Admit func(records.Record) (r records.Record, ok bool)
+	// Receive is called with the payloads that other members pass to [Node.Send], one call at a time and with no lock held. It owns the
+	// payload. While it blocks, a limited number of messages wait, and further ones are dropped and counted. Nil ignores all of them.
+	Receive func(from string, payload []byte)
 
 	Predecessor Predecessor // the node of the previous process; zero means none
 
@@ -48,6 +59,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if o.Admit == nil {
+		o.Admit = func(r records.Record) (records.Record, bool) { return r, true }
 	}
 	if o.rejoin <= 0 {
 		o.rejoin = rejoinInterval

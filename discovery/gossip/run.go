@@ -25,9 +25,10 @@ func (n *Node) Run(ctx context.Context) error {
 	if err := n.Listen(ctx); err != nil {
 		return err
 	}
-	if n.o.StateFile != "" || n.o.Predecessor.Known != nil {
-		n.restore()
-	}
+	n.Restore()
+	changed, unsubscribe := n.o.Records.Subscribe()
+	defer unsubscribe()
+	n.begin(time.Now())
 	n.transport.start()
 	defer n.transport.Shutdown()
 	list, err := memberlist.Create(n.config())
@@ -46,10 +47,12 @@ func (n *Node) Run(ctx context.Context) error {
 		wg.Go(func() { n.sendQueued(working) })
 	}
 	wg.Go(func() { n.rejoin(working) })
+	wg.Go(func() { n.deliver(working) })
 	if n.o.StateFile != "" {
 		wg.Go(func() { n.keepState(working) })
 	}
-	n.loop(ctx)
+	n.loop(ctx, changed)
+	n.relayRecords(time.Now()) // The last write of the state file must include the latest changes.
 
 	n.mu.Lock()
 	n.ended = true
@@ -59,6 +62,16 @@ func (n *Node) Run(ctx context.Context) error {
 	err = list.Shutdown()
 	wg.Wait()
 	return err
+}
+
+// begin prepares the node for its first exchange of states. That exchange carries the records that the store has now, so only later
+// changes need a broadcast.
+func (n *Node) begin(now time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.running = now
+	_, n.revision = n.o.Records.Since(0, now)
+	n.restoreSets(now)
 }
 
 func (n *Node) config() *memberlist.Config {
@@ -79,14 +92,16 @@ func (n *Node) config() *memberlist.Config {
 	return c
 }
 
-// loop calls turn when something is due, until ctx ends.
-func (n *Node) loop(ctx context.Context) {
+// loop calls turn when something is due, and relays records when the store has changed, until ctx ends.
+func (n *Node) loop(ctx context.Context, recordsChanged <-chan struct{}) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case <-recordsChanged:
+			n.relayRecords(time.Now())
 		case <-n.wake:
 		case <-timer.C:
 		}
@@ -162,7 +177,7 @@ func (n *Node) maintain(now time.Time) {
 			delete(n.relayed, origin)
 		}
 	}
-	n.facts.expire(now)
+	n.expireRecords(now)
 	n.refusals.summarize()
 	for service, v := range n.views {
 		if len(v.current)+len(v.histories) == 0 {
@@ -172,7 +187,7 @@ func (n *Node) maintain(now time.Time) {
 			n.catalog.dirty[service] = true
 		}
 	}
-	if len(n.catalog.dirty) > 0 || len(n.facts.dirty) > 0 {
+	if len(n.catalog.dirty) > 0 {
 		n.schedule(now, 0)
 	}
 }
@@ -208,10 +223,6 @@ func (n *Node) refresh(now time.Time) {
 		}
 	}
 	clear(n.catalog.dirty)
-	for kind := range n.facts.dirty {
-		n.factWatchers.notify(kind)
-	}
-	clear(n.facts.dirty)
 }
 
 // view returns the view of a service, and creates it when it is first needed. Then it also notifies watchers, since refresh will find no

@@ -44,15 +44,13 @@ func (b *broadcast) Finished() {
 
 // relay sends a message to all members.
 func (n *Node) relay(name string, message []byte, sent chan struct{}) {
-	n.broadcasts.QueueBroadcast(&broadcast{name, message, sent})
-	if n.broadcasts.NumQueued() > maxBroadcasts {
-		n.broadcasts.Prune(maxBroadcasts)
-	}
+	n.queueBroadcast(&broadcast{name, message, sent})
 }
 
-func (n *Node) relayFact(w wireFact) {
-	if w.ttl = n.facts.remaining(w.kind, w.key, time.Now()); w.ttl >= time.Millisecond {
-		n.relay("fact "+w.kind+" "+w.key, encodeFacts([]wireFact{w}), nil)
+func (n *Node) queueBroadcast(b memberlist.NamedBroadcast) {
+	n.broadcasts.QueueBroadcast(b)
+	if n.broadcasts.NumQueued() > maxBroadcasts {
+		n.broadcasts.Prune(maxBroadcasts)
 	}
 }
 
@@ -92,8 +90,8 @@ func (n *Node) receiveSet(s wireSet, now time.Time) (news bool) {
 	return news
 }
 
-// receiveState processes the state of another node. New sets are relayed, because the other node may come from the far side of a partition.
-// A node that has just started does not relay them, since everything is new to it alone.
+// receiveState processes the state of another node. New sets and records are relayed, because the other node may come from the far side of
+// a partition. A node that has just started does not relay them, since everything is new to it alone.
 func (n *Node) receiveState(s state, now time.Time) {
 	var news []string
 	for _, set := range s.sets {
@@ -104,8 +102,13 @@ func (n *Node) receiveState(s state, now time.Time) {
 	for _, g := range s.digests {
 		n.receiveDigest(g.origin, g.seq, now)
 	}
-	n.receiveFacts(s.facts, now)
-	if len(news) > maxFirstNews && now.Sub(n.started) < startupTime {
+	starting := now.Sub(n.started) < startupTime
+	if received := n.receiveFacts(s.facts, now); len(received) > maxFirstNews && starting {
+		for _, r := range received {
+			n.markRelayed(r)
+		}
+	}
+	if len(news) > maxFirstNews && starting {
 		return
 	}
 	for _, origin := range news {
@@ -149,43 +152,6 @@ func (n *Node) receiveDigest(origin string, seq uint64, now time.Time) {
 	}
 	n.missing[origin] = &missingSet{seq: seq, since: now, next: now.Add(rand.N(fetchInterval))}
 	n.wakeUp()
-}
-
-// receiveFact stores a fact and reports whether it was new.
-func (n *Node) receiveFact(w wireFact, now time.Time) bool {
-	if w.secret && !n.Encrypted() {
-		n.refusals.add(refusedPlain, "the fact "+w.kind+" of "+w.owner)
-		return false
-	}
-	w.relayed = false
-	if !n.facts.put(w, now) {
-		return false
-	}
-	n.schedule(now, batchInterval)
-	return true
-}
-
-// relayNewFact relays a received fact once, if it is the latest one of its key.
-func (n *Node) relayNewFact(w wireFact) {
-	if n.facts.markRelayed(w) {
-		n.relayFact(w)
-	}
-}
-
-// receiveFacts stores the facts of a state and relays new ones, with the same exception as for sets.
-func (n *Node) receiveFacts(facts []wireFact, now time.Time) {
-	var news []wireFact
-	for _, w := range facts {
-		if n.receiveFact(w, now) {
-			news = append(news, w)
-		}
-	}
-	if len(news) > maxFirstNews && now.Sub(n.started) < startupTime {
-		return
-	}
-	for _, w := range news {
-		n.relayNewFact(w)
-	}
 }
 
 // requestMissing requests missing sets and returns when to call it again. At first only the origin has the newest set, so a few members
@@ -298,18 +264,8 @@ func (n *Node) sendQueued(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case s := <-n.sends:
-			n.mu.Lock()
-			list, m := n.list, n.catalog.members[s.to]
-			var to memberlist.Node
-			if m != nil {
-				to = memberlist.Node{Name: m.Name, Addr: m.Addr.Addr().AsSlice(), Port: m.Addr.Port()}
-			}
-			n.mu.Unlock()
-			if m == nil {
-				continue
-			}
 			for _, message := range s.make() {
-				if err := list.SendReliable(&to, message); err != nil {
+				if err := n.sendTo(s.to, message); err != nil {
 					break // the member will send another request
 				}
 			}
@@ -350,6 +306,6 @@ func (n *Node) encodeOwnState(join bool, now time.Time) []byte {
 			s.digests = append(s.digests, digest{known.origin, known.seq})
 		}
 	}
-	s.facts = n.facts.all(now, n.Encrypted())
+	s.facts = n.sharedFacts(now, n.Encrypted())
 	return encodeState(s)
 }

@@ -8,8 +8,9 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/atomicfile"
 )
 
 const (
@@ -17,15 +18,13 @@ const (
 
 	// restoredGrace is how long a set from the state file is kept at least, so that gossip can confirm it.
 	restoredGrace = 30 * time.Second
-
-	// minSavedTTL is how long a fact must still last to be saved. Others will be received again, or have ended.
-	minSavedTTL = 15 * time.Minute
 )
 
 // savedState is the state file.
 type savedState struct {
 	Format  int           `json:"format"`
 	Saved   time.Time     `json:"saved"`
+	Label   *string       `json:"label,omitempty"` // of the cluster; released versions do not write it
 	Members []savedMember `json:"members"`
 	Sets    []savedSet    `json:"sets"`
 	Facts   []savedFact   `json:"facts,omitempty"`
@@ -53,7 +52,7 @@ type savedEndpoint struct {
 	Facts   map[string]string `json:"facts,omitempty"`
 }
 
-// savedFact is a shared fact. Secrets are never in a file; they are only passed to the next process.
+// savedFact is a wireFact with the time of its end. Secrets are never in a file; they are only passed to the next process.
 type savedFact struct {
 	Kind    string    `json:"kind"`
 	Key     string    `json:"key"`
@@ -65,8 +64,14 @@ type savedFact struct {
 	Secret  bool      `json:"secret,omitempty"`
 }
 
-// restore loads the saved sets as suspected, until gossip confirms them. If the state file cannot be used, that is logged and the file is
-// replaced: its content can be received again.
+// Restore loads the members and records of the predecessor, or else those of the state file. Run calls it if the caller has not; a second
+// call does nothing. If the file cannot be used, that is logged and the file is replaced, because its content can be received again.
+func (n *Node) Restore() {
+	if n.o.StateFile != "" || n.o.Predecessor.Known != nil {
+		n.restoring.Do(n.restore)
+	}
+}
+
 func (n *Node) restore() {
 	saved, err := n.readSaved()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -81,10 +86,23 @@ func (n *Node) restore() {
 	defer n.mu.Unlock()
 	for _, m := range saved.Members {
 		if isName(m.Name) && m.Name != n.name && len(n.catalog.members) < maxMembers && now.Sub(m.Since) < memberMemory {
-			n.catalog.members[m.Name] = &Member{Name: m.Name, Addr: m.Addr, Since: m.Since}
+			n.catalog.members[m.Name] = &Member{Name: m.Name, Addr: m.Addr, Since: m.Since, Unconfirmed: m.Since.Equal(saved.Saved)}
 		}
 	}
-	for _, s := range saved.Sets {
+	n.savedSets = saved.Sets
+	if saved.Label != nil && *saved.Label != n.o.Label {
+		return // The records are those of another cluster.
+	}
+	facts := make([]wireFact, len(saved.Facts))
+	for i, f := range saved.Facts {
+		facts[i] = wireFact{f.Kind, f.Key, f.Value, f.Owner, f.Stamp, f.Until.Sub(now), f.Deleted, f.Secret}
+	}
+	n.receiveFacts(facts, now)
+}
+
+// restoreSets adds the saved sets as suspected, until gossip confirms them. n.mu is held.
+func (n *Node) restoreSets(now time.Time) {
+	for _, s := range n.savedSets {
 		if n.catalog.sets[s.Origin] != nil || s.Seq == 0 || len(s.Endpoints) > maxAnnouncements || !isName(s.Origin) || s.Origin == n.name {
 			continue
 		}
@@ -104,12 +122,7 @@ func (n *Node) restore() {
 			n.catalog.replace(nil, restored)
 		}
 	}
-	for _, f := range saved.Facts {
-		if isName(f.Kind) && isText(f.Key, maxValue) && len(f.Value) <= MaxFactValue && isName(f.Owner) {
-			n.facts.put(wireFact{kind: f.Kind, key: f.Key, value: f.Value, owner: f.Owner, stamp: f.Stamp, ttl: f.Until.Sub(now), deleted: f.Deleted, secret: f.Secret}, now)
-		}
-	}
-	n.schedule(now, 0)
+	n.savedSets = nil
 }
 
 // readSaved returns the state of the predecessor, or else the state file.
@@ -194,13 +207,13 @@ func (n *Node) save() error {
 
 // stateToSave omits the own set and sets that are obsolete. n.mu is held.
 func (n *Node) stateToSave(now time.Time, secrets bool) savedState {
-	saved := savedState{Format: format, Saved: now}
+	saved := savedState{Format: format, Saved: now, Label: &n.o.Label}
 	for _, m := range n.catalog.members {
 		if s := n.catalog.sets[m.Name]; m.Left || s != nil && n.catalog.superseded(s) {
 			continue
 		}
 		since := m.Since
-		if m.Alive {
+		if m.Alive || n.unconfirmed(m, now) {
 			since = now
 		}
 		saved.Members = append(saved.Members, savedMember{m.Name, m.Addr, since})
@@ -215,10 +228,8 @@ func (n *Node) stateToSave(now time.Time, secrets bool) savedState {
 		}
 		saved.Sets = append(saved.Sets, out)
 	}
-	for _, w := range n.facts.all(now, secrets) {
-		if w.ttl >= minSavedTTL {
-			saved.Facts = append(saved.Facts, savedFact{w.kind, w.key, w.value, w.owner, w.stamp, now.Add(w.ttl), w.deleted, w.secret})
-		}
+	for _, w := range n.sharedFacts(now, secrets) {
+		saved.Facts = append(saved.Facts, savedFact{w.kind, w.key, w.value, w.owner, w.stamp, now.Add(w.ttl), w.deleted, w.secret})
 	}
 	return saved
 }
@@ -229,14 +240,5 @@ func writeState(file string, saved savedState) error {
 	if err != nil {
 		return err
 	}
-	temp, err := os.CreateTemp(filepath.Dir(file), ".gossip-*") // with mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temp.Name())
-	_, err = temp.Write(data)
-	if err = errors.Join(err, temp.Sync(), temp.Close()); err != nil {
-		return err
-	}
-	return os.Rename(temp.Name(), file)
+	return atomicfile.Write(file, data)
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 // successor takes the place of a node that was killed, as another process does.
@@ -94,15 +96,11 @@ func TestWhatThePredecessorKnewIsThereBeforeAnybodyAnswers(t *testing.T) {
 func TestSecretsThatAreSharedGoToTheSuccessorAndToNoFile(t *testing.T) {
 	o := Options{Name: "edge", KeyFile: keyFile(t, key('k')), StateFile: filepath.Join(t.TempDir(), "state")}
 	edge := start(t, o)
-	must(t, edge.ShareSecret("tickets", "1", []byte("secret"), time.Hour))
+	write(t, edge, records.Record{Kind: "tickets", Key: "1", Value: []byte("secret"), Secret: true}, time.Hour)
 	edge = successor(t, edge, o)
-	eventually(t, func() string {
-		if got := edge.Shared("tickets"); len(got) != 1 || string(got[0].Value) != "secret" {
-			return fmt.Sprintf("the successor has %v", got)
-		}
-		return ""
-	})
-	must(t, edge.Share("drain", "k", nil, time.Hour))
+	holds(t, edge, "tickets", "1=secret")
+	write(t, edge, drain("k", ""), time.Hour)
+	edge.relayRecords(time.Now())
 	must(t, edge.save())
 	if saved, err := os.ReadFile(o.StateFile); err != nil || !bytes.Contains(saved, []byte(`"drain"`)) || bytes.Contains(saved, []byte(`"tickets"`)) {
 		t.Errorf("the file says %s, %v", saved, err)

@@ -218,6 +218,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
+	_ = conn.SetDeadline(time.Now().Add(timeout)) // memberlist sets none for the messages of SendReliable.
 	s := &stream{Conn: conn, transport: t}
 	s.stop = context.AfterFunc(t.ctx, func() { conn.Close() })
 	return s, nil

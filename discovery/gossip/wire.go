@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 // format is the version of the messages between nodes. A message consists of the format, its kind and a body. Numbers are uvarints; texts and
@@ -17,15 +19,17 @@ const (
 	kindDelta   = 1 + iota // changes in the set of a node
 	kindSets               // whole sets, the answer to kindRequest
 	kindRequest            // sets that the sender lacks
-	kindFacts              // shared facts
+	kindFacts              // shared records
 	kindState              // all of these, which memberlist exchanges regularly
+	kindDirect             // a payload for one member
 )
 
 const (
-	maxSets      = 4096    // of all nodes
-	maxSetSize   = 1 << 20 // bytes of one set
-	MaxFactValue = 512     // bytes of a fact's value
-	packetSize   = 1024    // bytes of a message that has to fit into one UDP packet together with memberlist's own
+	maxSets      = 4096               // of all nodes
+	maxSetSize   = 1 << 20            // bytes of one set
+	maxFacts     = records.MaxRecords // in one message
+	factOverhead = 32                 // bytes of a fact besides its texts, at most
+	packetSize   = 1024               // bytes of a message that has to fit into one UDP packet together with memberlist's own
 )
 
 var errMalformed = errors.New("malformed message")
@@ -67,6 +71,13 @@ type state struct {
 	facts   []wireFact
 }
 
+// direct is a message from [Node.Send].
+type direct struct {
+	from    string
+	payload []byte
+}
+
+// wireFact is the form in which all versions exchange a record. See wireForm.
 type wireFact struct {
 	kind, key string
 	value     []byte
@@ -75,8 +86,6 @@ type wireFact struct {
 	ttl       time.Duration // remaining
 	deleted   bool
 	secret    bool
-
-	relayed bool // by this node; not part of the message
 }
 
 func header(kind byte) []byte { return []byte{format, kind} }
@@ -100,6 +109,10 @@ func encodeRequest(w request) []byte {
 }
 
 func encodeFacts(facts []wireFact) []byte { return appendList(header(kindFacts), facts, appendFact) }
+
+func encodeDirect(m direct) []byte {
+	return appendText(appendText(header(kindDirect), m.from), m.payload)
+}
 
 func encodeState(s state) []byte {
 	b := appendList(header(kindState), s.sets, appendSet)

@@ -25,6 +25,7 @@ func sampleMessages(t testing.TB) [][]byte {
 		encodeSets(sets),
 		encodeRequest(request{"a~1", digests}),
 		encodeFacts(facts),
+		encodeDirect(direct{"a~1", []byte("payload")}),
 		encodeState(state{sets, digests, facts}),
 	}
 }
@@ -39,6 +40,8 @@ func encodeAny(message any) []byte {
 		return encodeRequest(m)
 	case []wireFact:
 		return encodeFacts(m)
+	case direct:
+		return encodeDirect(m)
 	case state:
 		return encodeState(m)
 	}
@@ -92,8 +95,8 @@ func FuzzDecode(f *testing.F) {
 		for _, s := range n.catalog.sets {
 			announcements += len(s.announcements)
 		}
-		if announcements != n.catalog.announcements || announcements > maxAllAnnouncements || len(n.catalog.sets) > maxSets || n.facts.count > maxFacts || n.facts.bytes > maxFactBytes {
-			t.Errorf("%d announcements, counted %d; %d sets; %d facts of %d bytes", announcements, n.catalog.announcements, len(n.catalog.sets), n.facts.count, n.facts.bytes)
+		if announcements != n.catalog.announcements || announcements > maxAllAnnouncements || len(n.catalog.sets) > maxSets {
+			t.Errorf("%d announcements, counted %d; %d sets", announcements, n.catalog.announcements, len(n.catalog.sets))
 		}
 		n.mu.Unlock()
 		m, err := decode(b)

@@ -15,12 +15,12 @@ import (
 // kills a process of the group.
 type Memory struct {
 	Limit, Usage, Stat string // files
-	keys               cacheKeys
+	keys               statKeys
 }
 
-// cacheKeys are what Stat calls the page cache: all of it, what is mapped, and
-// what was not used lately.
-type cacheKeys struct{ all, mapped, inactive string }
+// statKeys are what Stat calls the page cache (all of it, what is mapped, and
+// what was not used lately) and the buffers of sockets.
+type statKeys struct{ all, mapped, inactive, sockets string }
 
 // Groups returns the control group of this process and its parents, or nothing on
 // systems without control groups. Root is "/", or where the files of a host are
@@ -40,12 +40,12 @@ func newMemory(dir string, v1 bool) Memory {
 	if v1 {
 		return Memory{
 			Limit: filepath.Join(dir, "memory.limit_in_bytes"), Usage: filepath.Join(dir, "memory.usage_in_bytes"),
-			Stat: filepath.Join(dir, "memory.stat"), keys: cacheKeys{"total_cache", "total_mapped_file", "total_inactive_file"},
+			Stat: filepath.Join(dir, "memory.stat"), keys: statKeys{"total_cache", "total_mapped_file", "total_inactive_file", ""},
 		}
 	}
 	return Memory{
 		Limit: filepath.Join(dir, "memory.max"), Usage: filepath.Join(dir, "memory.current"),
-		Stat: filepath.Join(dir, "memory.stat"), keys: cacheKeys{"file", "file_mapped", "inactive_file"},
+		Stat: filepath.Join(dir, "memory.stat"), keys: statKeys{"file", "file_mapped", "inactive_file", "sock"},
 	}
 }
 
@@ -68,6 +68,15 @@ func (m Memory) Read() (limit, used uint64, ok bool) {
 		used -= min(statBytes(string(stat), m.keys.inactive), all-min(mapped, all), used)
 	}
 	return limit, used, true
+}
+
+// Sockets returns how much of what the group uses is in the buffers of sockets. Version 1 does not count them against its limit.
+func (m Memory) Sockets() uint64 {
+	if m.keys.sockets == "" {
+		return 0
+	}
+	stat, _ := os.ReadFile(m.Stat)
+	return statBytes(string(stat), m.keys.sockets)
 }
 
 // Processors returns how many processors the quotas of its control groups allow

@@ -1,159 +1,174 @@
 package cluster
 
 import (
-	"cmp"
+	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
-	"fmt"
+	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/records"
 )
 
+// Records reach every member, so they must not contain private keys. A holder record only says which edge has a certificate, and when that
+// was ordered. An edge that serves the same names and has an older one requests it with a direct message.
+
 const (
-	claimTTL       = 6 * time.Minute // a little more than an order may take
-	claimSettles   = time.Second     // for claims that others make at the same time
-	answerTTL      = 10 * time.Minute
-	certificateTTL = 24 * time.Hour // edges that have the certificate prolong it
-	certificateGap = time.Second    // between two looks for new ones
+	holderTTL      = time.Hour   // The holder writes its record again after half of it.
+	certificateGap = time.Second // between two looks for new certificates
+	fetchPoll      = 250 * time.Millisecond
+)
+
+// The beginnings of direct messages. The certificate's ID follows, and in a response a space and the certificate with its key.
+const (
+	certificateRequest  = "certificate? "
+	certificateResponse = "certificate: "
 )
 
 // sharesCertificates is false without encryption, as for tickets.
 func (m Member) sharesCertificates() bool { return m.shares("certificates") && m.Node.Encrypted() }
 
-// Claim implements [acme.Peers]. The oldest claim of a member that is alive wins. Claims of this host do not count: its processes have a common
-// state folder.
-func (s *State) Claim(ctx context.Context, id string) (release func(), ok bool) {
+// Serve replaces the automatic certificates that this edge serves. Edges with the same names share them.
+func (s *State) Serve(certificates []*acme.Certificate) {
 	s.mu.Lock()
-	m := s.member
-	s.mu.Unlock()
-	if !m.sharesCertificates() {
-		return func() {}, true
-	}
-	select {
-	case <-ctx.Done():
-		return nil, false
-	case <-m.Node.Joined():
-	case <-time.After(meetTimeout):
-	}
-	s.takeCertificates(m.Node)
-	if claimedBefore(m.Node, id, ^uint64(0)) {
-		return nil, false
-	}
-	key := id + " " + m.Node.Name()
-	release = func() { m.Node.Unshare(KindClaim, key) } // otherwise it expires
-	if err := m.Node.ShareSecret(KindClaim, key, []byte{1}, claimTTL); err != nil {
-		s.options.Log.Warn("other edges may order the same certificate", "certificate", id, "error", err)
-		return release, true
-	}
-	wait(ctx, claimSettles)
-	if claimedBefore(m.Node, id, m.Node.LatestStamp(KindClaim, key)) {
-		release()
-		return nil, false
-	}
-	s.takeCertificates(m.Node)
-	return release, true
+	defer s.mu.Unlock()
+	s.certificates = certificates
 }
 
-// claimedBefore reports whether another host has claimed a certificate before the time of a stamp.
-func claimedBefore(node *gossip.Node, id string, stamp uint64) bool {
-	own := gossip.Fact{Owner: node.Name()}.Host()
-	var gone []string
-	for _, m := range node.Members() {
-		if !m.Alive {
-			gone = append(gone, m.Name)
+// Receive handles a direct message of another member, and reports whether it was about a certificate.
+func (s *State) Receive(from string, message []byte) bool {
+	request, isRequest := bytes.CutPrefix(message, []byte(certificateRequest))
+	response, isResponse := bytes.CutPrefix(message, []byte(certificateResponse))
+	switch {
+	case s.certificateNode() == nil:
+	case isRequest:
+		if data, _ := s.newest(string(request)); data != nil {
+			s.Send(from, slices.Concat([]byte(certificateResponse), request, []byte(" "), data))
 		}
+	case isResponse:
+		id, data, _ := bytes.Cut(response, []byte(" "))
+		s.accept(string(id), data)
 	}
-	return slices.ContainsFunc(node.Shared(KindClaim), func(f gossip.Fact) bool {
-		return strings.HasPrefix(f.Key, id+" ") && f.Host() != own && f.Stamp < stamp && !slices.Contains(gone, f.Owner)
-	})
+	return isRequest || isResponse
 }
 
-// Answer implements [acme.Peers].
-func (s *State) Answer(id string, challenges []acme.Challenge) error {
-	s.mu.Lock()
-	m := s.member
-	s.mu.Unlock()
-	if !m.sharesCertificates() {
-		return nil
-	}
-	current := make(map[string]bool)
-	for _, c := range challenges {
-		key := id + " " + c.Token
-		current[key] = true
-		if m.Node.LatestStamp(KindAnswer, key) != 0 {
-			continue
-		}
-		value, err := json.Marshal(c)
-		if err == nil {
-			err = m.Node.ShareSecret(KindAnswer, key, value, answerTTL)
-		}
-		if err != nil {
-			return fmt.Errorf("other edges cannot answer the authority: %w", err)
-		}
-	}
-	for _, f := range m.Node.Shared(KindAnswer) {
-		if strings.HasPrefix(f.Key, id+" ") && !current[f.Key] {
-			m.Node.Unshare(KindAnswer, f.Key) // otherwise it expires
-		}
-	}
-	return nil
-}
-
-// followAnswers lets this edge answer authorities that others have asked for certificates.
-func (s *State) followAnswers(ctx context.Context, node *gossip.Node) {
-	node.WatchShared(ctx, KindAnswer, func(facts []gossip.Fact) {
-		var challenges []acme.Challenge
-		for _, f := range facts {
-			var c acme.Challenge
-			if json.Unmarshal(f.Value, &c) == nil {
-				challenges = append(challenges, c)
-			}
-		}
-		if err := s.options.Answers.SetPeerAnswers(challenges); err != nil {
-			s.options.Log.Warn("a challenge of an authority cannot be answered", "error", err)
-		}
-	})
-}
-
-// shareCertificates gives the certificates of this edge to others, and takes theirs if they expire later.
-func (s *State) shareCertificates(ctx context.Context, node *gossip.Node, certificates []*acme.Certificate) {
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	watching.Go(func() {
-		node.WatchShared(ctx, KindCertificate, func([]gossip.Fact) { s.takeCertificates(node) })
-	})
+// shareCertificates announces the certificates of this edge, and fetches newer ones, until ctx ends.
+func (s *State) shareCertificates(ctx context.Context, node *gossip.Node) {
 	for ctx.Err() == nil {
-		for _, c := range certificates {
-			s.complain("certificate not shared with other edges", c, shareCertificate(node, c))
+		s.takeReleased(node)
+		s.announceCertificates(node)
+		for _, c := range s.served() {
+			if data, ordered := s.newest(c.ID()); data != nil && c.Wants(ordered) {
+				s.accept(c.ID(), data)
+			}
+			s.requestNewer(node, c)
 		}
 		wait(ctx, certificateGap)
 	}
 }
 
-// takeCertificates uses those of other edges that expire later than the own ones.
-func (s *State) takeCertificates(node *gossip.Node) {
-	s.mu.Lock()
-	certificates := s.config.Certificates
-	s.mu.Unlock()
-	if len(certificates) == 0 {
-		return
-	}
-	known := decodeCertificates(node.Shared(KindCertificate))
-	for _, c := range certificates {
-		latest, found := known[c.ID()]
-		if _, expires := c.Data(); !found || !latest.expires.After(expires.Truncate(time.Second)) {
+// announceCertificates makes the holder records of this edge match the certificates that it can give to others.
+func (s *State) announceCertificates(node *gossip.Node) {
+	store, held := node.Records(), make(map[string]bool)
+	for _, c := range s.served() {
+		data, ordered := s.newest(c.ID())
+		key := c.ID() + " " + node.Name()
+		if data == nil {
 			continue
 		}
-		s.complain("certificate of another edge not used", c, c.Accept(latest.data))
+		held[key] = true
+		value := ordered.UTC().AppendFormat(nil, time.RFC3339Nano)
+		if r, _ := store.Get(KindHolder, key, false, time.Now()); bytes.Equal(r.Value, value) && time.Until(r.Until) > holderTTL/2 {
+			continue
+		}
+		_, err := writeSecret(store, KindHolder, key, value, holderTTL)
+		s.complain("certificate not shared with other edges", c, err)
 	}
+	for _, r := range applying(store, KindHolder) {
+		if r.Owner == node.Name() && !held[r.Key] {
+			deleteSecret(store, KindHolder, r.Key)
+		}
+	}
+}
+
+// requestNewer requests a certificate from one of the edges that have a newer one, and reports whether there is such an edge.
+func (s *State) requestNewer(node *gossip.Node, c *acme.Certificate) bool {
+	holders := slices.DeleteFunc(applying(node.Records(), KindHolder), func(r records.Record) bool {
+		ordered, err := time.Parse(time.RFC3339Nano, string(r.Value))
+		return err != nil || !strings.HasPrefix(r.Key, c.ID()+" ") || !c.Wants(ordered)
+	})
+	if len(holders) == 0 {
+		return false
+	}
+	live := liveMembers(node)
+	if holders = slices.DeleteFunc(holders, func(r records.Record) bool { return !live[r.Owner] }); len(holders) == 0 {
+		return false
+	}
+	s.Send(holders[rand.N(len(holders))].Owner, []byte(certificateRequest+c.ID()))
+	return true
+}
+
+// awaitCertificate returns when no other edge is known to have a newer certificate. It gives up after a while, so that an edge which
+// does not respond cannot prevent a renewal.
+func (s *State) awaitCertificate(ctx context.Context, node *gossip.Node, id string) {
+	ctx, cancel := context.WithTimeout(ctx, meetTimeout)
+	defer cancel()
+	s.takeReleased(node)
+	for _, c := range s.servedAs(id) {
+		for ctx.Err() == nil && s.requestNewer(node, c) {
+			wait(ctx, fetchPoll)
+		}
+	}
+}
+
+// accept offers the certificate of another edge to those with its ID.
+func (s *State) accept(id string, data []byte) {
+	for _, c := range s.servedAs(id) {
+		s.complain("certificate of another edge not used", c, c.Accept(data))
+	}
+}
+
+// newest returns the newest certificate with an ID that this edge can give to others, or nil.
+func (s *State) newest(id string) (data []byte, ordered time.Time) {
+	for _, c := range s.servedAs(id) {
+		if own, at := c.Data(); at.After(ordered) {
+			data, ordered = own, at
+		}
+	}
+	return data, ordered
+}
+
+// certificateNode returns the node if this edge shares certificates, or nil.
+func (s *State) certificateNode() *gossip.Node {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.member.sharesCertificates() {
+		return nil
+	}
+	return s.member.Node
+}
+
+func (s *State) served() []*acme.Certificate {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.certificates
+}
+
+// servedAs returns the certificates with an ID. There are several if listeners differ only in state_dir.
+func (s *State) servedAs(id string) []*acme.Certificate {
+	return slices.DeleteFunc(slices.Clone(s.served()), func(c *acme.Certificate) bool { return c.ID() != id })
+}
+
+// liveMembers returns the names of the other members that are alive.
+func liveMembers(node *gossip.Node) map[string]bool {
+	live := make(map[string]bool)
+	for _, m := range node.Members() {
+		live[m.Name] = m.Alive && !m.Self
+	}
+	return live
 }
 
 // complain logs an error unless it is the same as before.
@@ -169,85 +184,4 @@ func (s *State) complain(what string, c *acme.Certificate, err error) {
 	if !known && err != nil {
 		s.options.Log.Error(what, "certificate", c.ID(), "error", err)
 	}
-}
-
-// shareCertificate shares the certificate unless the members have this one or a later one, and keeps it from expiring.
-func shareCertificate(node *gossip.Node, c *acme.Certificate) error {
-	data, expires := c.Data()
-	if data == nil || time.Until(expires) <= 0 {
-		return nil
-	}
-	facts := node.Shared(KindCertificate)
-	if latest, found := decodeCertificates(facts)[c.ID()]; found && !expires.Truncate(time.Second).After(latest.expires) {
-		for _, f := range facts {
-			if strings.HasPrefix(f.Key, latest.prefix) && time.Until(f.Expires) < certificateTTL/2 {
-				node.Prolong(KindCertificate, f.Key, certificateTTL)
-			}
-		}
-		return nil
-	}
-	parts := slices.Collect(slices.Chunk(data, gossip.MaxFactValue))
-	if len(parts) > maxParts {
-		return fmt.Errorf("it has %d bytes: at most %d fit; use a common state_dir", len(data), maxParts*gossip.MaxFactValue)
-	}
-	for i, part := range parts {
-		key := fmt.Sprintf("%s %d %s %02d %02d", c.ID(), expires.Unix(), sumOf(data), i, len(parts))
-		if err := node.ShareSecret(KindCertificate, key, part, certificateTTL); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// maxParts limits a certificate with its key and chain to 32 KiB. With RSA 4096 they have 8.
-const maxParts = 64
-
-// shared is a certificate with its key that members share.
-type shared struct {
-	prefix  string // of the keys of its facts
-	expires time.Time
-	data    []byte
-}
-
-// decodeCertificates returns the complete certificate of each id that expires last. A certificate has several facts, as the size of one is limited. Their
-// keys are the id, the time of expiry, a checksum, the number of the part, and how many there are.
-func decodeCertificates(facts []gossip.Fact) map[string]shared {
-	facts = slices.Clone(facts)
-	slices.SortFunc(facts, func(a, b gossip.Fact) int { return cmp.Compare(a.Key, b.Key) })
-	latest := make(map[string]shared)
-	var parts [][]byte
-	before := ""
-	for _, f := range facts {
-		fields := strings.Split(f.Key, " ")
-		if len(fields) != 5 {
-			continue
-		}
-		expires, err := strconv.ParseInt(fields[1], 10, 64)
-		number, err2 := strconv.Atoi(fields[3])
-		count, err3 := strconv.Atoi(fields[4])
-		if err != nil || err2 != nil || err3 != nil {
-			continue
-		}
-		prefix := strings.Join(fields[:3], " ") + " "
-		if prefix != before {
-			before, parts = prefix, nil
-		}
-		if number != len(parts) {
-			continue // one is missing, so the certificate never becomes complete
-		}
-		parts = append(parts, f.Value)
-		at := time.Unix(expires, 0)
-		if len(parts) != count || !at.After(latest[fields[0]].expires) {
-			continue
-		}
-		if data := slices.Concat(parts...); sumOf(data) == fields[2] {
-			latest[fields[0]] = shared{prefix, at, data}
-		}
-	}
-	return latest
-}
-
-func sumOf(data []byte) string {
-	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:4])
 }

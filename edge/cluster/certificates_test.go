@@ -9,24 +9,24 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/acme"
-	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/records"
 )
 
-// parts returns the facts of a certificate.
-func parts(id string, expires int64, data []byte) []gossip.Fact {
-	var facts []gossip.Fact
-	all := slices.Collect(slices.Chunk(data, gossip.MaxFactValue))
+// parts returns the list of a certificate.
+func parts(id string, expires int64, data []byte) []records.Record {
+	var list []records.Record
+	all := slices.Collect(slices.Chunk(data, records.MaxSharedValue))
 	for i, part := range all {
-		facts = append(facts, gossip.Fact{Key: fmt.Sprintf("%s %d %s %02d %02d", id, expires, sumOf(data), i, len(all)), Value: part})
+		list = append(list, records.Record{Key: fmt.Sprintf("%s %d %s %02d %02d", id, expires, sumOf(data), i, len(all)), Value: part})
 	}
-	return facts
+	return list
 }
 
 func TestTheLatestCompleteCertificateIsUsed(t *testing.T) {
 	old, latest, next := bytes.Repeat([]byte("old"), 1000), bytes.Repeat([]byte("latest"), 1000), bytes.Repeat([]byte("next"), 1000)
-	facts := slices.Concat(parts("a", 1000, old), parts("a", 2000, latest), parts("a", 3000, next)[1:], parts("b", 500, old))
-	slices.Reverse(facts)
-	got := decodeCertificates(facts)
+	list := slices.Concat(parts("a", 1000, old), parts("a", 2000, latest), parts("a", 3000, next)[1:], parts("b", 500, old))
+	slices.Reverse(list)
+	got := decodeCertificates(list)
 	if len(got) != 2 || !bytes.Equal(got["a"].data, latest) || !bytes.Equal(got["b"].data, old) {
 		t.Errorf("%d certificates, a until %v", len(got), got["a"].expires)
 	}
@@ -41,7 +41,7 @@ func FuzzSharedCertificates(f *testing.F) {
 	f.Add("a 1000 01234567 00 01", []byte("data"))
 	f.Add("a -1 x -1 0", []byte{})
 	f.Fuzz(func(t *testing.T, key string, value []byte) {
-		for id, c := range decodeCertificates([]gossip.Fact{{Key: key, Value: value}}) {
+		for id, c := range decodeCertificates([]records.Record{{Key: key, Value: value}}) {
 			if !strings.HasPrefix(key, id) || !bytes.Equal(c.data, value) {
 				t.Errorf("%q is %+v", key, c)
 			}
@@ -57,7 +57,7 @@ func TestAnEdgeThatSharesNothingOrdersItsCertificates(t *testing.T) {
 	}
 	release()
 	must(t, e.Answer("mqtt.example.com-01234567", []acme.Challenge{{Token: "t", Answer: "a"}}))
-	if all := slices.Concat(e.node.Shared(KindClaim), e.node.Shared(KindAnswer)); len(all) > 0 {
+	if all := slices.Concat(applying(e.node.Records(), KindClaim), applying(e.node.Records(), KindAnswer)); len(all) > 0 {
 		t.Errorf("it has shared %v", all)
 	}
 }
@@ -65,8 +65,9 @@ func TestAnEdgeThatSharesNothingOrdersItsCertificates(t *testing.T) {
 func TestTheOldestClaimOfAnotherHostCounts(t *testing.T) {
 	node := newNode(t)
 	const id = "mqtt.example.com-01234567"
-	must(t, node.Share(KindClaim, id+" "+node.Name(), []byte{1}, time.Minute))
-	if claimedBefore(node, id, ^uint64(0)) {
+	_, err := writeSecret(node.Records(), KindClaim, id+" "+node.Name(), []byte{1}, time.Minute)
+	must(t, err)
+	if claimedBefore(node, id, records.Record{Stamp: ^uint64(0)}) {
 		t.Error("the own claim is one of another host")
 	}
 }

@@ -1,12 +1,11 @@
-// Package cluster holds the state that edges share with each other through gossip, other than endpoints:
+// Package cluster holds what edges share with each other through gossip, other than endpoints and the intents of operators:
 //
-//   - manual drains, and the clients that are moved away from an endpoint (drains.go, moves.go, left.go);
-//   - clients that are blocked by hand (block.go, blocks.go);
-//   - shares of routes that were set by hand (share.go, shares.go);
 //   - health reports: which endpoints an edge has seen fail (health.go, reports.go);
-//   - secrets that the keys of TLS session tickets are derived from (tickets.go).
+//   - secrets that the keys of TLS session tickets are derived from (tickets.go);
+//   - automatic certificates: who orders them (orders.go), how they get to other edges (certificates.go), and how released versions
+//     share them (released.go).
 //
-// [State] owns all of it. It also works without gossip: then drains are local, and the rest is not used.
+// It also connects package maintenance to the other members (peers.go).
 //
-// The facts that edges exchange, and [Handover], are read by other versions of mqedge. Their formats must stay compatible.
+// Other versions of mqedge read the records that edges exchange. Their formats must stay compatible.
 package cluster

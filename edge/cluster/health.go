@@ -11,6 +11,8 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 const (
@@ -27,8 +29,8 @@ const (
 type health struct {
 	node      *gossip.Node
 	upstreams map[string]Upstream
-	sent      map[string]sentReport  // by upstream
-	probed    map[Endpoint]time.Time // lately
+	sent      map[string]sentReport      // by upstream
+	probed    map[intent.Place]time.Time // lately
 	slots     chan struct{}
 	running   sync.WaitGroup // probes
 	results   *prometheus.CounterVec
@@ -43,7 +45,7 @@ type sentReport struct {
 func (s *State) shareHealth(ctx context.Context, node *gossip.Node, upstreams map[string]Upstream) {
 	h := &health{
 		node: node, upstreams: upstreams, results: s.probes, log: s.options.Log,
-		sent: make(map[string]sentReport), probed: make(map[Endpoint]time.Time), slots: make(chan struct{}, maxProbes),
+		sent: make(map[string]sentReport), probed: make(map[intent.Place]time.Time), slots: make(chan struct{}, maxProbes),
 	}
 	defer h.running.Wait()
 	for ctx.Err() == nil {
@@ -53,9 +55,9 @@ func (s *State) shareHealth(ctx context.Context, node *gossip.Node, upstreams ma
 }
 
 func (h *health) exchange(ctx context.Context, now time.Time) {
-	facts := h.node.Shared(KindHealth)
+	reports := applying(h.node.Records(), KindHealth)
 	alive := make(map[string]bool)
-	if len(facts) > 0 {
+	if len(reports) > 0 {
 		for _, m := range h.node.Members() {
 			alive[m.Name] = m.Alive
 		}
@@ -66,7 +68,7 @@ func (h *health) exchange(ctx context.Context, now time.Time) {
 		}
 	}
 	for name, up := range h.upstreams {
-		others := reportsOn(name, h.node.Name(), facts, alive)
+		others := reportsOn(name, h.node.Name(), reports, alive)
 		seen := up.Pool.HealthReports(seenWithin)
 		h.report(name, encodeReport(seen, others), now)
 		if len(others) >= minFailing {
@@ -83,10 +85,10 @@ func (h *health) report(upstream string, value []byte, now time.Time) {
 	case len(value) == 0 && before.value == nil, bytes.Equal(value, before.value) && now.Sub(before.at) < repeatAfter:
 	case len(value) == 0:
 		delete(h.sent, upstream)
-		err = h.node.Unshare(KindHealth, key)
+		_, err = h.node.Records().Write(records.Record{Kind: KindHealth, Key: key, Deleted: true}, now)
 	default:
 		h.sent[upstream] = sentReport{value, now}
-		err = h.node.Share(KindHealth, key, value, reportTTL)
+		_, err = h.node.Records().Write(records.Record{Kind: KindHealth, Key: key, Value: value, Until: now.Add(reportTTL)}, now)
 	}
 	if err != nil { // other edges then find out for themselves
 		h.log.Debug("health report not shared", "upstream", upstream, "error", err)
@@ -102,7 +104,7 @@ func (h *health) probeSuspects(ctx context.Context, upstream string, seen []bala
 		known[o.Addr] = o.Good || o.Bad
 	}
 	for _, addr := range suspects(addrs, others) {
-		e := Endpoint{upstream, addr}
+		e := intent.Place{Upstream: upstream, Address: addr}
 		if _, probed := h.probed[e]; probed || known[addr] {
 			continue
 		}
@@ -119,7 +121,7 @@ func (h *health) probeSuspects(ctx context.Context, upstream string, seen []bala
 	}
 }
 
-func (h *health) probe(ctx context.Context, e Endpoint) {
+func (h *health) probe(ctx context.Context, e intent.Place) {
 	up := h.upstreams[e.Upstream]
 	err := up.Probe(ctx, e.Address)
 	if ctx.Err() != nil {

@@ -7,11 +7,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 const (
-	maxReported = 64 // endpoints in a report: as many as fit into a fact
+	maxReported = 64 // endpoints in a report: as many as fit into a record
 	minFailing  = 2  // edges that report an endpoint as failing; if one does, it may be its own network
 )
 
@@ -95,11 +95,11 @@ func decodeReport(value []byte) healthReport {
 func reportKey(upstream, member string) string { return upstream + " " + member }
 
 // reportsOn returns the reports of other living members on an upstream, at most one of each member.
-func reportsOn(upstream, self string, facts []gossip.Fact, alive map[string]bool) []healthReport {
+func reportsOn(upstream, self string, list []records.Record, alive map[string]bool) []healthReport {
 	var reports []healthReport
-	for _, f := range facts {
-		if f.Key == reportKey(upstream, f.Owner) && f.Owner != self && alive[f.Owner] {
-			reports = append(reports, decodeReport(f.Value))
+	for _, r := range list {
+		if r.Key == reportKey(upstream, r.Owner) && r.Owner != self && alive[r.Owner] {
+			reports = append(reports, decodeReport(r.Value))
 		}
 	}
 	return reports

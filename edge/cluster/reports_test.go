@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 // report makes one in which "-a" fails and "+b" works.
@@ -113,11 +113,11 @@ func TestAReportHasFailingEndpointsAndThoseThatWorkDespiteOtherReports(t *testin
 }
 
 func TestOneReportOfEachLivingMemberCounts(t *testing.T) {
-	fact := func(key, owner string) gossip.Fact {
-		return gossip.Fact{Key: key, Owner: owner, Value: binary.BigEndian.AppendUint64(nil, endpointID("a")|1)}
+	fact := func(key, owner string) records.Record {
+		return records.Record{Key: key, Owner: owner, Value: binary.BigEndian.AppendUint64(nil, endpointID("a")|1)}
 	}
 	alive := map[string]bool{"x": true, "y": true, "self": true}
-	got := reportsOn("emqx", "self", []gossip.Fact{
+	got := reportsOn("emqx", "self", []records.Record{
 		fact("emqx x", "x"), fact("emqx z", "x"), fact("emqx dead", "dead"), fact("emqx self", "self"), fact("hooks y", "y"), fact("emqx y", "y"),
 	}, alive)
 	if len(got) != 2 || !got[0][endpointID("a")] {

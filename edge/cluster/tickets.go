@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 const (
@@ -29,7 +30,7 @@ func (s *State) shareTickets(ctx context.Context, node *gossip.Node, needed bool
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() {
-		node.WatchShared(ctx, KindTickets, func(facts []gossip.Fact) { s.secrets.Set(decodeSecrets(facts)) })
+		follow(ctx, node.Records(), KindTickets, func(list []records.Record) { s.secrets.Set(decodeSecrets(list)) })
 	})
 	if !needed {
 		return
@@ -40,7 +41,7 @@ func (s *State) shareTickets(ctx context.Context, node *gossip.Node, needed bool
 	case <-time.After(meetTimeout):
 	}
 	for ctx.Err() == nil {
-		for _, period := range missingSecrets(node.Shared(KindTickets), time.Now()) {
+		for _, period := range missingSecrets(applying(node.Records(), KindTickets), time.Now()) {
 			if err := makeSecret(node, period, time.Now()); err != nil {
 				s.options.Log.Warn("session ticket secret not shared", "error", err)
 			}
@@ -50,13 +51,13 @@ func (s *State) shareTickets(ctx context.Context, node *gossip.Node, needed bool
 }
 
 // missingSecrets returns the periods that need a new secret now.
-func missingSecrets(facts []gossip.Fact, now time.Time) (missing []int64) {
+func missingSecrets(list []records.Record, now time.Time) (missing []int64) {
 	current := certs.TicketPeriod(now)
 	needed := []int64{current}
 	if next := current + 1; certs.PeriodStart(next).Sub(now) < secretAhead {
 		needed = append(needed, next)
 	}
-	known := decodeSecrets(facts)
+	known := decodeSecrets(list)
 	for _, period := range needed {
 		if !slices.ContainsFunc(known, func(s certs.SharedSecret) bool { return s.Period == period }) {
 			missing = append(missing, period)
@@ -71,22 +72,23 @@ func makeSecret(node *gossip.Node, period int64, now time.Time) error {
 	secret := make([]byte, 32)
 	rand.Read(secret)                                    // never fails: see crypto/rand
 	ends := certs.PeriodStart(period + 3).Add(time.Hour) // two more periods read with it; the hour is for clocks that are behind
-	return node.ShareSecret(KindTickets, strconv.FormatInt(period, 10)+" "+node.Name(), secret, ends.Sub(now))
+	_, err := writeSecret(node.Records(), KindTickets, strconv.FormatInt(period, 10)+" "+node.Name(), secret, ends.Sub(now))
+	return err
 }
 
 // decodeSecrets returns the secrets in the same order on every edge. The first of a period writes tickets: it is the oldest, which most
 // edges have.
-func decodeSecrets(facts []gossip.Fact) []certs.SharedSecret {
-	facts = slices.Clone(facts)
-	slices.SortFunc(facts, func(a, b gossip.Fact) int {
+func decodeSecrets(list []records.Record) []certs.SharedSecret {
+	list = slices.Clone(list)
+	slices.SortFunc(list, func(a, b records.Record) int {
 		return cmp.Or(cmp.Compare(a.Stamp, b.Stamp), strings.Compare(a.Key, b.Key))
 	})
 	var secrets []certs.SharedSecret
-	for _, f := range facts {
-		number, _, _ := strings.Cut(f.Key, " ")
+	for _, r := range list {
+		number, _, _ := strings.Cut(r.Key, " ")
 		period, err := strconv.ParseInt(number, 10, 64)
-		if err == nil && len(f.Value) == 32 {
-			secrets = append(secrets, certs.SharedSecret{Period: period, Value: [32]byte(f.Value)})
+		if err == nil && len(r.Value) == 32 {
+			secrets = append(secrets, certs.SharedSecret{Period: period, Value: [32]byte(r.Value)})
 		}
 	}
 	return secrets

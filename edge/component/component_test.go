@@ -47,7 +47,7 @@ func (d *diary) spec(name, settings string) component.Spec[string] {
 		return func(c string) { d.note(what + " " + name + " " + c) }
 	}
 	return component.Spec[string]{
-		Name: name, Settings: settings,
+		Name: name, Settings: settings, Stateless: "a test",
 		Open: func(string) (string, error) {
 			note("open")(settings)
 			return settings, nil
@@ -75,7 +75,7 @@ func reload(t *testing.T, s *component.Set, specs ...component.Spec[string]) {
 func TestAReloadKeepsReplacesStartsAndStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d diary
-		s := component.NewSet()
+		s := newSet()
 		reload(t, s, d.spec("a", "1"))
 		d.expect(t, "open a 1", "configure a 1")
 		reload(t, s, d.spec("a", "1"), d.spec("b", "1"))
@@ -90,7 +90,7 @@ func TestAReloadKeepsReplacesStartsAndStops(t *testing.T) {
 func TestComponentsStopInTheReverseOfTheirOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d diary
-		s := component.NewSet()
+		s := newSet()
 		reload(t, s, d.spec("a", ""), d.spec("b", ""), d.spec("c", ""))
 		d.reset()
 		s.Stop("b")
@@ -103,7 +103,7 @@ func TestComponentsStopInTheReverseOfTheirOrder(t *testing.T) {
 func TestAPlanThatFailsChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d diary
-		s := component.NewSet()
+		s := newSet()
 		defer s.Close()
 		reload(t, s, d.spec("a", "1"))
 		d.reset()
@@ -114,7 +114,7 @@ func TestAPlanThatFailsChangesNothing(t *testing.T) {
 			}
 		}
 		failed := errors.New("no such file")
-		if _, err := component.Use(p, component.Spec[string]{Name: "c", Open: func(string) (string, error) { return "", failed }}); err != failed {
+		if _, err := component.Use(p, component.Spec[string]{Name: "c", Stateless: "a test", Open: func(string) (string, error) { return "", failed }}); err != failed {
 			t.Fatal(err)
 		}
 		p.Abort()
@@ -125,7 +125,7 @@ func TestAPlanThatFailsChangesNothing(t *testing.T) {
 func TestAComponentLingersBesideTheOneThatReplacesIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d diary
-		s := component.NewSet()
+		s := newSet()
 		lingering := func(settings string) component.Spec[string] {
 			spec := d.spec("a", settings)
 			spec.Linger = func(ctx context.Context, _ string) {
@@ -151,7 +151,7 @@ func TestAComponentLingersBesideTheOneThatReplacesIt(t *testing.T) {
 func TestAComponentThatLeavesIsWaitedForByTheNextOfItsName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d diary
-		s := component.NewSet()
+		s := newSet()
 		defer s.Close()
 		member := d.spec("a", "1")
 		member.Leave = func(context.Context, string) {
@@ -175,7 +175,7 @@ func TestAComponentInUseIsKeptUntilNothingDependsOnIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d diary
 		used := false
-		s := component.NewSet()
+		s := newSet()
 		defer s.Close()
 		depended := d.spec("a", "")
 		depended.InUse = func(string) bool { return used }
@@ -197,7 +197,7 @@ func TestAComponentInUseIsKeptUntilNothingDependsOnIt(t *testing.T) {
 func TestAStepIsTakenBetweenWhatStandsBeforeAndAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var d diary
-		s := component.NewSet()
+		s := newSet()
 		defer s.Close()
 		p := s.Plan()
 		if _, err := component.Use(p, d.spec("a", "")); err != nil {

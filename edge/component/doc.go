@@ -10,4 +10,7 @@
 //
 // Until [Plan.Commit] nothing changes for the components that run, and [Plan.Abort] closes those that were opened. Components stop in the reverse of the
 // order in which they start.
+//
+// Every component declares the [State] that it passes to the next process in an upgrade, or why it has none. A component without
+// a declaration is rejected. That includes each [Resident], which lives as long as the process and is not part of a plan.
 package component

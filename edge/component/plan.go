@@ -4,11 +4,18 @@ import (
 	"context"
 	"reflect"
 	"slices"
+
+	"github.com/mqedge/mqedge/edge/handover"
 )
 
-// Spec says how a component is made and run. All but Name and Open are optional.
+// Spec says how a component is made and run. Name, Open, and either State or Stateless are required.
 type Spec[T any] struct {
 	Name string // unique in a plan
+
+	// State declares what the component passes to the next process in an upgrade.
+	State State[T]
+	// Stateless declares that it passes on nothing, and says why nothing is missed.
+	Stateless string
 
 	// Settings are what cannot change while the component runs: with others it is replaced. They are compared with [reflect.DeepEqual].
 	Settings any
@@ -16,7 +23,8 @@ type Spec[T any] struct {
 	Open func(replaced T) (T, error)
 	// Configure puts in force what may change. It is called at each commit, the first time before Run.
 	Configure func(T)
-	// Run is the component's life. It returns soon after ctx has ended.
+	// Run is the component's life. It returns soon after ctx has ended. It outlives reloads, so it should capture only the values that it needs,
+	// and not the configuration.
 	Run func(ctx context.Context, c T)
 	// Close gives back what Open took, after Run has returned or if the component never started.
 	Close func(T)
@@ -28,6 +36,8 @@ type Spec[T any] struct {
 	Leave func(ctx context.Context, c T)
 	// InUse is for a component that is kept, though no plan uses it, as long as something depends on it. A later plan may use it again.
 	InUse func(T) bool
+	// Departed adds a component as if an earlier plan had used it and this one did not. It is for what the previous process kept, and requires InUse.
+	Departed bool
 }
 
 // Plan is the set of components that a new configuration needs.
@@ -41,7 +51,13 @@ type Plan struct {
 // Use adds a component to the plan and returns it: the one that runs, or one that was opened.
 func Use[T any](p *Plan, s Spec[T]) (T, error) {
 	var c T
-	next := &part{name: s.Name, settings: s.Settings}
+	if err := s.State.check(s.Name, s.Stateless); err != nil {
+		return c, err
+	}
+	if err := s.State.restore(p.set, s.Name, p.set.inherited); err != nil {
+		return c, err
+	}
+	next := &part{name: s.Name, settings: s.Settings, departed: s.Departed}
 	old := p.running[s.Name]
 	if old != nil {
 		c, _ = old.value.(T)
@@ -61,20 +77,23 @@ func Use[T any](p *Plan, s Spec[T]) (T, error) {
 	}
 	next.value = c
 	next.configure, next.close = bind(s.Configure, c), bind(s.Close, c)
-	if s.Run != nil {
-		next.run = func(ctx context.Context) { s.Run(ctx, c) }
+	next.run, next.linger, next.leave = bindContext(s.Run, c), bindContext(s.Linger, c), bindContext(s.Leave, c)
+	if inUse := s.InUse; inUse != nil { // The closure must not capture the whole Spec, whose Open refers to the configuration.
+		next.inUse = func() bool { return inUse(c) }
 	}
-	if s.Linger != nil {
-		next.linger = func(ctx context.Context) { s.Linger(ctx, c) }
-	}
-	if s.Leave != nil {
-		next.leave = func(ctx context.Context) { s.Leave(ctx, c) }
-	}
-	if s.InUse != nil {
-		next.inUse = func() bool { return s.InUse(c) }
+	if save := s.State.Save; save != nil {
+		next.save = func(h *handover.State) error { return save(c, h) }
 	}
 	p.next = append(p.next, next)
 	return c, nil
+}
+
+// Planned returns the component with this name if the plan has it already, so that several users can share it.
+func Planned[T any](p *Plan, name string) (c T, ok bool) {
+	if i := slices.IndexFunc(p.next, func(c *part) bool { return c.name == name }); i >= 0 {
+		c, ok = p.next[i].value.(T)
+	}
+	return c, ok
 }
 
 // Then adds a step between the start of what stands before it in the plan and the start of what comes after it.
@@ -87,6 +106,14 @@ func bind[T any](f func(T), c T) func() {
 	return func() { f(c) }
 }
 
+// bindContext returns nil for nil.
+func bindContext[T any](f func(context.Context, T), c T) func(context.Context) {
+	if f == nil {
+		return nil
+	}
+	return func(ctx context.Context) { f(ctx, c) }
+}
+
 // Abort closes what was opened for the plan, the last first.
 func (p *Plan) Abort() {
 	for _, f := range slices.Backward(p.undo) {
@@ -94,7 +121,8 @@ func (p *Plan) Abort() {
 	}
 }
 
-// Commit puts the plan in force. It cannot fail. Components that are not used any more stop first, so that none of them changes what is configured after that.
+// Commit puts the plan in force. It cannot fail, and the plan must not be used afterwards.
+// Components that are not used any more stop first, so that none of them changes what is configured after that.
 func (p *Plan) Commit() {
 	s, before := p.set, p.set.parts
 	used := make(map[*part]bool)
@@ -122,9 +150,12 @@ func (p *Plan) Commit() {
 		}
 		c.configure()
 		c.start()
-		c.kept, c.replaced = nil, nil
+		c.kept, c.replaced, c.configure = nil, nil, nil
 		if c.name != "" {
 			s.parts = append(s.parts, c)
 		}
 	}
+	s.inherited = nil
+	// The functions of components may refer to the plan. If it kept the previous components, each configuration would keep all earlier ones in memory.
+	*p = Plan{}
 }

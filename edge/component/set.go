@@ -2,12 +2,19 @@ package component
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
+
+	"github.com/mqedge/mqedge/edge/handover"
 )
 
-// Set has the components that run. It is not safe for concurrent use.
+// Set has the components that run. It is not safe for concurrent use, except for the methods that only concern
+// residents once these have been added: SaveAgain, Resume and Arrived.
 type Set struct {
+	log       *slog.Logger
+	residents []Resident
+	inherited *handover.State            // of the previous process; nil after the first commit
 	parts     []*part                    // in the order of their start
 	leaving   map[string]<-chan struct{} // closed when the component has stopped
 	lingering sync.WaitGroup
@@ -26,14 +33,15 @@ type part struct {
 	configure, close   func()
 	run, linger, leave func(context.Context)
 	inUse              func() bool
+	save               func(*handover.State) error // nil if it is stateless
 
 	cancel context.CancelFunc // of run; nil before it has started
 	ended  chan struct{}
 }
 
 // NewSet returns a set without components.
-func NewSet() *Set {
-	s := &Set{leaving: make(map[string]<-chan struct{})}
+func NewSet(log *slog.Logger) *Set {
+	s := &Set{log: log, leaving: make(map[string]<-chan struct{})}
 	s.living, s.end = context.WithCancel(context.Background())
 	return s
 }
@@ -69,10 +77,15 @@ func (s *Set) stop(which func(*part) bool) {
 }
 
 // Departed returns the components of a type that are kept because something depends on them.
-func Departed[T any](s *Set) []T {
+func Departed[T any](s *Set) []T { return ofType[T](s, true) }
+
+// Current returns the components of a type that the latest plan uses.
+func Current[T any](s *Set) []T { return ofType[T](s, false) }
+
+func ofType[T any](s *Set, departed bool) []T {
 	var all []T
 	for _, c := range s.parts {
-		if v, ok := c.value.(T); ok && c.departed {
+		if v, ok := c.value.(T); ok && c.departed == departed {
 			all = append(all, v)
 		}
 	}
@@ -107,10 +120,11 @@ func (c *part) start() {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	c.cancel, c.ended = cancel, make(chan struct{})
+	run, ended := c.run, make(chan struct{}) // The goroutine must not keep c, which the next commit replaces.
+	c.cancel, c.ended = cancel, ended
 	go func() {
-		defer close(c.ended)
-		c.run(ctx)
+		defer close(ended)
+		run(ctx)
 	}()
 }
 

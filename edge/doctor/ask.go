@@ -1,12 +1,15 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -14,6 +17,8 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/ports"
 )
 
 const (
@@ -24,20 +29,43 @@ const (
 // Ask probes every endpoint in the same way as mqedge, and stores the results in h. For MQTT it connects like a client, which also detects
 // whether only one side uses PROXY protocol.
 func Ask(ctx context.Context, h *Host, o Options) {
-	h.Endpoints = make(map[string]error)
+	h.Endpoints, h.RunningNodes = make(map[string]error), make(map[string]map[string]int)
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	turn := make(chan struct{}, maxAsked)
-	ask := func(key, address string, prober balancer.Prober) {
+	inTurn := func(f func(context.Context)) {
 		wg.Go(func() {
 			turn <- struct{}{}
 			defer func() { <-turn }()
 			ctx, cancel := context.WithTimeout(ctx, askTimeout)
 			defer cancel()
+			f(ctx)
+		})
+	}
+	ask := func(key, address string, prober balancer.Prober) {
+		inTurn(func(ctx context.Context) {
 			err := prober.Probe(ctx, address)
 			mu.Lock()
 			defer mu.Unlock()
 			h.Endpoints[key] = err
+		})
+	}
+	countNodes := func(upstream string, e endpoint, api *probe.EMQX) {
+		inTurn(func(ctx context.Context) {
+			running, err := api.RunningNodes(ctx, e.address)
+			if err != nil {
+				return // EMQX 4 has no such API, and later versions may require credentials
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if h.RunningNodes[upstream] == nil {
+				h.RunningNodes[upstream] = make(map[string]int)
+			}
+			node := e.host // Endpoints on one host that share the API are one node.
+			if e.checkPort != 0 {
+				node = net.JoinHostPort(e.host, strconv.Itoa(e.checkPort))
+			}
+			h.RunningNodes[upstream][node] = running
 		})
 	}
 	name := "mqedge-probe-doctor-" + strings.ToLower(rand.Text()[:6])
@@ -50,6 +78,9 @@ func Ask(ctx context.Context, h *Host, o Options) {
 		}
 		for _, e := range u.endpoints {
 			ask(e.key, e.address, prober)
+			if api := newAPI(u, e); api != nil {
+				countNodes(u.name, e, api)
+			}
 		}
 	}
 	for i, e := range n.announced {
@@ -71,22 +102,55 @@ func (f failing) Probe(context.Context, string) error { return f.error }
 
 // newProber returns the prober for the endpoints of an upstream.
 func newProber(u upstream, clientID string) (balancer.Prober, error) {
-	version := proxyVersion(u.config.SendProxy)
-	var secure func(string) *tls.Config
+	d, err := newDialer(u)
+	if err != nil {
+		return nil, err
+	}
+	if len(u.protocols) > 0 && !slices.ContainsFunc(u.protocols, func(p string) bool { return p != "mqtt" }) {
+		active := u.config.Health.Active
+		return probe.MQTT{Dialer: d, ClientID: clientID, Username: active.Username, Password: active.Password}, nil
+	}
+	if slices.Contains(u.protocols, "grpc") {
+		d = d.ForHTTP2()
+	}
+	return probe.TCP{Dialer: d}, nil
+}
+
+// newAPI returns a client of the HTTP API of an EMQX node, or nil unless the health check says where that is.
+func newAPI(u upstream, e endpoint) *probe.EMQX {
+	active := u.config.Health.Active
+	if active.Type != "emqx" {
+		return nil
+	}
+	d, err := newDialer(u)
+	if err != nil {
+		return nil // the probes of the endpoints report it
+	}
+	return &probe.EMQX{Dialer: d.Plain(), Port: cmp.Or(e.checkPort, active.Port), Authorization: active.Authorization}
+}
+
+// newDialer returns a dialler that looks to endpoints like that of a running edge.
+func newDialer(u upstream) (dial.Dialer, error) {
+	d := dial.Dialer{Proxy: proxyVersion(u.config.SendProxy), Sources: ports.New()}
+	var sources []netip.Addr
+	for _, text := range u.config.SourceAddresses {
+		source, err := netip.ParseAddr(text)
+		if err != nil {
+			return d, err
+		}
+		sources = append(sources, source)
+	}
+	d.Sources.Configure(sources, ports.Available())
 	if t := u.config.TLS; t != nil {
 		store, err := certs.OpenClient("upstreams."+u.name, certs.ClientOptions{
 			CAFile: t.CAFile, CertFile: t.CertFile, KeyFile: t.KeyFile, ServerName: t.ServerName, Legacy: t.Legacy,
 		}, slog.New(slog.DiscardHandler))
 		if err != nil {
-			return nil, err
+			return d, err
 		}
-		secure = store.ClientConfig
+		d.TLS = store.ClientConfig
 	}
-	if len(u.protocols) > 0 && !slices.ContainsFunc(u.protocols, func(p string) bool { return p != "mqtt" }) {
-		active := u.config.Health.Active
-		return probe.MQTT{Proxy: version, TLS: secure, ClientID: clientID, Username: active.Username, Password: active.Password}, nil
-	}
-	return probe.TCP{Proxy: version, TLS: secure}, nil
+	return d, nil
 }
 
 func proxyVersion(sendProxy string) byte {

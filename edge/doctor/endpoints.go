@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 // endpoints evaluates the answers of the endpoints.
@@ -102,6 +103,8 @@ func cause(err error) string {
 	switch {
 	case isName:
 		return "the name cannot be resolved: " + noName.Err
+	case dial.IsLimit(err):
+		return err.Error() // it has a remedy
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused: nothing listens there"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):

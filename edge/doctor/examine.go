@@ -28,10 +28,12 @@ func checks() []check {
 	asked := func(s subject) bool { return s.host.Endpoints != nil }
 	return []check{
 		{"addresses", configured, addresses},
-		{"ports", configured, ports},
+		{"ports", configured, portFindings},
 		{"endpoints", asked, endpoints},
 		{"containers", func(s subject) bool { return s.host.Engine != nil }, containers},
 		{"EMQX", nil, emqx},
+		{"nodes without hooks", func(s subject) bool { return configured(s) && (servesHooks(s.config) || s.host.Unmatched != nil) }, unmatchedNodes},
+		{"split clusters", func(s subject) bool { return len(s.host.RunningNodes) > 0 }, splitClusters},
 		{"open files", nil, openFiles},
 		{"source ports", configured, sourcePorts},
 		{"queues", nil, queues},
@@ -40,6 +42,7 @@ func checks() []check {
 		{"processors", nil, processors},
 		{"files", configured, files},
 		{"automatic certificates", hasAutomatic, automatic},
+		{"state file", hasStateFile, stateFile},
 		{"access log", configured, accessLog},
 		{"kernel", nil, kernel},
 	}

@@ -94,6 +94,10 @@ func (h *Host) readFiles(c *configs.Config) {
 	if c == nil {
 		return
 	}
+	if file := c.StatePath(""); file != "" {
+		dir := filepath.Dir(file)
+		h.Folders[dir] = Folder{Err: unix.Access(dir, unix.W_OK|unix.X_OK)}
+	}
 	for _, l := range c.Listeners {
 		if l.TLS == nil {
 			continue

@@ -27,6 +27,9 @@ type Host struct {
 	Resolved   map[string][]netip.Addr // by name
 	Engine     *Engine                 // nil: not read
 	Now        time.Time
+
+	RunningNodes map[string]map[string]int // the size of the cluster as each EMQX node sees it, by upstream and host
+	Unmatched    map[string][]string       // the EMQX nodes that the running edge cannot match to endpoints, with the reasons, by upstream
 }
 
 // OpenFiles is the hard limit. mqedge raises the soft limit itself.

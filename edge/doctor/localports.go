@@ -37,7 +37,7 @@ func servers(s subject) []server {
 	return out
 }
 
-func ports(s subject) []Finding {
+func portFindings(s subject) []Finding {
 	return slices.Concat(portConflicts(s), announcedPorts(s), heldPorts(s), localPorts(s))
 }
 

@@ -1,24 +1,26 @@
 package endpoints
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
 	"log/slog"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 // Check is the active health check of an upstream. A reload that does not change its settings keeps it, since its verdicts end
 // with it.
 type Check struct {
 	options    CheckOptions
-	prober     balancer.Prober
 	mismatches *Mismatches
-	tls        atomic.Pointer[func(host string) *tls.Config]
-	gossip     atomic.Pointer[Gossip]
+
+	mu      sync.Mutex
+	probers map[int]balancer.Prober // by the port that they ask
+	gossip  *Gossip
 }
 
 // CheckSettings say what a [Check] does. They are comparable: with other settings it is another check.
@@ -31,12 +33,17 @@ type CheckSettings struct {
 	Path       string // of http and emqx
 	Username   string // of mqtt
 	Password   string // likewise
-	SendProxy  byte   // version of the PROXY header; 0 = none
-	TLS        bool   // connections to the endpoints use it
+
+	Authorization string // The header of http and emqx.
+
+	// The dialler applies these two. They are here because earlier verdicts mean nothing once they change.
+	SendProxy byte
+	TLS       bool
 }
 
 type CheckOptions struct {
 	CheckSettings
+	Ports      map[string]int // They replace Port for the endpoints with these addresses.
 	Upstream   string
 	Pool       *balancer.Pool
 	ClientID   string      // of mqtt. No other process may use it: EMQX closes the older of two connections
@@ -44,20 +51,24 @@ type CheckOptions struct {
 	Log        *slog.Logger
 }
 
+// NewCheck returns a check that needs [Check.Configure] before it can probe.
 func NewCheck(o CheckOptions) *Check {
 	c := &Check{options: o, mismatches: o.Mismatches}
-	if o.Port != 0 { // clients use another listener of the endpoint
+	if o.Port != 0 || len(o.Ports) > 0 { // clients use another listener of the endpoint
 		c.mismatches = NewMismatches(o.Upstream, o.Log)
 	}
-	c.prober = c.newProber()
 	return c
 }
 
-// Configure sets the TLS configuration for an endpoint's host, which counts if [CheckSettings].TLS is set, and who is told of
-// probes that succeed. Gossip may be nil.
-func (c *Check) Configure(secure func(host string) *tls.Config, g *Gossip) {
-	c.tls.Store(&secure)
-	c.gossip.Store(g)
+// Configure sets the upstream's dialler, and who is told of probes that succeed. Gossip may be nil.
+func (c *Check) Configure(d dial.Dialer, g *Gossip) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	probers := map[int]balancer.Prober{c.options.Port: c.newProber(d, c.options.Port)}
+	for _, port := range c.options.Ports {
+		probers[port] = c.newProber(d, port)
+	}
+	c.probers, c.gossip = probers, g
 }
 
 // Run checks the endpoints of the pool until ctx ends. See [balancer.Pool.Check].
@@ -71,36 +82,44 @@ func (c *Check) poolOptions() balancer.CheckOptions {
 	}}
 }
 
-// newProber returns what asks the endpoints. EMQX's dashboard speaks plain HTTP on its port, whatever the other listeners do.
-func (c *Check) newProber() balancer.Prober {
+// newProber returns what asks the endpoints. EMQX's dashboard speaks plain HTTP on its port, whatever the other listeners do. c.mu is held.
+func (c *Check) newProber(d dial.Dialer, port int) balancer.Prober {
 	o := &c.options
-	var secure func(string) *tls.Config
-	if o.TLS {
-		secure = func(host string) *tls.Config { return (*c.tls.Load())(host) }
-	}
 	switch o.Type {
 	case "mqtt":
-		return probe.AtPort{Port: o.Port, Prober: probe.MQTT{Proxy: o.SendProxy, TLS: secure, ClientID: o.ClientID, Username: o.Username, Password: o.Password}}
+		return probe.AtPort{Port: port, Prober: probe.MQTT{Dialer: d, ClientID: o.ClientID, Username: o.Username, Password: o.Password}}
 	case "http":
-		if o.Port != 0 {
-			return probe.HTTP{Path: o.Path, Port: o.Port}
+		if port != 0 {
+			d = d.Plain()
 		}
-		return probe.HTTP{Path: o.Path, Proxy: o.SendProxy, TLS: secure}
+		return probe.HTTP{Dialer: d, Path: o.Path, Port: port, Authorization: o.Authorization}
 	case "grpc":
-		return probe.AtPort{Port: o.Port, Prober: probe.GRPC{TLS: secure}}
+		if port != 0 {
+			d.Proxy = 0
+		}
+		return probe.AtPort{Port: port, Prober: probe.GRPC{Dialer: d}}
 	case "emqx":
-		return &probe.EMQX{Path: o.Path, Port: o.Port}
+		p := &probe.EMQX{Dialer: d.Plain(), Path: o.Path, Port: port, Authorization: o.Authorization}
+		if before, ok := c.probers[port].(*probe.EMQX); ok {
+			p.Inherit(before)
+		}
+		return p
 	}
-	return probe.AtPort{Port: o.Port, Prober: probe.TCP{Proxy: o.SendProxy}}
+	d.TLS = nil
+	return probe.AtPort{Port: port, Prober: probe.TCP{Dialer: d}}
 }
 
 // Probe implements [balancer.Prober]. It passes on what the result says about the endpoint and about PROXY protocol.
 func (c *Check) Probe(ctx context.Context, addr string) error {
-	err := c.prober.Probe(ctx, addr)
-	if g := c.gossip.Load(); g != nil && err == nil {
+	port := cmp.Or(c.options.Ports[addr], c.options.Port)
+	c.mu.Lock()
+	prober, g := c.probers[port], c.gossip
+	c.mu.Unlock()
+	err := prober.Probe(ctx, addr)
+	if g != nil && err == nil {
 		g.ProbeSucceeded(addr)
 	}
-	if o := &c.options; o.Type == "mqtt" || o.Type == "http" && o.Port == 0 {
+	if o := &c.options; o.Type == "mqtt" || o.Type == "http" && port == 0 {
 		c.mismatches.learn(addr, err)
 	}
 	return err

@@ -5,19 +5,26 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/ports"
 )
 
 func newCheck(log *logBuffer, s CheckSettings) *Check {
-	return NewCheck(CheckOptions{
+	c := NewCheck(CheckOptions{
 		CheckSettings: s, Upstream: "emqx", Pool: balancer.New("emqx", balancer.Options{}), ClientID: "probe",
 		Mismatches: NewMismatches("emqx", log.logger()), Log: log.logger(),
 	})
+	c.Configure(dial.Dialer{Proxy: s.SendProxy}, nil)
+	return c
 }
 
 func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
@@ -25,20 +32,20 @@ func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
 		settings CheckSettings
 		want     balancer.Prober
 	}{
-		{CheckSettings{Type: "tcp", Port: 9, SendProxy: 2}, probe.AtPort{Port: 9, Prober: probe.TCP{Proxy: 2}}},
-		{CheckSettings{Type: "mqtt", Username: "u", Password: "p", SendProxy: 2}, probe.AtPort{Prober: probe.MQTT{Proxy: 2, ClientID: "probe", Username: "u", Password: "p"}}},
+		{CheckSettings{Type: "tcp", Port: 9, SendProxy: 2}, probe.AtPort{Port: 9, Prober: probe.TCP{Dialer: dial.Dialer{Proxy: 2}}}},
+		{CheckSettings{Type: "mqtt", Username: "u", Password: "p", SendProxy: 2}, probe.AtPort{Prober: probe.MQTT{Dialer: dial.Dialer{Proxy: 2}, ClientID: "probe", Username: "u", Password: "p"}}},
 		{CheckSettings{Type: "http", Port: 80, Path: "/x", SendProxy: 2}, probe.HTTP{Port: 80, Path: "/x"}},
-		{CheckSettings{Type: "http", Path: "/x", SendProxy: 2}, probe.HTTP{Path: "/x", Proxy: 2}},
+		{CheckSettings{Type: "http", Path: "/x", SendProxy: 2}, probe.HTTP{Dialer: dial.Dialer{Proxy: 2}, Path: "/x"}},
 		{CheckSettings{Type: "grpc", Port: 9}, probe.AtPort{Port: 9, Prober: probe.GRPC{}}},
 		{CheckSettings{Type: "emqx", Path: "/x"}, &probe.EMQX{Path: "/x"}},
 	} {
-		if got := newCheck(&logBuffer{}, c.settings).prober; !reflect.DeepEqual(got, c.want) {
+		if got := newCheck(&logBuffer{}, c.settings).probers[c.settings.Port]; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%+v: %+v, want %+v", c.settings, got, c.want)
 		}
 	}
 }
 
-func TestAnUpstreamWithTLSIsAskedOverTLSWhereItIsTheEndpointThatIsAsked(t *testing.T) {
+func TestChecksUseTheCurrentSourceAddressesAndTLSWhereTheEndpointHasIt(t *testing.T) {
 	for _, c := range []struct {
 		settings CheckSettings
 		want     bool
@@ -48,38 +55,36 @@ func TestAnUpstreamWithTLSIsAskedOverTLSWhereItIsTheEndpointThatIsAsked(t *testi
 		{CheckSettings{Type: "http"}, true},
 		{CheckSettings{Type: "http", Port: 18083}, false},
 		{CheckSettings{Type: "emqx"}, false},
+		{CheckSettings{Type: "grpc"}, true},
+		{CheckSettings{Type: "tcp"}, false},
 	} {
-		c.settings.TLS = true
-		var secure func(string) *tls.Config
 		check := newCheck(&logBuffer{}, c.settings)
-		switch p := check.prober.(type) {
-		case probe.AtPort:
-			secure = p.Prober.(probe.MQTT).TLS
-		case probe.HTTP:
-			secure = p.TLS
-		case *probe.EMQX:
-			secure = p.TLS
-		}
-		if (secure != nil) != c.want {
-			t.Errorf("%+v over TLS: %v", c.settings, !c.want)
-		}
-		if secure == nil {
-			continue
-		}
 		for _, name := range []string{"old", "new"} { // a reload goes on with the same check
-			check.Configure(func(host string) *tls.Config { return &tls.Config{ServerName: name + host} }, nil)
-			if got := secure("x").ServerName; got != name+"x" {
-				t.Errorf("%+v uses the TLS configuration %s", c.settings, got)
+			sources := ports.New()
+			check.Configure(dial.Dialer{Sources: sources, TLS: func(string) *tls.Config { return &tls.Config{ServerName: name} }}, nil)
+			d := dialerOf(check.probers[c.settings.Port])
+			if (d.TLS != nil) != c.want || c.want && d.TLS("").ServerName != name {
+				t.Errorf("%+v does not have the %s TLS configuration, or should have none", c.settings, name)
+			}
+			if d.Sources != sources {
+				t.Errorf("%+v does not use the %s source addresses", c.settings, name)
 			}
 		}
 	}
+}
+
+func dialerOf(p balancer.Prober) dial.Dialer {
+	if at, ok := p.(probe.AtPort); ok {
+		p = at.Prober
+	}
+	return reflect.Indirect(reflect.ValueOf(p)).FieldByName("Dialer").Interface().(dial.Dialer)
 }
 
 func TestAMismatchOfPROXYProtocolIsLoggedOncePerChange(t *testing.T) {
 	var log logBuffer
 	c := newCheck(&log, CheckSettings{Type: "mqtt"})
 	p := &answering{}
-	c.prober = p
+	c.probers[c.options.Port] = p
 	mismatch := &probe.ProxyMismatch{Expects: true}
 	for i, step := range []struct {
 		err        error
@@ -116,7 +121,7 @@ func TestAMismatchAtAnotherPortIsNotOneOfTheUpstream(t *testing.T) {
 	found := NewMismatches("emqx", slog.New(slog.DiscardHandler))
 	for port, want := range map[int]bool{0: true, 1884: false} {
 		c := NewCheck(CheckOptions{CheckSettings: CheckSettings{Type: "mqtt", Port: port}, Mismatches: found, Log: slog.New(slog.DiscardHandler)})
-		c.prober = &answering{err: &probe.ProxyMismatch{Expects: true}}
+		c.probers = map[int]balancer.Prober{c.options.Port: &answering{err: &probe.ProxyMismatch{Expects: true}}}
 		addr := map[int]string{0: "a:1883", 1884: "b:1883"}[port]
 		c.Probe(t.Context(), addr)
 		if found.has(addr) != want || !c.mismatches.has(addr) {
@@ -135,5 +140,33 @@ func TestLateChecksAreLogged(t *testing.T) {
 	o.OnLate(time.Minute)
 	if log.count("health checks are late") != 1 {
 		t.Errorf("log:\n%s", &log.all)
+	}
+}
+
+func TestEachEndpointIsCheckedAtItsOwnPortWithTheAuthorization(t *testing.T) {
+	api := func(status int) int {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("Authorization") != "Basic abc" {
+				w.WriteHeader(http.StatusUnauthorized)
+				return
+			}
+			w.WriteHeader(status)
+		}))
+		t.Cleanup(server.Close)
+		return server.Listener.Addr().(*net.TCPAddr).Port
+	}
+	for _, kind := range []string{"emqx", "http"} {
+		c := NewCheck(CheckOptions{
+			CheckSettings: CheckSettings{Type: kind, Port: api(http.StatusOK), Authorization: "Basic abc"},
+			Ports:         map[string]int{"127.0.0.1:2": api(http.StatusServiceUnavailable)},
+			Log:           (&logBuffer{}).logger(),
+		})
+		c.Configure(dial.Dialer{}, nil)
+		if err := c.Probe(t.Context(), "127.0.0.1:1"); err != nil {
+			t.Errorf("%s at the common port: %v", kind, err)
+		}
+		if err := c.Probe(t.Context(), "127.0.0.1:2"); err == nil {
+			t.Errorf("%s: the node that is being evacuated passes", kind)
+		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -23,17 +22,16 @@ const learnTime = 10 * time.Second
 // Gossip gives a [Merger] the endpoints that members of gossip announce for an upstream, and reports to gossip which of the
 // suspected ones work.
 type Gossip struct {
-	options   GossipOptions
-	drainOver atomic.Int64
+	options GossipOptions
 
 	mu        sync.Mutex
 	current   []balancer.Endpoint // the usable ones of the latest update
 	kept      []balancer.Endpoint // known to the node before and not yet to this one
 	keptUntil time.Time
 
+	announced map[string]gossip.Endpoint // all of the latest update, by address
+
 	// Of update alone, by address.
-	moving map[string]bool // withdrawn endpoints whose clients are moved away
-	last   map[string]bool // withdrawn endpoints without an alternative
 	differ map[string]bool // endpoints that expect another PROXY header than they get
 }
 
@@ -49,30 +47,17 @@ type GossipOptions struct {
 	Node     *gossip.Node
 	Upstream string
 	Merger   *Merger
-	Drains   Drains
-	// Serving reports whether there are clients to serve. No client is moved before the first configuration is in force, nor while
-	// the process drains.
-	Serving func() bool
+	// Changed is called after each update. It must not block.
+	Changed func()
 	// KeepKnown is set when Node takes the place of another one. The endpoints that the Merger has from gossip then stay until Node
 	// has had the time to learn of them.
 	KeepKnown bool
 	Log       *slog.Logger
 }
 
-// Drains moves the clients of endpoints that are withdrawn, as manual drains do.
-type Drains interface {
-	// Withdraw moves clients away from an endpoint over a time. It does nothing and returns false if the pool still uses it.
-	Withdraw(upstream string, pool *balancer.Pool, addr string, over time.Duration) bool
-	// Announced lets the remaining clients stay. It does nothing and returns false if the endpoint is drained by hand.
-	Announced(upstream string, pool *balancer.Pool, addr string) bool
-}
-
 func NewGossip(o GossipOptions) *Gossip { return &Gossip{options: o} }
 
 func (g *Gossip) Settings() GossipSettings { return g.options.GossipSettings }
-
-// Configure sets the time over which clients of withdrawn endpoints are moved.
-func (g *Gossip) Configure(drainOver time.Duration) { g.drainOver.Store(int64(drainOver)) }
 
 // Run follows gossip until ctx ends. A Gossip that this one replaces must have ended.
 func (g *Gossip) Run(ctx context.Context) {
@@ -92,7 +77,8 @@ func (g *Gossip) update(endpoints []gossip.Endpoint) {
 		endpoints[i].Name = announce.NameOf(endpoints[i].Facts)
 	}
 	g.merge(endpoints)
-	g.moveClients(endpoints)
+	g.noteWithdrawals(endpoints)
+	g.options.Changed()
 	g.compareProxy(endpoints)
 }
 
@@ -136,38 +122,64 @@ func (g *Gossip) updateMerger() {
 	g.options.Merger.Update(FromGossip, discovery.Merge(g.current, g.kept))
 }
 
-// moveClients moves clients away from endpoints that were withdrawn, if there is another one for them.
-func (g *Gossip) moveClients(endpoints []gossip.Endpoint) {
+// noteWithdrawals keeps the announcements, and logs those that were withdrawn or are back.
+func (g *Gossip) noteWithdrawals(endpoints []gossip.Endpoint) {
 	o, pool := &g.options, g.options.Merger.pool
-	if !o.Serving() {
-		return
-	}
-	members := pool.Members()
-	moving, last := g.moving, g.last
-	g.moving, g.last = make(map[string]bool), make(map[string]bool)
+	announced := make(map[string]gossip.Endpoint, len(endpoints))
 	for _, ep := range endpoints {
-		used := slices.ContainsFunc(members, func(m balancer.Member) bool { return m.Addr == ep.Addr })
-		withdrawn := ep.State == gossip.Left && !used
+		announced[ep.Addr] = ep
+	}
+	g.mu.Lock()
+	before := g.announced
+	g.announced = announced
+	g.mu.Unlock()
+	members := pool.Members()
+	for _, ep := range endpoints {
+		was, known := before[ep.Addr]
+		if !known || (was.State == gossip.Left) == (ep.State == gossip.Left) {
+			continue
+		}
+		log := o.Log.With("upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name))
 		switch {
-		case withdrawn && moving[ep.Addr]:
-			g.moving[ep.Addr] = true
-		case withdrawn && len(members) > 0:
-			over, connections := time.Duration(g.drainOver.Load()), pool.Connections(ep.Addr)
-			if o.Drains.Withdraw(o.Upstream, pool, ep.Addr, over) {
-				g.moving[ep.Addr] = true
-				o.Log.Info("endpoint was withdrawn", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name), "connections", connections, "over", over.String())
-			}
-		case withdrawn:
-			if g.last[ep.Addr] = true; !last[ep.Addr] {
-				o.Log.Warn("endpoint was withdrawn, and there is no other: its clients stay, new ones are refused", "upstream", o.Upstream,
-					"endpoint", ep.Addr, "name", balancer.LogName(ep.Name), "connections", pool.Connections(ep.Addr))
-			}
-		case moving[ep.Addr]:
-			if o.Drains.Announced(o.Upstream, pool, ep.Addr) {
-				o.Log.Info("endpoint is announced again", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name))
-			}
+		case ep.State != gossip.Left:
+			log.Info("endpoint is announced again")
+		case len(members) == 0:
+			log.Warn("endpoint was withdrawn, and there is no other: its clients stay, new ones are refused", "connections", pool.Connections(ep.Addr))
+		case !slices.ContainsFunc(members, func(m balancer.Member) bool { return m.Addr == ep.Addr }):
+			log.Info("endpoint was withdrawn", "connections", pool.Connections(ep.Addr))
 		}
 	}
+}
+
+// Withdrawn reports whether all members that announced an endpoint have withdrawn it. Gossip knows that for a minute. A nil Gossip knows no endpoint.
+func (g *Gossip) Withdrawn(addr string) (withdrawn, known bool) {
+	ep, known := g.announcement(addr)
+	return known && ep.State == gossip.Left, known
+}
+
+// Absence says for people why an endpoint is not in the pool. It may be called on a nil Gossip.
+func (g *Gossip) Absence(addr string) string {
+	switch ep, known := g.announcement(addr); {
+	case !known:
+		return "removed"
+	case ep.State == gossip.Left:
+		return "withdrawn"
+	case ep.Health == gossip.Draining:
+		return "its agent reports that it is draining"
+	case ep.Health == gossip.Down:
+		return "its agent reports that it is down"
+	}
+	return "held back, because it comes and goes"
+}
+
+func (g *Gossip) announcement(addr string) (gossip.Endpoint, bool) {
+	if g == nil {
+		return gossip.Endpoint{}, false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	ep, known := g.announced[addr]
+	return ep, known
 }
 
 // compareProxy warns of endpoints that expect another PROXY header than they get.

@@ -13,52 +13,15 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 )
 
-// drains records the calls of [Drains] and does as it is told.
-type drains struct {
-	calls  chan string
-	refuse bool
-}
-
-func (d *drains) Withdraw(_ string, _ *balancer.Pool, addr string, over time.Duration) bool {
-	d.calls <- "withdrawn " + addr + " over " + over.String()
-	return !d.refuse
-}
-
-func (d *drains) Announced(_ string, _ *balancer.Pool, addr string) bool {
-	d.calls <- "announced " + addr
-	return !d.refuse
-}
-
-func (d *drains) want(t *testing.T, calls ...string) {
-	t.Helper()
-	for _, want := range calls {
-		select {
-		case got := <-d.calls:
-			if got != want {
-				t.Errorf("%q, want %q", got, want)
-			}
-		default:
-			t.Errorf("no call, want %q", want)
-		}
-	}
-	select {
-	case got := <-d.calls:
-		t.Errorf("unexpected call: %q", got)
-	default:
-	}
-}
-
 // newGossip returns one with a pool that has these endpoints from the file.
-func newGossip(log *logBuffer, addrs ...string) (*Gossip, *drains, *balancer.Pool) {
+func newGossip(log *logBuffer, addrs ...string) (*Gossip, *balancer.Pool) {
 	pool := balancer.New("emqx", balancer.Options{})
 	m := NewMerger(pool, Handover{})
 	m.Configure(set(addrs...), false, true)
-	d := &drains{calls: make(chan string, 100)}
 	g := NewGossip(GossipOptions{
-		GossipSettings: GossipSettings{SendProxy: "v1"}, Upstream: "emqx", Merger: m, Drains: d, Serving: func() bool { return true }, Log: log.logger(),
+		GossipSettings: GossipSettings{SendProxy: "v1"}, Upstream: "emqx", Merger: m, Changed: func() {}, Log: log.logger(),
 	})
-	g.Configure(time.Minute)
-	return g, d, pool
+	return g, pool
 }
 
 func announced(addr string, state gossip.State) gossip.Endpoint {
@@ -67,7 +30,7 @@ func announced(addr string, state gossip.State) gossip.Endpoint {
 
 func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, _, pool := newGossip(&logBuffer{})
+		g, pool := newGossip(&logBuffer{})
 		g.options.Merger.Update(FromGossip, set("a:1", "b:1", "c:1"))
 		g.keepKnown()
 		ctx, cancel := context.WithCancel(t.Context())
@@ -88,64 +51,44 @@ func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 	})
 }
 
-func TestClientsOfAWithdrawnEndpointAreMovedOnce(t *testing.T) {
+func TestAWithdrawalAndItsEndAreKnownAndLoggedOnce(t *testing.T) {
 	var log logBuffer
-	g, d, pool := newGossip(&log, "a:1")
-	g.update([]gossip.Endpoint{announced("b:1", gossip.Present)})
-	d.want(t)
-	for range 3 {
-		g.update([]gossip.Endpoint{announced("b:1", gossip.Left)})
+	g, pool := newGossip(&log, "a:1")
+	if _, known := g.Withdrawn("b:1"); known {
+		t.Error("an endpoint is known before it was announced")
 	}
-	d.want(t, "withdrawn b:1 over 1m0s")
-	wantPool(t, pool, "one was withdrawn", "a:1")
-	for range 3 {
-		g.update([]gossip.Endpoint{announced("b:1", gossip.Present)})
+	for _, state := range []gossip.State{gossip.Present, gossip.Left, gossip.Left, gossip.Present, gossip.Present} {
+		g.update([]gossip.Endpoint{announced("b:1", state)})
+		if withdrawn, known := g.Withdrawn("b:1"); !known || withdrawn != (state == gossip.Left) {
+			t.Errorf("in state %v: withdrawn %v, known %v", state, withdrawn, known)
+		}
+		if state == gossip.Left {
+			wantPool(t, pool, "one was withdrawn", "a:1")
+		}
 	}
-	d.want(t, "announced b:1")
 	if log.count("endpoint was withdrawn") != 1 || log.count("endpoint is announced again") != 1 {
 		t.Errorf("log:\n%s", &log.all)
 	}
 }
 
 func TestAWithdrawnEndpointThatAnotherSourceHasStays(t *testing.T) {
-	g, d, pool := newGossip(&logBuffer{}, "a:1", "b:1")
-	g.update([]gossip.Endpoint{announced("b:1", gossip.Left)})
-	d.want(t)
-	wantPool(t, pool, "the file has it", "a:1", "b:1")
-}
-
-func TestClientsStayWhereThePoolStillUsesAWithdrawnEndpoint(t *testing.T) {
 	var log logBuffer
-	g, d, _ := newGossip(&log, "a:1")
-	d.refuse = true
-	g.update([]gossip.Endpoint{announced("b:1", gossip.Left)})
-	d.want(t, "withdrawn b:1 over 1m0s")
+	g, pool := newGossip(&log, "a:1", "b:1")
 	g.update([]gossip.Endpoint{announced("b:1", gossip.Present)})
-	d.want(t)
+	g.update([]gossip.Endpoint{announced("b:1", gossip.Left)})
+	wantPool(t, pool, "the file has it", "a:1", "b:1")
 	if log.count("withdrawn") != 0 {
 		t.Errorf("log:\n%s", &log.all)
 	}
 }
 
-func TestNobodyIsMovedWhileNobodyIsServed(t *testing.T) {
-	g, d, _ := newGossip(&logBuffer{}, "a:1")
-	serving := false
-	g.options.Serving = func() bool { return serving }
-	gone := []gossip.Endpoint{announced("b:1", gossip.Left)}
-	g.update(gone)
-	d.want(t)
-	serving = true
-	g.update(gone)
-	d.want(t, "withdrawn b:1 over 1m0s")
-}
-
-func TestAWithdrawnLastEndpointKeepsItsClientsAndIsLoggedOnce(t *testing.T) {
+func TestTheWithdrawalOfTheLastEndpointIsAWarning(t *testing.T) {
 	var log logBuffer
-	g, d, _ := newGossip(&log)
+	g, _ := newGossip(&log)
+	g.update([]gossip.Endpoint{announced("a:1", gossip.Present)})
 	for range 3 {
 		g.update([]gossip.Endpoint{announced("a:1", gossip.Left)})
 	}
-	d.want(t)
 	if log.count("level=WARN") != 1 {
 		t.Errorf("log:\n%s", &log.all)
 	}
@@ -154,7 +97,7 @@ func TestAWithdrawnLastEndpointKeepsItsClientsAndIsLoggedOnce(t *testing.T) {
 func TestAnEndpointThatExpectsAnotherPROXYHeaderIsLoggedOnce(t *testing.T) {
 	for expects, want := range map[string]int{"": 0, "v1": 0, announce.AnyProxy: 0, "v2": 1, "off": 1} {
 		var log logBuffer
-		g, _, _ := newGossip(&log)
+		g, _ := newGossip(&log)
 		ep := announced("a:1", gossip.Present)
 		ep.Facts = map[string]string{announce.FactSendProxy: expects}
 		for range 3 {
@@ -171,17 +114,16 @@ func TestEndpointsFollowTheAnnouncementsOfANode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g, _, pool := newGossip(&logBuffer{})
+	g, pool := newGossip(&logBuffer{})
 	g.options.Node, g.options.Service = node, "mqtt"
 	arrived := make(chan struct{}, 1)
-	g.options.Serving = func() bool { // called after each update of the pool
+	g.options.Changed = func() {
 		if len(pool.Members()) > 0 {
 			select {
 			case arrived <- struct{}{}:
 			default:
 			}
 		}
-		return true
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -206,7 +148,7 @@ func TestEndpointsFollowTheAnnouncementsOfANode(t *testing.T) {
 }
 
 func TestAnnouncedEndpointsHaveTheNameOfTheAnnouncementOrOfTheirContainer(t *testing.T) {
-	g, _, pool := newGossip(&logBuffer{}, "a:1")
+	g, pool := newGossip(&logBuffer{}, "a:1")
 	a, b, c := announced("a:1", gossip.Present), announced("b:1", gossip.Present), announced("c:1", gossip.Present)
 	a.Facts = map[string]string{announce.FactContainer: "emqx-1"}
 	b.Facts = map[string]string{announce.FactContainer: "emqx-2", announce.FactName: "node2"}

@@ -14,7 +14,7 @@ func TestOnlyMQTTChecksExportMismatches(t *testing.T) {
 	for _, kind := range []string{"mqtt", "http"} {
 		c := newCheck(&logBuffer{}, CheckSettings{Type: kind})
 		c.options.Pool.Update(set("a:1", "b:1"))
-		c.prober = &answering{err: &probe.ProxyMismatch{Expects: true}}
+		c.probers[0] = &answering{err: &probe.ProxyMismatch{Expects: true}}
 		c.Probe(t.Context(), "a:1")
 		checks = append(checks, c)
 	}

@@ -36,7 +36,7 @@ func TestTheCheckAndPassiveHealthLogAMismatchOnce(t *testing.T) {
 	var log logBuffer
 	c := newCheck(&log, CheckSettings{Type: "mqtt"})
 	p := &answering{err: &probe.ProxyMismatch{Expects: true}}
-	c.prober = p
+	c.probers[0] = p
 	verifier := c.mismatches.watch(p)
 	for range 3 {
 		for _, ask := range []func(context.Context, string) error{c.Probe, verifier.Probe} {

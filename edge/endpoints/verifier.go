@@ -2,16 +2,16 @@ package endpoints
 
 import (
 	"context"
-	"crypto/tls"
 	"sync/atomic"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 // Verifier probes endpoints that connections have trouble with. It asks an endpoint in the protocol of those connections, with
-// their PROXY header and TLS. A [Check] may ask something else of another port.
+// their dialler. A [Check] may ask something else of another port.
 type Verifier struct {
 	pool   *balancer.Pool
 	prober atomic.Pointer[balancer.Prober]
@@ -20,9 +20,8 @@ type Verifier struct {
 // VerifierSettings say how a [Verifier] asks.
 type VerifierSettings struct {
 	Protocol   proxy.Protocol
-	SendProxy  byte                          // version of the PROXY header; 0 = none
-	TLS        func(host string) *tls.Config // nil = plain TCP
-	Mismatches *Mismatches                   // learns what is found out about PROXY protocol
+	Dialer     dial.Dialer
+	Mismatches *Mismatches // learns what is found out about PROXY protocol
 }
 
 func NewVerifier(pool *balancer.Pool) *Verifier { return &Verifier{pool: pool} }
@@ -44,11 +43,11 @@ func (v *Verifier) Probe(ctx context.Context, addr string) error {
 func (s VerifierSettings) prober() balancer.Prober {
 	switch s.Protocol {
 	case proxy.MQTT:
-		return s.Mismatches.watch(probe.Ping{Proxy: s.SendProxy, TLS: s.TLS})
+		return s.Mismatches.watch(probe.Ping{Dialer: s.Dialer})
 	case proxy.MQTTOverWebSocket, proxy.HTTP:
-		return s.Mismatches.watch(probe.HTTP{Proxy: s.SendProxy, TLS: s.TLS, AnyStatus: true})
+		return s.Mismatches.watch(probe.HTTP{Dialer: s.Dialer, AnyStatus: true})
 	case proxy.GRPC:
-		return probe.GRPC{TLS: s.TLS, AnyStatus: true}
+		return probe.GRPC{Dialer: s.Dialer, AnyStatus: true}
 	}
-	return probe.TCP{Proxy: s.SendProxy, TLS: s.TLS}
+	return probe.TCP{Dialer: s.Dialer}
 }

@@ -26,13 +26,14 @@ var changing = []string{"after", "connections", "lines", "peer", "reason", "sinc
 type events struct {
 	mu        sync.Mutex
 	last      uint64
+	base      uint64 // ids up to this one belong to previous processes
 	forgotten uint64
 	list      []entry // by id
 }
 
 type entry struct {
 	Event
-	key string // the same for equal events
+	key string // the same for equal events; empty for those of previous processes, which are not merged with new ones
 }
 
 // add adds n occurrences of an event.
@@ -105,7 +106,7 @@ func levelName(l slog.Level) string {
 func cut(s string) string {
 	s = strings.ToValidUTF8(s, "\uFFFD")
 	if len(s) <= maxValue {
-		return s
+		return strings.Clone(s) // It may be a small part of a large text.
 	}
 	n := maxValue
 	for !utf8.RuneStart(s[n]) {

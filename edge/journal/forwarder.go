@@ -34,12 +34,13 @@ func (f *forwarder) use(o *syslog.Options) {
 }
 
 // add never blocks.
-func (f *forwarder) add(m syslog.Message) {
+func (f *forwarder) add(r slog.Record, line formatter) {
 	if f.server.Load() == nil {
 		return
 	}
+	text := line(syslog.MaxText)
 	select {
-	case f.queue <- m:
+	case f.queue <- syslog.Message{Time: r.Time, Level: r.Level, Text: text[:len(text)-1]}:
 	default:
 		f.lost.Add(1)
 	}

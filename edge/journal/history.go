@@ -30,6 +30,17 @@ type track struct {
 	seen   uint64 // the latest sample
 }
 
+// newTrack returns a track with that many series, whose values are all unknown.
+func newTrack(name string, series int) *track {
+	t := &track{name: name, series: make([][samples]float32, series)}
+	for s := range t.series {
+		for at := range t.series[s] {
+			t.series[s][at] = Unknown
+		}
+	}
+	return t
+}
+
 // tracks has the histories of all current listeners or upstreams.
 type tracks []*track
 
@@ -78,13 +89,7 @@ func (ts *tracks) fits(name string) bool {
 func (ts *tracks) put(number uint64, name string, values []float32) {
 	i := slices.IndexFunc(*ts, func(t *track) bool { return t.name == name })
 	if i < 0 {
-		t := &track{name: name, series: make([][samples]float32, len(values))}
-		for s := range t.series {
-			for at := range t.series[s] {
-				t.series[s][at] = Unknown
-			}
-		}
-		*ts = append(*ts, t)
+		*ts = append(*ts, newTrack(name, len(values)))
 		i = len(*ts) - 1
 	}
 	t := (*ts)[i]

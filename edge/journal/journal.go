@@ -9,6 +9,9 @@ import (
 	"github.com/mqedge/mqedge/edge/syslog"
 )
 
+// maxLine bounds the memory of queued lines, which can contain text from clients. All mistakes of a configuration still fit into one.
+const maxLine = 32 << 10
+
 // Journal has the log, the events and the history of a process.
 type Journal struct {
 	writer  *writer
@@ -21,9 +24,9 @@ type Journal struct {
 // New returns a journal that writes its log to out, as text from level info.
 func New(out io.Writer) *Journal {
 	j := &Journal{writer: newWriter(out), syslog: forwarder{queue: make(chan syslog.Message, maxQueued)}}
-	j.level = newLevelled(func(r slog.Record, line []byte) {
-		j.writer.Write(line)
-		j.syslog.add(syslog.Message{Time: r.Time, Level: r.Level, Text: line[:len(line)-1]})
+	j.level = newLevelled(func(r slog.Record, line formatter) {
+		j.writer.Write(line(maxLine))
+		j.syslog.add(r, line)
 	})
 	return j
 }

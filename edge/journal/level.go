@@ -5,15 +5,23 @@ import (
 	"context"
 	"log/slog"
 	"sync/atomic"
+
+	"github.com/mqedge/mqedge/internal/safetext"
 )
 
 // levelled is a slog.Handler whose level and format can change at any time. Loggers that
 // were derived from it change too.
 type levelled struct {
 	settings *settings
-	write    func(r slog.Record, line []byte) // may keep the line
-	derive   func(slog.Handler) slog.Handler  // what With and WithGroup added
+	write    func(r slog.Record, line formatter)
+	derive   func(slog.Handler) slog.Handler // what With and WithGroup added
 }
+
+// formatter returns a record as a line of at most size bytes, including its line break. The caller may keep the line.
+type formatter func(size int) []byte
+
+// minValue is the size below which shortening a value gains nothing.
+const minValue = 16
 
 type settings struct {
 	level slog.LevelVar
@@ -21,7 +29,7 @@ type settings struct {
 }
 
 // newLevelled returns a handler that writes text from level info.
-func newLevelled(write func(slog.Record, []byte)) *levelled {
+func newLevelled(write func(slog.Record, formatter)) *levelled {
 	return &levelled{settings: &settings{}, write: write, derive: func(h slog.Handler) slog.Handler { return h }}
 }
 
@@ -38,16 +46,37 @@ func (h *levelled) Enabled(_ context.Context, l slog.Level) bool {
 }
 
 func (h *levelled) Handle(ctx context.Context, r slog.Record) error {
-	var line bytes.Buffer
-	var format slog.Handler = slog.NewTextHandler(&line, nil)
-	if h.settings.json.Load() {
-		format = slog.NewJSONHandler(&line, nil)
-	}
-	if err := h.derive(format).Handle(ctx, r); err != nil {
-		return err
-	}
-	h.write(r, line.Bytes())
+	whole := h.format(ctx, r, nil)
+	h.write(r, func(size int) []byte {
+		line := whole
+		// The longest values are shortened instead of the line, so that all fields remain and JSON stays valid.
+		for limit := size * 3 / 4; len(line) > size && limit >= minValue; limit = limit * 3 / 4 {
+			line = h.format(ctx, r, func(_ []string, a slog.Attr) slog.Attr { return shortened(a, limit) })
+		}
+		return line
+	})
 	return nil
+}
+
+func (h *levelled) format(ctx context.Context, r slog.Record, replace func([]string, slog.Attr) slog.Attr) []byte {
+	var line bytes.Buffer
+	o := &slog.HandlerOptions{ReplaceAttr: replace}
+	if !h.settings.json.Load() {
+		_ = h.derive(slog.NewTextHandler(&line, o)).Handle(ctx, r) // Writing to a buffer cannot fail.
+		return line.Bytes()
+	}
+	_ = h.derive(slog.NewJSONHandler(&line, o)).Handle(ctx, r)
+	return safetext.JSON(line.Bytes())
+}
+
+func shortened(a slog.Attr, size int) slog.Attr {
+	if kind := a.Value.Kind(); kind != slog.KindString && kind != slog.KindAny {
+		return a
+	}
+	if text := a.Value.String(); len(text) > size {
+		return slog.String(a.Key, safetext.Shorten(text, size))
+	}
+	return a
 }
 
 func (h *levelled) WithAttrs(attrs []slog.Attr) slog.Handler {

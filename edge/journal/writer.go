@@ -13,7 +13,7 @@ import (
 const (
 	// maxQueued is the number of lines that can wait for a slow reader.
 	maxQueued = 1024
-	// flushTime bounds the writing of the remaining lines at the end.
+	// flushTime bounds the wait for a stuck reader, at the start and at the end.
 	flushTime = time.Second
 )
 
@@ -25,7 +25,8 @@ type writer struct {
 	runs  atomic.Bool
 	lost  atomic.Uint64
 
-	direct sync.Mutex // for writes before run
+	direct  sync.Mutex      // for writes before run; guards blocked
+	blocked <-chan struct{} // closed when a write before run has ended that took too long; nil if none did
 }
 
 func newWriter(out io.Writer) *writer {
@@ -33,23 +34,47 @@ func newWriter(out io.Writer) *writer {
 }
 
 func (w *writer) Write(line []byte) (int, error) {
-	if !w.runs.Load() {
-		w.direct.Lock()
-		defer w.direct.Unlock()
-		return w.out.Write(line)
+	line = bytes.Clone(line)
+	if !w.runs.Load() && w.writeDirectly(line) {
+		return len(line), nil
 	}
 	select {
-	case w.lines <- bytes.Clone(line):
+	case w.lines <- line:
 	default:
 		w.lost.Add(1)
 	}
 	return len(line), nil
 }
 
+// writeDirectly writes a line before run, so that the log of a failed start is complete. It waits for a stuck reader only once, for
+// flushTime. After that it returns false, and lines must be queued.
+func (w *writer) writeDirectly(line []byte) bool {
+	w.direct.Lock()
+	defer w.direct.Unlock()
+	if w.blocked != nil || w.runs.Load() {
+		return false
+	}
+	written := inBackground(func() { w.out.Write(line) })
+	select {
+	case <-written:
+	case <-time.After(flushTime):
+		w.blocked = written
+	}
+	return true
+}
+
 // run writes the queued lines until ctx ends, and then the remaining ones unless the reader is stuck.
 func (w *writer) run(ctx context.Context) {
+	w.direct.Lock()
 	w.runs.Store(true)
-	awaitFlush(ctx, inBackground(func() { w.write(ctx.Done()) }))
+	blocked := w.blocked
+	w.direct.Unlock()
+	awaitFlush(ctx, inBackground(func() {
+		if blocked != nil {
+			<-blocked // The lines must keep their order.
+		}
+		w.write(ctx.Done())
+	}))
 }
 
 func (w *writer) write(done <-chan struct{}) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestALogWithoutAReaderBlocksNothing(t *testing.T) {
@@ -52,6 +53,25 @@ func TestLostLinesAreReportedInTheLog(t *testing.T) {
 		}
 		if !strings.Contains(text, "lines=7") {
 			t.Error("the number of lost lines is not reported")
+		}
+	})
+}
+
+func TestAStuckReaderDelaysTheStartOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, w := io.Pipe()
+		l, began := newWriter(w), time.Now()
+		for i := range 3 {
+			fmt.Fprintf(l, "line %d\n", i)
+		}
+		if took := time.Since(began); took != flushTime {
+			t.Errorf("the lines took %v, want %v", took, flushTime)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		go func() { l.run(ctx); w.Close() }()
+		if got, _ := io.ReadAll(r); string(got) != "line 0\nline 1\nline 2\n" {
+			t.Errorf("a late reader got %q", got)
 		}
 	})
 }

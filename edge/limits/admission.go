@@ -3,9 +3,10 @@ package limits
 import (
 	"context"
 	"log/slog"
-	"math"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // An edge that runs out of memory loses all its clients at once, and when they
@@ -14,11 +15,7 @@ import (
 // memory and files for; the others wait in the kernel's queue, or a load balancer
 // sends them elsewhere.
 const (
-	// setupCost is the maximum memory of a connection until it is relayed, with
-	// both of its sockets. 34 KiB of that are free again after the TLS handshake.
-	setupCost = 48 << 10
-
-	// maxShare is the share of a limit that connections may fill. The rest is for
+	// maxShare is the share of a limit that the budget shares out. The rest is for
 	// what happens between two checks.
 	maxShare = 90 // percent
 	// A shortage is reported when nothing could be accepted for shortAfter, and is
@@ -41,67 +38,61 @@ const (
 	minCollectRatio    = 20
 )
 
-// admission tells the relay how many connections it may accept.
+// admission tells the budget what is free, and reports shortages.
 type admission struct {
 	readMemory  func() []memory
 	readFiles   func() files
 	collect     func() // frees the memory of garbage; takes seconds on a large heap
-	relay       Relay
+	budget      *budget.Budget
 	connections func() int
 	log         *slog.Logger
 	shared      func() bool // whether another process uses the same limits
 
 	nextCollect   time.Time
 	memory, files shortage
+	logged        [budget.Uses]refusalLog
 	latest        *atomic.Pointer[state]
 }
 
 // run checks the limits until ctx ends.
 func (a *admission) run(ctx context.Context) {
-	t := time.NewTimer(0)
-	defer t.Stop()
-	var wanted <-chan struct{}
 	for {
+		due := time.After(a.check())
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
-		case <-wanted:
+		case <-time.After(checkStarting): // otherwise a busy budget would cause a check for every charge
 		}
-		next := a.check()
-		t.Reset(next)
-		wanted = a.relay.Wanted()
-		if next == checkStarting {
-			wanted = nil // it would cause a check for every connection
+		select {
+		case <-ctx.Done():
+			return
+		case <-due:
+		case <-a.budget.Wanted():
 		}
 	}
 }
 
-// check sets how many connections may be accepted, and returns when to check
-// again.
+// check updates the budget, and returns when to check again.
 func (a *admission) check() time.Duration {
-	m := a.checkMemory()
-	if m.capacity < 1 && a.tryCollect() {
-		m = a.checkMemory()
+	s := a.measure()
+	if s.left.Memory < budget.ConnectionMemory && a.tryCollect() {
+		s = a.measure()
 	}
-	f := a.readFiles()
-	capacity := min(m.capacity, f.capacity(m.starting))
-	a.relay.Allow(max(capacity, 0))
-
-	now, s := time.Now(), &state{memory: m.fullest, starting: m.starting, files: f}
-	changed, lasted := a.memory.update(now, m.capacity < 1, m.recovered)
+	now, byMemory, byFiles := time.Now(), s.left.Memory/budget.ConnectionMemory, s.left.Files/2
+	changed, lasted := a.memory.update(now, byMemory < 1, s.left.Memory >= int64(percentOf(s.memory.limit, maxShare-resumeShare)))
 	if s.memoryShort = a.memory.short; changed {
 		a.reportMemory(s, lasted)
 	}
-	changed, lasted = a.files.update(now, f.capacity(m.starting) < 1, f.recovered(m.starting))
+	changed, lasted = a.files.update(now, byFiles < 1, byFiles > int64(s.files.limit/32))
 	if s.filesShort = a.files.short; changed {
 		a.reportFiles(s, lasted)
 	}
+	a.reportRefusals(now, s)
 	a.latest.Store(s)
-	switch {
+	switch capacity := min(byMemory, byFiles); {
 	case capacity >= maxRate:
 		return checkInterval
-	case m.starting > 0:
+	case s.starting > 0:
 		return checkStarting
 	case a.shared():
 		return checkShared
@@ -111,26 +102,25 @@ func (a *admission) check() time.Duration {
 	return checkInterval
 }
 
-// memoryCheck is what all limits on memory allow together.
-type memoryCheck struct {
-	capacity  int // connections that may be accepted; negative if there are too many
-	starting  int
-	recovered bool   // use is down to resumeShare of every limit
-	fullest   memory // the limit of which the largest share is in use; zero if there is none
-}
-
-func (a *admission) checkMemory() memoryCheck {
-	all := a.readMemory()
-	// Starting is read last: what was accepted in between counts in full.
-	c := memoryCheck{capacity: math.MaxInt, starting: a.relay.Starting(), recovered: true}
-	for _, m := range all {
-		c.capacity = min(c.capacity, m.capacity(c.starting))
-		c.recovered = c.recovered && m.recovered(c.starting)
-		if c.fullest.limit == 0 || m.share() > c.fullest.share() {
-			c.fullest = m
+// measure reads all limits, and gives the budget the closest.
+func (a *admission) measure() *state {
+	s := new(state)
+	s.left = a.budget.Update(func() budget.Measurement {
+		s.files = a.readFiles()
+		m := budget.Measurement{
+			Limit:  budget.Amount{Memory: budget.Unlimited, Files: int64(s.files.limit)},
+			Free:   budget.Amount{Memory: budget.Unlimited, Files: int64(s.files.free())},
+			Shared: a.shared(),
 		}
-	}
-	return c
+		for _, one := range a.readMemory() {
+			if one.free() < m.Free.Memory {
+				s.memory, m.Limit.Memory, m.Free.Memory, m.Sockets = one, int64(one.limit), one.free(), int64(one.sockets)
+			}
+		}
+		return m
+	})
+	s.starting = a.budget.Starting()
+	return s
 }
 
 // tryCollect frees the memory of garbage, unless it did so recently.
@@ -148,7 +138,7 @@ func (a *admission) reportMemory(s *state, lasted time.Duration) {
 	if s.memoryShort {
 		a.log.Warn("memory is short: new connections wait in the kernel's queue, existing ones continue",
 			"used", mebibytes(s.memory.needed()), "limit", mebibytes(s.memory.limit), "of", s.memory.source, "connections", a.connections(), "starting", s.starting,
-			"until", mebibytes(percentOf(s.memory.limit, resumeShare)), "remedy", "raise the limit, or spread the clients over more edges")
+			"until", mebibytes(s.resumeAt()), "remedy", "raise the limit, or spread the clients over more edges")
 		return
 	}
 	a.log.Info("memory is no longer short: connections are accepted again",

@@ -10,7 +10,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
+
+const setupCost = budget.ConnectionMemory
 
 // machine is what an admission reads and controls.
 type machine struct {
@@ -21,18 +25,24 @@ type machine struct {
 	takes    time.Duration // a collection
 	collects int
 	allowed  int
-	starting int
-	wanted   chan struct{}
 	other    bool // another process has the same limits
 	log      bytes.Buffer
 }
 
-func (m *machine) Allow(n int)             { m.allowed = n }
-func (m *machine) Starting() int           { return m.starting }
-func (m *machine) Wanted() <-chan struct{} { return m.wanted }
+// check also finds out how many connections the budget has room for.
+func (m *machine) check() time.Duration {
+	next := m.admission.check()
+	m.allowed = m.capacity()
+	return next
+}
+
+func (m *machine) capacity() int {
+	left := m.latest.Load().left
+	return int(max(min(left.Memory/setupCost, left.Files/2), 0))
+}
 
 func newMachine() *machine {
-	m := &machine{wanted: make(chan struct{}, 1), files: files{limit: 1 << 20, open: 20}}
+	m := &machine{files: files{limit: 1 << 20, open: 20}}
 	m.admission = &admission{
 		readMemory: func() []memory { return m.memory },
 		collect: func() {
@@ -44,7 +54,7 @@ func newMachine() *machine {
 			m.memory, m.garbage = all, 0
 		},
 		readFiles:   func() files { return m.files },
-		relay:       m,
+		budget:      budget.New(),
 		connections: func() int { return 48210 },
 		log:         slog.New(slog.NewTextHandler(&m.log, nil)),
 		latest:      new(atomic.Pointer[state]),
@@ -70,7 +80,7 @@ func TestAsManyConnectionsAreAllowedAsThereIsMemoryFor(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newMachine()
-			m.starting = test.starting
+			m.budget.AddStarting(test.starting)
 			m.use(test.used, test.garbage)
 			if m.check(); m.allowed != test.want {
 				t.Errorf("%+v: %d are allowed", test, m.allowed)
@@ -113,12 +123,15 @@ func TestFilesAreReservedForOtherUses(t *testing.T) {
 		files
 		starting, want int
 	}{
-		{files{limit: 1024, open: 20}, 0, 470}, {files{limit: 1024, open: 960}, 0, 0}, {files{limit: 1024, open: 1000}, 0, -20},
+		{files{limit: 1024, open: 20}, 0, 470}, {files{limit: 1024, open: 960}, 0, 0}, {files{limit: 1024, open: 1000}, 0, 0},
 		{files{limit: 1024, open: 520}, 440, 0}, // each still opens a file to its endpoint
 		{files{limit: 64, open: 20}, 0, 10}, {files{limit: 1 << 20, open: 1<<20 - 256}, 0, 0},
 	} {
-		if got := test.capacity(test.starting); got != test.want {
-			t.Errorf("%+v: capacity for %d", test, got)
+		m := newMachine()
+		m.files = test.files
+		m.budget.AddStarting(test.starting)
+		if m.check(); m.allowed != test.want {
+			t.Errorf("%+v: capacity for %d", test, m.allowed)
 		}
 	}
 }
@@ -199,7 +212,7 @@ func TestWhenClientsLeaveWhileMemoryIsShortTheirGarbageIsCollected(t *testing.T)
 	})
 }
 
-func TestTheFullestLimitCounts(t *testing.T) {
+func TestTheClosestLimitCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMachine()
 		m.use(500, 0)
@@ -219,7 +232,7 @@ func TestTheFullestLimitCounts(t *testing.T) {
 	})
 }
 
-func TestMemoryIsCheckedWhenAnAcceptorHasToWait(t *testing.T) {
+func TestMemoryIsCheckedSoonWhenMuchWasCharged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMachine()
 		m.use(100, 0)
@@ -227,13 +240,49 @@ func TestMemoryIsCheckedWhenAnAcceptorHasToWait(t *testing.T) {
 		ended := make(chan struct{})
 		go func() { defer close(ended); m.run(ctx) }()
 		synctest.Wait()
-		m.allowed = 0 // all came at once
-		m.wanted <- struct{}{}
+		m.use(500, 0)
+		m.budget.Force(budget.Call, budget.Amount{Memory: 400 * setupCost})
+		time.Sleep(checkStarting)
 		synctest.Wait()
-		if m.allowed != 800 {
-			t.Errorf("%d are allowed", m.allowed)
+		if n := m.capacity(); n != 400 {
+			t.Errorf("%d are allowed", n)
 		}
 		cancel()
 		<-ended
 	})
+}
+
+func TestRefusalsAreLoggedWithARemedyOnceAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMachine()
+		m.use(500, 0)
+		for range 61 {
+			m.budget.CountRefusal(budget.Request)
+			m.check()
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Hour)
+		m.check()
+		log := m.log.String()
+		for _, words := range []string{"level=WARN", "status 503", "use=request", "times=1 ", "times=60 ", "GOMEMLIMIT", "remedy="} {
+			if !strings.Contains(log, words) {
+				t.Errorf("no %s in the log:\n%s", words, log)
+			}
+		}
+		if n := strings.Count(log, "\n"); n != 2 {
+			t.Errorf("%d lines:\n%s", n, log)
+		}
+	})
+}
+
+func TestSocketBuffersInTheControlGroupCountAsBacklogs(t *testing.T) {
+	m := newMachine()
+	m.use(600, 0)
+	if m.check(); m.budget.Scarce(budget.Backlog) {
+		t.Error("backlogs are scarce without any")
+	}
+	m.memory[0].sockets = 400 * setupCost
+	if m.check(); !m.budget.Scarce(budget.Backlog) {
+		t.Error("backlogs may grow although sockets hold more than is free")
+	}
 }

@@ -17,26 +17,20 @@ type files struct{ limit, open int }
 // certificate files and logs.
 func (f files) reserve() int { return min(max(f.limit/16, 24), 256) }
 
-// capacity is how many connections may be accepted while others are starting, each
-// of which may still open its second file. It is negative if there are too many.
-func (f files) capacity(starting int) int {
-	return (f.limit - f.reserve() - f.open - starting) / 2
-}
-
-// recovered reports whether a shortage is over.
-func (f files) recovered(starting int) bool { return f.capacity(starting) > f.limit/32 }
+// free is how many more descriptors the budget may share out. It is negative if too many are open.
+func (f files) free() int { return f.limit - f.reserve() - f.open }
 
 // fileCounter counts open files, also where the kernel does not.
 type fileCounter struct {
-	others      int // open files that are not of connections, where the kernel does not count
-	connections func() int
+	others   int        // open files that estimate does not know of
+	estimate func() int // the open files of connections and requests
 }
 
-func newFileCounter(connections func() int) *fileCounter {
-	c := &fileCounter{connections: connections}
+func newFileCounter(estimate func() int) *fileCounter {
+	c := &fileCounter{estimate: estimate}
 	for _, dir := range []string{"/proc/self/fd", "/dev/fd"} {
 		if all, err := os.ReadDir(dir); err == nil {
-			c.others = len(all) - 2*connections()
+			c.others = len(all) - estimate()
 			break
 		}
 	}
@@ -60,6 +54,6 @@ func (c *fileCounter) read() files {
 		f.open = int(info.Size())
 		return f
 	}
-	f.open = c.others + 2*c.connections()
+	f.open = c.others + c.estimate()
 	return f
 }

@@ -6,16 +6,18 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // Options are what the limits apply to, and which duties are on.
 type Options struct {
-	Relay       Relay
+	Budget      *budget.Budget
 	Connections func() (accepted uint64, active int) // of clients: since the start, and now
 	Logger      *slog.Logger
 
-	// BoundConnections accepts only as many connections as there are open files
-	// for, and memory by GOMEMLIMIT and the limits of control groups.
+	// BoundConnections bounds the budget by the open files, and by the memory
+	// that GOMEMLIMIT and the limits of control groups allow.
 	BoundConnections bool
 	// SetMemoryLimit sets the Go memory limit by those of the control groups, if
 	// BoundConnections is on and GOMEMLIMIT is not set.
@@ -26,18 +28,12 @@ type Options struct {
 	PaceGC bool
 }
 
-// Relay accepts connections; see package relay for what the methods do.
-type Relay interface {
-	Allow(n int)
-	Starting() int
-	Wanted() <-chan struct{}
-}
-
 // Limits applies the limits of a process. It exports its metrics as a
 // [prometheus.Collector].
 type Limits struct {
 	options Options
 	latest  atomic.Pointer[state]
+	applied chan struct{}
 
 	// The memory of this process before it had connections, and how much of that counts against GOMEMLIMIT:
 	fresh, freshGo atomic.Uint64
@@ -46,12 +42,12 @@ type Limits struct {
 
 // New returns limits that bound nothing until Run.
 func New(o Options) *Limits {
-	l := &Limits{options: o}
+	l := &Limits{options: o, applied: make(chan struct{})}
 	l.latest.Store(&state{})
 	return l
 }
 
-// Run applies the limits until ctx ends.
+// Run applies the limits until ctx ends. It is called once.
 func (l *Limits) Run(ctx context.Context) {
 	l.fresh.Store(residentMemory())
 	goUsed, _ := goMemory()
@@ -66,9 +62,15 @@ func (l *Limits) Run(ctx context.Context) {
 	}
 	if l.options.BoundConnections {
 		running.Go(func() { l.admit(ctx) })
+	} else {
+		close(l.applied)
 	}
 	releaseMemory(ctx, l.options.Connections, debug.FreeOSMemory)
 }
+
+// Applied is closed when Run has given the budget its first measurement, or will give it none. Until then the budget admits
+// any number of connections.
+func (l *Limits) Applied() <-chan struct{} { return l.applied }
 
 // Accepting reports whether new connections are accepted, and if not, why.
 func (l *Limits) Accepting() (ok bool, reason string) {
@@ -97,9 +99,18 @@ func (l *Limits) admit(ctx context.Context) {
 		_, active := l.options.Connections()
 		return active
 	}
+	files := newFileCounter(func() int {
+		n := 2 * connections()
+		for _, s := range l.options.Budget.Stats() {
+			n += int(s.Held.Files)
+		}
+		return n
+	})
 	a := &admission{
-		readMemory: limits.read, readFiles: newFileCounter(connections).read, collect: debug.FreeOSMemory, relay: l.options.Relay,
+		readMemory: limits.read, readFiles: files.read, collect: debug.FreeOSMemory, budget: l.options.Budget,
 		connections: connections, log: l.options.Logger, latest: &l.latest, shared: l.shared,
 	}
+	a.measure()
+	close(l.applied)
 	a.run(ctx)
 }

@@ -15,26 +15,14 @@ type memory struct {
 	limit   uint64
 	used    uint64
 	garbage uint64 // of used, what Go could free, as far as is known without a collection
+	sockets uint64 // of used, the kernel's socket buffers
 }
 
 // needed is what would be left of used if Go freed what it can.
 func (m memory) needed() uint64 { return m.used - min(m.garbage, m.used) }
 
-func (m memory) share() float64 { return float64(m.needed()) / float64(m.limit) }
-
-// committed is needed with what the connections that are starting may still use.
-func (m memory) committed(starting int) uint64 { return m.needed() + uint64(starting)*setupCost }
-
-// capacity is how many connections may be accepted. It is negative if there are
-// too many.
-func (m memory) capacity(starting int) int {
-	return (int(percentOf(m.limit, maxShare)) - int(m.committed(starting))) / setupCost
-}
-
-// recovered reports whether a shortage is over.
-func (m memory) recovered(starting int) bool {
-	return m.committed(starting) <= percentOf(m.limit, resumeShare)
-}
+// free is how much more the budget may share out. It is negative if too much is in use.
+func (m memory) free() int64 { return int64(percentOf(m.limit, maxShare)) - int64(m.needed()) }
 
 func (m memory) String() string {
 	return fmt.Sprintf("%s of %s (%s)", mebibytes(m.needed()), mebibytes(m.limit), m.source)
@@ -77,7 +65,7 @@ func (l *memoryLimits) read() []memory {
 		if !l.setGo {
 			garbage = min(garbage, limit/20) // the kernel does not wait for a collection
 		}
-		out = append(out, memory{source: group.Limit, limit: limit, used: used, garbage: garbage})
+		out = append(out, memory{source: group.Limit, limit: limit, used: used, garbage: garbage, sockets: group.Sockets()})
 		goLimit = min(goLimit, goLimitFor(limit, used, goUsed, garbage))
 	}
 	if l.setGo && goLimit != l.set {

@@ -1,14 +1,22 @@
 package limits
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/mqedge/mqedge/proxy/budget"
+)
 
 var (
 	shortDesc = prometheus.NewDesc("mqedge_memory_pressure",
 		"1 while no connections are accepted because memory is short.", nil, nil)
 	limitDesc = prometheus.NewDesc("mqedge_memory_limit_bytes",
-		"The limit on memory of which the largest share is in use: GOMEMLIMIT or a control group's.", nil, nil)
+		"The closest limit on memory: GOMEMLIMIT or a control group's.", nil, nil)
 	usedDesc = prometheus.NewDesc("mqedge_memory_used_bytes",
 		"What is in use of that limit, without what could be given back.", nil, nil)
+	heldDesc = prometheus.NewDesc("mqedge_budget_held_bytes",
+		"Memory that is charged to the budget.", []string{"use"}, nil)
+	refusedDesc = prometheus.NewDesc("mqedge_budget_refused_total",
+		"How often work was refused, or reading was paused, because the budget for memory and open files was used up.", []string{"use"}, nil)
 )
 
 // Describe implements [prometheus.Collector].
@@ -16,10 +24,17 @@ func (l *Limits) Describe(out chan<- *prometheus.Desc) {
 	out <- shortDesc
 	out <- limitDesc
 	out <- usedDesc
+	out <- heldDesc
+	out <- refusedDesc
 }
 
 // Collect implements [prometheus.Collector].
 func (l *Limits) Collect(out chan<- prometheus.Metric) {
+	for u, stats := range l.options.Budget.Stats() {
+		use := budget.Use(u).String()
+		out <- prometheus.MustNewConstMetric(heldDesc, prometheus.GaugeValue, float64(stats.Held.Memory), use)
+		out <- prometheus.MustNewConstMetric(refusedDesc, prometheus.CounterValue, float64(stats.Refused), use)
+	}
 	s := l.latest.Load()
 	short := 0.0
 	if s.memoryShort {

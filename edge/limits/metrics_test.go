@@ -5,16 +5,19 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-func TestTheFullestMemoryLimitIsExported(t *testing.T) {
-	l := New(Options{})
-	if n := testutil.CollectAndCount(l); n != 1 {
+func TestTheClosestMemoryLimitIsExported(t *testing.T) {
+	l := New(Options{Budget: budget.New()})
+	names := []string{"mqedge_memory_limit_bytes", "mqedge_memory_pressure", "mqedge_memory_used_bytes"}
+	if n := testutil.CollectAndCount(l, names...); n != 1 {
 		t.Errorf("%d metrics without a limit, want 1", n)
 	}
 	l.latest.Store(&state{memory: memory{limit: 1000, used: 990, garbage: 10}, memoryShort: true})
 	want := `
-# HELP mqedge_memory_limit_bytes The limit on memory of which the largest share is in use: GOMEMLIMIT or a control group's.
+# HELP mqedge_memory_limit_bytes The closest limit on memory: GOMEMLIMIT or a control group's.
 # TYPE mqedge_memory_limit_bytes gauge
 mqedge_memory_limit_bytes 1000
 # HELP mqedge_memory_pressure 1 while no connections are accepted because memory is short.
@@ -24,7 +27,7 @@ mqedge_memory_pressure 1
 # TYPE mqedge_memory_used_bytes gauge
 mqedge_memory_used_bytes 980
 `
-	if err := testutil.CollectAndCompare(l, strings.NewReader(want)); err != nil {
+	if err := testutil.CollectAndCompare(l, strings.NewReader(want), names...); err != nil {
 		t.Error(err)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"os"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // slowShare is the share of the connections for which there are memory and open files that may wait for slow clients.
@@ -14,7 +16,7 @@ func SlowClients() int {
 	f := files{limit: fileLimit()}
 	n := (f.limit - f.reserve()) / 2
 	for _, m := range append(newMemoryLimits(false).read(), hostMemory()) {
-		n = min(n, int(percentOf(m.limit, maxShare)/setupCost))
+		n = min(n, int(percentOf(m.limit, maxShare)/budget.ConnectionMemory))
 	}
 	return max(n*slowShare/100, 1)
 }

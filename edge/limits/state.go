@@ -3,15 +3,23 @@ package limits
 import (
 	"fmt"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // state is the result of the last check.
 type state struct {
-	memory      memory // the limit of which the largest share is in use; zero if there is none
+	memory      memory // the closest limit; zero if there is none
 	memoryShort bool
 	files       files
 	filesShort  bool
-	starting    int // connections that are not relayed yet
+	starting    int           // connections that are not relayed yet
+	left        budget.Amount // for the connections of clients
+}
+
+// resumeAt returns how much memory may be in use when a shortage ends. The reserve for hooks and starting connections lower it.
+func (s *state) resumeAt() uint64 {
+	return uint64(max(int64(s.memory.needed())+s.left.Memory-int64(percentOf(s.memory.limit, maxShare-resumeShare)), 0))
 }
 
 // reason is why no connections are accepted, or "".
@@ -19,7 +27,7 @@ func (s *state) reason() string {
 	switch {
 	case s.memoryShort:
 		return fmt.Sprintf("memory is short, so no more connections are accepted: %v in use and %d connections starting, to be at most %s",
-			s.memory, s.starting, mebibytes(percentOf(s.memory.limit, resumeShare)))
+			s.memory, s.starting, mebibytes(s.resumeAt()))
 	case s.filesShort:
 		return fmt.Sprintf("open files are short, so no more connections are accepted: %d of %d are open, and %d are reserved; %s",
 			s.files.open, s.files.limit, s.files.reserve(), remedyFiles)

@@ -1,2 +1,2 @@
-// Package lists keeps the conditions of routes up to date with the files that have their values.
+// Package lists keeps lists of names and addresses up to date with their files.
 package lists

@@ -3,18 +3,23 @@ package lists
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/watch"
 	"github.com/mqedge/mqedge/proxy/route"
 )
+
+// noticed is enough time for a change to be read.
+const noticed = 2*watch.PollInterval + time.Millisecond
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -23,78 +28,174 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// replace renames a new file to an old one, as editors do.
-func replace(t *testing.T, file, text string) {
-	t.Helper()
-	must(t, os.WriteFile(file+".new", []byte(text), 0o600))
-	must(t, os.Rename(file+".new", file))
+// rig is a running list of the names a, b and c.
+type rig struct {
+	*List[string]
+	t          *testing.T
+	file       string
+	unreadable atomic.Bool
+
+	mu  sync.Mutex
+	log []byte
 }
 
-// output is the text of a log since the last call of take.
-type output struct {
-	mu   sync.Mutex
-	text []byte
+func parse(data []byte) (c Content[string], err error) {
+	names := slices.DeleteFunc(strings.Fields(string(data)), func(name string) bool { return name[0] == '#' })
+	if slices.Contains(names, "bad") {
+		err = errors.New("first mistake\nsecond mistake")
+	}
+	if slices.Contains(names, "odd") {
+		c.Warnings = []string{"odd line"}
+	}
+	c.Values, c.Empty = route.NewPatterns(names), len(names) == 0
+	return c, err
 }
 
-func (o *output) Write(b []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.text = append(o.text, b...)
-	return len(b), nil
-}
-
-func (o *output) take() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	text := string(o.text)
-	o.text = nil
-	return text
-}
-
-func TestAChangedFileIsUsedAndABadOneIsNot(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "names")
-	read := func() (route.Condition[string], error) {
-		text, err := os.ReadFile(file)
-		if strings.Contains(string(text), "bad") {
-			err = errors.New("line 1 is bad: remove it")
+func startList(t *testing.T, text, inherited string) *rig {
+	r := &rig{t: t, file: filepath.Join(t.TempDir(), "names")}
+	r.write(text)
+	read := func(file string) ([]byte, error) {
+		if r.unreadable.Load() {
+			return nil, errors.New("too many open files")
 		}
-		return route.NewPatterns(strings.Fields(string(text))), err
+		return os.ReadFile(file)
 	}
-	if _, err := Open(Options[string]{File: file, Read: read}); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("without the file: %v", err)
+	var err error
+	r.List, err = Open(Options[string]{Key: "key", File: r.file, Read: read, Parse: parse, Inherited: []byte(inherited), Log: slog.New(slog.NewTextHandler(r, nil))})
+	must(t, err)
+	ctx, cancel := context.WithCancel(context.Background())
+	t.Cleanup(cancel)
+	go r.Run(ctx)
+	return r
+}
+
+func (r *rig) Write(line []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.log = append(r.log, line...)
+	return len(line), nil
+}
+
+func (r *rig) write(text string) { must(r.t, os.WriteFile(r.file, []byte(text), 0o600)) }
+
+// expectAfter waits, and checks which names match and that the log has got one line for each of the texts since the last call.
+func (r *rig) expectAfter(d time.Duration, names string, logged ...string) {
+	r.t.Helper()
+	<-time.After(d)
+	synctest.Wait()
+	for _, name := range []string{"a", "b", "c"} {
+		if got := r.Match(name); got != strings.Contains(names, name) {
+			r.t.Errorf("%s matches: %v", name, got)
+		}
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if lines := slices.Collect(strings.Lines(string(r.log))); !slices.EqualFunc(lines, logged, strings.Contains) {
+		r.t.Errorf("the log has %q, want %q", lines, logged)
+	}
+	r.log = nil
+}
+
+func TestOpenFailsWithoutTheFile(t *testing.T) {
+	if _, err := Open(Options[string]{File: filepath.Join(t.TempDir(), "none"), Read: os.ReadFile, Parse: parse}); !errors.Is(err, os.ErrNotExist) {
+		t.Error(err)
+	}
+}
+
+func TestAChangedFileIsUsedAndABadOrMissingOneIsNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var log output
-		replace(t, file, "a")
-		l, err := Open(Options[string]{Key: "client_id_file", File: file, Read: read, Log: slog.New(slog.NewTextHandler(&log, nil))})
-		must(t, err)
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan struct{})
-		go func() { defer close(done); l.Run(ctx) }()
-		want := func(name string, logged string) {
-			t.Helper()
-			<-time.After(3 * pollInterval)
-			synctest.Wait()
-			for _, n := range []string{"a", "b", "c"} {
-				if l.Match(n) != (n == name) {
-					t.Errorf("%s matches: %v", n, l.Match(n))
-				}
-			}
-			text := log.take()
-			if n := strings.Count(text, logged); logged != "" && n != 1 {
-				t.Errorf("%q is %d times in the log:\n%s", logged, n, text)
-			}
-		}
-		want("a", "")
-		replace(t, file, "b")
-		want("b", fmt.Sprintf("changed list is in use\" key=client_id_file file=%s", file))
-		replace(t, file, "bad c")
-		want("b", "line 1 is bad: remove it")
-		must(t, os.Remove(file))
-		want("b", "the one before stays in use")
-		replace(t, file, "c")
-		want("c", "in use")
-		cancel()
-		<-done
+		r := startList(t, "a\n", "")
+		r.write("b odd\n")
+		r.expectAfter(noticed, "b", "odd line", "changed list is in use")
+		r.write("bad c\n\n")
+		r.expectAfter(time.Minute, "b", "first mistake", "second mistake")
+		must(t, os.Remove(r.file))
+		r.expectAfter(time.Minute, "b", "no such file")
+		r.write("b odd\n")
+		r.expectAfter(noticed, "b", "odd line", "changed list is in use")
+	})
+}
+
+func TestAFileThatCouldNotBeReadIsReadAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startList(t, "a\n", "")
+		r.unreadable.Store(true)
+		r.write("a\nb\n")
+		r.expectAfter(time.Minute, "a", "too many open files")
+		r.unreadable.Store(false)
+		r.expectAfter(watch.RetryInterval, "ab", "changed list is in use")
+	})
+}
+
+func TestAFileOfZeroBytesAppliesAfterTheHoldTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startList(t, "a\n", "")
+		r.write("")
+		r.expectAfter(holdTime, "a", "zero bytes")
+		r.write("a\nb\n")
+		r.expectAfter(noticed, "ab", "changed list is in use")
+		r.write("")
+		r.expectAfter(holdTime, "ab", "zero bytes")
+		r.expectAfter(noticed, "", "changed list is in use")
+	})
+}
+
+func TestABlankFileIsTakenForAnUnfinishedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startList(t, "a\n", "")
+		r.write("\n")
+		r.expectAfter(holdTime, "a", "blank")
+		r.expectAfter(noticed, "", "changed list is in use")
+	})
+}
+
+func TestAFileWithOnlyCommentsAppliesAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startList(t, "a\nb\nc\n", "")
+		r.write("#none")
+		r.expectAfter(noticed, "", "changed list is in use")
+	})
+}
+
+func TestAFileThatIsCutWithinALineIsWaitedForWhileItGrows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startList(t, "a\nb\nc\n", "")
+		r.write("a")
+		r.expectAfter(holdTime, "abc", "ends within a line")
+		r.write("a\nb")
+		r.expectAfter(holdTime, "abc")
+		r.expectAfter(noticed, "ab", "changed list is in use")
+	})
+}
+
+func TestARenamedFileNeedsNoFinalLineEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startList(t, "a\nb\n", "")
+		must(t, os.WriteFile(r.file+".new", []byte("a"), 0o600))
+		must(t, os.Rename(r.file+".new", r.file))
+		r.expectAfter(noticed, "a", "changed list is in use")
+	})
+}
+
+func TestAReloadAppliesAChangeAtOnceButDoesNotEndAHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startList(t, "a\n", "")
+		r.write("b\nc\n")
+		r.Reload("key")
+		r.expectAfter(0, "bc")
+		r.write("")
+		r.Reload("moved")
+		r.expectAfter(holdTime-time.Second, "bc", "key=moved")
+		r.Reload("moved")
+		r.expectAfter(time.Second+noticed, "", "changed list is in use")
+	})
+}
+
+func TestAnInheritedListIsOnlyUsedWhileTheFileIsRewritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		startList(t, "b\n", "a\n").expectAfter(0, "b")
+		r := startList(t, "", "a\n")
+		r.expectAfter(holdTime-time.Second, "a", "zero bytes")
+		r.expectAfter(time.Second+noticed, "", "changed list is in use")
 	})
 }

@@ -5,6 +5,8 @@
 //
 //	old process                                   new process
 //	                                              hello: the listeners that can take over connections
+//	prepare: the state of the hooks
+//	                                              connect to the providers, received
 //	stop serving a batch, send it
 //	                                              received
 //	take over
@@ -13,6 +15,8 @@
 //	complete: what the next process must know at the end
 //	                                              received
 //	draining: how many connections are left, until there is none
+//	notifications: those that were acknowledged early, until there is none
+//	                                              received
 //
 // If anything fails, the old process kills the new one and continues with the connections that it still has. If the old one
 // ends after a batch was received, the new one serves it.

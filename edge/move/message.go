@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -17,12 +18,15 @@ type kind string
 
 const (
 	hello     kind = "hello"
-	batch     kind = "batch" // Count connections follow: each a [proxy.Moved], with the descriptors of both ends
+	prepare   kind = "prepare" // only to a process that takes calls
+	batch     kind = "batch"   // Count connections follow: each a [proxy.Moved], with its descriptors
 	received  kind = "received"
 	takeOver  kind = "take over"
 	takenOver kind = "taken over"
 	complete  kind = "complete"
 	draining  kind = "draining"
+
+	notifications kind = "notifications" // only for the upstreams that hello names
 )
 
 // message is what the processes send each other, except for the connections. Its kind determines which fields are used.
@@ -30,9 +34,14 @@ type message struct {
 	Kind     kind
 	Version  int            // hello
 	Receiver proxy.Receiver // hello
+	Hooks    []string       // hello: the upstreams that wait for the notifications of the old process
 	Count    int            // batch, draining
 	Refused  bool           // received: the old process keeps the batch
 	Final    Final          // complete
+
+	Preparation   Preparation                // prepare
+	Upstream      string                     // notifications
+	Notifications exhook.PassedNotifications // notifications
 }
 
 // Final is what the new process is told when all connections that can move have moved.
@@ -41,11 +50,18 @@ type Final struct {
 	Took    time.Duration
 	Staying map[string]int             // connections that cannot move, by reason
 	Hooks   map[string]json.RawMessage // the state of upstreams of hooks, which may have changed during the upgrade
+	State   []byte                     // the handover state of other components that change during an upgrade; nil from older versions
+
+	Notifying []string // the upstreams whose notifications follow; none from older versions
 }
 
 const (
 	// batchSize is how many connections pause together. With more, each waits longer for the others; with fewer, the move takes longer.
 	batchSize = 64
+	// retryInterval is the time between two attempts to move connections that were still being set up.
+	retryInterval = 100 * time.Millisecond
+	// drainingInterval is the time between two reports of how many connections the old process has left.
+	drainingInterval = time.Second
 	// answerTimeout is how long the other process may take to answer. A busy host can delay it, but it does not wait for anything.
 	answerTimeout = 10 * time.Second
 )

@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -41,7 +42,7 @@ func newProcess(t *testing.T, echo string) *process {
 	p := &process{pool: balancer.New("up", balancer.Options{Policy: balancer.RoundRobin})}
 	p.pool.Update([]balancer.Endpoint{{Addr: echo}})
 	p.listener = proxy.NewListener("in", r, proxy.NewMetrics(func() []*proxy.Listener { return []*proxy.Listener{p.listener} }), quiet, &proxy.Settings{
-		Protocol: proxy.TCP, Route: proxy.Route{Upstream: p.pool, ConnectTimeout: patience}, IdleTimeout: patience,
+		Protocol: proxy.TCP, Policy: proxy.Policy{Route: proxy.Route{Upstream: p.pool, Dialer: dial.Dialer{Timeout: patience}}}, IdleTimeout: patience,
 	})
 	s, err := proxy.Bind("127.0.0.1:0", r, relay.TCP{}, quiet)
 	must(t, err)
@@ -134,8 +135,8 @@ func (p *process) receiver(c *upgrade.Channel) (*Receiver, events) {
 	return NewReceiver(ReceiverOptions{
 		Channel:  c,
 		Receiver: func() proxy.Receiver { return proxy.Receiver{Listeners: []string{"in"}, Upstreams: []string{"up"}} },
-		Adopt: func(m proxy.Moved, client, upstream int) error {
-			return p.listener.Adopt(proxy.Adoption{Moved: m, Pool: p.pool, Client: client, Upstream: upstream})
+		Adopt: func(m proxy.Moved, files []int) error {
+			return p.listener.Adopt(proxy.Adoption{Moved: m, Pool: p.pool, Files: files})
 		},
 		Complete: func(f Final) { e.completed <- f },
 		Draining: func(n int) { e.draining <- n },

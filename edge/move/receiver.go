@@ -10,17 +10,23 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 )
 
 // ReceiverOptions configure a [Receiver]. The functions are called by Run.
 type ReceiverOptions struct {
 	Channel  *upgrade.Channel
-	Receiver func() proxy.Receiver                           // what this process can take over
-	Adopt    func(m proxy.Moved, client, upstream int) error // serves a connection from now on; it owns the descriptors
-	Complete func(Final)                                     // no more connections come
-	Draining func(n int)                                     // the old process still has that many
+	Receiver func() proxy.Receiver                  // what this process can take over
+	Hooks    func() []string                        // the upstreams that take notifications; may be nil
+	Adopt    func(m proxy.Moved, files []int) error // serves a connection from now on; it owns the descriptors
+	Complete func(Final)                            // no more connections come
+	Draining func(n int)                            // the old process still has that many
 	Logger   *slog.Logger
+
+	// These are only called if Receiver or Hooks offer something for gRPC.
+	Prepare       func(context.Context, Preparation)                           // returns when gRPC connections may come, at the latest when the context ends
+	Notifications func(upstream string, batch exhook.PassedNotifications) bool // false: the old process keeps the batch
 }
 
 // Receiver takes over the connections of the old process.
@@ -41,7 +47,7 @@ func (r *Receiver) Run(ctx context.Context) {
 	c := r.options.Channel
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
-	held, err := r.receive()
+	held, err := r.receive(ctx)
 	if ctx.Err() != nil {
 		discard(held) // the old process serves them again
 		return
@@ -59,16 +65,35 @@ type arrival struct {
 	files []int
 }
 
+// wantedFiles returns how many descriptors the connection has. One for gRPC has no endpoint.
+func (a *arrival) wantedFiles() int {
+	if a.Calls != nil {
+		return 1
+	}
+	return 2
+}
+
 // receive handles messages until an error. It returns the connections that it has received and not taken over.
-func (r *Receiver) receive() (held []arrival, err error) {
+func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 	c := r.options.Channel
-	err = c.Send(message{Kind: hello, Version: protocolVersion, Receiver: r.options.Receiver()}, nil)
+	greeting := message{Kind: hello, Version: protocolVersion, Receiver: r.options.Receiver()}
+	if r.options.Hooks != nil {
+		greeting.Hooks = r.options.Hooks()
+	}
+	err = c.Send(greeting, nil)
 	for err == nil {
 		var m message
 		if _, err = c.Receive(&m); err != nil {
 			break
 		}
 		switch m.Kind {
+		case prepare:
+			within, cancel := context.WithTimeout(ctx, prepareWithin)
+			r.options.Prepare(within, m.Preparation)
+			cancel()
+			err = c.Send(message{Kind: received}, nil)
+		case notifications:
+			err = c.Send(message{Kind: received, Refused: !r.options.Notifications(m.Upstream, m.Notifications)}, nil)
 		case batch:
 			var refused bool
 			if held, refused, err = r.receiveBatch(m.Count); err == nil {
@@ -97,8 +122,8 @@ func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error)
 		case errors.Is(err, upgrade.ErrFilesLost):
 			refused = true
 			continue
-		case err == nil && len(a.files) != 2:
-			err = fmt.Errorf("a connection came with %d files instead of 2", len(a.files))
+		case err == nil && len(a.files) != a.wantedFiles():
+			err = fmt.Errorf("a connection came with %d files instead of %d", len(a.files), a.wantedFiles())
 		}
 		held = append(held, a)
 		if err != nil {
@@ -116,7 +141,7 @@ func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error)
 // takeOver serves the connections.
 func (r *Receiver) takeOver(held []arrival) {
 	for _, a := range held {
-		if err := r.options.Adopt(a.Moved, a.files[0], a.files[1]); err != nil {
+		if err := r.options.Adopt(a.Moved, a.files); err != nil {
 			r.options.Logger.Error("a connection of the old process is lost", "error", err)
 		}
 	}

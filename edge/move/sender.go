@@ -1,6 +1,7 @@
 package move
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 // ErrCannotReceive is returned by [Connect] if the new process is of a version that cannot take over connections.
@@ -27,6 +29,7 @@ type SenderOptions struct {
 type Sender struct {
 	options  SenderOptions
 	receiver proxy.Receiver
+	hooks    []string // the upstreams that take notifications
 	moved    int
 }
 
@@ -43,7 +46,7 @@ func Connect(o SenderOptions) (*Sender, error) {
 	case m.Version != protocolVersion:
 		return nil, ErrCannotReceive
 	}
-	return &Sender{options: o, receiver: m.Receiver}, nil
+	return &Sender{options: o, receiver: m.Receiver, hooks: m.Hooks}, nil
 }
 
 // Receiver returns what the new process can take over.
@@ -52,10 +55,48 @@ func (s *Sender) Receiver() proxy.Receiver { return s.receiver }
 // Moved returns how many connections have moved.
 func (s *Sender) Moved() int { return s.moved }
 
+// MoveAll moves the connections of the listeners that can move now, and for the time of settle those that are still being set up.
+// gRPC connections move last, and may wait as long again for their open calls. Errors are those of [Sender.Move].
+func (s *Sender) MoveAll(ctx context.Context, listeners []*proxy.Listener, settle time.Duration) (Final, error) {
+	m := proxy.NewMover(listeners, s.receiver)
+	full, err := s.moveSettling(ctx, m, settle)
+	if err == nil && !full {
+		full, err = s.moveCalls(m, settle)
+	}
+	if err != nil {
+		return Final{}, err
+	}
+	final := Final{Moved: s.moved, Staying: m.Staying()}
+	if full {
+		final.Staying = map[string]int{"files": 0}
+		for _, l := range listeners {
+			final.Staying["files"] += l.Stats().Active
+		}
+	}
+	return final, nil
+}
+
+// moveSettling repeats [Sender.Move] while connections are being set up, for at most settle.
+func (s *Sender) moveSettling(ctx context.Context, m *proxy.Mover, settle time.Duration) (full bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, settle)
+	defer cancel()
+	for {
+		if full, err = s.Move(m); full || err != nil || m.Staying()["connecting"] == 0 || ctx.Err() != nil {
+			return full, err
+		}
+		select {
+		case <-time.After(retryInterval):
+		case <-ctx.Done():
+		}
+	}
+}
+
 // Move moves the connections that m returns. full reports that the new process cannot open more files, so that the others stay.
 // After an error the new process is dead: connections that have moved are lost, and this process serves the others.
-func (s *Sender) Move(m *proxy.Mover) (full bool, err error) {
-	for b := m.Next(batchSize); len(b) > 0; b = m.Next(batchSize) {
+func (s *Sender) Move(m *proxy.Mover) (full bool, err error) { return s.moveBatches(m.Next) }
+
+func (s *Sender) moveBatches(next func(n int) []*proxy.Moving) (full bool, err error) {
+	for b := next(batchSize); len(b) > 0; b = next(batchSize) {
 		err := s.move(b)
 		if err == errRefused {
 			return true, nil
@@ -79,15 +120,13 @@ func (s *Sender) move(b []*proxy.Moving) error {
 		if err != errRefused {
 			s.options.Kill() // first, so that it cannot serve them too
 		}
-		for _, c := range b {
-			c.Resume()
-		}
+		resume(b)
 		return err
 	}
 	if _, err := expect(s.options.Channel, takenOver); err != nil {
 		s.options.Kill()
 		for _, c := range b { // it may have received or sent a part of a packet
-			c.Close(proxy.ReasonShutdown)
+			c.Close(reason.Shutdown)
 		}
 		return err
 	}
@@ -97,13 +136,19 @@ func (s *Sender) move(b []*proxy.Moving) error {
 	return nil
 }
 
+func resume(b []*proxy.Moving) {
+	for _, c := range b {
+		c.Resume()
+	}
+}
+
 // send returns when the new process has received the batch.
 func (s *Sender) send(b []*proxy.Moving) error {
 	if err := s.options.Channel.Send(message{Kind: batch, Count: len(b)}, nil); err != nil {
 		return err
 	}
 	for _, c := range b {
-		if err := s.options.Channel.Send(&c.Moved, []int{c.Client, c.Upstream}); err != nil {
+		if err := s.options.Channel.Send(&c.Moved, c.Files); err != nil {
 			return err
 		}
 	}
@@ -117,16 +162,21 @@ func (s *Sender) send(b []*proxy.Moving) error {
 // Complete tells the new process that no more connections will move. It returns when the new process knows f. After an error the new
 // process is dead.
 func (s *Sender) Complete(f Final) error {
-	s.options.Channel.SetDeadline(time.Now().Add(answerTimeout))
-	err := s.options.Channel.Send(message{Kind: complete, Final: f}, nil)
-	if err == nil {
-		_, err = expect(s.options.Channel, received)
-	}
-	if err != nil {
+	if _, err := s.request(message{Kind: complete, Final: f}); err != nil {
 		s.options.Kill()
 		return s.failed(err)
 	}
 	return nil
+}
+
+// request sends a message, and waits until the new process has received it.
+func (s *Sender) request(m message) (message, error) {
+	c := s.options.Channel
+	c.SetDeadline(time.Now().Add(answerTimeout))
+	if err := c.Send(m, nil); err != nil {
+		return message{}, err
+	}
+	return expect(c, received)
 }
 
 // failed explains an error after which the new process is dead.

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 // Snapshot has the counters of the current listeners and upstreams, by name.
@@ -134,13 +135,13 @@ func total(counts map[string]uint64) uint64 {
 
 // addRefusals adds events for refusals whose cause an operator can remove. Refusals that clients cause are only counted.
 func (s *Sampler) addRefusals(listener string, before, now proxy.Stats, at time.Time) {
-	for _, reason := range slices.Sorted(maps.Keys(now.Refused)) {
-		n := now.Refused[reason] - min(before.Refused[reason], now.Refused[reason])
-		if n == 0 || !proxy.ForOperators(reason) {
+	for _, why := range slices.Sorted(maps.Keys(now.Refused)) {
+		n := now.Refused[why] - min(before.Refused[why], now.Refused[why])
+		if n == 0 || !reason.ForOperators(why) {
 			continue
 		}
-		attrs := []journal.Attribute{{Name: "listener", Value: listener}, {Name: "refused", Value: reason}}
-		if detail, found := strings.CutPrefix(now.LastRefusal, reason+": "); found {
+		attrs := []journal.Attribute{{Name: "listener", Value: listener}, {Name: "refused", Value: why}}
+		if detail, found := strings.CutPrefix(now.LastRefusal, why+": "); found {
 			attrs = append(attrs, journal.Attribute{Name: "reason", Value: detail})
 		}
 		s.journal.AddEvent(at, slog.LevelWarn, "connections were refused", attrs, n)

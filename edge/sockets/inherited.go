@@ -7,6 +7,10 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"syscall"
+
+	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/upgrade"
 )
 
 // Role is what a socket is for. It is part of the handover between processes.
@@ -64,6 +68,23 @@ func (s *Set) Add(r Role, key string, file *os.File) {
 
 // All returns the sockets in the order in which they were added.
 func (s *Set) All() []*Inherited { return s.all }
+
+// Save passes the sockets on to the next process, including those of systemd that the configuration does not use.
+func (s *Set) Save(h *handover.State) error {
+	for _, one := range s.all {
+		h.ShareSocket(handover.Socket{Role: string(one.Role), Key: one.Key, File: one.File})
+	}
+	return nil
+}
+
+// Pass adds a copy of a socket to the state for the next process.
+func Pass(h *handover.State, r Role, key string, socket syscall.Conn) error {
+	f, err := upgrade.Duplicate(socket)
+	if err == nil {
+		h.AddSocket(handover.Socket{Role: string(r), Key: key, File: f})
+	}
+	return err
+}
 
 // Find returns the socket for an address, or nil: the one that the process before knew by the key, or of systemd's the one with the address, or else the one
 // that is named after the owner, if possible with the port.

@@ -1,6 +1,7 @@
 package syslog
 
 import (
+	"bytes"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -8,11 +9,18 @@ import (
 	"time"
 )
 
+const (
+	// maxFrame is rsyslog's default limit. It reads the rest of a longer message as another one, which a client could use to forge lines.
+	maxFrame = 8096
+	// MaxText is the size of a text that fits into a frame with any header: a host name has up to 255 bytes, and a tag up to 48.
+	MaxText = maxFrame - 416
+)
+
 // Message is one line of a log.
 type Message struct {
 	Time  time.Time
 	Level slog.Level
-	Text  []byte // without a line break
+	Text  []byte // Without a line break. What exceeds MaxText is cut off, so the caller should shorten it in a way that suits its format.
 }
 
 // facilities are in the order of their numbers in RFC 5424 section 6.2.1.
@@ -36,6 +44,9 @@ func severity(level slog.Level) int {
 
 // encode returns a message with its header.
 func (w *Writer) encode(m Message) []byte {
+	if len(m.Text) > MaxText {
+		m.Text = bytes.ToValidUTF8(m.Text[:MaxText], nil)
+	}
 	o, priority := w.options, w.facility*8+severity(m.Level)
 	switch {
 	case !o.RFC3164:

@@ -3,9 +3,11 @@ package syslog
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"runtime"
 	"strings"
 	"testing"
@@ -141,11 +143,24 @@ func TestCloseInterruptsAWriteToAServerThatDoesNotRead(t *testing.T) {
 	server := listen(t, "tcp", "127.0.0.1:0")
 	w := writerTo(t, server.Addr(), false)
 	failed := make(chan error)
-	go func() { failed <- w.Send(Message{Text: bytes.Repeat([]byte{'x'}, 32<<20)}) }()
+	go func() {
+		_, err := w.Write(bytes.Repeat([]byte(strings.Repeat("x", MaxText)+"\n"), 32<<20/MaxText))
+		failed <- err
+	}()
 	_, err := accept(t, server).Read(make([]byte, 1))
 	must(t, err)
 	w.Close()
-	if err := <-failed; err == nil || !strings.Contains(err.Error(), "closed") {
+	if err := <-failed; err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestAFrameNeverExceedsTheLimitOfRsyslog(t *testing.T) {
+	for _, rfc3164 := range []bool{false, true} {
+		w := New(Options{Network: "tcp", Facility: "local7", Tag: strings.Repeat("t", 48), MessageID: "process", RFC3164: rfc3164})
+		w.host, w.pid = strings.Repeat("h", 255), 1<<31-1
+		if frame := w.frame(w.encode(warning(strings.Repeat("x", 100_000)))); len(frame) > maxFrame {
+			t.Errorf("RFC 3164 %v: %d bytes", rfc3164, len(frame))
+		}
 	}
 }

@@ -2,11 +2,13 @@ package upgrade
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"os"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Bounds for what a process accepts from its predecessor.
@@ -15,12 +17,16 @@ const (
 	maxState   = 256 << 20 // bytes
 )
 
+// parentInterval is the time between two checks whether the old process has ended.
+const parentInterval = 100 * time.Millisecond
+
 // Predecessor is the old process in the view of the new one. A nil Predecessor is valid: this process was not started by an
 // upgrade.
 type Predecessor struct {
 	State   []byte
 	Sockets []*os.File
 
+	parent   int // the process id of this process's parent at its start
 	answer   *os.File
 	released chan struct{}
 }
@@ -37,7 +43,7 @@ func Inherit() (*Predecessor, error) {
 		return nil, fmt.Errorf("the variable %s is %q: it is for upgrades alone, do not set it", variable, text)
 	}
 	state := os.NewFile(stateFD, "state")
-	p := &Predecessor{answer: os.NewFile(answerFD, "answer"), released: make(chan struct{})}
+	p := &Predecessor{parent: os.Getppid(), answer: os.NewFile(answerFD, "answer"), released: make(chan struct{})}
 	closeOnExec(stateFD)
 	closeOnExec(answerFD)
 	for i := range n {
@@ -80,6 +86,20 @@ func (p *Predecessor) Released() <-chan struct{} {
 		return released
 	}
 	return p.released
+}
+
+// AwaitEnd returns when the old process has ended, or when ctx ends. It only notices the end if the old process is the parent of
+// this one, which it is not under systemd.
+func (p *Predecessor) AwaitEnd(ctx context.Context) {
+	t := time.NewTicker(parentInterval)
+	defer t.Stop()
+	for os.Getppid() == p.parent {
+		select {
+		case <-t.C:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // Serve tells the old process that this one serves.

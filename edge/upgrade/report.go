@@ -60,7 +60,7 @@ func explain(reason string) string {
 	case "connecting":
 		return "still connecting"
 	case "calls":
-		return "of EMQX's hooks or other gRPC clients, which connect again without a failed call"
+		return "of EMQX's hooks or other gRPC clients, which connect again in a pause between calls"
 	case "requests":
 		return "of HTTP clients, whose next request goes to the new process"
 	case "removed":

@@ -7,40 +7,46 @@ package carrier
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// Carrier serves the client connections of one upstream. It lives as long as its relay.
+// Carrier serves the client connections of one upstream. Its relay forgets it after Run has returned and its connections have ended.
 type Carrier struct {
 	*exhook.Upstream
+	budget    *budget.Budget
 	calls     *grpcrelay.Group
 	streams   relay.Group
-	clients   map[*downstream]bool // belongs to the loop
-	shutdowns []chan struct{}      // closed when no client is left; not nil: draining. Belongs to the loop
-	busy      atomic.Bool          // calls were in progress at the last tick
+	clients   map[*downstream]bool        // belongs to the loop
+	moving    map[*downstream]pendingMove // belongs to the loop
+	shutdowns []chan struct{}             // closed when no client is left; not nil: draining. Belongs to the loop
+	busy      atomic.Bool                 // calls were in progress at the last tick
 }
 
 // tickEvery is the interval for deadlines while there are calls. The loop's own ticks are too coarse: EMQX would miss
 // the response.
 const tickEvery = 20 * time.Millisecond
 
-// New makes a carrier in the loop with this index. It starts nothing; call Run.
+// New makes a carrier in the loop with this index. Its calls are charged to the budget of r. It starts nothing; call Run.
 func New(r *relay.Relay, loop int, o exhook.Options) *Carrier {
-	c := &Carrier{clients: make(map[*downstream]bool)}
+	c := &Carrier{budget: r.Budget(), clients: make(map[*downstream]bool), moving: make(map[*downstream]pendingMove)}
+	o.Budget = c.budget
 	c.Upstream = exhook.New(o, events{c})
-	c.calls = grpcrelay.NewGroup(c.Upstream.Relay())
+	options := c.Upstream.Relay()
+	options.Handler = dispatcher{options.Handler}
+	c.calls = grpcrelay.NewGroup(options)
 	c.streams = r.NewGroup(relay.GroupOptions{
 		Loop: loop,
-		Turn: c.calls.Flush,
+		Turn: c.endTurn,
 		Tick: c.tick,
 	})
 	return c
@@ -51,8 +57,10 @@ func (c *Carrier) tick() {
 	c.busy.Store(c.calls.Busy())
 }
 
-// Run runs the upstream, and ticks its calls, until ctx ends.
+// Run runs the upstream, and ticks its calls, until ctx ends. Meanwhile clients leave a reserve in the budget.
 func (c *Carrier) Run(ctx context.Context) {
+	defer c.streams.Release()
+	defer c.budget.ReserveForHooks()()
 	var ticking sync.WaitGroup
 	defer ticking.Wait()
 	within, stop := context.WithCancel(context.Background())
@@ -112,20 +120,12 @@ func (c *Carrier) clientsLeft() {
 	c.shutdowns = c.shutdowns[:0]
 }
 
-// Add takes ownership of a client's connection, as [relay.Group].Add does, and serves its calls. Transferred bytes are
-// added to counters. done is called once, when the connection is closed; it must not block.
-func (c *Carrier) Add(client net.Conn, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
-	d := &downstream{carrier: c, counters: counters, done: done}
-	err := c.streams.Add(client, func(s relay.Stream) relay.Handler {
-		d.stream = s
-		d.client = c.calls.Client(output{d})
-		c.clients[d] = true
-		if c.shutdowns != nil { // accepted before Shutdown
-			c.drain(d)
-		}
-		return d
-	})
-	if err != nil {
+// Add takes ownership of a client's connection, as [relay.Group].Add does, and serves its calls. gate may be nil. If it names a
+// destination, that must be a [Destination]. Transferred bytes are added to counters. done is called once, when the connection is
+// closed, unless it moves to another process; it must not block. The pair is a [relay.StreamPair].
+func (c *Carrier) Add(client net.Conn, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
+	d := &downstream{carrier: c, gate: gate, counters: counters, done: done}
+	if err := c.streams.Add(client, func(s relay.Stream) relay.Handler { return d.begin(s) }); err != nil {
 		return nil, err
 	}
 	return d, nil
@@ -139,50 +139,35 @@ func (e events) Do(f func(*grpcrelay.Group)) bool {
 	return e.carrier.streams.Do(func() { f(e.carrier.calls) })
 }
 
-// AddProvider implements [exhook.Loop]. nc is what [Dial] returned.
+// AddProvider implements [exhook.Loop]. nc is what [dial.Dialer.DialHTTP2] returned.
 func (e events) AddProvider(nc net.Conn, o grpcrelay.ProviderOptions, begun func(*grpcrelay.Provider)) error {
+	u := new(upstream)
+	if dialled, ok := nc.(*dial.Conn); ok {
+		nc, u.source = dialled.Commit()
+	}
 	err := e.carrier.streams.Add(nc, func(s relay.Stream) relay.Handler {
-		p := e.carrier.calls.Provider(s, o)
-		begun(p)
-		return upstream{p}
+		u.Provider = e.carrier.calls.Provider(s, o)
+		begun(u.Provider)
+		return u
 	})
 	if err != nil {
 		nc.Close()
+		u.source.Release()
 	}
 	return err
 }
 
 // upstream is a connection to a provider, for the loop.
-type upstream struct{ *grpcrelay.Provider }
+type upstream struct {
+	*grpcrelay.Provider
+	source ports.Use
+}
 
 // Drained implements [relay.Handler].
-func (u upstream) Drained() { u.Resume() }
+func (u *upstream) Drained() { u.Resume() }
 
-// Dial connects to addr, host:port, for AddProvider. It uses TLS if config is not nil. Names are resolved by r, which
-// keeps the last known addresses while the resolver fails.
-func Dial(ctx context.Context, r *relay.Relay, addr string, tcp relay.TCP, config func(serverName string) *tls.Config) (net.Conn, error) {
-	conn, err := r.Dial(ctx, addr, relay.DialOptions{TCP: tcp})
-	if err != nil {
-		return nil, err
-	}
-	if config == nil {
-		return conn, nil
-	}
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		conn.Close()
-		return nil, err
-	}
-	own := config(host).Clone()
-	own.NextProtos = []string{"h2"} // RFC 9113 section 3.2
-	stop := context.AfterFunc(ctx, conn.Abort)
-	secure, err := r.ClientHandshake(conn, own)
-	if !stop() {
-		err = ctx.Err()
-	}
-	if err != nil {
-		conn.Close()
-		return nil, certs.Explain(err)
-	}
-	return secure, nil
+// Ended implements [relay.Handler].
+func (u *upstream) Ended(err error) {
+	u.source.Release()
+	u.Provider.Ended(err)
 }

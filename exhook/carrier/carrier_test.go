@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"math/big"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +25,8 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -58,6 +61,7 @@ type rig struct {
 	pairs    chan relay.Pair
 	counters relay.Counters
 	client   *grpc.ClientConn
+	sources  *ports.Set // of connections to the provider
 }
 
 // eachRelay runs a test with an event loop and without.
@@ -71,6 +75,8 @@ func eachRelay(t *testing.T, test func(t *testing.T, r *rig)) {
 func newRig(t *testing.T, loops int, certificate *tls.Certificate) *rig {
 	t.Helper()
 	r := &rig{answer: make(chan struct{}), ends: make(chan relay.Result, 16), pairs: make(chan relay.Pair, 16)}
+	r.sources = ports.New()
+	r.sources.Configure([]netip.Addr{netip.MustParseAddr("127.0.0.1")}, 10)
 	providers, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	var secure func(string) *tls.Config
@@ -100,7 +106,7 @@ func newRig(t *testing.T, loops int, certificate *tls.Certificate) *rig {
 	pool.Update([]balancer.Endpoint{{Addr: providers.Addr().String()}})
 	r.Carrier = New(r.relay, 0, exhook.Options{Name: "calls", Pool: pool, Settings: exhook.Settings{
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-			return Dial(ctx, r.relay, addr, relay.TCP{}, secure)
+			return (&dial.Dialer{TLS: secure, Sources: r.sources}).DialHTTP2(ctx, r.relay, addr)
 		},
 	}})
 	ctx, cancel := context.WithCancel(context.Background())
@@ -124,7 +130,7 @@ func newRig(t *testing.T, loops int, certificate *tls.Certificate) *rig {
 				t.Error(err)
 				return
 			}
-			p, err := r.Add(conn, &r.counters, func(res relay.Result) { r.ends <- res })
+			p, err := r.Add(conn, nil, &r.counters, func(res relay.Result) { r.ends <- res })
 			if err != nil {
 				t.Error(err)
 				return
@@ -145,6 +151,11 @@ func newRig(t *testing.T, loops int, certificate *tls.Certificate) *rig {
 		<-served
 		cancel()
 		<-relaying
+		for _, p := range r.sources.Pairs() {
+			if p.Used != 0 {
+				t.Errorf("source ports were not released once: %+v", p)
+			}
+		}
 	})
 	return r
 }
@@ -237,9 +248,8 @@ func TestAHandshakeWithASilentProviderEndsWithItsContext(t *testing.T) {
 				cancel()
 			}
 		}()
-		if _, err := Dial(ctx, r, silent.Addr().String(), relay.TCP{}, func(string) *tls.Config {
-			return &tls.Config{InsecureSkipVerify: true}
-		}); !errors.Is(err, context.Canceled) {
+		d := dial.Dialer{TLS: func(string) *tls.Config { return &tls.Config{InsecureSkipVerify: true} }}
+		if _, err := d.DialHTTP2(ctx, r, silent.Addr().String()); !errors.Is(err, context.Canceled) {
 			t.Errorf("%d loops: %v", loops, err)
 		}
 	}

@@ -16,8 +16,10 @@ import (
 // loop.
 type downstream struct {
 	carrier  *Carrier
-	stream   relay.Stream
+	stream   grpcrelay.Writer
 	client   *grpcrelay.Client
+	gate     grpcrelay.Gate     // may be nil
+	links    map[*Carrier]*link // to other upstreams; belongs to the loop
 	counters *relay.Counters
 	done     func(relay.Result)
 
@@ -26,6 +28,34 @@ type downstream struct {
 	mu     sync.Mutex
 	reason relay.Reason // given to Close or CloseGracefully
 	ended  bool
+}
+
+// begin is the first event of the connection.
+func (d *downstream) begin(s grpcrelay.Writer) relay.Handler {
+	d.serve(s, d.carrier.calls.Client(output{d}))
+	return d
+}
+
+// serve adds a new or adopted connection to the carrier.
+func (d *downstream) serve(s grpcrelay.Writer, client *grpcrelay.Client) {
+	c := d.carrier
+	d.stream, d.client = s, client
+	if d.gate != nil {
+		d.client.SetGate(d)
+	}
+	c.clients[d] = true
+	if c.shutdowns != nil { // accepted before Shutdown
+		c.drain(d)
+	}
+}
+
+// Admit implements [grpcrelay.Gate]. It replaces another upstream by the link to it.
+func (d *downstream) Admit(h *grpcrelay.Header) grpcrelay.Admission {
+	a := d.gate.Admit(h)
+	if a.Destination != nil {
+		a.Destination = d.linkTo(a.Destination.(Destination).Carrier())
+	}
+	return a
 }
 
 // Receive implements [relay.Handler].
@@ -40,13 +70,24 @@ func (d *downstream) Drained() { d.client.Resume() }
 
 // Ended implements [relay.Handler].
 func (d *downstream) Ended(err error) {
-	d.client.Ended(err)
+	moved := errors.Is(err, relay.ErrMoved)
+	if moved {
+		d.client.Moved()
+	} else {
+		d.client.Ended(err)
+	}
+	for _, l := range d.links {
+		l.provider.Close()
+	}
 	delete(d.carrier.clients, d)
 	d.carrier.clientsLeft()
 	d.mu.Lock()
 	d.ended = true
 	result := relay.Result{Reason: d.reason, FromClient: d.fromClient.Load(), ToClient: d.toClient.Load()}
 	d.mu.Unlock()
+	if moved { // the next process reports the end
+		return
+	}
 	if result.Reason == "" {
 		switch {
 		case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed):

@@ -3,6 +3,7 @@ package grpcrelay
 import (
 	"encoding/binary"
 	"errors"
+	"net/netip"
 	"time"
 
 	"golang.org/x/net/http2/hpack"
@@ -20,6 +21,13 @@ type Call struct {
 	id        uint32
 	header    *Header
 	startedAt int64
+	charged   int  // to the budget, until the call is recycled
+	essential bool // is charged to the reserve for hooks
+
+	// Of its Admission.
+	destination any
+	source      netip.Addr // The Source of its Admission.
+	release     func()
 
 	// The request. body holds what was not sent yet or is kept for another attempt. It starts at offset base.
 	body         []byte
@@ -156,6 +164,7 @@ func (c *Call) Reply(message []byte) {
 	binary.BigEndian.PutUint32(prefix[1:], uint32(len(message)))
 	c.response = append(append(c.response[:0], prefix[:]...), message...)
 	c.responseSent = 0
+	c.recharge()
 	c.client.responseBytes += len(c.response)
 	c.trailers = trailers{ready: true, header: okTrailers}
 	c.pump(false)
@@ -172,6 +181,14 @@ func (c *Call) Fail(code codes.Code, text string) {
 		code = codes.Internal
 	}
 	c.end(status{code, text}, nil)
+}
+
+// Abort ends the call with a status, even if its response has begun. It does nothing if the end of the response is decided.
+func (c *Call) Abort(code codes.Code, text string) {
+	c.handled = true
+	if !c.answered && !c.ended {
+		c.abort(status{code, text})
+	}
 }
 
 var (
@@ -192,7 +209,7 @@ func (c *Call) end(s status, header *Header) {
 	c.pump(false)
 }
 
-// abort ends a call whose response has begun, and drops what is queued of it.
+// abort ends a call whose response may have begun, and drops what is queued of it.
 func (c *Call) abort(s status) {
 	if c.waiting {
 		c.client.dequeue(c)
@@ -305,23 +322,22 @@ func (c *Call) finish(e End) {
 		cl.credit(int(c.base + int64(len(c.body)) - c.credited))
 	}
 	cl.responseBytes -= len(c.response) - c.responseSent
-	c.responseSent = len(c.response)
+	c.response, c.responseSent = c.response[:0], 0
 	cl.calls--
+	if c.release != nil {
+		c.release()
+	}
 	if c.announced {
 		e.Took = c.Took()
 		c.group.o.Handler.Ended(c, e)
 	} else {
 		c.group.stats.Refused++
 	}
-	switch {
-	case c.requestEnded:
-		cl.removeStream(c, closedByBoth)
-	default:
-		// The client may still be sending. RST_STREAM would make EMQX lose calls, so drop the data for a while.
-		c.body = c.body[:0]
-		c.deadline = c.group.now() + int64(lateDataTime)
-		c.group.wheel.put(c, c.deadline)
+	if !c.requestEnded {
+		c.awaitLateData()
+		return
 	}
+	cl.removeStream(c, closedByBoth)
 }
 
 const lateDataTime = 10 * time.Second

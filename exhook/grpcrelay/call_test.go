@@ -40,7 +40,7 @@ func TestAUnaryCallGoesToTheProviderAndItsAnswerBack(t *testing.T) {
 			t.Fatalf("call %d: the provider got %+v", i, s)
 		}
 		b := s.blocks[0]
-		for name, value := range map[string]string{":path": hookPath, ":method": "POST", ":scheme": "http", ":authority": "hooks:9000",
+		for name, value := range map[string]string{":path": hookPath, ":method": "POST", ":scheme": "http", ":authority": "provider",
 			"te": "trailers", "grpc-encoding": "identity", "user-agent": "grpc-erlang/0.1.0"} {
 			if b[name] != value {
 				t.Errorf("call %d: %s is %q at the provider", i, name, b[name])
@@ -302,7 +302,7 @@ func TestACallOfOurOwnHasItsAnswer(t *testing.T) {
 	h, _, provider, _, p := rig(t, Options{})
 	var answers []Response
 	call := func(timeout time.Duration) {
-		err := p.group.Call(p, OwnCall{Header: NewHeader("/a.B/C", ""), Message: []byte("q"), Timeout: timeout, Done: func(a Response) {
+		err := p.group.Call(p, OwnCall{Header: NewHeader("/a.B/C"), Message: []byte("q"), Timeout: timeout, Done: func(a Response) {
 			a.Message = append([]byte(nil), a.Message...)
 			answers = append(answers, a)
 		}})

@@ -2,6 +2,7 @@ package grpcrelay
 
 import (
 	"encoding/binary"
+	"time"
 
 	"google.golang.org/grpc/codes"
 )
@@ -9,6 +10,7 @@ import (
 // Client is the connection of a client, with us as the HTTP/2 server. The event loop calls Receive, Resume and Ended.
 type Client struct {
 	conn
+	gate            Gate             // nil: all calls pass
 	streams         map[uint32]*Call // including those that only wait for the client's END_STREAM
 	lastID          uint32           // highest stream ID
 	prefaceReceived int              // bytes of the connection preface
@@ -22,20 +24,33 @@ type Client struct {
 	abuse           abuse
 	recent          [64]recentStream
 	recentAt        int
+
+	held      heldFrames
+	streaming bool          // a call that may never end prevents a move
+	late      time.Duration // how long the frame that is being handled was held back
 }
 
 // Client adds the connection of a client to the group.
 func (g *Group) Client(w Writer) *Client {
-	cl := &Client{streams: make(map[uint32]*Call), opened: g.now()}
-	cl.conn.open(g, w, cl)
-	g.clients[cl] = struct{}{}
-	cl.markDirty()
-	cl.out = appendFrameHeader(cl.out, 6, frameSettings, 0, 0)
-	cl.out = appendSetting(cl.out, settingInitialWindowSize, uint32(g.o.StreamWindow))
+	cl := g.newClient(w)
+	cl.announceStreamWindow()
 	if more := g.o.ConnWindow - initialWindow; more > 0 {
 		cl.out = appendWindowUpdate(cl.out, 0, int64(more))
 	}
 	return cl
+}
+
+func (g *Group) newClient(w Writer) *Client {
+	cl := &Client{streams: make(map[uint32]*Call), opened: g.now()}
+	cl.conn.open(g, w, cl)
+	g.clients[cl] = struct{}{}
+	return cl
+}
+
+func (cl *Client) announceStreamWindow() {
+	cl.markDirty()
+	cl.out = appendFrameHeader(cl.out, 6, frameSettings, 0, 0)
+	cl.out = appendSetting(cl.out, settingInitialWindowSize, uint32(cl.group.o.StreamWindow))
 }
 
 // Idle reports whether no stream is open.
@@ -150,6 +165,10 @@ func (cl *Client) begin(id uint32, h *Header, end bool) {
 	c.requestEnded, c.replayable = end, true
 	cl.streams[id] = c
 	cl.calls++
+	fits := c.take(c.size())
+	if !fits {
+		c.recharge()
+	}
 	switch {
 	case h.tooLarge:
 		c.end(status{codes.ResourceExhausted, "the header is too large"}, nil)
@@ -167,13 +186,19 @@ func (cl *Client) begin(id uint32, h *Header, end bool) {
 			h.buffered = bufferingYes
 		}
 	}
-	c.buffered = h.buffered == bufferingYes
-	if len(cl.streams) > g.o.MaxCalls {
+	if !c.admit() {
+		return
+	}
+	c.buffered = h.buffered == bufferingYes && c.destination == nil
+	switch {
+	case len(cl.streams) > g.o.MaxCalls:
 		c.refused = status{codes.ResourceExhausted, "this connection has too many calls"}
-		if !c.buffered || end {
-			c.end(c.refused, nil)
-			return
-		}
+	case !fits:
+		c.refused = c.refuseForBudget()
+	}
+	if c.refused.text != "" && (!c.buffered || end) {
+		c.end(c.refused, nil)
+		return
 	}
 	if h.hasTimeout || c.buffered {
 		d := g.o.Timeout
@@ -183,7 +208,7 @@ func (cl *Client) begin(id uint32, h *Header, end bool) {
 		if c.buffered {
 			d -= min(g.o.Margin, d/10)
 		}
-		c.deadline = max(c.startedAt+int64(d), 1)
+		c.deadline = max(c.startedAt+int64(d-cl.late), 1)
 		g.wheel.put(c, c.deadline)
 	}
 	switch {

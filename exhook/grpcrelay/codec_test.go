@@ -103,7 +103,7 @@ func TestWhatTheEncoderWritesIsReadAsItWas(t *testing.T) {
 		enc, dec := newEncoder(), hpack.NewDecoder(tableSize, nil)
 		var heads []*Header
 		for i := range 30 {
-			h := NewHeader(fmt.Sprint("/service/method", i), "host", hpack.HeaderField{Name: "grpc-message-type", Value: strings.Repeat("m", r.IntN(250))},
+			h := NewHeader(fmt.Sprint("/service/method", i), hpack.HeaderField{Name: "grpc-message-type", Value: strings.Repeat("m", r.IntN(250))},
 				hpack.HeaderField{Name: "x-own", Value: fmt.Sprint(i)}, hpack.HeaderField{Name: "secret", Value: "s", Sensitive: true})
 			h.shared = r.IntN(4) > 0
 			heads = append(heads, h)

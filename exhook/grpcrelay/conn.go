@@ -24,7 +24,8 @@ type conn struct {
 	enc    encoder
 	dec    decoder
 
-	partial []byte // an incomplete frame
+	partial   []byte           // an incomplete frame
+	intercept func(frame) bool // gets each frame first, and reports whether it has taken it; nil unless the connection is about to move
 
 	out            []byte // frames for the next flush
 	flushed        uint64 // bytes given to writer
@@ -132,7 +133,7 @@ func (c *conn) Resume() {
 
 // sendCapacity returns how much DATA the connection can queue now.
 func (c *conn) sendCapacity() int {
-	if c.closed || c.backlog+len(c.out) >= c.group.o.SendBuffer {
+	if c.closed || c.backlog+len(c.out) >= c.group.sendBuffer() {
 		return 0
 	}
 	return int(max(c.sendWindow, 0))

@@ -1,6 +1,10 @@
 package grpcrelay
 
-import "golang.org/x/net/http2/hpack"
+import (
+	"slices"
+
+	"golang.org/x/net/http2/hpack"
+)
 
 // decoder decodes the header blocks of one peer.
 //
@@ -58,7 +62,7 @@ func (d *decoder) decode(block []byte) (*Header, error) {
 	if err == nil {
 		err = d.hpack.Close()
 	}
-	d.header = nil
+	d.header, h.size = nil, min(d.size, d.limit)
 	if err != nil {
 		return nil, connError{codeCompression, "the header block is invalid: " + err.Error()}
 	}
@@ -92,6 +96,32 @@ func (d *decoder) add(f hpack.HeaderField) {
 		d.key = append(d.key, 1)
 	}
 	d.header.add(f)
+}
+
+// table returns the dynamic table, newest entry first. hpack does not export it, so each index is decoded until one is invalid.
+func (d *decoder) table() (entries []hpack.HeaderField) {
+	if d.hpack == nil {
+		return nil
+	}
+	defer d.hpack.Close() // ends the invalid block
+	for {
+		entry, err := d.hpack.DecodeFull(appendInt(nil, 0x80, 7, uint64(staticCount+1+len(entries))))
+		if err != nil {
+			return entries
+		}
+		entries = append(entries, entry...)
+	}
+}
+
+// restore fills the table of a new decoder with the result of table. If the peer has reduced the size of its table, this one
+// keeps old entries for longer, which does not change the index of any other.
+func (d *decoder) restore(entries []hpack.HeaderField) error {
+	var block []byte
+	for _, f := range slices.Backward(entries) {
+		block = appendText(appendText(append(block, 0x40), f.Name), f.Value) // a literal with incremental indexing
+	}
+	_, err := d.decode(block)
+	return err
 }
 
 // changesTable reports whether a valid block adds to the dynamic table or changes its size: RFC 7541, section 6.

@@ -1,6 +1,7 @@
 package grpcrelay
 
 import (
+	"cmp"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -68,12 +69,9 @@ func (c *Call) Forward(p *Provider, o ForwardOptions) error {
 // start sends the header of the request.
 func (f *forward) start(o ForwardOptions) {
 	c, p := f.call, f.provider
-	key := blockKey{header: c.header, path: c.header.path, authority: c.header.authority}
+	key := blockKey{header: c.header, path: c.header.path, authority: cmp.Or(p.o.Authority, c.header.authority)}
 	if o.Path != "" {
 		key.path = o.Path
-	}
-	if key.authority == "" {
-		key.authority = p.o.Authority
 	}
 	if p.o.TLS {
 		key.form = formRequestTLS
@@ -210,6 +208,7 @@ func (f *forward) finish(o Outcome, h *Header) {
 	case c.forwards[0] == nil && c.forwards[1] == nil:
 		c.end(status{o.Code, o.Text}, h)
 	}
+	c.recharge()
 	c.group.deadForwards = append(c.group.deadForwards, f)
 	p.forwardEnded()
 }

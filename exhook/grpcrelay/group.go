@@ -9,11 +9,13 @@ type Group struct {
 	time      int64 // of this turn, in nanoseconds since start; 0: not read yet
 	lastSweep int64
 	stats     Stats
+	meters    meters
 	wheel     wheel
 	dirty     []*conn
 	known     intern
 	clients   map[*Client]struct{}
 	draining  map[*Client]struct{} // those that wait for a pause before they close
+	moving    map[*Client]struct{} // those that prepare a move to another process
 	providers map[*Provider]struct{}
 
 	buffers      [][]byte
@@ -35,9 +37,11 @@ func (g *Group) Stats() Stats { return g.stats }
 
 // NewGroup makes an empty group. It starts nothing.
 func NewGroup(o Options) *Group {
+	o = o.withDefaults()
 	return &Group{
-		o: o.withDefaults(), start: time.Now(),
+		o: o, start: time.Now(), meters: newMeters(o.Budget),
 		known: make(intern), clients: make(map[*Client]struct{}), draining: make(map[*Client]struct{}), providers: make(map[*Provider]struct{}),
+		moving: make(map[*Client]struct{}),
 	}
 }
 
@@ -79,16 +83,22 @@ func (g *Group) Flush() {
 func (g *Group) Tick(now time.Time) {
 	g.time = max(g.time, int64(now.Sub(g.start)))
 	g.wheel.advance(g.now())
+	g.meters.settle()
 	for c := range g.draining {
 		c.drainStep()
+	}
+	for c := range g.moving {
+		c.moveStep()
 	}
 	const each = int64(time.Second)
 	if g.now()-g.lastSweep < each {
 		return
 	}
 	g.lastSweep = g.now()
+	g.dropSpares()
 	for c := range g.clients {
 		c.sweep()
+		c.sweepMemory()
 	}
 	for p := range g.providers {
 		p.sweep()
@@ -96,7 +106,7 @@ func (g *Group) Tick(now time.Time) {
 }
 
 // Busy reports whether anything depends on precise ticks.
-func (g *Group) Busy() bool { return len(g.draining) > 0 || g.Calls() > 0 }
+func (g *Group) Busy() bool { return len(g.draining) > 0 || len(g.moving) > 0 || g.Calls() > 0 }
 
 // Calls returns the number of calls in progress, including those of Group.Call.
 func (g *Group) Calls() int {
@@ -129,7 +139,7 @@ func (g *Group) buffer() []byte {
 }
 
 func (g *Group) release(b []byte) {
-	if cap(b) > 0 && cap(b) <= bufferKeptSize && len(g.buffers) < buffersKept {
+	if cap(b) > 0 && cap(b) <= g.keptBufferSize() && len(g.buffers) < buffersKept {
 		g.buffers = append(g.buffers, b[:0])
 	}
 }
@@ -156,6 +166,7 @@ func (g *Group) newForward() *forward {
 // them.
 func (g *Group) recycle() {
 	for i, c := range g.deadCalls {
+		c.meter().Add(-c.charged)
 		*c = Call{body: keep(c.body), response: keep(c.response)}
 		if len(g.calls) < objectsKept {
 			g.calls = append(g.calls, c)

@@ -7,6 +7,8 @@ import (
 
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/codes"
+
+	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
 // Header is an immutable header block. All connections of a group share one Header for equal blocks that repeat.
@@ -22,8 +24,10 @@ type Header struct {
 	grpc                    bool  // according to content-type
 	compressed              bool  // according to grpc-accept-encoding, the response may be compressed
 
+	size        int // of the fields, as in RFC 7541 section 4.1
 	pseudo      uint8
 	regular     bool   // a field that is not a pseudo-header came
+	forwarded   bool   // it has fields in which proxies describe clients
 	shared      bool   // the block repeats, so its encoding is worth caching
 	tooLarge    bool   // and truncated
 	malformed   string // why the request is malformed
@@ -52,9 +56,9 @@ const (
 )
 
 // NewHeader makes a header for [Group.Call], which may be used for any number of calls. Names must be lower case, and
-// values of -bin fields base64. Without an authority that of the provider is used.
-func NewHeader(path, authority string, fields ...hpack.HeaderField) *Header {
-	h := &Header{method: "POST", path: path, authority: authority, contentLength: -1, grpcStatus: -1, grpc: true, shared: true}
+// values of -bin fields base64.
+func NewHeader(path string, fields ...hpack.HeaderField) *Header {
+	h := &Header{method: "POST", path: path, contentLength: -1, grpcStatus: -1, grpc: true, shared: true}
 	if !hasField(fields, "content-type") {
 		h.fields = append(h.fields, hpack.HeaderField{Name: "content-type", Value: grpcContent})
 	}
@@ -141,6 +145,7 @@ func (h *Header) add(f hpack.HeaderField) {
 	case "grpc-message":
 		h.grpcMessage = f.Value
 	}
+	h.forwarded = h.forwarded || forwarded.Reserved(f.Name)
 	h.fields = append(h.fields, f)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -55,7 +56,7 @@ func newChain(t *testing.T, o grpcrelay.Options) *chain {
 	streams := loops.NewGroup(relay.GroupOptions{Turn: group.Flush, Tick: func() { group.Tick(time.Now()) }})
 	ctx, stop := context.WithCancel(context.Background())
 	running.Go(func() { loops.Run(ctx) })
-	nc, err := loops.Dial(ctx, behind.Addr().String(), relay.DialOptions{})
+	nc, err := relay.Dial(ctx, netip.MustParseAddrPort(behind.Addr().String()), relay.DialOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

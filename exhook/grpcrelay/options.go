@@ -3,6 +3,7 @@ package grpcrelay
 import (
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/budget"
 	"google.golang.org/grpc/codes"
 )
 
@@ -10,6 +11,11 @@ import (
 type Options struct {
 	// Handler decides where calls go.
 	Handler Handler
+
+	// Budget is charged for calls and their buffers. Those that do not fit are treated like those over MaxRequestBytes. Nil: no bounds.
+	Budget *budget.Budget
+	// Essential tells which methods may use the budget's reserve for hooks when there is no other room. Nil: none.
+	Essential func(path string) bool
 
 	// Buffered tells for which methods the group buffers requests and responses. The handler gets such a call when its
 	// request is complete, and the client gets either a complete valid response or a status. The methods must be unary.
@@ -53,6 +59,7 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
+	set(&o.Budget, budget.New())
 	set(&o.MaxRequest, 4<<20)
 	set(&o.MaxResponse, 4<<20)
 	set(&o.Margin, 50*time.Millisecond)
@@ -122,12 +129,17 @@ type Outcome struct {
 	// Unprocessed: the provider has certainly not processed the call. It refused the stream, sent GOAWAY with a lower
 	// stream ID, or was lost before anything was sent.
 	Unprocessed bool
+	// Abandoned: the provider sent GOAWAY, and then CANCELLED without a response header. In a graceful stop grpcio does that to calls
+	// that no handler has seen. The protocol does not promise that such a call is unprocessed.
+	Abandoned bool
 	// ResponseStarted: the client has received a part of the response, so no other provider can be tried.
 	ResponseStarted bool
 	// Cancelled: the relay ended the forward, because the call was answered otherwise, was cancelled by the client, or
 	// reached its deadline.
 	Cancelled bool
-	Took      time.Duration
+	// OverBudget: the relay ended the forward, because it had no memory for the response.
+	OverBudget bool
+	Took       time.Duration
 }
 
 // End is the end of a call.

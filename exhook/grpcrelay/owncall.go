@@ -38,6 +38,7 @@ func (g *Group) Call(p *Provider, o OwnCall) error {
 	var prefix [prefixSize]byte
 	binary.BigEndian.PutUint32(prefix[1:], uint32(len(o.Message)))
 	c.body = append(append(c.body[:0], prefix[:]...), o.Message...)
+	c.recharge() // the caller has decided that the message is worth its memory
 	if o.Timeout > 0 {
 		c.deadline = g.now() + int64(o.Timeout)
 	}

@@ -19,6 +19,7 @@ type Provider struct {
 	maxStreams uint32
 	opened     int64
 	draining   bool // takes no new calls, after GOAWAY or Drain
+	gotGoAway  bool
 	wasFull    bool // FreeStreams has returned 0
 
 	lastReceived int64
@@ -29,7 +30,7 @@ type Provider struct {
 // ProviderOptions configure a connection to a provider.
 type ProviderOptions struct {
 	TLS       bool   // for the :scheme of requests
-	Authority string // for calls without one
+	Authority string // the :authority of requests; "": that of the client's request
 	// Changed is called when the connection becomes ready, stops taking calls or is closed, and when it has free streams
 	// again after it had none.
 	Changed func(*Provider)
@@ -261,7 +262,7 @@ func (p *Provider) handleGoAway(f frame) error {
 	}
 	last := binary.BigEndian.Uint32(f.body) & maxStreamID
 	first := !p.draining
-	p.draining = true
+	p.draining, p.gotGoAway = true, true
 	if first {
 		p.changed()
 	}

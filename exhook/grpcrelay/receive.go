@@ -64,6 +64,9 @@ func (c *conn) receive(b []byte) error {
 
 // receiveFrame checks the order of frames, and handles one.
 func (c *conn) receiveFrame(f frame) error {
+	if c.intercept != nil && c.gotSettings && (c.intercept(f) || c.closed) {
+		return nil
+	}
 	if c.blockID != 0 && (f.kind != frameContinuation || f.id != c.blockID) {
 		return connError{codeProtocol, "expected a CONTINUATION frame"}
 	}

@@ -57,10 +57,16 @@ func (c *Call) bufferRequest(b []byte, end bool) {
 		c.refused = status{codes.ResourceExhausted, "the message is too large"}
 	case cl.requestBytes+len(b) > c.group.o.MaxRequestBytes:
 		c.refused = status{codes.ResourceExhausted, "too many requests are waiting"}
+	case !c.extend(&c.body, b, 0):
+		c.refused = c.refuseForBudget()
 	}
-	if c.refused.text == "" || len(c.body) < truncatedSize {
+	switch {
+	case c.refused.text == "":
+		cl.requestBytes += len(b)
+	case len(c.body) < truncatedSize:
 		c.body = append(c.body, b...)
 		cl.requestBytes += len(b)
+		c.recharge()
 	}
 	c.credit(len(b))
 	cl.credit(len(b))
@@ -99,7 +105,17 @@ func (c *Call) passRequest(b []byte) {
 		c.requestSent(f)
 		return
 	}
-	c.body = append(c.body, b...)
+	if !c.extend(&c.body, b, 0) {
+		if f != nil && c.replayable { // the part that is kept for another attempt may be all that does not fit
+			c.replayable = false
+			c.discardSent(f)
+			c.passRequest(b)
+			return
+		}
+		c.client.credit(len(b))
+		c.abort(c.refuseForBudget())
+		return
+	}
 	c.client.requestBytes += len(b)
 	if len(c.body) > o.RetryBuffer || c.client.requestBytes > o.MaxRequestBytes {
 		c.replayable = false

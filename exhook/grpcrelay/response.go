@@ -61,7 +61,11 @@ func (f *forward) handleData(b []byte, size int, end bool) {
 			f.fail(status{codes.ResourceExhausted, "the answer is too large"}, codeCancel)
 			return
 		}
-		f.response = append(f.response, b...)
+		// Hooks that change a message return it. If requests could take all the room for that, no call would succeed under load.
+		if !c.extend(&f.response, b, len(c.body)+smallResponse) {
+			f.failForBudget()
+			return
+		}
 		f.credit(size)
 	default:
 		f.credit(size - len(b))
@@ -86,7 +90,10 @@ func (c *Call) passData(f *forward, b []byte) {
 		f.fail(status{codes.ResourceExhausted, "the client does not read its responses"}, codeCancel)
 		return
 	}
-	c.response = append(c.response, b...)
+	if !c.extend(&c.response, b, smallResponse) {
+		f.failForBudget()
+		return
+	}
 	cl.responseBytes += len(b)
 	c.pump(false)
 	if c.responseSent > 64<<10 && c.responseSent > len(c.response)/2 {
@@ -103,6 +110,7 @@ func (f *forward) handleTrailers(h *Header) {
 		return
 	}
 	o := Outcome{Code: codes.Code(h.grpcStatus), FromProvider: true}
+	o.Abandoned = o.Code == codes.Canceled && f.header == nil && f.provider.gotGoAway
 	if o.Code != codes.OK {
 		o.Text = unescapeMessage(h.grpcMessage)
 	} else if c.buffered {

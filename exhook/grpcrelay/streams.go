@@ -86,6 +86,8 @@ func (cl *Client) closeStreams() {
 	}
 	delete(cl.group.clients, cl)
 	delete(cl.group.draining, cl)
+	delete(cl.group.moving, cl)
+	cl.held = heldFrames{}
 	for _, c := range cl.openStreams() {
 		cl.removeStream(c, closedByPeer)
 		c.cancel()

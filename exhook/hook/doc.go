@@ -8,6 +8,7 @@
 //	OnClientAuthenticate                       client.authenticate    deciding   -       ValuedResponse, bool
 //	OnClientAuthorize (v1: OnClientCheckAcl)   client.authorize       deciding   -       ValuedResponse, bool
 //	                                           (v1: client.check_acl)
+//	OnMessageIngress (EMQX 6.3 and later)      message.ingress        deciding   yes     ValuedResponse, message or false
 //	OnMessagePublish                           message.publish        deciding   yes     ValuedResponse, message
 //	OnMessageDelivered, Dropped, Acked         message.delivered, …   notifying  yes     EmptySuccess
 //	OnClientConnect, Connack, Connected,       client.connect, …      notifying  -       EmptySuccess

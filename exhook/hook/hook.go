@@ -34,6 +34,7 @@ const (
 	SessionDiscarded
 	SessionTakenover
 	SessionTerminated
+	MessageIngress
 	MessagePublish
 	MessageDelivered
 	MessageAcked
@@ -88,6 +89,7 @@ var table = [hookCount]properties{
 	SessionDiscarded:    {name: "session.discarded", rpc: "OnSessionDiscarded", subject: client, meta: 2},
 	SessionTakenover:    {name: "session.takenover", rpc: "OnSessionTakenover", nameV1: "session.takeovered", rpcV1: "OnSessionTakeovered", subject: client, meta: 2},
 	SessionTerminated:   {name: "session.terminated", rpc: "OnSessionTerminated", subject: client, meta: 3},
+	MessageIngress:      {name: "message.ingress", rpc: "OnMessageIngress", class: Deciding, subject: client, message: 2, meta: 3},
 	MessagePublish:      {name: "message.publish", rpc: "OnMessagePublish", class: Deciding, subject: message, message: 1, meta: 2},
 	MessageDelivered:    {name: "message.delivered", rpc: "OnMessageDelivered", subject: client, message: 2, meta: 3},
 	MessageAcked:        {name: "message.acked", rpc: "OnMessageAcked", subject: client, message: 2, meta: 3},
@@ -120,7 +122,7 @@ func ParseVersion(text string) (Version, bool) {
 // Named finds a hook that providers can register by its name in a version.
 func Named(v Version, name string) (Hook, bool) {
 	for h := ClientConnect; h < hookCount; h++ {
-		if name == h.Name(v) {
+		if name == h.Name(v) && h.existsIn(v) {
 			return h, true
 		}
 	}

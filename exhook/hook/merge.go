@@ -88,7 +88,7 @@ func (w *registration) sortedTopics() []string {
 func unknownName(v Version, name string) string {
 	text := fmt.Sprintf("%s has no such hook", v)
 	for other := V1; other <= V3; other++ {
-		if h, ok := Named(other, name); ok {
+		if h, ok := Named(other, name); ok && h.existsIn(v) {
 			return fmt.Sprintf("%s: it is %q there", text, h.Name(v))
 		}
 	}

@@ -52,7 +52,7 @@ func (m Method) RPC() string {
 // only. v3 adds the field user_props: providers of v2 skip it, and providers of v3 find it empty if EMQX calls in v2.
 func (m Method) In(v Version) (Method, bool) {
 	switch {
-	case m.Hook == None || m.Hook >= hookCount:
+	case m.Hook == None || m.Hook >= hookCount || !m.Hook.existsIn(v):
 	case v == m.Version, v == V2 && m.Version == V3, v == V3 && m.Version == V2:
 		return Method{v, m.Hook}, true
 	}
@@ -100,6 +100,8 @@ func parseRPC(v Version, rpc string) Hook {
 		h, others = SessionTakenover, false
 	case "OnSessionTerminated":
 		h = SessionTerminated
+	case "OnMessageIngress":
+		h = MessageIngress
 	case "OnMessagePublish":
 		h = MessagePublish
 	case "OnMessageDelivered":
@@ -109,7 +111,7 @@ func parseRPC(v Version, rpc string) Hook {
 	case "OnMessageDropped":
 		h = MessageDropped
 	}
-	if v == V1 && !v1 || v != V1 && !others {
+	if v == V1 && !v1 || v != V1 && !others || !h.existsIn(v) {
 		return None
 	}
 	return h

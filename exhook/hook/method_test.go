@@ -29,9 +29,9 @@ OnMessageDropped message.dropped`
 func TestEveryMethodOfEveryVersionIsKnown(t *testing.T) {
 	inV1 := strings.NewReplacer("OnClientAuthorize client.authorize", "OnClientCheckAcl client.check_acl",
 		"OnSessionTakenover session.takenover", "OnSessionTakeovered session.takeovered").Replace(rpcs)
-	for v, list := range map[Version]string{V1: inV1, V2: rpcs, V3: rpcs} {
+	for v, list := range map[Version]string{V1: inV1, V2: rpcs, V3: rpcs + "\nOnMessageIngress message.ingress"} {
 		lines := strings.Split(list, "\n")
-		if len(lines) != int(hookCount)-3 {
+		if v == V3 && len(lines) != int(hookCount)-3 {
 			t.Errorf("%d hooks in the list, %d known", len(lines), hookCount-3)
 		}
 		for _, line := range append(lines, "OnProviderLoaded -", "OnProviderUnloaded -") {
@@ -61,7 +61,8 @@ func TestOtherPathsAreUnknown(t *testing.T) {
 		"/grpc.health.v1.Health/Check": 0, "emqx.exhook.v3.HookProvider/OnClientConnect": 0,
 		"/emqx.exhook.v3.HookProvider/":                    V3,
 		"/emqx.exhook.v3.HookProvider/OnClientConnect/":    V3,
-		"/emqx.exhook.v3.HookProvider/OnMessageIngress":    V3,
+		"/emqx.exhook.v3.HookProvider/OnMessageInvented":   V3,
+		"/emqx.exhook.v2.HookProvider/OnMessageIngress":    V2,
 		"/emqx.exhook.v1.HookProvider/OnClientAuthorize":   V1,
 		"/emqx.exhook.v1.HookProvider/OnSessionTakenover":  V1,
 		"/emqx.exhook.v2.HookProvider/OnClientCheckAcl":    V2,
@@ -73,9 +74,9 @@ func TestOtherPathsAreUnknown(t *testing.T) {
 	}
 }
 
-func TestOnlyTheAnswersOfThreeHooksDecide(t *testing.T) {
+func TestOnlyTheAnswersOfFourHooksDecide(t *testing.T) {
 	for h := ClientConnect; h < hookCount; h++ {
-		want := h == ClientAuthenticate || h == ClientAuthorize || h == MessagePublish
+		want := h == ClientAuthenticate || h == ClientAuthorize || h == MessageIngress || h == MessagePublish
 		if h.Valued() != want || h.Class() == Deciding != want {
 			t.Errorf("%v: %v %v", h, h.Valued(), h.Class())
 		}

@@ -1,7 +1,9 @@
 package hook
 
 import (
+	"net/netip"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -30,6 +32,10 @@ type Loaded struct {
 	Broker  Broker
 	Request []byte // forwarded to providers unchanged; read-only
 	Problem string // why the node may run without its hooks; "": it has them
+
+	Since    time.Time  // when that was last seen; zero if it is unknown
+	Source   netip.Addr // that the node calls from; zero if it is unknown
+	Unloaded bool       // the node has sent OnProviderUnloaded since
 }
 
 // Nodes keeps the latest OnProviderLoaded of up to 1000 EMQX nodes. EMQX up to 5.8 sends it only once, but providers

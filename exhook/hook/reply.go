@@ -42,7 +42,7 @@ func ParseFallback(h Hook, word string) (Fallback, error) {
 	switch {
 	case h.Class() == Loading || h == None || h >= hookCount:
 		return Error, fmt.Errorf("%s has no fallback: remove it", h)
-	case h == MessagePublish:
+	case h == MessagePublish, h == MessageIngress:
 		words = words[:3]
 	case h.Class() == Notifying:
 		words = words[:2]
@@ -86,6 +86,8 @@ func AppendFallback(dst []byte, h Hook, f Fallback, request []byte, payload bool
 		case Allow:
 			return append(dst, replyAllow...), true
 		}
+	case h == MessageIngress && f == Deny:
+		return append(dst, replyDeny...), true
 	case h == MessagePublish && f == Deny:
 		return appendDenied(dst, request, payload)
 	}
@@ -183,6 +185,8 @@ func checkValued(m Method, reply []byte) error {
 	case kind < typeContinue || kind > typeStopAndReturn:
 		return ErrType
 	case kind == typeIgnore, value == want:
+		return nil
+	case m.Hook == MessageIngress: // it takes a message or false, and EMQX itself rejects the message after any other value
 		return nil
 	case kind == typeContinue && value == 0 && m.Version == V1:
 		return nil

@@ -61,8 +61,9 @@ func TestFieldsAreWhereEMQXPutsThem(t *testing.T) {
 		ProviderLoaded: 2, ProviderUnloaded: 1, ClientConnect: 3, ClientConnack: 4, ClientConnected: 2, ClientDisconnected: 3, ClientAuthenticate: 3,
 		ClientAuthorize: 5, ClientSubscribe: 4, ClientUnsubscribe: 4, SessionCreated: 2, SessionSubscribed: 4, SessionUnsubscribed: 3, SessionResumed: 2,
 		SessionDiscarded: 2, SessionTakenover: 2, SessionTerminated: 3, MessagePublish: 2, MessageDelivered: 3, MessageAcked: 3, MessageDropped: 3,
+		MessageIngress: 3,
 	}
-	messages := map[Hook]protowire.Number{MessagePublish: 1, MessageDropped: 1, MessageDelivered: 2, MessageAcked: 2}
+	messages := map[Hook]protowire.Number{MessagePublish: 1, MessageDropped: 1, MessageDelivered: 2, MessageAcked: 2, MessageIngress: 2}
 	for h := ProviderLoaded; h < hookCount; h++ {
 		for num := protowire.Number(1); num < 9; num++ {
 			f, ok := Scan(Method{V2, h}, submessage(num, text(1, "node"), text(5, "topic")))

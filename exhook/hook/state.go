@@ -7,8 +7,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/netip"
 	"os"
-	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/atomicfile"
 )
 
 const (
@@ -46,14 +50,21 @@ type stateFile struct {
 	Format   int                `json:"format"`
 	Versions map[string]Answers `json:"versions"`
 	Nodes    []stateNode        `json:"nodes"`
+	// Ingress has the specs of message.ingress in v3. They are separate because released versions of mqedge reject a file with a
+	// name under Versions that they do not know.
+	Ingress Answers `json:"ingress,omitzero"`
+	// Unloaded is a list of its own, because older versions would send providers the OnProviderLoaded of these nodes.
+	Unloaded []stateNode `json:"unloaded,omitempty"`
 }
 
 // stateNode is a Loaded. Node is for readers only; parsing uses Request.
 type stateNode struct {
-	Version string `json:"version"`
-	Node    string `json:"node"`
-	Request []byte `json:"request"`
-	Problem string `json:"problem,omitempty"`
+	Version string     `json:"version"`
+	Node    string     `json:"node"`
+	Request []byte     `json:"request"`
+	Problem string     `json:"problem,omitempty"`
+	Since   time.Time  `json:"since,omitzero"`
+	Source  netip.Addr `json:"source,omitzero"`
 }
 
 // LoadState reads a state file. A missing file is an empty state. Other errors are *StateError and also return an empty
@@ -82,7 +93,7 @@ func (s State) Save(file string) error {
 	if len(data) >= maxStateSize {
 		return &StateError{file, fmt.Errorf("%d bytes are more than its limit of %d", len(data), maxStateSize), "register fewer topic filters"}
 	}
-	if err := replace(file, append(data, '\n')); err != nil {
+	if err := atomicfile.Write(file, append(data, '\n')); err != nil {
 		return &StateError{file, withoutFileName(err), "give it a folder of its own that the user mqedge runs as can write in; in a container mount the folder, not the file"}
 	}
 	return nil
@@ -92,10 +103,18 @@ func (s State) Save(file string) error {
 func (s State) Encode() ([]byte, error) {
 	f := stateFile{Format: stateFormat, Versions: map[string]Answers{}, Nodes: []stateNode{}}
 	for v, a := range s.Versions {
+		if v == V3 {
+			a.Merged, f.Ingress.Merged = splitIngress(a.Merged)
+			a.Known, f.Ingress.Known = splitIngress(a.Known)
+		}
 		f.Versions[v.String()] = a
 	}
 	for _, n := range s.Nodes.all {
-		f.Nodes = append(f.Nodes, stateNode{n.Version.String(), n.Broker.Node, n.Request, n.Problem})
+		list := &f.Nodes
+		if n.Unloaded {
+			list = &f.Unloaded
+		}
+		*list = append(*list, stateNode{n.Version.String(), n.Broker.Node, n.Request, n.Problem, n.Since, n.Source})
 	}
 	return json.MarshalIndent(f, "", " ")
 }
@@ -130,6 +149,9 @@ func ParseState(data []byte) (State, error) {
 		if !ok {
 			return State{}, fmt.Errorf("%q is no version of the protocol", name)
 		}
+		if v == V3 {
+			a.Merged, a.Known = append(a.Merged, f.Ingress.Merged...), append(a.Known, f.Ingress.Known...)
+		}
 		var err error
 		if a.Merged, err = canonical(v, a.Merged); err == nil {
 			a.Known, err = canonical(v, a.Known)
@@ -139,13 +161,13 @@ func ParseState(data []byte) (State, error) {
 		}
 		s.Versions[v] = a
 	}
-	for i, n := range f.Nodes {
+	for i, n := range slices.Concat(f.Nodes, f.Unloaded) {
 		v, known := ParseVersion(n.Version)
 		b, ok := ParseLoaded(n.Request)
 		if !known || !ok {
 			return State{}, fmt.Errorf("nodes[%d] is not an OnProviderLoaded", i)
 		}
-		s.Nodes.Put(Loaded{v, b, n.Request, n.Problem})
+		s.Nodes.Put(Loaded{Version: v, Broker: b, Request: n.Request, Problem: n.Problem, Since: n.Since, Source: n.Source, Unloaded: i >= len(f.Nodes)})
 	}
 	return s, nil
 }
@@ -157,27 +179,6 @@ func canonical(v Version, specs []Spec) ([]Spec, error) {
 		return nil, fmt.Errorf("%q: %s", notes[0].Hook, notes[0].Text)
 	}
 	return specs, nil
-}
-
-func replace(file string, data []byte) error {
-	dir := filepath.Dir(file)
-	temp, err := os.CreateTemp(dir, "."+filepath.Base(file)+".*") // with mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(temp.Name()) // does nothing after the rename
-	_, err = temp.Write(data)
-	if err = errors.Join(err, temp.Sync(), temp.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(temp.Name(), file); err != nil {
-		return err
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close()) // persists the new name
 }
 
 // withoutFileName unwraps an error of the file system, as StateError names the file.

@@ -12,6 +12,9 @@ func suggest(name string, versions []Version) string {
 	best, distance := "", max(1, len(word)/4)+1
 	for _, v := range versions {
 		for h := ClientConnect; h < hookCount; h++ {
+			if !h.existsIn(v) {
+				continue
+			}
 			candidate := h.Name(v)
 			method := letters(Method{v, h}.RPC())
 			if word == method || "on"+word == method {

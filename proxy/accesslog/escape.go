@@ -1,6 +1,10 @@
 package accesslog
 
-import "unicode/utf8"
+import (
+	"unicode/utf8"
+
+	"github.com/mqedge/mqedge/internal/safetext"
+)
 
 const hexDigits = "0123456789ABCDEF"
 
@@ -26,7 +30,7 @@ func plainText(c byte) bool {
 	return c >= ' ' && c <= '~' && c != '"' && c != '\\'
 }
 
-// escapeJSON escapes dst[from:] as the content of a JSON string. Invalid UTF-8 becomes U+FFFD. The C1 controls are
+// escapeJSON escapes dst[from:] as the content of a JSON string. Invalid UTF-8 becomes U+FFFD. C1 and bidirectional controls are
 // escaped too, because terminals may interpret them.
 func escapeJSON(dst []byte, from int) []byte {
 	end := len(dst)
@@ -40,8 +44,8 @@ func escapeJSON(dst []byte, from int) []byte {
 			dst = append(dst, `\ufffd`...)
 		case r == '"' || r == '\\':
 			dst = append(dst, '\\', byte(r))
-		case r < ' ' || r >= 0x7f && r < 0xa0:
-			dst = append(dst, '\\', 'u', '0', '0', hexDigits[r>>4], hexDigits[r&0xf])
+		case r < ' ' || safetext.Hidden(r):
+			dst = safetext.AppendEscape(dst, r)
 		default:
 			dst = append(dst, dst[i:i+size]...)
 		}

@@ -69,6 +69,10 @@ func TestATemplateReadsAsNginxWritesIt(t *testing.T) {
 			"a failed and a good upstream", `$upstream_addr $upstream_connect_time $upstream_bytes_sent $upstream_bytes_received`,
 			`10.0.1.1:1883, 10.0.1.2:1883 -, 0.001 0, 30 0, 50`, exampleRecord(),
 		},
+		{
+			"a client that has moved live", `$upstream_bytes_sent $upstream_bytes_received`, `0, 10, 20 0, 5, 45`,
+			&Record{Attempts: []Attempt{{Failed: true}, {BytesSent: 10, BytesReceived: 5}, {}}, UpstreamBytesSent: 30, UpstreamBytesReceived: 50},
+		},
 		{"the names of endpoints", `$endpoint_name`, `-, node2`, &Record{Attempts: []Attempt{{Addr: "10.0.1.1:1883", Failed: true}, {Addr: "10.0.1.2:1883", Name: "node2"}}}},
 		{
 			"no upstream reached", `up="$upstream_addr" ct=$upstream_connect_time us=$upstream_bytes_sent`,

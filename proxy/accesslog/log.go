@@ -17,20 +17,22 @@ const defaultBuffer = 1 << 20
 
 // Options configure a Log. Only Format is required.
 type Options struct {
-	Format *Format
-	Buffer int          // bytes of lines that may wait to be written, and as much again while writing; 0 = 1 MiB
-	Logger *slog.Logger // logs lost lines; nil = slog.Default()
+	Format  *Format
+	Buffer  int          // bytes of lines that may wait to be written, and as much again while writing; 0 = 1 MiB
+	MaxLine int          // bytes of a line, to which texts from clients are shortened; 0 = no limit
+	Logger  *slog.Logger // logs lost lines; nil = slog.Default()
 }
 
 // Log is an access log. Its methods may be called concurrently, and Log.Log never blocks.
 //
 // A nil *Log is a disabled log: all methods do nothing.
 type Log struct {
-	path   string
-	isFile bool // path can be opened again
-	format *Format
-	logger *slog.Logger
-	bound  int
+	path    string
+	isFile  bool // path can be opened again
+	format  *Format
+	logger  *slog.Logger
+	bound   int
+	maxLine int
 
 	flushWithin time.Duration // how long Run may take to write the rest
 	retryAfter  time.Duration // pause after a failed write
@@ -75,7 +77,7 @@ func New(name string, out io.WriteCloser, o Options) *Log {
 		o.Logger = slog.Default()
 	}
 	return &Log{
-		path: name, format: o.Format, logger: o.Logger, bound: o.Buffer, out: out,
+		path: name, format: o.Format, logger: o.Logger, bound: o.Buffer, maxLine: o.MaxLine, out: out,
 		flushWithin: 2 * time.Second, retryAfter: time.Second, reportEvery: 10 * time.Second, gather: 50 * time.Millisecond,
 		lines: make(chan struct{}, 1), halfFull: make(chan struct{}, 1), rotated: make(chan struct{}, 1),
 	}
@@ -88,7 +90,7 @@ func (l *Log) Log(r *Record) {
 	}
 	l.mu.Lock()
 	before := len(l.waiting)
-	l.waiting = append(l.format.Append(l.waiting, r), '\n')
+	l.waiting = append(l.format.appendWithin(l.waiting, r, l.maxLine), '\n')
 	if len(l.waiting) > l.bound || l.closed {
 		l.waiting = l.waiting[:before]
 		l.mu.Unlock()

@@ -29,8 +29,8 @@ type Record struct {
 	BytesReceived uint64 // from the client
 
 	Attempts              []Attempt // in the order tried
-	UpstreamBytesSent     uint64    // to the endpoint that served
-	UpstreamBytesReceived uint64    // from the endpoint that served
+	UpstreamBytesSent     uint64    // to the endpoints that served
+	UpstreamBytesReceived uint64    // from the endpoints that served
 
 	TLSProtocol string // as nginx names it: TLSv1.3
 	TLSCipher   string
@@ -57,4 +57,7 @@ type Attempt struct {
 	Name        string `json:",omitempty"` // "" for none
 	ConnectTime time.Duration
 	Failed      bool // it did not serve the connection; "-" is printed as the connect time
+
+	// The bytes to and from an endpoint that served the connection until its client moved to the next one.
+	BytesSent, BytesReceived uint64 `json:",omitempty"`
 }

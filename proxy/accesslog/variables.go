@@ -31,8 +31,8 @@ var variables = [...]variable{
 	number("session_time", func(dst []byte, r *Record) []byte { return appendSeconds(dst, r.SessionTime) }),
 	{name: "upstream_addr", text: appendUpstreamAddrs},
 	{name: "endpoint_name", text: appendEndpointNames},
-	perAttempt("upstream_bytes_sent", func(r *Record) uint64 { return r.UpstreamBytesSent }),
-	perAttempt("upstream_bytes_received", func(r *Record) uint64 { return r.UpstreamBytesReceived }),
+	perAttempt("upstream_bytes_sent", func(r *Record) uint64 { return r.UpstreamBytesSent }, func(a *Attempt) uint64 { return a.BytesSent }),
+	perAttempt("upstream_bytes_received", func(r *Record) uint64 { return r.UpstreamBytesReceived }, func(a *Attempt) uint64 { return a.BytesReceived }),
 	{name: "upstream_connect_time", text: appendConnectTimes, number: appendLastConnectTime},
 	{name: "listener", text: func(dst []byte, r *Record) []byte { return append(dst, r.Listener...) }},
 	{name: "ssl_protocol", text: func(dst []byte, r *Record) []byte { return append(dst, r.TLSProtocol...) }},
@@ -66,17 +66,19 @@ func number(name string, a appender) variable {
 	return variable{name: name, text: a, number: a}
 }
 
-// perAttempt is a count that nginx prints once for every endpoint tried. Only the last one tried can have moved bytes.
-func perAttempt(name string, total func(*Record) uint64) variable {
+// perAttempt is a count that nginx prints once for every endpoint tried. The last one has what the others leave of the total.
+func perAttempt(name string, total func(*Record) uint64, part func(*Attempt) uint64) variable {
 	return variable{
 		name: name,
 		text: func(dst []byte, r *Record) []byte {
+			left := total(r)
 			for i := range r.Attempts {
 				if i < len(r.Attempts)-1 {
-					dst = append(dst, "0, "...)
+					n := min(part(&r.Attempts[i]), left)
+					dst, left = append(strconv.AppendUint(dst, n, 10), ", "...), left-n
 					continue
 				}
-				dst = strconv.AppendUint(dst, total(r), 10)
+				dst = strconv.AppendUint(dst, left, 10)
 			}
 			return dst
 		},

@@ -1,13 +1,13 @@
 package mqtt
 
 // AppendConnack appends the CONNACK that refuses a client of that level with code, a reason code of MQTT 5.0. Before
-// 5.0 the return code is "Not authorized" for [Banned], and otherwise "Server unavailable". The connection must be closed after it (MQTT 5.0 section
-// 3.2.2.2).
+// 5.0 the return code is "Not authorized" for [Banned] and [NotAuthorized], and otherwise "Server unavailable". The connection must be
+// closed after it (MQTT 5.0 section 3.2.2.2).
 func AppendConnack(dst []byte, level, code byte) []byte {
 	switch {
 	case level == Level5:
 		return append(dst, connackType, 3, 0, code, 0)
-	case code == Banned:
+	case code == Banned, code == NotAuthorized:
 		return append(dst, connackType, 2, 0, returnNotAuthorized)
 	}
 	return append(dst, connackType, 2, 0, returnServerUnavailable)

@@ -5,6 +5,7 @@ import "fmt"
 // Reason codes of CONNACK and DISCONNECT that an edge handles or sends, by their names in MQTT 5.0 section 2.4.
 // ServerShuttingDown and AdministrativeAction are only for DISCONNECT, ConnectionRateExceeded is for both.
 const (
+	NotAuthorized          = 0x87
 	ServerUnavailable      = 0x88
 	ServerBusy             = 0x89
 	Banned                 = 0x8a
@@ -86,7 +87,7 @@ func reasonCodeName(code byte) string {
 		return "Client Identifier not valid"
 	case 0x86:
 		return "Bad User Name or Password"
-	case 0x87:
+	case NotAuthorized:
 		return "Not authorized"
 	case ServerUnavailable:
 		return "Server unavailable"

@@ -16,6 +16,9 @@ type Connack struct {
 	HasServerKeepAlive bool
 	AssignedClientID   string // "" if the client chose its id
 	ServerReference    string // "" when there is none
+
+	SessionExpiry    uint32 // seconds; replaces the client's own if HasSessionExpiry
+	HasSessionExpiry bool
 }
 
 var (
@@ -107,8 +110,11 @@ func (r *reader) connackProperty(id byte, c *Connack) (err error) {
 		_, err = r.byte()
 	case 0x21, 0x22: // receive maximum, topic alias maximum
 		_, err = r.uint16()
-	case 0x11, 0x27: // session expiry interval, maximum packet size
-		_, err = r.take(4)
+	case 0x27: // maximum packet size
+		_, err = r.uint32()
+	case byte(SessionExpiry):
+		c.HasSessionExpiry = true
+		c.SessionExpiry, err = r.uint32()
 	case 0x15, 0x16, 0x1a, 0x1f: // authentication method and data, response information, reason string
 		_, err = r.bytes()
 	case 0x26: // user property

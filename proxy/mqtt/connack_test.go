@@ -32,7 +32,7 @@ func TestConnacksOfEveryVersionAreRead(t *testing.T) {
 		{"5 server busy", Level5, packet(0x20, "\x00\x89\x00"), Connack{ReasonCode: ServerBusy}},
 		{"5 no keep alive", Level5, packet(0x20, "\x00\x00\x03\x13\x00\x00"), Connack{HasServerKeepAlive: true}},
 		{"5 all properties", Level5, packet(0x20, "\x01\x9c"+properties(allProperties)),
-			Connack{ReasonCode: UseAnotherServer, SessionPresent: true, ServerKeepAlive: 120, HasServerKeepAlive: true,
+			Connack{ReasonCode: UseAnotherServer, SessionPresent: true, ServerKeepAlive: 120, HasServerKeepAlive: true, SessionExpiry: 3600, HasSessionExpiry: true,
 				AssignedClientID: "auto-1", ServerReference: "b.example:1883 c.example"}},
 		{"3.1.1 for a client of 5", Level5, packet(0x20, "\x00\x01"), Connack{ReasonCode: 1}},
 	} {

@@ -23,6 +23,17 @@ type Connect struct {
 	ClientID   string
 	Username   string // "" if there is none
 	Size       int    // of the packet in bytes
+
+	SessionExpiry uint32 // seconds for which the session outlives the connection; only with 5.0
+}
+
+// Persistent reports whether the client asks for a session that outlives the connection (MQTT 3.1.1 section 3.1.2.4, MQTT 5.0
+// section 3.1.2.11.2).
+func (c *Connect) Persistent() bool {
+	if c.Level == Level5 {
+		return c.SessionExpiry > 0
+	}
+	return !c.CleanStart
 }
 
 // Version returns the protocol version, such as 3.1.1.
@@ -45,7 +56,7 @@ var (
 	ErrTooLarge = errors.New("the packet is larger than allowed")
 	// ErrNotConnect is returned if the bytes do not begin with a CONNECT of MQTT.
 	ErrNotConnect = errors.New("the first packet is not CONNECT")
-	// ErrMalformed is returned if a CONNECT packet violates the specification.
+	// ErrMalformed is returned if a CONNECT packet does not show clearly who its client is.
 	ErrMalformed = errors.New("malformed CONNECT packet")
 )
 
@@ -64,15 +75,24 @@ func (e *LevelError) Unwrap() error { return ErrMalformed }
 // packet type 1 with the reserved flags 0 (MQTT 5.0 section 2.1)
 const connectType = 0x10
 
+// tlsHandshake begins a TLS connection (RFC 8446 section 5.1). It would be a CONNECT with QoS 3.
+const tlsHandshake = 0x16
+
+// BeginsConnect reports whether a byte can be the first of a CONNECT. MQTT 3.1 and EMQX ignore its flags.
+func BeginsConnect(first byte) bool { return first&0xf0 == connectType && first != tlsHandshake }
+
 // ParseConnect parses a CONNECT packet at the start of b, and returns its length; more packets may follow. It returns
 // ErrTooLarge for a packet of more than max bytes, and ErrIncomplete if the packet is not complete. Errors in an
 // incomplete packet are returned as soon as they can be seen.
+//
+// Brokers accept many packets that violate the specification, so they decide about these. ParseConnect only refuses a packet in
+// which a broker might find another client id or user name than it does, because routes and bans depend on them.
 func ParseConnect(b []byte, max int) (Connect, int, error) {
 	var c Connect
 	if len(b) == 0 {
 		return c, 0, ErrIncomplete
 	}
-	if b[0] != connectType {
+	if !BeginsConnect(b[0]) {
 		return c, 0, fmt.Errorf("%w: %s", ErrNotConnect, guess(b))
 	}
 	length, n, err := varint(b[1:])
@@ -95,8 +115,6 @@ func ParseConnect(b []byte, max int) (Connect, int, error) {
 		return Connect{}, 0, err
 	case !whole:
 		return Connect{}, 0, ErrIncomplete
-	case len(r.b) > 0:
-		return Connect{}, 0, fmt.Errorf("%w: %d bytes after the last field", ErrMalformed, len(r.b))
 	}
 	c.Size = size
 	return c, size, nil
@@ -125,78 +143,61 @@ func (r *reader) connect() (Connect, error) {
 	if err != nil {
 		return c, err
 	}
-	// Bridges of mosquitto set the highest bit of the level.
-	c.Level = level &^ 0x80
+	// Bridges of mosquitto set the highest bit of the level, and EMQX ignores the four highest.
+	c.Level = level & 0x0f
 	switch {
-	case string(name) == "MQTT" && (c.Level == Level311 || c.Level == Level5):
-	case string(name) == "MQIsdp" && c.Level == Level31:
-	case string(name) == "MQTT" || string(name) == "MQIsdp":
-		return c, &LevelError{Protocol: string(name), Level: c.Level}
-	default:
+	case string(name) != "MQTT" && string(name) != "MQIsdp":
 		return c, fmt.Errorf("%w: protocol name is not MQTT", ErrNotConnect)
+	case c.Version() == "": // The level determines where the client id is.
+		return c, &LevelError{Protocol: string(name), Level: level &^ 0x80}
 	}
 	flags, err := r.byte()
 	if err != nil {
 		return c, err
 	}
-	const (
-		reserved   = 0x01
-		cleanStart = 0x02
-		will       = 0x04
-		willQoS    = 0x18
-		willRetain = 0x20
-		password   = 0x40
-		username   = 0x80
-	)
-	hasWill := flags&will != 0
-	switch {
-	case flags&reserved != 0: // MQTT-3.1.2-3
-		return c, fmt.Errorf("%w: the reserved flag is set", ErrMalformed)
-	case !hasWill && c.Level == Level31: // MQTT 3.1 section 3.1 disregards will QoS and retain then
-	case flags&willQoS == willQoS: // MQTT-3.1.2-12
-		return c, fmt.Errorf("%w: will QoS 3", ErrMalformed)
-	case !hasWill && flags&(willQoS|willRetain) != 0: // MQTT-3.1.2-11, -13
-		return c, fmt.Errorf("%w: will QoS or retain without a will", ErrMalformed)
-	}
-	c.CleanStart = flags&cleanStart != 0
+	const username = 0x80
+	c.CleanStart = flags&CleanStartFlag != 0
 	if c.KeepAlive, err = r.uint16(); err != nil {
 		return c, err
 	}
 	if c.Level == Level5 {
-		if err := r.skipProperties(); err != nil {
+		properties, err := r.properties()
+		if err != nil {
 			return c, err
 		}
+		c.SessionExpiry = Properties(properties.b).Int(SessionExpiry, 0)
 	}
 	id, err := r.bytes()
 	if err != nil {
 		return c, err
 	}
-	if hasWill {
-		if c.Level == Level5 {
-			if err := r.skipProperties(); err != nil {
-				return c, err
+	c.ClientID = string(id)
+	if flags&username != 0 {
+		c.Username, err = r.username(flags&WillFlag != 0, c.Level)
+	}
+	return c, err
+}
+
+// username skips the will, if there is one, and returns the user name. The packet may end before the name in spite of its flag
+// (MQTT 3.1 section 3.1).
+func (r *reader) username(hasWill bool, level byte) (string, error) {
+	if hasWill && len(r.b) > 0 {
+		if level == Level5 {
+			if _, err := r.properties(); err != nil {
+				return "", err
 			}
 		}
-		if _, err := r.bytes(); err != nil { // topic
-			return c, err
-		}
-		if _, err := r.bytes(); err != nil { // payload
-			return c, err
-		}
-	}
-	var user []byte
-	if flags&username != 0 {
-		if user, err = r.bytes(); err != nil {
-			return c, err
+		for range 2 { // topic and payload
+			if _, err := r.bytes(); err != nil {
+				return "", err
+			}
 		}
 	}
-	if flags&password != 0 {
-		if _, err := r.bytes(); err != nil {
-			return c, err
-		}
+	if len(r.b) == 0 {
+		return "", nil
 	}
-	c.ClientID, c.Username = string(id), string(user)
-	return c, nil
+	name, err := r.bytes()
+	return string(name), err
 }
 
 // guess describes what a stream that is not MQTT seems to be, to help operators.
@@ -207,7 +208,7 @@ func guess(b []byte) string {
 	switch {
 	case starts("PROXY "), starts("\r\n\r\n\x00\r\nQUIT\n"):
 		return "it looks like a PROXY protocol header from a peer that is not in proxy_protocol.trust"
-	case b[0] == 0x16 && (len(b) == 1 || b[1] == 0x03):
+	case b[0] == tlsHandshake && (len(b) == 1 || b[1] == 0x03):
 		return "it looks like TLS on a listener without tls"
 	case starts("GET "), starts("POST "), starts("HEAD "), starts("OPTIONS "):
 		return "it looks like HTTP"

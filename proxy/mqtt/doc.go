@@ -2,7 +2,7 @@
 // answers it or refuses it, and the DISCONNECT that ends a connection. In between, a [Follower] keeps track of the
 // packet boundaries.
 //
-// Packets between client and endpoint are never changed. MQTT 3.1, 3.1.1 and 5.0 are supported. A CONNECT is rejected
+// Only a CONNECT is ever changed, by means of [ConnectFields]. MQTT 3.1, 3.1.1 and 5.0 are supported. A CONNECT is rejected
 // only if brokers would close the connection because of it. What they are known to tolerate is accepted: a client id
 // that is not UTF-8, or a password without a user name. A CONNACK is checked only as far as its fields require.
 //

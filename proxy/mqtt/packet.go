@@ -20,13 +20,12 @@ const (
 // password always comes with a user name, as 3.1.1 requires.
 func AppendConnect(dst []byte, c Connect, password string) ([]byte, error) {
 	const (
-		cleanStart  = 0x02
 		hasPassword = 0x40
 		hasUsername = 0x80
 	)
 	var flags byte
 	if c.CleanStart {
-		flags |= cleanStart
+		flags |= CleanStartFlag
 	}
 	payload := []string{c.ClientID}
 	if c.Username != "" || password != "" {

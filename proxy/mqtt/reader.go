@@ -57,6 +57,14 @@ func (r *reader) uint16() (uint16, error) {
 	return v, nil
 }
 
+func (r *reader) uint32() (uint32, error) {
+	b, err := r.take(4)
+	if err != nil {
+		return 0, err
+	}
+	return binary.BigEndian.Uint32(b), nil
+}
+
 // bytes reads two bytes of length and that many bytes (MQTT 5.0 section 1.5.4, 1.5.6).
 func (r *reader) bytes() ([]byte, error) {
 	n, err := r.uint16()
@@ -75,17 +83,18 @@ func (r *reader) take(n int) ([]byte, error) {
 	return v, nil
 }
 
-func (r *reader) skipProperties() error {
+// properties reads the length of the properties (MQTT 5.0 section 2.2.2), and returns a reader of them.
+func (r *reader) properties() (reader, error) {
 	length, n, err := varint(r.b)
 	if err == ErrIncomplete {
-		return errShort
+		err = errShort
 	}
 	if err != nil {
-		return err
+		return reader{}, err
 	}
 	r.b = r.b[n:]
-	_, err = r.take(length)
-	return err
+	b, err := r.take(length)
+	return reader{b}, err
 }
 
 // varint reads a variable byte integer (MQTT 5.0 section 1.5.5) of at most four

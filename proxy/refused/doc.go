@@ -1,2 +1,2 @@
-// Package refused remembers which clients were not served, and why.
+// Package refused remembers which clients were not served, and explains why, with a remedy.
 package refused

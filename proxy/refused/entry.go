@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/mqedge/mqedge/internal/safetext"
 )
 
 // Entry is a client that was not served, with all of its attempts that ended for the same reason. The details are those of the latest.
@@ -40,22 +42,32 @@ const (
 	maxText = 1024
 )
 
-// bound shortens the texts.
+// bound shortens the texts, and copies them, because they may be a small part of a large string.
 func (e *Entry) bound() {
-	id := cut(e.ID(), maxName)
-	e.ClientID, e.Username = strings.Clone(id), strings.Clone(cut(e.Username, maxName)) // they may be a small part of a large string
-	e.CommonName, e.ServerName, e.Error = cut(e.CommonName, maxName), cut(e.ServerName, maxName), cut(e.Error, maxText)
-	if e.IDBytes = nil; !utf8.ValidString(id) {
-		e.IDBytes = []byte(id)
+	id := e.ID()
+	e.ClientID, e.IDBytes = strings.Clone(cut(id)), nil
+	if !utf8.ValidString(e.ClientID) {
+		e.IDBytes = []byte(e.ClientID)
 	}
+	e.CommonName = strings.Clone(cut(e.CommonName))
+	e.setDetails(e)
 }
 
-func cut(s string, size int) string {
-	if len(s) <= size {
-		return s
+// setDetails sets what may differ between the attempts of a client. Texts are only copied if they are new, or belong to e itself.
+func (e *Entry) setDetails(latest *Entry) {
+	set := func(field *string, text string) {
+		if e == latest || *field != text {
+			*field = strings.Clone(text)
+		}
 	}
-	return strings.Clone(s[:size])
+	e.Time, e.TLSVersion, e.Protocol = latest.Time, latest.TLSVersion, latest.Protocol
+	set(&e.Username, cut(latest.Username))
+	set(&e.ServerName, cut(latest.ServerName))
+	set(&e.Error, safetext.Shorten(latest.Error, maxText)) // A long path must not push out the reason after it.
 }
+
+// cut returns the beginning of a name.
+func cut(name string) string { return name[:min(len(name), maxName)] }
 
 // Filter selects entries. Zero fields match all.
 type Filter struct {
@@ -66,6 +78,6 @@ type Filter struct {
 
 func (f *Filter) matches(e *Entry) bool {
 	return (!f.Network.IsValid() || f.Network.Contains(e.Address)) &&
-		(f.ClientID == "" || cut(f.ClientID, maxName) == e.ID()) &&
+		(f.ClientID == "" || cut(f.ClientID) == e.ID()) &&
 		!e.Time.Before(f.Since)
 }

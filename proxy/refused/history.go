@@ -5,7 +5,6 @@ import (
 	"container/list"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 )
 
@@ -32,7 +31,7 @@ type key struct {
 func (e *Entry) kind() kind { return kind{e.Reason, e.Remedy} }
 
 func (e *Entry) key() key {
-	return key{e.kind(), e.Address, cut(e.ID(), maxName), cut(e.CommonName, maxName)}
+	return key{e.kind(), e.Address, cut(e.ID()), cut(e.CommonName)}
 }
 
 // Add adds an attempt, or an entry of another history. The remedy must be one of a few texts.
@@ -75,10 +74,7 @@ func (h *History) repeat(known *list.Element, e *Entry) {
 	if e.Time.Before(old.Time) {
 		return
 	}
-	old.Time, old.Error, old.TLSVersion, old.Protocol = e.Time, cut(e.Error, maxText), e.TLSVersion, e.Protocol
-	if old.Username != e.Username || old.ServerName != e.ServerName {
-		old.Username, old.ServerName = strings.Clone(cut(e.Username, maxName)), cut(e.ServerName, maxName)
-	}
+	old.setDetails(e)
 	h.kinds[old.kind()].MoveToBack(known)
 }
 

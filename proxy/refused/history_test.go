@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"net/netip"
 	"reflect"
+	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+	"unsafe"
+	"weak"
 )
 
 var began = time.Date(2026, 11, 2, 12, 0, 0, 0, time.UTC)
@@ -148,5 +152,29 @@ func BenchmarkRefusalsOfNewClients(b *testing.B) {
 	for n := range b.N {
 		e.Address = netip.AddrFrom4([4]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)})
 		h.Add(e)
+	}
+}
+
+func TestAnEntryDoesNotKeepTheLargeStringThatItsTextsArePartOf(t *testing.T) {
+	var h History
+	for attempt := range 2 {
+		request := strings.Repeat(strconv.Itoa(attempt), 1<<16)
+		e, part := entry(1, attempt, "denied"), request[:10]
+		e.Username, e.ServerName, e.Error = part, part, part
+		h.Add(e)
+		collected := weak.Make(unsafe.StringData(request))
+		runtime.GC()
+		if collected.Value() != nil {
+			t.Errorf("attempt %d: the request is still in memory", attempt)
+		}
+	}
+	runtime.KeepAlive(&h)
+}
+
+func TestALongPathDoesNotPushTheReasonOutOfTheError(t *testing.T) {
+	var h History
+	h.Add(Entry{Error: "GET /" + strings.Repeat("a", 10_000) + ": no route"})
+	if got := h.Find(Filter{})[0].Error; len(got) > maxText || !strings.HasSuffix(got, ": no route") {
+		t.Errorf("%d bytes: %q", len(got), got)
 	}
 }

@@ -22,6 +22,7 @@ type Acceptor struct {
 	closed    chan struct{}
 	woken     chan struct{} // capacity 1; only without loops
 	suspended atomic.Bool
+	clients   atomic.Uint32 // a budget.Clients
 }
 
 // Acceptor returns an acceptor that takes ownership of ln. Its connections have the TCP_NODELAY option of ln, and the
@@ -98,8 +99,8 @@ func (a *Acceptor) Run(f func()) {
 	}
 	done := make(chan struct{})
 	// Go counts this as a connection, which it is not.
-	a.relay.admission.starting.Add(-1)
-	defer a.relay.admission.starting.Add(1)
+	a.relay.budget.AddStarting(-1)
+	defer a.relay.budget.AddStarting(1)
 	a.relay.Go(a.listen, func() {
 		f()
 		a.listen.Close()
@@ -124,7 +125,7 @@ func (a *Acceptor) Close() {
 	}
 }
 
-// Finish is like Close, but Accept first returns the connections in the kernel's queue, as far as [Relay.Allow]
+// Finish is like Close, but Accept first returns the connections in the kernel's queue, as far as the budget
 // permits. In the portable implementation it is the same as Close.
 func (a *Acceptor) Finish() {
 	a.mu.Lock()
@@ -166,12 +167,17 @@ func (a *Acceptor) Accept() (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.admitted(); err != nil {
+	onlyIfHook, err := a.admitted()
+	if err != nil {
 		tcp.Close()
 		return nil, err
 	}
-	a.relay.admission.left.Add(-1)
-	return NewConn(tcp, nil)
+	a.chargeAccepted()
+	c, err := NewConn(tcp, nil)
+	if err == nil {
+		c.onlyIfHook = onlyIfHook
+	}
+	return c, err
 }
 
 // Pause waits for d. It returns false if Close ended the wait.

@@ -39,7 +39,8 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			a.park()
 			continue
 		}
-		if err := a.admitted(); err != nil {
+		onlyIfHook, err := a.admitted()
+		if err != nil {
 			if closed {
 				return nil, err
 			}
@@ -48,11 +49,11 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 		fd, from, err := rawAccept(s.fd)
 		switch {
 		case err == nil:
-			a.relay.admission.left.Add(-1)
+			a.chargeAccepted()
 			if closed {
 				a.late++
 			}
-			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, loop: a.relay.chooseForCoroutine()}}, nil
+			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, loop: a.relay.chooseForCoroutine()}, onlyIfHook: onlyIfHook}, nil
 		case err == unix.EINTR, closed && err == unix.ECONNABORTED:
 		case closed: // the queue is empty, or there are no descriptors
 			return nil, net.ErrClosed

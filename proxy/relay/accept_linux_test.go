@@ -10,14 +10,14 @@ import (
 func TestFinishAcceptsTheQueueAsFarAsAllowed(t *testing.T) {
 	const waiting, allowed = 3 * acceptBatch, 2*acceptBatch + 7
 	a := newCounting(t, 1)
-	a.relay.Allow(0)
+	allow(a.relay, 0)
 	a.run()
 	var clients []net.Conn
 	for range waiting {
 		clients = append(clients, dialled(t, a.addr))
 	}
 	wanted(t, a.relay)
-	a.relay.Allow(allowed)
+	allow(a.relay, allowed)
 	a.acceptor.Finish()
 	<-a.ended
 	if n := a.taken.Load(); n != allowed {
@@ -35,7 +35,7 @@ func TestAnAcceptorFinishesThoughClientsComeAllTheTime(t *testing.T) {
 	const queue = 10
 	a := newCounting(t, 1)
 	must(t, unix.Listen(a.acceptor.listen.socket.fd, queue))
-	a.relay.Allow(0)
+	allow(a.relay, 0)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -60,7 +60,7 @@ func TestAnAcceptorFinishesThoughClientsComeAllTheTime(t *testing.T) {
 	}()
 	dialled(t, a.addr)
 	wanted(t, a.relay)
-	a.relay.Allow(1 << 30)
+	allow(a.relay, 1<<30)
 	a.acceptor.Finish()
 	<-ended
 	if n := a.acceptor.late; n > queue+1 {

@@ -1,73 +1,46 @@
 package relay
 
-import (
-	"slices"
-	"sync"
-	"sync/atomic"
-)
+import "github.com/mqedge/mqedge/proxy/budget"
 
-// admission limits how many connections the acceptors of a relay accept.
-type admission struct {
-	left     atomic.Int64 // connections that may still be accepted
-	starting atomic.Int64 // accepted connections that are not relayed yet
-	wanted   chan struct{}
+// Budget returns the budget that the relay charges for connections and backlogs. It is unlimited until it gets measurements. Those who take
+// connections from the relay charge it as well.
+func (r *Relay) Budget() *budget.Budget { return r.budget }
 
-	mu      sync.Mutex
-	waiting []*Acceptor
-}
-
-// Allow lets the acceptors of the relay accept n more connections, which replaces the previous number. The others
-// stay in the kernel's queue. Until the first call there is no limit.
-//
-// In the portable implementation each acceptor may hold one accepted connection while it waits.
-func (r *Relay) Allow(n int) {
-	a := &r.admission
-	a.left.Store(int64(n))
-	if n <= 0 {
+// Expect says who connects to the socket, which decides whether the acceptor may use the reserve for hooks. At first it may not.
+func (a *Acceptor) Expect(c budget.Clients) {
+	if budget.Clients(a.clients.Swap(uint32(c))) == c {
 		return
 	}
 	a.mu.Lock()
-	waiting := a.waiting
-	a.waiting = nil
-	a.mu.Unlock()
-	for _, w := range waiting {
-		w.wake()
-	}
-}
-
-// Wanted receives a value when an acceptor begins to wait for [Relay.Allow].
-func (r *Relay) Wanted() <-chan struct{} { return r.admission.wanted }
-
-// Starting returns how many connections were given to [Relay.Go] and are not relayed yet; most of them are in a
-// handshake.
-func (r *Relay) Starting() int { return int(r.admission.starting.Load()) }
-
-// open reports whether w may accept a connection. If not, w is woken when it may.
-func (a *admission) open(w *Acceptor) bool {
-	if a.left.Load() > 0 {
-		return true
-	}
-	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.left.Load() > 0 { // Allow was called in between
-		return true
+	if a.running {
+		a.wake()
 	}
-	if !slices.Contains(a.waiting, w) {
-		a.waiting = append(a.waiting, w)
-	}
-	select {
-	case a.wanted <- struct{}{}:
-	default:
-	}
-	return false
 }
 
-// admitted waits until a may accept a connection. It returns net.ErrClosed after Close.
-func (a *Acceptor) admitted() error {
-	for !a.relay.admission.open(a) {
+// OnlyIfHook reports whether c was accepted from the reserve before its protocol was known; see [budget.OnlyIfHook].
+func (c *Conn) OnlyIfHook() bool { return c.onlyIfHook }
+
+// waiter implements [budget.Waiter].
+type waiter struct{ acceptor *Acceptor }
+
+func (w waiter) Wake() { w.acceptor.wake() }
+
+// admitted waits until the budget has room for a connection. It returns net.ErrClosed after Close.
+//
+// In the portable implementation each acceptor may hold one accepted connection while it waits.
+func (a *Acceptor) admitted() (onlyIfHook bool, err error) {
+	b := a.relay.budget
+	for {
+		if admission := b.Admit(budget.Clients(a.clients.Load()), waiter{a}); admission != budget.Wait {
+			return admission == budget.OnlyIfHook, nil
+		}
 		if err := a.park(); err != nil {
-			return err
+			b.Forget(waiter{a})
+			return false, err
 		}
 	}
-	return nil
 }
+
+// chargeAccepted charges the budget for a connection that was admitted.
+func (a *Acceptor) chargeAccepted() { a.relay.budget.Accepted(budget.Clients(a.clients.Load())) }

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // counting is an acceptor that counts whom it took and echoes what they send.
@@ -70,11 +72,22 @@ func answered(t *testing.T, c net.Conn) {
 	must(t, err)
 }
 
-// wanted waits until an acceptor waits to be allowed more.
+// allow leaves files for n more connections.
+func allow(r *Relay, n int64) {
+	b := r.Budget()
+	b.Update(func() budget.Measurement {
+		return budget.Measurement{
+			Limit: budget.Amount{Memory: budget.Unlimited, Files: 1024},
+			Free:  budget.Amount{Memory: budget.Unlimited, Files: 2*n + int64(b.Starting())},
+		}
+	})
+}
+
+// wanted waits until an acceptor asks the budget for a measurement.
 func wanted(t *testing.T, r *Relay) {
 	t.Helper()
 	select {
-	case <-r.Wanted():
+	case <-r.Budget().Wanted():
 	case <-time.After(20 * time.Second):
 		t.Fatal("no acceptor wants to take more")
 	}
@@ -86,7 +99,7 @@ func TestAcceptorsAcceptNoMoreThanAllowedAndOthersStayConnected(t *testing.T) {
 		a.run()
 		before := dialled(t, a.addr)
 		answered(t, before)
-		a.relay.Allow(0)
+		allow(a.relay, 0)
 		var clients []net.Conn
 		for range 7 { // the kernel queues them; an acceptor that waited for one already takes no notice before the next
 			clients = append(clients, dialled(t, a.addr))
@@ -94,14 +107,14 @@ func TestAcceptorsAcceptNoMoreThanAllowedAndOthersStayConnected(t *testing.T) {
 		wanted(t, a.relay)
 		first := a.taken.Load()
 		for allowed := int32(2); allowed <= 4; allowed += 2 {
-			a.relay.Allow(2)
-			wanted(t, a.relay)
+			allow(a.relay, 2)
+			answered(t, clients[allowed-1])
 			answered(t, before)
 			if n := a.taken.Load() - first; n != allowed {
 				t.Errorf("%d loops: %d were taken, want %d", loops, n, allowed)
 			}
 		}
-		a.relay.Allow(100)
+		allow(a.relay, 100)
 		for _, c := range clients {
 			answered(t, c)
 			c.Close()
@@ -121,16 +134,16 @@ func TestStartingCountsConnectionsUntilTheyAreRelayed(t *testing.T) {
 			answered(t, c)
 			clients = append(clients, c)
 		}
-		if n := a.relay.Starting(); n != 3 {
+		if n := a.relay.Budget().Starting(); n != 3 {
 			t.Errorf("%d loops: %d are starting, want 3", loops, n)
 		}
 		a.close(t)
 		for _, c := range clients {
 			c.Close()
 		}
-		for began := time.Now(); a.relay.Starting() != 0; runtime.Gosched() {
+		for began := time.Now(); a.relay.Budget().Starting() != 0; runtime.Gosched() {
 			if time.Since(began) > patience {
-				t.Fatalf("%d loops: %d are starting, and nobody is there", loops, a.relay.Starting())
+				t.Fatalf("%d loops: %d are starting, and nobody is there", loops, a.relay.Budget().Starting())
 			}
 		}
 	}
@@ -139,7 +152,7 @@ func TestStartingCountsConnectionsUntilTheyAreRelayed(t *testing.T) {
 func TestAnAcceptorThatMayAcceptNothingEndsWhenItIsClosed(t *testing.T) {
 	for _, loops := range []int{0, 1} {
 		a := newCounting(t, loops)
-		a.relay.Allow(0)
+		allow(a.relay, 0)
 		a.run()
 		c := dialled(t, a.addr)
 		wanted(t, a.relay)
@@ -184,6 +197,25 @@ func TestASuspendedAcceptorLeavesConnectionsInTheQueue(t *testing.T) {
 		if n := a.taken.Load(); n != 3 {
 			t.Errorf("%d loops: %d were taken, want all but those that the other one took", loops, n)
 		}
+		a.close(t)
+	}
+}
+
+func TestAnAcceptorThatWaitsUsesTheReserveOnceItExpectsHooks(t *testing.T) {
+	for _, loops := range []int{0, 1} {
+		a := newCounting(t, loops)
+		defer a.relay.Budget().ReserveForHooks()()
+		wanted(t, a.relay)
+		allow(a.relay, 60) // less than the reserve
+		a.run()
+		c := dialled(t, a.addr)
+		wanted(t, a.relay)
+		if a.taken.Load() != 0 {
+			t.Errorf("%d loops: a client got the reserve", loops)
+		}
+		a.acceptor.Expect(budget.OnlyHooks)
+		answered(t, c)
+		c.Close()
 		a.close(t)
 	}
 }

@@ -3,6 +3,7 @@ package relay
 import (
 	"io"
 	"net"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -115,7 +116,7 @@ func TestAPairAddedByACoroutineIsCarriedInTheSameTurn(t *testing.T) {
 	defer far.Close()
 	direct, dialledAtOnce := make(chan bool, 1), make(chan bool, 1)
 	addr, stop := serveInCoroutines(t, r, func(c *Conn) {
-		u, err := c.Dial(far.Addr().String(), DialOptions{})
+		u, err := c.Dial(netip.MustParseAddrPort(far.Addr().String()), DialOptions{})
 		if err != nil {
 			t.Error(err)
 			return

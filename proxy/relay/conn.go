@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -33,14 +34,16 @@ type Conn struct {
 	// For a connection of Go's netpoller, which loops can take over:
 	tcp     *net.TCPConn // nil if socket is used
 	raw     syscall.RawConn
-	relay   *Relay          // the relay whose Go runs its setup
 	ctx     context.Context // ends what is dialled through it
 	cancel  context.CancelFunc
 	woken   chan struct{} // capacity 1
 	waits   *Waits        // of the function that sets it up; nil if nobody asks
 	dialled bool          // by that function
 
+	committed atomic.Bool // see Commit
+
 	independent bool // see Independent
+	onlyIfHook  bool // see OnlyIfHook
 
 	// From Add on:
 	relayed  bool
@@ -58,48 +61,6 @@ func NewConn(tcp *net.TCPConn, unread []byte) (*Conn, error) {
 	c := &Conn{tcp: tcp, raw: raw, unread: unread, woken: make(chan struct{}, 1)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c, nil
-}
-
-// Dial connects to addr, host:port, from the function given to [Relay.Go] for c. [Conn.Abort] of c ends it.
-func (c *Conn) Dial(addr string, o DialOptions) (*Conn, error) {
-	if c.tcp == nil {
-		return c.socket.dial(addr, o)
-	}
-	ctx, cancel := until(c.ctx, o.Deadline)
-	defer cancel()
-	began := time.Now()
-	d, err := c.relay.Dial(ctx, addr, o)
-	if c.waits != nil {
-		c.waits.Dialled += time.Since(began)
-	}
-	if err != nil {
-		return nil, err
-	}
-	d.waits, d.dialled = c.waits, true
-	context.AfterFunc(c.ctx, func() { d.tcp.Close() })
-	return d, nil
-}
-
-// Lookup returns the addresses of addr, host:port, in the order in which to try them. It blocks as Dial does, unless
-// the host is an IP address.
-func (c *Conn) Lookup(addr string, deadline time.Time) ([]netip.AddrPort, error) {
-	if ap, err := netip.ParseAddrPort(addr); err == nil {
-		return []netip.AddrPort{netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port())}, nil
-	}
-	if c.tcp == nil {
-		return c.socket.lookup(addr, deadline)
-	}
-	ctx, cancel := until(c.ctx, deadline)
-	defer cancel()
-	return c.relay.Lookup(ctx, addr)
-}
-
-// until is context.WithDeadline, except that a zero deadline means none.
-func until(ctx context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
-	if deadline.IsZero() {
-		return ctx, func() {}
-	}
-	return context.WithDeadline(ctx, deadline)
 }
 
 // Abort makes all current and later operations on c, and on what was dialled through it, return an error. It may be
@@ -134,7 +95,7 @@ func (c *Conn) PeerClosed() bool {
 
 // Peer is the remote address.
 func (c *Conn) Peer() netip.AddrPort {
-	if c.tcp == nil {
+	if c.tcp == nil || c.socket.peer.IsValid() { // after a reset, a connection that has left its loop cannot ask the kernel
 		return c.socket.peer
 	}
 	return c.tcp.RemoteAddr().(*net.TCPAddr).AddrPort()

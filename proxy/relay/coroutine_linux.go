@@ -8,6 +8,8 @@ import (
 	"os"
 	"runtime/debug"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // coroutine runs blocking code in a loop, and yields wherever it has to wait. It needs neither a goroutine switch nor
@@ -26,6 +28,8 @@ type coroutine struct {
 	queued     bool  // in loop.runnable
 	aborted    bool
 	helperDone bool // the goroutine of runOutside has ended
+
+	received int64 // from conn
 
 	waits   Waits
 	readyAt time.Time // when what it waited for had come
@@ -91,10 +95,29 @@ func (co *coroutine) end() {
 	l := co.loop
 	co.conn.socket.coroutine = nil
 	co.conn, co.run, co.aborted, co.due = nil, nil, false, 0
+	if cost := setupCost(co.received); cost > 0 {
+		l.relay.budget.Release(budget.Connection, budget.Amount{Memory: cost})
+	}
+	co.received = 0
 	l.running.Add(-1)
-	l.relay.admission.starting.Add(-1)
+	l.relay.budget.AddStarting(-1)
 	l.idle = append(l.idle, co)
 	l.relay.pairs.Done()
+}
+
+// setupCost returns the memory for what a client has sent during its setup, as far as it was not charged when the client was accepted. A
+// ClientHello, a CONNECT and the head of a request are all kept until they are complete, in buffers that grow by doubling.
+func setupCost(received int64) int64 { return max(2*received-budget.ConnectionMemory, 0) }
+
+// chargeReceived charges the budget for n more bytes from the client, and reports whether they fit.
+func (co *coroutine) chargeReceived(n int) bool {
+	b, more := co.loop.relay.budget, setupCost(co.received+int64(n))-setupCost(co.received)
+	if more > 0 && !b.Take(budget.Connection, budget.Amount{Memory: more}) {
+		b.CountRefusal(budget.Connection)
+		return false
+	}
+	co.received += int64(n)
+	return true
 }
 
 // ready queues the coroutine to be resumed.
@@ -185,7 +208,7 @@ func (co *coroutine) over(by int64) error {
 
 // runOutside runs f in a goroutine, because it would block the loop, and waits for it. f must end soon after its
 // context does.
-func (co *coroutine) runOutside(by int64, f func(context.Context)) {
+func (co *coroutine) runOutside(f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	l, c := co.loop, co.conn
@@ -195,10 +218,9 @@ func (co *coroutine) runOutside(by int64, f func(context.Context)) {
 		l.post(message{conn: c, helperDone: true})
 	}()
 	for !co.helperDone {
-		if co.wait(by) != nil {
+		if co.wait(0) != nil {
 			cancel()
-			by = 0
-			if co.aborted && !co.helperDone {
+			if !co.helperDone {
 				co.yield(struct{}{})
 			}
 		}

@@ -40,8 +40,16 @@ func serveInCoroutines(t *testing.T, r *Relay, f func(*Conn)) (addr string, stop
 	return addr, func() { a.Close(); <-ended }
 }
 
+// dialBy dials from the coroutine of c, in its loop or outside.
+func dialBy(c *Conn, outside bool, to netip.AddrPort, o DialOptions) (*Conn, error) {
+	if !outside {
+		return c.Dial(to, o)
+	}
+	return c.DialWith(func(ctx context.Context) (*Conn, error) { return Dial(ctx, to, o) })
+}
+
 func TestACoroutineReadsWritesAndDialsAsBlockingCodeDoes(t *testing.T) {
-	for _, name := range []string{"127.0.0.1", "localhost"} { // a name is looked up outside the loop
+	for _, outside := range []bool{false, true} {
 		for _, loops := range []int{0, 1} {
 			r := newRelay(t, loops)
 			stopped := running(t, r)
@@ -56,14 +64,14 @@ func TestACoroutineReadsWritesAndDialsAsBlockingCodeDoes(t *testing.T) {
 					go func() { io.Copy(c, c); c.Close() }()
 				}
 			}()
-			_, port, _ := net.SplitHostPort(endpoint.Addr().String())
+			to, o := netip.MustParseAddrPort(endpoint.Addr().String()), DialOptions{Deadline: time.Now().Add(patience)}
 			addr, stop := serveInCoroutines(t, r, func(c *Conn) {
 				defer c.Close()
 				word := make([]byte, 5)
 				if _, err := io.ReadFull(c, word); err != nil {
 					t.Error(err)
 				}
-				u, err := c.Dial(net.JoinHostPort(name, port), DialOptions{Deadline: time.Now().Add(5 * time.Second)})
+				u, err := dialBy(c, outside, to, o)
 				if err != nil {
 					t.Error(err)
 					return
@@ -81,7 +89,7 @@ func TestACoroutineReadsWritesAndDialsAsBlockingCodeDoes(t *testing.T) {
 			}
 			got := make([]byte, 5)
 			if _, err := io.ReadFull(c, got); err != nil || string(got) != "hello" {
-				t.Errorf("%s, %d loops: %q, %v", name, loops, got, err)
+				t.Errorf("outside %v, %d loops: %q, %v", outside, loops, got, err)
 			}
 			if n, err := c.Read(got); n > 0 || err != io.EOF {
 				t.Errorf("after the end: %d, %v", n, err)
@@ -114,9 +122,15 @@ func TestADeadlineEndsTheWaitOfACoroutine(t *testing.T) {
 func TestAbortEndsEveryWaitOfACoroutine(t *testing.T) {
 	// Nobody answers at the addresses of TEST-NET-1 (RFC 5737); where the host has no route the dial fails by itself.
 	waits := map[string]func(c *Conn) error{
-		"a read":         func(c *Conn) error { _, err := c.Read(make([]byte, 1)); return err },
-		"a dial":         func(c *Conn) error { _, err := c.Dial("192.0.2.1:1", DialOptions{}); return err },
-		"a dial by name": func(c *Conn) error { _, err := c.Dial("[fe80::1%lo]:1", DialOptions{}); return err },
+		"a read": func(c *Conn) error { _, err := c.Read(make([]byte, 1)); return err },
+		"a dial": func(c *Conn) error {
+			_, err := c.Dial(netip.MustParseAddrPort("192.0.2.1:1"), DialOptions{})
+			return err
+		},
+		"a dial outside of the loop": func(c *Conn) error {
+			_, err := c.DialWith(func(ctx context.Context) (*Conn, error) { <-ctx.Done(); return nil, ctx.Err() })
+			return err
+		},
 		"a write": func(c *Conn) error {
 			for {
 				if _, err := c.Write(make([]byte, 1<<20)); err != nil {
@@ -212,7 +226,7 @@ func TestAbortAtTheEndOfRunOutsideDoesNotWaitAgain(t *testing.T) {
 	l.running.Add(1)
 	proceed := make(chan struct{})
 	l.start(c, func() {
-		c.socket.coroutine.runOutside(0, func(context.Context) { <-proceed })
+		c.socket.coroutine.runOutside(func(context.Context) { <-proceed })
 		close(ended)
 	})
 	l.runCoroutines() // it waits for its helper

@@ -5,6 +5,18 @@ import (
 	"time"
 )
 
+// backlogGrace replaces abortGrace if a graceful close finds bytes of the client that the endpoint has not accepted
+// yet. An endpoint that is busy, or limits the client's rate, often pauses for more than a second.
+const backlogGrace = 5 * time.Second
+
+// graceAfterFinal returns how long a pair may go on after the final packet of a graceful close.
+func graceAfterFinal(endpointHasBacklog bool) time.Duration {
+	if endpointHasBacklog {
+		return backlogGrace
+	}
+	return abortGrace
+}
+
 // Follower finds a moment at which a stream can be ended, and counts messages. It knows where the packets of both
 // sides begin and end, which are messages, and which exchange they belong to. Its methods are called one at a time,
 // in the order in which bytes are sent. They must not block or keep what they are shown.

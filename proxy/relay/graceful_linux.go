@@ -73,7 +73,7 @@ func (p *loopPair) tryClose() {
 		if len(g.final) > 0 {
 			p.deliver(s, g.final)
 		}
-		p.end()
+		p.end(graceAfterFinal(p.sides[upstream].blocked()))
 	case p.sides[upstream].over:
 		p.stop() // within a packet
 	}

@@ -56,7 +56,7 @@ func (p *portablePair) tryClose() {
 	t := p.gracefulState
 	if g := t.waiting; g != nil && g.due(t.follow) {
 		t.waiting, t.final, t.ended = nil, g.final, true
-		t.by = time.Now().Add(abortGrace)
+		t.by = time.Now().Add(graceAfterFinal(p.fromClient.Load() > p.toUpstream.Load()))
 		p.interrupt(t.by)
 	}
 }
@@ -116,8 +116,10 @@ func (p *portablePair) closeAtEnd(f *flow) bool {
 
 // drain reads and drops what src still sends.
 func (f *flow) drain() {
-	c := f.src.conn
-	c.SetReadDeadline(f.pair.gracefulState.by)
+	c, t := f.src.conn, f.pair.gracefulState
+	t.mu.Lock()
+	c.SetReadDeadline(t.by) // under the lock, so that it cannot replace the deadline of a later Close
+	t.mu.Unlock()
 	for {
 		_, err := c.portable.receive()
 		c.portable.release()
@@ -158,6 +160,6 @@ func (t *gracefulState) deadline() int64 {
 // forget cancels a graceful close, as the pair is closed.
 func (t *gracefulState) forget() {
 	t.mu.Lock()
-	t.waiting, t.over = nil, true
+	t.waiting, t.over, t.by = nil, true, time.Now()
 	t.mu.Unlock()
 }

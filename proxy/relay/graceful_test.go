@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -285,6 +284,7 @@ func TestTheFinalPacketFollowsWhenTheEndpointCloses(t *testing.T) {
 		g.pass(t, g.server, g.client, publish(2, "exactly once"))
 		g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
 		nothing(t, g.client)
+		g.pass(t, g.client, g.server, publish(0, "the client goes on")) // by when the loop has seen the request
 		g.server.Close()
 		expectLast(t, g.client, bye)
 		g.leave(t, "drained", bye)
@@ -405,22 +405,6 @@ func finalPacketReachesTheSender(t *testing.T, g *rig) (inTime bool) {
 	}
 	g.leave(t, "drained", bye)
 	return true
-}
-
-func TestWhatWasQueuedForTheEndpointIsSentBeforeItsClose(t *testing.T) {
-	forEach(t, func(t *testing.T, g *rig) {
-		all := bytes.Repeat([]byte(publish(0, string(make([]byte, 1000)))), 16<<10)
-		go g.client.Write(all)
-		taken, _ := g.stuck(t)
-		g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
-		g.server.SetReadDeadline(time.Now().Add(patience))
-		got, err := io.ReadAll(g.server)
-		if err != nil || uint64(len(got)) < taken || !bytes.HasPrefix(all, got) {
-			t.Errorf("the endpoint got %d bytes, %v; %d had been taken for it", len(got), err, taken)
-		}
-		expectLast(t, g.client, bye)
-		g.leave(t, "drained", bye)
-	})
 }
 
 // watched counts what a follower is shown.

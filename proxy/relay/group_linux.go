@@ -2,6 +2,7 @@ package relay
 
 import (
 	"net"
+	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -24,13 +25,27 @@ type loopGroup struct {
 	touched bool          // had an event in this turn
 	dirty   []*loopStream // have something to send, or are ending
 	leaving []*loopStream // are ending, and have a deadline
+
+	streams  int
+	released bool
+	listed   bool // in the groups of the loop
 }
 
 func (r *Relay) newLoopGroup(o GroupOptions) Group {
 	g := &loopGroup{loop: r.loops[o.Loop%len(r.loops)], options: o}
-	g.Do(func() { g.loop.streams.groups = append(g.loop.streams.groups, g) })
+	g.Do(g.list)
 	return g
 }
+
+// list makes the loop serve the group.
+func (g *loopGroup) list() {
+	if !g.listed {
+		g.listed, g.loop.streams.groups = true, append(g.loop.streams.groups, g)
+	}
+}
+
+// Release implements Group.
+func (g *loopGroup) Release() { g.Do(func() { g.released = true }) }
 
 // Do implements Group.
 func (g *loopGroup) Do(f func()) bool { return g.loop.post(message{group: g, run: f}) }
@@ -101,6 +116,10 @@ func (l *loop) tickGroups() {
 	}
 	l.sweepStreams()
 	l.endTurn()
+	l.streams.groups = slices.DeleteFunc(l.streams.groups, func(g *loopGroup) bool {
+		g.listed = !g.released || g.streams > 0
+		return !g.listed
+	})
 }
 
 func (g *loopGroup) endOverdue() {
@@ -109,7 +128,7 @@ func (g *loopGroup) endOverdue() {
 	for _, s := range leaving {
 		switch {
 		case s.gone:
-		case g.loop.now >= s.until:
+		case g.loop.now >= s.until && !s.detached:
 			s.finish()
 		default:
 			g.leaving = append(g.leaving, s)
@@ -129,6 +148,9 @@ func (l *loop) continueStreams() {
 // sweepStreams is sweep for streams.
 func (l *loop) sweepStreams() {
 	all := &l.streams
+	if l.now%int64(sweepTicks) == 0 { // spare buffers are not charged, so a past flood must not leave them behind
+		all.spare, all.kept = nil, 0
+	}
 	for range len(all.bySlot)/sweepTicks + 1 {
 		if all.swept++; all.swept >= len(all.bySlot) {
 			all.swept = -1

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -57,23 +58,29 @@ func Dependent(c net.Conn, unread []byte) (net.Conn, *Conn, error) {
 const (
 	// readSize is how much an independent TLS connection reads at a time.
 	readSize = 8 << 10
+	// maxReplies is how many bytes of TLS replies may wait for a peer that does not read: about 600 key updates.
+	maxReplies = 16 << 10
 	// closeNotifyTimeout is how long Close may take to send close_notify.
 	closeNotifyTimeout = time.Second
 )
+
+var errBacklog = errors.New("the peer requests replies of TLS and does not read them")
 
 // independentTLS is a TLS connection whose reads and writes may overlap. Only one goroutine may read at a time.
 type independentTLS struct {
 	*TLS
 	received []byte
+	opened   []byte // the buffer of plain, which reads shorten from the front
 
 	writing sync.Mutex // held from the encryption of a record until it is sent, so that records leave in order
-	mu      sync.Mutex // guards rec, replies and released; taken after writing
+	mu      sync.Mutex // guards rec, replies, sender and released; taken after writing
 	replies []byte     // records that must be sent before others
+	sender  bool       // a goroutine will send replies
 
 	released bool
 }
 
-// release sends the replies that wait, and returns the connection for a single user. A goroutine of open may come too late.
+// release sends the replies that wait, and returns the connection for a single user. A write started by open may still run after release.
 func (t *independentTLS) release() (*TLS, error) {
 	t.writing.Lock()
 	defer t.writing.Unlock()
@@ -109,16 +116,32 @@ func (t *independentTLS) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// open decrypts b. What it answers is sent by another goroutine, because a peer that sends may not read.
+// open decrypts b. Another goroutine sends the replies, because a peer that sends may not read.
 func (t *independentTLS) open(b []byte) {
 	t.mu.Lock()
-	t.plain, t.err = t.rec.Open(t.plain[:0], b, &t.work)
+	t.opened, t.err = t.rec.Open(t.opened[:0], b, &t.work)
+	t.plain = t.opened
 	t.replies = append(t.replies, t.work.Reply...)
-	waiting := len(t.replies) > 0
+	if len(t.replies) > maxReplies && t.err == nil {
+		t.err = errBacklog
+	}
+	start := len(t.replies) > 0 && !t.sender
+	t.sender = t.sender || start
 	t.mu.Unlock()
 	t.work.Reply = t.work.Reply[:0]
-	if waiting {
-		go t.Write(nil)
+	if start {
+		go t.sendReplies()
+	}
+}
+
+// sendReplies sends replies until none are left.
+func (t *independentTLS) sendReplies() {
+	for more := true; more; {
+		_, err := t.Write(nil)
+		t.mu.Lock()
+		more = err == nil && len(t.replies) > 0
+		t.sender = more
+		t.mu.Unlock()
 	}
 }
 

@@ -7,6 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// independentUnsent is how many unsent bytes the kernel accepts from an independent connection. No loop can throttle it, and the send buffer
+// of a slow download would otherwise take megabytes of the control group's memory.
+const independentUnsent = 128 << 10
+
 // leaveLoop gives the socket to Go's netpoller. On error it is closed.
 func (c *Conn) leaveLoop() error {
 	if c.tcp != nil {
@@ -26,6 +30,7 @@ func (c *Conn) leaveLoop() error {
 	if s.forget() { // epoll watches a socket until its last descriptor is closed, and the netpoller gets a duplicate
 		unix.EpollCtl(s.loop.epoll, unix.EPOLL_CTL_DEL, s.fd, nil)
 	}
+	rawSetInt(s.fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, independentUnsent)
 	f := os.NewFile(uintptr(s.fd), "client")
 	s.fd = -1
 	defer f.Close()
@@ -48,6 +53,7 @@ func (c *Conn) joinLoop() error {
 	if err != nil {
 		return err
 	}
+	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, 0) // the host's default
 	c.tcp.Close()
 	c.tcp, c.raw = nil, nil
 	s.fd, s.readBy, s.writeBy = fd, 0, 0

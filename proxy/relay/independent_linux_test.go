@@ -5,6 +5,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestADependentConnectionContinuesWithWhatWasUnread(t *testing.T) {
@@ -58,4 +60,49 @@ func TestADependentConnectionContinuesWithWhatWasUnread(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAConnectionThatWasResetBeforeItBecameIndependentKnowsItsPeer(t *testing.T) {
+	r := newRelay(t, 1)
+	defer running(t, r)()
+	peers := make(chan net.Addr, 1)
+	addr, stop := serveInCoroutines(t, r, func(c *Conn) {
+		defer close(peers)
+		c.Write([]byte("x"))
+		c.Read(make([]byte, 1)) // until the reset
+		if alone, err := Independent(c); err == nil {
+			peers <- alone.RemoteAddr()
+			alone.Close()
+		}
+	})
+	defer stop()
+	client := dialled(t, addr)
+	_, err := client.Read(make([]byte, 1))
+	must(t, err)
+	client.SetLinger(0)
+	client.Close()
+	if got := <-peers; got == nil || got.String() != client.LocalAddr().String() {
+		t.Errorf("the peer is %v, want %v", got, client.LocalAddr())
+	}
+}
+
+func TestTheKernelKeepsLittleUnsentDataOfAnIndependentConnection(t *testing.T) {
+	r := newRelay(t, 1)
+	defer running(t, r)()
+	limits := make(chan int, 1)
+	addr, stop := serveInCoroutines(t, r, func(c *Conn) {
+		defer close(limits)
+		if alone, err := Independent(c); err == nil {
+			defer alone.Close()
+			c.raw.Control(func(fd uintptr) {
+				limit, _ := unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT)
+				limits <- limit
+			})
+		}
+	})
+	defer stop()
+	dialled(t, addr)
+	if got := <-limits; got != independentUnsent {
+		t.Errorf("the limit is %d", got)
+	}
 }

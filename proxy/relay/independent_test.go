@@ -2,13 +2,18 @@ package relay
 
 import (
 	"bytes"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
 // independent returns a connection that has left the relay, and its other end.
@@ -65,5 +70,29 @@ func TestAnIndependentConnectionReadsAndWritesAtTheSameTime(t *testing.T) {
 		if n, err := outer.Read(make([]byte, 1)); err != io.EOF {
 			t.Errorf("after the end: %d bytes, %v", n, err)
 		}
+	})
+}
+
+func TestKeyUpdatesOfAPeerThatDoesNotReadCostOneGoroutineAndEndTheConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		secret := make([]byte, 32)
+		secrets := record.Secrets{Suite: tls.TLS_AES_128_GCM_SHA256, Read: secret, Write: secret}
+		ours, err := record.New(secrets)
+		must(t, err)
+		peer, err := record.New(secrets)
+		must(t, err)
+		c := &independentTLS{TLS: &TLS{rec: ours}}
+		c.writing.Lock() // as during a write that the peer does not take
+		before := runtime.NumGoroutine()
+		for i := 0; c.err == nil && i < maxReplies; i++ {
+			c.open(peer.Seal(peer.KeyUpdate(nil, true), []byte("x")))
+		}
+		if more := runtime.NumGoroutine() - before; more > 100 || c.err != errBacklog { // other tests may start some
+			t.Errorf("%d more goroutines; the error is %v", more, c.err)
+		}
+		c.mu.Lock()
+		c.released = true
+		c.mu.Unlock()
+		c.writing.Unlock()
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 	"golang.org/x/sys/unix"
 )
@@ -31,7 +32,8 @@ type loop struct {
 	sockets     []*socket // used by coroutines, by slot
 	freeSockets []int32
 
-	streams streamSet
+	streams  streamSet
+	backlogs budget.Meter // of pairs and streams
 
 	over  []*loopPair // whose time is over, according to the wheel
 	pipes []*pipe     // empty, for reuse
@@ -104,7 +106,7 @@ func openLoop(r *Relay) (*loop, error) {
 		return nil, err
 	}
 	return &loop{
-		relay: r, epoll: ep, wakeFD: wakeFD,
+		relay: r, epoll: ep, wakeFD: wakeFD, backlogs: r.budget.Meter(budget.Backlog),
 		in: make([]byte, maxRead), plain: make([]byte, maxRead+record.MaxRecord), staged: make([]byte, 0, minRead),
 	}, nil
 }
@@ -116,6 +118,7 @@ const (
 )
 
 func (l *loop) close() {
+	l.backlogs.Settle()
 	for _, p := range l.pipes {
 		p.close()
 	}
@@ -165,6 +168,7 @@ func (l *loop) run() {
 			l.wheel.advance(l.now)
 			l.endOverdue()
 			l.deadlines.advance(l.now)
+			l.backlogs.Settle()
 			l.sweep()
 			l.tickGroups()
 			l.stopIdle()
@@ -280,6 +284,7 @@ func (l *loop) remove(p *loopPair) {
 	for i := range p.sides {
 		unix.EpollCtl(l.epoll, unix.EPOLL_CTL_DEL, int(p.sides[i].fd), nil)
 	}
+	l.releaseBuffers(p)
 	l.wheel.take(p)
 	l.pairs[p.slot] = nil
 	l.free = append(l.free, p.slot)
@@ -350,6 +355,7 @@ func (l *loop) carry(m *message) {
 			return
 		}
 	}
+	l.chargeBuffers(p)
 	if due := p.next(); due > 0 {
 		l.wheel.put(p, due)
 	}

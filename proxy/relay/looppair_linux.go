@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,6 +20,7 @@ type loopPair struct {
 	follow  Follower       // nil if the pair cannot be closed gracefully
 	closing *gracefulClose // nil unless a graceful close waits
 
+	window      windowWatch
 	slot        int32
 	linger      int32   // tick; 0 while both directions are open
 	lost        [2]bool // sides that follow cannot follow any more
@@ -31,13 +33,13 @@ type loopPair struct {
 
 // side is one of the two sockets of a pair.
 type side struct {
-	tls       *tlsSide // nil for plain TCP
-	backlog   *backlog // nil while the socket accepts everything
-	fd        int32
-	last      int32 // tick at which bytes last came
-	grade     uint8 // determines the size of the next read, minRead << grade
-	fullReads uint8 // reads of the largest size in a row, up to spliceAfter
+	tls     *tlsSide // nil for plain TCP
+	backlog *backlog // nil while the socket accepts everything
+	fd      int32
+	last    int32 // tick at which bytes last came
+	streak  uint8 // full reads; up to maxGrade each doubles the size of the next, and spliceAfter more in a row start a splice
 
+	throttled bool // is read in small pieces, because memory is scarce
 	readable  bool // a read may bring something
 	readFully bool // read until EAGAIN, since there may be more after a short read
 	over      bool // nothing more is read
@@ -105,15 +107,22 @@ func (p *loopPair) pump(i int) {
 			p.queue()
 			return
 		}
-		if p.splices(i) {
+		l := p.at()
+		size := minRead << min(src.streak, maxGrade)
+		if l.backlogs.Scarce() {
+			if size = p.throttledSize(i); size == 0 {
+				return
+			}
+		} else if p.unthrottle(i); p.splices(i) {
 			n, ok := p.splice(i)
 			if !ok {
 				return
 			}
+			l.backlogs.Pass(n)
 			share -= n
 			continue
 		}
-		n, err := rawRead(int(src.fd), p.at().in[:minRead<<src.grade])
+		n, err := rawRead(int(src.fd), l.in[:size])
 		switch {
 		case err == unix.EINTR:
 			continue
@@ -128,21 +137,20 @@ func (p *loopPair) pump(i int) {
 			return
 		}
 		share -= n
-		full := n == minRead<<src.grade
+		l.backlogs.Pass(n)
+		full := n == size
 		if !full && !src.readFully {
 			// That was everything. The next edge-triggered event announces more (epoll(7)).
 			src.readable = false
 		}
-		p.take(i, p.at().in[:n], nil)
+		p.take(i, l.in[:n], nil)
 		switch {
-		case dst.blocked():
-			src.grade, src.fullReads = 0, 0
+		case dst.blocked(), src.throttled:
+			src.streak = 0
 		case !full:
-			src.fullReads = 0
-		case src.grade < maxGrade:
-			src.grade++
-		case src.fullReads < spliceAfter:
-			src.fullReads++
+			src.streak = min(src.streak, maxGrade)
+		case src.streak < maxGrade+spliceAfter:
+			src.streak++
 		}
 	}
 }
@@ -169,11 +177,16 @@ func (p *loopPair) take(i int, b []byte, end error) {
 	case end == nil:
 	case errors.Is(end, io.EOF):
 		src.over = true
-		p.setReason(closedBy(i), nil)
+		p.setEnding(ending{reason: closedBy(i), clientSilence: p.clientSilence()})
 		p.lingerFor(p.options.linger)
 	default:
 		p.sideFailed(i, end)
 	}
+}
+
+// clientSilence returns how long ago bytes last came from the client.
+func (p *loopPair) clientSilence() time.Duration {
+	return span(p.at().now - int64(p.sides[client].last))
 }
 
 func closedBy(i int) Reason {
@@ -291,13 +304,13 @@ func (p *loopPair) abort() {
 // stop is like abort, but does not call finish, for callers that still use the pair.
 func (p *loopPair) stop() {
 	p.sides[client].over, p.sides[upstream].over = true, true
-	p.end()
+	p.end(abortGrace)
 }
 
-// end stops forwarding, and ends the streams to both sides within abortGrace.
-func (p *loopPair) end() {
+// end stops forwarding, and ends the streams to both sides within grace.
+func (p *loopPair) end(grace time.Duration) {
 	p.ended, p.closing = true, nil
-	p.lingerFor(int32(ticks(abortGrace)))
+	p.lingerFor(int32(ticks(grace)))
 	for i := range p.sides { // FIN first, because close sends RST if there are unread bytes
 		if !p.sides[i].shut {
 			p.closeWrite(&p.sides[i], false)
@@ -310,6 +323,7 @@ func (p *loopPair) finish() {
 	p.gone = true
 	l := p.loop.Load()
 	l.wheel.remove(p)
+	l.releaseBuffers(p)
 	for i := range p.sides {
 		s := &p.sides[i]
 		if b := s.backlog; b != nil {
@@ -319,6 +333,9 @@ func (p *loopPair) finish() {
 				l.returnPipe(b.pipe)
 			}
 			p.countWritten(s, left)
+			if b.uncounted > 0 { // after a FIN the peer would take its truncated stream for complete
+				unix.SetsockoptLinger(int(s.fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
+			}
 		}
 		rawClose(int(s.fd)) // which takes it out of epoll
 	}

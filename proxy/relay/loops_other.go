@@ -3,6 +3,7 @@
 package relay
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -39,6 +40,10 @@ func (*loopPair) resume()             {}
 func (*loopPair) release()            {}
 func (*loopPair) closeSockets(Reason) {}
 
+func (*loopPair) split(Group, [2]func(Stream) Handler) {}
+
+func (*Relay) join([2]Stream, Saved, Options, func(Result)) Pair { return nil }
+
 func (*Relay) detach(_ Pair, d *detaching) { d.done(DetachResult{Stays: StaysSystem}) }
 
 func (*Relay) adopt(_ Saved, client, upstream int, _ Options, _ func(Result)) (Pair, error) {
@@ -64,17 +69,21 @@ type socket struct {
 	readBy, writeBy int64
 }
 
-func (*socket) read([]byte) (int, error)                           { return 0, errors.ErrUnsupported }
-func (*socket) write([]byte) (int, error)                          { return 0, errors.ErrUnsupported }
-func (*socket) ahead() ([]byte, error)                             { return nil, errors.ErrUnsupported }
-func (*socket) dial(string, DialOptions) (*Conn, error)            { return nil, errors.ErrUnsupported }
-func (*socket) lookup(string, time.Time) ([]netip.AddrPort, error) { return nil, errors.ErrUnsupported }
-func (*socket) park() error                                        { return errors.ErrUnsupported }
-func (*socket) close() error                                       { return errors.ErrUnsupported }
-func (*socket) closeWrite() error                                  { return errors.ErrUnsupported }
-func (*socket) deadline(time.Time) int64                           { return 0 }
-func (*socket) waits() Waits                                       { return Waits{} }
-func (*socket) local() netip.AddrPort                              { return netip.AddrPort{} }
+func (*socket) read([]byte) (int, error)                        { return 0, errors.ErrUnsupported }
+func (*socket) write([]byte) (int, error)                       { return 0, errors.ErrUnsupported }
+func (*socket) ahead() ([]byte, error)                          { return nil, errors.ErrUnsupported }
+func (*socket) dial(netip.AddrPort, DialOptions) (*Conn, error) { return nil, errors.ErrUnsupported }
+func (*socket) reset() error                                    { return errors.ErrUnsupported }
+func (*socket) park() error                                     { return errors.ErrUnsupported }
+func (*socket) close() error                                    { return errors.ErrUnsupported }
+func (*socket) closeWrite() error                               { return errors.ErrUnsupported }
+func (*socket) deadline(time.Time) int64                        { return 0 }
+func (*socket) waits() Waits                                    { return Waits{} }
+func (*socket) local() netip.AddrPort                           { return netip.AddrPort{} }
+
+func (*socket) dialOutside(func(context.Context) (*Conn, error)) (*Conn, error) {
+	return nil, errors.ErrUnsupported
+}
 
 // peerClosed cannot be determined here without reading.
 func peerClosed(int) bool { return false }

@@ -23,6 +23,9 @@ type Saved struct {
 	IdleClient bool
 	Linger     time.Duration
 
+	// SuspendedUserTimeout is what the client's socket must get back when its receive window opens; 0 if nothing is suspended.
+	SuspendedUserTimeout time.Duration
+
 	LingerLeft time.Duration  // how long the pair may still go on after a direction has ended; 0 if that is not limited
 	Graceful   *SavedGraceful // nil unless a graceful close waits
 	Reason     Reason         // why the pair will end; "" if that is not known yet
@@ -64,7 +67,7 @@ type DetachResult struct {
 	Stays    Stay      // why
 }
 
-// Detached is a pair that the relay has stopped carrying: nothing is read or written. Exactly one of Resume, Release and
+// Detached is a pair that the relay has stopped carrying: nothing is read or written. Exactly one of Resume, Release, Split and
 // Close must be called, once. Until then [Relay.Run] waits for the pair.
 type Detached struct {
 	// Saved shares memory with the pair, so do not use it after Resume.

@@ -37,6 +37,8 @@ func (l *loop) detach(m *message) {
 		m.detach.done(DetachResult{Stays: why})
 		return
 	}
+	p.unthrottle(client) // the next process would not know of it
+	p.unthrottle(upstream)
 	l.remove(p)
 	p.detached = true
 	m.detach.done(DetachResult{Detached: &Detached{
@@ -116,6 +118,7 @@ func (p *loopPair) save() Saved {
 		FromClient: p.fromClient.Load(), ToUpstream: p.toUpstream.Load(),
 		FromUpstream: p.fromUpstream.Load(), ToClient: p.toClient.Load(),
 		Idle: span(max(int64(o.idle), -int64(o.idle)) - 1), IdleClient: o.idle < 0, Linger: span(int64(o.linger) - 1), // see ticks
+		SuspendedUserTimeout: time.Duration(p.window.suspended) * time.Millisecond,
 	}
 	if p.linger != 0 {
 		s.LingerLeft = span(max(int64(p.linger)-now, 1))
@@ -183,10 +186,14 @@ func (r *Relay) adopt(s Saved, clientFD, upstreamFD int, o Options, done func(Re
 		return nil, err
 	}
 	p.sides[client].fd, p.sides[upstream].fd = int32(clientFD), int32(upstreamFD)
+	r.carryRestored(p, s.Loop)
+	return p, nil
+}
+
+func (r *Relay) carryRestored(p *loopPair, loop int) {
 	r.live.Add(1)
 	r.pairs.Add(1)
-	r.loops[uint(s.Loop)%uint(len(r.loops))].post(message{pair: p, moved: true})
-	return p, nil
+	r.loops[uint(loop)%uint(len(r.loops))].post(message{pair: p, moved: true})
 }
 
 // restore returns a pair without descriptors.
@@ -199,6 +206,7 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 		return nil, errSaved
 	}
 	p := &loopPair{follow: o.Follow}
+	p.window = windowWatch{suspended: int32(min(max(s.SuspendedUserTimeout.Milliseconds(), 0), math.MaxInt32)), queued: true}
 	p.pairState = newPairState(Options{
 		Idle: min(s.Idle, math.MaxInt32*tick), IdleClient: s.IdleClient, Linger: min(s.Linger, math.MaxInt32*tick), Counters: o.Counters,
 	}, done)
@@ -207,7 +215,7 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 	p.fromUpstream.Store(s.FromUpstream)
 	p.toClient.Store(s.ToClient)
 	if ends {
-		p.setReason(s.Reason, nil)
+		p.setEnding(ending{reason: s.Reason, clientSilence: s.Client.Silence})
 	}
 	now := r.tick(time.Now())
 	if s.LingerLeft > 0 {

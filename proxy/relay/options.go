@@ -12,7 +12,8 @@ type TCP struct {
 	// up after three unanswered probes, or when UserTimeout has passed.
 	KeepAlive time.Duration
 	// UserTimeout is how long sent bytes may remain unacknowledged, and how long a peer may keep its receive window
-	// closed. Once a probe is unanswered, it counts from the beginning of the silence. Linux only.
+	// closed. Once a probe is unanswered, it counts from the beginning of the silence. Linux only. Event
+	// loops exempt the client of a pair from the limit for the window while it shows signs of life.
 	UserTimeout time.Duration
 }
 

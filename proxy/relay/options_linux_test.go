@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"slices"
 	"testing"
 	"time"
 
@@ -107,7 +106,7 @@ func dialledWith(t *testing.T, loops int, addr string, o DialOptions, f func(*Co
 	front, stop := serveInCoroutines(t, r, func(c *Conn) {
 		defer close(done)
 		defer c.Close()
-		u, err := c.Dial(addr, o)
+		u, err := c.Dial(netip.MustParseAddrPort(addr), o)
 		f(u, err)
 		if err == nil {
 			u.Close()
@@ -123,7 +122,6 @@ func TestDialledConnectionsHaveTheirOptionsAndSource(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	defer ln.Close()
-	_, port, _ := net.SplitHostPort(ln.Addr().String())
 	for _, c := range []struct {
 		options DialOptions
 		want    tcpOptions
@@ -133,25 +131,23 @@ func TestDialledConnectionsHaveTheirOptionsAndSource(t *testing.T) {
 		{DialOptions{TCP: TCP{UserTimeout: time.Minute}, Source: netip.MustParseAddr("127.0.0.12")}, tcpOptions{1, 0, 0, 0, 0, 60_000}},
 		{DialOptions{}, tcpOptions{noDelay: 1}},
 	} {
-		for _, host := range []string{"127.0.0.1", "localhost"} {
-			for _, loops := range []int{0, 1} {
-				dialledWith(t, loops, net.JoinHostPort(host, port), c.options, func(u *Conn, err error) {
-					if err != nil {
-						t.Errorf("%s, %d loops: %v", host, loops, err)
-						return
-					}
-					got := optionsOf(t, u)
-					if c.want.userTimeout > 0 {
-						got.count = 0 // the kernel's own, which does not count
-					}
-					if got != c.want {
-						t.Errorf("%s, %d loops, %+v: %+v, want %+v", host, loops, c.options.TCP, got, c.want)
-					}
-					if from := c.options.Source; from.IsValid() && u.Local().Addr() != from {
-						t.Errorf("%s, %d loops: from %v, want %v", host, loops, u.Local(), from)
-					}
-				})
-			}
+		for _, loops := range []int{0, 1} {
+			dialledWith(t, loops, ln.Addr().String(), c.options, func(u *Conn, err error) {
+				if err != nil {
+					t.Errorf("%d loops: %v", loops, err)
+					return
+				}
+				got := optionsOf(t, u)
+				if c.want.userTimeout > 0 {
+					got.count = 0 // the kernel's own, which does not count
+				}
+				if got != c.want {
+					t.Errorf("%d loops, %+v: %+v, want %+v", loops, c.options.TCP, got, c.want)
+				}
+				if from := c.options.Source; from.IsValid() && u.Local().Addr() != from {
+					t.Errorf("%d loops: from %v, want %v", loops, u.Local(), from)
+				}
+			})
 		}
 	}
 }
@@ -209,32 +205,6 @@ func TestARefusedDialReturnsTheError(t *testing.T) {
 				t.Errorf("%d loops: %v", loops, err)
 			}
 		})
-	}
-}
-
-func TestALookupReturnsUnmappedAddresses(t *testing.T) {
-	local := netip.MustParseAddrPort("127.0.0.1:1883")
-	for _, loops := range []int{0, 1} {
-		r := newRelay(t, loops)
-		stopped := running(t, r)
-		done := make(chan struct{})
-		front, stop := serveInCoroutines(t, r, func(c *Conn) {
-			defer close(done)
-			defer c.Close()
-			for _, addr := range []string{"127.0.0.1:1883", "[::ffff:127.0.0.1]:1883", "localhost:1883"} {
-				got, err := c.Lookup(addr, time.Now().Add(patience))
-				if err != nil || !slices.Contains(got, local) {
-					t.Errorf("%s, %d loops: %v, %v", addr, loops, got, err)
-				}
-			}
-			if got, err := c.Lookup("no-such-host.invalid:1", time.Now().Add(patience)); err == nil {
-				t.Errorf("%d loops: a name that cannot be leads to %v", loops, got)
-			}
-		})
-		dialled(t, front)
-		<-done
-		stop()
-		stopped()
 	}
 }
 

@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"errors"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -14,14 +13,13 @@ type backlog struct {
 	pending   []byte // not accepted yet
 	pipe      *pipe  // nil unless data is spliced
 	uncounted uint64 // bytes of payload that are not counted as sent yet
+	charged   int32  // to the loop's meter, for pending
 }
 
 // maxBacklog is never reached by payload, because the other side is not read meanwhile. Only replies of TLS can add
 // to the backlog. Without a limit they would pile up for a peer that requests key updates (RFC 8446 section 4.6.3)
 // and never reads.
 const maxBacklog = 4 * maxRead
-
-var errBacklog = errors.New("the peer requests replies of TLS and does not read them")
 
 // blocked reports whether the socket has not accepted everything yet.
 func (s *side) blocked() bool {
@@ -87,6 +85,7 @@ func (p *loopPair) write(s *side, b []byte, payload uint64) {
 	}
 	s.backlog.pending = append(s.backlog.pending, b...)
 	s.backlog.uncounted += payload
+	p.at().charge(&s.backlog.charged, cap(s.backlog.pending))
 	p.watchWritable(s)
 }
 
@@ -125,6 +124,7 @@ func (p *loopPair) flush(s *side) {
 	}
 	if b.pending = b.pending[n:]; len(b.pending) == 0 {
 		p.countWritten(s, 0)
+		p.at().charge(&b.charged, 0)
 		s.backlog = nil // an idle pair holds no buffer
 	}
 }
@@ -151,8 +151,9 @@ func writeSome(fd int, b []byte) (n int, err error) {
 
 // writeFailed drops all output to s. The other side, and what s sent before it broke, can still end normally.
 func (p *loopPair) writeFailed(s *side, err error) {
-	if b := s.backlog; b != nil && b.pipe != nil {
-		b.pipe.close()
+	if b := s.backlog; b != nil {
+		p.at().returnPipe(b.pipe)
+		p.at().charge(&b.charged, 0)
 	}
 	s.broken, s.shut, s.backlog = true, true, nil // how much of it arrived is not known
 	p.setReason(sideBroke(int(p.number(s))), err)

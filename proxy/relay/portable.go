@@ -223,7 +223,7 @@ func (f *flow) run() {
 	p := f.pair
 	switch {
 	case errors.Is(err, io.EOF):
-		p.setReason(f.closed, nil)
+		p.setEnding(ending{reason: f.closed, clientSilence: span(p.relay.clock.Load() - p.lastClient.Load())})
 		p.linger(p.options.linger)
 	case isTimeout(err): // Close was called
 	default:
@@ -346,11 +346,15 @@ func (e end) closeWrite() {
 	e.conn.CloseWrite()
 }
 
-// close ends both directions, with a close_notify if there is TLS and the peer still accepts bytes.
-func (e end) close(takes bool) {
-	if e.tls != nil && takes {
+// close ends both directions, with a close_notify if there is TLS. If bytes for the peer were dropped, it resets the
+// connection, because after a FIN the peer would take its truncated stream for complete.
+func (e end) close(complete bool) {
+	switch {
+	case !complete:
+		e.conn.Reset()
+	case e.tls != nil:
 		e.tls.Close()
-		return
+	default:
+		e.conn.Close()
 	}
-	e.conn.Close()
 }

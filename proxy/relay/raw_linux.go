@@ -45,6 +45,14 @@ func rawSetInt(fd, level, option, value int) {
 	unix.RawSyscall6(unix.SYS_SETSOCKOPT, uintptr(fd), uintptr(level), uintptr(option), uintptr(unsafe.Pointer(&v)), 4, 0)
 }
 
+func rawTCPInfo(fd int) (info unix.TCPInfo, err error) {
+	size := uint32(unix.SizeofTCPInfo)
+	n, _, errno := unix.RawSyscall6(unix.SYS_GETSOCKOPT, uintptr(fd), unix.IPPROTO_TCP, unix.TCP_INFO,
+		uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
+	_, err = result(n, errno)
+	return info, err
+}
+
 // rawConnect connects to an address without a zone.
 func rawConnect(fd int, to netip.AddrPort) error {
 	port := hostOrder(to.Port())

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // tick is the resolution of idle times and timestamps.
@@ -73,6 +75,8 @@ func (c *Counters) addMessages(side, n int) {
 type Result struct {
 	Reason Reason
 	Err    error // what broke, for ClientReset and UpstreamReset
+	// ClientSilence is how long the client had sent nothing, for UpstreamClosed. Its resolution is 100 ms.
+	ClientSilence time.Duration
 
 	FromClient, ToUpstream uint64 // bytes of payload, client to endpoint
 	FromUpstream, ToClient uint64 // bytes of payload, endpoint to client; the final packet of a graceful close counts as ToClient
@@ -85,13 +89,16 @@ type Pair interface {
 	Bytes() (fromClient, toClient uint64)
 	// Close ends the pair for the given reason. A write in progress may take another second. Close does not wait;
 	// done is called when both ends are closed. Only the first reason counts.
+	//
+	// However a pair ends, an end that has not accepted all bytes that were taken for it is reset.
 	Close(why Reason)
 	// CloseGracefully ends the pair for the given reason, and sends final (nil for nothing) as the last bytes to the
 	// client. It does so as soon as the endpoint's stream is between two packets and no QoS 2 exchange is open. It
 	// waits for an open exchange until maxWait is over or the endpoint has closed, and then for at most another
 	// second for the packet boundary. After that the pair is closed without final, which is never sent within a
 	// packet. Both ends get close_notify and FIN. What they send afterwards is read and dropped for at most a second,
-	// because closing a socket with unread bytes would destroy final on its way.
+	// because closing a socket with unread bytes would destroy final on its way. If the endpoint has not yet accepted
+	// what the client sent before, it gets five seconds to do so.
 	//
 	// CloseGracefully does not wait; done is called as with Close. The first call of it or of Close determines the
 	// reason, also if an end closes meanwhile. The first call of it determines final, which must not change until
@@ -114,8 +121,7 @@ type Relay struct {
 	pairs   sync.WaitGroup // and streams, and what Go runs
 	live    atomic.Int64
 
-	admission admission
-	names     *names
+	budget *budget.Budget
 
 	// Used by the portable implementation:
 	clock  atomic.Int64 // ticks since the start
@@ -130,16 +136,11 @@ type RelayOptions struct {
 	Loops int
 	// OnStall is called once for each turn of a loop that takes longer than a second, while it still lasts.
 	OnStall func(loop int, since time.Duration)
-	// OnName is called when the name of an endpoint can no longer be resolved, so that its last known addresses are
-	// used, and with a nil error when it can be resolved again.
-	OnName func(name string, err error)
 }
 
 // New returns a relay that carries nothing yet.
 func New(o RelayOptions) (*Relay, error) {
-	r := &Relay{options: o, began: time.Now(), names: newNames(o.OnName)}
-	r.admission.wanted = make(chan struct{}, 1)
-	r.admission.left.Store(math.MaxInt64)
+	r := &Relay{options: o, began: time.Now(), budget: budget.New()}
 	if err := r.openLoops(o.Loops); err != nil {
 		return nil, err
 	}
@@ -148,7 +149,6 @@ func New(o RelayOptions) (*Relay, error) {
 
 // Close releases what New opened. Call it only if Run is never called.
 func (r *Relay) Close() {
-	r.names.close()
 	for _, l := range r.loops {
 		l.close()
 	}
@@ -189,7 +189,6 @@ func (r *Relay) Run(ctx context.Context) error {
 			}
 			loops.Wait()
 			r.groups.end()
-			r.names.close()
 			return nil
 		}
 	}
@@ -216,12 +215,12 @@ var errNotRelayConn = errors.New("relay: the connection is neither a *relay.Conn
 // and what it dials through c. [Conn.Abort] ends such waits.
 func (r *Relay) Go(c *Conn, f func()) {
 	r.pairs.Add(1)
-	r.admission.starting.Add(1)
+	r.budget.AddStarting(1)
 	if c.tcp != nil {
-		c.relay, c.waits = r, new(Waits)
+		c.waits = new(Waits)
 		go func() {
 			defer r.pairs.Done()
-			defer r.admission.starting.Add(-1)
+			defer r.budget.AddStarting(-1)
 			f()
 		}()
 		return
@@ -262,8 +261,9 @@ type pairOptions struct {
 }
 
 type ending struct {
-	reason Reason
-	err    error
+	reason        Reason
+	err           error
+	clientSilence time.Duration
 }
 
 func newPairState(o Options, done func(Result)) pairState {
@@ -286,16 +286,18 @@ func (l *pairState) Bytes() (fromClient, toClient uint64) {
 }
 
 // setReason records why the pair ends, unless that is known already.
-func (l *pairState) setReason(why Reason, err error) {
+func (l *pairState) setReason(why Reason, err error) { l.setEnding(ending{reason: why, err: err}) }
+
+func (l *pairState) setEnding(e ending) {
 	if l.ending.Load() == nil {
-		l.ending.CompareAndSwap(nil, &ending{why, err})
+		l.ending.CompareAndSwap(nil, new(e))
 	}
 }
 
 func (l *pairState) result() Result {
 	e := l.ending.Load()
 	return Result{
-		Reason: e.reason, Err: e.err,
+		Reason: e.reason, Err: e.err, ClientSilence: e.clientSilence,
 		FromClient: l.fromClient.Load(), ToUpstream: l.toUpstream.Load(),
 		FromUpstream: l.fromUpstream.Load(), ToClient: l.toClient.Load(),
 	}

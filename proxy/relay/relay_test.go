@@ -67,7 +67,7 @@ func TestNothingIsLostEitherWayWithHalfClose(t *testing.T) {
 				t.Error("server to client: bytes differ")
 			}
 			res := g.wait(t)
-			want := Result{Reason: res.Reason, FromClient: size, ToUpstream: size, FromUpstream: size, ToClient: size}
+			want := Result{Reason: res.Reason, ClientSilence: res.ClientSilence, FromClient: size, ToUpstream: size, FromUpstream: size, ToClient: size}
 			if res != want {
 				t.Errorf("result %+v, want %+v", res, want)
 			}

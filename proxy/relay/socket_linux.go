@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/budget"
 	"golang.org/x/sys/unix"
 )
 
@@ -135,6 +136,8 @@ func (s *socket) read(p []byte) (int, error) {
 			return 0, os.NewSyscallError("read", err)
 		case n == 0 && len(p) > 0:
 			return 0, io.EOF
+		case s == &s.coroutine.conn.socket && !s.coroutine.chargeReceived(n):
+			return 0, budget.ErrUsedUp
 		default:
 			return n, nil
 		}
@@ -178,6 +181,13 @@ func (s *socket) close() error {
 	return nil
 }
 
+func (s *socket) reset() error {
+	if s.fd >= 0 {
+		unix.SetsockoptLinger(s.fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
+	}
+	return s.close()
+}
+
 func (s *socket) closeWrite() error {
 	return os.NewSyscallError("shutdown", unix.Shutdown(s.fd, unix.SHUT_WR))
 }
@@ -201,35 +211,25 @@ func peerClosed(fd int) bool {
 	return err == nil && info.State != established
 }
 
-// dial connects to addr. Only IP addresses are dialled in the loop, since looking up a name would block it.
-func (s *socket) dial(addr string, o DialOptions) (*Conn, error) {
-	ap, err := netip.ParseAddrPort(addr)
-	if err == nil && ap.Addr().Zone() == "" {
-		return s.dialIP(ap, o)
-	}
-	var tcp net.Conn
+// dialOutside runs dial in a goroutine, because it would block the loop, and moves its connection into the loop.
+func (s *socket) dialOutside(dial func(context.Context) (*Conn, error)) (*Conn, error) {
+	var d *Conn
+	var err error
 	began := time.Now()
-	s.coroutine.runOutside(s.deadline(o.Deadline), func(ctx context.Context) {
-		tcp, err = s.loop.relay.dialName(ctx, addr, o)
-	})
+	s.coroutine.runOutside(func(ctx context.Context) { d, err = dial(ctx) })
 	s.coroutine.waits.Dialled += time.Since(began)
 	if err != nil {
 		return nil, err
 	}
-	defer tcp.Close() // this descriptor belongs to Go's netpoller
-	raw, err := tcp.(*net.TCPConn).SyscallConn()
+	defer d.Close() // this descriptor belongs to Go's netpoller
+	fd, err := duplicate(d.raw)
 	if err != nil {
 		return nil, err
 	}
-	fd, err := duplicate(raw)
-	if err != nil {
-		return nil, err
-	}
-	peer := tcp.RemoteAddr().(*net.TCPAddr).AddrPort()
-	return &Conn{socket: socket{fd: fd, slot: -1, loop: s.loop, coroutine: s.coroutine, peer: peer}}, nil
+	return &Conn{socket: socket{fd: fd, slot: -1, loop: s.loop, coroutine: s.coroutine, peer: d.Peer()}}, nil
 }
 
-func (s *socket) dialIP(to netip.AddrPort, o DialOptions) (*Conn, error) {
+func (s *socket) dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
 	family := unix.AF_INET
 	if to.Addr().Is6() {
 		family = unix.AF_INET6
@@ -283,12 +283,6 @@ func (s *socket) connect(o DialOptions) error {
 		err = unix.Errno(code)
 	}
 	return os.NewSyscallError("connect", err)
-}
-
-// lookup resolves addr outside of the loop, which it would block.
-func (s *socket) lookup(addr string, deadline time.Time) (all []netip.AddrPort, err error) {
-	s.coroutine.runOutside(s.deadline(deadline), func(ctx context.Context) { all, err = s.loop.relay.Lookup(ctx, addr) })
-	return all, err
 }
 
 // waits returns what [Conn.Waited] does.

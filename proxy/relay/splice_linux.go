@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 
+	"github.com/mqedge/mqedge/proxy/budget"
 	"golang.org/x/sys/unix"
 )
 
@@ -23,18 +24,22 @@ type pipe struct {
 	n    int // bytes in it
 }
 
+// pipeCost is what a borrowed pipe is charged. It may be full at any time.
+func pipeCost() budget.Amount { return budget.Amount{Memory: pipeSize, Files: 2} }
+
 // borrowPipe returns nil if there is none; then bytes are copied.
 func (l *loop) borrowPipe() *pipe {
+	if !l.relay.budget.Take(budget.Backlog, pipeCost()) {
+		return nil
+	}
 	if n := len(l.pipes); n > 0 {
 		p := l.pipes[n-1]
 		l.pipes = l.pipes[:n-1]
 		return p
 	}
-	if l.relay.admission.left.Load() <= 0 {
-		return nil // memory or descriptors are scarce, and new connections need them more
-	}
 	var fds [2]int
 	if unix.Pipe2(fds[:], unix.O_NONBLOCK|unix.O_CLOEXEC) != nil {
+		l.relay.budget.Release(budget.Backlog, pipeCost())
 		return nil
 	}
 	unix.FcntlInt(uintptr(fds[1]), unix.F_SETPIPE_SZ, pipeSize) // may fail; a smaller pipe works too
@@ -45,6 +50,7 @@ func (l *loop) returnPipe(p *pipe) {
 	if p == nil {
 		return
 	}
+	l.relay.budget.Release(budget.Backlog, pipeCost())
 	if p.n > 0 || len(l.pipes) >= maxIdlePipes {
 		p.close()
 		return
@@ -64,12 +70,12 @@ func (p *loopPair) splices(i int) bool {
 		if p.skippable(i) >= minSplice {
 			return true
 		}
-		fullReads := src.fullReads
+		streak := src.streak
 		p.endSplice(i)
-		src.fullReads = fullReads // the bulk transfer goes on
+		src.streak = streak // the bulk transfer goes on
 		return false
 	}
-	if src.tls != nil || dst.tls != nil || src.fullReads < spliceAfter || dst.broken || dst.shut || p.skippable(i) < minSplice {
+	if src.tls != nil || dst.tls != nil || src.streak < maxGrade+spliceAfter || dst.broken || dst.shut || p.skippable(i) < minSplice {
 		return false
 	}
 	borrowed := p.at().borrowPipe()
@@ -123,7 +129,7 @@ func (p *loopPair) splice(i int) (n int, ok bool) {
 // endSplice returns the empty pipe.
 func (p *loopPair) endSplice(i int) {
 	src, dst := &p.sides[i], &p.sides[1-i]
-	src.fullReads = 0
+	src.streak = min(src.streak, maxGrade)
 	p.at().returnPipe(dst.backlog.pipe)
 	dst.backlog = nil
 }

@@ -10,7 +10,8 @@ import (
 const closeGrace = 5 * time.Second
 
 // Group is a set of streams whose events never overlap: the methods of their handlers, the functions given to Do,
-// Turn and Tick. So what they share needs no lock. None of them may block. A group lives as long as its relay.
+// Turn and Tick. So what they share needs no lock. None of them may block.
+// A group lives as long as its relay, unless it is released.
 type Group interface {
 	// Add takes ownership of c, a [*Conn], or a [*TLS] or *tls.Conn over one with its handshake complete. It is
 	// called from the function given to [Relay.Go] for c or for the connection that c was dialled through; or, for a
@@ -25,6 +26,9 @@ type Group interface {
 	// Do runs f as an event of the group, as soon as the relay runs. It may be called from anywhere and does not
 	// block. Functions from one goroutine run in order. It returns false, and drops f, if the relay has ended.
 	Do(f func()) bool
+	// Release lets the relay forget the group as soon as it has no stream. From then on there are no ticks, and Add and
+	// Do may fail as they do after the end of the relay. It may be called from anywhere and does not block.
+	Release()
 }
 
 // GroupOptions configure a group.

@@ -23,6 +23,7 @@ type loopStream struct {
 	until   int64    // tick at which the stream is closed at the latest; 0 for never
 	fd      int32
 	slot    int32
+	charged int32 // to the loop's meter, for text and wire
 	grade   uint8 // determines the size of the next read, minRead << grade
 
 	readable  bool // a read may bring something
@@ -37,6 +38,7 @@ type loopStream struct {
 	notified  bool // close_notify was sent
 	shut      bool // FIN was sent
 	hangUp    bool // close the socket at the end of the turn
+	detached  bool // it is moving to another process: nothing is read or written
 	gone      bool // closed, and Ended was called
 }
 
@@ -44,6 +46,8 @@ type loopStream struct {
 func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered bool) {
 	l := s.group.loop
 	set := &l.streams
+	s.group.streams++
+	s.group.list() // It may have been released while the stream was on its way.
 	if n := len(set.free); n > 0 {
 		s.slot = set.free[n-1]
 		set.free = set.free[:n-1]
@@ -151,7 +155,7 @@ func (s *loopStream) pump() {
 }
 
 func (s *loopStream) reads() bool {
-	return s.readable && !s.over && !s.hangUp && !s.gone && (!s.paused || s.closed)
+	return s.readable && !s.over && !s.hangUp && !s.gone && !s.detached && (!s.paused || s.closed)
 }
 
 // take gives the handler the payload of the bytes that came; end is the error that follows them.
@@ -181,6 +185,7 @@ func (s *loopStream) take(b []byte, end error) {
 func (s *loopStream) open(b []byte, end error) error {
 	l := s.group.loop
 	plain, err := s.tls.own.Open(l.plain[:0], b, &l.work)
+	l.charge(&s.tls.charged, s.tls.own.Buffered())
 	s.answer(l.work.Reply)
 	l.work.Reply = l.work.Reply[:0]
 	if len(plain) > 0 {
@@ -248,7 +253,7 @@ func (s *loopStream) endWithin(d time.Duration) {
 
 // settle sends what is queued, and continues the end of the stream.
 func (s *loopStream) settle() {
-	if s.gone {
+	if s.gone || s.detached {
 		return
 	}
 	s.flush()
@@ -283,10 +288,14 @@ func (s *loopStream) settle() {
 func (s *loopStream) finish() {
 	g, l := s.group, s.group.loop
 	s.gone = true
+	g.streams--
 	s.drop()
 	rawClose(int(s.fd)) // this also removes it from epoll
 	l.streams.bySlot[s.slot] = nil
 	l.streams.free = append(l.streams.free, s.slot)
+	if s.tls != nil {
+		l.charge(&s.tls.charged, 0)
+	}
 	s.tls = nil // to free memory, because the handler may keep the stream
 	g.touched = true
 	s.handler.Ended(s.err)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -27,7 +28,8 @@ func (gs *portableGroups) add(g *portableGroup) {
 
 func (gs *portableGroups) tick() {
 	gs.mu.Lock()
-	all := gs.all
+	gs.all = slices.DeleteFunc(gs.all, (*portableGroup).endIfReleased)
+	all := slices.Clone(gs.all)
 	gs.mu.Unlock()
 	for _, g := range all {
 		if g.options.Tick != nil {
@@ -54,11 +56,13 @@ type portableGroup struct {
 	options GroupOptions
 	mu      sync.Mutex // of the group's events
 
-	inboxMu sync.Mutex // may be taken within mu
-	inbox   []func()
-	working bool
-	ended   bool
-	workers sync.WaitGroup
+	inboxMu  sync.Mutex // may be taken within mu
+	inbox    []func()
+	working  bool
+	ended    bool
+	streams  int
+	released bool
+	workers  sync.WaitGroup
 }
 
 func (r *Relay) newPortableGroup(o GroupOptions) Group {
@@ -96,6 +100,28 @@ func (g *portableGroup) Do(f func()) bool {
 	return true
 }
 
+// Release implements Group.
+func (g *portableGroup) Release() {
+	g.inboxMu.Lock()
+	defer g.inboxMu.Unlock()
+	g.released = true
+}
+
+// endIfReleased ends a released group that has nothing left to do, and reports whether it did.
+func (g *portableGroup) endIfReleased() bool {
+	g.inboxMu.Lock()
+	defer g.inboxMu.Unlock()
+	idle := g.released && g.streams == 0 && !g.working
+	g.ended = g.ended || idle
+	return idle
+}
+
+func (g *portableGroup) countStreams(change int) {
+	g.inboxMu.Lock()
+	defer g.inboxMu.Unlock()
+	g.streams += change
+}
+
 func (g *portableGroup) readInbox() {
 	for {
 		g.inboxMu.Lock()
@@ -124,6 +150,7 @@ func (g *portableGroup) Add(c net.Conn, begin func(Stream) Handler) error {
 	s.changed.L = &g.mu
 	g.relay.pairs.Add(1)
 	if !g.Do(func() {
+		g.countStreams(1)
 		s.handler = begin(s)
 		go s.run()
 	}) {
@@ -212,6 +239,7 @@ func (s *portableStream) run() {
 		s.gone = true
 		s.handler.Ended(s.err)
 	})
+	s.group.countStreams(-1)
 	s.group.relay.pairs.Done()
 }
 

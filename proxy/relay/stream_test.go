@@ -444,3 +444,27 @@ func TestAGroupRefusesAForeignConnection(t *testing.T) {
 		r.Close()
 	}
 }
+
+func TestAReleasedGroupServesItsStreamsToTheirEnd(t *testing.T) {
+	eachVariant(t, func(t *testing.T, v variant) {
+		ticks := make(chan struct{})
+		g := newStreamRig(t, v, GroupOptions{Tick: func() {
+			select {
+			case ticks <- struct{}{}:
+			default:
+			}
+		}})
+		h := echo()
+		peer, _ := g.add(t, h.begin)
+		g.group.Release()
+		for range 3 {
+			within(t, ticks, "the group has no ticks")
+		}
+		_, err := peer.Write([]byte{1})
+		must(t, err)
+		_, err = peer.Read(make([]byte, 1))
+		must(t, err)
+		peer.Close()
+		wantEnd(t, h, io.EOF)
+	})
+}

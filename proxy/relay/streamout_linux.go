@@ -74,7 +74,7 @@ func (s *loopStream) Write(b []byte) {
 		s.wire.add(s.group.loop, b)
 	}
 	s.mark()
-	if s.unsent() >= maxQueued {
+	if n := s.unsent(); n >= maxQueued || n >= throttledUnsent && s.group.loop.backlogs.Scarce() {
 		s.flush()
 	}
 }
@@ -113,16 +113,14 @@ func (s *loopStream) answer(records []byte) {
 // flush sends what is queued, as far as the socket accepts it.
 func (s *loopStream) flush() {
 	l := s.group.loop
-	for !s.full && !s.broken {
-		switch {
-		case s.wire.size() > 0:
+	for !s.full && !s.broken && !s.detached && s.unsent() > 0 {
+		if s.wire.size() > 0 {
 			s.wire.drop(l, s.send(s.wire.rest()))
-		case s.text.size() > 0:
+		} else {
 			s.sendText()
-		default:
-			return
 		}
 	}
+	l.charge(&s.charged, cap(s.text.b)+cap(s.wire.b))
 }
 
 // sendText encrypts and sends the next piece of payload.
@@ -150,6 +148,7 @@ func (s *loopStream) send(b []byte) (n int) {
 		s.writeFailed(err)
 		return 0
 	}
+	s.group.loop.backlogs.Pass(n)
 	s.full = n < len(b)
 	return n
 }
@@ -180,4 +179,5 @@ func (s *loopStream) drop() {
 	s.full = false
 	s.text.drop(s.group.loop, s.text.size())
 	s.wire.drop(s.group.loop, s.wire.size())
+	s.group.loop.charge(&s.charged, 0)
 }

@@ -12,6 +12,8 @@ type tlsSide struct {
 	own   *record.State // nil if crypto/tls handles the records
 	std   *StdTLS
 	under *Conn // of std
+
+	charged int32 // to the loop's meter, for an incomplete record
 }
 
 // newOwnSide returns a side whose records are handled by a copy of rec, which must not be used any more. Both are allocated
@@ -59,6 +61,7 @@ func (p *loopPair) open(src *side, i int, b []byte, end error) error {
 	}
 	l := p.at()
 	plain, err := src.tls.own.Open(l.plain[:0], b, &l.work)
+	l.charge(&src.tls.charged, src.tls.own.Buffered())
 	if len(l.work.Reply) > 0 { // the reply to a KeyUpdate, or an alert
 		p.write(src, l.work.Reply, 0)
 		l.work.Reply = l.work.Reply[:0]
@@ -131,7 +134,7 @@ const (
 	sweepTicks = int(5 * time.Second / tick)
 )
 
-// sweep checks the next part of the loop's pairs for idle ones.
+// sweep checks the next part of the loop's pairs for idle ones, and for clients that accept no data.
 func (l *loop) sweep() {
 	for range len(l.pairs)/sweepTicks + 1 {
 		if l.swept++; l.swept >= len(l.pairs) {
@@ -140,6 +143,10 @@ func (l *loop) sweep() {
 		}
 		if p := l.pairs[l.swept]; p != nil {
 			p.dropIdleKeys()
+			p.watchWindow()
+			if !l.backlogs.Scarce() {
+				p.resumeThrottled()
+			}
 		}
 	}
 }

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"net"
+	"net/netip"
 	"testing"
 	"time"
 )
@@ -29,7 +30,7 @@ func TestASetupKnowsForWhomItHasWaited(t *testing.T) {
 			began := time.Now()
 			buf := make([]byte, 8)
 			c.Read(buf)
-			d, err := c.Dial(endpoint.Addr().String(), DialOptions{})
+			d, err := c.Dial(netip.MustParseAddrPort(endpoint.Addr().String()), DialOptions{})
 			if err == nil {
 				d.Read(buf)
 				d.Close()

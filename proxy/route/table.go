@@ -26,11 +26,11 @@ type Condition[T any] interface {
 type Rule struct {
 	Protocols  []string // the client has one of them
 	Source     Condition[netip.Addr]
-	ServerName Condition[string] // in lower case
+	ServerName Condition[string] // as HostName writes it
 	CommonName Condition[string]
 	ClientID   Condition[string]
 	Username   Condition[string]
-	Host       Condition[string] // in lower case
+	Host       Condition[string] // as HostName writes it
 	Path       Condition[string]
 	Share      Share  // 0 = all, whatever the other shares are; None = nobody
 	Group      string // the shares of rules of one group add up in order
@@ -38,9 +38,10 @@ type Rule struct {
 
 // Table has the rules of a listener.
 type Table struct {
-	rules  []Rule
-	shares []span // of the rules
-	splits bool   // some rule has a share
+	rules        []Rule
+	shares       []span // of the rules
+	splits       bool   // some rule has a share
+	hosts, paths bool   // some rule has such a condition
 }
 
 // NewTable returns a table of these rules, which must not change any more. In a group, the shares 10 % and 20 % are the positions from 0 to 10 % and from 10 to
@@ -49,6 +50,7 @@ func NewTable(rules []Rule) *Table {
 	t := &Table{rules: rules, shares: make([]span, len(rules))}
 	ends := make(map[string]Share) // of the positions that are taken, by group
 	for i, r := range rules {
+		t.hosts, t.paths = t.hosts || r.Host != nil, t.paths || r.Path != nil
 		switch r.Share {
 		case 0:
 		case All:
@@ -87,9 +89,34 @@ func (t *Table) Splits(c *Client) bool {
 	return false
 }
 
-// ReadsRequests reports whether some rule has a condition on requests of HTTP.
-func (t *Table) ReadsRequests() bool {
-	return slices.ContainsFunc(t.rules, func(r Rule) bool { return r.Host != nil || r.Path != nil })
+// ReadsHosts reports whether some rule has a condition on the host of a request.
+func (t *Table) ReadsHosts() bool { return t.hosts }
+
+// ReadsPaths reports whether some rule has a condition on the path of a request.
+func (t *Table) ReadsPaths() bool { return t.paths }
+
+// ReadsRequests reports whether some rule has a condition on the host or the path.
+func (t *Table) ReadsRequests() bool { return t.hosts || t.paths }
+
+// Candidates returns the results that Find can have for the requests of a connection, whose hosts and paths are not known yet. With
+// anySource their addresses are not known either.
+func (t *Table) Candidates(c *Client, anySource bool) []int {
+	var found []int
+	known := c.lower()
+	for i, r := range t.rules {
+		certain := r.Host == nil && r.Path == nil && (!anySource || r.Source == nil && t.shares[i].to == 0)
+		r.Host, r.Path = nil, nil
+		if anySource {
+			r.Source = nil
+		}
+		if !r.meets(&known) || !anySource && !t.shares[i].has(&known) {
+			continue
+		}
+		if found = append(found, i); certain {
+			return found
+		}
+	}
+	return append(found, -1)
 }
 
 // Find returns the index of the first rule that the client meets, or -1.
@@ -103,11 +130,22 @@ func (t *Table) Find(c *Client) int {
 	return -1
 }
 
-// lower returns the client with the names of hosts in lower case.
+// lower returns the client with the names of hosts as [HostName] writes them.
 func (c *Client) lower() Client {
 	known := *c
-	known.ServerName, known.Host = strings.ToLower(c.ServerName), strings.ToLower(c.Host)
+	known.ServerName, known.Host = HostName(c.ServerName), HostName(c.Host)
 	return known
+}
+
+// HostName returns the one spelling in which the names of hosts, and patterns for them, are compared: in lower case, without the
+// dot of the DNS root, and IPv6 addresses as in RFC 5952.
+func HostName(name string) string {
+	if strings.Contains(name, ":") {
+		if a, err := netip.ParseAddr(name); err == nil {
+			return a.Unmap().String()
+		}
+	}
+	return strings.ToLower(strings.TrimRight(name, "."))
 }
 
 func (r *Rule) meets(c *Client) bool {

@@ -4,10 +4,9 @@ import (
 	"io"
 	"net/http"
 	"sync/atomic"
-	"time"
 )
 
-// body is that of a request. It may take as long as it needs, unless nothing comes for the idle timeout.
+// body is the body of a request.
 type body struct {
 	io.ReadCloser
 	exchange *exchange
@@ -17,29 +16,30 @@ type body struct {
 }
 
 func (b *body) Read(p []byte) (int, error) {
-	b.limit(time.Now().Add(b.exchange.conn.idleTimeout))
+	stall := &b.exchange.stall
+	stall.begin(reading)
 	n, err := b.ReadCloser.Read(p)
 	b.size.Add(uint64(n))
+	b.exchange.bodyRead(n, err == io.EOF)
 	switch {
 	case err == io.EOF:
 		b.complete.Store(true)
-		b.limit(time.Time{}) // net/http goes on reading, to learn whether the client is still there
 	case err != nil:
 		b.failed.Store(&err)
+	}
+	stall.end(reading)
+	if err == io.EOF {
+		stall.requestSent()
 	}
 	return n, err
 }
 
-// leave is called after the answer. net/http then reads the rest of the request, which may never come.
-func (b *body) leave() {
-	if !b.complete.Load() && b.failed.Load() == nil {
-		b.limit(time.Now().Add(b.exchange.conn.idleTimeout))
-	}
+// Close can wait for the client, because net/http reads the rest of an HTTP/1 body.
+func (b *body) Close() error {
+	b.exchange.stall.begin(reading)
+	defer b.exchange.stall.end(reading)
+	return b.ReadCloser.Close()
 }
 
-// limit sets the deadline for reading. HTTP/2 has pings for connections that are silent.
-func (b *body) limit(until time.Time) {
-	if b.exchange.request.ProtoMajor == 1 {
-		http.NewResponseController(b.exchange.ResponseWriter).SetReadDeadline(until)
-	}
-}
+// unfinished reports whether there is a body that has not been read to its end.
+func (b *body) unfinished() bool { return b.ReadCloser != http.NoBody && !b.complete.Load() }

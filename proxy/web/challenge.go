@@ -4,6 +4,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 // challengePath is where an authority asks for a token (RFC 8555 section 8.3).
@@ -20,7 +22,7 @@ func (x *exchange) answerChallenge() bool {
 	if !known {
 		return false
 	}
-	x.reason = reasonChallenge
+	x.reason = reason.Challenge
 	x.Header().Set("Content-Type", "application/octet-stream")
 	x.Header().Set("Cache-Control", "no-store")
 	io.WriteString(x, answer)

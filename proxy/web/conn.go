@@ -4,57 +4,89 @@ import (
 	"context"
 	"net"
 	"net/http"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// Client is a connection on which requests come, and what is known of it.
+// Client is a connection on which requests come.
 type Client struct {
-	Conn       net.Conn       // reads and writes may overlap; the server owns it
-	Addr       netip.AddrPort // of the client, or of the load balancer whose requests name it
-	ServerName string         // that the client asked for in TLS
-	Secure     bool           // the client uses TLS
-	HTTP2      bool           // the client chose it in TLS
-	Counters   *relay.Counters
-
-	// RedirectHTTPS answers the requests with a redirect to https at the same port.
-	RedirectHTTPS bool
-	// Choose returns the upstream for a request of the client at from, or nil if there is none. If take is not nil, the connection is for
-	// something else than HTTP from this request on.
-	Choose func(r *http.Request, from netip.Addr) (u *Upstream, take Take)
-	// ProxyHeader returns a PROXY header with that version for an endpoint, about the client at from.
-	ProxyHeader func(version byte, from netip.AddrPort) ([]byte, error)
-	// Log writes the line for a request. It adds what is known of the connection. err is for operators; nil for none.
-	Log func(r accesslog.Record, err error)
-	// Done is called when the connection is closed and no request is in progress.
-	Done func(relay.Result)
+	Conn     net.Conn // reads and writes may overlap; the server owns it
+	HTTP2    bool
+	Counters *relay.Counters
+	Owner    Owner
 }
+
+// Owner is who has accepted a connection, and knows its client. Its methods may be called concurrently.
+type Owner interface {
+	// Begun is called once: when the first request has come, or before Done if there was none.
+	Begun()
+	// Decide is called for each request, except for health checks and ACME challenges.
+	Decide(r *http.Request) Verdict
+	// Log writes the line for a request. It adds what is known of the connection. err is for operators; nil for none.
+	Log(r accesslog.Record, err error)
+	// Done is called once, when the connection is closed and no request is in progress.
+	Done(relay.Result)
+}
+
+// Verdict says what happens to a request. One of Upstream, Redirect, Refusal and Take is set.
+type Verdict struct {
+	Client   access.Client
+	Outgoing access.Outgoing
+	Upstream *Upstream
+	Redirect Redirect
+	Refusal  *Failure
+	Take     Take   // the connection is for something else than HTTP from this request on
+	Release  func() // called at the end of the request; may be nil
+}
+
+// Redirect says to which port a request is redirected with https. Zero means that it is not.
+type Redirect int
+
+// Kinds of redirects.
+const (
+	ToDefaultPort Redirect = iota + 1
+	ToSamePort
+)
 
 // Conn is a client's connection. Its methods may be called concurrently.
 type Conn struct {
 	client      Client
+	server      *Server
 	idleTimeout time.Duration
 	http2       *http.Server // serves only this connection; nil for HTTP/1
 
 	fromClient, toClient atomic.Uint64
 	moved                atomic.Int64 // when bytes last moved on an upgraded connection, in Unix nanoseconds
 	users                atomic.Int32 // the connection itself, and its requests
+	begun                atomic.Bool
+	firstRequest         atomic.Pointer[time.Timer] // HTTP/2: calls noFirstRequest
+	frames               *frameWatcher              // nil for HTTP/1
+	streams              *streamGate                // nil for HTTP/1
+	uploads              *uploads                   // nil for HTTP/1
+	overBudget           atomic.Bool                // the request that ended last did not fit
 
-	mu       sync.Mutex
-	state    http.ConnState
-	idle     bool // no request is in progress or arriving
-	closing  bool // it ends after the current request
-	closed   bool
-	upgraded bool         // it speaks another protocol with an endpoint
-	reason   relay.Reason // why it ended; the first counts
-	lease    balancer.Lease
-	next     Successor // nil while it carries requests
+	mu        sync.Mutex
+	state     http.ConnState
+	idle      bool          // no request is in progress or arriving
+	handled   bool          // HTTP/1: the handler has got the current request
+	closing   bool          // it ends after the current request
+	announced bool          // a response has told the client so
+	idleWait  time.Duration // until then, how long it waits for another request while it is idle
+	closed    bool
+	upgraded  bool         // it speaks another protocol with an endpoint
+	reason    relay.Reason // why it ended; the first counts
+	lease     balancer.Lease
+	request   *http.Request         // the request with which it was upgraded
+	endless   map[*Endless]struct{} // nil until there is one
+	next      Successor             // nil while it carries requests
+	head      int                   // HTTP/1: the bytes that came since the last request
 }
 
 // Bytes implements [relay.Pair].
@@ -67,7 +99,8 @@ func (c *Conn) Close(why relay.Reason) {
 }
 
 // CloseGracefully implements [relay.Pair]. A request in progress is answered first, and the answer tells the client that
-// the connection ends. An idle connection may get another request until maxWait is over. An upgraded one is closed at once.
+// the connection ends. A client that has not been told may be sending its next request, so an idle connection waits up to
+// maxWait for one. An upgraded connection is closed at once.
 func (c *Conn) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -77,6 +110,9 @@ func (c *Conn) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Duration
 	}
 	if c.reason == "" {
 		c.reason = why
+	}
+	if !c.closing || maxWait < c.idleWait {
+		c.idleWait = maxWait
 	}
 	c.closing = true
 	switch {
@@ -123,6 +159,16 @@ func (c *Conn) Lease() (l balancer.Lease, upgraded bool) {
 	return c.lease, c.upgraded
 }
 
+// Upgrade returns the request with which the connection was upgraded, or nil. It must not be changed.
+func (c *Conn) Upgrade() *http.Request {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.request
+}
+
+// Owner returns the owner that the connection was served with.
+func (c *Conn) Owner() Owner { return c.client.Owner }
+
 func (c *Conn) setLease(l balancer.Lease) {
 	c.mu.Lock()
 	c.lease = l
@@ -133,18 +179,31 @@ func (c *Conn) setLease(l balancer.Lease) {
 func (c *Conn) changed(state http.ConnState) {
 	c.mu.Lock()
 	c.state, c.idle = state, state == http.StateIdle
+	c.handled = c.handled && !c.idle
 	end := c.idle && c.closing && c.http2 == nil
+	if end && !c.announced && c.idleWait > 0 { // the close came after the head of the last response
+		end = false
+		time.AfterFunc(c.idleWait, c.closeIdle)
+	}
 	c.mu.Unlock()
 	if end {
 		c.hangUp()
 	}
 }
 
-// Closing reports whether the connection ends after the current or the next request.
-func (c *Conn) Closing() bool {
+// announceClose reports whether the current response is the last, which the caller must then tell the client.
+func (c *Conn) announceClose() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.announced = c.closing
 	return c.closing
+}
+
+// closeAfterResponse ends an HTTP/1 connection before it reads another request.
+func (c *Conn) closeAfterResponse() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closing = true
 }
 
 func (c *Conn) setReason(why relay.Reason) {
@@ -156,10 +215,10 @@ func (c *Conn) setReason(why relay.Reason) {
 }
 
 // upgrade is called when the connection no longer carries requests.
-func (c *Conn) upgrade() {
+func (c *Conn) upgrade(r *http.Request) {
 	c.moved.Store(time.Now().UnixNano())
 	c.mu.Lock()
-	c.upgraded = true
+	c.upgraded, c.request = true, r
 	end := c.closing
 	c.mu.Unlock()
 	if end {
@@ -172,7 +231,9 @@ func (c *Conn) hangUp() error {
 	c.mu.Lock()
 	closed, next, why := c.closed, c.next, c.reason
 	c.closed = true
+	c.releaseHead()
 	c.mu.Unlock()
+	c.uploads.close()
 	switch {
 	case next != nil:
 		next.Close(why)
@@ -185,12 +246,46 @@ func (c *Conn) hangUp() error {
 	return err
 }
 
+// begin ends the wait for the first request. It reports whether that was still awaited.
+func (c *Conn) begin() bool {
+	if c.begun.Load() || c.begun.Swap(true) {
+		return false
+	}
+	if t := c.firstRequest.Load(); t != nil {
+		t.Stop()
+	}
+	c.client.Owner.Begun()
+	return true
+}
+
+// noFirstRequest closes an HTTP/2 connection that has brought no request in time. net/http would give it the idle timeout.
+func (c *Conn) noFirstRequest() {
+	if c.begin() {
+		c.rejected(http.StatusRequestTimeout, reason.ClientTimeout, nil)
+		c.Close(relay.IdleTimeout)
+	}
+}
+
+// enter is called at the start of a request. It returns false if the connection is closed: net/http may start the handler of
+// an HTTP/2 request after that.
+func (c *Conn) enter() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.closed {
+		c.handled = true
+		c.releaseHead()
+		c.users.Add(1)
+	}
+	return !c.closed
+}
+
 // leave is called when the connection is closed, and at the end of each request.
 func (c *Conn) leave() {
 	if c.users.Add(-1) > 0 {
 		return
 	}
+	c.begin()
 	c.setReason(relay.ClientClosed)
 	from, to := c.Bytes()
-	c.client.Done(relay.Result{Reason: c.reason, FromClient: from, ToClient: to})
+	c.client.Owner.Done(relay.Result{Reason: c.reason, FromClient: from, ToClient: to})
 }

@@ -2,18 +2,18 @@ package web
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"runtime/debug"
+	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
-	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 // exchange is a request and its answer.
@@ -25,7 +25,13 @@ type exchange struct {
 	body    body
 	began   time.Time
 
-	forwarded netip.AddrPort // the client that a trusted peer names; zero without one
+	charged                  int64 // to the budget
+	parallel                 bool  // the connection had many requests in progress
+	bodyAside, responseAside aside
+
+	stall    stall
+	client   access.Client // zero until the request is decided
+	outgoing access.Outgoing
 
 	status       int // sent to the client; 0 = none yet
 	sent         uint64
@@ -35,100 +41,95 @@ type exchange struct {
 	answeredIn   time.Duration // until the head of the endpoint's answer
 	upgradedFrom [2]uint64     // the connection's bytes when it was upgraded
 	upgraded     bool
+	duplex       bool // the body is still read while the response is sent
 	handedOver   bool // the connection continues without HTTP
 }
 
 type exchangeKey struct{}
 
-// client returns the address of the client.
-func (x *exchange) client() netip.AddrPort {
-	if x.forwarded.IsValid() {
-		return x.forwarded
-	}
-	return x.conn.client.Addr
-}
-
 // ServeHTTP answers a request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	conn := r.Context().Value(connKey{}).(*Conn)
-	conn.users.Add(1)
+	if !conn.enter() {
+		panic(http.ErrAbortHandler)
+	}
 	defer conn.leave()
+	conn.begin()
 	x := &exchange{ResponseWriter: w, conn: conn, request: r, serving: s.current.Load(), began: time.Now()}
 	x.body = body{ReadCloser: r.Body, exchange: x}
-	defer func() {
-		if x.handedOver {
-			return
-		}
-		problem := recover()
-		if problem != nil && problem != http.ErrAbortHandler {
-			s.log.Error("a request could not be handled", "error", problem, "stack", string(debug.Stack()))
-		}
-		if problem != nil && x.reason == "" {
-			x.cutOff()
-		}
-		if r.Body != http.NoBody && !x.upgraded {
-			x.body.leave()
-		}
-		x.log(s)
-		if problem != nil {
-			panic(http.ErrAbortHandler) // so that the client does not take the answer for complete
-		}
-	}()
-	x.answer(s)
+	conn.streams.enter()
+	defer x.release()
+	defer func() { x.end(recover()) }()
+	x.answer()
+}
+
+// end is called when the handler returns, or panics with problem.
+func (x *exchange) end(problem any) {
+	if x.handedOver {
+		return
+	}
+	if problem != nil && problem != http.ErrAbortHandler {
+		x.conn.server.log.Error("a request could not be handled", "error", problem, "stack", string(debug.Stack()))
+	}
+	if problem != nil && x.reason == "" {
+		x.cutOff()
+	}
+	if !x.upgraded {
+		x.boundRest()
+	}
+	x.log()
+	if problem != nil {
+		panic(http.ErrAbortHandler) // so that the client does not take the response for complete
+	}
+	x.flushOwnResponse()
+}
+
+// boundRest limits what net/http does after the handler. With HTTP/1 it reads the rest of the request, which may never come. With
+// HTTP/2 it sends a response of mqedge's own, for which the client may never grant a window.
+func (x *exchange) boundRest() {
+	control, until := http.NewResponseController(x.ResponseWriter), time.Now().Add(x.conn.idleTimeout)
+	switch {
+	case x.conn.client.HTTP2 && x.reason != "":
+		control.SetWriteDeadline(until)
+	case !x.conn.client.HTTP2 && x.body.unfinished() && x.body.failed.Load() == nil:
+		control.SetReadDeadline(until)
+	}
 }
 
 // answer forwards the request, unless it has to be answered here.
-func (x *exchange) answer(s *Server) {
-	now, r := x.serving, x.request
-	trusted := now.trusts(x.conn.client.Addr.Addr())
-	if trusted {
-		client, err := ws.ClientOf(r.Header, now.TrustForwarded)
-		if err != nil {
-			x.refuse(failure{http.StatusBadRequest, reasonBadRequest, err.Error()}, err)
-			return
-		}
-		x.forwarded = client
-	}
-	switch {
-	case now.isHealthCheck(r):
-		x.answerHealthCheck()
-	case x.answerChallenge():
-	case trusted && !now.Allowed(x.client().Addr()): // others were checked when they connected
-		x.refuse(failure{http.StatusForbidden, reasonDenied, "this address is not allowed"}, nil)
-	case r.Method == http.MethodConnect:
-		x.refuse(failure{http.StatusMethodNotAllowed, reasonBadRequest, "this is not a proxy for other sites"}, nil)
-	case x.conn.client.RedirectHTTPS:
-		x.redirect(r.Host)
-	case now.RedirectHTTPS:
-		x.redirect(withoutPort(r.Host))
-	default:
-		x.forward(s)
-	}
-}
-
-func (x *exchange) forward(s *Server) {
+func (x *exchange) answer() {
 	r := x.request
-	u, take := x.conn.client.Choose(r, x.client().Addr())
-	if take != nil {
-		x.handOver(take)
+	if x.serving.isHealthCheck(r) {
+		x.answerHealthCheck()
 		return
 	}
-	if u == nil {
-		x.refuse(failure{http.StatusNotFound, reasonNoRoute, "there is nothing here"}, nil)
+	if x.answerChallenge() {
 		return
 	}
-	if u.pool == nil {
+	v := x.conn.client.Owner.Decide(r)
+	if x.client, x.outgoing = v.Client, v.Outgoing; v.Release != nil {
+		defer v.Release()
+	}
+	switch target := Target(r); {
+	case v.Take == nil && !x.charge():
+		x.refuseForBudget()
+	case v.Refusal != nil:
+		x.refuse(*v.Refusal)
+	case r.Method == http.MethodConnect:
+		x.refuse(Failure{http.StatusMethodNotAllowed, reason.BadRequest, "this is not a proxy for other sites", nil})
+	case !strings.HasPrefix(target, "/") && (target != "*" || r.Method != http.MethodOptions):
+		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, errTarget.Error(), errTarget})
+	case v.Take != nil:
+		x.handOver(v.Take)
+	case v.Redirect == ToSamePort:
+		x.redirect(r.Host)
+	case v.Redirect == ToDefaultPort:
 		x.redirect(withoutPort(r.Host))
-		return
+	case v.Outgoing.AddSlash != "" && r.Header.Get("Upgrade") == "": // WebSocket clients do not follow redirects
+		x.addSlash()
+	default:
+		x.forward(v.Upstream)
 	}
-	r = r.WithContext(context.WithValue(r.Context(), exchangeKey{}, x))
-	if r.Body != http.NoBody {
-		r.Body = &x.body
-		if r.ProtoMajor == 1 { // else net/http drops the rest of the body when the answer begins
-			http.NewResponseController(x.ResponseWriter).EnableFullDuplex()
-		}
-	}
-	u.forward(x, r, s.errors)
 }
 
 // withoutPort removes the port of a host, but not the brackets of IPv6.
@@ -146,13 +147,26 @@ func withoutPort(host string) string {
 // redirect sends the client to the same URL with https and this host. Status 308 keeps the method and the body.
 func (x *exchange) redirect(host string) {
 	if host == "" {
-		x.refuse(failure{http.StatusBadRequest, reasonBadRequest, "the request names no host"}, nil)
+		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, "the request names no host", nil})
 		return
 	}
-	x.reason = reasonRedirected
-	x.Header().Set("Location", "https://"+host+x.request.URL.RequestURI())
+	x.sendTo("https://"+host+strings.TrimPrefix(Target(x.request), "*"), http.StatusPermanentRedirect)
+}
+
+// addSlash redirects from /emqx to /emqx/. The status is 301 as with nginx, unless clients would then change the method.
+func (x *exchange) addSlash() {
+	status := http.StatusPermanentRedirect
+	if x.request.Method == http.MethodGet || x.request.Method == http.MethodHead {
+		status = http.StatusMovedPermanently
+	}
+	x.sendTo(x.outgoing.AddSlash, status)
+}
+
+func (x *exchange) sendTo(location string, status int) {
+	x.reason = reason.Redirected
+	x.Header().Set("Location", location)
 	x.Header().Set("Content-Length", "0")
-	x.WriteHeader(http.StatusPermanentRedirect)
+	x.WriteHeader(status)
 }
 
 // answerHealthCheck ends the connection, so that the next process gets the next check after an upgrade.
@@ -161,7 +175,7 @@ func (x *exchange) answerHealthCheck() {
 	if !x.serving.Ready() {
 		status = http.StatusServiceUnavailable
 	}
-	x.reason = reasonHealthCheck
+	x.reason = reason.HealthCheck
 	x.Header().Set("Connection", "close")
 	x.Header().Set("Cache-Control", "no-store")
 	x.Header().Set("Content-Length", "0")
@@ -169,32 +183,42 @@ func (x *exchange) answerHealthCheck() {
 }
 
 // refuse answers instead of an endpoint.
-func (x *exchange) refuse(f failure, err error) {
-	x.reason, x.err = f.reason, err
-	if f.status == statusClientGone {
-		x.status = f.status
+func (x *exchange) refuse(f Failure) {
+	x.reason, x.err = f.Reason, f.Err
+	if f.Status == statusClientGone {
+		x.status = f.Status
 		panic(http.ErrAbortHandler)
 	}
-	text := fmt.Sprintf("%d %s: %s\n", f.status, http.StatusText(f.status), f.text)
+	text := fmt.Sprintf("%d %s: %s\n", f.Status, http.StatusText(f.Status), f.Text)
 	x.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	x.Header().Set("Cache-Control", "no-store")
 	x.Header().Set("X-Content-Type-Options", "nosniff")
-	x.WriteHeader(f.status)
+	x.WriteHeader(f.Status)
 	io.WriteString(x, text)
 }
 
-// cutOff notes why an answer that had begun was not completed.
+// cutOff notes why a response that had begun was not completed.
 func (x *exchange) cutOff() {
-	if x.reason = reasonUpstreamReset; x.request.Context().Err() != nil {
-		x.reason = reasonClientGone
+	switch x.reason = x.stall.reason(); {
+	case x.reason != "":
+	case x.request.Context().Err() != nil:
+		x.reason = reason.ClientGone
+	default:
+		x.reason = reason.UpstreamReset
 	}
 }
 
-// WriteHeader tells the client if the connection ends after this answer.
+// WriteHeader tells the client if the connection ends after this response.
 func (x *exchange) WriteHeader(status int) {
 	if status >= 200 && x.status == 0 {
 		x.status = status
-		if x.conn.Closing() {
+		x.stall.responding()
+		x.conn.frames.expect(status)
+		if !x.conn.client.HTTP2 && x.duplex && x.body.unfinished() {
+			// net/http would read the rest of the body, ignore an error in it, and take what follows for another request.
+			x.conn.closeAfterResponse()
+		}
+		if x.conn.announceClose() {
 			x.Header().Set("Connection", "close")
 		}
 	}
@@ -205,9 +229,21 @@ func (x *exchange) Write(p []byte) (int, error) {
 	if x.status == 0 {
 		x.WriteHeader(http.StatusOK)
 	}
+	x.stall.begin(writing)
+	defer x.stall.end(writing)
+	if len(p) >= bulkSize {
+		x.responseAside.clear(x.conn.server.budget)
+	}
 	n, err := x.ResponseWriter.Write(p)
 	x.sent += uint64(n)
 	return n, err
+}
+
+// FlushError is for http.ResponseController.
+func (x *exchange) FlushError() error {
+	x.stall.begin(writing)
+	defer x.stall.end(writing)
+	return http.NewResponseController(x.ResponseWriter).Flush()
 }
 
 // Unwrap is for http.ResponseController.
@@ -217,22 +253,23 @@ func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 func (x *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	conn, buffered, err := http.NewResponseController(x.ResponseWriter).Hijack()
 	if err == nil {
+		x.stall.stop() // the connection has its own idle timeout
 		x.status, x.upgraded = http.StatusSwitchingProtocols, true
 		x.upgradedFrom[0], x.upgradedFrom[1] = x.conn.Bytes()
-		x.conn.upgrade()
+		x.upgradeBuffers()
+		x.conn.upgrade(x.request)
 	}
 	return conn, buffered, err
 }
 
 // log counts the request, and writes its line in the access log.
-func (x *exchange) log(s *Server) {
-	if digit := x.status / 100; digit < len(s.requests) {
-		s.requests[digit].Add(1)
-	}
+func (x *exchange) log() {
+	x.conn.server.Count(x.status)
+	path, _, _ := strings.Cut(Target(x.request), "?")
 	r := accesslog.Record{
 		Status: x.status, Reason: x.reason, SessionTime: time.Since(x.began), BytesSent: x.sent, BytesReceived: x.body.size.Load(),
-		ForwardedAddr: x.forwarded.Addr(), Attempts: x.attempts,
-		Method: x.request.Method, Host: x.request.Host, Path: x.request.URL.EscapedPath(), HTTPVersion: x.request.Proto, AnswerTime: x.answeredIn,
+		ForwardedAddr: x.client.Named().Addr(), Attempts: x.attempts,
+		Method: x.request.Method, Host: x.request.Host, Path: path, HTTPVersion: x.request.Proto, AnswerTime: x.answeredIn,
 	}
 	if x.upgraded {
 		from, to := x.conn.Bytes()
@@ -246,5 +283,5 @@ func (x *exchange) log(s *Server) {
 	if n := len(x.attempts); n > 0 && !x.attempts[n-1].Failed {
 		r.UpstreamBytesSent, r.UpstreamBytesReceived = r.BytesReceived, r.BytesSent
 	}
-	x.conn.client.Log(r, x.err)
+	x.conn.client.Owner.Log(r, x.err)
 }

@@ -1,65 +1,93 @@
 package web
 
 import (
-	"log"
+	"cmp"
+	"context"
+	"errors"
+	"maps"
 	"net/http"
 	"net/http/httputil"
-	"strings"
 	"sync"
+
+	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
 // copySize is the size of the buffers for bodies.
 const copySize = 32 << 10
 
-// forward sends the request to an endpoint, and its answer to the client.
-func (u *Upstream) forward(x *exchange, r *http.Request, errors *log.Logger) {
+// idleCopySize is that for event streams and upgraded connections, which are idle most of the time.
+const idleCopySize = 2 << 10
+
+// forward sends the request to an endpoint, and its response to the client.
+func (x *exchange) forward(u *Upstream) {
+	ctx, cancel := context.WithCancel(context.WithValue(x.request.Context(), exchangeKey{}, x))
+	defer cancel()
+	x.stall.watch(x.ResponseWriter, x.conn.idleTimeout, cancel)
+	defer x.stall.stop()
+	x.request = x.request.WithContext(ctx)
+	if x.request.Body != http.NoBody {
+		x.request.Body = &x.body
+		x.duplex = true // else net/http drops the rest of an HTTP/1 body when the response begins
+		http.NewResponseController(x.ResponseWriter).EnableFullDuplex()
+	}
 	p := httputil.ReverseProxy{
 		Transport:     u,
 		Rewrite:       x.rewrite,
 		FlushInterval: -1, // event streams, and whatever else the client waits for
-		BufferPool:    &u.buffers,
-		ErrorLog:      errors,
+		BufferPool:    responseBuffers{x, &u.buffers},
+		ErrorLog:      x.conn.server.errors,
+		ModifyResponse: func(r *http.Response) error {
+			x.relocate(r)
+			x.watchEndless(r, cancel)
+			return nil
+		},
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
 			if x.upgraded { // the connection is closed already
 				x.err = err
 				return
 			}
-			x.refuse(x.failureOf(err), err)
+			if errors.Is(err, budget.ErrUsedUp) {
+				x.refuseForBudget()
+				return
+			}
+			x.refuse(x.failureOf(err))
 		},
 	}
-	p.ServeHTTP(x, r)
+	p.ServeHTTP(x, x.request)
 }
 
 // rewrite tells the endpoint who the client is. What the request says about that counts only from a trusted peer.
 func (x *exchange) rewrite(r *httputil.ProxyRequest) {
-	peer := x.conn.client.Addr.Addr()
-	r.Out.URL.Scheme = "http" // also with TLS, which is below
-	r.Out.URL.RawQuery = r.In.URL.RawQuery
-	chain, scheme, host := "", "http", r.In.Host
-	if x.conn.client.Secure {
-		scheme = "https"
+	r.Out.URL = urlOf(cmp.Or(x.outgoing.Target, Target(r.In)))
+	h, edits := r.Out.Header, x.outgoing.Edits
+	maps.DeleteFunc(h, func(name string, _ []string) bool { return !x.client.Passes(name) })
+	maps.DeleteFunc(r.Out.Trailer, func(name string, _ []string) bool { return forwarded.Reserved(name) || edits.Replace(name) })
+	scheme, host := x.client.Scheme(), r.In.Host
+	if x.client.Forwarded() {
+		scheme, host = cmp.Or(r.In.Header.Get("X-Forwarded-Proto"), scheme), cmp.Or(r.In.Header.Get("X-Forwarded-Host"), host)
 	}
-	if x.serving.trusts(peer) {
-		chain = strings.Join(r.In.Header.Values("X-Forwarded-For"), ", ")
-		if chain == "" && x.forwarded.IsValid() { // it came in Forwarded
-			chain = x.forwarded.Addr().String()
-		}
-		if before := r.In.Header.Get("X-Forwarded-Proto"); before != "" {
-			scheme = before
-		}
-		if before := r.In.Header.Get("X-Forwarded-Host"); before != "" {
-			host = before
-		}
+	h.Set(forwarded.For, x.client.ForwardedFor())
+	h.Set("X-Forwarded-Proto", scheme)
+	h.Set("X-Forwarded-Host", host)
+	if h[forwarded.RealIP] != nil { // a load balancer that does not write it passes on the client's
+		h.Set(forwarded.RealIP, x.client.Addr().Addr().String())
 	}
-	if chain != "" {
-		chain += ", "
+	maps.DeleteFunc(h, func(name string, _ []string) bool { return edits.Replace(name) })
+	for name, value := range edits.Added {
+		h.Set(name, value)
 	}
-	r.Out.Header.Set("X-Forwarded-For", chain+peer.WithZone("").String())
-	r.Out.Header.Set("X-Forwarded-Proto", scheme)
-	r.Out.Header.Set("X-Forwarded-Host", host)
+	r.Out.Host = edits.Host(r.Out.Host)
 }
 
-// buffers implements httputil.BufferPool.
+// relocate keeps a redirect of the endpoint within a route that has changed the path.
+func (x *exchange) relocate(r *http.Response) {
+	if location := r.Header.Get("Location"); location != "" && x.outgoing.Target != "" {
+		r.Header.Set("Location", x.outgoing.Location(location, x.request.Host, r.Request.Host, r.Request.URL.Host))
+	}
+}
+
+// buffers keeps buffers of copySize for reuse.
 type buffers struct{ pool sync.Pool }
 
 func (b *buffers) Get() []byte {

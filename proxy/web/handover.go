@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -25,7 +26,7 @@ type Successor interface {
 func (x *exchange) handOver(take Take) {
 	_, buffered, err := http.NewResponseController(x.ResponseWriter).Hijack()
 	if err != nil { // HTTP/2
-		x.refuse(failure{http.StatusBadRequest, reasonBadRequest, "this needs HTTP/1.1"}, err)
+		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, "this needs HTTP/1.1", err})
 		return
 	}
 	after, _ := buffered.Reader.Peek(buffered.Reader.Buffered())
@@ -34,9 +35,9 @@ func (x *exchange) handOver(take Take) {
 		x.handedOver = true
 		return
 	}
-	x.status, x.reason = statusClientGone, reasonClientGone
+	x.status, x.reason = statusClientGone, reason.ClientGone
 	if !errors.Is(err, net.ErrClosed) {
-		x.status, x.reason, x.err = http.StatusInternalServerError, reasonLocalLimit, err
+		x.status, x.reason, x.err = http.StatusInternalServerError, reason.LocalLimit, err
 	}
 	x.conn.hangUp()
 }

@@ -6,25 +6,21 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/netip"
 	"sync/atomic"
 	"time"
+
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// maxHeader is how many bytes the head of a request may have, less what net/http adds.
-const maxHeader = 64 << 10
+// MaxHead is how many bytes the head of a request may have, less what net/http adds.
+const MaxHead = 64 << 10
 
 // Settings of a [Server]. They apply to all later requests, also on connections that exist already. The timeouts apply
 // to later connections.
 type Settings struct {
-	RedirectHTTPS bool          // answer requests with a redirect to the same URL with https
 	HeaderTimeout time.Duration // until the head of a request is complete
 	IdleTimeout   time.Duration // between requests, and for a body or an upgraded connection that stops
 
-	// TrustForwarded reports whether a peer's X-Forwarded fields are believed. Nil means no peer.
-	TrustForwarded func(netip.Addr) bool
-	// Allowed reports whether a client may send requests. It is for requests from trusted peers.
-	Allowed    func(netip.Addr) bool
 	HealthPath string      // where load balancers ask for the health; "" = nowhere
 	Ready      func() bool // the answer to them
 	// Challenge returns the answer to an authority that asks for a token; nil = none.
@@ -34,6 +30,7 @@ type Settings struct {
 // Server answers the requests of a listener.
 type Server struct {
 	log      *slog.Logger
+	budget   *budget.Budget
 	errors   *log.Logger // for net/http, which reports mistakes of clients
 	current  atomic.Pointer[serving]
 	requests [6]atomic.Uint64 // by the first digit of the status
@@ -45,11 +42,6 @@ type serving struct {
 	http1 *http.Server
 }
 
-// trusts reports whether a peer is believed about the client.
-func (s *Settings) trusts(peer netip.Addr) bool {
-	return s.TrustForwarded != nil && s.TrustForwarded(peer)
-}
-
 func (s *Settings) isHealthCheck(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions:
@@ -59,8 +51,8 @@ func (s *Settings) isHealthCheck(r *http.Request) bool {
 }
 
 // NewServer returns a server without settings. It must not get connections before [Server.Configure].
-func NewServer(logger *slog.Logger) *Server {
-	return &Server{log: logger, errors: slog.NewLogLogger(logger.Handler(), slog.LevelDebug)}
+func NewServer(logger *slog.Logger, b *budget.Budget) *Server {
+	return &Server{log: logger, budget: b, errors: slog.NewLogLogger(logger.Handler(), slog.LevelDebug)}
 }
 
 // Configure replaces the settings.
@@ -74,13 +66,16 @@ func (s *Server) Configure(settings Settings) {
 func (s *Server) newHTTP2(settings *Settings) *http.Server {
 	server := s.newHTTP(settings)
 	server.Protocols.SetUnencryptedHTTP2(true) // net/http does not see the TLS under the connections that it gets
-	server.HTTP2 = &http.HTTP2Config{SendPingTimeout: settings.IdleTimeout, WriteByteTimeout: settings.IdleTimeout}
+	server.HTTP2 = &http.HTTP2Config{
+		SendPingTimeout: settings.IdleTimeout, WriteByteTimeout: settings.IdleTimeout,
+		MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxFrameSize, MaxReceiveBufferPerConnection: receiveWindow, MaxReceiveBufferPerStream: receiveWindow,
+	}
 	return server
 }
 
 func (s *Server) newHTTP(settings *Settings) *http.Server {
 	return &http.Server{
-		Handler: s, Protocols: new(http.Protocols), MaxHeaderBytes: maxHeader,
+		Handler: s, Protocols: new(http.Protocols), MaxHeaderBytes: MaxHead, DisableGeneralOptionsHandler: true,
 		ReadHeaderTimeout: settings.HeaderTimeout, IdleTimeout: settings.IdleTimeout,
 		ErrorLog:  s.errors,
 		ConnState: func(c net.Conn, state http.ConnState) { c.(*wire).of.changed(state) },
@@ -93,12 +88,14 @@ func (s *Server) newHTTP(settings *Settings) *http.Server {
 // Serve answers the requests on a connection until it ends. It does not block.
 func (s *Server) Serve(client Client) *Conn {
 	now := s.current.Load()
-	c := &Conn{client: client, idleTimeout: now.IdleTimeout}
+	c := &Conn{client: client, server: s, idleTimeout: now.IdleTimeout}
 	c.users.Store(1)
 	server := now.http1
 	if client.HTTP2 {
 		server = s.newHTTP2(&now.Settings)
-		c.http2 = server
+		c.http2, c.uploads = server, newUploads(s.budget)
+		c.frames, c.streams = newFrameWatcher(c.rejected, c.uploads.granted), newStreamGate(c.uploads)
+		c.firstRequest.Store(time.AfterFunc(now.HeaderTimeout, c.noFirstRequest))
 	}
 	l := &single{&wire{client.Conn, c}}
 	go func() {
@@ -108,6 +105,13 @@ func (s *Server) Serve(client Client) *Conn {
 		}
 	}()
 	return c
+}
+
+// Count counts a request that was answered with a status.
+func (s *Server) Count(status int) {
+	if digit := status / 100; digit < len(s.requests) {
+		s.requests[digit].Add(1)
+	}
 }
 
 // Requests returns how many requests were answered with a status that begins with each digit.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 const (
@@ -32,9 +35,7 @@ type Pool interface {
 
 // UpstreamSettings say how endpoints are reached. They apply to later requests.
 type UpstreamSettings struct {
-	// Dial connects to an endpoint and sends the PROXY header, if there is one. TLS follows if the endpoint has it.
-	Dial          func(ctx context.Context, addr string, header []byte) (net.Conn, error)
-	SendProxy     byte          // version of the PROXY header; 0 = none. With a header, each request has its own connection
+	Dialer        dial.Dialer   // if it sends a PROXY header, each request has its own connection
 	AnswerTimeout time.Duration // from the end of the request to the head of the answer; 0 = no limit
 	Tries         int           // different endpoints tried for one request; 0 = all
 	HashKey       string        // by what the pool keeps clients together: source_ip or sni; "" = nothing
@@ -42,7 +43,7 @@ type UpstreamSettings struct {
 
 // Upstream forwards requests to the endpoints of a pool.
 type Upstream struct {
-	pool    Pool // nil: requests are redirected to https
+	pool    Pool
 	current atomic.Pointer[transport]
 	buffers buffers
 }
@@ -55,16 +56,13 @@ type transport struct {
 // NewUpstream returns an upstream without settings. It must not get requests before [Upstream.Configure].
 func NewUpstream(p Pool) *Upstream { return &Upstream{pool: p} }
 
-// ToHTTPS returns an upstream without endpoints. It redirects requests to the same URL with https, and needs no settings.
-func ToHTTPS() *Upstream { return new(Upstream) }
-
 // Configure replaces the settings.
 func (u *Upstream) Configure(s UpstreamSettings) {
 	t := &transport{UpstreamSettings: s}
 	t.http = &http.Transport{
 		DialContext:           t.dial,
 		DisableCompression:    true, // pass on what the endpoint sends
-		DisableKeepAlives:     s.SendProxy != 0,
+		DisableKeepAlives:     s.Dialer.Proxy != 0,
 		MaxIdleConnsPerHost:   maxIdle,
 		IdleConnTimeout:       keepIdle,
 		ResponseHeaderTimeout: s.AnswerTimeout,
@@ -94,14 +92,14 @@ type attempt struct {
 func (t *transport) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	a := ctx.Value(attemptKey{}).(*attempt)
 	var header []byte
-	if t.SendProxy != 0 {
+	if t.Dialer.Proxy != 0 {
 		var err error
-		if header, err = a.exchange.conn.client.ProxyHeader(t.SendProxy, a.exchange.client()); err != nil {
+		if header, err = a.exchange.client.AppendProxyHeader(nil, t.Dialer.Proxy); err != nil {
 			return nil, &dialError{err}
 		}
 	}
 	began := time.Now()
-	conn, err := t.Dial(ctx, addr, header)
+	conn, err := t.dialCharged(ctx, a.exchange, addr, header)
 	if err != nil {
 		return nil, &dialError{err}
 	}
@@ -126,6 +124,7 @@ func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		answer, err := t.try(r, x, &lease)
 		if err == nil {
+			answer.Body = u.newAnswerBody(x, answer.Body, &lease)
 			return answer, nil
 		}
 		last = err
@@ -139,16 +138,19 @@ func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 // isRepeatable reports whether another endpoint may get the request after err.
 func isRepeatable(r *http.Request, err error) bool {
 	if _, unsent := errors.AsType[*dialError](err); unsent {
-		return true
+		return !errors.Is(err, budget.ErrUsedUp) // it has waited already, and all endpoints cost the same
 	}
 	safe := []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace} // RFC 9110 section 9.2.1
 	return r.Body == nil && slices.Contains(safe, r.Method) && !isTimeout(err)
 }
 
-// try sends the request to the endpoint of a lease, which it ends with the answer or the error.
+// try sends the request to the endpoint of a lease, which it ends if there is an error.
 func (t *transport) try(r *http.Request, x *exchange, lease *balancer.Lease) (*http.Response, error) {
 	a := &attempt{exchange: x}
-	out := r.WithContext(context.WithValue(r.Context(), attemptKey{}, a))
+	ctx := context.WithValue(r.Context(), attemptKey{}, a)
+	out := r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		got.Conn.(*endpointConn).await(r.Context())
+	}}))
 	to := *r.URL
 	to.Host = lease.Addr()
 	out.URL = &to
@@ -169,7 +171,6 @@ func (t *transport) try(r *http.Request, x *exchange, lease *balancer.Lease) (*h
 	}
 	x.answeredIn = time.Since(x.began)
 	lease.Answered(time.Since(began))
-	answer.Body = newAnswerBody(answer.Body, lease)
 	return answer, nil
 }
 
@@ -179,10 +180,8 @@ func (x *exchange) outcomeOf(lease *balancer.Lease, err error, fresh bool) balan
 	switch {
 	case x.request.Context().Err() != nil, x.body.failed.Load() != nil:
 		return balancer.Broken
-	case dialled && balancer.IsLocal(err):
-		return balancer.Broken
 	case dialled:
-		return balancer.ConnectFailed
+		return dial.Outcome(err)
 	case isTimeout(err): // this request may just take long
 		lease.Suspect()
 		return balancer.Broken
@@ -197,10 +196,10 @@ func (x *exchange) key(by string) balancer.Key {
 	switch {
 	case by == "":
 		return 0
-	case by == "sni" && x.conn.client.ServerName != "":
-		return balancer.KeyOf(x.conn.client.ServerName)
+	case by == "sni" && x.client.ServerName() != "":
+		return balancer.KeyOf(x.client.ServerName())
 	}
-	return balancer.KeyOf(x.client().Addr().String())
+	return balancer.KeyOf(x.client.Addr().Addr().String())
 }
 
 // answerBody ends the lease when the answer has been read.
@@ -211,27 +210,15 @@ type answerBody struct {
 }
 
 func (b *answerBody) Close() error {
-	b.once.Do(func() { b.lease.Done(balancer.Served) })
+	b.endLease()
 	return b.ReadCloser.Close()
 }
 
-// upgradedBody is a connection to an endpoint that has agreed to speak another protocol.
-type upgradedBody struct {
-	answerBody
-	io.Writer
-}
+func (b *answerBody) endLease() { b.once.Do(func() { b.lease.Done(balancer.Served) }) }
 
-// CloseWrite is called by ReverseProxy.
-func (b *upgradedBody) CloseWrite() error {
-	if half, ok := b.ReadCloser.(interface{ CloseWrite() error }); ok {
-		return half.CloseWrite()
-	}
-	return errors.ErrUnsupported
-}
-
-func newAnswerBody(b io.ReadCloser, lease *balancer.Lease) io.ReadCloser {
+func (u *Upstream) newAnswerBody(x *exchange, b io.ReadCloser, lease *balancer.Lease) io.ReadCloser {
 	if w, ok := b.(io.Writer); ok {
-		return &upgradedBody{answerBody: answerBody{ReadCloser: b, lease: lease}, Writer: w}
+		return &upgradedBody{answerBody: answerBody{ReadCloser: b, lease: lease}, Writer: w, budget: x.conn.server.budget, buffers: &u.buffers}
 	}
 	return &answerBody{ReadCloser: b, lease: lease}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -25,7 +26,10 @@ func (w *wire) Read(p []byte) (int, error) {
 		n, err := w.Conn.Read(p)
 		switch {
 		case n > 0:
-			c.received(n)
+			if c.received(n); !c.chargeHead(n) {
+				return 0, c.refuseHead()
+			}
+			c.streams.pass(p[:n])
 		case !isTimeout(err):
 		case !upgraded:
 			c.timedOut()
@@ -40,6 +44,7 @@ func (w *wire) Read(p []byte) (int, error) {
 
 func (w *wire) Write(p []byte) (int, error) {
 	c := w.of
+	c.watchOutput(p)
 	w.Conn.SetWriteDeadline(time.Now().Add(c.idleTimeout))
 	n, err := w.Conn.Write(p)
 	c.toClient.Add(uint64(n))
@@ -80,8 +85,13 @@ func (c *Conn) touch() {
 func (c *Conn) timedOut() {
 	c.mu.Lock()
 	waiting := c.state == http.StateNew || c.state == http.StateIdle
+	begun := waiting && !c.idle && !c.client.HTTP2 && !c.handled
+	c.handled = c.handled || begun // in the middle of a line net/http still answers 400, which is not another request
 	c.mu.Unlock()
 	if waiting {
 		c.setReason(relay.IdleTimeout)
+	}
+	if begun {
+		c.rejected(http.StatusRequestTimeout, reason.ClientTimeout, nil)
 	}
 }

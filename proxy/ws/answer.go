@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/netip"
 	"strconv"
+
+	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
 // maxAnswer limits an endpoint's answer, without what follows it.
@@ -60,26 +61,8 @@ func NewKey() string {
 	return base64.StdEncoding.EncodeToString(b[:])
 }
 
-// AppendRequest appends the request for an endpoint: the client's own, with another key and without extensions.
-// X-Forwarded-For and X-Forwarded-Port contain the address of client, as far as it is known. What the client sent in
-// them is removed, because EMQX uses them as the client's address if there is no PROXY header.
-func (u *Upgrade) AppendRequest(dst []byte, key string, client netip.AddrPort) []byte {
-	dst = append(dst, "GET "+u.Target+" HTTP/1.1\r\n"...)
-	dst = appendField(dst, "Host", u.Host)
-	dst = append(dst, "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"...)
-	dst = appendField(dst, "Sec-WebSocket-Key", key)
-	dst = appendField(dst, "Sec-WebSocket-Protocol", protocol)
-	if client.IsValid() {
-		dst = appendField(dst, xForwardedFor, client.Addr().Unmap().WithZone("").String())
-	}
-	if client.Port() != 0 {
-		dst = appendField(dst, "X-Forwarded-Port", strconv.Itoa(int(client.Port())))
-	}
-	for _, f := range u.fields {
-		dst = appendField(dst, f.name, f.value)
-	}
-	return append(dst, "\r\n"...)
-}
+// Rewrite changes the request for an endpoint. An empty target leaves the client's.
+func (u *Upgrade) Rewrite(target string, edits forwarded.Edits) { u.newTarget, u.edits = target, edits }
 
 // ReadAccepted reads an endpoint's answer to a request with key, and checks it according to RFC 6455 section 4.1. It
 // returns the bytes after the answer, which are for [ReadConnack] or the client. It returns a *StatusError if the

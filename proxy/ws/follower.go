@@ -1,6 +1,9 @@
 package ws
 
-import "github.com/mqedge/mqedge/proxy/mqtt"
+import (
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/takeover"
+)
 
 // Follower is [mqtt.Follower] for packets in WebSocket frames. Its methods mean the same, but bytes include the frame
 // headers. It must be shown both directions from their first frames on: the client's from those that [ReadConnect]
@@ -15,19 +18,32 @@ type Follower struct {
 
 // FromClient is shown the next bytes from the client. It returns how many message headers end in them, and false if
 // that stream cannot be followed any more.
-func (f *Follower) FromClient(p []byte) (messages int, ok bool) {
+func (f *Follower) FromClient(p []byte) (messages int, ok bool) { return f.ObserveClient(p, nil) }
+
+// ObserveClient is FromClient, and also shows the packets to o unless that is nil. With an interface in its place, each call would allocate.
+func (f *Follower) ObserveClient(p []byte, o *takeover.Session) (messages int, ok bool) {
 	f.client.flags |= masked
 	var plain [128]byte
 	for len(p) > 0 {
 		var payload []byte
 		payload, p = f.client.next(p)
 		for len(payload) > 0 {
-			if n := min(len(payload), f.packets.ClientSkippable()); n > 0 { // do not unmask what need not be read
-				f.packets.SkipClient(n)
-				payload = payload[n:]
+			skip := min(len(payload), f.packets.ClientSkippable())
+			if o != nil {
+				skip = min(skip, o.ClientSkippable())
+			}
+			if skip > 0 { // do not unmask what need not be read
+				f.packets.SkipClient(skip)
+				if o != nil {
+					o.SkipClient(skip)
+				}
+				payload = payload[skip:]
 				continue
 			}
 			n := f.client.unmask(plain[:], payload)
+			if o != nil {
+				o.FromClient(plain[:n])
+			}
 			began, ok := f.packets.FromClient(plain[:n])
 			messages += began
 			if !ok {
@@ -40,12 +56,18 @@ func (f *Follower) FromClient(p []byte) (messages int, ok bool) {
 }
 
 // FromServer is like FromClient, for bytes from the server.
-func (f *Follower) FromServer(p []byte) (messages int, ok bool) {
+func (f *Follower) FromServer(p []byte) (messages int, ok bool) { return f.ObserveServer(p, nil) }
+
+// ObserveServer is like ObserveClient, for bytes from the server.
+func (f *Follower) ObserveServer(p []byte, o *takeover.Session) (messages int, ok bool) {
 	for len(p) > 0 {
 		var payload []byte
 		payload, p = f.server.next(p)
 		if len(payload) == 0 {
 			continue
+		}
+		if o != nil {
+			o.FromServer(payload)
 		}
 		began, ok := f.packets.FromServer(payload)
 		messages += began

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
 // MaxUpgrade is a suitable limit for [ReadRequest]. Requests are long because of cookies and tokens; EMQX accepts 4
@@ -19,13 +21,14 @@ const protocol = "mqtt"
 // Upgrade is a client's request to use WebSocket. It is needed until an endpoint has accepted, and refers to a few
 // hundred bytes.
 type Upgrade struct {
-	Target   string // path and query
-	Host     string
-	Protocol string // the first offered sub-protocol that is MQTT; "" if the client offers none
-	key      string
-	fields   []field // to be sent to the endpoint
-
-	forwarded []field // for Client
+	Target    string // path and query
+	Host      string
+	Protocol  string           // the first offered sub-protocol that is MQTT; "" if the client offers none
+	Forwarded forwarded.Fields // what the request says about its client; the endpoint does not get them
+	key       string
+	fields    []field // to be sent to the endpoint
+	newTarget string
+	edits     forwarded.Edits
 }
 
 // RefusalError is returned for requests that are not valid for MQTT. Its text is one line of ASCII without anything
@@ -140,7 +143,10 @@ func (h *head) upgrade() (Upgrade, error) {
 		}
 		u.Protocol = offered[i]
 	}
-	u.fields, u.forwarded = h.endToEnd(), h.forwardedFields()
+	u.fields = h.endToEnd()
+	for _, f := range h.fields {
+		u.Forwarded.Add(f.name, f.value)
+	}
 	return u, nil
 }
 
@@ -169,15 +175,10 @@ func (h *head) endToEnd() []field {
 func isOurs(name string) bool {
 	switch name {
 	case "host", "connection", "upgrade", "keep-alive", "te", "trailer", "transfer-encoding", "content-length",
-		"proxy-connection", "proxy-authorization", "expect", "forwarded":
+		"proxy-connection", "proxy-authorization", "expect":
 		return true
 	}
-	for _, prefix := range []string{"sec-websocket-", "x-forwarded-", "x-real-"} {
-		if strings.HasPrefix(name, prefix) {
-			return true
-		}
-	}
-	return false
+	return strings.HasPrefix(name, "sec-websocket-") || forwarded.Reserved(name)
 }
 
 const proxyHeader = "it looks like a PROXY protocol header from a peer that is not in proxy_protocol.trust"

@@ -15,6 +15,9 @@ upstreams:
   sink:
     balance: round_robin
     send_proxy: v1
+{{- if .Tuned}}
+    move: live
+{{- end}}
     endpoints:
 {{- range .Endpoints}}
       - {address: {{.}}}

@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
@@ -76,14 +77,16 @@ func Start(t testing.TB, o Options) *Authority {
 		}
 	}
 	dir := t.TempDir()
+	// Pebble opens its ports itself. On 127.0.0.1 a connection of another test could take one of them first.
+	host := net.IPv4(127, 200, byte(rand.N(256)), byte(1+rand.N(254)))
 	root := must(ca.New())(t)
-	cert, key, err := root.Issue(ca.Leaf{CommonName: "authority", IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
+	cert, key, err := root.Issue(ca.Leaf{CommonName: "authority", IPs: []net.IP{host}})
 	check(t, err)
 	a := &Authority{t: t, config: filepath.Join(dir, "config.json"), CAFile: filepath.Join(dir, "ca.pem"), names: startNames(t, o.Addresses)}
 	check(t, os.WriteFile(a.CAFile, root.PEM(), 0o600))
 	check(t, os.WriteFile(filepath.Join(dir, "cert.pem"), cert, 0o600))
 	check(t, os.WriteFile(filepath.Join(dir, "key.pem"), key, 0o600))
-	listen, management := freeAddress(t), freeAddress(t)
+	listen, management := freeAddresses(t, host)
 	a.Directory, a.management = "https://"+listen+"/dir", "https://"+management
 	config, err := json.Marshal(map[string]any{"pebble": map[string]any{
 		"listenAddress": listen, "managementListenAddress": management,
@@ -185,10 +188,13 @@ func (a *Authority) fetch(url string) ([]byte, error) {
 	return io.ReadAll(answer.Body)
 }
 
-func freeAddress(t testing.TB) string {
-	l := must(net.Listen("tcp", "127.0.0.1:0"))(t)
-	defer l.Close()
-	return l.Addr().String()
+// freeAddresses returns two different ports of a host.
+func freeAddresses(t testing.TB, host net.IP) (first, second string) {
+	a := must(net.ListenTCP("tcp", &net.TCPAddr{IP: host}))(t)
+	defer a.Close()
+	b := must(net.ListenTCP("tcp", &net.TCPAddr{IP: host}))(t)
+	defer b.Close()
+	return a.Addr().String(), b.Addr().String()
 }
 
 func check(t testing.TB, err error) {

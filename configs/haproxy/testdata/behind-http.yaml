@@ -35,6 +35,8 @@ listeners:
     bind: 0.0.0.0:8087
     protocol: mqtt_ws
     upstream: emqx_ws
+    request_headers:
+      X-Client: $remote_addr
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
     tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes

@@ -2,6 +2,15 @@
 # a section comes from. Every other key has its default: see `mqedge check --print FILE`.
 
 listeners:
+  http: # compose.cfg:42
+    bind: 0.0.0.0:18083
+    protocol: http
+    upstream: emqx_dashboard_backend
+    idle_timeout: 600s # compose.cfg:20
+    max_connections: 102400
+    max_connections_queue: 4096
+    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+
   mqtt: # compose.cfg:26
     bind: 0.0.0.0:1883
     upstream: emqx_backend
@@ -53,6 +62,15 @@ upstreams:
     endpoints:
       - {address: node1.emqx.io:1883, name: emqx-1}
       - {address: node2.emqx.io:1883, name: emqx-2}
+
+  emqx_dashboard_backend: # compose.cfg:65
+    balance: hash
+    hash_key: source_ip
+    connect_timeout: 30s # compose.cfg:19
+    response_timeout: 600s # compose.cfg:21
+    endpoints:
+      - {address: node1.emqx.io:18083, name: emqx-1}
+      - {address: node2.emqx.io:18083, name: emqx-2}
 
   emqx_ssl_backend: # compose.cfg:55
     balance: round_robin

@@ -8,7 +8,9 @@ listeners:
   grpc: # grpc.cfg:9
     bind: 0.0.0.0:9000
     protocol: grpc
-    upstream: exhook
+    upstream: other
+    routes:
+      - {path: /emqx.exhook*, upstream: exhook}
     tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
 
   grpcs: # grpc.cfg:25
@@ -32,6 +34,8 @@ listeners:
     bind: 0.0.0.0:8083
     protocol: mqtt_ws
     upstream: emqx_ws
+    request_headers:
+      X-Real-IP: $remote_addr
     idle_timeout: 3600s # grpc.cfg:5, for clients without keepalive
     tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
 
@@ -54,6 +58,15 @@ upstreams:
     health:
       active: {type: grpc, interval: 2s}
     exhook: {}
+
+  other: # grpc.cfg:20
+    balance: hash
+    hash_metadata: x-tenant
+    connect_timeout: 2s # grpc.cfg:4
+    endpoints:
+      - {address: 10.0.0.31:50051, name: s1}
+    health:
+      active: {type: grpc, interval: 2s}
 
   secure: # grpc.cfg:28
     tls:

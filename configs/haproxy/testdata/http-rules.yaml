@@ -8,7 +8,13 @@ listeners:
   ws: # http-rules.cfg:9
     bind: 0.0.0.0:8083
     protocol: mqtt_ws
-    upstream: emqx_ws
+    routes:
+      - {source: 10.0.0.0/8, path: /mqtt/admin*, upstream: emqx_ws}
+      - {path: /mqtt/admin*, refuse: true}
+      - {path: /mqtt*, upstream: emqx_ws}
+      - {refuse: true}
+    request_headers:
+      X-Frontend: web
     idle_timeout: 60s # http-rules.cfg:5, for clients without keepalive
     deny: [10.9.0.0/16, 198.51.100.0/24]
     tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
@@ -19,6 +25,14 @@ listeners:
     upstream: emqx_ws
     idle_timeout: 60s # http-rules.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
+    deny: [10.9.0.0/16]
+    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+
+  ws_8086: # http-rules.cfg:24
+    bind: 0.0.0.0:8086
+    protocol: mqtt_ws
+    upstream: emqx_ws
+    idle_timeout: 60s # http-rules.cfg:5, for clients without keepalive
     deny: [10.9.0.0/16]
     tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
 

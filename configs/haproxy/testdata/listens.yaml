@@ -5,21 +5,7 @@ access_log:
   path: "" # HAProxy logs no connections either; "-" is stdout
 
 listeners:
-  mqtt: # listens.cfg:12
-    bind: ['[::]:2883', '[::]:3883', 10.0.0.1:1883, 10.0.0.2:1883]
-    upstream: ranges
-    idle_timeout: 60s # listens.cfg:8, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
-
-  mqtt_11883: # listens.cfg:13
-    bind: [0.0.0.0:11883, 0.0.0.0:11884, 0.0.0.0:11885]
-    upstream: ranges
-    idle_timeout: 60s # listens.cfg:8, for clients without keepalive
-    max_connections: 500
-    max_connections_queue: 500
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
-
-  mqtt_1893: # listens.cfg:33
+  mqtt: # listens.cfg:33
     bind: 0.0.0.0:1893
     upstream: behind-balancer
     proxy_protocol:
@@ -93,6 +79,22 @@ listeners:
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
     tcp: {keepalive: 7200s, user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
     mqtt: {connect_timeout: 3s}
+
+  tcp_11883: # listens.cfg:13
+    bind: [0.0.0.0:11883, 0.0.0.0:11884, 0.0.0.0:11885]
+    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws: mqedge can do more for it then
+    upstream: ranges
+    idle_timeout: 60s # listens.cfg:8
+    max_connections: 500
+    max_connections_queue: 500
+    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+
+  tcp_2883: # listens.cfg:12
+    bind: ['[::]:2883', '[::]:3883', 10.0.0.1:1883, 10.0.0.2:1883]
+    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws: mqedge can do more for it then
+    upstream: ranges
+    idle_timeout: 60s # listens.cfg:8
+    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
 
   tcp_8443: # listens.cfg:44
     bind: 0.0.0.0:8443

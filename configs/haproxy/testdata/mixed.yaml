@@ -10,7 +10,8 @@ listeners:
     protocol: auto
     routes:
       - {path: /api*, upstream: api}
-      - {protocol: mqtt_ws, path: /mqtt, upstream: emqx_ws}
+      - {protocol: mqtt_ws, exact_path: /mqtt, upstream: emqx_ws}
+      - {exact_path: /mqtt, refuse: true}
       - {protocol: http, upstream: www}
     tls: # mixed.cfg:18
       certificates:

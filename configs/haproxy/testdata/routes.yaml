@@ -59,6 +59,7 @@ listeners:
     routes:
       - {sni: [old.example.com, c.example.com], upstream: brokers}
       - {sni: b.example.com, upstream: tenant}
+      - {sni: d.example.com, refuse: true}
     idle_timeout: 60s # routes.cfg:5
     tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
 

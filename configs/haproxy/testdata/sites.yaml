@@ -57,6 +57,7 @@ listeners:
     protocol: auto
     routes:
       - {protocol: mqtt_ws, path: /mqtt*, upstream: mosquitto}
+      - {path: /mqtt*, refuse: true}
       - {protocol: http, upstream: dashboard}
     tls: # sites.cfg:40
       certificates:

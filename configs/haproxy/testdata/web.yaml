@@ -24,6 +24,7 @@ listeners:
     protocol: auto
     routes:
       - {protocol: mqtt_ws, path: /mqtt*, upstream: emqx_ws}
+      - {path: /mqtt*, refuse: true}
       - {host: api.example.com, path: /api/*, upstream: api}
       - {protocol: http, upstream: dashboard}
     tls: # web.cfg:10

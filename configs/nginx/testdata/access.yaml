@@ -10,6 +10,7 @@ listeners:
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [192.0.2.66/32]
+    max_connections: 1000
     max_connections_per_ip: 100
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 

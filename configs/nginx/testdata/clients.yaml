@@ -24,13 +24,14 @@ listeners:
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
-  mqtt_1885: # clients.conf:9
+  tcp_1885: # clients.conf:9
     bind: 0.0.0.0:1885
-    upstream: mqtt_1884
+    protocol: tcp # if this is MQTT, write mqtt: mqedge can do more for it then
+    upstream: tcp_1884
     proxy_protocol:
       trust: [10.0.0.0/8]
       timeout: 30s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
+    idle_timeout: 600s # nginx's default
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
 upstreams:
@@ -54,7 +55,7 @@ upstreams:
     health:
       passive: {max_fails: 1}
 
-  mqtt_1884: # clients.conf:9
+  tcp_1884: # clients.conf:9
     balance: round_robin
     send_proxy: v2
     connect_timeout: 60s # nginx's default

@@ -27,7 +27,9 @@ listeners:
   ws: # emqx-manual.conf:10
     bind: 0.0.0.0:8083
     protocol: mqtt_ws
-    upstream: mqtt_websocket_servers
+    routes:
+      - {path: /mqtt*, upstream: mqtt_websocket_servers}
+      - {refuse: true}
     idle_timeout: 30s # for clients without keepalive
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 

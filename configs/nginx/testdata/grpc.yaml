@@ -8,7 +8,10 @@ listeners:
   grpc: # grpc.conf:27
     bind: 0.0.0.0:9000
     protocol: grpc
-    upstream: providers
+    routes:
+      - {path: /emqx.exhook.v2.HookProvider/*, upstream: providers, request_headers: {X-Real-IP: $remote_addr}}
+      - {path: /grpc.health.v1.Health/*, upstream: grpc_9999}
+      - {refuse: true}
     allow: [10.0.0.0/8]
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
@@ -16,6 +19,8 @@ listeners:
     bind: 0.0.0.0:50051
     protocol: grpc
     upstream: tenants
+    routes:
+      - {path: /static*, refuse: true}
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
   grpc_50053: # grpc.conf:80
@@ -42,8 +47,18 @@ upstreams:
     tls: {}
     connect_timeout: 60s # nginx's default
     tries: 0 # all of them, nginx's default
+    source_addresses: [10.0.0.1]
     endpoints:
       - {address: 10.0.0.31:443}
+    health:
+      passive: {max_fails: 1}
+
+  grpc_9999: # grpc.conf:38
+    balance: round_robin
+    connect_timeout: 60s # nginx's default
+    tries: 2
+    endpoints:
+      - {address: 10.0.0.5:9999}
     health:
       passive: {max_fails: 1}
 

@@ -36,6 +36,7 @@ listeners:
     bind: '[::]:4883'
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
+    deny: [0.0.0.0/0]
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
   mqtt_5883: # listens.conf:28

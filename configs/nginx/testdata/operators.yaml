@@ -20,10 +20,12 @@ listeners:
     protocol: http
     upstream: https_18083
     routes:
-      - {path: /favicon.ico, refuse: true}
+      - {exact_path: /favicon.ico, refuse: true}
       - {path: [/*/.*, /.*], refuse: true}
       - {source: 10.0.0.0/8, path: /api/*, upstream: https_18083}
       - {path: /api/*, refuse: true}
+      - {source: 10.0.0.0/8, path: /api, upstream: https_18083, strip_path: true, add_path: /api/}
+      - {path: /api, refuse: true}
     tls: # operators.conf:34
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}

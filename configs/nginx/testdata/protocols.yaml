@@ -84,6 +84,18 @@ listeners:
     idle_timeout: 600s # nginx's default
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
+  tls_443: # protocols.conf:16
+    bind: 0.0.0.0:443
+    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws: mqedge can do more for it then
+    upstream: emqx_ws
+    tls: # protocols.conf:3
+      certificates:
+        - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
+      max_version: "1.2"
+    handshake_timeout: 60s # nginx's default
+    idle_timeout: 600s # nginx's default
+    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+
   tls_8443: # protocols.conf:21
     bind: 0.0.0.0:8443
     protocol: tcp # if this is MQTT, write mqtt: mqedge can do more for it then
@@ -107,18 +119,6 @@ listeners:
     bind: 0.0.0.0:8084
     protocol: mqtt_ws
     upstream: wss_8083
-    tls: # protocols.conf:3
-      certificates:
-        - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      max_version: "1.2"
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
-
-  wss_443: # protocols.conf:16
-    bind: 0.0.0.0:443
-    protocol: mqtt_ws
-    upstream: emqx_ws
     tls: # protocols.conf:3
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}

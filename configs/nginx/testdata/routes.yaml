@@ -52,6 +52,7 @@ listeners:
     routes:
       - {sni: [old.b.example.com, a.example.com, '*.a.example.com'], upstream: tenant_a}
       - {sni: '*.b.example.com', upstream: b.example.com}
+      - {sni: nowhere.example.com, refuse: true}
       - {sni: mail.*, upstream: tenant_a}
       - {sni: www.*, upstream: web}
       - {sni: gw-*.example.com, upstream: tenant_a}
@@ -76,6 +77,7 @@ listeners:
     routes:
       - {sni: [old.b.example.com, a.example.com, '*.a.example.com'], upstream: tenant_a}
       - {sni: '*.b.example.com', upstream: b.example.com}
+      - {sni: nowhere.example.com, refuse: true}
       - {sni: mail.*, upstream: tenant_a}
       - {sni: www.*, upstream: web}
       - {sni: gw-*.example.com, upstream: tenant_a}

@@ -34,7 +34,9 @@ listeners:
     bind: '[::]:443'
     protocol: auto
     routes:
-      - {protocol: mqtt_ws, host: dash.example.com, path: /ws*, upstream: emqx}
+      - {protocol: mqtt_ws, host: dash.example.com, path: /ws, upstream: emqx, strip_path: true, add_path: /mqtt}
+      - {host: dash.example.com, path: /ws, refuse: true}
+      - {host: dash.example.com, path: /ws*, refuse: true}
       - {host: dash.example.com, upstream: https_18083}
       - {protocol: mqtt_ws, host: mqtt.example.com, path: /mqtt*, upstream: emqx}
       - {host: mqtt.example.com, refuse: true}
@@ -47,7 +49,9 @@ listeners:
       - {protocol: mqtt_ws, host: [mqtt.example.net, '*.mqtt.example.net'], path: /mqtt*, upstream: emqx}
       - {host: [mqtt.example.net, '*.mqtt.example.net'], refuse: true}
       - {host: shop*.example.com, upstream: https_80_443}
-      - {protocol: mqtt_ws, path: /ws*, upstream: emqx}
+      - {protocol: mqtt_ws, path: /ws, upstream: emqx, strip_path: true, add_path: /mqtt}
+      - {path: /ws, refuse: true}
+      - {path: /ws*, refuse: true}
       - {protocol: http, upstream: https_18083}
     tls: # sites.conf:31
       certificates:
@@ -65,7 +69,8 @@ listeners:
     protocol: auto
     routes:
       - {host: c.example.com, refuse: true}
-      - {protocol: mqtt_ws, path: /mqtt, upstream: emqx}
+      - {protocol: mqtt_ws, exact_path: /mqtt, upstream: emqx}
+      - {exact_path: /mqtt, refuse: true}
       - {protocol: http, upstream: https_18083}
     tls: # sites.conf:66
       certificates:

@@ -17,12 +17,30 @@ listeners:
     redirect: https
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
+  http_8086: # web.conf:36
+    bind: 0.0.0.0:8086
+    protocol: http
+    routes:
+      - {path: /dashboard, upstream: dashboard_8086, strip_path: true}
+      - {refuse: true}
+    handshake_timeout: 60s # nginx's default
+    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+
   http_8088: # web.conf:39
     bind: 0.0.0.0:8088
     protocol: http
-    upstream: dashboard_8088
+    upstream: dashboard_8086
     handshake_timeout: 60s # nginx's default
     allow: [10.0.0.0/8]
+    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+
+  http_8089: # web.conf:38
+    bind: 0.0.0.0:8089
+    protocol: http
+    upstream: emqx_ws_8089
+    routes:
+      - {exact_path: /, upstream: dashboard_8086}
+    handshake_timeout: 60s # nginx's default
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
   https: # web.conf:15
@@ -30,9 +48,9 @@ listeners:
     protocol: auto
     routes:
       - {host: other.example.com, upstream: https_80}
-      - {source: 10.0.0.0/8, path: /api/v5/status/*, upstream: dashboard}
-      - {source: 10.0.0.0/8, path: /api/v5/status, upstream: https_18083}
+      - {source: 10.0.0.0/8, exact_path: /api/v5/status, upstream: https_18083}
       - {protocol: mqtt_ws, source: 10.0.0.0/8, path: /mqtt*, upstream: emqx_ws}
+      - {path: /mqtt*, refuse: true}
       - {protocol: http, source: 10.0.0.0/8, upstream: dashboard}
       - {refuse: true}
     tls: # web.conf:17
@@ -54,7 +72,7 @@ upstreams:
     health:
       passive: {max_fails: 1}
 
-  dashboard_8088: # web.conf:6
+  dashboard_8086: # web.conf:6
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
@@ -68,6 +86,16 @@ upstreams:
   emqx_ws: # web.conf:7
     balance: round_robin
     connect_timeout: 60s # nginx's default
+    tries: 0 # all of them, nginx's default
+    endpoints:
+      - {address: 10.0.0.1:8083}
+    health:
+      passive: {max_fails: 1}
+
+  emqx_ws_8089: # web.conf:7
+    balance: round_robin
+    connect_timeout: 60s # nginx's default
+    response_timeout: 60s # nginx's default
     tries: 0 # all of them, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}

@@ -18,7 +18,9 @@ listeners:
   ws: # websocket.conf:13
     bind: 0.0.0.0:8083
     protocol: mqtt_ws
-    upstream: emqx_ws
+    routes:
+      - {path: /mqtt*, upstream: emqx_ws}
+      - {refuse: true}
     idle_timeout: 3600s # for clients without keepalive
     deny: [198.51.100.0/24]
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
@@ -27,14 +29,18 @@ listeners:
   ws_8085: # websocket.conf:45
     bind: 0.0.0.0:8085
     protocol: mqtt_ws
-    upstream: emqx_ws_8085
+    routes:
+      - {path: /mqtt*, upstream: emqx_ws_8085}
+      - {refuse: true}
     idle_timeout: 60s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 
   ws_8086: # websocket.conf:50
     bind: 0.0.0.0:8086
     protocol: mqtt_ws
-    upstream: emqx_ws_8085
+    routes:
+      - {path: /mqtt*, upstream: emqx_ws_8085}
+      - {refuse: true}
     proxy_protocol:
       trust: [10.0.0.0/8, 127.0.0.1/32]
       timeout: 30s # nginx's default

@@ -19,6 +19,7 @@ listeners:
     protocol: mqtt_ws
     routes:
       - {path: "/mqtt?x=1", host: "https://example.com", upstream: emqx}
+      - {path: /my%20dir, refuse: true}
   nowhere:
     bind: 0.0.0.0:1884
     routes: []

@@ -55,6 +55,9 @@ services:
     volumes:
       - ./mqedge:/etc/mqedge:ro # the folder, not the file: an editor that writes a new file would leave the old one mounted
       - ./secrets:/secrets:ro
+      - mqedge:/var/lib/mqedge
+    environment:
+      STATE_DIRECTORY: /var/lib/mqedge # keeps drains, shares and bans over a restart
     networks: [emqx]
     read_only: true
     cap_drop: [ALL]
@@ -69,3 +72,4 @@ volumes:
   emqx1: {}
   emqx2: {}
   emqx3: {}
+  mqedge: {}

@@ -38,6 +38,8 @@ spec:
           image: ghcr.io/mqedge/mqedge:latest
           imagePullPolicy: IfNotPresent
           args: [run, -c, /etc/mqedge/mqedge.yaml]
+          env:
+            - {name: STATE_DIRECTORY, value: /var/lib/mqedge}
           ports:
             - {name: mqtts, containerPort: 8883}
             - {name: wss, containerPort: 8084}
@@ -68,6 +70,7 @@ spec:
             - {name: config, mountPath: /etc/mqedge, readOnly: true}
             - {name: tls, mountPath: /secrets/tls, readOnly: true}
             - {name: admin, mountPath: /secrets/admin, readOnly: true}
+            - {name: state, mountPath: /var/lib/mqedge}
       volumes:
         - name: config
           configMap: {name: mqedge}
@@ -75,3 +78,5 @@ spec:
           secret: {secretName: mqedge-tls, defaultMode: 0440}
         - name: admin
           secret: {secretName: mqedge-admin, defaultMode: 0440}
+        - name: state # keeps drains, shares and bans when the container restarts
+          emptyDir: {}

@@ -102,3 +102,34 @@ func (w *Work) partial(size int) *partial {
 	}
 	return &partial{record: make([]byte, 0, MaxRecord)}
 }
+
+// Buffered returns the size of the buffer that holds an incomplete record, or 0.
+func (s *State) Buffered() int {
+	if s.partial == nil {
+		return 0
+	}
+	return cap(s.partial.record)
+}
+
+// Missing returns how many bytes complete the record that was received in part, or its header. It is 0 between records.
+func (s *State) Missing() int {
+	switch {
+	case s.partial != nil:
+		return headerLen + bodyLen(s.partial.record) - len(s.partial.record)
+	case s.headerLen > 0:
+		return headerLen - int(s.headerLen)
+	}
+	return 0
+}
+
+// Whole returns the size of the complete records with which b begins. Only the first of them may end beyond limit.
+func Whole(b []byte, limit int) (size int) {
+	for len(b)-size >= headerLen {
+		end := size + headerLen + bodyLen(b[size:])
+		if end > len(b) || size > 0 && end > limit {
+			break
+		}
+		size = end
+	}
+	return size
+}

@@ -20,7 +20,9 @@ listeners:
   ws: # http/ws.conf:2
     bind: 0.0.0.0:8080
     protocol: mqtt_ws
-    upstream: ws_8083
+    routes:
+      - {path: /mqtt*, upstream: ws_8083}
+      - {refuse: true}
     idle_timeout: 60s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
 

@@ -47,6 +47,7 @@ env:
   - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
   - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
   - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+  - {name: STATE_DIRECTORY, value: /var/lib/mqedge}
   {{- range $values.env }}
   - {{ toJson . }}
   {{- end }}

@@ -1,0 +1,157 @@
+package terminal
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/maintenance"
+)
+
+// WaitingFor says what keeps a drain from being finished.
+func WaitingFor(s maintenance.Summary) string {
+	var left, away string
+	if s.Connections > 0 {
+		left = connections(s.Connections) + " left"
+	}
+	if s.Away > 0 {
+		away = withSessions(s.Away) + " not back yet"
+	}
+	return admin.Printable(sentence(left, paused(s.Paused), away, Unreported(s)))
+}
+
+// Unreported names each edge whose report is missing or incomplete, with the reason.
+func Unreported(s maintenance.Summary) string {
+	reasons := map[maintenance.ReportState]string{
+		maintenance.Upgrading: "is being upgraded",
+		maintenance.Unaware:   "has not received the command",
+		maintenance.Enabled:   "has enabled an endpoint",
+		maintenance.Silent:    "is silent",
+		maintenance.TooOld:    "is too old to report",
+	}
+	var parts []string
+	for _, state := range slices.Sorted(maps.Keys(s.Hosts)) {
+		for _, host := range s.Hosts[state] {
+			parts = append(parts, cmp.Or(host, "this edge")+" "+cmp.Or(reasons[state], "reports the state "+string(state)))
+		}
+	}
+	return admin.Printable(sentence(parts...))
+}
+
+// Drained says what is known once no edge reports a connection at the endpoints of a drain, and what is not. Each line ends with a newline.
+func Drained(p maintenance.Progress) string {
+	s := p.Sum()
+	lines := []string{emptyEdges(p)}
+	if s.Moved.Live+s.Moved.Reconnect > 0 {
+		lines = append(lines, howClientsLeave(s.Moved, "moved live", "had to reconnect"))
+	}
+	switch {
+	case s.Away > 0:
+		lines = append(lines, withSessions(s.Away)+" not back")
+	case s.Stranded == 0 && len(s.Hosts) == 0:
+		lines = append(lines, "all moved clients with persistent sessions are back")
+	}
+	if s.Stranded > 0 {
+		lines = append(lines, withSessions(s.Stranded)+" without an endpoint to return to")
+	}
+	if s.Opaque > 0 {
+		lines = append(lines, "sessions behind protocol tcp cannot be followed: "+connections(s.Opaque)+" closed")
+	}
+	if p.Alone {
+		lines = append(lines, "other edges cannot be seen without gossip; drain each of them")
+	}
+	lines = append(lines, notCounted(p.Uncounted, p.PresumedAgents)...)
+	lines = append(lines, "sessions of offline devices stay on the node; only EMQX's own evacuation moves them")
+	return admin.PrintableLines(lines...) + "\n"
+}
+
+// notCounted returns the lines that name the members about which a result says nothing.
+func notCounted(edges, presumedAgents []string) (lines []string) {
+	if len(edges) > 0 {
+		lines = append(lines, "not counted, because they are dead or do not share this drain: "+strings.Join(edges, ", "))
+	}
+	if len(presumedAgents) > 0 {
+		lines = append(lines, "taken for agents without clients, because their version is too old to say: "+strings.Join(presumedAgents, ", "))
+	}
+	return lines
+}
+
+// emptyEdges says which edges are known to have no connection. The first edge is the one that was asked, and always knows its own.
+func emptyEdges(p maintenance.Progress) string {
+	const here = "no connection is left on this edge"
+	others, reported := len(p.Edges)-1, 0
+	for i, e := range p.Edges {
+		if i > 0 && e.State == maintenance.Complete {
+			reported++
+		}
+	}
+	switch {
+	case others <= 0:
+		return here
+	case reported == 0:
+		return here + "; the others have not reported"
+	case reported < others:
+		return fmt.Sprintf("%s, nor on %d of %d others; the rest has not reported", here, reported, others)
+	}
+	return here + ", nor on the others"
+}
+
+func withSessions(n int) string {
+	if n == 1 {
+		return "1 client with a persistent session is"
+	}
+	return grouped(n) + " clients with persistent sessions are"
+}
+
+func paused(why string) string {
+	if why == "" {
+		return ""
+	}
+	return "paused: " + why
+}
+
+// drains shows the moves of clients, the results of live moves, and the drains that no table of an upstream has.
+func (p *page) drains(d admin.Drains) {
+	moves := []row{{cells: []string{"MOVING FROM", "REASON", ">LEFT", ">MOVED", ">TIME LEFT"}, style: styleHead}}
+	for _, m := range d.Moves {
+		from := strings.TrimSpace(m.Upstream + " " + m.Endpoint)
+		if m.Listener != "" {
+			from = "listener " + m.Listener
+		}
+		r := row{cells: []string{cmp.Or(from, "-"), m.Reason, grouped(m.Left), grouped(m.Moved), timeLeft(m)}}
+		if m.Live > 0 {
+			r.note = grouped(m.Live) + " moved live"
+		}
+		if m.Paused != "" {
+			r.note, r.style = paused(m.Paused), styleWarn
+		}
+		moves = append(moves, r)
+	}
+	gone := []row{{cells: []string{"DRAINED AND GONE", "UPSTREAM"}, note: "the drain applies again if the endpoint returns", style: styleHead}}
+	for _, e := range d.Drained {
+		if e.Gone {
+			gone = append(gone, row{cells: []string{strings.TrimSpace(e.Name + " " + e.Endpoint), e.Upstream}, note: e.Reason})
+		}
+	}
+	for _, rows := range [][]row{moves, liveRows(d.Live), gone} {
+		if len(rows) > 1 {
+			p.table(rows)
+		}
+	}
+}
+
+func timeLeft(m maintenance.Move) string {
+	return age(time.Duration(m.Remaining * float64(time.Second)))
+}
+
+// removed is the note of an upstream that is shown only because it has connections.
+func removed(u admin.Upstream) string {
+	if !u.Removed {
+		return ""
+	}
+	return "removed from the configuration"
+}

@@ -1,0 +1,107 @@
+package terminal
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/proxy/served"
+	"github.com/mqedge/mqedge/proxy/takeover"
+)
+
+// DryRun says what a drain would do to the clients. With keep, the drain would leave them where they are. Each line ends with a newline.
+func DryRun(f maintenance.Forecast, keep bool) string {
+	lines := []string{howClientsLeave(f.Clients, "can move live", "will reconnect")}
+	switch gain := f.Reasons[served.NotEnabled]; {
+	case keep:
+		lines[0] = clients(f.Live+f.Reconnect) + " will stay connected"
+	case gain > 0:
+		lines = append(lines, fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", grouped(gain)))
+	}
+	if len(f.Edges) > 1 && Unasked(f) == "" {
+		lines = append(lines, fmt.Sprintf("these are the clients of %d edges", len(f.Edges)))
+	}
+	lines = append(lines, notCounted(f.Uncounted, f.PresumedAgents)...)
+	return admin.PrintableLines(lines...) + "\n"
+}
+
+// Unasked names each edge whose clients are missing from a forecast, with the reason. It returns "" if there is none.
+func Unasked(f maintenance.Forecast) string {
+	hosts := make(map[maintenance.ReportState][]string)
+	for _, e := range f.Edges {
+		if e.State != maintenance.Complete {
+			hosts[e.State] = append(hosts[e.State], e.Edge)
+		}
+	}
+	return Unreported(maintenance.Summary{Hosts: hosts})
+}
+
+// howClientsLeave describes both kinds of clients, each with its verb.
+func howClientsLeave(c maintenance.Clients, live, reconnect string) string {
+	text := fmt.Sprintf("%s %s; %s %s", clients(c.Live), live, grouped(c.Reconnect), reconnect)
+	if c.Reconnect > 0 {
+		text += " (" + byReason(c.Reasons, obstacleText) + ")"
+	}
+	return text
+}
+
+// byReason lists counts with the texts of their reasons, the largest first.
+func byReason(counts map[string]int, text func(string) string) string {
+	reasons := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], strings.Compare(a, b)) })
+	for i, why := range reasons {
+		reasons[i] = grouped(counts[why]) + " " + text(why)
+	}
+	return strings.Join(reasons, ", ")
+}
+
+// obstacleText returns the words for why a client cannot move live. A later version may report reasons that this one does not know.
+func obstacleText(why string) string {
+	switch why {
+	case served.NotEnabled:
+		return "without move: live"
+	case served.NotKept:
+		return "connected before move: live"
+	case served.NotMQTT:
+		return "not MQTT"
+	case served.NoEndpoint:
+		return "without another endpoint"
+	}
+	for _, r := range takeover.Reasons() {
+		if r.String() == why {
+			return r.Text()
+		}
+	}
+	return strings.ReplaceAll(why, "_", " ")
+}
+
+// liveRows returns the table of live moves, with its head.
+func liveRows(all []maintenance.LiveMoves) []row {
+	rows := []row{{cells: []string{"LIVE MOVES IN", ">MOVED", ">FALLBACKS", ">PAUSE P50", ">P99", ">MAX"}, style: styleHead}}
+	for _, l := range all {
+		fallbacks := 0
+		for _, n := range l.Fallbacks {
+			fallbacks += n
+		}
+		r := row{
+			cells: []string{l.Upstream, grouped(l.Moved), grouped(fallbacks), pause(l.PauseP50), pause(l.PauseP99), pause(l.PauseMax)},
+			note:  byReason(l.Fallbacks, func(why string) string { return why }),
+		}
+		if l.Suspended {
+			r.note, r.style = sentence("suspended after repeated failures", r.note), styleWarn
+		}
+		rows = append(rows, r)
+	}
+	return rows
+}
+
+func pause(seconds float64) string {
+	if seconds == 0 {
+		return "-"
+	}
+	return max(time.Duration(seconds*float64(time.Second)).Round(time.Millisecond), time.Millisecond).String()
+}

@@ -1,0 +1,47 @@
+package certs
+
+import (
+	"crypto/fips140"
+	"crypto/x509"
+	"slices"
+)
+
+// Limits in bytes for the names of the client CAs, which crypto/tls sends to every client.
+const (
+	maxCANamesSize      = 16000 // fits into one record, beyond which small TLS libraries fail
+	maxCANamesSizeInTLS = 65000 // fits into the extensions of a CertificateRequest (RFC 8446, section 4.3.2)
+)
+
+// authorities are the CAs of one file.
+type authorities struct {
+	pool  *x509.CertPool
+	certs []*x509.Certificate
+}
+
+func loadAuthorities(name string) (*authorities, error) {
+	certs, err := ReadCertificates(name)
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	for _, cert := range certs {
+		pool.AddCert(cert)
+	}
+	return &authorities{pool, certs}, nil
+}
+
+// namesSize returns the bytes that the names of the CAs take in a handshake.
+func (a *authorities) namesSize() int {
+	size := 0
+	for _, ca := range a.certs {
+		size += 2 + len(ca.RawSubject)
+	}
+	return size
+}
+
+// needVerifier reports whether a [verifier] has to replace crypto/tls for these client CAs. crypto/tls cannot verify clients without naming
+// all CAs, and it cannot tell that the key of a CA is why a client fails. In FIPS mode it has to verify, because it restricts the chains.
+func (a *authorities) needVerifier() bool {
+	hasPSSKey := func(ca *x509.Certificate) bool { return checkPSS(ca) != nil }
+	return !fips140.Enabled() && (a.namesSize() > maxCANamesSize || slices.ContainsFunc(a.certs, hasPSSKey))
+}

@@ -1,0 +1,77 @@
+package certs
+
+import (
+	"crypto/x509"
+	"math/big"
+	"runtime"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/certs/ca"
+)
+
+func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
+	large, server, files := newLargeChain(t), newCA(t), newFolder(t)
+	base := Options{
+		Certificates:  []KeyPair{issue(t, server, ca.Leaf{DNSNames: []string{"edge.example"}})},
+		ClientAuth:    Require,
+		ClientCRLFile: files.put("crl.pem", crlOf(t, large.root)),
+	}
+	root, both := files.put("root.pem", large.root.PEM()), files.put("both.pem", slices.Concat(large.root.PEM(), large.below.PEM()))
+	revoking := func(by *ca.CA, serial int64) *Store {
+		o := base
+		o.ClientCAFile, o.ClientCRLFile = both, files.put("later.pem", must[[]byte](t)(by.CRL(big.NewInt(serial))))
+		return open(t, o, nil)
+	}
+	device, itsCA, other := revoking(large.below, 3), revoking(large.root, 2), revoking(large.root, 3)
+	eachVersion(t, func(t *testing.T, version uint16) {
+		for _, grace := range []time.Duration{0, time.Hour} { // With a grace, crypto/tls does not verify.
+			o := base
+			o.ClientCAFile, o.ExpiryGrace = root, grace
+			store, config := open(t, o, nil), resuming(t, server, large.device, version)
+			for _, resumed := range []bool{false, true} {
+				state := connect(t, store.ServerConfig(), config).ok(t).server.ConnectionState()
+				chains := must[*Chains](t)(store.Chains(state)).Save().Restore()
+				got := []bool{state.DidResume, store.Revoked(chains), other.Revoked(chains), device.Revoked(chains), itsCA.Revoked(chains)}
+				if want := []bool{resumed, false, false, true, true}; !slices.Equal(got, want) {
+					t.Errorf("grace %v: got %v, want %v", grace, got, want)
+				}
+			}
+		}
+	})
+
+	base.ClientCAFile, base.ClientCRLFile = root, ""
+	store := open(t, base, nil)
+	state := connect(t, store.ServerConfig(), client(t, server, large.device)).ok(t).server.ConnectionState()
+	if must[*Chains](t)(store.Chains(state)) != nil || store.CRLVersion() != 0 {
+		t.Error("a store without a CRL keeps chains")
+	}
+}
+
+// BenchmarkRevoked reports the time to check one open connection, and the memory that it keeps for that.
+func BenchmarkRevoked(b *testing.B) {
+	root, files := newCA(b), newFolder(b)
+	pair := issue(b, root, ca.Leaf{Client: true})
+	store := open(b, Options{
+		Certificates: []KeyPair{pair}, ClientAuth: Require, ClientCAFile: files.put("ca.pem", root.PEM()), ClientCRLFile: files.put("crl.pem", crlOf(b, root)),
+	}, nil)
+	leaf := pairOf(b, pair).Leaf
+	leaf.SerialNumber = new(big.Int).Lsh(big.NewInt(1), 158) // 20 bytes, the maximum of RFC 5280
+	heap := func() float64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return float64(m.HeapAlloc)
+	}
+	all := make([]*Chains, 100_000)
+	before := heap()
+	for i := range all {
+		all[i] = must[*Chains](b)(encodeChains([][]*x509.Certificate{{leaf, root.Cert}}))
+	}
+	kept := (heap() - before) / float64(len(all))
+	for b.Loop() {
+		store.Revoked(all[0])
+	}
+	b.ReportMetric(kept, "kept-B/conn")
+}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/creack/pty"
+
+	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/maintenance"
+)
+
+// command runs a command line against a scene, and returns its exit code.
+func command(t *testing.T, s *admintest.Scene, line string, in io.Reader, out, errs io.Writer) int {
+	root := newRoot()
+	root.SetIn(in)
+	root.SetOut(out)
+	root.SetErr(errs)
+	root.SetArgs(append(strings.Fields(line), "--admin", s.Serve(t, admintest.Loopback, "")))
+	return exitCode(root.Execute())
+}
+
+func TestAUniqueEndpointNeedsNoUpstream(t *testing.T) {
+	s := admintest.Busy()
+	var out strings.Builder
+	for _, line := range []string{"drain node2", "enable node2"} {
+		if code := command(t, s, line, nil, &out, &out); code != 0 {
+			t.Errorf("%s: exit code %d", line, code)
+		}
+	}
+	if out.String() != "emqx node2: draining\nemqx node2: enabled\n" || !slices.Equal(s.Calls(), []string{"drain emqx 10.0.0.12:1883", "enable emqx 10.0.0.12:1883"}) {
+		t.Errorf("calls %q, output:\n%s", s.Calls(), &out)
+	}
+}
+
+func TestADryRunDrainsNothing(t *testing.T) {
+	for _, test := range []struct {
+		line, want string
+		code       int
+	}{
+		{"drain node2 --dry-run --wait", "0 clients can move live; 0 will reconnect\n", 0},
+		{"drain --host node2 --dry-run --json", `"reconnect": 0`, 0},
+		{"drain node2 --json", "", exitUsage},
+	} {
+		s := admintest.Busy()
+		var out, errs strings.Builder
+		if code := command(t, s, test.line, nil, &out, &errs); code != test.code || len(s.Calls()) > 0 || !strings.Contains(out.String(), test.want) {
+			t.Errorf("%s: exit code %d, calls %q, output:\n%s", test.line, code, s.Calls(), &out)
+		}
+	}
+}
+
+func TestInAScriptADrainOfTheLastEndpointEndsWithAWarning(t *testing.T) {
+	for _, test := range []struct {
+		line        string
+		connections int
+		code        int
+	}{{"drain node2", 1, 0}, {"drain --host node2 --wait", 0, 0}, {"drain node2 --wait --timeout 1ms", 1, exitTimeout}} {
+		s := admintest.Busy()
+		s.Emptied, s.Unsaved = []string{"emqx"}, "set state_file"
+		s.Progress.Edges = []maintenance.EdgeProgress{{Report: maintenance.Report{State: maintenance.Complete, Connections: test.connections, Stranded: 3}}}
+		var both, stdout strings.Builder
+		code := command(t, s, test.line, strings.NewReader("no\n"), io.MultiWriter(&both, &stdout), &both)
+		const warning = "\nwarning: no endpoint is left in emqx; clients will be refused\n"
+		if code != test.code || len(s.Calls()) != 1 || !strings.HasSuffix(both.String(), warning) || !strings.HasSuffix(stdout.String(), warning) {
+			t.Errorf("%s: exit code %d, calls %q, output:\n%s", test.line, code, s.Calls(), &both)
+		}
+	}
+}
+
+func TestOnATerminalADrainOfTheLastEndpointAsksFirst(t *testing.T) {
+	for _, test := range []struct {
+		line, typed     string
+		last, isDrained bool
+	}{
+		{"drain node2", "y\n", true, true},
+		{"drain node2", "\n", true, false},
+		{"drain node2", "\x04", true, false},
+		{"drain node2 --yes", "n\n", true, true},
+		{"drain node2", "n\n", false, true},
+	} {
+		keyboard, tty, err := pty.Open()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _, _ = keyboard.Close(), tty.Close() })
+		if _, err := keyboard.WriteString(test.typed); err != nil {
+			t.Fatal(err)
+		}
+		s := admintest.Busy()
+		if test.last {
+			s.Emptied = []string{"emqx"}
+		}
+		if code := command(t, s, test.line, tty, tty, tty); (code == 0) != test.isDrained || (len(s.Calls()) > 0) != test.isDrained {
+			t.Errorf("%+v: exit code %d, calls %q", test, code, s.Calls())
+		}
+	}
+}
+
+func TestCommandsThatAreNotSavedSaySo(t *testing.T) {
+	for _, line := range []string{"drain node2", "enable node2", "route mqtts emqx 5%", "route mqtts emqx 5% --json", "kick dev-7 --for 1h"} {
+		for _, unsaved := range []string{"", "set state_file"} {
+			s := admintest.Busy()
+			s.Unsaved = unsaved
+			var errs strings.Builder
+			code := command(t, s, line, nil, io.Discard, &errs)
+			if code != 0 || strings.Contains(errs.String(), "note: ") != (unsaved != "") || !strings.Contains(errs.String(), unsaved) {
+				t.Errorf("%s, unsaved %q: exit code %d, %q", line, unsaved, code, &errs)
+			}
+		}
+	}
+}

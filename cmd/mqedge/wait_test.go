@@ -1,0 +1,81 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/maintenance"
+)
+
+// exitCode returns the exit code that the error of a request leads to.
+func exitCode(err error) int {
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f.code
+	}
+	if err != nil {
+		return exitFailed
+	}
+	return 0
+}
+
+func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
+	type report = maintenance.Report
+	const complete, minute = maintenance.Complete, time.Minute
+	for _, test := range []struct {
+		name   string
+		wait   wait
+		report report        // Of a second edge.
+		err    error         // Instead of any report.
+		lasts  time.Duration // Afterwards all is done. Zero means for ever.
+		code   int
+		took   time.Duration
+		says   string
+	}{
+		{name: "connections end", report: report{State: complete, Connections: 2}, lasts: time.Hour, took: time.Hour, says: "nor on the others"},
+		{name: "clients return", wait: wait{returnTime: minute}, report: report{State: complete, Away: 2}, lasts: 10 * time.Second, took: 10 * time.Second, says: "are back"},
+		{name: "clients stay away", wait: wait{returnTime: minute}, report: report{State: complete, Away: 2}, code: 5, took: minute, says: "2 moved clients did not come back"},
+		{name: "no time to return", report: report{State: complete, Away: 2}, code: 5, says: "2 moved clients"},
+		{name: "enabled", report: report{State: maintenance.Enabled}, code: 1, says: "ended by another command"},
+		{name: "silent", report: report{State: maintenance.Silent}, code: 4, took: 5 * time.Second, says: "edge-2 is silent"},
+		{name: "too old", report: report{State: maintenance.TooOld}, code: 4, took: 5 * time.Second, says: "edge-2 is too old to report"},
+		{name: "too old for any request", err: admin.ErrUnknownPath, code: 4, says: "too old to report"},
+		{
+			name: "timeout while paused", wait: wait{timeout: minute}, report: report{State: complete, Connections: 2, Paused: "memory is short"},
+			code: 3, took: minute, says: "2 connections left; paused: memory is short",
+		},
+		{
+			name: "timeout while clients are away", wait: wait{timeout: time.Second, returnTime: minute}, report: report{State: complete, Away: 1},
+			code: 3, took: time.Second, says: "1 client with a persistent session is not back yet",
+		},
+		{name: "timeout during an upgrade", wait: wait{timeout: minute}, report: report{State: maintenance.Upgrading}, code: 3, took: minute, says: "edge-2 is being upgraded"},
+		{name: "no response during an upgrade", err: io.EOF, lasts: 20 * time.Second, took: 20 * time.Second, says: "are back"},
+		{name: "no response for good", err: io.EOF, code: 1, took: waitSilence + waitInterval, says: "EOF"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				var out, errs strings.Builder
+				err := test.wait.until(t.Context(), func(context.Context) (maintenance.Progress, error) {
+					r, err := test.report, test.err
+					if test.lasts > 0 && time.Since(began) >= test.lasts {
+						r, err = report{State: complete}, nil
+					}
+					return maintenance.Progress{Edges: []maintenance.EdgeProgress{{Edge: "edge-1", Report: report{State: complete}}, {Edge: "edge-2", Report: r}}}, err
+				}, &out, &errs)
+				if said := fmt.Sprint(&out, err); exitCode(err) != test.code || time.Since(began) != test.took || !strings.Contains(said, test.says) {
+					t.Errorf("exit code %d after %v: %s", exitCode(err), time.Since(began), said)
+				}
+				if errs.Len() > 0 {
+					t.Errorf("progress was shown without a terminal: %q", &errs)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,69 @@
+package configs
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/proxy/forwarded"
+)
+
+// CheckRequestHeader returns an error if request_headers cannot have this entry. The error does not quote the value.
+func CheckRequestHeader(name, value string) error {
+	_, err := forwarded.ParseRule(name, value)
+	return err
+}
+
+// requestHeaders checks the request_headers of a listener or a route whose clients have a protocol.
+func (c *checker) requestHeaders(headers map[string]string, protocol, at string) {
+	if len(headers) > 0 && !sendsRequests(protocol) {
+		c.errorf(at, "%s", noRequests(protocol))
+		return
+	}
+	names := slices.Sorted(maps.Keys(headers))
+	for i, name := range names {
+		key := namePath(at, name)
+		same := slices.IndexFunc(names[:i], func(other string) bool { return forwarded.SameName(name, other) })
+		switch err := CheckRequestHeader(name, headers[name]); {
+		case c.failed(key):
+		case err != nil:
+			c.errorf(key, "%v", err)
+		case same >= 0:
+			c.errorf(key, "applications take this for the same header as %s: remove one of them", names[same])
+		case protocol == "grpc" && strings.EqualFold(name, "Host"):
+			c.warnf(key, "has no effect on gRPC calls: set authority in the upstream instead")
+		}
+	}
+}
+
+// rewrite checks how a route whose clients have a protocol changes their requests.
+func (c *checker) rewrite(r *Route, protocol, at string) {
+	c.requestHeaders(r.RequestHeaders, protocol, at+".request_headers")
+	for key, written := range map[string]bool{"strip_path": r.StripPath, "add_path": r.AddPath != "", "request_headers": len(r.RequestHeaders) > 0} {
+		if written && (r.Refuse || r.Redirect != "") {
+			c.warnf(at+"."+key, "has no effect in a route without an upstream: remove it")
+		}
+	}
+	paths := slices.Concat(r.Path, r.ExactPath)
+	switch {
+	case !r.StripPath || c.failed(at+".path") || c.failed(at+".exact_path"):
+	case len(paths) == 0:
+		c.errorf(at+".strip_path", "the route has no path to remove: add one such as path: /emqx")
+	case slices.ContainsFunc(paths, func(p string) bool { return strings.Contains(p, "*") }):
+		c.errorf(at+".strip_path", "a path with * cannot be removed: write one such as /emqx, which also matches everything below it")
+	}
+	switch {
+	case r.AddPath == "":
+	case !sendsRequests(protocol):
+		c.errorf(at+".add_path", "%s", noRequests(protocol))
+	case strings.Contains(r.AddPath, "?"):
+		c.errorf(at+".add_path", "requests keep their own query: write only what is before the ?")
+	}
+}
+
+func sendsRequests(protocol string) bool { return protocol != "mqtt" && protocol != "tcp" }
+
+func noRequests(protocol string) string {
+	return fmt.Sprintf("clients of protocol %s send no HTTP request: set it to mqtt_ws, http or grpc, or remove this", protocol)
+}

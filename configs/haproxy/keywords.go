@@ -1,0 +1,268 @@
+package haproxy
+
+import (
+	"strings"
+
+	"github.com/mqedge/mqedge/configs/convert"
+)
+
+// class says what the importer does with a keyword.
+type class int
+
+const (
+	risky    class = iota // It is left out, which may admit more than HAProxy does. Keywords that are not in the table are of this class.
+	harmless              // It is left out, and the same clients are served.
+	limiting              // It is left out, and fewer clients may be served.
+	setting               // It is translated. Nothing would be opened without it.
+	guard                 // It is translated, and decides who is served or what endpoints get.
+)
+
+// keyword is a row of the table.
+type keyword struct {
+	class class
+	note  string // It may be empty.
+	args  int    // The maximum number of arguments before a condition. A parameter has exactly that many.
+}
+
+// many is the number of arguments of a keyword that takes any number.
+const many = 1 << 30
+
+// table has the keywords by their scope and name, such as "proxy option tcplog". A name that ends with * stands for all that begin so.
+type table map[string]keyword
+
+// Notes that several rows share.
+const (
+	byManager  = "this belongs to the service manager, such as systemd: nothing to set"
+	byAdmin    = "the admin address, 127.0.0.1:9901, has metrics and a dashboard, and serves `mqedge status` and `mqedge drain`"
+	byReadyz   = "use /readyz of the admin address, or websocket.health_path"
+	noTables   = "mqedge needs no tables: left out"
+	noTuning   = "mqedge has no such setting: left out"
+	goDefaults = "left out, because Go's secure defaults apply"
+	noQueue    = "connections do not wait for an endpoint: at max_connections another one is used"
+	noMail     = "mqedge sends no mail: alert on its metrics"
+	noCheck    = "mqedge has no such check, and only connects to the endpoints: see health.active for the types mqtt, emqx and http"
+)
+
+// keywords returns all that the importer knows. The scopes are global, proxy (defaults, frontend, backend and listen) and resolvers for lines,
+// and bind, server and crt-list for parameters.
+func keywords() table {
+	t := table{}
+	t.addGlobal()
+	t.addProxy()
+	t.addRules()
+	t.addParameters()
+	t.add("resolvers", setting, many, "", "nameserver, timeout resolve")
+	t.add("resolvers", harmless, many, "mqedge repeats its lookups, and keeps the endpoints if one fails: nothing to set",
+		"resolve_retries, resolve_timeout, resolution_pool_size, timeout retry, hold, accepted_payload_size, parse-resolv-conf")
+	return t
+}
+
+// add adds a row for each name in a list that is separated by commas.
+func (t table) add(scope string, c class, args int, note, names string) {
+	for name := range strings.SplitSeq(names, ",") {
+		t[scope+" "+strings.TrimSpace(name)] = keyword{c, note, args}
+	}
+}
+
+func (t table) addGlobal() {
+	ignore := func(note, names string) { t.add("global", harmless, many, note, names) }
+	t.add("global", setting, many, "", "log, log-tag, ssl-default-bind-ciphers")
+	t.add("global", guard, many, "", "ssl-default-bind-options, ca-base, crt-base")
+	t.add("global", guard, many, "mqedge expands ${VAR} in its own file: the values are written out", "setenv, presetenv")
+	ignore("", "description, zero-warning, quiet, debug, expose-experimental-directives, expose-deprecated-directives")
+	ignore(byManager, `chroot, user, group, uid, gid, daemon, pidfile, master-worker, mworker-max-reloads, node, log-send-hostname, setcap, set-dumpable,
+		insecure-fork-wanted, insecure-setuid-wanted, unix-bind, strict-limits, harden.*`)
+	ignore("mqedge is one process on all cores: nothing to set", "nbproc, nbthread, cpu-map, cpu-set, cpu-policy, thread-group, thread-groups, numa-cpu-mapping")
+	ignore("the service manager limits open files, with LimitNOFILE or ulimit -n; max_connections limits a listener", "maxconn, ulimit-n, maxsock, maxpipes, fd-hard-limit")
+	ignore("mqedge limits each listener: see connect_rate, and tls.full_handshakes for handshakes", "maxconnrate, maxsessrate, maxsslrate, maxsslconn")
+	ignore(byAdmin, "stats, stats-file")
+	ignore("Go has no finite-field DH: left out", "ssl-dh-param-file, tune.ssl.default-dh-param")
+	ignore("sessions resume by tickets, whose keys change automatically: nothing to set", "tune.ssl.cachesize, tune.ssl.lifetime")
+	ignore("mqedge has no buffers of a fixed size, and mqtt.max_connect_size limits CONNECT: nothing to set", "tune.bufsize")
+	ignore(goDefaults, `ssl-default-bind-ciphersuites, ssl-default-bind-curves, ssl-default-bind-sigalgs, ssl-default-bind-client-sigalgs, ssl-default-server-*,
+		ssl-engine, ssl-mode-async, ssl-provider, ssl-provider-path, ssl-propquery, ssl-security-level, ssl-skip-self-issued-ca, ssl-load-extra-files,
+		ssl-load-extra-del-ext, issuers-chain-path, ocsp-update.*, key-base`)
+	ignore("mqedge always verifies the certificates of endpoints", "ssl-server-verify")
+	ignore("mqedge runs no scripts: left out; the rules that call them have their own notes", "lua-load, lua-load-per-thread, lua-prepend-path")
+	ignore("connections have drain.deadline, 60s, to end", "hard-stop-after, close-spread-time")
+	ignore("use drain.delay, 0s", "grace")
+	ignore("mqedge does not read HAProxy's state: left out", "server-state-file, server-state-base")
+	ignore("mqedge spreads checks by itself: nothing to set", "spread-checks, max-spread-checks")
+	ignore(noTuning, `tune.*, profiling.*, httpclient.*, localpeer, external-check, h1-case-adjust, h1-case-adjust-file, h1-accept-payload-with-any-method,
+		h2-workaround-bogus-websocket-clients, maxcomprate, maxcompcpuusage, maxzlibmem, nopoll, noepoll, nokqueue, noevports, nosplice, nogetaddrinfo,
+		noreuseport, no-memory-trimming, no-quic, limited-quic, busy-polling, cluster-secret, pp2-never-send-local, anonkey, set-var, set-var-fmt,
+		warn-blocked-traffic-after, dns-accept-family, http-err-codes, http-fail-codes, trace, default-path config, default-path current`)
+}
+
+func (t table) addProxy() {
+	ignore := func(note, names string) { t.add("proxy", harmless, many, note, names) }
+	t.add("proxy", setting, 0, "", "enabled, option tcpka, option clitcpka, option srvtcpka, option allbackups, option tcp-check")
+	t.add("proxy", setting, 1, "", `maxconn, backlog, retries, timeout client, timeout server, timeout tunnel, timeout connect, timeout check, clitcpka-idle,
+		srvtcpka-idle, monitor-uri, log-tag, rate-limit sessions, tcp-request inspect-delay`)
+	t.add("proxy", setting, many, "", `bind, server, server-template, balance, source, log, log-format, error-log-format, log-steps, stick-table, stick on,
+		stick match, stick store-request, stick store-response, monitor fail, option httpchk, option redispatch, http-check send, http-check connect,
+		http-check expect, tcp-check connect, tcp-check send, tcp-check send-binary, tcp-check expect`)
+	t.add("proxy", guard, 0, "", "mode tcp, mode http, disabled")
+	t.add("proxy", guard, 1, "", "default_backend, use_backend")
+	t.add("proxy", guard, many, "", "acl, default-server, option forwardfor, redirect")
+	ignore("", `description, no log, option tcp-smart-accept, option tcp-smart-connect, option splice-auto, option splice-request, option splice-response,
+		tcp-check comment, http-check comment`)
+	ignore("mqedge logs every connection when it ends, with the reason: nothing to set", `option tcplog, option httplog, option httpslog, option dontlognull,
+		option dontlog-normal, option logasap, option log-health-checks, option log-separate-errors, option contstats, option socket-stats, option http-ignore-probes,
+		log-format-sd, capture, declare capture, unique-id-format`)
+	ignore(byAdmin, "stats")
+	ignore(byReadyz, "monitor-net")
+	ignore(byManager, "id, guid, bind-process")
+	ignore(noMail, "email-alert")
+	ignore(noTables, "option persist, force-persist, ignore-persist, persist, hash-preserve-affinity")
+	ignore("mqedge's hash is always consistent, and bounded by load: nothing to set", "hash-type, hash-balance-factor")
+	ignore(noQueue, "timeout queue, fullconn")
+	ignore("a connection that is closed on one side ends with tcp.user_timeout, or for protocol tcp with idle_timeout: nothing to set", "timeout client-fin, timeout server-fin")
+	ignore("mqedge chooses the number and the interval of probes, four of at most 15 s: left out", "clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
+	ignore("mqedge sets no cookies, so each request can go to another endpoint: balance: hash with hash_key: source_ip keeps clients at one", "cookie, dynamic-cookie-key, appsession")
+	ignore(noCheck, `option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check, option ldap-check, option external-check,
+		option spop-check, external-check`)
+	ignore("mqedge has its own error pages: left out", "errorfile, errorfiles, errorloc, errorloc302, errorloc303, http-error")
+	ignore("mqedge neither compresses nor caches: left out", "compression, filter compression, filter cache, http-request cache-use, http-response cache-store")
+	ignore("mqedge removes a client's Forwarded header, and sends X-Forwarded-For: left out", "option forwarded")
+	ignore(noTuning, `option abortonclose, option nolinger, option independent-streams, option prefer-last-server, option checkcache, option httpclose, option forceclose,
+		option http-server-close, option http-keep-alive, option http-tunnel, option http-pretend-keepalive, option http-no-delay, option http-buffer-request,
+		option http-use-htx, option http-use-proxy-header, option idle-close-on-response, option disable-h2-upgrade, option h1-case-adjust-bogus-client,
+		option h1-case-adjust-bogus-server, option originalto, timeout http-request, timeout http-keep-alive, timeout tarpit, timeout client-hs, clitimeout, srvtimeout,
+		contimeout, redispatch, grace, http-reuse, max-keep-alive-queue, max-session-srv-conns, retry-on, load-server-state-from-file, server-state-file-name,
+		unique-id-header, http-send-name-header, filter trace, tcp-response inspect-delay, http-check disable-on-404, http-check send-state, http-check set-var*,
+		http-check unset-var*, tcp-check send-lf, tcp-check send-binary-lf, tcp-check set-var*, tcp-check unset-var*`)
+	t.add("proxy", limiting, many, "mqedge accepts only valid HTTP: left out", `option accept-invalid-http-request, option accept-invalid-http-response,
+		option accept-unsafe-violations-in-http-request, option accept-unsafe-violations-in-http-response`)
+	t.add("proxy", limiting, many, "left out: write the address as an endpoint", "dispatch")
+	t.add("proxy", risky, many, convert.NotTransparent, "option transparent")
+	t.add("proxy", risky, many, "mqedge cannot choose a server by a rule, so these clients can reach the other servers", "use-server")
+	t.add("proxy", risky, many, "mqedge has no filters, so it serves whatever this one refuses", "filter")
+}
+
+// addRules adds the actions of rules. Those that only count or set variables are harmless, because a rule that tests the result has its own note.
+func (t table) addRules() {
+	for _, rules := range []string{"tcp-request connection", "tcp-request session", "tcp-request content", "tcp-response content", "http-request", "http-response", "http-after-response"} {
+		t.add("proxy "+rules, harmless, many, "mqedge has no variables, counters or marks: left out", `set-var*, unset-var*, sc-inc-gpc*, sc-add-gpc*, sc-set-gpt*,
+			capture, set-log-level, set-mark, set-tos, set-fc-mark, set-fc-tos, set-nice, set-priority-class, set-priority-offset, do-log`)
+	}
+	for _, rules := range []string{"tcp-request connection", "tcp-request session", "tcp-request content", "http-request"} {
+		t.add("proxy "+rules, guard, 0, "", "reject")
+		t.add("proxy "+rules, guard, 3, "", "silent-drop, track-sc*, set-src")
+	}
+	t.add("proxy tcp-request", guard, 0, "", "connection accept, session accept, content accept, connection expect-proxy layer4")
+	t.add("proxy http-request", guard, 0, "", "allow")
+	t.add("proxy http-request", guard, 2, "", "set-header, add-header, replace-path, set-path")
+	t.add("proxy http-request", guard, many, "", "deny, tarpit, auth, redirect, return, use-service, del-header")
+	t.add("proxy http-request", harmless, many, noTuning, "set-timeout, wait-for-body, wait-for-handshake, disable-l7-retry, early-hint, strict-mode")
+	t.add("proxy tcp-response content", harmless, 0, "", "accept")
+	for _, rules := range []string{"http-response", "http-after-response"} {
+		t.add("proxy "+rules, harmless, many, "mqedge does not change the headers of responses: left out",
+			"allow, set-header, add-header, del-header, replace-header, replace-value, strict-mode, track-sc*")
+	}
+	t.add("proxy", harmless, many, "mqedge does not change the headers of responses: left out", "rspadd, rspdel, rspidel")
+}
+
+func (t table) addParameters() {
+	t.add("bind", guard, 0, "", "ssl, accept-proxy, v6only, no-sslv3, no-tlsv10, no-tlsv11, no-tlsv12, no-tlsv13, force-tlsv10, force-tlsv11, force-tlsv12, force-tlsv13")
+	t.add("bind", guard, 1, "", "ca-file, crl-file, verify, ssl-min-ver, ssl-max-ver")
+	t.add("bind", setting, 1, "", "crt, default-crt, crt-list, alpn, ciphers, maxconn, tcp-ut")
+	t.add("bind", harmless, 0, "", "v4v6, defer-accept, tfo, transparent, quic-force-retry, prefer-client-ciphers, no-ca-names, no-alpn, no-strict-sni, tls-tickets")
+	t.add("bind", harmless, 1, "", `backlog, name, nice, id, idle-ping, process, thread, shards, user, group, mode, uid, gid, level, proto, severity-output, guid-prefix,
+		expose-fd, nbconn, label, ca-sign-pass, quic-cc-algo, quic-socket, ktls`)
+	t.add("bind", harmless, 1, noTuning, "mss, cc, npn, ocsp-update, ech")
+	t.add("bind", harmless, 1, goDefaults, "ciphersuites, curves, ecdhe, sigalgs, client-sigalgs")
+	t.add("bind", harmless, 0, "mqedge accepts no early data: left out", "allow-0rtt")
+	t.add("bind", harmless, 0, "sessions always resume by tickets, whose keys change automatically", "no-tls-tickets")
+	t.add("bind", harmless, 1, "mqedge cannot read this format; tls.ticket_keys_file keeps its keys over a restart and shares them between edges", "tls-ticket-keys")
+	t.add("bind", limiting, 1, "mqedge has one file of CAs: add these to client_ca_file", "ca-verify-file")
+	t.add("bind", limiting, 1, "mqedge ignores no error of a certificate; tls.client_expiry_grace accepts expired ones for a time", "crt-ignore-err, ca-ignore-err")
+	t.add("bind", limiting, 0, "mqedge does not generate certificates: left out", "generate-certificates")
+	t.add("bind", limiting, 1, "mqedge does not generate certificates: left out", "ca-sign-file")
+	t.add("bind", risky, 0, "clients that ask for no known name get the first certificate, and are served: add a route with sni", "strict-sni")
+	t.add("bind", risky, 1, "mqedge accepts connections to this address from every interface of its own namespace", "interface, namespace")
+
+	t.add("crt-list", harmless, 0, "", "allow-0rtt, no-ca-names, no-alpn")
+	t.add("crt-list", harmless, 1, "", "alpn, npn, ciphers, ciphersuites, curves, ecdhe, sigalgs, client-sigalgs, ocsp-update")
+	t.add("crt-list", risky, 1, "mqedge has one such setting for a listener, and takes that of the bind line", "verify, ca-file, ca-verify-file, crl-file, ssl-min-ver, ssl-max-ver")
+
+	t.add("server", guard, 0, "", `disabled, enabled, ssl, no-ssl, send-proxy, send-proxy-v2, send-proxy-v2-ssl, send-proxy-v2-ssl-cn, no-send-proxy, no-send-proxy-v2,
+		no-send-proxy-v2-ssl, no-send-proxy-v2-ssl-cn`)
+	t.add("server", guard, 1, "", "verify, verifyhost, sni, ca-file, crt, source, usesrc, interface")
+	t.add("server", setting, 0, "", "check, no-check, backup, no-backup")
+	t.add("server", setting, 1, "", "maxconn, weight, port, rise, fall, error-limit, inter, tcp-ut, observe, resolvers, on-marked-down, proxy-v2-options")
+	t.add("server", harmless, 0, "", `check-send-proxy, no-check-send-proxy, check-ssl, no-check-ssl, stick, non-stick, no-tls-tickets, tls-tickets, no-ssl-reuse, ssl-reuse,
+		no-verifyhost, no-sslv3, no-tlsv10, no-tlsv11, tfo, no-tfo, allow-0rtt, check-reuse-pool, no-agent-check, strict-maxconn, sni-auto, no-sni-auto`)
+	t.add("server", harmless, 1, "", `init-addr, init-state, resolve-opts, cookie, id, alpn, proto, check-proto, check-alpn, check-sni, pool-max-conn, pool-purge-delay,
+		pool-low-conn, pool-conn-name, max-reuse, log-proto, guid, ws, hash-key, idle-ping, shard`)
+	t.add("server", harmless, 1, "mqedge has a rate instead, such as slow_start: {connects_per_second: 50, for: 30s} of the upstream", "slowstart")
+	t.add("server", harmless, 1, noQueue, "minconn, maxqueue")
+	t.add("server", harmless, 0, "mqedge checks each endpoint itself: left out, see health.active", "agent-check")
+	t.add("server", harmless, 1, "mqedge checks each endpoint itself: left out, see health.active", "track, agent-port, agent-inter, agent-addr, agent-send, addr")
+	t.add("server", harmless, 1, "mqedge has one interval for all checks, inter: left out", "fastinter, downinter")
+	t.add("server", harmless, 1, "left out; health.passive ejects endpoints whose connections fail", "on-error, on-marked-up")
+	t.add("server", harmless, 1, "mqedge connects to whichever address of a name works: left out", "resolve-prefer, resolve-net")
+	t.add("server", harmless, 0, goDefaults, "force-sslv3, force-tlsv10, force-tlsv11, force-tlsv12, force-tlsv13, no-tlsv12, no-tlsv13")
+	t.add("server", harmless, 1, goDefaults, "ssl-min-ver, ssl-max-ver, ciphers, ciphersuites, curves, npn, sigalgs, client-sigalgs")
+	t.add("server", limiting, 1, "send_proxy v2 carries only TLS data, the server name and a verified common name: left out", "set-proxy-v2-tlv-fmt*")
+	t.add("server", risky, 1, "mqedge also connects to endpoints whose certificate is revoked", "crl-file")
+}
+
+// find returns the row for the longest name that the words begin with, and the number of words in that name.
+func (t table) find(scope string, words []string) (k keyword, length int) {
+	const longest = 4
+	for n := min(longest, len(words)); n > 0; n-- {
+		name := scope + " " + strings.Join(words[:n], " ")
+		if k, known := t[name]; known {
+			return k, n
+		}
+		for end := len(name); end > len(name)-len(words[n-1]); end-- {
+			if k, known := t[name[:end]+"*"]; known {
+				return k, n
+			}
+		}
+	}
+	return keyword{note: "mqedge does not know this keyword, and would serve clients that HAProxy may refuse because of it", args: many}, 0
+}
+
+// parameter is a word after the address of a bind or server line, with its value if it has one.
+type parameter struct {
+	keyword
+	name, value string
+	incomplete  bool // The value is missing.
+}
+
+func (p parameter) String() string { return convert.Shown(strings.TrimSpace(p.name + " " + p.value)) }
+
+// parameters splits words into parameters. An unknown one is taken to have no value.
+func (t table) parameters(scope string, words []string) []parameter {
+	var all []parameter
+	for i := 0; i < len(words); i++ {
+		p := parameter{name: words[i]}
+		if p.keyword, _ = t.find(scope, words[i:i+1]); p.args == 1 {
+			i++
+			p.value, p.incomplete = at(words, i), i == len(words)
+		}
+		all = append(all, p)
+	}
+	return all
+}
+
+// sectionNotes are for sections that mqedge does not need. A rule that refers to one has its own note.
+func sectionNotes() map[string]string {
+	return map[string]string{
+		"peers":       "edges agree on the endpoint of a client without a table: nothing is shared, nothing to set",
+		"userlist":    "mqedge checks no passwords: left out",
+		"mailers":     noMail,
+		"program":     "mqedge starts no programs: leave that to the service manager",
+		"cache":       "mqedge has no cache: left out",
+		"ring":        "left out: write its server as tcp://HOST:PORT into log.syslog.address and access_log.syslog.address",
+		"log-forward": "mqedge passes on no logs: left out",
+		"http-errors": "mqedge has its own error pages: left out",
+		"fcgi-app":    "mqedge does not speak FastCGI: left out",
+		"crt-store":   "write the files into tls.certificates: left out",
+		"traces":      "left out; log.level debug tells most",
+		"log-profile": "left out; access_log.format takes a template of $variables",
+		"acme":        "left out: see tls.acme",
+	}
+}

@@ -1,0 +1,47 @@
+package haproxy
+
+import "testing"
+
+// webWith is [withBackends] for a web site.
+func webWith(rules, ofOther string) string {
+	return "defaults\n mode http\nfrontend f\n bind :80\n " + rules + "\n default_backend main\nbackend main\n server a 10.0.0.1:80\n" +
+		"backend other\n " + ofOther + "\n server b 10.0.0.2:80\nbackend empty\nbackend socket\n server s /run/app.sock\n"
+}
+
+func TestRulesAboutRequestsBecomeRoutes(t *testing.T) {
+	const toOther = "use_backend other if { path_beg /emqx/ }"
+	for _, c := range [][3]string{
+		{"http-request deny if { path_beg /api } !{ src 10.0.0.0/8 }", "", "- {source: 10.0.0.0/8, path: /api*, upstream: main} - {path: /api*, refuse: true}"},
+		{"http-request deny unless { path /status }", "", "- {exact_path: /status, upstream: main}"},
+		{"http-request allow if { path /a/open }\n http-request deny if { path_beg /a/ }", "", "- {exact_path: /a/open, upstream: main} - {path: /a/*, refuse: true}"},
+		{"http-request deny if { hdr(host) -i a.example } || { path_end .php }", "", "- {host: a.example, refuse: true} - {exact_path: /*.php, refuse: true}"},
+		{"use_backend empty if { path_beg /x }", "", "- {path: /x*, refuse: true}"},
+		{"use_backend socket if { path_beg /x }", "", "- {path: /x*, refuse: true}"},
+		{"use_backend other if { hdr(host) a.example } !{ path_beg /x }", "", "- {host: a.example, path: /x*, upstream: main} - {host: a.example, upstream: other}"},
+		{toOther, "http-request deny if { path_beg /emqx/api }", "- {path: /emqx/api*, refuse: true} - {path: /emqx/*, upstream: other}"},
+		{toOther, `http-request replace-path /emqx/(.*) /\1`, "path: /emqx, upstream: other, strip_path: true"},
+		{"http-request set-header X-Real-IP %[src]", "", "X-Real-IP: $remote_addr"},
+		{"http-request del-header X-Admin", "", `X-Admin: ""`},
+		{toOther, "http-request del-header X-Admin", `upstream: other, request_headers: {X-Admin: ""}`},
+	} {
+		wantImport(t, webWith(c[0], c[1]), c[2], "!looser")
+	}
+}
+
+func TestGRPCServicesAndUserNamesCanBeRefused(t *testing.T) {
+	wantImport(t, "listen g\n mode http\n bind :9000 proto h2\n http-request deny if { path_beg /shop.Admin/ }\n server a 10.0.0.1:9000 proto h2\n",
+		"protocol: grpc", "{path: /shop.Admin/*, refuse: true}", "!looser")
+	wantImport(t, listenWith("tcp-request content reject unless { req.payload(0,0),mqtt_field_value(connect,username) -m str a }"),
+		"- {username: a, upstream: mqtt} - {refuse: true}", "!looser")
+}
+
+func TestADashboardBehindAFrontendInModeTCPIsImported(t *testing.T) {
+	wantImport(t, "frontend f\n mode tcp\n bind :18083\n default_backend b\nbackend b\n mode http\n server a 10.0.0.1:18083\n", "protocol: http", "!looser")
+}
+
+func TestTwoCommonNamesAreMentionedIfTheNameIsUsed(t *testing.T) {
+	dir := folder(t) + "/certs"
+	text := "listen a\n bind :8883 ssl crt " + dir + "/both.pem ca-file " + dir + "/ca.pem verify required\n server a 10.0.0.1:1883"
+	wantImport(t, text+" send-proxy-v2-ssl-cn\n", "two common names")
+	wantImport(t, text+"\n", "!two common names")
+}

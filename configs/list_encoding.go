@@ -1,0 +1,67 @@
+package configs
+
+import (
+	"bytes"
+	"encoding/binary"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+const saveAsUTF8 = "save the whole file as UTF-8"
+
+// doubleEncoded finds UTF-8 that was read as Windows-1252 and saved again, such as "Ã¤" for "ä", and the replacement character.
+var doubleEncoded = regexp.MustCompile(`[ÂÃ][\x{a0}-\x{bf}ŸœƒˆŠŒŽšž„–‰€]|â€|ï»¿|\x{fffd}`)
+
+// encodingMistake describes what shows that a line was saved in another encoding than the rest of its file, or returns "". The order is that
+// of the file if it is UTF-16, or nil.
+func encodingMistake(line string, order binary.ByteOrder) string {
+	switch {
+	case strings.ContainsRune(line, 0):
+		return "contains NUL bytes, as UTF-16 does when it is added to another file: " + saveAsUTF8
+	case isASCII(line):
+		return ""
+	case !utf8.ValidString(line):
+		return "is not UTF-8, which clients use: " + saveAsUTF8
+	case order != nil && hasAppendedUTF8(line, order):
+		return "looks like UTF-8 that was added to a file in UTF-16: write these lines again, and " + saveAsUTF8
+	case doubleEncoded.MatchString(line):
+		return "has characters that were damaged by a change of the encoding: type them again, and " + saveAsUTF8
+	}
+	return ""
+}
+
+func isASCII(s string) bool {
+	return !strings.ContainsFunc(s, func(c rune) bool { return c >= utf8.RuneSelf })
+}
+
+// hasAppendedUTF8 reports whether a line of UTF-16 has a run of characters whose bytes are plain text. "echo name >> file" leaves such a run.
+func hasAppendedUTF8(line string, order binary.ByteOrder) bool {
+	const minUnterminated = 6 // Bytes. Two Chinese characters are often valid ASCII by chance.
+	for run := range strings.FieldsFuncSeq(line, func(c rune) bool { return c <= 0xff || c > 0xffff }) {
+		var raw []byte
+		for _, c := range run {
+			raw = append(raw, 0, 0)
+			order.PutUint16(raw[len(raw)-2:], uint16(c))
+		}
+		isText := utf8.Valid(raw) && !bytes.ContainsFunc(raw, func(c rune) bool { return unprintable(c) && !unicode.IsSpace(c) })
+		if isText && (raw[len(raw)-1] == '\n' || len(raw) >= minUnterminated) {
+			return true
+		}
+	}
+	return false
+}
+
+// invisible reports whether a character cannot be seen, or cannot be told from a space.
+func invisible(c rune) bool {
+	return c >= utf8.RuneSelf && unicode.In(c, unicode.Cf, unicode.Z, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point)
+}
+
+// swallowedLines is encodingMistake for a comment. Its own encoding does not matter, but lines in another encoding can become a part of it.
+func swallowedLines(comment string, order binary.ByteOrder) string {
+	if order != nil && hasAppendedUTF8(comment, order) {
+		return encodingMistake(comment, order)
+	}
+	return ""
+}

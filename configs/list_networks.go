@@ -1,0 +1,112 @@
+package configs
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"strings"
+	"unicode"
+)
+
+// ParseNetworks is the [ListParser] for addresses and ranges. Quotes, list markers, comments after the value, empty columns and invisible
+// characters cannot be a part of an address, so they are ignored. Anything else on a line is an error, because it may change the meaning.
+func ParseNetworks(file string, data []byte) (networks []netip.Prefix, warnings []string, err error) {
+	errs, doubts := listProblems{file: file}, listProblems{file: file}
+	order := utf16Order(data)
+	for number, line := range listLines(data) {
+		if mistake := swallowedLines(line, order); mistake != "" {
+			if line[0] == '#' {
+				doubts.add(number, shown(line)+" "+mistake)
+			} else {
+				errs.add(number, shown(line)+" "+mistake)
+			}
+			continue
+		}
+		network, err := networkOnLine(line)
+		if err != nil {
+			errs.add(number, err.Error())
+		} else if network.IsValid() {
+			networks = append(networks, network)
+		}
+	}
+	return networks, doubts.all(), errs.err()
+}
+
+// ParseAllowed is [ParseNetworks] for a list of those who may connect, which must not be empty.
+func ParseAllowed(file string, data []byte) (networks []netip.Prefix, warnings []string, err error) {
+	networks, warnings, err = ParseNetworks(file, data)
+	if err == nil && len(networks) == 0 {
+		err = fmt.Errorf("%s has no address, so nobody could connect: write some into it, such as 10.0.0.0/8", file)
+	}
+	return networks, warnings, err
+}
+
+// networkOnLine returns the zero value for a line without an address.
+func networkOnLine(line string) (netip.Prefix, error) {
+	if line[0] == '#' {
+		return netip.Prefix{}, nil
+	}
+	if network, err := parsePrefix(line); err == nil {
+		return network, nil
+	}
+	if strings.ContainsRune(line, 0) {
+		return netip.Prefix{}, errors.New(shown(line) + " " + encodingMistake(line, nil))
+	}
+	value := withoutComment(strings.TrimFunc(line, invisible))
+	if marker := listMarker.FindStringSubmatch(value); marker != nil {
+		value = marker[2]
+	}
+	fields := addressFields(value)
+	if len(fields) == 0 {
+		return netip.Prefix{}, nil
+	}
+	network, err := parsePrefix(fields[0])
+	var mistake string
+	switch {
+	case strings.ContainsAny(value[:1], "[]{}"):
+		mistake = "has brackets: write one address on each line without them; jq -r '.[]' converts JSON"
+	case value[0] == ';':
+		mistake = "may be a comment or an address: begin a comment with #, or remove the semicolon"
+	case len(fields) == 1:
+		return network, err
+	case err != nil:
+		return parsePrefix(value)
+	case strings.HasPrefix(fields[1], "255."):
+		mistake = "has a network mask: write its length, as in 10.0.0.0/8"
+	case len(fields) == 3 && strings.Trim(fields[1], "-–to") == "" && isNetwork(fields[2]):
+		mistake = "is a range from one address to another: write it with the length of a mask, as in 10.0.0.0/8"
+	case isNetwork(fields[1]):
+		mistake = "has several addresses: write one on each line"
+	default:
+		mistake = "has more than an address: write only " + fields[0] + ", or put # before the rest"
+	}
+	return netip.Prefix{}, errors.New(shown(line) + " " + mistake)
+}
+
+// withoutComment removes a comment that begins with #, // or a semicolon. A semicolon also separates columns and addresses, so it only begins a
+// comment at the beginning of the line or after a space, and if no address follows.
+func withoutComment(line string) string {
+	line, _, _ = strings.Cut(line, "#")
+	if i := strings.Index(line, "//"); i == 0 || i > 0 && unicode.IsSpace(rune(line[i-1])) {
+		line = line[:i]
+	}
+	before, after, _ := strings.Cut(line, ";")
+	next := addressFields(after)
+	isSeparator := len(next) > 0 && isNetwork(next[0])
+	if !isSeparator && (before == "" || strings.TrimRight(before, " \t") != before) {
+		line = before
+	}
+	return strings.TrimSpace(line)
+}
+
+func addressFields(s string) []string {
+	return strings.FieldsFunc(s, func(c rune) bool {
+		return unicode.IsSpace(c) || invisible(c) || strings.ContainsRune(quotes+separators, c)
+	})
+}
+
+func isNetwork(s string) bool {
+	_, addrErr := netip.ParseAddr(s)
+	_, prefixErr := netip.ParsePrefix(s)
+	return addrErr == nil || prefixErr == nil
+}

@@ -1,0 +1,172 @@
+package configs
+
+import (
+	"encoding/binary"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf16"
+)
+
+// windowsText encodes text as PowerShell's > does.
+func windowsText(text string) string {
+	var data []byte
+	for _, unit := range utf16.Encode([]rune("\uFEFF" + text)) {
+		data = binary.LittleEndian.AppendUint16(data, unit)
+	}
+	return string(data)
+}
+
+func TestNamesAreReadInEveryEncodingAndWithEveryLineEnd(t *testing.T) {
+	want := []string{"zähler-1", "tenant/gw.2", "上海", "00:1b:44:11:3a:b7"}
+	plain := strings.Join(want, "\n") + "\n"
+	for name, text := range map[string]string{
+		"plain":            plain,
+		"UTF-16":           windowsText(plain),
+		"mixed line ends":  "zähler-1\r\ntenant/gw.2\r上海\n00:1b:44:11:3a:b7",
+		"two joined files": "\uFEFFzähler-1\n\uFEFF# second file\ntenant/gw.2\n\uFEFF上海\n 00:1b:44:11:3a:b7\t\n",
+	} {
+		names, warnings, err := ParseNames("list", []byte(text))
+		if !slices.Equal(names, want) || warnings != nil || err != nil {
+			t.Errorf("%s: %q, %q, %v", name, names, warnings, err)
+		}
+	}
+}
+
+func TestADoubtfulNameIsReportedAndStillMatchesAsWritten(t *testing.T) {
+	for line, want := range map[string]string{
+		`"gw-1"`: "without quotes", `'gw-1'`: "without quotes", `“gw-1”`: "without quotes", `="0017"`: "without quotes", `"gw-1",`: "without quotes",
+		"gw-1,stolen": `after "gw-1"`, "gw-1;stolen": `after "gw-1"`, "gw-1,": `after "gw-1"`, "gw-1 gw-2": "one name on each line", "gw-1|x": `after "gw-1"`,
+		"gw-1  # stolen": "write gw-1,", "gw-1#stolen": "write gw-1,", "gw-1 ; stolen": "write gw-1,", "gw-1 // stolen": "write gw-1,",
+		"; stolen": "begin a comment with #", "//stolen": "begin a comment with #",
+		"- gw-1": "write gw-1", "* gw-1": "write gw-1", "1. gw-1": "write gw-1", "•gw-1": "write gw-1",
+		`["gw-1","gw-2"]`: "JSON", "]": "JSON", "stolen:": "heading", "8.61234E+14": "spreadsheet", "^gw-.*": "regular expression",
+		"gw-1\u200b": "U+200B", "gw\u00a01": "U+00A0", "\u202egw-1": "U+202E", "gw-1\u3164": "U+3164", "gw–1": "U+2013", "za\u0308hler": "U+0308",
+		"z\xe4hler": "not UTF-8", "zÃ¤hler": "damaged", "z\ufffdhler": "damaged",
+	} {
+		names, warnings, err := ParseNames("list", []byte("first\n"+line+"\r\n"))
+		if err != nil || !slices.Equal(names, []string{"first", line}) {
+			t.Errorf("%q: %q, %v", line, names, err)
+		}
+		if len(warnings) != 1 || !strings.HasPrefix(warnings[0], "list line 2: ") || !strings.Contains(warnings[0], want) {
+			t.Errorf("%q: warnings %q, want one with %q", line, warnings, want)
+		}
+	}
+}
+
+func TestOnlyTheFirstNameCanBeAColumnHeading(t *testing.T) {
+	if _, warnings, _ := ParseNames("list", []byte("# export\nClientID\nname\n")); len(warnings) != 1 || !strings.Contains(warnings[0], "line 2") {
+		t.Errorf("%q", warnings)
+	}
+}
+
+func TestTheLiteralLineEndsWarningsAboutPunctuation(t *testing.T) {
+	names, warnings, err := ParseNames("list", []byte("a,b\n"+literalLine+"\nAcme, Inc. #1\nz\xe4hler\n"))
+	if len(names) != 3 || err != nil || len(warnings) != 2 || !strings.Contains(warnings[0], literalLine) || !strings.Contains(warnings[1], "line 4") {
+		t.Errorf("%q, %q, %v", names, warnings, err)
+	}
+}
+
+func TestHostsThatNoClientSendsAreReported(t *testing.T) {
+	_, warnings, err := ParseHosts("list", []byte("*.example.com\nhttps://a.example\na.example:443\n.example.com\nbücher.example\n::1\n"))
+	if err != nil || len(warnings) != 4 {
+		t.Errorf("%q, %v", warnings, err)
+	}
+}
+
+func TestMixedEncodingsAreReportedInNamesAndAddresses(t *testing.T) {
+	for name, text := range map[string]string{
+		"UTF-16 after UTF-8":             "10.0.0.1\n" + windowsText("10.0.0.2\r\n"),
+		"UTF-8 after UTF-16, even size":  windowsText("10.0.0.1\r\n") + "10.0.0.22\n",
+		"UTF-8 after UTF-16, odd size":   windowsText("10.0.0.1\r\n") + "10.0.0.2\n",
+		"UTF-8 after a UTF-16 comment":   windowsText("10.0.0.1\r\n# end") + "\n10.0.0.2\n",
+		"UTF-8 without a final line end": windowsText("10.0.0.1\r\n") + "10.0.0.2",
+	} {
+		_, nameWarnings, nameErr := ParseNames("list", []byte(text))
+		_, addressWarnings, addressErr := ParseNetworks("list", []byte(text))
+		for _, report := range []string{fmt.Sprint(nameWarnings, nameErr), fmt.Sprint(addressWarnings, addressErr)} {
+			if !strings.Contains(report, saveAsUTF8) {
+				t.Errorf("%s: %s", name, report)
+			}
+		}
+	}
+}
+
+func TestWhatCannotBeAPartOfAnAddressIsIgnored(t *testing.T) {
+	for _, line := range []string{
+		`"10.0.0.0/8"`, `'10.0.0.0/8',`, "10.0.0.0/8;;", "10.0.0.0/8 # was 11.0.0.0/8", "10.0.0.0/8#lab", "10.0.0.0/8 ; SBL123", "10.0.0.0/8\t// lab",
+		"- 10.0.0.0/8", `- "10.0.0.0/8"  # lab`, "\u200b10.0.0.0/8\u200e", "; a comment\n// another\n,,\n10.0.0.0/8",
+	} {
+		networks, warnings, err := ParseNetworks("list", []byte(line))
+		if fmt.Sprint(networks) != "[10.0.0.0/8]" || warnings != nil || err != nil {
+			t.Errorf("%q: %v, %q, %v", line, networks, warnings, err)
+		}
+	}
+}
+
+func TestAnAmbiguousLineOfAddressesIsAnError(t *testing.T) {
+	for line, want := range map[string]string{
+		"10.0.0.1 10.0.0.2": "one on each line", "10.0.0.1;10.0.0.2": "one on each line", "10.0.0.1 ; 10.0.0.2": "one on each line",
+		"10.0.0.1 - 10.0.0.9": "is a range", "10.0.0.0 255.0.0.0": "network mask", "10.0.0.0,8": "write only 10.0.0.0", "10.0.0.1\tallow": "put # before",
+		";10.0.0.1": "may be a comment", `["10.0.0.1"]`: "JSON", "10.0.0.*": "write them as", "deny 10.0.0.1;": "write them as", "10.0.0.1/8 # lab": "beyond its mask",
+	} {
+		if _, _, err := ParseNetworks("list", []byte("\n"+line)); err == nil || !strings.HasPrefix(err.Error(), "list line 2: ") || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", line, err, want)
+		}
+	}
+}
+
+func TestProblemsBeyondTheLimitAreCounted(t *testing.T) {
+	_, warnings, _ := ParseNames("list", []byte(strings.Repeat("a,b\n", maxListProblems+7)))
+	if len(warnings) != maxListProblems+1 || !strings.Contains(warnings[maxListProblems], "line 101: 7 more lines") {
+		t.Errorf("%d warnings, the last is %q", len(warnings), warnings[len(warnings)-1])
+	}
+}
+
+func TestTheCheckReportsAllMistakesOfEveryListFile(t *testing.T) {
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "list.txt"), []byte("a\tb\n\"c\"\nd\x01\n"))
+	_, problems := parseText(dir, `
+listeners:
+  all:
+    bind: 127.0.0.1:1883
+    protocol: auto
+    proxy_protocol: {trust: [10.0.0.1]}
+    allow_file: list.txt
+    deny_file: list.txt
+    routes:
+      - {source_file: list.txt, sni_file: list.txt, client_id_file: list.txt, username_file: list.txt, client_cn_file: list.txt, host_file: list.txt, refuse: true}
+    upstream: emqx
+upstreams: {emqx: {endpoints: [{address: 127.0.0.1:1884}]}}
+`)
+	byKey := map[string]int{}
+	for _, p := range problems {
+		if strings.Contains(p.Message, "list.txt line") {
+			byKey[p.Path]++
+		}
+	}
+	for key, n := range byKey {
+		if n != 3 {
+			t.Errorf("%s has %d problems, want 3", key, n)
+		}
+	}
+	if len(byKey) != 8 {
+		t.Errorf("got %v", problems)
+	}
+}
+
+func FuzzListFiles(f *testing.F) {
+	f.Add([]byte("- \"10.0.0.1\" ; x\r\n\u200b\n;\n[a]"))
+	f.Add([]byte(windowsText("# a\n") + "bc"))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		_, warnings, _ := ParseHosts("list", data)
+		ParseNetworks("list", data)
+		for _, warning := range warnings {
+			if strings.ContainsFunc(warning, unprintable) {
+				t.Errorf("%q", warning)
+			}
+		}
+	})
+}

@@ -1,0 +1,88 @@
+package nginx
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/convert"
+)
+
+// requestHeaders returns the headers that nginx sets or clears in the requests of a location, except for those that mqedge treats alike by itself.
+func (im *importer) requestHeaders(r webRoute) map[string]string {
+	setter := "grpc_set_header"
+	if !r.calls {
+		setter = "proxy_set_header"
+		for _, name := range []string{"proxy_pass_request_headers", "proxy_pass_request_body"} {
+			if !im.on(r.location, name, true) {
+				im.looser(r.location.inherited(name)[0], "mqedge passes on the whole request, so endpoints get what nginx withholds")
+			}
+		}
+	}
+	headers := map[string]string{}
+	for _, d := range r.location.inherited(setter) {
+		if len(d.args) != 2 || isAutomatic(d.args[0], d.args[1]) {
+			continue
+		}
+		name, value := d.args[0], strings.ReplaceAll(d.args[1], "$proxy_protocol_addr", "$remote_addr")
+		lower := strings.ToLower(name)
+		maps.DeleteFunc(headers, func(other, _ string) bool { return strings.EqualFold(other, name) })
+		switch {
+		case configs.CheckRequestHeader(name, value) == nil && (value != "" || lower != "host"):
+			headers[name] = value
+		case lower == "host":
+			im.note(d, "mqedge passes on the host that clients ask for, not %s", convert.Shown(value))
+		case strings.HasPrefix(lower, "sec-websocket-") && value != "" || lower == "te":
+			im.note(d, "mqedge passes on the %s that clients send", convert.Shown(name))
+		case configs.CheckRequestHeader(name, "") != nil:
+			im.looser(d, "mqedge cannot set %s, so endpoints get what clients send", convert.Shown(name))
+		case strings.HasPrefix(lower, "x-forwarded-") && !strings.Contains(value, "$ssl_"):
+			im.note(d, "mqedge cannot compute %s: endpoints get mqedge's own X-Forwarded headers, and not those of clients", convert.Shown(value))
+		case variable(value) == "request_id":
+			headers[name] = ""
+			im.note(d, "mqedge has no request ids: %s is removed from requests", convert.Shown(name))
+		default:
+			headers[name] = ""
+			im.looser(d, "mqedge cannot compute %s, so %s is removed from requests, and endpoints cannot refuse clients by it", convert.Shown(value), convert.Shown(name))
+		}
+	}
+	if len(headers) == 0 {
+		return nil
+	}
+	return headers
+}
+
+// isAutomatic reports whether mqedge sends a header with this meaning without being told.
+func isAutomatic(name, value string) bool {
+	name = strings.ToLower(name)
+	if variable(value) == "http_"+strings.ReplaceAll(name, "-", "_") { // It is passed on as it came.
+		return true
+	}
+	switch name {
+	case "upgrade", "connection":
+		return true
+	case "host":
+		return value == "$host" || strings.HasPrefix(value, "$http_host") || strings.HasPrefix(value, "$host:")
+	}
+	own := map[string][]string{
+		"x-forwarded-for":   {"proxy_add_x_forwarded_for", "remote_addr", "proxy_protocol_addr"},
+		"x-forwarded-proto": {"scheme"},
+		"x-forwarded-host":  {"host", "http_host", "server_name"},
+	}
+	return slices.Contains(own[name], variable(value))
+}
+
+// readHeaders sets the request headers of the routes of a listener. If all routes have the same ones, the listener gets them instead.
+func (im *importer) readHeaders(routes []*webRoute, l *configs.Listener) {
+	for _, r := range routes {
+		r.headers = im.requestHeaders(*r)
+	}
+	if len(routes) == 0 || slices.ContainsFunc(routes, func(r *webRoute) bool { return !maps.Equal(r.headers, routes[0].headers) }) {
+		return
+	}
+	l.RequestHeaders = routes[0].headers
+	for _, r := range routes {
+		r.headers = nil
+	}
+}

@@ -1,0 +1,98 @@
+package nginx
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/convert"
+)
+
+// redirects imports a server that only sends its clients to https, and reports whether it is one.
+func (im *importer) redirects(server *directive) bool {
+	if s := im.sites[server]; !s.redirects || slices.ContainsFunc(im.company(server), func(s *site) bool { return !s.redirects }) {
+		return false
+	}
+	kinds := im.listens(server)
+	if !has(server, "listen") {
+		kinds = im.addresses(server)
+	}
+	for i := range kinds { // often each name has a server that redirects
+		kinds[i].binds = slices.DeleteFunc(kinds[i].binds, func(address string) bool {
+			again := im.redirecting[address]
+			im.redirecting[address] = true
+			return again
+		})
+	}
+	im.Server(func() {
+		for len(kinds) > 0 {
+			var kind []listen
+			kind, kinds = sameKind(kinds)
+			im.redirectListener(server, kind)
+		}
+		im.audit(server, nil)
+	})
+	im.noteRedirect(server)
+	return true
+}
+
+func (im *importer) redirectListener(server *directive, kind []listen) {
+	l, comments := configs.DefaultListener(), map[string]string{"": im.Origin(kind[0].from.place())}
+	l.Protocol, l.Redirect = "http", "https"
+	if l.Bind = im.claim(kind); l.Bind == nil {
+		return
+	}
+	if why := im.access(server, kind[0], &l, comments); why != "" {
+		im.stricter(kind[0].from, "left out, as %s", why)
+		return
+	}
+	l.TCP = kind[0].tcp(comments)
+	im.AddListener(&l, comments)
+	im.carriedHTTP = true
+}
+
+// noteRedirect adds the notes about a server that only redirects.
+func (im *importer) noteRedirect(server *directive) {
+	d := toHTTPS(server)
+	if !d.keepsURL() {
+		im.note(d, "mqedge keeps the host and the path that a client asks for, and removes the port: %s is not carried over", convert.Shown(d.args[len(d.args)-1]))
+	}
+	for _, location := range locations(server) {
+		if !slices.Contains(location.block, d) {
+			im.stricter(location, "mqedge serves no files: its requests are redirected, too; if certificates are renewed by them, that fails now: set tls.acme, or let certbot use DNS")
+		}
+	}
+}
+
+// keepsURL reports whether a return only changes the scheme.
+func (d *directive) keepsURL() bool {
+	to := d.args[len(d.args)-1]
+	return slices.ContainsFunc([]string{"host", "server_name", "http_host"}, func(v string) bool { return strings.HasPrefix(to, "https://$"+v+"$") })
+}
+
+// toHTTPS returns the directive by which a server redirects all requests to https, or nil. Files for the renewal of certificates do not count.
+func toHTTPS(server *directive) *directive {
+	var found *directive
+	blocks := append(locations(server), server)
+	for _, d := range server.named("if") { // as certbot writes it, with one for each name
+		if len(d.args) > 0 && (d.args[0] == "$host" || d.args[0] == "$scheme") {
+			blocks = append(blocks, d)
+		}
+	}
+	for _, block := range blocks {
+		for _, d := range block.block {
+			if d.name == "return" && len(d.args) > 0 && strings.HasPrefix(d.args[len(d.args)-1], "https://") && (block.name != "location" || isRoot(block)) {
+				found = d
+			}
+		}
+		if has(block, "proxy_pass") || has(block, "grpc_pass") || has(block, "fastcgi_pass") {
+			return nil
+		}
+	}
+	for _, location := range locations(server) {
+		if !has(location, "return") && !strings.Contains(strings.Join(location.args, " "), "/.well-known") {
+			return nil
+		}
+	}
+	return found
+}

@@ -1,0 +1,49 @@
+package configs
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// stateFileSuffix ends the default name of the state file.
+const stateFileSuffix = ".records"
+
+// StatePath returns state_file or its default, or "" if there is no place for it. In the state directory the file is named after the
+// configuration file, so that an edge and an agent with the same directory do not overwrite each other's records.
+func (c *Config) StatePath(configFile string) string {
+	if c.StateFile != "" {
+		return c.StateFile
+	}
+	if dirs := filepath.SplitList(os.Getenv("STATE_DIRECTORY")); len(dirs) > 0 && filepath.IsAbs(dirs[0]) {
+		return filepath.Join(dirs[0], filepath.Base(cmp.Or(configFile, "mqedge"))+stateFileSuffix)
+	}
+	if c.Gossip != nil && c.Gossip.StateFile != "" {
+		return c.Gossip.StateFile + stateFileSuffix
+	}
+	return ""
+}
+
+// ownStateFile checks the top-level state_file, if it is written. An unwritable directory is only a warning, because the check may run as
+// another user or on another host.
+func (c *checker) ownStateFile() {
+	if c.cfg.StateFile == "" || c.failed("state_file") {
+		return
+	}
+	file := filepath.Clean(c.cfg.StateFile)
+	info, missing := os.Stat(file)
+	unwritable := unix.Access(filepath.Dir(file), unix.W_OK|unix.X_OK)
+	switch {
+	case c.writers[file] != "":
+		c.errorf("state_file", "upstreams.%s writes this file, too: give each a file of its own", c.writers[file])
+	case c.cfg.Gossip != nil && filepath.Clean(c.cfg.Gossip.StateFile) == file:
+		c.errorf("state_file", "gossip.state_file is the same file: give each a file of its own")
+	case missing == nil && !info.Mode().IsRegular():
+		c.errorf("state_file", "%s is not a regular file: write the path of a file that mqedge may replace", file)
+	case unwritable != nil:
+		c.warnf("state_file", "cannot write in %s: %v: create the directory for mqedge's user, or a restart forgets commands such as drain",
+			filepath.Dir(file), unwritable)
+	}
+}

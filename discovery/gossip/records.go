@@ -1,0 +1,222 @@
+package gossip
+
+import (
+	"errors"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+// Messages carry remaining times, because clocks differ. So every transfer makes a record end a little later, and a known record is only
+// prolonged if the difference is much larger than that.
+const (
+	minProlonged  = time.Hour   // for Until; released versions may send a broadcast long after they encoded it
+	minRemembered = time.Minute // for Remembered
+)
+
+// recordID identifies a shared record.
+type recordID struct{ kind, key string }
+
+// Records returns the store whose shared records this node carries.
+func (n *Node) Records() *records.Store { return n.o.Records }
+
+// wireForm returns the facts that represent a record in messages and in the gossip state file. A fact has only one time to live, and
+// released versions read it as the end of the record. So the time for which a record is remembered beyond its end travels as a second fact,
+// its shadow. Both are nil if there is nothing to send.
+//
+// The shadow is a deletion whose version comes immediately before that of the record. It therefore defeats everything that the record
+// replaced, but never the record itself, which other members may have prolonged. A deletion with a later version would end their copy, and
+// one with the same version would prolong it in released versions.
+func wireForm(r records.Record, now time.Time) (fact, shadow *wireFact) {
+	remembered := min(r.Remembered.Sub(now), records.MaxSharedLifetime)
+	if r.Local || remembered < time.Millisecond {
+		return nil, nil
+	}
+	w := wireFact{kind: r.Kind, key: r.Key, value: r.Value, owner: r.Owner, stamp: r.Stamp, deleted: r.Deleted, secret: r.Secret}
+	if r.Deleted {
+		w.ttl = remembered
+		return &w, nil
+	}
+	if w.ttl = min(r.Until.Sub(now), records.MaxSharedLifetime); w.ttl >= time.Millisecond {
+		fact = &w
+	}
+	if owner := ownerBefore(r.Owner); owner != "" && remembered > w.ttl {
+		shadow = &wireFact{kind: r.Kind, key: r.Key, owner: owner, stamp: r.Stamp, ttl: remembered, deleted: true, secret: r.Secret}
+	}
+	return fact, shadow
+}
+
+// ownerBefore returns a name that sorts before a member's name, and after the names of all members that do so. It omits the last character,
+// which is a digit of the nanoseconds in the time of start.
+func ownerBefore(owner string) string {
+	runes := []rune(owner)
+	return string(runes[:max(len(runes)-1, 0)])
+}
+
+// toFacts returns the wire form of records. Shadows of records that still apply are omitted when a message could not hold them all.
+func toFacts(list []records.Record, now time.Time, secrets bool) []wireFact {
+	facts := make([]wireFact, 0, len(list))
+	spare := maxFacts
+	for _, r := range list {
+		if !r.Local {
+			spare--
+		}
+	}
+	for _, r := range list {
+		if r.Secret && !secrets {
+			continue
+		}
+		fact, shadow := wireForm(r, now)
+		if fact != nil {
+			facts = append(facts, *fact)
+		}
+		if shadow == nil || fact != nil && spare <= 0 {
+			continue
+		}
+		if facts = append(facts, *shadow); fact != nil {
+			spare--
+		}
+	}
+	return facts
+}
+
+// toRecords is the inverse of toFacts. It joins a fact with the shadow that follows it; a shadow alone is an ordinary deletion.
+func toRecords(facts []wireFact, now time.Time) []records.Record {
+	list := make([]records.Record, 0, len(facts))
+	for _, w := range facts {
+		if w.ttl > records.MaxSharedLifetime {
+			continue
+		}
+		end := now.Add(w.ttl)
+		if len(list) > 0 && w.isShadowOf(list[len(list)-1]) {
+			list[len(list)-1].Remembered = end
+			continue
+		}
+		r := records.Record{Kind: w.kind, Key: w.key, Value: w.value, Owner: w.owner, Stamp: w.stamp, Remembered: end, Deleted: w.deleted, Secret: w.secret}
+		if !w.deleted {
+			r.Until = end
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+func (w wireFact) isShadowOf(r records.Record) bool {
+	return w.deleted && w.stamp == r.Stamp && w.kind == r.Kind && w.key == r.Key && w.owner == ownerBefore(r.Owner)
+}
+
+// receiveFacts merges facts into the store and returns the records that changed it. n.mu is held.
+func (n *Node) receiveFacts(facts []wireFact, now time.Time) (news []records.Record) {
+	for _, r := range toRecords(facts, now) {
+		if r.Secret && !n.Encrypted() {
+			n.refusals.add(refusedPlain, "the record "+r.Kind+" of "+r.Owner)
+			continue
+		}
+		r, admitted := n.o.Admit(r)
+		if !admitted {
+			continue
+		}
+		known, ok := n.o.Records.Get(r.Kind, r.Key, r.Local, now)
+		if !ok {
+			known, ok = n.relayedRecords[recordID{r.Kind, r.Key}]
+			ok = ok && !now.Before(known.Remembered) // It has just expired here.
+		}
+		if ok {
+			r = withoutTransitTime(r, known)
+		}
+		changed, err := n.o.Records.Accept(r, now)
+		if err != nil {
+			n.refusals.add(refusalReason(err), "the record "+r.Kind+" "+r.Key+" of "+r.Owner)
+		}
+		if changed {
+			news = append(news, r)
+		}
+	}
+	return news
+}
+
+// withoutTransitTime returns a received record with the times of the known one, unless it is a later version or lasts much longer.
+func withoutTransitTime(r, known records.Record) records.Record {
+	if r.After(known) {
+		return r
+	}
+	if !r.SameVersion(known) || r.Until.Sub(known.Until) < minProlonged {
+		r.Until = known.Until
+	}
+	if r.Remembered.Sub(known.Remembered) < minRemembered {
+		r.Remembered = known.Remembered
+	}
+	return r
+}
+
+func refusalReason(err error) string {
+	switch {
+	case errors.Is(err, records.ErrClock):
+		return refusedClock
+	case errors.Is(err, records.ErrFull):
+		return refusedTooMany
+	default:
+		return refusedMalformed
+	}
+}
+
+// sharedFacts returns the wire form of all shared records.
+func (n *Node) sharedFacts(now time.Time, secrets bool) []wireFact {
+	all, _ := n.o.Records.Since(0, now)
+	return toFacts(all, now, secrets)
+}
+
+// relayRecords broadcasts each version that has entered the store, once, whether it was written here or received.
+func (n *Node) relayRecords(now time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	var changed []records.Record
+	changed, n.revision = n.o.Records.Since(n.revision, now)
+	for _, r := range changed {
+		if r.Local || r.Secret && !n.Encrypted() {
+			continue
+		}
+		n.unsaved = n.unsaved || !r.Secret
+		if n.markRelayed(r) {
+			n.queueBroadcast(&recordBroadcast{r})
+		}
+	}
+}
+
+// markRelayed notes that a version needs no further broadcast, and reports whether it did before. n.mu is held.
+func (n *Node) markRelayed(r records.Record) bool {
+	id := recordID{r.Kind, r.Key}
+	before := n.relayedRecords[id]
+	n.relayedRecords[id] = records.Record{Owner: r.Owner, Stamp: r.Stamp, Until: r.Until, Remembered: r.Remembered}
+	return !r.SameVersion(before)
+}
+
+// expireRecords frees records that are no longer remembered. The note that one was relayed is kept a little longer, because members forget
+// a record at slightly different times and could otherwise keep sending it to each other. n.mu is held.
+func (n *Node) expireRecords(now time.Time) {
+	n.o.Records.Expire(now)
+	for id, r := range n.relayedRecords {
+		if now.Sub(r.Remembered) > minRemembered {
+			delete(n.relayedRecords, id)
+		}
+	}
+}
+
+// recordBroadcast is a record on its way to all members. It replaces an older one with the same kind and key.
+type recordBroadcast struct{ record records.Record }
+
+func (b *recordBroadcast) Invalidates(memberlist.Broadcast) bool { return false }
+func (b *recordBroadcast) Name() string                          { return "record " + b.record.Kind + " " + b.record.Key }
+func (b *recordBroadcast) Finished()                             {}
+
+// Message encodes the remaining times anew for each transmission. A broadcast waits in the queue for as long as there is no other member,
+// and that time must not be added to the record's life.
+func (b *recordBroadcast) Message() []byte {
+	facts := toFacts([]records.Record{b.record}, time.Now(), true)
+	if len(b.record.Value)+2*(len(b.record.Kind)+len(b.record.Key)+len(b.record.Owner)+factOverhead) > packetSize {
+		facts = facts[:min(len(facts), 1)] // The next exchange of states carries the shadow.
+	}
+	return encodeFacts(facts)
+}

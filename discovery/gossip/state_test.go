@@ -1,0 +1,120 @@
+package gossip
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+// restored returns a node that has read its state but does not run.
+func restored(t *testing.T, o Options) *Node {
+	t.Helper()
+	o.Bind = "127.0.0.1:0"
+	n, err := New(o)
+	must(t, err)
+	n.Restore()
+	return n
+}
+
+func withState(t *testing.T, saved savedState) *Node {
+	t.Helper()
+	saved.Format = format
+	known, err := json.Marshal(saved)
+	must(t, err)
+	return restored(t, Options{Predecessor: Predecessor{Known: known}})
+}
+
+func TestTheStateFileKeepsSharedRecordsExceptSecrets(t *testing.T) {
+	o := Options{StateFile: filepath.Join(t.TempDir(), "state"), KeyFile: keyFile(t, key('k'))}
+	n := start(t, o)
+	<-n.Joined()
+	write(t, n, drain("deleted", ""), time.Hour)
+	write(t, n, drain("shortened", ""), 20*24*time.Hour)
+	want := []records.Record{
+		write(t, n, records.Record{Kind: "drain", Key: "deleted", Deleted: true}, 0),
+		write(t, n, drain("shortened", "{}"), 10*time.Minute),
+	}
+	write(t, n, records.Record{Kind: "drain", Key: "local", Local: true}, time.Hour)
+	write(t, n, records.Record{Kind: "drain", Key: "secret", Secret: true}, time.Hour)
+	n.kill()
+
+	got := restored(t, o).Records().List("drain", time.Now())
+	near := func(a, b time.Time) bool { return a.Sub(b).Abs() < time.Second }
+	if !slices.EqualFunc(got, want, func(a, b records.Record) bool {
+		return a.SameVersion(b) && a.Deleted == b.Deleted && near(a.Remembered, b.Remembered) && (a.Deleted || near(a.Until, b.Until))
+	}) {
+		t.Errorf("restored %+v, want %+v", got, want)
+	}
+	o.Label = "another cluster"
+	wantDrains(t, restored(t, o))
+}
+
+func TestTheStateFileOfAReleasedVersionIsRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // The clock starts on 1 January 2000.
+		file := filepath.Join(t.TempDir(), "state")
+		must(t, os.WriteFile(file, []byte(`{"format":1,"saved":"2000-01-01T00:00:00Z","members":null,"sets":null,"facts":[
+			{"kind":"drain","key":"emqx 10.0.0.1:1883","value":"e30=","member":"a~1","stamp":7,"until":"2000-01-02T00:00:00Z"}]}`), 0o600))
+		wantDrains(t, restored(t, Options{StateFile: file, Label: "any"}), "emqx 10.0.0.1:1883={}")
+	})
+}
+
+func TestSavedRecordsAreCheckedLikeReceivedOnes(t *testing.T) {
+	good := savedFact{Kind: "drain", Key: "k", Owner: "a~1", Stamp: 1, Until: time.Now().Add(time.Hour)}
+	bad := make([]savedFact, 6)
+	for i := range bad {
+		bad[i] = good
+		bad[i].Key = fmt.Sprint(i)
+	}
+	bad[0].Kind, bad[1].Key, bad[2].Value, bad[3].Owner = "", "a\nb", make([]byte, records.MaxSharedValue+1), "\x00"
+	bad[4].Until, bad[5].Stamp = time.Now().Add(records.MaxSharedLifetime+time.Hour), uint64(time.Now().Add(48*time.Hour).UnixMilli())<<16
+	if got, _ := withState(t, savedState{Facts: append(bad, good)}).Records().Since(0, time.Now()); len(got) != 1 || got[0].Key != "k" {
+		t.Errorf("restored %+v", got)
+	}
+}
+
+func TestRestoredMembersAreUnconfirmedUntilSeenOrGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now()
+		addr := func(port uint16) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), port) }
+		n := withState(t, savedState{Saved: now, Members: []savedMember{
+			{"dead~1", addr(1), now.Add(-time.Hour)}, {"restarted~1", addr(2), now}, {"seen~1", addr(3), now}, {"silent~1", addr(4), now},
+		}})
+		expect := func(n *Node, want ...string) {
+			t.Helper()
+			var got []string
+			for _, m := range n.Members() {
+				if m.Unconfirmed {
+					got = append(got, m.Name+" unconfirmed")
+				}
+				if m.Replaced {
+					got = append(got, m.Name+" replaced")
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("members: %q, want %q", got, want)
+			}
+		}
+		time.Sleep(time.Minute) // The time before the node runs does not count.
+		expect(n, "restarted~1 unconfirmed", "seen~1 unconfirmed", "silent~1 unconfirmed")
+
+		n.begin(time.Now())
+		n.catalog.memberJoined("seen~1", addr(3), time.Now())
+		n.catalog.memberJoined("restarted~2", addr(2), time.Now())
+		n.catalog.memberGone("seen~1", time.Now())
+		n.catalog.memberGone("restarted~2", time.Now())
+		time.Sleep(time.Second)
+		expect(n, "restarted~1 replaced", "silent~1 unconfirmed")
+		expect(withState(t, n.stateToSave(time.Now(), true)), "silent~1 unconfirmed")
+
+		time.Sleep(confirmTimeout)
+		expect(n, "restarted~1 replaced")
+	})
+}

@@ -1,0 +1,109 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/certs/acme"
+	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+// newServingEdge returns an edge with encrypted gossip that serves a certificate, which it does not have yet, and data for that certificate.
+func newServingEdge(t *testing.T) (e *edge, c *acme.Certificate, data []byte) {
+	keys := filepath.Join(t.TempDir(), "keys")
+	must(t, os.WriteFile(keys, append(bytes.Repeat([]byte("A"), 43), '='), 0o600))
+	node, err := gossip.New(gossip.Options{Name: "edge-1", Bind: "127.0.0.1:0", KeyFile: keys})
+	must(t, err)
+	e = newEdge(t)
+	e.node = node
+	e.Join(Member{Node: node, Share: []string{"certificates"}})
+
+	names := []string{"mqtt.example.com"}
+	c = acme.New(acme.Options{Names: names, StateDir: t.TempDir()}, &acme.Answers{}, e, slog.New(slog.DiscardHandler))
+	e.Serve([]*acme.Certificate{c})
+	root, err := ca.New()
+	must(t, err)
+	cert, key, err := root.Issue(ca.Leaf{DNSNames: names, NotAfter: time.Now().Add(time.Hour)})
+	must(t, err)
+	return e, c, fmt.Appendf(nil, "%s%s", key, cert)
+}
+
+func TestRecordsOnlySayWhoHasACertificate(t *testing.T) {
+	e, c, data := newServingEdge(t)
+	if !e.Receive("edge-2~1", slices.Concat([]byte(certificateResponse+c.ID()+" "), data)) || e.Receive("edge-2~1", []byte("{}")) {
+		t.Error("messages are passed to the wrong owner")
+	}
+	e.announceCertificates(e.node)
+	_, ordered := c.Data()
+	all, _ := e.node.Records().Since(0, time.Now())
+	if len(all) != 1 || all[0].Kind != KindHolder || string(all[0].Value) != ordered.UTC().Format(time.RFC3339Nano) {
+		t.Errorf("the records are %+v", all)
+	}
+	e.Serve(nil)
+	e.announceCertificates(e.node)
+	if left := applying(e.node.Records(), KindHolder); len(left) > 0 {
+		t.Errorf("it still announces %+v", left)
+	}
+}
+
+func TestKeysFromReleasedVersionsAreKeptOnlyIfServedAndNeverRelayed(t *testing.T) {
+	e, c, _ := newServingEdge(t)
+	if r, ok := e.Admit(records.Record{Kind: KindCertificate, Key: c.ID() + " 1 2 00 01"}); !ok || !r.Local {
+		t.Errorf("a served certificate: admitted %v, local %v", ok, r.Local)
+	}
+	if _, ok := e.Admit(records.Record{Kind: KindCertificate, Key: "other 1 2 00 01"}); ok {
+		t.Error("the key of another certificate is kept")
+	}
+	for _, r := range []records.Record{{Kind: KindCertificate, Key: "other 1 2 00 01", Deleted: true}, {Kind: KindTickets}} {
+		if got, ok := e.Admit(r); !ok || got.Local {
+			t.Errorf("%+v is not relayed", r)
+		}
+	}
+}
+
+func TestTheKeyOfAReleasedEdgeThatNoLongerRunsIsDeletedEverywhere(t *testing.T) {
+	e, c, data := newServingEdge(t)
+	store, now := e.node.Records(), time.Now()
+	list := parts(c.ID(), now.Unix(), data)
+	for _, r := range list {
+		r.Kind, r.Owner, r.Stamp, r.Until, r.Local = KindCertificate, "gone~1", 1, now.Add(24*time.Hour), true
+		store.Merge(r, now)
+	}
+	e.takeReleased(e.node)
+	if data, _ := c.Data(); data != nil || len(applying(store, KindCertificate)) > 0 {
+		t.Error("the key is used or kept")
+	}
+	for _, r := range list {
+		if shared, _ := store.Get(KindCertificate, r.Key, false, now.Add(23*time.Hour)); !shared.Deleted {
+			t.Errorf("other members keep %s", r.Key)
+		}
+	}
+}
+
+func TestRecentOrdersAreShared(t *testing.T) {
+	e, c, _ := newServingEdge(t)
+	want := acme.Series{Count: 3, Last: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Failed: true}
+	e.ShareSeries(c.ID(), want)
+	if got := e.Series(c.ID()); got != want || e.Series("other") != (acme.Series{}) {
+		t.Errorf("the series is %+v", got)
+	}
+}
+
+func TestOnlyOneOfTwoSimultaneousClaimsWins(t *testing.T) {
+	for other, wins := range map[string]bool{"edge-0~1": true, "edge-2~1": false} {
+		e, c, _ := newServingEdge(t)
+		own := records.Record{Owner: e.node.Name(), Stamp: 1}
+		e.node.Records().Merge(records.Record{Kind: KindClaim, Key: c.ID() + " " + other, Owner: other, Stamp: 1, Until: time.Now().Add(time.Hour)}, time.Now())
+		if got := claimedBefore(e.node, c.ID(), own); got != wins {
+			t.Errorf("the claim of %s wins against that of edge-1: %v", other, got)
+		}
+	}
+}

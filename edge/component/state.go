@@ -1,0 +1,85 @@
+package component
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/mqedge/mqedge/edge/handover"
+)
+
+// ErrUndeclared is returned for a component that does not say what becomes of its state in an upgrade.
+var ErrUndeclared = errors.New("a component must set either State or Stateless")
+
+// State declares what a component passes to the next process in an upgrade. [Carry] and [Keep] cover the usual case of one value.
+type State[T any] struct {
+	// Save adds the state of a component to the handover. An error makes the upgrade fail.
+	Save func(T, *handover.State) error
+	// Restore reads the state of the previous process. For a component of a plan it is called before Open. It may be nil. An error
+	// makes the upgrade fail, unless the state is optional.
+	Restore func(*handover.State) error
+
+	optional bool
+}
+
+// Carry declares the state of a component of a plan: save returns it, and the next process decodes it into before, where Open and
+// Configure find it. Without a previous process, and in every later plan, before is left unchanged.
+func Carry[T, S any](before *S, save func(T) S, path ...string) State[T] {
+	return State[T]{
+		Save: func(c T, h *handover.State) error { return h.Put(save(c), path...) },
+		Restore: func(h *handover.State) error {
+			var decoded S // An error must not leave a part of the value in before.
+			found, err := h.Get(&decoded, path...)
+			if found && err == nil {
+				*before = decoded
+			}
+			return err
+		},
+	}
+}
+
+// Keep declares the state of a [Resident]: save returns it, and the next process passes it to restore, if the previous one had any.
+// Without a path, the fields of S are keys at the top of the document.
+func Keep[S any](save func() S, restore func(S), path ...string) State[any] {
+	return State[any]{
+		Save: func(_ any, h *handover.State) error { return h.Put(save(), path...) },
+		Restore: func(h *handover.State) error {
+			var decoded S
+			found, err := h.Get(&decoded, path...)
+			if found && err == nil {
+				restore(decoded)
+			}
+			return err
+		},
+	}
+}
+
+// Optional marks state that is not worth a failed upgrade. If it cannot be restored, the next process logs a warning and starts
+// without it.
+func (s State[T]) Optional() State[T] {
+	s.optional = true
+	return s
+}
+
+// check rejects a component that declares nothing, or both state and its absence.
+func (s State[T]) check(name, stateless string) error {
+	if (s.Save == nil) == (stateless == "") {
+		return fmt.Errorf("%s: %w", name, ErrUndeclared)
+	}
+	return nil
+}
+
+// restore reads the state of the component with this name from h, which is nil if there was no upgrade.
+func (s State[T]) restore(set *Set, name string, h *handover.State) error {
+	if h == nil || s.Restore == nil {
+		return nil
+	}
+	err := s.Restore(h)
+	switch {
+	case err == nil:
+		return nil
+	case s.optional:
+		set.log.Warn("cannot restore a part of the previous process's state; continuing without it", "component", name, "error", err)
+		return nil
+	}
+	return fmt.Errorf("cannot restore the state of %s from the previous process: %w; restart mqedge instead", name, err)
+}

@@ -1,0 +1,81 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/configs"
+)
+
+// LearnsOfHooks reports whether an edge can know which EMQX nodes lack their hooks: from their calls, or from other members.
+func LearnsOfHooks(c *configs.Config) bool { return servesHooks(c) || c.Gossip != nil }
+
+func servesHooks(c *configs.Config) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(c.Upstreams)), func(u *configs.Upstream) bool { return u.ExHook != nil })
+}
+
+// unmatchedNodes finds EMQX nodes that would get clients without their hooks. Only a running edge knows the nodes. Without one, the
+// configuration shows which endpoints cannot be told apart.
+func unmatchedNodes(s subject) []Finding {
+	var out []Finding
+	for _, u := range s.needs.upstreams {
+		if !s.config.ServesMQTT(u.name) || u.config.Health.WithoutHooks == "use" {
+			continue
+		}
+		f := Finding{
+			Severity: Warning, What: fmt.Sprintf("upstream %s: it is not certain which endpoint is which EMQX node", u.name),
+			Why: "A node that loses its hooks would still get new clients, and accept every password. " +
+				"Give each endpoint the name of its node, such as emqx1@10.0.0.5.",
+			Details: s.host.Unmatched[u.name],
+		}
+		if f.Details == nil && servesHooks(s.config) {
+			f.Severity, f.Details = Note, sharedHosts(u)
+		}
+		if f.Details != nil {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// sharedHosts describes the hosts with several endpoints that have no names.
+func sharedHosts(u upstream) (details []string) {
+	onHost := make(map[string][]string)
+	for _, e := range u.config.Endpoints {
+		if host, _, err := net.SplitHostPort(e.Address); err == nil && e.Name == "" {
+			onHost[host] = append(onHost[host], e.Address)
+		}
+	}
+	for _, host := range slices.Sorted(maps.Keys(onHost)) {
+		if len(onHost[host]) > 1 {
+			details = append(details, strings.Join(onHost[host], ", ")+" are on one host")
+		}
+	}
+	return details
+}
+
+// splitClusters finds upstreams in which a node is connected to fewer nodes than have answered.
+func splitClusters(s subject) []Finding {
+	var out []Finding
+	for _, name := range slices.Sorted(maps.Keys(s.host.RunningNodes)) {
+		running := s.host.RunningNodes[name]
+		var details []string
+		for _, host := range slices.Sorted(maps.Keys(running)) {
+			if running[host] < len(running) {
+				details = append(details, fmt.Sprintf("%s  is in a cluster of %s", host, plural(running[host], "running node")))
+			}
+		}
+		if details != nil {
+			out = append(out, Finding{
+				Severity: Warning, What: fmt.Sprintf("upstream %s: its %d EMQX nodes are not one cluster", name, len(running)),
+				Why: "Each side passes its health checks and acknowledges messages, but subscribers on the other side do not get them. " +
+					"Repair the network between the nodes, or drain the smaller side.",
+				Details: details, Commands: []string{"emqx ctl cluster status"},
+			})
+		}
+	}
+	return out
+}

@@ -1,0 +1,18 @@
+// Package evict moves clients. It is the only code that closes connections so that their clients connect elsewhere.
+//
+// [Goals] derives from the desired state which connections have to leave. A [Reconciler] gets the current goals again and again, and closes the remaining
+// connections of each evenly over its remaining time. Nothing is started by an event: a goal that is no longer passed in has no effect any more.
+//
+// The reconciler visits all connections when a goal begins, and keeps a queue of those that it has selected. It visits them again only if something has
+// changed, or at growing intervals while a goal is not met although its queue is empty. Each connection is checked once more just before it is closed.
+//
+// If an upstream moves clients live, a connection of a drain, a withdrawal or a rebalance is not closed at its turn, but gets another endpoint. One that
+// cannot do that is closed. One whose attempt fails goes to the end of the queue, and is not tried again.
+//
+// One guard pauses a move while its clients would have nowhere to go. The time of a paused move stands still.
+//
+// A [Tracker] follows the moved clients until they are back. The guard learns from it that they are being refused, and `mqedge drain --wait` that their
+// sessions have left the drained node.
+//
+// The package reads no clock and starts no goroutine, so that a simulation can drive it.
+package evict

@@ -1,0 +1,122 @@
+package evict
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+// Goal is a set of connections that have to leave.
+type Goal struct {
+	// ID is the same for as long as the goal is, also in the next process. A goal with a new ID gets its whole time again.
+	ID     string
+	Reason string        // As in the access log.
+	Time   time.Duration // How long the move is to take.
+
+	// Place is the endpoint that is to be emptied, and Connections is how many it has. Both are zero for other goals.
+	Place       intent.Place
+	Connections int
+	ByHand      bool // The goal is a drain by hand.
+	// Live is set if the clients may move live: they stay in their upstream, and their endpoint is not known to be dead.
+	Live bool
+
+	Reroute   *intent.Reroute
+	Rebalance *intent.Rebalance
+	bans      map[string]intent.Ban
+	crls      uint64 // The version of the CRLs, for the goal of [Revocations].
+}
+
+// Goals returns the goals of a state.
+func Goals(s *intent.State, over time.Duration) (goals []Goal) {
+	for _, e := range s.Endpoints {
+		if e.Connections == 0 {
+			continue
+		}
+		g := Goal{Reason: reason.EndpointDrained, Time: over, Place: e.Place, Connections: e.Connections, Live: !e.Down}
+		if d := e.Drain; d != nil && !d.Keep {
+			drain := g
+			drain.ID, drain.Time, drain.ByHand = fmt.Sprint("drain ", e.Key(), " ", d.Stamp), d.Over, true
+			goals = append(goals, drain)
+		}
+		switch {
+		case e.Withdrawn:
+			g.ID = "withdrawal " + e.Key()
+			goals = append(goals, g)
+		case e.Down:
+			g.ID, g.Reason = "down "+e.Key(), reason.EndpointDown
+			goals = append(goals, g)
+		}
+	}
+	for i, r := range s.Reroutes {
+		goals = append(goals, Goal{ID: fmt.Sprint("share ", r.Listener, " ", r.Stamp), Reason: reason.Rerouted, Time: over, Reroute: &s.Reroutes[i]})
+	}
+	for i, r := range s.Rebalances {
+		goals = append(goals, Goal{ID: fmt.Sprint("rebalance ", r.Stamp, " ", r.Upstream), Reason: reason.Rebalanced, Time: r.Over, Rebalance: &s.Rebalances[i], Live: true})
+	}
+	if len(s.Bans) > 0 {
+		goals = append(goals, Goal{ID: "bans", Reason: reason.Kicked, bans: s.Bans})
+	}
+	return goals
+}
+
+// Revocations returns the goal of closing clients whose certificates are revoked. Their connections are searched for whenever the version of
+// the CRLs or the routes change.
+func Revocations(version uint64) Goal {
+	return Goal{ID: "revocations", Reason: reason.Revoked, crls: version}
+}
+
+// Stopping returns the goals of a process that ends. It keeps those that an operator waits for, and those that keep clients out. If over is not
+// nil, all other clients leave over that time.
+func Stopping(goals []Goal, over *time.Duration) []Goal {
+	goals = slices.DeleteFunc(goals, func(g Goal) bool { return !g.ByHand && !g.keepsOut() })
+	for i := range goals {
+		goals[i].Live = false // The clients are about to lose their connections anyway.
+	}
+	if over == nil {
+		return goals
+	}
+	return append(goals, Goal{ID: "shutdown", Reason: reason.Shutdown, Time: *over})
+}
+
+// unconditional reports whether the clients of a goal have to leave even if they have nowhere to go.
+func (g *Goal) unconditional() bool { return g.keepsOut() || g.Reason == reason.Shutdown }
+
+// keepsOut reports whether the clients of a goal are not expected back.
+func (g *Goal) keepsOut() bool { return g.Reason == reason.Kicked || g.Reason == reason.Revoked }
+
+// selects reports whether a connection has to leave, and to which upstream its client would then go. That is empty if it does not matter.
+func (g *Goal) selects(c served.Conn, i *served.Info) (destination string, selected bool) {
+	switch {
+	case g.Reason == reason.Revoked: // This includes a connection that is closing, which may take long.
+		return "", c.Revoked()
+	case i.State == served.Closing:
+		return "", false
+	case g.bans != nil:
+		_, banned := g.bans[i.ClientID]
+		return "", banned
+	case g.Reason == reason.Shutdown:
+		return "", !i.Calls
+	case i.State != served.Open || i.Upstream == "":
+		return "", false
+	case g.Reroute != nil:
+		if !g.Reroute.Concerns(i.Listener) {
+			return "", false
+		}
+		to, byShare := c.Destination()
+		return to, g.Reroute.Moves(i.Upstream, to, byShare)
+	case g.Rebalance != nil:
+		if i.Upstream != g.Rebalance.Upstream || !c.Misplaced() {
+			return "", false
+		}
+		to, _ := c.Destination()
+		return to, to == i.Upstream // Otherwise the client would leave the upstream, which a rebalance must not cause.
+	case i.Endpoint != g.Place.Address || i.Upstream != g.Place.Upstream:
+		return "", false
+	}
+	to, _ := c.Destination()
+	return to, true
+}

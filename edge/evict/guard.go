@@ -1,0 +1,53 @@
+package evict
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+// DataPath is what the reconciler needs of the listeners and pools.
+type DataPath interface {
+	// Conns returns the connections of all listeners, including removed ones.
+	Conns() iter.Seq[served.Conn]
+	// Takes reports whether an upstream has an endpoint that works and would accept another client.
+	Takes(upstream string) bool
+	// MovesLive reports whether an upstream is configured to move its clients live.
+	MovesLive(upstream string) bool
+	// Surplus returns by how many connections the endpoints of an upstream exceed their fair share. With threshold, it lists only those that exceed it by
+	// more than the configuration allows. If the shares cannot be judged now, waitsFor says why.
+	Surplus(upstream string, threshold bool) (surplus map[string]int, waitsFor string)
+}
+
+// Conditions are the circumstances under which clients would move.
+type Conditions struct {
+	// Upgrading is set while connections pass from one process to another. Neither sees all of them then.
+	Upgrading bool
+	// Shortage says what keeps the process from accepting connections. It is empty if there is nothing.
+	Shortage string
+	// Emptied are the upstreams in which every endpoint is drained by hand.
+	Emptied []string
+	// Routes changes whenever a client may have got another destination.
+	Routes uint64
+}
+
+// guard returns why the clients of a goal must not move to an upstream now, or "" if they may.
+func (r *Reconciler) guard(g *Goal, destination string) string {
+	c := &r.conditions
+	switch {
+	case g.unconditional(), g.ByHand && slices.Contains(c.Emptied, destination):
+		return ""
+	case c.Upgrading:
+		return "an upgrade is running"
+	case c.Shortage != "":
+		return c.Shortage
+	case destination == "": // The configuration refuses these clients, so there is nothing to wait for.
+		return ""
+	case !r.path.Takes(destination):
+		return "no endpoint of " + destination + " can take the clients"
+	case r.tracker.refusing(destination):
+		return destination + " refuses most of the moved clients"
+	}
+	return ""
+}

@@ -1,0 +1,88 @@
+package evict
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+const (
+	// maxOutcomes is how many moved clients are judged. Each counts once, with its latest attempt, so that a single client with a wrong password cannot pause a move.
+	maxOutcomes = 32
+	// minRefused is how many of them have to be refused, in addition to being the majority.
+	minRefused = 5
+	// trialInterval is how long a paused move waits for one of the refused clients to try again. Then it moves one more, because some clients give up for good, and
+	// others return to another edge.
+	trialInterval = 30 * time.Second
+)
+
+// refusals holds the latest outcomes of moved clients at an upstream. Its JSON is part of the handover state.
+type refusals struct {
+	Outcomes []outcome `json:"outcomes"` // The oldest first.
+	Trial    time.Time `json:"trial,omitzero"`
+}
+
+type outcome struct {
+	Key     uint64    `json:"key"`
+	At      time.Time `json:"at"`
+	Refused bool      `json:"refused,omitempty"`
+}
+
+func (r *refusals) add(a served.Arrival) {
+	next := outcome{a.Key, a.At, a.Endpoint == ""}
+	r.Outcomes = slices.DeleteFunc(r.Outcomes, func(o outcome) bool {
+		disproved := o.Refused && !next.Refused && a.At.Sub(o.At) >= trialInterval
+		return o.Key == a.Key || disproved
+	})
+	r.Outcomes = append(slices.Delete(r.Outcomes, 0, max(len(r.Outcomes)+1-maxOutcomes, 0)), next)
+}
+
+func (r *refusals) most() bool {
+	refused := 0
+	for _, o := range r.Outcomes {
+		if o.Refused {
+			refused++
+		}
+	}
+	return refused >= minRefused && 2*refused > len(r.Outcomes)
+}
+
+// refusalsOf returns the outcomes at an upstream. t.mu is held.
+func (t *Tracker) refusalsOf(upstream string) *refusals {
+	if t.refusals[upstream] == nil {
+		if t.refusals == nil {
+			t.refusals = make(map[string]*refusals)
+		}
+		t.refusals[upstream] = &refusals{}
+	}
+	return t.refusals[upstream]
+}
+
+// refusing reports whether an upstream refuses most of the clients that were moved there.
+func (t *Tracker) refusing(upstream string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.refusals[upstream]
+	return r != nil && r.most()
+}
+
+// takeTrial reports whether one client is to be moved to a refusing upstream, because nothing has shown for a while that it still refuses.
+func (t *Tracker) takeTrial(upstream string, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := t.refusalsOf(upstream)
+	if now.Sub(r.Trial) < trialInterval || slices.ContainsFunc(r.Outcomes, func(o outcome) bool { return o.Refused && now.Sub(o.At) < trialInterval }) {
+		return false
+	}
+	r.Trial = now
+	return true
+}
+
+// forgetRefusals forgets the outcomes at the upstreams to which no client is to move any more. They must not pause a later move.
+func (t *Tracker) forgetRefusals(needed func(upstream string) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.refusals, func(upstream string, _ *refusals) bool { return !needed(upstream) })
+}

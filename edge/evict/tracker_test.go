@@ -1,0 +1,74 @@
+package evict
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+// drainSessions closes three clients with sessions and one without at a watched endpoint.
+func drainSessions(t *testing.T) *rig {
+	r := newRig(t)
+	for _, c := range r.connect("a:1", 4)[:3] {
+		c.info.Persistent = true
+	}
+	r.tracker.Watch([]Watched{{Place: intent.Place{Upstream: "emqx", Address: "a:1"}}}, r.now)
+	r.goals = []Goal{drainOf("a:1", 0)}
+	r.run(time.Second)
+	return r
+}
+
+func wantAway(t *testing.T, tracker *Tracker, want int) {
+	t.Helper()
+	got := 0
+	for _, c := range tracker.Counts() {
+		got += c.Away
+	}
+	if got != want {
+		t.Errorf("%d clients are away, want %d", got, want)
+	}
+}
+
+func TestAClientWithASessionIsAwayUntilAnotherEndpointAcceptsIt(t *testing.T) {
+	r := drainSessions(t)
+	wantAway(t, r.tracker, 3)
+	r.arrive("")
+	r.arrive("a:1")
+	r.tracker.ArrivedElsewhere(1, r.conns[0].info.Since.Add(-time.Second))
+	r.tracker.ArrivedElsewhere(99, r.now)
+	wantAway(t, r.tracker, 3)
+	for range 2 {
+		r.tracker.ArrivedElsewhere(1, r.now)
+	}
+	wantAway(t, r.tracker, 2)
+	r.arrive("b:1")
+	wantAway(t, r.tracker, 0)
+}
+
+func TestTheNextProcessKnowsWhichClientsAreAway(t *testing.T) {
+	r := drainSessions(t)
+	data, err := json.Marshal(r.tracker.Save())
+	var saved SavedTracker
+	if err != nil || json.Unmarshal(data, &saved) != nil {
+		t.Fatalf("%s: %v", data, err)
+	}
+	var next Tracker
+	next.Restore(saved, r.now)
+	wantAway(t, &next, 3)
+	next.Arrived(served.Arrival{Key: 2, At: r.now, Upstream: "emqx", Endpoint: "b:1"})
+	wantAway(t, &next, 2)
+}
+
+func TestClientsAreForgottenSoonAfterTheirEndpointIsNoLongerWatched(t *testing.T) {
+	r := drainSessions(t)
+	r.tracker.Watch(nil, r.now.Add(time.Minute))
+	wantAway(t, r.tracker, 3)
+	r.tracker.Watch(nil, r.now.Add(time.Hour))
+	wantAway(t, r.tracker, 0)
+	if len(r.tracker.away) != 0 || r.tracker.sessions != 0 {
+		t.Errorf("%d clients and %d sessions are still followed", len(r.tracker.away), r.tracker.sessions)
+	}
+}

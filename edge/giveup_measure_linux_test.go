@@ -1,0 +1,75 @@
+package edge
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// metricSample is the value of a counter or gauge.
+type metricSample struct {
+	name   string
+	labels map[string]string
+	value  float64
+	gauge  bool
+}
+
+func (c *crowd) samples() (samples []metricSample) {
+	families, err := c.edge.registry.Gather()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	for _, f := range families {
+		for _, m := range f.GetMetric() {
+			s := metricSample{name: f.GetName(), labels: map[string]string{}, gauge: m.Gauge != nil}
+			s.value = m.GetGauge().GetValue() + m.GetCounter().GetValue()
+			for _, l := range m.GetLabel() {
+				s.labels[l.GetName()] = l.GetValue()
+			}
+			samples = append(samples, s)
+		}
+	}
+	return samples
+}
+
+// byListener returns the sums of all metrics, by name and listener.
+func (c *crowd) byListener() map[string]map[string]float64 {
+	sums := map[string]map[string]float64{}
+	for _, s := range c.samples() {
+		if sums[s.name] == nil {
+			sums[s.name] = map[string]float64{}
+		}
+		sums[s.name][s.labels["listener"]] += s.value
+	}
+	return sums
+}
+
+// gauges returns all gauges of the edge, including future ones, except those that change without clients.
+func (c *crowd) gauges() map[string]float64 {
+	drifting := []string{"mqedge_certificate_expiry_seconds", "mqedge_memory_used_bytes", "mqedge_memory_limit_bytes"}
+	gauges := map[string]float64{}
+	for _, s := range c.samples() {
+		if s.gauge && strings.HasPrefix(s.name, "mqedge_") && !slices.Contains(drifting, s.name) {
+			gauges[fmt.Sprint(s.name, s.labels)] = s.value
+		}
+	}
+	return gauges
+}
+
+// openFiles returns the descriptors of the process, each with what it refers to.
+func openFiles(t *testing.T) map[string]bool {
+	t.Helper()
+	entries, err := os.ReadDir("/proc/self/fd")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]bool{}
+	for _, e := range entries {
+		if target, err := os.Readlink("/proc/self/fd/" + e.Name()); err == nil {
+			files[e.Name()+" "+target] = true
+		}
+	}
+	return files
+}

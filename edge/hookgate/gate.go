@@ -1,0 +1,272 @@
+package hookgate
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+// stepEvery bounds the delay for changes that wake nobody, such as a new endpoint.
+const stepEvery = 500 * time.Millisecond
+
+// Policy is what an upstream does with the endpoint of a node without hooks. The values are those of health.without_hooks.
+type Policy string
+
+const (
+	Avoid  Policy = "avoid"  // It gets new clients only while all other endpoints are down or lack their hooks too.
+	Refuse Policy = "refuse" // It never gets new clients.
+	Use    Policy = "use"    // It gets clients like any other.
+)
+
+// Options do not change while the process runs.
+type Options struct {
+	Store   *records.Store
+	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)
+	Log     *slog.Logger
+}
+
+// Config is what a reload can change.
+type Config struct {
+	Observers []Observer
+	Upstreams map[string]Upstream // Those whose endpoints may be EMQX nodes.
+	// Member returns the gossip address of this process. It is nil if the process shares no health reports.
+	Member func() netip.Addr
+}
+
+// Observer is an upstream of hooks; see [exhook.Upstream].
+type Observer interface {
+	Observations() []exhook.Observation
+	NodeLoadedElsewhere(o exhook.Observation, at time.Time)
+	NodeRuns(o exhook.Observation, runs bool)
+}
+
+// Upstream is an upstream of clients.
+type Upstream struct {
+	Pool   *balancer.Pool
+	Policy Policy
+	Prober balancer.Prober // If it connects as a client, a node with hooks calls them.
+}
+
+// Unmatched is an EMQX node that would get clients without its hooks, because its endpoint is not certain.
+type Unmatched struct {
+	Node   string `json:"node"`
+	Reason string `json:"reason"`
+}
+
+// Gate excludes the endpoints of EMQX nodes that lack their hooks. It is safe for concurrent use.
+type Gate struct {
+	o              Options
+	wake, newNames chan struct{}
+
+	mu         sync.Mutex
+	config     Config
+	reports    map[subject]report     // As of the latest step.
+	places     map[subject][]place    // The endpoints that each node was last matched to. They may have left their pools since.
+	resolved   map[string][]string    // The addresses of host names.
+	excluded   map[place]string       // With the reasons.
+	unmatched  map[string][]Unmatched // By upstream.
+	complained time.Time              // About the store.
+}
+
+// New returns a gate without upstreams.
+func New(o Options) *Gate {
+	return &Gate{o: o, wake: make(chan struct{}, 1), newNames: make(chan struct{}, 1)}
+}
+
+// Configure replaces the configuration, and returns when the pools have their exclusions.
+func (g *Gate) Configure(c Config) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for name, u := range g.config.Upstreams {
+		if c.Upstreams[name].Pool != u.Pool {
+			u.Pool.Exclude(balancer.Exclusions{})
+		}
+	}
+	g.config = c
+	g.step(time.Now())
+}
+
+// Wake asks for a step, because an observation has changed. It does not block.
+func (g *Gate) Wake() { signal(g.wake) }
+
+// Unmatched returns the nodes whose endpoint in an upstream is not certain, ordered by name. The slice must not be changed.
+func (g *Gate) Unmatched(upstream string) []Unmatched {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.unmatched[upstream]
+}
+
+// Resolved returns the addresses of the host names that matches depend on, for the process that replaces this one.
+func (g *Gate) Resolved() map[string][]string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return maps.Clone(g.resolved)
+}
+
+// Restore takes over the result of [Gate.Resolved], so that no client reaches an excluded endpoint before the DNS has answered.
+func (g *Gate) Restore(resolved map[string][]string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.resolved = resolved
+}
+
+// Run keeps the exclusions up to date until ctx ends.
+func (g *Gate) Run(ctx context.Context) {
+	changed, stop := g.o.Store.Subscribe(Kind)
+	defer stop()
+	var all sync.WaitGroup
+	defer all.Wait()
+	all.Go(func() { repeat(ctx, probeEvery, nil, nil, g.probeAll) })
+	all.Go(func() { repeat(ctx, resolveEvery, g.newNames, nil, g.resolveAll) })
+	repeat(ctx, stepEvery, g.wake, changed, func(context.Context) {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.step(time.Now())
+	})
+}
+
+// step needs g.mu.
+func (g *Gate) step(now time.Time) {
+	g.reports = g.read(now)
+	g.exchange(now)
+	g.exclude(g.matchAll(), now)
+}
+
+// matchAll returns the certain matches of all nodes, and records where there is none.
+func (g *Gate) matchAll() map[subject][]place {
+	places := make(map[subject][]place)
+	g.unmatched = make(map[string][]Unmatched)
+	if len(g.reports) == 0 || len(g.config.Upstreams) == 0 {
+		g.places = nil
+		return places
+	}
+	indexes, m := g.indexes()
+	for s, r := range g.reports {
+		doubts := make(map[string]string)
+		for name, x := range indexes {
+			if found := m.find(r, x); found.address != "" {
+				places[s] = append(places[s], place{name, found.address})
+			} else if found.doubt != "" {
+				doubts[name] = found.doubt
+			}
+		}
+		nowhere := len(places[s]) == 0 && len(doubts) == 0
+		for name, u := range g.config.Upstreams {
+			if s.Checks && !r.Stopped && u.Policy != Use && (nowhere || doubts[name] != "") {
+				g.unmatched[name] = append(g.unmatched[name], Unmatched{s.Node, cmp.Or(doubts[name], "no endpoint has its name or its address")})
+			}
+		}
+	}
+	for _, list := range g.unmatched {
+		slices.SortFunc(list, func(a, b Unmatched) int { return cmp.Compare(a.Node, b.Node) })
+	}
+	g.remember(places)
+	return places
+}
+
+// remember replaces the endpoints to probe. It keeps those that have left their pools, because discovery removes the endpoint of a node
+// that stops, and only a probe shows that the node is gone.
+func (g *Gate) remember(places map[subject][]place) {
+	before := g.places
+	g.places = maps.Clone(places)
+	for s, last := range before {
+		if _, known := g.reports[s]; known && places[s] == nil && !slices.ContainsFunc(last, g.isInPool) {
+			g.places[s] = last
+		}
+	}
+}
+
+func (g *Gate) isInPool(p place) bool {
+	u, found := g.config.Upstreams[p.upstream]
+	return found && slices.ContainsFunc(u.Pool.Members(), func(m balancer.Member) bool { return m.Addr == p.address })
+}
+
+// indexes returns the endpoints of each upstream, and a matcher for the current reports.
+func (g *Gate) indexes() (map[string]index, matcher) {
+	var hosts []string
+	for s := range g.reports {
+		hosts = append(hosts, s.host())
+	}
+	m, indexes := newMatcher(g.reports, g.resolved), make(map[string]index)
+	for name, u := range g.config.Upstreams {
+		endpoints := u.Pool.Status().Endpoints
+		indexes[name] = m.index(endpoints)
+		for _, e := range endpoints {
+			hosts = append(hosts, hostOf(e.Address))
+		}
+	}
+	g.needNames(hosts)
+	return indexes, m
+}
+
+// exclude gives each pool its exclusions, and logs the changes.
+func (g *Gate) exclude(places map[subject][]place, now time.Time) {
+	before := g.excluded
+	g.excluded = make(map[place]string)
+	for s, all := range places {
+		for _, p := range all {
+			if r := g.reports[s]; r.excludes(now) && g.config.Upstreams[p.upstream].Policy != Use {
+				g.excluded[p] = r.reason()
+			}
+		}
+	}
+	for name, u := range g.config.Upstreams {
+		reasons := make(map[string]string)
+		for p, reason := range g.excluded {
+			if p.upstream == name {
+				reasons[p.address] = reason
+			}
+		}
+		u.Pool.Exclude(balancer.Exclusions{Reasons: reasons, Strict: u.Policy == Refuse})
+	}
+	for p, reason := range g.excluded {
+		if before[p] == "" {
+			g.o.Log.Warn("endpoint is excluded until its EMQX node has loaded its hooks", "upstream", p.upstream, "endpoint", p.address, "reason", reason)
+		}
+	}
+	for p := range before {
+		if g.excluded[p] == "" {
+			g.o.Log.Info("endpoint is no longer excluded for missing hooks", "upstream", p.upstream, "endpoint", p.address)
+		}
+	}
+}
+
+// member returns the gossip address of this process, or zero if it shares no reports or does not listen yet.
+func (g *Gate) member() netip.Addr {
+	if g.config.Member == nil {
+		return netip.Addr{}
+	}
+	return g.config.Member()
+}
+
+// repeat calls f at an interval and after each signal, until ctx ends.
+func repeat(ctx context.Context, interval time.Duration, a, b <-chan struct{}, f func(context.Context)) {
+	t := time.NewTicker(interval)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		case <-a:
+		case <-b:
+		}
+		f(ctx)
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,286 @@
+package hookgate_test
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/hookgate"
+	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+const (
+	node     = "emqx@10.0.0.2"
+	endpoint = "10.0.0.2:1883"
+)
+
+// member is a process with an upstream of hooks and an upstream of two endpoints. Members that share a store stand for a gossip cluster.
+type member struct {
+	*hookgate.Gate
+	t       *testing.T
+	pool    *balancer.Pool
+	stopped atomic.Bool // The endpoints refuse connections.
+
+	mu   sync.Mutex
+	seen []exhook.Observation
+	told string // The latest news of the gate.
+}
+
+func start(t *testing.T, store *records.Store) *member {
+	m := &member{t: t, pool: balancer.New("emqx", balancer.Options{})}
+	m.pool.Update([]balancer.Endpoint{{Addr: "10.0.0.1:1883"}, {Addr: endpoint}})
+	m.Gate = hookgate.New(hookgate.Options{
+		Store: store, Log: slog.New(slog.DiscardHandler),
+		Resolve: func(_ context.Context, host string) ([]netip.Addr, error) {
+			if host != "node2.example" {
+				return nil, &net.DNSError{Name: host}
+			}
+			return []netip.Addr{netip.MustParseAddr("10.0.0.2")}, nil
+		},
+	})
+	m.configure(hookgate.Avoid, true)
+	go m.Run(t.Context())
+	return m
+}
+
+func (m *member) configure(policy hookgate.Policy, shares bool) {
+	c := hookgate.Config{Observers: []hookgate.Observer{m}, Upstreams: map[string]hookgate.Upstream{"emqx": {Pool: m.pool, Policy: policy, Prober: m}}}
+	if shares {
+		c.Member = func() netip.Addr { return netip.MustParseAddr("10.0.0.9") }
+	}
+	m.Configure(c)
+}
+
+func (m *member) Probe(context.Context, string) error {
+	if m.stopped.Load() {
+		return &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+	return nil
+}
+
+func (m *member) Observations() []exhook.Observation {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.seen
+}
+
+func (m *member) NodeLoadedElsewhere(exhook.Observation, time.Time) { m.tell("loaded") }
+
+func (m *member) NodeRuns(_ exhook.Observation, runs bool) {
+	m.tell(map[bool]string{true: "runs", false: "stopped"}[runs])
+}
+
+func (m *member) tell(news string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.told = news
+}
+
+func (m *member) wantTold(want string) {
+	m.t.Helper()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.told != want {
+		m.t.Errorf("the observer was told %q, want %q", m.told, want)
+	}
+}
+
+// sees replaces the observations, a moment after the previous ones.
+func (m *member) sees(all ...exhook.Observation) {
+	time.Sleep(time.Millisecond)
+	for i := range all {
+		all[i].At = time.Now()
+	}
+	m.mu.Lock()
+	m.seen = all
+	m.mu.Unlock()
+	m.Wake()
+}
+
+func (m *member) wantExcluded(want ...string) {
+	m.t.Helper()
+	synctest.Wait()
+	var got []string
+	for _, e := range m.pool.Status().Endpoints {
+		if e.Excluded {
+			got = append(got, e.Address)
+		}
+	}
+	if !slices.Equal(got, want) {
+		m.t.Errorf("excluded %v, want %v", got, want)
+	}
+}
+
+func loaded(name string) exhook.Observation {
+	return exhook.Observation{Node: name, HooksKnown: true, ChecksClients: true}
+}
+
+func failed(name string) exhook.Observation {
+	return exhook.Observation{Node: name, HooksKnown: true, ChecksClients: true, Missing: true}
+}
+
+func unloaded(name string) exhook.Observation {
+	return exhook.Observation{Node: name, HooksKnown: true, ChecksClients: true, Missing: true, Unloaded: true}
+}
+
+func twoMembers(t *testing.T, test func(t *testing.T, a, b *member)) {
+	synctest.Test(t, func(t *testing.T) {
+		store := records.New("test")
+		test(t, start(t, store), start(t, store))
+	})
+}
+
+func TestWhatAnyMemberSeesExcludesAndRestoresANodeEverywhere(t *testing.T) {
+	twoMembers(t, func(t *testing.T, a, b *member) {
+		b.sees(loaded(node))
+		a.sees(unloaded(node))
+		a.wantExcluded(endpoint)
+		b.wantExcluded(endpoint)
+		b.sees(loaded(node))
+		a.wantExcluded()
+		b.wantExcluded()
+		a.wantTold("loaded")
+	})
+}
+
+func TestOnlyHooksThatCheckClientsCount(t *testing.T) {
+	twoMembers(t, func(t *testing.T, a, b *member) {
+		a.sees(exhook.Observation{Node: node, HooksKnown: true, Missing: true})
+		a.wantExcluded()
+		a.sees(unloaded(node))
+		b.sees(exhook.Observation{Node: node, HooksKnown: true}) // The node calls another exhook entry.
+		a.wantExcluded(endpoint)
+	})
+}
+
+func TestASidecarThatKnowsNoHooksAssumesThoseOfTheOtherNodes(t *testing.T) {
+	twoMembers(t, func(t *testing.T, a, b *member) {
+		a.sees(exhook.Observation{Node: node, Missing: true})
+		a.wantExcluded()
+		b.sees(loaded("emqx@10.0.0.1"))
+		b.wantExcluded(endpoint)
+	})
+}
+
+func TestAFailedLoadThatIsNotRepeatedLapses(t *testing.T) {
+	twoMembers(t, func(t *testing.T, a, _ *member) {
+		for range 2 {
+			a.sees(failed(node))
+			time.Sleep(4 * time.Minute)
+			a.wantExcluded(endpoint)
+		}
+		time.Sleep(2 * time.Minute)
+		a.wantExcluded()
+	})
+}
+
+func TestAnUnloadedNodeStaysExcludedForAsLongAsItRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := records.New("test")
+		m := start(t, store)
+		m.sees(unloaded(node))
+		time.Sleep(90 * time.Minute)
+		m.wantExcluded(endpoint)
+		if left := time.Until(store.List(hookgate.Kind, time.Now())[0].Until); left < 23*time.Hour {
+			t.Errorf("the record was not renewed, and ends in %v", left)
+		}
+		m.wantTold("runs")
+
+		m.stopped.Store(true)
+		time.Sleep(time.Minute)
+		m.wantTold("stopped")
+		m.stopped.Store(false)
+		time.Sleep(time.Minute)
+		m.wantExcluded(endpoint) // Its listeners open before it loads its hooks.
+		m.wantTold("runs")
+		time.Sleep(5 * time.Minute)
+		m.wantExcluded()
+	})
+}
+
+func TestANodeWhoseEndpointLeavesThePoolIsSeenToStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := start(t, records.New("test"))
+		m.sees(unloaded(node))
+		m.wantExcluded(endpoint)
+		m.stopped.Store(true)
+		m.pool.Update(nil)
+		time.Sleep(time.Minute)
+		m.wantTold("stopped")
+	})
+}
+
+func TestANewNodeAtTheAddressOfAStoppedOneTakesItsPlace(t *testing.T) {
+	twoMembers(t, func(t *testing.T, a, b *member) {
+		a.sees(unloaded("old@10.0.0.2"))
+		a.stopped.Store(true)
+		b.stopped.Store(true)
+		time.Sleep(time.Minute)
+		b.sees(loaded(node))
+		b.wantExcluded()
+		a.stopped.Store(false)
+		b.stopped.Store(false)
+		time.Sleep(time.Minute)
+		a.wantTold("stopped")
+		b.sees(unloaded(node))
+		b.wantExcluded(endpoint)
+	})
+}
+
+func TestThePolicyAndSharingCanChangeInAReload(t *testing.T) {
+	twoMembers(t, func(t *testing.T, a, b *member) {
+		a.sees(unloaded(node), unloaded("emqx@10.0.0.1"))
+		b.wantExcluded()
+		b.configure(hookgate.Refuse, true)
+		b.wantExcluded("10.0.0.1:1883", endpoint)
+		b.configure(hookgate.Use, true)
+		b.wantExcluded()
+		b.configure(hookgate.Refuse, false)
+		b.wantExcluded()
+	})
+}
+
+func TestWhatWasSeenBeforeSharingBeganIsShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := records.New("test")
+		m := start(t, store)
+		m.configure(hookgate.Avoid, false)
+		m.sees(unloaded(node))
+		time.Sleep(time.Second)
+		m.configure(hookgate.Avoid, true)
+		if n := store.CountShared(time.Now())[hookgate.Kind]; n != 1 {
+			t.Errorf("%d shared records", n)
+		}
+	})
+}
+
+func TestNodesAreResolvedAndTheRestIsListed(t *testing.T) {
+	twoMembers(t, func(t *testing.T, a, b *member) {
+		a.sees(unloaded("emqx@node2.example"), unloaded("emqx@unknown.example"))
+		b.wantExcluded(endpoint)
+		if got := b.Unmatched("emqx"); len(got) != 1 || got[0].Node != "emqx@unknown.example" {
+			t.Errorf("unmatched: %v", got)
+		}
+	})
+}
+
+func TestANodeWithALoopbackNameIsNotShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := records.New("test")
+		start(t, store).sees(unloaded("emqx@127.0.0.1"))
+		synctest.Wait()
+		if list := store.List(hookgate.Kind, time.Now()); len(list) != 1 || !list[0].Local {
+			t.Errorf("records: %+v", list)
+		}
+	})
+}

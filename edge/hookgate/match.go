@@ -1,0 +1,139 @@
+package hookgate
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/balancer"
+)
+
+// matcher finds the endpoints of EMQX nodes.
+type matcher struct {
+	resolved map[string][]string // The addresses of host names.
+	onHost   map[string][]string // The names of the nodes, by host name and by address.
+	callers  map[string][]string // The names of the nodes, by the address that they call from.
+}
+
+// match is the endpoint of a node in one upstream. It is the zero value if the upstream has nothing that may be the node.
+type match struct {
+	address string // It is "" unless the match is certain.
+	doubt   string // Why it is not.
+}
+
+func newMatcher(reports map[subject]report, resolved map[string][]string) matcher {
+	m := matcher{resolved: resolved, onHost: make(map[string][]string), callers: make(map[string][]string)}
+	add := func(names map[string][]string, key, node string) {
+		if !slices.Contains(names[key], node) {
+			names[key] = append(names[key], node)
+		}
+	}
+	for _, r := range reports {
+		if r.Stopped {
+			continue // Another node may have got its address.
+		}
+		for _, alias := range m.aliases(r.host()) {
+			add(m.onHost, alias, r.Node)
+		}
+		if r.Source.IsValid() {
+			add(m.callers, r.Source.String(), r.Node)
+		}
+	}
+	return m
+}
+
+// aliases returns a host with its addresses.
+func (m matcher) aliases(host string) []string { return append([]string{host}, m.resolved[host]...) }
+
+// index holds the endpoints of an upstream by what a node can be found by.
+type index struct {
+	byName, byHost map[string][]balancer.EndpointStatus
+}
+
+func (m matcher) index(endpoints []balancer.EndpointStatus) index {
+	x := index{byName: make(map[string][]balancer.EndpointStatus), byHost: make(map[string][]balancer.EndpointStatus)}
+	for _, e := range endpoints {
+		if e.Name != "" {
+			x.byName[e.Name] = append(x.byName[e.Name], e)
+		}
+		if strings.Contains(e.Name, "@") {
+			continue // The name says which node it is.
+		}
+		for _, alias := range m.aliases(hostOf(e.Address)) {
+			x.byHost[alias] = append(x.byHost[alias], e)
+		}
+	}
+	return x
+}
+
+// find returns the endpoint that has the name of the node, or else the only one on its host.
+func (m matcher) find(r report, x index) match {
+	if named := x.byName[r.Node]; len(named) > 0 {
+		return only(named, "have its name")
+	}
+	caller := m.atSource(r, x)
+	for _, host := range m.aliases(r.host()) {
+		there := x.byHost[host]
+		if len(there) == 0 {
+			continue
+		}
+		short, _, _ := strings.Cut(r.Node, "@")
+		named := slices.DeleteFunc(slices.Clone(there), func(e balancer.EndpointStatus) bool { return e.Name != short })
+		switch {
+		case len(caller) > 0 && caller[0].Address != there[0].Address:
+			return match{doubt: fmt.Sprintf("its name points to %s, but it calls from the host of %s", there[0].Address, caller[0].Address)}
+		case len(named) == 1 && len(there) > 1:
+			return match{address: named[0].Address}
+		case hasOther(m.onHost[host], r.Node):
+			return match{doubt: "several EMQX nodes are on " + host}
+		}
+		return only(there, "are on "+host)
+	}
+	// The source alone is trusted only if the name has no address that contradicts it, and if no other node is on that host.
+	if _, err := netip.ParseAddr(r.host()); (err != nil || isLoopback(r.host())) && len(caller) > 0 && len(m.onHost[r.Source.String()]) == 0 {
+		return only(caller, "are on "+r.Source.String())
+	}
+	return match{}
+}
+
+// atSource returns the endpoints on the host that a node calls from. It returns none for an address that several nodes call from, which
+// may be that of a NAT or a proxy, and for the address that every local process calls from.
+func (m matcher) atSource(r report, x index) []balancer.EndpointStatus {
+	source := r.Source.String()
+	if hasOther(m.callers[source], r.Node) || source == "127.0.0.1" || source == "::1" {
+		return nil
+	}
+	return x.byHost[source]
+}
+
+func hasOther(nodes []string, node string) bool {
+	return slices.ContainsFunc(nodes, func(other string) bool { return other != node })
+}
+
+func only(endpoints []balancer.EndpointStatus, predicate string) match {
+	if len(endpoints) > 1 {
+		return match{doubt: fmt.Sprintf("%d endpoints %s", len(endpoints), predicate)}
+	}
+	return match{address: endpoints[0].Address}
+}
+
+func hostOf(address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	return canonical(cmp.Or(host, address))
+}
+
+// canonical returns the one spelling of a host name or an IP address.
+func canonical(host string) string {
+	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
+		return ip.Unmap().String()
+	}
+	return strings.TrimSuffix(strings.ToLower(host), ".")
+}
+
+func isLoopback(host string) bool {
+	ip, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && ip.IsLoopback()
+}

@@ -1,0 +1,193 @@
+package intent
+
+import (
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+// The kinds of records that commands write.
+const (
+	KindDrain     = "drain"
+	KindHostDrain = "drain_host"
+	KindShare     = "share"
+	KindBan       = "block"
+	KindRebalance = "rebalance"
+)
+
+// The kinds of records in which an edge remembers its own past. They are always local.
+const (
+	kindSharing     = "sharing"
+	kindUpstream    = "upstream"
+	kindListener    = "listener"
+	kindWithdrawal  = "withdrawal"
+	kindEndedShare  = "ended_share"
+	kindRouting     = "routing"
+	kindRebalancing = "rebalancing"
+)
+
+// noteTTL is how long an edge remembers its own past while it does not run.
+const noteTTL = 28 * 24 * time.Hour
+
+// Kinds returns the kinds of records that commands write.
+func Kinds() []string { return []string{KindDrain, KindHostDrain, KindShare, KindBan, KindRebalance} }
+
+// Book reads and writes the intents of an edge at one moment.
+type Book struct {
+	Store *records.Store
+	View  View
+	Now   time.Time
+}
+
+// Configured notes what a new configuration has changed. Call it before the configuration serves clients.
+func (b *Book) Configured() error {
+	_, shared := note[struct{}](b, kindSharing, "drains")
+	var err error
+	switch {
+	case shared && !b.View.Shared:
+		KeepShared(b.Store, b.Now)
+		err = b.dropNote(kindSharing, "drains")
+	case !shared && b.View.Shared:
+		err = b.writeNote(kindSharing, "drains", struct{}{})
+	}
+	if err != nil {
+		return err
+	}
+	return b.noteNames()
+}
+
+// KeepShared makes local copies of the shared intents, so that they stay in force when the edge stops sharing them or joins another cluster.
+func KeepShared(s *records.Store, now time.Time) {
+	if _, shared := note[struct{}](&Book{Store: s, Now: now}, kindSharing, "drains"); !shared {
+		return
+	}
+	for _, kind := range []string{KindDrain, KindHostDrain, KindShare, KindBan} {
+		for _, r := range s.List(kind, now) {
+			own, found := s.Get(kind, r.Key, true, now)
+			if !r.Local && (!found || !isPinned(own, now)) {
+				r.Local = true
+				s.Merge(r, now)
+			}
+		}
+	}
+}
+
+// Prolong keeps the records from expiring that still matter to this edge. Call it at least once an hour.
+func (b *Book) Prolong() {
+	b.prolongDrains()
+	b.prolongShares()
+	for _, kind := range []string{kindSharing, kindUpstream, kindListener, kindRouting, kindWithdrawal} {
+		for _, r := range b.Store.List(kind, b.Now) {
+			if r.Local && r.Applies(b.Now) {
+				b.prolong(r, noteTTL)
+			}
+		}
+	}
+}
+
+// prolong renews a record after half of its time, so that it is rarely saved and sent again.
+func (b *Book) prolong(r records.Record, ttl time.Duration) {
+	end := r.Until
+	if r.Deleted {
+		end = r.Remembered
+	}
+	if end.Sub(b.Now) < ttl/2 {
+		b.Store.Prolong(r.Kind, r.Key, r.Local, b.Now.Add(ttl))
+	}
+}
+
+// list returns the records of a kind that concern this edge, including deletions. Gossip also brings shared records to an edge that does not share drains.
+func (b *Book) list(kind string) []records.Record {
+	return slices.DeleteFunc(b.Store.List(kind, b.Now), func(r records.Record) bool { return !r.Local && !b.View.Shared })
+}
+
+// isLocal reports whether a command with or without --local writes local records.
+func (b *Book) isLocal(flag bool) bool { return flag || !b.View.Shared }
+
+// command writes the record of a command. A shared one also replaces what an earlier command with --local has written here.
+func (b *Book) command(r records.Record) (records.Record, error) {
+	r, err := b.Store.Write(r, b.Now)
+	if err != nil || r.Local {
+		return r, err
+	}
+	if _, found := b.Store.Get(r.Kind, r.Key, true, b.Now); found {
+		b.copyToLocal(r)
+	}
+	return r, nil
+}
+
+func (b *Book) copyToLocal(r records.Record) {
+	r.Local = true
+	b.Store.Merge(r, b.Now)
+}
+
+// pin is part of the value of each record that a command writes.
+type pin struct {
+	Pinned bool `json:"pinned,omitempty"`
+}
+
+func isPinned(r records.Record, now time.Time) bool {
+	return r.Local && r.Applies(now) && decode[pin](r).Pinned
+}
+
+// replaces reports whether r decides instead of other. A shared record wins over its own copy.
+func replaces(r, other records.Record) bool {
+	if r.Stamp == other.Stamp && r.Local != other.Local {
+		return other.Local
+	}
+	return r.After(other)
+}
+
+// origin says for people where the command of a record was given. It is empty for an edge that has no others.
+func (b *Book) origin(r records.Record, pinned bool) string {
+	switch {
+	case !pinned:
+		return " on " + r.Host()
+	case b.View.Member:
+		return " on this edge alone"
+	}
+	return ""
+}
+
+// note returns the value of a local record.
+func note[T any](b *Book, kind, key string) (value T, found bool) {
+	r, found := b.Store.Get(kind, key, true, b.Now)
+	if !found || !r.Applies(b.Now) {
+		return value, false
+	}
+	return decode[T](r), true
+}
+
+// notes returns the local records of a kind that apply.
+func (b *Book) notes(kind string) []records.Record {
+	return slices.DeleteFunc(b.Store.List(kind, b.Now), func(r records.Record) bool { return !r.Local || !r.Applies(b.Now) })
+}
+
+func (b *Book) writeNote(kind, key string, value any) error {
+	_, err := b.Store.Write(records.Record{Kind: kind, Key: key, Local: true, Value: encode(value), Until: b.Now.Add(noteTTL)}, b.Now)
+	return err
+}
+
+func (b *Book) dropNote(kind, key string) error {
+	_, err := b.Store.Write(deletion(kind, key, true, b.Now.Add(time.Minute)), b.Now)
+	return err
+}
+
+func deletion(kind, key string, local bool, remembered time.Time) records.Record {
+	return records.Record{Kind: kind, Key: key, Local: local, Deleted: true, Remembered: remembered}
+}
+
+func encode(value any) []byte {
+	data, _ := json.Marshal(value) // This cannot fail for the types of this package.
+	return data
+}
+
+// decode returns as much of a value as it understands, because a later version may have written it.
+func decode[T any](r records.Record) (value T) {
+	if len(r.Value) > 0 {
+		_ = json.Unmarshal(r.Value, &value)
+	}
+	return value
+}

@@ -1,0 +1,18 @@
+// Package intent says what operators have asked for: drains of endpoints and hosts, shares of routes, bans and rebalances. Withdrawals by gossip are
+// intents too.
+//
+// Intents are kept as records of a [records.Store]. A [Book] joins the store with a [View] of the edge and a time, and has three kinds of methods:
+//
+//   - Commands, such as [Book.Drain], write records.
+//   - [Book.Desired] turns the records into the desired [State]. It changes nothing, and depends on nothing else.
+//   - [Book.Configured], [Book.Follow] and [Book.Prolong] write what the edge has to remember of its own past, such as a former name of an upstream.
+//
+// # Shared and local records
+//
+// A command writes shared records if the edge shares drains, and local ones otherwise or with --local. Such a local record is pinned: it holds whatever
+// other edges write later. Other local records are copies of shared ones, with their stamps. They keep an intent in force after the sharing has ended.
+//
+// # Compatibility
+//
+// Other versions of mqedge read the shared records and [Handover]. Their kinds, keys and values may only be extended.
+package intent

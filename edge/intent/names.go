@@ -1,0 +1,114 @@
+package intent
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+const (
+	maxFormerNames = 4  // They have to fit into the record of a drain.
+	maxSources     = 64 // One common source is enough to recognise a rename.
+)
+
+// nameValue is the value of the local record of an upstream or listener. Its key is the name.
+type nameValue struct {
+	Sources []uint32 `json:"sources,omitempty"` // Hashes, in ascending order.
+	Former  []string `json:"former,omitempty"`  // The latest first.
+}
+
+// noteNames records the names of upstreams and listeners, and which earlier ones they continue. Intents are kept by name, and a rename must not end them.
+func (b *Book) noteNames() error {
+	var upstreams, listeners []named
+	for _, u := range b.View.Upstreams {
+		if !u.Removed {
+			upstreams = append(upstreams, named{u.Name, hashSources(u.Sources)})
+		}
+	}
+	for _, l := range b.View.Listeners {
+		listeners = append(listeners, named{l.Name, hashSources(l.Addresses)})
+	}
+	return errors.Join(b.noteNamesOf(kindUpstream, upstreams), b.noteNamesOf(kindListener, listeners))
+}
+
+type named struct {
+	name    string
+	sources []uint32
+}
+
+func (b *Book) noteNamesOf(kind string, current []named) (err error) {
+	before := b.notes(kind)
+	isCurrent := func(name string) bool {
+		return slices.ContainsFunc(current, func(n named) bool { return n.name == name })
+	}
+	for _, n := range current {
+		value, known := note[nameValue](b, kind, n.name)
+		if known && slices.Equal(value.Sources, n.sources) {
+			continue
+		}
+		value.Sources = n.sources
+		for _, r := range before {
+			if known || isCurrent(r.Key) {
+				continue
+			}
+			if gone := decode[nameValue](r); slices.ContainsFunc(gone.Sources, func(s uint32) bool { return slices.Contains(n.sources, s) }) {
+				value.Former = append(append(value.Former, r.Key), gone.Former...)
+			}
+		}
+		value.Former = slices.DeleteFunc(value.Former, func(name string) bool { return name == n.name })
+		value.Former = value.Former[:min(len(value.Former), maxFormerNames)]
+		err = errors.Join(err, b.writeNote(kind, n.name, value))
+	}
+	for _, r := range before {
+		if !isCurrent(r.Key) {
+			err = errors.Join(err, b.dropNote(kind, r.Key))
+		}
+	}
+	return err
+}
+
+func hashSources(sources []string) []uint32 {
+	hashes := make([]uint32, len(sources))
+	for i, s := range sources {
+		hashes[i] = uint32(xxhash.Sum64String(s))
+	}
+	slices.Sort(hashes)
+	return hashes[:min(len(hashes), maxSources)]
+}
+
+// names holds the former names of upstreams or of listeners, by their current ones.
+type names map[string][]string
+
+func (b *Book) names(kind string) names {
+	all := make(names)
+	for _, r := range b.notes(kind) {
+		all[r.Key] = decode[nameValue](r).Former
+	}
+	return all
+}
+
+// current returns the current names by the former ones.
+func (n names) current() (current map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(n)) {
+		for _, former := range n.all(name)[1:] {
+			if current == nil {
+				current = make(map[string]string)
+			}
+			current[former] = name
+		}
+	}
+	return current
+}
+
+// all returns a name and those of its former ones that have not been given to something else since.
+func (n names) all(name string) []string {
+	list := []string{name}
+	for _, former := range n[name] {
+		if _, reused := n[former]; !reused {
+			list = append(list, former)
+		}
+	}
+	return list
+}

@@ -1,0 +1,110 @@
+package intent
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+const (
+	// rebalanceTTL is how long an edge may take to learn of a rebalance. Released versions begin one whenever they first see its record.
+	rebalanceTTL = time.Minute
+	// maxRebalancePause is how much longer than planned a rebalance may take. It should not begin to move clients when everybody has forgotten it.
+	maxRebalancePause = time.Hour
+)
+
+// Rebalance demands that the connections of an upstream are spread evenly over its endpoints.
+type Rebalance struct {
+	Upstream string
+	// Rate is the number of connections to close in a second if the configuration asks for it. Otherwise it is 0, and the rest describes the command.
+	Rate  int
+	Over  time.Duration
+	Stamp uint64
+
+	key string
+}
+
+// rebalanceValue is the value of a [KindRebalance] record, whose key is the name of the upstream.
+type rebalanceValue struct {
+	Over string `json:"over"`
+}
+
+// rebalancing is the value of the local record of a rebalance that this edge has begun, because the move outlasts the record of the command.
+type rebalancing struct {
+	Stamp uint64        `json:"stamp"` // That of the command.
+	Over  time.Duration `json:"over"`
+	Done  bool          `json:"done,omitempty"`
+}
+
+// Rebalance spreads the connections of an upstream evenly over its endpoints, once.
+func (b *Book) Rebalance(upstream string, over time.Duration, local bool) error {
+	if u := b.View.Upstream(upstream); u == nil || u.Removed {
+		return notFound("there is no upstream %.80q", upstream)
+	}
+	local = b.isLocal(local)
+	_, err := b.Store.Write(records.Record{Kind: KindRebalance, Key: upstream, Local: local, Value: encode(rebalanceValue{over.String()}), Until: b.Now.Add(rebalanceTTL)}, b.Now)
+	return withRemedy(err, "rebalance", local)
+}
+
+// followRebalances begins the rebalances that are new.
+func (b *Book) followRebalances(upstreams names) (err error) {
+	for _, r := range b.list(KindRebalance) {
+		begun, _ := note[rebalancing](b, kindRebalancing, r.Key)
+		if !r.Applies(b.Now) || r.Stamp <= begun.Stamp || b.upstreamNamed(r.Key, upstreams) == nil {
+			continue
+		}
+		over, invalid := time.ParseDuration(decode[rebalanceValue](r).Over)
+		if invalid != nil || over < 0 {
+			over = b.View.Over
+		}
+		err = errors.Join(err, b.writeRebalancing(r.Key, rebalancing{Stamp: r.Stamp, Over: over}))
+	}
+	return err
+}
+
+func (b *Book) writeRebalancing(key string, v rebalancing) error {
+	until := b.Now.Add(min(v.Over, noteTTL) + maxRebalancePause)
+	_, err := b.Store.Write(records.Record{Kind: kindRebalancing, Key: key, Local: true, Value: encode(v), Until: until}, b.Now)
+	return err
+}
+
+// upstreamNamed returns the upstream of the configuration that has or had a name, or nil.
+func (b *Book) upstreamNamed(name string, upstreams names) *Upstream {
+	for i, u := range b.View.Upstreams {
+		if !u.Removed && slices.Contains(upstreams.all(u.Name), name) {
+			return &b.View.Upstreams[i]
+		}
+	}
+	return nil
+}
+
+// rebalances returns at most one rebalance for each upstream. A command adds nothing to automatic rebalancing.
+func (b *Book) rebalances(upstreams names) (all []Rebalance) {
+	begun := b.notes(kindRebalancing)
+	for _, u := range b.View.Upstreams {
+		if u.Removed {
+			continue
+		}
+		if u.RebalanceRate > 0 {
+			all = append(all, Rebalance{Upstream: u.Name, Rate: u.RebalanceRate})
+			continue
+		}
+		latest, key := rebalancing{Done: true}, ""
+		for _, r := range begun {
+			if v := decode[rebalancing](r); v.Stamp > latest.Stamp && slices.Contains(upstreams.all(u.Name), r.Key) {
+				latest, key = v, r.Key
+			}
+		}
+		if !latest.Done {
+			all = append(all, Rebalance{Upstream: u.Name, Over: latest.Over, Stamp: latest.Stamp, key: key})
+		}
+	}
+	return all
+}
+
+// FinishRebalance notes that a rebalance has done what it can.
+func (b *Book) FinishRebalance(r Rebalance) error {
+	return b.writeRebalancing(r.key, rebalancing{Stamp: r.Stamp, Done: true})
+}

@@ -1,0 +1,89 @@
+package intent
+
+import (
+	"errors"
+	"slices"
+)
+
+// State is what the intents demand of an edge. It is immutable.
+type State struct {
+	Drains *Drains
+	// Endpoints are those of the view, in its order, followed by drained ones that are gone.
+	Endpoints []EndpointState
+	// Emptied are the upstreams in which every endpoint is drained by hand.
+	Emptied []string
+
+	Shares     map[Route]Share // The shares set by hand that replace those in the file.
+	Reroutes   []Reroute
+	Rebalances []Rebalance
+	Bans       map[string]Ban // By client id.
+	// RenamedListeners has the current names of listeners, by their former ones.
+	RenamedListeners map[string]string
+
+	upstreams []string
+}
+
+// EndpointState is an endpoint with the reasons for its clients to leave.
+type EndpointState struct {
+	Place
+	Name        string
+	Connections int
+	Absent      bool // It is not in its pool any more.
+	Removed     bool // Its upstream is not in the configuration any more.
+	Gone        bool // It is in no pool and has no connections.
+
+	Drain     *Drain // Nil unless it is drained by hand.
+	Withdrawn bool
+	Down      bool
+}
+
+// Desired returns the desired state.
+func (b *Book) Desired() State {
+	s := State{Drains: b.drains(), Bans: b.bans()}
+	withdrawals := b.withdrawals()
+	for _, u := range b.View.Upstreams {
+		s.upstreams = append(s.upstreams, u.Name)
+		for _, e := range u.Endpoints {
+			state := EndpointState{Place: Place{u.Name, e.Address}, Name: e.Name, Connections: e.Connections, Absent: e.Absent, Removed: u.Removed, Down: e.Down}
+			state.Withdrawn = e.Absent && e.Gossip != Announced && slices.Contains(withdrawals, state.Place)
+			if drain, found := s.Drains.Of(state.Place, e.Name); found {
+				state.Drain = &drain
+			}
+			s.Endpoints = append(s.Endpoints, state)
+		}
+	}
+	s.Endpoints = append(s.Endpoints, s.Drains.gone(&b.View)...)
+	s.Emptied = s.emptied(func(e EndpointState) bool { return e.Drain != nil })
+	s.Shares = b.shares(s.Drains.former)
+	s.RenamedListeners = b.names(kindListener).current()
+	s.Reroutes = b.reroutes(s.Drains.former, s.RenamedListeners)
+	s.Rebalances = b.rebalances(s.Drains.former)
+	return s
+}
+
+// EmptiedBy returns the upstreams that have no endpoint left once a target is drained.
+func (s *State) EmptiedBy(t Target) []string {
+	return s.emptied(func(e EndpointState) bool { return s.Drains.Means(t, e.Place, e.Name) })
+}
+
+// emptied returns the upstreams of the configuration that have a drained endpoint, and no other that is in the pool and in use.
+func (s *State) emptied(drained func(EndpointState) bool) (upstreams []string) {
+	for _, e := range s.Endpoints {
+		if _, configured := s.Drains.former[e.Upstream]; !configured || !drained(e) || slices.Contains(upstreams, e.Upstream) {
+			continue
+		}
+		if !slices.ContainsFunc(s.Endpoints, func(other EndpointState) bool {
+			return other.Upstream == e.Upstream && !other.Absent && other.Drain == nil && !drained(other)
+		}) {
+			upstreams = append(upstreams, e.Upstream)
+		}
+	}
+	return upstreams
+}
+
+// Follow notes the events that [Book.Desired] could not tell from the view later: withdrawals, changes of shares, and rebalances that have begun. Call it before
+// each Desired. Settled is false while connections of a previous process may still arrive.
+func (b *Book) Follow(settled bool) error {
+	upstreams := b.names(kindUpstream)
+	return errors.Join(b.followWithdrawals(settled), b.followShares(upstreams), b.followRebalances(upstreams))
+}

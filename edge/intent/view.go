@@ -1,0 +1,72 @@
+package intent
+
+import (
+	"slices"
+	"time"
+)
+
+// View is the configuration and the pools of an edge at one moment.
+type View struct {
+	Member bool          // The process is a member of gossip.
+	Shared bool          // It also shares drains, shares, bans and rebalances with other edges.
+	Over   time.Duration // How long a move takes unless its command says otherwise.
+
+	Upstreams []Upstream // Ordered by name.
+	Listeners []Listener // Ordered by name, without removed ones.
+}
+
+// Upstream is an upstream with the state of its pool.
+type Upstream struct {
+	Name string
+	// Sources are where its endpoints come from: addresses, DNS names and services. A new upstream that has a source of a removed one is the same
+	// upstream under another name.
+	Sources []string
+	// Removed is set if the upstream is not in the configuration any more but may still have connections.
+	Removed bool
+	// RebalanceRate is how many connections automatic rebalancing closes in a second. It is 0 if that is off.
+	RebalanceRate int
+	Endpoints     []Endpoint
+}
+
+// Endpoint is an endpoint that is in a pool, or still has connections.
+type Endpoint struct {
+	Address, Name string
+	Connections   int
+	Absent        bool // It is not in the pool any more.
+	Down          bool // It fails its check, and the configuration says that its clients are to leave then.
+	Gossip        Announcement
+}
+
+// Announcement is what gossip knows of an endpoint.
+type Announcement uint8
+
+// Gossip remembers a withdrawal only for a minute, so a withdrawn endpoint becomes unknown.
+const (
+	Unknown Announcement = iota
+	Announced
+	Withdrawn
+)
+
+// Listener is a listener with those of its routes that have a share.
+type Listener struct {
+	Name      string
+	Addresses []string // A new listener that has an address of a removed one is the same listener under another name.
+	Routed    bool     // It has routes, with or without shares.
+	Routes    []ShareRoute
+}
+
+// ShareRoute is a route with a share.
+type ShareRoute struct {
+	Name     string // Its other conditions.
+	Upstream string
+	InFile   int  // Thousandths of a percent.
+	Settable bool // A command that names the listener and the upstream means this route.
+}
+
+// Upstream returns the upstream with this name, or nil.
+func (v *View) Upstream(name string) *Upstream {
+	if i := slices.IndexFunc(v.Upstreams, func(u Upstream) bool { return u.Name == name }); i >= 0 {
+		return &v.Upstreams[i]
+	}
+	return nil
+}

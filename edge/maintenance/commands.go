@@ -1,0 +1,221 @@
+package maintenance
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/reason"
+)
+
+var errUpgrading = errors.New("mqedge is being upgraded: try again in a moment")
+
+// Outcome is what every command says about its reach.
+type Outcome struct {
+	// On says for people which edges the command affects. It is empty if this process is not a member of gossip.
+	On string `json:"on,omitempty"`
+	// Unsaved says why a restart will end the effect of the command. It is empty if the command is in the state file.
+	Unsaved string `json:"unsaved,omitempty"`
+}
+
+// Change is what a drain or its end has changed.
+type Change struct {
+	Outcome
+	Endpoints []Endpoint `json:"endpoints"` // On this edge.
+	// Command identifies a drain for [Coordinator.Progress]. It is empty for anything else.
+	Command string `json:"command,omitempty"`
+	// Emptied are the upstreams of these endpoints in which no endpoint is left for clients.
+	Emptied []string `json:"emptied,omitempty"`
+}
+
+// Endpoint is an endpoint that a command names.
+type Endpoint struct {
+	Upstream string `json:"upstream"`
+	Endpoint string `json:"endpoint"` // Its address.
+	Name     string `json:"name,omitempty"`
+}
+
+// command runs write, puts its result in force, and saves it. After is called with the state that results.
+func (c *Coordinator) command(local bool, now time.Time, write func(*intent.Book) error, after func(*snapshot)) (Outcome, error) {
+	o, err := c.apply(local, now, write, after)
+	if err != nil {
+		return o, err
+	}
+	if err := c.o.Save(); err != nil { // The command stays in force: a full disk must not keep an operator from draining a node.
+		o.Unsaved = err.Error()
+	}
+	return o, nil
+}
+
+func (c *Coordinator) apply(local bool, now time.Time, write func(*intent.Book) error, after func(*snapshot)) (Outcome, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.frozen {
+		return Outcome{}, errUpgrading
+	}
+	b := c.book(now)
+	o := Outcome{On: scope(&b.View, local)}
+	if err := write(b); err != nil {
+		return o, err
+	}
+	c.step(now)
+	c.Wake()
+	if after != nil {
+		after(c.latest.Load())
+	}
+	return o, nil
+}
+
+func scope(v *intent.View, local bool) string {
+	switch {
+	case v.Shared && !local:
+		return "all edges"
+	case v.Member:
+		return "this edge alone"
+	}
+	return ""
+}
+
+// Preview returns what [Coordinator.Drain] would change, and changes nothing.
+func (c *Coordinator) Preview(t intent.Target, local bool, now time.Time) (Change, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	b := c.book(now)
+	_, change, err := find(b, t)
+	change.On = scope(&b.View, local)
+	return change, err
+}
+
+// find returns the target that an operator means, with its endpoints and the upstreams that its drain leaves empty.
+func find(b *intent.Book, t intent.Target) (intent.Target, Change, error) {
+	s := b.Desired()
+	t, err := s.Find(t)
+	if err != nil {
+		return t, Change{}, err
+	}
+	var change Change
+	for _, e := range s.Of(t) {
+		change.Endpoints = append(change.Endpoints, Endpoint{e.Upstream, e.Address, e.Name})
+	}
+	change.Emptied = s.EmptiedBy(t)
+	return t, change, nil
+}
+
+// Drain stops new connections to an endpoint or a host, and moves its clients away unless they are to stay.
+func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (change Change, err error) {
+	o, err := c.command(how.Local, now, func(b *intent.Book) (err error) {
+		if t, change, err = find(b, t); err != nil {
+			return err
+		}
+		command, err := b.Drain(t, how)
+		change.Command = encodeCommand(command)
+		return err
+	}, nil)
+	change.Outcome = o
+	return change, err
+}
+
+// Enable ends the drain of an endpoint or a host. Clients that have not been moved yet stay.
+func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change Change, err error) {
+	o, err := c.command(local, now, func(b *intent.Book) (err error) {
+		if t, change, err = find(b, t); err != nil {
+			return err
+		}
+		change.Emptied = nil
+		return b.Enable(t, local)
+	}, nil)
+	change.Outcome = o
+	return change, err
+}
+
+// Rebalance spreads the connections of an upstream evenly over its endpoints, once. It returns the time that this is to take.
+func (c *Coordinator) Rebalance(upstream string, how intent.How, now time.Time) (over time.Duration, o Outcome, err error) {
+	o, err = c.command(how.Local, now, func(b *intent.Book) error {
+		if over = b.View.Over; how.Over != nil {
+			over = *how.Over
+		}
+		return b.Rebalance(upstream, over, how.Local)
+	}, nil)
+	o.Unsaved = "" // A restart spreads the clients anyway.
+	return over, o, err
+}
+
+// SetShare sets the share of a route by hand. It returns how many clients move on this edge.
+func (c *Coordinator) SetShare(r intent.Route, size, inFile int, local bool, now time.Time) (clients int, o Outcome, err error) {
+	var before string
+	o, err = c.command(local, now, func(b *intent.Book) error {
+		before = c.latest.Load().reroute(r.Listener).ID
+		return b.SetShare(r, size, inFile, local)
+	}, func(s *snapshot) {
+		if m := s.reroute(r.Listener); m.ID != before {
+			clients = m.Closed + m.Queued
+		}
+	})
+	return clients, o, err
+}
+
+// Banning is what a new ban has done.
+type Banning struct {
+	Outcome
+	Ban      intent.Ban `json:"block"`
+	Kicked   int        `json:"kicked"`   // Connections that were closed on this edge.
+	Assigned int        `json:"assigned"` // Those of them whose client id came from the endpoint, and may be another one the next time.
+}
+
+// Ban keeps a client out for a time, and closes its connections.
+func (c *Coordinator) Ban(clientID string, lasts time.Duration, local bool, now time.Time) (result Banning, err error) {
+	count := func(s *snapshot, sign int) {
+		for _, m := range s.moves {
+			if m.Reason == reason.Kicked {
+				result.Kicked += sign * m.Closed
+				result.Assigned += sign * m.Assigned
+			}
+		}
+	}
+	o, err := c.command(local, now, func(b *intent.Book) error {
+		count(c.latest.Load(), -1)
+		return b.Ban(clientID, lasts, local)
+	}, func(s *snapshot) {
+		count(s, 1)
+		result.Ban = s.state.Bans[clientID]
+	})
+	result.Outcome = o
+	return result, err
+}
+
+// Unban lets a client in again. The error is [intent.ErrNotBanned] if there is nothing to end.
+func (c *Coordinator) Unban(clientID string, now time.Time) error {
+	_, err := c.command(false, now, func(b *intent.Book) error { return b.Unban(clientID) }, nil)
+	return err
+}
+
+// Bans returns the clients that are kept out, ordered by id.
+func (c *Coordinator) Bans(now time.Time) []intent.Ban {
+	var bans []intent.Ban
+	for _, ban := range c.latest.Load().state.Bans {
+		if now.Before(ban.Until) {
+			bans = append(bans, ban)
+		}
+	}
+	slices.SortFunc(bans, func(a, b intent.Ban) int { return strings.Compare(a.ClientID, b.ClientID) })
+	return bans
+}
+
+// encodeCommand returns a text that describes a command completely, so that a wait needs no state and continues after an upgrade.
+func encodeCommand(c intent.Command) string {
+	data, _ := json.Marshal(c) // This cannot fail for these types.
+	return base64.RawURLEncoding.EncodeToString(data)
+}
+
+func decodeCommand(text string) (c intent.Command, err error) {
+	data, err := base64.RawURLEncoding.DecodeString(text)
+	if err != nil || json.Unmarshal(data, &c) != nil || c.Stamp == 0 {
+		return c, fmt.Errorf("%.80q is not the command of a drain: use the one in the response to the drain", text)
+	}
+	return c, nil
+}

@@ -1,0 +1,280 @@
+package maintenance
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/evict"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+const (
+	idleInterval    = time.Second            // Between two steps.
+	busyInterval    = 250 * time.Millisecond // The same while connections are being closed.
+	closeInterval   = 10 * time.Millisecond  // Between two batches of closes.
+	prolongInterval = 10 * time.Minute
+)
+
+// DataPath is the listeners and pools of an edge.
+type DataPath interface {
+	evict.DataPath
+	// View describes them as they are now.
+	View() intent.View
+	// Apply puts the drains and shares of a state in force for new connections. It returns a number that changes whenever routes or shares have.
+	Apply(*intent.State) (routes uint64)
+	// CRLVersion is 0 if no listener has a CRL. Otherwise it changes with every new CRL that comes without a change of the routes.
+	CRLVersion() uint64
+}
+
+// Process is the condition of the process.
+type Process struct {
+	// Upgrading is set while connections pass from one process to another.
+	Upgrading bool
+	// Predecessor is set while the previous process still has connections, of which this one knows nothing.
+	Predecessor bool
+	// Shortage says what keeps the process from accepting connections. It is empty if there is nothing.
+	Shortage string
+}
+
+// Options do not change while the process runs.
+type Options struct {
+	Store   *records.Store
+	Path    DataPath
+	Peers   Peers
+	Process func() Process
+	// Save writes the store to the state file. The text of an error tells the operator why a restart will end the effect of a command.
+	Save   func() error
+	Random *rand.Rand
+	Log    *slog.Logger
+}
+
+// Coordinator keeps an edge in the state that its intents demand. It is safe for concurrent use.
+type Coordinator struct {
+	o        Options
+	wake     chan struct{}
+	tracker  evict.Tracker
+	arrivals arrivalLog
+	latest   atomic.Pointer[snapshot]
+	// settled is the latest snapshot from outside an upgrade. Connections that pass to the next process must not seem to have left their endpoint.
+	settled atomic.Pointer[snapshot]
+
+	mu         sync.Mutex // One step or command at a time. It guards the following fields.
+	reconciler *evict.Reconciler
+	exchange   exchange
+	run        uint32 // See [Report].
+	configured bool
+	frozen     bool           // The next process has got the state.
+	stopOver   *time.Duration // Set when the process ends. Its clients leave over this time.
+	stopping   bool
+	prolonged  time.Time
+	complaint  string // The latest error of the store, which is logged once.
+}
+
+// snapshot is the result of a step. Readers use it without the lock, because a step may visit a million connections.
+type snapshot struct {
+	view     intent.View
+	state    intent.State
+	moves    []evict.Status
+	finished map[string]evict.Status // The latest move of each listener's shares, after it has ended.
+	live     []LiveMoves             // In the order of their upstreams' names.
+	process  Process
+}
+
+// New returns a coordinator that does nothing until [Coordinator.Configure] is called.
+func New(o Options) *Coordinator {
+	c := &Coordinator{o: o, wake: make(chan struct{}, 1), exchange: newExchange(), run: o.Random.Uint32() | 1}
+	c.reconciler = evict.New(o.Path, &c.tracker, o.Random)
+	c.latest.Store(&snapshot{})
+	return c
+}
+
+// Configure calls change, which gives the data path a new configuration, and applies the intents to it. No step sees half of the change.
+func (c *Coordinator) Configure(change func(), now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	change()
+	c.configured = true
+	c.complain(c.book(now).Configured())
+	c.step(now)
+}
+
+// Step compares the desired state with the data path, and closes the connections that are due.
+func (c *Coordinator) Step(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.step(now)
+}
+
+// Wake makes [Coordinator.Run] take a step soon. It does not wait.
+func (c *Coordinator) Wake() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run takes steps until ctx ends.
+func (c *Coordinator) Run(ctx context.Context) {
+	changed, stop := c.o.Store.Subscribe(intent.Kinds()...)
+	defer stop()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	var stepped time.Time
+	for {
+		due := false
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+			due = true
+		case <-c.wake:
+			due = true
+		case <-timer.C:
+		}
+		c.mu.Lock()
+		if now := time.Now(); due || now.Sub(stepped) >= busyInterval {
+			c.step(now)
+			stepped = now
+		} else {
+			c.reconciler.Advance(now)
+		}
+		switch s := c.latest.Load(); {
+		case c.reconciler.Busy():
+			timer.Reset(closeInterval)
+		case s.process.Upgrading || slices.ContainsFunc(s.moves, func(m evict.Status) bool { return m.Connections > 0 }):
+			timer.Reset(busyInterval)
+		default:
+			timer.Reset(idleInterval)
+		}
+		c.mu.Unlock()
+	}
+}
+
+// BeginStop ends the moves whose clients could not come back, because the process is about to end.
+func (c *Coordinator) BeginStop(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stopping = true
+	c.step(now)
+}
+
+// CloseClients begins to close all connections except those of gRPC, evenly over a time.
+func (c *Coordinator) CloseClients(over time.Duration, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stopping, c.stopOver = true, &over
+	c.step(now)
+	c.Wake()
+}
+
+// Banned reports whether a client is kept out. It is called for every CONNECT, so it takes no lock.
+func (c *Coordinator) Banned(clientID string, now time.Time) bool {
+	ban, found := c.latest.Load().state.Bans[clientID]
+	return found && now.Before(ban.Until)
+}
+
+// Arrived takes note of a client that an upstream has accepted or refused.
+func (c *Coordinator) Arrived(a served.Arrival, now time.Time) {
+	c.tracker.Arrived(a)
+	if a.Persistent && a.Endpoint != "" && now.Sub(a.At) < maxArrivalAge && c.latest.Load().view.Member {
+		c.arrivals.add(a.Key, a.At)
+	}
+}
+
+func (c *Coordinator) book(now time.Time) *intent.Book {
+	return &intent.Book{Store: c.o.Store, View: c.o.Path.View(), Now: now}
+}
+
+// step needs c.mu.
+func (c *Coordinator) step(now time.Time) {
+	if !c.configured {
+		return
+	}
+	before, process := c.latest.Load(), c.o.Process()
+	process.Upgrading = process.Upgrading || c.frozen
+	b := c.book(now)
+	c.complain(b.Follow(!process.Upgrading))
+	if now.Sub(c.prolonged) >= prolongInterval {
+		b.Prolong()
+		c.prolonged = now
+	}
+	next := &snapshot{view: b.View, state: b.Desired(), finished: before.finished, moves: before.moves, live: before.live, process: process}
+	// A client in a live move may have no connection to its old endpoint any more, but its session is still there.
+	inFlight := c.reconciler.InFlight()
+	for i, e := range next.state.Endpoints {
+		next.state.Endpoints[i].Connections = max(e.Connections, inFlight[e.Place])
+	}
+	// New connections come first, so that no moved client returns to where it was.
+	routes := c.o.Path.Apply(&next.state)
+	published := *next
+	c.latest.Store(&published)
+
+	c.tracker.Watch(c.watched(&next.state, process), now)
+	goals := evict.Goals(&next.state, b.View.Over)
+	if version := c.o.Path.CRLVersion(); version != 0 {
+		goals = append(goals, evict.Revocations(version))
+	}
+	if c.stopping {
+		goals = evict.Stopping(goals, c.stopOver)
+	}
+	c.reconciler.Reconcile(goals, evict.Conditions{Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: next.state.Emptied, Routes: routes}, now)
+	next.moves, next.live = c.reconciler.Moves(), c.liveMoves(&next.view)
+	c.finishMoves(b, next)
+	c.latest.Store(next)
+	if !process.Upgrading {
+		c.settled.Store(next)
+	}
+	c.logChanges(before, next)
+	c.publish(next, now)
+	c.fetchArrivals(now)
+}
+
+// watched returns the endpoints whose sessions are counted. One that is drained stays among them after its last connection has ended.
+func (c *Coordinator) watched(s *intent.State, p Process) (places []evict.Watched) {
+	for _, e := range s.Endpoints {
+		if e.Drain != nil || e.Withdrawn || e.Down {
+			places = append(places, evict.Watched{Place: e.Place, Name: e.Name})
+		}
+	}
+	for _, count := range c.tracker.Counts() {
+		if _, drained := s.Drains.Of(count.Place, count.Name); drained || p.Upgrading {
+			places = append(places, count.Watched)
+		}
+	}
+	return places
+}
+
+// finishMoves records the end of the moves that have one.
+func (c *Coordinator) finishMoves(b *intent.Book, s *snapshot) {
+	for _, m := range s.moves {
+		switch {
+		case !m.Done:
+		case m.Rebalance != nil:
+			c.complain(b.FinishRebalance(*m.Rebalance))
+		default:
+			c.complain(b.FinishReroute(m.Reroute.Listener))
+			finished := make(map[string]evict.Status)
+			for _, l := range s.view.Listeners {
+				if earlier, found := s.finished[l.Name]; found {
+					finished[l.Name] = earlier
+				}
+			}
+			finished[m.Reroute.Listener] = m
+			s.finished = finished
+		}
+	}
+}
+
+func (c *Coordinator) complain(err error) {
+	if err != nil && err.Error() != c.complaint {
+		c.complaint = err.Error()
+		c.o.Log.Error("cannot record the state of maintenance", "error", err)
+	}
+}

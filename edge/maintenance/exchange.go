@@ -1,0 +1,144 @@
+package maintenance
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+const (
+	// queryInterval is the minimum time between two queries about one command, and between two requests for arrivals.
+	queryInterval = 400 * time.Millisecond
+	// reportLifetime is how long a report counts after its query was sent.
+	reportLifetime = 3 * time.Second
+	// waitMemory is how long a command counts as waiting after its latest query.
+	waitMemory = 10 * time.Second
+	// maxWaits limits the commands about which this edge asks others at one time.
+	maxWaits = 256
+)
+
+// message is what edges send each other. One of its fields is set. Later versions may add fields, and others ignore them.
+type message struct {
+	Query    *query            `json:"query,omitempty"`
+	Report   *queryResponse    `json:"report,omitempty"`
+	Fetch    *arrivalsRequest  `json:"fetch,omitempty"`
+	Arrivals *arrivalsPage     `json:"arrivals,omitempty"`
+	Count    *forecastRequest  `json:"count,omitempty"`
+	Forecast *forecastResponse `json:"forecast,omitempty"`
+}
+
+// query asks an edge for its report on a command.
+type query struct {
+	Command intent.Command `json:"command"`
+	Sent    time.Time      `json:"sent"` // By the clock of the sender, which gets it back.
+	// Records are those of the command. They are sent to an edge that gossip has not reached.
+	Records []records.Record `json:"records,omitempty"`
+}
+
+type queryResponse struct {
+	Command intent.Command `json:"command"`
+	Sent    time.Time      `json:"sent"` // That of the query.
+	Report
+}
+
+// exchange is the state of the messages between edges. The lock of the coordinator guards it.
+type exchange struct {
+	waits    map[intent.Command]*waiting
+	queried  time.Time         // When a command has last asked for the report of this edge.
+	fetched  time.Time         // When this edge has last asked the others for arrivals.
+	cursors  map[string]uint64 // How far it has read their logs, by member.
+	followed map[string]uint64 // The stamps of the shares that it has reported on, by key.
+
+	forecasts map[uint64]chan<- forecastResponse // The dry runs that wait for other edges, by the ID of their request.
+}
+
+// waiting is a command that waits on this edge.
+type waiting struct {
+	sent      time.Time
+	responses map[string]queryResponse // By member.
+}
+
+func newExchange() exchange {
+	return exchange{
+		waits: make(map[intent.Command]*waiting), cursors: make(map[string]uint64), followed: make(map[string]uint64),
+		forecasts: make(map[uint64]chan<- forecastResponse),
+	}
+}
+
+// Receive handles a message of another member.
+func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
+	var m message
+	if err := json.Unmarshal(data, &m); err != nil {
+		c.o.Log.Warn("message of another edge ignored", "member", from, "error", err)
+		return
+	}
+	if m.Fetch != nil {
+		c.send(from, message{Arrivals: c.arrivals.page(*m.Fetch, now)})
+		return
+	}
+	if m.Count != nil {
+		c.send(from, message{Forecast: &forecastResponse{ID: m.Count.ID, EdgeForecast: c.countClients(m.Count.Target, now)}})
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case !c.configured:
+	case m.Query != nil:
+		for _, r := range m.Query.Records {
+			if !r.Local && (r.Kind == intent.KindDrain || r.Kind == intent.KindHostDrain) {
+				c.o.Store.Merge(r, now)
+			}
+		}
+		c.send(from, message{Report: &queryResponse{m.Query.Command, m.Query.Sent, c.report(m.Query.Command, now)}})
+	case m.Report != nil:
+		if w := c.exchange.waits[m.Report.Command]; w != nil && !m.Report.Sent.Before(w.responses[from].Sent) {
+			w.responses[from] = *m.Report
+		}
+	case m.Arrivals != nil:
+		c.takeArrivals(from, m.Arrivals, now)
+	case m.Forecast != nil:
+		c.takeForecast(from, *m.Forecast)
+	}
+}
+
+func (c *Coordinator) send(member string, m message) {
+	data, _ := json.Marshal(m) // This cannot fail for these types.
+	c.o.Peers.Send(member, data)
+}
+
+// ask sends a query about a command to the other edges, unless one has just been sent. It returns their latest responses. c.mu is held.
+func (c *Coordinator) ask(command intent.Command, peers []peer, now time.Time) map[string]queryResponse {
+	waits := c.exchange.waits
+	maps.DeleteFunc(waits, func(_ intent.Command, w *waiting) bool { return now.Sub(w.sent) > waitMemory })
+	w := waits[command]
+	if w == nil {
+		if len(waits) >= maxWaits {
+			return nil
+		}
+		w = &waiting{responses: make(map[string]queryResponse)}
+		waits[command] = w
+	}
+	if now.Sub(w.sent) < queryInterval {
+		return w.responses
+	}
+	w.sent = now
+	maps.DeleteFunc(w.responses, func(name string, _ queryResponse) bool {
+		return !slices.ContainsFunc(peers, func(p peer) bool { return p.Name == name })
+	})
+	for _, p := range peers {
+		if p.role != reporting || p.Dead {
+			continue
+		}
+		q := &query{Command: command, Sent: now}
+		if w.responses[p.Name].State == Unaware {
+			q.Records = c.book(now).Records(command)
+		}
+		c.send(p.Name, message{Query: q})
+	}
+	return w.responses
+}

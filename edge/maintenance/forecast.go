@@ -1,0 +1,189 @@
+package maintenance
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/evict"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+// forecastTimeout is how long the other edges may take to count their clients. It is shorter than the time limit of the commands.
+const forecastTimeout = 3 * time.Second
+
+// Forecast is what a drain would do to the clients of all edges that it concerns.
+type Forecast struct {
+	Change
+	Clients
+	// Edges has this edge first, and then the others that the drain concerns.
+	Edges []EdgeForecast `json:"edges"`
+	// These are as in [Progress].
+	Alone          bool     `json:"alone"`
+	Uncounted      []string `json:"uncounted"`
+	PresumedAgents []string `json:"presumed_agents,omitempty"`
+}
+
+// EdgeForecast is the part of one edge. Its numbers are complete only if its state is [Complete].
+type EdgeForecast struct {
+	Edge  string      `json:"edge"` // Its host. It is empty without gossip.
+	State ReportState `json:"state"`
+	Clients
+}
+
+// Clients counts the clients of some endpoints by how they leave them.
+type Clients struct {
+	Live      int `json:"live"`
+	Reconnect int `json:"reconnect"`
+	// Reasons divides Reconnect. The clients with the reason [served.NotEnabled] are those that `move: live` would keep connected.
+	Reasons map[string]int `json:"reasons,omitempty"`
+}
+
+// add counts clients that have an obstacle, or none if it is empty.
+func (c *Clients) add(obstacle string, n int) {
+	if obstacle == "" {
+		c.Live += n
+		return
+	}
+	if c.Reasons == nil {
+		c.Reasons = make(map[string]int)
+	}
+	c.Reconnect += n
+	c.Reasons[obstacle] += n
+}
+
+func (c *Clients) addAll(live int, byObstacle map[string]int) {
+	c.Live += live
+	for obstacle, n := range byObstacle {
+		c.add(obstacle, n)
+	}
+}
+
+// forecastRequest asks an edge to count the clients of a target.
+type forecastRequest struct {
+	ID     uint64        `json:"id"`
+	Target intent.Target `json:"target"`
+}
+
+type forecastResponse struct {
+	ID uint64 `json:"id"` // That of the request.
+	EdgeForecast
+	member string // Who has sent it.
+}
+
+// Forecast returns what [Coordinator.Drain] would do to the clients, and changes nothing. It waits for the other edges, but not for long.
+func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool, now time.Time) (Forecast, error) {
+	c.mu.Lock()
+	b := c.book(now)
+	t, change, err := find(b, t)
+	c.mu.Unlock()
+	if err != nil {
+		return Forecast{}, err
+	}
+	change.On = scope(&b.View, local)
+	f := Forecast{Change: change, Edges: []EdgeForecast{c.countClients(t, now)}, Alone: !b.View.Member, Uncounted: []string{}}
+	if members := c.o.Peers.Members(); len(members) > 0 {
+		f.Edges[0].Edge = members[0].Host
+	}
+	var asked []peer
+	for _, p := range c.peers(now) {
+		switch {
+		case p.role == presumedAgent:
+			if !p.Dead && !local {
+				f.PresumedAgents = append(f.PresumedAgents, p.Host)
+			}
+		case local || !b.View.Shared || p.Dead || p.role == independent:
+			f.Uncounted = append(f.Uncounted, p.Host)
+		case p.role == released:
+			f.Edges = append(f.Edges, EdgeForecast{Edge: p.Host, State: TooOld})
+		default:
+			asked = append(asked, p)
+		}
+	}
+	f.Edges = append(f.Edges, c.askForecasts(ctx, t, asked)...)
+	for _, e := range f.Edges {
+		f.addAll(e.Live, e.Reasons)
+	}
+	return f, nil
+}
+
+// askForecasts returns a part for each of the peers, also for those that do not respond.
+func (c *Coordinator) askForecasts(ctx context.Context, t intent.Target, peers []peer) []EdgeForecast {
+	responses := make(chan forecastResponse, len(peers))
+	c.mu.Lock()
+	id := c.o.Random.Uint64()
+	c.exchange.forecasts[id] = responses
+	c.mu.Unlock()
+	defer func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.exchange.forecasts, id)
+	}()
+	parts := make([]EdgeForecast, len(peers))
+	for i, p := range peers {
+		parts[i] = EdgeForecast{Edge: p.Host, State: Silent}
+		c.send(p.Name, message{Count: &forecastRequest{id, t}})
+	}
+	ctx, cancel := context.WithTimeout(ctx, forecastTimeout)
+	defer cancel()
+	for range peers {
+		select {
+		case r := <-responses:
+			if i := slices.IndexFunc(peers, func(p peer) bool { return p.Name == r.member }); i >= 0 {
+				parts[i].State, parts[i].Clients = r.State, r.Clients
+			}
+		case <-ctx.Done():
+			return parts
+		}
+	}
+	return parts
+}
+
+// takeForecast passes the response of another edge to the command that waits for it. c.mu is held.
+func (c *Coordinator) takeForecast(from string, r forecastResponse) {
+	r.member = from
+	select {
+	case c.exchange.forecasts[r.ID] <- r:
+	default: // The command has given up.
+	}
+}
+
+// countClients returns the part of this edge. It visits the connections without the lock, so that no move has to wait.
+func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast {
+	c.mu.Lock()
+	state, process, conns := c.book(now).Desired(), c.o.Process(), c.o.Path.Conns()
+	part := EdgeForecast{State: Complete}
+	if !c.configured || c.frozen || process.Upgrading || process.Predecessor {
+		part.State = Upgrading
+	}
+	shared := make(map[intent.Place]string) // The obstacle that all clients of an endpoint have, or "".
+	emptied := state.EmptiedBy(t)
+	for _, e := range state.Of(t) {
+		switch {
+		case e.Down:
+			shared[e.Place] = reason.EndpointDown
+		case slices.Contains(emptied, e.Upstream):
+			shared[e.Place] = served.NoEndpoint
+		case !c.o.Path.MovesLive(e.Upstream):
+			shared[e.Place] = served.NotEnabled
+		default:
+			shared[e.Place] = ""
+		}
+	}
+	c.mu.Unlock()
+	for conn := range conns {
+		i := conn.Info()
+		obstacle, concerned := shared[intent.Place{Upstream: i.Upstream, Address: i.Endpoint}]
+		if !concerned || i.State != served.Open {
+			continue
+		}
+		destination, _ := conn.Destination()
+		if own := evict.Obstacle(conn, &i, destination); own != "" {
+			obstacle = own
+		}
+		part.add(obstacle, 1)
+	}
+	return part
+}

@@ -1,0 +1,45 @@
+package maintenance
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/evict"
+	"github.com/mqedge/mqedge/edge/intent"
+)
+
+// Handover is the progress of the moves, for the next process. The intents are part of the snapshot of the store.
+type Handover struct {
+	Moves   map[string]evict.Progress  `json:"moves,omitempty"`
+	Tracker evict.SavedTracker         `json:"tracker"`
+	Run     uint32                     `json:"run"`
+	Live    map[string]evict.LiveStats `json:"live,omitempty"` // By upstream.
+}
+
+// HandOver returns the state for the next process, and the intents in the form for released versions. From then on commands fail and moves pause, until
+// [Coordinator.Resume] is called.
+func (c *Coordinator) HandOver(now time.Time) (Handover, intent.Handover) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.frozen = true
+	c.step(now)
+	return Handover{c.reconciler.Save(), c.tracker.Save(), c.run, c.reconciler.LiveTotals()}, c.book(now).Handover()
+}
+
+// Resume is called when the upgrade has failed and this process continues.
+func (c *Coordinator) Resume() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.frozen = false
+	c.Wake()
+}
+
+// Restore continues the moves of the previous process. Call it before [Coordinator.Configure].
+func (c *Coordinator) Restore(h Handover, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.run = cmp.Or(h.Run, c.run)
+	c.reconciler.Restore(h.Moves)
+	c.reconciler.RestoreLiveTotals(h.Live)
+	c.tracker.Restore(h.Tracker, now)
+}

@@ -1,0 +1,94 @@
+package maintenance
+
+import (
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/evict"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/reason"
+)
+
+// logChanges logs the differences between two steps.
+func (c *Coordinator) logChanges(before, next *snapshot) {
+	if inherited := before.state.Drains == nil && next.process.Upgrading; !inherited { // The events of the previous process have those.
+		c.logDrains(&before.state, &next.state)
+		c.logBans(before.state.Bans, next.state.Bans)
+	}
+	for _, m := range next.moves {
+		var was evict.Status
+		if i := slices.IndexFunc(before.moves, func(earlier evict.Status) bool { return earlier.ID == m.ID }); i >= 0 {
+			was = before.moves[i]
+		}
+		c.logMove(was, m, next.process.Upgrading)
+	}
+	c.logLive(before, next)
+}
+
+func (c *Coordinator) logDrains(before, next *intent.State) {
+	var drained map[intent.Place]*intent.Drain
+	for _, e := range before.Endpoints {
+		if e.Drain != nil {
+			if drained == nil {
+				drained = make(map[intent.Place]*intent.Drain)
+			}
+			drained[e.Place] = e.Drain
+		}
+	}
+	for _, e := range next.Endpoints {
+		was, d := drained[e.Place], e.Drain
+		if was == nil && d == nil || was != nil && d != nil && was.Stamp == d.Stamp {
+			continue
+		}
+		log := c.o.Log.With("upstream", e.Upstream, "endpoint", e.Address, "name", balancer.LogName(e.Name))
+		switch {
+		case d == nil:
+			log.Info("endpoint enabled by hand")
+		case d.Keep:
+			log.Info("endpoint drained by hand; its connections stay", "reason", d.Reason)
+		default:
+			log.Info("endpoint drained by hand", "reason", d.Reason, "connections", e.Connections, "over", d.Over.String())
+		}
+	}
+}
+
+func (c *Coordinator) logBans(before, next map[string]intent.Ban) {
+	for id, b := range next {
+		if _, known := before[id]; !known {
+			c.o.Log.Info("client blocked by hand", "client_id", id, "by", b.By, "until", b.Until.Format(time.RFC3339))
+		}
+	}
+	for id := range before {
+		if _, banned := next[id]; !banned {
+			c.o.Log.Info("client may connect again", "client_id", id)
+		}
+	}
+}
+
+// logMove logs the beginning, the pauses and the end of a move. Was is zero for a new one.
+func (c *Coordinator) logMove(was, m evict.Status, upgrading bool) {
+	switch clients := m.Closed + m.Queued; {
+	case m.Rebalance != nil && m.Rebalance.Rate == 0 && was.ID == "":
+		c.o.Log.Info("rebalancing by hand", "upstream", m.Rebalance.Upstream, "over", m.Over.String())
+	case m.Reason == reason.Revoked && m.Closed > was.Closed && (was.ID != "" || !upgrading): // A new process inherits the count.
+		c.o.Log.Info("connections with revoked certificates closed", "connections", m.Closed-was.Closed)
+	case m.Reroute != nil && clients > 0:
+		if was.Closed+was.Queued == 0 {
+			c.o.Log.Info("shares changed: clients move to another upstream", "listener", m.Reroute.Listener, "clients", clients, "over", m.Over.String())
+		}
+		if m.Done && !was.Done {
+			c.o.Log.Info("clients moved to another upstream", "listener", m.Reroute.Listener, "clients", m.Closed)
+		}
+	}
+	if upgrading || m.Queued == 0 || (m.Paused == "") == (was.Paused == "") {
+		return
+	}
+	d := describe(m)
+	log := c.o.Log.With("reason", d.Reason, "listener", balancer.LogName(d.Listener), "upstream", balancer.LogName(d.Upstream), "endpoint", balancer.LogName(d.Endpoint), "left", d.Left)
+	if m.Paused != "" {
+		log.Warn("move of clients paused", "why", m.Paused)
+	} else {
+		log.Info("move of clients continues")
+	}
+}

@@ -1,0 +1,74 @@
+package maintenance
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/mqedge/mqedge/edge/evict"
+	"github.com/mqedge/mqedge/edge/intent"
+)
+
+var (
+	shareDesc = prometheus.NewDesc("mqedge_route_share_ratio", "Part of the clients of a listener that go to an upstream by a share, and where that was set: file or hand.",
+		[]string{"listener", "upstream", "source"}, nil)
+	leftDesc = prometheus.NewDesc("mqedge_connections_to_move", "Connections that are yet to be closed, because a share changed and their clients belong to another upstream.",
+		[]string{"listener"}, nil)
+	pausedDesc = prometheus.NewDesc("mqedge_moves_paused", "Moves of clients that wait, because the clients would have nowhere to go.", nil, nil)
+
+	liveDesc     = prometheus.NewDesc("mqedge_live_moves_total", "Clients that moved to another endpoint and stayed connected.", []string{"upstream"}, nil)
+	fallbackDesc = prometheus.NewDesc("mqedge_live_move_fallbacks_total", "Clients that could not move live, and have to reconnect.", []string{"upstream", "reason"}, nil)
+	pauseDesc    = prometheus.NewDesc("mqedge_live_move_pause_seconds", "How long the packets of a client were held while it moved live.", []string{"upstream"}, nil)
+)
+
+// Describe implements [prometheus.Collector].
+func (c *Coordinator) Describe(out chan<- *prometheus.Desc) {
+	out <- shareDesc
+	out <- leftDesc
+	out <- pausedDesc
+	out <- liveDesc
+	out <- fallbackDesc
+	out <- pauseDesc
+}
+
+// Collect implements [prometheus.Collector]. Listeners without routes have no series.
+func (c *Coordinator) Collect(out chan<- prometheus.Metric) {
+	s, paused := c.latest.Load(), 0
+	for _, m := range s.moves {
+		if m.Paused != "" && m.Queued > 0 {
+			paused++
+		}
+	}
+	out <- prometheus.MustNewConstMetric(pausedDesc, prometheus.GaugeValue, float64(paused))
+	for _, l := range s.live {
+		collectLive(out, l.Upstream, l.stats)
+	}
+	for _, l := range s.view.Listeners {
+		left := s.reroute(l.Name).Queued
+		if !l.Routed && left == 0 {
+			continue
+		}
+		out <- prometheus.MustNewConstMetric(leftDesc, prometheus.GaugeValue, float64(left), l.Name)
+		for _, r := range l.Routes {
+			if !r.Settable {
+				continue
+			}
+			size, source := r.InFile, "file"
+			if set, found := s.state.Shares[intent.Route{Listener: l.Name, Upstream: r.Upstream}]; found {
+				size, source = set.Size, "hand"
+			}
+			out <- prometheus.MustNewConstMetric(shareDesc, prometheus.GaugeValue, float64(size)/intent.AllClients, l.Name, r.Upstream, source)
+		}
+	}
+}
+
+func collectLive(out chan<- prometheus.Metric, upstream string, s evict.LiveStats) {
+	out <- prometheus.MustNewConstMetric(liveDesc, prometheus.CounterValue, float64(s.Moved), upstream)
+	for why, n := range s.Fallbacks {
+		out <- prometheus.MustNewConstMetric(fallbackDesc, prometheus.CounterValue, float64(n), upstream, why)
+	}
+	buckets, within := make(map[float64]uint64), 0
+	for i, bound := range evict.PauseBounds() {
+		within += s.Pauses[i]
+		buckets[bound.Seconds()] = uint64(within)
+	}
+	out <- prometheus.MustNewConstHistogram(pauseDesc, uint64(s.Moved), s.PauseSum.Seconds(), buckets, upstream)
+}

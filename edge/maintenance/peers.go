@@ -1,0 +1,226 @@
+package maintenance
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+// The kinds of records in which a member describes itself. Their key is its name.
+const (
+	// kindRole says what a member is. Released versions have none.
+	kindRole = "role"
+	// kindEdge has the connections of an edge at drained endpoints. Commit 155e789 reads and writes it, and takes each member that has one for an edge.
+	kindEdge = "edge"
+	// kindMoving says how many clients an edge moves because of the latest share that was set by hand.
+	kindMoving = "moving"
+)
+
+const (
+	ownTTL = time.Hour
+	// leftInterval is the minimum time between two records of kind edge.
+	leftInterval = 2 * time.Second
+	// maxLeft is the number of endpoints that fit into one.
+	maxLeft          = 28
+	followersTimeout = 2 * time.Second
+	// newMemberGrace is how long the role of a member may take to arrive after the member itself.
+	newMemberGrace = 3 * time.Second
+)
+
+// Kinds returns the kinds of all shared records of maintenance.
+func Kinds() []string { return append(intent.Kinds(), kindRole, kindEdge, kindMoving) }
+
+// Peers is the gossip cluster.
+type Peers interface {
+	// Members returns this process first, and then the members that have not left. It returns nil if this process is not a member.
+	Members() []Member
+	// Send passes a message to the [Coordinator.Receive] of a member. It does not wait, and the message may be lost.
+	Send(member string, message []byte)
+}
+
+// Member is a member of gossip.
+type Member struct {
+	Name, Host string
+	Dead       bool      // Gossip has declared it dead.
+	Since      time.Time // When it was first seen, or declared dead.
+	Announces  bool      // It announces endpoints.
+}
+
+type roleValue struct {
+	Edge   bool `json:"edge"`   // It has upstreams.
+	Shares bool `json:"shares"` // It obeys the commands of other edges.
+}
+
+type edgeValue struct {
+	Left map[string]int `json:"left,omitempty"` // By leftKey.
+}
+
+type movingValue struct {
+	Route   string `json:"route"` // The key of the share's record.
+	Stamp   uint64 `json:"stamp"` // Its stamp.
+	Clients int    `json:"clients"`
+}
+
+// role is what another member is to a drain.
+type role uint8
+
+const (
+	reporting     role = iota // It is an edge that responds to queries.
+	independent               // It is such an edge, but it does not share drains.
+	released                  // It is an edge of a version without queries.
+	presumedAgent             // It announces endpoints, and its version does not say whether it is an edge too.
+	undecided                 // It has only just appeared.
+)
+
+type peer struct {
+	Member
+	role role
+	left map[string]int // From its record of kind edge. It is nil without one.
+}
+
+// peers returns the other members that are edges, or may be.
+func (c *Coordinator) peers(now time.Time) (peers []peer) {
+	members := c.o.Peers.Members()
+	for _, m := range members[min(1, len(members)):] {
+		p := peer{Member: m}
+		edge, isEdge := shared[edgeValue](c.o.Store, kindEdge, m.Name, now)
+		if p.left = edge.Left; isEdge && p.left == nil {
+			p.left = map[string]int{}
+		}
+		switch r, known := shared[roleValue](c.o.Store, kindRole, m.Name, now); {
+		case known && !r.Edge:
+			continue
+		case known && r.Shares:
+			p.role = reporting
+		case known:
+			p.role = independent
+		case now.Sub(m.Since) < newMemberGrace:
+			p.role = undecided
+		case isEdge || !m.Announces: // Commit 85c2d3c does not say what it is, but a member that announces nothing is no agent.
+			p.role = released
+		default:
+			p.role = presumedAgent
+		}
+		peers = append(peers, p)
+	}
+	return peers
+}
+
+// shared returns the value of a shared record, as far as this version understands it.
+func shared[T any](s *records.Store, kind, key string, now time.Time) (value T, found bool) {
+	r, found := s.Get(kind, key, false, now)
+	if !found || !r.Applies(now) {
+		return value, false
+	}
+	_ = json.Unmarshal(r.Value, &value)
+	return value, true
+}
+
+// publish tells the other members what this one is and how far it has got. c.mu is held.
+func (c *Coordinator) publish(s *snapshot, now time.Time) {
+	if !s.view.Member || c.frozen {
+		return
+	}
+	members := c.o.Peers.Members()
+	if len(members) == 0 {
+		return
+	}
+	self, isEdge := members[0].Name, len(s.view.Upstreams) > 0
+	c.share(kindRole, self, roleValue{isEdge, s.view.Shared}, 0, now)
+	if !isEdge || !s.view.Shared || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
+		return
+	}
+	c.share(kindEdge, self, leftOf(&s.state), leftInterval, now)
+	for _, l := range s.view.Listeners {
+		for _, r := range l.Routes {
+			key := intent.Route{Listener: l.Name, Upstream: r.Upstream}.Key()
+			if share, found := c.o.Store.Get(intent.KindShare, key, false, now); found && r.Settable && c.exchange.followed[key] != share.Stamp {
+				c.exchange.followed[key] = share.Stamp
+				value := movingValue{Route: key, Stamp: share.Stamp}
+				if m := s.reroute(l.Name); m.Began.Equal(now) {
+					value.Clients = m.Closed + m.Queued
+				}
+				c.share(kindMoving, self, value, 0, now)
+			}
+		}
+	}
+}
+
+// share writes a record of this member if its value has changed, but not more often than at an interval, or if it would expire soon.
+func (c *Coordinator) share(kind, self string, value any, interval time.Duration, now time.Time) {
+	data, _ := json.Marshal(value) // This cannot fail for these types.
+	if r, found := c.o.Store.Get(kind, self, false, now); found {
+		if age := ownTTL - r.Until.Sub(now); age < interval || age < ownTTL/3 && bytes.Equal(r.Value, data) {
+			return
+		}
+	}
+	_, err := c.o.Store.Write(records.Record{Kind: kind, Key: self, Value: data, Until: now.Add(ownTTL)}, now)
+	c.complain(err)
+}
+
+// leftKey identifies an endpoint in a few bytes.
+func leftKey(p intent.Place) string {
+	return strconv.FormatUint(xxhash.Sum64String(p.Key())&(1<<32-1), 36)
+}
+
+// leftOf returns the connections at drained endpoints. If there are too many endpoints for a record, those with the fewest connections are left out.
+func leftOf(s *intent.State) (v edgeValue) {
+	var drained []intent.EndpointState
+	for _, e := range s.Endpoints {
+		if e.Drain != nil {
+			drained = append(drained, e)
+		}
+	}
+	slices.SortStableFunc(drained, func(a, b intent.EndpointState) int { return cmp.Compare(b.Connections, a.Connections) })
+	for _, e := range drained[:min(len(drained), maxLeft)] {
+		if v.Left == nil {
+			v.Left = make(map[string]int)
+		}
+		v.Left[leftKey(e.Place)] = e.Connections
+	}
+	return v
+}
+
+// AwaitFollowers returns how many other edges have followed the latest shared change of a share, and how many clients move there. It waits until all have reported
+// that, but not for long, because edges without the route never do.
+func (c *Coordinator) AwaitFollowers(ctx context.Context, route intent.Route) (edges, clients int) {
+	changed, stop := c.o.Store.Subscribe(kindMoving)
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, followersTimeout)
+	defer cancel()
+	for {
+		edges, clients, all := c.followers(route, time.Now())
+		if all || ctx.Err() != nil {
+			return edges, clients
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (c *Coordinator) followers(route intent.Route, now time.Time) (edges, clients int, all bool) {
+	share, found := c.o.Store.Get(intent.KindShare, route.Key(), false, now)
+	if !found || !c.latest.Load().view.Shared {
+		return 0, 0, true
+	}
+	all = true
+	for _, p := range c.peers(now) {
+		if m, _ := shared[movingValue](c.o.Store, kindMoving, p.Name, now); m.Route == route.Key() && m.Stamp == share.Stamp {
+			edges, clients = edges+1, clients+m.Clients
+		} else if !p.Dead && p.role != independent && p.role != presumedAgent {
+			all = false
+		}
+	}
+	return edges, clients, all
+}

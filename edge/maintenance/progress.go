@@ -1,0 +1,176 @@
+package maintenance
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/intent"
+)
+
+// Progress is how far all edges are with a drain command. It is the response of /api/v1/drains/{command}.
+type Progress struct {
+	// Edges has this edge first, and then the others that the command concerns.
+	Edges []EdgeProgress `json:"edges"`
+	// Alone is set if this process is not a member of gossip, so that it cannot see other edges.
+	Alone bool `json:"alone"`
+	// Uncounted are the hosts of edges that the result says nothing about: those that do not share drains, and those that gossip has declared dead.
+	Uncounted []string `json:"uncounted"`
+	// PresumedAgents are the hosts of members that announce endpoints, and whose version does not say whether they are edges too.
+	PresumedAgents []string `json:"presumed_agents,omitempty"`
+	// Dead are the members of gossip that it has declared dead.
+	Dead []string `json:"dead,omitempty"`
+}
+
+// EdgeProgress is the report of one edge.
+type EdgeProgress struct {
+	Edge string `json:"edge"` // Its host. It is empty without gossip.
+	Report
+}
+
+// Report is what an edge has left to do for a drain command.
+type Report struct {
+	State       ReportState `json:"state"`
+	Connections int         `json:"connections"` // At the endpoints of the command.
+	// Away are the moved clients with a persistent session that no edge has connected to another endpoint yet.
+	Away int `json:"away"`
+	// Stranded are the moved clients with a persistent session whose upstream has no endpoint left. They are not part of Away.
+	Stranded int `json:"stranded"`
+	// Opaque are the closed connections of protocol tcp. It is unknown whether they had a session.
+	Opaque int    `json:"opaque"`
+	Paused string `json:"paused,omitempty"` // Why the move is paused.
+	// Moved says how the clients of upstreams with `move: live` have left so far.
+	Moved Clients `json:"moved,omitzero"`
+	// Run identifies the memory from which Away is counted. An upgrade keeps it, and a restart changes it.
+	Run uint32 `json:"run,omitempty"`
+	// Member is the name of another edge in gossip.
+	Member string `json:"member,omitempty"`
+}
+
+// ReportState says what the numbers of a report are worth.
+type ReportState string
+
+// Only the numbers of a report that is Complete can show that an edge is done.
+const (
+	Complete  ReportState = "complete"
+	Upgrading ReportState = "upgrading" // Another process of the edge may have connections.
+	Unaware   ReportState = "unaware"   // The command has not reached the edge.
+	Enabled   ReportState = "enabled"   // A later command has enabled an endpoint on the edge.
+	Silent    ReportState = "silent"    // The edge has not responded lately.
+	TooOld    ReportState = "too_old"   // Its version cannot report. Connections is what it has last published, if anything.
+)
+
+// Progress returns how far a drain is. It asks the other edges, whose responses are part of later results, so it is meant to be called about twice a second.
+func (c *Coordinator) Progress(commandText string, now time.Time) (Progress, error) {
+	command, err := decodeCommand(commandText)
+	if err != nil {
+		return Progress{}, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	own := EdgeProgress{Report: c.report(command, now)}
+	if own.State == Unaware {
+		own.State = Enabled // The command was given here, so a restart has ended it.
+	}
+	s := c.latest.Load()
+	if members := c.o.Peers.Members(); len(members) > 0 {
+		own.Edge = members[0].Host
+	}
+	p := Progress{Edges: []EdgeProgress{own}, Alone: !s.view.Member, Uncounted: []string{}}
+	peers := c.peers(now)
+	var responses map[string]queryResponse
+	if !command.Local {
+		responses = c.ask(command, peers, now)
+	}
+	for _, other := range peers {
+		if other.role == presumedAgent {
+			if !other.Dead && !command.Local {
+				p.PresumedAgents = append(p.PresumedAgents, other.Host)
+			}
+			continue
+		}
+		if other.Dead {
+			p.Dead = append(p.Dead, other.Name)
+		}
+		if command.Local || other.Dead || other.role == independent {
+			p.Uncounted = append(p.Uncounted, other.Host)
+			continue
+		}
+		report := Report{State: Silent}
+		if r, found := responses[other.Name]; found && now.Sub(r.Sent) <= reportLifetime {
+			report = r.Report
+		}
+		if other.role == released {
+			report = Report{State: TooOld}
+			for _, e := range s.state.Of(command.Target) {
+				report.Connections += other.left[leftKey(e.Place)]
+			}
+		}
+		report.Member = other.Name
+		p.Edges = append(p.Edges, EdgeProgress{other.Host, report})
+	}
+	return p, nil
+}
+
+// underAnotherName finds connections to the endpoint of a target on an edge that does not know its upstream. They are not drained, but they are on the node.
+func underAnotherName(s *snapshot, t intent.Target) (intent.EndpointState, bool) {
+	if t.Host != "" || s.view.Upstream(t.Upstream) != nil {
+		return intent.EndpointState{}, false
+	}
+	for _, e := range s.state.Endpoints {
+		if e.Address == t.Endpoint && e.Connections > 0 && !s.state.Drains.Means(t, e.Place, e.Name) {
+			return e, true
+		}
+	}
+	return intent.EndpointState{}, false
+}
+
+// report returns the report of this edge. c.mu is held.
+func (c *Coordinator) report(command intent.Command, now time.Time) Report {
+	c.exchange.queried = now
+	knows, ended := c.book(now).Knows(command) // This comes first, so that the step has applied the command if it is known.
+	c.step(now)
+	s := c.latest.Load()
+	r := Report{State: Complete, Run: c.run}
+	for _, e := range s.state.Of(command.Target) {
+		r.Connections += e.Connections
+		switch {
+		case e.Drain != nil:
+		case s.state.Drains.EnabledAfter(e.Place, e.Name, command.Stamp):
+			r.State = Enabled
+		case r.State != Enabled:
+			r.State = Unaware // The records of its endpoints are still on their way.
+		}
+	}
+	if e, found := underAnotherName(s, command.Target); found {
+		r.Connections += e.Connections
+		r.Paused = "another edge has " + e.Address + " in the upstream " + e.Upstream + ", which is not drained; use --host"
+	}
+	for _, m := range s.moves {
+		if m.ByHand && s.state.Drains.Means(command.Target, m.Place, s.nameOf(m.Place)) {
+			r.Paused = cmp.Or(r.Paused, m.Paused)
+		}
+	}
+	for _, count := range c.tracker.Counts() {
+		if !s.state.Drains.Means(command.Target, count.Place, count.Name) {
+			continue
+		}
+		if count.Results != nil {
+			r.Moved.addAll(count.Results.Moved, count.Results.Fallbacks)
+		}
+		if r.Opaque += count.Opaque; slices.Contains(s.state.Emptied, count.Upstream) {
+			r.Stranded += count.Away
+		} else {
+			r.Away += count.Away
+		}
+	}
+	switch {
+	case !knows || !command.Local && !s.view.Shared:
+		r.State = Unaware
+	case ended:
+		r.State = Enabled
+	case r.State == Complete && (s.process.Upgrading || s.process.Predecessor || c.o.Process().Upgrading):
+		r.State = Upgrading
+	}
+	return r
+}

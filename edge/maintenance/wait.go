@@ -1,0 +1,133 @@
+package maintenance
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+const (
+	// DefaultReturnTime is how long moved clients may take to come back. The reconnect delay of most client libraries stays below it.
+	DefaultReturnTime = time.Minute
+	// maxSilence is how long an edge may fail to report once all others are done.
+	maxSilence = 5 * time.Second
+)
+
+// Verdict is the result of waiting for a drain.
+type Verdict uint8
+
+// The verdicts. All but Waiting are final.
+const (
+	Waiting    Verdict = iota
+	Done               // Every edge has reported that the endpoints are empty and that their clients are back.
+	Ended              // Another command has enabled an endpoint.
+	Unreported         // The edges that report are done, but another one is silent or too old to report.
+	NotBack            // The endpoints are empty, but some clients have not come back in time.
+)
+
+// Wait decides when a drain is finished.
+type Wait struct {
+	// ReturnTime is how long moved clients may take to come back once the endpoints are empty.
+	ReturnTime time.Duration
+
+	unfinished map[string]string // The hosts of the edges whose latest report was not complete and empty, by member.
+	away       map[uint32]int    // The latest number of absent clients, by the run of their edge.
+	empty      time.Time         // Since when no edge has reported a connection.
+	silent     time.Time         // Since when only silent edges have been in the way.
+}
+
+// Summary adds up the reports of all edges.
+type Summary struct {
+	Connections, Away, Stranded, Opaque int
+	Paused                              string
+	Moved                               Clients
+	// Hosts are the edges whose report is not complete, by its state.
+	Hosts map[ReportState][]string
+}
+
+// Sum adds up the reports.
+func (p Progress) Sum() Summary {
+	s := Summary{Hosts: make(map[ReportState][]string)}
+	for _, e := range p.Edges {
+		s.Connections, s.Away, s.Stranded, s.Opaque = s.Connections+e.Connections, s.Away+e.Away, s.Stranded+e.Stranded, s.Opaque+e.Opaque
+		s.Moved.addAll(e.Moved.Live, e.Moved.Reasons)
+		s.Paused = cmp.Or(s.Paused, e.Paused)
+		if e.State != Complete {
+			s.Hosts[e.State] = append(s.Hosts[e.State], e.Edge)
+		}
+	}
+	return s
+}
+
+// Complete returns the progress with what the wait has seen earlier. Call it for each progress, and pass its result to [Wait.Judge].
+//
+// An edge forgets its absent clients when it restarts, and stops reporting them when it leaves. That does not bring them back, so they are added to this edge's.
+// And an edge that is declared dead before it was empty stays silent, because it may only be cut off from gossip.
+func (w *Wait) Complete(p Progress) Progress {
+	if len(p.Edges) == 0 {
+		return p
+	}
+	if w.away == nil {
+		w.away, w.unfinished = make(map[uint32]int), make(map[string]string)
+	}
+	p.Edges = slices.Clone(p.Edges)
+	for _, e := range p.Edges {
+		if w.unfinished[e.Member] = e.Edge; e.State == Complete && e.Connections == 0 {
+			delete(w.unfinished, e.Member)
+		}
+		if e.Run != 0 {
+			w.away[e.Run] = e.Away
+		}
+	}
+	for _, member := range p.Dead {
+		if host, found := w.unfinished[member]; found {
+			p.Edges = append(p.Edges, EdgeProgress{host, Report{State: Silent, Member: member}})
+			p.Uncounted = slices.DeleteFunc(slices.Clone(p.Uncounted), func(other string) bool { return other == host })
+		}
+	}
+	for run, away := range w.away {
+		if !slices.ContainsFunc(p.Edges, func(e EdgeProgress) bool { return e.Run == run }) {
+			p.Edges[0].Away += away
+		}
+	}
+	return p
+}
+
+// Judge returns the verdict after another look at the progress.
+func (w *Wait) Judge(p Progress, now time.Time) Verdict {
+	s := p.Sum()
+	if len(s.Hosts[Enabled]) > 0 {
+		return Ended
+	}
+	if len(p.Edges) == 0 || s.Connections > 0 || len(s.Hosts[Upgrading]) > 0 {
+		w.empty, w.silent = time.Time{}, time.Time{}
+		return Waiting
+	}
+	if w.empty.IsZero() {
+		w.empty = now
+	}
+	// A state that a later version has added counts as silence.
+	if slices.ContainsFunc(p.Edges, func(e EdgeProgress) bool { return e.State != Complete && e.State != TooOld }) {
+		if w.silent.IsZero() {
+			w.silent = now
+		}
+		if now.Sub(w.silent) < maxSilence {
+			return Waiting
+		}
+	} else {
+		w.silent = time.Time{}
+	}
+	switch {
+	case s.Away > 0 && now.Sub(w.empty) < w.ReturnTime:
+		return Waiting
+	case len(s.Hosts) > 0:
+		// An edge of a released version publishes its connections every two seconds, so it may not have published any for this drain yet.
+		if now.Sub(w.empty) < maxSilence {
+			return Waiting
+		}
+		return Unreported
+	case s.Away > 0:
+		return NotBack
+	}
+	return Done
+}

@@ -1,0 +1,49 @@
+package maintenance
+
+import (
+	"testing"
+	"time"
+)
+
+func TestAWaitDoesNotSucceedBecauseAbsentClientsAreNoLongerReported(t *testing.T) {
+	own, other := EdgeProgress{"edge-1", Report{State: Complete, Run: 1}}, func(r Report) EdgeProgress {
+		r.State = Complete
+		return EdgeProgress{"edge-2", r}
+	}
+	for name, c := range map[string]struct {
+		later []EdgeProgress
+		want  Verdict
+	}{
+		"they are back":            {later: []EdgeProgress{own, other(Report{Run: 2})}, want: Done},
+		"their edge has restarted": {later: []EdgeProgress{own, other(Report{Run: 3})}, want: NotBack},
+		"their edge has left":      {later: []EdgeProgress{own}, want: NotBack},
+	} {
+		w, now := Wait{ReturnTime: time.Minute}, time.Unix(1_800_000_000, 0)
+		first := w.Judge(w.Complete(Progress{Edges: []EdgeProgress{own, other(Report{Run: 2, Away: 5})}}), now)
+		if got := w.Judge(w.Complete(Progress{Edges: c.later}), now.Add(time.Minute)); first != Waiting || got != c.want {
+			t.Errorf("%s: verdicts %v and %v, want %v", name, first, got, c.want)
+		}
+	}
+}
+
+func TestADeadEdgeCountsOnlyIfItDiedDuringTheWaitBeforeItWasEmpty(t *testing.T) {
+	own := EdgeProgress{"edge-1", Report{State: Complete, Connections: 1}}
+	for name, c := range map[string]struct {
+		before []EdgeProgress
+		want   Verdict
+	}{
+		"it was dead before": {[]EdgeProgress{own}, Done},
+		"it was empty":       {[]EdgeProgress{own, {"edge-2", Report{State: Complete, Member: "two"}}}, Done},
+		"it had connections": {[]EdgeProgress{own, {"edge-2", Report{State: Complete, Member: "two", Connections: 1}}}, Unreported},
+		"it was silent":      {[]EdgeProgress{own, {"edge-2", Report{State: Silent, Member: "two"}}}, Unreported},
+	} {
+		var w Wait
+		now := time.Unix(1_800_000_000, 0)
+		w.Judge(w.Complete(Progress{Edges: c.before}), now)
+		later := w.Complete(Progress{Edges: []EdgeProgress{{"edge-1", Report{State: Complete}}}, Dead: []string{"two"}})
+		w.Judge(later, now)
+		if got := w.Judge(later, now.Add(maxSilence)); got != c.want {
+			t.Errorf("%s: verdict %v, want %v", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,95 @@
+package edge
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/statefile"
+	"github.com/mqedge/mqedge/internal/records"
+)
+
+const stateFileComponent = "state_file"
+
+// The local record that holds the gossip.label of the cluster to which the shared records belong.
+const (
+	kindCluster   = "cluster"
+	keyLabel      = "label"
+	labelLifetime = 100 * 365 * 24 * time.Hour
+)
+
+// ownerWithoutGossip returns the name under which the process writes records until it has a gossip node. It has the form of a member's
+// name, because the records may be shared later.
+func ownerWithoutGossip() string {
+	host, err := os.Hostname()
+	if err != nil || host == "" {
+		host = "localhost"
+	}
+	quoted := strconv.QuoteToASCII(host) // An owner must be printable.
+	host = quoted[1 : len(quoted)-1]
+	return host[:min(len(host), 64)] + "~" + strconv.FormatInt(time.Now().UnixNano(), 36)
+}
+
+// useStateFile adds the state file, if there is a place for one. Only a start reads it: after a reload or an upgrade the process has
+// the current records, and the file may be outdated.
+func (e *Edge) useStateFile(plan *component.Plan, g *generation, first bool) (err error) {
+	path := g.config.StatePath(e.options.ConfigFile)
+	if path == "" {
+		return nil
+	}
+	load := first && e.options.Predecessor == nil
+	g.stateFile, err = component.Use(plan, component.Spec[*statefile.File]{
+		Name: stateFileComponent, Settings: path, Stateless: "the store passes on its records itself",
+		Open: func(*statefile.File) (*statefile.File, error) {
+			f := statefile.New(statefile.Options{Path: path, Store: e.records, Released: e.options.Predecessor.Released(), Log: e.log})
+			if load {
+				f.Load()
+			}
+			return f, nil
+		},
+		Run: func(ctx context.Context, f *statefile.File) { f.Run(ctx) },
+	})
+	return err
+}
+
+// saveRecords returns when the state file holds all changes so far. The error is [statefile.ErrNoFile] if none is configured.
+func (e *Edge) saveRecords() error { return e.current.Load().stateFile.Save() }
+
+// recordsState passes the store's snapshot, with its secrets, to the next process.
+func (e *Edge) recordsState() component.State[any] {
+	const key = "records"
+	return component.State[any]{
+		Save: func(_ any, h *handover.State) error {
+			return h.Put(json.RawMessage(e.records.Snapshot(time.Now(), true)), key)
+		},
+		Restore: func(h *handover.State) error {
+			var snapshot json.RawMessage
+			if found, err := h.Get(&snapshot, key); !found || err != nil {
+				return err
+			}
+			return e.records.Restore(snapshot, time.Now())
+		},
+	}
+}
+
+// useLabel forgets the shared records if they belong to a cluster with another label. The label is itself a record, so a change is also
+// noticed across an upgrade or a restart.
+func (e *Edge) useLabel(label string) {
+	now := time.Now()
+	if before, known := e.records.Get(kindCluster, keyLabel, true, now); known {
+		if string(before.Value) == label {
+			return
+		}
+		intent.KeepShared(e.records, now)
+		e.records.ForgetShared()
+	}
+	r := records.Record{Kind: kindCluster, Key: keyLabel, Local: true, Value: []byte(label), Until: now.Add(labelLifetime)}
+	if _, err := e.records.Write(r, now); err != nil {
+		e.log.Error("the gossip label cannot be stored", "error", err)
+	}
+}

@@ -1,0 +1,213 @@
+package edge
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/reason"
+)
+
+const (
+	// lastCloses is how long closed connections may take to end: a second for a write in progress, and more for a busy host.
+	lastCloses = 5 * time.Second
+	// lastCalls is how long gRPC calls may take beyond the deadline of a drain. EMQX waits that long for an answer.
+	lastCalls = 5 * time.Second
+	// settleWithin is how long clients that connected just before an upgrade may take to send CONNECT.
+	settleWithin = 5 * time.Second
+	// rebindWithin is how long existing gRPC connections are served after their listener has closed. A process that waits for the address has it by then, so that EMQX
+	// can connect again when its connections close.
+	rebindWithin = 200 * time.Millisecond
+)
+
+// shutdown ends a process: drain closes its connections over time, and close stops what is left.
+type shutdown struct {
+	e    *Edge
+	stop context.Context // ends when the operator does not want to wait any longer
+
+	// These are set by begin. No reload changes them afterwards.
+	g   *generation
+	all []*proxy.Listener
+}
+
+// begin ends reloads and upgrades, and returns with e.mu held.
+func (s *shutdown) begin() {
+	e := s.e
+	e.draining.Store(true)
+	e.mu.Lock() // This waits for a reload in progress.
+	s.g, s.all = e.current.Load(), e.all()
+}
+
+// drain closes the connections as configured. It returns when none is left, at the deadline, or when s.stop ends.
+func (s *shutdown) drain() {
+	e := s.e
+	e.upgrades.AwaitRelease(s.stop) // The connections of the previous process are still arriving.
+	e.ending.Lock()                 // An upgrade has either replaced this process already, or it fails.
+	e.draining.Store(true)
+	e.ending.Unlock()
+	s.begin()
+	defer e.mu.Unlock()
+	d := s.g.config.Drain
+	e.maintenance.BeginStop(time.Now())
+	e.log.Info("draining", "connections", active(s.all), "delay", d.Delay.String(), "over", d.Over.String(), "deadline", d.Deadline.String())
+	drain := s.drainReplaced
+	if !e.Replaced() {
+		drain = s.drainLast
+		wait(s.stop, d.Delay) // Load balancers must notice first, since no other process takes new connections.
+	}
+	ctx, cancel := context.WithTimeout(s.stop, d.Deadline)
+	defer cancel()
+	drain(ctx)
+	e.takeover.awaitPrevious(ctx)
+}
+
+// drainReplaced drains a process whose addresses the next process already serves.
+func (s *shutdown) drainReplaced(ctx context.Context) {
+	s.closeSockets(s.all)
+	s.closeIdleCallers(ctx)
+	s.serveLateClients(ctx)
+	s.drainClients(ctx)
+	s.closeIdleCallers(ctx) // The protocol of some connections was not known before.
+	s.drainCalls(ctx)
+}
+
+// drainLast drains a process that no other one has replaced.
+//
+// EMQX connects to a hook server again only when it has a call to make, and refuses its clients until that works. So gRPC is served until all other connections
+// are closed, and then ends at once. A port that it shares with them stays open, and refuses them.
+func (s *shutdown) drainLast(ctx context.Context) {
+	callers, others := proxy.KeepCalls(s.all)
+	s.closeSockets(others)
+	proxy.EndIdle(s.all)
+	s.drainClients(ctx)
+	s.leaveGossip(len(callers) > 0)
+	s.deliverNotifications(ctx)
+	if len(callers) > 0 {
+		s.closeSockets(callers)
+		wait(s.stop, rebindWithin)
+	}
+	deadline, _ := ctx.Deadline()
+	last, cancel := context.WithDeadline(s.stop, deadline.Add(lastCalls))
+	defer cancel()
+	s.closeIdleCallers(last)
+	s.drainCalls(last)
+}
+
+// drainClients closes the connections that are not for gRPC over time, and the remaining ones when ctx ends.
+func (s *shutdown) drainClients(ctx context.Context) {
+	over := s.g.config.Drain.Over
+	s.e.maintenance.CloseClients(over, time.Now())
+	paced, cancel := context.WithTimeout(ctx, over)
+	defer cancel()
+	proxy.AwaitClients(paced, s.all)
+	proxy.FinishDrain(s.all)
+	if !proxy.AwaitClients(ctx, s.all) && s.stop.Err() == nil {
+		s.e.log.Warn("drain.deadline reached", "connections", proxy.CloseClients(s.all))
+	}
+}
+
+// leaveGossip leaves the cluster and frees the address.
+func (s *shutdown) leaveGossip(servesCalls bool) {
+	if s.g.gossip == nil {
+		return
+	}
+	for name := range s.g.upstreams {
+		s.e.components.Stop("upstreams." + name + ".gossip") // Calls still need the endpoints that this process announces itself.
+	}
+	if err := s.g.gossip.node.Leave(s.stop); err != nil {
+		s.e.log.Warn("other gossip members may not know that this process leaves", "error", err)
+	}
+	s.e.stopGossip()
+	if servesCalls {
+		wait(s.stop, overlap) // The next process can learn the endpoints before it has to answer calls.
+	}
+}
+
+// serveLateClients serves clients that connected to this process when the next one already accepted connections.
+func (s *shutdown) serveLateClients(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, settleWithin)
+	defer cancel()
+	proxy.Settle(ctx, s.all)
+}
+
+// closeIdleCallers closes each gRPC connection as soon as it has no call in progress, but does not wait for it.
+func (s *shutdown) closeIdleCallers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, overlap)
+	defer cancel()
+	proxy.DrainCalls(ctx, s.all)
+}
+
+// deliverNotifications waits until providers have received the early-acknowledged notifications, or ctx ends. Calls are still served, so that EMQX does not wait
+// for the next process while a provider is down.
+func (s *shutdown) deliverNotifications(ctx context.Context) {
+	for _, up := range s.g.upstreams {
+		if up.calls != nil {
+			up.calls.carrier.Deliver(ctx)
+		}
+	}
+}
+
+// drainCalls waits until the connections are closed and early-acknowledged notifications are delivered, or ctx ends.
+func (s *shutdown) drainCalls(ctx context.Context) {
+	if !s.waitForConnections(ctx) {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // Otherwise the operator has stopped the process at once.
+			s.e.log.Warn("drain.deadline reached with gRPC calls under way", "connections", active(s.all))
+		}
+		return
+	}
+	for name, up := range s.g.upstreams {
+		if up.calls != nil && up.calls.carrier.Drain(ctx) != nil {
+			s.e.log.Warn("drain.deadline reached before all early-acknowledged notifications were delivered", "upstream", name)
+		}
+	}
+}
+
+// waitForConnections returns false if ctx ends before all connections have.
+func (s *shutdown) waitForConnections(ctx context.Context) bool {
+	gone, all := make(chan struct{}), s.all
+	go func() {
+		defer close(gone)
+		for _, l := range all {
+			l.Wait()
+		}
+	}()
+	select {
+	case <-gone:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// closeSockets stops accepting connections for these listeners.
+func (s *shutdown) closeSockets(of []*proxy.Listener) {
+	var closed []string
+	for _, socket := range s.g.socketsOf(of) {
+		if s.e.Replaced() {
+			socket.Close() // The next process has the same queue.
+		} else {
+			socket.finish()
+		}
+		closed = append(closed, socket.component)
+	}
+	s.e.components.Stop(closed...)
+}
+
+// close closes all connections and stops all components.
+func (s *shutdown) close() {
+	e := s.e
+	s.begin()
+	defer e.mu.Unlock()
+	s.closeSockets(s.all)
+	proxy.CloseAll(s.all, reason.Shutdown)
+	ctx, cancel := context.WithTimeout(context.Background(), lastCloses)
+	defer cancel()
+	s.waitForConnections(ctx)
+	if s.g.admin != nil && e.Replaced() {
+		<-s.g.admin.ended // It may have requests to answer.
+	}
+	e.end()
+	e.components.Close()
+	e.log.Info("stopped")
+}

@@ -1,0 +1,90 @@
+package edge
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/mqedge/mqedge/edge/move"
+	"github.com/mqedge/mqedge/exhook"
+)
+
+// preparation returns what the next process needs before it gets gRPC connections.
+func (g *generation) preparation() move.Preparation {
+	unloading, cancel := context.WithTimeout(context.Background(), settleWithin)
+	defer cancel()
+	ctx, cancel := context.WithTimeout(context.Background(), settleWithin+stateTimeout)
+	defer cancel()
+	providers := make(map[string][]string)
+	for name, up := range g.upstreams {
+		if up.calls != nil {
+			up.calls.carrier.AwaitUnloads(unloading)
+			providers[name] = up.calls.carrier.WorkingProviders(ctx)
+		}
+	}
+	return move.Preparation{Hooks: g.hookStates(), Providers: providers}
+}
+
+// notifiers returns the upstreams that may have early-acknowledged notifications, by name.
+func (g *generation) notifiers() map[string]move.Notifier {
+	all := make(map[string]move.Notifier)
+	for name, up := range g.upstreams {
+		if up.calls != nil && up.calls.aware {
+			all[name] = up.calls.carrier
+		}
+	}
+	return all
+}
+
+// holdNotifications reports whether an upstream with the state of the previous process must wait for that one's notifications.
+// If so, the upstream is offered to it. t may be nil.
+func (t *takeover) holdNotifications(name string, c *calls, inherited json.RawMessage) bool {
+	if t == nil || t.receiver == nil || inherited == nil || !c.aware {
+		return false
+	}
+	t.holding[name] = c
+	return true
+}
+
+// prepare returns when the providers that work for the previous process also take calls here, or when ctx ends.
+func (t *takeover) prepare(ctx context.Context, p move.Preparation) {
+	t.restoreHooks(p.Hooks)
+	for name, up := range t.e.current.Load().upstreams {
+		if up.calls != nil && !up.calls.carrier.AwaitProviders(ctx, p.Providers[name]) {
+			t.e.log.Warn("gRPC connections move although this process cannot use all providers of the previous one yet", "upstream", name)
+		}
+	}
+}
+
+// restoreHooks adds what the previous process has learned about hooks since this one started.
+func (t *takeover) restoreHooks(states map[string]json.RawMessage) {
+	for name, up := range t.e.current.Load().upstreams {
+		if state := states[name]; up.calls != nil && state != nil {
+			up.calls.carrier.Restore(state)
+		}
+	}
+}
+
+// addNotifications returns false if a reload has removed or replaced the upstream.
+func (t *takeover) addNotifications(name string, batch exhook.PassedNotifications) bool {
+	c := t.holding[name]
+	if c == nil {
+		return false
+	}
+	if up := t.e.current.Load().upstreams[name]; up == nil || up.calls != c {
+		c.carrier.AddNotifications(exhook.PassedNotifications{})
+		return false
+	}
+	c.carrier.AddNotifications(batch)
+	return true
+}
+
+// releaseNotifications ends the wait for the previous process, except in the upstreams whose notifications it will pass on.
+func (t *takeover) releaseNotifications(except []string) {
+	for name, c := range t.holding {
+		if !slices.Contains(except, name) {
+			c.carrier.AddNotifications(exhook.PassedNotifications{})
+			delete(t.holding, name)
+		}
+	}
+}

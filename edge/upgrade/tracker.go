@@ -1,0 +1,153 @@
+package upgrade
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// unknown is the number of the previous process's connections until it has reported one.
+const unknown = -1
+
+// Tracker knows where a process stands in the upgrade that started it and in the one that replaces it. Its methods take no locks,
+// and may be called concurrently. It implements [prometheus.Collector].
+type Tracker struct {
+	version  string
+	released <-chan struct{}
+
+	frozen, replaced atomic.Bool
+	remaining        atomic.Int64 // connections of the previous process, or unknown
+	counters         Counters
+	report           atomic.Pointer[Report]
+}
+
+// NewTracker returns the tracker of a process with this version. previous is nil unless an upgrade has started the process.
+func NewTracker(version string, previous *Predecessor) *Tracker {
+	t := &Tracker{version: version, released: previous.Released()}
+	if previous != nil {
+		t.remaining.Store(unknown)
+	}
+	return t
+}
+
+// Running reports whether this process takes part in an upgrade: as the old process from the moment its state is saved until the
+// upgrade has failed, and as the new process until the previous one has released what only one process can have.
+func (t *Tracker) Running() bool { return t.Frozen() || !t.Released() }
+
+// Frozen reports whether the state of this process has been saved for another one, so that changes to it would be lost.
+func (t *Tracker) Frozen() bool { return t.frozen.Load() }
+
+// Replaced reports whether a new process has replaced this one.
+func (t *Tracker) Replaced() bool { return t.replaced.Load() }
+
+// Released reports whether the previous process, if there is one, has released what only one process can have.
+func (t *Tracker) Released() bool {
+	select {
+	case <-t.released:
+		return true
+	default:
+		return false
+	}
+}
+
+// AwaitRelease returns when [Tracker.Released] is true, or when ctx ends.
+func (t *Tracker) AwaitRelease(ctx context.Context) {
+	select {
+	case <-t.released:
+	case <-ctx.Done():
+	}
+}
+
+// PreviousHasClients reports whether an earlier process may still have client connections. It is true until the previous
+// process has reported none or has ended.
+func (t *Tracker) PreviousHasClients() bool { return t.remaining.Load() != 0 }
+
+// PreviousClients returns the number of connections that earlier processes have. An unknown number counts as one.
+func (t *Tracker) PreviousClients() int {
+	if n := t.remaining.Load(); n != unknown {
+		return int(n)
+	}
+	return 1
+}
+
+// Report returns the report of the latest upgrade, or nil if there was none. Do not change it.
+func (t *Tracker) Report() *Report { return t.report.Load() }
+
+// Counts returns the numbers of upgrades, for the next process.
+func (t *Tracker) Counts() Counts { return t.counters.Counts() }
+
+// Describe implements [prometheus.Collector].
+func (t *Tracker) Describe(out chan<- *prometheus.Desc) {
+	t.counters.Describe(out)
+	ReportCollector(t.Report).Describe(out)
+}
+
+// Collect implements [prometheus.Collector].
+func (t *Tracker) Collect(out chan<- prometheus.Metric) {
+	t.counters.Collect(out)
+	ReportCollector(t.Report).Collect(out)
+}
+
+// The old process calls the following methods, in this order.
+
+// Begin records that an upgrade has been requested.
+func (t *Tracker) Begin(now time.Time) { t.Publish(Report{State: Starting, At: now}) }
+
+// Freeze records that the state is about to be saved.
+func (t *Tracker) Freeze() { t.frozen.Store(true) }
+
+// Publish shows the progress of the upgrade that replaces this process.
+func (t *Tracker) Publish(r Report) {
+	r.Version = t.version
+	t.report.Store(&r)
+}
+
+// Replace records that the new process has taken the place of this one.
+func (t *Tracker) Replace() {
+	t.counters.OK.Add(1)
+	t.replaced.Store(true)
+}
+
+// Fail records that the upgrade has failed and this process continues.
+func (t *Tracker) Fail(now time.Time, err error) {
+	t.counters.Failed.Add(1)
+	t.Publish(Report{State: Failed, At: now, Error: err.Error()})
+	t.frozen.Store(false)
+}
+
+// The new process calls the following methods, in this order.
+
+// Restore continues from the counts of the previous process, and counts the upgrade that started this one.
+func (t *Tracker) Restore(before Counts) {
+	before.OK++
+	t.counters.Restore(before)
+}
+
+// Inherit records that this process takes the place of one with that version.
+func (t *Tracker) Inherit(now time.Time, version string) {
+	t.report.Store(&Report{State: Done, At: now, Version: version})
+}
+
+// Arrive records how many connections have moved to this process, and why others have not. It returns the new report.
+func (t *Tracker) Arrive(now time.Time, moved int, took time.Duration, staying map[string]int) Report {
+	r := Report{State: Done, At: now, Version: t.Report().Version, Connections: moved, Moved: moved, Took: took, Reasons: staying}
+	for _, n := range staying {
+		r.Connections += n
+		r.Draining += n
+	}
+	t.report.Store(&r)
+	return r
+}
+
+// SetPreviousClients records the number of connections that earlier processes still have.
+func (t *Tracker) SetPreviousClients(n int) {
+	t.remaining.Store(int64(n))
+	// The report may already be that of the next upgrade, which this number does not belong to.
+	if before := t.Report(); before != nil && before.State == Done && before.Draining != n {
+		r := *before
+		r.Draining = n
+		t.report.CompareAndSwap(before, &r)
+	}
+}

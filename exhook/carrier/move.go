@@ -1,0 +1,107 @@
+package carrier
+
+import (
+	"bytes"
+	"encoding/gob"
+	"fmt"
+	"syscall"
+	"time"
+
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// saved is the state of a client's connection on its way to another process. Fields are only ever added, because that may be
+// another version.
+type saved struct {
+	HTTP2                grpcrelay.SavedClient
+	Nodes                []hook.Loaded
+	FromClient, ToClient uint64
+}
+
+// pendingMove is a call of Detach that waits for the open calls.
+type pendingMove struct {
+	until time.Time
+	done  func(*relay.DetachedStream, relay.Stay)
+}
+
+// Detach implements [relay.StreamPair].
+func (d *downstream) Detach(within time.Duration, done func(*relay.DetachedStream, relay.Stay)) {
+	c := d.carrier
+	if !c.streams.Do(func() {
+		c.moving[d] = pendingMove{time.Now().Add(within), done}
+		d.client.PrepareMove()
+		c.busy.Store(true)
+	}) {
+		done(nil, "")
+	}
+}
+
+// endTurn sends what the turn has produced, and then detaches the connections that can move.
+func (c *Carrier) endTurn() {
+	c.calls.Flush()
+	if len(c.moving) == 0 {
+		return
+	}
+	for d, m := range c.moving {
+		var detached *relay.DetachedStream
+		stays := relay.StaysBusy
+		switch d.client.MoveState() {
+		case grpcrelay.MoveReady:
+			detached, stays = d.detach()
+		case grpcrelay.MoveClosing:
+			stays = relay.StaysEnding
+		case grpcrelay.MoveWaiting:
+			if time.Now().Before(m.until) {
+				continue
+			}
+		case grpcrelay.MoveStreaming:
+		}
+		if detached == nil {
+			d.client.CancelMove()
+		}
+		delete(c.moving, d)
+		m.done(detached, stays)
+	}
+	c.calls.Flush() // for the calls that were held back in vain
+}
+
+// detach saves a connection without open calls.
+func (d *downstream) detach() (*relay.DetachedStream, relay.Stay) {
+	var state bytes.Buffer
+	err := gob.NewEncoder(&state).Encode(saved{
+		HTTP2: d.client.Save(), Nodes: d.carrier.NodesOf(d.client), FromClient: d.fromClient.Load(), ToClient: d.toClient.Load(),
+	})
+	if err != nil {
+		return nil, relay.StaysBusy
+	}
+	detached, stays := relay.DetachStream(d.stream.(relay.Stream), d.client.CancelMove) // only links have no stream, and they never move
+	if detached != nil {
+		detached.Saved.Handler = state.Bytes()
+	}
+	return detached, stays
+}
+
+// Adopt is like Add, for a connection that another process has detached. It takes ownership of the descriptor; after an error
+// that is closed.
+func (c *Carrier) Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
+	var state saved
+	if err := gob.NewDecoder(bytes.NewReader(s.Handler)).Decode(&state); err != nil {
+		syscall.Close(fd)
+		return nil, fmt.Errorf("cannot decode the state of the gRPC connection: %w", err)
+	}
+	d := &downstream{carrier: c, gate: gate, counters: counters, done: done}
+	d.fromClient.Store(state.FromClient)
+	d.toClient.Store(state.ToClient)
+	err := relay.AdoptStream(c.streams, s, fd, func(s relay.Stream) relay.Handler {
+		d.serve(s, c.calls.RestoreClient(output{d}, state.HTTP2))
+		c.AdoptNodes(d.client, state.Nodes)
+		d.client.Continue(state.HTTP2)
+		return d
+	})
+	if err != nil {
+		return nil, err
+	}
+	return d, nil
+}

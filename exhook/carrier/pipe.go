@@ -1,0 +1,61 @@
+package carrier
+
+import (
+	"bytes"
+	"io"
+	"net"
+
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// pipe is one end of a connection in memory between two groups. Its fields and methods belong to the events of its own group.
+type pipe struct {
+	group   relay.Group
+	other   *pipe
+	handler relay.Handler
+	backlog int // written, and not yet received at the other end
+	closed  bool
+	ended   bool
+}
+
+func newPipe(a, b relay.Group) (near, far *pipe) {
+	near, far = &pipe{group: a}, &pipe{group: b}
+	near.other, far.other = far, near
+	return near, far
+}
+
+// Write implements [grpcrelay.Writer], whose callers keep the backlog small.
+func (p *pipe) Write(b []byte) {
+	if p.closed {
+		return
+	}
+	b = bytes.Clone(b)
+	p.backlog += len(b)
+	p.other.group.Do(func() {
+		if !p.other.closed {
+			p.other.handler.Receive(b)
+		}
+		p.group.Do(func() {
+			if p.backlog -= len(b); p.backlog == 0 && !p.ended {
+				p.handler.Drained()
+			}
+		})
+	})
+}
+
+// Backlog implements [grpcrelay.Writer].
+func (p *pipe) Backlog() int { return p.backlog }
+
+// Close implements [grpcrelay.Writer].
+func (p *pipe) Close() {
+	p.closed = true
+	p.group.Do(func() { p.end(net.ErrClosed) })
+	p.other.group.Do(func() { p.other.end(io.EOF) })
+}
+
+func (p *pipe) end(err error) {
+	if !p.ended {
+		p.closed, p.ended = true, true
+		p.handler.Ended(err)
+	}
+}

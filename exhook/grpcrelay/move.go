@@ -1,0 +1,219 @@
+package grpcrelay
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"golang.org/x/net/http2/hpack"
+)
+
+// A client's connection moves to another process at a moment without open calls. A busy connection has no such moment, so
+// the frames of new calls are held back, undecoded, while the open calls finish. The other process handles them first.
+
+// SavedClient is the HTTP/2 state of a connection without open calls. Fields are only ever added, because the other process
+// may be another version.
+type SavedClient struct {
+	Preface      int  // bytes received of the connection preface
+	GotSettings  bool // the client's first SETTINGS has been received
+	LastStreamID uint32
+	Closed       []SavedStream // the streams that were closed last, oldest first
+
+	SendWindow       int64 // The window of the connection, granted by the client.
+	SendStreamWindow int64 // The window of new streams, granted by the client.
+	RecvWindow       int64 // The window of the connection, granted to the client.
+	RecvStreamWindow int   // The window of new streams, granted to the client.
+	Consumed         int64 // received, but not yet returned with WINDOW_UPDATE
+
+	// DecoderTable is the dynamic table for the client's header blocks, newest entry first.
+	DecoderTable []hpack.HeaderField
+	// The encoder's entries need not move. Indexes count from the newest entry, and the client evicts the oldest first, so an
+	// encoder can continue with an empty table of the same size.
+	EncoderSize   uint32
+	EncoderResize bool   // the next block must announce EncoderSize
+	EncoderLowest uint32 // the lowest size since the last block
+
+	Input   []byte        // received and not handled: frames that were held back, and then a part of a frame
+	HeldFor time.Duration // how long the first frame of Input has waited
+}
+
+// SavedStream says how a stream was closed.
+type SavedStream struct {
+	ID     uint32
+	Reason uint8
+}
+
+// MoveState is how far a connection is from being able to move.
+type MoveState uint8
+
+const (
+	MoveWaiting   MoveState = iota // calls are open
+	MoveReady                      // [Client.Save] may be called
+	MoveStreaming                  // a call is open that may never end
+	MoveClosing                    // the connection is closed, or is being drained
+)
+
+const (
+	// maxHold bounds how long new calls wait for an open call with a deadline.
+	maxHold = 2500 * time.Millisecond
+	// streamAfter is the age at which a call without a near deadline is taken for a stream that may never end.
+	streamAfter = time.Second
+	// nearDeadline is the longest timeout of a call whose end is worth waiting for.
+	nearDeadline = time.Minute
+	// maxHeldBytes bounds the frames that are held back for one connection.
+	maxHeldBytes = 4 << 20
+)
+
+// heldFrames are the frames of new calls that wait for a move.
+type heldFrames struct {
+	frames []byte
+	since  int64 // when the first one came
+}
+
+// PrepareMove holds back new calls, so that the open ones finish and [Client.MoveState] becomes MoveReady. It lasts until
+// CancelMove or Moved. While an open call is slow, new calls are served as usual, because they would miss their deadlines.
+func (cl *Client) PrepareMove() {
+	if !cl.closed {
+		cl.group.moving[cl] = struct{}{}
+		cl.moveStep()
+	}
+}
+
+// CancelMove serves the calls that were held back, and all later ones.
+func (cl *Client) CancelMove() {
+	delete(cl.group.moving, cl)
+	cl.stopHolding()
+}
+
+// Moved forgets a connection that another process serves from now on. Nothing is sent.
+func (cl *Client) Moved() {
+	cl.drain = drainClosing // the client has not closed it
+	cl.Ended(errMoved)
+}
+
+var errMoved = errors.New("grpcrelay: the connection has moved to another process")
+
+// MoveState is called after [Group.Flush].
+func (cl *Client) MoveState() MoveState {
+	switch {
+	case cl.closed || cl.drain != notDraining:
+		return MoveClosing
+	case len(cl.streams) == 0 && cl.blockID == 0 && len(cl.out) == 0:
+		return MoveReady
+	case cl.streaming:
+		return MoveStreaming
+	}
+	return MoveWaiting
+}
+
+// moveStep holds back new calls as long as no open call is slow.
+func (cl *Client) moveStep() {
+	slow := false
+	cl.streaming = false
+	for _, c := range cl.streams {
+		age := time.Duration(cl.group.now() - c.startedAt)
+		if timeout := time.Duration(c.deadline - c.startedAt); c.deadline != 0 && timeout <= nearDeadline {
+			// A new call that waits for this one, and then takes as long itself, must still meet the same deadline.
+			slow = slow || age > min(timeout*9/20, maxHold)
+		} else if age > streamAfter {
+			slow, cl.streaming = true, true
+		}
+	}
+	if slow {
+		cl.stopHolding()
+	} else {
+		cl.intercept = cl.hold
+	}
+}
+
+// hold keeps a frame of a new call, and reports whether it did. Open calls still get their frames.
+func (cl *Client) hold(f frame) bool {
+	switch {
+	case cl.blockID != 0: // a header block that began before must be completed
+		return false
+	case f.id <= cl.lastID:
+		if f.kind == frameHeaders { // header blocks must be decoded in order
+			cl.stopHolding()
+		}
+		return false
+	case len(cl.held.frames)+frameHeaderSize+len(f.body) > maxHeldBytes:
+		cl.stopHolding()
+		return false
+	case len(cl.held.frames) == 0:
+		cl.held.since = cl.group.now()
+	}
+	cl.held.frames = append(appendFrameHeader(cl.held.frames, len(f.body), f.kind, f.flags, f.id), f.body...)
+	return true
+}
+
+// stopHolding handles the frames that were held back.
+func (cl *Client) stopHolding() {
+	b := cl.held.frames
+	cl.late = cl.heldFor()
+	cl.intercept, cl.held = nil, heldFrames{}
+	for len(b) > 0 && !cl.closed {
+		n := frameHeaderSize + frameLength(b)
+		if err := cl.receiveFrame(parseFrame(b[:n:n])); err != nil {
+			cl.fail(err)
+		}
+		b = b[n:]
+	}
+	cl.late = 0
+}
+
+func (cl *Client) heldFor() time.Duration {
+	if len(cl.held.frames) == 0 {
+		return 0
+	}
+	return time.Duration(cl.group.now() - cl.held.since)
+}
+
+// Save returns the state of a connection that is MoveReady. The connection must not receive anything until CancelMove or Moved.
+func (cl *Client) Save() SavedClient {
+	s := SavedClient{
+		Preface: cl.prefaceReceived, GotSettings: cl.gotSettings, LastStreamID: cl.lastID,
+		SendWindow: cl.sendWindow, SendStreamWindow: cl.initialWindow,
+		RecvWindow: cl.recvWindow, RecvStreamWindow: cl.group.o.StreamWindow, Consumed: cl.consumed,
+		DecoderTable: cl.dec.table(), EncoderSize: cl.enc.max, EncoderResize: cl.enc.resize, EncoderLowest: cl.enc.lowest,
+		Input: slices.Concat(cl.held.frames, cl.partial), HeldFor: cl.heldFor(),
+	}
+	for i := max(cl.recentAt-len(cl.recent), 0); i < cl.recentAt; i++ {
+		r := cl.recent[i%len(cl.recent)]
+		s.Closed = append(s.Closed, SavedStream{r.id, uint8(r.reason)})
+	}
+	return s
+}
+
+// RestoreClient adds a connection that another process has saved. Set its gate, and then call [Client.Continue].
+func (g *Group) RestoreClient(w Writer, s SavedClient) *Client {
+	cl := g.newClient(w)
+	cl.prefaceReceived, cl.gotSettings, cl.lastID, cl.idleSince = s.Preface, s.GotSettings, s.LastStreamID, g.now()
+	cl.sendWindow, cl.initialWindow, cl.recvWindow, cl.consumed = s.SendWindow, s.SendStreamWindow, s.RecvWindow, s.Consumed
+	cl.enc.max, cl.enc.resize, cl.enc.lowest = s.EncoderSize, s.EncoderResize, s.EncoderLowest
+	for _, r := range s.Closed {
+		cl.recordClosed(r.ID, closeReason(r.Reason))
+	}
+	if s.RecvStreamWindow != g.o.StreamWindow {
+		cl.announceStreamWindow()
+	}
+	if err := cl.dec.restore(s.DecoderTable); err != nil {
+		cl.fail(err)
+	}
+	return cl
+}
+
+// Continue handles what the other process had received. The time that calls have waited there counts towards their deadlines.
+func (cl *Client) Continue(s SavedClient) {
+	cl.late = s.HeldFor
+	cl.Receive(s.Input)
+	cl.late = 0
+}
+
+// SavedHeader is the header of a request, for [NewHeader] in another process.
+type SavedHeader struct {
+	Path   string
+	Fields []hpack.HeaderField
+}
+
+// Save returns what an own call sends of the header.
+func (h *Header) Save() SavedHeader { return SavedHeader{h.path, h.fields} }

@@ -1,0 +1,163 @@
+package exhook
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/exhook/hook"
+)
+
+// After an upgrade the old process passes its acknowledged notifications to the new one, except those in flight. The new process
+// sends nothing for a client as long as the old one has a notification of that client. So they stay in order.
+
+// PassedNotifications are on their way to the next process. Fields are only ever added, because that may be another version.
+type PassedNotifications struct {
+	Headers       []grpcrelay.SavedHeader
+	Notifications []SavedNotification // those of one client follow each other, oldest first
+	Pending       []balancer.Key      // the clients of which more notifications may follow, sorted
+	AllPending    bool                // more may follow of any client
+}
+
+// SavedNotification is one of [PassedNotifications].
+type SavedNotification struct {
+	Header       int // index into Headers
+	Message      []byte
+	Acknowledged int64 // Unix time in nanoseconds
+	Attempts     int
+}
+
+// hold says which notifications must not be sent, because of an upgrade.
+type hold struct {
+	all     bool                  // the previous process has not said yet which clients it has notifications of
+	clients map[balancer.Key]bool // it has notifications of these
+	passing bool                  // the next process sends them all
+}
+
+func (h *hold) applies(client balancer.Key) bool { return h.all || h.passing || h.clients[client] }
+
+// maxPassedBytes is the size at which a batch is complete.
+const maxPassedBytes = 4 << 20
+
+// TakeNotifications removes a batch of notifications for the next process. From now on the upstream sends none itself.
+func (u *Upstream) TakeNotifications() PassedNotifications {
+	batch, _ := query(context.Background(), u, u.takeNotifications)
+	return batch
+}
+
+// KeepNotifications takes back a batch that the next process has not received. The upstream sends its notifications itself again.
+func (u *Upstream) KeepNotifications(batch PassedNotifications) {
+	u.do(func() {
+		u.notifications.hold.passing = false
+		u.mergeNotifications(batch)
+	})
+}
+
+// AddNotifications adds a batch of the previous process. An empty batch ends [Options].HoldNotifications for all clients.
+func (u *Upstream) AddNotifications(batch PassedNotifications) {
+	pending := make(map[balancer.Key]bool, len(batch.Pending))
+	for _, client := range batch.Pending {
+		pending[client] = true
+	}
+	u.do(func() {
+		u.notifications.hold.all, u.notifications.hold.clients = batch.AllPending, pending
+		u.mergeNotifications(batch)
+	})
+}
+
+func (u *Upstream) takeNotifications() PassedNotifications {
+	ns := &u.notifications
+	ns.hold.passing = true
+	batch := PassedNotifications{AllPending: ns.hold.all}
+	headers := make(map[*grpcrelay.Header]int)
+	size := 0
+	for _, q := range ns.byClient {
+		next := q.firstWaiting()
+		for *next != nil && size < maxPassedBytes {
+			n := *next
+			if _, known := headers[n.header]; !known {
+				headers[n.header] = len(batch.Headers)
+				batch.Headers = append(batch.Headers, n.header.Save())
+			}
+			batch.Notifications = append(batch.Notifications, SavedNotification{headers[n.header], slices.Clone(n.message), n.acknowledged, n.attempts})
+			size += len(n.message) + notificationOverhead
+			*next = n.next
+			ns.release(n)
+		}
+		switch {
+		case q.first == nil:
+			delete(ns.byClient, q.key)
+		case q.first.next == nil:
+			q.last = q.first
+		}
+	}
+	batch.Pending = slices.AppendSeq(slices.Collect(maps.Keys(ns.byClient)), maps.Keys(ns.hold.clients))
+	slices.Sort(batch.Pending)
+	ns.relist()
+	return batch
+}
+
+// mergeNotifications adds a batch to the queues. Both processes may have acknowledged notifications of a client in turn, because
+// EMQX has several connections, so they are merged by time. The limits of the queue do not apply: nothing may be dropped.
+func (u *Upstream) mergeNotifications(batch PassedNotifications) {
+	ns := &u.notifications
+	headers := make([]*grpcrelay.Header, len(batch.Headers))
+	for i, h := range batch.Headers {
+		headers[i] = grpcrelay.NewHeader(h.Path, h.Fields...)
+	}
+	var q *clientQueue
+	var at **notification // where the search for the next place in q continues
+	for _, s := range batch.Notifications {
+		n := u.restoreNotification(s, headers[s.Header])
+		if q == nil || q.key != n.key {
+			q = ns.queueOf(n.key)
+			at = q.firstWaiting()
+		}
+		for *at != nil && (*at).acknowledged <= n.acknowledged {
+			at = &(*at).next
+		}
+		if n.queue, n.next, *at = q, *at, n; n.next == nil {
+			q.last = n
+		}
+		at = &n.next
+	}
+	ns.relist()
+}
+
+func (u *Upstream) restoreNotification(s SavedNotification, header *grpcrelay.Header) *notification {
+	ns := &u.notifications
+	n := ns.newNotification(u)
+	n.message, n.header, n.attempts, n.acknowledged = s.Message, header, s.Attempts, s.Acknowledged
+	method, _ := hook.ParseMethod(header.Path())
+	fields, _ := hook.Scan(method, n.message) // the previous process has checked both
+	n.hook, n.version, n.class, n.early = method.Hook, u.rules.versionFor(method), classOf(method.Hook), true
+	n.key, n.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
+	n.node = u.nodes.byName[method.Version][string(fields.Node)] // not nodeOf: an old call does not show that the node has its hooks
+	size := len(n.message) + notificationOverhead
+	ns.length++
+	ns.bytes += size
+	ns.memory.Add(size)
+	return n
+}
+
+// firstWaiting returns the link to the first notification that is not in flight.
+func (q *clientQueue) firstWaiting() **notification {
+	if q.inFlight {
+		return &q.first.next
+	}
+	return &q.first
+}
+
+// relist makes all queues ready that have no notification in flight, after queues were added or removed.
+func (ns *notifications) relist() {
+	ns.first, ns.last, ns.paused = nil, nil, nil
+	for _, q := range ns.byClient {
+		if q.next = nil; !q.inFlight {
+			ns.paused = append(ns.paused, q)
+		}
+	}
+	ns.tick(time.Now())
+}

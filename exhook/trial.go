@@ -1,0 +1,126 @@
+package exhook
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/exhook/hook"
+)
+
+// trial restores a provider that was ejected for failing calls. A health check is no proof that it works again, because gRPC
+// libraries answer one even if all handlers are stuck. So after a successful probe the provider has to pass these steps:
+//
+//  1. It answers OnProviderLoaded, which needs a handler and concerns no client. That ends its ejection.
+//  2. It answers idempotent hooks, one at a time. If it fails or is slow, another provider answers the client.
+//  3. It answers any hooks, one at a time.
+//
+// A single failure ejects it again. The limits do not apply to calls that no other provider can take.
+type trial struct {
+	active   bool
+	began    time.Time
+	answered int // calls
+}
+
+const (
+	idempotentTrialCalls = 3  // The calls of step 2.
+	trialCalls           = 10 // The calls of steps 2 and 3 together.
+	// maxIdempotentWait ends step 2 if too few clients log in or are authorized.
+	maxIdempotentWait = 10 * time.Second
+	// minTrialHedge is how long a provider on trial has for an idempotent hook, in addition to twice its usual time.
+	minTrialHedge = 200 * time.Millisecond
+)
+
+func (t *trial) begin() { *t = trial{active: true, began: time.Now()} }
+
+// includes reports whether a call that has just ended after this time was sent during the trial.
+func (t *trial) includes(took time.Duration) bool {
+	return t.active && took <= time.Since(t.began)
+}
+
+func (t *trial) callAnswered(took time.Duration) {
+	if t.includes(took) {
+		t.answered++
+		t.active = t.answered < trialCalls
+	}
+}
+
+// reason describes the trial for the status. It is "" if there is none.
+func (t *trial) reason() string {
+	if !t.active {
+		return ""
+	}
+	return fmt.Sprintf("on trial after an ejection: %d of %d calls answered", t.answered, trialCalls)
+}
+
+// beginTrial takes the first step if the pool offers it, which it does at most once per fail_timeout.
+func (u *Upstream) beginTrial(p *provider) {
+	if !u.hooksAware || p.repeating != nil || p.conn.FreeStreams() == 0 {
+		return
+	}
+	lease, due := u.pool.TakeTrial(p.id)
+	if !due {
+		return
+	}
+	at := slices.IndexFunc(u.nodes.all, func(n *node) bool { return n.unloadedAt.IsZero() && p.unloads[n.broker.Node] == nil })
+	if at < 0 { // there is no OnProviderLoaded to repeat
+		p.trial.begin()
+		lease.Done(balancer.Served)
+		return
+	}
+	n := u.nodes.all[at]
+	p.repeating = n
+	err := u.group.Call(p.conn, grpcrelay.OwnCall{
+		Header: u.headers[u.loadedAs(n.version)], Message: n.request, Timeout: loadTimeout,
+		Done: func(r grpcrelay.Response) {
+			p.repeating = nil
+			p.releaseUnload(n)
+			p.trial.begin()
+			if r.Code == codes.OK || r.Code == codes.Unimplemented {
+				lease.Done(balancer.Served)
+				return
+			}
+			lease.DoneError(balancer.Refused, fmt.Errorf("OnProviderLoaded: %w", failure{r.Code, r.Text}))
+		},
+	})
+	if err != nil {
+		p.repeating = nil
+		lease.Done(balancer.Broken)
+	}
+}
+
+// trialAdmits reports whether the provider's trial, if there is one, allows this call.
+func (p *provider) trialAdmits(need *requirements) bool {
+	t := &p.trial
+	switch {
+	case !t.active || need.hook == hook.None:
+		return true
+	case p.inFlight() > p.calls[general] || len(need.tried) > 0:
+		return false
+	case idempotent(need.hook) || t.answered >= idempotentTrialCalls || time.Since(t.began) > maxIdempotentWait:
+		return true
+	}
+	return !slices.ContainsFunc(p.specs[need.version], func(s hook.Spec) bool {
+		h, _ := hook.Named(need.version, s.Name)
+		return idempotent(h)
+	})
+}
+
+// hedgeDelay returns how long p has for an idempotent hook before a second provider is asked as well. 0 means that none is.
+func (u *Upstream) hedgeDelay(c *call, p *provider) time.Duration {
+	if u.rules.hedge > 0 || !p.trial.active {
+		return u.rules.hedge
+	}
+	delay := minTrialHedge + 2*p.latency
+	if left, ok := c.rpc.TimeLeft(); ok {
+		delay = min(delay, left/2)
+	}
+	if u.rules.timeout > 0 {
+		delay = min(delay, u.rules.timeout/2)
+	}
+	return delay
+}

@@ -1,0 +1,33 @@
+package access
+
+import "fmt"
+
+// checkIdentity applies NeedsIdentity, MatchClientID and MatchUsername.
+func (p *Policy[U]) checkIdentity(c *Client, r *Request) error {
+	identity := c.CommonName()
+	compares := (p.MatchClientID || p.MatchUsername) && (r.Protocol == "mqtt" || r.Protocol == "mqtt_ws")
+	switch {
+	case identity == "" && (compares || p.NeedsIdentity && c.Secure()): // A TLS listener only redirects clients without TLS.
+		return c.missingIdentity()
+	case !compares:
+		return nil
+	case p.MatchClientID && r.ClientID != identity:
+		return fmt.Errorf("%w: the client id is not %q", ErrIdentityMismatch, identity)
+	case p.MatchUsername && r.Username != identity:
+		return fmt.Errorf("%w: the user name is not %q", ErrIdentityMismatch, identity)
+	}
+	return nil
+}
+
+// missingIdentity returns ErrNoIdentity with its cause.
+func (c *Client) missingIdentity() error {
+	switch {
+	case c.peer.unidentified != nil:
+		return fmt.Errorf("%w: %w", ErrNoIdentity, c.peer.unidentified)
+	case c.forwarder || c.peer.offloaded:
+		return fmt.Errorf("%w: its load balancer has not named a verified certificate", ErrNoIdentity)
+	case c.peer.header.TLS.Verified:
+		return fmt.Errorf("%w: the certificate has no common name", ErrNoIdentity)
+	}
+	return fmt.Errorf("%w: it has sent no certificate", ErrNoIdentity)
+}

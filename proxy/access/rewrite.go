@@ -1,0 +1,196 @@
+package access
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqedge/mqedge/proxy/forwarded"
+	"github.com/mqedge/mqedge/proxy/route"
+)
+
+var errMount = fmt.Errorf("%w: its route changes the path, which must begin as in the route and have no dot segments", ErrBadRequest)
+
+// Rewrite is how a route changes its requests.
+type Rewrite struct {
+	Headers []forwarded.Rule // in place of [Policy.Headers]
+	// StripPrefixes are decoded paths without a slash at the end. The longest one that a path begins with is removed from it.
+	StripPrefixes []string
+	StripExact    []string // decoded paths that are removed if they are the whole path
+	AddPath       string   // encoded; it is put in front of what remains
+}
+
+// Outgoing is how a request differs at the endpoint. Its zero value changes nothing.
+type Outgoing struct {
+	Edits  forwarded.Edits
+	Target string // path and query; "" = as they came
+	// AddSlash is where a browser must be redirected to, or "". The request names the root of an application without the slash at
+	// the end, so relative links would leave the route.
+	AddSlash string
+
+	stripped, added string // encoded, and without a slash at the end
+}
+
+// rewrite sets d.Outgoing for a request whose route leads to an upstream.
+func (p *Policy[U]) rewrite(d *Decision[U], r *Request) (err error) {
+	rules := p.Headers
+	if w := d.Choice.Rewrite; w != nil {
+		rules = w.Headers
+		if d.Outgoing, err = w.move(r.Target); err != nil {
+			return err
+		}
+	}
+	d.Outgoing.Edits = d.Client.edits(rules, r)
+	return nil
+}
+
+// move applies the changes of the path. It works on the encoded path, so that escapes such as %2F stay as they are.
+func (w *Rewrite) move(target string) (Outgoing, error) {
+	strips := len(w.StripPrefixes)+len(w.StripExact) > 0
+	if !strips && w.AddPath == "" || !strings.HasPrefix(target, "/") {
+		return Outgoing{}, nil
+	}
+	path, _, _ := strings.Cut(target, "?")
+	query, rest, found := target[len(path):], path, !strips
+	exact := slices.Contains(w.StripExact, decode(path))
+	if exact {
+		rest, found = "", true
+	}
+	for _, prefix := range w.StripPrefixes {
+		if after, ok := cutSegments(path, prefix); ok && len(after) <= len(rest) {
+			rest, found = after, true
+		}
+	}
+	o := Outgoing{stripped: strings.TrimSuffix(path[:len(path)-len(rest)], "/"), added: strings.TrimSuffix(w.AddPath, "/")}
+	if rest != "" {
+		rest = "/" + strings.TrimLeft(rest, "/")
+	}
+	if !found || leavesRoot(rest) {
+		return Outgoing{}, errMount
+	}
+	if rest == "" && (w.AddPath == "" || w.AddPath != o.added) {
+		rest = "/"
+		if !exact {
+			o.AddSlash = path + "/" + query
+		}
+	}
+	o.Target = o.added + rest + query
+	return o, nil
+}
+
+// cutSegments returns what follows a decoded prefix in an encoded path, if the path begins with the segments of that prefix.
+func cutSegments(path, prefix string) (rest string, ok bool) {
+	end := 0
+	for range strings.Count(prefix, "/") {
+		if end == len(path) {
+			return "", false
+		}
+		segment, _, _ := strings.Cut(path[end+1:], "/")
+		end += 1 + len(segment)
+	}
+	return path[end:], decode(path[:end]) == prefix
+}
+
+// leavesRoot reports whether some server finds dot segments in a path, or a host at its beginning. The routes have judged the
+// whole path, in which these mean something else than at the endpoint.
+func leavesRoot(path string) bool {
+	_, all, err := readingsOf(path)
+	return err != nil || slices.ContainsFunc(all, func(r reading) bool { return r.resolved || strings.HasPrefix(r.path, "//") })
+}
+
+// Location translates the Location of a response into the client's view, if the route has changed the path. public is the host that
+// the client has asked for. internal are other names of the endpoint, which the client may not be able to reach.
+func (o *Outgoing) Location(location, public string, internal ...string) string {
+	u, err := url.Parse(location)
+	if o.Target == "" || err != nil || u.Opaque != "" || u.User != nil {
+		return location
+	}
+	origin, rest := "", location
+	if u.Host != "" {
+		_, rest, _ = strings.Cut(location, "//")
+		rest = rest[strings.IndexAny(rest+"/", "/?#"):]
+		switch {
+		case strings.EqualFold(u.Host, public):
+			origin = location[:len(location)-len(rest)]
+		case !slices.ContainsFunc(internal, func(host string) bool { return strings.EqualFold(u.Host, host) }):
+			return location
+		}
+		rest = "/" + strings.TrimPrefix(rest, "/")
+	}
+	if after, ok := cutPath(rest, o.added); ok && strings.HasPrefix(rest, "/") {
+		if _, aware := cutPath(rest, o.stripped); !aware || o.stripped == "" || o.added != "" { // some applications know their prefix
+			rest = o.stripped + after
+		}
+		if rest = "/" + strings.TrimPrefix(rest, "/"); !strings.HasPrefix(rest, "//") && !strings.HasPrefix(rest, `/\`) {
+			return origin + rest
+		}
+	}
+	return location
+}
+
+// cutPath returns what follows a prefix in a reference, if the prefix ends where a segment does.
+func cutPath(reference, prefix string) (string, bool) {
+	rest, ok := strings.CutPrefix(reference, prefix)
+	return rest, ok && (rest == "" || strings.IndexByte("/?#", rest[0]) >= 0)
+}
+
+// edits applies rules to a request of the client.
+func (c *Client) edits(rules []forwarded.Rule, r *Request) forwarded.Edits {
+	if r.Target == "" { // The protocol has no header fields.
+		return nil
+	}
+	var edits forwarded.Edits
+	for _, rule := range rules {
+		edits = append(edits, rule.Expand(func(v forwarded.Variable) string { return c.variable(v, r) }))
+	}
+	return edits
+}
+
+// variable returns the value of a variable for a request of the client.
+func (c *Client) variable(v forwarded.Variable, r *Request) string {
+	peer := c.peer
+	switch v {
+	case forwarded.RemoteAddr:
+		return c.Addr().Addr().WithZone("").String()
+	case forwarded.RemotePort:
+		if port := c.Addr().Port(); port != 0 { // load balancers rarely name it
+			return strconv.Itoa(int(port))
+		}
+	case forwarded.ServerAddr:
+		peer.Detach()
+		return peer.header.Destination.Addr().WithZone("").String()
+	case forwarded.ServerPort:
+		peer.Detach()
+		return strconv.Itoa(int(peer.header.Destination.Port()))
+	case forwarded.Scheme:
+		return c.Scheme()
+	case forwarded.Host:
+		host, _ := hostOf(r.Host) // an ambiguous host is left out
+		if host = route.HostName(host); strings.Contains(host, ":") {
+			return "[" + host + "]"
+		}
+		return host
+	case forwarded.HTTPHost:
+		return r.Host
+	case forwarded.RequestURI:
+		return r.Target
+	case forwarded.ForwardedFor:
+		return c.ForwardedFor()
+	case forwarded.TLSServerName:
+		return c.ServerName()
+	case forwarded.TLSVersion:
+		return peer.header.TLS.Version
+	case forwarded.TLSCipher:
+		return peer.header.TLS.Cipher
+	case forwarded.TLSVerified:
+		if peer.header.TLS.Verified {
+			return "SUCCESS"
+		}
+		return "NONE"
+	case forwarded.TLSCommonName:
+		return c.CommonName()
+	}
+	return ""
+}

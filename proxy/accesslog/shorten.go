@@ -1,0 +1,30 @@
+package accesslog
+
+import "github.com/mqedge/mqedge/internal/safetext"
+
+// minText is the size below which shortening a text gains nothing.
+const minText = 16
+
+// appendWithin is [Format.Append] for a line of at most size bytes; 0 means no limit. It shortens the longest texts instead of the line,
+// so that JSON stays valid and a client cannot push the status or the reason out of its line. Only a template that is itself too long
+// can exceed the size.
+func (f *Format) appendWithin(dst []byte, r *Record, size int) []byte {
+	start := len(dst)
+	dst = f.Append(dst, r)
+	for limit := size * 3 / 4; limit >= minText && len(dst)-start > size; limit = limit * 3 / 4 {
+		dst = f.Append(dst[:start], r.shortened(limit))
+	}
+	return dst
+}
+
+// shortened returns a copy in which each text that a client can choose has at most size bytes.
+func (r *Record) shortened(size int) *Record {
+	short := *r
+	for _, text := range []*string{
+		&short.MQTTClientID, &short.MQTTUsername, &short.ServerName, &short.ClientCN, &short.Method, &short.Host, &short.Path, &short.HTTPVersion, &short.Error,
+	} {
+		*text = safetext.Shorten(*text, size)
+	}
+	short.Attempts = r.Attempts[max(len(r.Attempts)-size/minText, 0):] // The last one has served the client.
+	return &short
+}

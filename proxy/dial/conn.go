@@ -1,0 +1,85 @@
+package dial
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"os"
+
+	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/ports"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// Conn is a connection to an endpoint, and the source port that it holds. Its owner ends it with Close, Reset, Fail or
+// Commit. Further calls of these do no harm, but they must not be concurrent, and must be made on the same copy.
+type Conn struct {
+	net.Conn // tcp, or TLS over it
+	tcp      *relay.Conn
+	source   ports.Use
+	addr     string // as dialled
+}
+
+// Close ends the connection so that everything written arrives.
+func (c *Conn) Close() error {
+	defer c.source.Release()
+	return c.Conn.Close()
+}
+
+// CloseWrite ends the direction to the endpoint.
+func (c *Conn) CloseWrite() error {
+	return c.Conn.(interface{ CloseWrite() error }).CloseWrite()
+}
+
+// Reset abandons the connection with RST, so that the endpoint does not act later on what was sent.
+func (c *Conn) Reset() error {
+	defer c.source.Release()
+	return c.tcp.Reset()
+}
+
+// Fail ends a connection after an error. It resets the connection if the error means that this side stopped waiting.
+func (c *Conn) Fail(err error) {
+	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) || isAborted(err) {
+		c.Reset()
+		return
+	}
+	c.Close()
+}
+
+// Commit passes the connection on to a relay. The caller releases the source port when the connection has been closed.
+func (c *Conn) Commit() (net.Conn, ports.Use) {
+	c.tcp.Commit()
+	source := c.source
+	c.source = ports.Use{}
+	return c.Conn, source
+}
+
+// start sends the header and performs the TLS handshake, unless config is nil. If r is not nil, the connection is
+// prepared for that relay.
+func (c *Conn) start(config func(host string) *tls.Config, r *relay.Relay, header []byte) error {
+	if len(header) > 0 {
+		if _, err := c.tcp.Write(header); err != nil {
+			return err
+		}
+	}
+	if config == nil {
+		return nil
+	}
+	host, _, err := net.SplitHostPort(c.addr)
+	if err != nil {
+		return err
+	}
+	var secure net.Conn
+	if r != nil {
+		secure, err = r.ClientHandshake(c.tcp, config(host))
+	} else {
+		std := tls.Client(c.tcp, config(host))
+		secure, err = std, std.Handshake()
+	}
+	if err != nil {
+		return &HandshakeError{certs.Explain(err)}
+	}
+	c.Conn = secure
+	return nil
+}

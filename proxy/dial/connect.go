@@ -1,0 +1,169 @@
+package dial
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/ports"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// nextAddress is the delay after which the next address of a name is tried as well (RFC 8305 section 5).
+const nextAddress = 250 * time.Millisecond
+
+// dialFunc opens one socket, in an event loop or in a goroutine.
+type dialFunc func(netip.AddrPort, relay.DialOptions) (*relay.Conn, error)
+
+// connectFor makes the TCP connection from the function that sets up a client. It stays in the event loop if there is
+// just one address and no need to wait for the resolver.
+func (d *Dialer) connectFor(client *relay.Conn, addr string, deadline time.Time) (Conn, error) {
+	if to, ok := d.Names.only(addr); ok {
+		c, err := d.connectAddress(client.Dial, to, deadline)
+		if err == nil || !d.Names.isOutdated(addr, err) {
+			c.addr = addr
+			return c, err
+		}
+		return d.outside(client, deadline, func(ctx context.Context) (Conn, error) {
+			return d.connectNew(ctx, addr, []netip.AddrPort{to}, err)
+		})
+	}
+	return d.outside(client, deadline, func(ctx context.Context) (Conn, error) { return d.connect(ctx, addr) })
+}
+
+// outside runs connect outside of the client's event loop, and moves its connection into the loop.
+func (d *Dialer) outside(client *relay.Conn, deadline time.Time, connect func(context.Context) (Conn, error)) (Conn, error) {
+	var c Conn
+	tcp, err := client.DialWith(func(ctx context.Context) (_ *relay.Conn, err error) {
+		ctx, cancel := until(ctx, deadline)
+		defer cancel()
+		c, err = connect(ctx)
+		return c.tcp, err
+	})
+	if err != nil {
+		c.source.Release()
+		return Conn{}, err
+	}
+	c.Conn, c.tcp = tcp, tcp
+	return c, nil
+}
+
+// connect makes the TCP connection to the first address of addr that accepts.
+func (d *Dialer) connect(ctx context.Context, addr string) (Conn, error) {
+	all, err := d.Names.addresses(ctx, addr, nameFresh)
+	if err != nil {
+		return Conn{}, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	c, err := d.race(ctx, all)
+	if err != nil && d.Names.isOutdated(addr, err) {
+		return d.connectNew(ctx, addr, all, err)
+	}
+	c.addr = addr
+	return c, err
+}
+
+// connectNew resolves a name again after all its known addresses have failed, and tries those that are new. If there
+// are none, it returns the error of the known ones.
+func (d *Dialer) connectNew(ctx context.Context, addr string, tried []netip.AddrPort, failed error) (Conn, error) {
+	all, err := d.Names.addresses(ctx, addr, nameRetry)
+	all = slices.DeleteFunc(all, func(to netip.AddrPort) bool { return slices.Contains(tried, to) })
+	if err != nil || len(all) == 0 || ctx.Err() != nil {
+		return Conn{}, failed
+	}
+	c, err := d.race(ctx, all)
+	if err != nil {
+		return Conn{}, moreTelling(failed, err)
+	}
+	c.addr = addr
+	return c, nil
+}
+
+// race connects to the first of the addresses that accepts. An address that does not answer delays the next one by
+// nextAddress only.
+func (d *Dialer) race(ctx context.Context, all []netip.AddrPort) (Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	dial := func(to netip.AddrPort, o relay.DialOptions) (*relay.Conn, error) { return relay.Dial(ctx, to, o) }
+	if len(all) == 1 {
+		return d.connectAddress(dial, all[0], time.Time{})
+	}
+	type result struct {
+		conn Conn
+		err  error
+	}
+	results, waiting := make(chan result), 0
+	defer func() {
+		cancel()
+		for ; waiting > 0; waiting-- {
+			if late := <-results; late.err == nil {
+				late.conn.Close()
+			}
+		}
+	}()
+	next := time.NewTimer(0)
+	defer next.Stop()
+	var failed error
+	for len(all) > 0 || waiting > 0 {
+		select {
+		case <-next.C:
+			if len(all) == 0 {
+				continue
+			}
+			to := all[0]
+			all = all[1:]
+			waiting++
+			next.Reset(nextAddress)
+			go func() {
+				c, err := d.connectAddress(dial, to, time.Time{})
+				results <- result{c, err}
+			}()
+		case got := <-results:
+			waiting--
+			if got.err == nil {
+				return got.conn, nil
+			}
+			failed = moreTelling(failed, got.err)
+			next.Reset(0)
+		}
+	}
+	return Conn{}, failed
+}
+
+// moreTelling returns the more useful of the errors of two addresses: the later one, unless it only says that this
+// host cannot use the address, for example because it is of the other family.
+func moreTelling(before, err error) error {
+	if before != nil && (errors.Is(err, ports.ErrFamily) || IsLocal(err) && !IsLocal(before)) {
+		return before
+	}
+	return err
+}
+
+// connectAddress connects to one address. It tries one source address after the other while they have no port left.
+func (d *Dialer) connectAddress(dial dialFunc, to netip.AddrPort, deadline time.Time) (Conn, error) {
+	o := relay.DialOptions{Deadline: deadline, TCP: d.TCP}
+	for {
+		var source ports.Use
+		if d.Sources != nil {
+			var err error
+			if source, err = d.Sources.Take(to, time.Now()); err != nil {
+				return Conn{}, withSourceRemedy(err)
+			}
+		}
+		o.Source = source.Source()
+		tcp, err := dial(to, o)
+		switch {
+		case err == nil:
+			return Conn{Conn: tcp, tcp: tcp, source: source}, nil
+		case !errors.Is(err, syscall.EADDRNOTAVAIL):
+			source.Release()
+			return Conn{}, err
+		case !o.Source.IsValid():
+			return Conn{}, withRemedy(err, remedyNoSource)
+		}
+		source.Failed(err, time.Now()) // so that the others are taken first
+	}
+}

@@ -1,0 +1,173 @@
+package dial
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/ports"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// Dialer says how the endpoints of an upstream are reached. It may be copied and used concurrently. The zero value
+// makes plain TCP connections. Addresses are host:port.
+type Dialer struct {
+	Names   *Names     // nil = the system's resolver is asked each time
+	Sources *ports.Set // nil = the kernel chooses
+	TCP     relay.TCP
+	Proxy   byte                          // version of the PROXY header: 1, 2, or 0 for none
+	TLS     func(host string) *tls.Config // nil = plain TCP
+	Timeout time.Duration                 // for the name, TCP and TLS together; 0 = none
+
+	Authority string // The :authority of gRPC calls; "" = see [Dialer.AuthorityOf]
+}
+
+// Header makes the PROXY header about a client.
+type Header interface {
+	AppendProxyHeader(dst []byte, version byte) ([]byte, error)
+}
+
+// AppendHeader appends the PROXY header that the endpoints expect, if any.
+func (d *Dialer) AppendHeader(dst []byte, h Header) ([]byte, error) {
+	if d.Proxy == 0 {
+		return dst, nil
+	}
+	return h.AppendProxyHeader(dst, d.Proxy)
+}
+
+// Open connects for a client of r, from the function given to [relay.Relay.Go] for that client. It starts no goroutine
+// for an IP address, or for a name with one recently resolved address.
+//
+// Without TLS the header is returned as unsent, so that it leaves in one write with the client's first bytes. The
+// connection keeps the deadline of Timeout for that write.
+func (d *Dialer) Open(r *relay.Relay, client *relay.Conn, addr string, header []byte) (c Conn, unsent []byte, err error) {
+	deadline := d.deadline()
+	if c, err = d.connectFor(client, addr, deadline); err != nil {
+		return Conn{}, nil, err
+	}
+	c.SetDeadline(deadline)
+	if d.TLS == nil {
+		return c, header, nil
+	}
+	if err = c.start(d.TLS, r, header); err != nil {
+		c.Fail(err)
+		return Conn{}, nil, err
+	}
+	return c, nil, nil
+}
+
+// Dial returns a connection for ordinary goroutines, on which the header has been sent. The context only limits the
+// dial.
+func (d *Dialer) Dial(ctx context.Context, addr string, header []byte) (*Conn, error) {
+	return d.dial(ctx, nil, addr, header)
+}
+
+// DialFor is Dial for a connection that will be given to a group of r.
+func (d *Dialer) DialFor(ctx context.Context, r *relay.Relay, addr string, header []byte) (*Conn, error) {
+	return d.dial(ctx, r, addr, header)
+}
+
+// DialHTTP2 is Dial for a connection that will be given to a group of r, and that carries calls of many clients.
+func (d *Dialer) DialHTTP2(ctx context.Context, r *relay.Relay, addr string) (*Conn, error) {
+	own := d.ForHTTP2()
+	return own.dial(ctx, r, addr, nil)
+}
+
+// ForHTTP2 returns the dialler whose TLS handshakes ask for HTTP/2 (RFC 9113 section 3.2).
+func (d *Dialer) ForHTTP2() Dialer {
+	own := *d
+	if base := d.TLS; base != nil {
+		own.TLS = func(host string) *tls.Config {
+			config := base(host).Clone()
+			config.NextProtos = []string{"h2"}
+			return config
+		}
+	}
+	return own
+}
+
+// AuthorityOf returns the :authority of gRPC calls to an endpoint. Unless Authority is set, that is the endpoint's address.
+// With TLS its host is the server name, because an ingress may refuse a call that names another host than the handshake did.
+func (d *Dialer) AuthorityOf(addr string) string {
+	if d.Authority != "" {
+		return d.Authority
+	}
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil || d.TLS == nil {
+		return addr
+	}
+	return net.JoinHostPort(cmp.Or(d.TLS(host).ServerName, host), port)
+}
+
+// Plain returns the dialler for another service on the endpoints' hosts, which has neither PROXY protocol nor TLS.
+func (d *Dialer) Plain() Dialer {
+	own := *d
+	own.Proxy, own.TLS = 0, nil
+	return own
+}
+
+// Connect is the first step of Dial: it makes the TCP connection. It is for probes, which report each step separately
+// and are limited by their context instead of Timeout. [Dialer.Start] is the second step.
+func (d *Dialer) Connect(ctx context.Context, addr string) (*Conn, error) {
+	c, err := d.connect(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	if _, err = relay.Independent(c.tcp); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return &c, nil
+}
+
+// Start sends the header and performs the TLS handshake, if there is one, within the deadline of c. After an error
+// the caller still has to end c.
+func (d *Dialer) Start(c *Conn, header []byte) error { return c.start(d.TLS, nil, header) }
+
+// dial returns a connection for r, or for ordinary goroutines if r is nil.
+func (d *Dialer) dial(ctx context.Context, r *relay.Relay, addr string, header []byte) (*Conn, error) {
+	ctx, cancel := until(ctx, d.deadline())
+	defer cancel()
+	c, err := d.Connect(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	tcp := c.tcp
+	stop := context.AfterFunc(ctx, func() { tcp.Reset() })
+	err = c.start(d.TLS, r, header)
+	if !stop() {
+		err = &net.OpError{Op: "handshake", Net: "tcp", Addr: tcp.RemoteAddr(), Err: ctx.Err()}
+	}
+	if err != nil {
+		c.Fail(err)
+		return nil, err
+	}
+	return c, nil
+}
+
+func (d *Dialer) deadline() time.Time {
+	if d.Timeout == 0 {
+		return time.Time{}
+	}
+	return time.Now().Add(d.Timeout)
+}
+
+// until is context.WithDeadline, except that a zero deadline means none.
+func until(ctx context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
+	if deadline.IsZero() {
+		return ctx, func() {}
+	}
+	return context.WithDeadline(ctx, deadline)
+}
+
+// AtPort returns addr with another port, unless that is 0.
+func AtPort(addr string, port int) (string, error) {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil || port == 0 {
+		return addr, err
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port)), nil
+}

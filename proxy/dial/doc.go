@@ -1,0 +1,12 @@
+// Package dial is the one way to reach an endpoint. MQTT, HTTP, gRPC, health checks and doctor all connect with the
+// [Dialer] of the upstream, which resolves names, tries every address of a name, chooses a source address, sets the
+// TCP options, sends the PROXY header, performs the TLS handshake and limits the time for all that.
+//
+// [IsLocal] decides whether an error counts against the endpoint.
+//
+// A connection that is given up before the endpoint has answered must be ended with [Conn.Reset]. Otherwise an
+// endpoint that hung finds the old request on a live socket when it runs again. EMQX then takes the session over, and
+// disconnects the client from the node that serves it by now.
+//
+// The package does not pick endpoints and does not retry: what may be repeated depends on the protocol.
+package dial

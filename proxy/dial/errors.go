@@ -1,0 +1,76 @@
+package dial
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"syscall"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/ports"
+)
+
+const (
+	remedyPorts    = "widen net.ipv4.ip_local_port_range, or give the upstream more source_addresses or endpoints"
+	remedyNoSource = "no source port is left for this endpoint: set the upstream's source_addresses, or widen net.ipv4.ip_local_port_range; " +
+		"to an IPv6 address it may be that this host has none itself"
+	remedyAddress = "this host no longer has an address of source_addresses: see `ip address`"
+	remedyFamily  = "give the upstream such an address in source_addresses"
+)
+
+// HandshakeError is the failure of a TLS handshake with an endpoint.
+type HandshakeError struct{ Err error }
+
+func (e *HandshakeError) Error() string { return "TLS: " + e.Err.Error() }
+func (e *HandshakeError) Unwrap() error { return e.Err }
+
+// IsLocal reports whether an endpoint is not to blame for an error: this host lacks a resource, the resolver does not
+// answer, or the attempt was canceled. Every endpoint would fail in the same way, and ejecting them would move their
+// load to the remaining ones. All other errors of reaching an endpoint count against it.
+func IsLocal(err error) bool {
+	if lookup, failed := errors.AsType[*net.DNSError](err); failed {
+		return !lookup.IsNotFound
+	}
+	return isAborted(err) || slices.ContainsFunc([]error{
+		syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM,
+		syscall.ENOSPC, // of epoll_ctl
+		ports.ErrNone, ports.ErrFamily, budget.ErrUsedUp,
+	}, func(e error) bool { return errors.Is(err, e) })
+}
+
+// Outcome returns how to end the lease of an endpoint that could not be reached because of err.
+func Outcome(err error) balancer.Outcome {
+	if IsLocal(err) {
+		return balancer.Broken
+	}
+	return balancer.ConnectFailed
+}
+
+// IsLimit reports whether operators have to look for the cause of an error on this host. That is so for the errors of
+// [IsLocal], except those of the resolver.
+func IsLimit(err error) bool {
+	_, lookup := errors.AsType[*net.DNSError](err)
+	return !lookup && IsLocal(err)
+}
+
+func isAborted(err error) bool {
+	return errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed)
+}
+
+func withRemedy(err error, remedy string) error { return fmt.Errorf("%w (%s)", err, remedy) }
+
+// withSourceRemedy explains an error of [ports.Set.Take].
+func withSourceRemedy(err error) error {
+	call, fromKernel := errors.AsType[*os.SyscallError](err)
+	switch {
+	case errors.Is(err, ports.ErrFamily):
+		return withRemedy(err, remedyFamily)
+	case fromKernel && call.Syscall == "bind":
+		return withRemedy(err, remedyAddress)
+	}
+	return withRemedy(err, remedyPorts)
+}

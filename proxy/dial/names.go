@@ -1,0 +1,226 @@
+package dial
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"strconv"
+	"sync"
+	"time"
+)
+
+const (
+	// nameFresh is how long the addresses of a name are used without another query.
+	nameFresh = time.Second
+	// nameRetry replaces nameFresh if no address of a name works, or none is known. It limits the queries of a storm
+	// of clients.
+	nameRetry = 250 * time.Millisecond
+	// nameWait is how long connections wait for an answer if older addresses are known. Otherwise a resolver that is
+	// down would use up the whole connect timeout.
+	nameWait = 500 * time.Millisecond
+	// nameTimeout limits one query.
+	nameTimeout = 10 * time.Second
+)
+
+// Names resolves the names of endpoints. If the resolver fails, a name keeps the addresses that it had last. All
+// diallers of a process share one, so that this also holds across reloads.
+type Names struct {
+	resolve  func(ctx context.Context, host string) ([]netip.Addr, error)
+	onChange func(name string, err error) // may be nil
+
+	ctx     context.Context // canceled by Close
+	end     context.CancelFunc
+	queries sync.WaitGroup
+
+	mu    sync.Mutex
+	known map[string]*name // as many as the configuration names
+}
+
+type name struct {
+	addresses []netip.Addr
+	queried   time.Time     // when the last query ended
+	err       error         // of that query
+	pending   chan struct{} // closed when the current query ends; nil if there is none
+	began     time.Time     // of the current query
+}
+
+// NewNames returns an empty cache. onChange may be nil. It is called when a name can no longer be resolved, so that
+// its last known addresses are used, and with a nil error when it can be resolved again.
+func NewNames(onChange func(name string, err error)) *Names {
+	n := &Names{resolve: resolve, onChange: onChange, known: make(map[string]*name)}
+	n.ctx, n.end = context.WithCancel(context.Background())
+	return n
+}
+
+// Close cancels the open queries, and returns when they have ended. No further queries are made.
+func (n *Names) Close() {
+	n.mu.Lock()
+	n.end()
+	n.mu.Unlock()
+	n.queries.Wait()
+}
+
+// Known returns the last known addresses by name, for the process that replaces this one. Do not change the slices.
+func (n *Names) Known() map[string][]netip.Addr {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	known := make(map[string][]netip.Addr)
+	for host, e := range n.known {
+		if len(e.addresses) > 0 {
+			known[host] = e.addresses
+		}
+	}
+	return known
+}
+
+// Restore takes over the addresses that the previous process knew. They count as outdated, so they are only used if the resolver fails
+// or is slow. Call it before the first connection.
+func (n *Names) Restore(known map[string][]netip.Addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for host, addresses := range known {
+		n.known[host] = &name{addresses: addresses}
+	}
+}
+
+// lookup returns the addresses of host, at least one if there is no error. Concurrent callers share one query.
+func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) ([]netip.Addr, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	e := n.known[host]
+	if e == nil {
+		e = new(name)
+		n.known[host] = e
+	}
+	switch age := time.Since(e.queried); {
+	case len(e.addresses) > 0 && age < maxAge:
+		return e.addresses, nil
+	case len(e.addresses) == 0 && age < nameRetry:
+		return nil, e.err
+	case n.ctx.Err() != nil:
+		return nil, net.ErrClosed
+	}
+	if e.pending == nil {
+		e.pending, e.began = make(chan struct{}), time.Now()
+		n.queries.Go(func() { n.query(host, e) })
+	}
+	pending := e.pending
+	if len(e.addresses) > 0 {
+		if e.err != nil {
+			return e.addresses, nil // the last query failed, and this one may take as long again
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, e.began.Add(nameWait))
+		defer cancel()
+	}
+	n.mu.Unlock()
+	select {
+	case <-pending:
+	case <-ctx.Done():
+	}
+	n.mu.Lock()
+	switch {
+	case len(e.addresses) > 0:
+		return e.addresses, nil
+	case e.err != nil:
+		return nil, e.err
+	}
+	return nil, &net.DNSError{Name: host, Err: ctx.Err().Error(), UnwrapErr: ctx.Err(), IsTimeout: true}
+}
+
+// query resolves host and stores the answer in e.
+func (n *Names) query(host string, e *name) {
+	ctx, cancel := context.WithTimeout(n.ctx, nameTimeout)
+	defer cancel()
+	addresses, err := n.resolve(ctx, host)
+	if err == nil && len(addresses) == 0 {
+		err = &net.DNSError{Err: "no address", Name: host, IsNotFound: true}
+	}
+	n.mu.Lock()
+	before := e.err
+	close(e.pending)
+	e.queried, e.err, e.pending = time.Now(), err, nil
+	if err == nil {
+		e.addresses = addresses
+	}
+	kept := len(e.addresses) > 0
+	n.mu.Unlock()
+	if n.onChange != nil && n.ctx.Err() == nil && kept && (err == nil) != (before == nil) {
+		n.onChange(host, err)
+	}
+}
+
+// addresses returns the addresses of addr, host:port, in the order in which to try them. An answer of the resolver is
+// used again until it is older than maxAge. n may be nil.
+func (n *Names) addresses(ctx context.Context, addr string, maxAge time.Duration) ([]netip.AddrPort, error) {
+	host, port, err := split(addr)
+	if err != nil {
+		return nil, err
+	}
+	var found []netip.Addr
+	switch ip, notIP := netip.ParseAddr(host); {
+	case notIP == nil:
+		found = []netip.Addr{ip}
+	case n == nil:
+		found, err = resolve(ctx, host)
+	default:
+		found, err = n.lookup(ctx, host, maxAge)
+	}
+	if err != nil {
+		return nil, err
+	}
+	all := make([]netip.AddrPort, len(found))
+	for i, a := range found {
+		all[i] = netip.AddrPortFrom(a.Unmap(), port)
+	}
+	return all, nil
+}
+
+// only returns the address of addr if it has just one, and that is known without a query. n may be nil.
+func (n *Names) only(addr string) (netip.AddrPort, bool) {
+	if to, err := netip.ParseAddrPort(addr); err == nil {
+		return netip.AddrPortFrom(to.Addr().Unmap(), to.Port()), true
+	}
+	e, port := n.recall(addr)
+	if len(e.addresses) != 1 || time.Since(e.queried) >= nameFresh {
+		return netip.AddrPort{}, false
+	}
+	return netip.AddrPortFrom(e.addresses[0].Unmap(), port), true
+}
+
+// isOutdated reports whether addr is a name that should be resolved again, because its addresses failed with err. n
+// may be nil.
+func (n *Names) isOutdated(addr string, err error) bool {
+	e, _ := n.recall(addr)
+	return len(e.addresses) > 0 && time.Since(e.queried) >= nameRetry && !IsLocal(err)
+}
+
+// recall returns a copy of what is known about the host of addr, and the port. n may be nil.
+func (n *Names) recall(addr string) (name, uint16) {
+	host, port, err := split(addr)
+	if n == nil || err != nil {
+		return name{}, 0
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if e := n.known[host]; e != nil {
+		return *e, port
+	}
+	return name{}, 0
+}
+
+func split(addr string) (host string, port uint16, err error) {
+	host, text, err := net.SplitHostPort(addr)
+	if err != nil {
+		return "", 0, err
+	}
+	number, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return "", 0, &net.AddrError{Err: "invalid port", Addr: addr}
+	}
+	return host, uint16(number), nil
+}
+
+func resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+}

@@ -1,0 +1,116 @@
+package dial
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/relay"
+	"go.uber.org/goleak"
+	"golang.org/x/sys/unix"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+const patience = 15 * time.Second
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// listen returns a listener that is closed when the test ends. Connections wait in its queue until they are accepted.
+func listen(t *testing.T, addr string) *net.TCPListener {
+	t.Helper()
+	l, err := net.Listen("tcp", addr)
+	must(t, err)
+	t.Cleanup(func() { l.Close() })
+	return l.(*net.TCPListener)
+}
+
+// dropSYNs makes the kernel ignore attempts to connect to addr, by a listener whose queue is full.
+func dropSYNs(t *testing.T, addr string) {
+	t.Helper()
+	raw, err := listen(t, addr).SyscallConn()
+	must(t, err)
+	must(t, raw.Control(func(fd uintptr) { err = os.NewSyscallError("listen", unix.Listen(int(fd), 0)) }))
+	must(t, err)
+	c, err := net.Dial("tcp", addr)
+	must(t, err)
+	t.Cleanup(func() { c.Close() })
+}
+
+// reachFunc connects, resets the connection, and returns the addresses of its ends.
+type reachFunc func(d *Dialer, addr string) (local, remote netip.AddrPort, err error)
+
+func ends(c *Conn, err error) (local, remote netip.AddrPort, _ error) {
+	if err != nil {
+		return local, remote, err
+	}
+	defer c.Reset()
+	return c.tcp.Local(), c.tcp.Peer(), nil
+}
+
+// eachWay runs a test for every method of a dialler that connects.
+func eachWay(t *testing.T, test func(t *testing.T, reach reachFunc)) {
+	for name, loops := range map[string]int{"Open in a loop": 1, "Open in a goroutine": 0} {
+		t.Run(name, func(t *testing.T) {
+			inSetup := setups(t, loops)
+			test(t, func(d *Dialer, addr string) (local, remote netip.AddrPort, err error) {
+				inSetup(func(r *relay.Relay, client *relay.Conn) {
+					c, _, failed := d.Open(r, client, addr, nil)
+					local, remote, err = ends(&c, failed)
+				})
+				return local, remote, err
+			})
+		})
+	}
+	t.Run("Dial", func(t *testing.T) {
+		test(t, func(d *Dialer, addr string) (_, _ netip.AddrPort, _ error) {
+			return ends(d.Dial(t.Context(), addr, nil))
+		})
+	})
+	t.Run("DialHTTP2", func(t *testing.T) {
+		r, err := relay.New(relay.RelayOptions{Loops: 1})
+		must(t, err)
+		defer r.Close()
+		test(t, func(d *Dialer, addr string) (_, _ netip.AddrPort, _ error) {
+			return ends(d.DialHTTP2(t.Context(), r, addr))
+		})
+	})
+}
+
+// setups returns a function that runs f as the setup of a new client, and waits for it.
+func setups(t *testing.T, loops int) func(f func(*relay.Relay, *relay.Conn)) {
+	r, err := relay.New(relay.RelayOptions{Loops: loops})
+	must(t, err)
+	front := listen(t, "127.0.0.1:0")
+	addr := front.Addr().String()
+	a, err := r.Acceptor(front)
+	must(t, err)
+	ctx, cancel := context.WithCancel(context.Background())
+	work, done := make(chan func(*relay.Relay, *relay.Conn), 1), make(chan struct{}, 1)
+	relayed, accepted := make(chan struct{}), make(chan struct{})
+	go func() { defer close(relayed); r.Run(ctx) }()
+	go func() {
+		defer close(accepted)
+		a.Run(func() {
+			for c, err := a.Accept(); err == nil; c, err = a.Accept() {
+				r.Go(c, func() { (<-work)(r, c); c.Close(); done <- struct{}{} })
+			}
+		})
+	}()
+	t.Cleanup(func() { a.Close(); <-accepted; cancel(); <-relayed })
+	return func(f func(*relay.Relay, *relay.Conn)) {
+		work <- f
+		c, err := net.Dial("tcp", addr)
+		must(t, err)
+		defer c.Close()
+		<-done
+	}
+}

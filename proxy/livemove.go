@@ -1,0 +1,295 @@
+package proxy
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/ports"
+	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/served"
+	"github.com/mqedge/mqedge/proxy/takeover"
+	"github.com/mqedge/mqedge/proxy/ws"
+)
+
+// A live move has two parts. This file has the first: it reaches another endpoint while the client is still relayed, and then takes the
+// pair apart. In the second, a [cutover] runs the state machine of package takeover in the relay's event loop.
+
+// moveDialTimeout limits each attempt of a live move to reach an endpoint, with TLS and the WebSocket upgrade.
+const moveDialTimeout = 5 * time.Second
+
+// moveCost is what a live move is charged. A new connection has three descriptors for a moment. The buffers of streams are charged as they grow.
+func moveCost() budget.Amount { return budget.Amount{Memory: 64 << 10, Files: 3} }
+
+// liveMove is one attempt to move a client. It is the pair of the connection meanwhile.
+type liveMove struct {
+	conn    *conn
+	movable *movable
+	route   *Route
+	reason  string // for the access log, if the attempt ends the connection
+	report  func(served.MoveResult)
+
+	from      balancer.Lease // a copy, only to be read
+	key       balancer.Key
+	client    netip.AddrPort
+	header    []byte // the PROXY header
+	webSocket ws.Request
+
+	ctx    context.Context // for dials
+	cancel context.CancelFunc
+
+	mu                   sync.Mutex
+	pair                 relay.Pair         // nil while the cutover has the sockets
+	pending              []func(relay.Pair) // closes for the next pair
+	aborted              relay.Reason       // The reason of the first call of Close while there is no pair.
+	fromClient, toClient uint64             // when the pair was taken apart
+}
+
+// endpointConn is a connection to an endpoint that awaits CONNECT.
+type endpointConn struct {
+	conn   net.Conn
+	source ports.Use
+	lease  balancer.Lease // zero for a second connection to the old endpoint
+	took   time.Duration
+	sent   int    // bytes so far
+	rest   []byte // what followed the answer to the WebSocket upgrade
+}
+
+func (c servedConn) Move(why string, done func(served.MoveResult)) {
+	m, obstacle := c.beginMove(why, done)
+	if m == nil {
+		done(served.MoveResult{Reason: obstacle})
+		return
+	}
+	go m.run()
+}
+
+// beginMove returns the attempt, or nil and why there is none.
+func (c *conn) beginMove(why string, done func(served.MoveResult)) (*liveMove, string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if obstacle := c.obstacle(); obstacle != "" {
+		return nil, obstacle
+	}
+	kept, ok := relay.FollowerOf(c.pair).(*movable)
+	route := c.liveRoute()
+	if !ok || route == nil {
+		return nil, served.NotEnabled
+	}
+	o := kept.opening.Value()
+	o.Header.Source = c.from()
+	if o.OwnName {
+		o.Header.TLS.CommonName = c.commonName()
+	}
+	header, err := route.Dialer.AppendHeader(nil, &o)
+	if err != nil {
+		return nil, takeover.Unreachable.String()
+	}
+	if !c.listener.relay.Budget().Take(budget.Backlog, moveCost()) {
+		return nil, served.LocalLimit
+	}
+	m := &liveMove{
+		conn: c, movable: kept, route: route, reason: why, report: done, pair: c.pair,
+		from: c.lease, key: c.key(route.HashKey), client: c.from(), header: header, webSocket: o.WebSocket,
+	}
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	c.pair = m
+	return m, ""
+}
+
+// AppendProxyHeader implements [dial.Header].
+func (o *Opening) AppendProxyHeader(dst []byte, version byte) ([]byte, error) {
+	return o.Header.Append(dst, version)
+}
+
+func (m *liveMove) run() {
+	next, failure := m.reach()
+	if next != nil {
+		failure = m.split(next)
+	}
+	if failure != "" {
+		m.finish(served.MoveResult{Reason: failure}, m.pair)
+	}
+}
+
+// reach tries the other endpoints until one accepts a connection. Otherwise it returns nil and the reason.
+func (m *liveMove) reach() (*endpointConn, string) {
+	info, failure := balancer.PickInfo{Key: m.key, Unfit: []balancer.NodeID{m.from.ID()}}, served.NoEndpoint
+	for began := time.Now(); ; {
+		lease, err := m.route.Upstream.Pick(info)
+		if err != nil {
+			return nil, failure
+		}
+		next, err := m.connect(m.conn.addrOf(m.route, &lease))
+		switch {
+		case err == nil:
+			lease.Established(next.took)
+			next.lease = lease
+			return next, ""
+		case m.ctx.Err() != nil:
+			lease.Done(balancer.Broken)
+			return nil, served.Busy
+		}
+		info.Avoid, failure = append(info.Avoid, lease.ID()), takeover.Unreachable.String()
+		lease.DoneError(outcomeOf(err), err)
+		if dial.IsLocal(err) {
+			return nil, served.LocalLimit
+		}
+		if len(info.Avoid) == m.route.Tries || time.Since(began) > moreTries {
+			return nil, failure
+		}
+	}
+}
+
+// connect sends an endpoint what the first one got before CONNECT.
+func (m *liveMove) connect(addr string) (*endpointConn, error) {
+	ctx, cancel := context.WithTimeout(m.ctx, moveDialTimeout)
+	defer cancel()
+	began := time.Now()
+	upstream, err := m.route.Dialer.DialFor(ctx, m.conn.listener.relay, addr, m.header)
+	if err != nil {
+		return nil, err
+	}
+	e := &endpointConn{sent: len(m.header)}
+	if m.webSocket != (ws.Request{}) {
+		upstream.SetDeadline(began.Add(moveDialTimeout))
+		key := ws.NewKey()
+		request := m.webSocket.AppendRequest(nil, key, m.client)
+		if _, err = upstream.Write(request); err == nil {
+			e.rest, err = ws.ReadAccepted(upstream, key)
+		}
+		if err != nil {
+			abandon(upstream, err)
+			return nil, err
+		}
+		e.sent += len(request)
+	}
+	e.took = time.Since(began)
+	e.conn, e.source = upstream.Commit()
+	return e, nil
+}
+
+// release returns the source port and the lease of a connection that is closed. A move says nothing about the health of an endpoint.
+func (e *endpointConn) release() {
+	e.source.Release()
+	e.lease.Done(balancer.Broken)
+}
+
+// split takes the pair apart and starts the cutover. If it cannot, it closes next and returns the reason.
+func (m *liveMove) split(next *endpointConn) (failure string) {
+	pair := m.takePair()
+	res := m.conn.listener.relay.Detach([]relay.Pair{pair})[0]
+	if d := res.Detached; d != nil {
+		if startCutover(m, d, next) {
+			return ""
+		}
+		d.Resume()
+	}
+	m.setPair(pair)
+	next.conn.Close()
+	next.release()
+	if res.Stays == relay.StaysTLS {
+		return served.Unsupported
+	}
+	return served.Busy
+}
+
+// takePair makes all closes wait for the next pair.
+func (m *liveMove) takePair() (pair relay.Pair) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	pair, m.pair = m.pair, nil
+	m.fromClient, m.toClient = pair.Bytes()
+	return pair
+}
+
+// setPair applies the closes that have waited.
+func (m *liveMove) setPair(pair relay.Pair) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, apply := range m.pending {
+		apply(pair)
+	}
+	m.pair, m.pending = pair, nil
+}
+
+// finish ends the attempt. pair is nil if the connection has ended.
+func (m *liveMove) finish(result served.MoveResult, pair relay.Pair) {
+	c := m.conn
+	m.cancel()
+	if pair != nil {
+		c.mu.Lock()
+		m.setPair(pair)
+		c.pair = pair
+		c.mu.Unlock()
+	}
+	c.listener.relay.Budget().Release(budget.Backlog, moveCost())
+	m.report(result)
+}
+
+// replaceEndpoint makes next the endpoint of the connection, and returns what belongs to the previous one. sent and received are the bytes
+// of all endpoints before next.
+func (c *conn) replaceEndpoint(next endpointConn, sent, received uint64) (previous endpointConn) {
+	x := c.ensureExtra()
+	a := accesslog.Attempt{
+		Addr: c.lease.Addr(), Name: c.lease.Name(), ConnectTime: c.connectTime.duration(),
+		BytesSent: uint64(c.sent) + sent, BytesReceived: uint64(c.answered) + received,
+	}
+	for _, earlier := range x.failedAttempts() {
+		a.BytesSent -= earlier.BytesSent
+		a.BytesReceived -= earlier.BytesReceived
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	x.addFailed(a)
+	previous = endpointConn{lease: c.lease, source: x.source}
+	c.lease, x.source, c.connectTime = next.lease, next.source, microsOf(next.took)
+	return previous
+}
+
+// Bytes implements [relay.Pair].
+func (m *liveMove) Bytes() (fromClient, toClient uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.pair != nil {
+		return m.pair.Bytes()
+	}
+	return m.fromClient, m.toClient
+}
+
+// Close implements [relay.Pair]. A cutover sees it within a tick, and continues as if the client had closed.
+func (m *liveMove) Close(why relay.Reason) {
+	m.close(func(p relay.Pair) { p.Close(why) }, why)
+}
+
+// CloseGracefully implements [relay.Pair]. It lets a cutover finish first, which takes a limited time.
+func (m *liveMove) CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration) {
+	m.close(func(p relay.Pair) { p.CloseGracefully(why, final, maxWait) }, "")
+}
+
+func (m *liveMove) close(apply func(relay.Pair), abort relay.Reason) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.pair != nil {
+		m.cancel()
+		apply(m.pair)
+		return
+	}
+	m.pending = append(m.pending, apply)
+	if m.aborted == "" {
+		m.aborted = abort
+	}
+}
+
+// abortReason returns the reason of Close, or "".
+func (m *liveMove) abortReason() relay.Reason {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.aborted
+}

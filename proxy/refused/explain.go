@@ -1,0 +1,196 @@
+package refused
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reason"
+)
+
+// Explanation says in plain words why a client was not served, and what an operator can do. The remedy is one of a few texts, since
+// refusals with the same one are of one kind; see [History].
+type Explanation struct{ What, Remedy string }
+
+func (x Explanation) String() string {
+	if x.Remedy == "" {
+		return x.What
+	}
+	return x.What + "; " + x.Remedy
+}
+
+// Facts are what an explanation needs in addition to the reason and the error.
+type Facts struct {
+	InDeny                              bool // the client's address is in deny
+	MaxConnections, MaxConnectionsPerIP int
+	TLSVersion                          uint16 // the newest that the client has offered; 0 if that is not known
+	Progress                            Progress
+}
+
+// Progress is how far a client had come.
+type Progress int
+
+// The steps of a client's progress.
+const (
+	SentNothing Progress = iota
+	InHandshake
+	InFirstPacket
+	SentConnect
+	Waiting // in a queue, or for an endpoint
+)
+
+// Explain explains a refusal for a reason of package reason. err has the details, and may be nil.
+func Explain(why string, err error, f Facts) Explanation {
+	text := Text(why, err)
+	switch why {
+	case reason.Denied:
+		return explainDenied(f.InDeny)
+	case reason.Blocked:
+		return Explanation{"an operator keeps this client out", "mqedge kick --list shows until when, and --undo lets it in"}
+	case reason.NoIdentity:
+		return Explanation{text, "give the client a certificate with exactly one value for tls.identity, or choose another field"}
+	case reason.IdentityMismatch:
+		return Explanation{text, "configure the client to send its identity, as mqtt.match_identity requires"}
+	case reason.MaxConnections:
+		return Explanation{fmt.Sprintf("the listener has %d connections, as many as max_connections allows", f.MaxConnections), "raise max_connections, or add an edge"}
+	case reason.MaxPerIP:
+		return Explanation{
+			fmt.Sprintf("the address has %d connections, as many as max_connections_per_ip allows", f.MaxConnectionsPerIP),
+			"raise it, or list the address in unlimited if many devices share it",
+		}
+	case reason.MaxHalfOpen:
+		return Explanation{"too many clients were connecting, and this one was too slow", "check whether this is an attack, or raise max_half_open"}
+	case reason.ConnectRate:
+		return Explanation{"more clients connect than connect_rate allows, and its queue was full or the wait too long", "the client can try again; a longer queue prevents this"}
+	case reason.HandshakeRate:
+		return Explanation{"more clients connect than tls.full_handshakes allows, and its queue was full or the wait too long", "the client can try again; a longer queue prevents this"}
+	case reason.ProxyTimeout:
+		return Explanation{"the peer is in proxy_protocol.trust, but sent no complete PROXY header in time", remedyProxyHeader}
+	case reason.ProxyInvalid:
+		return Explanation{text, remedyProxyHeader}
+	case reason.ProxyUntrusted:
+		return Explanation{"the client sent a PROXY header, and " + text, "add the address if it is your load balancer"}
+	case reason.TLSTimeout:
+		return Explanation{"the TLS handshake was not complete in time", "check the client's network, and whether it uses TLS; handshake_timeout can be longer"}
+	case reason.TLSFailed:
+		return explainTLS(err, f.TLSVersion)
+	case reason.Revoked:
+		return revoked
+	case reason.TLSRequired:
+		return Explanation{"the client does not use TLS, which this listener requires", "turn on TLS in the client"}
+	case reason.UnknownProtocol:
+		return Explanation{text, "check the client's protocol and port"}
+	case reason.ConnectTimeout:
+		return Explanation{"the client connected, but sent no complete CONNECT packet in time", "check the client's protocol and network; mqtt.connect_timeout can be longer"}
+	case reason.ConnectTooLarge:
+		return Explanation{"CONNECT is too large: " + text, "raise mqtt.max_connect_size"}
+	case reason.MalformedConnect:
+		return explainMalformed(err)
+	case reason.NotMQTT:
+		return Explanation{text, "check the client's protocol and port"}
+	case reason.NotWebSocket:
+		return Explanation{text, "this listener is for MQTT over WebSocket: check the client's protocol and port"}
+	case reason.BadRequest:
+		return Explanation{text, remedyRequest}
+	case reason.ClientTimeout:
+		return Explanation{"the client connected, but sent no complete request in time", "check the client's protocol and network; handshake_timeout can be longer"}
+	case reason.ClientGone:
+		return explainGone(f.Progress, text)
+	case reason.NoRoute:
+		return Explanation{"the client meets the conditions of no route, or of one that refuses", remedyNoRoute}
+	case reason.Shutdown:
+		return Explanation{"this mqedge was stopping", "the client can connect again"}
+	case reason.Kicked:
+		return Explanation{"an operator closed the connection", "the client can connect again"}
+	}
+	return Explanation{What: text}
+}
+
+// ExplainRequest explains why an HTTP request or a gRPC call was not served. err is as for [Explain].
+func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
+	switch {
+	case r.Reason == reason.Denied, r.Reason == reason.NoIdentity, r.Reason == reason.MaxPerIP:
+		return Explain(r.Reason, err, f)
+	case r.Reason == reason.NoRoute:
+		x = Explanation{"no route is for this request, or one refuses it", remedyNoRoute}
+	case r.Reason == reason.ClientTimeout:
+		x = Explanation{"the client stopped sending its request or reading the response", "check the client's network; handshake_timeout and idle_timeout can be longer"}
+	case r.Reason == reason.ClientGone:
+		x = Explanation{"the client closed the connection before the answer", "see upstream_header_time in the access log if the endpoint may be slow"}
+	case r.Reason == reason.BadRequest, err == nil:
+		x = Explain(r.Reason, err, f)
+	default:
+		for _, a := range r.Attempts {
+			x.What += a.Addr + ": "
+		}
+		x = Explanation{x.What + balancer.Describe(err), "see mqedge status"}
+	}
+	if r.Method != "" {
+		x.What = fmt.Sprintf("%s %s%s: %s", r.Method, r.Host, r.Path, x.What)
+	}
+	return x
+}
+
+// ExplainConnack explains a CONNACK with which an endpoint refused the client.
+func ExplainConnack(who string, level, code byte) Explanation {
+	name := mqtt.CodeName(level, code)
+	remedy := "see EMQX's log, and its limits"
+	switch strings.ToLower(name) { // the versions of MQTT have other codes for the same
+	case "bad user name or password", "not authorized":
+		remedy = "check the user name and password at EMQX"
+	case "banned":
+		remedy = "see the banned clients at EMQX"
+	case "identifier rejected", "client identifier not valid":
+		remedy = "use another client id"
+	case "unacceptable protocol version", "unsupported protocol version":
+		remedy = "use another version of MQTT in the client"
+	}
+	return Explanation{fmt.Sprintf("%s refused with '%s'", who, name), remedy}
+}
+
+// Text returns the details of a refusal, or its reason in words if there are none.
+func Text(why string, err error) string {
+	if err == nil {
+		return strings.ReplaceAll(why, "_", " ")
+	}
+	return err.Error()
+}
+
+const (
+	remedyNoRoute     = "add a route for it, or an upstream to the listener"
+	remedyRequest     = "correct the client, or the load balancer that has forwarded the request"
+	remedyProxyHeader = "turn on the PROXY protocol at the load balancer, or take the address out of proxy_protocol.trust"
+)
+
+func explainDenied(inDeny bool) Explanation {
+	if inDeny {
+		return Explanation{"the address is in deny", "take it out of the listener's deny or deny_file if the client may connect"}
+	}
+	return Explanation{"the address is not in allow", "add it to the listener's allow or allow_file if the client may connect"}
+}
+
+func explainMalformed(err error) Explanation {
+	if unknown, ok := errors.AsType[*mqtt.LevelError](err); ok {
+		return Explanation{fmt.Sprintf("the client uses version %d of %s, which does not exist", unknown.Level, unknown.Protocol), "use MQTT 3.1, 3.1.1 or 5"}
+	}
+	return Explanation{Text(reason.MalformedConnect, err), "update the client's MQTT library"}
+}
+
+// explainGone explains why a client may have closed its connection.
+func explainGone(p Progress, text string) Explanation {
+	const giveTime = "if it gives up too early, give it more time to connect"
+	switch p {
+	case Waiting:
+		return Explanation{text, giveTime}
+	case SentConnect:
+		return Explanation{"the client closed the connection before its CONNACK", giveTime}
+	case InHandshake:
+		return Explanation{"the client closed the connection during the TLS handshake", "check that it trusts the server's certificate, and that the certificate has the name it connects to"}
+	case SentNothing:
+		return Explanation{"the client closed the connection without sending anything", "nothing, if it is a port scan or the check of a load balancer"}
+	}
+	return Explanation{"the client closed the connection in the middle of its first packet", "check its network"}
+}

@@ -1,0 +1,92 @@
+package refused
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/certs"
+)
+
+// explainTLS explains a handshake that failed.
+func explainTLS(err error, offered uint16) Explanation {
+	if errors.Is(err, certs.ErrRevoked) {
+		return revoked
+	}
+	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return explainCertificate(bad, time.Now())
+	}
+	text := err.Error()
+	if offered != 0 && strings.Contains(text, "unsupported versions") {
+		remedy := "set tls.min_version"
+		if offered == tls.VersionTLS13 {
+			remedy = "raise tls.max_version"
+		}
+		return Explanation{tls.VersionName(offered) + " is not accepted", remedy}
+	}
+	for _, e := range handshakeErrors {
+		if strings.Contains(text, e.part) {
+			return e.Explanation
+		}
+	}
+	if _, alert, found := strings.Cut(text, "remote error: tls: "); found {
+		return Explanation{"the client ended the TLS handshake: " + alert, "see the client's log"}
+	}
+	remedy := certs.Remedy(err)
+	text = strings.TrimSuffix(text, " ("+remedy+")") // added by certs.Explain
+	return Explanation{"the TLS handshake failed: " + strings.TrimPrefix(text, "tls: "), remedy}
+}
+
+const remedyUnknownCA = "add that CA, or give the client another certificate. If the CA is there, the certificate may have its name " +
+	"in another string type, which tls.legacy accepts"
+
+var revoked = Explanation{"the client's certificate is revoked by tls.client_crl_file", "give the client a new one"}
+
+var untrusted = Explanation{
+	"the client does not trust the server's certificate",
+	"give the client the CA, put the whole chain into cert_file, and check that the certificate has the name it connects to",
+}
+
+// handshakeErrors are errors of crypto/tls, and alerts that clients send.
+var handshakeErrors = []struct {
+	part string
+	Explanation
+}{
+	{"remote error: tls: unknown certificate", untrusted}, // also "unknown certificate authority"
+	{"remote error: tls: bad certificate", untrusted},
+	{"bad record MAC", untrusted}, // by OpenSSL, in TLS 1.3
+	{"remote error: tls: expired certificate", Explanation{"the client says that the server's certificate has expired", "correct the client's clock, or renew the certificate"}},
+	{"first record does not look like a TLS handshake", Explanation{"the client does not use TLS, which this listener requires", "turn on TLS in the client, or let it connect to a port without TLS"}},
+	{"client didn't provide a certificate", Explanation{"the client has no certificate, which tls.client_auth requires", certs.RemedyNoCertificate}},
+	{"unsupported application protocols", Explanation{"the client offers only application protocols (ALPN) that the listener does not have", "add one to tls.alpn"}},
+}
+
+// explainCertificate explains why a client's certificate was not accepted.
+func explainCertificate(bad *tls.CertificateVerificationError, now time.Time) Explanation {
+	for i, cert := range bad.UnverifiedCertificates {
+		whose := "the client's certificate"
+		if i > 0 {
+			whose = fmt.Sprintf("the CA certificate %q that the client sent", cert.Subject.CommonName)
+		}
+		switch {
+		case now.After(cert.NotAfter):
+			return Explanation{whose + " expired on " + cert.NotAfter.UTC().Format(time.DateOnly), "renew it, or set tls.client_expiry_grace"}
+		case now.Before(cert.NotBefore):
+			return Explanation{whose + " is valid from " + cert.NotBefore.UTC().Format(time.DateOnly) + " on", "correct the clock of this host, or wait"}
+		}
+	}
+	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](bad.Err); ok && certs.Remedy(bad) == "" {
+		issuer := ""
+		if unknown.Cert != nil {
+			issuer = fmt.Sprintf(" by %q", unknown.Cert.Issuer.CommonName)
+		}
+		return Explanation{"the client's certificate was issued" + issuer + ", which is not in tls.client_ca_file", remedyUnknownCA}
+	}
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](bad.Err); ok && invalid.Reason == x509.IncompatibleUsage {
+		return Explanation{"the client's certificate is not for TLS clients", "issue it again with the extended key usage clientAuth"}
+	}
+	return Explanation{"the client's certificate cannot be verified: " + bad.Err.Error(), certs.Remedy(bad)}
+}

@@ -1,0 +1,69 @@
+package relay
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"time"
+)
+
+// Dial connects to an address from any goroutine. Use [Conn.Dial] in the function given to [Relay.Go].
+func Dial(ctx context.Context, to netip.AddrPort, o DialOptions) (*Conn, error) {
+	dialer := o.dialer()
+	tcp, err := dialer.DialContext(ctx, "tcp", to.String())
+	if err != nil {
+		return nil, err
+	}
+	c, err := NewConn(tcp.(*net.TCPConn), nil)
+	if err != nil {
+		tcp.Close()
+	}
+	return c, err
+}
+
+// Dial connects to an address from the function given to [Relay.Go] for c. [Conn.Abort] of c ends it.
+func (c *Conn) Dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
+	if c.tcp == nil && to.Addr().Zone() == "" { // finding the interface of a zone would block the loop
+		return c.socket.dial(to, o)
+	}
+	return c.DialWith(func(ctx context.Context) (*Conn, error) { return Dial(ctx, to, o) })
+}
+
+// DialWith is [Conn.Dial] by a function that may block, for example to resolve a name. That function gets its
+// connection from [Dial], and must return soon after its context ends.
+func (c *Conn) DialWith(dial func(context.Context) (*Conn, error)) (*Conn, error) {
+	if c.tcp == nil {
+		return c.socket.dialOutside(dial)
+	}
+	began := time.Now()
+	d, err := dial(c.ctx)
+	if c.waits != nil {
+		c.waits.Dialled += time.Since(began)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.waits, d.dialled = c.waits, true
+	context.AfterFunc(c.ctx, func() {
+		if d.committed.Load() {
+			d.Close()
+			return
+		}
+		d.Reset()
+	})
+	return d, nil
+}
+
+// Commit marks a dialled connection as one whose bytes must arrive. Until then, [Conn.Abort] of the connection that
+// it was dialled through may reset it.
+func (c *Conn) Commit() { c.committed.Store(true) }
+
+// Reset closes the connection with RST. Bytes that were not sent yet are dropped, and the peer's socket fails at once,
+// also if the peer has not accepted it yet.
+func (c *Conn) Reset() error {
+	if c.tcp == nil {
+		return c.socket.reset()
+	}
+	c.tcp.SetLinger(0)
+	return c.tcp.Close()
+}

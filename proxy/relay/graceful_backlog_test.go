@@ -1,0 +1,125 @@
+package relay
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/mqtt"
+)
+
+func floodPackets() []byte { return bytes.Repeat([]byte(publish(0, string(make([]byte, 1000)))), 64) }
+
+// flood makes from send floodPackets without end. Once the pair holds a backlog, it returns how much the pair has taken
+// from the client.
+func (g *rig) flood(t *testing.T, from net.Conn) (taken uint64) {
+	t.Helper()
+	go func() {
+		for p := floodPackets(); ; {
+			if _, err := from.Write(p); err != nil {
+				return
+			}
+		}
+	}()
+	must(t, eventually(func() bool {
+		taken, _ = g.stuck(t)
+		return g.holdsBacklog()
+	}))
+	return taken
+}
+
+func (g *rig) holdsBacklog() bool {
+	s := g.pair.(interface{ state() *pairState }).state()
+	return s.fromClient.Load() > s.toUpstream.Load() || s.fromUpstream.Load() > s.toClient.Load()
+}
+
+func (l *pairState) state() *pairState { return l }
+
+func TestAPeerThatMissesBytesIsReset(t *testing.T) {
+	t.Parallel()
+	closes := map[string]func(Pair){
+		"closed":            func(p Pair) { p.Close("drained") },
+		"closed gracefully": func(p Pair) { p.CloseGracefully("drained", []byte(bye), 0) },
+	}
+	var tests subtests
+	for _, v := range variants {
+		if v.tls == tls.VersionTLS12 || v.dials || v.std {
+			continue // each case fills megabytes of socket buffers, and these are closed by the same code
+		}
+		for how, end := range closes {
+			for _, stalled := range []string{"endpoint", "client"} {
+				tests.run(t, v.name+"/"+how+"/"+stalled, func(t *testing.T) {
+					g := newRig(t, v, Options{Follow: new(mqtt.Follower)})
+					from, to := g.client, g.server
+					if stalled == "client" {
+						from, to = to, from
+					}
+					g.flood(t, from)
+					end(g.pair)
+					res := g.wait(t)
+					if res.ToUpstream == res.FromClient && res.ToClient >= res.FromUpstream {
+						return // the kernel has made room for the backlog
+					}
+					to.SetReadDeadline(time.Now().Add(patience))
+					if n, err := io.Copy(io.Discard, to); !errors.Is(err, syscall.ECONNRESET) {
+						t.Errorf("the %s got %d bytes and then %v, want a reset; result %+v", stalled, n, err, res)
+					}
+				})
+			}
+		}
+	}
+	tests.Wait()
+}
+
+func TestWhatWasQueuedForTheEndpointIsSentBeforeItsClose(t *testing.T) {
+	t.Parallel()
+	var tests subtests
+	for _, v := range variants {
+		tests.run(t, v.name, func(t *testing.T) {
+			for range 10 {
+				if backlogReachesALateEndpoint(t, newRig(t, v, Options{Follow: new(mqtt.Follower)})) {
+					return
+				}
+			}
+			t.Errorf("the endpoint never read within %v", backlogGrace)
+		})
+	}
+	tests.Wait()
+}
+
+// backlogReachesALateEndpoint returns false if the host was too busy to read within backlogGrace.
+func backlogReachesALateEndpoint(t *testing.T, g *rig) (inTime bool) {
+	taken := g.flood(t, g.client)
+	began := time.Now()
+	g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
+	select {
+	case res := <-g.result:
+		g.result <- res
+	case <-time.After(abortGrace + 5*tick): // a pair without a backlog has ended by now
+	}
+	g.server.SetReadDeadline(time.Now().Add(patience))
+	got, err := io.ReadAll(g.server)
+	if err != nil && time.Since(began) >= backlogGrace {
+		return false
+	}
+	all := bytes.Repeat(floodPackets(), len(got)/len(floodPackets())+1)
+	if err != nil || uint64(len(got)) < taken || !bytes.HasPrefix(all, got) {
+		t.Errorf("the endpoint got %d bytes, %v; %d had been taken for it", len(got), err, taken)
+	}
+	expectLast(t, g.client, bye)
+	g.leave(t, "drained", bye)
+	return true
+}
+
+// subtests runs tests that mostly wait all at once, which t.Parallel does only for one subtest per processor.
+type subtests struct{ sync.WaitGroup }
+
+func (g *subtests) run(t *testing.T, name string, f func(*testing.T)) {
+	g.Go(func() { t.Run(name, f) })
+}

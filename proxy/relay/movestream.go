@@ -1,0 +1,77 @@
+package relay
+
+import (
+	"errors"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/relay/record"
+)
+
+// How a stream moves to the relay of another process. Only event loops can do that.
+
+// SavedStream is a stream on its way to another process. It contains secrets. Fields are only ever added, because the other
+// process may be another version.
+type SavedStream struct {
+	TLS     *record.Saved // nil for plain TCP
+	Unsent  []byte        // what the socket has not accepted yet, with TLS as records
+	Handler []byte        // the state of the handler, in a format of its own
+}
+
+// StreamPair is a [Pair] that is the handler of a stream, and can move to another process.
+type StreamPair interface {
+	Pair
+	// Detach waits up to within for a moment at which the handler can be saved, and then calls done once, with the detached stream
+	// or with the reason why it stays. Both are zero if the stream has ended. Detach does not block, and done must not.
+	Detach(within time.Duration, done func(*DetachedStream, Stay))
+}
+
+// StaysBusy means that the handler of a stream had no moment at which it could be saved. Only gRPC calls cause that.
+const StaysBusy Stay = "calls"
+
+// ErrMoved is given to [Handler].Ended after [DetachedStream.Release].
+var ErrMoved = errors.New("relay: the stream has moved to another process")
+
+// DetachedStream is a stream of which nothing is read or written. Exactly one of Resume, Release and Close must be called, once.
+// They may be called from any goroutine.
+type DetachedStream struct {
+	Saved SavedStream
+	FD    int // still belongs to the relay
+
+	resume func()
+	end    func(error)
+}
+
+// Resume makes the relay carry the stream again. What was written meanwhile is sent now.
+func (d *DetachedStream) Resume() { d.resume() }
+
+// Release forgets the stream, which another process has. It closes the descriptor without ending the connection.
+func (d *DetachedStream) Release() { d.end(ErrMoved) }
+
+// Close ends the stream without sending anything, since another process may have continued it.
+func (d *DetachedStream) Close() { d.end(errAbandoned) }
+
+var errAbandoned = errors.New("the next process failed while the connection moved to it")
+
+// DetachStream stops carrying a stream, or returns why it stays. It is called within an event of the stream's group. resumed
+// is the first event after [DetachedStream.Resume].
+func DetachStream(s Stream, resumed func()) (*DetachedStream, Stay) {
+	movable, ok := s.(interface {
+		detach(resumed func()) (*DetachedStream, Stay)
+	})
+	if !ok {
+		return nil, StaysSystem
+	}
+	return movable.detach(resumed)
+}
+
+// AdoptStream adds a stream to g that another process has detached and releases. begin is called as by [Group].Add. It takes
+// ownership of the descriptor, and closes it after an error, unless the relay has no event loops.
+func AdoptStream(g Group, s SavedStream, fd int, begin func(Stream) Handler) error {
+	loop, ok := g.(interface {
+		adopt(s SavedStream, fd int, begin func(Stream) Handler) error
+	})
+	if !ok {
+		return errNoLoops
+	}
+	return loop.adopt(s, fd, begin)
+}

@@ -1,0 +1,47 @@
+package relay
+
+import (
+	"bytes"
+	"io"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+func TestAMovedStreamKeepsItsBacklogAndItsInput(t *testing.T) {
+	eachVariant(t, func(t *testing.T, v variant) {
+		old, next := newStreamRig(t, v, GroupOptions{}), newStreamRig(t, v, GroupOptions{})
+		old.narrow = true
+		before, after := newHands(), echo()
+		outer, _ := old.add(t, before.begin)
+		want := stream(1, 0, 1<<20)
+		var detached *DetachedStream
+		var stays Stay
+		old.do(t, func() {
+			before.Write(want)
+			detached, stays = DetachStream(before.Stream, nil)
+		})
+		if detached == nil {
+			if v.loops > 0 && v.tls == 0 || stays != StaysSystem && stays != StaysTLS {
+				t.Errorf("the stream stays: %q", stays)
+			}
+			return
+		}
+		if len(detached.Saved.Unsent) == 0 {
+			t.Fatal("there is no backlog")
+		}
+		_, err := outer.Write([]byte("meanwhile"))
+		must(t, err)
+		fd, err := unix.Dup(detached.FD)
+		must(t, err)
+		must(t, AdoptStream(next.group, detached.Saved, fd, after.begin))
+		detached.Release()
+		wantEnd(t, before, ErrMoved)
+
+		want = append(want, "meanwhile"...)
+		got := make([]byte, len(want))
+		if n, err := io.ReadFull(outer, got); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%d of %d bytes came, or they differ: %v", n, len(want), err)
+		}
+	})
+}

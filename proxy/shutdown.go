@@ -1,0 +1,195 @@
+package proxy
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/web"
+)
+
+// When a process stops, EMQX needs its hooks until the last client is gone. So there are two kinds of connections, whatever
+// listener they have: callers, which are or may become gRPC connections, and clients, which are all others.
+
+// pollInterval is the interval of checks while the end of a process waits for connections.
+const pollInterval = 20 * time.Millisecond
+
+// Split returns the listeners that are only for gRPC, and the others.
+func Split(listeners []*Listener) (calls, others []*Listener) {
+	return split(listeners, func(s *Settings) bool { return s.Protocol.properties().calls })
+}
+
+// KeepCalls makes the listeners that can have gRPC connections refuse all others from now on. It returns them, and the rest.
+func KeepCalls(listeners []*Listener) (calls, others []*Listener) {
+	calls, others = split(listeners, (*Settings).servesCalls)
+	for _, l := range calls {
+		l.onlyCalls.Store(true)
+	}
+	return calls, others
+}
+
+func split(listeners []*Listener, is func(*Settings) bool) (those, others []*Listener) {
+	for _, l := range listeners {
+		if is(l.settings.Load()) {
+			those = append(those, l)
+		} else {
+			others = append(others, l)
+		}
+	}
+	return those, others
+}
+
+// checkStopping refuses a client that has come to a listener which is only open for calls.
+func (c *conn) checkStopping() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.listener.onlyCalls.Load() && !c.protocol().calls {
+		return &refusal{reason: reason.Shutdown, status: 503}
+	}
+	c.setup.opened = true
+	return nil
+}
+
+func (c *conn) isClient() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.mayCall()
+}
+
+// mayCall reports whether the connection is a caller. c.mu is held.
+func (c *conn) mayCall() bool {
+	undecided := c.pair == nil && !c.setup.opened && c.listener.onlyCalls.Load() // it will make calls or be refused
+	return c.protocol().calls || undecided
+}
+
+func (c *conn) isCaller() bool { return !c.isClient() }
+
+func (c *conn) isUnserved() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.pair == nil
+}
+
+// Settle waits until all connections of the listeners are served or closed, or ctx ends. No more may be accepted. It
+// is for clients that reached the old process during an upgrade.
+func Settle(ctx context.Context, listeners []*Listener) {
+	poll(ctx, func() bool { return !hasAny(listeners, (*conn).isUnserved) })
+}
+
+// FinishDrain is the last step of closing clients over time, because the process ends. It closes the remaining clients and endless responses
+// gracefully, without further delay. Clients that are not served yet are closed without a packet. It does not wait.
+func FinishDrain(listeners []*Listener) {
+	last := shuttingDown
+	last.atOnce = true
+	for _, c := range clientsOf(listeners) {
+		c.closeGracefully(last, 0)
+		for _, response := range c.endlessResponses() {
+			response.Close(reason.Shutdown, 0)
+		}
+	}
+}
+
+// AwaitClients returns true when no client is left, and false if ctx ends before that.
+func AwaitClients(ctx context.Context, listeners []*Listener) bool {
+	return poll(ctx, func() bool { return !hasAny(listeners, (*conn).isClient) })
+}
+
+// CloseClients closes all clients at once, and returns how many there were.
+func CloseClients(listeners []*Listener) int {
+	left := clientsOf(listeners)
+	for _, c := range left {
+		c.close(reason.Shutdown)
+	}
+	return len(left)
+}
+
+// DrainCalls closes each gRPC connection at the first moment without a call. No more may be accepted. A client that has just
+// connected has a call to make, so connections in setup are served first, unless ctx ends. DrainCalls does not wait until all are
+// closed.
+func DrainCalls(ctx context.Context, listeners []*Listener) {
+	if poll(ctx, func() bool {
+		waiting := false
+		for _, c := range callersOf(listeners) {
+			waiting = !c.closeServed(shuttingDown) || waiting
+		}
+		return !waiting
+	}) {
+		return
+	}
+	for _, c := range callersOf(listeners) {
+		c.closeGracefully(gracefulClose{reason: reason.Shutdown, atOnce: true}, 0)
+	}
+}
+
+// EndIdle closes the HTTP connections that have no request in progress. Others end after their answer, except
+// for those that were upgraded to another protocol.
+func EndIdle(listeners []*Listener) {
+	for _, c := range all(listeners) {
+		c.mu.Lock()
+		w, ok := c.pair.(*web.Conn)
+		c.mu.Unlock()
+		if ok {
+			w.CloseWhenIdle(reason.Shutdown)
+		}
+	}
+}
+
+// CloseAll closes the live connections of the listeners at once.
+func CloseAll(listeners []*Listener, reason string) {
+	for _, c := range all(listeners) {
+		c.close(reason)
+	}
+}
+
+// closeServed closes the connection gracefully. It returns false if it is not served yet.
+func (c *conn) closeServed(g gracefulClose) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pair == nil {
+		return false
+	}
+	c.closePair(g, 0)
+	return true
+}
+
+func all(listeners []*Listener) []*conn {
+	var out []*conn
+	for _, l := range listeners {
+		out = append(out, l.conns.all()...)
+	}
+	return out
+}
+
+func clientsOf(listeners []*Listener) []*conn {
+	return slices.DeleteFunc(all(listeners), (*conn).isCaller)
+}
+func callersOf(listeners []*Listener) []*conn {
+	return slices.DeleteFunc(all(listeners), (*conn).isClient)
+}
+
+// hasAny stops at the first connection for which is returns true.
+func hasAny(listeners []*Listener, is func(*conn) bool) (found bool) {
+	for _, l := range listeners {
+		l.conns.each(func(c *conn) bool {
+			found = is(c)
+			return !found
+		})
+		if found {
+			return true
+		}
+	}
+	return false
+}
+
+// poll returns true as soon as done does, and false if ctx ends before that.
+func poll(ctx context.Context, done func() bool) bool {
+	for !done() {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(pollInterval):
+		}
+	}
+	return true
+}

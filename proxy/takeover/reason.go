@@ -1,0 +1,66 @@
+package takeover
+
+// Reason says why a client cannot move, or why a move failed. The values are part of a saved [Session], so new ones go at the end.
+type Reason uint8
+
+const (
+	None Reason = iota
+
+	// Obstacles, which are known before a move.
+	CleanSession
+	CleanSessionWithWill
+	WillWithoutDelay
+	Version31
+	EnhancedAuthentication
+	UnknownClientID
+	TopicAliases
+	Malformed
+	Closing
+
+	// Failures of a move.
+	Unreachable
+	Refused
+	SessionMissing
+	LimitsDiffer
+	TimedOut
+	OldNodeClosed
+	NewNodeClosed
+	UnexpectedPacket
+	PacketTooLarge
+)
+
+var reasons = [...]struct{ name, text string }{
+	CleanSession:           {"clean_session", "clean session"},
+	CleanSessionWithWill:   {"clean_session_with_will", "clean session with a will"},
+	WillWithoutDelay:       {"will_without_delay", "will without a delay"},
+	Version31:              {"mqtt_3_1", "MQTT 3.1"},
+	EnhancedAuthentication: {"enhanced_authentication", "enhanced authentication"},
+	UnknownClientID:        {"unknown_client_id", "unknown client id"},
+	TopicAliases:           {"topic_aliases", "topic aliases"},
+	Malformed:              {"malformed", "malformed packets"},
+	Closing:                {"closing", "connection already closing"},
+	Unreachable:            {"unreachable", "new node unreachable"},
+	Refused:                {"refused", "refused by the new node"},
+	SessionMissing:         {"session_missing", "session not found by the new node"},
+	LimitsDiffer:           {"limits_differ", "stricter limits on the new node"},
+	TimedOut:               {"timeout", "timeout"},
+	OldNodeClosed:          {"old_node_closed", "closed by the old node"},
+	NewNodeClosed:          {"new_node_closed", "closed by the new node"},
+	UnexpectedPacket:       {"unexpected_packet", "unexpected packet from a node"},
+	PacketTooLarge:         {"packet_too_large", "packet too large to hold"},
+}
+
+// Reasons returns all reasons except None.
+func Reasons() []Reason {
+	all := make([]Reason, len(reasons)-1)
+	for i := range all {
+		all[i] = Reason(i + 1)
+	}
+	return all
+}
+
+// String returns the stable name that logs, metrics and the API use. It is "" for None.
+func (r Reason) String() string { return reasons[r].name }
+
+// Text returns a phrase for people.
+func (r Reason) Text() string { return reasons[r].text }

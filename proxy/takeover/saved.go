@@ -1,0 +1,46 @@
+package takeover
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"unique"
+)
+
+// saved is a [Session] on its way to another process, which may have an older or newer version. So fields are only added, and keep
+// their meaning.
+type saved struct {
+	Connect          []byte
+	Terms            terms
+	Client, Server   stream
+	Strays           []uint16
+	RunStart, RunLen uint16
+	Pings            uint16
+	Obstacle         Reason
+}
+
+// Save encodes the Session for [Session.Restore]. The result contains the password. Save must not be called during a move.
+func (s *Session) Save() []byte {
+	b, _ := json.Marshal(saved{ // Numbers and bytes can always be encoded.
+		Connect: []byte(s.connect), Terms: s.terms.Value(), Client: s.position(client), Server: s.position(server),
+		Strays: slices.Sorted(maps.Keys(s.strays())), RunStart: s.runStart, RunLen: s.runLen, Pings: s.pings, Obstacle: s.Obstacle(),
+	})
+	return b
+}
+
+// Restore makes a zero Session go on where the saved one was. It returns false if this version cannot read b.
+func (s *Session) Restore(b []byte) bool {
+	var v saved
+	if json.Unmarshal(b, &v) != nil || Classify(v.Connect, false) != None || int(v.Obstacle) >= len(reasons) || max(v.Client.Step, v.Server.Step) > lost {
+		return false
+	}
+	s.connect, s.terms, s.level = string(v.Connect), unique.Make(v.Terms), v.Terms.Level
+	s.runStart, s.runLen, s.pings = v.RunStart, v.RunLen, v.Pings
+	s.block(v.Obstacle)
+	s.setPosition(client, v.Client)
+	s.setPosition(server, v.Server)
+	for _, id := range v.Strays {
+		s.addStray(id)
+	}
+	return true
+}

@@ -1,0 +1,204 @@
+package takeover
+
+import (
+	"math"
+	"sync/atomic"
+	"unique"
+
+	"github.com/mqedge/mqedge/proxy/mqtt"
+)
+
+// Session is what must be known about a connection to move it. It has to be shown all bytes that are relayed, starting at a packet
+// boundary; CONNECT and CONNACK may be among them. Only Obstacle is safe for concurrent use.
+//
+// Every idle connection has one, so the fields are arranged to fit into 48 bytes.
+type Session struct {
+	connect  string // for the next node; it contains the password
+	terms    unique.Handle[terms]
+	overflow *overflow // nil while it would be empty
+
+	// The identifiers of the messages that the client was sent and has not responded to. Brokers count upwards and clients respond in
+	// order, so nearly always they form one run.
+	runStart, runLen uint16
+
+	obstacle atomic.Uint32 // a Reason
+	pings    uint16        // the client's PINGREQs that have no response yet
+	level    byte
+}
+
+// overflow is the part of a Session that an idle connection does not need.
+type overflow struct {
+	streams [2]stream           // by side; zero between packets
+	strays  map[uint16]struct{} // identifiers outside the run
+}
+
+// Init makes a zero Session that of a client, given its CONNECT and the CONNACK that it received. If the client can never move, it
+// returns the reason. The node must have been sent what [Prepare] returned.
+func (s *Session) Init(connect, connack []byte) Reason {
+	f, err := mqtt.SplitConnect(Prepare(connect))
+	if err != nil {
+		return Malformed
+	}
+	if obstacle := classify(&f); obstacle != None {
+		return obstacle
+	}
+	response, properties, ok := parseConnack(connack, f.Level)
+	if !ok {
+		return Malformed
+	}
+	if response.ReasonCode != 0 {
+		return Closing
+	}
+	if len(f.ClientID) == 0 {
+		f.ClientID = []byte(response.AssignedClientID)
+	}
+	if len(f.ClientID) == 0 {
+		return UnknownClientID
+	}
+	f.Flags &^= mqtt.CleanStartFlag
+	// The next node must not use topic aliases, because it could define one in a repeated message that the client never sees.
+	f.Properties = f.Properties.Without(mqtt.TopicAliasMaximum)
+	s.connect, s.terms, s.level = string(f.Append(make([]byte, 0, 512))), unique.Make(newTerms(&f, properties)), f.Level
+	return None
+}
+
+func parseConnack(packet []byte, level byte) (mqtt.Connack, mqtt.Properties, bool) {
+	connack, _, err := mqtt.ParseConnack(packet, level, len(packet))
+	if err != nil {
+		return connack, nil, false
+	}
+	properties, err := mqtt.ConnackProperties(packet)
+	return connack, properties, err == nil
+}
+
+// Obstacle returns what keeps the client from moving, or None. An obstacle is permanent.
+func (s *Session) Obstacle() Reason { return Reason(s.obstacle.Load()) }
+
+// String keeps the password out of anything that prints a Session.
+func (s *Session) String() string { return "takeover.Session" }
+
+// FromClient is shown the next bytes from the client.
+func (s *Session) FromClient(p []byte) { s.show(client, p) }
+
+// FromServer is shown the next bytes from the server.
+func (s *Session) FromServer(p []byte) { s.show(server, p) }
+
+// ClientSkippable returns how many of the next bytes from the client need not be shown.
+func (s *Session) ClientSkippable() int { return s.position(client).skippable() }
+
+// SkipClient accounts for n bytes from the client that were not shown. More than ClientSkippable is an obstacle.
+func (s *Session) SkipClient(n int) { s.skip(client, n) }
+
+// ServerSkippable is like ClientSkippable, for bytes from the server.
+func (s *Session) ServerSkippable() int { return s.position(server).skippable() }
+
+// SkipServer is like SkipClient, for bytes from the server.
+func (s *Session) SkipServer(n int) { s.skip(server, n) }
+
+func (s *Session) show(from side, p []byte) {
+	st := s.position(from)
+	for len(p) > 0 {
+		p = p[s.follow(from, &st, p):]
+	}
+	s.setPosition(from, st)
+}
+
+func (s *Session) skip(from side, n int) {
+	st := s.position(from)
+	switch {
+	case n > st.skippable():
+		s.block(Malformed)
+		st.Step = lost
+	case n > 0 && st.Step != lost:
+		st.advance(n)
+	}
+	s.setPosition(from, st)
+}
+
+func (s *Session) position(from side) stream {
+	if s.overflow == nil {
+		return stream{}
+	}
+	return s.overflow.streams[from]
+}
+
+func (s *Session) atBoundary(from side) bool { return s.position(from).Step == firstByte }
+
+// setPosition stores a position, and frees the overflow if nothing in it is needed any more.
+func (s *Session) setPosition(from side, st stream) {
+	if st.Step != firstByte {
+		s.grow().streams[from] = st
+	} else if o := s.overflow; o != nil {
+		if o.streams[from] = (stream{}); o.streams == [2]stream{} && len(o.strays) == 0 {
+			s.overflow = nil
+		}
+	}
+}
+
+func (s *Session) grow() *overflow {
+	if s.overflow == nil {
+		s.overflow = &overflow{}
+	}
+	return s.overflow
+}
+
+func (s *Session) block(obstacle Reason) { s.obstacle.CompareAndSwap(uint32(None), uint32(obstacle)) }
+
+// began notes the first byte of a packet.
+func (s *Session) began(from side, first byte) {
+	switch kind := first >> 4; {
+	case kind == disconnect:
+		s.block(Closing)
+	case kind == pingreq && from == client:
+		if s.pings++; s.pings == math.MaxUint16 {
+			s.block(Malformed)
+		}
+	case kind == pingresp && from == server && s.pings > 0:
+		s.pings--
+	}
+}
+
+func (s *Session) strays() map[uint16]struct{} {
+	if s.overflow == nil {
+		return nil
+	}
+	return s.overflow.strays
+}
+
+// awaits reports whether the client has the message with this identifier, and has not responded to it.
+func (s *Session) awaits(id uint16) bool {
+	_, stray := s.strays()[id]
+	return stray || id-s.runStart < s.runLen
+}
+
+func (s *Session) delivered(id uint16) {
+	switch {
+	case s.awaits(id):
+	case s.runLen == 0:
+		s.runStart, s.runLen = id, 1
+	case id == s.runStart+s.runLen && s.runLen < math.MaxUint16:
+		s.runLen++
+	default:
+		s.addStray(id)
+	}
+}
+
+func (s *Session) acknowledged(id uint16) {
+	if id-s.runStart >= s.runLen {
+		delete(s.strays(), id)
+		return
+	}
+	for ; s.runStart != id; s.runStart, s.runLen = s.runStart+1, s.runLen-1 {
+		s.addStray(s.runStart)
+	}
+	s.runStart++
+	s.runLen--
+}
+
+func (s *Session) addStray(id uint16) {
+	o := s.grow()
+	if o.strays == nil {
+		o.strays = map[uint16]struct{}{}
+	}
+	o.strays[id] = struct{}{}
+}

@@ -1,0 +1,53 @@
+package web
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/dial"
+)
+
+// minWait is how long a client must have waited before its leaving means that it gave up. A client that leaves sooner
+// may not want a response, and its request should still arrive.
+const minWait = time.Second
+
+// endpointConn is a connection to an endpoint. If net/http closes it while a request is unanswered, it is reset, so
+// that an endpoint that hung does not act on a request that the client may have repeated since.
+type endpointConn struct {
+	*dial.Conn
+	unanswered atomic.Pointer[unanswered] // nil from the first byte of the response on
+	closing    sync.Once
+	release    func() // ends its charge to the budget
+}
+
+type unanswered struct {
+	request context.Context
+	since   time.Time
+}
+
+// await is called before a request is sent.
+func (c *endpointConn) await(request context.Context) {
+	c.unanswered.Store(&unanswered{request, time.Now()})
+}
+
+func (c *endpointConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.unanswered.Store(nil)
+	}
+	return n, err
+}
+
+func (c *endpointConn) Close() (err error) {
+	c.closing.Do(func() {
+		defer c.release()
+		if u := c.unanswered.Load(); u != nil && (u.request.Err() == nil || time.Since(u.since) >= minWait) {
+			err = c.Reset()
+			return
+		}
+		err = c.Conn.Close()
+	})
+	return err
+}

@@ -1,0 +1,59 @@
+package web
+
+import (
+	"errors"
+	"io"
+
+	"github.com/mqedge/mqedge/proxy/budget"
+)
+
+// upgradedBody is a connection to an endpoint that has agreed to speak another protocol. It copies both directions for ReverseProxy, which
+// would keep two large buffers for a connection that is idle most of the time.
+type upgradedBody struct {
+	answerBody
+	io.Writer
+	budget  *budget.Budget
+	buffers *buffers
+}
+
+// WriteTo copies from the endpoint to the client.
+func (b *upgradedBody) WriteTo(client io.Writer) (int64, error) { return b.copy(client, b.ReadCloser) }
+
+// ReadFrom copies from the client to the endpoint.
+func (b *upgradedBody) ReadFrom(client io.Reader) (int64, error) { return b.copy(b.Writer, client) }
+
+// CloseWrite is called by ReverseProxy.
+func (b *upgradedBody) CloseWrite() error {
+	if half, ok := b.ReadCloser.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return errors.ErrUnsupported
+}
+
+// copy is like [io.Copy]. It has a large buffer only while much data arrives and the budget has room.
+func (b *upgradedBody) copy(to io.Writer, from io.Reader) (copied int64, err error) {
+	small, cost := make([]byte, idleCopySize), budget.Amount{Memory: copySize}
+	pass := func(buffer []byte) (more bool) {
+		var n int
+		if n, err = from.Read(buffer); n > 0 {
+			written, failed := to.Write(buffer[:n])
+			if copied += int64(written); failed != nil {
+				err = failed
+			}
+		}
+		return err == nil && n >= idleCopySize
+	}
+	for err == nil {
+		if pass(small) && b.budget.Take(budget.Backlog, cost) {
+			large := b.buffers.Get()
+			for pass(large) && !b.budget.Scarce(budget.Backlog) {
+			}
+			b.buffers.Put(large)
+			b.budget.Release(budget.Backlog, cost)
+		}
+	}
+	if err == io.EOF {
+		err = nil
+	}
+	return copied, err
+}

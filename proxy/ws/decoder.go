@@ -1,0 +1,101 @@
+package ws
+
+import (
+	"crypto/rand"
+	"slices"
+)
+
+// Decoder extracts the payload from the frames of one side. It must start between two messages.
+type Decoder struct {
+	frames  frames
+	partial []byte // the header or the control frame that is not complete yet
+	wasOpen bool   // a fragmented message was incomplete when partial began
+}
+
+// NewDecoder returns a decoder for the frames of a client, or else for those of a server.
+func NewDecoder(ofClient bool) *Decoder {
+	if ofClient {
+		return &Decoder{frames: frames{flags: masked}}
+	}
+	return new(Decoder)
+}
+
+// Decode returns the payload in the next bytes, and the pong frames that their sender must get. ok is false after a close frame or an
+// invalid frame.
+func (d *Decoder) Decode(p []byte) (payload, pongs []byte, ok bool) {
+	f := &d.frames
+	for len(p) > 0 && f.state < closed {
+		if f.messageLeft() > 0 {
+			var part []byte
+			part, p = f.next(p)
+			payload = append(payload, part...)
+			f.unmask(payload[len(payload)-len(part):], part)
+			continue
+		}
+		if len(d.partial) == 0 {
+			d.wasOpen = f.flags&open != 0
+		}
+		d.partial = append(d.partial, p[0])
+		f.next(p[:1])
+		p = p[1:]
+		if f.state != inPayload || f.flags&control != 0 && f.left > 0 {
+			continue
+		}
+		if d.partial[0]&0x0f == opPing {
+			pongs = d.appendPong(pongs)
+		}
+		d.partial = d.partial[:0]
+	}
+	return payload, pongs, f.state < closed
+}
+
+// appendPong answers the ping in d.partial (RFC 6455 section 5.5.3).
+func (d *Decoder) appendPong(dst []byte) []byte {
+	data := d.partial[len(d.partial)-int(d.partial[1]&0x7f):]
+	d.frames.unmask(data, data)
+	if d.frames.flags&masked == 0 {
+		return appendMasked(dst, opPong, data)
+	}
+	return append(append(dst, isFinal|opPong, byte(len(data))), data...)
+}
+
+// Remainder returns what a receiver that is between two messages must get, so that the bytes which were not decoded can follow unchanged.
+func (d *Decoder) Remainder() []byte {
+	f := &d.frames
+	if f.state >= closed {
+		return nil
+	}
+	first, left, isOpen := byte(opBinary), f.left, f.flags&open != 0
+	if len(d.partial) > 0 {
+		left, isOpen = 0, d.wasOpen
+	}
+	if !isOpen {
+		if left == 0 {
+			return slices.Clone(d.partial)
+		}
+		first |= isFinal
+	}
+	var key [4]byte
+	for i := range key { // The mask continues where it was.
+		key[i] = f.key[(int(f.at)+i)&3]
+	}
+	h := appendHeader(nil, first, left, key)
+	if f.flags&masked == 0 {
+		h = h[:len(h)-len(key)]
+		h[1] &^= isMasked
+	}
+	return append(h, d.partial...)
+}
+
+// AppendClientFrame appends a message to a server.
+func AppendClientFrame(dst, payload []byte) []byte { return appendMasked(dst, opBinary, payload) }
+
+func appendMasked(dst []byte, opcode byte, payload []byte) []byte {
+	var key [4]byte
+	rand.Read(key[:])
+	dst = slices.Grow(appendHeader(dst, isFinal|opcode, uint64(len(payload)), key), len(payload))
+	for i, c := range payload {
+		dst = append(dst, c^key[i&3])
+	}
+	return dst
+}

@@ -1,0 +1,67 @@
+package ws
+
+import (
+	"cmp"
+	"net/netip"
+	"strconv"
+
+	"github.com/mqedge/mqedge/proxy/forwarded"
+)
+
+const forwardedPort = "X-Forwarded-Port"
+
+// Request is the request for an endpoint without its key and the client's address. Many clients have equal ones. It may contain secrets. It
+// moves to other processes, so fields are only added.
+type Request struct {
+	Head, Tail    string // what comes before and after the missing fields
+	Address, Port bool   // whether the client's address and port are sent
+}
+
+// Request returns what is needed to repeat [Upgrade.AppendRequest] later.
+func (u *Upgrade) Request() Request {
+	r := u.addressFields()
+	r.Head, r.Tail = string(u.appendHead(nil)), string(u.appendTail(nil))
+	return r
+}
+
+// AppendRequest appends the request for an endpoint: the client's own, with another key and without extensions.
+// X-Forwarded-For and X-Forwarded-Port contain the address of client, as far as it is known. What the client sent in
+// them is removed, because EMQX uses them as the client's address if there is no PROXY header.
+func (u *Upgrade) AppendRequest(dst []byte, key string, client netip.AddrPort) []byte {
+	return u.appendTail(u.addressFields().AppendRequest(u.appendHead(dst), key, client))
+}
+
+// AppendRequest is like [Upgrade.AppendRequest].
+func (r Request) AppendRequest(dst []byte, key string, client netip.AddrPort) []byte {
+	dst = appendField(append(dst, r.Head...), "Sec-WebSocket-Key", key)
+	dst = appendField(dst, "Sec-WebSocket-Protocol", protocol)
+	if client.IsValid() && r.Address {
+		dst = appendField(dst, forwarded.For, client.Addr().Unmap().WithZone("").String())
+	}
+	if client.Port() != 0 && r.Port {
+		dst = appendField(dst, forwardedPort, strconv.Itoa(int(client.Port())))
+	}
+	return append(dst, r.Tail...)
+}
+
+func (u *Upgrade) addressFields() Request {
+	return Request{Address: !u.edits.Replace(forwarded.For), Port: !u.edits.Replace(forwardedPort)}
+}
+
+func (u *Upgrade) appendHead(dst []byte) []byte {
+	dst = append(dst, "GET "+cmp.Or(u.newTarget, u.Target)+" HTTP/1.1\r\n"...)
+	dst = appendField(dst, "Host", u.edits.Host(u.Host))
+	return append(dst, "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"...)
+}
+
+func (u *Upgrade) appendTail(dst []byte) []byte {
+	for _, f := range u.fields {
+		if !u.edits.Replace(f.name) {
+			dst = appendField(dst, f.name, f.value)
+		}
+	}
+	for name, value := range u.edits.Added {
+		dst = appendField(dst, name, value)
+	}
+	return append(dst, "\r\n"...)
+}
