@@ -68,7 +68,7 @@ func TestEdgesShareTheCertificateOfAnAuthority(t *testing.T) {
 			t.Parallel()
 			c, node := newCluster(t), startBroker(t)
 			if by == "gossip" { // the edges know each other only through a member that knows no certificates
-				old := c.prepare(c.section(announced(node.Addr()))).withProgram(releasedProgram(t))
+				old := c.prepare(c.section(announced(node.Addr()))).withProgram(firstRelease.program(t))
 				old.launch()
 				old.awaitReady()
 			}

@@ -28,6 +28,7 @@ type (
 		BytesOut  int `json:"bytes_out"`
 	}
 	endpointState struct {
+		Absent      string // Why it is not in its pool any more.
 		Address     string
 		Weight      int
 		Source      string
@@ -69,7 +70,7 @@ func (e *edge) request(method, path, token string) (status int, body string, err
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	r.Close = true
-	client := http.DefaultClient
+	client := &http.Client{Timeout: 4 * patience()} // some requests wait for a drain
 	if e.client != nil {
 		client = e.client
 	}

@@ -34,7 +34,7 @@ upstreams:
 		"PINGREQ first":            {"mqtt", "not_mqtt", []byte{packetPingreq, 0}},
 		"random bytes":             {"mqtt", "not_mqtt", bytes.Repeat([]byte{0xa5}, 1<<14)},
 		"a wrong protocol name":    {"mqtt", "not_mqtt", []byte("\x10\x0c\x00\x04MQXX\x04\x02\x00\x3c\x00\x00")},
-		"a reserved flag":          {"mqtt", "malformed_connect", []byte("\x10\x0c\x00\x04MQTT\x04\x03\x00\x3c\x00\x00")},
+		"a truncated client id":    {"mqtt", "malformed_connect", []byte("\x10\x0c\x00\x04MQTT\x04\x02\x00\x3c\x00\x09")},
 		"a length without end":     {"mqtt", "malformed_connect", []byte("\x10\xff\xff\xff\xff\xff\xff")},
 		"a CONNECT over the limit": {"mqtt", "connect_too_large", connectPacket(string(bytes.Repeat([]byte("x"), 2000)), 60)},
 		"256 MB announced":         {"mqtt", "connect_too_large", []byte("\x10\xff\xff\xff\x7f\x00\x04MQTT")},

@@ -143,11 +143,14 @@ func (d *device) leave() error {
 func awaitClosed(t testing.TB, c net.Conn) {
 	t.Helper()
 	c.SetDeadline(time.Now().Add(patience()))
-	_, err := io.Copy(io.Discard, c)
-	var timeout net.Error
-	if errors.As(err, &timeout) && timeout.Timeout() {
+	if _, err := io.Copy(io.Discard, c); isTimeout(err) {
 		t.Fatalf("the connection is still open: %v", err)
 	}
+}
+
+func isTimeout(err error) bool {
+	var timeout net.Error
+	return errors.As(err, &timeout) && timeout.Timeout()
 }
 
 // dial opens a TCP connection until the end of the test.

@@ -21,6 +21,11 @@ func startNameServer(t testing.TB) *nameServer {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	must(t, err)
+	return serveNames(t, conn)
+}
+
+// serveNames answers the queries on a socket, and closes it at the end of the test.
+func serveNames(t testing.TB, conn net.PacketConn) *nameServer {
 	s := &nameServer{PacketConn: conn}
 	ended := make(chan struct{})
 	go func() {
@@ -110,4 +115,26 @@ upstreams:
 	for _, d := range clients {
 		must(t, d.ping())
 	}
+}
+
+func TestAClientThatFindsNoEndpointCausesANewDNSQuery(t *testing.T) {
+	t.Parallel()
+	names := startNameServer(t)
+	node := startFake(t, acknowledge)
+	port := portOf(t, node.address())
+	names.set("127.82.2.2") // nothing listens there
+	e := start(t, fmt.Sprintf(`
+listeners:
+  mqtt: {bind: "127.0.0.1:0", upstream: emqx}
+upstreams:
+  emqx:
+    dns: {name: emqx.example.com, port: %d, interval: 1h, resolver: '%s'}
+`, port, names.LocalAddr()))
+	e.awaitEndpoints("emqx", fmt.Sprintf("127.82.2.2:%d", port))
+	names.set("127.0.0.1")
+	if _, err := connect(e.addr("mqtt"), nil, "first"); err == nil {
+		t.Error("a client was accepted without an endpoint")
+	}
+	e.awaitEndpoints("emqx", node.address())
+	mustConnect(t, e.addr("mqtt"), nil, "second")
 }

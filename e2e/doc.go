@@ -6,4 +6,6 @@
 //
 // Helpers are in main_test.go (the program), edge_test.go (the process), api_test.go (the admin address),
 // device_test.go and paho_test.go (clients), endpoint_test.go (servers) and pki_test.go (certificates).
+//
+// matrix_test.go checks the promises that hold for every protocol. A new protocol or promise must be added there.
 package e2e

@@ -58,6 +58,7 @@ func dockerPair(t *testing.T, number int, docker string) (e, agent *edge, host, 
 	t.Helper()
 	c, service := newCluster(t), serviceName(number)
 	e = c.prepare(fmt.Sprintf(`
+drain: {over: 0s, send_disconnect: true}
 listeners:
   mqtt: {bind: "127.0.0.1:0", upstream: emqx}
 upstreams:

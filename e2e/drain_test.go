@@ -20,7 +20,7 @@ upstreams:
 
 func TestSIGTERMDrains(t *testing.T) {
 	t.Parallel()
-	const clients, delay, over = 20, time.Second, time.Second
+	const clients, delay, over = 20, 8 * time.Second, time.Second // The delay must outlast a command on a busy host.
 	node := startFake(t, acknowledge)
 	e := start(t, fmt.Sprintf(draining, fmt.Sprintf("{delay: %v, over: %v, deadline: 30s}", delay, over), endpoints(node.address())))
 	addr := e.addr("mqtt")

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -79,8 +80,15 @@ func (e *edge) configure(config string) {
 	must(e.t, os.Rename(e.path("new.yaml"), e.path("mqedge.yaml")))
 }
 
+// limitOpenFiles sets the limit for a process that has not started.
+func (e *edge) limitOpenFiles(n int) {
+	shell := exec.Command("sh", append([]string{"-c", fmt.Sprintf(`ulimit -n %d && exec "$0" "$@"`, n)}, e.cmd.Args...)...)
+	e.cmd.Path, e.cmd.Args = shell.Path, shell.Args
+}
+
 func (e *edge) launch() {
 	e.t.Helper()
+	e.cmd.WaitDelay = patience() // a process that it leaves behind may keep its output open
 	must(e.t, e.cmd.Start())
 	go func() {
 		defer close(e.ended)
@@ -177,6 +185,7 @@ func (e *edge) end() {
 	}
 	if err := syscall.Kill(-e.cmd.Process.Pid, 0); !errors.Is(err, syscall.ESRCH) {
 		e.t.Errorf("mqedge left a process behind (%v)", err)
+		syscall.Kill(-e.cmd.Process.Pid, syscall.SIGKILL) // later cleanups may wait for its output or its connections
 	}
 	if left, err := os.ReadDir(e.temp); err != nil || len(left) > 0 {
 		e.t.Errorf("mqedge left %v in $TMPDIR (%v)", left, err)
@@ -220,12 +229,23 @@ func containsAll(text string, words []string) bool {
 // run runs another command of mqedge.
 func run(t testing.TB, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
+	return runVersion(t, mqedge, args...)
+}
+
+// runVersion is run with another build of mqedge.
+func runVersion(t testing.TB, program string, args ...string) (stdout, stderr string, code int) {
+	t.Helper()
 	var out, errs bytes.Buffer
-	cmd := exec.Command(mqedge, args...)
+	ctx, cancel := context.WithTimeout(context.Background(), 4*patience()) // some commands wait for a drain
+	defer cancel()
+	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	var exit *exec.ExitError
 	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
+	}
+	if ctx.Err() != nil {
+		t.Fatalf("mqedge %q did not end:\n%s%s", args, &out, &errs)
 	}
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
 }

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -21,10 +20,7 @@ listeners:
 upstreams:
   emqx: {endpoints: %s}
 `, endpoints(node.address())))
-	limited := exec.Command("sh", append([]string{"-c", `ulimit -n 64 && exec "$0" "$@"`}, e.cmd.Args...)...)
-	limited.Dir, limited.Env, limited.SysProcAttr = e.cmd.Dir, e.cmd.Env, e.cmd.SysProcAttr
-	limited.Stdout, limited.Stderr = e.cmd.Stdout, e.cmd.Stderr
-	e.cmd = limited
+	e.limitOpenFiles(64)
 	e.launch()
 	e.awaitReady()
 	addr := e.addr("mqtt")

@@ -15,6 +15,7 @@ func TestADrainDisconnectsClientsGradually(t *testing.T) {
 	const clients = 20 // of each version, half of them on each broker
 	brokers := []*recorder{startBroker(t), startBroker(t)}
 	e := start(t, fmt.Sprintf(`
+drain: {over: 0s, send_disconnect: true}
 listeners:
   mqtt: {bind: "127.0.0.1:0", upstream: emqx}
 upstreams:

@@ -83,9 +83,11 @@ func endpoints(addresses ...string) string {
 // fake is an endpoint that calls a function of the test for each connection.
 type fake struct {
 	net.Listener
-	mu    sync.Mutex
-	conns []net.Conn // since the start
-	wg    sync.WaitGroup
+	t         testing.TB
+	mu        sync.Mutex
+	conns     []net.Conn // since the start
+	accepting sync.WaitGroup
+	serving   sync.WaitGroup
 }
 
 // startFake serves each connection in its own goroutine and then closes it. At the end of the test it closes all.
@@ -98,8 +100,8 @@ func startFakeAt(t testing.TB, address string, serve func(net.Conn)) *fake {
 	t.Helper()
 	l, err := net.Listen("tcp", address)
 	must(t, err)
-	f := &fake{Listener: l}
-	f.wg.Go(func() {
+	f := &fake{Listener: l, t: t}
+	f.accepting.Go(func() {
 		for {
 			c, err := l.Accept()
 			if errors.Is(err, net.ErrClosed) {
@@ -112,7 +114,7 @@ func startFakeAt(t testing.TB, address string, serve func(net.Conn)) *fake {
 			f.mu.Lock()
 			f.conns = append(f.conns, c)
 			f.mu.Unlock()
-			f.wg.Go(func() {
+			f.serving.Go(func() {
 				defer c.Close()
 				serve(c)
 			})
@@ -124,12 +126,13 @@ func startFakeAt(t testing.TB, address string, serve func(net.Conn)) *fake {
 
 func (f *fake) stop() {
 	f.Close()
+	f.accepting.Wait() // otherwise the last connection could stay open
 	f.mu.Lock()
 	for _, c := range f.conns {
 		c.Close()
 	}
 	f.mu.Unlock()
-	f.wg.Wait()
+	finishes(f.t, "the endpoint "+f.address(), f.serving.Wait)
 }
 
 func (f *fake) address() string { return f.Addr().String() }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -39,11 +40,23 @@ type cluster struct {
 // clusters counts the clusters of this process.
 var clusters atomic.Uint32
 
+// usedNetworks has the networks of the clusters whose tests are running.
+var usedNetworks sync.Map
+
 // newCluster chooses a network 127.N.N. The counter separates clusters of this process, and the process id separates test runs.
 func newCluster(t testing.TB) *cluster {
 	const most, apart = 27, 8
 	pid := os.Getpid()
-	return &cluster{t: t, net: fmt.Sprintf("127.%d.%d.", 30+apart*int(clusters.Add(1)%most)+pid/256%apart, pid%256), keys: gossipKey()}
+	c := &cluster{t: t, keys: gossipKey()}
+	eventually(t, func() string { // The counter can wrap around while a long test still has its network.
+		c.net = fmt.Sprintf("127.%d.%d.", 30+apart*int(clusters.Add(1)%most)+pid/256%apart, pid%256)
+		if _, used := usedNetworks.LoadOrStore(c.net, true); used {
+			return "no network is free for a cluster"
+		}
+		return ""
+	})
+	t.Cleanup(func() { usedNetworks.Delete(c.net) })
+	return c
 }
 
 // section returns the gossip section of a new member that joins the first one.
@@ -74,13 +87,15 @@ func (c *cluster) agentWith(announce string) *edge {
 	return e
 }
 
-// awaitEndpoints waits until the upstream has exactly these endpoints.
+// awaitEndpoints waits until the pool of the upstream has exactly these endpoints.
 func (e *edge) awaitEndpoints(upstream string, want ...string) {
 	e.t.Helper()
 	eventually(e.t, func() string {
 		found := map[string]bool{}
 		for _, ep := range e.upstream(upstream).Endpoints {
-			found[ep.Address] = true
+			if ep.Absent == "" {
+				found[ep.Address] = true
+			}
 		}
 		for _, w := range want {
 			if !found[w] {
@@ -101,6 +116,7 @@ func TestEndpointsFollowTheAnnouncementsOfAgents(t *testing.T) {
 	c := newCluster(t)
 	a, b, late, stranger := startBroker(t), startBroker(t), startBroker(t), startBroker(t)
 	e := c.prepare(`
+drain: {over: 0s, send_disconnect: true}
 listeners:
   mqtt: {bind: "127.0.0.1:0", upstream: emqx}
 upstreams:

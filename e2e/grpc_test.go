@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,8 +20,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// startService runs a gRPC server for any service. It returns each message with its name in front, the metadata x-ask as a header, and the
-// number of messages in the trailers. The method Fail fails.
+// startService runs a gRPC server for any service. It returns each message with its name in front, the metadata x-ask and what it is told of the client as headers,
+// and the number of messages in the trailers. The method Fail fails.
 func startService(t testing.TB, name string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -28,7 +29,7 @@ func startService(t testing.TB, name string) string {
 	s := grpc.NewServer(grpc.ForceServerCodec(raw{}), grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		path, _ := grpc.MethodFromServerStream(stream)
 		md, _ := metadata.FromIncomingContext(stream.Context())
-		if err := stream.SetHeader(metadata.Pairs("x-answer", strings.Join(md.Get("x-ask"), ","), "bytes-bin", "\x00\xff")); err != nil {
+		if err := stream.SetHeader(metadata.Pairs("x-answer", strings.Join(md.Get("x-ask"), ","), "bytes-bin", "\x00\xff", "x-told", strings.Join(slices.Concat(md.Get("x-forwarded-for"), md.Get("x-real-ip")), " | "))); err != nil {
 			return err
 		}
 		n := 0

@@ -60,28 +60,10 @@ func (u *unreliable) hook(stream grpc.ServerStream, method string, request []byt
 // startHTML runs a web server on the port of a provider.
 func startHTML(t testing.TB, addr string) (stop func()) {
 	t.Helper()
-	l, err := net.Listen("tcp", addr)
-	must(t, err)
-	var serving sync.WaitGroup
-	serving.Go(func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			serving.Go(func() {
-				defer c.Close()
-				c.Read(make([]byte, 1024)) // ignore the request
-				io.WriteString(c, "HTTP/1.1 502 Bad Gateway\r\nContent-Type: text/html\r\nContent-Length: 12\r\n\r\n<h1>502</h1>")
-			})
-		}
-	})
-	stop = sync.OnceFunc(func() {
-		l.Close()
-		serving.Wait()
-	})
-	t.Cleanup(stop)
-	return stop
+	return startFakeAt(t, addr, func(c net.Conn) {
+		c.Read(make([]byte, 1024)) // ignore the request
+		io.WriteString(c, "HTTP/1.1 502 Bad Gateway\r\nContent-Type: text/html\r\nContent-Length: 12\r\n\r\n<h1>502</h1>")
+	}).stop
 }
 
 func (n *emqx) publish(client, topic string) (string, error) {

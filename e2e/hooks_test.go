@@ -267,7 +267,7 @@ func TestWithoutProvidersEMQXGetsTheRememberedHooksAndValidAnswers(t *testing.T)
 	t.Parallel()
 	a := startProvider(t, "127.0.0.1:0", "client.authenticate")
 	file := filepath.Join(t.TempDir(), "hooks.json")
-	config := hooking(fmt.Sprintf("exhook: {state_file: %q, on_failure: {client.authenticate: deny}}", file), a)
+	config := hooking(fmt.Sprintf("exhook: {state_file: %q, timeout: 1s, on_failure: {client.authenticate: deny}}", file), a)
 	e := start(t, config)
 	node := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	before, err := node.load()
@@ -293,7 +293,7 @@ func TestWithoutProvidersEMQXGetsTheRememberedHooksAndValidAnswers(t *testing.T)
 		t.Errorf("on_failure deny: %q %v", got, err)
 	}
 	e.awaitMetric(`mqedge_exhook_fallbacks_total{hook="client.authenticate",upstream="hooks"}`, 1)
-	e.reload(hooking(fmt.Sprintf("exhook: {state_file: %q}", file), a))
+	e.reload(hooking(fmt.Sprintf("exhook: {state_file: %q, timeout: 1s}", file), a))
 	if _, err := node.authenticate("device"); status.Code(err) != codes.Unavailable {
 		t.Errorf("on_failure error: %v, want UNAVAILABLE", err)
 	}

@@ -42,13 +42,19 @@ func dialWire(t testing.TB, addr string) *wire {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
 	must(t, err)
+	return newWire(t, c)
+}
+
+// newWire begins HTTP/2 on a connection.
+func newWire(t testing.TB, c net.Conn) *wire {
+	t.Helper()
 	w := &wire{
 		t: t, conn: c, framer: http2.NewFramer(c, c), next: 1,
 		open: map[uint32]bool{}, statuses: map[uint32]string{}, closed: make(chan struct{}),
 	}
 	w.encoder = hpack.NewEncoder(&w.fields)
 	w.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
-	_, err = c.Write([]byte(http2.ClientPreface))
+	_, err := c.Write([]byte(http2.ClientPreface))
 	must(t, err)
 	must(t, w.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 8000000}))
 	must(t, w.framer.WriteWindowUpdate(0, 7934465))
@@ -267,7 +273,7 @@ func TestSIGTERMAnswersEveryCallInFlight(t *testing.T) {
 			want++
 		}
 		w.awaitAnswers(want)
-		<-w.closed
+		awaitValue(t, "the end of a connection", w.closed)
 	}
 	for _, w := range append(busy, idle) {
 		for _, wrong := range w.wrong {
@@ -324,10 +330,10 @@ func TestADrainWaitsForSlowCalls(t *testing.T) {
 	e := start(t, "drain: {over: 0s, deadline: 60s}\n"+hooking("exhook: {}", slow))
 	w := dialWire(t, e.addr("hooks"))
 	w.authenticate("device")
-	<-came
+	awaitValue(t, "the call", came)
 	e.signal(syscall.SIGTERM)
 	w.awaitAnswers(1)
-	<-w.closed
+	awaitValue(t, "the end of the connection", w.closed)
 	if code := e.exit(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}

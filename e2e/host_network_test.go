@@ -136,7 +136,7 @@ func newReturners(t testing.TB, address string, config *tls.Config, size int) *r
 		for _, d := range first {
 			d.Close()
 		}
-		living.Wait()
+		finishes(t, "the returning clients", living.Wait)
 	})
 	for i, d := range first {
 		living.Go(func() { c.run(d, over, address, config, fmt.Sprint("returner-", i)) })

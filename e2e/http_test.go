@@ -160,8 +160,11 @@ func TestARequestInProgressIsFinishedWhenTheProgramEnds(t *testing.T) {
 	began, finish := make(chan struct{}), make(chan struct{})
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		close(began)
-		<-finish
-		io.WriteString(w, "done")
+		select {
+		case <-finish:
+			io.WriteString(w, "done")
+		case <-t.Context().Done(): // the test has failed, and Close waits for this handler
+		}
 	}))
 	t.Cleanup(s.Close)
 	e := start(t, fmt.Sprintf(`
@@ -170,7 +173,7 @@ listeners:
 upstreams:
   app: {endpoints: %s}
 `, endpoints(s.Listener.Addr().String())))
-	url, result := "http://"+e.addr("web"), make(chan string)
+	url, result := "http://"+e.addr("web"), make(chan string, 1)
 	go func() {
 		answer, err := http.Get(url)
 		if err != nil {
@@ -181,11 +184,11 @@ upstreams:
 		text, err := io.ReadAll(answer.Body)
 		result <- fmt.Sprint(string(text), err)
 	}()
-	<-began
+	awaitValue(t, "the request", began)
 	e.signal(syscall.SIGTERM)
 	e.awaitLog("draining")
 	close(finish)
-	if got := <-result; got != "done<nil>" {
+	if got := awaitValue(t, "the response", result); got != "done<nil>" {
 		t.Errorf("got %s", got)
 	}
 	if code := e.exit(); code != 0 {

@@ -173,7 +173,9 @@ func runOther(t testing.TB, cmd *exec.Cmd, ready string) (stop func()) {
 		if !stopped {
 			stopped = true
 			cmd.Process.Signal(os.Interrupt)
-			cmd.Wait()
+			if !finishes(t, cmd.Path, func() { cmd.Wait() }) {
+				cmd.Process.Kill()
+			}
 		}
 	}
 	t.Cleanup(stop)

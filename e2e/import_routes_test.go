@@ -30,11 +30,11 @@ func reached(t testing.TB, addresses []string) map[string]string {
 }
 
 // compareRoutes checks that clients reach the same endpoints by a running program, and by mqedge with its imported configuration.
-func compareRoutes(t *testing.T, program, conf string, addresses []string, stop func()) {
+func compareRoutes(t *testing.T, program, conf string, addresses []string, stop func(), flags ...string) {
 	t.Helper()
 	want := reached(t, addresses)
 	stop()
-	config, stderr, code := run(t, "import", program, conf)
+	config, stderr, code := run(t, append([]string{"import", program, conf}, flags...)...)
 	if code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
@@ -115,5 +115,8 @@ func TestImportedRulesOfHAProxyLeadToTheSameEndpoints(t *testing.T) {
 		fmt.Fprintf(&text, "backend %s\n server a %s\n", name, startTLSEndpoint(t, pki, name))
 	}
 	mustWrite(t, conf, []byte(text.String()))
-	compareRoutes(t, "haproxy", conf, addresses, runOther(t, exec.Command(binary, "-W", "-f", conf), ready))
+	// A route by req.ssl_hello_type also takes clients without TLS, which this test does not send.
+	before, _, _ := strings.Cut(text.String(), "two if { req.ssl_hello_type")
+	looser := fmt.Sprintf("--accept-looser=haproxy.cfg:%d", 1+strings.Count(before, "\n"))
+	compareRoutes(t, "haproxy", conf, addresses, runOther(t, exec.Command(binary, "-W", "-f", conf), ready), looser)
 }

@@ -13,9 +13,9 @@ upstreams:
   emqx: {endpoints: %s}
 `
 
-func TestASilentClientIsClosedAfterOneAndAHalfTimesItsKeepalive(t *testing.T) {
+func TestAKeepaliveMultiplierClosesASilentClientBeforeTheIdleTimeout(t *testing.T) {
 	t.Parallel()
-	e := start(t, fmt.Sprintf(shortIdle, "350s", endpoints(startFake(t, acknowledge).address())))
+	e := start(t, fmt.Sprintf(shortIdle, "350s, mqtt: {keepalive_multiplier: 1.5}", endpoints(startFake(t, acknowledge).address())))
 	began := time.Now()
 	silent, err := introduce(dial(t, e.addr("mqtt")), "silent", 1)
 	must(t, err)

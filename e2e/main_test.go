@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"syscall"
 	"testing"
 	"time"
 
@@ -91,6 +92,35 @@ func within(t testing.TB, limit time.Duration, check func() (complaint string)) 
 	}
 }
 
+// awaitValue waits for the next value of a channel, or until it is closed.
+func awaitValue[T any](t testing.TB, what string, c <-chan T) (v T) {
+	t.Helper()
+	select {
+	case v = <-c:
+	case <-time.After(patience()):
+		t.Fatalf("after %v still waiting for %s", patience(), what)
+	}
+	return v
+}
+
+// finishes reports whether wait returns in time, and fails the test if it does not. Cleanups use it for whatever may not end after a
+// failure, because a test prints its errors only after its cleanups.
+func finishes(t testing.TB, what string, wait func()) bool {
+	t.Helper()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		wait()
+	}()
+	select {
+	case <-done:
+		return true
+	case <-time.After(patience()):
+		t.Errorf("%s did not end in %v", what, patience())
+		return false
+	}
+}
+
 // program returns the path of a program that a test needs.
 func program(t testing.TB, name string) string {
 	t.Helper()
@@ -117,4 +147,17 @@ func without(t testing.TB, what string) {
 func mustWrite(t testing.TB, file string, text []byte) {
 	t.Helper()
 	must(t, os.WriteFile(file, text, 0o644))
+}
+
+// writeProgram replaces an executable file atomically, as package managers do.
+//
+// No other test may fork while the file is open for writing. The child would keep it open until it executes its own program, and
+// meanwhile this one could not be started: "text file busy" (https://go.dev/issue/22315).
+func writeProgram(t testing.TB, file string, content []byte) {
+	t.Helper()
+	syscall.ForkLock.RLock()
+	err := os.WriteFile(file+".new", content, 0o755)
+	syscall.ForkLock.RUnlock()
+	must(t, err)
+	must(t, os.Rename(file+".new", file))
 }

@@ -12,13 +12,13 @@ import (
 	"time"
 )
 
-// limited runs mqedge with a memory limit. Clients have an hour to send a CONNECT of up to 1 MiB.
+// limited runs mqedge with a memory limit. Clients have an hour to send CONNECT.
 func limited(t *testing.T, limit string) *edge {
 	t.Helper()
 	node := startBroker(t)
 	e := newEdge(t, fmt.Sprintf(`
 listeners:
-  mqtt: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {connect_timeout: 1h, max_connect_size: 1MiB}}
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx, max_half_open: 10000, mqtt: {connect_timeout: 1h}}
   other: {bind: 127.0.0.1:0, upstream: emqx}
 upstreams:
   emqx: {send_proxy: v2, endpoints: %s}
@@ -29,22 +29,29 @@ upstreams:
 	return e
 }
 
-// fill connects clients that send an incomplete large CONNECT, until memory is short.
+// fill connects silent clients until memory is short. Then each sends most of a CONNECT that is too small for the budget to refuse.
+// That makes the shortage so large that no garbage collection ends it.
 func fill(t *testing.T, e *edge) (hogs []net.Conn) {
 	t.Helper()
-	field := "\xff\xff" + strings.Repeat("x", 0xffff)
-	body := "\x00\x04MQTT\x04\xc2\x00\x00" + field + field + field // client id, user name, password
-	packet := append(binary.AppendUvarint([]byte{packetConnect}, uint64(len(body))), body[:len(body)-1]...)
 	addr := e.addr("mqtt")
-	for i := 0; e.metrics()["mqedge_memory_pressure"] == 0; i++ {
-		if i == 1000 {
-			t.Fatalf("memory is not short after 1000 clients: %v of %v", e.metrics()["mqedge_memory_used_bytes"], e.metrics()["mqedge_memory_limit_bytes"])
-		}
-		c := dial(t, addr)
-		c.SetDeadline(time.Now().Add(time.Second))
-		c.Write(packet) // can fail when memory gets short
-		hogs = append(hogs, c)
+	for len(hogs) < 1000 && e.metrics()["mqedge_memory_pressure"] == 0 {
+		hogs = append(hogs, dial(t, addr))
 	}
+	e.awaitMetric("mqedge_memory_pressure", 1)
+	before := e.metrics()["mqedge_memory_used_bytes"]
+	const size = 16 << 10
+	packet := append(binary.AppendUvarint([]byte{packetConnect}, size), "\x00\x04MQTT\x04\x02\x00\x00\x3f\xf4"+strings.Repeat("x", size-13)...)
+	for _, c := range hogs {
+		c.SetDeadline(time.Now().Add(patience()))
+		_, err := c.Write(packet)
+		must(t, err)
+	}
+	eventually(t, func() string {
+		if grown := e.metrics()["mqedge_memory_used_bytes"] - before; grown < 5<<20 {
+			return fmt.Sprintf("the packets take only %v bytes", grown)
+		}
+		return ""
+	})
 	return hogs
 }
 

@@ -42,7 +42,7 @@ func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, con
 	}()
 	t.Cleanup(func() {
 		c.docker("kill", c.name)
-		<-e.ended
+		finishes(t, "docker exec", func() { <-e.ended })
 		if t.Failed() {
 			t.Logf("standard error of mqedge:\n%s", e.stderr.text())
 		}

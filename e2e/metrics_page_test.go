@@ -14,7 +14,7 @@ import (
 // conditional are metrics that need an event or a limit that this test does not have.
 var conditional = []string{
 	"mqedge_upstream_retries_total", "mqedge_exhook_fallbacks_total", "mqedge_exhook_early_ack_dropped_total",
-	"mqedge_gossip_refused_total", "mqedge_gossip_suspected", "mqedge_memory_limit_bytes", "mqedge_memory_used_bytes",
+	"mqedge_live_move_fallbacks_total", "mqedge_gossip_refused_total", "mqedge_gossip_suspected", "mqedge_memory_limit_bytes", "mqedge_memory_used_bytes",
 }
 
 // Tests compare dashboards and alerts with the page, so the page must match the program.
@@ -39,7 +39,7 @@ listeners:
     upstream: emqx
     tls: {acme: {names: [mqtt.example.com], accept_terms: true, directory: "https://%s/", state_dir: acme}}
 upstreams:
-  emqx: {send_proxy: v2, source_addresses: [127.0.0.1], gossip: emqx, endpoints: %s, health: {active: %s}}
+  emqx: {move: live, send_proxy: v2, source_addresses: [127.0.0.1], gossip: emqx, endpoints: %s, health: {active: %s}}
   next: {endpoints: %s}
   hooks: {balance: hash, endpoints: %s, exhook: {early_ack: [client.connected]}}
 `, pki.server().yaml(), deadAddress(t), endpoints(node.Addr()), mqttCheck, endpoints(node.Addr()), endpoints(hook.addr)) +

@@ -81,7 +81,7 @@ func TestARequestedCertificateIsOptionalButMustBeValid(t *testing.T) {
 	}
 }
 
-func TestANewRevocationListAppliesToNewConnectionsAndResumedSessions(t *testing.T) {
+func TestANewRevocationListAppliesToOpenConnectionsAndResumedSessions(t *testing.T) {
 	t.Parallel()
 	pki, node := newAuthority(t), startBroker(t)
 	stolen := pki.issue("stolen", ca.Leaf{CommonName: "stolen", Client: true})
@@ -98,5 +98,8 @@ func TestANewRevocationListAppliesToNewConnectionsAndResumedSessions(t *testing.
 	if _, err := connect(e.addr("mqtts"), config, "stolen-again"); err == nil {
 		t.Error("a revoked client was accepted with its session ticket")
 	}
-	must(t, d.ping()) // open connections stay
+	e.awaitMetric(`mqedge_connections_closed_total{listener="mqtts",reason="certificate_revoked"}`, 1)
+	if d.ping() == nil {
+		t.Error("a revoked client kept its connection")
+	}
 }

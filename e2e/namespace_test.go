@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -20,6 +21,9 @@ import (
 // MQTT. The bridges between them are in another namespace, so that hosts do not notice when they are disconnected.
 
 const namespacePrefix = "mqedge-e2e-"
+
+// etcNetns keeps one test from removing the empty /etc/netns while another creates a directory in it.
+var etcNetns sync.Mutex
 
 type internet struct {
 	t       testing.TB
@@ -70,7 +74,10 @@ func newInternet(t testing.TB, what string, hosts int) *internet {
 		}
 		n.hosts = append(n.hosts, h)
 		h.client = &http.Client{Transport: &http.Transport{DialContext: h.dialContext, DisableKeepAlives: true}}
-		must(t, os.MkdirAll(h.etc(), 0o755)) // its files replace those in /etc for processes of the host
+		etcNetns.Lock()
+		err := os.MkdirAll(h.etc(), 0o755) // its files replace those in /etc for processes of the host
+		etcNetns.Unlock()
+		must(t, err)
 		h.resolve("")
 		n.ip("netns", "add", h.namespace)
 		n.ip("-n", h.namespace, "link", "set", "lo", "up")
@@ -124,9 +131,14 @@ func (h *host) command(name string, args ...string) *exec.Cmd {
 func (h *host) prepare(c *cluster, config string) *edge {
 	h.of.t.Helper()
 	e := c.prepare(config)
+	h.adopt(e)
+	return e
+}
+
+// adopt makes a process that has not started run on the host.
+func (h *host) adopt(e *edge) {
 	on := h.command(e.cmd.Path, e.cmd.Args[1:]...)
 	e.cmd.Path, e.cmd.Args, e.client = on.Path, on.Args, h.client
-	return e
 }
 
 // dial connects from the host.
@@ -177,6 +189,8 @@ func (h *host) do(open func() error) error {
 func deleteNamespace(name string) {
 	exec.Command("ip", "netns", "delete", name).Run() // it may not exist
 	os.RemoveAll(filepath.Join("/etc/netns", name))
+	etcNetns.Lock()
+	defer etcNetns.Unlock()
 	os.Remove("/etc/netns") // fails if there are others
 }
 

@@ -183,19 +183,6 @@ func startNginx(t testing.TB, binary, dir string, pair keyPair, to string) strin
 	address, conf := deadAddress(t), filepath.Join(dir, "nginx.conf")
 	mustWrite(t, conf, fmt.Appendf(nil, nginxConf, loadStream(), dir, basic, address, to, pair.cert, pair.key))
 	must(t, os.Chmod(dir, 0o777))
-	cmd := exec.Command(binary, "-p", dir, "-c", conf)
-	var log output
-	cmd.Stderr = &log
-	must(t, cmd.Start())
-	t.Cleanup(func() {
-		cmd.Process.Signal(os.Interrupt)
-		cmd.Wait()
-	})
-	eventually(t, func() string { // do not connect, which would add a line to its log
-		if _, err := os.Stat(filepath.Join(dir, "nginx.pid")); err != nil {
-			return fmt.Sprintf("nginx has not started: %s", log.text())
-		}
-		return ""
-	})
+	runOther(t, exec.Command(binary, "-p", dir, "-c", conf), filepath.Join(dir, "nginx.pid")) // a probe would add a line to its log
 	return address
 }

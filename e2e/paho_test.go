@@ -87,7 +87,7 @@ func connect5With(t testing.TB, conn net.Conn, id string, disconnected func(*pah
 	must(t, err)
 	t.Cleanup(func() {
 		c.paho.Disconnect(&paho5.Disconnect{}) // the broker may have closed the connection
-		<-c.paho.Done()
+		finishes(t, "the client "+id, func() { <-c.paho.Done() })
 	})
 	return c
 }

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// Scripts, dashboards and alerts rely on the interfaces of the released version.
+// Scripts, dashboards and alerts rely on the interfaces of the released versions.
 
 // checkAllExist checks that now has everything that before has.
 func checkAllExist(t *testing.T, before, now map[string]bool, atLeast int) {
@@ -34,8 +34,9 @@ func missing(before, now map[string]bool) []string {
 }
 
 func TestReleasedCommandsAndFlagsStillExist(t *testing.T) {
-	t.Parallel()
-	checkAllExist(t, commands(t, releasedProgram(t)), commands(t, mqedge), 50)
+	eachRelease(t, func(t *testing.T, r release) {
+		checkAllExist(t, commands(t, r.program(t)), commands(t, mqedge), 50)
+	})
 }
 
 var (
@@ -64,16 +65,17 @@ func commands(t *testing.T, program string, path ...string) map[string]bool {
 }
 
 func TestReleasedConfigurationKeysStillExist(t *testing.T) {
-	t.Parallel()
-	keys := func(program string) map[string]bool {
-		out, err := exec.Command(program, "schema").Output()
-		must(t, err)
-		return paths(t, out, func(path string) bool {
-			mandatory := strings.HasSuffix(path, ".minLength") || strings.HasSuffix(path, ".minItems") || strings.HasSuffix(path, ".required")
-			return strings.Contains(path, ".properties.") && !mandatory // a key may become optional
-		})
-	}
-	checkAllExist(t, keys(releasedProgram(t)), keys(mqedge), 100)
+	eachRelease(t, func(t *testing.T, r release) {
+		keys := func(program string) map[string]bool {
+			out, err := exec.Command(program, "schema").Output()
+			must(t, err)
+			return paths(t, out, func(path string) bool {
+				mandatory := strings.HasSuffix(path, ".minLength") || strings.HasSuffix(path, ".minItems") || strings.HasSuffix(path, ".required")
+				return strings.Contains(path, ".properties.") && !mandatory // a key may become optional
+			})
+		}
+		checkAllExist(t, keys(r.program(t)), keys(mqedge), 100)
+	})
 }
 
 // paths returns the paths of all members in a JSON text. They have no array indexes.
@@ -105,45 +107,54 @@ func paths(t testing.TB, text []byte, wanted func(path string) bool) map[string]
 }
 
 func TestReleasedMetricsAndAPIFieldsStillExist(t *testing.T) {
-	t.Parallel()
-	node, dead := startFake(t, acknowledge), deadAddress(t)
-	p := startProvider(t, "127.0.0.1:0", "client.authenticate")
-	pki := newAuthority(t)
-	config := fmt.Sprintf(`
+	eachRelease(t, func(t *testing.T, r release) {
+		node, dead := startFake(t, acknowledge), deadAddress(t)
+		p := startProvider(t, "127.0.0.1:0", "client.authenticate")
+		pki := newAuthority(t)
+		config := fmt.Sprintf(`
 listeners:
   mqtt: {bind: 127.0.0.1:0, upstream: emqx}
   mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
   hooks: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks}
 upstreams:
-  emqx: {balance: round_robin, endpoints: %s}
+  emqx: {balance: round_robin, endpoints: %s, health: {passive: {max_fails: 1}}}
   hooks: {endpoints: %s, exhook: {}}
 `, pki.server().yaml(), endpoints(node.address(), dead), endpoints(p.addr))
-	use := func(program string) *edge {
-		e := newEdge(t, config).withProgram(program)
-		e.launch()
-		e.awaitReady()
-		for n := range 3 { // one of them tries the dead endpoint
-			mustConnect(t, e.addr("mqtt"), nil, fmt.Sprintf("device-%d", n))
+		use := func(program string) *edge {
+			e := newEdge(t, config).withProgram(program)
+			e.launch()
+			e.awaitReady()
+			devices := 0
+			eventually(t, func() string { // some fields exist only for an endpoint that is down
+				devices++
+				mustConnect(t, e.addr("mqtt"), nil, fmt.Sprintf("device-%d", devices))
+				if upstreams := e.call("GET", "/api/v1/upstreams"); !aDeadEndpoint.MatchString(upstreams) {
+					return "no endpoint is down: " + upstreams
+				}
+				return ""
+			})
+			mustConnect(t, e.addr("mqtts"), pki.trusting(), "secure")
+			emqx := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
+			_, err := emqx.load()
+			must(t, err)
+			_, err = emqx.authenticate("device")
+			must(t, err)
+			return e
 		}
-		mustConnect(t, e.addr("mqtts"), pki.trusting(), "secure")
-		emqx := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
-		_, err := emqx.load()
-		must(t, err)
-		_, err = emqx.authenticate("device")
-		must(t, err)
-		return e
-	}
-	before, now := use(releasedProgram(t)).interfaces(), use(mqedge)
-	if len(before) < 130 {
-		t.Errorf("only %d were found in the released version: %v", len(before), before)
-	}
-	eventually(t, func() string { // some appear with the first sample
-		if names := missing(before, now.interfaces()); len(names) > 0 {
-			return fmt.Sprintf("missing: %q", names)
+		before, now := use(r.program(t)).interfaces(), use(mqedge)
+		if len(before) < 130 {
+			t.Errorf("only %d were found in the released version: %v", len(before), before)
 		}
-		return ""
+		eventually(t, func() string { // some appear with the first sample
+			if names := missing(before, now.interfaces()); len(names) > 0 {
+				return fmt.Sprintf("missing: %q", names)
+			}
+			return ""
+		})
 	})
 }
+
+var aDeadEndpoint = regexp.MustCompile(`"up": ?false`)
 
 // interfaces returns the series of the metrics, without values of labels, and the fields of the API.
 func (e *edge) interfaces() map[string]bool {
@@ -166,18 +177,19 @@ var aValue = regexp.MustCompile(`="[^"]*"`)
 
 // This finds reasons and metrics that the tests above do not cause. Other tests compare the current pages with the program.
 func TestReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
-	t.Parallel()
-	first := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|")
-	for page, atLeast := range map[string]int{"troubleshooting.md": 30, "metrics.md": 50} {
-		var names [2]map[string]bool
-		for i, dir := range []string{releasedSource(t), ".."} {
-			text, err := os.ReadFile(filepath.Join(dir, "docs", page))
-			must(t, err)
-			names[i] = map[string]bool{}
-			for _, m := range first.FindAllStringSubmatch(string(text), -1) {
-				names[i][m[1]] = true
+	eachRelease(t, func(t *testing.T, r release) {
+		first := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|")
+		for page, atLeast := range map[string]int{"troubleshooting.md": 30, "metrics.md": 50} {
+			var names [2]map[string]bool
+			for i, dir := range []string{r.source(t), ".."} {
+				text, err := os.ReadFile(filepath.Join(dir, "docs", page))
+				must(t, err)
+				names[i] = map[string]bool{}
+				for _, m := range first.FindAllStringSubmatch(string(text), -1) {
+					names[i][m[1]] = true
+				}
 			}
+			checkAllExist(t, names[0], names[1], atLeast)
 		}
-		checkAllExist(t, names[0], names[1], atLeast)
-	}
+	})
 }

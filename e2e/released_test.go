@@ -14,21 +14,51 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// released is the commit of the first released version. Later versions must be compatible with it.
-const released = "85c2d3c"
+// release is a released version. Later versions must be compatible with it.
+type release struct {
+	commit string
+	// hasShares is set if the version has shares, bans, host drains and drain --wait.
+	hasShares bool
+	// movesConnections is set if its upgrades pass on open connections.
+	movesConnections bool
+	build            func() (dir string, err error)
+}
 
-// source returns the folder of the released version. It is built once for all tests.
-var source = sync.OnceValues(func() (dir string, err error) {
+var (
+	firstRelease  = release{commit: "85c2d3c"}.builtOnce()
+	secondRelease = release{commit: "155e789", hasShares: true, movesConnections: true}.builtOnce()
+)
+
+// builtOnce returns the release with a function that builds it once for all tests.
+func (r release) builtOnce() release {
+	r.build = sync.OnceValues(func() (string, error) { return buildCommit(r.commit) })
+	return r
+}
+
+// eachRelease runs a test with every released version, in parallel.
+func eachRelease(t *testing.T, test func(*testing.T, release)) {
+	t.Helper()
+	t.Parallel()
+	for _, r := range []release{firstRelease, secondRelease} {
+		t.Run(r.commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+// buildCommit returns a directory with the source of a commit and its program.
+func buildCommit(commit string) (dir string, err error) {
 	if dir, err = os.MkdirTemp(filepath.Dir(mqedge), "released-"); err != nil { // TestMain deletes it
 		return "", err
 	}
-	archive := exec.Command("git", "archive", released)
+	archive := exec.Command("git", "archive", commit)
 	archive.Dir = ".." // the whole repository
 	var message bytes.Buffer
 	archive.Stderr = &message
 	tar, err := archive.Output()
 	if err != nil {
-		return "", fmt.Errorf("cannot read commit %s, which needs git and the complete history: %w: %s", released, err, message.Bytes())
+		return "", fmt.Errorf("cannot read commit %s, which needs git and the complete history: %w: %s", commit, err, message.Bytes())
 	}
 	unpack := exec.Command("tar", "-x", "-C", dir)
 	unpack.Stdin = bytes.NewReader(tar)
@@ -38,22 +68,22 @@ var source = sync.OnceValues(func() (dir string, err error) {
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", "mqedge", "./cmd/mqedge") // with -trimpath the cache works in every folder
 	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0")                                    // as make build, whose compiled packages it can use
 	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build the released version: %w: %s", err, out)
+		return "", fmt.Errorf("build commit %s: %w: %s", commit, err, out)
 	}
 	return dir, nil
-})
+}
 
-// releasedSource returns the folder of the released version and its program. It skips the test if they are not available.
-func releasedSource(t testing.TB) string {
+// source returns the directory with the source and the program. It skips the test if they are not available.
+func (r release) source(t testing.TB) string {
 	t.Helper()
-	dir, err := source()
+	dir, err := r.build()
 	if err != nil {
 		without(t, err.Error())
 	}
 	return dir
 }
 
-func releasedProgram(t testing.TB) string { return filepath.Join(releasedSource(t), "mqedge") }
+func (r release) program(t testing.TB) string { return filepath.Join(r.source(t), "mqedge") }
 
 // withProgram replaces the program before launch.
 func (e *edge) withProgram(program string) *edge {
@@ -62,8 +92,11 @@ func (e *edge) withProgram(program string) *edge {
 }
 
 func TestAnUpgradeFromTheReleasedVersionAndBackLosesNothing(t *testing.T) {
-	t.Parallel()
-	before := releasedProgram(t)
+	eachRelease(t, upgradeLosesNothing)
+}
+
+func upgradeLosesNothing(t *testing.T, r release) {
+	before := r.program(t)
 	pki, good, drained := newAuthority(t), startFake(t, acknowledge), startFake(t, acknowledge)
 	p := startProvider(t, "127.0.0.1:0", "client.authenticate")
 	l := newUpgradable(t, fmt.Sprintf(`
@@ -113,8 +146,11 @@ upstreams:
 }
 
 func TestReleasedAndCurrentVersionsFormOneCluster(t *testing.T) {
-	t.Parallel()
-	before := releasedProgram(t)
+	eachRelease(t, versionsFormOneCluster)
+}
+
+func versionsFormOneCluster(t *testing.T, r release) {
+	before := r.program(t)
 	for _, programs := range []struct{ name, agent, old, new string }{
 		{"a released agent", before, before, mqedge},
 		{"an agent of today", mqedge, mqedge, before},
@@ -151,8 +187,11 @@ func TestReleasedAndCurrentVersionsFormOneCluster(t *testing.T) {
 }
 
 func TestStateFilesWorkInTheReleasedAndTheCurrentVersion(t *testing.T) {
-	t.Parallel()
-	before := releasedProgram(t)
+	eachRelease(t, stateFilesWorkInBothVersions)
+}
+
+func stateFilesWorkInBothVersions(t *testing.T, r release) {
+	before := r.program(t)
 	for _, programs := range [][2]string{{before, mqedge}, {mqedge, before}} {
 		c := newCluster(t)
 		node := startFake(t, acknowledge)

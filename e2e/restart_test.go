@@ -223,7 +223,8 @@ func TestAnUpgradeMovesHooksAndClients(t *testing.T) {
 	before.authenticate("device")
 	before.awaitAnswers(1)
 	l.upgrade()
-	<-before.closed
+	before.authenticate("device")
+	before.awaitAnswers(2)
 	caller.works(t, "after the upgrade")
 	if code := l.exit(); code != 0 { // though drain.over is an hour
 		t.Errorf("exit code %d of the old process", code)

@@ -21,7 +21,7 @@ type booted struct {
 }
 
 const bootedConfig = `
-drain: {over: 1s, deadline: 20s}
+drain: {over: 1s, deadline: 20s, send_disconnect: true}
 listeners:
   mqtts: {bind: "0.0.0.0:8884", upstream: emqx}
 upstreams:
@@ -58,10 +58,10 @@ func boot(t *testing.T) *booted {
 	mustWrite(t, filepath.Join(b.units, "broker.service"), []byte(brokerUnit))
 	mustWrite(t, filepath.Join(b.config, "mqedge.yaml"), []byte(bootedConfig))
 	mustWrite(t, filepath.Join(dir, "machine-id"), []byte(strings.Repeat("1", 32)+"\n")) // without one, systemd asks questions
-	must(t, os.WriteFile(filepath.Join(dir, "boot"), []byte(bootScript), 0o755))
+	writeProgram(t, filepath.Join(dir, "boot"), []byte(bootScript))
 	program, err := os.ReadFile(mqedge)
 	must(t, err)
-	must(t, os.WriteFile(filepath.Join(b.programs, "mqedge"), program, 0o755))
+	writeProgram(t, filepath.Join(b.programs, "mqedge"), program)
 	options := []string{"--cgroupns", "private", "--cap-add", "SYS_ADMIN", "--security-opt", "apparmor=unconfined", "-e", "container=docker",
 		"--tmpfs", "/run", "--tmpfs", "/tmp", "--tmpfs", "/var", "--entrypoint", "/boot"}
 	for from, to := range map[string]string{
@@ -190,7 +190,7 @@ func TestABootedSystemdSupervisesTheServiceAcrossUpgrades(t *testing.T) {
 	// A failed upgrade leaves the main process.
 	main := b.served()
 	must(t, os.Rename(program, program+".good"))
-	must(t, os.WriteFile(program, []byte("#!/bin/sh\nexit 7\n"), 0o755))
+	writeProgram(t, program, []byte("#!/bin/sh\nexit 7\n"))
 	if out, ok := b.exec(installed+".good", "upgrade"); ok || !strings.Contains(out, "ended before it served") {
 		t.Errorf("an upgrade to a program that ends: %s", out)
 	}

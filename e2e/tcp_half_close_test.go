@@ -67,7 +67,7 @@ func TestAnEndpointGetsDataAfterItHasClosedItsSide(t *testing.T) {
 		_, err = c.Write([]byte("and to you"))
 		must(t, err)
 		must(t, c.CloseWrite())
-		if got := <-received; got != "and to you" {
+		if got := awaitValue(t, "the endpoint", received); got != "and to you" {
 			t.Errorf("%s: the endpoint received %q", name, got)
 		}
 	}

@@ -46,7 +46,7 @@ func startTop(t testing.TB, e *edge, environment ...string) *screen {
 	t.Cleanup(func() {
 		s.cmd.Process.Kill() // it may have ended
 		s.tty.Close()
-		<-read
+		finishes(t, "the output of mqedge top", func() { <-read })
 		s.pty.Close()
 	})
 	return s

@@ -47,38 +47,36 @@ func newUpgradable(t testing.TB, config string) *upgradable {
 func (l *upgradable) launch() {
 	l.t.Helper()
 	var copying sync.WaitGroup
-	l.t.Cleanup(func() { // runs after all other cleanups
-		copying.Wait()
-		if l.t.Failed() {
+	l.t.Cleanup(func() { // runs after the processes were stopped
+		finishes(l.t, "the output of mqedge", copying.Wait)
+		if l.t.Failed() && l.cmd.Process != nil {
 			l.t.Logf("processes: %d, %v", l.cmd.Process.Pid, l.pids)
 		}
 	})
-	var inputs []*os.File
 	pipe := func(to *output) *os.File {
 		out, in, err := os.Pipe()
 		must(l.t, err)
-		inputs = append(inputs, in)
 		copying.Go(func() {
 			io.Copy(to, out)
 			out.Close()
 		})
 		return in
 	}
-	l.cmd.Stdout, l.cmd.Stderr = pipe(l.stdout), pipe(l.stderr)
+	stdout := pipe(l.stdout)
+	defer stdout.Close() // also if the start fails, or the copying would never end
+	stderr := pipe(l.stderr)
+	defer stderr.Close()
+	l.cmd.Stdout, l.cmd.Stderr = stdout, stderr
 	l.edge.launch()
-	for _, f := range inputs {
-		f.Close()
-	}
 	l.t.Cleanup(l.endLast) // runs before the cleanup of the first process
 }
 
-// install replaces the program atomically, as package managers do.
+// install replaces the program with a copy of another one.
 func (l *upgradable) install(program string) {
 	l.t.Helper()
 	data, err := os.ReadFile(program)
 	must(l.t, err)
-	must(l.t, os.WriteFile(l.binary+".new", data, 0o755))
-	must(l.t, os.Rename(l.binary+".new", l.binary))
+	writeProgram(l.t, l.binary, data)
 }
 
 // current returns the id of the process that serves.

@@ -54,7 +54,7 @@ func TestAnEndpointWithAnUntrustedCertificateGetsNoClient(t *testing.T) {
 		if _, err := connect(e.addr("mqtt"), nil, "secret"); err == nil {
 			t.Errorf("%s: the client was served", name)
 		}
-		if err := <-got; err == nil {
+		if err := awaitValue(t, "the handshake", got); err == nil {
 			t.Errorf("%s: the handshake succeeded", name)
 		}
 		e.awaitMetric(`mqedge_connections_refused_total{listener="mqtt",reason="upstream_failed"}`, 1)

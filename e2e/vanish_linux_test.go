@@ -1,10 +1,12 @@
 package e2e
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"net"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -34,11 +36,11 @@ upstreams:
 `
 	e := start(t, fmt.Sprintf(config, "", "", endpoints(node.address())))
 	before := dial(t, e.addr("tcp"))
-	<-conns
+	awaitValue(t, "the first connection", conns)
 	e.reload(fmt.Sprintf(config, ", tcp: {user_timeout: 1s}", "tcp: {keepalive: 1s, user_timeout: 3s},", endpoints(node.address())))
 
 	client := dial(t, e.addr("tcp"))
-	endpoint := <-conns
+	endpoint := awaitValue(t, "the second connection", conns)
 	vanish(t, client)
 	_, err := endpoint.Write([]byte("hello"))
 	must(t, err)
@@ -54,5 +56,45 @@ upstreams:
 	must(t, err)
 	if n := e.listener("tcp").Active; n != 1 {
 		t.Errorf("%d connections are left, want 1", n)
+	}
+}
+
+// The kernel's user timeout would also end a connection whose peer is alive but keeps its receive window closed.
+func TestADeviceThatAcceptsNoDataStaysWhileItPings(t *testing.T) {
+	t.Parallel()
+	const userTimeout = 8 * time.Second
+	pings := make(chan struct{}, 1)
+	node := startFake(t, func(c net.Conn) {
+		r := bufio.NewReader(c)
+		readPacket(r)
+		c.Write([]byte{packetConnack, 2, 0, 0})
+		go c.Write(append([]byte{0x30, 0xff, 0xff, 0xff, 0x7f}, make([]byte, 1<<20)...)) // the beginning of a firmware image
+		for {
+			if _, _, err := readPacket(r); err != nil {
+				return
+			}
+			pings <- struct{}{}
+		}
+	})
+	e := start(t, fmt.Sprintf(`
+listeners:
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx, tcp: {user_timeout: %v}}
+upstreams:
+  emqx: {endpoints: %s}
+`, userTimeout, endpoints(node.address())))
+	full, shrunk := dial(t, e.addr("mqtt")), dial(t, e.addr("mqtt"))
+	must(t, shrunk.SetReadBuffer(4096)) // Its kernel has offered a larger window already.
+	clients := map[string]*net.TCPConn{"full": full, "shrunk": shrunk}
+	for id, c := range clients {
+		must(t, c.SetDeadline(time.Time{}))
+		_, err := c.Write(connectPacket(id, 600))
+		must(t, err)
+	}
+	for began, ticks := time.Now(), time.Tick(time.Second); time.Since(began) < userTimeout+4*time.Second; <-ticks {
+		for id, c := range clients {
+			_, err := c.Write([]byte{packetPingreq, 0})
+			must(t, err)
+			awaitValue(t, "the ping of "+id, pings)
+		}
 	}
 }

@@ -63,7 +63,7 @@ upstreams:
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n" +
 		"\x82\x8f\x00\x00\x00\x00\x10\x0d\x00\x04MQTT\x04\x02\x00\x00\x00\x01x")) // the mask is zero
 	must(t, err)
-	if got, want := <-seen, c.LocalAddr().String()+" asks for /mqtt"; got != want {
+	if got, want := awaitValue(t, "the upgrade request", seen), c.LocalAddr().String()+" asks for /mqtt"; got != want {
 		t.Errorf("the endpoint saw %q, want %q", got, want)
 	}
 }

@@ -1,0 +1,114 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/certs/acme/pebble"
+)
+
+const keyRecords = `mqedge_gossip_facts{kind="certificate"}`
+
+// acmeCluster is an agent, a CA that validates at the first edge, and edges that serve the same name.
+type acmeCluster struct {
+	*cluster
+	agent *edge
+	ca    *pebble.Authority
+	port  int
+}
+
+func newACMECluster(t *testing.T, agentProgram string) *acmeCluster {
+	c := &acmeCluster{cluster: newCluster(t)}
+	c.agent = c.prepare(c.section(announced(startBroker(t).Addr()))).withProgram(agentProgram)
+	c.agent.launch()
+	c.agent.awaitReady()
+	c.port = freePortAt(t, c.net+"11")
+	c.ca = pebble.Start(t, pebble.Options{Addresses: []string{c.net + "11"}, TLSPort: c.port})
+	return c
+}
+
+// startEdge starts the edge with a number from 1.
+func (c *acmeCluster) startEdge(number int, program, stateDir string) *acmeEdge {
+	bind := fmt.Sprintf("%s%d:%d", c.net, 10+number, c.port)
+	e := c.prepare(fmt.Sprintf(`
+listeners:
+  mqtts:
+    bind: %s
+    upstream: emqx
+    tls: {acme: {names: %s, accept_terms: true, directory: %q, ca_file: %q, challenge: tls-alpn-01, state_dir: %q}}
+upstreams:
+  emqx: {endpoints: %s}
+%s`, bind, hostOfEdges, c.ca.Directory, c.ca.CAFile, stateDir, endpoints(c.net+"9:1883"), c.section(""))).withProgram(program)
+	e.launch()
+	e.awaitReady()
+	return &acmeEdge{e, bind}
+}
+
+func (e *acmeEdge) terminate() {
+	e.signal(syscall.SIGTERM)
+	e.exit()
+}
+
+func TestAStolenKeyIsReplacedOnAllEdgesAndNeverReachesAnAgent(t *testing.T) {
+	t.Parallel()
+	c := newACMECluster(t, mqedge)
+	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
+	first := c.startEdge(1, mqedge, dirs[0])
+	stolen := awaitSame(t, c.ca, "", first)
+	second, away := c.startEdge(2, mqedge, dirs[1]), c.startEdge(3, mqedge, dirs[2])
+	awaitSame(t, c.ca, "", first, second, away)
+	away.terminate()
+
+	mustWrite(t, filepath.Join(dirs[0], "replace"), nil)
+	must(t, os.Chtimes(filepath.Join(dirs[0], "replace"), time.Time{}, time.Now()))
+	if !first.hup() {
+		t.Fatal("the reload failed")
+	}
+	replaced := awaitSame(t, c.ca, stolen, first, second)
+	if got := awaitSame(t, c.ca, stolen, first, second, c.startEdge(3, mqedge, dirs[2])); got != replaced {
+		t.Errorf("after an edge has returned with the stolen key, all serve %s instead of %s", got, replaced)
+	}
+	eventually(t, func() string {
+		if c.agent.metrics()[`mqedge_gossip_facts{kind="acme_holder"}`] == 0 {
+			return "the agent has no records of the edges"
+		}
+		return ""
+	})
+	if n := c.agent.metrics()[keyRecords]; n != 0 {
+		t.Errorf("the agent has %v parts of private keys", n)
+	}
+}
+
+func TestAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *testing.T) {
+	t.Parallel()
+	released := secondRelease.program(t)
+	c := newACMECluster(t, released)
+	old := c.startEdge(1, released, t.TempDir())
+	stolen := awaitSame(t, c.ca, "", old)
+	eventually(t, func() string {
+		if c.agent.metrics()[keyRecords] == 0 {
+			return "the released agent does not have the key"
+		}
+		return ""
+	})
+	current := c.startEdge(2, mqedge, t.TempDir())
+	awaitSame(t, c.ca, "", old, current)
+	if n := current.metrics()[keyRecords]; n != 0 {
+		t.Errorf("the new edge relays %v parts of private keys", n)
+	}
+
+	current.terminate()
+	old.terminate()
+	eventually(t, func() string {
+		if log := c.agent.stderr.text(); strings.Count(log, "gossip member left") < 2 {
+			return "the agent has not seen both edges leave:\n" + log
+		}
+		return ""
+	})
+	awaitSame(t, c.ca, stolen, c.startEdge(1, mqedge, t.TempDir()))
+}

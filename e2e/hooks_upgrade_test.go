@@ -1,0 +1,185 @@
+package e2e
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+)
+
+// startSlowProvider starts a provider that needs longer for a call than keepBusy waits between two.
+func startSlowProvider(t testing.TB) *provider {
+	t.Helper()
+	p := &provider{hooks: []string{"client.authenticate"}}
+	p.instead = func(grpc.ServerStream, string, []byte) ([]byte, error) {
+		<-time.After(50 * time.Millisecond)
+		return nil, nil
+	}
+	return p.start(t, "127.0.0.1:0", nil)
+}
+
+// keepBusy makes overlapping calls on the connections. The result ends them, and checks that all succeeded without GOAWAY.
+func keepBusy(t testing.TB, wires ...*wire) (check func()) {
+	over, calls := make(chan struct{}), 0
+	var calling sync.WaitGroup
+	calling.Go(func() {
+		for ; ; calls++ {
+			select {
+			case <-over:
+				return
+			case <-time.After(10 * time.Millisecond):
+			}
+			for _, w := range wires {
+				w.authenticate(fmt.Sprint("device-", calls))
+			}
+		}
+	})
+	stop := sync.OnceFunc(func() {
+		close(over)
+		calling.Wait()
+	})
+	t.Cleanup(stop)
+	return func() {
+		t.Helper()
+		stop()
+		for i, w := range wires {
+			w.authenticate("last")
+			w.awaitAnswers(calls + 1)
+			w.mu.Lock()
+			if w.goaway {
+				t.Errorf("connection %d got GOAWAY", i)
+			}
+			w.mu.Unlock()
+		}
+	}
+}
+
+func TestBusyHookConnectionsSurviveTwentyUpgrades(t *testing.T) {
+	t.Parallel()
+	pki, p := newAuthority(t), startSlowProvider(t)
+	l := startUpgradable(t, fmt.Sprintf(`
+listeners:
+  hooks: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks}
+  secure: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks, tls: {certificates: [%[1]s]}}
+  front:
+    bind: 127.0.0.1:0
+    protocol: auto
+    proxy_protocol: {trust: [127.0.0.1]}
+    tls: {certificates: [%[1]s]}
+    routes:
+      - {protocol: grpc, source: 192.0.2.7, upstream: hooks}
+upstreams:
+  hooks: {exhook: {}, endpoints: %[2]s}
+`, pki.server().yaml(), endpoints(p.addr)))
+	connect := func(listener, header string, version uint16) *wire {
+		c, err := net.Dial("tcp", l.addr(listener))
+		must(t, err)
+		_, err = c.Write([]byte(header))
+		must(t, err)
+		config := pki.trusting()
+		config.ServerName, config.NextProtos, config.MaxVersion = "127.0.0.1", []string{"h2"}, version
+		return newWire(t, tls.Client(c, config))
+	}
+	wires := []*wire{
+		dialWire(t, l.addr("hooks")), connect("secure", "", tls.VersionTLS12),
+		connect("front", "PROXY TCP4 192.0.2.7 192.0.2.1 40000 443\r\n", tls.VersionTLS13),
+	}
+	for _, w := range wires {
+		w.authenticate("first")
+		w.awaitAnswers(1)
+	}
+	check := keepBusy(t, wires...)
+	for range 20 {
+		l.upgrade()
+	}
+	check()
+	l.awaitMetric(`mqedge_upgrade_connections{result="moved"}`, 3)
+	l.awaitMetric(`mqedge_connections_active{listener="front"}`, 1)
+}
+
+func TestHookConnectionsSurviveAFailedUpgrade(t *testing.T) {
+	t.Parallel()
+	config := hooking("exhook: {}", startSlowProvider(t))
+	l := startUpgradable(t, config)
+	check := keepBusy(t, dialWire(t, l.addr("hooks")))
+	l.configure(config + "unknown: key\n")
+	l.kill(syscall.SIGUSR2)
+	l.awaitLog("upgrade failed")
+	l.configure(config)
+	l.upgrade()
+	check()
+}
+
+func TestAConnectionWithAStreamStaysInTheOldProcess(t *testing.T) {
+	t.Parallel()
+	p := startGate(t)
+	l := startUpgradable(t, hooking("exhook: {}", p.provider))
+	node := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
+	ended := make(chan error, 1)
+	go func() { ended <- node.conn.Invoke(t.Context(), "/test.Service/Watch", new([]byte), new([]byte)) }()
+	p.awaitCalls(t, 1)
+	l.upgrade()
+	l.awaitMetric(`mqedge_upgrade_connections{result="calls"}`, 1)
+	close(p.open)
+	must(t, <-ended)
+	if code := l.exit(); code != 0 {
+		t.Errorf("exit code %d of the old process", code)
+	}
+}
+
+func TestNotificationsStayInOrderAcrossUpgrades(t *testing.T) {
+	t.Parallel()
+	const clients, upgrades = 5, 3
+	p := startGate(t, strings.Split(earlyHooks, ", ")...)
+	l := startUpgradable(t, hooking("exhook: {early_ack: ["+earlyHooks+"]}", p.provider))
+	node := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
+	_, err := node.load()
+	must(t, err)
+	node.notifyAll(clients, 1) // the first of each client stays in flight in the first process
+	for range upgrades {
+		l.upgrade()
+		node.notifyAll(clients, 1)
+	}
+	close(p.open)
+	p.awaitCalls(t, clients*(1+upgrades)*len(lifecycle))
+	checkOrder(t, clients, 1+upgrades, p.provider)
+}
+
+func TestHooksFallBackToReconnectingWithTheReleasedVersions(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		p := startGate(t, strings.Split(earlyHooks, ", ")...)
+		close(p.open)
+		l := newUpgradable(t, hooking("exhook: {early_ack: ["+earlyHooks+"]}", p.provider))
+		l.install(r.program(t))
+		l.launch()
+		l.awaitReady()
+		for i, program := range []string{mqedge, r.program(t)} {
+			w := dialWire(t, l.addr("hooks"))
+			w.authenticate("device")
+			w.awaitAnswers(1)
+			l.install(program)
+			l.upgrade()
+			<-w.closed
+			w.awaitAnswers(1) // nothing was wrong with the close
+			startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials()).notifyAll(1, 1)
+			p.awaitCalls(t, (i+1)*len(lifecycle)) // the new process does not wait for notifications of the old one
+		}
+	})
+}
+
+func (g *gate) awaitCalls(t testing.TB, n int) {
+	t.Helper()
+	eventually(t, func() string {
+		if got := int(g.calls.Load()); got < n {
+			return fmt.Sprintf("%d of %d calls have reached the provider", got, n)
+		}
+		return ""
+	})
+}

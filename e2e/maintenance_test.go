@@ -1,0 +1,208 @@
+package e2e
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	"github.com/mqedge/mqedge/demo/broker"
+)
+
+// awaitPause waits until a move is paused for a reason that contains these words, and returns how many connections it has left.
+func (e *edge) awaitPause(why string) (left int) {
+	e.t.Helper()
+	type drains struct {
+		Moves []struct {
+			Left   int
+			Paused string
+		}
+	}
+	eventually(e.t, func() string {
+		moves := fetch[drains](e, "/api/v1/drains").Moves
+		if len(moves) != 1 || !strings.Contains(moves[0].Paused, why) {
+			return fmt.Sprintf("moves: %+v, want one that is paused because %q", moves, why)
+		}
+		left = moves[0].Left
+		return ""
+	})
+	return left
+}
+
+func mqttTo(upstream, settings string) string {
+	return fmt.Sprintf("listeners:\n  mqtt: {bind: \"127.0.0.1:0\", upstream: %s}\nupstreams:\n  %[1]s: {%s}\n", upstream, settings)
+}
+
+// connectWithSession connects an MQTT 3.1.1 client whose session outlives its connection.
+func connectWithSession(t *testing.T, e *edge, id string) net.Conn {
+	t.Helper()
+	const flags = 9 // The position of the connect flags.
+	c, packet := dial(t, e.addr("mqtt")), connectPacket(id, 0)
+	packet[flags] = 0
+	_, err := c.Write(packet)
+	must(t, err)
+	if kind, body, err := readPacket(bufio.NewReader(c)); err != nil || kind != packetConnack || body[1] != 0 {
+		t.Fatalf("%s: not accepted: %#x % x %v", id, kind, body, err)
+	}
+	return c
+}
+
+func TestAWaitSucceedsOnlyWhenAMovedSessionIsBackOnAnyEdge(t *testing.T) {
+	t.Parallel()
+	a, b := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
+	all := newCluster(t).edges(2, "endpoints: "+endpoints(a, b), "")
+	all[1].command("drain", "emqx", b)
+	client := connectWithSession(t, all[1], "dev")
+	all[1].command("enable", "emqx", b)
+	out, errs, code := run(t, "drain", "--admin", all[0].admin, "emqx", a, "--wait", "--return-timeout", "1s")
+	if code != 5 {
+		t.Fatalf("while the client is away: %d %s%s", code, out, errs)
+	}
+	awaitClosed(t, client)
+	connectWithSession(t, all[0], "dev")
+	all[0].command("drain", "emqx", a, "--wait")
+}
+
+func TestADrainOfAHostReachesAnUpstreamThatOnlyAnotherEdgeHas(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	onHost := func(host string) string { return startFakeAt(t, host+":0", acknowledge).address() }
+	asked := c.edges(1, "endpoints: "+endpoints(onHost("127.0.0.2"), onHost("127.0.0.3")), "")[0]
+	other := c.prepare(mqttTo("partner", "endpoints: "+endpoints(onHost("127.0.0.2"), onHost("127.0.0.3"))) + c.section(""))
+	other.launch()
+	other.awaitReady()
+	asked.awaitMetric("mqedge_gossip_members", 2)
+	crowd(t, other, 4)
+	asked.command("drain", "--host", "127.0.0.2", "--wait")
+	if got := other.upstream("partner").Endpoints; got[0].Connections != 0 || got[1].Connections != 2 {
+		t.Errorf("when the command returned: %+v", got)
+	}
+}
+
+func TestADrainSurvivesARenameAndReachesTheClientsOfTheOldName(t *testing.T) {
+	t.Parallel()
+	a, b := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
+	settings := "endpoints: " + endpoints(a, b)
+	e := start(t, mqttTo("emqx", settings))
+	crowd(t, e, 4)
+	e.command("drain", "emqx", a, "--keep")
+	e.reload(mqttTo("brokers", settings))
+	e.awaitDrain("brokers", a, "drained by hand")
+	e.awaitConnections(a, 2)
+	e.command("drain", "brokers", a, "--wait")
+	e.awaitActive("mqtt", 2)
+}
+
+func TestARemovedEndpointStaysVisibleAndCanBeDrained(t *testing.T) {
+	t.Parallel()
+	a, b := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
+	e := start(t, mqttTo("emqx", "endpoints: "+endpoints(a, b)))
+	crowd(t, e, 4)
+	e.reload(mqttTo("emqx", "endpoints: "+endpoints(b)))
+	e.awaitConnections(a, 2)
+	e.command("drain", "emqx", a, "--wait")
+	e.awaitActive("mqtt", 2)
+	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, a) {
+		t.Errorf("the status lacks the drain whose endpoint is gone:\n%s", out)
+	}
+}
+
+func TestADrainPausesWhileNoOtherEndpointWorks(t *testing.T) {
+	t.Parallel()
+	a, spare := startFake(t, acknowledge).address(), deadAddress(t)
+	e := start(t, mqttTo("emqx", "health: {active: {type: tcp, interval: 200ms, timeout: 200ms, rise: 1}}, endpoints: "+endpoints(a, spare)))
+	e.awaitState(spare, false, "check failed")
+	crowd(t, e, 4)
+	e.command("drain", "emqx", a)
+	if left := e.awaitPause("no endpoint of emqx"); left != 4 {
+		t.Errorf("%d connections are left", left)
+	}
+	e.awaitMetric("mqedge_moves_paused", 1)
+	startFakeAt(t, spare, acknowledge)
+	e.awaitActive("mqtt", 0)
+}
+
+func TestAShareSurvivesARestartWithoutGossip(t *testing.T) {
+	t.Parallel()
+	state := t.TempDir() + "/state"
+	config := migrating(startBrokerWith(t, broker.Options{}), startBrokerWith(t, broker.Options{}), "0%") + "state_file: " + state + "\n"
+	e := start(t, config)
+	e.setShare("emqx-new", "100%")
+	e.signal(syscall.SIGKILL) // The command has been saved when it returns.
+	e.exit()
+	start(t, config).awaitShare("emqx-new", 100)
+}
+
+func TestARebalanceContinuesAfterAnUpgradeAndIgnoresAnEndpointThatNeverWorked(t *testing.T) {
+	t.Parallel()
+	a, b, spare := startFake(t, acknowledge).address(), startFake(t, acknowledge).address(), deadAddress(t)
+	e := startUpgradable(t, mqttTo("emqx", "health: {passive: {max_fails: 1}}, endpoints: "+endpoints(a, b, spare)))
+	e.command("drain", "emqx", b)
+	crowd(t, e.edge, 20)
+	e.command("enable", "emqx", b)
+	e.command("rebalance", "emqx", "--over", "10s")
+	e.upgrade()
+	eventually(t, func() string {
+		if left := e.endpoint("emqx", a).Connections; left > 10 {
+			return fmt.Sprintf("%d of 20 connections are left", left)
+		}
+		return ""
+	})
+}
+
+func TestAShareMovesTheClientsOfARenamedListener(t *testing.T) {
+	t.Parallel()
+	config := migrating(startBrokerWith(t, broker.Options{}), startBrokerWith(t, broker.Options{}), "0%")
+	e := start(t, config)
+	crowd(t, e, 4)
+	e.reload(strings.Replace(config, "mqtt:", "front:", 1))
+	e.command("route", "front", "emqx-new", "100%")
+	e.awaitClients("emqx", 0)
+}
+
+func TestAWaitCountsTheNodeUnderAnotherUpstreamOfAnotherEdge(t *testing.T) {
+	t.Parallel()
+	c, settings := newCluster(t), "endpoints: "+endpoints(startFake(t, acknowledge).address())
+	asked := c.edges(1, settings, "")[0]
+	other := c.prepare(mqttTo("brokers", settings) + c.section(""))
+	other.launch()
+	other.awaitReady()
+	asked.awaitMetric("mqedge_gossip_members", 2)
+	crowd(t, other, 1)
+	eventually(t, func() string { // once the other edge has reported
+		out, errs, code := run(t, "drain", "--admin", asked.admin, "emqx", asked.upstream("emqx").Endpoints[0].Address, "--wait", "--timeout", "2s")
+		if code == 0 {
+			t.Fatalf("it succeeded: %s%s", out, errs)
+		}
+		if !strings.Contains(out+errs, "upstream brokers") {
+			return fmt.Sprintf("%d %s%s", code, out, errs)
+		}
+		return ""
+	})
+}
+
+func TestADrainEndsAnEndlessCall(t *testing.T) {
+	t.Parallel()
+	node := startService(t, "a")
+	e := start(t, balancing("balance: round_robin", node))
+	c := startEMQX(t, e.addr("grpc"), "", insecure.NewCredentials()).conn
+	awaitServedBy(t, c, "/test.Service/Echo", "a")
+	ctx, cancel := context.WithTimeout(t.Context(), 2*patience())
+	defer cancel()
+	stream, err := c.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/test.Service/Echo")
+	must(t, err)
+	must(t, stream.SendMsg(&[]byte{1}))
+	must(t, stream.RecvMsg(new([]byte)))
+	e.command("drain", "services", node, "--wait")
+	if err := stream.RecvMsg(new([]byte)); status.Code(err) != codes.Unavailable {
+		t.Errorf("the stream ends with %v", err)
+	}
+}

@@ -1,0 +1,61 @@
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+)
+
+func sourceAddresses(r *rig) {
+	const source = "127.5.0.1"
+	r.start(setup{upstream: "source_addresses: [" + source + "]\nhealth: {active: {type: tcp, interval: 200ms, timeout: 150ms, fall: 100}}"})
+	r.awaitServed(alice, reply)
+	served := len(r.app.connections())
+	eventually(r.t, func() string {
+		if len(r.app.connections()) == served {
+			return "no health check has come"
+		}
+		return ""
+	})
+	for _, c := range r.app.connections() {
+		if from := ipOf(c.RemoteAddr().String()); from != source {
+			r.t.Fatalf("a client or a health check came from %s, want %s", from, source)
+		}
+	}
+}
+
+// dnsOutage runs on a host of its own, whose name server stops knowing the name of the endpoint.
+func dnsOutage(r *rig) {
+	r.host = newInternet(r.t, r.name+"-"+string(r.way), 1).hosts[0]
+	mustWrite(r.t, filepath.Join(r.host.etc(), "resolv.conf"), []byte("nameserver 127.0.0.1\n"))
+	var socket net.PacketConn
+	must(r.t, r.host.do(func() (err error) {
+		socket, err = net.ListenPacket("udp", "127.0.0.1:53")
+		return err
+	}))
+	names := serveNames(r.t, socket)
+	names.set("127.0.0.1")
+	r.startApplication()
+	r.start(setup{
+		endpoint: fmt.Sprint("app.test:", portOf(r.t, r.app.Addr().String())),
+		upstream: "health: {passive: {max_fails: 0}}",
+		prepare: func(e *edge) {
+			e.cmd.Env = append(e.cmd.Env, "GODEBUG=netdns=go") // the C library may ask a daemon outside of the namespace
+			r.host.adopt(e)
+		},
+	})
+	r.mustServe(alice, reply).Close()
+
+	names.set()
+	eventually(r.t, func() string {
+		r.app.disconnect() // so that each client needs a new connection to the endpoint
+		r.awaitServed(alice, reply).Close()
+		if !strings.Contains(r.stderr.text(), "cannot be resolved") {
+			return "the log does not report the outage"
+		}
+		return ""
+	})
+	r.app.disconnect()
+	r.awaitServed(alice, reply)
+}

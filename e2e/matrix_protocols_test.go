@@ -1,0 +1,105 @@
+package e2e
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"strings"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+)
+
+// protocol is what the tests of the matrix need to know about a protocol.
+type protocol struct {
+	name        string
+	key         string // the listener's protocol in the configuration
+	alpn        []string
+	notDetected string // why protocol auto does not serve it; "" if it does
+
+	fields      bool // it has HTTP fields, in which a load balancer names the client instead of sending a PROXY header
+	requests    bool // a connection carries many requests or calls
+	multiplexed bool // it carries them at the same time
+
+	talk  func(*peer) error                // starts the client's side on a TLS connection
+	serve func(*application, net.Listener) // the endpoint's side
+
+	halfOpen []string  // what a client can send after TLS and remain half open
+	mistakes []mistake // what mqedge must refuse after TLS
+
+	// The statuses of refused requests or calls.
+	denied, noRoute, overLimit refusal
+}
+
+type mistake struct {
+	name, input string
+	reason      string // "" for any
+}
+
+func protocols() []protocol {
+	const upgrade = "GET /mqtt HTTP/1.1\r\nHost: edge.example\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
+		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n"
+	const partialHead = "GET / HTTP/1.1\r\nHost: edge"
+	const settings = "\x00\x00\x00\x04\x00\x00\x00\x00\x00" // an empty frame
+	var largeHead string
+	largeFields := []string{":method", "GET", ":scheme", "https", ":authority", "edge.example", ":path", "/"}
+	for i := range 80 {
+		name, value := fmt.Sprint("x-", i), strings.Repeat("x", 1000)
+		largeHead += name + ": " + value + "\r\n"
+		largeFields = append(largeFields, name, value)
+	}
+	return []protocol{{
+		name: "mqtt", key: "mqtt", talk: talkMQTT, serve: (*application).serveMQTT,
+		halfOpen: []string{"", string(connectPacket("slow", 0)[:9])},
+		mistakes: []mistake{{"a truncated CONNECT", "\x10\x07\x00\x04MQTT\x04", "malformed_connect"}},
+	}, {
+		name: "mqtt_ws", key: "mqtt_ws", fields: true, talk: talkWebSocket, serve: (*application).serveWebSocket,
+		halfOpen: []string{"", partialHead, upgrade},
+		mistakes: []mistake{{"a malformed head", "GET /mqtt HTTP/1.1\r\nno field\r\n\r\n", ""}},
+	}, {
+		name: "tcp", key: "tcp", talk: talkMQTT, serve: (*application).serveMQTT, // mqedge does not know that it is MQTT
+		notDetected: "Protocol auto does not serve tcp, which has no first bytes to recognise.",
+	}, {
+		name: "grpc", key: "grpc", alpn: []string{"h2"}, fields: true, requests: true, multiplexed: true,
+		talk: talkHTTP, serve: (*application).serveHTTP,
+		halfOpen: []string{"", http2.ClientPreface[:20]},
+		mistakes: []mistake{{"a wrong preface", strings.Replace(http2.ClientPreface, "SM", "XX", 1), ""}},
+		denied:   "grpc-status 7", noRoute: "grpc-status 12", overLimit: "grpc-status 8",
+	}, {
+		name: "http1", key: "http", alpn: []string{"http/1.1"}, fields: true, requests: true,
+		talk: talkHTTP, serve: (*application).serveHTTP,
+		halfOpen: []string{"", partialHead},
+		mistakes: []mistake{
+			{"a malformed head", "GET / HTTP/1.1\r\nno field\r\n\r\n", "bad_request"},
+			{"a head without Host", "GET / HTTP/1.1\r\n\r\n", "bad_request"},
+			{"a large head", "GET / HTTP/1.1\r\nHost: edge.example\r\n" + largeHead + "\r\n", "bad_request"},
+		},
+		denied: "status 403", noRoute: "status 404", overLimit: "status 503",
+	}, {
+		name: "http2", key: "http", alpn: []string{"h2"}, fields: true, requests: true, multiplexed: true,
+		talk: talkHTTP, serve: (*application).serveHTTP,
+		halfOpen: []string{"", http2.ClientPreface + settings},
+		mistakes: []mistake{
+			{"a head without :path", http2.ClientPreface + settings + headerFrames(":method", "GET", ":scheme", "https"), "bad_request"},
+			{"a large head", http2.ClientPreface + settings + headerFrames(largeFields...), "bad_request"},
+		},
+		denied: "status 403", noRoute: "status 404", overLimit: "status 503",
+	}}
+}
+
+// headerFrames encodes names and values as the first request of an HTTP/2 connection.
+func headerFrames(fields ...string) string {
+	const maxFrame = 16 << 10 // RFC 9113 section 4.2
+	var block, frames bytes.Buffer
+	encoder, framer := hpack.NewEncoder(&block), http2.NewFramer(&frames, nil)
+	for i := 0; i < len(fields); i += 2 {
+		encoder.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]})
+	}
+	first := block.Next(maxFrame)
+	framer.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: first, EndStream: true, EndHeaders: block.Len() == 0})
+	for block.Len() > 0 {
+		next := block.Next(maxFrame)
+		framer.WriteContinuation(1, block.Len() == 0, next)
+	}
+	return frames.String()
+}
