@@ -10,6 +10,8 @@ import (
 	"time"
 
 	paho5 "github.com/eclipse/paho.golang/paho"
+
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // TestDocker needs a Docker Engine.
@@ -28,13 +30,10 @@ func (c *cluster) dockerSection(docker string) string {
 	return strings.Replace(c.section(""), "announce: []", "docker: "+docker, 1)
 }
 
-// freePort returns a port that is free on all addresses.
+// freePort reserves a port on all addresses.
 func freePort(t testing.TB) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "0.0.0.0:0")
-	must(t, err)
-	defer l.Close()
-	return portOf(t, l.Addr().String())
+	return int(testport.ReserveAt(t, "::").Port())
 }
 
 // serviceName returns a name that concurrent test runs with the same Engine do not use.

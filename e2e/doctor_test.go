@@ -149,7 +149,11 @@ func TestDoctorAcceptsThePortsOfARunningMqedge(t *testing.T) {
 	n := startBroker(t)
 	e := start(t, fitting(n.Addr(), "send_proxy: v2,"))
 	config := strings.Replace(fitting(n.Addr(), "send_proxy: v2,"), `"127.0.0.1:0"`, fmt.Sprintf("%q", e.addr("mqtt")), 1)
-	out, _ := doctorOf(t, config, "--json")
+	root := fitHost(t, nil) // with the real sockets, and without the processes of other tests
+	for _, name := range []string{"/proc/net", fmt.Sprint("/proc/", e.cmd.Process.Pid)} {
+		must(t, os.Symlink(name, filepath.Join(root, name)))
+	}
+	out, _ := doctorOf(t, config, "--json", "--root", root)
 	for _, f := range findings(t, out) {
 		if f.Severity == "error" {
 			t.Errorf("%+v", f)

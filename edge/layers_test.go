@@ -96,6 +96,7 @@ var allowed = map[string][]string{
 	"internal/atomicfile": {},
 	"internal/records":    {},
 	"internal/safetext":   {},
+	"internal/testport":   {}, // for tests
 	"internal/watch":      {},
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func listen(t *testing.T, network, address string) *net.TCPListener {
@@ -36,15 +37,15 @@ func parse(t *testing.T, text string) *configs.Config {
 
 func TestTheHolderOfATakenPortIsFoundOnARealHost(t *testing.T) {
 	for _, test := range []struct{ network, holds, wants string }{
-		{"tcp4", "127.0.0.1:0", "127.0.0.1:PORT"},
-		{"tcp4", "127.0.0.1:0", "0.0.0.0:PORT"},
-		{"tcp", "[::]:0", "0.0.0.0:PORT"},
-		{"tcp", "[::1]:0", ":PORT"},
-		{"tcp4", "127.0.0.1:0", "[::]:PORT"},
-		{"tcp4", "0.0.0.0:0", "127.0.0.1:PORT"},
+		{"tcp4", "127.0.0.1:PORT", "127.0.0.1:PORT"},
+		{"tcp4", "127.0.0.1:PORT", "0.0.0.0:PORT"},
+		{"tcp", "[::]:PORT", "0.0.0.0:PORT"},
+		{"tcp", "[::1]:PORT", ":PORT"},
+		{"tcp4", "127.0.0.1:PORT", "[::]:PORT"},
+		{"tcp4", "0.0.0.0:PORT", "127.0.0.1:PORT"},
 	} {
-		ln := listen(t, test.network, test.holds)
-		_, port, _ := net.SplitHostPort(ln.Addr().String())
+		port := fmt.Sprint(testport.ReserveAt(t, "::").Port()) // no other process has it on any address
+		ln := listen(t, test.network, strings.Replace(test.holds, "PORT", port, 1))
 		wants := strings.Replace(test.wants, "PORT", port, 1)
 		c := parse(t, `{listeners: {a: {bind: "`+wants+`", upstream: b}}, upstreams: {b: {endpoints: [{address: "127.0.0.1:1"}]}}, admin: {bind: ""}}`)
 		h := Read(t.Context(), Options{Config: c, Offline: true})
@@ -62,18 +63,10 @@ func TestTheHolderOfATakenPortIsFoundOnARealHost(t *testing.T) {
 
 func TestAFreePortCanBeBound(t *testing.T) {
 	for _, host := range []string{"127.0.0.1", "0.0.0.0", "[::]", ""} {
-		var err error
-		for range 10 { // another process may take a port as soon as it is free
-			ln := listen(t, "tcp", ":0")
-			wants := fmt.Sprintf("%s:%d", host, ln.Addr().(*net.TCPAddr).Port)
-			ln.Close()
-			c := parse(t, `{listeners: {a: {bind: "`+wants+`", upstream: b}}, upstreams: {b: {endpoints: [{address: "127.0.0.1:1"}]}}, admin: {bind: ""}}`)
-			if err = Read(t.Context(), Options{Config: c, Offline: true}).Binds[wants]; err == nil {
-				break
-			}
-		}
-		if err != nil {
-			t.Errorf("no port of %q can be bound: %v", host, err)
+		wants := fmt.Sprintf("%s:%d", host, testport.ReserveAt(t, "::").Port())
+		c := parse(t, `{listeners: {a: {bind: "`+wants+`", upstream: b}}, upstreams: {b: {endpoints: [{address: "127.0.0.1:1"}]}}, admin: {bind: ""}}`)
+		if err := Read(t.Context(), Options{Config: c, Offline: true}).Binds[wants]; err != nil {
+			t.Errorf("%s cannot be bound: %v", wants, err)
 		}
 	}
 }
@@ -94,8 +87,7 @@ func TestARealHostIsRead(t *testing.T) {
 }
 
 func TestEndpointsAreAskedAsMqedgeWould(t *testing.T) {
-	closed := listen(t, "tcp4", "127.0.0.1:0")
-	closed.Close()
+	closed := testport.Reserve(t)
 	open := listen(t, "tcp4", "127.0.0.1:0")
 	accepted := make(chan struct{})
 	go func() {
@@ -113,7 +105,7 @@ listeners:
   mqtt: {bind: "127.0.0.1:0", upstream: mqtt}
   tcp: {bind: "127.0.0.1:0", upstream: tcp, protocol: tcp}
 upstreams:
-  mqtt: {endpoints: [{address: "`+closed.Addr().String()+`"}, {address: "does-not-exist.invalid:1883"}]}
+  mqtt: {endpoints: [{address: "`+closed+`"}, {address: "does-not-exist.invalid:1883"}]}
   tcp: {endpoints: [{address: "`+open.Addr().String()+`"}]}
 `)
 	h := new(Host)
@@ -127,7 +119,7 @@ upstreams:
 		t.Errorf("an open port: %v", err)
 	}
 	report := Examine(c, h).Text(0)
-	for _, part := range []string{"upstream mqtt: none of its endpoints can be used", closed.Addr().String() + "  connection refused", "does-not-exist.invalid:1883  the name cannot be resolved"} {
+	for _, part := range []string{"upstream mqtt: none of its endpoints can be used", closed + "  connection refused", "does-not-exist.invalid:1883  the name cannot be resolved"} {
 		if !strings.Contains(report, part) {
 			t.Errorf("%q is not in\n%s", part, report)
 		}
@@ -181,7 +173,7 @@ upstreams:
 }
 
 func TestAnAnnouncedPortThatAnotherProgramHasIsFound(t *testing.T) {
-	program := listen(t, "tcp4", "127.0.0.1:0")
+	program := listen(t, "tcp4", fmt.Sprint("127.0.0.1:", testport.ReserveAt(t, "::").Port()))
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -201,7 +193,8 @@ func TestAnAnnouncedPortThatAnotherProgramHasIsFound(t *testing.T) {
 	port := strings.TrimPrefix(program.Addr().String(), "127.0.0.1:")
 	check := func(check string, offline bool) string {
 		c := parse(t, `{gossip: {bind: "127.0.0.1:0", announce: [{service: emqx, address: ":`+port+`", check: {type: `+check+`}}]}, admin: {bind: ""}}`)
-		h := Read(t.Context(), Options{Config: c, Offline: offline})
+		// Offline keeps the containers of this host out of the result.
+		h := Read(t.Context(), Options{Config: c, Offline: true})
 		h.Sysctls = nil // the port of the test may be one for outgoing connections, which is another finding
 		if !offline {
 			Ask(t.Context(), h, Options{Config: c})

@@ -1,0 +1,43 @@
+// Package testport gives tests TCP ports that no other process gets.
+//
+// The kernel may give a closed port to any process at once, and the tests of several packages run at the same time. So a test that
+// expects a closed port to refuse connections, or that listens on it later, has to reserve the port.
+package testport
+
+import (
+	"net"
+	"net/netip"
+	"testing"
+)
+
+// Reserve returns an address on 127.0.0.1 that stays reserved until the end of the test. Connections to it are refused, unless the test
+// or a program that it starts listens there.
+func Reserve(t testing.TB) string {
+	t.Helper()
+	return ReserveAt(t, "127.0.0.1").String()
+}
+
+// ReserveAt is Reserve for another IP address. With "::", the port is reserved on all addresses of IPv4 and IPv6.
+func ReserveAt(t testing.TB, ip string) netip.AddrPort {
+	t.Helper()
+	addr, err := netip.ParseAddr(ip)
+	if err != nil {
+		t.Fatal(err)
+	}
+	port, err := hold(t, addr)
+	if err != nil {
+		t.Fatalf("reserve a port of %s: %v", ip, err)
+	}
+	return netip.AddrPortFrom(addr, port)
+}
+
+// Listen listens on an address from Reserve, which stays reserved after the listener is closed. The end of the test closes the listener.
+func Listen(t testing.TB) *net.TCPListener {
+	t.Helper()
+	l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(ReserveAt(t, "127.0.0.1")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() }) // the test may have closed it
+	return l
+}
