@@ -20,14 +20,15 @@ import (
 
 // Config is a whole configuration, with its defaults. Paths in it are absolute.
 type Config struct {
-	Log       Log                  `yaml:"log"`
-	AccessLog AccessLog            `yaml:"access_log"`
-	Admin     Admin                `yaml:"admin"`
-	Drain     Drain                `yaml:"drain"`
-	StateFile string               `yaml:"state_file" kind:"file"` // "": see StatePath
-	Listeners map[string]*Listener `yaml:"listeners"`
-	Upstreams map[string]*Upstream `yaml:"upstreams"`
-	Gossip    *Gossip              `yaml:"gossip"` // nil: none
+	Log        Log                  `yaml:"log"`
+	AccessLog  AccessLog            `yaml:"access_log"`
+	Admin      Admin                `yaml:"admin"`
+	Drain      Drain                `yaml:"drain"`
+	StateFile  string               `yaml:"state_file" kind:"file"` // "": see StatePath
+	AutoReload bool                 `yaml:"auto_reload"`
+	Listeners  map[string]*Listener `yaml:"listeners"`
+	Upstreams  map[string]*Upstream `yaml:"upstreams"`
+	Gossip     *Gossip              `yaml:"gossip"` // nil: none
 }
 
 // Log is the log of the program's own messages.

@@ -52,6 +52,9 @@ drain:
 # gossip.state_file, or else none.
 state_file: ""
 
+# Reloads this file by itself once a change to it has been stable for 2s. If the file is invalid, the running configuration stays.
+auto_reload: false
+
 # Where clients connect. Logs, metrics and reloads use the name that you choose. Only an agent has no listener.
 listeners:
   mqtts:

@@ -129,6 +129,9 @@ func (e *Edge) prepare(c *configs.Config, old *generation, without []sockets.Awa
 	if err = e.takeover.useDestinations(plan, g); err != nil {
 		return nil, nil, err
 	}
+	if err = e.useAutoReload(plan, g); err != nil {
+		return nil, nil, err
+	}
 	return g, plan, nil
 }
 

@@ -1,4 +1,4 @@
-// Package watch loads files again when they change, and retries when that fails. Certificates and lists use it.
+// Package watch loads files again when they change, and retries when that fails. Certificates, lists and auto_reload use it.
 //
 // Files are polled instead of watched with inotify. A path may lead to another file at any time: Kubernetes renames a symlink on the way to
 // the file. But inotify watches inodes. It would need a watch for each directory of each link, renewed after each change without a gap, and
@@ -46,6 +46,8 @@ type Options struct {
 	Settle bool
 	// Atomic means that the files are only replaced by renaming, so they are loaded without waiting for a poll that finds no further change.
 	Atomic bool
+	// Stable is how long the files must stay unchanged before they are loaded. With it, files that keep changing are never loaded.
+	Stable time.Duration
 	// Interval replaces PollInterval.
 	Interval time.Duration
 }
@@ -77,7 +79,7 @@ func (w *Watcher) Refresh(load func() error) error {
 func (w *Watcher) Run(ctx context.Context, o Options) {
 	ticker := time.NewTicker(cmp.Or(o.Interval, PollInterval))
 	defer ticker.Stop()
-	previous, stableAt := w.tried, time.Now()
+	previous, stableAt, changedAt := w.tried, time.Now(), time.Now()
 	var retryAt time.Time
 	var reported string
 	for {
@@ -87,7 +89,11 @@ func (w *Watcher) Run(ctx context.Context, o Options) {
 		case <-ticker.C:
 		}
 		now, seen := time.Now(), stateOf(w.files)
-		if o.Atomic || seen.equal(previous) || now.Sub(stableAt) >= maxChanging {
+		quiet := seen.equal(previous)
+		if !quiet {
+			changedAt = now
+		}
+		if (o.Atomic || quiet || now.Sub(stableAt) >= maxChanging) && now.Sub(changedAt) >= o.Stable {
 			stableAt = now
 			if changed := !seen.equal(w.tried); changed || w.failed && !now.Before(retryAt) {
 				err := w.Refresh(o.Load)
