@@ -28,6 +28,7 @@ func (c *checker) removeEmpty() {
 			}
 			u.DNS = nil
 		}
+		c.removeEmptyKubernetes(u, namePath("upstreams", name)+".kubernetes")
 	}
 	if g := c.cfg.Gossip; g != nil && g.Docker != nil && g.Docker.Socket == "" && !c.failed("gossip.docker") {
 		if g.Docker.Host != "" {
@@ -71,8 +72,8 @@ func (c *checker) discovery(u *Upstream, path string) {
 	if c.failed(path) {
 		return
 	}
-	if len(u.Endpoints) == 0 && u.Gossip == "" && u.DNS == nil &&
-		!c.failed(path+".endpoints") && !c.failed(path+".gossip") && !c.failed(path+".dns") {
+	if len(u.Endpoints) == 0 && u.Gossip == "" && u.DNS == nil && u.Kubernetes == nil &&
+		!c.failed(path+".endpoints") && !c.failed(path+".gossip") && !c.failed(path+".dns") && !c.failed(path+".kubernetes") {
 		c.missing(path+".endpoints", "write at least one, such as - {address: 127.0.0.1:1883}")
 	}
 	if u.Gossip != "" && c.cfg.Gossip == nil && !c.failed("gossip") {

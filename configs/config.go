@@ -169,6 +169,7 @@ type Upstream struct {
 	Endpoints       []Endpoint    `yaml:"endpoints"`
 	Gossip          string        `yaml:"gossip" kind:"service"` // the service whose endpoints are used too; "": none
 	DNS             *DNS          `yaml:"dns"`                   // nil: none
+	Kubernetes      *Kubernetes   `yaml:"kubernetes"`            // nil: none
 	Health          Health        `yaml:"health"`
 	ExHook          *ExHook       `yaml:"exhook"` // nil: the calls are those of any gRPC service
 }

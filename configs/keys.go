@@ -150,6 +150,7 @@ func kindTexts() map[string]string {
 		"host": "a host name or an address", "path": "a path of HTTP such as /status", "source": "an address of this host", "resolver": "IP:port",
 		"suite": "the name of a cipher suite, as IANA has it, or default", "hook": "the name of a hook, such as client.authenticate",
 		"notification": "the name of a hook whose answer EMQX does not act on, such as client.connected", "service": "a name",
+		"object": "a name in Kubernetes", "service_port": "the name or the number of a port",
 		"authority": "host or host:port",
 		"member":    "a name", "metadata": "a key of metadata in lower case, such as x-tenant", "alpn": "the name of a protocol", "secret": "a text that no message shows",
 		"certificate_name": "the name of a host, such as mqtt.example.com", "https": "a URL that begins with https://", "email": "an e-mail address",

@@ -243,7 +243,7 @@ upstreams:
     # How drains, withdrawals and rebalances move MQTT clients. reconnect disconnects them. live keeps them connected where that is
     # safe, and keeps each client's CONNECT, with its password, in memory. The endpoints must be nodes of one EMQX cluster.
     move: reconnect
-    # The servers. Required without gossip and dns.
+    # The servers. Required without gossip, dns and kubernetes.
     endpoints:
       - address: 127.0.0.1:1883     # A host name is resolved again after a second, or if none of its addresses works.
         name: ""                    # A name such as node2. Commands and the API accept it instead of the address.
@@ -260,6 +260,12 @@ upstreams:
       #type: a
       #interval: 10s                # Time between lookups, varied slightly. While no endpoint works, it is a second.
       #resolver: ""                 # The DNS server. "" is the system's.
+    # Also uses the pods of a Kubernetes Service, and drains those that terminate over drain.over. mqedge must run in a pod whose
+    # service account may list and watch EndpointSlices.
+    #kubernetes:
+      #service: emqx-headless       # The name of the Service. "" is none.
+      #port: mqtt                   # The name of a port of the Service, or the pods' port number. "" is the Service's only port.
+      #namespace: ""                # The namespace of the Service. "" is that of mqedge's pod.
     # How mqedge finds out which endpoints work.
     health:
       # Regular checks of each endpoint.

@@ -113,6 +113,10 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 		return text, checkResolver(text)
 	case "service":
 		return text, checkPrintable(text, 128)
+	case "object":
+		return text, checkObjectName(text)
+	case "service_port":
+		return text, checkServicePort(text)
 	case "endpoint":
 		return text, checkEndpointName(text)
 	case "member":

@@ -125,6 +125,8 @@ func scalarShape(t reflect.Type, tag reflect.StructTag, required bool) object {
 		return object{"type": "boolean"}
 	case tag.Get("kind") == "size":
 		return object{"anyOf": []any{boundedInteger(t, tag), object{"type": "string", "pattern": sizePattern}}}
+	case tag.Get("kind") == "service_port":
+		return object{"anyOf": []any{object{"type": "string"}, object{"type": "integer", "minimum": 1, "maximum": 65535}}}
 	case t == reflect.TypeFor[Factor]():
 		return boundedNumber(tag)
 	case t == reflect.TypeFor[Percent]():

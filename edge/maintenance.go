@@ -106,6 +106,9 @@ func sourcesOf(u *configs.Upstream) (sources []string) {
 	if u.DNS != nil {
 		sources = append(sources, "dns "+u.DNS.Name)
 	}
+	if k := u.Kubernetes; k != nil {
+		sources = append(sources, "kubernetes "+k.Namespace+"/"+k.Service+":"+k.Port)
+	}
 	if u.Gossip != "" {
 		sources = append(sources, "gossip "+u.Gossip)
 	}
