@@ -11,3 +11,4 @@
 package configs
 
 //go:generate go test -run "TestGeneratedFiles|TestEveryMistake" . -update
+//go:generate go test -run TestChartSchema ../deploy -update

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the PrometheusRule again")
+var update = flag.Bool("update", false, "write the generated files again")
 
 const (
 	rulesFile     = "prometheus/mqedge.rules.yaml"

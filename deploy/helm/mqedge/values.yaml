@@ -1,5 +1,5 @@
 # Each `config` is an mqedge configuration: see `mqedge explain`. Helm merges yours with these defaults, and null removes a key.
-# The chart writes the sections admin and drain, because probes and grace periods depend on them.
+# The chart writes admin, drain and auto_reload, because probes, grace periods and rollouts depend on them.
 
 image:
   repository: ghcr.io/mqedge/mqedge
@@ -8,23 +8,35 @@ image:
   pullSecrets: []                 # such as [{name: registry}]; the sidecar uses those of EMQX's pods
 
 fullnameOverride: ""              # the beginning of all names; "": from the name of the release
-adminSecret: ""                   # a Secret with the key token, for `mqedge reload` and other changes; "": the chart makes one
-restartOnChange: false            # true: a changed config replaces edges and agents, and all clients reconnect
+adminSecret: ""                   # a Secret with the key token, for `mqedge drain` and other changes; "": the chart makes one
+restartOnChange: false            # true: a changed config replaces edges and agents, and all clients reconnect; false: they reload it
+
+# How edges find EMQX's pods, and sidecars the hook servers. kubernetes watches the API, with a Role that the chart creates.
+# dns creates no Role. It needs headless Services, notices changes later, and cannot drain a pod that terminates.
+discovery: kubernetes
 
 emqx:
-  service: emqx-headless          # a headless Service with all nodes that take clients; not used with agents
+  # A Service with all nodes that take clients; not used with agents. With EMQX's operator, use NAME-listeners: its NAME-headless
+  # lacks the replicants. A name with dots is looked up in the DNS.
+  service: emqx-headless
+  namespace: ""                   # of that Service; "": the release's
   ports: {emqx: 1883, emqx-ws: 8083} # for each upstream, the port of a listener with proxy_protocol = true
 
 # With gossip, edges share drains, health and session tickets. Agents need it.
 gossip:
-  secret: ""                      # a Secret with the key gossip.keys, from `mqedge keygen`; "": no gossip
+  enabled: auto                   # true or false; auto: unless there is only one edge, and neither agents nor a secret
+  # A Secret with the key gossip.keys, from `mqedge keygen`. With "", the chart generates a key, which `helm upgrade` keeps.
+  # Set it with `helm template` and Argo CD: they would generate a new key each time, and new edges could not reach the others.
+  secret: ""
   port: 7946                      # agents open it on their hosts, where MetalLB uses 7946, too
-  join: []                        # host:port of members outside this release
-  allow: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7"] # the networks of your pods and nodes
+  join: []                        # host:port of members outside this release, which need the same secret
+  # The networks of your pods and nodes. Without this key they are the private networks if there are agents or a secret.
+  #allow: [10.0.0.0/8]
 
 edge:
   enabled: true
   replicas: 2                     # null, if an autoscaler sets it
+  maxSurge: 1                     # how many new edges start before an old one stops; with 100% all do, and clients move only once
   secrets: {tls: mqedge-tls}      # FOLDER: SECRET mounts the Secret at /secrets/FOLDER
   config:
     listeners:                    # the Service and the NetworkPolicy get their ports
@@ -39,16 +51,18 @@ edge:
         upstream: emqx-ws
         tls:
           certificates: [{cert_file: /secrets/tls/tls.crt, key_file: /secrets/tls/tls.key}]
-    upstreams:                    # without endpoints, dns or gossip, they use emqx.service or the agents
+    upstreams:                    # without endpoints, dns, kubernetes or gossip, they use emqx.service or the agents
       emqx:
         send_proxy: v2
         health: {active: {type: emqx}}
+        rebalance: {disconnects_per_second: 50}
       emqx-ws:
         send_proxy: v2
         health: {active: {type: emqx}}
+        rebalance: {disconnects_per_second: 50}
   drain:
     delaySeconds: 20              # accept clients until the load balancer has noticed that the pod stops
-    overSeconds: 60               # then disconnect them evenly
+    overSeconds: 60               # then disconnect them evenly. Terminating EMQX pods are drained as slowly, so their preStop must be longer
   service:
     annotations: {}
     spec: {type: LoadBalancer}    # all fields of a Service but ports and selector
@@ -87,13 +101,16 @@ agent:
 sidecar:
   enabled: false
   target: statefulset             # what runs EMQX: statefulset, deployment, operator or operator-with-replicants
+  workload: ""                    # the name of that StatefulSet or Deployment, for the commands that Helm prints
+  serviceAccount: default         # that of EMQX's pods; the chart allows it to watch the hook servers
   emqxContainer: emqx
   runAsUser: 65532                # null: the user of EMQX's pods, who must not be root
   port: 9000                      # where EMQX calls the sidecar
   hookServer:
-    service: hookserver           # a headless Service
+    service: hookserver           # their Service; a name with dots is looked up in the DNS
+    namespace: ""                 # of that Service; "": the release's
     container: ""                 # or the name of a sidecar in EMQX's pods
-    port: 9000
+    port: 9000                    # of the pods
   secrets: {}
   config:
     upstreams:

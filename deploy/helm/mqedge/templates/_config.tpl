@@ -1,21 +1,26 @@
-{{/* The configuration file of each role: its `config`, and what follows from other values. */}}
+{{/*
+The configuration file of each role: its `config`, and what follows from other values.
+`helm upgrade --reuse-values` ignores the defaults in values.yaml, so templates must work without the values that older charts lack.
+*/}}
 
 {{- define "mqedge.edge.config" -}}
 {{- $config := deepCopy .Values.edge.config -}}
 {{- range $name, $upstream := $config.upstreams -}}
-  {{- if not (or $upstream.endpoints $upstream.dns $upstream.gossip) -}}
-    {{- $port := get $.Values.emqx.ports $name | required (printf "edge.config.upstreams.%s has no endpoints: set emqx.ports.%[1]s, or give it endpoints, dns or gossip" $name) -}}
+  {{- if not (or $upstream.endpoints $upstream.dns $upstream.kubernetes $upstream.gossip) -}}
+    {{- $port := get $.Values.emqx.ports $name | required (printf "edge.config.upstreams.%s has no endpoints: set emqx.ports.%[1]s, or give it endpoints, dns, kubernetes or gossip" $name) -}}
     {{- if $.Values.agent.enabled -}}
       {{- $_ := set $upstream "gossip" $name -}}
     {{- else -}}
-      {{- $_ := set $upstream "dns" (dict "name" $.Values.emqx.service "port" $port) -}}
+      {{- $_ := include "mqedge.source" (list $.Values.discovery $.Values.emqx $port) | fromYaml | merge $upstream -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}
-{{- if or .Values.gossip.secret $config.gossip -}}
+{{- if include "mqedge.gossip.enabled" . -}}
   {{- $config = mergeOverwrite (include "mqedge.gossip" (list . "${POD_NAME}") | fromYaml) $config -}}
 {{- end -}}
+{{- include "mqedge.check" (list . "edge" $config) -}}
 {{ include "mqedge.admin" . }}
+auto_reload: {{ not .Values.restartOnChange }}
 {{- with .Values.edge.drain }}
 drain: {delay: {{ int .delaySeconds }}s, over: {{ int .overSeconds }}s, deadline: {{ add .overSeconds 15 }}s}
 {{- end }}
@@ -30,13 +35,23 @@ drain: {delay: {{ int .delaySeconds }}s, over: {{ int .overSeconds }}s, deadline
   {{- $announce = append $announce (dict "service" $name "address" (printf ":%d" (int $port)) "send_proxy" $header "check" (dict "type" "tcp")) -}}
 {{- end -}}
 {{- $_ := set $config.gossip "announce" $announce -}}
+{{- $config = mergeOverwrite $config .Values.agent.config -}}
+{{- include "mqedge.check" (list . "agent" $config) -}}
 admin: {bind: "127.0.0.1:{{ .Values.agent.adminPort }}"}
+auto_reload: {{ not .Values.restartOnChange }}
 drain: {over: 1s, deadline: 10s}
-{{ mergeOverwrite $config .Values.agent.config | toYaml }}
+{{ toYaml $config }}
 {{- end }}
 
 {{- define "mqedge.sidecar.config" -}}
-{{- $sidecar := .Values.sidecar -}}
+auto_reload: true
+{{ include "mqedge.sidecar.configWith" (list . .Values.discovery) }}
+{{- end }}
+
+{{/* Takes (list $ DISCOVERY). */}}
+{{- define "mqedge.sidecar.configWith" -}}
+{{- $ := first . -}}
+{{- $sidecar := $.Values.sidecar -}}
 {{- $server := $sidecar.hookServer -}}
 {{- $listener := dict "bind" (printf "127.0.0.1:%d" (int $sidecar.port)) "protocol" "grpc" "upstream" "hooks" -}}
 {{- $config := mergeOverwrite (deepCopy $sidecar.config) (dict "listeners" (dict "hooks" $listener)) -}}
@@ -46,10 +61,11 @@ drain: {over: 1s, deadline: 10s}
     {{- fail "sidecar.port and sidecar.hookServer.port are the same port in one pod: change one of them" -}}
   {{- end -}}
   {{- $_ := set $upstream "endpoints" (prepend ($upstream.endpoints | default list) (dict "address" (printf "127.0.0.1:%d" (int $server.port)))) -}}
-{{- else if not (or $upstream.endpoints $upstream.dns $upstream.gossip) -}}
-  {{- $_ := set $upstream "dns" (dict "name" $server.service "port" $server.port) -}}
+{{- else if not (or $upstream.endpoints $upstream.dns $upstream.kubernetes $upstream.gossip) -}}
+  {{- $_ := include "mqedge.source" (list (last .) $server $server.port) | fromYaml | merge $upstream -}}
 {{- end -}}
-{{ include "mqedge.admin" . }}
+{{- include "mqedge.check" (list $ "sidecar" $config) -}}
+{{ include "mqedge.admin" $ }}
 drain: {over: 1s, deadline: 15s}
 {{ toYaml $config }}
 {{- end }}
@@ -59,25 +75,21 @@ drain: {over: 1s, deadline: 15s}
 admin: {bind: "[::]:9901", token_file: /secrets/admin/token}
 {{- end }}
 
-{{/* Takes (list $ MEMBER_NAME). */}}
-{{- define "mqedge.gossip" -}}
-{{- $ := first . -}}
-{{- $gossip := $.Values.gossip -}}
-{{- $_ := required "gossip.secret is empty: run `mqedge keygen gossip.keys` and `kubectl create secret generic mqedge-gossip --from-file=gossip.keys`, then set it to mqedge-gossip" $gossip.secret -}}
-{{- $join := $gossip.join -}}
-{{- if $.Values.edge.enabled -}}
-  {{- $join = prepend $join (printf "%s-gossip:%d" (include "mqedge.name" $) (int $gossip.port)) -}}
-{{- else if not $join -}}
-  {{- fail "gossip.join is empty, and this release has no edges: list host:port of some edges" -}}
+{{/* The source of endpoints for a Service. Takes (list DISCOVERY VALUES PORT), where VALUES has service and namespace. */}}
+{{- define "mqedge.source" -}}
+{{- $target := index . 1 -}}
+{{- if and (eq (first . | default "dns") "kubernetes") (not (contains "." $target.service)) -}}
+kubernetes:
+  service: {{ quote $target.service }}
+  port: {{ last . }}
+  {{- with $target.namespace }}
+  namespace: {{ quote . }}
+  {{- end }}
+{{- else -}}
+dns:
+  name: {{ list $target.service $target.namespace | compact | join "." | quote }}
+  port: {{ last . }}
 {{- end -}}
-gossip:
-  name: {{ last . }}
-  bind: "[::]:{{ $gossip.port }}"
-  advertise: ${POD_IP}
-  key_file: /secrets/gossip/gossip.keys
-  state_file: /var/lib/mqedge/gossip.json
-  join: {{ toJson $join }}
-  allow: {{ toJson $gossip.allow }}
 {{- end }}
 
 {{/* The ports that clients connect to, as a map from the number to a valid name for a Service. */}}

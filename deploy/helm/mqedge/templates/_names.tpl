@@ -4,6 +4,11 @@
 {{- .Values.fullnameOverride | default $name | trunc 55 | trimSuffix "-" -}}
 {{- end }}
 
+{{/* What the names of a role's objects end with. Takes the role. */}}
+{{- define "mqedge.suffix" -}}
+{{- if ne . "edge" }}-{{ . }}{{ end -}}
+{{- end }}
+
 {{/* Name, namespace and labels. Takes (list $ SUFFIX). */}}
 {{- define "mqedge.metadata" -}}
 {{- $ := first . -}}

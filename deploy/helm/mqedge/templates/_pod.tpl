@@ -7,8 +7,8 @@
 {{- if ne $role "agent" -}}
   {{- $_ := set $secrets "admin" ($.Values.adminSecret | default (print (include "mqedge.name" $) "-admin")) -}}
 {{- end -}}
-{{- if and $.Values.gossip.secret (ne $role "sidecar") -}}
-  {{- $_ := set $secrets "gossip" $.Values.gossip.secret -}}
+{{- if and (ne $role "sidecar") (include "mqedge.gossip.enabled" $) -}}
+  {{- $_ := set $secrets "gossip" (include "mqedge.gossip.secret" $) -}}
 {{- end -}}
 {{- toYaml $secrets -}}
 {{- end }}
@@ -20,13 +20,30 @@ Files of Secrets belong to root and the pod's fsGroup. Without a known fsGroup, 
 {{- $ := first . }}{{ $role := last . -}}
 {{- $mode := dig "podSpec" "securityContext" "fsGroup" 0 (get $.Values $role) | empty | ternary 0444 0440 -}}
 - name: mqedge-config
-  configMap: {name: {{ include "mqedge.name" $ }}{{ if ne $role "edge" }}-{{ $role }}{{ end }}}
+  configMap:
+    name: {{ include "mqedge.name" $ }}{{ include "mqedge.suffix" $role }}
+    {{- if eq $role "sidecar" }}
+    items: [{key: sidecar.yaml, path: mqedge.yaml}]
+    {{- end }}
 - name: mqedge-state
   emptyDir: {}
 {{- range $folder, $secret := include "mqedge.secrets" . | fromYaml }}
 - name: mqedge-secret-{{ $folder }}
   secret: {secretName: {{ quote $secret }}, defaultMode: {{ $mode }}}
 {{- end }}
+{{- if include "mqedge.mountsToken" . }}
+- name: mqedge-api
+  projected:
+    sources:
+      - serviceAccountToken: {path: token}
+      - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+      - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
+{{- end }}
+{{- end }}
+
+{{/* The sidecar brings its own token, so that it also works in pods with automountServiceAccountToken: false. */}}
+{{- define "mqedge.mountsToken" -}}
+{{- if and (eq (last .) "sidecar") (include "mqedge.watched" . | fromYaml) }}true{{ end -}}
 {{- end }}
 
 {{/*
@@ -69,6 +86,9 @@ volumeMounts:
   {{- range $folder, $_ := include "mqedge.secrets" . | fromYaml }}
   - {name: mqedge-secret-{{ $folder }}, mountPath: /secrets/{{ $folder }}, readOnly: true}
   {{- end }}
+  {{- if include "mqedge.mountsToken" . }}
+  - {name: mqedge-api, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+  {{- end }}
 {{- end }}
 
 {{/* The pod template of edges and agents. It has no label with a version, so that a new chart alone replaces no pod. */}}
@@ -79,6 +99,9 @@ volumeMounts:
   {{- $_ := include (printf "mqedge.%s.config" $role) $ | sha256sum | set $annotations "checksum/config" -}}
 {{- end -}}
 {{- $common := dict "automountServiceAccountToken" false "imagePullSecrets" $.Values.image.pullSecrets "volumes" (include "mqedge.volumes" . | fromYamlArray) -}}
+{{- if include "mqedge.watched" . | fromYaml -}}
+  {{- $common = dict "automountServiceAccountToken" true "serviceAccountName" (include "mqedge.serviceAccount" .) | mergeOverwrite $common -}}
+{{- end -}}
 metadata:
   labels: {{ merge (include (printf "mqedge.%s.selector" $role) $ | fromYaml) ($values.podLabels | default dict) | toJson }}
   annotations: {{ toJson $annotations }}

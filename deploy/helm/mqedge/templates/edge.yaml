@@ -6,12 +6,18 @@ The pod stays ready during drain.delay, because kube-proxy forwards to a termina
 {{- $drain := .Values.edge.drain -}}
 terminationGracePeriodSeconds: {{ add $drain.delaySeconds $drain.overSeconds 30 }}
 topologySpreadConstraints:
-  {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
   - maxSkew: 1
-    topologyKey: {{ . }}
+    topologyKey: kubernetes.io/hostname
     whenUnsatisfiable: ScheduleAnyway
-    labelSelector: {matchLabels: {{ include "mqedge.edge.selector" $ }}}
-  {{- end }}
+    labelSelector: {matchLabels: {{ include "mqedge.edge.selector" . }}}
+    matchLabelKeys: [pod-template-hash] # the pods that a rollout replaces do not count
+affinity: # a second constraint would make the scheduler ignore both on nodes without a zone
+  podAntiAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: topology.kubernetes.io/zone
+          labelSelector: {matchLabels: {{ include "mqedge.edge.selector" . }}}
 containers:
   - {{- include "mqedge.container" (list . "edge") | nindent 4 }}
     readinessProbe:
@@ -41,7 +47,7 @@ spec:
   replicas: {{ .Values.edge.replicas }}
   {{- end }}
   strategy:
-    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+    rollingUpdate: {maxUnavailable: 0, maxSurge: {{ .Values.edge.maxSurge | default 1 | toJson }}}
   selector:
     matchLabels: {{ include "mqedge.edge.selector" . }}
   template: {{- include "mqedge.pod" (list . "edge") | nindent 4 }}
@@ -51,6 +57,7 @@ kind: PodDisruptionBudget
 metadata: {{- include "mqedge.metadata" (list . "") | nindent 2 }}
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # edges that wait for EMQX must not block the drain of a node
   selector:
     matchLabels: {{ include "mqedge.edge.selector" . }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- /* Ports are numbers, because not all network plugins resolve names. */ -}}
+{{- /* Ports are numbers, because not all network plugins resolve names. Egress is not limited, so edges reach the API server. */ -}}
 {{- if and .Values.edge.enabled .Values.networkPolicy.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -16,9 +16,13 @@ spec:
     - from: {{ toJson . }}
       ports: [{port: 9901}]
     {{- end }}
-    {{- if .Values.gossip.secret }}
-    - ports: # selectors do not match agents on the host's network, so the key protects this port
+    {{- if include "mqedge.gossip.enabled" . }}
+    - ports:
         - {port: {{ .Values.gossip.port }}, protocol: TCP}
         - {port: {{ .Values.gossip.port }}, protocol: UDP}
+      {{- /* Selectors match neither agents on the host's network nor members elsewhere. Then only the key protects this port. */}}
+      {{- if not (include "mqedge.gossip.hasOthers" .) }}
+      from: [{podSelector: {matchLabels: {{ include "mqedge.edge.selector" . }}}}]
+      {{- end }}
     {{- end }}
 {{- end }}

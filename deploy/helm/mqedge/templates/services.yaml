@@ -14,7 +14,7 @@ spec:
     {{- range $port, $name := include "mqedge.edge.ports" . | fromYaml }}
     - {name: {{ quote $name }}, port: {{ $port }}, targetPort: {{ $port }}}
     {{- end }}
-{{- if .Values.gossip.secret }}
+{{- if include "mqedge.gossip.enabled" . }}
 ---
 apiVersion: v1
 kind: Service
