@@ -9,6 +9,9 @@ patches:
   - path: deployment-patch.yaml
   - path: networkpolicy-patch.yaml
     target: {kind: NetworkPolicy, name: mqedge}
+  - target: {kind: Role|RoleBinding, name: mqedge} # these edges do not use the API server
+    patch: |
+      {$patch: delete, apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: mqedge}}
 configMapGenerator:
   - name: mqedge
     behavior: replace

@@ -1,5 +1,7 @@
 # The configuration of the agent on each host with EMQX: it announces what its checks find at work, and carries no traffic.
 
+auto_reload: true
+
 admin:
   bind: 127.0.0.1:9911              # of the host; 9901 may be that of an edge there
 

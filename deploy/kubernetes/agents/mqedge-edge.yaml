@@ -1,5 +1,7 @@
 # The edge's configuration where EMQX runs on the network of its hosts: the agents there announce it.
 
+auto_reload: true
+
 admin:
   bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
   token_file: /secrets/admin/token
@@ -25,11 +27,13 @@ upstreams:
     gossip: emqx
     health:
       active: {type: emqx}
+    rebalance: {disconnects_per_second: 50}
   emqx-ws:
     send_proxy: v2
     gossip: emqx-ws
     health:
       active: {type: emqx}
+    rebalance: {disconnects_per_second: 50}
 
 gossip:
   name: ${POD_NAME}

@@ -14,3 +14,6 @@
       - {port: 18083}
       - {port: 7946, protocol: TCP}
       - {port: 7946, protocol: UDP}
+# These edges do not use the API server.
+- op: remove
+  path: /spec/egress/2

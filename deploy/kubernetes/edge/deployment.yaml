@@ -12,7 +12,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: mqedge}
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: mqedge
       terminationGracePeriodSeconds: 110 # drain.delay + drain.deadline + 11 s = 106 s, or the rest is killed
       securityContext:
         runAsNonRoot: true
@@ -28,11 +28,15 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: mqedge}
-        - maxSkew: 1
-          topologyKey: topology.kubernetes.io/zone
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {app.kubernetes.io/name: mqedge}
+          matchLabelKeys: [pod-template-hash] # the pods that a rollout replaces do not count
+      affinity: # a second constraint would make the scheduler ignore both on nodes without a zone
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app.kubernetes.io/name: mqedge}
       containers:
         - name: mqedge
           image: ghcr.io/mqedge/mqedge:latest
@@ -54,7 +58,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 18
-          readinessProbe: # 503 until EMQX is found, while memory is short, and from SIGTERM on; 6 failures take longer than drain.delay
+          readinessProbe: # 503 until EMQX has answered, while memory is short, and from SIGTERM on; 6 failures take longer than drain.delay
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 5
             timeoutSeconds: 5

@@ -4,6 +4,7 @@ resources:
   - deployment.yaml
   - service.yaml
   - pdb.yaml
+  - rbac.yaml
   - networkpolicy.yaml
 configMapGenerator:
   - name: mqedge

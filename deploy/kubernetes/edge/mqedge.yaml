@@ -1,5 +1,7 @@
-# The edge's configuration; kustomize makes the ConfigMap mqedge of it. Its name does not change with its content: a change is
-# loaded by `mqedge reload` in the running pods, and no client is disconnected for it.
+# The edge's configuration; kustomize makes the ConfigMap mqedge of it. Its name does not change with its content, so the running
+# pods load a change, and no client is disconnected for it.
+
+auto_reload: true
 
 admin:
   bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
@@ -25,15 +27,18 @@ listeners:
     upstream: emqx-ws
     tls: *tls
 
-# emqx-headless resolves to the address of every EMQX pod. A pod that is there but not ready is known by its check.
+# The edge watches the pods of EMQX's Service, and drains one that terminates over drain.over. Where rbac.yaml cannot be applied,
+# write `dns: {name: emqx-headless, port: 1883}` instead of kubernetes.
 upstreams:
   emqx:
     send_proxy: v2
-    dns: {name: "${EMQX_SERVICE:-emqx-headless}", port: 1883}
+    kubernetes: {service: "${EMQX_SERVICE:-emqx-headless}", port: 1883}
     health:
       active: {type: emqx}
+    rebalance: {disconnects_per_second: 50}
   emqx-ws:
     send_proxy: v2
-    dns: {name: "${EMQX_SERVICE:-emqx-headless}", port: 8083}
+    kubernetes: {service: "${EMQX_SERVICE:-emqx-headless}", port: 8083}
     health:
       active: {type: emqx}
+    rebalance: {disconnects_per_second: 50}

@@ -1,5 +1,5 @@
 # Clients reach the listeners; Prometheus, in the namespace monitoring, the admin address. Probes come from the node, which is
-# always let in. Outwards the edge needs the DNS and EMQX: MQTT, WebSocket and the dashboard's port, which its check asks.
+# always let in. Outwards the edge needs the DNS, the API server, and EMQX's ports for MQTT, WebSocket and the health check.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -28,3 +28,9 @@ spec:
         - {port: 1883}
         - {port: 8083}
         - {port: 18083}
+    # The API server. Selectors cannot match it, and most network plugins see the port behind its Service, which
+    # `kubectl -n default get endpointslice kubernetes` shows. Add its addresses as an ipBlock to narrow this rule.
+    - ports:
+        - {port: 443}
+        - {port: 6443}
+        - {port: 8443}

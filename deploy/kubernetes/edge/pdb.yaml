@@ -4,5 +4,6 @@ metadata:
   name: mqedge
 spec:
   maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow # edges that wait for EMQX must not block the drain of a node
   selector:
     matchLabels: {app.kubernetes.io/name: mqedge}

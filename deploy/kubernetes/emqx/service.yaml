@@ -1,4 +1,4 @@
-# Resolves to every EMQX pod, those that are not ready too: nodes need that to find each other, and the edges have checks of their own.
+# Resolves to every EMQX pod, even if it is not ready, because nodes need that to find each other. The edges still see which pods serve.
 apiVersion: v1
 kind: Service
 metadata:

@@ -6,13 +6,14 @@ spec:
   serviceName: emqx-headless
   replicas: 3
   podManagementPolicy: Parallel
+  minReadySeconds: 15 # the edges' checks must find a new pod working before the next one is drained
   selector:
     matchLabels: {app.kubernetes.io/name: emqx}
   template:
     metadata:
       labels: {app.kubernetes.io/name: emqx}
     spec:
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 120 # preStop, then time for EMQX and the sidecar to stop
       securityContext: {fsGroup: 1000}
       topologySpreadConstraints:
         - maxSkew: 1
@@ -43,6 +44,8 @@ spec:
             - {name: dashboard, containerPort: 18083}
             - {name: ekka, containerPort: 4370}
             - {name: rpc, containerPort: 5369}
+          lifecycle: # EMQX keeps serving while the edges move its clients over drain.over, which is 60 s
+            preStop: {exec: {command: [sleep, "70"]}}
           startupProbe:
             httpGet: {path: /status, port: dashboard}
             periodSeconds: 2

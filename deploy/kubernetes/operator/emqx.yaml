@@ -1,9 +1,9 @@
-apiVersion: apps.emqx.io/v2beta1
+apiVersion: apps.emqx.io/v2 # for operator 2.2.19 or a later 2.2: v2beta1, which has the same fields
 kind: EMQX
 metadata:
   name: emqx
 spec:
-  image: emqx/emqx:5.8.9
+  image: emqx/emqx:5.10.0 # operator 2.3 needs 5.9 or later, where a cluster needs license.key
   config:
     data: |
       listeners.tcp.default {bind = "0.0.0.0:1883", proxy_protocol = true}

@@ -7,6 +7,9 @@ patches:
     patch: |
       - {op: test, path: /spec/template/spec/initContainers/0/name, value: mqedge}
       - {op: move, from: /spec/template/spec/initContainers/0, path: /spec/template/spec/initContainers/-}
+  - target: {kind: Role|RoleBinding, name: mqedge-sidecar} # this sidecar does not use the API server
+    patch: |
+      {$patch: delete, apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: mqedge-sidecar}}
 configMapGenerator:
   - name: mqedge-sidecar
     behavior: replace

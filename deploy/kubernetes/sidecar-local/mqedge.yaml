@@ -1,5 +1,7 @@
 # As ../sidecar/mqedge.yaml, for a hook server in the same pod.
 
+auto_reload: true
+
 admin:
   bind: "[::]:9901"
   token_file: /secrets/admin/token

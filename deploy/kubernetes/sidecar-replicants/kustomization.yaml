@@ -9,6 +9,7 @@ patches:
       - {op: copy, from: /spec/coreTemplate/spec/env/-3, path: /spec/replicantTemplate/spec/env/-}
       - {op: copy, from: /spec/coreTemplate/spec/env/-2, path: /spec/replicantTemplate/spec/env/-}
       - {op: copy, from: /spec/coreTemplate/spec/env/-1, path: /spec/replicantTemplate/spec/env/-}
+      - {op: copy, from: /spec/coreTemplate/spec/extraVolumes/-4, path: /spec/replicantTemplate/spec/extraVolumes/-}
       - {op: copy, from: /spec/coreTemplate/spec/extraVolumes/-3, path: /spec/replicantTemplate/spec/extraVolumes/-}
       - {op: copy, from: /spec/coreTemplate/spec/extraVolumes/-2, path: /spec/replicantTemplate/spec/extraVolumes/-}
       - {op: copy, from: /spec/coreTemplate/spec/extraVolumes/-1, path: /spec/replicantTemplate/spec/extraVolumes/-}

@@ -1,5 +1,7 @@
 # The configuration of the mqedge in each pod of EMQX: EMQX calls its hooks on loopback, and they go on to every pod behind the
-# headless service hookserver. All sidecars choose the same one for a client, without talking to each other.
+# Service hookserver. All sidecars choose the same one for a client, without talking to each other.
+
+auto_reload: true
 
 admin:
   bind: "[::]:9901"               # IPv4 and IPv6: probes come to the address of the pod
@@ -16,7 +18,7 @@ listeners:
 upstreams:
   hooks:
     balance: hash
-    dns: {name: hookserver, port: 9000}
+    kubernetes: {service: hookserver, port: 9000} # without rbac.yaml: dns: {name: hookserver, port: 9000}
     health:
       active: {type: grpc}
     exhook:

@@ -29,10 +29,12 @@
       allowPrivilegeEscalation: false
       readOnlyRootFilesystem: true
       capabilities: {drop: [ALL]}
+      seccompProfile: {type: RuntimeDefault}
     volumeMounts:
       - {name: mqedge-config, mountPath: /etc/mqedge, readOnly: true}
       - {name: mqedge-state, mountPath: /var/lib/mqedge}
       - {name: mqedge-admin, mountPath: /secrets/admin, readOnly: true}
+      - {name: mqedge-api, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
 - op: add
   path: /spec/coreTemplate/spec/env/-
   value: {name: EMQX_EXHOOK__SERVERS__1__NAME, value: hooks}
@@ -54,3 +56,12 @@
 - op: add
   path: /spec/coreTemplate/spec/extraVolumes/-
   value: {name: mqedge-admin, secret: {secretName: mqedge-admin, defaultMode: 0444}}
+- op: add
+  path: /spec/coreTemplate/spec/extraVolumes/-
+  value:
+    name: mqedge-api
+    projected:
+      sources:
+        - serviceAccountToken: {path: token}
+        - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+        - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}

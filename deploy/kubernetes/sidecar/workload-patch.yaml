@@ -34,10 +34,12 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+            seccompProfile: {type: RuntimeDefault}
           volumeMounts:
             - {name: mqedge-config, mountPath: /etc/mqedge, readOnly: true}
             - {name: mqedge-state, mountPath: /var/lib/mqedge}
             - {name: mqedge-admin, mountPath: /secrets/admin, readOnly: true}
+            - {name: mqedge-api, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       containers:
         - name: emqx
           env:
@@ -52,3 +54,9 @@ spec:
           emptyDir: {}
         - name: mqedge-admin
           secret: {secretName: mqedge-admin, defaultMode: 0444} # the pod may have no fsGroup
+        - name: mqedge-api # a token for the sidecar, even if the pod has automountServiceAccountToken: false
+          projected:
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+              - downwardAPI: {items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]}
