@@ -42,6 +42,17 @@ func instances(t *testing.T, made objects) []instance {
 	return found
 }
 
+// instanceNamed returns the first instance in an object, such as "Deployment mqedge".
+func instanceNamed(t *testing.T, made objects, name string) instance {
+	t.Helper()
+	all := instances(t, made)
+	i := slices.IndexFunc(all, func(p instance) bool { return p.name == name })
+	if i < 0 {
+		t.Fatalf("%s does not run mqedge", name)
+	}
+	return all[i]
+}
+
 func podsOf(object any) []core.PodSpec {
 	switch o := object.(type) {
 	case *apps.Deployment:
@@ -107,7 +118,24 @@ func filesOf(t *testing.T, made objects, v core.Volume) map[string]string {
 	case v.EmptyDir != nil:
 		return map[string]string{writable: ""}
 	case v.ConfigMap != nil:
-		return get[core.ConfigMap](t, made, "ConfigMap", v.ConfigMap.Name).Data
+		data := get[core.ConfigMap](t, made, "ConfigMap", v.ConfigMap.Name).Data
+		if v.ConfigMap.Items == nil {
+			return data
+		}
+		files := make(map[string]string)
+		for _, item := range v.ConfigMap.Items {
+			files[item.Path] = data[item.Key]
+		}
+		return files
+	case v.Projected != nil:
+		return nil // mqedge reads the token only when it runs
+	}
+	if generated, ok := made["Secret "+v.Secret.SecretName].(*core.Secret); ok {
+		files := make(map[string]string)
+		for name, data := range generated.Data {
+			files[name] = string(data)
+		}
+		return files
 	}
 	authority, err := ca.New()
 	must(t, err)

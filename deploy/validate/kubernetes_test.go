@@ -22,7 +22,7 @@ const kubernetes = "../kubernetes"
 // eachSetup runs a test for the kustomizations that users apply, and for the chart with each file of testdata/values.
 func eachSetup(t *testing.T, test func(*testing.T, objects)) {
 	t.Helper()
-	for _, dir := range []string{".", "edge", "agents", "operator"} {
+	for _, dir := range []string{".", "edge", "agents", "operator", "operator-3"} {
 		t.Run("kustomize "+dir, func(t *testing.T) { test(t, buildWith(t, kustomize(t, filepath.Join(kubernetes, dir)), "monitoring")) })
 	}
 	files, err := os.ReadDir("testdata/values")
@@ -95,33 +95,24 @@ func TestPoliciesUsePortNumbersAndProtectTheAdminAddress(t *testing.T) {
 	})
 }
 
-func TestNamesInConfigurationsAreHeadlessServices(t *testing.T) {
+// An edge may need the agents to become ready, and they find it through the gossip Service.
+func TestMembersJoinEdgesThatAreNotReady(t *testing.T) {
 	for name, made := range map[string]objects{
-		"all":      decode(t, kustomize(t, kubernetes)),
-		"agents":   decode(t, kustomize(t, kubernetes+"/agents")),
-		"operator": decode(t, kustomize(t, kubernetes+"/operator")),
-		"helm":     install(t, read(t, "testdata/values/everything.yaml")),
+		"agents":           decode(t, kustomize(t, kubernetes+"/agents")),
+		"helm":             install(t, ""),
+		"helm with agents": install(t, read(t, "testdata/values/everything.yaml")),
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, p := range instances(t, made) {
-				checkNames(t, made, p)
+				checkJoin(t, made, p)
 			}
 		})
 	}
 }
 
-func checkNames(t *testing.T, made objects, p instance) {
+func checkJoin(t *testing.T, made objects, p instance) {
 	t.Helper()
-	var names []string
-	for _, u := range p.config.Upstreams {
-		if u.DNS != nil && u.DNS.Name != "hookserver" { // the user provides that one
-			names = append(names, u.DNS.Name+":"+strconv.Itoa(u.DNS.Port))
-		}
-	}
-	if p.config.Gossip != nil {
-		names = append(names, p.config.Gossip.Join...)
-	}
-	for _, name := range names {
+	for _, name := range p.config.Gossip.Join {
 		host, port, _ := net.SplitHostPort(name)
 		s := get[core.Service](t, made, "Service", host)
 		if s.Spec.ClusterIP != core.ClusterIPNone || !s.Spec.PublishNotReadyAddresses {
@@ -129,6 +120,19 @@ func checkNames(t *testing.T, made objects, p instance) {
 		}
 		if !slices.ContainsFunc(s.Spec.Ports, func(s core.ServicePort) bool { return strconv.Itoa(int(s.Port)) == port }) {
 			t.Errorf("%s: %s has no port %s", p.name, host, port)
+		}
+	}
+}
+
+// The scheduler ignores all constraints for a node that lacks the label of one.
+func TestEdgesAreSpreadOverNodesWithoutZones(t *testing.T) {
+	for _, made := range []objects{install(t, ""), decode(t, kustomize(t, kubernetes))} {
+		pod := instanceNamed(t, made, "Deployment mqedge").pod
+		if c := pod.TopologySpreadConstraints; len(c) != 1 || c[0].TopologyKey != core.LabelHostname {
+			t.Errorf("want one constraint, for host names: %v", c)
+		}
+		if a := pod.Affinity.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution; a[0].PodAffinityTerm.TopologyKey != core.LabelTopologyZone {
+			t.Errorf("edges do not prefer different zones: %v", a)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	policy "k8s.io/api/policy/v1"
+	rbac "k8s.io/api/rbac/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
@@ -22,17 +23,21 @@ import (
 
 // kinds are the types of the objects in deploy, by apiVersion and kind.
 var kinds = map[string]reflect.Type{
-	"v1 ConfigMap":                            reflect.TypeFor[core.ConfigMap](),
-	"v1 Secret":                               reflect.TypeFor[core.Secret](),
-	"apps.emqx.io/v2beta1 EMQX":               reflect.TypeFor[emqx](),
-	"v1 Service":                              reflect.TypeFor[core.Service](),
-	"apps/v1 Deployment":                      reflect.TypeFor[apps.Deployment](),
-	"apps/v1 StatefulSet":                     reflect.TypeFor[apps.StatefulSet](),
-	"apps/v1 DaemonSet":                       reflect.TypeFor[apps.DaemonSet](),
-	"policy/v1 PodDisruptionBudget":           reflect.TypeFor[policy.PodDisruptionBudget](),
-	"networking.k8s.io/v1 NetworkPolicy":      reflect.TypeFor[networking.NetworkPolicy](),
-	"monitoring.coreos.com/v1 PodMonitor":     reflect.TypeFor[monitoring.PodMonitor](),
-	"monitoring.coreos.com/v1 PrometheusRule": reflect.TypeFor[monitoring.PrometheusRule](),
+	"v1 ConfigMap":                             reflect.TypeFor[core.ConfigMap](),
+	"v1 Secret":                                reflect.TypeFor[core.Secret](),
+	"v1 ServiceAccount":                        reflect.TypeFor[core.ServiceAccount](),
+	"apps.emqx.io/v2 EMQX":                     reflect.TypeFor[emqx](),
+	"apps.emqx.io/v3beta1 EMQX":                reflect.TypeFor[emqx](),
+	"rbac.authorization.k8s.io/v1 Role":        reflect.TypeFor[rbac.Role](),
+	"rbac.authorization.k8s.io/v1 RoleBinding": reflect.TypeFor[rbac.RoleBinding](),
+	"v1 Service":                               reflect.TypeFor[core.Service](),
+	"apps/v1 Deployment":                       reflect.TypeFor[apps.Deployment](),
+	"apps/v1 StatefulSet":                      reflect.TypeFor[apps.StatefulSet](),
+	"apps/v1 DaemonSet":                        reflect.TypeFor[apps.DaemonSet](),
+	"policy/v1 PodDisruptionBudget":            reflect.TypeFor[policy.PodDisruptionBudget](),
+	"networking.k8s.io/v1 NetworkPolicy":       reflect.TypeFor[networking.NetworkPolicy](),
+	"monitoring.coreos.com/v1 PodMonitor":      reflect.TypeFor[monitoring.PodMonitor](),
+	"monitoring.coreos.com/v1 PrometheusRule":  reflect.TypeFor[monitoring.PrometheusRule](),
 }
 
 // objects are the results of a kustomization or of the chart, by "Kind name".

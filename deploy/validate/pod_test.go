@@ -14,17 +14,18 @@ import (
 func TestEveryPodFitsItsConfiguration(t *testing.T) {
 	eachSetup(t, func(t *testing.T, made objects) {
 		for _, p := range instances(t, made) {
-			checkPod(t, p)
+			checkPod(t, made, p)
 		}
 	})
 }
 
-func checkPod(t *testing.T, p instance) {
+func checkPod(t *testing.T, made objects, p instance) {
 	t.Helper()
 	checkTimeToDrain(t, p)
 	checkProbes(t, p)
 	checkVolumes(t, p)
 	checkRightsAndLimits(t, p)
+	checkAccessToTheAPI(t, made, p)
 }
 
 func checkTimeToDrain(t *testing.T, p instance) {
@@ -104,6 +105,14 @@ func checkRightsAndLimits(t *testing.T, p instance) {
 	}
 	if nonRoot == nil || !*nonRoot || *c.AllowPrivilegeEscalation || !*c.ReadOnlyRootFilesystem || !slices.Equal(c.Capabilities.Drop, []core.Capability{"ALL"}) {
 		t.Errorf("%s: %+v", p.name, c)
+	}
+	// With the fields above, this profile meets the Pod Security level restricted.
+	seccomp := c.SeccompProfile
+	if seccomp == nil && p.container.RestartPolicy == nil { // A sidecar cannot rely on the settings of EMQX's pod.
+		seccomp = p.pod.SecurityContext.SeccompProfile
+	}
+	if seccomp == nil || seccomp.Type != core.SeccompProfileTypeRuntimeDefault {
+		t.Errorf("%s has the seccomp profile %v", p.name, seccomp)
 	}
 	if p.container.Resources.Limits.Memory().IsZero() || !p.container.Resources.Limits.Cpu().IsZero() {
 		t.Errorf("%s: want a memory limit, which mqedge respects, and no CPU limit, which would stall it", p.name)

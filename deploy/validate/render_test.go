@@ -2,6 +2,7 @@ package validate_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/Masterminds/sprig/v3"
 	"github.com/santhosh-tekuri/jsonschema/v6"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
 )
 
@@ -27,7 +29,8 @@ const chart = "../helm/mqedge"
 func render(t *testing.T, values string) (string, error) {
 	t.Helper()
 	if *helm == "" {
-		return renderWithoutHelm(t, values)
+		manifests, _, err := release{values: values}.render(t)
+		return manifests, err
 	}
 	file := filepath.Join(t.TempDir(), "values.yaml")
 	write(t, file, values)
@@ -41,36 +44,45 @@ func render(t *testing.T, values string) (string, error) {
 	return string(out), nil
 }
 
-func renderWithoutHelm(t *testing.T, text string) (string, error) {
+// release is an installation or upgrade that is rendered without Helm.
+type release struct {
+	values   string
+	defaults string  // The file that replaces values.yaml, as with --reuse-values.
+	cluster  objects // What lookup finds.
+}
+
+func (r release) render(t *testing.T) (manifests, notes string, err error) {
 	t.Helper()
-	values := parse[map[string]any](t, read(t, chart+"/values.yaml"))
-	override(values, parse[map[string]any](t, text))
+	values := parse[map[string]any](t, read(t, cmp.Or(r.defaults, chart+"/values.yaml")))
+	override(values, parse[map[string]any](t, r.values))
 	schema, err := jsonschema.NewCompiler().Compile(chart + "/values.schema.json")
 	must(t, err)
 	if err := schema.Validate(values); err != nil {
-		return "", err
+		return "", "", err
 	}
 	all := template.New("").Option("missingkey=zero")
-	_, err = all.Funcs(helmFunctions(t, all)).ParseGlob(chart + "/templates/*")
+	_, err = all.Funcs(helmFunctions(t, all, r.cluster)).ParseGlob(chart + "/templates/*")
 	must(t, err)
 	top := map[string]any{
 		"Values":  values,
 		"Chart":   parse[struct{ AppVersion string }](t, read(t, chart+"/Chart.yaml")),
-		"Release": map[string]any{"Name": "mqedge", "Namespace": "default", "Service": "Helm"},
+		"Release": map[string]any{"Name": "mqedge", "Namespace": "default", "Service": "Helm", "IsUpgrade": r.cluster != nil},
 	}
 	files, err := os.ReadDir(chart + "/templates")
 	must(t, err)
-	var manifests []string
 	for _, file := range files {
 		var out strings.Builder
 		if err := all.ExecuteTemplate(&out, file.Name(), top); err != nil {
-			return "", err
+			return "", "", err
 		}
-		if strings.HasSuffix(file.Name(), ".yaml") {
-			manifests = append(manifests, out.String())
+		switch filepath.Ext(file.Name()) {
+		case ".yaml":
+			manifests += "\n---\n" + out.String()
+		case ".txt":
+			notes = out.String()
 		}
 	}
-	return strings.Join(manifests, "\n---\n"), nil
+	return manifests, notes, nil
 }
 
 // override merges values as Helm does: maps key by key, and null removes a key.
@@ -89,12 +101,17 @@ func override(values, with map[string]any) {
 }
 
 // helmFunctions returns Sprig's functions, and those of Helm that the chart uses.
-func helmFunctions(t *testing.T, all *template.Template) template.FuncMap {
+func helmFunctions(t *testing.T, all *template.Template, cluster objects) template.FuncMap {
 	functions := sprig.TxtFuncMap()
 	maps.Copy(functions, template.FuncMap{
 		"fromYaml":      func(text string) map[string]any { return parse[map[string]any](t, text) },
 		"fromYamlArray": func(text string) []any { return parse[[]any](t, text) },
-		"lookup":        func(...string) map[string]any { return map[string]any{} },
+		"lookup": func(_, kind, _, name string) (map[string]any, error) {
+			if object, ok := cluster[kind+" "+name]; ok {
+				return runtime.DefaultUnstructuredConverter.ToUnstructured(object)
+			}
+			return map[string]any{}, nil
+		},
 		"toYaml": func(v any) (string, error) {
 			text, err := yaml.Marshal(v)
 			return string(bytes.TrimSpace(text)), err

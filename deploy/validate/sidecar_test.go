@@ -15,7 +15,7 @@ import (
 )
 
 func TestTheSidecarFitsEveryWayToRunEMQX(t *testing.T) {
-	deployment := read(t, "testdata/emqx/workload.yaml")
+	deployment, operator := read(t, "testdata/emqx/workload.yaml"), read(t, "testdata/emqx/operator.yaml")
 	for _, c := range []struct {
 		target, manifest string
 		components       []string
@@ -23,8 +23,9 @@ func TestTheSidecarFitsEveryWayToRunEMQX(t *testing.T) {
 	}{
 		{"deployment", deployment, []string{"sidecar"}, 1},
 		{"statefulset", strings.Replace(deployment, "kind: Deployment", "kind: StatefulSet", 1), []string{"sidecar"}, 1},
-		{"operator", read(t, "testdata/emqx/operator.yaml"), []string{"sidecar"}, 1},
-		{"operator-with-replicants", read(t, "testdata/emqx/operator.yaml"), []string{"sidecar", "sidecar-replicants"}, 2},
+		{"operator", operator, []string{"sidecar"}, 1},
+		{"operator-with-replicants", operator, []string{"sidecar", "sidecar-replicants"}, 2},
+		{"operator-with-replicants", strings.Replace(operator, "/v2", "/v3beta1", 1), []string{"sidecar", "sidecar-replicants"}, 2},
 	} {
 		values := fmt.Sprintf("edge: {enabled: false}\nsidecar:\n  enabled: true\n  target: %s\n", c.target)
 		for name, made := range map[string]objects{
@@ -39,7 +40,7 @@ func TestTheSidecarFitsEveryWayToRunEMQX(t *testing.T) {
 					t.Errorf("%d sidecars, want %d", len(sidecars), c.sidecars)
 				}
 				for _, p := range sidecars {
-					checkPod(t, p)
+					checkPod(t, made, p)
 					checkSidecar(t, p)
 					if strings.HasSuffix(name, "local") {
 						checkLocalHookServer(t, p)
@@ -105,7 +106,7 @@ func checkLocalHookServer(t *testing.T, p instance) {
 	if want := []string{"prepare", "hookserver", "mqedge"}; !slices.Equal(order, want) {
 		t.Errorf("%s: containers start as %q, want %q", p.name, order, want)
 	}
-	if u := p.config.Upstreams["hooks"]; u.DNS != nil || len(u.Endpoints) != 1 || u.Endpoints[0].Address != "127.0.0.1:9001" {
-		t.Errorf("%s: calls go to %v and %v", p.name, u.Endpoints, u.DNS)
+	if u := p.config.Upstreams["hooks"]; u.DNS != nil || u.Kubernetes != nil || len(u.Endpoints) != 1 || u.Endpoints[0].Address != "127.0.0.1:9001" {
+		t.Errorf("%s: calls go to %v, %v and %v", p.name, u.Endpoints, u.DNS, u.Kubernetes)
 	}
 }

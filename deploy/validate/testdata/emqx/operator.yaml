@@ -1,5 +1,5 @@
 # The pods of workload.yaml, from the operator.
-apiVersion: apps.emqx.io/v2beta1
+apiVersion: apps.emqx.io/v2
 kind: EMQX
 metadata: {name: emqx}
 spec:

@@ -1,4 +1,4 @@
-# EMQX with its hook server as a sidecar, and without an fsGroup. Tests also use it as a StatefulSet.
+# EMQX with its hook server as a sidecar, and without an fsGroup or a token. Tests also use it as a StatefulSet.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: emqx}
@@ -7,6 +7,7 @@ spec:
   template:
     metadata: {labels: {app: emqx}}
     spec:
+      automountServiceAccountToken: false
       initContainers:
         - {name: prepare, image: prepare}
         - {name: hookserver, image: hookserver, restartPolicy: Always}

@@ -1,0 +1,3 @@
+discovery: dns
+sidecar: {enabled: true}
+edge: {replicas: 1}

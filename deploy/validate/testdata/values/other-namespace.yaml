@@ -1,0 +1,2 @@
+emqx: {service: emqx-listeners, namespace: brokers}
+edge: {podSpec: {serviceAccountName: own}}
