@@ -68,6 +68,19 @@ func TestTheSidecarUsesTheServiceAccountOfEMQX(t *testing.T) {
 	checkAccessToTheAPI(t, made, p)
 }
 
+func TestAnUpgradeFindsTheServiceAccountOfRunningSidecars(t *testing.T) {
+	pods := parse[*core.PodList](t, `items:
+  - spec: {serviceAccountName: broker, volumes: [{name: a, emptyDir: {}}, {name: b, configMap: {name: mqedge-sidecar}}]}
+  - spec: {serviceAccountName: other, volumes: [{name: a, configMap: {name: other}}]}`)
+	for values, want := range map[string]string{"sidecar: {enabled: true}": "broker", "sidecar: {enabled: true, serviceAccount: own}": "own"} {
+		manifests, _, err := release{values: values, cluster: objects{"Pod ": pods}}.render(t)
+		must(t, err)
+		if got := get[rbac.RoleBinding](t, decode(t, manifests), "RoleBinding", "mqedge-sidecar").Subjects[0].Name; got != want {
+			t.Errorf("%s: the Role is bound to %s, want %s", values, got, want)
+		}
+	}
+}
+
 // checkAccessToTheAPI checks that an instance with the source kubernetes has a token, the permission and a way to the API server.
 func checkAccessToTheAPI(t *testing.T, made objects, p instance) {
 	t.Helper()

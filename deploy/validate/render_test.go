@@ -107,7 +107,7 @@ func helmFunctions(t *testing.T, all *template.Template, cluster objects) templa
 		"fromYaml":      func(text string) map[string]any { return parse[map[string]any](t, text) },
 		"fromYamlArray": func(text string) []any { return parse[[]any](t, text) },
 		"lookup": func(_, kind, _, name string) (map[string]any, error) {
-			if object, ok := cluster[kind+" "+name]; ok {
+			if object, ok := cluster[kind+" "+name]; ok { // Without a name, it is a list.
 				return runtime.DefaultUnstructuredConverter.ToUnstructured(object)
 			}
 			return map[string]any{}, nil

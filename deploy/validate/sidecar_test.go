@@ -51,6 +51,13 @@ func TestTheSidecarFitsEveryWayToRunEMQX(t *testing.T) {
 	}
 }
 
+// EMQX calls the old port until it is patched again, while the sidecar loads the new file at once.
+func TestANewPortDoesNotMoveTheListenerOfARunningSidecar(t *testing.T) {
+	made := patched(t, read(t, "testdata/emqx/workload.yaml"), "sidecar: {enabled: true}")
+	maps.Copy(made, install(t, "sidecar: {enabled: true, port: 9100}"))
+	checkSidecar(t, instanceNamed(t, made, "Deployment emqx"))
+}
+
 // patched installs the chart, and applies its patch to a manifest with the libraries of `kubectl patch`.
 func patched(t *testing.T, manifest, values string) objects {
 	t.Helper()

@@ -102,7 +102,8 @@ sidecar:
   enabled: false
   target: statefulset             # what runs EMQX: statefulset, deployment, operator or operator-with-replicants
   workload: ""                    # the name of that StatefulSet or Deployment, for the commands that Helm prints
-  serviceAccount: default         # that of EMQX's pods; the chart allows it to watch the hook servers
+  # That of EMQX's pods, which the chart allows to watch the hook servers. "": default, or in `helm upgrade` that of the pods with the sidecar.
+  serviceAccount: ""
   emqxContainer: emqx
   runAsUser: 65532                # null: the user of EMQX's pods, who must not be root
   port: 9000                      # where EMQX calls the sidecar

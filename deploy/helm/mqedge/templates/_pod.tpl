@@ -65,6 +65,9 @@ env:
   - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
   - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
   - {name: STATE_DIRECTORY, value: /var/lib/mqedge}
+  {{- if eq $role "sidecar" }}
+  - {name: HOOKS_PORT, value: "{{ $values.port }}"}
+  {{- end }}
   {{- range $values.env }}
   - {{ toJson . }}
   {{- end }}

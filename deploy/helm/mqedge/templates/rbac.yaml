@@ -14,10 +14,24 @@
 {{- define "mqedge.serviceAccount" -}}
 {{- $ := first . }}{{ $role := last . -}}
 {{- if eq $role "sidecar" -}}
-  {{- $.Values.sidecar.serviceAccount | default "default" -}}
+  {{- $.Values.sidecar.serviceAccount | default (include "mqedge.sidecar.runningAccount" $) | default "default" -}}
 {{- else -}}
   {{- dig "podSpec" "serviceAccountName" "" (get $.Values $role) | default (print (include "mqedge.name" $) (include "mqedge.suffix" $role)) -}}
 {{- end -}}
+{{- end }}
+
+{{- /* The service account of a pod that already has the sidecar. With a wrong one, EMQX would lose its hooks in an upgrade. */ -}}
+{{- define "mqedge.sidecar.runningAccount" -}}
+{{- $account := "" -}}
+{{- if and .Release.IsUpgrade (not .Values.sidecar.serviceAccount) -}}
+  {{- $configMap := print (include "mqedge.name" .) "-sidecar" -}}
+  {{- range $pod := (lookup "v1" "Pod" .Release.Namespace "").items -}}
+    {{- range $pod.spec.volumes -}}
+      {{- if eq (dig "configMap" "name" "" .) $configMap }}{{ $account = $pod.spec.serviceAccountName | default "" }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- $account -}}
 {{- end }}
 
 {{- range $role := list "edge" "agent" "sidecar" }}
