@@ -2,19 +2,19 @@
 //
 // [Pool.Update] gives a [Pool] its whole set of endpoints. [Pool.Pick] returns a [Lease], the right to one connection to one endpoint.
 // The caller reports the outcome of the connection with [Lease.Established], [Lease.Answered] and [Lease.Done]. With a [Prober] of the
-// caller, [Pool.Verify] probes endpoints that connections fail at, and [Pool.Check] probes all of them at an interval. Nothing else in the
-// package starts a goroutine or sets a timer, and nothing in it opens a connection.
+// caller, [Pool.Verify] probes endpoints that connections fail at, [Pool.Check] probes all of them at an interval, and [Pool.Reach] finds a
+// first one that works. Nothing else in the package starts a goroutine or sets a timer, and nothing in it opens a connection.
 //
 // Pick tries, in this order:
 //
 //  1. the primary endpoints, by the pool's policy;
 //  2. the backup endpoints, if no primary is available;
 //  3. the same again, ignoring slow start;
-//  4. all of that again, ignoring backoff;
+//  4. all of that again, ignoring backoff and silence;
 //  5. the unhealthy endpoints, if there are no others: if all endpoints look dead, a wrong diagnosis must not become an outage.
 //
 // An endpoint is available unless it is drained by hand, has its MaxConnections, is one that the caller avoids, is unhealthy, is in backoff
-// while the client retries, or is at the limit of its slow start. The first three also hold in step 5.
+// while the client retries, is silent, or is at the limit of its slow start. The first three also hold in step 5.
 //
 // [Pool.Exclude] keeps endpoints out of all five steps. Unless it is strict, it has no effect while all other endpoints are down.
 //
@@ -46,6 +46,13 @@
 // if there is no alternative. This helps when several endpoints have died and none is ejected yet. They have the fewest connections, and
 // clients would use up their tries on them. First attempts ignore the backoff, so a dead endpoint soon reaches MaxFails. Without passive
 // health there is no backoff.
+//
+// # Silence
+//
+// The address of a deleted pod answers nothing, not even with a reset. A [Search] leaves such an endpoint after a fraction of a second if
+// another one is likely to accept; [Watch] has the conditions. The endpoint is then silent: it has the fewest connections, but no policy picks
+// it while there is an alternative. The silence ends with a connection, with a successful probe of Verify, or after a few seconds. It is no
+// failure, so it takes the probes to eject the endpoint.
 //
 // # Active health
 //

@@ -209,10 +209,10 @@ func TestTheAnswerTimeShownIsTheMedianOfEleven(t *testing.T) {
 
 func TestAnOutcomeHasAName(t *testing.T) {
 	var names []string
-	for o := range balancer.Outcome(6) {
+	for o := range balancer.Outcome(7) {
 		names = append(names, fmt.Sprint(o))
 	}
-	const want = "served, connect failed, refused, broken, unserved, unknown outcome"
+	const want = "served, connect failed, refused, broken, unserved, silent, unknown outcome"
 	if got := strings.Join(names, ", "); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

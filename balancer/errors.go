@@ -4,3 +4,6 @@ import "errors"
 
 // ErrNoEndpoint means that the pool is empty, or that each of its endpoints is ejected, draining, full or avoided.
 var ErrNoEndpoint = errors.New("no endpoint available")
+
+// ErrSilent ends an attempt to connect that the endpoint has not answered, so that another endpoint can be tried. See [Watch].
+var ErrSilent = errors.New("no answer so far, so another endpoint was tried")

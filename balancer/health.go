@@ -166,6 +166,7 @@ func (n *node) forget() {
 	n.verdict.Store(uint32(passing))
 	n.slowUntil.Store(0)
 	n.backoff.Store(0)
+	n.silentUntil.Store(0)
 	n.suspected.Store(false)
 	n.answer.Store(0)
 	n.workedAt.Store(0)

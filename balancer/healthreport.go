@@ -37,7 +37,7 @@ func (n *node) healthReport(now, within time.Duration) HealthReport {
 func (n *node) recordProbe(err error) {
 	now := max(int64(n.pool.now()), 1)
 	if isAlive(err) {
-		n.workedAt.Store(now)
+		n.noteWorked(time.Duration(now))
 	} else {
 		n.failedAt.Store(now)
 		n.pool.signalFailure()

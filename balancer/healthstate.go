@@ -71,6 +71,9 @@ func (n *node) adopt(s HealthState, checked bool, now *snapshot) {
 			n.downAt -= int64(max(s.DownFor, 0)) // before this pool, so it may be negative
 		}
 	}()
+	if s.Worked {
+		n.pool.worked.Store(true)
+	}
 	if s.NeverWorked {
 		n.failedBefore.Store(true)
 	} else {

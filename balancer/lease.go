@@ -37,6 +37,9 @@ const (
 	// Unserved: the endpoint accepted the connection but did not serve it, and the client may be the cause. [Pool.Verify] probes the
 	// endpoint to find out.
 	Unserved
+	// Silent: the attempt to connect ended with [ErrSilent]. It is no failure, as the endpoint may only be slow. Picks avoid the endpoint
+	// for a while, and [Pool.Verify] probes it.
+	Silent
 )
 
 func (o Outcome) String() string {
@@ -51,6 +54,8 @@ func (o Outcome) String() string {
 		return "broken"
 	case Unserved:
 		return "unserved"
+	case Silent:
+		return "silent"
 	}
 	return "unknown outcome"
 }
@@ -86,11 +91,18 @@ func (l *Lease) UseOtherPort() { l.otherPort = true }
 // Established reports that the endpoint accepted the connection, and how long that took. It restores an endpoint that was ejected because it
 // could not be reached. It is separate from Done because an MQTT connection may last for days. Done must still be called.
 func (l *Lease) Established(took time.Duration) {
-	if l.node == nil || l.otherPort {
+	if l.node == nil {
+		return
+	}
+	now := l.node.pool.now()
+	l.node.port(l.otherPort).accepted(now, took)
+	if l.otherPort {
+		l.node.pool.worked.Store(true)
 		return
 	}
 	l.node.connect.Store(int64(took))
-	l.node.workedAt.Store(max(int64(l.node.pool.now()), 1))
+	l.node.noteWorked(now)
+	l.node.silentUntil.Store(0)
 	l.node.endBackoff(false)
 	l.succeed(connects)
 }
@@ -175,6 +187,9 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 	case Unserved:
 		l.node.failures.Add(1)
 		l.node.beginBackoff(o)
+		l.node.suspect()
+	case Silent:
+		l.node.beginSilence()
 		l.node.suspect()
 	case Served:
 		if l.backedOff { // Answered of an earlier connection may have come before the backoff

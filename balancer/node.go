@@ -15,6 +15,8 @@ type node struct {
 	backoff   atomic.Int64  // the pool time until which retries avoid the node; else 0. See refusing
 	verdict   atomic.Uint32 // copy of check.verdict for picks
 
+	silentUntil atomic.Int64 // the pool time until which picks avoid the node, because a client left it for its silence; else 0
+
 	between atomic.Int64 // time between the last two probes of Check if that was too long; else 0
 
 	connects   atomic.Uint64
@@ -29,6 +31,9 @@ type node struct {
 	answer     atomic.Int64  // median of answers; 0 while there are too few
 	answeredAt atomic.Int64  // the pool time of the latest answer to a client; 0 before
 	passedAt   atomic.Int64  // the pool time of the latest successful probe of Verify; 0 before
+
+	ownPort, otherPort portState
+	reachAt            atomic.Int64 // the pool time from which Reach may probe the node
 
 	id   NodeID
 	addr string
@@ -49,9 +54,9 @@ type node struct {
 	downAt int64 // the pool time since when it is not up; 0 while it is
 }
 
-// unrestricted reports whether neither health, backoff nor slow start limits the node. It is the fast path of most picks.
+// unrestricted reports whether neither health, backoff, silence nor slow start limits the node. It is the fast path of most picks.
 func (n *node) unrestricted() bool {
-	return n.retryAt.Load()|n.slowUntil.Load()|n.backoff.Load()|int64(n.verdict.Load()) == 0
+	return n.retryAt.Load()|n.slowUntil.Load()|n.backoff.Load()|n.silentUntil.Load()|int64(n.verdict.Load()) == 0
 }
 
 // noteDown remembers since when the node is down, or up again. n.mu is held.

@@ -37,7 +37,7 @@ type query struct {
 	pool            *Pool
 	snapshot        *snapshot
 	ignoreSlowStart bool
-	ignoreBackoff   bool
+	ignoreBackoff   bool // and silence
 	ignoreHealth    bool
 	at              time.Duration // the time of this query, read when first needed
 }
@@ -52,7 +52,7 @@ func (q *query) now() time.Duration {
 
 // available reports whether the node, with that many connections, may be picked. It reserves nothing.
 func (q *query) available(n *node, active int64) bool {
-	return !n.full(active) && (n.unrestricted() || q.healthy(n) && q.mayRetry(n) && !q.paced(n)) &&
+	return !n.full(active) && (n.unrestricted() || q.healthy(n) && q.mayRetry(n) && !q.avoidsSilent(n) && !q.paced(n)) &&
 		!slices.Contains(q.Avoid, n.id) && !slices.Contains(q.Unfit, n.id)
 }
 

@@ -19,6 +19,7 @@ type Pool struct {
 	// turns is the position of the rotation of each tier. It is not in the pickers, so that frequent updates do not restart the rotation.
 	turns [2]atomic.Uint64
 
+	worked   atomic.Bool   // see HasWorked
 	checked  atomic.Bool   // Check is running
 	updated  chan struct{} // signals Check that endpoints appeared or disappeared
 	ejecting sync.Mutex    // makes MaxEjected hold for endpoints that fail at the same time; taken before node.mu
@@ -111,6 +112,7 @@ func (p *Pool) AdoptConnection(addr, name string) Lease {
 		n.setName(name)
 	}
 	n.workedBefore.Store(true)
+	p.worked.Store(true)
 	n.active.Add(1) // under the lock, as Update forgets endpoints without connections
 	return Lease{node: n}
 }

@@ -103,7 +103,7 @@ func (s *snapshot) pick(q query) *node {
 	return nil
 }
 
-// byPolicy tries one tier after the other. A first attempt does not use a backup only because all primaries are in backoff.
+// byPolicy tries one tier after the other. A first attempt does not use a backup only because all primaries are in backoff or silent.
 func (s *snapshot) byPolicy(q query) *node {
 	for i, t := range s.tiers {
 		if n := t.picker.pick(q); n != nil {

@@ -106,6 +106,9 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	if failures != "" {
 		reasons = append(reasons, failures)
 	}
+	if !ejected && time.Duration(n.silentUntil.Load()) > now {
+		reasons = append(reasons, "silent: it did not answer a connection, so other endpoints are preferred")
+	}
 	if rest := time.Duration(n.slowUntil.Load()) - now; rest > 0 && s.SlowStart.on() {
 		rest = max(rest.Round(time.Second), time.Second)
 		reasons = append(reasons, fmt.Sprintf("slow start: %d connections/s for %v", s.SlowStart.ConnectsPerSecond, rest))

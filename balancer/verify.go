@@ -108,8 +108,10 @@ func (v *verifier) verify(ctx context.Context, n *node) {
 	case ctx.Err() != nil, IsInconclusive(err): // the result says nothing, so the probe is still needed
 		n.suspect()
 	case isAlive(err):
+		n.probedInSilence(true, v.pool.now()-began)
 		n.probeSucceeded(ejection)
 	default:
+		n.probedInSilence(false, 0)
 		n.recordProbe(err)
 		if reason, ejected := n.probeFailed(err, began); ejected {
 			n.pool.notify([]Change{n.change(false, reason)})

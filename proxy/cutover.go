@@ -159,7 +159,7 @@ func (h *cutover) redial() {
 	l := h.newLeg(takeover.New)
 	h.legs[takeover.New] = l
 	go func() {
-		next, err := h.connect(h.conn.addrOf(h.route, &h.from))
+		next, err := h.connect(&h.route.Dialer, h.conn.addrOf(h.route, &h.from))
 		if err == nil {
 			if err = l.add(h.group, next); err != nil {
 				next.conn.Close()

@@ -120,13 +120,14 @@ func (m *liveMove) run() {
 
 // reach tries the other endpoints until one accepts a connection. Otherwise it returns nil and the reason.
 func (m *liveMove) reach() (*endpointConn, string) {
-	info, failure := balancer.PickInfo{Key: m.key, Unfit: []balancer.NodeID{m.from.ID()}}, served.NoEndpoint
+	search := balancer.Search{Key: m.key, Unfit: []balancer.NodeID{m.from.ID()}, Tries: m.route.Tries}
+	failure := served.NoEndpoint
 	for began := time.Now(); ; {
-		lease, err := m.route.Upstream.Pick(info)
+		lease, err := search.Next(m.route.Upstream)
 		if err != nil {
 			return nil, failure
 		}
-		next, err := m.connect(m.conn.addrOf(m.route, &lease))
+		next, err := m.connect(m.conn.dialerFor(m.route, &search, &lease))
 		switch {
 		case err == nil:
 			lease.Established(next.took)
@@ -136,23 +137,24 @@ func (m *liveMove) reach() (*endpointConn, string) {
 			lease.Done(balancer.Broken)
 			return nil, served.Busy
 		}
-		info.Avoid, failure = append(info.Avoid, lease.ID()), takeover.Unreachable.String()
+		failure = takeover.Unreachable.String()
+		search.Failed(&lease, err)
 		lease.DoneError(outcomeOf(err), err)
 		if dial.IsLocal(err) {
 			return nil, served.LocalLimit
 		}
-		if len(info.Avoid) == m.route.Tries || time.Since(began) > moreTries {
+		if time.Since(began) > moreTries {
 			return nil, failure
 		}
 	}
 }
 
 // connect sends an endpoint what the first one got before CONNECT.
-func (m *liveMove) connect(addr string) (*endpointConn, error) {
+func (m *liveMove) connect(d *dial.Dialer, addr string) (*endpointConn, error) {
 	ctx, cancel := context.WithTimeout(m.ctx, moveDialTimeout)
 	defer cancel()
 	began := time.Now()
-	upstream, err := m.route.Dialer.DialFor(ctx, m.conn.listener.relay, addr, m.header)
+	upstream, err := d.DialFor(ctx, m.conn.listener.relay, addr, m.header)
 	if err != nil {
 		return nil, err
 	}

@@ -44,13 +44,13 @@ func (c *conn) reach(first []byte) (upstream net.Conn, answer []byte, err error)
 func (c *conn) tryEach(first []byte, unserved *[]attempt) (net.Conn, []byte, error) {
 	r := c.setup.route
 	began := time.Now()
-	info := balancer.PickInfo{Key: c.key(r.HashKey)}
+	search := balancer.Search{Key: c.key(r.HashKey), Tries: r.Tries}
 	var last *unservedError
 	for {
 		if c.isClosing() {
 			return nil, nil, &refusal{status: 503}
 		}
-		lease, err := r.Upstream.Pick(info)
+		lease, err := search.Next(r.Upstream)
 		if err != nil {
 			if last != nil {
 				return nil, nil, unreachable(last)
@@ -61,7 +61,8 @@ func (c *conn) tryEach(first []byte, unserved *[]attempt) (net.Conn, []byte, err
 			(*unserved)[i].compare(&lease)
 		}
 		start := time.Now()
-		upstream, err := c.connectTo(c.addrOf(r, &lease), first, began)
+		d, addr := c.dialerFor(r, &search, &lease)
+		upstream, err := c.connectTo(d, addr, first, began)
 		took := time.Since(start)
 		if err == nil {
 			lease.Established(took)
@@ -78,14 +79,14 @@ func (c *conn) tryEach(first []byte, unserved *[]attempt) (net.Conn, []byte, err
 			return nil, nil, &refusal{reason: reason.ClientGone, status: 400, err: err}
 		}
 		last = last.next(&lease, err)
-		info.Avoid = append(info.Avoid, lease.ID())
+		search.Failed(&lease, err)
 		if mayBeClientFault(err) {
 			*unserved = append(*unserved, attempt{lease: lease, err: err, waited: time.Since(start) - took})
 		} else {
 			lease.DoneError(outcomeOf(err), err)
 		}
 		final := c.setup.authenticating || c.setup.settings.OneEndpoint && c.sent > 0 // it may have received CONNECT
-		if final || len(info.Avoid) == r.Tries || time.Since(began) > r.ConnackTimeout+moreTries || isExhausted(err) {
+		if final || time.Since(began) > r.ConnackTimeout+moreTries || isExhausted(err) {
 			return nil, nil, unreachable(last)
 		}
 	}
@@ -110,6 +111,12 @@ func (c *conn) key(by string) balancer.Key {
 	return balancer.KeyOf(key)
 }
 
+// dialerFor returns how and where to connect to the endpoint that the search has just picked.
+func (c *conn) dialerFor(r *Route, search *balancer.Search, l *balancer.Lease) (*dial.Dialer, string) {
+	addr := c.addrOf(r, l)
+	return r.Dialer.Watched(search.Watch(l)), addr
+}
+
 // addrOf returns where to connect to the endpoint of a lease. What happens at its WebSocket port says nothing about its
 // MQTT port, so addrOf marks the lease then.
 func (c *conn) addrOf(r *Route, l *balancer.Lease) string {
@@ -125,8 +132,7 @@ func (c *conn) addrOf(r *Route, l *balancer.Lease) string {
 }
 
 // connectTo dials addr and sends the PROXY header and the client's first bytes. The client has waited since began.
-func (c *conn) connectTo(addr string, first []byte, began time.Time) (dial.Conn, error) {
-	d := &c.setup.route.Dialer
+func (c *conn) connectTo(d *dial.Dialer, addr string, first []byte, began time.Time) (dial.Conn, error) {
 	c.sent = 0
 	header, err := d.AppendHeader(c.setup.scratch.opening[:0], &c.setup.decision.Client)
 	if err != nil {

@@ -17,9 +17,7 @@ import (
 )
 
 // Upstream picks endpoints.
-type Upstream interface {
-	Pick(balancer.PickInfo) (balancer.Lease, error)
-}
+type Upstream = balancer.Picker
 
 // Calls serves the connections whose protocol is GRPC.
 type Calls interface {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -134,8 +135,12 @@ func (d *Dialer) race(ctx context.Context, all []netip.AddrPort) (Conn, error) {
 }
 
 // moreTelling returns the more useful of the errors of two addresses: the later one, unless it only says that this
-// host cannot use the address, for example because it is of the other family.
+// host cannot use the address, for example because it is of the other family. An address that was left because it
+// was silent may still work, so no other error replaces that one.
 func moreTelling(before, err error) error {
+	if errors.Is(before, balancer.ErrSilent) {
+		return before
+	}
 	if before != nil && (errors.Is(err, ports.ErrFamily) || IsLocal(err) && !IsLocal(before)) {
 		return before
 	}
@@ -144,7 +149,7 @@ func moreTelling(before, err error) error {
 
 // connectAddress connects to one address. It tries one source address after the other while they have no port left.
 func (d *Dialer) connectAddress(dial dialFunc, to netip.AddrPort, deadline time.Time) (Conn, error) {
-	o := relay.DialOptions{Deadline: deadline, TCP: d.TCP}
+	o := relay.DialOptions{Deadline: deadline, TCP: d.TCP, Watch: d.watch}
 	for {
 		var source ports.Use
 		if d.Sources != nil {

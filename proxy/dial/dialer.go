@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -23,6 +24,16 @@ type Dialer struct {
 	Timeout time.Duration                 // for the name, TCP and TLS together; 0 = none
 
 	Authority string // The :authority of gRPC calls; "" = see [Dialer.AuthorityOf]
+
+	watch relay.DialWatch // nil = TCP may take the whole Timeout
+}
+
+// Watched returns the dialler for one attempt of a [balancer.Search]. It fails with [balancer.ErrSilent] if the endpoint does not answer
+// and the client is better off at another one.
+func (d *Dialer) Watched(w balancer.Watch) *Dialer {
+	own := *d
+	own.watch = w
+	return &own
 }
 
 // Header makes the PROXY header about a client.

@@ -2,7 +2,8 @@
 // [Dialer] of the upstream, which resolves names, tries every address of a name, chooses a source address, sets the
 // TCP options, sends the PROXY header, performs the TLS handshake and limits the time for all that.
 //
-// [IsLocal] decides whether an error counts against the endpoint.
+// [Outcome] decides whether an error counts against the endpoint. [Dialer.Watched] ends an attempt early if the endpoint
+// is silent.
 //
 // A connection that is given up before the endpoint has answered must be ended with [Conn.Reset]. Otherwise an
 // endpoint that hung finds the old request on a live socket when it runs again. EMQX then takes the session over, and

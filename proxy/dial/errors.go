@@ -30,7 +30,7 @@ func (e *HandshakeError) Unwrap() error { return e.Err }
 
 // IsLocal reports whether an endpoint is not to blame for an error: this host lacks a resource, the resolver does not
 // answer, or the attempt was canceled. Every endpoint would fail in the same way, and ejecting them would move their
-// load to the remaining ones. All other errors of reaching an endpoint count against it.
+// load to the remaining ones. For the other errors see [Outcome].
 func IsLocal(err error) bool {
 	if lookup, failed := errors.AsType[*net.DNSError](err); failed {
 		return !lookup.IsNotFound
@@ -44,7 +44,10 @@ func IsLocal(err error) bool {
 
 // Outcome returns how to end the lease of an endpoint that could not be reached because of err.
 func Outcome(err error) balancer.Outcome {
-	if IsLocal(err) {
+	switch {
+	case errors.Is(err, balancer.ErrSilent):
+		return balancer.Silent
+	case IsLocal(err):
 		return balancer.Broken
 	}
 	return balancer.ConnectFailed

@@ -9,8 +9,13 @@ import (
 
 // Dial connects to an address from any goroutine. Use [Conn.Dial] in the function given to [Relay.Go].
 func Dial(ctx context.Context, to netip.AddrPort, o DialOptions) (*Conn, error) {
-	dialer := o.dialer()
-	tcp, err := dialer.DialContext(ctx, "tcp", to.String())
+	var tcp net.Conn
+	var err error
+	if dialer := o.dialer(); o.Watch == nil {
+		tcp, err = dialer.DialContext(ctx, "tcp", to.String())
+	} else {
+		tcp, err = dialWatched(ctx, dialer, to.String(), o.Watch)
+	}
 	if err != nil {
 		return nil, err
 	}

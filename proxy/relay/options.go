@@ -21,6 +21,7 @@ type TCP struct {
 type DialOptions struct {
 	Deadline time.Time // zero means none
 	TCP      TCP
+	Watch    DialWatch // may be nil
 	// Source is the local address; the kernel chooses one if it is zero. It must be of the endpoint's family.
 	Source netip.Addr
 }

@@ -64,3 +64,11 @@ func (o DialOptions) dialer() net.Dialer {
 func seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
 
 func milliseconds(d time.Duration) int { return int((d + time.Millisecond - 1) / time.Millisecond) }
+
+// awaitsSynAck reports whether the kernel still waits for the peer's answer. If this process had no CPU time for a while, the answer may
+// have come unnoticed.
+func awaitsSynAck(fd int) bool {
+	const synSent = 2 // TCP_SYN_SENT, see tcp_states.h
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	return err == nil && info.State == synSent
+}

@@ -28,3 +28,6 @@ func (o DialOptions) dialer() net.Dialer {
 	}
 	return d
 }
+
+// awaitsSynAck reports whether a socket that is not known to be connected still waits for the peer's answer. Only Linux can tell otherwise.
+func awaitsSynAck(int) bool { return true }

@@ -272,7 +272,7 @@ func (s *socket) connect(o DialOptions) error {
 	if err == nil || err != unix.EINPROGRESS && err != unix.EINTR {
 		return os.NewSyscallError("connect", err)
 	}
-	if err := s.wait(toWrite, s.writeBy); err != nil {
+	if err := s.waitConnected(o.Watch); err != nil {
 		return err
 	}
 	if !s.failed {
@@ -283,6 +283,26 @@ func (s *socket) connect(o DialOptions) error {
 		err = unix.Errno(code)
 	}
 	return os.NewSyscallError("connect", err)
+}
+
+// waitConnected waits for the result of connect, and consults watch at each tick. watch may be nil.
+func (s *socket) waitConnected(watch DialWatch) error {
+	for began := time.Now(); watch != nil; {
+		next := max(s.deadline(time.Now()), s.loop.now+1)
+		if s.writeBy != 0 && next >= s.writeBy {
+			break
+		}
+		if err := s.wait(toWrite, next); err != os.ErrDeadlineExceeded {
+			return err
+		}
+		if !awaitsSynAck(s.fd) {
+			break
+		}
+		if err := watch.Unanswered(time.Since(began)); err != nil {
+			return err
+		}
+	}
+	return s.wait(toWrite, s.writeBy)
 }
 
 // waits returns what [Conn.Waited] does.

@@ -134,13 +134,13 @@ func (t *transport) endpointCost() budget.Amount {
 }
 
 // dialCharged connects to an endpoint, if the budget has room for the connection.
-func (t *transport) dialCharged(ctx context.Context, x *exchange, addr string, header []byte) (*endpointConn, error) {
-	cost, b := t.endpointCost(), x.conn.server.budget
-	if !x.take(cost) {
+func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, header []byte) (*endpointConn, error) {
+	cost, b := t.endpointCost(), a.exchange.conn.server.budget
+	if !a.exchange.take(cost) {
 		return nil, budget.ErrUsedUp
 	}
 	release := func() { b.Release(budget.Request, cost) }
-	conn, err := t.Dialer.Dial(ctx, addr, header)
+	conn, err := t.Dialer.Watched(a.watch).Dial(ctx, addr, header)
 	if err != nil {
 		release()
 		return nil, err

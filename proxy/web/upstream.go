@@ -28,11 +28,6 @@ const (
 	continueWithin = time.Second
 )
 
-// Pool picks endpoints.
-type Pool interface {
-	Pick(balancer.PickInfo) (balancer.Lease, error)
-}
-
 // UpstreamSettings say how endpoints are reached. They apply to later requests.
 type UpstreamSettings struct {
 	Dialer        dial.Dialer   // if it sends a PROXY header, each request has its own connection
@@ -43,7 +38,7 @@ type UpstreamSettings struct {
 
 // Upstream forwards requests to the endpoints of a pool.
 type Upstream struct {
-	pool    Pool
+	pool    balancer.Picker
 	current atomic.Pointer[transport]
 	buffers buffers
 }
@@ -54,7 +49,7 @@ type transport struct {
 }
 
 // NewUpstream returns an upstream without settings. It must not get requests before [Upstream.Configure].
-func NewUpstream(p Pool) *Upstream { return &Upstream{pool: p} }
+func NewUpstream(p balancer.Picker) *Upstream { return &Upstream{pool: p} }
 
 // Configure replaces the settings.
 func (u *Upstream) Configure(s UpstreamSettings) {
@@ -85,6 +80,7 @@ type attemptKey struct{}
 // attempt is what the dialler reports of a request's attempt. It may still run when the request has another connection.
 type attempt struct {
 	exchange *exchange
+	watch    balancer.Watch
 	took     atomic.Int64 // to connect; 0 if no new connection was needed
 }
 
@@ -99,7 +95,7 @@ func (t *transport) dial(ctx context.Context, _, addr string) (net.Conn, error) 
 		}
 	}
 	began := time.Now()
-	conn, err := t.dialCharged(ctx, a.exchange, addr, header)
+	conn, err := t.dialCharged(ctx, a, addr, header)
 	if err != nil {
 		return nil, &dialError{err}
 	}
@@ -112,24 +108,24 @@ func (t *transport) dial(ctx context.Context, _, addr string) (net.Conn, error) 
 func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 	x := r.Context().Value(exchangeKey{}).(*exchange)
 	t := u.current.Load()
-	info := balancer.PickInfo{Key: x.key(t.HashKey)}
+	search := balancer.Search{Key: x.key(t.HashKey), Tries: t.Tries}
 	var last error
 	for {
-		lease, err := u.pool.Pick(info)
+		lease, err := search.Next(u.pool)
 		if err != nil {
 			if last != nil {
 				err = last
 			}
 			return nil, err
 		}
-		answer, err := t.try(r, x, &lease)
+		answer, err := t.try(r, &attempt{exchange: x, watch: search.Watch(&lease)}, &lease)
 		if err == nil {
 			answer.Body = u.newAnswerBody(x, answer.Body, &lease)
 			return answer, nil
 		}
 		last = err
-		info.Avoid = append(info.Avoid, lease.ID())
-		if r.Context().Err() != nil || len(info.Avoid) == t.Tries || !isRepeatable(r, err) {
+		search.Failed(&lease, err)
+		if r.Context().Err() != nil || !isRepeatable(r, err) {
 			return nil, err
 		}
 	}
@@ -145,8 +141,8 @@ func isRepeatable(r *http.Request, err error) bool {
 }
 
 // try sends the request to the endpoint of a lease, which it ends if there is an error.
-func (t *transport) try(r *http.Request, x *exchange, lease *balancer.Lease) (*http.Response, error) {
-	a := &attempt{exchange: x}
+func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*http.Response, error) {
+	x := a.exchange
 	ctx := context.WithValue(r.Context(), attemptKey{}, a)
 	out := r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
 		got.Conn.(*endpointConn).await(r.Context())

@@ -1,0 +1,78 @@
+package balancer
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+const (
+	reachStep  = 100 * time.Millisecond // between two probes of Reach
+	reachPause = time.Second            // between two probes of one endpoint
+)
+
+// HasWorked reports whether any endpoint has ever accepted a connection or passed a probe, even if it has left the pool since.
+func (p *Pool) HasWorked() bool { return p.worked.Load() }
+
+// NeverWorked reports whether the pool has endpoints, and all of them have been tried and have only ever failed.
+func (p *Pool) NeverWorked() bool {
+	members := p.current.Load().members
+	for _, m := range members {
+		if !m.node.neverWorked() {
+			return false
+		}
+	}
+	return len(members) > 0 && !p.HasWorked()
+}
+
+// Reach probes one endpoint after the other until [Pool.HasWorked] or the context ends. It follows Update, and does not wait for a
+// probe that hangs. A probe may take as long as timeout, and its failure does not count against the endpoint. Reach passes each
+// failure to onFailure, which may be called concurrently. When it returns, all goroutines that it started have ended.
+func (p *Pool) Reach(ctx context.Context, prober Prober, timeout time.Duration, onFailure func(addr string, err error)) {
+	var probes sync.WaitGroup
+	defer probes.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	step := time.NewTicker(reachStep)
+	defer step.Stop()
+	for ctx.Err() == nil && !p.HasWorked() {
+		if n := p.nextToReach(); n != nil {
+			n.reachAt.Store(int64(p.now() + timeout + reachPause))
+			probes.Go(func() {
+				err := probeWithin(ctx, timeout, prober, n.addr)
+				n.reachAt.Store(int64(p.now() + reachPause))
+				switch {
+				case isAlive(err):
+					p.worked.Store(true)
+					cancel()
+				case ctx.Err() == nil:
+					onFailure(n.addr, err)
+				}
+			})
+		}
+		select {
+		case <-ctx.Done():
+		case <-step.C:
+		}
+	}
+}
+
+// nextToReach returns the endpoint whose probe has been due for longest, or nil.
+func (p *Pool) nextToReach() *node {
+	var next *node
+	earliest := int64(p.now()) + 1
+	for _, m := range p.current.Load().members {
+		if at := m.node.reachAt.Load(); at < earliest {
+			next, earliest = m.node, at
+		}
+	}
+	return next
+}
+
+// noteWorked records that the node has accepted a connection or passed a probe.
+func (n *node) noteWorked(now time.Duration) {
+	n.workedAt.Store(max(int64(now), 1))
+	if !n.pool.worked.Load() { // reading is cheaper than writing for what all connections share
+		n.pool.worked.Store(true)
+	}
+}

@@ -1,0 +1,65 @@
+package balancer
+
+import (
+	"errors"
+	"slices"
+)
+
+// Picker picks endpoints. [Pool] implements it.
+type Picker interface {
+	Pick(PickInfo) (Lease, error)
+}
+
+// Search goes through the endpoints for one connection or request, until one of them serves it. Set the exported fields, and then call
+// [Search.Next] for each attempt and [Search.Failed] after each one that failed.
+//
+// An endpoint that was left because it was silent does not use up a try: it may only be slow. If the other endpoints fail, the search
+// returns to it, and then waits for as long as the caller allows.
+type Search struct {
+	Key   Key      // as in [PickInfo]
+	Unfit []NodeID // as in [PickInfo]
+	Tries int      // how many endpoints may fail, and how many may be skipped; 0 means all
+
+	picked   []NodeID
+	skipped  []*node // silent endpoints to return to
+	failures int
+	returned bool // the search has gone back to the skipped endpoints
+}
+
+// Next reserves a connection to the next endpoint. The caller must call [Lease.Done] once. The error is ErrNoEndpoint.
+func (s *Search) Next(p Picker) (Lease, error) {
+	if !s.returned && s.withinTries(s.failures) {
+		if lease, err := p.Pick(PickInfo{Key: s.Key, Avoid: s.picked, Unfit: s.Unfit}); err == nil {
+			return lease, nil
+		}
+	}
+	s.returned = true
+	for len(s.skipped) > 0 {
+		n := s.skipped[0]
+		s.skipped = s.skipped[1:]
+		if lease, err := n.pool.Take(n.id); err == nil {
+			return lease, nil
+		}
+	}
+	return Lease{}, ErrNoEndpoint
+}
+
+// Failed records that the attempt with the latest lease ended with err. It does not end the lease.
+func (s *Search) Failed(l *Lease, err error) {
+	s.picked = append(s.picked, l.ID())
+	if errors.Is(err, ErrSilent) {
+		s.skipped = append(s.skipped, l.node)
+		return
+	}
+	s.failures++
+}
+
+// Watch returns what decides whether the attempt with the latest lease leaves a silent endpoint.
+func (s *Search) Watch(l *Lease) Watch {
+	return Watch{
+		node: l.node, otherPort: l.otherPort, picked: slices.Clip(s.picked), unfit: s.Unfit,
+		mayLeave: !s.returned && s.Tries != 1 && s.withinTries(len(s.skipped)),
+	}
+}
+
+func (s *Search) withinTries(n int) bool { return s.Tries == 0 || n < s.Tries }

@@ -1,0 +1,122 @@
+package balancer
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// minPatience is how long an attempt to connect waits before another endpoint is considered (as in RFC 8305 section 5).
+	minPatience = 250 * time.Millisecond
+	// maxPatience is that time for a distant endpoint. It leaves time to reach another endpoint within a second.
+	maxPatience = 700 * time.Millisecond
+	// backupPatience is that time if only a backup is left. The kernel sends SYN again after a second (RFC 6298 section 2.1), so a single
+	// lost packet does not send a client to a backup.
+	backupPatience = time.Second + minPatience
+	// congestionTime is how long after an overdue attempt an endpoint is no reason to leave another one.
+	congestionTime = time.Second
+	// silenceTime is how long picks avoid a silent endpoint, unless it works earlier. It is longer than a probe, whose failure prolongs it.
+	silenceTime = verifyTimeout + time.Second
+)
+
+// portState is how one port of an endpoint answers attempts to connect. The times are those of the pool, and 0 before the first event.
+type portState struct {
+	acceptedAt atomic.Int64
+	overdueAt  atomic.Int64 // when an attempt was last seen to have waited longer than the patience
+	took       atomic.Int64 // duration of the latest connect, or of the probe that ended a silence
+}
+
+func (p *portState) accepted(now, took time.Duration) {
+	p.acceptedAt.Store(max(int64(now), 1))
+	p.took.Store(int64(took))
+}
+
+// patience returns how long an attempt may wait before it is overdue.
+func (p *portState) patience() time.Duration {
+	return min(max(2*time.Duration(p.took.Load()), minPatience), maxPatience)
+}
+
+// isRecent reports whether the event at that pool time was less than d ago.
+func isRecent(at *atomic.Int64, now, d time.Duration) bool {
+	t := time.Duration(at.Load())
+	return t != 0 && now-t < d
+}
+
+// port returns the state of the endpoint's own port, or of the one of [Lease.UseOtherPort].
+func (n *node) port(other bool) *portState {
+	if other {
+		return &n.otherPort
+	}
+	return &n.ownPort
+}
+
+// Watch decides whether an attempt to connect goes on waiting. It is immutable, so the attempt may run in another goroutine than its
+// [Search].
+type Watch struct {
+	node          *node
+	picked, unfit []NodeID
+	otherPort     bool
+	mayLeave      bool
+}
+
+// Unanswered is called several times a second while the endpoint has not answered SYN. It returns ErrSilent if the attempt should end.
+//
+// That requires that the endpoint accepts no other connections either, and that another endpoint has no overdue attempts. A full accept
+// queue also drops SYN, and in a reconnect storm clients that go from one full queue to the next would only add to the load.
+func (w Watch) Unanswered(waited time.Duration) error {
+	if w.node == nil {
+		return nil
+	}
+	port, now := w.node.port(w.otherPort), w.node.pool.now()
+	patience := port.patience()
+	if waited < patience {
+		return nil
+	}
+	port.overdueAt.Store(max(int64(now), 1))
+	if !w.mayLeave || isRecent(&port.acceptedAt, now, patience) || !w.hasAlternative(waited, now) {
+		return nil
+	}
+	return ErrSilent
+}
+
+// hasAlternative reports whether another endpoint can be expected to accept the connection at once.
+func (w Watch) hasAlternative(waited, now time.Duration) bool {
+	for _, t := range w.node.pool.current.Load().tiers {
+		if slices.ContainsFunc(t.candidates, func(c candidate) bool { return w.isAlternative(c.node, now) }) {
+			return true
+		}
+		if waited < backupPatience && slices.ContainsFunc(t.candidates, func(c candidate) bool { return c.node == w.node }) {
+			return false
+		}
+	}
+	return false
+}
+
+func (w Watch) isAlternative(n *node, now time.Duration) bool {
+	return n != w.node && !slices.Contains(w.picked, n.id) && !slices.Contains(w.unfit, n.id) &&
+		!n.unhealthy() && !n.full(n.active.Load()) && time.Duration(max(n.backoff.Load(), n.silentUntil.Load())) <= now &&
+		!isRecent(&n.port(w.otherPort).overdueAt, now, congestionTime)
+}
+
+// beginSilence makes picks avoid the node for a while.
+func (n *node) beginSilence() { n.silentUntil.Store(int64(n.pool.now() + silenceTime)) }
+
+// probedInSilence ends or prolongs a silence by the result of a probe. If the probe succeeded, the endpoint may be distant, so later attempts
+// allow for the time that it took.
+func (n *node) probedInSilence(alive bool, took time.Duration) {
+	switch {
+	case n.silentUntil.Load() == 0:
+	case alive:
+		n.ownPort.took.Store(int64(took))
+		n.silentUntil.Store(0)
+	default:
+		n.beginSilence()
+	}
+}
+
+// avoidsSilent reports whether the query skips the node because it is silent.
+func (q *query) avoidsSilent(n *node) bool {
+	until := time.Duration(n.silentUntil.Load())
+	return until != 0 && !q.ignoreBackoff && until > q.now()
+}
