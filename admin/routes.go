@@ -184,7 +184,10 @@ func (s *Server) dispatch(g *guard, m methods) http.Handler {
 	})
 }
 
-func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
+	if s.o.TryEndpoints != nil {
+		s.o.TryEndpoints(r.Context())
+	}
 	switch ok, why := s.o.Source.Ready(); {
 	case !ok:
 		plain(w, http.StatusServiceUnavailable, why+"\n")

@@ -108,6 +108,9 @@ type Options struct {
 	Host      string       // the name of the host
 	TokenFile string       // holds the bearer token for changing calls; read for each, so it can be replaced
 	Logger    *slog.Logger // nil = slog.Default()
+
+	// TryEndpoints is called before /readyz asks the source. It may block for a moment, to find out whether an endpoint works. It may be nil.
+	TryEndpoints func(context.Context)
 }
 
 // Server serves the admin address.

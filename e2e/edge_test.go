@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -99,6 +100,13 @@ func (e *edge) launch() {
 
 var adminURL = regexp.MustCompile(`http://([^/"\s]+)/`)
 
+// onlyDeadEndpoints reports whether an edge is only unready because none of its endpoints has worked, which many tests intend.
+func onlyDeadEndpoints(reason string) bool {
+	return strings.Contains(reason, "has worked yet") && !strings.Contains(reason, "no endpoints yet")
+}
+
+// awaitReady waits until the process serves and has its endpoints. It does not ask /readyz, because that makes mqedge connect to an
+// endpoint, and tests count those connections.
 func (e *edge) awaitReady() {
 	e.t.Helper()
 	eventually(e.t, func() string {
@@ -110,6 +118,22 @@ func (e *edge) awaitReady() {
 			return "no admin address in the log"
 		}
 		e.admin = strings.Replace(found[1], "[::]", "[::1]", 1)
+		status, body, err := e.request("GET", "/api/v1/status", "")
+		var got struct {
+			Ready  bool
+			Reason string
+		}
+		if json.Unmarshal([]byte(body), &got) != nil || !got.Ready && !onlyDeadEndpoints(got.Reason) {
+			return fmt.Sprintf("the status: %d %q %v", status, got.Reason, err)
+		}
+		return ""
+	})
+}
+
+// awaitReadyz waits until /readyz answers 200, which takes an endpoint that works.
+func (e *edge) awaitReadyz() {
+	e.t.Helper()
+	eventually(e.t, func() string {
 		if status, body, err := e.request("GET", "/readyz", ""); status != 200 {
 			return fmt.Sprintf("/readyz: %d %s %v", status, body, err)
 		}

@@ -55,12 +55,7 @@ upstreams:
 		must(t, c.Close())
 	}
 	e.awaitActive("mqtt", 0)
-	eventually(t, func() string {
-		if status, body, err := e.request("GET", "/readyz", ""); status != 200 {
-			return fmt.Sprintf("/readyz: %d %s %v", status, body, err)
-		}
-		return ""
-	})
+	e.awaitReadyz()
 	if l := e.listener("mqtt"); len(l.Refused) != 0 {
 		t.Errorf("refused %v", l.Refused)
 	}

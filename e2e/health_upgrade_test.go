@@ -15,6 +15,7 @@ listeners:
 upstreams:
   emqx: {endpoints: %s}
 `, endpoints(startWebSocketBroker(t))))
+	l.awaitReadyz()
 	url, stop, failed := "http://"+l.addr("ws")+"/health", make(chan struct{}), make(chan string, 1)
 	go func() {
 		defer close(failed)

@@ -45,6 +45,7 @@ listeners:
 upstreams:
   emqx: {endpoints: %s}
 `, endpoints(startWebSocketBroker(t))))
+	e.awaitReadyz()
 	front := deadAddress(t)
 	startHAProxy(t, fmt.Sprintf(`listen ws
  mode http

@@ -86,7 +86,7 @@ func (e *Edge) serveAdmin(ctx context.Context, a *adminServer) {
 	host, _ := os.Hostname()
 	s := admin.New(admin.Options{
 		Host:   host,
-		Source: source{e}, Control: control{e}, Gatherer: e.registry,
+		Source: source{e}, Control: control{e}, Gatherer: e.registry, TryEndpoints: e.readiness.await,
 		Version: admin.Version{Version: e.options.Version, Commit: commit(), Go: runtime.Version(), Started: e.started}, TokenFile: a.config.TokenFile, Logger: e.log,
 	})
 	if err := s.Serve(ctx, a.listener); err != nil {

@@ -92,6 +92,7 @@ type Edge struct {
 	started      time.Time
 	probeName    string // what the client ids of probes begin with
 	limits       *limits.Limits
+	readiness    *readiness
 	upgrades     *upgrade.Tracker
 	takeover     *takeover // nil unless an upgrade has started this process
 
@@ -115,6 +116,7 @@ func New(o Options) *Edge {
 	}
 	e := &Edge{options: o, started: time.Now(), probeName: probeName(), upgrades: upgrade.NewTracker(o.Version, o.Predecessor)}
 	e.living, e.end = context.WithCancel(context.Background())
+	e.readiness = newReadiness(o.Predecessor != nil)
 	e.journal = journal.New(o.LogOutput)
 	e.log = e.journal.Logger()
 	e.records = records.New(ownerWithoutGossip())

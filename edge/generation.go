@@ -109,6 +109,9 @@ func (e *Edge) prepare(c *configs.Config, old *generation, without []sockets.Awa
 			return nil, nil, err
 		}
 	}
+	if err = e.useReadiness(plan, g); err != nil {
+		return nil, nil, err
+	}
 	e.useHookGate(plan, g)
 	e.useMaintenance(plan, g)
 	for _, name := range slices.Sorted(maps.Keys(c.Listeners)) {

@@ -14,8 +14,8 @@ import (
 // from serving the others.
 const firstEndpoints = 30 * time.Second
 
-// Ready reports whether load balancers should send clients here, and why not. If it is ready, the text names missing addresses. An upstream that fails while others
-// work is shown in the status, not here.
+// Ready reports whether load balancers should send clients here, and why not. If it is ready, the text names what is wrong all the same. An upstream that fails
+// while others work is shown in the status, not here.
 func (s source) Ready() (bool, string) {
 	if s.e.draining.Load() {
 		return false, reasonDraining
@@ -25,9 +25,9 @@ func (s source) Ready() (bool, string) {
 		return false, why
 	}
 	g := s.e.current.Load()
-	ok, why := ready(reaches(g), time.Since(s.e.started))
+	ok, why := s.e.readiness.judge(s.e.readiness.reaches(g), time.Since(s.e.started))
 	if ok {
-		why = g.missing()
+		why = strings.Trim(why+"; "+g.missing(), "; ")
 	}
 	return ok, why
 }
@@ -36,6 +36,12 @@ func (s source) Ready() (bool, string) {
 func (e *Edge) takesClients() bool {
 	ok, _ := source{e}.Ready()
 	return ok || e.Replaced()
+}
+
+// hasBeenReady is the state of the readiness for the next process.
+func (e *Edge) hasBeenReady() bool {
+	e.readiness.judge(e.readiness.reaches(e.current.Load()), time.Since(e.started))
+	return e.readiness.proven.Load()
 }
 
 // missing names the addresses of listeners that another process still has, or returns "". The edge is ready, as its other listeners serve.
@@ -49,52 +55,80 @@ func (g *generation) missing() string {
 	return strings.Join(all, "; ")
 }
 
-// reach counts the endpoints of an upstream, and those that get connections.
+// reach is what an upstream adds to the readiness.
 type reach struct {
 	upstream          string
-	endpoints, usable int
-	excluded          bool // some lack their hooks
+	endpoints, usable int    // usable ones get connections
+	excluded          bool   // some lack their hooks
+	hooks             bool   // it has exhook, so EMQX must reach it whether or not a provider works
+	worked            bool   // an endpoint has worked
+	doubted           bool   // none has, although they have been tried or are being tried
+	failure           string // of the latest attempt of mqedge's own; may be ""
 }
 
-// reaches returns the counts for the upstreams that listeners use.
-func reaches(g *generation) []reach {
+// used returns the names of the upstreams that listeners use.
+func (g *generation) used() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.upstreams)), func(name string) bool { return g.protocols[name] == "" })
+}
+
+// reaches describes the upstreams that listeners use.
+func (r *readiness) reaches(g *generation) []reach {
 	var all []reach
-	for _, name := range slices.Sorted(maps.Keys(g.upstreams)) {
-		if g.protocols[name] == "" {
-			continue
-		}
-		up, r := g.upstreams[name], reach{upstream: name}
+	for _, name := range g.used() {
+		up := g.upstreams[name]
+		one := reach{upstream: name, hooks: g.config.Upstreams[name].ExHook != nil, worked: up.pool.HasWorked(), failure: r.failureOf(name)}
+		one.doubted = !one.worked && (r.isAsked() && !r.proven.Load() || up.pool.NeverWorked())
 		for _, ep := range up.pool.Status().Endpoints {
-			r.endpoints++
-			r.excluded = r.excluded || ep.Excluded
-			// If all checks fail, all endpoints are still tried, as the check may be wrong. Hook calls are answered without a provider, too.
+			one.endpoints++
+			one.excluded = one.excluded || ep.Excluded
+			// If all checks fail, all endpoints are still tried, as the check may be wrong. So is an ejected endpoint for calls.
 			if !ep.Ejected && !ep.Excluded || up.calls != nil {
-				r.usable++
+				one.usable++
 			}
 		}
-		all = append(all, r)
+		all = append(all, one)
 	}
 	return all
 }
 
-// ready decides for an edge that started this long ago.
-func ready(all []reach, up time.Duration) (bool, string) {
-	var wrong []string
-	unknown := false
-	for _, r := range all {
-		switch {
-		case r.endpoints == 0:
-			unknown = true
-			wrong = append(wrong, fmt.Sprintf("upstream %s has no endpoints yet", r.upstream))
-		case r.usable == 0 && r.excluded:
-			wrong = append(wrong, fmt.Sprintf("upstream %s has no endpoint that can be reached and has its hooks", r.upstream))
-		case r.usable == 0:
-			wrong = append(wrong, fmt.Sprintf("upstream %s has no endpoint that can be reached", r.upstream))
-		}
+// problem returns why the upstream cannot serve clients, or "".
+func (r reach) problem() string {
+	switch {
+	case r.hooks:
+		return ""
+	case r.endpoints == 0:
+		return "has no endpoints yet"
+	case r.doubted && r.failure != "":
+		return fmt.Sprintf("has no endpoint that has worked yet (%s)", r.failure)
+	case r.doubted:
+		return "has no endpoint that has worked yet"
+	case r.usable == 0 && r.excluded:
+		return "has no endpoint that can be reached and has its hooks"
+	case r.usable == 0:
+		return "has no endpoint that can be reached"
 	}
-	none := len(all) > 0 && len(wrong) == len(all)
-	if none || unknown && up < firstEndpoints {
-		return false, strings.Join(wrong, "; ")
+	return ""
+}
+
+// judge decides for an edge that started this long ago. Once an edge has been ready with an upstream that worked, its endpoints no longer matter: if they fail
+// later, they probably fail for all edges, and moving the clients to another edge would not help them.
+func (r *readiness) judge(all []reach, up time.Duration) (ready bool, why string) {
+	var wrong []string
+	awaited, worked := false, false
+	for _, one := range all {
+		if problem := one.problem(); problem != "" {
+			wrong = append(wrong, "upstream "+one.upstream+" "+problem)
+		}
+		works := one.worked || one.hooks
+		worked = worked || works
+		awaited = awaited || !works && one.endpoints == 0 && up < firstEndpoints
+	}
+	if worked && !awaited {
+		r.proven.Store(true)
+	}
+	proven := r.proven.Load()
+	if none := len(all) > 0 && len(wrong) == len(all); none || awaited && !proven {
+		return proven, strings.Join(wrong, "; ")
 	}
 	return true, ""
 }

@@ -4,33 +4,66 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
-func TestAnEdgeIsReadyWhileAnyUpstreamCanServe(t *testing.T) {
-	works, empty, down := reach{"works", 2, 1, false}, reach{"empty", 0, 0, false}, reach{"down", 2, 0, false}
-	for _, test := range []struct {
-		all   []reach
-		up    time.Duration
-		ready bool
-		wrong []string
+func TestAnEdgeIsReadyOnceAnyUpstreamHasWorked(t *testing.T) {
+	var (
+		works   = reach{upstream: "works", endpoints: 2, usable: 1, worked: true}
+		empty   = reach{upstream: "empty"}
+		broken  = reach{upstream: "broken", endpoints: 2, usable: 2, doubted: true, failure: "a:1: refused"}
+		down    = reach{upstream: "down", endpoints: 2, worked: true}
+		gone    = reach{upstream: "gone", worked: true}
+		hooks   = reach{upstream: "hooks", hooks: true, doubted: true}
+		lacking = reach{upstream: "open", endpoints: 2, excluded: true}
+	)
+	for name, test := range map[string]struct {
+		all           []reach
+		up            time.Duration
+		proven, ready bool
+		why           string
 	}{
-		{nil, 0, true, nil}, // an agent
-		{[]reach{works}, 0, true, nil},
-		{[]reach{works, empty}, time.Second, false, []string{"upstream empty has no endpoints"}}, // they may be about to be found
-		{[]reach{works, empty}, time.Hour, true, nil},
-		{[]reach{works, down}, time.Second, true, nil},
-		{[]reach{empty, down}, time.Hour, false, []string{"upstream empty has no endpoints", "upstream down has no endpoint that can be reached"}},
-		{[]reach{{"open", 2, 0, true}}, time.Hour, false, []string{"upstream open has no endpoint that can be reached and has its hooks"}},
-		{[]reach{empty}, time.Hour, false, []string{"upstream empty"}},
+		"an agent":                     {ready: true},
+		"one works":                    {all: []reach{works}, ready: true},
+		"none has worked":              {all: []reach{broken}, up: time.Hour, why: "upstream broken has no endpoint that has worked yet (a:1: refused)"},
+		"another has not worked":       {all: []reach{broken, works}, ready: true},
+		"another may get endpoints":    {all: []reach{empty, works}, up: time.Second, why: "upstream empty has no endpoints yet"},
+		"another did not get any":      {all: []reach{empty, works}, up: time.Hour, ready: true},
+		"none has endpoints":           {all: []reach{empty}, up: time.Hour, why: "upstream empty has no endpoints yet"},
+		"hooks without a provider":     {all: []reach{broken, hooks}, ready: true},
+		"nodes lack their hooks":       {all: []reach{lacking}, why: "upstream open has no endpoint that can be reached and has its hooks"},
+		"EMQX went down":               {all: []reach{down}, ready: true, why: "upstream down has no endpoint that can be reached"},
+		"EMQX left the pool":           {all: []reach{gone}, ready: true, why: "upstream gone has no endpoints yet"},
+		"a reload adds an upstream":    {all: []reach{empty, works}, proven: true, ready: true},
+		"a reload replaces them all":   {all: []reach{empty}, proven: true, ready: true, why: "upstream empty has no endpoints yet"},
+		"an agent gets a bad upstream": {all: []reach{broken}, why: "upstream broken has no endpoint that has worked yet (a:1: refused)"},
 	} {
-		ready, wrong := ready(test.all, test.up)
-		if ready != test.ready || (wrong == "") != (test.wrong == nil) {
-			t.Errorf("%+v after %v: ready %v, %q", test.all, test.up, ready, wrong)
+		r := newReadiness(test.proven)
+		r.judge(nil, 0) // being ready without upstreams proves nothing
+		if ready, why := r.judge(test.all, test.up); ready != test.ready || why != test.why {
+			t.Errorf("%s: got %v, %q; want %v, %q", name, ready, why, test.ready, test.why)
 		}
-		for _, words := range test.wrong {
-			if !strings.Contains(wrong, words) {
-				t.Errorf("%+v: %q does not say %q", test.all, wrong, words)
-			}
+	}
+}
+
+func TestAnUpgradeKeepsTheReadiness(t *testing.T) {
+	unreachable := strings.ReplaceAll(plainListener, "ECHO", testport.Reserve(t))
+	worked := startEdge(t, plainListener, Options{})
+	worked.talk("plain")
+	for name, test := range map[string]struct {
+		state []byte
+		ready bool
+	}{
+		"ready":         {worked.handoverState(), true},
+		"not ready":     {startEdge(t, unreachable, Options{}).handoverState(), false},
+		"older version": {[]byte(`{"format":1}`), true},
+	} {
+		next := startEdge(t, unreachable, Options{Predecessor: &upgrade.Predecessor{State: test.state}})
+		next.readiness.ask()
+		if ready, why := (source{next.Edge}).Ready(); ready != test.ready {
+			t.Errorf("%s: the next process is ready: %v, %q", name, ready, why)
 		}
 	}
 }
