@@ -40,7 +40,7 @@ func (p *Pool) Down() []string {
 }
 
 func (m *member) takes() bool {
-	return !m.draining && m.excluded == "" && !m.node.unhealthy() && !m.node.full(m.node.active.Load())
+	return !m.draining && !m.Terminating && m.excluded == "" && !m.node.unhealthy() && !m.node.full(m.node.active.Load())
 }
 
 // takingSince returns the earliest pool time since which one of the endpoints that take clients has been up, or 0 if none takes clients.

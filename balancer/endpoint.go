@@ -10,6 +10,9 @@ type Endpoint struct {
 	MaxConnections int    // 0 or less means no limit
 	Backup         bool   // used only when no endpoint without it is available
 	Source         string // where it comes from, for people: "static"
+
+	// Terminating means that the endpoint still works but is about to end. It is picked only if no other endpoint can be, not even a backup.
+	Terminating bool `json:",omitempty"`
 }
 
 // Policy is how one of the available endpoints is chosen. All policies respect weights.

@@ -60,7 +60,7 @@ func (s *snapshot) stateLabel(m member) string {
 	switch {
 	case !m.node.up():
 		return "down"
-	case m.draining || s.keepsOut(m) || verdict(m.node.verdict.Load()) == leaving:
+	case m.draining || m.Terminating || s.keepsOut(m) || verdict(m.node.verdict.Load()) == leaving:
 		return "draining"
 	}
 	return "up"

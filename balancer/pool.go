@@ -96,10 +96,10 @@ func (p *Pool) Take(id NodeID) (Lease, error) {
 	return newLease(m.node), nil
 }
 
-// InUse reports whether an endpoint is in the pool, healthy and not drained.
+// InUse reports whether an endpoint is in the pool, healthy, and neither drained nor terminating.
 func (p *Pool) InUse(id NodeID) bool {
 	m := p.current.Load().member(id)
-	return m != nil && !m.draining && !m.node.unhealthy()
+	return m != nil && !m.draining && !m.Terminating && !m.node.unhealthy()
 }
 
 // AdoptConnection counts a connection to the endpoint at addr that another process made, regardless of limits. The endpoint may have left the

@@ -8,6 +8,8 @@ type snapshot struct {
 	tiers   []tier   // primary before backup; without empty ones
 	single  bool     // the pool has only one endpoint
 
+	terminating []candidate // not in the tiers; see [Endpoint.Terminating]
+
 	lastResort *snapshot // the same without exclusions; nil if there are none, or if they are strict
 }
 
@@ -45,6 +47,8 @@ func snapshotWithout(excluded map[string]string, p *Pool, o Options, members []m
 		c := candidate{node: m.node, weight: m.Weight}
 		switch {
 		case m.draining, m.excluded != "":
+		case m.Terminating:
+			s.terminating = append(s.terminating, c)
 		case m.Backup:
 			backup = append(backup, c)
 		default:
@@ -87,6 +91,9 @@ func (s *snapshot) pick(q query) *node {
 		if n := s.byPolicy(q); n != nil {
 			return n
 		}
+	}
+	if n := q.takeAny(s.terminating); n != nil {
+		return n
 	}
 	if !s.allUnhealthy() {
 		return nil

@@ -22,7 +22,7 @@ type EndpointStatus struct {
 	Source   string `json:"source"`
 	Backup   bool   `json:"backup"`
 	Up       bool   `json:"up"`       // neither ejected nor failing its check
-	Draining bool   `json:"draining"` // manually, because it asked for it when checked, or because it is excluded
+	Draining bool   `json:"draining"` // manually, because it asked for it when checked, or because it is excluded or terminating
 	Ejected  bool   `json:"ejected"`  // by passive health
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
 
@@ -91,6 +91,9 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	if m.draining {
 		reasons = append(reasons, m.drained)
 	}
+	if m.Terminating {
+		reasons = append(reasons, "pod is terminating")
+	}
 	excluded := s.keepsOut(m)
 	if excluded {
 		reasons = append(reasons, m.excluded)
@@ -123,7 +126,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Source:         m.Source,
 		Backup:         m.Backup,
 		Up:             !ejected && probes.verdict != failing,
-		Draining:       m.draining || excluded || probes.verdict == leaving,
+		Draining:       m.draining || m.Terminating || excluded || probes.verdict == leaving,
 		Excluded:       excluded,
 		Ejected:        ejected,
 		Reason:         strings.Join(reasons, "; "),

@@ -56,10 +56,10 @@ func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor stri
 	q := query{pool: p, snapshot: s}
 	for i := range s.members {
 		switch m := &s.members[i]; {
-		case m.node.neverWorked(), !all && (m.draining || m.excluded != "" || m.node.unhealthy()):
+		case m.node.neverWorked(), !all && (m.draining || m.Terminating || m.excluded != "" || m.node.unhealthy()):
 		case m.excluded != "":
 			return nil, m.sentence("is excluded: " + m.excluded)
-		case m.draining, verdict(m.node.verdict.Load()) == leaving:
+		case m.draining, m.Terminating, verdict(m.node.verdict.Load()) == leaving:
 			return nil, m.sentence("is drained")
 		case m.node.unhealthy():
 			return nil, m.sentence("is down")

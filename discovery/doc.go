@@ -1,2 +1,2 @@
-// Package discovery merges endpoints from several sources. The sources are the packages dns and gossip.
+// Package discovery merges endpoints from several sources. The sources are the packages dns, gossip and kubernetes.
 package discovery

@@ -62,8 +62,9 @@ func (s source) Upstreams() []admin.Upstream {
 		if up.calls != nil {
 			up.calls.describe(&u)
 		}
-		for _, ep := range up.pool.Absent() {
-			u.Endpoints = append(u.Endpoints, absentEndpoint(ep, up.gossip.Absence(ep.Address)))
+		pods := up.merger.Pods()
+		for _, ep := range up.merger.Absent() {
+			u.Endpoints = append(u.Endpoints, absentEndpoint(ep, cmp.Or(pods.Absence(ep.Address), up.gossip.Absence(ep.Address))))
 		}
 		out = append(out, u)
 	}
@@ -79,7 +80,7 @@ func (s source) Upstreams() []admin.Upstream {
 	return out
 }
 
-// absentEndpoint describes an endpoint that gets no new connections but still has some.
+// absentEndpoint describes an endpoint that gets no new connections but still has some, or a pod that does not serve.
 func absentEndpoint(ep balancer.EndpointStatus, why string) admin.Endpoint {
 	ep.Up, ep.Reason = false, strings.TrimSuffix(why+"; "+ep.Reason, "; ")
 	return admin.Endpoint{EndpointStatus: ep, Absent: why}

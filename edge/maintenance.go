@@ -87,7 +87,7 @@ func pathConfig(g *generation) datapath.Config {
 			calls = up.calls.carrier.LongCalls
 		}
 		c.Upstreams[name] = datapath.Upstream{
-			Pool: up.pool, Calls: calls, Gossip: up.gossip, Sources: sourcesOf(u), CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
+			Pool: up.pool, Merger: up.merger, Calls: calls, Gossip: up.gossip, Sources: sourcesOf(u), CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
 			MoveLive: u.MovesLive(), RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/dns"
+	"github.com/mqedge/mqedge/discovery/kubernetes"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/datapath"
 	"github.com/mqedge/mqedge/edge/endpoints"
@@ -54,8 +55,8 @@ type upstreamPlan struct {
 func (e *Edge) useUpstream(plan *component.Plan, name string, g *generation) (*upstream, error) {
 	up := &upstreamPlan{upstream: &upstream{}, e: e, plan: plan, name: name, g: g, config: g.config.Upstreams[name]}
 	for _, use := range []func() error{
-		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useMerger, up.useDNS, up.useGossip, up.useVerifier, up.useCheck,
-		up.useCalls, up.useRequests,
+		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useMerger, up.useDNS, up.useKubernetes, up.useGossip,
+		up.useVerifier, up.useCheck, up.useCalls, up.useRequests,
 	} {
 		if err := use(); err != nil {
 			return nil, err
@@ -147,11 +148,25 @@ func (up *upstreamPlan) useMerger() (err error) {
 			return endpoints.NewMerger(up.pool, before), nil
 		},
 		Configure: func(m *endpoints.Merger) {
-			m.Configure(staticEndpoints(up.config.Endpoints), up.config.DNS != nil, up.config.Gossip != "")
+			m.Configure(staticEndpoints(up.config.Endpoints), discoverySources(up.config)...)
 			up.pool.Adopt(up.inheritedHealth, up.check != nil)
 		},
 	})
 	return err
+}
+
+// discoverySources lists the sources that an upstream has besides the file.
+func discoverySources(u *configs.Upstream) (sources []endpoints.Source) {
+	if u.Kubernetes != nil {
+		sources = append(sources, endpoints.FromKubernetes)
+	}
+	if u.DNS != nil {
+		sources = append(sources, endpoints.FromDNS)
+	}
+	if u.Gossip != "" {
+		sources = append(sources, endpoints.FromGossip)
+	}
+	return sources
 }
 
 func (up *upstreamPlan) useDNS() error {
@@ -174,6 +189,32 @@ func (up *upstreamPlan) useDNS() error {
 		},
 		Run: func(ctx context.Context, source *dns.Source) {
 			source.Run(ctx, func(found []balancer.Endpoint) { merger.Update(endpoints.FromDNS, found) })
+		},
+	})
+	return err
+}
+
+func (up *upstreamPlan) useKubernetes() error {
+	c, merger, maintenance := up.config.Kubernetes, up.merger, up.e.maintenance
+	if c == nil {
+		return nil
+	}
+	log := up.e.log.With("upstream", up.name)
+	_, err := component.Use(up.plan, component.Spec[*kubernetes.Source]{
+		Name: up.component("kubernetes"), Settings: *c,
+		Stateless: "the merger passes on the pods",
+		Open: func(*kubernetes.Source) (*kubernetes.Source, error) {
+			source, err := kubernetes.New(kubernetes.Options{Getenv: os.Getenv, Service: c.Service, Namespace: c.Namespace, Port: c.Port, Log: log})
+			if err != nil {
+				return nil, fmt.Errorf("upstreams.%s.kubernetes: %w", up.name, err)
+			}
+			return source, nil
+		},
+		Run: func(ctx context.Context, source *kubernetes.Source) {
+			source.Run(ctx, func(pods []kubernetes.Pod) {
+				merger.UpdatePods(pods, log)
+				maintenance.Wake()
+			})
 		},
 	})
 	return err

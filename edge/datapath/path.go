@@ -16,6 +16,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
+// settleTime is how long automatic rebalancing waits after the endpoints have changed. During a rollout it would otherwise move clients to
+// a pod that is the next to terminate.
+const settleTime = time.Minute
+
 // Config is what a configuration says about maintenance, with the components that serve it.
 type Config struct {
 	Member, Shared bool          // As in [intent.View].
@@ -27,6 +31,7 @@ type Config struct {
 // Upstream is an upstream of the configuration.
 type Upstream struct {
 	Pool        *balancer.Pool
+	Merger      *endpoints.Merger
 	Gossip      *endpoints.Gossip            // Nil if no endpoints come from gossip.
 	Sources     []string                     // As in [intent.Upstream].
 	Calls       func() iter.Seq[served.Conn] // It lists the gRPC calls that may never end. It is nil for other protocols.
@@ -82,7 +87,7 @@ func (p *Path) View() intent.View {
 		u := intent.Upstream{Name: pool.Name(), Removed: true}
 		for _, e := range Connected(pool) {
 			u.Endpoints = append(u.Endpoints, intent.Endpoint{
-				Address: e.Address, Name: e.Name, Connections: int(e.Connections), Absent: true, Down: isDown(v.Upstreams, e.Address), Gossip: p.anyAnnouncement(e.Address),
+				Address: e.Address, Name: e.Name, Connections: int(e.Connections), Absent: true, Down: isDown(v.Upstreams, e.Address), Discovery: p.anyAnnouncement(e.Address),
 			})
 		}
 		v.Upstreams = append(v.Upstreams, u)
@@ -108,13 +113,25 @@ func (u Upstream) endpoints() (all []intent.Endpoint) {
 	for _, e := range u.Pool.Status().Endpoints {
 		all = append(all, intent.Endpoint{Address: e.Address, Name: e.Name, Connections: int(e.Connections), Down: slices.Contains(down, e.Address)})
 	}
-	for _, e := range u.Pool.Absent() {
-		all = append(all, intent.Endpoint{Address: e.Address, Name: e.Name, Connections: int(e.Connections), Absent: true, Gossip: u.announcement(e.Address)})
+	for _, e := range u.Merger.Absent() {
+		all = append(all, intent.Endpoint{Address: e.Address, Name: e.Name, Connections: int(e.Connections), Absent: true, Discovery: u.announcement(e.Address)})
+	}
+	pods := u.Merger.Pods()
+	for i := range all {
+		if pod, listed := pods.At(all[i].Address); listed {
+			all[i].Pod, all[i].Discovery = pod.UID, u.announcement(pod.Address)
+		}
 	}
 	return all
 }
 
 func (u Upstream) announcement(address string) intent.Announcement {
+	switch pod, listed := u.Merger.Pods().At(address); {
+	case pod.Terminating:
+		return intent.Withdrawn
+	case listed:
+		return intent.Announced
+	}
 	switch withdrawn, known := u.Gossip.Withdrawn(address); {
 	case !known:
 		return intent.Unknown
@@ -131,7 +148,7 @@ func isDown(upstreams []intent.Upstream, address string) bool {
 	})
 }
 
-// anyAnnouncement returns what gossip says of an endpoint of a removed upstream, which may now belong to any other.
+// anyAnnouncement returns what discovery says of an endpoint of a removed upstream, which may now belong to any other.
 func (p *Path) anyAnnouncement(address string) (found intent.Announcement) {
 	for _, u := range p.config.Upstreams {
 		switch a := u.announcement(address); a {
@@ -257,6 +274,9 @@ func (p *Path) Surplus(upstream string, threshold bool) (surplus map[string]int,
 	u, found := p.config.Upstreams[upstream]
 	if !found {
 		return nil, ""
+	}
+	if u.RebalanceRate > 0 && time.Since(u.Merger.Changed()) < settleTime {
+		return nil, "the endpoints have changed within the last minute"
 	}
 	if !threshold {
 		u.Threshold = 0

@@ -17,7 +17,7 @@ import (
 func newGossip(log *logBuffer, addrs ...string) (*Gossip, *balancer.Pool) {
 	pool := balancer.New("emqx", balancer.Options{})
 	m := NewMerger(pool, Handover{})
-	m.Configure(set(addrs...), false, true)
+	m.Configure(set(addrs...), FromGossip)
 	g := NewGossip(GossipOptions{
 		GossipSettings: GossipSettings{SendProxy: "v1"}, Upstream: "emqx", Merger: m, Changed: func() {}, Log: log.logger(),
 	})

@@ -3,6 +3,7 @@ package endpoints
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery"
@@ -16,6 +17,8 @@ type Merger struct {
 
 	mu       sync.Mutex // held while the pool is updated, so that updates keep their order
 	reported [sources][]balancer.Endpoint
+	pods     Pods
+	changed  time.Time // see Changed
 }
 
 // Source is where endpoints come from. If several sources have an endpoint, the first one's settings count.
@@ -23,6 +26,7 @@ type Source int
 
 const (
 	FromFile Source = iota
+	FromKubernetes
 	FromDNS
 	FromGossip
 	sources
@@ -30,40 +34,62 @@ const (
 
 // Handover is what sources reported last, for the process that takes the place of this one.
 type Handover struct {
-	DNS    []balancer.Endpoint `json:"dns,omitempty"`
-	Gossip []balancer.Endpoint `json:"gossip,omitempty"`
+	DNS     []balancer.Endpoint `json:"dns,omitempty"`
+	Gossip  []balancer.Endpoint `json:"gossip,omitempty"`
+	Pods    Pods                `json:"pods,omitempty"`
+	Changed time.Time           `json:"endpoints_changed,omitzero"`
 }
 
 // NewMerger returns a merger that knows what the process before did. The pool gets it with the first call of Configure.
 func NewMerger(pool *balancer.Pool, before Handover) *Merger {
-	return &Merger{pool: pool, reported: [sources][]balancer.Endpoint{FromDNS: before.DNS, FromGossip: before.Gossip}}
+	return &Merger{
+		pool: pool, pods: before.Pods, changed: before.Changed,
+		reported: [sources][]balancer.Endpoint{FromKubernetes: servingEndpoints(before.Pods), FromDNS: before.DNS, FromGossip: before.Gossip},
+	}
 }
 
 // Configure sets the endpoints of the file, and which other sources there are. It forgets what a source reported that is gone.
-func (m *Merger) Configure(file []balancer.Endpoint, dns, gossip bool) {
+func (m *Merger) Configure(file []balancer.Endpoint, others ...Source) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.reported[FromFile] = file
-	if !dns {
-		m.reported[FromDNS] = nil
+	for source := range sources {
+		if !slices.Contains(others, source) {
+			m.reported[source] = nil
+		}
 	}
-	if !gossip {
-		m.reported[FromGossip] = nil
+	if !slices.Contains(others, FromKubernetes) {
+		m.pods = nil
 	}
-	m.pool.Update(discovery.Merge(m.reported[:]...))
+	m.update(FromFile, file)
 }
 
-// Update sets all endpoints that a source has now.
+// Update sets all endpoints that a source has now. Kubernetes uses [Merger.UpdatePods].
 func (m *Merger) Update(from Source, endpoints []balancer.Endpoint) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.reported[from] = slices.Clone(endpoints)
+	m.update(from, slices.Clone(endpoints))
+}
+
+// update needs m.mu.
+func (m *Merger) update(from Source, endpoints []balancer.Endpoint) {
+	if before := m.reported[from]; (from == FromKubernetes || from == FromDNS) && len(before) > 0 && !slices.Equal(before, endpoints) {
+		m.changed = time.Now()
+	}
+	m.reported[from] = endpoints
 	m.pool.Update(discovery.Merge(m.reported[:]...))
+}
+
+// Changed returns when the endpoints from Kubernetes or the DNS last changed, or zero if they never have. These are the sources that
+// report a rollout, in which one change is soon followed by the next.
+func (m *Merger) Changed() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.changed
 }
 
 // Handover returns what the sources reported last. Do not change it.
 func (m *Merger) Handover() Handover {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return Handover{DNS: m.reported[FromDNS], Gossip: m.reported[FromGossip]}
+	return Handover{DNS: m.reported[FromDNS], Gossip: m.reported[FromGossip], Pods: m.pods, Changed: m.changed}
 }

@@ -9,27 +9,27 @@ import (
 func TestEndpointsOfAReplacedSourceStayUntilItsSuccessorReports(t *testing.T) {
 	pool := balancer.New("back", balancer.Options{})
 	m := NewMerger(pool, Handover{})
-	m.Configure([]balancer.Endpoint{{Addr: "a:1", Source: "static"}}, true, true)
+	m.Configure([]balancer.Endpoint{{Addr: "a:1", Source: "static"}}, FromDNS, FromGossip)
 	m.Update(FromGossip, []balancer.Endpoint{{Addr: "g:1"}, {Addr: "a:1", Source: "gossip"}})
 	m.Update(FromDNS, set("d:1"))
 	wantPool(t, pool, "all have reported", "a:1", "d:1", "g:1")
 	if source := pool.Status().Endpoints[0].Source; source != "static" {
 		t.Errorf("the source of an endpoint that the file has too is %s", source)
 	}
-	m.Configure(nil, true, true)
+	m.Configure(nil, FromDNS, FromGossip)
 	wantPool(t, pool, "the file has none any more", "d:1", "g:1", "a:1")
 	m.Update(FromGossip, set("g:2"))
 	wantPool(t, pool, "the successor has reported", "d:1", "g:2")
-	m.Configure(nil, true, false)
+	m.Configure(nil, FromDNS)
 	wantPool(t, pool, "gossip is not used any more", "d:1")
 }
 
 func TestTheNextProcessBeginsWithWhatSourcesReported(t *testing.T) {
 	m := NewMerger(balancer.New("back", balancer.Options{}), Handover{})
-	m.Configure(set("a:1"), true, true)
+	m.Configure(set("a:1"), FromDNS, FromGossip)
 	m.Update(FromDNS, set("d:1"))
 	m.Update(FromGossip, set("g:1"))
 	pool := balancer.New("back", balancer.Options{})
-	NewMerger(pool, m.Handover()).Configure(set("a:2"), true, true)
+	NewMerger(pool, m.Handover()).Configure(set("a:2"), FromDNS, FromGossip)
 	wantPool(t, pool, "before any source has reported", "a:2", "d:1", "g:1")
 }

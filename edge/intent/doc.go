@@ -1,5 +1,5 @@
-// Package intent says what operators have asked for: drains of endpoints and hosts, shares of routes, bans and rebalances. Withdrawals by gossip are
-// intents too.
+// Package intent says what operators have asked for: drains of endpoints and hosts, shares of routes, bans and rebalances. Withdrawals by gossip and
+// terminating pods are intents too.
 //
 // Intents are kept as records of a [records.Store]. A [Book] joins the store with a [View] of the edge and a time, and has three kinds of methods:
 //

@@ -51,7 +51,7 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 	}
 	for _, e := range s.Of(t) {
 		own := value
-		own.Name, own.Former, own.Hosts = e.Name, s.Drains.former[e.Upstream], b.hostsOf(e.Place, t.Host, c.Local)
+		own.Name, own.Pod, own.Former, own.Hosts = e.Name, e.Pod, s.Drains.former[e.Upstream], b.hostsOf(e.Place, t.Host, c.Local)
 		if err := write(KindDrain, e.Key(), own); err != nil {
 			return c, withRemedy(err, "drain", c.Local)
 		}

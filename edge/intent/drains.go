@@ -38,6 +38,7 @@ type drainValue struct {
 	Keep bool   `json:"keep,omitempty"`
 
 	Name   string   `json:"name,omitempty"`   // The endpoint's name, by which it can be enabled after it has gone.
+	Pod    string   `json:"pod,omitempty"`    // The UID of the endpoint's pod. The drain does not apply to another pod with its address or name.
 	Hosts  []string `json:"hosts,omitempty"`  // The drains of hosts that this one is part of.
 	Former []string `json:"former,omitempty"` // Former names of the upstream, which other edges may still use.
 	pin
@@ -49,6 +50,12 @@ type drainRecord struct {
 	drainValue
 	place Place // Zero for the drain of a host.
 	live  bool
+	pods  []string // For the drain of a host: the pods that the command has found there.
+}
+
+// excludes reports whether the drain belongs to other pods than this one. An endpoint whose pod is not known is never excluded.
+func (r *drainRecord) excludes(pod string) bool {
+	return pod != "" && (r.Pod != "" && r.Pod != pod || r.pods != nil && !slices.Contains(r.pods, pod))
 }
 
 // Drain is a drain by hand.
@@ -65,6 +72,8 @@ type Drain struct {
 type Drains struct {
 	endpoints []drainRecord
 	byAddress map[string][]*drainRecord
+	byPod     map[string][]*drainRecord
+	pods      map[Place]string // The UID of the pod that is at each place now.
 	hosts     []drainRecord
 	former    names
 	book      Book // Without the store and the pools.
@@ -74,19 +83,28 @@ func (b *Book) drains() *Drains {
 	d := &Drains{former: b.names(kindUpstream), book: Book{View: View{Member: b.View.Member, Over: b.View.Over}}}
 	for _, r := range b.list(KindDrain) {
 		if place, ok := parsePlace(r.Key); ok {
-			d.endpoints = append(d.endpoints, drainRecord{r, decode[drainValue](r), place, r.Applies(b.Now)})
+			d.endpoints = append(d.endpoints, drainRecord{Record: r, drainValue: decode[drainValue](r), place: place, live: r.Applies(b.Now)})
 		}
 	}
 	if len(d.endpoints) > 0 {
-		d.byAddress = make(map[string][]*drainRecord)
+		d.byAddress, d.byPod, d.pods = make(map[string][]*drainRecord), make(map[string][]*drainRecord), b.View.pods()
 	}
 	for i := range d.endpoints {
 		r := &d.endpoints[i]
 		d.byAddress[r.place.Address] = append(d.byAddress[r.place.Address], r)
+		if r.Pod != "" {
+			d.byPod[r.Pod] = append(d.byPod[r.Pod], r)
+		}
 	}
 	for _, r := range b.list(KindHostDrain) {
 		host := drainRecord{Record: r, drainValue: decode[drainValue](r), live: r.Applies(b.Now)}
-		if !host.live || len(d.partsOf(r)) > 0 {
+		parts := d.partsOf(r)
+		for _, part := range parts {
+			if pod := decode[drainValue](part).Pod; pod != "" && host.live {
+				host.pods = append(host.pods, pod)
+			}
+		}
+		if !host.live || len(parts) > 0 {
 			d.hosts = append(d.hosts, host)
 		}
 	}
@@ -122,6 +140,14 @@ func (d *Drains) EnabledAfter(p Place, name string, stamp uint64) bool {
 	return r != nil && !r.live && r.Stamp > stamp
 }
 
+// ForAnotherPod reports whether a command has drained other pods than this one, which has got the address or the name of one of them.
+func (d *Drains) ForAnotherPod(c Command, pod string) bool {
+	kind, key := c.Target.record()
+	return slices.ContainsFunc(slices.Concat(d.endpoints, d.hosts), func(r drainRecord) bool {
+		return r.Kind == kind && r.Key == key && r.Stamp >= c.Stamp && r.excludes(pod)
+	})
+}
+
 // deciding returns the latest command about an endpoint, unless this edge has a pinned drain of it. It returns nil if there is no command.
 func (d *Drains) deciding(p Place, name string) *drainRecord {
 	var local, shared *drainRecord
@@ -144,23 +170,33 @@ func (d *Drains) deciding(p Place, name string) *drainRecord {
 func (d *Drains) about(p Place, name string) (found []*drainRecord) {
 	// The connections of a removed upstream can belong to any other now, so only their address counts.
 	former, configured := d.former[p.Upstream]
-	for _, r := range d.byAddress[p.Address] {
+	pod := d.pods[p]
+	for _, r := range slices.Concat(d.byAddress[p.Address], d.movedWith(pod, p.Address)) {
+		if r.excludes(pod) {
+			continue
+		}
 		if !configured || r.place.Upstream == p.Upstream || slices.Contains(former, r.place.Upstream) || slices.Contains(r.Former, p.Upstream) {
 			found = append(found, r)
 		}
 	}
 	for i := range d.hosts {
-		if onHost(p.Address, name, d.hosts[i].Key) {
-			found = append(found, &d.hosts[i])
+		host := &d.hosts[i]
+		if onHost(p.Address, name, host.Key) && !host.excludes(pod) {
+			found = append(found, host)
 		}
 	}
 	return found
 }
 
+// movedWith returns the drains that a pod got while it had another address. Its address changes if its node restarts.
+func (d *Drains) movedWith(pod, address string) []*drainRecord {
+	return slices.DeleteFunc(slices.Clone(d.byPod[pod]), func(r *drainRecord) bool { return r.place.Address == address })
+}
+
 // onHost reports whether an endpoint has this host in its address, or as its name.
 func onHost(address, name, host string) bool { return name == host || balancer.IsOnHost(address, host) }
 
-// gone returns the drains whose endpoint is neither in a pool nor has connections.
+// gone returns the drains whose endpoint is neither in a pool nor has connections. It leaves out those of pods, because a pod never returns.
 func (d *Drains) gone(v *View) (gone []EndpointState) {
 	if len(d.endpoints) == 0 || len(v.Upstreams) == 0 {
 		return nil // A process without upstreams only announces endpoints.
@@ -176,7 +212,7 @@ func (d *Drains) gone(v *View) (gone []EndpointState) {
 	for i := range d.endpoints {
 		r := &d.endpoints[i]
 		listed := len(gone) > 0 && gone[len(gone)-1].Place == r.place // A local and a shared record have the same key.
-		if !r.live || present[r] || listed {
+		if !r.live || r.Pod != "" || present[r] || listed {
 			continue
 		}
 		if drain, drained := d.Of(r.place, r.Name); drained {

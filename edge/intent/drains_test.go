@@ -161,7 +161,7 @@ func TestAWithdrawalOutlastsTheMemoryOfGossipAndEndsWithAnAnnouncement(t *testin
 		gossip Announcement
 		want   bool
 	}{{Unknown, false}, {Withdrawn, true}, {Unknown, true}, {Announced, false}, {Unknown, false}} {
-		if endpoint.Gossip = step.gossip; e.state().Endpoints[0].Withdrawn != step.want {
+		if endpoint.Discovery = step.gossip; e.state().Endpoints[0].Withdrawn != step.want {
 			t.Errorf("step %d: want withdrawn to be %v", i, step.want)
 		}
 	}

@@ -27,6 +27,7 @@ type State struct {
 type EndpointState struct {
 	Place
 	Name        string
+	Pod         string // As in [Endpoint].
 	Connections int
 	Absent      bool // It is not in its pool any more.
 	Removed     bool // Its upstream is not in the configuration any more.
@@ -44,8 +45,8 @@ func (b *Book) Desired() State {
 	for _, u := range b.View.Upstreams {
 		s.upstreams = append(s.upstreams, u.Name)
 		for _, e := range u.Endpoints {
-			state := EndpointState{Place: Place{u.Name, e.Address}, Name: e.Name, Connections: e.Connections, Absent: e.Absent, Removed: u.Removed, Down: e.Down}
-			state.Withdrawn = e.Absent && e.Gossip != Announced && slices.Contains(withdrawals, state.Place)
+			state := EndpointState{Place: Place{u.Name, e.Address}, Name: e.Name, Pod: e.Pod, Connections: e.Connections, Absent: e.Absent, Removed: u.Removed, Down: e.Down}
+			state.Withdrawn = !e.offered() && slices.Contains(withdrawals, state.Place)
 			if drain, found := s.Drains.Of(state.Place, e.Name); found {
 				state.Drain = &drain
 			}

@@ -28,19 +28,20 @@ type Upstream struct {
 	Endpoints     []Endpoint
 }
 
-// Endpoint is an endpoint that is in a pool, or still has connections.
+// Endpoint is an endpoint that is in a pool, still has connections, or is a pod that does not serve.
 type Endpoint struct {
 	Address, Name string
 	Connections   int
 	Absent        bool // It is not in the pool any more.
 	Down          bool // It fails its check, and the configuration says that its clients are to leave then.
-	Gossip        Announcement
+	Discovery     Announcement
+	Pod           string // The UID of its pod, if Kubernetes lists one at its address.
 }
 
-// Announcement is what gossip knows of an endpoint.
+// Announcement is what gossip or Kubernetes knows of an endpoint. A terminating pod counts as withdrawn.
 type Announcement uint8
 
-// Gossip remembers a withdrawal only for a minute, so a withdrawn endpoint becomes unknown.
+// Gossip remembers a withdrawal only for a minute, and Kubernetes until the pod is gone, so a withdrawn endpoint becomes unknown.
 const (
 	Unknown Announcement = iota
 	Announced
@@ -69,4 +70,17 @@ func (v *View) Upstream(name string) *Upstream {
 		return &v.Upstreams[i]
 	}
 	return nil
+}
+
+// pods returns the UIDs of the endpoints that are pods.
+func (v *View) pods() map[Place]string {
+	pods := make(map[Place]string)
+	for _, u := range v.Upstreams {
+		for _, e := range u.Endpoints {
+			if e.Pod != "" {
+				pods[Place{u.Name, e.Address}] = e.Pod
+			}
+		}
+	}
+	return pods
 }

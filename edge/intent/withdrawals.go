@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// withdrawals returns the endpoints that gossip has withdrawn. They are local records, because their clients may need longer to move than gossip remembers them.
+// withdrawals returns the endpoints that discovery has withdrawn. They are local records, because their clients may need longer to move than discovery remembers them.
 func (b *Book) withdrawals() (places []Place) {
 	for _, r := range b.notes(kindWithdrawal) {
 		if p, ok := parsePlace(r.Key); ok {
@@ -20,18 +20,23 @@ func (b *Book) followWithdrawals(settled bool) (err error) {
 	known := b.withdrawals()
 	for _, u := range b.View.Upstreams {
 		for _, e := range u.Endpoints {
-			if p := (Place{u.Name, e.Address}); e.Absent && e.Gossip == Withdrawn && e.Connections > 0 && !slices.Contains(known, p) {
+			if p := (Place{u.Name, e.Address}); e.Discovery == Withdrawn && e.Connections > 0 && !slices.Contains(known, p) {
 				err = errors.Join(err, b.writeNote(kindWithdrawal, p.Key(), struct{}{}))
 			}
 		}
 	}
 	for _, p := range known {
 		e, listed := b.endpoint(p)
-		if back := listed && (!e.Absent || e.Gossip == Announced); back || settled && e.Connections == 0 {
+		if listed && e.offered() || settled && e.Connections == 0 {
 			err = errors.Join(err, b.dropNote(kindWithdrawal, p.Key()))
 		}
 	}
 	return err
+}
+
+// offered reports whether a source offers the endpoint. A terminating pod is not offered, although it stays in the pool while it serves.
+func (e Endpoint) offered() bool {
+	return e.Discovery == Announced || !e.Absent && e.Discovery != Withdrawn
 }
 
 func (b *Book) endpoint(p Place) (Endpoint, bool) {

@@ -27,17 +27,21 @@ func (c *Coordinator) logChanges(before, next *snapshot) {
 }
 
 func (c *Coordinator) logDrains(before, next *intent.State) {
-	var drained map[intent.Place]*intent.Drain
+	type endpoint struct {
+		intent.Place
+		pod string
+	}
+	var drained map[endpoint]*intent.Drain
 	for _, e := range before.Endpoints {
 		if e.Drain != nil {
 			if drained == nil {
-				drained = make(map[intent.Place]*intent.Drain)
+				drained = make(map[endpoint]*intent.Drain)
 			}
-			drained[e.Place] = e.Drain
+			drained[endpoint{e.Place, e.Pod}] = e.Drain
 		}
 	}
 	for _, e := range next.Endpoints {
-		was, d := drained[e.Place], e.Drain
+		was, d := drained[endpoint{e.Place, e.Pod}], e.Drain
 		if was == nil && d == nil || was != nil && d != nil && was.Stamp == d.Stamp {
 			continue
 		}

@@ -133,6 +133,9 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 	s := c.latest.Load()
 	r := Report{State: Complete, Run: c.run}
 	for _, e := range s.state.Of(command.Target) {
+		if s.state.Drains.ForAnotherPod(command, e.Pod) {
+			continue
+		}
 		r.Connections += e.Connections
 		switch {
 		case e.Drain != nil:

@@ -42,9 +42,9 @@ func (p *process) upstream(s side, renames int) intent.Upstream {
 		switch {
 		case b.index != announcedBroker:
 		case !e.Absent:
-			e.Gossip = intent.Announced
+			e.Discovery = intent.Announced
 		case w.now.Sub(b.withdrawn) < withdrawalMemory:
-			e.Gossip = intent.Withdrawn
+			e.Discovery = intent.Withdrawn
 		}
 		u.Endpoints = append(u.Endpoints, e)
 	}

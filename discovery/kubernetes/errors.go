@@ -1,0 +1,47 @@
+package kubernetes
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+)
+
+var errWatchEnded = errors.New("the API server ended the watch")
+
+// ForbiddenError means that the service account lacks the permission to list or to watch EndpointSlices.
+type ForbiddenError struct {
+	Namespace string
+	Message   string // The API server's, which names the service account.
+}
+
+func (e *ForbiddenError) Error() string {
+	return strings.TrimPrefix(fmt.Sprintf("%s: bind the pod's service account to a Role in namespace %s with the rule "+
+		"{apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}", e.Message, e.Namespace), ": ")
+}
+
+// statusError is the Status object with which the API server reports a failure.
+type statusError struct {
+	Code    int    `json:"code"`
+	Message string `json:"message"`
+}
+
+func (e *statusError) Error() string {
+	return strings.TrimSuffix(fmt.Sprintf("the API server answered %d %s: %s", e.Code, http.StatusText(e.Code), e.Message), ": ")
+}
+
+// statusCode returns the HTTP status behind an error, or 0 if there was no response.
+func statusCode(err error) int {
+	if _, forbidden := errors.AsType[*ForbiddenError](err); forbidden {
+		return http.StatusForbidden
+	}
+	if status, is := errors.AsType[*statusError](err); is {
+		return status.Code
+	}
+	return 0
+}
+
+// isRoutine reports whether a watch has ended as every watch does in time: the server has closed it, or has forgotten its version.
+func isRoutine(err error) bool {
+	return errors.Is(err, errWatchEnded) || statusCode(err) == http.StatusGone
+}

@@ -1,0 +1,186 @@
+package kubernetes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+const (
+	// The pause before the next list doubles from minPause to maxPause. A watch that has lasted maxPause resets it.
+	minPause = 200 * time.Millisecond
+	maxPause = 10 * time.Second
+)
+
+// Options are the settings of a [Source]. Getenv and Service are required.
+type Options struct {
+	Getenv    func(string) string // Reads the environment of the pod, which says where the API server is. Usually [os.Getenv].
+	Service   string
+	Namespace string       // Empty means that of the service account.
+	Port      string       // The name of a port of the Service, or the pods' port number. Empty means the Service's only port.
+	Log       *slog.Logger // Nil means none.
+}
+
+// Source finds the pods of a Service.
+type Source struct {
+	o       Options
+	cluster cluster
+	// preferIPv6 is set if the API server has an IPv6 address. That is the cluster's primary family, which this pod has for certain.
+	preferIPv6 bool
+}
+
+// New returns a source. It reads the service account, but sends no request.
+func New(o Options) (*Source, error) {
+	cluster, err := clusterOf(o.Getenv)
+	if err == nil {
+		_, err = cluster.read("token")
+	}
+	if err == nil {
+		_, err = cluster.read("ca.crt")
+	}
+	if err == nil && o.Namespace == "" {
+		o.Namespace, err = cluster.read("namespace")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	o.Log = o.Log.With("service", o.Namespace+"/"+o.Service)
+	server, _ := netip.ParseAddrPort(cluster.address) // A host name means IPv4.
+	return &Source{o: o, cluster: cluster, preferIPv6: server.Addr().Is6()}, nil
+}
+
+// Run watches the Service until ctx ends, and calls update with all pods whenever they change. It does not call update before the first
+// answer, nor while the API server is away or the port cannot be chosen. update must not change the pods.
+func (s *Source) Run(ctx context.Context, update func([]Pod)) {
+	r := &run{Source: s, update: update}
+	var pause time.Duration
+	for {
+		began := time.Now()
+		err := r.listAndWatch(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if !isRoutine(err) {
+			r.failed(err)
+		}
+		pause = nextPause(pause, time.Since(began))
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause/2 + rand.N(pause/2)): // Varied, so that edges do not all return at once.
+		}
+	}
+}
+
+// Check returns the pods, or the problem that Run would log. It also tests the permission to watch.
+func (s *Source) Check(ctx context.Context) ([]Pod, error) {
+	c, err := newClient(s.cluster, s.o.Namespace, s.o.Service)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close()
+	all, version, err := c.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w, err := c.watch(ctx, version)
+	if err != nil {
+		return nil, err
+	}
+	defer w.Close()
+	return s.pods(all)
+}
+
+var errNoSlices = errors.New("the Service has no EndpointSlices")
+
+func (s *Source) pods(all map[string]slice) ([]Pod, error) {
+	if len(all) == 0 { // Even a Service without pods has an empty slice.
+		return nil, fmt.Errorf("%w: check that namespace %s has a Service named %s", errNoSlices, s.o.Namespace, s.o.Service)
+	}
+	return podsOf(all, s.o.Port, s.preferIPv6)
+}
+
+// nextPause returns the pause after an attempt that has lasted for some time.
+func nextPause(previous, lasted time.Duration) time.Duration {
+	if lasted >= maxPause {
+		return minPause
+	}
+	return min(max(2*previous, minPause), maxPause)
+}
+
+// run is the state of one call of [Source.Run].
+type run struct {
+	*Source
+	update func([]Pod)
+
+	current  []Pod
+	reported bool
+	failure  error  // The latest failure of a request that was logged; nil while requests succeed.
+	problem  string // The latest problem with the Service that was logged.
+}
+
+// listAndWatch reports the pods and their changes until the watch ends. Its error is never nil.
+func (r *run) listAndWatch(ctx context.Context) error {
+	c, err := newClient(r.cluster, r.o.Namespace, r.o.Service)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	all, version, err := c.list(ctx)
+	if err != nil {
+		return err
+	}
+	r.report(all)
+
+	ctx, cancel := context.WithTimeout(ctx, watchTime+listTimeout)
+	defer cancel()
+	w, err := c.watch(ctx, version)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	if r.failure != nil {
+		r.failure = nil
+		r.o.Log.Info("requests to the Kubernetes API succeed again", "pods", len(r.current))
+	}
+	for {
+		if err := w.apply(all); err != nil {
+			return err
+		}
+		r.report(all)
+	}
+}
+
+// report passes on the pods if they have changed.
+func (r *run) report(all map[string]slice) {
+	pods, err := r.pods(all)
+	switch {
+	case err == nil:
+		r.problem = ""
+	case err.Error() != r.problem:
+		r.problem = err.Error()
+		r.o.Log.Warn("cannot use the Kubernetes Service", "error", err)
+	}
+	// The pods of a deleted Service are dropped, because nothing would tell when other pods get their addresses.
+	if err != nil && !errors.Is(err, errNoSlices) || r.reported && slices.Equal(pods, r.current) {
+		return
+	}
+	r.current, r.reported = pods, true
+	r.update(pods)
+}
+
+// failed logs that requests have begun to fail, or fail with another status.
+func (r *run) failed(err error) {
+	if r.failure == nil || statusCode(err) != statusCode(r.failure) {
+		r.failure = err
+		r.o.Log.Warn("request to the Kubernetes API failed; the last answer stays in use", "pods", len(r.current), "error", err)
+	}
+}
