@@ -94,6 +94,8 @@ var allowed = map[string][]string{
 	"deploy/validate":      {},           // tests only, and a module of its own
 	"certs/acme/pebble":    {"certs/ca"}, // for tests
 
+	"discovery/kubernetes/kubetest": {}, // for tests
+
 	"internal/atomicfile": {},
 	"internal/records":    {},
 	"internal/safetext":   {},
