@@ -4,13 +4,13 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 const hostOfEdges = "mqtt.example.com"
@@ -55,10 +55,7 @@ func awaitSame(t *testing.T, a *pebble.Authority, before string, edges ...*acmeE
 
 func freePortAt(t *testing.T, host string) int {
 	t.Helper()
-	l, err := net.Listen("tcp", host+":0")
-	must(t, err)
-	defer l.Close()
-	return portOf(t, l.Addr().String())
+	return int(testport.ReserveAt(t, host).Port())
 }
 
 func TestEdgesShareTheCertificateOfAnAuthority(t *testing.T) {

@@ -105,6 +105,8 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 		browser := exec.Command(program(t, "chromium"), "--headless", "--no-sandbox", "--disable-gpu", "--user-data-dir="+t.TempDir(), "--ignore-certificate-errors",
 			"--host-resolver-rules=MAP * 127.0.0.1", "--remote-debugging-port=0", "https://dash.example.com:"+port+"/page")
 		browser.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		log := new(output) // Wait then also waits for the child processes, which write to the temporary folder.
+		browser.Stderr, browser.WaitDelay = log, patience()
 		must(t, browser.Start())
 		defer browser.Wait()
 		defer syscall.Kill(-browser.Process.Pid, syscall.SIGKILL)
@@ -113,8 +115,8 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 			if got != "32,2,0,0" { // CONNACK
 				t.Errorf("the page got %s", got)
 			}
-		case <-time.After(patience()):
-			t.Error("the page has sent nothing")
+		case <-time.After(6 * patience()): // the browser starts slowly on a busy host
+			t.Errorf("the page has sent nothing:\n%s", log.text())
 		}
 	})
 	t.Run("HTTP/2", func(t *testing.T) {

@@ -3,7 +3,6 @@ package e2e
 import (
 	"bytes"
 	"fmt"
-	"net"
 	"testing"
 )
 
@@ -12,18 +11,15 @@ func TestBadClientsReachNoEndpointAndAreCountedByReason(t *testing.T) {
 	pki, sink := newAuthority(t), startFake(t, swallow)
 	e := start(t, fmt.Sprintf(`
 listeners:
-  mqtt: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {connect_timeout: 300ms, max_connect_size: 1KiB}}
-  mqtts:
-    bind: 127.0.0.2:0
-    upstream: emqx
-    handshake_timeout: 300ms
-    mqtt: {connect_timeout: 300ms}
-    tls: {certificates: [%s]}
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {connect_timeout: 1h, max_connect_size: 1KiB}}
+  mqtts: {bind: 127.0.0.2:0, upstream: emqx, handshake_timeout: 1h, mqtt: {connect_timeout: 300ms}, tls: {certificates: [%s]}}
+  hasty: {bind: 127.0.0.3:0, upstream: emqx, mqtt: {connect_timeout: 300ms}}
+  hasty_tls: {bind: 127.0.0.4:0, upstream: emqx, handshake_timeout: 300ms, tls: {certificates: [%[1]s]}}
 upstreams:
   emqx: {endpoints: %s}
 `, pki.server().yaml(), endpoints(sink.address())))
 
-	whole := connectPacket("slow", 60)
+	whole, clients := connectPacket("slow", 60), 0
 	type sent struct {
 		listener, reason string
 		bytes            []byte
@@ -38,22 +34,25 @@ upstreams:
 		"a length without end":     {"mqtt", "malformed_connect", []byte("\x10\xff\xff\xff\xff\xff\xff")},
 		"a CONNECT over the limit": {"mqtt", "connect_too_large", connectPacket(string(bytes.Repeat([]byte("x"), 2000)), 60)},
 		"256 MB announced":         {"mqtt", "connect_too_large", []byte("\x10\xff\xff\xff\x7f\x00\x04MQTT")},
-		"half a CONNECT":           {"mqtt", "connect_timeout", whole[:len(whole)-1]},
-		"nothing at all":           {"mqtt", "connect_timeout", nil},
+		"half a CONNECT":           {"hasty", "connect_timeout", whole[:len(whole)-1]},
+		"nothing at all":           {"hasty", "connect_timeout", nil},
 		"no TLS where there is":    {"mqtts", "tls_failed", whole},
-		"no handshake":             {"mqtts", "tls_timeout", nil},
-		"half a handshake":         {"mqtts", "tls_timeout", []byte("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03")},
+		"no handshake":             {"hasty_tls", "tls_timeout", nil},
+		"half a handshake":         {"hasty_tls", "tls_timeout", []byte("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := e.in(t)
 			series := fmt.Sprintf("mqedge_connections_refused_total{listener=%q,reason=%q}", bad.listener, bad.reason)
 			before := e.metrics()[series]
-			c := dial(t, e.addr(bad.listener))
+			clients++
+			source := fmt.Sprint("127.0.1.", clients) // identifies the line in the access log, as two clients can get the same port
+			c, err := dialer(source).Dial("tcp", e.addr(bad.listener))
+			must(t, err)
+			defer c.Close()
 			c.Write(bad.bytes) // ignore errors: the edge may have closed the connection
 			awaitClosed(t, c)
 			e.awaitMetric(series, before+1)
-			port := c.LocalAddr().(*net.TCPAddr).Port
-			line := e.awaitAccess("remote_port", float64(port))
+			line := e.awaitAccess("remote_addr", source)
 			if line["reason"] != bad.reason || line["status"] != 400.0 || line["upstream_addr"] != nil {
 				t.Errorf("access log: %v", line)
 			}
@@ -75,8 +74,9 @@ upstreams:
 	if sink.came() != 0 {
 		t.Errorf("%d connections reached the endpoint", sink.came())
 	}
-	e.awaitActive("mqtt", 0)
-	e.awaitActive("mqtts", 0)
+	for _, listener := range []string{"mqtt", "mqtts", "hasty", "hasty_tls"} {
+		e.awaitActive(listener, 0)
+	}
 }
 
 func TestClientsBeyondRulesAndLimitsAreRefused(t *testing.T) {

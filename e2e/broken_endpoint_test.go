@@ -6,16 +6,18 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func TestAnEndpointThatNeverAnswersOnlyDelaysClients(t *testing.T) {
 	t.Parallel()
-	hole, alive := blackHole(t), startFake(t, acknowledge)
-	e := balanced(t, fmt.Sprintf(`{connect_timeout: 300ms, health: {passive: {max_fails: 1, fail_timeout: 60s}}, endpoints: [{address: %q, weight: 100}, {address: %q}]}`,
+	hole, alive := testport.BlackHole(t), startFake(t, acknowledge)
+	e := balanced(t, fmt.Sprintf(`{connect_timeout: 3s, health: {passive: {max_fails: 1, fail_timeout: 60s}}, endpoints: [{address: %q, weight: 100}, {address: %q}]}`,
 		hole, alive.address()))
 	began := time.Now()
 	crowd(t, e, 1)
-	if took := time.Since(began); took < 300*time.Millisecond {
+	if took := time.Since(began); took < 3*time.Second {
 		t.Errorf("served after %v, so the endpoint was not tried", took)
 	}
 	if got := e.endpoint("emqx", hole); !got.Ejected || !containsAll(got.Reason, []string{"timeout"}) {

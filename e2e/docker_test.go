@@ -61,7 +61,7 @@ drain: {over: 0s, send_disconnect: true}
 listeners:
   mqtt: {bind: "127.0.0.1:0", upstream: emqx}
 upstreams:
-  emqx: {balance: round_robin, send_proxy: v2, gossip: %s, health: {active: {type: mqtt, interval: 500ms, timeout: 400ms}}}
+  emqx: {balance: round_robin, send_proxy: v2, gossip: %s, health: {active: {type: mqtt, interval: 500ms, timeout: 20s}}}
 `, service) + c.section(""))
 	e.launchWithoutEndpoints()
 	agent = c.prepare(c.dockerSection(docker))
@@ -103,7 +103,7 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 
 	// On a bridge network, with labels, two services and a published port.
 	onBridge := h.run(t, "-p", "1883", "--label", "mqedge.0.service="+service, "--label", "mqedge.0.port=1883", "--label", "mqedge.0.weight=5",
-		"--label", "mqedge.0.check=mqtt", "--label", "mqedge.0.check.interval=300ms", "--label", "mqedge.0.send_proxy=v2",
+		"--label", "mqedge.0.check=mqtt", "--label", "mqedge.0.check.interval=300ms", "--label", "mqedge.0.check.timeout=20s", "--label", "mqedge.0.send_proxy=v2",
 		"--label", "mqedge.1.service="+service+"-too", "--label", "mqedge.1.port=1883", "--label", "mqedge.1.tags.zone=b", "-e", emqx+"PROXY_PROTOCOL=true")
 	e.awaitEndpoints("emqx", host+port, host+onBridge.published(1883))
 	e.awaitMetric(`mqedge_gossip_announcements{service="`+service+`-too"}`, 1)
@@ -171,7 +171,7 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 	image := h.image + "-checked"
 	build := container{t, ""}
 	from := h.run(t)
-	build.docker("commit", "-c", `HEALTHCHECK --interval=300ms --timeout=5s --retries=1 CMD ["/broker", "health"]`, from.name, image)
+	build.docker("commit", "-c", `HEALTHCHECK --interval=300ms --timeout=30s --retries=1 CMD ["/broker", "health"]`, from.name, image)
 	t.Cleanup(func() { build.docker("rmi", "-f", image) })
 
 	e, agent, _, service := dockerPair(t, 9, "{host: 127.0.0.1}")

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // draining uses an address of its own, so that no other test gets the port after it is closed.
@@ -124,7 +126,7 @@ func TestStuckConnectionsAreClosedAtTheDeadline(t *testing.T) {
 
 func TestADialInProgressDoesNotDelayTheExit(t *testing.T) {
 	t.Parallel()
-	e := start(t, fmt.Sprintf(draining, "{over: 100ms, deadline: 1s}", endpoints(blackHole(t))))
+	e := start(t, fmt.Sprintf(draining, "{over: 100ms, deadline: 1s}", endpoints(testport.BlackHole(t))))
 	c := dial(t, e.addr("mqtt"))
 	_, err := c.Write(connectPacket("waits", 0)) // the edge now dials for up to a minute
 	must(t, err)
@@ -141,26 +143,6 @@ func TestADialInProgressDoesNotDelayTheExit(t *testing.T) {
 	}
 	if took := time.Since(termed); took > 10*time.Second {
 		t.Errorf("it took %v, the deadline is 1s", took)
-	}
-}
-
-// blackHole returns an address whose accept queue is full, so that connection attempts get no answer.
-func blackHole(t testing.TB) string {
-	t.Helper()
-	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
-	must(t, err)
-	t.Cleanup(func() { syscall.Close(fd) })
-	must(t, syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 8}}))
-	must(t, syscall.Listen(fd, 0))
-	name, err := syscall.Getsockname(fd)
-	must(t, err)
-	address := fmt.Sprintf("127.0.0.8:%d", name.(*syscall.SockaddrInet4).Port)
-	for { // until an attempt gets no answer
-		c, err := net.DialTimeout("tcp", address, 300*time.Millisecond)
-		if err != nil {
-			return address
-		}
-		t.Cleanup(func() { c.Close() })
 	}
 }
 

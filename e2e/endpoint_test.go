@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // recorder is a broker that records its clients.
@@ -32,7 +34,7 @@ func startBroker(t testing.TB) *recorder {
 func startBrokerWith(t testing.TB, o broker.Options) *recorder {
 	t.Helper()
 	r := &recorder{clients: make(map[string]broker.Client)}
-	o.OnEvent = r.note
+	o.OnEvent, o.Addr = r.note, reserved(t, cmp.Or(o.Addr, "127.0.0.1:0"))
 	b, err := broker.Start(o)
 	must(t, err)
 	r.Broker = b
@@ -98,7 +100,7 @@ func startFake(t testing.TB, serve func(net.Conn)) *fake {
 
 func startFakeAt(t testing.TB, address string, serve func(net.Conn)) *fake {
 	t.Helper()
-	l, err := net.Listen("tcp", address)
+	l, err := net.Listen("tcp", reserved(t, address))
 	must(t, err)
 	f := &fake{Listener: l, t: t}
 	f.accepting.Go(func() {
@@ -169,12 +171,20 @@ func swallow(c net.Conn) { io.Copy(io.Discard, c) }
 
 var deadAddresses atomic.Uint32
 
-// deadAddress returns an address on which nothing listens. Each has another IP address, so that no other test gets it.
+// deadAddress returns an address on which nothing listens. Each has another IP address, because some tests need different hosts.
 func deadAddress(t testing.TB) string {
 	t.Helper()
 	n := deadAddresses.Add(1)
-	l, err := net.Listen("tcp", fmt.Sprintf("127.0.%d.%d:0", 9+n/250, 1+n%250))
+	return testport.ReserveAt(t, fmt.Sprintf("127.0.%d.%d", 9+n/250, 1+n%250)).String()
+}
+
+// reserved replaces port 0 in an address by a port that no other test gets after its server has stopped.
+func reserved(t testing.TB, address string) string {
+	t.Helper()
+	host, port, err := net.SplitHostPort(address)
 	must(t, err)
-	defer l.Close()
-	return l.Addr().String()
+	if port != "0" {
+		return address
+	}
+	return testport.ReserveAt(t, host).String()
 }

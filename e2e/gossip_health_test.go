@@ -12,7 +12,7 @@ func TestAnEdgeEjectsAnEndpointThatOtherEdgesReportAsDown(t *testing.T) {
 	a, b := startFake(t, acknowledge), startFake(t, acknowledge)
 	dead := deadAddress(t)
 	passive := "endpoints: " + endpoints(a.address(), b.address(), dead) +
-		", balance: round_robin, connect_timeout: 1s, health: {passive: {max_fails: 1, fail_timeout: 5s}%s}"
+		", balance: round_robin, health: {passive: {max_fails: 1, fail_timeout: 5s}%s}"
 	all := c.edges(3, fmt.Sprintf(passive, ""), "")
 	checks := c.prepare(c.edgeConfig(fmt.Sprintf(passive, ", active: {type: tcp, interval: 1h}"), ""))
 	checks.launch()

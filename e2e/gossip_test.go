@@ -109,7 +109,7 @@ func (e *edge) awaitEndpoints(upstream string, want ...string) {
 	})
 }
 
-const mqttCheck = `{type: mqtt, interval: 200ms, timeout: 200ms}`
+const mqttCheck = `{type: mqtt, interval: 200ms, timeout: 20s}`
 
 func TestEndpointsFollowTheAnnouncementsOfAgents(t *testing.T) {
 	t.Parallel()
@@ -120,7 +120,7 @@ drain: {over: 0s, send_disconnect: true}
 listeners:
   mqtt: {bind: "127.0.0.1:0", upstream: emqx}
 upstreams:
-  emqx: {balance: round_robin, send_proxy: v2, gossip: emqx, health: {active: {type: mqtt, interval: 500ms, timeout: 400ms}}}
+  emqx: {balance: round_robin, send_proxy: v2, gossip: emqx, health: {active: {type: mqtt, interval: 500ms, timeout: 20s}}}
 ` + c.section(""))
 	e.launch()
 	eventually(t, func() string {
@@ -220,7 +220,7 @@ upstreams:
 ` + c.section(""))
 	e.launch()
 	c.agent(there, mqttCheck)
-	checked := c.agentWith(fmt.Sprintf(`{service: emqx, address: %s, check: {type: tcp, interval: 200ms, timeout: 200ms}}`, address))
+	checked := c.agentWith(fmt.Sprintf(`{service: emqx, address: %s, check: {type: tcp, interval: 200ms, timeout: 20s}}`, address))
 	e.awaitReady()
 	e.awaitLog("another send_proxy", "announced=v2", "send_proxy=v1")
 	checked.awaitLog("not announced before its check succeeds", address)

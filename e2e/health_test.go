@@ -81,7 +81,7 @@ func TestFewClientsAreRefusedWhenFourOfFiveEndpointsDie(t *testing.T) {
 func TestAFailingEndpointIsEjectedAndRestored(t *testing.T) {
 	t.Parallel()
 	flaky, steady := deadAddress(t), startFake(t, acknowledge)
-	e := balanced(t, fmt.Sprintf(`{balance: round_robin, health: {passive: {max_fails: 2, fail_timeout: 1s}}, endpoints: %s}`,
+	e := balanced(t, fmt.Sprintf(`{balance: round_robin, health: {passive: {max_fails: 2, fail_timeout: 8s}}, endpoints: %s}`,
 		endpoints(flaky, steady.address())))
 	up := fmt.Sprintf(`mqedge_upstream_endpoint_up{endpoint=%q,upstream="emqx"}`, flaky)
 	if got := e.metrics()[up]; got != 1 {
@@ -90,7 +90,7 @@ func TestAFailingEndpointIsEjectedAndRestored(t *testing.T) {
 
 	crowd(t, e, 4)
 	got := e.endpoint("emqx", flaky)
-	if !got.Ejected || got.Up || !strings.Contains(got.Reason, "connection refused (2 of 2 within 1s), next try") {
+	if !got.Ejected || got.Up || !strings.Contains(got.Reason, "connection refused (2 of 2 within 8s), next try") {
 		t.Fatalf("after two failures: %+v", got)
 	}
 	if e.metrics()[up] != 0 {

@@ -59,7 +59,7 @@ func startProvider(t testing.TB, addr string, hooks ...string) *provider {
 
 func (p *provider) start(t testing.TB, addr string, config *tls.Config) *provider {
 	t.Helper()
-	l, err := net.Listen("tcp", addr)
+	l, err := net.Listen("tcp", reserved(t, addr))
 	must(t, err)
 	p.addr = l.Addr().String()
 	options := []grpc.ServerOption{grpc.ForceServerCodec(raw{}), grpc.UnknownServiceHandler(p.answer)}
@@ -150,11 +150,20 @@ func startEMQX(t testing.TB, addr, node string, secure credentials.TransportCred
 	return &emqx{t: t, conn: c, node: node, version: "v2"}
 }
 
+// announcedDeadline makes a gRPC client tell the server an earlier deadline than the one at which it gives up.
+type announcedDeadline struct {
+	context.Context
+	at time.Time
+}
+
+func (c announcedDeadline) Deadline() (time.Time, bool) { return c.at, true }
+
+// call announces the deadline of EMQX, but waits longer: an answer that mqedge sends just before it can arrive late on a busy host.
 func (n *emqx) call(method, request string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), patience())
 	defer cancel()
 	in, out := []byte(request), []byte(nil)
-	err := n.conn.Invoke(ctx, "/emqx.exhook."+n.version+".HookProvider/"+method, &in, &out)
+	err := n.conn.Invoke(announcedDeadline{ctx, time.Now().Add(5 * time.Second)}, "/emqx.exhook."+n.version+".HookProvider/"+method, &in, &out)
 	return string(out), err
 }
 
@@ -267,7 +276,7 @@ func TestWithoutProvidersEMQXGetsTheRememberedHooksAndValidAnswers(t *testing.T)
 	t.Parallel()
 	a := startProvider(t, "127.0.0.1:0", "client.authenticate")
 	file := filepath.Join(t.TempDir(), "hooks.json")
-	config := hooking(fmt.Sprintf("exhook: {state_file: %q, timeout: 1s, on_failure: {client.authenticate: deny}}", file), a)
+	config := hooking(fmt.Sprintf("exhook: {state_file: %q, timeout: 3s, on_failure: {client.authenticate: deny}}", file), a)
 	e := start(t, config)
 	node := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	before, err := node.load()
@@ -293,7 +302,7 @@ func TestWithoutProvidersEMQXGetsTheRememberedHooksAndValidAnswers(t *testing.T)
 		t.Errorf("on_failure deny: %q %v", got, err)
 	}
 	e.awaitMetric(`mqedge_exhook_fallbacks_total{hook="client.authenticate",upstream="hooks"}`, 1)
-	e.reload(hooking(fmt.Sprintf("exhook: {state_file: %q, timeout: 1s}", file), a))
+	e.reload(hooking(fmt.Sprintf("exhook: {state_file: %q, timeout: 3s}", file), a))
 	if _, err := node.authenticate("device"); status.Code(err) != codes.Unavailable {
 		t.Errorf("on_failure error: %v, want UNAVAILABLE", err)
 	}

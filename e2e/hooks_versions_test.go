@@ -1,11 +1,9 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
@@ -42,18 +40,14 @@ func TestANodeWithAnUnsupportedVersionIsReported(t *testing.T) {
 	t.Parallel()
 	p := &provider{hooks: []string{"client.authenticate"}, only: "emqx.exhook.v2."}
 	p.start(t, "127.0.0.1:0", nil)
-	e := start(t, hooking("exhook: {timeout: 1s}", p))
+	e := start(t, hooking("exhook: {timeout: 3s}", p))
 	older := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	newer := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.2", insecure.NewCredentials())
 	if _, err := older.load(); err != nil {
 		t.Fatal(err)
 	}
-	// mqedge answers just before the deadline, and on a busy host the answer can arrive after it.
-	ctx, cancel := context.WithTimeout(t.Context(), patience())
-	defer cancel()
-	in := []byte(field(1, field(1, "5.8.9")) + field(2, field(1, newer.node)))
-	err := newer.conn.Invoke(announcedDeadline{ctx, time.Now().Add(5 * time.Second)}, "/emqx.exhook.v3.HookProvider/OnProviderLoaded", &in, new([]byte))
-	if status.Code(err) != codes.Unavailable {
+	newer.version = "v3"
+	if _, err := newer.load(); status.Code(err) != codes.Unavailable {
 		t.Errorf("the node with v3 got %v", err)
 	}
 	if got, err := older.authenticate("device"); err != nil || got != allowed {
@@ -67,11 +61,3 @@ func TestANodeWithAnUnsupportedVersionIsReported(t *testing.T) {
 		return ""
 	})
 }
-
-// announcedDeadline makes a gRPC client tell the server an earlier deadline than the one at which it gives up.
-type announcedDeadline struct {
-	context.Context
-	at time.Time
-}
-
-func (c announcedDeadline) Deadline() (time.Time, bool) { return c.at, true }

@@ -115,7 +115,7 @@ func TestATrustedPeerWithoutAPROXYHeaderIsRefused(t *testing.T) {
 	sink := startFake(t, swallow)
 	e := start(t, fmt.Sprintf(`
 listeners:
-  tcp: {bind: 127.0.0.1:0, protocol: tcp, upstream: any, proxy_protocol: {trust: [127.0.0.1], timeout: 200ms}}
+  tcp: {bind: 127.0.0.1:0, protocol: tcp, upstream: any, proxy_protocol: {trust: [127.0.0.1], timeout: 4s}}
 upstreams:
   any: {endpoints: %s}
 `, endpoints(sink.address())))

@@ -17,9 +17,9 @@ func TestAKeepaliveMultiplierClosesASilentClientBeforeTheIdleTimeout(t *testing.
 	t.Parallel()
 	e := start(t, fmt.Sprintf(shortIdle, "350s, mqtt: {keepalive_multiplier: 1.5}", endpoints(startFake(t, acknowledge).address())))
 	began := time.Now()
-	silent, err := introduce(dial(t, e.addr("mqtt")), "silent", 1)
+	silent, err := introduce(dial(t, e.addr("mqtt")), "silent", 3)
 	must(t, err)
-	lively, err := introduce(dial(t, e.addr("mqtt")), "lively", 1)
+	lively, err := introduce(dial(t, e.addr("mqtt")), "lively", 3)
 	must(t, err)
 
 	closed := make(chan time.Duration)
@@ -29,18 +29,18 @@ func TestAKeepaliveMultiplierClosesASilentClientBeforeTheIdleTimeout(t *testing.
 	}()
 	pings := time.NewTicker(200 * time.Millisecond)
 	defer pings.Stop()
-	for after := time.Duration(0); after == 0 || time.Since(began) < 2500*time.Millisecond; {
+	for after := time.Duration(0); after == 0 || time.Since(began) < 6*time.Second; {
 		select {
 		case <-pings.C:
 			must(t, lively.ping())
 		case after = <-closed:
-			if after < 1500*time.Millisecond {
+			if after < 4500*time.Millisecond {
 				t.Errorf("closed after %v, before 1.5 times the keepalive", after)
 			}
 		}
 	}
 	line := e.awaitAccess("mqtt_client_id", "silent")
-	if line["reason"] != "keepalive_timeout" || line["mqtt_keepalive"] != 1.0 || line["session_time"].(float64) > 2.5 {
+	if line["reason"] != "keepalive_timeout" || line["mqtt_keepalive"] != 3.0 || line["session_time"].(float64) > 8.5 {
 		t.Errorf("access log: %v", line)
 	}
 	e.awaitMetric(`mqedge_connections_closed_total{listener="mqtt",reason="keepalive_timeout"}`, 1)

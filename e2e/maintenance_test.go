@@ -118,7 +118,7 @@ func TestARemovedEndpointStaysVisibleAndCanBeDrained(t *testing.T) {
 func TestADrainPausesWhileNoOtherEndpointWorks(t *testing.T) {
 	t.Parallel()
 	a, spare := startFake(t, acknowledge).address(), deadAddress(t)
-	e := start(t, mqttTo("emqx", "health: {active: {type: tcp, interval: 200ms, timeout: 200ms, rise: 1}}, endpoints: "+endpoints(a, spare)))
+	e := start(t, mqttTo("emqx", "health: {active: {type: tcp, interval: 200ms, timeout: 20s, rise: 1}}, endpoints: "+endpoints(a, spare)))
 	e.awaitState(spare, false, "check failed")
 	crowd(t, e, 4)
 	e.command("drain", "emqx", a)

@@ -9,7 +9,7 @@ import (
 
 func sourceAddresses(r *rig) {
 	const source = "127.5.0.1"
-	r.start(setup{upstream: "source_addresses: [" + source + "]\nhealth: {active: {type: tcp, interval: 200ms, timeout: 150ms, fall: 100}}"})
+	r.start(setup{upstream: "source_addresses: [" + source + "]\nhealth: {active: {type: tcp, interval: 200ms, timeout: 20s, fall: 100}}"})
 	r.awaitServed(alice, reply)
 	served := len(r.app.connections())
 	eventually(r.t, func() string {

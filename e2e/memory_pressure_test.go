@@ -34,7 +34,7 @@ upstreams:
 func fill(t *testing.T, e *edge) (hogs []net.Conn) {
 	t.Helper()
 	addr := e.addr("mqtt")
-	for len(hogs) < 1000 && e.metrics()["mqedge_memory_pressure"] == 0 {
+	for range 1000 { // about twice as many as mqedge accepts
 		hogs = append(hogs, dial(t, addr))
 	}
 	e.awaitMetric("mqedge_memory_pressure", 1)
@@ -93,6 +93,7 @@ func TestUnderMemoryPressureOnlyExistingConnectionsAreServed(t *testing.T) {
 	}
 	for range 50 {
 		must(t, publisher.publish("t/1", []byte("goes on")))
+		subscriber.SetDeadline(time.Now().Add(patience()))
 		kind, body, err := readPacket(subscriber.r)
 		if err != nil || kind != packetPublish || !strings.HasSuffix(string(body), "goes on") {
 			t.Fatalf("%#x %q %v", kind, body, err)

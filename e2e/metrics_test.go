@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -52,8 +53,9 @@ upstreams:
 	}
 	must(t, stays.ping())
 
+	clientData := regexp.MustCompile(fmt.Sprintf(`client-id|\b%d\b`, portOf(t, stays.LocalAddr().String())))
 	for series := range e.metrics() {
-		if strings.Contains(series, "client-id") || strings.Contains(series, fmt.Sprint(portOf(t, stays.LocalAddr().String()))) {
+		if clientData.MatchString(series) {
 			t.Errorf("a label has client data: %s", series)
 		}
 	}

@@ -58,7 +58,7 @@ func TestDuringAPartitionOnlyUnreachableEndpointsAreEjected(t *testing.T) {
 listeners:
   mqtt: {bind: "127.0.0.1:0", upstream: emqx}
 upstreams:
-  emqx: {balance: round_robin, send_proxy: v2, gossip: emqx, connect_timeout: 1s, health: {active: {type: mqtt, interval: 500ms, timeout: 400ms}}}
+  emqx: {balance: round_robin, send_proxy: v2, gossip: emqx, health: {active: {type: mqtt, interval: 500ms, timeout: 3s}}}
 gossip: {name: edge, bind: '%s:7946', key_file: keys}
 `, edgeHost.gossipAddr))
 	e.launch()

@@ -73,6 +73,20 @@ func (c *caller) works(t testing.TB, when string) {
 	})
 }
 
+// recovers waits until calls succeed again. Without a socket of systemd, calls fail until the next process has the address, and then
+// until gRPC tries to connect again.
+func (c *caller) recovers(t testing.TB) {
+	t.Helper()
+	good := c.good.Load() + 1 // the old process may have answered one more
+	eventually(t, func() string {
+		if c.good.Load() <= good {
+			return "no call succeeds after the restart"
+		}
+		return ""
+	})
+	c.works(t, "after the restart")
+}
+
 func TestARestartDuringALongDrainKeepsServingHooks(t *testing.T) {
 	t.Parallel()
 	node, hooks := startFake(t, acknowledge), startProvider(t, "127.0.0.1:0", "client.authenticate")
@@ -107,7 +121,7 @@ func TestARestartDuringALongDrainKeepsServingHooks(t *testing.T) {
 	}
 	next.awaitLog("this process has it now", "listeners.hooks.bind")
 	next.awaitReady()
-	caller.works(t, "after the restart")
+	caller.recovers(t)
 	t.Logf("%d calls were answered, %d failed", caller.good.Load(), caller.failed.Load())
 }
 
@@ -184,7 +198,7 @@ func TestSIGTERMEndsAProcessThatWaitsForAnother(t *testing.T) {
 func TestAnAddressOfAnotherProcessIsReportedAndTakenOverLater(t *testing.T) {
 	t.Parallel()
 	m, node := newManager(t), startFake(t, acknowledge)
-	taken, err := net.Listen("tcp", "127.0.0.10:0")
+	taken, err := net.Listen("tcp", reserved(t, "127.0.0.10:0"))
 	must(t, err)
 	defer taken.Close()
 	address := taken.Addr().String()
@@ -260,7 +274,7 @@ func TestADrainingEdgeKeepsTheProvidersThatItAnnounces(t *testing.T) {
 		t.Errorf("exit code %d", code)
 	}
 	next.awaitReady()
-	caller.works(t, "after the restart")
+	caller.recovers(t)
 	if failed := caller.last.Load(); failed != nil && strings.Contains((*failed).Error(), "no provider") {
 		t.Errorf("a process without providers answered: %v", *failed)
 	}

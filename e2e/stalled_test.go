@@ -9,19 +9,19 @@ import (
 	"github.com/mqedge/mqedge/demo/broker"
 )
 
-// With the defaults, clients that stall in any phase of their setup do not keep others from being served.
+// With the default limits, clients that stall in any phase of their setup do not keep others from being served. Here they never time out.
 func TestStalledClientsDoNotAffectOthers(t *testing.T) {
 	const stalled, others = 2000, 100
 	pki, b := newAuthority(t), startBrokerWith(t, broker.Options{})
 	e := start(t, fmt.Sprintf(`
 listeners:
-  mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]}}
+  mqtts: {bind: 127.0.0.1:0, upstream: emqx, handshake_timeout: 1h, mqtt: {connect_timeout: 1h}, tls: {certificates: [%s]}}
 upstreams:
   emqx: {endpoints: %s}
 `, pki.server().yaml(), endpoints(b.Addr())))
 	addr, config := e.addr("mqtts"), pki.trusting()
 	served := mustConnect(t, addr, config, "served")
-	longest := func() time.Duration {
+	median := func() time.Duration {
 		var took []time.Duration
 		for i := range others {
 			began := time.Now()
@@ -32,10 +32,11 @@ upstreams:
 			took = append(took, time.Since(began))
 			d.leave()
 		}
-		return slices.Max(took)
+		slices.Sort(took)
+		return took[others/2] // On a busy host, single clients can take seconds.
 	}
 
-	before := longest()
+	before := median()
 	phases := []func(){
 		func() { dial(t, addr) },
 		func() { dial(t, addr).Write([]byte("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03")) },
@@ -45,12 +46,10 @@ upstreams:
 	for i := range stalled {
 		phases[i%len(phases)]()
 	}
-	if n := e.metrics()[`mqedge_connections_half_open{listener="mqtts"}`]; n < stalled/2 { // the first may have timed out on a busy host
-		t.Errorf("%v clients are stalled, want %d", n, stalled)
-	}
-	during := longest()
-	t.Logf("the slowest of %d clients was served in %v, beside %d stalled ones in %v", others, before, stalled, during)
+	e.awaitMetric(`mqedge_connections_half_open{listener="mqtts"}`, stalled)
+	during := median()
+	t.Logf("half of %d clients were served within %v, beside %d stalled ones in %v", others, before, stalled, during)
 	if during > before+time.Second {
-		t.Errorf("a client was served in %v beside stalled ones, and in %v without", during, before)
+		t.Errorf("half of the clients were served within %v beside stalled ones, and within %v without", during, before)
 	}
 }

@@ -163,7 +163,7 @@ func TestManySimultaneousClientsArePacedAndAllServed(t *testing.T) {
 }
 
 func TestClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
-	const clients, perSecond, burst, queue = 1500, 200, 50, 300
+	const clients, perSecond, burst, queue = 1500, 100, 50, 300
 	node := startArrivals(t)
 	e := startPaced(t, fmt.Sprintf("connect_rate: {per_second: %d, burst: %d, queue: %d, wait: 30s}", perSecond, burst, queue), node.address())
 	addr := e.addr("mqtt")
@@ -199,7 +199,7 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 	const flood, queue = 800, 500
 	node := startFake(t, acknowledge)
 	const listener = "connect_rate: {per_second: %d, burst: 1, queue: 500, wait: 60s}"
-	e := startPaced(t, fmt.Sprintf(listener, 10), node.address())
+	e := startPaced(t, fmt.Sprintf(listener, 1), node.address())
 	addr := e.addr("mqtt")
 	results := make(chan map[fate]int, 1)
 	go func() {
@@ -238,8 +238,11 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 func TestOnlyFullHandshakesArePaced(t *testing.T) {
 	const clients, perSecond, burst = 300, 100, 10
 	pki, node := newAuthority(t), startArrivals(t)
-	e := startPaced(t, fmt.Sprintf("tls: {certificates: [%s], full_handshakes: {per_second: %d, burst: %d, queue: %d}}",
-		pki.server().yaml(), perSecond, burst, clients), node.address())
+	pair := pki.server()
+	listener := func(perSecond int) string {
+		return fmt.Sprintf("tls: {certificates: [%s], full_handshakes: {per_second: %d, burst: %d, queue: %d, wait: 60s}}", pair.yaml(), perSecond, burst, clients)
+	}
+	e := startPaced(t, listener(1), node.address()) // so that the queue fills however slowly the clients arrive
 	addr := e.addr("mqtt")
 	resuming := pki.trusting()
 	resuming.ClientSessionCache = tls.NewLRUClientSessionCache(1)
@@ -271,6 +274,7 @@ func TestOnlyFullHandshakesArePaced(t *testing.T) {
 	if e.waiting("full_handshakes") == 0 {
 		t.Error("the resumed handshake had to wait for the others")
 	}
+	e.reload(pacedConfig(listener(perSecond), node.address()))
 	if fates := <-results; fates[served] != clients {
 		t.Errorf("%v, want all %d served", fates, clients)
 	}

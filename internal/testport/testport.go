@@ -5,8 +5,10 @@
 package testport
 
 import (
+	"errors"
 	"net"
 	"net/netip"
+	"syscall"
 	"testing"
 )
 
@@ -40,4 +42,25 @@ func Listen(t testing.TB) *net.TCPListener {
 	}
 	t.Cleanup(func() { _ = l.Close() }) // the test may have closed it
 	return l
+}
+
+// BlackHole returns an address at which attempts to connect get no answer, because its accept queue is full.
+func BlackHole(t testing.TB) string {
+	t.Helper()
+	l := Listen(t)
+	raw, err := l.SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var shortened error
+	err = raw.Control(func(fd uintptr) { shortened = syscall.Listen(int(fd), 0) })
+	if err := errors.Join(err, shortened); err != nil {
+		t.Fatal(err)
+	}
+	c, err := net.Dial("tcp", l.Addr().String()) // With a backlog of 0, Linux queues one connection.
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() }) // nothing was written
+	return l.Addr().String()
 }
