@@ -16,6 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -131,7 +132,7 @@ func TestAFailingWebSocketPortDoesNotCountAgainstTheMQTTPort(t *testing.T) {
 		addr string
 		tls  bool
 	}{
-		"refused":     {addr: closedPort(t)},
+		"refused":     {addr: testport.Reserve(t)},
 		"not found":   {addr: notFound.Listener.Addr().String()},
 		"no TLS":      {addr: notFound.Listener.Addr().String(), tls: true},
 		"silent":      {addr: newEndpoint(t, func(c *net.TCPConn) { io.Copy(io.Discard, c) }).addr},

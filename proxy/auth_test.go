@@ -43,12 +43,13 @@ func TestTheServersKeepAliveAppliesAfterAnAuthExchange(t *testing.T) {
 		r := newRig(t, s, e.addr)
 		client := enter(r.dial(t))
 		send(t, client, connects("device")["5"])
+		var start time.Time
 		for range 2 {
 			receiveText(t, client, string(authPacket))
+			start = time.Now()
 			sendEach(client, authPacket)
 		}
 		receiveText(t, client, string(connackWithKeepAlive))
-		start := time.Now()
 		receiveEnd(t, client)
 		wantTook(t, start, 1500*time.Millisecond)
 		client.Close()
@@ -87,7 +88,7 @@ func TestAClientThatIsSilentInAnAuthExchangeIsRefused(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, answers(authPacket))
 	s := settings(MQTT)
-	s.Route.ConnackTimeout = 300 * time.Millisecond
+	s.Route.ConnackTimeout = brief
 	r := newRig(t, s, e.addr)
 	client := r.dial(t)
 	send(t, client, connects("device")["5"])

@@ -289,7 +289,11 @@ func TestClientsWithoutTheRequiredTLSLearnWhy(t *testing.T) {
 
 func TestClientsOfNoKnownProtocolAreRefusedInTime(t *testing.T) {
 	for begin, reason := range map[string]string{"\x16\x03\x01": "unknown_protocol", "ssh": "unknown_protocol", "P": "connect_timeout"} {
-		a := newAutoRig(t, func(s *Settings) { s.ConnectTimeout = 200 * time.Millisecond })
+		a := newAutoRig(t, func(s *Settings) {
+			if reason == "connect_timeout" {
+				s.ConnectTimeout = 200 * time.Millisecond
+			}
+		})
 		client := a.dial(t)
 		send(t, client, []byte(begin))
 		receiveEnd(t, client)
@@ -298,8 +302,9 @@ func TestClientsOfNoKnownProtocolAreRefusedInTime(t *testing.T) {
 }
 
 func TestAnUnfinishedRequestOnOnePortEndsAsOnAListenerForHTTP(t *testing.T) {
+	t.Parallel()
 	for _, begin := range []string{"GET / HT", "POST / HTTP/1.1\r\nHo", "PRINT / HT"} {
-		a := newAutoRig(t, func(s *Settings) { s.HandshakeTimeout = 200 * time.Millisecond })
+		a := newAutoRig(t, func(s *Settings) { s.HandshakeTimeout = brief })
 		client := a.dial(t)
 		send(t, client, []byte(begin))
 		if got := string(receiveEnd(t, client)); !strings.HasPrefix(got, "HTTP/1.1 408 ") {

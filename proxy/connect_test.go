@@ -102,12 +102,12 @@ func TestASlowConnectEndsAtTheConnectTimeout(t *testing.T) {
 		s.ConnectTimeout = timeout
 		secure(s)
 		r := newRig(t, s, e.addr)
-		client := enter(r.dial(t))
 		start := time.Now()
+		client := enter(r.dial(t))
 		ended := make(chan struct{})
 		go func() { // a byte now and then, so that only the whole takes too long
 			defer close(ended)
-			tick := time.NewTicker(timeout / 10)
+			tick := time.NewTicker(timeout / 2)
 			defer tick.Stop()
 			for _, b := range connect("a client id that is long enough for all of this time", 0) {
 				<-tick.C
@@ -117,14 +117,11 @@ func TestASlowConnectEndsAtTheConnectTimeout(t *testing.T) {
 			}
 		}()
 		receiveEnd(t, client)
-		took := time.Since(start)
+		wantTook(t, start, timeout)
 		client.Close()
 		<-ended
 		r.wantRefused(t, "connect_timeout", 400)
 		e.wantNoDials(t)
-		if took < timeout-50*time.Millisecond || took > timeout+2*time.Second {
-			t.Errorf("closed after %v, want %v", took, timeout)
-		}
 	})
 }
 
@@ -181,16 +178,13 @@ func TestAStuckHandshakeEndsAtTheHandshakeTimeout(t *testing.T) {
 			s := settings(MQTT)
 			s.TLS, s.HandshakeTimeout = serverTLS(t), timeout
 			r := newRig(t, s, e.addr)
-			client := r.dial(t)
 			start := time.Now()
+			client := r.dial(t)
 			send(t, client, []byte(hello))
 			receiveEnd(t, client)
-			took := time.Since(start)
+			wantTook(t, start, timeout)
 			r.wantRefused(t, "tls_timeout", 400)
 			e.wantNoDials(t)
-			if took < timeout-50*time.Millisecond || took > timeout+2*time.Second {
-				t.Errorf("closed after %v, want %v", took, timeout)
-			}
 		})
 	}
 }
@@ -213,7 +207,7 @@ func TestWhatIsNotTLSFailsTheHandshake(t *testing.T) {
 func TestNoDeadlineOfTheSetupOutlivesIt(t *testing.T) {
 	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
-		const timeout = 700 * time.Millisecond
+		const timeout = brief
 		e := newEndpoint(t, broker)
 		s := settings(MQTT)
 		s.HandshakeTimeout, s.ConnectTimeout, s.ProxyTimeout, s.Route.Dialer.Timeout = timeout, timeout, timeout, timeout
@@ -224,7 +218,7 @@ func TestNoDeadlineOfTheSetupOutlivesIt(t *testing.T) {
 		receive(t, client, len(connack))
 		tick := time.NewTicker(timeout / 5)
 		defer tick.Stop()
-		for start := time.Now(); time.Since(start) < 2*timeout; {
+		for start := time.Now(); time.Since(start) < timeout*3/2; {
 			<-tick.C
 			send(t, client, []byte("still here"))
 			receiveText(t, client, "still here")

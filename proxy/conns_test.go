@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -200,10 +201,10 @@ func TestArrivalsSayWhetherTheUpstreamAcceptedTheClient(t *testing.T) {
 		endpoints []string
 		want      string
 	}{
-		"accepted":        {[]string{closedPort(t), accepts}, accepts},
+		"accepted":        {[]string{testport.Reserve(t), accepts}, accepts},
 		"not authorized":  {[]string{newEndpoint(t, answers(connackOf(5, 0x87))).addr}, ""},
 		"declined":        {[]string{newEndpoint(t, answers(connackOf(5, 0x88))).addr}, ""},
-		"upstream failed": {[]string{closedPort(t)}, ""},
+		"upstream failed": {[]string{testport.Reserve(t)}, ""},
 		"no endpoint":     {},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/ports"
 )
@@ -159,7 +160,7 @@ func TestWithoutAUsableSourceTheRefusalSaysWhy(t *testing.T) {
 }
 
 func TestTheRefusalOfANameIsThatOfAnAddressOfTheRightFamily(t *testing.T) {
-	_, port, err := net.SplitHostPort(closedPort(t))
+	_, port, err := net.SplitHostPort(testport.Reserve(t))
 	must(t, err)
 	r := newRig(t, fromSources(TCP, sourcesOf(100, here)), "localhost:"+port)
 	receiveEnd(t, r.dial(t))
@@ -167,7 +168,7 @@ func TestTheRefusalOfANameIsThatOfAnAddressOfTheRightFamily(t *testing.T) {
 }
 
 func TestEveryFailureReleasesThePort(t *testing.T) {
-	refused := closedPort(t)
+	refused := testport.Reserve(t)
 	for name, c := range map[string]struct {
 		handle func(*net.TCPConn)
 		change func(*Settings)

@@ -3,7 +3,6 @@ package proxy
 import (
 	"bufio"
 	"errors"
-	"fmt"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -84,19 +83,6 @@ func (e *endpoint) wantNoDials(t testing.TB) {
 	if n := e.dials.Load(); n != 0 {
 		t.Errorf("the endpoint was dialled %d times", n)
 	}
-}
-
-// closedPort is an address that refuses connections, and that nobody else gets
-// while the test lasts: it is bound and does not listen.
-func closedPort(t testing.TB) string {
-	t.Helper()
-	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
-	must(t, err)
-	t.Cleanup(func() { syscall.Close(fd) })
-	must(t, syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
-	bound, err := syscall.Getsockname(fd)
-	must(t, err)
-	return fmt.Sprintf("127.0.0.1:%d", bound.(*syscall.SockaddrInet4).Port)
 }
 
 // receiveHeader reads a PROXY header and returns a reader of what follows.

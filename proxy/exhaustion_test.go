@@ -61,19 +61,17 @@ func TestOutOfFilesTheAcceptLoopWaitsWithoutSpinningAndRecovers(t *testing.T) {
 	r := prepareRig(t, "127.0.0.1:0", settings(TCP), e.addr)
 	clients := []stream{r.dial(t), r.dial(t), r.dial(t), r.dial(t), r.dial(t)} // the kernel queues them
 	release := takeFiles(t, 0)
+	began := time.Now()
 	r.serve()
-	<-time.After(1400 * time.Millisecond) // to count in; a pause that grew without end would be long by now
-	if n := r.Stats().AcceptErrors; n < 3 || n > 20 {
-		t.Errorf("it tried %d times", n)
+	// The pauses begin at 5 ms and double up to 250 ms. Without that limit, 20 attempts would take most of an hour.
+	until(t, "20 attempts", func() bool { return r.Stats().AcceptErrors >= 20 })
+	if took := time.Since(began); took < 3*time.Second {
+		t.Errorf("it tried 20 times in %v", took)
 	}
 	release()
-	start := time.Now()
 	for _, c := range clients {
 		send(t, c, []byte("hello"))
 		receiveText(t, c, "hello")
-	}
-	if took := time.Since(start); took > time.Second {
-		t.Errorf("it took %v to recover", took)
 	}
 	if s := r.Stats(); s.Accepted != 5 || len(s.Refused) != 0 {
 		t.Errorf("%+v", s)

@@ -15,6 +15,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
@@ -162,7 +163,7 @@ func TestAllowAndDenyAreForTheClientOfABalancer(t *testing.T) {
 }
 
 func TestARequestThatMayHideItsClientIsRefused(t *testing.T) {
-	r := newRig(t, behindBalancer(), closedPort(t))
+	r := newRig(t, behindBalancer(), testport.Reserve(t))
 	client := r.dial(t)
 	send(t, client, upgradeWith("X-Forwarded-For: 203.0.113.9\r\nForwarded: for=1.2.3.4"))
 	if got := string(receiveEnd(t, client)); !strings.HasPrefix(got, "HTTP/1.1 400 ") || !strings.Contains(got, "different clients") {

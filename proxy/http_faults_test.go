@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -109,7 +110,7 @@ func TestHTTP2RequestsThatNetHTTPRejectsAreReported(t *testing.T) {
 		"too large":       {"/", many, 431},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newWebRig(t, settingsForHTTP2(t), closedPort(t))
+			r := newWebRig(t, settingsForHTTP2(t), testport.Reserve(t))
 			writeRequest(t, r.dialHTTP2(t), "GET", c.path, c.fields...)
 			r.wantRejected(t, 1, c.status, "bad_request")
 		})

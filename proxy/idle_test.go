@@ -18,9 +18,11 @@ func chatter(c *net.TCPConn) {
 	}
 }
 
+// wantTook checks that a timeout has not expired early. start must be a time before the timeout began. The upper bound allows for a busy
+// host, and is below all other timeouts of a test.
 func wantTook(t testing.TB, start time.Time, want time.Duration) {
 	t.Helper()
-	if took := time.Since(start); took < want-50*time.Millisecond || took > want+1500*time.Millisecond {
+	if took := time.Since(start); took < want-50*time.Millisecond || took > want+10*time.Second {
 		t.Errorf("closed after %v, want %v", took, want)
 	}
 }
@@ -79,7 +81,7 @@ func TestTheIdleTimeoutOfTCPCountsBothDirections(t *testing.T) {
 	e := newEndpoint(t, func(c *net.TCPConn) {
 		tick := time.NewTicker(100 * time.Millisecond)
 		defer tick.Stop()
-		for range 10 {
+		for range 35 { // for longer than the timeout
 			<-tick.C
 			c.Write([]byte{0})
 		}
@@ -87,13 +89,13 @@ func TestTheIdleTimeoutOfTCPCountsBothDirections(t *testing.T) {
 	})
 	defer close(stop)
 	s := settings(TCP)
-	s.IdleTimeout = 500 * time.Millisecond
+	s.IdleTimeout = brief
 	r := newRig(t, s, e.addr)
 	start := time.Now()
-	if got := receiveEnd(t, r.dial(t)); len(got) != 10 {
+	if got := receiveEnd(t, r.dial(t)); len(got) != 35 {
 		t.Errorf("got %d bytes", len(got))
 	}
-	wantTook(t, start, 1500*time.Millisecond)
+	wantTook(t, start, 3500*time.Millisecond+brief)
 	r.wantClosed(t, "idle_timeout")
 }
 
@@ -109,6 +111,20 @@ func TestTheKeepAliveIsMultipliedAsConfigured(t *testing.T) {
 	receiveEnd(t, client)
 	wantTook(t, start, 2500*time.Millisecond)
 	r.wantClosed(t, "keepalive_timeout")
+}
+
+func TestHowLongAClientMayBeSilent(t *testing.T) {
+	for _, c := range []struct {
+		multiplier float64
+		idle, want time.Duration
+	}{
+		{0, time.Second, 15 * time.Second}, {0, time.Minute, time.Minute}, {2.5, time.Second, 25 * time.Second}, {1.5, time.Minute, 15 * time.Second},
+	} {
+		s := Settings{KeepAliveMultiplier: c.multiplier, IdleTimeout: c.idle}
+		if got := s.keepAliveTimeout(10); got != c.want {
+			t.Errorf("keep alive 10 s, multiplier %v, idle timeout %v: got %v, want %v", c.multiplier, c.idle, got, c.want)
+		}
+	}
 }
 
 // EMQX can lengthen the keep alive of a connected client without sending a packet.

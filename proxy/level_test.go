@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func connectOfLevel(level byte) []byte {
@@ -35,7 +37,7 @@ func TestAClientOfAnUnknownLevelGetsAConnack(t *testing.T) {
 }
 
 func TestAWebSocketClientOfAnUnknownLevelGetsAConnack(t *testing.T) {
-	r := newRig(t, settings(MQTTOverWebSocket), closedPort(t))
+	r := newRig(t, settings(MQTTOverWebSocket), testport.Reserve(t))
 	client := webSocketClient(t, r.dial(t))
 	must(t, client.WriteMessage(websocket.BinaryMessage, connectOfLevel(6)))
 	if _, got, err := client.ReadMessage(); err != nil || !bytes.Equal(got, []byte{0x20, 3, 0, 0x84, 0}) {

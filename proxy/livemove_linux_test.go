@@ -20,6 +20,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -140,7 +141,7 @@ func TestARefusedClientStaysWithItsNode(t *testing.T) {
 func TestAClientStaysIfNoOtherNodeCanBeReached(t *testing.T) {
 	l := plainLiveRig(t)
 	for why, others := range map[string][]balancer.Endpoint{
-		served.NoEndpoint: nil, takeover.Unreachable.String(): {{Addr: closedPort(t)}},
+		served.NoEndpoint: nil, takeover.Unreachable.String(): {{Addr: testport.Reserve(t)}},
 	} {
 		l.pool.Update(append(others, balancer.Endpoint{Addr: l.old.addr}))
 		l.startMove()

@@ -37,7 +37,10 @@ func (r relayed) Run() int {
 }
 
 // testTimeout is how long a test waits for something that must happen.
-const testTimeout = 15 * time.Second
+const testTimeout = 30 * time.Second
+
+// brief is a timeout that a test waits for, and within which another step must succeed even on a busy host.
+const brief = 3 * time.Second
 
 func must(t testing.TB, err error) {
 	t.Helper()

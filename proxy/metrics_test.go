@@ -119,7 +119,8 @@ mqedge_tls_handshakes_total{listener="test",result="resumed"} 0
 }
 
 func TestTheTimeToConnackShowsWhoNeededIt(t *testing.T) {
-	const slow = 60 * time.Millisecond
+	t.Parallel()
+	const slow = brief // mqedge may begin to wait later than the test
 	for _, who := range []string{"client", "emqx"} {
 		e := newEndpoint(t, nil)
 		r := newRig(t, settings(MQTT), e.addr)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // The same session is served by one process and by three in a row.
@@ -21,7 +22,7 @@ func TestTheAccessLogDoesNotShowThatAConnectionHasMoved(t *testing.T) {
 	for _, version := range []string{"3.1.1", "5"} {
 		t.Run(version, func(t *testing.T) {
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
-				e, dead := newEndpoint(t, nil), closedPort(t)
+				e, dead := newEndpoint(t, nil), testport.Reserve(t)
 				s := settings(MQTT)
 				secure(s)
 				session := func(moves int) line {

@@ -197,20 +197,21 @@ func TestAMovedClientCanBeRebalanced(t *testing.T) {
 }
 
 func TestASilentClientIsClosedOnTimeAfterAMove(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
 	next := settings(MQTT)
 	s.KeepAliveMultiplier, next.KeepAliveMultiplier = 1, 1
 	before, after := newRig(t, s, e.addr), newProcess(t, next, e.addr)
 	client := before.dial(t)
-	send(t, client, connect("device", 2))
+	began := time.Now()
+	send(t, client, connect("device", 5))
 	broker := e.next(t)
 	send(t, broker, connack)
 	receive(t, client, len(connack))
-	began := time.Now()
 	until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
 	receiveEnd(t, client)
-	if l := after.wantClosed(t, "keepalive_timeout"); l.KeepAlive != 2 || time.Since(began) < time.Second {
+	if l := after.wantClosed(t, "keepalive_timeout"); l.KeepAlive != 5 || time.Since(began) < 4*time.Second {
 		t.Errorf("closed after %v: %+v", time.Since(began), l)
 	}
 }

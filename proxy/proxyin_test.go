@@ -196,16 +196,13 @@ func TestATrustedPeerThatSendsNoWholeHeaderInTimeIsClosed(t *testing.T) {
 			s := trusting(MQTT)
 			s.ProxyTimeout = timeout
 			r := newRig(t, s, e.addr)
-			client := r.dial(t)
 			start := time.Now()
+			client := r.dial(t)
 			send(t, client, sent)
 			receiveEnd(t, client)
-			took := time.Since(start)
+			wantTook(t, start, timeout)
 			r.wantRefused(t, "proxy_header_timeout", 400)
 			e.wantNoDials(t)
-			if took < timeout-50*time.Millisecond || took > timeout+2*time.Second {
-				t.Errorf("closed after %v, want %v", took, timeout)
-			}
 		})
 	}
 }

@@ -16,12 +16,13 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
 func TestAConnectFailureMovesOnToAnotherEndpoint(t *testing.T) {
 	e := newEndpoint(t, broker)
-	dead := closedPort(t)
+	dead := testport.Reserve(t)
 	r := newRig(t, settings(MQTT), dead, e.addr)
 	const clients = 6
 	for range clients {
@@ -54,7 +55,7 @@ func TestAConnectFailureMovesOnToAnotherEndpoint(t *testing.T) {
 }
 
 func TestTriesBoundTheEndpointsTried(t *testing.T) {
-	dead := []string{closedPort(t), closedPort(t), closedPort(t)}
+	dead := []string{testport.Reserve(t), testport.Reserve(t), testport.Reserve(t)}
 	for tries, want := range map[int]int{1: 1, 2: 2, 3: 3, 9: 3, 0: 3} {
 		t.Run(fmt.Sprint(tries), func(t *testing.T) {
 			s := settings(MQTT)
@@ -203,9 +204,7 @@ func TestAnEndpointThatNeverAnswersFailsAtTheConnectTimeout(t *testing.T) {
 	start := time.Now()
 	send(t, client, connect("waits", 0))
 	receiveEnd(t, client)
-	if took := time.Since(start); took < 150*time.Millisecond || took > 3*time.Second {
-		t.Errorf("refused after %v", took)
-	}
+	wantTook(t, start, s.Route.Dialer.Timeout)
 	r.wantRefused(t, "upstream_failed", 502)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -105,7 +106,7 @@ func TestOperatorsLearnWhyAClientWasNotServed(t *testing.T) {
 			if c.settings != nil {
 				c.settings(s)
 			}
-			endpoints := []string{closedPort(t), closedPort(t)}
+			endpoints := []string{testport.Reserve(t), testport.Reserve(t)}
 			if c.endpoint != nil {
 				endpoints = []string{newEndpoint(t, c.endpoint).addr, newEndpoint(t, c.endpoint).addr}
 			}
@@ -146,7 +147,7 @@ func TestAServedClientIsNotAmongTheRefused(t *testing.T) {
 }
 
 func TestOperatorsLearnWhyARequestWasNotServed(t *testing.T) {
-	down := closedPort(t)
+	down := testport.Reserve(t)
 	r := newWebRig(t, settings(HTTP), down)
 	r.do(t, "GET", "/api?token=secret", "")
 	want := fmt.Sprintf("GET %s/api: %s: connection refused", r.addr, down)

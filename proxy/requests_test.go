@@ -15,6 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/pires/go-proxyproto"
 
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/web"
@@ -256,7 +257,7 @@ func TestOnlyRequestsThatCanBeRepeatedGoToAnotherEndpoint(t *testing.T) {
 	} {
 		broken, requests := hangingUp(t)
 		if c.unreachable {
-			broken = closedPort(t)
+			broken = testport.Reserve(t)
 		}
 		r := newWebRig(t, settings(HTTP), broken, works)
 		worst := 200
@@ -282,7 +283,7 @@ func TestARequestThatCannotBeForwardedGetsAShortAnswer(t *testing.T) {
 		reason    string
 	}{
 		{nil, 503, "no_endpoint"},
-		{[]string{closedPort(t)}, 502, "upstream_failed"},
+		{[]string{testport.Reserve(t)}, 502, "upstream_failed"},
 		{[]string{closing}, 502, "upstream_reset"},
 		{[]string{slow}, 504, "upstream_timeout"},
 	} {
@@ -400,8 +401,9 @@ func TestDuringAnUpgradeAnIdleConnectionIsAnsweredOnceMore(t *testing.T) {
 }
 
 func TestAnUploadThatStopsIsATimeout(t *testing.T) {
+	t.Parallel()
 	s := settings(HTTP)
-	s.IdleTimeout, s.HandshakeTimeout = 400*time.Millisecond, 400*time.Millisecond
+	s.IdleTimeout, s.HandshakeTimeout = brief, brief
 	r := newWebRig(t, s, application(t, func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		fmt.Fprint(w, len(body), err)

@@ -6,7 +6,6 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"time"
 )
 
 // resolvesBy replaces the resolver of the process until the test ends.
@@ -36,7 +35,7 @@ func TestAnEndpointIsNotBlamedForTheResolver(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			resolvesBy(t, dial)
 			s := settings(TCP)
-			s.Route.Dialer.Timeout = 300 * time.Millisecond
+			s.Route.Dialer.Timeout = brief
 			r := newRig(t, s, name+".invalid:1883")
 			receiveEnd(t, r.dial(t))
 			r.wantRefused(t, "upstream_failed", 502)

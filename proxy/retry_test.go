@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -138,7 +139,7 @@ func TestARefusedClientGetsAConnackOfItsVersion(t *testing.T) {
 		for version, want := range map[string][]byte{"5": connackOf(5, 0x88), "3.1.1": connackOf(4, 3), "3.1": connackOf(3, 3)} {
 			s := settings(MQTT)
 			secure(s)
-			r := newRig(t, s, closedPort(t))
+			r := newRig(t, s, testport.Reserve(t))
 			client := enter(r.dial(t))
 			send(t, client, connects("device")[version])
 			send(t, client, []byte("more that nobody reads"))
@@ -188,9 +189,7 @@ func TestTheServersKeepAliveApplies(t *testing.T) {
 	send(t, client, connects("device")["5"]) // which promises a packet a minute
 	receive(t, client, len(answer))
 	receiveEnd(t, client)
-	if took := time.Since(start); took < 1400*time.Millisecond || took > 5*time.Second {
-		t.Errorf("it was closed after %v", took)
-	}
+	wantTook(t, start, 1500*time.Millisecond)
 	r.wantClosed(t, "keepalive_timeout")
 }
 

@@ -35,14 +35,14 @@ type rig struct {
 	served chan struct{}
 }
 
-// settings are those of a listener that a test changes to its needs.
+// settings are those of a listener that a test changes to its needs. No test waits for as long as these timeouts.
 func settings(p Protocol) *Settings {
 	return &Settings{
 		Protocol:         p,
-		Policy:           Policy{Route: Route{Dialer: dial.Dialer{Timeout: 5 * time.Second}, ConnackTimeout: 30 * time.Second}},
-		HandshakeTimeout: 5 * time.Second,
-		ProxyTimeout:     5 * time.Second,
-		ConnectTimeout:   5 * time.Second,
+		Policy:           Policy{Route: Route{Dialer: dial.Dialer{Timeout: time.Minute}, ConnackTimeout: time.Minute}},
+		HandshakeTimeout: time.Minute,
+		ProxyTimeout:     time.Minute,
+		ConnectTimeout:   time.Minute,
 		MaxConnectSize:   64 << 10,
 		IdleTimeout:      time.Minute,
 		SendDisconnect:   true, // so that tests see where in the stream a connection was closed, and why

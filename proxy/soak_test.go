@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -60,7 +61,7 @@ func openFiles(t testing.TB) int {
 func TestFiveHundredMixedConnectionsLeaveNothingBehind(t *testing.T) {
 	const connections, atOnce = 500, 25
 	e := newEndpoint(t, echo)
-	dead := closedPort(t)
+	dead := testport.Reserve(t)
 	plain, secure, opaque := settings(MQTT), settings(MQTT), settings(TCP)
 	plain.MaxConnections, plain.MaxConnectionsPerIP = 8, 6
 	secure.TLS, secure.Route.Dialer.Proxy = serverTLS(t), 2

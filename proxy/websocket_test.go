@@ -11,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -59,7 +60,7 @@ func TestMQTTOverWebSocketIsReadLikeMQTT(t *testing.T) {
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		s := settings(MQTTOverWebSocket)
 		secure(s)
-		r := newRig(t, s, closedPort(t), webSocketEndpoint(t, connackOf(5, 0)))
+		r := newRig(t, s, testport.Reserve(t), webSocketEndpoint(t, connackOf(5, 0)))
 		client := webSocketClient(t, enter(r.dial(t)))
 		for i, want := range [][]byte{connackOf(5, 0), {0xc0, 0}} { // each answer is to what was sent before it
 			send := connects("browser")["5"]
@@ -82,7 +83,7 @@ func TestMQTTOverWebSocketIsReadLikeMQTT(t *testing.T) {
 }
 
 func TestARefusalOverWebSocketIsAConnackInAFrame(t *testing.T) {
-	r := newRig(t, settings(MQTTOverWebSocket), closedPort(t))
+	r := newRig(t, settings(MQTTOverWebSocket), testport.Reserve(t))
 	client := webSocketClient(t, r.dial(t))
 	must(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 	if _, got, err := client.ReadMessage(); err != nil || len(got) != 5 || got[3] != mqtt.ServerUnavailable {
@@ -100,7 +101,7 @@ func TestAnInvalidUpgradeGetsAnHTTPError(t *testing.T) {
 		"DELETE / HTTP/1.1\r\nHost: x\r\n\r\n":      "405",
 		"GET / HTTP/1.1\r\nHost: x\r\n\x00\r\n\r\n": "400",
 	} {
-		r := newRig(t, settings(MQTTOverWebSocket), closedPort(t))
+		r := newRig(t, settings(MQTTOverWebSocket), testport.Reserve(t))
 		client := r.dial(t)
 		client.SetDeadline(time.Now().Add(testTimeout))
 		send(t, client, []byte(request))

@@ -72,7 +72,7 @@ func TestWhatWasSentBeforeThePairCameIsRelayed(t *testing.T) {
 		t.Errorf("%d events, want one for what the client sent", n)
 	}
 	buf := make([]byte, 5)
-	server.SetReadDeadline(time.Now().Add(5 * time.Second))
+	server.SetReadDeadline(time.Now().Add(patience))
 	if _, err := io.ReadFull(server, buf); err != nil || string(buf) != "early" {
 		t.Errorf("got %q, %v", buf, err)
 	}

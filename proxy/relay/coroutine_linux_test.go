@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // serveInCoroutines has each connection to the address served by f.
@@ -120,11 +122,11 @@ func TestADeadlineEndsTheWaitOfACoroutine(t *testing.T) {
 }
 
 func TestAbortEndsEveryWaitOfACoroutine(t *testing.T) {
-	// Nobody answers at the addresses of TEST-NET-1 (RFC 5737); where the host has no route the dial fails by itself.
+	hole := netip.MustParseAddrPort(testport.BlackHole(t))
 	waits := map[string]func(c *Conn) error{
 		"a read": func(c *Conn) error { _, err := c.Read(make([]byte, 1)); return err },
 		"a dial": func(c *Conn) error {
-			_, err := c.Dial(netip.MustParseAddrPort("192.0.2.1:1"), DialOptions{})
+			_, err := c.Dial(hole, DialOptions{})
 			return err
 		},
 		"a dial outside of the loop": func(c *Conn) error {

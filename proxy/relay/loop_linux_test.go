@@ -31,7 +31,7 @@ func TestAnUrgentByteDoesNotHoldUpTheBytesBehindIt(t *testing.T) {
 		}
 	}))
 	g.client.Write([]byte("cccccccccc"))
-	g.server.SetReadDeadline(time.Now().Add(5 * time.Second))
+	g.server.SetReadDeadline(time.Now().Add(patience))
 	got := 0
 	for got < 11 { // "b" and the c's; the urgent "!" is not part of the stream
 		n, err := g.server.Read(buf[got:])

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // tcpOptions are what the kernel says of a socket.
@@ -195,10 +197,7 @@ func TestADialFromAnAddressThatTheHostDoesNotHaveFails(t *testing.T) {
 }
 
 func TestARefusedDialReturnsTheError(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	addr := ln.Addr().String()
-	ln.Close()
+	addr := testport.Reserve(t)
 	for _, loops := range []int{0, 1} {
 		dialledWith(t, loops, addr, DialOptions{}, func(_ *Conn, err error) {
 			if !errors.Is(err, unix.ECONNREFUSED) {

@@ -102,8 +102,8 @@ func TestAFullHandshakeMayWaitBeyondItsDeadlineIfItSetsAnother(t *testing.T) {
 			waits, passed, result := make(chan *Conn, 1), make(chan struct{}), make(chan error, 1)
 			addr, stop := serveInCoroutines(t, r, func(c *Conn) {
 				defer c.Close()
-				c.SetDeadline(time.Now().Add(300 * time.Millisecond))
 				secure, _, err := r.Handshake(c, config, func() error {
+					c.SetDeadline(time.Now().Add(300 * time.Millisecond)) // only now, since the ClientHello may take longer
 					waits <- c
 					for {
 						if err := c.Park(); err != nil {

@@ -240,7 +240,7 @@ func TestAResetReachesTheOtherEndAsAClose(t *testing.T) {
 			}
 			raw.(*net.TCPConn).SetLinger(0)
 			raw.Close()
-			g.server.SetReadDeadline(time.Now().Add(5 * time.Second))
+			g.server.SetReadDeadline(time.Now().Add(patience))
 			if n, err := g.server.Read(buf); n != 0 || err != io.EOF {
 				t.Errorf("server read %d, %v, want EOF", n, err)
 			}
@@ -261,7 +261,7 @@ func TestWhatAnEndpointSentBeforeItDiedStillArrives(t *testing.T) {
 			must(t, eventually(func() bool { n, _ := g.pair.Bytes(); return n > 0 }))
 			g.server.Write([]byte("bye"))
 			buf := make([]byte, 3)
-			g.client.SetReadDeadline(time.Now().Add(5 * time.Second))
+			g.client.SetReadDeadline(time.Now().Add(patience))
 			_, err := io.ReadFull(g.client, buf)
 			must(t, err)
 			g.server.Close() // with bytes unread: the kernel sends RST

@@ -8,7 +8,8 @@ import (
 )
 
 func TestASetupKnowsForWhomItHasWaited(t *testing.T) {
-	const byClient, byEndpoint = 60 * time.Millisecond, 30 * time.Millisecond
+	t.Parallel()
+	const byClient, byEndpoint = 3 * time.Second, time.Second
 	endpoint, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	defer endpoint.Close()
