@@ -15,6 +15,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
@@ -57,12 +58,7 @@ func TestGRPCAsksTheHealthServiceWhereThereIsOne(t *testing.T) {
 }
 
 func TestGRPCNamesWhatKeepsItFromAsking(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	l.Close()
+	addr := testport.Reserve(t)
 	if err := (probe.GRPC{}).Probe(t.Context(), addr); err == nil || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("nobody listens: %v", err)
 	}

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/pires/go-proxyproto"
 
@@ -223,7 +222,7 @@ func TestThePathOfTheAvailabilityCheckCanBeAnother(t *testing.T) {
 }
 
 func TestTheDefaultPortIsTheDashboards(t *testing.T) {
-	mustFail(t, (&probe.EMQX{}).Probe(within(t, 200*time.Millisecond), "127.0.0.254:1883"), "127.0.0.254:18083")
+	mustFail(t, (&probe.EMQX{}).Probe(within(t, patience), "127.0.0.254:1883"), "127.0.0.254:18083")
 }
 
 func serve(t *testing.T, h http.HandlerFunc) string {

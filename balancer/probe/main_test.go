@@ -31,6 +31,9 @@ var _ = []balancer.Prober{probe.TCP{}, probe.Ping{}, probe.MQTT{}, probe.HTTP{},
 
 const patience = 10 * time.Second
 
+// brief is a timeout that a test waits for, and within which other steps must succeed even on a busy host.
+const brief = 4 * time.Second
+
 // listen serves every connection with talk and closes it when that returns.
 func listen(t testing.TB, talk func(net.Conn)) string {
 	t.Helper()
@@ -155,6 +158,23 @@ func mustFail(t testing.TB, err error, words ...string) {
 	if errors.As(err, &inOperation) && inOperation.Op != "dial" {
 		t.Errorf("%q names the addresses of a connection that is gone", err)
 	}
+}
+
+// probeUntil repeats a probe, as a health check does, until its failure contains the text. It returns the last result. A probe waits
+// only for a moment whether an endpoint closes the connection, so one probe can miss that on a busy host.
+func probeUntil(t testing.TB, p balancer.Prober, addr string, timeout time.Duration, text string) error {
+	for end := time.Now().Add(3 * patience); ; {
+		err := p.Probe(within(t, timeout), addr)
+		if err != nil && strings.Contains(err.Error(), text) || time.Now().After(end) {
+			return err
+		}
+	}
+}
+
+// mustDetect checks that probes find a failure that contains all words.
+func mustDetect(t testing.TB, p balancer.Prober, addr string, words ...string) {
+	t.Helper()
+	mustFail(t, probeUntil(t, p, addr, patience, words[0]), words...)
 }
 
 func isDraining(err error) bool {

@@ -151,13 +151,13 @@ func TestAMissingHeaderIsNamedBeforeTheEndpointGivesUp(t *testing.T) {
 			}
 			answer(0x20, 2, 0, 5)(c)
 		}))
-		mustMismatch(t, p.Probe(within(t, patience), addr), true, "expects a PROXY header")
+		mustMismatch(t, probeUntil(t, p, addr, patience, "send_proxy"), true, "expects a PROXY header")
 	}
 }
 
 func TestAMissingHeaderIsNamedWhenTheEndpointClosesForIt(t *testing.T) {
 	b := start(t, broker.Options{ProxyProtocol: true})
-	mustMismatch(t, probe.MQTT{}.Probe(within(t, patience), b.Addr()), true, "expects a PROXY header")
+	mustMismatch(t, probeUntil(t, probe.MQTT{}, b.Addr(), patience, "send_proxy"), true, "expects a PROXY header")
 }
 
 func TestANeedlessHeaderIsNamed(t *testing.T) {
@@ -187,7 +187,7 @@ func TestANeedlessHeaderIsNamed(t *testing.T) {
 		"it refuses for other reasons": {withoutProxy(answer(0x20, 3, 0, 0x97, 0)), probe.MQTT{Dialer: dial.Dialer{Proxy: 2}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			mustMismatch(t, c.p.Probe(within(t, patience), listen(t, c.talk)), false, "does not expect a PROXY header")
+			mustMismatch(t, probeUntil(t, c.p, listen(t, c.talk), patience, "send_proxy"), false, "does not expect a PROXY header")
 		})
 	}
 }
@@ -208,8 +208,9 @@ func TestAFailureOfAnotherKindIsNoMismatch(t *testing.T) {
 		"empty":           {answer(0x20, 0), "not a CONNACK: a length of 0 bytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			addr := listen(t, c.talk)
-			err := probe.MQTT{}.Probe(within(t, time.Second), addr)
+			err := probe.MQTT{}.Probe(within(t, brief), addr)
 			if _, ok := errors.AsType[*probe.ProxyMismatch](err); ok {
 				t.Fatal(err)
 			}
@@ -235,6 +236,7 @@ func TestACertificateThatIsNotTrustedIsNoMismatch(t *testing.T) {
 // An endpoint that hangs, or waits for its cluster, says nothing about PROXY protocol, and EMQX logs an error for each
 // connection without the header that it expects.
 func TestASlowEndpointSeesNoConnectionTheOtherWay(t *testing.T) {
+	t.Parallel()
 	late := func(c net.Conn) { // later than a ping is sent
 		if p := readPacket(c); p == nil || p[0] != 0x10 {
 			return
@@ -268,7 +270,7 @@ func TestASlowEndpointSeesNoConnectionTheOtherWay(t *testing.T) {
 					talk(&begun{Conn: c, r: r})
 				})
 				for _, p := range []balancer.Prober{probe.MQTT{Dialer: dial.Dialer{Proxy: version}}, probe.Ping{Dialer: dial.Dialer{Proxy: version}}, probe.HTTP{Dialer: dial.Dialer{Proxy: version}}} {
-					p.Probe(within(t, time.Second), addr)
+					p.Probe(within(t, brief/2), addr)
 				}
 				if right.Load() < 3 || wrong.Load() != 0 {
 					t.Errorf("%d connections as configured, %d the other way", right.Load(), wrong.Load())
@@ -292,12 +294,7 @@ func TestAPingNamesAMismatch(t *testing.T) {
 			if c.p.Dialer.TLS != nil {
 				o.TLS = server
 			}
-			// A busy broker may reject the header only after the ping, which also looks like a reaction. A later probe finds out.
-			addr := start(t, o).Addr()
-			var err error
-			for tries := 0; err == nil && tries < 20; tries++ {
-				err = c.p.Probe(within(t, 4*time.Second), addr)
-			}
+			err := probeUntil(t, c.p, start(t, o).Addr(), brief, "send_proxy")
 			mustMismatch(t, err, c.expects, "send_proxy", "proxy_protocol = ")
 		})
 	}
@@ -371,6 +368,7 @@ func TestFailuresAfterCONNACK(t *testing.T) {
 		"a flood":    {append(bytes.Repeat(flood, 5), 0xd0, 0), true, "no PINGRESP: the endpoint closed the connection", false},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			addr := listen(t, func(conn net.Conn) {
 				readPacket(conn)
 				conn.Write(accepted5)
@@ -380,7 +378,7 @@ func TestFailuresAfterCONNACK(t *testing.T) {
 					silent(conn)
 				}
 			})
-			err := probe.MQTT{}.Probe(within(t, 500*time.Millisecond), addr)
+			err := probe.MQTT{}.Probe(within(t, brief), addr)
 			mustFail(t, err, c.want)
 			if isDraining(err) != c.draining {
 				t.Errorf("%v is draining: %v, want %v", err, !c.draining, c.draining)

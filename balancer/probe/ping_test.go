@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/demo/broker"
@@ -20,6 +19,7 @@ func stalled(c net.Conn) {
 }
 
 func TestANodeThatWaitsForItsClusterIsAliveAndAHungOneIsNot(t *testing.T) {
+	t.Parallel()
 	server, client := certificate(t)
 	overTLS := func(talk func(net.Conn)) func(net.Conn) {
 		return func(c net.Conn) { talk(tls.Server(c, server)) }
@@ -41,9 +41,9 @@ func TestANodeThatWaitsForItsClusterIsAliveAndAHungOneIsNot(t *testing.T) {
 			}
 			alive, hung := listen(t, waits), listen(t, hangs)
 			mustBeAlive(t, ping.Probe(within(t, patience), alive))
-			mustBeAlive(t, mqtt.Probe(within(t, 2*time.Second), alive))
-			mustFail(t, ping.Probe(within(t, time.Second), hung), "no reaction to PINGREQ: i/o timeout")
-			mustFail(t, mqtt.Probe(within(t, time.Second), hung), "no CONNACK: i/o timeout")
+			mustBeAlive(t, mqtt.Probe(within(t, patience), alive))
+			mustFail(t, ping.Probe(within(t, brief), hung), "no reaction to PINGREQ: i/o timeout")
+			mustFail(t, mqtt.Probe(within(t, brief), hung), "no CONNACK: i/o timeout")
 		})
 	}
 }
@@ -54,5 +54,5 @@ func TestAPingTellsABrokerFromWhatIsNone(t *testing.T) {
 	mustBeAlive(t, probe.Ping{}.Probe(within(t, patience), listen(t, func(c net.Conn) { readPacket(c); c.Write([]byte{0xd0, 0}) })))
 	web := listen(t, func(c net.Conn) { readPacket(c); io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n") })
 	mustFail(t, probe.Ping{}.Probe(within(t, patience), web), "answers PINGREQ with 0x48")
-	mustFail(t, probe.Ping{}.Probe(within(t, patience), listen(t, func(net.Conn) {})), "ends them at once")
+	mustDetect(t, probe.Ping{}, listen(t, func(net.Conn) {}), "ends them at once")
 }

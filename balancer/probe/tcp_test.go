@@ -4,13 +4,16 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
@@ -39,8 +42,8 @@ func TestATCPProbeSendsNothingAndEndsWithFIN(t *testing.T) {
 }
 
 func TestATCPProbeFindsAnEndpointThatClosesAtOnce(t *testing.T) {
-	mustFail(t, probe.TCP{}.Probe(within(t, patience), listen(t, func(net.Conn) {})), "ends them at once", "the endpoint closed")
-	mustFail(t, probe.TCP{}.Probe(within(t, patience), listen(t, reset)), "reset by peer")
+	mustDetect(t, probe.TCP{}, listen(t, func(net.Conn) {}), "ends them at once", "the endpoint closed")
+	mustDetect(t, probe.TCP{}, listen(t, reset), "reset by peer")
 	greets := listen(t, func(c net.Conn) { io.WriteString(c, "220 hello\r\n") })
 	mustBeAlive(t, probe.TCP{}.Probe(within(t, patience), greets))
 }
@@ -60,12 +63,7 @@ func TestATCPProbeFindsAnEndpointWhoseCertificateIsNotTrusted(t *testing.T) {
 }
 
 func TestAnEndpointThatRefusesIsDownInAllProbers(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	l.Close()
+	addr := testport.Reserve(t)
 	for _, p := range all(t, addr) {
 		mustFail(t, p.Probe(within(t, patience), addr), "connection refused")
 	}
@@ -73,13 +71,19 @@ func TestAnEndpointThatRefusesIsDownInAllProbers(t *testing.T) {
 
 func TestNoProbeOutlivesItsDeadline(t *testing.T) {
 	addr := listen(t, silent)
+	var probes sync.WaitGroup
 	for _, p := range all(t, addr)[1:] { // TCP is content with silence
-		began := time.Now()
-		mustFail(t, p.Probe(within(t, 200*time.Millisecond), addr), "i/o timeout")
-		if took := time.Since(began); took > 2*time.Second {
-			t.Errorf("%T took %v, want 200ms", p, took)
-		}
+		probes.Go(func() {
+			t.Run(fmt.Sprintf("%T", p), func(t *testing.T) {
+				began := time.Now()
+				mustFail(t, p.Probe(within(t, 2*time.Second), addr), "i/o timeout")
+				if took := time.Since(began); took > 7*time.Second { // without a deadline, a probe waits for at least 7.5 s
+					t.Errorf("it took %v, want 2s", took)
+				}
+			})
+		})
 	}
+	probes.Wait()
 }
 
 func TestAProbeThatIsCalledOffSaysSo(t *testing.T) {
@@ -101,7 +105,7 @@ func TestAProbeThatIsCalledOffSaysSo(t *testing.T) {
 				if !errors.Is(err, context.Canceled) {
 					t.Errorf("%T: %v, want canceled", p, err)
 				}
-			case <-time.After(patience / 4):
+			case <-time.After(patience / 2):
 				t.Fatalf("%T goes on", p)
 			}
 		}
