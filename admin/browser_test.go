@@ -49,6 +49,7 @@ func startBrowser(t *testing.T) *browser {
 		t.Skip("NOT TESTED: chromium is not installed: see `make tools`")
 	}
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.Flag("host-resolver-rules", "MAP evil.example 127.0.0.1"), chromedp.UserDataDir(t.TempDir()))
+	options = append(options, chromedp.WSURLReadTimeout(4*patience)) // it starts slowly on a busy host
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // it refuses to run as root otherwise
 	}

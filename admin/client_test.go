@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func TestTheClientReadsWhatTheServerSays(t *testing.T) {
@@ -67,12 +68,7 @@ func TestTheClientSendsItsToken(t *testing.T) {
 }
 
 func TestAnAddressThatDoesNotAnswerIsNamedWithWhatToCheck(t *testing.T) {
-	free, err := net.Listen("tcp", "127.0.77.1:0") // no other test uses this IP address, so that the port stays free
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := free.Addr().String()
-	_ = free.Close()
+	addr := testport.Reserve(t)
 	other := httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>")) }))
@@ -83,8 +79,7 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhatToCheck(t *testing.T) {
 	}
 	defer func() { _ = silent.Close() }()
 
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
+	ctx := t.Context()
 	short, cancelShort := context.WithTimeout(ctx, 20*time.Millisecond)
 	defer cancelShort()
 	for _, test := range []struct {

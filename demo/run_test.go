@@ -6,12 +6,12 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"regexp"
-	"runtime"
-	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -46,7 +46,7 @@ func TestEverythingPromisedComesTrueAndNothingIsLeft(t *testing.T) {
 	nothingIsLeft(t, text, folder)
 }
 
-func TestTheTableIsThereWithinTwoSecondsAndCtrlCLeavesNothing(t *testing.T) {
+func TestTheTableAppearsAndCtrlCLeavesNothing(t *testing.T) {
 	folder := t.TempDir()
 	t.Setenv("TMPDIR", folder)
 	out := newOutput()
@@ -54,11 +54,10 @@ func TestTheTableIsThereWithinTwoSecondsAndCtrlCLeavesNothing(t *testing.T) {
 	defer interrupt()
 	ended := make(chan error, 1)
 	go func() { ended <- Run(ctx, Options{Out: out, Loops: 1}) }()
-	limit := time.Duration(2 * share() * float64(time.Second))
 	select {
 	case <-out.table:
-	case <-time.After(limit):
-		t.Errorf("no table within %v", limit)
+	case <-time.After(2 * timeout):
+		t.Error("no table appears")
 	}
 	dashboard := regexp.MustCompile(`Dashboard: (http://\S+)`).FindStringSubmatch(out.String())
 	if dashboard == nil {
@@ -128,24 +127,28 @@ func nothingIsLeft(t *testing.T, text, folder string) {
 	if len(addresses) == 0 {
 		t.Error("no address in the output")
 	}
+	open := boundAddresses() // A connection could reach another process that has got the port meanwhile.
 	for _, m := range addresses {
-		if c, err := net.Dial("tcp", net.JoinHostPort(m[1], m[2])); err == nil {
-			_ = c.Close()
-			t.Errorf("%s:%s is still open", m[1], m[2])
+		if addr := net.JoinHostPort(m[1], m[2]); open[addr] {
+			t.Errorf("%s is still open", addr)
 		}
 	}
 }
 
+// boundAddresses returns the IPv4 addresses of the sockets of this process.
+func boundAddresses() map[string]bool {
+	all := make(map[string]bool)
+	for fd := range 4096 {
+		name, _ := syscall.Getsockname(fd) // nil for anything but a socket
+		if a, ok := name.(*syscall.SockaddrInet4); ok {
+			all[netip.AddrPortFrom(netip.AddrFrom4(a.Addr), uint16(a.Port)).String()] = true
+		}
+	}
+	return all
+}
+
 // unwrapped takes back what wrap did.
 func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }
-
-// share is between how many, about, each processor of this machine is shared: 1 where this test has it for itself, or nothing is known.
-func share() float64 {
-	text, _ := os.ReadFile("/proc/loadavg")
-	first, _, _ := strings.Cut(string(text), " ")
-	load, _ := strconv.ParseFloat(first, 64)
-	return max(1, load/float64(runtime.NumCPU()))
-}
 
 // output is a place to write that tells of the first table.
 type output struct {

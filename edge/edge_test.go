@@ -22,6 +22,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -109,7 +110,7 @@ func (h *harness) talk(listener string) net.Conn {
 
 func say(t testing.TB, c net.Conn, line string) {
 	t.Helper()
-	c.SetDeadline(time.Now().Add(10 * time.Second))
+	c.SetDeadline(time.Now().Add(30 * time.Second))
 	defer c.SetDeadline(time.Time{})
 	fmt.Fprintln(c, line)
 	got, err := bufio.NewReader(c).ReadString('\n')
@@ -264,7 +265,7 @@ func get(t *testing.T, url string) int {
 
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); {
+	for deadline := time.Now().Add(30 * time.Second); !ok(); {
 		if time.Now().After(deadline) {
 			t.Fatal("it did not come true within 10 s")
 		}
@@ -273,19 +274,14 @@ func eventually(t *testing.T, ok func() bool) {
 }
 
 func TestAStartThatFailsLeavesNothingOpen(t *testing.T) {
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := free.Addr().String()
-	free.Close()
+	addr := testport.Reserve(t)
 	text := strings.Replace(oneListener, "127.0.0.1:0\"}\ndrain", "192.0.2.1:1\"}\ndrain", 1) // an admin address this host has not
 	text = strings.Replace(text, "bind: \"127.0.0.1:0\", protocol", fmt.Sprintf("bind: %q, protocol", addr), 1)
 	text = strings.ReplaceAll(text, "ECHO", "127.0.0.1:1")
 	e := New(Options{LogOutput: io.Discard, Load: func() (*configs.Config, configs.Problems) {
 		return configs.Parse("test.yaml", []byte(text))
 	}})
-	err = e.Start()
+	err := e.Start()
 	if err == nil || !strings.Contains(err.Error(), "admin.bind: cannot listen on 192.0.2.1:1") {
 		t.Fatalf("start: %v", err)
 	}

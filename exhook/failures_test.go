@@ -79,7 +79,7 @@ func TestAHungProviderCostsNoMoreThanTheDeadline(t *testing.T) {
 func TestTheTimeoutOfAnUpstreamIsKept(t *testing.T) {
 	a := aProvider(t, "client.connected")
 	a.answers(hang)
-	r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{Timeout: 300 * time.Millisecond}}}, a)
+	r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{Timeout: 2 * time.Second}}}, a)
 	r.mustLoad(node1)
 	_, err := r.call(hook.ClientConnected, "c", "")
 	if wantCode(t, err, codes.DeadlineExceeded); !strings.Contains(err.Error(), "timeout of the upstream") {

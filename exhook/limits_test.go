@@ -88,7 +88,7 @@ func TestCallsThatFindNoPlaceToWaitAreAnsweredAndTheOthersAtTheirDeadline(t *tes
 	results := make(chan error)
 	for i := range 5 {
 		go func() {
-			_, err := r.invokeIn(2*time.Second, path, request(hook.MessageDelivered, fmt.Sprint(i), "t", node1))
+			_, err := r.invokeIn(4*time.Second, path, request(hook.MessageDelivered, fmt.Sprint(i), "t", node1))
 			results <- err
 		}()
 	}

@@ -3,7 +3,6 @@ package exhook_test
 import (
 	"context"
 	"fmt"
-	"net"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func TestOnProviderLoadedGoesToAllAndTheirAnswersAreMerged(t *testing.T) {
@@ -116,7 +116,7 @@ func TestEMQXIsAnsweredWhileAProviderIsSlow(t *testing.T) {
 }
 
 func TestWithoutProvidersEMQXIsAnsweredFromWhatIsConfigured(t *testing.T) {
-	r := aRigAt(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{Configured: specs("client.authorize", "message.publish a/#")}}}, closedPort(t))
+	r := aRigAt(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{Configured: specs("client.authorize", "message.publish a/#")}}}, testport.Reserve(t))
 	for v, want := range map[hook.Version]string{
 		hook.V1: "[client.check_acl message.publish a/#]", hook.V3: "[client.authorize message.publish a/#]",
 	} {
@@ -128,7 +128,7 @@ func TestWithoutProvidersEMQXIsAnsweredFromWhatIsConfigured(t *testing.T) {
 }
 
 func TestOnProviderLoadedFailsInTimeIfNoHooksAreKnown(t *testing.T) {
-	r := aRigAt(t, setup{}, closedPort(t))
+	r := aRigAt(t, setup{}, testport.Reserve(t))
 	began := time.Now()
 	_, err := r.invokeIn(3*time.Second, hook.Method{Version: hook.V2, Hook: hook.ProviderLoaded}.Path(), loadedRequest(node1))
 	wantCode(t, err, codes.Unavailable)
@@ -331,16 +331,6 @@ func TestAVersionThatNoProviderServesIsAnErrorAndNoLackOfInterest(t *testing.T) 
 	_, err := r.call(hook.ClientAuthenticate, "c", "")
 	wantCode(t, err, codes.Unavailable)
 	eventually(t, "the reason", func() bool { return strings.Contains(r.status(a.addr).Reason, "does not serve emqx.exhook.v2") })
-}
-
-// closedPort is an address that refuses connections.
-func closedPort(t testing.TB) string {
-	l, err := net.Listen("tcp", loopback(t)+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func TestANodeThatLeftDoesNotKeepAProviderFromOtherCalls(t *testing.T) {

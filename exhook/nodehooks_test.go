@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // node returns the status of an EMQX node.
@@ -136,12 +137,12 @@ func TestANodeThatLoadsBeforeAllProvidersHaveNamedTheirHooksIsReported(t *testin
 
 func TestARestartDoesNotForgetWhichNodesRunWithoutHooks(t *testing.T) {
 	s := setup{settings: exhook.Settings{Hooks: &exhook.Hooks{StateFile: filepath.Join(t.TempDir(), "exhook.json")}}}
-	r := aRigAt(t, s, closedPort(t))
-	_, err := r.invokeIn(time.Second, hook.Method{Version: hook.V2, Hook: hook.ProviderLoaded}.Path(), loadedRequest(node1))
+	r := aRigAt(t, s, testport.Reserve(t))
+	_, err := r.invokeIn(3*time.Second, hook.Method{Version: hook.V2, Hook: hook.ProviderLoaded}.Path(), loadedRequest(node1))
 	wantCode(t, err, codes.Unavailable)
 	r.awaitHooks(node1, exhook.HooksMissing, "")
 	r.stop()
-	r = aRigAt(t, s, closedPort(t))
+	r = aRigAt(t, s, testport.Reserve(t))
 	r.awaitHooks(node1, exhook.HooksMissing, "no provider answered")
 }
 

@@ -11,12 +11,13 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // The provider that never responded may be the one that wants the hook.
 func TestHooksThatAnUnknownProviderMayWantFailAndAreNotNeutral(t *testing.T) {
 	a := aProvider(t, "client.connected")
-	r := aRigAt(t, setup{}, a.addr, closedPort(t))
+	r := aRigAt(t, setup{}, a.addr, testport.Reserve(t))
 	r.mustLoad(node1)
 	_, err := r.call(hook.ClientAuthenticate, "c", "")
 	wantCode(t, err, codes.Unavailable)

@@ -371,9 +371,24 @@ func (r *rig) invoke(path string, request []byte) ([]byte, error) {
 	return r.invokeIn(5*time.Second, path, request)
 }
 
+// announcedDeadline makes a gRPC client tell the server an earlier deadline than the one at which it gives up.
+type announcedDeadline struct {
+	context.Context
+	at time.Time
+}
+
+func (c announcedDeadline) Deadline() (time.Time, bool) { return c.at, true }
+
+// invokeIn makes a call with a timeout. In real time the client waits longer than it announces, because an answer that is sent just
+// before the deadline can arrive late on a busy host.
 func (r *rig) invokeIn(d time.Duration, path string, request []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), d)
+	wait := d
+	if r.net == (tcp{}) {
+		wait += 10 * time.Second
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
+	ctx = announcedDeadline{ctx, time.Now().Add(d)}
 	var reply []byte
 	err := r.conn.Invoke(ctx, path, &request, &reply)
 	return reply, err

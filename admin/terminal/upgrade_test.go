@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
@@ -79,12 +80,7 @@ func TestWhyThereIsNoUpgradeReachesTheUser(t *testing.T) {
 		}
 	}
 	fails(addr, "an upgrade is under way already", nil)
-	free, err := net.Listen("tcp", "127.0.77.2:0") // no other test uses this IP address, so that the port stays free
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = free.Close()
-	fails(free.Addr().String(), "connection refused: is mqedge running, and is admin.bind this address?", nil)
+	fails(testport.Reserve(t), "connection refused: is mqedge running, and is admin.bind this address?", nil)
 	s := &admintest.Scene{}
 	fails(s.Serve(t, admintest.Loopback, ""), "the upgrade failed: a.yaml:1:2: wrong\na.yaml:3:4:?[31m wrong", s)
 }

@@ -28,7 +28,7 @@ func TestBulkTransfersWorkInBothDirections(t *testing.T) {
 }
 
 func TestABrokenStreamIsReported(t *testing.T) {
-	cut := liar(t, func([]byte) []byte { return make([]byte, bulk.PacketSize/2) })
+	cut := liar(t, func([]byte) []byte { return make([]byte, bulk.PacketSize/2) }, func() {})
 	clients, _, err := load.Connect(t.Context(), load.Options{Addr: cut, Conns: 1})
 	if err != nil {
 		t.Fatal(err)

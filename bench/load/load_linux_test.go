@@ -3,7 +3,6 @@ package load_test
 import (
 	"encoding/json"
 	"io"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -13,11 +12,12 @@ import (
 	"github.com/mqedge/mqedge/bench/load"
 	"github.com/mqedge/mqedge/bench/provider"
 	"github.com/mqedge/mqedge/bench/sink"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-var steady = load.RunOptions{Rate: 2000, For: 200 * time.Millisecond, MinPayload: 64, MaxPayload: 256, Seed: 1, Grace: 5 * time.Second}
+var steady = load.RunOptions{Rate: 2000, For: 200 * time.Millisecond, MinPayload: 64, MaxPayload: 256, Seed: 1, Grace: 30 * time.Second}
 
 func TestEveryMessageIsReturnedAndCounted(t *testing.T) {
 	s := listen(t)
@@ -51,12 +51,7 @@ func TestEveryMessageIsReturnedAndCounted(t *testing.T) {
 }
 
 func TestARefusedConnectionIsReported(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = l.Close()
-	clients, outcome, err := load.Connect(t.Context(), load.Options{Addr: l.Addr().String(), Conns: 3})
+	clients, outcome, err := load.Connect(t.Context(), load.Options{Addr: testport.Reserve(t), Conns: 3})
 	if err != nil {
 		t.Fatal(err)
 	}

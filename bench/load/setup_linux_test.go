@@ -29,7 +29,7 @@ func TestConnectionsAreOpenedAndClosed(t *testing.T) {
 	}
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.Now().Add(5 * time.Second); s.Stats().Open > 0; <-tick.C {
+	for deadline := time.Now().Add(30 * time.Second); s.Stats().Open > 0; <-tick.C {
 		if time.Now().After(deadline) {
 			t.Fatal("connections are left open")
 		}

@@ -2,6 +2,7 @@ package load_test
 
 import (
 	"bufio"
+	"context"
 	"net"
 	"sync"
 	"testing"
@@ -14,7 +15,7 @@ import (
 func TestASoakReplacesConnectionsWithoutLosingMessages(t *testing.T) {
 	s := listen(t)
 	r, err := load.Soak(t.Context(), load.SoakOptions{
-		Options: load.Options{Addr: s.Addrs()[0], Conns: 20}, For: 400 * time.Millisecond, Churn: 100, Every: 5 * time.Millisecond,
+		Options: load.Options{Addr: s.Addrs()[0], Conns: 20}, For: 3 * time.Second, Churn: 100, Every: 5 * time.Millisecond,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -38,8 +39,10 @@ func TestASoakFindsWrongAndMissingAnswers(t *testing.T) {
 		"changed": {answer: func(p []byte) []byte { p[len(p)-1] ^= 1; return p }, wrong: 1},
 		"missing": {answer: func([]byte) []byte { return nil }, lost: 1},
 	} {
-		r, err := load.Soak(t.Context(), load.SoakOptions{
-			Options: load.Options{Addr: liar(t, c.answer), Conns: 1}, For: 800 * time.Millisecond, Every: time.Millisecond,
+		// The soak connects again after a failure, so the second connection shows that the first has been counted.
+		ctx, cancel := context.WithCancel(t.Context())
+		r, err := load.Soak(ctx, load.SoakOptions{
+			Options: load.Options{Addr: liar(t, c.answer, cancel), Conns: 1}, For: time.Minute, Every: time.Millisecond,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -50,8 +53,9 @@ func TestASoakFindsWrongAndMissingAnswers(t *testing.T) {
 	}
 }
 
-// liar answers the first PUBLISH of each connection with the result of answer, and closes the connection. A nil answer only closes it.
-func liar(t *testing.T, answer func([]byte) []byte) (addr string) {
+// liar answers the first PUBLISH with the result of answer, and closes the connection. A nil answer only closes it. For each further
+// connection it calls again instead.
+func liar(t *testing.T, answer func([]byte) []byte, again func()) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -60,10 +64,15 @@ func liar(t *testing.T, answer func([]byte) []byte) (addr string) {
 	var wg sync.WaitGroup
 	t.Cleanup(func() { _ = l.Close(); wg.Wait() })
 	wg.Go(func() {
-		for {
+		for first := true; ; first = false {
 			c, err := l.Accept()
 			if err != nil {
 				return
+			}
+			if !first {
+				again()
+				_ = c.Close()
+				continue
 			}
 			packets := mqtt.NewReader(bufio.NewReader(c))
 			if _, err := packets.Expect(mqtt.Connect); err == nil {

@@ -52,7 +52,7 @@ func TestInstalledPeersRelayConnectionsAndStop(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close()
-			_ = c.SetDeadline(time.Now().Add(5 * time.Second))
+			_ = c.SetDeadline(time.Now().Add(30 * time.Second))
 			if _, err := c.Write(mqtt.AppendConnect(nil, "id", 60)); err != nil {
 				t.Fatal(err)
 			}
@@ -96,7 +96,7 @@ func TestInstalledPeersRelayCallsToAllHookServers(t *testing.T) {
 				t.Fatalf("%+v, %v", outcome, err)
 			}
 			defer callers.Close()
-			r, err := callers.Run(load.CallOptions{For: 100 * time.Millisecond, Grace: 10 * time.Second})
+			r, err := callers.Run(load.CallOptions{For: time.Second, Grace: 10 * time.Second})
 			if err != nil || r.Answered != r.Due || len(r.Failed) != 0 {
 				t.Errorf("%+v, %v; want all answered", r, err)
 			}
@@ -243,7 +243,7 @@ func TestStopEndsTheWorkersOfADeadProgram(t *testing.T) {
 		// The worker keeps the output file open until it ends.
 		_, _ = shell("master", "sleep 600 & echo started; wait").Start(ctx, Options{Dir: dir})
 	}()
-	deadline := time.Now().Add(5 * time.Second)
+	deadline := time.Now().Add(30 * time.Second)
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for {

@@ -120,10 +120,11 @@ func (p *Process) lastOutput() string {
 	return string(said[max(0, len(said)-shownOfLog):])
 }
 
-// freeAddrs returns n addresses on which nothing listens.
+// freeAddrs returns n addresses on which nothing listens. They are not on 127.0.0.1, where another program could get a port before the
+// peer has opened it.
 func freeAddrs(n int) (addrs []string, err error) {
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", "127.0.0.99:0")
 		if err != nil {
 			return nil, err
 		}

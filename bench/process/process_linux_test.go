@@ -12,7 +12,7 @@ func TestCPUTimeGrowsWithWork(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for until := time.Now().Add(5 * time.Second); ; { // long enough for a busy host
+	for until := time.Now().Add(30 * time.Second); ; { // long enough for a busy host
 		after, err := CPU(os.Getpid())
 		if err != nil {
 			t.Fatal(err)
@@ -21,7 +21,7 @@ func TestCPUTimeGrowsWithWork(t *testing.T) {
 			return
 		}
 		if time.Now().After(until) {
-			t.Fatalf("%s of CPU for 5 s of spinning", after-before)
+			t.Fatalf("%s of CPU for 30 s of spinning", after-before)
 		}
 	}
 }

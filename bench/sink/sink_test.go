@@ -76,7 +76,7 @@ func TestInvalidMQTTIsCountedAndAnEmptyConnectionIsNot(t *testing.T) {
 		}
 		_, _ = conn.Write([]byte(c.first))
 		_ = conn.(*net.TCPConn).CloseWrite()
-		_ = conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+		_ = conn.SetReadDeadline(time.Now().Add(30 * time.Second))
 		_, _ = conn.Read(make([]byte, 1))
 		_ = conn.Close()
 		s.Close()
@@ -98,7 +98,7 @@ func open(t *testing.T, first []byte) (*sink.Sink, *mqtt.Reader) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	if err := c.SetDeadline(time.Now().Add(5 * time.Second)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Write(first); err != nil {

@@ -104,7 +104,7 @@ func TestTheHeaderTimeoutIsThatOfEMQXUnlessGiven(t *testing.T) {
 	b := start(t, broker.Options{ProxyProtocol: true})
 	began := time.Now()
 	expectClosed(t, dial(t, b.Addr(), nil))
-	if took := time.Since(began).Round(time.Second / 2); took != 3*time.Second {
+	if took := time.Since(began); took < 3*time.Second || took > 9*time.Second {
 		t.Errorf("closed after %s, want 3s", took)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/docker"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // newNode returns one that does not run.
@@ -100,14 +101,10 @@ func TestOneContainerThatCannotBeAnnouncedHarmsNoOther(t *testing.T) {
 }
 
 func TestAContainerThatStartsAgainHasToProveItselfAgain(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testport.Listen(t)
 	a := announcing(t)
 	run(t, a)
-	checked := docker.Endpoint{Service: "emqx", Addr: l.Addr().String(), Check: docker.Check{Type: "tcp", Interval: time.Hour, Timeout: time.Second}}
+	checked := docker.Endpoint{Service: "emqx", Addr: l.Addr().String(), Check: docker.Check{Type: "tcp", Interval: time.Hour, Timeout: time.Minute}}
 	await := func(want string) {
 		t.Helper()
 		deadline := time.After(20 * time.Second)

@@ -176,7 +176,7 @@ func TestARestartedAgentIsAcceptedAtOnceAtANewPort(t *testing.T) {
 
 func TestARestartedAgentAtTheSamePortReplacesItsFormerSelf(t *testing.T) {
 	edge := start(t, Options{Name: "edge"})
-	agent := start(t, Options{Name: "agent", Join: join(edge)})
+	agent := start(t, Options{Name: "agent", Bind: restartable, Join: join(edge)})
 	announce(t, agent, at("emqx", "10.0.0.1:1883", "10.0.0.2:1883")...)
 	sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883")
 	addr := agent.Addr().String()

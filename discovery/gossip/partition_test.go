@@ -119,7 +119,7 @@ func TestAPartitionHealsThoughNobodyIsConfiguredAcrossIt(t *testing.T) {
 
 func TestTheStateFileKeepsTheLastKnownSetThroughARestart(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "gossip.state")
-	agent := start(t, Options{Name: "agent"})
+	agent := start(t, Options{Name: "agent", Bind: restartable})
 	announce(t, agent, append(at("emqx", "10.0.0.1:1883", "10.0.0.2:1883"), Announcement{Service: "hooks", Addr: "10.0.0.3:9000", Weight: 7, Tags: map[string]string{"zone": "b"}})...)
 	edge := start(t, Options{Name: "edge", Join: join(agent), StateFile: file})
 	sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883")

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -87,6 +88,11 @@ func TestARealHostIsRead(t *testing.T) {
 }
 
 func TestEndpointsAreAskedAsMqedgeWould(t *testing.T) {
+	resolver := net.DefaultResolver // The host's name server may be slow, or may answer for any name.
+	defer func() { net.DefaultResolver = resolver }()
+	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("there is no name server")
+	}}
 	closed := testport.Reserve(t)
 	open := listen(t, "tcp4", "127.0.0.1:0")
 	accepted := make(chan struct{})

@@ -298,7 +298,7 @@ func TestDeadlinesAndCancellationReachTheProvider(t *testing.T) {
 		if _, err := ch.client.EmptyCall(within(t), &testpb.Empty{}); err != nil { // connected
 			t.Fatal(err)
 		}
-		short, cancel := context.WithTimeout(within(t), time.Second)
+		short, cancel := context.WithTimeout(within(t), 4*time.Second) // the call must reach the provider before
 		defer cancel()
 		if _, err := ch.client.UnaryCall(short, &testpb.SimpleRequest{Payload: hang}); grpcstatus.Code(err) != codes.DeadlineExceeded {
 			t.Fatal(err)
