@@ -156,6 +156,10 @@ func (*complete) Announcements() announce.Status {
 	}
 }
 
+func (*complete) FailedReload() *FailedReload {
+	return &FailedReload{At: noon, Problems: []string{"mqedge.yaml:1:2: log: wrong"}}
+}
+
 func (*complete) LatestUpgrade() *upgrade.Report { return &upgrade.Report{} }
 
 func (*complete) Certificates() []Certificate {

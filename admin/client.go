@@ -133,10 +133,11 @@ func (c *Client) Live(ctx context.Context) error {
 }
 
 // Reload makes the process load its configuration again. After an error, which lists the mistakes, nothing has changed.
-func (c *Client) Reload(ctx context.Context) error {
+func (c *Client) Reload(ctx context.Context) (result Reload, err error) {
 	slow := *c // it binds, reads certificates and resolves names
 	slow.http = &http.Client{Timeout: reloadTimeout, Transport: c.http.Transport}
-	return slow.call(ctx, http.MethodPost, "/api/v1/reload", nil)
+	err = slow.call(ctx, http.MethodPost, "/api/v1/reload", &result)
+	return result, err
 }
 
 // call decodes the answer into out, unless that is nil. An answer other than 200 is an error.

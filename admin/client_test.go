@@ -120,7 +120,7 @@ func TestWhatAServerSaysIsWrongHasNoPowerOverTheTerminal(t *testing.T) {
 	}))
 	defer s.Close()
 	c := NewClient(s.Listener.Addr().String())
-	if err := c.Reload(t.Context()); err == nil || err.Error() != "no?[2J\none?[31m\ntwo?1m" {
+	if _, err := c.Reload(t.Context()); err == nil || err.Error() != "no?[2J\none?[31m\ntwo?1m" {
 		t.Errorf("%q", err)
 	}
 	if err := c.Health(t.Context()); err == nil || err.Error() != "not ready: ?]0;owned?" {

@@ -208,9 +208,9 @@ func (s *Server) config(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
-	err := s.o.Control.Reload(r.Context())
+	changed, err := s.o.Control.Reload(r.Context())
 	if err == nil {
-		answer(w, http.StatusOK, map[string]bool{"reloaded": true})
+		answer(w, http.StatusOK, Reload{Reloaded: true, Unchanged: !changed})
 		return
 	}
 	answer(w, http.StatusUnprocessableEntity, map[string]any{

@@ -31,6 +31,7 @@ type Source interface {
 	Certificates() []Certificate
 	Drains() Drains
 	Blocked() []Block
+	FailedReload() *FailedReload    // nil unless the latest reload has failed
 	LatestUpgrade() *upgrade.Report // nil if there was none
 	Limits() limits.Usage
 	// Connections returns how many match, and up to the filter's limit of them, each as it is when the iterator reaches it.
@@ -44,9 +45,9 @@ type Source interface {
 
 // Control changes the running process. Its methods may be called concurrently.
 type Control interface {
-	// Reload reads the configuration again. After an error nothing has changed, and each line of its text is one problem. It must not
-	// wait for the end of the admin server that called it.
-	Reload(context.Context) error
+	// Reload reads the configuration again, and reports whether it differs from the previous one. After an error nothing has changed, and
+	// each line of its text is one problem. It must not wait for the end of the admin server that called it.
+	Reload(context.Context) (changed bool, err error)
 	// Upgrade starts the program again, which then takes the place of this process. It does not wait for that. An error says why the
 	// process cannot be upgraded.
 	Upgrade(context.Context) error

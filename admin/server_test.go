@@ -129,7 +129,7 @@ func (p *process) Config() []byte { return []byte(p.config) }
 
 func (p *process) Ready() (bool, string) { return p.notReady == "", p.notReady }
 
-func (p *process) Reload(ctx context.Context) error {
+func (p *process) Reload(ctx context.Context) (changed bool, err error) {
 	if p.reloading != nil {
 		p.reloading <- struct{}{}
 		select {
@@ -137,8 +137,10 @@ func (p *process) Reload(ctx context.Context) error {
 		case <-ctx.Done():
 		}
 	}
-	return p.reloadErr
+	return true, p.reloadErr
 }
+
+func (p *process) FailedReload() *FailedReload { return nil }
 
 func (p *process) Upgrade(context.Context) error { return p.refusal }
 

@@ -37,8 +37,21 @@ type Status struct {
 	Announced    announce.Status `json:"announced"`
 	Drains       Drains          `json:"drains"`
 	Certificates []Certificate   `json:"certificates"`
-	Upgrade      *upgrade.Report `json:"upgrade,omitempty"` // the latest one
-	Time         time.Time       `json:"time"`              // of the answer
+	FailedReload *FailedReload   `json:"failed_reload,omitempty"` // until a reload succeeds
+	Upgrade      *upgrade.Report `json:"upgrade,omitempty"`       // the latest one
+	Time         time.Time       `json:"time"`                    // of the answer
+}
+
+// Reload is the answer of /api/v1/reload.
+type Reload struct {
+	Reloaded  bool `json:"reloaded"`
+	Unchanged bool `json:"unchanged,omitempty"` // The configuration equals the previous one. The files that it names were read again.
+}
+
+// FailedReload says why the configuration in force is not the one in the file.
+type FailedReload struct {
+	At       time.Time `json:"at"`
+	Problems []string  `json:"problems"`
 }
 
 // Drains is the answer of /api/v1/drains.

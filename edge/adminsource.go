@@ -207,12 +207,14 @@ func (s source) History(since uint64) journal.History { return s.e.journal.Histo
 
 func (s source) Config() []byte { return s.e.current.Load().config.Public() }
 
+func (s source) FailedReload() *admin.FailedReload { return s.e.failedReload.Load() }
+
 func (s source) LatestUpgrade() *upgrade.Report { return s.e.upgrades.Report() }
 
 // control executes commands of the admin server.
 type control struct{ e *Edge }
 
-func (c control) Reload(context.Context) error { return c.e.Reload() }
+func (c control) Reload(context.Context) (changed bool, err error) { return c.e.reload(requested) }
 
 func (c control) Upgrade(ctx context.Context) error {
 	if c.e.options.Upgrade == nil {

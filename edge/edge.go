@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/configs"
@@ -36,7 +37,7 @@ type Options struct {
 	// Load reads the configuration, at the start and for every reload. The
 	// configuration is nil when the problems contain an error.
 	Load func() (*configs.Config, configs.Problems)
-	// ConfigFile is the file that Load reads, if any. The default state file is named after it.
+	// ConfigFile is the file that Load reads, if any. auto_reload watches it, and the default state file is named after it.
 	ConfigFile string
 
 	LogOutput io.Writer // nil = standard error
@@ -88,6 +89,7 @@ type Edge struct {
 	path         datapath.Path // Only the coordinator uses it.
 	reloads      *prometheus.CounterVec
 	lastReload   prometheus.Gauge
+	failedReload atomic.Pointer[admin.FailedReload] // nil unless the latest reload has failed
 	stalls       prometheus.Counter
 	started      time.Time
 	probeName    string // what the client ids of probes begin with
@@ -181,20 +183,6 @@ func (e *Edge) logAdminAddress() {
 	}
 }
 
-// Reload loads and applies the configuration again. On error the previous one stays in force. For a file that cannot be used the error is a [*ConfigError].
-func (e *Edge) Reload() error {
-	err := e.load()
-	if err != nil {
-		e.reloads.WithLabelValues("failed").Inc()
-		e.log.Error("reload failed, the configuration before it stays in force", "error", err)
-		return err
-	}
-	e.reloads.WithLabelValues("ok").Inc()
-	e.lastReload.SetToCurrentTime()
-	e.log.Info("reloaded")
-	return nil
-}
-
 // lockUnlessDraining locks e.mu and returns true, unless a shutdown has begun. It does not wait for the end of the shutdown, which holds the lock.
 func (e *Edge) lockUnlessDraining() bool {
 	if e.draining.Load() {
@@ -208,15 +196,29 @@ func (e *Edge) lockUnlessDraining() bool {
 	return true
 }
 
-func (e *Edge) load() error {
+// lockForLoad locks e.mu, or returns why the configuration must not change now.
+func (e *Edge) lockForLoad() error {
 	if !e.lockUnlessDraining() {
 		return errDraining
 	}
-	defer e.mu.Unlock()
 	if e.upgrades.Frozen() {
+		e.mu.Unlock()
 		return errUpgrading
 	}
-	c, problems := e.options.Load()
+	return nil
+}
+
+// load reads and applies the first configuration.
+func (e *Edge) load() error {
+	if err := e.lockForLoad(); err != nil {
+		return err
+	}
+	defer e.mu.Unlock()
+	return e.apply(e.options.Load())
+}
+
+// apply puts a configuration in force, unless it has errors. The caller holds e.mu.
+func (e *Edge) apply(c *configs.Config, problems configs.Problems) error {
 	if problems.Err() != nil {
 		return &ConfigError{problems}
 	}

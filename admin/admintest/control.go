@@ -20,7 +20,7 @@ type control struct {
 	admin.Control // nil: no test makes the other calls
 }
 
-func (s control) Reload(context.Context) error { return s.Refusal }
+func (s control) Reload(context.Context) (changed bool, err error) { return true, s.Refusal }
 
 // Upgrade begins one whose next states the test decides.
 func (s control) Upgrade(context.Context) error {

@@ -70,6 +70,10 @@ func (s source) History(since uint64) journal.History {
 	})
 }
 
+func (s source) FailedReload() *admin.FailedReload {
+	return get(s.Scene, func() *admin.FailedReload { return s.Now.FailedReload })
+}
+
 func (s source) LatestUpgrade() *upgrade.Report {
 	return get(s.Scene, func() *upgrade.Report { return s.Now.Upgrade })
 }

@@ -49,12 +49,22 @@ func (p *page) heading(s admin.Status) {
 		name += " (" + s.Version.Commit[:min(len(s.Version.Commit), 12)] + ")"
 	}
 	p.line(0, fmt.Sprintf("%s, up %s, %s", name, age(s.Time.Sub(s.Version.Started)), state))
+	if r := s.FailedReload; r != nil {
+		p.line(0, failedReloadText(r, s.Time))
+		for _, problem := range r.Problems {
+			p.line(4, problem)
+		}
+	}
 	if r := latestUpgrade(s); r != nil {
 		p.line(0, upgradeText(r, s.Time))
 		if why := r.Explanation(); why != "" {
 			p.line(4, "could not move: "+why)
 		}
 	}
+}
+
+func failedReloadText(r *admin.FailedReload, now time.Time) string {
+	return fmt.Sprintf("RELOAD FAILED %s ago; the previous configuration is in force", age(now.Sub(r.At)))
 }
 
 func (p *page) listeners(s admin.Status) {

@@ -104,6 +104,9 @@ func (t *top) head(l look, now time.Time) []string {
 	text = keepStart(admin.Printable(text), room)
 	gap := strings.Repeat(" ", max(1, l.width-columns(first)-columns(text)-len(clock)))
 	lines := []string{l.paint(styleHead, admin.Printable(first)) + l.paint(style, text) + gap + clock}
+	if r := s.FailedReload; r != nil {
+		lines = append(lines, l.paint(styleWarn, keepStart(failedReloadText(r, s.Time), l.width)))
+	}
 	if r := latestUpgrade(s); r != nil {
 		style := ""
 		if r.State == upgrade.Failed {

@@ -146,6 +146,7 @@ function problemsOf(s, now) {
   const found = nearLimits(s);
   if (!s.ready) found.push({ level: "bad", what: "not ready", why: s.reason, where: "listeners" });
   else if (s.reason) found.push({ level: "warn", what: "an address is missing", why: s.reason, where: "listeners" });
+  if (s.failed_reload) found.push({ level: "warn", what: "the latest reload failed, and the previous configuration is in force", why: s.failed_reload.problems.join("; "), where: "events" });
   const failed = failedUpgrade(s, now);
   if (failed) found.push(failed);
   for (const u of s.upstreams) {

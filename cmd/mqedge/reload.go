@@ -18,10 +18,14 @@ func newReload() *cobra.Command {
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.askOrSignal("HUP", func(ctx context.Context, c *admin.Client) error {
-				if err := c.Reload(ctx); err != nil {
+				result, err := c.Reload(ctx)
+				if err != nil {
 					return err
 				}
-				_, err := fmt.Fprintln(cmd.OutOrStdout(), "reloaded")
+				_, err = fmt.Fprintln(cmd.OutOrStdout(), "reloaded")
+				if result.Unchanged { // This goes to standard error, because scripts may compare the output.
+					fmt.Fprintln(cmd.ErrOrStderr(), "nothing has changed in the configuration; certificates and lists were read again")
+				}
 				return err
 			})
 		},

@@ -149,3 +149,17 @@ func TestSlowLoadsAreRetriedLessOften(t *testing.T) {
 		}
 	}
 }
+
+func TestStableFilesAreLoadedOnlyAfterAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const stable = 2 * time.Second
+		w := startWatching(t, Options{Stable: stable})
+		content := "first"
+		for range 2 * maxChanging / stable {
+			content += "+"
+			w.write(content)
+			w.expectAfter(stable, "first")
+		}
+		w.expectAfter(PollInterval, content)
+	})
+}

@@ -1,0 +1,102 @@
+package edge
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/internal/watch"
+)
+
+// stableFor is how long the configuration file must stay unchanged before auto_reload reads it, so that a half-written file is not applied.
+const stableFor = 2 * time.Second
+
+// trigger is what has caused a reload.
+type trigger string
+
+const (
+	// A requested reload is always carried out and reported.
+	requested trigger = "request"
+	// An automatic reload is skipped if it would change nothing, and does not report the same failure twice.
+	automatic trigger = "auto_reload"
+)
+
+// Reload loads and applies the configuration again. On error the previous one stays in force. For a file that cannot be used the error is a [*ConfigError].
+func (e *Edge) Reload() error {
+	_, err := e.reload(requested)
+	return err
+}
+
+// reload reports whether the configuration in the file differs from the one that was in force.
+func (e *Edge) reload(by trigger) (changed bool, err error) {
+	if err = e.lockForLoad(); err != nil {
+		if by == requested {
+			e.reportReloadFailure(by, err)
+		}
+		return false, err
+	}
+	defer e.mu.Unlock()
+	c, problems := e.options.Load()
+	changed = !reflect.DeepEqual(c, e.current.Load().config)
+	previous := e.failedReload.Load()
+	if by == automatic && !changed && previous == nil {
+		return false, nil
+	}
+	if err = e.apply(c, problems); err != nil {
+		failure := &admin.FailedReload{At: time.Now(), Problems: strings.Split(strings.TrimSpace(err.Error()), "\n")}
+		if by == requested || previous == nil || !slices.Equal(previous.Problems, failure.Problems) {
+			e.failedReload.Store(failure)
+			e.reportReloadFailure(by, err)
+		}
+		return false, err
+	}
+	e.failedReload.Store(nil)
+	e.reloads.WithLabelValues("ok").Inc()
+	e.lastReload.SetToCurrentTime()
+	e.log.Info("reloaded", "trigger", string(by), "changed", changed)
+	return changed, nil
+}
+
+func (e *Edge) reportReloadFailure(by trigger, err error) {
+	e.reloads.WithLabelValues("failed").Inc()
+	e.log.Error("reload failed, the configuration before it stays in force", "error", err, "trigger", string(by))
+}
+
+// useAutoReload watches the configuration file while auto_reload is on.
+func (e *Edge) useAutoReload(plan *component.Plan, g *generation) error {
+	if !g.config.AutoReload || e.options.ConfigFile == "" {
+		return nil
+	}
+	_, err := component.Use(plan, component.Spec[*watch.Watcher]{
+		Name:      "auto_reload",
+		Stateless: "a new watcher compares the file with the configuration in force",
+		Open:      func(*watch.Watcher) (*watch.Watcher, error) { return watch.New(e.options.ConfigFile), nil },
+		Run: func(ctx context.Context, w *watch.Watcher) {
+			w.Run(ctx, watch.Options{Stable: stableFor, Load: func() error { return e.autoReload(ctx) }})
+		},
+	})
+	return err
+}
+
+// autoReload reloads for the watcher, which tries again after an error.
+func (e *Edge) autoReload(ctx context.Context) error {
+	if e.upgrades.Running() {
+		return errUpgrading
+	}
+	// A reload that turns auto_reload off waits until the watcher has ended, so it cannot run in the watcher's goroutine.
+	result := make(chan error, 1)
+	e.lingering.Go(func() {
+		_, err := e.reload(automatic)
+		result <- err
+	})
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
