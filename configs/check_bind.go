@@ -26,6 +26,7 @@ func (c *checker) binds() {
 		for i, text := range c.cfg.Listeners[name].Bind {
 			add(fmt.Sprintf("%s.bind[%d]", namePath("listeners", name), i), text)
 		}
+		c.freebind(c.cfg.Listeners[name], namePath("listeners", name))
 	}
 	add("admin.bind", c.cfg.Admin.Bind)
 	if c.cfg.Gossip != nil {
@@ -47,6 +48,17 @@ func (c *checker) binds() {
 			}
 		}
 		c.listens[port] = append(c.listens[port], later)
+	}
+}
+
+// freebind warns if the key has no effect.
+func (c *checker) freebind(l *Listener, path string) {
+	specific := func(text string) bool {
+		address, err := splitAddress(text)
+		return err != nil || address.host != "" && !address.ip.IsUnspecified()
+	}
+	if l.Freebind && len(l.Bind) > 0 && !slices.ContainsFunc(l.Bind, specific) {
+		c.warnf(path+".freebind", "has no effect, because %s includes addresses that the host gets later: remove it, or bind the shared address", l.Bind[0])
 	}
 }
 

@@ -63,6 +63,7 @@ type Drain struct {
 // Listener is one place where clients connect.
 type Listener struct {
 	Bind                []string          `yaml:"bind" kind:"bind" single:"yes" required:"write an address such as 0.0.0.0:8884"`
+	Freebind            bool              `yaml:"freebind"` // The host need not have the addresses.
 	Protocol            string            `yaml:"protocol" default:"mqtt" one_of:"mqtt mqtt_ws tcp grpc http auto"`
 	Upstream            string            `yaml:"upstream"`                  // "": clients without a route are refused
 	Redirect            string            `yaml:"redirect" one_of:"- https"` // "": requests are forwarded

@@ -60,6 +60,7 @@ listeners:
   mqtts:
     # 0.0.0.0:8884 is every IPv4 address. "[::]:8884" and ":8884" are IPv4 and IPv6. Port 0 is any free port.
     bind: 0.0.0.0:8884
+    freebind: false                 # Listens even if the host does not have the address yet, as a standby with keepalived must. Linux only.
     # mqtt checks CONNECT before it picks an endpoint. mqtt_ws does the same over WebSocket. tcp relays everything. grpc
     # balances calls; idle_timeout and send_proxy do not apply, and TLS offers h2. http forwards requests. auto serves all
     # except tcp on one port.

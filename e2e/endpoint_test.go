@@ -102,6 +102,11 @@ func startFakeAt(t testing.TB, address string, serve func(net.Conn)) *fake {
 	t.Helper()
 	l, err := net.Listen("tcp", reserved(t, address))
 	must(t, err)
+	return serveFake(t, l, serve)
+}
+
+// serveFake is startFake with a listener that is open already.
+func serveFake(t testing.TB, l net.Listener, serve func(net.Conn)) *fake {
 	f := &fake{Listener: l, t: t}
 	f.accepting.Go(func() {
 		for {

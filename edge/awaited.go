@@ -86,20 +86,20 @@ func (e *Edge) holder(addr string, drains bool) string {
 func (e *Edge) own(c *configs.Config) []sockets.Awaited {
 	var out []sockets.Awaited
 	var used []*sockets.Inherited
-	add := func(r sockets.Role, owner, key, addr string) {
-		if p := e.inheritedSockets.Find(r, owner, addr, addr, used); p != nil {
+	add := func(owner string, a sockets.Awaited) {
+		if p := e.inheritedSockets.Find(a.Role, owner, a.Addr, a.Addr, used); p != nil {
 			used = append(used, p)
-		} else if !strings.HasSuffix(addr, ":0") {
-			out = append(out, sockets.Awaited{Role: r, Key: key, Addr: addr})
+		} else if !strings.HasSuffix(a.Addr, ":0") {
+			out = append(out, a)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Listeners)) {
 		for _, addr := range c.Listeners[name].Bind {
-			add(sockets.Listener, name, "listeners."+name+".bind", addr)
+			add(name, sockets.Awaited{Role: sockets.Listener, Key: "listeners." + name + ".bind", Addr: addr, Freebind: c.Listeners[name].Freebind})
 		}
 	}
 	if c.Admin.Bind != "" {
-		add(sockets.Admin, sockets.AdminName, "admin.bind", c.Admin.Bind)
+		add(sockets.AdminName, sockets.Awaited{Role: sockets.Admin, Key: "admin.bind", Addr: c.Admin.Bind})
 	}
 	if c.Gossip != nil && !strings.HasSuffix(c.Gossip.Bind, ":0") {
 		out = append(out, sockets.Awaited{Role: sockets.GossipStreams, Key: "gossip.bind", Addr: c.Gossip.Bind})

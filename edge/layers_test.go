@@ -42,14 +42,14 @@ var allowed = map[string][]string{
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
-	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "configs", "discovery/announce", "discovery/docker", "edge/cgroup", "proxy/dial", "proxy/ports"},
+	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "configs", "discovery/announce", "discovery/docker", "edge/cgroup", "internal/freebind", "proxy/dial", "proxy/ports"},
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused", "proxy/served", "proxy/takeover"},
 	"exhook":               {"balancer", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/served"},
 	"exhook/carrier":       {"exhook", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/ports", "proxy/relay"},
 	"exhook/hook":          {"internal/atomicfile"},
-	"proxy":                {"balancer", "certs", "exhook/grpcrelay", "proxy/access", "proxy/accesslog", "proxy/admit", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/mqtt", "proxy/ports", "proxy/proxyheader", "proxy/reason", "proxy/refused", "proxy/relay", "proxy/route", "proxy/served", "proxy/sniff", "proxy/takeover", "proxy/web", "proxy/ws"},
+	"proxy":                {"balancer", "certs", "exhook/grpcrelay", "internal/freebind", "proxy/access", "proxy/accesslog", "proxy/admit", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/mqtt", "proxy/ports", "proxy/proxyheader", "proxy/reason", "proxy/refused", "proxy/relay", "proxy/route", "proxy/served", "proxy/sniff", "proxy/takeover", "proxy/web", "proxy/ws"},
 	"proxy/access":         {"proxy/forwarded", "proxy/proxyheader", "proxy/route"},
 	"proxy/forwarded":      {},
 	"proxy/proxyheader":    {},
@@ -97,6 +97,7 @@ var allowed = map[string][]string{
 	"discovery/kubernetes/kubetest": {}, // for tests
 
 	"internal/atomicfile": {},
+	"internal/freebind":   {},
 	"internal/records":    {},
 	"internal/safetext":   {},
 	"internal/testport":   {}, // for tests

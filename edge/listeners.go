@@ -2,9 +2,12 @@ package edge
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
@@ -15,7 +18,6 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/refused"
-	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -132,7 +134,10 @@ func (e *Edge) useSocket(plan *component.Plan, listener string, i int, addr stri
 		State: component.State[*socket]{Save: func(s *socket, h *handover.State) error { return s.save(h, key) }},
 		Open: func(*socket) (*socket, error) {
 			from := e.inheritedSockets.Find(sockets.Listener, listener, key, addr, slices.Concat(g.inUse(), old.inUse()))
-			bound, err := e.bind(addr, from, tcpOptions(g.config.Listeners[listener].TCP))
+			bound, err := e.bind(addr, from, g.config.Listeners[listener])
+			if errors.Is(err, syscall.EADDRNOTAVAIL) {
+				return nil, fmt.Errorf("%w; if it gets the address later, as with keepalived, set listeners.%s.freebind: true", err, listener)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -182,15 +187,20 @@ func (s *socket) finish() {
 }
 
 // bind opens an address, or uses the inherited socket.
-func (e *Edge) bind(addr string, from *sockets.Inherited, tcp relay.TCP) (*proxy.Socket, error) {
-	if from == nil {
-		return proxy.Bind(addr, e.relay, tcp, e.log)
+func (e *Edge) bind(addr string, from *sockets.Inherited, l *configs.Listener) (_ *proxy.Socket, err error) {
+	var ln *net.TCPListener
+	switch {
+	case from != nil:
+		ln, err = from.Listen()
+	case l.Freebind:
+		ln, err = proxy.ListenFreebind(addr)
+	default:
+		return proxy.Bind(addr, e.relay, tcpOptions(l.TCP), e.log)
 	}
-	ln, err := from.Listen()
 	if err != nil {
 		return nil, err
 	}
-	return proxy.Adopt(ln, e.relay, tcp, e.log)
+	return proxy.Adopt(ln, e.relay, tcpOptions(l.TCP), e.log)
 }
 
 // socketKey identifies a socket across generations: by its address, or with port 0, which several listeners may have, by its place in the file.

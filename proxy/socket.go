@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/freebind"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -63,8 +65,20 @@ func Adopt(ln *net.TCPListener, r *relay.Relay, tcp relay.TCP, log *slog.Logger)
 }
 
 // Listen listens on addr, host:port, without TCP keep-alive probes. Its errors tell operators what to do.
-func Listen(addr string) (*net.TCPListener, error) {
-	lc := net.ListenConfig{KeepAlive: -1, Control: noDelay}
+func Listen(addr string) (*net.TCPListener, error) { return listen(addr, noDelay) }
+
+// ListenFreebind is like [Listen], but the host need not have the address. Clients can connect whenever it has.
+func ListenFreebind(addr string) (*net.TCPListener, error) {
+	return listen(addr, func(network, address string, c syscall.RawConn) (err error) {
+		if cerr := c.Control(func(fd uintptr) { err = freebind.Set(int(fd)) }); cerr != nil {
+			return cerr
+		}
+		return cmp.Or(err, noDelay(network, address, c))
+	})
+}
+
+func listen(addr string, control func(network, address string, c syscall.RawConn) error) (*net.TCPListener, error) {
+	lc := net.ListenConfig{KeepAlive: -1, Control: control}
 	lc.SetMultipathTCP(false) // an MPTCP socket costs more per byte, and clients that speak it are rare
 	network := "tcp"
 	if ap, err := netip.ParseAddrPort(addr); err == nil && ap.Addr().Is4() {

@@ -19,6 +19,8 @@ type bind struct {
 	from  *line
 	binds []string
 	only6 bool // without IPv4, which Linux would include
+
+	transparent bool // The host need not have the addresses.
 }
 
 // bindLike has the properties in which listeners may differ.
@@ -122,6 +124,8 @@ func (b *bind) options(im *importer, words []string) {
 			b.like.userTimeout, _ = parseTime(p.value)
 		case "v6only":
 			b.only6 = true
+		case "transparent":
+			b.transparent = true
 		default:
 			if p.class == guard || p.class == setting {
 				tls = append(tls, p)
@@ -154,6 +158,13 @@ func (im *importer) claim(kind []bind) []string {
 		}
 	}
 	return im.Claim(claims)
+}
+
+// freebind reports whether one of the binds has a specific address that the host need not have.
+func freebind(kind []bind) bool {
+	return slices.ContainsFunc(kind, func(b bind) bool {
+		return b.transparent && slices.ContainsFunc(b.binds, func(address string) bool { return !isWildcard(address) })
+	})
 }
 
 // bindPort is a port on which a bind line has a specific address.
@@ -217,6 +228,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	if l.Bind = im.claim(kind); l.Bind == nil {
 		return
 	}
+	l.Freebind = freebind(kind)
 	limit := f.last("maxconn")
 	l.MaxConnections = im.number(limit)
 	if first.like.maxConnections > 0 {

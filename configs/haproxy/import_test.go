@@ -154,6 +154,22 @@ func TestAddressesMayHaveVariablesWithoutQuotes(t *testing.T) {
 	}
 }
 
+func TestATransparentBindOfASpecificAddressSetsFreebind(t *testing.T) {
+	for lines, want := range map[string]bool{
+		"bind 192.0.2.10:1883 transparent":                                                  true,
+		"bind 127.0.0.1:1883\n bind [2001:db8::10]:1883 transparent":                        true,
+		"bind 192.0.2.10:80 transparent\n mode http\n redirect scheme https if !{ ssl_fc }": true,
+		"bind 192.0.2.10:1883":   false,
+		"bind :1883 transparent": false,
+	} {
+		result, err := importText(t, "listen a\n "+lines+"\n server a 10.0.0.1:1883\n", convert.Options{})
+		must(t, err)
+		if got := strings.Contains(string(result.YAML), "freebind: true"); got != want {
+			t.Errorf("%s: %s", lines, result.YAML)
+		}
+	}
+}
+
 func TestServersWithoutAPortGetTheOneOfTheListener(t *testing.T) {
 	result, err := importText(t, "listen a\n bind 127.0.0.1:1883,127.0.0.1:1884\n bind 127.0.0.2:1883\n server a 10.0.0.1\n", convert.Options{})
 	must(t, err)

@@ -67,6 +67,7 @@ func (im *importer) redirect(f *section, binds []bind) (others []bind) {
 		if l.Bind = im.claim(kind); l.Bind == nil {
 			continue
 		}
+		l.Freebind = freebind(kind)
 		im.listenerTimes(f, f, kind[0], &l, comments)
 		im.AddListener(&l, comments)
 	}

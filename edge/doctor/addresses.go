@@ -14,6 +14,12 @@ func addresses(s subject) []Finding {
 		if f, found := refused(b, s.host); found {
 			out = append(out, f)
 		}
+		if b.freebind && b.host.IsValid() && !b.host.IsUnspecified() && !s.host.has(b.host) {
+			out = append(out, Finding{
+				Severity: Note, What: fmt.Sprintf("%s: this host does not have %s now", b.key, b.host),
+				Why: "That is normal on a standby. With freebind, mqedge listens anyway, and serves clients as soon as the host has the address.",
+			})
+		}
 		ipv6Off, _ := s.host.number("net.ipv6.conf.all.disable_ipv6")
 		if ipv6Off == 1 && b.host == netip.IPv6Unspecified() && b.address[0] == '[' {
 			out = append(out, Finding{
@@ -53,6 +59,9 @@ func refused(b bind, h *Host) (Finding, bool) {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		f.What += ", which is no address of this host"
 		f.Why = "See which it has, or add it."
+		if b.listener != "" {
+			f.Why += fmt.Sprintf(" If it gets the address later, as with keepalived, set listeners.%s.freebind: true.", b.listener)
+		}
 		f.Commands = []string{"ip address"}
 	case errors.Is(err, syscall.EAFNOSUPPORT):
 		f.What += ", as this host has no IPv6"

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"syscall"
+
+	"github.com/mqedge/mqedge/internal/freebind"
 )
 
 // tryBinds binds each address for a moment. It does not listen, so that no client can connect.
@@ -46,6 +48,11 @@ func tryBind(b bind) error {
 	defer syscall.Close(fd)
 	if err := syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil { // as mqedge itself
 		return err
+	}
+	if b.freebind {
+		if err := freebind.Set(fd); err != nil {
+			return err
+		}
 	}
 	if family == syscall.AF_INET6 {
 		only := 1

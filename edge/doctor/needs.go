@@ -25,6 +25,8 @@ type bind struct {
 	key, address string
 	host         netip.Addr // zero for a name; unspecified for every address
 	port         int        // 0: any
+	listener     string     // "" for the admin address and gossip
+	freebind     bool
 }
 
 type upstream struct {
@@ -56,7 +58,9 @@ func newNeeds(c *configs.Config) needs {
 			if len(l.Bind) > 1 {
 				key = fmt.Sprintf("%s[%d]", key, i)
 			}
-			n.binds = append(n.binds, newBind(key, address))
+			b := newBind(key, address)
+			b.listener, b.freebind = name, l.Freebind
+			n.binds = append(n.binds, b)
 		}
 		n.tls = n.tls || l.TLS != nil
 	}

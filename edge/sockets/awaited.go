@@ -15,6 +15,15 @@ type Awaited struct {
 	Role Role
 	Key  string // of the configuration, as "listeners.mqtt.bind"
 	Addr string
+
+	Freebind bool // The host need not have the address.
+}
+
+func (a Awaited) listen() (*net.TCPListener, error) {
+	if a.Freebind {
+		return proxy.ListenFreebind(a.Addr)
+	}
+	return proxy.Listen(a.Addr)
 }
 
 // Awaits reports whether the address is in the list; "" is any of the role.
@@ -24,7 +33,7 @@ func Awaits(list []Awaited, r Role, addr string) bool {
 
 // Free reports whether no process has the address. Any other error is left to the one who opens it.
 func (a Awaited) Free() bool {
-	l, err := proxy.Listen(a.Addr)
+	l, err := a.listen()
 	if err != nil {
 		return !errors.Is(err, syscall.EADDRINUSE)
 	}
@@ -45,7 +54,7 @@ func (s *Set) Claim(a Awaited) bool {
 	if a.Role == GossipStreams {
 		return a.Free()
 	}
-	l, err := proxy.Listen(a.Addr)
+	l, err := a.listen()
 	if err != nil {
 		return false
 	}

@@ -1,0 +1,91 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// awaitServed waits until a client on the host is accepted at the address.
+func (h *host) awaitServed(address string) {
+	h.of.t.Helper()
+	eventually(h.of.t, func() string {
+		conn, err := h.dial(address)
+		if err == nil {
+			defer conn.Close()
+			_, err = introduce(conn, "c", 0)
+		}
+		if err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+}
+
+// newStandby returns a host with a broker, and a function that makes a configuration for it.
+func newStandby(t *testing.T, name string) (*host, func(bind string, freebind bool) string) {
+	h := newInternet(t, name, 1).hosts[0]
+	node := serveFake(t, h.listen("127.0.0.1:0"), acknowledge)
+	return h, func(bind string, freebind bool) string {
+		return fmt.Sprintf("listeners: {mqtt: {bind: [%s], freebind: %t, upstream: emqx}}\nupstreams: {emqx: {endpoints: %s}}\n",
+			bind, freebind, endpoints(node.address()))
+	}
+}
+
+func TestFreebindServesAddressesThatArriveAfterAReloadAndAnUpgrade(t *testing.T) {
+	t.Parallel()
+	h, config := newStandby(t, "freebind")
+	e := newUpgradable(t, config(`192.0.2.10:1883`, true))
+	h.adopt(e.edge)
+	e.launch()
+	e.awaitReady()
+	e.reload(config(`192.0.2.10:1883, "[2001:db8::10]:1883"`, true))
+	e.configure(config(`192.0.2.10:1883, "[2001:db8::10]:1883", 192.0.2.11:1883`, true))
+	e.upgrade()
+
+	for prefix, address := range map[string]string{"192.0.2.10/32": "192.0.2.10:1883", "2001:db8::10/128": "[2001:db8::10]:1883", "192.0.2.11/32": "192.0.2.11:1883"} {
+		for _, change := range []string{"add", "delete", "add"} {
+			h.of.ip("-n", h.namespace, "address", change, prefix, "dev", "lo")
+		}
+		h.awaitServed(address)
+	}
+}
+
+func TestAStandbyWaitsForTheAddressOfAnEdgeThatDrains(t *testing.T) {
+	t.Parallel()
+	h, config := newStandby(t, "freebind-restart")
+	text := config(`192.0.2.10:1883`, true) + "admin: {bind: 127.0.0.1:9901}\n"
+	old, next := newEdge(t, text+"drain: {delay: 1h}\n"), newEdge(t, text)
+	h.adopt(old)
+	h.adopt(next)
+	old.launch()
+	old.awaitReady()
+	old.signal(syscall.SIGTERM)
+	old.awaitLog("msg=draining")
+	next.launch()
+	next.awaitLog("other processes have addresses", "192.0.2.10:1883")
+	old.signal(syscall.SIGKILL)
+	old.exit()
+	next.awaitReady()
+}
+
+func TestRunAndDoctorNameFreebindForAMissingAddress(t *testing.T) {
+	t.Parallel()
+	h, config := newStandby(t, "freebind-error")
+	for _, bind := range []string{`192.0.2.10:1883`, `"[2001:db8::10]:1883"`} {
+		e := newEdge(t, config(bind, false))
+		h.adopt(e)
+		e.launch()
+		if code := e.exit(); code != 1 || !containsAll(e.stderr.text(), []string{"cannot assign requested address", "listeners.mqtt.freebind: true"}) {
+			t.Errorf("%s: exit code %d: %s", bind, code, e.stderr.text())
+		}
+		for freebind, want := range map[bool]string{false: "listeners.mqtt.freebind: true", true: "this host does not have"} {
+			e.configure(config(bind, freebind))
+			out, _ := h.command(mqedge, "doctor", "--offline", "--json", e.path("mqedge.yaml")).CombinedOutput() // Other findings set the exit code, too.
+			if !strings.Contains(string(out), want) || strings.Contains(string(out), "cannot listen on") == freebind {
+				t.Errorf("%s with freebind %t: doctor says %s", bind, freebind, out)
+			}
+		}
+	}
+}
