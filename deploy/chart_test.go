@@ -91,10 +91,15 @@ func allowUnquoted(s schema) {
 		s["type"], s["minimum"], s["maximum"] = []string{"string", "integer"}, 0, 0
 	}
 	choices, _ := s["enum"].([]any)
+	var numbers []float64
 	for _, choice := range choices {
 		// Helm would write 1.0 as 1, which mqedge refuses.
 		if n, err := strconv.ParseFloat(choice.(string), 64); err == nil && strconv.FormatFloat(n, 'f', -1, 64) == choice {
-			s["enum"] = append(s["enum"].([]any), n)
+			numbers = append(numbers, n)
 		}
+	}
+	if numbers != nil { // Helm 3.19 refuses a schema with "1.2" and 1.2 in one enum, as duplicates.
+		delete(s, "enum")
+		s["anyOf"] = []schema{{"enum": choices}, {"enum": numbers}}
 	}
 }
