@@ -121,7 +121,7 @@ type Upstream struct {
 // Endpoint is one address of an Upstream.
 type Endpoint struct {
 	balancer.EndpointStatus
-	Absent    string                 `json:"absent,omitempty"`    // Why it is not in the pool any more, although it has connections.
+	Absent    string                 `json:"absent,omitempty"`    // Why it is not in the pool any more, although it has connections or is a pod.
 	Container string                 `json:"container,omitempty"` // that it is announced to be in
 	Provider  *exhook.ProviderStatus `json:"provider,omitempty"`  // of gRPC calls
 }

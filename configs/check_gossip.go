@@ -73,7 +73,8 @@ func (c *checker) discovery(u *Upstream, path string) {
 		return
 	}
 	if len(u.Endpoints) == 0 && u.Gossip == "" && u.DNS == nil && u.Kubernetes == nil &&
-		!c.failed(path+".endpoints") && !c.failed(path+".gossip") && !c.failed(path+".dns") && !c.failed(path+".kubernetes") {
+		!c.failed(path+".endpoints") && !c.failed(path+".gossip") && !c.failed(path+".dns") &&
+		!c.failed(path+".kubernetes") && !c.failed(path+".kubernetes.service") {
 		c.missing(path+".endpoints", "write at least one, such as - {address: 127.0.0.1:1883}")
 	}
 	if u.Gossip != "" && c.cfg.Gossip == nil && !c.failed("gossip") {

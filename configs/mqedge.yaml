@@ -237,7 +237,7 @@ upstreams:
     slow_start:
       connects_per_second: 0        # 0 is no slow start.
       for: 0s                       # How long the slow start lasts.
-    # After an endpoint has recovered, disconnects clients of the others until each has its share.
+    # After an endpoint has appeared or recovered, disconnects clients of the others until each has its share.
     rebalance:
       disconnects_per_second: 0     # For all endpoints together. 0 is no rebalancing.
       threshold_percent: 10         # How far an endpoint can be above its share before it loses clients.

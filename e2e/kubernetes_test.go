@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
@@ -20,6 +21,7 @@ func startInPod(t *testing.T, api *kubetest.Server, config string) *upgradable {
 	e.cmd.Env = append(e.cmd.Env, api.Environ()...)
 	e.launch()
 	e.awaitReady()
+	e.awaitReadyz() // The first answer of the API server has arrived.
 	return e
 }
 
@@ -75,6 +77,23 @@ func TestATerminatingPodIsDrainedWithoutACommand(t *testing.T) {
 	e.awaitMetric(`mqedge_upstream_endpoints{state="draining",upstream="emqx"}`, 1)
 }
 
+func TestATerminatingPodsClientsMoveLive(t *testing.T) {
+	t.Parallel()
+	a, b := liveNodes(t)
+	api, r := kubetest.Start(t), newLiveRig(t, a, b)
+	old := kubetest.Pod{Name: "emqx-0", Address: a.tcp}
+	api.Put(old)
+	r.configure(strings.Replace(r.config("move: live"), "endpoints: "+endpoints(a.tcp, b.tcp), fromKubernetes, 1))
+	r.cmd.Env = append(r.cmd.Env, api.Environ()...)
+	r.launch()
+	r.awaitReady()
+	r.awaitEndpoints("emqx", a.tcp)
+	r.movableDevices()
+	old.Terminating = true
+	api.Put(kubetest.Pod{Name: "emqx-1", Address: b.tcp}, old)
+	r.awaitLog("live move of clients ended", "endpoint="+a.tcp) // How many stay connected depends on the load of the host.
+}
+
 func TestADrainByHandEndsWithItsPod(t *testing.T) {
 	t.Parallel()
 	api, pod := kubetest.Start(t), startPod(t, "emqx-0")
@@ -95,6 +114,7 @@ func TestATerminatingHookServerGetsCallsOnlyIfNoOtherServes(t *testing.T) {
 	a, b := startProvider(t, "127.0.0.1:0", "client.authenticate"), startProvider(t, "127.0.0.1:0", "client.authenticate")
 	api.Put(kubetest.Pod{Name: "hooks-a", Address: a.addr, Terminating: true})
 	e := startInPod(t, api, "listeners:\n  hooks: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks}\nupstreams:\n  hooks: {exhook: {}, "+fromKubernetes+"}\n")
+	e.awaitEndpoints("hooks", a.addr)
 	node := startEMQX(t, e.addr("hooks"), "emqx@a", insecure.NewCredentials())
 	_, err := node.load()
 	must(t, err)

@@ -42,7 +42,7 @@ var allowed = map[string][]string{
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
-	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "configs", "discovery/announce", "discovery/docker", "edge/cgroup", "internal/freebind", "proxy/dial", "proxy/ports"},
+	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/freebind", "proxy/dial", "proxy/ports"},
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused", "proxy/served", "proxy/takeover"},

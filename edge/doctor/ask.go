@@ -30,6 +30,7 @@ const (
 // whether only one side uses PROXY protocol.
 func Ask(ctx context.Context, h *Host, o Options) {
 	h.Endpoints, h.RunningNodes = make(map[string]error), make(map[string]map[string]int)
+	h.Services = make(map[string]Service)
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	turn := make(chan struct{}, maxAsked)
@@ -75,6 +76,14 @@ func Ask(ctx context.Context, h *Host, o Options) {
 		prober, err := newProber(u, name+"-"+u.name)
 		if err != nil {
 			prober = failing{err}
+		}
+		if c := u.config.Kubernetes; c != nil {
+			inTurn(func(ctx context.Context) {
+				service := askService(ctx, c)
+				mu.Lock()
+				defer mu.Unlock()
+				h.Services[u.name] = service
+			})
 		}
 		for _, e := range u.endpoints {
 			ask(e.key, e.address, prober)

@@ -30,6 +30,7 @@ func checks() []check {
 		{"addresses", configured, addresses},
 		{"ports", configured, portFindings},
 		{"endpoints", asked, endpoints},
+		{"Kubernetes", func(s subject) bool { return len(s.host.Services) > 0 }, services},
 		{"containers", func(s subject) bool { return s.host.Engine != nil }, containers},
 		{"EMQX", nil, emqx},
 		{"nodes without hooks", func(s subject) bool { return configured(s) && (servesHooks(s.config) || s.host.Unmatched != nil) }, unmatchedNodes},

@@ -29,6 +29,7 @@ type Host struct {
 	Now        time.Time
 
 	RunningNodes map[string]map[string]int // the size of the cluster as each EMQX node sees it, by upstream and host
+	Services     map[string]Service        // the answers of the Kubernetes API, by upstream
 	Unmatched    map[string][]string       // the EMQX nodes that the running edge cannot match to endpoints, with the reasons, by upstream
 }
 
