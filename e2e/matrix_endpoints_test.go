@@ -5,6 +5,8 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func sourceAddresses(r *rig) {
@@ -58,4 +60,39 @@ func dnsOutage(r *rig) {
 	})
 	r.app.disconnect()
 	r.awaitServed(alice, reply)
+}
+
+// silentEndpoint has a connect_timeout that no client would wait for.
+func silentEndpoint(r *rig) {
+	r.startApplication()
+	silent := testport.Silent(r.t, fmt.Sprint("127.6.0.1:", portOf(r.t, r.app.Addr().String()))) // websocket_port is the same for all endpoints
+	r.start(setup{preferred: silent, upstream: "connect_timeout: 1h\ntcp: {user_timeout: 1h}"})
+	r.mustServe(alice, reply)
+	r.mustServe(bob, reply)
+	if e := r.endpoint("app", silent); e.Failures != 0 {
+		r.t.Errorf("the silence counts as a failure: %+v", e)
+	}
+}
+
+// readiness begins without the application, which then starts and stops.
+func readiness(r *rig) {
+	address := testport.Reserve(r.t)
+	r.start(setup{endpoint: address})
+	r.awaitUnreached(address)
+
+	l, err := net.Listen("tcp", address)
+	must(r.t, err)
+	r.app = serveApplication(r.t, l, r.protocol)
+	r.awaitReadyz()
+
+	l.Close()
+	eventually(r.t, func() string {
+		r.app.disconnect()
+		if p, err := r.try(alice, reply); err == nil {
+			p.Close()
+			return "clients are still served"
+		}
+		return ""
+	})
+	r.mustBeReady("after the application has stopped")
 }

@@ -47,6 +47,7 @@ type setup struct {
 	top, listener, routes, upstream string
 	tls                             string      // further keys of the listener's tls
 	endpoint                        string      // instead of the application's address
+	preferred                       string      // another endpoint, which is picked first
 	hooks                           *provider   // is served by the listener "hooks", and by a listener with protocol auto
 	devices                         *fake       // a broker that is served in the same way, by the listener "devices"
 	prepare                         func(*edge) // changes the command
@@ -108,6 +109,9 @@ func (r *rig) config(s setup) string {
 	listener := []string{s.listener, fmt.Sprintf("tls: {certificates: [%s], client_auth: request, client_ca_file: %q, %s}", r.pair.yaml(), r.pki.file(), s.tls)}
 	endpoint := cmp.Or(s.endpoint, r.app.Addr().String())
 	upstream := []string{s.upstream, "endpoints: " + endpoints(endpoint)}
+	if s.preferred != "" {
+		upstream[1] = fmt.Sprintf("endpoints: [{address: %q, weight: 100}, {address: %q}]", s.preferred, endpoint)
+	}
 	key, fallback, routes := r.key, "app", []string{s.routes}
 	var listeners, upstreams string
 

@@ -47,6 +47,8 @@ func promises() []promise {
 		{"open files", openFilesLimit, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"source addresses", sourceAddresses, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"DNS outage", dnsOutage, "mqtt mqtt_ws tcp grpc http1 http2", nil},
+		{"silent endpoint", silentEndpoint, "mqtt mqtt_ws tcp grpc http1 http2", nil},
+		{"readiness", readiness, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"handshake timeout", handshakeTimeout, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"idle timeout", idleTimeout, "mqtt mqtt_ws tcp http1 http2", map[string]string{"grpc": neverIdle}},
 		{"body timeout", bodyTimeout, "http1 http2", map[string]string{"mqtt": noBodies, "mqtt_ws": noBodies, "tcp": noBodies, "grpc": neverIdle}},

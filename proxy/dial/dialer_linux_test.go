@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -62,7 +63,7 @@ func (n *named) mustReach(t *testing.T, reach reachFunc) {
 func TestEveryAddressOfANameIsTried(t *testing.T) {
 	eachWay(t, func(t *testing.T, reach reachFunc) {
 		n := newNamed(t, "::1", "127.0.0.22", "127.0.0.23", "::ffff:"+working) // another family, refused, silent, mapped
-		dropSYNs(t, "127.0.0.23:"+n.port)
+		testport.Silent(t, "127.0.0.23:"+n.port)
 		n.mustReach(t, reach)
 	})
 }
@@ -103,7 +104,7 @@ func TestASourceAddressThatTheKernelRefusesIsSkipped(t *testing.T) {
 func TestTheTimeoutEndsADialAndCountsAgainstTheEndpoint(t *testing.T) {
 	eachWay(t, func(t *testing.T, reach reachFunc) {
 		n := newNamed(t, "127.0.0.23")
-		dropSYNs(t, "127.0.0.23:"+n.port)
+		testport.Silent(t, "127.0.0.23:"+n.port)
 		_, err := n.Names.lookup(t.Context(), host, nameFresh) // so that the resolver cannot be too slow
 		must(t, err)
 		n.Timeout = 50 * time.Millisecond

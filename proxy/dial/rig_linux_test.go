@@ -4,13 +4,11 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"os"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/relay"
 	"go.uber.org/goleak"
-	"golang.org/x/sys/unix"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -31,18 +29,6 @@ func listen(t *testing.T, addr string) *net.TCPListener {
 	must(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l.(*net.TCPListener)
-}
-
-// dropSYNs makes the kernel ignore attempts to connect to addr, by a listener whose queue is full.
-func dropSYNs(t *testing.T, addr string) {
-	t.Helper()
-	raw, err := listen(t, addr).SyscallConn()
-	must(t, err)
-	must(t, raw.Control(func(fd uintptr) { err = os.NewSyscallError("listen", unix.Listen(int(fd), 0)) }))
-	must(t, err)
-	c, err := net.Dial("tcp", addr)
-	must(t, err)
-	t.Cleanup(func() { c.Close() })
 }
 
 // reachFunc connects, resets the connection, and returns the addresses of its ends.

@@ -42,7 +42,7 @@ services:
     networks:
       emqx: {aliases: [emqx, node3.emqx.local]}
 
-  mqedge: # starts at once, and is healthy when the DNS knows a node
+  mqedge: # starts at once, and is healthy once it has reached a node
     image: mqedge:latest
     restart: unless-stopped
     ports:

@@ -1,0 +1,31 @@
+package dial
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/testport"
+)
+
+func TestAWatchedAttemptEndsEarlyOnlyIfThereIsAnotherEndpoint(t *testing.T) {
+	eachWay(t, func(t *testing.T, reach reachFunc) {
+		silent := testport.Silent(t, "127.0.0.1:0")
+		attempt := func(timeout time.Duration, endpoints ...balancer.Endpoint) error {
+			pool, search := balancer.New("emqx", balancer.Options{}), new(balancer.Search)
+			pool.Update(endpoints)
+			lease, err := search.Next(pool)
+			must(t, err)
+			_, _, err = reach((&Dialer{Timeout: timeout}).Watched(search.Watch(&lease)), lease.Addr())
+			return err
+		}
+		first := balancer.Endpoint{Addr: silent, Weight: 100}
+		if err := attempt(patience, first, balancer.Endpoint{Addr: "other"}); Outcome(err) != balancer.Silent {
+			t.Errorf("with another endpoint: %v", err)
+		}
+		if err := attempt(500*time.Millisecond, first); errors.Is(err, balancer.ErrSilent) || Outcome(err) != balancer.ConnectFailed {
+			t.Errorf("as the only endpoint: %v", err)
+		}
+	})
+}
