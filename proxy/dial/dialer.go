@@ -13,6 +13,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
+// shortTimeout is the longest Timeout that is not worth ending earlier for a silent endpoint.
+const shortTimeout = 500 * time.Millisecond
+
 // Dialer says how the endpoints of an upstream are reached. It may be copied and used concurrently. The zero value
 // makes plain TCP connections. Addresses are host:port.
 type Dialer struct {
@@ -31,6 +34,9 @@ type Dialer struct {
 // Watched returns the dialler for one attempt of a [balancer.Search]. It fails with [balancer.ErrSilent] if the endpoint does not answer
 // and the client is better off at another one.
 func (d *Dialer) Watched(w balancer.Watch) *Dialer {
+	if d.Timeout != 0 && d.Timeout <= shortTimeout {
+		return d
+	}
 	own := *d
 	own.watch = w
 	return &own

@@ -1,7 +1,6 @@
 package dial
 
 import (
-	"errors"
 	"testing"
 	"time"
 
@@ -24,7 +23,10 @@ func TestAWatchedAttemptEndsEarlyOnlyIfThereIsAnotherEndpoint(t *testing.T) {
 		if err := attempt(patience, first, balancer.Endpoint{Addr: "other"}); Outcome(err) != balancer.Silent {
 			t.Errorf("with another endpoint: %v", err)
 		}
-		if err := attempt(500*time.Millisecond, first); errors.Is(err, balancer.ErrSilent) || Outcome(err) != balancer.ConnectFailed {
+		if err := attempt(shortTimeout, first, balancer.Endpoint{Addr: "other"}); Outcome(err) != balancer.ConnectFailed {
+			t.Errorf("with a short timeout: %v", err)
+		}
+		if err := attempt(shortTimeout+time.Millisecond, first); Outcome(err) != balancer.ConnectFailed {
 			t.Errorf("as the only endpoint: %v", err)
 		}
 	})
