@@ -120,11 +120,17 @@ func (e *edge) awaitReady() {
 		e.admin = strings.Replace(found[1], "[::]", "[::1]", 1)
 		status, body, err := e.request("GET", "/api/v1/status", "")
 		var got struct {
-			Ready  bool
-			Reason string
+			Ready     bool
+			Reason    string
+			Upstreams []upstreamState
 		}
 		if json.Unmarshal([]byte(body), &got) != nil || !got.Ready && !onlyDeadEndpoints(got.Reason) {
 			return fmt.Sprintf("the status: %d %q %v", status, got.Reason, err)
+		}
+		for _, up := range got.Upstreams {
+			if up.Protocol == "grpc" && len(up.Endpoints) == 0 { // with exhook it is ready before that
+				return "upstream " + up.Name + " has no endpoints yet"
+			}
 		}
 		return ""
 	})
