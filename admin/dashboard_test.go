@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/testport"
 )
 
 // TestTheDashboard looks at the page in a real browser.
@@ -192,10 +193,7 @@ func recovers(t *testing.T, b *browser) {
 	second.List = journal.EventList{}
 	second.Happened("info", "a new life")
 	second.Now.Listeners[0].Name = "renamed"
-	l, err := net.Listen("tcp", admintest.Loopback)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	addr := l.Addr().String()
 	stop := first.Run(t, l, noon)
 	p := b.open(t, "http://"+addr+"/")
@@ -205,10 +203,11 @@ func recovers(t *testing.T, b *browser) {
 	p.until(`document.body.classList.contains("stale") && document.body.innerText.includes("10.0.0.11:1883")`)
 	p.until(`document.querySelector("td.action button").disabled`)
 	p.picture("away")
-	if l, err = net.Listen("tcp", addr); err != nil {
+	again, err := net.Listen("tcp", addr)
+	if err != nil {
 		t.Fatal(err)
 	}
-	stop = second.Run(t, l, noon.Add(time.Hour))
+	stop = second.Run(t, again, noon.Add(time.Hour))
 	defer stop()
 	p.says("a new life")
 	p.until(`!document.body.classList.contains("stale") && document.querySelector("#away").hidden && !document.body.innerText.includes("endpoint drained by hand")`)

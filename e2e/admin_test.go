@@ -14,6 +14,7 @@ func TestEveryRouteOfTheAdminAddressAnswers(t *testing.T) {
 	pair := pki.server()
 	e := start(t, fmt.Sprintf(oneCertificate, pair.yaml(), endpoints(node.address())))
 	d := mustConnect(t, e.addr("mqtts"), pki.trusting(), "asked-about")
+	must(t, d.ping()) // The TLS details are listed only once the connection is relayed.
 
 	for path, want := range map[string][]string{
 		"/":                              {"/metrics", "/api/v1/"},

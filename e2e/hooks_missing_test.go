@@ -32,9 +32,7 @@ func TestAnEMQXNodeWithoutLoadedHooksIsReported(t *testing.T) {
 		})
 	}
 	status("RUNS WITHOUT HOOKS and may accept every client: no provider answered OnProviderLoaded")
-	if log := e.stderr.text(); !strings.Contains(log, "level=ERROR") || !strings.Contains(log, "may accept every client") {
-		t.Errorf("no error in the log:\n%s", log)
-	}
+	e.awaitLog("level=ERROR", "may accept every client")
 
 	startProvider(t, p.addr, "client.authenticate")
 	eventually(t, func() string {

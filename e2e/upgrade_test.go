@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"os"
 	"regexp"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -275,9 +274,7 @@ upstreams:
 			t.Errorf("client %d was still connected when the new process ended", i)
 		}
 	}
-	if !strings.Contains(l.stderr.text(), `could_not_move="4 with an old TLS version`) {
-		t.Error("the log does not say why the connection stayed")
-	}
+	l.awaitLog(`could_not_move="4 with an old TLS version`)
 }
 
 func TestTheHealthStateOfEndpointsSurvivesAnUpgrade(t *testing.T) {
