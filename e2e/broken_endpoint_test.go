@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/mqedge/mqedge/internal/testport"
 )
@@ -13,16 +12,15 @@ import (
 func TestAnEndpointThatNeverAnswersOnlyDelaysClients(t *testing.T) {
 	t.Parallel()
 	hole, alive := testport.BlackHole(t), startFake(t, acknowledge)
-	e := balanced(t, fmt.Sprintf(`{connect_timeout: 3s, health: {passive: {max_fails: 1, fail_timeout: 60s}}, endpoints: [{address: %q, weight: 100}, {address: %q}]}`,
+	e := balanced(t, fmt.Sprintf(`{connect_timeout: 1h, health: {passive: {max_fails: 1, fail_timeout: 60s}}, endpoints: [{address: %q, weight: 100}, {address: %q}]}`,
 		hole, alive.address()))
-	began := time.Now()
-	crowd(t, e, 1)
-	if took := time.Since(began); took < 3*time.Second {
-		t.Errorf("served after %v, so the endpoint was not tried", took)
-	}
-	if got := e.endpoint("emqx", hole); !got.Ejected || !containsAll(got.Reason, []string{"timeout"}) {
-		t.Errorf("the endpoint that never answers: %+v", got)
-	}
+	crowd(t, e, 1) // The client leaves the silent endpoint without waiting for the timeout.
+	eventually(t, func() string {
+		if got := e.endpoint("emqx", hole); !got.Ejected || !containsAll(got.Reason, []string{"no answer"}) {
+			return fmt.Sprintf("the endpoint that never answers: %+v", got)
+		}
+		return ""
+	})
 	crowd(t, e, 5)
 	if got := e.endpoint("emqx", hole); got.Connects != 1 {
 		t.Errorf("it was tried %d times, want once", got.Connects)
