@@ -13,7 +13,7 @@ SOURCE_DATE_EPOCH ?= $(shell test -e .git && git log -1 --format=%ct)
 SLOW_PACKAGES = /(balancer/probe|bench.*|cmd/mqedge|demo|discovery/gossip|e2e|exhook|proxy|proxy/relay)$$
 SLOW_TESTS    = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestSimulated
 
-.PHONY: build install demo unit test race lint check check-deploy fuzz bench image release check-release test-release tools release-tools clean
+.PHONY: build install demo unit test race lint check check-deploy test-kubernetes kubetest-image fuzz bench image release check-release test-release tools release-tools clean
 
 build: ## the program, static: ./mqedge
 	$(GO_BUILD) -o mqedge ./cmd/mqedge
@@ -36,6 +36,7 @@ race: ## the same under the race detector
 
 lint: ## format and mistakes, in all modules; .golangci.yml says which
 	$(LINT) run ./...
+	$(LINT) run --build-tags kubernetes ./deploy/kubetest
 	cd deploy/validate && $(LINT) run ./...
 	cd deploy/release && $(LINT) run --build-tags dist .
 
@@ -48,6 +49,12 @@ check-deploy: ## what deploy has, against the types of Kubernetes, Compose and P
 	@if command -v promtool >/dev/null; then \
 	  cd deploy/prometheus && promtool check config prometheus.yaml && promtool test rules mqedge.rules_test.yaml; \
 	else echo "NOT TESTED: the alerts, as promtool is not installed: see make tools"; fi
+
+test-kubernetes: ## rollouts of the chart in the cluster that KUBECONFIG names; see CONTRIBUTING.md
+	cd deploy/kubetest && go test -count=1 -timeout 60m -tags kubernetes -v . $(KUBETEST)
+
+kubetest-image: ## the image mqedge-kubetest:latest, with the clients and hook servers of test-kubernetes
+	docker build -f deploy/kubetest/workload/Dockerfile -t mqedge-kubetest .
 
 fuzz: ## each fuzz target for FUZZ_TIME
 	@grep -rl --include='*_test.go' '^func Fuzz' . | while read f; do \

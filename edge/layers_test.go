@@ -96,6 +96,9 @@ var allowed = map[string][]string{
 
 	"discovery/kubernetes/kubetest": {}, // for tests
 
+	"deploy/kubetest":          {},
+	"deploy/kubetest/workload": {"demo/codec", "demo/hooks", "deploy/kubetest"},
+
 	"internal/atomicfile": {},
 	"internal/freebind":   {},
 	"internal/records":    {},

@@ -1,0 +1,34 @@
+name: Kubernetes
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  rollouts:
+    runs-on: ubuntu-24.04 # has Docker, kubectl and helm
+    timeout-minutes: 75
+    env:
+      KUBECONFIG: /tmp/kubeconfig
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - name: Create a cluster
+        run: |
+          go install sigs.k8s.io/kind@v0.30.0 # It pins the node image: Kubernetes 1.34.
+          kind create cluster --wait 5m
+      - name: Build and load the images
+        run: |
+          make image kubetest-image
+          kind load docker-image mqedge:latest mqedge-kubetest:latest
+      - run: make test-kubernetes

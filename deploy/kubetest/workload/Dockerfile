@@ -1,0 +1,12 @@
+# The clients and hook servers of `make test-kubernetes`. `make kubetest-image` builds it, with the repository as its context.
+FROM golang:1.26 AS build
+WORKDIR /src
+COPY go.mod go.sum ./
+RUN go mod download
+COPY . .
+RUN CGO_ENABLED=0 go build -trimpath -o /workload ./deploy/kubetest/workload
+
+FROM scratch
+COPY --from=build /workload /workload
+USER 65532:65532
+ENTRYPOINT ["/workload"]
