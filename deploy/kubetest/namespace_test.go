@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -136,11 +137,13 @@ func (n *namespace) logState() {
 		if err != nil {
 			out = err.Error()
 		}
-		n.t.Logf("kubectl %s\n%s", strings.Join(args, " "), out)
+		isAccessLog := func(line string) bool { return strings.Contains(line, `{"remote_addr"`) }
+		lines := slices.DeleteFunc(slices.Collect(strings.Lines(out)), isAccessLog)
+		n.t.Logf("kubectl %s\n%s", strings.Join(args, " "), strings.Join(lines, ""))
 	}
 	log("get", "pods", "--output", "wide")
 	log("get", "events", "--field-selector", "type=Warning")
 	for _, selector := range []string{edges, brokers, localBroker} {
-		log("logs", "--selector", selector, "--all-containers", "--prefix", "--timestamps", "--tail", "60")
+		log("logs", "--selector", selector, "--all-containers", "--prefix", "--tail=-1")
 	}
 }

@@ -9,6 +9,7 @@ spec:
       image: WORKLOAD_IMAGE
       imagePullPolicy: IfNotPresent
       args: [clients, CLIENT_ARGS]
+      resources: {requests: {cpu: 50m}}
       volumeMounts: [{name: tls, mountPath: /tls}]
   volumes:
     - name: tls

@@ -15,6 +15,7 @@ spec:
           image: WORKLOAD_IMAGE
           imagePullPolicy: IfNotPresent
           args: [hooks, ":9000"]
+          resources: {requests: {cpu: 50m}} # A pod without a request can stall for seconds on a busy node.
           readinessProbe: {tcpSocket: {port: 9000}, periodSeconds: 1}
 ---
 apiVersion: v1

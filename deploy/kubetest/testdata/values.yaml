@@ -4,7 +4,7 @@ edge:
   service:
     spec: {type: ClusterIP}
   resources:
-    requests: {cpu: 100m}                   # lets everything fit on two cores
+    requests: {cpu: 50m}                    # lets everything fit on two cores
 sidecar:
   enabled: true
   config:

@@ -9,3 +9,4 @@ patches:
     patch: |
       - {op: replace, path: /spec/template/spec/containers/0/lifecycle, value: {preStop: {exec: {command: [sleep, "30"]}}}}
       - {op: replace, path: /spec/template/spec/containers/0/image, value: EMQX_IMAGE}
+      - {op: add, path: /spec/template/spec/containers/0/resources, value: {requests: {cpu: 100m}}}
