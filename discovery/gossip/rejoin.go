@@ -18,6 +18,11 @@ const (
 	maxDeadJoins = 8 // dead members in one round
 	resolveLimit = 5 * time.Second
 
+	// In its first startFor, a node that is alone pauses for at most startRetry. Pods that start together find each other only when a DNS cache
+	// has dropped its empty answer, and until then a command applies to one of them.
+	startRetry = 4 * time.Second
+	startFor   = 2 * time.Minute
+
 	// After it joined, a node exchanges states with a random member after settleFirst, and then at doubling intervals until settleFor.
 	// When many nodes start together, the first members that a node finds know little, and in a large cluster memberlist's own
 	// exchanges are minutes apart.
@@ -31,7 +36,7 @@ func (n *Node) rejoin(ctx context.Context) {
 	retry := min(firstRetry, n.o.rejoin)
 	settle := settleFirst
 	var trouble string
-	joined := false
+	joined, began := false, time.Now()
 	for {
 		tried, err := n.joinMissing(ctx, settle > settleFirst && settle < settleFor)
 		if !joined {
@@ -52,6 +57,9 @@ func (n *Node) rejoin(ctx context.Context) {
 		if n.aliveCount.Load() == 0 {
 			wait = retry
 			retry = min(2*retry, n.o.rejoin)
+			if time.Since(began) < startFor {
+				retry = min(retry, startRetry)
+			}
 		} else {
 			retry = min(firstRetry, n.o.rejoin)
 			if settle < settleFor {
