@@ -17,6 +17,8 @@ type Merger struct {
 
 	mu       sync.Mutex // held while the pool is updated, so that updates keep their order
 	reported [sources][]balancer.Endpoint
+	used     []Source      // besides the file
+	answered [sources]bool // since the source is used
 	pods     Pods
 	changed  time.Time // see Changed
 }
@@ -48,19 +50,33 @@ func NewMerger(pool *balancer.Pool, before Handover) *Merger {
 	}
 }
 
-// Configure sets the endpoints of the file, and which other sources there are. It forgets what a source reported that is gone.
+// Configure sets the endpoints of the file, and which other sources there are. It forgets what a source reported that is gone, unless a
+// successor has yet to answer.
 func (m *Merger) Configure(file []balancer.Endpoint, others ...Source) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for source := range sources {
-		if !slices.Contains(others, source) {
-			m.reported[source] = nil
+	m.used = others
+	m.update(FromFile, file)
+}
+
+// successors are the sources that take each other's place. Both find the same pods, so a change between them must not empty the pool.
+var successors = map[Source]Source{FromDNS: FromKubernetes, FromKubernetes: FromDNS}
+
+// forgetUnused needs m.mu.
+func (m *Merger) forgetUnused() {
+	for source := FromKubernetes; source < sources; source++ {
+		if slices.Contains(m.used, source) {
+			continue
+		}
+		m.answered[source] = false
+		if next, has := successors[source]; has && slices.Contains(m.used, next) && !m.answered[next] {
+			continue
+		}
+		m.reported[source] = nil
+		if source == FromKubernetes {
+			m.pods = nil
 		}
 	}
-	if !slices.Contains(others, FromKubernetes) {
-		m.pods = nil
-	}
-	m.update(FromFile, file)
 }
 
 // Update sets all endpoints that a source has now. Kubernetes uses [Merger.UpdatePods].
@@ -75,7 +91,8 @@ func (m *Merger) update(from Source, endpoints []balancer.Endpoint) {
 	if before := m.reported[from]; (from == FromKubernetes || from == FromDNS) && len(before) > 0 && !slices.Equal(before, endpoints) {
 		m.changed = time.Now()
 	}
-	m.reported[from] = endpoints
+	m.reported[from], m.answered[from] = endpoints, true
+	m.forgetUnused()
 	m.pool.Update(discovery.Merge(m.reported[:]...))
 }
 

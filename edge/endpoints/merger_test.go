@@ -1,6 +1,7 @@
 package endpoints
 
 import (
+	"log/slog"
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -22,6 +23,24 @@ func TestEndpointsOfAReplacedSourceStayUntilItsSuccessorReports(t *testing.T) {
 	wantPool(t, pool, "the successor has reported", "d:1", "g:2")
 	m.Configure(nil, FromDNS)
 	wantPool(t, pool, "gossip is not used any more", "d:1")
+}
+
+func TestAChangeBetweenDNSAndKubernetesKeepsTheEndpointsUntilTheFirstAnswer(t *testing.T) {
+	pool := balancer.New("back", balancer.Options{})
+	m := NewMerger(pool, Handover{})
+	m.Configure(nil, FromDNS)
+	m.Update(FromDNS, set("d:1"))
+	m.Configure(nil, FromKubernetes)
+	wantPool(t, pool, "the API server has not answered", "d:1")
+	m.UpdatePods(Pods{{Address: "k:1", Serving: true}}, slog.New(slog.DiscardHandler))
+	wantPool(t, pool, "the API server has answered", "k:1")
+	m.Configure(nil, FromDNS)
+	wantPool(t, pool, "the DNS has not answered", "k:1")
+	m.Update(FromDNS, set("d:2"))
+	wantPool(t, pool, "the DNS has answered", "d:2")
+	if pods := m.Pods(); pods != nil {
+		t.Errorf("the pods %v are still known", pods)
+	}
 }
 
 func TestTheNextProcessBeginsWithWhatSourcesReported(t *testing.T) {
