@@ -111,6 +111,9 @@ type Upstream struct {
 	Endpoints []Endpoint     `json:"endpoints"`
 	ExHook    *exhook.Status `json:"exhook,omitempty"` // of an upstream that knows hooks
 
+	// DiscoveryError says why the pods cannot be followed through the Kubernetes API. The endpoints may then be out of date.
+	DiscoveryError string `json:"discovery_error,omitempty"`
+
 	// UnmatchedNodes are EMQX nodes that would get clients without their hooks, because their endpoints are not certain.
 	UnmatchedNodes []hookgate.Unmatched `json:"unmatched_nodes,omitempty"`
 

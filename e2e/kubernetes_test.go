@@ -77,6 +77,31 @@ func TestATerminatingPodIsDrainedWithoutACommand(t *testing.T) {
 	e.awaitMetric(`mqedge_upstream_endpoints{state="draining",upstream="emqx"}`, 1)
 }
 
+func TestTheStatusSaysWhyThePodsCannotBeFollowed(t *testing.T) {
+	t.Parallel()
+	api := kubetest.Start(t)
+	api.Put(startPod(t, "emqx-0"))
+	e := startInPod(t, api, mqttTo("emqx", fromKubernetes))
+	awaitError := func(want string) {
+		t.Helper()
+		eventually(t, func() string {
+			out, _, _ := run(t, "status", "--admin", e.admin)
+			_, reason, found := strings.Cut(strings.Join(strings.Fields(out), " "), "cannot follow the pods: ")
+			if found != (want != "") || !strings.Contains(reason, want) {
+				return fmt.Sprintf("want the error %q in the status:\n%s", want, out)
+			}
+			return ""
+		})
+	}
+	e.reload(mqttTo("emqx", "kubernetes: {service: emqx, port: mqtts}"))
+	awaitError("no TCP port named mqtts")
+	api.Refuse(http.StatusForbidden, "list")
+	e.reload(mqttTo("emqx", fromKubernetes))
+	awaitError("to a Role")
+	api.Refuse(0, "list")
+	awaitError("")
+}
+
 func TestATerminatingPodsClientsMoveLive(t *testing.T) {
 	t.Parallel()
 	a, b := liveNodes(t)

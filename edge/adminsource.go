@@ -54,6 +54,7 @@ func (s source) Upstreams() []admin.Upstream {
 		if up.certs != nil {
 			u.Accepts = up.certs.Status().Exceptions
 		}
+		u.DiscoveryError = up.kubernetes.Trouble()
 		in := up.gossip.Containers()
 		for _, ep := range up.pool.Status().Endpoints {
 			ep.Reason = up.mismatches.Explain(ep.Address, ep.Reason, time.Now())

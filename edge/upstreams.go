@@ -25,8 +25,9 @@ import (
 // upstream is what an upstream consists of that others use.
 type upstream struct {
 	pool       *balancer.Pool
-	merger     *endpoints.Merger // of the pool's endpoints
-	gossip     *endpoints.Gossip // nil = no endpoints from gossip
+	merger     *endpoints.Merger  // of the pool's endpoints
+	gossip     *endpoints.Gossip  // nil = no endpoints from gossip
+	kubernetes *kubernetes.Source // nil = no endpoints from Kubernetes
 	mismatches *endpoints.Mismatches
 	verifier   *endpoints.Verifier
 	check      *endpoints.Check   // nil = no active check
@@ -194,13 +195,13 @@ func (up *upstreamPlan) useDNS() error {
 	return err
 }
 
-func (up *upstreamPlan) useKubernetes() error {
+func (up *upstreamPlan) useKubernetes() (err error) {
 	c, merger, maintenance := up.config.Kubernetes, up.merger, up.e.maintenance
 	if c == nil {
 		return nil
 	}
 	log := up.e.log.With("upstream", up.name)
-	_, err := component.Use(up.plan, component.Spec[*kubernetes.Source]{
+	up.kubernetes, err = component.Use(up.plan, component.Spec[*kubernetes.Source]{
 		Name: up.component("kubernetes"), Settings: *c,
 		Stateless: "the merger passes on the pods",
 		Open: func(*kubernetes.Source) (*kubernetes.Source, error) {

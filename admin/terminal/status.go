@@ -126,7 +126,7 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 			}
 		}
 	}
-	rows[0].note = sentence(removed(u), listed("accepts ", u.Accepts))
+	rows[0].note = sentence(removed(u), discoveryError(u), listed("accepts ", u.Accepts))
 	if len(u.Endpoints) == 0 {
 		rows[0].note = sentence("no endpoints yet", rows[0].note)
 	}
@@ -328,4 +328,11 @@ func age(d time.Duration) string {
 		return fmt.Sprintf("%dm%ds", minutes, seconds)
 	}
 	return fmt.Sprintf("%ds", seconds)
+}
+
+func discoveryError(u admin.Upstream) string {
+	if u.DiscoveryError == "" {
+		return ""
+	}
+	return "cannot follow the pods: " + u.DiscoveryError
 }

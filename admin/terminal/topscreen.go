@@ -273,7 +273,7 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 	} else if hidden := len(u.Endpoints) - (len(rows) - 1); hidden > 0 {
 		rows[0].note = fmt.Sprintf("%d without problems", hidden)
 	}
-	rows[0].note = sentence(removed(u), rows[0].note)
+	rows[0].note = sentence(removed(u), rows[0].note, discoveryError(u))
 	p.table(rows)
 	if u.ExHook == nil {
 		return

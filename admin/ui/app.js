@@ -159,6 +159,7 @@ function problemsOf(s, now) {
       if (n.hooks === "missing") found.push({ level: "bad", what: `${nodeName(n)} runs without the hooks of ${u.name} and may accept every client`, why: n.reason, where: "upstreams" });
       if (n.hooks === "partial") found.push({ level: "warn", what: `${nodeName(n)} may not call all hooks of ${u.name}`, why: n.reason, where: "upstreams" });
     }
+    if (u.discovery_error) found.push({ level: "warn", what: `the pods of ${u.name} cannot be followed`, why: u.discovery_error, where: "upstreams" });
     for (const n of u.unmatched_nodes || []) found.push({ level: "warn", what: `the endpoint of ${n.node} in ${u.name} is not certain, so it would get clients without its hooks`, why: n.reason, where: "upstreams" });
     for (const d of u.exhook?.drift || []) found.push({ level: "warn", what: `hooks at ${d.node} differ from those of ${u.name}`, why: drift(d), where: "upstreams" });
   }

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -32,6 +33,7 @@ type Source struct {
 	cluster cluster
 	// preferIPv6 is set if the API server has an IPv6 address. That is the cluster's primary family, which this pod has for certain.
 	preferIPv6 bool
+	trouble    atomic.Value // A string; see Trouble.
 }
 
 // New returns a source. It reads the service account, but sends no request.
@@ -78,6 +80,15 @@ func (s *Source) Run(ctx context.Context, update func([]Pod)) {
 		case <-time.After(pause/2 + rand.N(pause/2)): // Varied, so that edges do not all return at once.
 		}
 	}
+}
+
+// Trouble says why [Source.Run] cannot follow the pods at present. It is empty while Run can, and for a nil source.
+func (s *Source) Trouble() string {
+	if s == nil {
+		return ""
+	}
+	text, _ := s.trouble.Load().(string)
+	return text
 }
 
 // Check returns the pods, or the problem that Run would log. It also tests the permission to watch.
@@ -149,6 +160,7 @@ func (r *run) listAndWatch(ctx context.Context) error {
 	defer w.Close()
 	if r.failure != nil {
 		r.failure = nil
+		r.publish()
 		r.o.Log.Info("requests to the Kubernetes API succeed again", "pods", len(r.current))
 	}
 	for {
@@ -165,8 +177,10 @@ func (r *run) report(all map[string]slice) {
 	switch {
 	case err == nil:
 		r.problem = ""
+		r.publish()
 	case err.Error() != r.problem:
 		r.problem = err.Error()
+		r.publish()
 		r.o.Log.Warn("cannot use the Kubernetes Service", "error", err)
 	}
 	// The pods of a deleted Service are dropped, because nothing would tell when other pods get their addresses.
@@ -181,6 +195,16 @@ func (r *run) report(all map[string]slice) {
 func (r *run) failed(err error) {
 	if r.failure == nil || statusCode(err) != statusCode(r.failure) {
 		r.failure = err
-		r.o.Log.Warn("request to the Kubernetes API failed; the last answer stays in use", "pods", len(r.current), "error", err)
+		r.publish()
+		r.o.Log.Warn("request to the Kubernetes API failed; the last answer stays in use", "error", err)
 	}
+}
+
+// publish sets what [Source.Trouble] returns.
+func (r *run) publish() {
+	text := r.problem
+	if r.failure != nil {
+		text = r.failure.Error()
+	}
+	r.trouble.Store(text)
 }

@@ -123,7 +123,7 @@ func TestTheLastAnswerStaysWhileTheServerFails(t *testing.T) {
 	t.Parallel()
 	w := watching(t)
 	w.api.Refuse(http.StatusServiceUnavailable, "list")
-	w.next("WARN", "the last answer stays in use", "pods=2")
+	w.next("WARN", "the last answer stays in use")
 	w.next("WARN", "503 Service Unavailable")
 	w.api.Delete(second.Name)
 	w.api.Refuse(0, "list")
