@@ -96,6 +96,8 @@ func (r reach) problem() string {
 	switch {
 	case r.hooks:
 		return ""
+	case r.endpoints == 0 && r.worked:
+		return "has no endpoints left"
 	case r.endpoints == 0:
 		return "has no endpoints yet"
 	case r.doubted && r.failure != "":

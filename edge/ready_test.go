@@ -35,7 +35,7 @@ func TestAnEdgeIsReadyOnceAnyUpstreamHasWorked(t *testing.T) {
 		"hooks without a provider":     {all: []reach{broken, hooks}, ready: true},
 		"nodes lack their hooks":       {all: []reach{lacking}, why: "upstream open has no endpoint that can be reached and has its hooks"},
 		"EMQX went down":               {all: []reach{down}, ready: true, why: "upstream down has no endpoint that can be reached"},
-		"EMQX left the pool":           {all: []reach{gone}, ready: true, why: "upstream gone has no endpoints yet"},
+		"EMQX left the pool":           {all: []reach{gone}, ready: true, why: "upstream gone has no endpoints left"},
 		"a reload adds an upstream":    {all: []reach{empty, works}, proven: true, ready: true},
 		"a reload replaces them all":   {all: []reach{empty}, proven: true, ready: true, why: "upstream empty has no endpoints yet"},
 		"an agent gets a bad upstream": {all: []reach{broken}, why: "upstream broken has no endpoint that has worked yet (a:1: refused)"},
