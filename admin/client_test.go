@@ -58,7 +58,7 @@ func TestTheClientSendsItsToken(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := NewClient(serve(t, &process{}, anywhere, tokenFile))
-	if _, err := c.Drain(context.Background(), intent.Target{Host: "10.0.0.1"}, Drain{}); err == nil || !strings.Contains(err.Error(), "Authorization") {
+	if _, err := c.Drain(context.Background(), intent.Target{Host: "10.0.0.1"}, Drain{}); err == nil || !strings.Contains(err.Error(), "--token-file") {
 		t.Errorf("without: %v", err)
 	}
 	c.Token = "s3cret"

@@ -71,7 +71,8 @@ func (g *guard) token(r *http.Request) (*refusal, error) {
 	}
 	scheme, got, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare([]byte(strings.TrimSpace(got)), want) != 1 {
-		return &refusal{http.StatusUnauthorized, "changing calls need the header Authorization: Bearer TOKEN with the token of admin.token_file"}, nil
+		return &refusal{http.StatusUnauthorized, "changing calls need the header Authorization: Bearer TOKEN with the token of admin.token_file; " +
+			"give a command that file with --token-file"}, nil
 	}
 	return nil, nil
 }
