@@ -42,7 +42,7 @@ func (p *loopPair) show(i int, b []byte) []byte {
 	}
 	b, messages, ok := show(p.follow, p.closing, i, b)
 	p.lost[i] = !ok
-	p.options.counters.addMessages(i, messages)
+	p.options.counters.addMessages(partOf(p.at().index), i, messages)
 	return b
 }
 

@@ -80,7 +80,7 @@ func (p *portablePair) show(from int, b []byte) []byte {
 		var ok bool
 		b, messages, ok = show(t.follow, t.waiting, from, b)
 		t.lost[from] = !ok
-		p.options.counters.addMessages(from, messages)
+		p.options.counters.addMessages(sharedPart, from, messages)
 	}
 	p.tryClose()
 	return b

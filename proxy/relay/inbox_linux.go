@@ -70,14 +70,20 @@ func (l *loop) prepareSleep() bool {
 	return l.asleep
 }
 
-// readInbox handles the messages. It reports whether the loop has to end.
+// readInbox handles the next messages. It reports whether the loop has to end.
 func (l *loop) readInbox() (end bool) {
-	l.mu.Lock()
-	l.asleep = false
-	messages := l.inbox
-	l.inbox, l.read = l.read, nil
-	end = l.stopping
-	l.mu.Unlock()
+	if len(l.unread) == 0 {
+		if cap(l.read) > maxIdleInbox {
+			l.read = nil
+		}
+		l.mu.Lock()
+		l.asleep = false
+		l.inbox, l.read = l.read[:0], l.inbox
+		end = l.stopping
+		l.mu.Unlock()
+		l.unread = l.read
+	}
+	messages := takeFirst(&l.unread, perTurn)
 	for i := range messages {
 		m := &messages[i]
 		switch {
@@ -112,10 +118,7 @@ func (l *loop) readInbox() (end bool) {
 		}
 	}
 	clear(messages)
-	if cap(messages) <= maxIdleInbox {
-		l.read = messages[:0]
-	}
-	return end
+	return end && len(l.unread) == 0
 }
 
 // carryAdded carries the pairs that coroutines have added in this turn.

@@ -2,7 +2,6 @@ package relay
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +17,8 @@ import (
 // messages.
 type loop struct {
 	relay  *Relay
+	index  int // in relay.loops
+	kernel kernel
 	epoll  int
 	wakeFD int // eventfd
 
@@ -27,7 +28,6 @@ type loop struct {
 
 	idle        []*coroutine // have no connection
 	runnable    []*coroutine // to be resumed
-	running     atomic.Int32 // coroutines that have a connection, or are about to get one
 	deadlines   wheel[*coroutine]
 	sockets     []*socket // used by coroutines, by slot
 	freeSockets []int32
@@ -37,27 +37,33 @@ type loop struct {
 
 	over  []*loopPair // whose time is over, according to the wheel
 	pipes []*pipe     // empty, for reuse
-	swept int         // slot that was checked last
 	wheel wheel[*loopPair]
 	now   int64     // tick
 	awake time.Time // since then, in this turn
+
+	lastTick    int64 // the latest one whose work has begun
+	wheelBehind bool  // the wheel has more pairs to check
+	swept       int   // slot that was checked last
+	unswept     int   // slots that are left to check in this tick
+	lastShed    int   // slot that shed looked at last
 
 	in     []byte // buffer for reads
 	plain  []byte // buffer for decrypted bytes
 	staged []byte // buffer for encrypted bytes
 	work   record.Work
 
-	added []message // pairs added by coroutines in this turn
-	read  []message // the previous inbox, for reuse
+	added  []message // pairs added by coroutines in this turn
+	read   []message // the previous inbox, for reuse
+	unread []message // the end of read, which is not handled yet
 
 	mu       sync.Mutex
 	inbox    []message
 	asleep   bool // waiting for events
 	stopping bool
 
-	load         atomic.Int32 // share of the last tick that was spent working, in thousandths
-	busy         time.Duration
-	workingSince atomic.Int64 // nanoseconds since relay.began; 0 while waiting
+	occupancy
+	busy         time.Duration // since lastTick
+	workingSince atomic.Int64  // nanoseconds since relay.began; 0 while waiting
 }
 
 const (
@@ -71,6 +77,12 @@ const (
 	maxGrade = 4
 	// turnShare limits what one pair may read before others have their turn.
 	turnShare = 512 << 10
+
+	// perTurn limits each kind of work in a turn that takes system calls: events, messages, continued reads, timeouts and the sweep.
+	// All pairs of a loop may need the same work at once, as in a shutdown, and everything else would wait for a second or more.
+	perTurn = 256
+	// cheapPerTurn is the same for work without system calls.
+	cheapPerTurn = 4096
 
 	// A loop that had events recently waits for the next one without telling the Go scheduler. Otherwise the
 	// scheduler's monitor thread, which looks for threads that are stuck in system calls, uses up to a quarter of the
@@ -106,7 +118,7 @@ func openLoop(r *Relay) (*loop, error) {
 		return nil, err
 	}
 	return &loop{
-		relay: r, epoll: ep, wakeFD: wakeFD, backlogs: r.budget.Meter(budget.Backlog),
+		relay: r, index: len(r.loops), kernel: hostKernel{}, epoll: ep, wakeFD: wakeFD, backlogs: r.budget.Meter(budget.Backlog),
 		in: make([]byte, maxRead), plain: make([]byte, maxRead+record.MaxRecord), staged: make([]byte, 0, minRead),
 	}, nil
 }
@@ -133,10 +145,9 @@ func (l *loop) run() {
 	// The goroutine is not locked to its thread. The runtime preempts whatever runs for 10 ms, and a locked goroutine
 	// would hand its processor to another thread and get it back a hundred times a second.
 	defer l.close()
-	events := make([]unix.EpollEvent, 256)
+	events := make([]unix.EpollEvent, perTurn)
 	quiet := 0
 	l.awake = time.Now()
-	lastTick := l.now
 	for {
 		timeout, short := l.nextWait(quiet)
 		if timeout != 0 && !l.prepareSleep() {
@@ -151,37 +162,53 @@ func (l *loop) run() {
 		if n > 0 {
 			quiet = 0
 		}
-		l.now = l.relay.tick(l.awake)
-		for i := range events[:n] {
-			l.handle(&events[i])
-		}
-		if l.readInbox() {
-			l.endTurn()
+		if l.turn(events[:n]) {
 			return
-		}
-		l.continueReads()
-		l.continueStreams()
-		l.endTurn()
-		l.runCoroutines()
-		l.carryAdded()
-		if l.now > lastTick {
-			l.wheel.advance(l.now)
-			l.endOverdue()
-			l.deadlines.advance(l.now)
-			l.backlogs.Settle()
-			l.sweep()
-			l.tickGroups()
-			l.stopIdle()
-			l.load.Store(int32(l.busy * 1000 / (time.Duration(l.now-lastTick) * tick)))
-			l.busy, lastTick = 0, l.now
-			l.shareLoad()
 		}
 	}
 }
 
+// turn does the work after a wait that ended at l.awake. It reports whether the loop has to end.
+func (l *loop) turn(events []unix.EpollEvent) (end bool) {
+	l.now = l.relay.tick(l.awake)
+	for i := range events {
+		l.handle(&events[i])
+	}
+	if l.readInbox() {
+		l.endTurn()
+		return true
+	}
+	l.continueReads()
+	l.continueStreams()
+	l.endTurn()
+	l.runCoroutines()
+	l.carryAdded()
+	if l.now > l.lastTick {
+		l.beginTick()
+	}
+	l.continueTick()
+	return false
+}
+
+// hasWork reports whether the last turn has left something to do.
+func (l *loop) hasWork() bool {
+	return len(l.again) > 0 || len(l.runnable) > 0 || len(l.streams.again) > 0 || len(l.unread) > 0 || l.tickContinues()
+}
+
+// takeFirst removes up to n elements from the front of a queue. The caller clears them when it is done.
+func takeFirst[T any](queue *[]T, n int) []T {
+	first := *queue
+	if len(first) <= n {
+		*queue = nil
+		return first
+	}
+	*queue = first[n:]
+	return first[:n]
+}
+
 // nextWait returns how long to wait, and whether to hide the wait from the scheduler.
 func (l *loop) nextWait(quiet int) (timeout time.Duration, short bool) {
-	if len(l.again) > 0 || len(l.runnable) > 0 || len(l.streams.again) > 0 {
+	if l.hasWork() {
 		return 0, true
 	}
 	if quiet < quietTurns {
@@ -219,7 +246,7 @@ func (l *loop) watch(op, fd int, watchWrites bool, slot, kind int32) error {
 	if watchWrites {
 		ev.Events |= unix.EPOLLOUT
 	}
-	return unix.EpollCtl(l.epoll, op, fd, &ev)
+	return l.kernel.control(l.epoll, op, fd, ev)
 }
 
 func (l *loop) handle(ev *unix.EpollEvent) {
@@ -253,36 +280,10 @@ func (l *loop) handle(ev *unix.EpollEvent) {
 	p.serve()
 }
 
-// shareLoad hands pairs over to a loop that has much less to do, when this one is close to its limit. Idle
-// connections fill one loop after the other, and may all become busy later.
-func (l *loop) shareLoad() {
-	const full, roomy, atOnce = 850, 500, 64
-	if l.load.Load() < full {
-		return
-	}
-	for _, to := range l.relay.loops {
-		if to == l || to.load.Load() > roomy {
-			continue
-		}
-		for i, moved := 0, 0; i < len(l.pairs) && moved < min(atOnce, len(l.pairs)/4); i++ {
-			if p := l.pairs[(i+int(l.now))%len(l.pairs)]; p != nil && !p.queued {
-				l.handOver(p, to)
-				moved++
-			}
-		}
-		return
-	}
-}
-
-func (l *loop) handOver(p *loopPair, to *loop) {
-	l.remove(p)
-	to.post(message{pair: p, moved: true})
-}
-
 // remove makes the loop forget a pair that lives on.
 func (l *loop) remove(p *loopPair) {
 	for i := range p.sides {
-		unix.EpollCtl(l.epoll, unix.EPOLL_CTL_DEL, int(p.sides[i].fd), nil)
+		l.kernel.control(l.epoll, unix.EPOLL_CTL_DEL, int(p.sides[i].fd), unix.EpollEvent{})
 	}
 	l.releaseBuffers(p)
 	l.wheel.take(p)
@@ -290,35 +291,20 @@ func (l *loop) remove(p *loopPair) {
 	l.free = append(l.free, p.slot)
 }
 
+// carries reports whether p is in the loop now, and neither closed, detached nor on its way.
+func (l *loop) carries(p *loopPair) bool {
+	return p.at() == l && int(p.slot) < len(l.pairs) && l.pairs[p.slot] == p
+}
+
 func (l *loop) continueReads() {
-	turn := l.again
-	l.again = nil
+	turn := takeFirst(&l.again, perTurn)
 	for _, p := range turn {
 		p.queued = false
 		if !p.gone && !p.detached {
 			p.serve()
 		}
 	}
-}
-
-// endOverdue closes the pairs that the wheel found, because the wheel must not be called while it advances.
-func (l *loop) endOverdue() {
-	for _, p := range l.over {
-		if p.gone {
-			continue
-		}
-		if p.linger != 0 && l.now >= int64(p.linger) {
-			p.finish()
-			continue
-		}
-		if g := p.closing; g != nil && l.now >= g.deadline {
-			p.checkDeadline()
-			continue
-		}
-		p.setReason(IdleTimeout, nil)
-		p.abort()
-	}
-	l.over = slices.Delete(l.over, 0, len(l.over))
+	clear(turn)
 }
 
 // carry starts to relay a pair that came from Add, Adopt, Resume or another loop.

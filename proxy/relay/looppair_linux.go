@@ -122,7 +122,7 @@ func (p *loopPair) pump(i int) {
 			share -= n
 			continue
 		}
-		n, err := rawRead(int(src.fd), l.in[:size])
+		n, err := l.kernel.read(int(src.fd), l.in[:size])
 		switch {
 		case err == unix.EINTR:
 			continue
@@ -233,11 +233,12 @@ func (p *loopPair) countReceived(i int, n uint64) {
 	p.sides[i].last = int32(p.at().now)
 	if i == upstream {
 		p.fromUpstream.Add(n)
+		p.window.queued = true
 		return
 	}
 	p.fromClient.Add(n)
 	if c := p.options.counters; c != nil {
-		c.FromClient.Add(n)
+		c.FromClient.addTo(partOf(p.at().index), n)
 	}
 }
 
@@ -290,7 +291,7 @@ func (p *loopPair) closeWrite(s *side, last bool) {
 	if !s.blocked() && !s.shut {
 		s.shut = true
 		if !last {
-			rawShutdown(int(s.fd))
+			p.at().kernel.shutdown(int(s.fd))
 		}
 	}
 }
@@ -337,7 +338,7 @@ func (p *loopPair) finish() {
 				unix.SetsockoptLinger(int(s.fd), unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
 			}
 		}
-		rawClose(int(s.fd)) // which takes it out of epoll
+		l.kernel.close(int(s.fd)) // which takes it out of epoll
 	}
 	if !p.detached {
 		l.pairs[p.slot] = nil
@@ -345,7 +346,7 @@ func (p *loopPair) finish() {
 	}
 	res := p.result()
 	p.sides, p.closing = [2]side{}, nil // to free memory, because done may keep the pair
-	l.relay.live.Add(-1)
+	l.countPairs(-1)
 	p.done(res)
 	l.relay.pairs.Done()
 }

@@ -18,6 +18,7 @@ type loop struct{}
 func (*loop) run()              {}
 func (*loop) stop()             {}
 func (*loop) close()            {}
+func (*loop) stats() LoopStats  { return LoopStats{} }
 func (*loop) post(message) bool { return false }
 
 type message struct {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -174,12 +175,14 @@ func BenchmarkCount(b *testing.B) {
 	for _, counted := range []bool{false, true} {
 		b.Run(fmt.Sprintf("messages=%v", counted), func(b *testing.B) {
 			var c Counters
+			var loops atomic.Int32
 			b.RunParallel(func(pb *testing.PB) {
+				part := partOf(int(loops.Add(1)))
 				for pb.Next() {
 					if counted {
-						c.addMessages(client, 1)
+						c.addMessages(part, client, 1)
 					}
-					c.FromClient.Add(200)
+					c.FromClient.addTo(part, 200)
 				}
 			})
 		})

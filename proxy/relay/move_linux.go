@@ -118,7 +118,7 @@ func (p *loopPair) save() Saved {
 		FromClient: p.fromClient.Load(), ToUpstream: p.toUpstream.Load(),
 		FromUpstream: p.fromUpstream.Load(), ToClient: p.toClient.Load(),
 		Idle: span(max(int64(o.idle), -int64(o.idle)) - 1), IdleClient: o.idle < 0, Linger: span(int64(o.linger) - 1), // see ticks
-		SuspendedUserTimeout: time.Duration(p.window.suspended) * time.Millisecond,
+		SuspendedUserTimeout: time.Duration(p.window.suspended) * time.Millisecond, Loop: p.at().index,
 	}
 	if p.linger != 0 {
 		s.LingerLeft = span(max(int64(p.linger)-now, 1))
@@ -128,11 +128,6 @@ func (p *loopPair) save() Saved {
 	}
 	if g := p.closing; g != nil {
 		s.Graceful = &SavedGraceful{Final: g.final, Left: span(g.deadline - now), BoundaryOnly: g.boundaryOnly}
-	}
-	for i, l := range p.at().relay.loops {
-		if l == p.at() {
-			s.Loop = i
-		}
 	}
 	return s
 }
@@ -156,12 +151,12 @@ func (p *loopPair) saveSide(i int) SavedSide {
 func (p *loopPair) resume() { p.loop.Load().post(message{pair: p, moved: true}) }
 
 func (p *loopPair) release() {
+	l := p.loop.Load()
 	for i := range p.sides {
-		unix.Close(int(p.sides[i].fd))
+		l.kernel.close(int(p.sides[i].fd))
 	}
-	r := p.loop.Load().relay
-	r.live.Add(-1)
-	r.pairs.Done()
+	l.countPairs(-1)
+	l.relay.pairs.Done()
 }
 
 func (p *loopPair) closeSockets(why Reason) {
@@ -190,10 +185,13 @@ func (r *Relay) adopt(s Saved, clientFD, upstreamFD int, o Options, done func(Re
 	return p, nil
 }
 
+// carryRestored keeps the pair in the loop that it had, since the load may have spread the pairs. The bound applies nevertheless,
+// because the other process may have had fewer loops, or a version without a bound.
 func (r *Relay) carryRestored(p *loopPair, loop int) {
-	r.live.Add(1)
+	l := r.prefer(r.loops[uint(loop)%uint(len(r.loops))])
+	l.countPairs(1)
 	r.pairs.Add(1)
-	r.loops[uint(loop)%uint(len(r.loops))].post(message{pair: p, moved: true})
+	l.post(message{pair: p, moved: true})
 }
 
 // restore returns a pair without descriptors.

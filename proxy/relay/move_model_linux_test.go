@@ -151,7 +151,6 @@ func (w *moveWorld) close() {
 
 // step is one turn of a loop that does not run. It returns whether anything happened.
 func (w *moveWorld) step(l *loop, wait time.Duration) bool {
-	last := l.now
 	l.now = l.relay.tick(time.Now())
 	n := turn(l, wait)
 	l.mu.Lock()
@@ -159,11 +158,10 @@ func (w *moveWorld) step(l *loop, wait time.Duration) bool {
 	l.mu.Unlock()
 	l.readInbox()
 	l.continueReads()
-	if l.now > last {
-		l.wheel.advance(l.now)
-		l.endOverdue()
-		l.sweep()
+	if l.now > l.lastTick {
+		l.beginTick()
 	}
+	l.continueTick()
 	w.noteReason()
 	return n > 0
 }
@@ -220,11 +218,11 @@ func (w *moveWorld) tell(graceful bool) {
 	w.pair.Close("told")
 }
 
-// share hands the pair to the other loop of its relay, as shareLoad does.
+// share hands the pair to the other loop of its relay, as shed does.
 func (w *moveWorld) share() {
 	p := w.current()
 	from := p.loop.Load()
-	if p.gone || p.queued || p.detached || int(p.slot) >= len(from.pairs) || from.pairs[p.slot] != p {
+	if p.queued || !from.carries(p) {
 		return
 	}
 	for _, to := range from.relay.loops {

@@ -35,7 +35,7 @@ func (p *loopPair) countSent(s *side, n uint64) {
 	}
 	p.toClient.Add(n)
 	if c := p.options.counters; c != nil {
-		c.ToClient.Add(n)
+		c.ToClient.addTo(partOf(p.at().index), n)
 	}
 }
 
@@ -66,7 +66,7 @@ func (p *loopPair) write(s *side, b []byte, payload uint64) {
 		return
 	}
 	if !s.blocked() {
-		n, err := writeSome(int(s.fd), b)
+		n, err := p.at().kernel.writeSome(int(s.fd), b)
 		if err != nil {
 			p.writeFailed(s, err)
 			return
@@ -117,7 +117,7 @@ func (p *loopPair) flush(s *side) {
 		p.drainPipe(s)
 		return
 	}
-	n, err := writeSome(int(s.fd), b.pending)
+	n, err := p.at().kernel.writeSome(int(s.fd), b.pending)
 	if err != nil {
 		p.writeFailed(s, err)
 		return

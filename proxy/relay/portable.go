@@ -201,7 +201,7 @@ type flow struct {
 	last     *atomic.Int64
 	in, out  *atomic.Uint64
 
-	sharedIn, sharedOut *atomic.Uint64 // nil without Options.Counters
+	sharedIn, sharedOut *Counter // nil without Options.Counters
 
 	closed, srcBroke, dstBroke Reason
 

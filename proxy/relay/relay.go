@@ -51,26 +51,6 @@ type Options struct {
 	Counters *Counters
 }
 
-// Counters sum the bytes of many pairs, and the messages of those with a Follower. All of them are in one cache line,
-// which the bytes of a read touch anyway.
-type Counters struct {
-	FromClient         atomic.Uint64
-	ToClient           atomic.Uint64
-	MessagesFromClient atomic.Uint64
-	MessagesToClient   atomic.Uint64
-}
-
-// addMessages counts n messages that a side sent. c may be nil.
-func (c *Counters) addMessages(side, n int) {
-	switch {
-	case c == nil || n == 0:
-	case side == client:
-		c.MessagesFromClient.Add(uint64(n))
-	default:
-		c.MessagesToClient.Add(uint64(n))
-	}
-}
-
 // Result is what became of a pair.
 type Result struct {
 	Reason Reason
@@ -208,6 +188,21 @@ func (r *Relay) Stuck() time.Duration {
 
 // Live returns how many pairs are carried. Streams do not count.
 func (r *Relay) Live() int { return int(r.live.Load()) }
+
+// LoopStats describe an event loop.
+type LoopStats struct {
+	Pairs int
+	Load  float64 // the share of the last 100 ms that it spent working, from 0 to 1
+}
+
+// LoopStats describes each event loop. The portable implementation has none.
+func (r *Relay) LoopStats() []LoopStats {
+	all := make([]LoopStats, len(r.loops))
+	for i, l := range r.loops {
+		all[i] = l.stats()
+	}
+	return all
+}
 
 var errNotRelayConn = errors.New("relay: the connection is neither a *relay.Conn nor a *relay.TLS or *tls.Conn over one")
 

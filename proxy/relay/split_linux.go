@@ -20,7 +20,7 @@ func (p *loopPair) split(group Group, begin [2]func(Stream) Handler) {
 		r.pairs.Add(1)
 		g.Do(func() { s.continueWith(unsent, begin[i]) }) // The relay cannot have ended, because it waits for the pair.
 	}
-	r.live.Add(-1)
+	p.at().countPairs(-1)
 	r.pairs.Done()
 }
 

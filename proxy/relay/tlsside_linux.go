@@ -126,30 +126,8 @@ func (t *tlsSide) closeNotify(l *loop) {
 	t.std.CloseWrite()
 }
 
-const (
-	// dropKeysAfter is the idle time after which a pair's TLS frees the keys that it can derive again: 2 KiB for 6 µs
-	// of work.
-	dropKeysAfter = int32(4 * time.Second / tick)
-	// sweepTicks is how many ticks it takes to check all pairs.
-	sweepTicks = int(5 * time.Second / tick)
-)
-
-// sweep checks the next part of the loop's pairs for idle ones, and for clients that accept no data.
-func (l *loop) sweep() {
-	for range len(l.pairs)/sweepTicks + 1 {
-		if l.swept++; l.swept >= len(l.pairs) {
-			l.swept = -1
-			return
-		}
-		if p := l.pairs[l.swept]; p != nil {
-			p.dropIdleKeys()
-			p.watchWindow()
-			if !l.backlogs.Scarce() {
-				p.resumeThrottled()
-			}
-		}
-	}
-}
+// dropKeysAfter is the idle time after which a pair's TLS frees the keys that it can derive again: 2 KiB for 6 µs of work.
+const dropKeysAfter = int32(4 * time.Second / tick)
 
 func (p *loopPair) dropIdleKeys() {
 	if int32(p.at().now)-max(p.sides[client].last, p.sides[upstream].last) < dropKeysAfter {

@@ -1,6 +1,9 @@
 package relay
 
-import "sync"
+import (
+	"math"
+	"sync"
+)
 
 // slots times tick is the range of the wheel, 102 s. Later times are checked once on the way.
 const slots = 1024
@@ -11,6 +14,7 @@ const slots = 1024
 type wheel[P timed[P]] struct {
 	mu   sync.Mutex
 	now  int64
+	done int64    // the latest tick whose elements have all been checked
 	slot [slots]P // heads of doubly linked lists
 }
 
@@ -43,7 +47,7 @@ func (w *wheel[P]) link(p P, at int64) {
 		return
 	}
 	w.unlink(p)
-	at = min(max(at, w.now+1), w.now+slots-1)
+	at = max(min(at, w.done+slots-1), w.now+1)
 	t.slot = int32(at % slots)
 	t.filed = true
 	var none P
@@ -88,20 +92,26 @@ func (w *wheel[P]) remove(p P) {
 }
 
 // advance moves the wheel to tick now, and checks the elements that are due.
-func (w *wheel[P]) advance(now int64) {
+func (w *wheel[P]) advance(now int64) { w.advanceSome(now, math.MaxInt) }
+
+// advanceSome is like advance, but checks at most n elements. It reports whether more are due.
+func (w *wheel[P]) advanceSome(now int64, n int) (more bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var none P
-	from := max(w.now+1, now-slots+1)
 	w.now = now
-	for i := from; i <= now; i++ {
-		for p := w.slot[i%slots]; p != none; {
-			next := p.timer().next
+	// After a long pause one slot is left out, so that the elements have one to go to. It is that of the next tick.
+	for w.done = max(w.done, now-slots+1); w.done < now; w.done++ {
+		for head := &w.slot[(w.done+1)%slots]; *head != none; n-- {
+			if n == 0 {
+				return true
+			}
+			p := *head
 			w.unlink(p)
 			if again := p.check(now); again > 0 {
 				w.link(p, again)
 			}
-			p = next
 		}
 	}
+	return false
 }

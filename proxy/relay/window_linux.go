@@ -18,18 +18,19 @@ type windowWatch struct {
 	queued    bool  // the kernel may still have bytes for the client
 }
 
-// watchWindow is called in each sweep. It takes no system call for a pair that has sent nothing lately.
+// watchWindow is called in each sweep. It takes one system call for a pair that has sent to its client since the previous sweep, and
+// none for the others.
 func (p *loopPair) watchWindow() {
-	w, now := &p.window, int32(p.at().now)
-	if !w.queued && now-p.sides[upstream].last > 2*int32(sweepTicks) {
+	w := &p.window
+	if !w.queued {
 		return
 	}
 	fd := int(p.sides[client].fd)
-	info, err := rawTCPInfo(fd)
+	info, err := p.at().kernel.tcpInfo(fd)
 	if err != nil {
 		return // The next read or write reports what is wrong with the socket.
 	}
-	w.queued = info.Notsent_bytes > 0 || info.Unacked > 0
+	w.queued = info.Notsent_bytes > 0 || info.Unacked > 0 || p.sides[client].blocked()
 	timeout := w.suspended
 	closed := info.Notsent_bytes > 0 && info.Unacked == 0
 	// If a client has closed its window on bytes that were under way, the kernel repeats those instead of sending probes.

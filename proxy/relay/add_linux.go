@@ -7,12 +7,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Which loop gets a connection, and how its sockets are handed over.
+// How the sockets of a new pair are handed over to a loop.
 
 func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) {
-	l := r.choose()
+	l := r.chooseAfterSetup(c.conn.socket.loop)
 	p := &loopPair{follow: o.Follow}
 	p.pairState = newPairState(o, done)
+	p.window.queued = true // the setup has written to the client
 	for i, e := range [...]end{c, u} {
 		fd, err := e.conn.fd()
 		if err != nil {
@@ -35,7 +36,7 @@ func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) 
 		}
 		m.registered[i] = e.conn.release(l)
 	}
-	r.live.Add(1)
+	l.countPairs(1)
 	r.pairs.Add(1)
 	p.loop.Store(l)
 	if begun {
@@ -89,39 +90,4 @@ func duplicate(raw syscall.RawConn) (fd int, err error) {
 		return -1, os.NewSyscallError("dup", err)
 	}
 	return fd, nil
-}
-
-// busyLoad is the load, in thousandths, from which a loop gets no more pairs while another has less to do.
-const busyLoad = 600
-
-// choose fills one loop after the other. Most of the cost of small messages is waking up, and one loop that is awake
-// anyway carries them more cheaply than two that sleep in between.
-func (r *Relay) choose() *loop {
-	least := r.loops[0]
-	for _, l := range r.loops {
-		load := l.load.Load()
-		if load < busyLoad {
-			return l
-		}
-		if load < least.load.Load() {
-			least = l
-		}
-	}
-	return least
-}
-
-// coroutinesEach is how many coroutines a loop gets before others get some too. When many clients connect at once,
-// the load, which is that of the last tick, rises too late.
-const coroutinesEach = 16
-
-// chooseForCoroutine is choose for the setup of a connection.
-func (r *Relay) chooseForCoroutine() *loop {
-	l := r.choose()
-	for _, other := range r.loops {
-		if l.running.Load() >= coroutinesEach && other.running.Load() < l.running.Load() {
-			l = other
-		}
-	}
-	l.running.Add(1)
-	return l
 }

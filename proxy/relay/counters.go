@@ -1,0 +1,54 @@
+package relay
+
+import "sync/atomic"
+
+const (
+	cacheLine = 64
+	// counterParts is how many loops can add to a counter without sharing a cache line.
+	counterParts = 64
+)
+
+// Counters sum the bytes of many pairs, and the messages of those with a Follower.
+type Counters struct {
+	FromClient, ToClient                 Counter
+	MessagesFromClient, MessagesToClient Counter
+}
+
+// Counter is a sum to which all loops add for each message. Each loop has its own part, because a shared cache line would move from
+// core to core every time. The zero value is ready, and the methods may be called concurrently.
+type Counter struct {
+	parts [1 + counterParts]struct {
+		n atomic.Uint64
+		_ [cacheLine - 8]byte
+	}
+}
+
+// sharedPart is the part of a counter for all code that does not know its loop.
+const sharedPart = 0
+
+// partOf returns the part of a counter for the loop with an index.
+func partOf(loop int) int { return 1 + loop%counterParts }
+
+// Add adds n.
+func (c *Counter) Add(n uint64) { c.addTo(sharedPart, n) }
+
+// Load returns the sum.
+func (c *Counter) Load() (sum uint64) {
+	for i := range c.parts {
+		sum += c.parts[i].n.Load()
+	}
+	return sum
+}
+
+func (c *Counter) addTo(part int, n uint64) { c.parts[part].n.Add(n) }
+
+// addMessages counts n messages that a side sent. c may be nil.
+func (c *Counters) addMessages(part, side, n int) {
+	switch {
+	case c == nil || n == 0:
+	case side == client:
+		c.MessagesFromClient.addTo(part, uint64(n))
+	default:
+		c.MessagesToClient.addTo(part, uint64(n))
+	}
+}
