@@ -2,7 +2,7 @@ package evict
 
 import (
 	"cmp"
-	"maps"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +20,8 @@ const (
 	otherMemory = 2 * time.Minute
 	// sweepInterval is how often they are forgotten.
 	sweepInterval = 30 * time.Second
+	// sweepBatch is how many clients a sweep visits with the lock held. Event loops need the lock for every client that connects.
+	sweepBatch = 1024
 )
 
 // Tracker follows moved clients until they are back. It is safe for concurrent use, and its zero value is ready.
@@ -105,17 +107,25 @@ func (t *Tracker) watch(p Watched, counts *tally) *tally {
 	return counts
 }
 
-// sweep forgets the clients that nobody waits for. t.mu is held.
+// sweep forgets the clients that nobody waits for. t.mu is held, but released in between.
 func (t *Tracker) sweep(now time.Time) {
 	t.nextSweep = now.Add(sweepInterval)
 	oldest := now.Add(-otherMemory).UnixNano()
-	maps.DeleteFunc(t.away, func(_ uint64, a absence) bool {
-		if a.from != nil && a.from.dropped {
+	visited := 0
+	for key, a := range t.away {
+		switch {
+		case a.from != nil && a.from.dropped:
 			t.sessions--
-			return true
+			delete(t.away, key)
+		case a.from == nil && a.seen < oldest:
+			delete(t.away, key)
 		}
-		return a.from == nil && a.seen < oldest
-	})
+		if visited++; visited%sweepBatch == 0 { // A map may change during its iteration.
+			t.mu.Unlock()
+			runtime.Gosched()
+			t.mu.Lock()
+		}
+	}
 	if len(t.away) == 0 {
 		t.away = nil // A map does not shrink.
 		t.following.Store(false)
