@@ -14,6 +14,7 @@ type Acceptor struct {
 	relay  *Relay
 	ln     *net.TCPListener // nil with loops
 	listen *Conn            // of a loop
+	storm  bool             // a whole batch was accepted since the queue was last empty; only the loop uses it
 
 	mu        sync.Mutex
 	running   bool

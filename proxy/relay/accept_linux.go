@@ -30,7 +30,7 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			return nil, net.ErrClosed
 		}
 		if s.batch++; s.batch > acceptBatch { // let other coroutines run
-			s.batch = 0
+			s.batch, a.storm = 0, true
 			s.coroutine.ready()
 			s.coroutine.yield(struct{}{})
 			continue
@@ -53,12 +53,12 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			if closed {
 				a.late++
 			}
-			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, loop: a.relay.chooseForCoroutine()}, onlyIfHook: onlyIfHook}, nil
+			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, loop: a.relay.chooseForCoroutine(a.storm)}, onlyIfHook: onlyIfHook}, nil
 		case err == unix.EINTR, closed && err == unix.ECONNABORTED:
 		case closed: // the queue is empty, or there are no descriptors
 			return nil, net.ErrClosed
 		case err == unix.EAGAIN:
-			s.batch = 0
+			s.batch, a.storm = 0, false
 			if err := s.wait(toRead, 0); err != nil && !s.coroutine.aborted {
 				return nil, err
 			}

@@ -75,12 +75,15 @@ func (r *Relay) choose() *loop {
 	return least
 }
 
-// chooseForCoroutine is choose for the setup of a connection.
-func (r *Relay) chooseForCoroutine() *loop {
+// chooseForCoroutine is choose for the setup of a connection. In a storm all loops get the same number at once: the first loop
+// accepts for all others, which would otherwise wait for its handshakes.
+func (r *Relay) chooseForCoroutine(storm bool) *loop {
 	l := r.choose()
-	for _, other := range r.loops {
-		if l.running.Load() >= coroutinesEach && other.running.Load() < l.running.Load() {
-			l = other
+	if storm || l.running.Load() >= coroutinesEach {
+		for _, other := range r.loops {
+			if other.running.Load() < l.running.Load() {
+				l = other
+			}
 		}
 	}
 	l.running.Add(1)
