@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/bench/peers"
@@ -66,7 +67,18 @@ func (r *runner) present(ctx context.Context, result *report.Report) (present []
 			leaveOut(err)
 		}
 	}
-	for _, p := range peers.All(binary) {
+	all := peers.All(binary)
+	if wanted(r.peers, peers.Libcrypto) && slices.ContainsFunc(r.chosen(), func(sc scenario) bool { return sc.key == rsaKey }) {
+		if binary = r.libcrypto; binary == "" {
+			binary, err = build(ctx, r.dir, "libcrypto")
+		}
+		if binary == "" {
+			leaveOut(err)
+		} else {
+			all = append(all, peers.MqedgeLibcrypto(binary))
+		}
+	}
+	for _, p := range all {
 		if !wanted(r.peers, p.Name) {
 			continue
 		}
@@ -84,14 +96,15 @@ func (r *runner) present(ctx context.Context, result *report.Report) (present []
 	return present, nil
 }
 
-// build builds mqedge from the module of the working directory.
-func build(ctx context.Context, dir string) (string, error) {
+// build builds mqedge from the module of the working directory, as `make build` does, with these build tags.
+func build(ctx context.Context, dir string, tags ...string) (string, error) {
 	mod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
 	if err != nil {
 		return "", fmt.Errorf("mqedge: go env GOMOD: %w; give a binary with --mqedge", err)
 	}
-	binary := filepath.Join(dir, "mqedge")
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", binary, "./cmd/mqedge")
+	binary := filepath.Join(dir, strings.Join(append([]string{"mqedge"}, tags...), "-"))
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-tags", strings.Join(tags, ","), "-o", binary, "./cmd/mqedge")
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	cmd.Dir = filepath.Dir(strings.TrimSpace(string(mod)))
 	if said, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("mqedge: go build ./cmd/mqedge: %w: %s; give a binary with --mqedge", err, strings.Join(strings.Fields(string(said)), " "))

@@ -89,9 +89,12 @@ func names() (all []string) {
 }
 
 // takes reports whether a peer takes part. Default configurations always do, tuned variants only where their buffers can matter: small ones
-// everywhere except in bulk scenarios. The variant with move: live takes part in everything but calls.
+// everywhere except in bulk scenarios. The variant with move: live takes part in everything but calls, and the build with
+// libcrypto only where RSA keys sign.
 func (s scenario) takes(p peers.Peer, set settings) bool {
 	switch {
+	case p.Name == peers.Libcrypto:
+		return s.key == rsaKey
 	case p.Tuned == "":
 		return true
 	case !set.tuned:

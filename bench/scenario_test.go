@@ -40,6 +40,14 @@ func TestTunedVariantsTakePartWhereTheirBuffersMatter(t *testing.T) {
 	}
 }
 
+func TestTheLibcryptoBuildTakesPartOnlyWithRSA(t *testing.T) {
+	for _, sc := range scenarios() {
+		if got := sc.takes(peers.MqedgeLibcrypto("mqedge"), settings{}); got != (sc.name == "setup-rsa") {
+			t.Errorf("%s: takes part: %v", sc.name, got)
+		}
+	}
+}
+
 func TestAQuickRunOmitsLongScenariosUnlessNamed(t *testing.T) {
 	chosen := func(args ...string) (names []string) {
 		t.Helper()

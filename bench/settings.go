@@ -19,6 +19,8 @@ type settings struct {
 	out    string // folder for the files; "" for a temporary folder
 	mqedge string // path of the binary; "" to build it
 
+	libcrypto string // path of the binary with the tag libcrypto; "" to build it
+
 	idleConns int
 	settle    time.Duration // between the last message and the measurement of memory
 	warmUp    time.Duration
@@ -48,10 +50,11 @@ func parse(args []string) (settings, error) {
 	}
 	isQuick := flags.Bool("quick", false, "under three minutes: fewer rounds and scenarios, shorter windows, no tuned variants")
 	only := flags.String("only", "", "scenarios, by comma: "+strings.Join(names(), ", "))
-	chosen := flags.String("peers", "", "peers, by comma: nginx, nginx-4k, nginx-64k, nginx-grpc, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, mqedge, mqedge-live")
+	chosen := flags.String("peers", "", "peers, by comma: nginx, nginx-4k, nginx-64k, nginx-grpc, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, mqedge, mqedge-live, mqedge-libcrypto")
 	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 5, or 2 with --quick")
 	out := flags.String("out", "", "folder for bench.json and bench.svg")
 	binary := flags.String("mqedge", "", "mqedge binary; built from ./cmd/mqedge when empty")
+	libcrypto := flags.String("mqedge-libcrypto", "", "mqedge binary with the tag libcrypto, for setup-rsa; built when empty")
 	if err := flags.Parse(args); err != nil {
 		return settings{}, err
 	}
@@ -66,7 +69,7 @@ func parse(args []string) (settings, error) {
 	if *rounds > 0 {
 		s.rounds = *rounds
 	}
-	s.only, s.peers, s.out, s.mqedge = list(*only), list(*chosen), *out, *binary
+	s.only, s.peers, s.out, s.mqedge, s.libcrypto = list(*only), list(*chosen), *out, *binary, *libcrypto
 	s.tuned = s.tuned || len(s.peers) > 0 // peers that are named always take part
 	for _, name := range s.only {
 		if !slices.Contains(names(), name) {

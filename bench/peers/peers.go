@@ -62,6 +62,16 @@ func Mqedge(binary string) Peer {
 	}
 }
 
+// Libcrypto is the name of the build of mqedge that signs with the system's libcrypto.
+const Libcrypto = "mqedge-libcrypto"
+
+// MqedgeLibcrypto returns the peer for a binary that was built with the tag libcrypto.
+func MqedgeLibcrypto(binary string) Peer {
+	p := Mqedge(binary)
+	p.Name, p.Family, p.remedy = Libcrypto, Libcrypto, "give the path of the binary with --mqedge-libcrypto"
+	return p
+}
+
 func (p Peer) tuned(what string) Peer {
 	p.Tuned = what
 	p.Name += "-" + what
