@@ -15,7 +15,7 @@ func TestTunedVariantsTakePartWhereTheirBuffersMatter(t *testing.T) {
 		i := slices.IndexFunc(scenarios(), func(sc scenario) bool { return sc.name == name })
 		var all []string
 		for _, p := range peers.All("mqedge") {
-			if scenarios()[i].takes(p, s) {
+			if scenarios()[i].takes(p, s) && !p.OneWorker {
 				all = append(all, p.Name)
 			}
 		}

@@ -50,7 +50,7 @@ func parse(args []string) (settings, error) {
 	}
 	isQuick := flags.Bool("quick", false, "under three minutes: fewer rounds and scenarios, shorter windows, no tuned variants")
 	only := flags.String("only", "", "scenarios, by comma: "+strings.Join(names(), ", "))
-	chosen := flags.String("peers", "", "peers, by comma: nginx, nginx-4k, nginx-64k, nginx-grpc, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, mqedge, mqedge-live, mqedge-libcrypto")
+	chosen := flags.String("peers", "", "peers, by comma: nginx, nginx-4k, nginx-64k, nginx-grpc, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, each also with -w1, mqedge, mqedge-live, mqedge-libcrypto")
 	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 5, or 2 with --quick")
 	out := flags.String("out", "", "folder for bench.json and bench.svg")
 	binary := flags.String("mqedge", "", "mqedge binary; built from ./cmd/mqedge when empty")

@@ -22,6 +22,8 @@ type Peer struct {
 	// Tuned names the purpose of a tuned variant; "" is the default configuration. "4k" and "64k" are sizes of buffers. With 64k,
 	// HAProxy can also splice plain TCP. "grpc" is for calls. "live" is mqedge with move: live.
 	Tuned string
+	// OneWorker replaces the two workers of nginx, or the two threads of HAProxy, with one. That often costs less CPU time.
+	OneWorker bool
 
 	binary     string
 	template   string
@@ -45,7 +47,12 @@ func All(mqedge string) []Peer {
 		version:   []string{"-vv"},
 		remedy:    "apt-get install haproxy",
 	}
-	all := []Peer{nginx, nginx.buffers(4), nginx.buffers(64), nginx.tuned("grpc"), haproxy, haproxy.buffers(4), haproxy.buffers(64), haproxy.tuned("grpc")}
+	var all []Peer
+	for _, program := range []Peer{nginx, haproxy} {
+		for _, p := range []Peer{program, program.buffers(4), program.buffers(64), program.tuned("grpc")} {
+			all = append(all, p, p.withOneWorker())
+		}
+	}
 	if mqedge != "" {
 		all = append(all, Mqedge(mqedge), Mqedge(mqedge).tuned("live"))
 	}
@@ -77,6 +84,15 @@ func (p Peer) tuned(what string) Peer {
 	p.Name += "-" + what
 	return p
 }
+
+func (p Peer) withOneWorker() Peer {
+	p.OneWorker = true
+	p.Name += "-w1"
+	return p
+}
+
+// Variant returns the part of the name that follows the program, such as "4k-w1". It is "" for the default configuration.
+func (p Peer) Variant() string { return strings.TrimPrefix(strings.TrimPrefix(p.Name, p.Family), "-") }
 
 func (p Peer) buffers(kib int) Peer {
 	p.bufferSize = kib << 10
@@ -135,6 +151,7 @@ type settings struct {
 	Addr, AdminAddr string
 	Addrs           []string // of all listeners
 	BufferSize      int
+	Workers         int
 	Tuned           bool   // for calls, or with move: live
 	Module          string // nginx's stream module, unless it is built in
 }
@@ -146,6 +163,9 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 		}
 	}
 	s.BufferSize, s.Tuned = p.bufferSize, p.Tuned != ""
+	if s.Workers = 2; p.OneWorker {
+		s.Workers = 1
+	}
 	folder := "templates/"
 	switch {
 	case s.Calls:
