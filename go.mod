@@ -13,6 +13,7 @@ require (
 	github.com/gorilla/websocket v1.5.3
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/mholt/acmez/v3 v3.1.7
+	github.com/microsoft/go-crypto-openssl v0.5.0
 	github.com/mochi-mqtt/server/v2 v2.7.9
 	github.com/nginxinc/nginx-go-crossplane v0.4.81
 	github.com/pires/go-proxyproto v0.15.0

@@ -113,7 +113,7 @@ func (s *ClientStore) pair() KeyPair {
 }
 
 // load also creates a new session cache: a resumed session would still use the old certificate.
-func (s *ClientStore) load() (*clientMaterial, error) {
+func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 	m := &clientMaterial{sessions: tls.NewLRUClientSessionCache(clientSessions)}
 	var err error
 	if s.options.CAFile != "" {
@@ -122,7 +122,7 @@ func (s *ClientStore) load() (*clientMaterial, error) {
 		}
 	}
 	if s.options.CertFile != "" || s.options.KeyFile != "" {
-		if m.cert, err = s.pair().Load(); err != nil {
+		if m.cert, err = s.pair().loadForHandshakes(log); err != nil {
 			return nil, err
 		}
 	}

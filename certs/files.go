@@ -7,7 +7,10 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"log/slog"
 	"strings"
+
+	"github.com/mqedge/mqedge/certs/rsasign"
 )
 
 // ReadCertificates returns the certificates of a PEM file, at least one. Other blocks are allowed, but a damaged block is an error that
@@ -123,6 +126,16 @@ func (p KeyPair) Load() (*tls.Certificate, error) {
 		return nil, fmt.Errorf("%s is not the key of %s: name the two files that belong together", key.name, cert.name)
 	}
 	return nil, fmt.Errorf("%s cannot be used with %s: %s", key.name, cert.name, strings.TrimPrefix(err.Error(), "tls: "))
+}
+
+// loadForHandshakes is Load with the fastest signer for the key.
+func (p KeyPair) loadForHandshakes(log *slog.Logger) (*tls.Certificate, error) {
+	cert, err := p.Load()
+	if err != nil {
+		return nil, err
+	}
+	cert.PrivateKey = rsasign.Wrap(cert.PrivateKey, log)
+	return cert, nil
 }
 
 // joinPair passes the parsed blocks to crypto/tls, so that it does not parse the files differently.

@@ -15,7 +15,7 @@ type reloader[M any] struct {
 	name    string
 	log     *slog.Logger
 	watcher *watch.Watcher // only used by newReloader and run
-	load    func() (*M, error)
+	load    func(*slog.Logger) (*M, error)
 	poll    time.Duration
 
 	current atomic.Pointer[M]
@@ -27,7 +27,7 @@ type reloader[M any] struct {
 	since    time.Time
 }
 
-func newReloader[M any](name string, log *slog.Logger, files []string, load func() (*M, error)) (*reloader[M], error) {
+func newReloader[M any](name string, log *slog.Logger, files []string, load func(*slog.Logger) (*M, error)) (*reloader[M], error) {
 	r := &reloader[M]{name: name, log: log, watcher: watch.New(files...), load: load, poll: watch.PollInterval}
 	if err := r.watcher.Refresh(r.replace); err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (r *reloader[M]) run(ctx context.Context, each func(now time.Time)) {
 
 // replace replaces the current result unless load returns an error.
 func (r *reloader[M]) replace() error {
-	loaded, err := r.load()
+	loaded, err := r.load(r.log)
 	if err != nil {
 		return err
 	}

@@ -142,7 +142,7 @@ func (m *material) configFor(hello *tls.ClientHelloInfo) *tls.Config {
 	return m.config
 }
 
-func (s *Store) load() (*material, error) {
+func (s *Store) load(log *slog.Logger) (*material, error) {
 	o := s.options
 	m := &material{tickets: s.tickets, config: &tls.Config{
 		MinVersion: cmp.Or(o.MinVersion, tls.VersionTLS12),
@@ -156,7 +156,7 @@ func (s *Store) load() (*material, error) {
 	case o.Legacy:
 		m.config.CipherSuites = legacySuites()
 	}
-	if err := m.loadCertificates(s.present(o.Certificates)); err != nil {
+	if err := m.loadCertificates(s.present(o.Certificates), log); err != nil {
 		return nil, err
 	}
 	if err := m.loadClientRule(o); err != nil {
@@ -184,10 +184,10 @@ func (s *Store) load() (*material, error) {
 	return m, nil
 }
 
-func (m *material) loadCertificates(pairs []KeyPair) error {
+func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
 	all := make([]*tls.Certificate, len(pairs))
 	for i, pair := range pairs {
-		cert, err := pair.Load()
+		cert, err := pair.loadForHandshakes(log)
 		if err != nil {
 			return err
 		}

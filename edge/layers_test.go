@@ -15,7 +15,7 @@ const module = "github.com/mqedge/mqedge/"
 // allowed is who may import whom. Code further down knows nothing of code
 // further up, and only edge, the command and the demo see the file format.
 var allowed = map[string][]string{
-	"cmd/mqedge":           {"admin", "admin/terminal", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext"},
+	"cmd/mqedge":           {"admin", "admin/terminal", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext"},
 	"demo":                 {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/fakecluster", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/intent"},
 	"demo/broker":          {},
 	"demo/fakecluster":     {"demo/codec"},
@@ -42,7 +42,7 @@ var allowed = map[string][]string{
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
-	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/freebind", "proxy/dial", "proxy/ports"},
+	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/freebind", "proxy/dial", "proxy/ports"},
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused", "proxy/served", "proxy/takeover"},
@@ -72,8 +72,9 @@ var allowed = map[string][]string{
 	"exhook/grpcrelay":     {"proxy/budget", "proxy/forwarded"},
 	"balancer":             {},
 	"balancer/probe":       {"balancer", "proxy/dial", "proxy/mqtt"},
-	"certs":                {"internal/atomicfile", "internal/watch"},
+	"certs":                {"certs/rsasign", "internal/atomicfile", "internal/watch"},
 	"certs/ca":             {},
+	"certs/rsasign":        {},
 	"certs/acme":           {"internal/atomicfile", "internal/watch"},
 	"configs":              {"certs", "proxy/forwarded", "proxy/route"},
 	"configs/convert":      {"configs", "proxy/route"},

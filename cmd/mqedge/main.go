@@ -69,6 +69,7 @@ func execute(args []string) int {
 }
 
 func newRoot() *cobra.Command {
+	var showVersion bool
 	root := &cobra.Command{
 		Use:   "mqedge",
 		Short: "The edge of an EMQX cluster in one process",
@@ -77,15 +78,21 @@ cluster. It passes the client's address to them by PROXY protocol.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noCommand,
-		Version:       thisBuild().String(),
-		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !showVersion {
+				return cmd.Help()
+			}
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), thisBuild())
+			return err
+		},
 	}
+	// With cobra's own flag, every command would compute the text, and load libcrypto for it.
+	root.Flags().BoolVarP(&showVersion, "version", "v", false, "version for mqedge")
 	root.AddCommand(
 		newRun(), newCheck(), newImport(), newDoctor(), newKeygen(), newDemo(),
 		newStatus(), newTop(), newEvents(), newMembers(), newConnections(), newRefused(), newKick(), newHealth(), newReload(), newReopen(), newUpgrade(), newStop(), newDrain(), newEnable(), newRebalance(), newRoute(),
 		newExplain(), newSchema(), newVersion(), newCompletion(), newMan(),
 	)
-	root.SetVersionTemplate("mqedge {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
 	root.CompletionOptions.DisableDefaultCmd = true // newCompletion refuses a shell it does not know
 	setUpHelp(root)

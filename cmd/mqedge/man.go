@@ -52,7 +52,6 @@ func writeManPages(dir string, cmd *cobra.Command, date time.Time) error {
 // manPage returns the text of --help as roff. Cobra's own generator reads that text as Markdown, which breaks its tables.
 func manPage(cmd *cobra.Command, date time.Time) string {
 	cmd.InitDefaultHelpFlag()
-	cmd.InitDefaultVersionFlag()
 	var b strings.Builder
 	section := func(title, text string) {
 		if text != "" {

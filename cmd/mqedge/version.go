@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/certs/rsasign"
 )
 
 // release is set by the linker in release builds.
@@ -71,12 +73,16 @@ type build struct {
 	Go      string `json:"go"`
 	System  string `json:"os"`
 	CPU     string `json:"arch"`
+	Signer  string `json:"rsa_signer"`
 }
 
-func thisBuild() build { return build{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH} }
+// thisBuild loads libcrypto, if the build uses it.
+func thisBuild() build {
+	return build{version(), runtime.Version(), runtime.GOOS, runtime.GOARCH, rsasign.InUse().Signer}
+}
 
 func (b build) String() string {
-	return fmt.Sprintf("%s (%s, %s/%s)", b.Version, b.Go, b.System, b.CPU)
+	return fmt.Sprintf("mqedge %s (%s, %s/%s, RSA signer: %s)", b.Version, b.Go, b.System, b.CPU, b.Signer)
 }
 
 func newVersion() *cobra.Command {
@@ -89,7 +95,7 @@ func newVersion() *cobra.Command {
 			if asJSON {
 				return printJSON(cmd.OutOrStdout(), thisBuild())
 			}
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "mqedge", thisBuild())
+			_, err := fmt.Fprintln(cmd.OutOrStdout(), thisBuild())
 			return err
 		},
 	}

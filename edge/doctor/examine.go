@@ -41,6 +41,7 @@ func checks() []check {
 		{"connection tracking", nil, tracking},
 		{"memory", configured, memory},
 		{"processors", nil, processors},
+		{"libcrypto", lacksLibcrypto, libcrypto},
 		{"files", configured, files},
 		{"automatic certificates", hasAutomatic, automatic},
 		{"state file", hasStateFile, stateFile},
@@ -51,7 +52,7 @@ func checks() []check {
 
 // Examine compares the facts about a host with a configuration, which may be nil.
 func Examine(c *configs.Config, h *Host) Report {
-	r := Report{Findings: []Finding{}}
+	r := Report{Findings: []Finding{}, RSASigner: h.RSA.Signer}
 	s := subject{config: c, needs: newNeeds(c), host: h}
 	for _, check := range checks() {
 		if check.when != nil && !check.when(s) {

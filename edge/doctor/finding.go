@@ -35,6 +35,8 @@ type Setting struct {
 type Report struct {
 	Findings []Finding `json:"findings"` // the worst first
 	Checked  []string  `json:"checked"`  // the names of the checks
+
+	RSASigner string `json:"rsa_signer"` // as in `mqedge version`
 }
 
 // Clean reports whether there are neither errors nor warnings.

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/certs/rsasign"
 )
 
 // Host contains facts about a host. Facts that could not be read have their zero value, and the checks that need them find nothing.
@@ -26,6 +28,7 @@ type Host struct {
 	Endpoints  map[string]error        // by key; nil: it answered; missing: not probed
 	Resolved   map[string][]netip.Addr // by name
 	Engine     *Engine                 // nil: not read
+	RSA        rsasign.Status          // of this command
 	Now        time.Time
 
 	RunningNodes map[string]map[string]int // the size of the cluster as each EMQX node sees it, by upstream and host

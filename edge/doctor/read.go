@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/certs/rsasign"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/cgroup"
 )
@@ -43,7 +44,7 @@ func Read(ctx context.Context, o Options) *Host {
 	if root == "" {
 		root = "/"
 	}
-	h := &Host{Sysctls: make(map[string]string), Now: time.Now()}
+	h := &Host{Sysctls: make(map[string]string), RSA: rsasign.InUse(), Now: time.Now()}
 	for _, key := range sysctls {
 		if text, err := os.ReadFile(filepath.Join(root, "proc/sys", strings.ReplaceAll(key, ".", "/"))); err == nil {
 			h.Sysctls[key] = strings.TrimSpace(string(text))

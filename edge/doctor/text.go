@@ -56,6 +56,9 @@ func (r Report) Text(width int) string {
 		verdict += ", " + plural(n, "note")
 	}
 	fmt.Fprintln(&b, wrapped(verdict+": looked at "+strings.Join(r.Checked, ", "), width, ""))
+	if r.RSASigner != "" {
+		fmt.Fprintln(&b, "RSA signer:", r.RSASigner)
+	}
 	return b.String()
 }
 

@@ -1,0 +1,5 @@
+//go:build !libcrypto || !linux
+
+package rsasign
+
+func load() *library { return &library{status: Status{Signer: "Go"}} }
