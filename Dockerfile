@@ -1,5 +1,9 @@
 # The image holds one static binary, the CA certificates and an empty folder for state files, nothing else.
 # deploy/release builds the published images with the same settings.
+#
+# `make image-libcrypto` builds the variant with faster RSA: TAGS is libcrypto, and BASE is an image with glibc and libcrypto.
+ARG BASE=scratch
+
 FROM golang:1.26 AS build
 RUN mkdir -p -m 770 /state/mqedge
 WORKDIR /src
@@ -7,9 +11,10 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG VERSION
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=${VERSION}" -o /mqedge ./cmd/mqedge
+ARG TAGS
+RUN CGO_ENABLED=0 go build -trimpath -tags "${TAGS}" -ldflags "-s -w -X main.release=${VERSION}" -o /mqedge ./cmd/mqedge
 
-FROM scratch
+FROM ${BASE}
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /mqedge /mqedge
 # For state files: a new volume there belongs to the user below. Group 0 is that of `docker run --user NUMBER`.

@@ -9,14 +9,21 @@ PREFIX     ?= /usr/local
 VERSION           ?=
 SOURCE_DATE_EPOCH ?= $(shell test -e .git && git log -1 --format=%ct)
 
+DOCKER_BUILD = docker build --build-arg VERSION=$(or $(VERSION),$(shell test -e .git && git describe --tags --always --dirty))
+# The base of the image with libcrypto. It has glibc, libcrypto and no shell.
+LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
+
 # What takes longer than a few seconds, and so is left to `make test`: packages that wait for real time-outs, and tests that start other programs.
 SLOW_PACKAGES = /(balancer/probe|bench.*|cmd/mqedge|demo|discovery/gossip|e2e|exhook|proxy|proxy/relay)$$
 SLOW_TESTS    = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestSimulated
 
-.PHONY: build install demo unit test race lint check check-deploy test-kubernetes kubetest-image fuzz bench image release check-release test-release tools release-tools clean
+.PHONY: build build-libcrypto install demo unit test test-libcrypto race lint check check-deploy test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
 
 build: ## the program, static: ./mqedge
 	$(GO_BUILD) -o mqedge ./cmd/mqedge
+
+build-libcrypto: ## the program with faster RSA, for Linux with glibc: ./mqedge-libcrypto
+	$(GO_BUILD) -tags libcrypto -o mqedge-libcrypto ./cmd/mqedge
 
 # Builds only a missing program, because sudo often has no Go in its PATH.
 install: $(if $(wildcard mqedge),,build) ## ./mqedge, manual pages, completion and units, below DESTDIR and PREFIX
@@ -31,17 +38,22 @@ unit: ## the quick tests, for use while working: under 30 seconds once they are 
 test: ## every test, end to end too
 	go test -count=1 -timeout 30m -p 5 -parallel 6 ./e2e ./proxy/relay ./proxy ./... # most of them wait most of the time; the longest first
 
+test-libcrypto: ## the signer of build-libcrypto, against this host's library
+	CGO_ENABLED=0 go test -count=1 -trimpath -tags libcrypto ./certs/rsasign ./certs
+
 race: ## the same under the race detector
 	go test -count=1 -timeout 30m -race ./...
 
 lint: ## format and mistakes, in all modules; .golangci.yml says which
 	$(LINT) run ./...
 	$(LINT) run --build-tags kubernetes ./deploy/kubetest
+	$(LINT) run --build-tags libcrypto ./certs/rsasign
 	cd deploy/validate && $(LINT) run ./...
 	cd deploy/release && $(LINT) run --build-tags dist .
 
 check: lint ## lint, that go.mod is tidy, and that other systems build
 	go mod tidy -diff
+	GOARCH=arm64 go vet -tags libcrypto ./certs/rsasign
 	GOARCH=arm64 go vet ./... && GOOS=darwin go build -o /dev/null ./cmd/mqedge
 
 check-deploy: ## what deploy has, against the types of Kubernetes, Compose and Prometheus
@@ -63,16 +75,21 @@ fuzz: ## each fuzz target for FUZZ_TIME
 	    go test -run '^$$' -fuzz "^$$t$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 1x $$(dirname $$f) || exit 1; \
 	  done || exit 1; done
 
-bench: build ## side by side with nginx and HAProxy; see bench/README.md
-	go run ./bench --mqedge ./mqedge $(BENCH)
+bench: build build-libcrypto ## side by side with nginx and HAProxy; see bench/README.md
+	go run ./bench --mqedge ./mqedge --mqedge-libcrypto ./mqedge-libcrypto $(BENCH)
 
 image: ## the container image mqedge:latest, also under its published name
-	docker build --build-arg VERSION=$(or $(VERSION),$(shell test -e .git && git describe --tags --always --dirty)) \
-	  -t mqedge -t ghcr.io/mqedge/mqedge .
+	$(DOCKER_BUILD) -t mqedge -t ghcr.io/mqedge/mqedge .
 
-release: ## all files of the release VERSION, in dist
+image-libcrypto: ## its variant with faster RSA, mqedge:libcrypto
+	$(DOCKER_BUILD) --build-arg TAGS=libcrypto --build-arg BASE=$(LIBCRYPTO_BASE) -t mqedge:libcrypto -t ghcr.io/mqedge/mqedge:libcrypto .
+
+release-base: ## downloads LIBCRYPTO_BASE into BASE_DIR, for release
+	skopeo copy --all docker://$(LIBCRYPTO_BASE) oci:$(or $(BASE_DIR),$(error set BASE_DIR to a new directory))
+
+release: ## all files of the release VERSION, in dist; with BASE_DIR also the image with libcrypto
 	rm -rf dist
-	cd deploy/release && SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) go run . -version "$(VERSION)"
+	cd deploy/release && SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) go run . -version "$(VERSION)" -base "$(abspath $(BASE_DIR))"
 
 check-release: ## the quick tests of install and release, for this host's platform
 	cd deploy/release && go test -count=1 .
@@ -90,4 +107,4 @@ release-tools: ## what test-release uses, on Debian
 	apt-get install -y -q --no-install-recommends debootstrap debian-archive-keyring skopeo qemu-user shellcheck mosquitto-clients openssl jq man-db
 
 clean:
-	rm -rf mqedge dist
+	rm -rf mqedge mqedge-libcrypto dist

@@ -26,12 +26,18 @@ jobs:
           cache: false
       - name: Test the chart with Helm
         run: cd deploy/validate && go test . -helm helm
-      - run: make release VERSION="$GITHUB_REF_NAME"
+      - run: make release-base release VERSION="$GITHUB_REF_NAME" BASE_DIR="$RUNNER_TEMP/base"
       - name: Test every way to install, and that another user builds the same files
         run: |
           sudo git config --system --add safe.directory '*'
           sudo apt-get update -q
           sudo env "PATH=$PATH" make release-tools test-release
+      - name: Test the image with libcrypto
+        run: |
+          skopeo copy oci-archive:dist/mqedge-libcrypto.oci.tar "docker-archive:$RUNNER_TEMP/libcrypto.tar:mqedge:libcrypto"
+          docker load -i "$RUNNER_TEMP/libcrypto.tar"
+          docker run --rm mqedge:libcrypto version | grep 'RSA signer: OpenSSL'
+          .ci/container mqedge:libcrypto
       - uses: actions/upload-artifact@v4
         with:
           name: dist
@@ -57,9 +63,13 @@ jobs:
       - name: Images
         run: |
           skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          push() { skopeo copy --all oci-archive:dist/mqedge.oci.tar "docker://ghcr.io/mqedge/mqedge:$1"; }
-          push "${GITHUB_REF_NAME#v}"
-          if [ "$PRERELEASE" = false ]; then push latest; fi
+          push() { skopeo copy --all "oci-archive:dist/$1.oci.tar" "docker://ghcr.io/mqedge/mqedge:$2"; }
+          push mqedge "${GITHUB_REF_NAME#v}"
+          push mqedge-libcrypto "${GITHUB_REF_NAME#v}-libcrypto"
+          if [ "$PRERELEASE" = false ]; then
+            push mqedge latest
+            push mqedge-libcrypto libcrypto
+          fi
       - name: Chart
         run: |
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"

@@ -22,9 +22,16 @@ scripts:
   preremove: deploy/packages/preremove
   postremove: deploy/packages/postremove
 
-overrides: # for useradd, and the kill of ExecReload=
-  deb: {depends: [passwd, procps]}
-  rpm: {depends: [/usr/sbin/useradd, /usr/bin/kill]}
+# For useradd, the kill of ExecReload=, and the libraries of the program. certs/rsasign loads the same versions of libcrypto.
+overrides:
+  deb:
+    depends: [passwd, procps, libc6, libssl3t64 | libssl3 | libssl4 | libssl1.1]
+  rpm:
+    depends:
+      - /usr/sbin/useradd
+      - /usr/bin/kill
+      - libc.so.6()(64bit)
+      - (libcrypto.so.3()(64bit) or libcrypto.so.4()(64bit) or libcrypto.so.1.1()(64bit))
 
 rpm:
   buildhost: localhost # the real name would differ between builds

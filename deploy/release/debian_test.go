@@ -15,7 +15,7 @@ const (
 	patience    = 2 * time.Minute
 
 	// newKey replaces certificate and key by new files, as a renewal does. Only root can read the key.
-	newKey = "cd /etc/mqedge; rm -f *.pem; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost " +
+	newKey = "cd /etc/mqedge; rm -f *.pem; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost " +
 		"-keyout key.pem -out cert.pem 2>/dev/null; chmod 600 key.pem"
 	shareKey  = "chgrp mqedge /etc/mqedge/key.pem && chmod g+r /etc/mqedge/key.pem"
 	enableTLS = "sed -i -e 's/^  #/  /' -e '$a drain: {over: 1s}' /etc/mqedge/mqedge.yaml"

@@ -39,7 +39,7 @@ func previous(t *testing.T, commit string) tree {
 	dir := t.TempDir()
 	shell(t, "git archive "+commit+" | tar -x -C "+dir)
 	r := release{previousVersion, time.Now()}
-	old, err := r.compile(dir, thisHost())
+	old, err := r.compile(dir, thisHost(), static)
 	must(t, err)
 	shell(t, "dpkg-deb -x ."+inDist(".deb")+" "+dir+"/root; rm -r "+dir+"/root/usr/share")
 	usr, err := readTree(dir + "/root/usr")
@@ -61,6 +61,7 @@ func TestAPackageInstallsRunsAndIsRemoved(t *testing.T) {
 			d.run("man -w mqedge-drain; . /usr/share/bash-completion/bash_completion; __load_completion mqedge; complete -p mqedge")
 			d.run("systemctl enable --now mqedge.socket mqedge; ps -o user= -C mqedge", "mqedge")
 			d.serves(distVersion(t))
+			d.run("mqedge version", "RSA signer: OpenSSL 3.")
 			d.run("mosquitto_rr -W 60 -p 1884 -t test -e test -m hello", "hello")
 
 			d.run(enableTLS + "; " + newKey)
@@ -70,6 +71,7 @@ func TestAPackageInstallsRunsAndIsRemoved(t *testing.T) {
 			d.await(publish + "first")
 			d.run(newKey + "; " + shareKey)
 			d.await(publish + "renewed")
+			d.run("grep libcrypto /proc/$(pgrep -x mqedge)/maps && ! journalctl -u mqedge | grep libcrypto") // the unit's sandbox allows it
 
 			d.run(m.remove)
 			d.run("! pgrep -x mqedge && ! systemctl is-active mqedge.socket && ! find /usr /etc/systemd | grep mqedge")

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"encoding/pem"
+	"fmt"
 	"io"
 	"os"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
+	"github.com/google/go-containerregistry/pkg/v1/partial"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/google/go-containerregistry/pkg/v1/types"
 	"golang.org/x/crypto/x509roots/fallback/bundle"
@@ -30,10 +32,10 @@ func (r release) images(programs []program, licenses []byte) (tree, error) {
 	files := make(tree)
 	var all []mutate.IndexAddendum
 	for _, p := range programs {
-		if p.os != "linux" {
+		if p.os != "linux" || p.variant != static {
 			continue
 		}
-		image, err := r.image(p, licenses)
+		image, err := r.image(scratch(), p, licenses)
 		if err != nil {
 			return nil, err
 		}
@@ -42,13 +44,69 @@ func (r release) images(programs []program, licenses []byte) (tree, error) {
 			return nil, err
 		}
 		files[p.fileName(".docker.tar")] = b.Bytes()
-		all = append(all, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: p.os, Architecture: p.arch}}})
+		all = append(all, p.indexEntry(image))
 	}
 	files["mqedge.oci.tar"], err = r.ociArchive(mutate.AppendManifests(empty.Index, all...))
 	return files, err
 }
 
-func (r release) image(p program, licenses []byte) (v1.Image, error) {
+// libcryptoImages returns an OCI archive of the images with libcrypto. baseDir is an OCI layout with an image for several
+// architectures that has glibc and libcrypto, as `make release-base` writes it.
+func (r release) libcryptoImages(programs []program, licenses []byte, baseDir string) ([]byte, error) {
+	var all []mutate.IndexAddendum
+	for _, p := range programs {
+		if p.variant != libcrypto {
+			continue
+		}
+		base, err := readBase(baseDir, p.platform)
+		if err != nil {
+			return nil, fmt.Errorf("base image in %s: %w; make release-base downloads it", baseDir, err)
+		}
+		image, err := r.image(base, p, licenses)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, p.indexEntry(image))
+	}
+	return r.ociArchive(mutate.AppendManifests(empty.Index, all...))
+}
+
+// readBase returns the image for one platform from an OCI layout.
+func readBase(dir string, p platform) (v1.Image, error) {
+	top, err := layout.ImageIndexFromPath(dir)
+	if err != nil {
+		return nil, err
+	}
+	indexes, err := partial.FindIndexes(top, func(v1.Descriptor) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	if len(indexes) != 1 {
+		return nil, fmt.Errorf("found %d images for several architectures, want one", len(indexes))
+	}
+	images, err := partial.FindImages(indexes[0], func(d v1.Descriptor) bool {
+		return d.Platform != nil && d.Platform.OS == p.os && d.Platform.Architecture == p.arch
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(images) == 0 {
+		return nil, fmt.Errorf("found no image for %s/%s", p.os, p.arch)
+	}
+	return images[0], nil
+}
+
+// scratch returns the empty base image.
+func scratch() v1.Image {
+	return mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
+}
+
+func (p platform) indexEntry(image v1.Image) mutate.IndexAddendum {
+	return mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: &v1.Platform{OS: p.os, Architecture: p.arch}}}
+}
+
+// image adds the program and the settings to a base image.
+func (r release) image(base v1.Image, p program, licenses []byte) (v1.Image, error) {
 	var folders []tar.Header
 	for _, folder := range []string{"etc/", "etc/ssl/", "etc/ssl/certs/", "var/", "var/lib/"} {
 		folders = append(folders, tar.Header{Name: folder, Mode: 0o755})
@@ -65,11 +123,13 @@ func (r release) image(p program, licenses []byte) (v1.Image, error) {
 		return nil, err
 	}
 	created := v1.Time{Time: r.date}
-	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	base, err = mutate.ConfigFile(base, &v1.ConfigFile{
-		OS: p.os, Architecture: p.arch, Created: created, RootFS: v1.RootFS{Type: "layers"}, Config: r.imageConfig(),
-	})
+	config, err := base.ConfigFile()
 	if err != nil {
+		return nil, err
+	}
+	config = config.DeepCopy()
+	config.OS, config.Architecture, config.Created, config.Config = p.os, p.arch, created, r.imageConfig()
+	if base, err = mutate.ConfigFile(base, config); err != nil {
 		return nil, err
 	}
 	return mutate.Append(base, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "make release"}})

@@ -1,7 +1,7 @@
 // Release builds all files of a release. `make release` runs it.
 //
-// The result depends only on the source, the version, SOURCE_DATE_EPOCH and the version of Go. This is a module of its own, so that
-// mqedge does not depend on its libraries.
+// The result depends only on the source, the version, SOURCE_DATE_EPOCH and the version of Go, and for the image with
+// libcrypto on its base image. This is a module of its own, so that mqedge does not depend on its libraries.
 package main
 
 import (
@@ -31,14 +31,15 @@ func main() {
 	source := flag.String("source", "../..", "the root of the repository")
 	version := flag.String("version", "", "the version, such as 1.2.3")
 	out := flag.String("out", "dist", "the folder for the result, relative to the source")
+	base := flag.String("base", "", "an OCI layout with the base of the image with libcrypto; without it, that image is omitted")
 	flag.Parse()
-	if err := run(*source, *version, *out); err != nil {
+	if err := run(*source, *version, *base, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}
 }
 
-func run(source, version, out string) error {
+func run(source, version, base, out string) error {
 	r, err := newRelease(version, os.Getenv("SOURCE_DATE_EPOCH"))
 	if err != nil {
 		return err
@@ -46,16 +47,11 @@ func run(source, version, out string) error {
 	if err := os.Chdir(source); err != nil {
 		return err
 	}
-	var programs []program
-	for _, p := range []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "amd64"}, {"darwin", "arm64"}} {
-		fmt.Println("compiling", p.fileName(""))
-		compiled, err := r.compile(".", p)
-		if err != nil {
-			return err
-		}
-		programs = append(programs, compiled)
+	programs, err := r.compileAll(platform{"linux", "amd64"}, platform{"linux", "arm64"}, platform{"darwin", "amd64"}, platform{"darwin", "arm64"})
+	if err != nil {
+		return err
 	}
-	files, err := r.assemble(programs)
+	files, err := r.assemble(programs, base)
 	if err != nil {
 		return err
 	}
@@ -75,8 +71,8 @@ func newRelease(version, epoch string) (release, error) {
 	return release{version, time.Unix(seconds, 0).UTC()}, nil
 }
 
-// assemble returns the files of the release.
-func (r release) assemble(programs []program) (tree, error) {
+// assemble returns the files of the release. baseDir is that of libcryptoImages, or "".
+func (r release) assemble(programs []program, baseDir string) (tree, error) {
 	local, err := r.installed(programs, "/usr/local")
 	if err != nil {
 		return nil, err
@@ -89,11 +85,16 @@ func (r release) assemble(programs []program) (tree, error) {
 	if err != nil {
 		return nil, fmt.Errorf("images: %w", err)
 	}
-	for _, p := range programs {
-		if files[p.fileName(".tar.gz")], err = p.with(local).tarGz(r.date); err != nil {
-			return nil, err
+	if baseDir != "" {
+		if files["mqedge-libcrypto.oci.tar"], err = r.libcryptoImages(programs, usr[licenseFile], baseDir); err != nil {
+			return nil, fmt.Errorf("images with libcrypto: %w", err)
 		}
-		if p.os != "linux" {
+	}
+	for _, p := range programs {
+		if p.variant == static {
+			if files[p.fileName(".tar.gz")], err = p.with(local).tarGz(r.date); err != nil {
+				return nil, err
+			}
 			continue
 		}
 		for _, format := range []string{"deb", "rpm"} {

@@ -60,14 +60,15 @@ func TestAReleaseNeedsAVersionAndADate(t *testing.T) {
 func TestAReleaseHasItsVersionEverywhereAndDoesNotDependOnTheHost(t *testing.T) {
 	r, err := newRelease("v1.2.3-rc.1", "1700000000")
 	must(t, err)
-	p, err := r.compile(".", thisHost())
+	p := thisHost()
+	programs, err := r.compileAll(p)
 	must(t, err)
-	files, err := r.assemble([]program{p})
+	files, err := r.assemble(programs, "")
 	must(t, err)
 
 	defer syscall.Umask(syscall.Umask(0o077))
 	t.Setenv("TZ", "Asia/Tokyo") // there it is the next day
-	again, err := r.assemble([]program{p})
+	again, err := r.assemble(programs, "")
 	must(t, err)
 	if !bytes.Equal(files[checksumFile], again[checksumFile]) {
 		t.Errorf("two builds differ:\n%s\n%s", files[checksumFile], again[checksumFile])
@@ -76,12 +77,13 @@ func TestAReleaseHasItsVersionEverywhereAndDoesNotDependOnTheHost(t *testing.T) 
 	t.Chdir(t.TempDir())
 	must(t, files.write("."))
 	shell(t, "sha256sum -c SHA256SUMS")
-	shell(t, "tar -xzf "+p.fileName(".tar.gz")+"; bin/mqedge version", "mqedge 1.2.3-rc.1 ")
+	shell(t, "tar -xzf "+p.fileName(".tar.gz")+"; bin/mqedge version", "mqedge 1.2.3-rc.1 ", "RSA signer: Go)")
 	shell(t, "cat share/man/man1/mqedge.1 "+licenseFile, `2023-11-14 "mqedge 1.2.3-rc.1"`, "github.com/hashicorp/memberlist: LICENSE")
 	shell(t, "tar -xzOf mqedge-1.2.3-rc.1.tgz mqedge/Chart.yaml", `version: "1.2.3-rc.1"`, `appVersion: "1.2.3-rc.1"`)
 	shell(t, "tar -xOf "+p.fileName(".docker.tar")+" manifest.json", `"ghcr.io/mqedge/mqedge:1.2.3-rc.1"`)
 	shell(t, "cat mqedge.cdx.json", "pkg:golang/github.com/mqedge/mqedge@v1.2.3-rc.1", "pkg:golang/github.com/spf13/cobra@v", "stdlib@1.")
 	shell(t, "dpkg-deb -R "+p.fileName(".deb")+" deb; cd deb; cat DEBIAN/control", "Version: 1.2.3~rc.1\n") // sorts before 1.2.3
+	shell(t, "deb/usr/bin/mqedge version; cat deb/DEBIAN/control", "RSA signer: OpenSSL ", ", libc6, libssl3t64 | libssl3 |")
 	shell(t, "cat deb/DEBIAN/conffiles", "/etc/mqedge/mqedge.yaml")
 	shell(t, "cat deb/usr/lib/systemd/system/mqedge.service", "\nUser=mqedge\n", "\nExecStart=/usr/bin/mqedge ")
 }
@@ -127,7 +129,7 @@ func TestTheImageHasTheSettingsOfTheDockerfile(t *testing.T) {
 		"ENTRYPOINT " + list(c.Entrypoint),
 		"CMD " + list(c.Cmd),
 	}, "\n")
-	if got := shell(t, `sed '1,/^FROM scratch/d; /^#/d; /^COPY/d' Dockerfile`); got != want {
+	if got := shell(t, `sed '1,/^FROM .{BASE}/d; /^#/d; /^COPY/d' Dockerfile`); got != want {
 		t.Errorf("the Dockerfile has\n%s\nbut imageConfig has\n%s", got, want)
 	}
 }
