@@ -43,7 +43,7 @@ func rsaListener(t *testing.T, options string) (string, keyPair, *authority) {
 listeners:
   mqtts: {bind: 127.0.0.1:0, upstream: emqx, tls: {certificates: [%s]%s}}
 upstreams:
-  emqx: {endpoints: %s}
+  emqx: {send_proxy: v2, endpoints: %s}
 `, pair.yaml(), options, endpoints(startBroker(t).Addr())), pair, pki
 }
 
