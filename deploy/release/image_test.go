@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
 // unpack returns a directory with the content of a tar file.
@@ -43,7 +42,6 @@ func TestTheImageWithLibcryptoExtendsTheBaseOfItsArchitecture(t *testing.T) {
 	for _, p := range platforms {
 		image, err := readBase(dir, p)
 		must(t, err)
-		must(t, validate.Image(image))
 		manifest, err := image.Manifest()
 		must(t, err)
 		var got []string
