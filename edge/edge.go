@@ -143,6 +143,7 @@ func (e *Edge) Start() error {
 	if e.relay, err = relay.New(relay.RelayOptions{Loops: e.options.Loops, OnStall: e.loopStalled}); err != nil {
 		return err
 	}
+	e.registry.MustRegister(relay.NewCollector(e.relay))
 	e.names = dial.NewNames(e.nameResolved)
 	e.openLimits()
 	if err = e.inherit(); err == nil {

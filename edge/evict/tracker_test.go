@@ -2,6 +2,7 @@ package evict
 
 import (
 	"encoding/json"
+	"sync"
 	"testing"
 	"time"
 
@@ -46,6 +47,29 @@ func TestAClientWithASessionIsAwayUntilAnotherEndpointAcceptsIt(t *testing.T) {
 	wantAway(t, r.tracker, 2)
 	r.arrive("b:1")
 	wantAway(t, r.tracker, 0)
+}
+
+func TestClientsMayArriveDuringALongSweep(t *testing.T) {
+	const clients = 8 * sweepBatch
+	var tracker Tracker
+	now := time.Now()
+	kept, dropped := Watched{Place: intent.Place{Address: "a:1"}}, Watched{Place: intent.Place{Address: "b:1"}}
+	tracker.Watch([]Watched{kept, dropped}, now)
+	for key := range uint64(clients) {
+		tracker.moved(&served.Info{Key: key, Endpoint: []string{"a:1", "b:1"}[key%2], Persistent: true, Since: now}, now)
+	}
+	var arrivals sync.WaitGroup
+	arrivals.Go(func() {
+		for key := range uint64(clients / 2) {
+			tracker.Arrived(served.Arrival{Key: key, At: now.Add(time.Second), Endpoint: "c:1"})
+		}
+	})
+	tracker.Watch([]Watched{kept}, now.Add(otherMemory))
+	arrivals.Wait()
+	wantAway(t, &tracker, clients/4)
+	if tracker.sessions != clients/4 || len(tracker.away) != clients/4 {
+		t.Errorf("%d sessions of %d clients are followed, want %d", tracker.sessions, len(tracker.away), clients/4)
+	}
 }
 
 func TestTheNextProcessKnowsWhichClientsAreAway(t *testing.T) {

@@ -63,6 +63,7 @@ type loop struct {
 
 	occupancy
 	busy         time.Duration // since lastTick
+	worked       atomic.Int64  // nanoseconds of work before lastTick
 	workingSince atomic.Int64  // nanoseconds since relay.began; 0 while waiting
 }
 

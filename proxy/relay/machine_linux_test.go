@@ -73,6 +73,9 @@ func NewMachine(t testing.TB, loops int, cpu func() time.Duration) *Machine {
 	return m
 }
 
+// Reserve makes room for n more clients, so that the growth of the model is not measured.
+func (m *Machine) Reserve(n int) { m.sockets = slices.Grow(m.sockets, 2*n) }
+
 // Open returns the descriptors of a new client and its endpoint.
 func (m *Machine) Open() []int {
 	m.sockets = append(m.sockets, modelSocket{}, modelSocket{})
@@ -81,6 +84,7 @@ func (m *Machine) Open() []int {
 
 // Connect lets n clients connect at once. The first loop accepts them. After the setup of each, add gets the loop for its pair.
 func (m *Machine) Connect(n int, add func(loop int)) {
+	m.Reserve(n)
 	r, first, storm := m.Relay, m.cores[0], false
 	var accept func()
 	accept = func() {

@@ -1,6 +1,9 @@
 package relay
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Which loop carries a connection.
 //
@@ -140,5 +143,5 @@ func (l *loop) handOver(p *loopPair, to *loop) {
 }
 
 func (l *loop) stats() LoopStats {
-	return LoopStats{Pairs: int(l.assigned.Load()), Load: float64(min(l.load.Load(), 1000)) / 1000}
+	return LoopStats{Pairs: int(l.assigned.Load()), Busy: time.Duration(l.worked.Load())}
 }

@@ -2,10 +2,13 @@ package relay
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 	"unsafe"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
 // onMachine runs a test on a deterministic machine.
@@ -120,6 +123,23 @@ func TestAFullLoopShedsAnEighthInATick(t *testing.T) {
 		m.Relay.loops[0].busy = tick
 		m.Pass(2 * tick)
 		m.expectSpread(1400, 200, 0)
+	})
+}
+
+func TestMetricsShowTheConnectionsAndTheWorkOfEachLoop(t *testing.T) {
+	onMachine(t, 2, func(t *testing.T, m *rigged) {
+		m.adopt(1)
+		m.Relay.loops[0].busy = 50 * time.Millisecond
+		m.Pass(tick)
+		must(t, testutil.CollectAndCompare(NewCollector(m.Relay), strings.NewReader(`
+# HELP mqedge_relay_connections Connections of MQTT and TCP clients that an event loop carries.
+# TYPE mqedge_relay_connections gauge
+mqedge_relay_connections{loop="0"} 0
+mqedge_relay_connections{loop="1"} 1
+`), "mqedge_relay_connections"))
+		if busy := m.Relay.LoopStats()[0].Busy; busy != 50*time.Millisecond {
+			t.Errorf("the first loop has worked for %v", busy)
+		}
 	})
 }
 

@@ -192,7 +192,7 @@ func (r *Relay) Live() int { return int(r.live.Load()) }
 // LoopStats describe an event loop.
 type LoopStats struct {
 	Pairs int
-	Load  float64 // the share of the last 100 ms that it spent working, from 0 to 1
+	Busy  time.Duration // how long it has worked, up to its latest tick
 }
 
 // LoopStats describes each event loop. The portable implementation has none.

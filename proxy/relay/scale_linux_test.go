@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"runtime"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,6 +46,7 @@ func BenchmarkScale(b *testing.B) {
 		b.Run(fmt.Sprintf("clients=%d/loops=%d", size.clients, size.loops), func(b *testing.B) {
 			runtime.LockOSThread()
 			defer runtime.UnlockOSThread()
+			defer debug.SetGCPercent(debug.SetGCPercent(50)) // as package limits sets it
 			var phases []phase
 			for b.Loop() {
 				phases = simulate(b, size.clients, size.loops, relay.ThreadTime)
@@ -248,6 +250,7 @@ func (e *edge) rebalance() string {
 // upgrade moves all connections to the next process and returns it. Nothing overlaps, although in reality the next process decodes a
 // batch while this one encodes it.
 func (e *edge) upgrade(next *edge, cpu func() time.Duration) (*edge, string) {
+	next.Reserve(e.Relay.Live())
 	next.Pass(e.Now)
 	batches, stop := detachInBatches(e.listener, cpu)
 	defer stop()

@@ -15,6 +15,7 @@ func (l *loop) beginTick() {
 	l.tickGroups()
 	l.stopIdle()
 	l.load.Store(int32(l.busy * 1000 / (time.Duration(l.now-l.lastTick) * tick)))
+	l.worked.Add(int64(l.busy))
 	l.busy, l.lastTick = 0, l.now
 	l.shed()
 }
