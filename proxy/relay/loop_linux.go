@@ -45,7 +45,8 @@ type loop struct {
 	wheelBehind bool  // the wheel has more pairs to check
 	swept       int   // slot that was checked last
 	unswept     int   // slots that are left to check in this tick
-	lastShed    int   // slot that shed looked at last
+	lastShed    int   // slot that handOverSome looked at last
+	calmTicks   int   // in a row; see regather
 
 	in     []byte // buffer for reads
 	plain  []byte // buffer for decrypted bytes

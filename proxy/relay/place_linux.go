@@ -25,6 +25,8 @@ const (
 
 	// maxShed is how many pairs a loop gives away in one tick. Each costs two system calls there, and two in the other loop.
 	maxShed = 1024
+	// regatherTicks is how long a small edge must be calm before its pairs return to the first loop.
+	regatherTicks = int(time.Second / tick)
 )
 
 // occupancy is what others read of a loop for each new connection. It has its own cache line, because the loop writes to the
@@ -122,10 +124,34 @@ func (l *loop) shed() {
 		return
 	}
 	to := r.chooseBelow(spareLoad)
-	if to == nil || to == l {
+	if to != nil && to != l {
+		l.handOverSome(min(n, r.bound()-to.assigned.Load()), to)
+	}
+}
+
+// regather returns the pairs to the first loop once that could carry all of them easily, so that a burst does not leave a small edge
+// on several loops. It is called once a tick.
+func (l *loop) regather() {
+	r := l.relay
+	if l.index == 0 || l.assigned.Load() == 0 || r.Live() > gatherPairs || r.totalLoad() >= spareLoad {
+		l.calmTicks = 0
 		return
 	}
-	n = min(n, maxShed, r.bound()-to.assigned.Load())
+	if l.calmTicks++; l.calmTicks >= regatherTicks {
+		l.handOverSome(maxShed, r.loops[0])
+	}
+}
+
+func (r *Relay) totalLoad() (sum int32) {
+	for _, l := range r.loops {
+		sum += l.load.Load()
+	}
+	return sum
+}
+
+// handOverSome hands up to n pairs over. It continues where it has stopped the last time.
+func (l *loop) handOverSome(n int32, to *loop) {
+	n = min(n, maxShed)
 	for left := min(len(l.pairs), cheapPerTurn); left > 0 && n > 0; left-- {
 		l.lastShed = (l.lastShed + 1) % len(l.pairs)
 		if p := l.pairs[l.lastShed]; p != nil && !p.queued {

@@ -18,6 +18,7 @@ func (l *loop) beginTick() {
 	l.worked.Add(int64(l.busy))
 	l.busy, l.lastTick = 0, l.now
 	l.shed()
+	l.regather()
 }
 
 func (l *loop) tickContinues() bool { return l.wheelBehind || len(l.over) > 0 || l.unswept > 0 }
