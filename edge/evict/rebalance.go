@@ -67,27 +67,28 @@ func (m *move) pause(why string) {
 
 // candidate is a connection that a rebalance may close.
 type candidate struct {
-	conn       served.Conn
-	endpoint   string
-	since      time.Time
-	persistent bool
-	movable    bool // It can move live.
+	conn     served.Conn
+	endpoint string
+	rank     int   // See rankOf.
+	since    int64 // Nanoseconds since the epoch.
+	found    int   // Its position in the scan, which decides between equal ones.
 }
 
-// beginRound queues at most the quota of each endpoint: first the clients that can move live, then those without a session to lose, and of each kind the newest.
+// rankOf says which clients leave first: those that can move live, and of each kind those without a session to lose.
+func rankOf(movable, persistent bool) (rank int) {
+	if !movable {
+		rank += 2
+	}
+	if persistent {
+		rank++
+	}
+	return rank
+}
+
+// beginRound queues at most the quota of each endpoint, by rank, and of each rank the newest.
 func (m *move) beginRound(candidates []candidate, quota map[string]int, now time.Time) {
-	slices.SortStableFunc(candidates, func(a, b candidate) int {
-		switch {
-		case a.movable && !b.movable:
-			return -1
-		case b.movable && !a.movable:
-			return 1
-		case a.persistent == b.persistent:
-			return b.since.Compare(a.since)
-		case b.persistent:
-			return -1
-		}
-		return 1
+	slices.SortFunc(candidates, func(a, b candidate) int { // A stable sort of a million would take seconds.
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.since, a.since), cmp.Compare(a.found, b.found))
 	})
 	rate, limit := m.goal.Rebalance.Rate, len(candidates)
 	if rate > 0 {

@@ -60,7 +60,8 @@ func (s *search) consider(c served.Conn, i *served.Info) {
 	case !selected:
 		s.unsettled = s.unsettled || s.waitsForSetup(i)
 	case s.goal.Rebalance != nil:
-		s.candidates = append(s.candidates, candidate{c, i.Endpoint, i.Since, i.Persistent, s.live && c.Obstacle() == ""})
+		rank := rankOf(s.live && c.Obstacle() == "", i.Persistent)
+		s.candidates = append(s.candidates, candidate{c, i.Endpoint, rank, i.Since.UnixNano(), len(s.candidates)})
 	default:
 		if s.found == nil {
 			s.found = make(map[string][]served.Conn)
