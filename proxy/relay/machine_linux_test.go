@@ -2,6 +2,7 @@ package relay
 
 import (
 	"math"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -34,9 +35,9 @@ type Machine struct {
 	Relay *Relay
 	Now   time.Duration // simulated, since the start
 
-	Longest   time.Duration // of the turns; the caller may reset these three
-	Busy      time.Duration // the sum of the turns
-	Delivered int           // writes to clients
+	// The caller may reset these.
+	Turns     []time.Duration // how long each has taken
+	Delivered int             // writes to clients
 
 	cpu     func() time.Duration
 	calls   time.Duration // the sum of the costs of all system calls
@@ -70,6 +71,7 @@ func NewMachine(t testing.TB, loops int, cpu func() time.Duration) *Machine {
 		c := &core{Machine: m, loop: l}
 		l.kernel, m.cores = c, append(m.cores, c)
 	}
+	m.Relay.loops[0].running.Add(1) // the acceptor
 	return m
 }
 
@@ -120,6 +122,8 @@ func (m *Machine) Broadcast(payload []byte) {
 
 // Measure runs f at the simulated time, and returns how long it would take. The clock does not advance.
 func (m *Machine) Measure(f func()) time.Duration {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	m.Relay.began = time.Now().Add(-m.Now) // for code that reads the clock
 	before := m.cpu() + m.calls
 	f()
@@ -144,6 +148,14 @@ func (m *Machine) Finish() time.Duration {
 		m.Now = max(m.Now, c.free)
 	}
 	return m.Now - began
+}
+
+// Busy returns the sum of the turns.
+func (m *Machine) Busy() (sum time.Duration) {
+	for _, d := range m.Turns {
+		sum += d
+	}
+	return sum
 }
 
 // Detaching returns how many requests of [Relay.Detach] wait for a loop.
@@ -179,7 +191,7 @@ func (m *Machine) step(limit time.Duration) bool {
 	took := m.Measure(next.turn)
 	next.free = m.Now + took
 	next.loop.busy += took
-	m.Longest, m.Busy = max(m.Longest, took), m.Busy+took
+	m.Turns = append(m.Turns, took)
 	return true
 }
 

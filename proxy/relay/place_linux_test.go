@@ -157,8 +157,8 @@ func TestClosingAllPairsTakesManyShortTurns(t *testing.T) {
 			p.Close("test")
 		}
 		m.Finish()
-		if m.expectSpread(0); m.Longest > 15*time.Millisecond {
-			t.Errorf("a turn took %v", m.Longest)
+		if m.expectSpread(0); slices.Max(m.Turns) > 15*time.Millisecond {
+			t.Errorf("a turn took %v", slices.Max(m.Turns))
 		}
 	})
 }

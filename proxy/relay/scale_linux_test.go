@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,20 +42,16 @@ const (
 
 // BenchmarkScale prints estimates for edges of several sizes. A million connections need two minutes and 5 GB of memory.
 //
-//	go test ./proxy/relay -run '^$' -bench Scale -benchtime 1x
+//	go test ./proxy/relay -run '^$' -bench Scale -benchtime 1x -v
 func BenchmarkScale(b *testing.B) {
 	for _, size := range []struct{ clients, loops int }{{9000, 2}, {100_000, 4}, {1_000_000, 32}} {
 		b.Run(fmt.Sprintf("clients=%d/loops=%d", size.clients, size.loops), func(b *testing.B) {
-			runtime.LockOSThread()
-			defer runtime.UnlockOSThread()
-			defer debug.SetGCPercent(debug.SetGCPercent(50)) // as package limits sets it
-			var phases []phase
-			for b.Loop() {
-				phases = simulate(b, size.clients, size.loops, relay.ThreadTime)
+			if os.Getenv("GOGC") == "" {
+				defer debug.SetGCPercent(debug.SetGCPercent(50)) // as package limits sets it
 			}
 			b.Log("All times are estimates: CPU time of the real code, plus measured costs for the kernel.")
-			for _, p := range phases {
-				b.Log(p)
+			for b.Loop() {
+				simulate(b, size.clients, size.loops, relay.ThreadTime, func(p phase) { b.Log(p) })
 			}
 		})
 	}
@@ -63,11 +61,11 @@ func TestALargeEdgeStaysSpreadAndItsTurnsStayShort(t *testing.T) {
 	const clients, loops = 12_000, 4
 	synctest.Test(t, func(t *testing.T) {
 		// Without CPU time a turn is the sum of its system calls, whatever the host does.
-		for _, p := range simulate(t, clients, loops, func() time.Duration { return 0 }) {
+		simulate(t, clients, loops, func() time.Duration { return 0 }, func(p phase) {
 			if p.longestTurn > 15*time.Millisecond || p.most > clients/loops*5/4 {
 				t.Error(p)
 			}
-		}
+		})
 	})
 }
 
@@ -75,22 +73,24 @@ func TestALargeEdgeStaysSpreadAndItsTurnsStayShort(t *testing.T) {
 type phase struct {
 	name, note   string
 	took         time.Duration
+	longTurn     time.Duration // the 99th percentile
 	longestTurn  time.Duration
 	fewest, most int // pairs of a loop afterwards
 }
 
 func (p phase) String() string {
-	return fmt.Sprintf("%-9s takes %8.3f s, longest turn %5.1f ms, %d to %d pairs in a loop%s",
-		p.name, p.took.Seconds(), p.longestTurn.Seconds()*1000, p.fewest, p.most, p.note)
+	return fmt.Sprintf("%-9s takes %8.3f s, turns p99 %4.1f ms, longest %5.1f ms, %d to %d pairs in a loop%s",
+		p.name, p.took.Seconds(), p.longTurn.Seconds()*1000, p.longestTurn.Seconds()*1000, p.fewest, p.most, p.note)
 }
 
-func simulate(t testing.TB, clients, loops int, cpu func() time.Duration) (phases []phase) {
+func simulate(t testing.TB, clients, loops int, cpu func() time.Duration, report func(phase)) {
 	e := newEdge(t, loops, cpu)
 	run := func(name string, wantClients int, f func() (note string)) {
 		began := e.Now
-		e.Longest, e.Busy, e.Delivered = 0, 0, 0
+		e.Turns, e.Delivered = nil, 0
 		p := phase{name: name, note: f(), fewest: clients}
-		p.took, p.longestTurn = e.Now-began, e.Longest
+		slices.Sort(e.Turns)
+		p.took, p.longTurn, p.longestTurn = e.Now-began, e.Turns[len(e.Turns)*99/100], e.Turns[len(e.Turns)-1]
 		total := 0
 		for _, l := range e.Relay.LoopStats() {
 			p.fewest, p.most, total = min(p.fewest, l.Pairs), max(p.most, l.Pairs), total+l.Pairs
@@ -98,7 +98,7 @@ func simulate(t testing.TB, clients, loops int, cpu func() time.Duration) (phase
 		if active := e.listener.Stats().Active; total != wantClients || active != wantClients {
 			t.Fatalf("%s: the loops have %d pairs and the listener %d connections, want %d", name, total, active, wantClients)
 		}
-		phases = append(phases, p)
+		report(p)
 	}
 	quarter := clients / nodes
 	run("storm", clients, func() string { return e.storm(clients, func(i int) (id, node int) { return i, i % nodes }) })
@@ -115,7 +115,6 @@ func simulate(t testing.TB, clients, loops int, cpu func() time.Duration) (phase
 		return note
 	})
 	run("timeouts", 0, func() string { e.Pass(idleTimeout + time.Second); return "" })
-	return phases
 }
 
 // edge is a process with one listener for MQTT over TLS, and one upstream.
@@ -195,7 +194,7 @@ func (e *edge) rest() string {
 	before := heap()
 	e.Pass(d)
 	clients := uint64(e.Relay.Live())
-	return fmt.Sprintf("; %.1f %% of one core; heap %d bytes for each client before, %d after", 100*e.Busy.Seconds()/d.Seconds(), before/clients, heap()/clients)
+	return fmt.Sprintf("; %.1f %% of one core; heap %d bytes for each client before, %d after", 100*e.Busy().Seconds()/d.Seconds(), before/clients, heap()/clients)
 }
 
 func heap() uint64 {
@@ -212,7 +211,7 @@ func (e *edge) broadcast() string {
 	if n := e.Relay.Live(); e.Delivered != n || e.listener.Stats().MessagesOut != uint64(n) {
 		e.t.Fatalf("%d of %d clients got the broadcast, and %d messages were counted", e.Delivered, n, e.listener.Stats().MessagesOut)
 	}
-	return fmt.Sprintf("; %v for each client", e.Busy/time.Duration(e.Delivered))
+	return fmt.Sprintf("; %v for each client", e.Busy()/time.Duration(e.Delivered))
 }
 
 // drain closes the clients of the first node at once. In reality the loops begin while the reconciler still works.
@@ -282,7 +281,7 @@ func (e *edge) upgrade(next *edge, cpu func() time.Duration) (*edge, string) {
 		longestPause = max(longestPause, pause+passing)
 	}
 	next.Finish()
-	next.Longest = max(next.Longest, e.Longest)
+	next.Turns = append(next.Turns, e.Turns...)
 	return next, fmt.Sprintf("; a client pauses for at most %v", longestPause.Round(100*time.Microsecond))
 }
 
