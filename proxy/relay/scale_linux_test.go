@@ -18,6 +18,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/datapath"
+	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/internal/records"
@@ -136,11 +137,11 @@ func (alone) Send(string, []byte)           {}
 
 func newEdge(t testing.TB, loops int, cpu func() time.Duration) *edge {
 	e := &edge{Machine: relay.NewMachine(t, loops, cpu), t: t, began: time.Now(), pool: balancer.New("emqx", balancer.Options{})}
-	var endpoints []balancer.Endpoint
+	var all []balancer.Endpoint
 	for i := range nodes {
-		endpoints = append(endpoints, balancer.Endpoint{Addr: address(i), Weight: 1})
+		all = append(all, balancer.Endpoint{Addr: address(i), Weight: 1})
 	}
-	e.pool.Update(endpoints)
+	e.pool.Update(all)
 	log, path := slog.New(slog.DiscardHandler), new(datapath.Path)
 	settings := &proxy.Settings{Protocol: proxy.MQTT, Arrived: func(a served.Arrival) { e.coordinator.Arrived(a, e.time()) }}
 	settings.Route = proxy.Route{Name: "emqx", Upstream: e.pool}
@@ -151,7 +152,7 @@ func newEdge(t testing.TB, loops int, cpu func() time.Duration) *edge {
 	})
 	e.coordinator.Configure(func() {
 		path.Configure(datapath.Config{
-			Upstreams: map[string]datapath.Upstream{"emqx": {Pool: e.pool}},
+			Upstreams: map[string]datapath.Upstream{"emqx": {Pool: e.pool, Merger: endpoints.NewMerger(e.pool, endpoints.Handover{})}},
 			Listeners: map[string]datapath.Listener{"mqtts": {Proxy: e.listener, Settings: settings}},
 		})
 	}, e.time())
