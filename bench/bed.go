@@ -21,6 +21,7 @@ type bed struct {
 	sink  *child
 	ca    []byte // nil is plain TCP
 	tls12 bool   // instead of TLS 1.3
+	http  bool   // the clients do not speak MQTT
 	seed  uint64
 }
 
@@ -30,15 +31,19 @@ type bedOptions struct {
 	cert  *certificate // nil is plain TCP
 	tls12 bool         // instead of TLS 1.3
 	grpc  bool         // hook servers in place of the sink, and plain TCP
+	http  bool         // a site in place of the sink, and plain TCP
 	seed  uint64
 }
 
 // newBed starts the three processes. Call close even after an error.
 func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
-	b := &bed{tls12: opts.tls12, seed: opts.seed}
-	proxied, upstream := peers.Options{Dir: opts.dir, Calls: opts.grpc}, "sink"
-	if opts.grpc {
+	b := &bed{tls12: opts.tls12, http: opts.http, seed: opts.seed}
+	proxied, upstream := peers.Options{Dir: opts.dir, Calls: opts.grpc, HTTP: opts.http}, "sink"
+	switch {
+	case opts.grpc:
 		upstream = "provider"
+	case opts.http:
+		upstream = "site"
 	}
 	if opts.cert != nil {
 		proxied.Cert, proxied.Key, b.ca = opts.cert.certFile, opts.cert.keyFile, opts.cert.pem
@@ -82,7 +87,7 @@ func (b *bed) ask(request load.Request) (reply load.Reply, err error) {
 
 // client returns the options for n connections to the proxy.
 func (b *bed) client(n, firstPublish int) load.Options {
-	return load.Options{Addr: b.proxy.Addr, Conns: n, CA: b.ca, ServerName: serverName, TLS12: b.tls12, FirstPublish: firstPublish}
+	return load.Options{Addr: b.proxy.Addr, Conns: n, CA: b.ca, ServerName: serverName, TLS12: b.tls12, HTTP: b.http, FirstPublish: firstPublish}
 }
 
 // connect opens n connections and starts a measurement with the result.

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/bench/load"
 	"github.com/mqedge/mqedge/bench/provider"
 	"github.com/mqedge/mqedge/bench/sink"
+	"github.com/mqedge/mqedge/bench/site"
 )
 
 func main() {
@@ -54,6 +55,13 @@ func command(ctx context.Context, args []string) error {
 			}
 			defer p.Close()
 			return serve(p.Addrs(), p.Stats, os.Stdin, os.Stdout)
+		case "site":
+			s, err := site.Listen(args[1:]...)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			return serve(s.Addrs(), s.Stats, os.Stdin, os.Stdout)
 		case "broker":
 			b, err := exchange.Listen(args[1:]...)
 			if err != nil {

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqedge/mqedge/bench/peers"
 	"github.com/mqedge/mqedge/bench/report"
@@ -20,10 +21,11 @@ import (
 // runner runs the scenarios.
 type runner struct {
 	settings
-	dir      string // for the files of one run
-	certs    map[keyType]*certificate
-	progress io.Writer
-	beds     int
+	dir       string // for the files of one run
+	certs     map[keyType]*certificate
+	progress  io.Writer
+	beds      int
+	discarded time.Duration // the time of disturbed measurements
 }
 
 // benchmark runs the scenarios and writes the tables to out and its progress to progress.
@@ -46,8 +48,8 @@ func benchmark(ctx context.Context, s settings, out, progress io.Writer) error {
 	}
 	for _, sc := range s.chosen() {
 		measured, err := r.scenario(ctx, sc, present)
-		if err != nil {
-			return err
+		if err != nil { // interrupted: keep the scenarios that are complete
+			return errors.Join(err, write(result, s.out, out, progress))
 		}
 		result.Scenarios = append(result.Scenarios, measured)
 	}
@@ -140,16 +142,22 @@ func (r *runner) scenario(ctx context.Context, sc scenario, present []peers.Peer
 	return measured, nil
 }
 
-// attempts is how often a disturbed measurement is tried before the last one is accepted.
-const attempts = 3
+const (
+	// attempts is how often a disturbed measurement is tried before the last one is accepted.
+	attempts = 3
+	// maxDiscarded is the time after which a run repeats no more measurements, so that it also ends in time on a busy host.
+	maxDiscarded = 90 * time.Second
+)
 
 func (r *runner) measureUndisturbed(ctx context.Context, sc scenario, p peers.Peer, seed uint64) (m report.Measurement, err error) {
 	for repeat := range attempts {
+		began := time.Now()
 		m, err = r.measure(ctx, sc, p, seed)
 		m.Repeats = repeat
-		if err != nil || !m.Disturbed {
+		if err != nil || !m.Disturbed || r.discarded >= maxDiscarded {
 			break
 		}
+		r.discarded += time.Since(began)
 		fmt.Fprintf(r.progress, "%s, %s, disturbed: %s\n", sc.name, p.Name, strings.Join(m.Remarks, "; "))
 	}
 	return m, err
@@ -157,10 +165,11 @@ func (r *runner) measureUndisturbed(ctx context.Context, sc scenario, p peers.Pe
 
 func (r *runner) measure(ctx context.Context, sc scenario, p peers.Peer, seed uint64) (report.Measurement, error) {
 	r.beds++
-	opts := bedOptions{dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], tls12: sc.tls12, grpc: sc.grpc, seed: seed}
+	opts := bedOptions{dir: filepath.Join(r.dir, fmt.Sprint(r.beds)), peer: p, cert: r.certs[sc.key], tls12: sc.tls12, grpc: sc.grpc, http: sc.http, seed: seed}
 	if err := os.Mkdir(opts.dir, 0o755); err != nil {
 		return report.Measurement{}, err
 	}
+	defer os.RemoveAll(opts.dir) // otherwise the kernel writes its access log to disk during a later measurement
 	b, err := newBed(ctx, opts)
 	defer b.close()
 	if err != nil {
@@ -170,8 +179,13 @@ func (r *runner) measure(ctx context.Context, sc scenario, p peers.Peer, seed ui
 	if err != nil {
 		return m, err
 	}
-	if sc.grpc {
-		return m, b.checkProviders(&m)
+	switch {
+	case sc.grpc:
+		err = b.checkProviders(&m)
+	case sc.http:
+		err = b.checkSite(&m)
+	default:
+		err = b.checkSink(&m)
 	}
-	return m, b.checkSink(&m)
+	return m, err
 }

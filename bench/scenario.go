@@ -15,69 +15,113 @@ import (
 // measure runs the work of a scenario on a new test bed.
 type measure func(context.Context, *bed, settings) (report.Measurement, error)
 
-// scenario is one thing to measure. To add one, add a line to scenarios. New work needs a function like idle, messages, transfer, setup
-// and calls.
+// scenario is one thing to measure. To add one, add a line to scenarios. New work needs a function like idle, messages, transfer, setup,
+// calls and requests.
 type scenario struct {
 	name, title, unit string
 	key               keyType
-	tls12             bool   // instead of TLS 1.3
-	buffers           string // of the tuned variants for which this scenario is made
-	grpc              bool   // calls to hook servers
-	memory            bool   // varies little, so few rounds are enough
-	long              bool   // not with --quick
+	tls12             bool     // instead of TLS 1.3
+	grpc              bool     // calls to hook servers
+	http              bool     // requests to a site
+	against           []string // the variants of nginx and HAProxy that take part
+	memory            bool     // varies little, so few rounds are enough
+	slow              bool     // not with --quick
+	extra             bool     // only if it is named
 	measure           measure
 }
 
 func scenarios() []scenario {
-	all := []scenario{
-		{name: "idle-tls", title: "memory per idle TLS connection", unit: "KiB", key: ecdsaKey, buffers: "4k", memory: true, measure: idle},
-		{name: "idle-tls12", title: "memory per idle TLS 1.2 connection", unit: "KiB", key: ecdsaKey, tls12: true, buffers: "4k", memory: true, measure: idle},
-		{name: "idle-plain", title: "memory per idle plain connection", unit: "KiB", buffers: "4k", memory: true, measure: idle},
-		{name: "msg-tls-20k", title: "CPU per message through TLS, 20,000 messages/s", unit: "µs", key: ecdsaKey, measure: messages(20_000, 500)},
-		{name: "msg-tls-4k", title: "CPU per message through TLS, 4,000 messages/s", unit: "µs", key: ecdsaKey, measure: messages(4_000, 500)},
-		{name: "msg-tls12-20k", title: "CPU per message through TLS 1.2, 20,000 messages/s", unit: "µs", key: ecdsaKey, tls12: true, measure: messages(20_000, 500)},
-		{name: "msg-tls12-4k", title: "CPU per message through TLS 1.2, 4,000 messages/s", unit: "µs", key: ecdsaKey, tls12: true, long: true, measure: messages(4_000, 500)},
-		{name: "msg-plain-20k", title: "CPU per message, plain, 20,000 messages/s", unit: "µs", measure: messages(20_000, 500)},
-		{name: "msg-plain-4k", title: "CPU per message, plain, 4,000 messages/s", unit: "µs", measure: messages(4_000, 500)},
-		{name: "setup-ecdsa", title: "CPU per TLS connection, full handshake, ECDSA P-256", unit: "µs", key: ecdsaKey, measure: setup(false)},
-		{name: "setup-rsa", title: "CPU per TLS connection, full handshake, RSA-2048", unit: "µs", key: rsaKey, measure: setup(false)},
-		{name: "setup-resumed", title: "CPU per TLS connection, session resumed", unit: "µs", key: ecdsaKey, measure: setup(true)},
-		{name: "setup-tls12", title: "CPU per TLS 1.2 connection, full handshake, ECDSA P-256", unit: "µs", key: ecdsaKey, tls12: true, long: true, measure: setup(false)},
-		{name: "setup-tls12-resumed", title: "CPU per TLS 1.2 connection, session resumed", unit: "µs", key: ecdsaKey, tls12: true, long: true, measure: setup(true)},
-		{name: "setup-plain", title: "CPU per plain connection", unit: "µs", measure: setup(false)},
+	return slices.Concat(idleScenarios(), messageScenarios(), setupScenarios(), bulkScenarios(), callScenarios())
+}
+
+// Each scenario compares with the variants that can be the best in it. All variants would take hours.
+var (
+	leanest    = []string{"4k-w1"}
+	forSmall   = []string{"", "4k-w1"}
+	forBulk    = []string{"64k", "64k-w1"}
+	forCalls   = []string{"grpc", "grpc-w1"}
+	forRequest = []string{"", "w1"}
+)
+
+func idleScenarios() []scenario {
+	return []scenario{
+		{name: "idle-tls", title: "memory per idle TLS connection", unit: "KiB", key: ecdsaKey, against: leanest, memory: true, measure: idle},
+		{name: "idle-tls12", title: "memory per idle TLS 1.2 connection", unit: "KiB", key: ecdsaKey, tls12: true, against: leanest, memory: true, extra: true, measure: idle},
+		{name: "idle-plain", title: "memory per idle plain connection", unit: "KiB", against: leanest, memory: true, measure: idle},
+		{name: "idle-cpu", title: "CPU of an idle edge", unit: "ms/s", against: leanest, slow: true, measure: idleCPU},
+		{name: "broadcast", title: "CPU per client of a broadcast to idle TLS clients", unit: "µs", key: ecdsaKey, against: leanest, slow: true, measure: broadcast},
 	}
-	for _, key := range []keyType{ecdsaKey, noKey} {
-		for _, way := range []string{"up", "down"} {
-			for _, streams := range []int{1, 8} {
-				all = append(all, bulkScenario(key, way, streams))
-			}
-		}
+}
+
+func messageScenarios() []scenario {
+	all := []scenario{
+		{name: "msg-tls-20k", title: "CPU per TLS message, 20,000/s", key: ecdsaKey, measure: messages(20_000, 500)},
+		{name: "msg-tls-4k", title: "CPU per TLS message, 4,000/s", key: ecdsaKey, measure: messages(4_000, 500)},
+		{name: "msg-tls12-20k", title: "CPU per TLS 1.2 message, 20,000/s", key: ecdsaKey, tls12: true, extra: true, measure: messages(20_000, 500)},
+		{name: "msg-tls12-4k", title: "CPU per TLS 1.2 message, 4,000/s", key: ecdsaKey, tls12: true, extra: true, measure: messages(4_000, 500)},
+		{name: "msg-plain-20k", title: "CPU per plain message, 20,000/s", measure: messages(20_000, 500)},
+		{name: "msg-plain-4k", title: "CPU per plain message, 4,000/s", measure: messages(4_000, 500)},
 	}
 	for _, conns := range []int{100, 1000, 9000} {
 		all = append(all, scenario{
-			name: "msg-tls-" + fmt.Sprint(conns) + "c", title: fmt.Sprintf("CPU per message through TLS, 10,000 messages/s over %d connections", conns),
-			unit: "µs", key: ecdsaKey, long: true, measure: messages(10_000, conns),
+			name: fmt.Sprintf("msg-tls-%dc", conns), title: fmt.Sprintf("CPU per TLS message, 10,000/s over %d connections", conns),
+			key: ecdsaKey, extra: true, measure: messages(10_000, conns),
 		})
 	}
-	return append(all,
-		scenario{name: "grpc-5k", title: "CPU per gRPC call, 5,000 calls/s", unit: "µs", grpc: true, measure: calls(5_000)},
-		scenario{name: "grpc-full", title: "CPU per gRPC call, as fast as they are answered", unit: "µs", grpc: true, measure: calls(0)},
-		scenario{name: "grpc-idle", title: "memory per idle gRPC connection", unit: "KiB", grpc: true, memory: true, measure: idleCallers},
-	)
+	return small(all)
+}
+
+func setupScenarios() []scenario {
+	return small([]scenario{
+		{name: "setup-ecdsa", title: "CPU per TLS connection, ECDSA P-256", key: ecdsaKey, measure: setup(full)},
+		{name: "setup-mlkem", title: "CPU per TLS connection, ECDSA P-256, X25519MLKEM768 offered", key: ecdsaKey, measure: setup(postQuantum)},
+		{name: "setup-rsa", title: "CPU per TLS connection, RSA-2048", key: rsaKey, measure: setup(full)},
+		{name: "setup-resumed", title: "CPU per TLS connection, resumed", key: ecdsaKey, measure: setup(resumed)},
+		{name: "setup-tls12", title: "CPU per TLS 1.2 connection, ECDSA P-256", key: ecdsaKey, tls12: true, extra: true, measure: setup(full)},
+		{name: "setup-tls12-resumed", title: "CPU per TLS 1.2 connection, resumed", key: ecdsaKey, tls12: true, extra: true, measure: setup(resumed)},
+		{name: "setup-plain", title: "CPU per plain connection", measure: setup(full)},
+	})
+}
+
+// small completes scenarios that measure the CPU time for small packets.
+func small(all []scenario) []scenario {
+	for i := range all {
+		all[i].unit, all[i].against = "µs", forSmall
+	}
+	return all
+}
+
+func callScenarios() []scenario {
+	return []scenario{
+		{name: "grpc-5k", title: "CPU per gRPC call, 5,000/s", unit: "µs", grpc: true, against: forCalls, measure: calls(5_000)},
+		{name: "grpc-full", title: "CPU per gRPC call, at full speed", unit: "µs", grpc: true, against: forCalls, measure: calls(0)},
+		{name: "grpc-idle", title: "memory per idle gRPC connection", unit: "KiB", grpc: true, against: forCalls, memory: true, extra: true, measure: idleCallers},
+		{name: "http-8", title: "CPU per HTTP/1.1 request, 8 at once", unit: "µs", http: true, against: forRequest, measure: requests(8)},
+		{name: "http-256", title: "CPU per HTTP/1.1 request, 256 at once", unit: "µs", http: true, against: forRequest, measure: requests(256)},
+	}
+}
+
+func bulkScenarios() (all []scenario) {
+	for _, key := range []keyType{ecdsaKey, noKey} {
+		for _, way := range []string{"up", "down"} {
+			all = append(all, bulkScenario(key, way, 1), bulkScenario(key, way, 8))
+		}
+	}
+	return all
 }
 
 func bulkScenario(key keyType, way string, streams int) scenario {
 	layer, through, many := "plain", "plain", "one stream"
 	if key != noKey {
-		layer, through = "tls", "through TLS"
+		layer, through = "tls", "TLS"
 	}
 	if streams > 1 {
 		many = fmt.Sprintf("%d streams", streams)
 	}
 	return scenario{
 		name:  fmt.Sprintf("bulk-%s-%s-%d", layer, way, streams),
-		title: fmt.Sprintf("CPU per GiB %s, %s, %s", through, way, many),
-		unit:  "s/GiB", key: key, buffers: "64k", long: streams == 1, measure: transfer(streams, way == "down"),
+		title: fmt.Sprintf("CPU for bulk data, %s, %s, %s", through, way, many),
+		unit:  "s/GiB", key: key, against: forBulk, extra: streams == 1, measure: transfer(streams, way == "down"),
 	}
 }
 
@@ -88,26 +132,20 @@ func names() (all []string) {
 	return all
 }
 
-// takes reports whether a peer takes part. Default configurations always do, tuned variants only where their buffers can matter: small ones
-// everywhere except in bulk scenarios. The variant with move: live takes part in everything but calls, and the build with
-// libcrypto only where RSA keys sign.
+// takes reports whether a peer takes part. Peers that are named do, unless they are made for other work. A quick run compares only with
+// the default configurations.
 func (s scenario) takes(p peers.Peer, set settings) bool {
 	switch {
 	case p.Name == peers.Libcrypto:
 		return s.key == rsaKey
-	case p.Tuned == "":
-		return true
-	case !set.tuned:
+	case p.Tuned != "" && (s.http || s.grpc != (p.Tuned == "grpc")):
 		return false
-	case s.grpc || p.Tuned == "grpc":
-		return s.grpc && p.Tuned == "grpc"
-	case p.Tuned == "live":
+	case len(set.peers) > 0:
 		return true
-	case p.Tuned == "4k":
-		return s.buffers != "64k"
-	default:
-		return s.buffers == p.Tuned
+	case set.quick || p.Family == "mqedge":
+		return p.Variant() == ""
 	}
+	return slices.Contains(s.against, p.Variant())
 }
 
 func (s scenario) rounds(set settings) int {
@@ -117,13 +155,13 @@ func (s scenario) rounds(set settings) int {
 	return set.rounds
 }
 
-// chosen returns the scenarios that were named, or all without the long ones in a quick run.
+// chosen returns the scenarios that were named, or else those of the table in README.md. A quick run omits the slow ones.
 func (set settings) chosen() []scenario {
 	return slices.DeleteFunc(scenarios(), func(s scenario) bool {
 		if len(set.only) > 0 {
 			return !slices.Contains(set.only, s.name)
 		}
-		return s.long && set.quick
+		return s.extra || s.slow && set.quick
 	})
 }
 

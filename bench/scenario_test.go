@@ -10,32 +10,35 @@ import (
 	"github.com/mqedge/mqedge/bench/peers"
 )
 
-func TestTunedVariantsTakePartWhereTheirBuffersMatter(t *testing.T) {
+func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 	taking := func(name string, s settings) string {
 		i := slices.IndexFunc(scenarios(), func(sc scenario) bool { return sc.name == name })
 		var all []string
 		for _, p := range peers.All("mqedge") {
-			if scenarios()[i].takes(p, s) && !p.OneWorker {
+			if wanted(s.peers, p.Name) && scenarios()[i].takes(p, s) {
 				all = append(all, p.Name)
 			}
 		}
 		return strings.Join(all, " ")
 	}
-	full, quick := settings{tuned: true}, settings{}
 	for name, want := range map[string]string{
-		"idle-tls":        "nginx nginx-4k haproxy haproxy-4k mqedge mqedge-live",
-		"setup-plain":     "nginx nginx-4k haproxy haproxy-4k mqedge mqedge-live",
-		"bulk-tls-up-1":   "nginx nginx-64k haproxy haproxy-64k mqedge mqedge-live",
-		"msg-tls-9000c":   "nginx nginx-4k haproxy haproxy-4k mqedge mqedge-live",
-		"bulk-plain-up-8": "nginx nginx-64k haproxy haproxy-64k mqedge mqedge-live",
-		"grpc-full":       "nginx nginx-grpc haproxy haproxy-grpc mqedge",
-		"grpc-idle":       "nginx nginx-grpc haproxy haproxy-grpc mqedge",
+		"idle-tls":        "nginx-4k-w1 haproxy-4k-w1 mqedge",
+		"setup-plain":     "nginx nginx-4k-w1 haproxy haproxy-4k-w1 mqedge",
+		"bulk-plain-up-8": "nginx-64k nginx-64k-w1 haproxy-64k haproxy-64k-w1 mqedge",
+		"grpc-full":       "nginx-grpc nginx-grpc-w1 haproxy-grpc haproxy-grpc-w1 mqedge",
+		"http-256":        "nginx nginx-w1 haproxy haproxy-w1 mqedge",
 	} {
-		if got := taking(name, full); got != want {
+		if got := taking(name, settings{}); got != want {
 			t.Errorf("%s: %s, want %s", name, got, want)
 		}
-		if got := taking(name, quick); got != "nginx haproxy mqedge" {
+		if got := taking(name, settings{quick: true}); got != "nginx haproxy mqedge" {
 			t.Errorf("%s, quick: %s", name, got)
+		}
+	}
+	named := settings{quick: true, peers: []string{"nginx-64k", "nginx-grpc", "mqedge-live"}}
+	for name, want := range map[string]string{"msg-tls-4k": "nginx-64k mqedge-live", "grpc-5k": "nginx-grpc", "http-8": ""} {
+		if got := taking(name, named); got != want {
+			t.Errorf("%s with named peers: %s, want %s", name, got, want)
 		}
 	}
 }
@@ -60,11 +63,11 @@ func TestAQuickRunOmitsLongScenariosUnlessNamed(t *testing.T) {
 		}
 		return names
 	}
-	if got := chosen(); !slices.Equal(got, names()) {
+	if got := chosen(); !slices.Contains(got, "broadcast") || slices.Contains(got, "msg-tls-9000c") {
 		t.Errorf("a full run measures %v", got)
 	}
 	quick := chosen("--quick")
-	for name, want := range map[string]bool{"msg-tls-20k": true, "bulk-tls-up-8": true, "bulk-tls-up-1": false, "msg-tls-100c": false, "setup-rsa": true} {
+	for name, want := range map[string]bool{"msg-tls-20k": true, "bulk-tls-up-8": true, "bulk-tls-up-1": false, "msg-tls-100c": false, "setup-rsa": true, "broadcast": false} {
 		if slices.Contains(quick, name) != want {
 			t.Errorf("%s in a quick run: %v", name, !want)
 		}

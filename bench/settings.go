@@ -27,16 +27,15 @@ type settings struct {
 	window    time.Duration
 	bulk      int64         // total bytes of all streams
 	setups    int           // TLS connections
-	callFor   time.Duration // calls
-	tuned     bool          // the tuned variants take part
+	callFor   time.Duration // calls and requests
 
 	memoryRounds int // for scenarios with little variation
 }
 
 func parse(args []string) (settings, error) {
-	full := settings{
-		rounds: 5, memoryRounds: 2, tuned: true, idleConns: 4000, settle: 15 * time.Second,
-		warmUp: 2 * time.Second, window: 10 * time.Second, bulk: 512 << 20, setups: 1500, callFor: 10 * time.Second,
+	s := settings{
+		rounds: 3, memoryRounds: 2, idleConns: 4000, settle: 15 * time.Second,
+		warmUp: 500 * time.Millisecond, window: 3 * time.Second, bulk: 512 << 20, setups: 1500, callFor: 2 * time.Second,
 	}
 	quick := settings{
 		quick: true, rounds: 2, memoryRounds: 1, idleConns: 2000, settle: 2 * time.Second,
@@ -48,10 +47,10 @@ func parse(args []string) (settings, error) {
 		fmt.Fprint(flags.Output(), "bench [flags]: measure; bench plot FILE: tables and chart of an earlier run; bench soak [flags]: see bench soak --help\n\n")
 		flags.PrintDefaults()
 	}
-	isQuick := flags.Bool("quick", false, "under three minutes: fewer rounds and scenarios, shorter windows, no tuned variants")
+	isQuick := flags.Bool("quick", false, "under three minutes: fewer rounds and scenarios, shorter windows, only default configurations")
 	only := flags.String("only", "", "scenarios, by comma: "+strings.Join(names(), ", "))
 	chosen := flags.String("peers", "", "peers, by comma: nginx, nginx-4k, nginx-64k, nginx-grpc, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, each also with -w1, mqedge, mqedge-live, mqedge-libcrypto")
-	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 5, or 2 with --quick")
+	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 3, or 2 with --quick")
 	out := flags.String("out", "", "folder for bench.json and bench.svg")
 	binary := flags.String("mqedge", "", "mqedge binary; built from ./cmd/mqedge when empty")
 	libcrypto := flags.String("mqedge-libcrypto", "", "mqedge binary with the tag libcrypto, for setup-rsa; built when empty")
@@ -62,7 +61,6 @@ func parse(args []string) (settings, error) {
 		return settings{}, fmt.Errorf("unexpected %q; see --help", flags.Arg(0))
 	}
 
-	s := full
 	if *isQuick {
 		s = quick
 	}
@@ -70,7 +68,6 @@ func parse(args []string) (settings, error) {
 		s.rounds = *rounds
 	}
 	s.only, s.peers, s.out, s.mqedge, s.libcrypto = list(*only), list(*chosen), *out, *binary, *libcrypto
-	s.tuned = s.tuned || len(s.peers) > 0 // peers that are named always take part
 	for _, name := range s.only {
 		if !slices.Contains(names(), name) {
 			return settings{}, fmt.Errorf("no scenario %q; there are %s", name, strings.Join(names(), ", "))

@@ -27,9 +27,6 @@ func TestQuickMeasuresLessAndRoundsCanBeSet(t *testing.T) {
 	if full.idleConns != 4000 || quick.idleConns != 2000 || quick.rounds >= full.rounds || quick.window >= full.window {
 		t.Errorf("full %+v, quick %+v", full, quick)
 	}
-	if s, err := parse([]string{"--quick", "--peers", "haproxy-grpc"}); err != nil || !s.tuned || quick.tuned {
-		t.Errorf("tuned variants with quick: %v, named: %v (%v)", quick.tuned, s.tuned, err)
-	}
 	if s, err := parse([]string{"--quick", "--rounds", "7"}); err != nil || s.rounds != 7 {
 		t.Errorf("%d rounds (%v), want 7", s.rounds, err)
 	}

@@ -16,10 +16,20 @@ const (
 	enoughShare  = 0.95             // of the sessions must be resumed
 )
 
+// handshake says how clients begin TLS.
+type handshake int
+
+const (
+	full handshake = iota
+	resumed
+	postQuantum // full, and X25519MLKEM768 is offered
+)
+
 // setup measures the CPU time of the proxy for a connection that is closed after CONNACK.
-func setup(resume bool) measure {
+func setup(kind handshake) measure {
 	return func(ctx context.Context, b *bed, s settings) (m report.Measurement, err error) {
-		opts := load.SetupOptions{Options: b.client(setupWarmUp, 0), Workers: setupWorkers, Resume: resume}
+		opts := load.SetupOptions{Options: b.client(setupWarmUp, 0), Workers: setupWorkers, Resume: kind == resumed}
+		opts.MLKEM = kind == postQuantum
 		if _, err := b.ask(load.Request{Setup: &opts}); err != nil {
 			return m, err
 		}
@@ -52,8 +62,11 @@ func setup(resume bool) measure {
 		if m.Connections < opts.Conns {
 			m.Remark("%d of %d connections failed: %v", opts.Conns-m.Connections, opts.Conns, result.Failed)
 		}
-		if share := float64(result.Resumed) / float64(result.OK); resume && share < enoughShare {
+		if share := float64(result.Resumed) / float64(result.OK); opts.Resume && share < enoughShare {
 			m.Remark("only %.0f %% of the TLS sessions were resumed", 100*share)
+		}
+		if opts.MLKEM && result.MLKEM == 0 {
+			m.Note = "fell back to X25519"
 		}
 		return m, nil
 	}

@@ -1,7 +1,6 @@
 package load
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/bench/bulk"
@@ -17,18 +16,7 @@ type BulkOptions struct {
 
 // Bulk returns when all data has arrived. It cannot be called after Run, because both read from the connections.
 func (cs *Clients) Bulk(opts BulkOptions) Outcome {
-	var (
-		failed failures
-		ok     atomic.Int64
-	)
-	each(len(cs.conns), len(cs.conns), func(_, i int) {
-		if err := cs.conns[i].transfer(bulk.Request(opts)); err != nil {
-			failed.add(err)
-			return
-		}
-		ok.Add(1)
-	})
-	return Outcome{OK: int(ok.Load()), Failed: failed.byError()}
+	return cs.forAll(len(cs.conns), func(c *client) error { return c.transfer(bulk.Request(opts)) })
 }
 
 func (c *client) transfer(q bulk.Request) error {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 )
 
 // Request is a request to a generator in another process. Exactly one field is set.
@@ -19,16 +20,20 @@ type Request struct {
 	Calls   *CallOptions   `json:"calls,omitempty"`
 	Ping    bool           `json:"ping,omitempty"`
 	Again   bool           `json:"again,omitempty"`
+
+	Broadcast int           `json:"broadcast,omitempty"` // size of the payload
+	HTTP      time.Duration `json:"http,omitempty"`      // for how long requests are sent
 }
 
 // Reply is the answer to a Request.
 type Reply struct {
-	Outcome *Outcome     `json:"outcome,omitempty"` // to Connect, Bulk, Ping, Dial and Again
-	Result  *RunResult   `json:"result,omitempty"`  // to Run
-	Setup   *SetupResult `json:"setup,omitempty"`
-	Soak    *SoakResult  `json:"soak,omitempty"`
-	Calls   *CallResult  `json:"calls,omitempty"`
-	Error   string       `json:"error,omitempty"`
+	Outcome *Outcome       `json:"outcome,omitempty"` // to Connect, Bulk, Ping, Broadcast, Dial and Again
+	Result  *RunResult     `json:"result,omitempty"`  // to Run
+	Setup   *SetupResult   `json:"setup,omitempty"`
+	Soak    *SoakResult    `json:"soak,omitempty"`
+	Calls   *CallResult    `json:"calls,omitempty"`
+	HTTP    *RequestResult `json:"http,omitempty"`
+	Error   string         `json:"error,omitempty"`
 }
 
 // Serve answers requests in JSON until in ends. Then it closes the connections.
@@ -101,6 +106,12 @@ func (s *state) answer(ctx context.Context, r Request) (Reply, error) {
 	case r.Again:
 		outcome := s.callers.Again()
 		return Reply{Outcome: &outcome}, nil
+	case r.Broadcast > 0:
+		outcome, err := s.clients.Broadcast(r.Broadcast)
+		return Reply{Outcome: &outcome}, err
+	case r.HTTP > 0:
+		result := s.clients.Request(r.HTTP)
+		return Reply{HTTP: &result}, nil
 	case r.Ping:
 		outcome := s.clients.Ping()
 		return Reply{Outcome: &outcome}, nil

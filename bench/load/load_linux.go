@@ -29,6 +29,8 @@ type Options struct {
 	CA           []byte `json:"ca"`            // PEM; empty for plain TCP
 	ServerName   string `json:"server_name"`   // in the certificate
 	TLS12        bool   `json:"tls12"`         // instead of TLS 1.3
+	MLKEM        bool   `json:"mlkem"`         // offer X25519MLKEM768 before X25519
+	HTTP         bool   `json:"http"`          // send no CONNECT
 	FirstPublish int    `json:"first_publish"` // payload of a QoS 1 PUBLISH after CONNACK; 0 is none
 }
 
@@ -54,6 +56,7 @@ type client struct {
 	in      *bufio.Reader
 	packets *mqtt.Reader // from in
 	resumed bool         // the TLS session
+	mlkem   bool         // the key exchange was X25519MLKEM768
 	dead    atomic.Bool
 }
 
@@ -70,7 +73,7 @@ func Connect(ctx context.Context, opts Options) (*Clients, Outcome, error) {
 	)
 	each(opts.Conns, dialers, func(_, i int) {
 		c, err := dial(ctx, opts.Addr, config)
-		if err == nil {
+		if err == nil && !opts.HTTP {
 			err = c.greet(fmt.Sprintf("bench-%05d", i), opts.FirstPublish)
 		}
 		if err != nil {
@@ -85,13 +88,16 @@ func Connect(ctx context.Context, opts Options) (*Clients, Outcome, error) {
 }
 
 // Ping exchanges PINGREQ and PINGRESP on each connection. It cannot be called after Run, because both read from the connections.
-func (cs *Clients) Ping() Outcome {
+func (cs *Clients) Ping() Outcome { return cs.forAll(dialers, (*client).ping) }
+
+// forAll calls do for each client, with this many workers.
+func (cs *Clients) forAll(workers int, do func(*client) error) Outcome {
 	var (
 		failed failures
 		ok     atomic.Int64
 	)
-	each(len(cs.conns), dialers, func(_, i int) {
-		if err := cs.conns[i].ping(); err != nil {
+	each(len(cs.conns), workers, func(_, i int) {
+		if err := do(cs.conns[i]); err != nil {
 			failed.add(err)
 			return
 		}
@@ -124,6 +130,9 @@ func (o Options) tls() (*tls.Config, error) {
 		MinVersion:       tls.VersionTLS13,
 		CurvePreferences: []tls.CurveID{tls.X25519},
 	}
+	if o.MLKEM {
+		config.CurvePreferences = []tls.CurveID{tls.X25519MLKEM768, tls.X25519}
+	}
 	if o.TLS12 {
 		config.MinVersion, config.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 		config.CipherSuites = []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256}
@@ -153,17 +162,18 @@ func dial(ctx context.Context, addr string, config *tls.Config) (*client, error)
 		return nil, fmt.Errorf("TLS handshake: %w", err)
 	}
 	c := newClient(secure, tcp)
-	c.resumed = secure.ConnectionState().DidResume
+	state := secure.ConnectionState()
+	c.resumed, c.mlkem = state.DidResume, state.CurveID == tls.X25519MLKEM768
 	return c, nil
 }
 
-// sameCryptography refuses a proxy that does other work than its peers.
+// sameCryptography refuses a proxy that does other work than its peers. It can choose X25519MLKEM768 only if the client offers it.
 func sameCryptography(s tls.ConnectionState) error {
 	want := tls.TLS_AES_128_GCM_SHA256
 	if s.Version == tls.VersionTLS12 {
 		want = tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256
 	}
-	if s.CipherSuite != want || s.CurveID != tls.X25519 {
+	if s.CipherSuite != want || s.CurveID != tls.X25519 && s.CurveID != tls.X25519MLKEM768 {
 		return fmt.Errorf("the proxy chose %s with %s, want %s with X25519", tls.CipherSuiteName(s.CipherSuite), s.CurveID, tls.CipherSuiteName(want))
 	}
 	return nil

@@ -50,6 +50,17 @@ func TestEveryMessageIsReturnedAndCounted(t *testing.T) {
 	}
 }
 
+func TestABroadcastReachesEveryClient(t *testing.T) {
+	clients, _, err := load.Connect(t.Context(), load.Options{Addr: listen(t).Addrs()[0], Conns: 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer clients.Close()
+	if outcome, err := clients.Broadcast(200); err != nil || outcome.OK != 20 {
+		t.Errorf("%+v, %v; want 20 messages", outcome, err)
+	}
+}
+
 func TestARefusedConnectionIsReported(t *testing.T) {
 	clients, outcome, err := load.Connect(t.Context(), load.Options{Addr: testport.Reserve(t), Conns: 3})
 	if err != nil {

@@ -21,7 +21,8 @@ type SetupOptions struct {
 type SetupResult struct {
 	Outcome
 	Resumed int           `json:"resumed"`
-	P50     time.Duration `json:"p50"` // from the dial to CONNACK
+	MLKEM   int           `json:"mlkem"` // handshakes with X25519MLKEM768
+	P50     time.Duration `json:"p50"`   // from the dial to CONNACK
 	P99     time.Duration `json:"p99"`
 }
 
@@ -42,9 +43,9 @@ func (s *Setups) Run(ctx context.Context, opts SetupOptions) (SetupResult, error
 		configs[i] = s.config(config, i, opts.Resume)
 	}
 	var (
-		failed      failures
-		ok, resumed atomic.Int64
-		latency     stats.Histogram
+		failed             failures
+		ok, resumed, mlkem atomic.Int64
+		latency            stats.Histogram
 	)
 	each(opts.Conns, opts.Workers, func(worker, i int) {
 		began := time.Now()
@@ -61,12 +62,15 @@ func (s *Setups) Run(ctx context.Context, opts SetupOptions) (SetupResult, error
 		if c.resumed {
 			resumed.Add(1)
 		}
+		if c.mlkem {
+			mlkem.Add(1)
+		}
 		_ = c.Close()
 	})
 	return SetupResult{
 		Outcome: Outcome{OK: int(ok.Load()), Failed: failed.byError()},
-		Resumed: int(resumed.Load()),
-		P50:     latency.Quantile(0.5), P99: latency.Quantile(0.99),
+		Resumed: int(resumed.Load()), MLKEM: int(mlkem.Load()),
+		P50: latency.Quantile(0.5), P99: latency.Quantile(0.99),
 	}, nil
 }
 

@@ -64,6 +64,17 @@ func TestEachWorkerResumesItsSessionIfRequested(t *testing.T) {
 	}
 }
 
+func TestX25519MLKEM768IsUsedOnlyIfRequested(t *testing.T) {
+	addr, ca := terminate(t, listen(t).Addrs()[0])
+	for offered, want := range map[bool]int{false: 0, true: 2} {
+		opts := load.Options{Addr: addr, CA: ca, ServerName: "soak.test", Conns: 2, MLKEM: offered}
+		r, err := new(load.Setups).Run(t.Context(), load.SetupOptions{Options: opts, Workers: 1})
+		if err != nil || r.OK != 2 || r.MLKEM != want {
+			t.Errorf("offered %v: %+v, %v", offered, r, err)
+		}
+	}
+}
+
 // terminate runs a TLS server that relays to upstream.
 func terminate(t *testing.T, upstream string) (addr string, ca []byte) {
 	t.Helper()

@@ -141,6 +141,7 @@ type Options struct {
 	Endpoints []string // host:port
 	Cert, Key string   // PEM files; Cert has the key too, as HAProxy requires; "" for plain TCP
 	Calls     bool     // plain gRPC to hook servers instead of connections
+	HTTP      bool     // plain HTTP/1.1 requests instead of connections
 	// WebSockets are endpoints for MQTT over WebSocket. With them, which only mqedge supports, it has four listeners. See Process.Addrs.
 	WebSockets []string
 }
@@ -157,7 +158,7 @@ type settings struct {
 }
 
 func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err error) {
-	if p.template == "nginx.conf" && !s.Calls {
+	if p.template == "nginx.conf" && !s.Calls && !s.HTTP {
 		if s.Module, err = streamModule(ctx, p.path()); err != nil {
 			return "", err
 		}
@@ -170,6 +171,8 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 	switch {
 	case s.Calls:
 		folder += "grpc/"
+	case s.HTTP:
+		folder += "http/"
 	case len(s.WebSockets) > 0:
 		folder += "mixed/"
 	}

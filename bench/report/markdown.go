@@ -14,7 +14,7 @@ import (
 // References returns the families of peers that others are compared with.
 func References() []string { return []string{"nginx", "haproxy"} }
 
-// Markdown writes the report as tables.
+// Markdown writes the summary, and then a table for each scenario.
 func (r Report) Markdown(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", r.Host)
@@ -24,6 +24,7 @@ func (r Report) Markdown(w io.Writer) error {
 	for _, m := range r.Missing {
 		fmt.Fprintf(&b, "- left out: %s\n", m)
 	}
+	r.summary(&b)
 	for _, s := range r.Scenarios {
 		s.markdown(&b)
 	}

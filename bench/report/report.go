@@ -53,9 +53,12 @@ type Measurement struct {
 	Value       float64  `json:"value"`
 	Failed      string   `json:"failed,omitempty"`    // why there is no value
 	Remarks     []string `json:"remarks,omitempty"`   // problems that affect the value
+	Note        string   `json:"note,omitempty"`      // how the work differs from that of other peers
 	Disturbed   bool     `json:"disturbed,omitempty"` // by other work on the host
 	Repeats     int      `json:"repeats,omitempty"`   // disturbed measurements before this one
 	Connections int      `json:"connections"`
+
+	EndpointConnections int64 `json:"endpoint_connections,omitempty"` // that the proxy opened for HTTP requests
 
 	Messages int64   `json:"messages,omitempty"` // in both directions
 	Rate     float64 `json:"rate,omitempty"`     // messages or calls per second, if the scenario does not set it
@@ -76,6 +79,8 @@ func (m *Measurement) Remark(format string, args ...any) {
 func (m Measurement) p50() float64  { return m.P50 }
 func (m Measurement) p99() float64  { return m.P99 }
 func (m Measurement) rate() float64 { return m.Rate }
+
+func (m Measurement) endpointConnections() float64 { return float64(m.EndpointConnections) }
 
 // values returns the values of all rounds, NaN for failed ones.
 func (r Row) values() []float64 {

@@ -68,6 +68,32 @@ func TestATableShowsSpreadRatiosAndRemarks(t *testing.T) {
 	}
 }
 
+func TestTheSummaryComparesWithTheBestConfigurations(t *testing.T) {
+	r := example()
+	r.Scenarios = append(r.Scenarios, report.Scenario{Name: "other", Title: "CPU", Unit: "µs", Rows: []report.Row{
+		{Peer: "nginx", Family: "nginx", Rounds: []report.Measurement{{Value: 30}}},
+		{Peer: "nginx-w1", Family: "nginx", Rounds: []report.Measurement{{Value: 20, EndpointConnections: 4}}},
+		{Peer: "haproxy", Family: "haproxy", Rounds: []report.Measurement{{Value: 25, Note: "fell back"}}},
+		{Peer: "mqedge-libcrypto", Family: "mqedge-libcrypto", Rounds: []report.Measurement{{Value: 10}}},
+	}}, report.Scenario{Name: "idle", Title: "CPU", Unit: "ms/s", Rows: []report.Row{
+		{Peer: "nginx", Family: "nginx", Rounds: []report.Measurement{{}}},
+		{Peer: "mqedge", Family: "mqedge", Rounds: []report.Measurement{{Value: 2}}},
+	}})
+	var b strings.Builder
+	if err := r.Markdown(&b); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"| `msg` | CPU per message | 10.0 µs\\* | 20.0 µs | 1.00 µs\\* | 10.00 |",
+		"| `other` | CPU, mqedge-libcrypto | 10.0 µs | 20.0 µs (w1), 4 connections | 25.0 µs, fell back | 0.50 |",
+		"| `idle` | CPU | 2.00 ms/s | 0.000 ms/s | – | – |",
+	} {
+		if !strings.Contains(b.String(), want) {
+			t.Errorf("missing: %s\nin:\n%s", want, b.String())
+		}
+	}
+}
+
 func TestAReportSurvivesJSON(t *testing.T) {
 	raw, err := json.Marshal(example())
 	if err != nil {

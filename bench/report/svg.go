@@ -21,7 +21,7 @@ const (
 	panelFoot   = 18
 	rowHeight   = 20
 	barHeight   = 11
-	labelWidth  = 88
+	labelWidth  = 120
 	valueWidth  = 64
 	barsWidth   = panelWidth - labelWidth - valueWidth
 	footLine    = 16

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"sync/atomic"
 
 	"github.com/pires/go-proxyproto"
@@ -14,6 +15,9 @@ import (
 	"github.com/mqedge/mqedge/bench/endpoints"
 	"github.com/mqedge/mqedge/bench/mqtt"
 )
+
+// BroadcastTopic is the topic of messages that the sink sends to all its clients.
+const BroadcastTopic = "all"
 
 // Stats are the counters of the sink.
 type Stats struct {
@@ -29,6 +33,8 @@ type Sink struct {
 	*endpoints.Set
 
 	connections, withoutHeader, publishes, malformed atomic.Int64
+
+	clients sync.Map // the keys are the net.Conn that have sent CONNECT
 }
 
 // Listen opens the addresses and serves them until Close.
@@ -67,6 +73,8 @@ func (s *Sink) serve(c net.Conn) {
 	if headless {
 		s.withoutHeader.Add(1)
 	}
+	s.clients.Store(c, nil)
+	defer s.clients.Delete(c)
 	s.count(s.answer(c, r, mqtt.AppendConnack(nil)))
 }
 
@@ -97,6 +105,10 @@ func (s *Sink) answer(c net.Conn, r *bufio.Reader, out []byte) error {
 				}
 				continue
 			}
+			if string(p.Topic()) == BroadcastTopic {
+				s.broadcast(p.Raw)
+				continue
+			}
 			qos, id, _, err := p.Publish()
 			if err != nil {
 				return err
@@ -109,6 +121,13 @@ func (s *Sink) answer(c net.Conn, r *bufio.Reader, out []byte) error {
 		case mqtt.Pingreq:
 			out = mqtt.AppendPingresp(out)
 		}
+	}
+}
+
+// broadcast ignores errors, because the clients report a missing message.
+func (s *Sink) broadcast(packet []byte) {
+	for c := range s.clients.Range {
+		_, _ = c.(net.Conn).Write(packet)
 	}
 }
 

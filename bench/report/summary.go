@@ -1,0 +1,80 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/bench/stats"
+)
+
+// summary writes the table of bench/README.md: a row for each scenario and each configuration of mqedge in it.
+func (r Report) summary(b *strings.Builder) {
+	b.WriteString("\n| scenario | figure | mqedge | best nginx | best HAProxy | ratio to the best |\n|---|---|---|---|---|---|\n")
+	for _, s := range r.Scenarios {
+		for _, row := range s.Rows {
+			if !slices.Contains(References(), row.Family) {
+				line(b, s.summaryCells(row))
+			}
+		}
+	}
+}
+
+func (s Scenario) summaryCells(own Row) []string {
+	title := s.Title
+	if own.Peer != "mqedge" {
+		title += ", " + own.Peer
+	}
+	cells := []string{"`" + s.Name + "`", title, s.cell(own)}
+	lowest := math.NaN()
+	for _, family := range References() {
+		best, found := s.best(family)
+		if !found {
+			cells = append(cells, "–")
+			continue
+		}
+		if median := stats.Median(best.values()); !(lowest <= median) {
+			lowest = median
+		}
+		cell := s.cell(best)
+		if variant, ok := strings.CutPrefix(best.Peer, family+"-"); ok {
+			cell += " (" + variant + ")"
+		}
+		cells = append(cells, cell)
+	}
+	if !(lowest > 0) { // an idle nginx needs no CPU time at all
+		return append(cells, "–")
+	}
+	return append(cells, number(stats.Median(own.values())/lowest, "%.2f"))
+}
+
+// best returns the configuration of a family with the lowest median.
+func (s Scenario) best(family string) (best Row, found bool) {
+	lowest := math.Inf(1)
+	for _, row := range s.Rows {
+		if median := stats.Median(row.values()); row.Family == family && median < lowest {
+			best, lowest, found = row, median, true
+		}
+	}
+	return best, found
+}
+
+// cell returns the median of a row. An asterisk says that a round was marked or has failed.
+func (s Scenario) cell(r Row) string {
+	median := stats.Median(r.values())
+	if math.IsNaN(median) {
+		return "failed"
+	}
+	text := figure(median) + " " + s.Unit
+	if slices.ContainsFunc(r.Rounds, func(m Measurement) bool { return m.Failed != "" || len(m.Remarks) > 0 }) {
+		text += `\*`
+	}
+	if n := stats.Median(r.each(Measurement.endpointConnections)); n > 0 {
+		text += fmt.Sprintf(", %.0f connections", n)
+	}
+	if i := slices.IndexFunc(r.Rounds, func(m Measurement) bool { return m.Note != "" }); i >= 0 {
+		text += ", " + r.Rounds[i].Note
+	}
+	return text
+}
