@@ -40,12 +40,16 @@ type Budget struct {
 	hookUsers  int
 	waitingFor map[Waiter]Clients
 	queue      []*queued
+	caches     map[Cache]int // with the number of their charges
 }
 
 // New returns a budget that is unlimited until [Budget.Update].
 func New() *Budget {
 	all := Amount{Unlimited, Unlimited}
-	return &Budget{wanted: make(chan struct{}, 1), measured: Measurement{Limit: all, Free: all}, waitingFor: make(map[Waiter]Clients)}
+	return &Budget{
+		wanted: make(chan struct{}, 1), measured: Measurement{Limit: all, Free: all},
+		waitingFor: make(map[Waiter]Clients), caches: make(map[Cache]int),
+	}
 }
 
 // Update replaces the last measurement, serves the requests that wait, and then wakes the waiters that may accept. It calls measure without

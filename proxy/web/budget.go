@@ -13,7 +13,8 @@ import (
 )
 
 // How requests are kept within the budget. A request is charged until its handler ends, which for an upgraded connection is when that
-// ends. A connection to an endpoint is charged until it is closed, because it may outlive the request that dialled it.
+// ends. A connection to an endpoint is charged until it is closed, because it may outlive the request that dialled it. Idle ones are
+// closed when a request does not fit.
 
 const (
 	// requestMemory is the stack of a handler, and the state of net/http.
@@ -46,11 +47,16 @@ const (
 func (x *exchange) take(cost budget.Amount) bool {
 	c := x.conn
 	b := c.server.budget
+	take := b.Take
 	if x.parallel {
-		return b.TakeSpare(budget.Request, cost)
+		take = b.TakeSpare
 	}
-	fits := b.Take(budget.Request, cost)
-	if !fits && !c.overBudget.Load() {
+	if take(budget.Request, cost) {
+		return true
+	}
+	b.DropCaches()
+	fits := take(budget.Request, cost)
+	if !fits && !x.parallel && !c.overBudget.Load() {
 		ctx, cancel := context.WithTimeout(x.request.Context(), maxQueued)
 		defer cancel()
 		fits = b.Await(ctx, cost)
@@ -139,7 +145,11 @@ func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, he
 	if !a.exchange.take(cost) {
 		return nil, budget.ErrUsedUp
 	}
-	release := func() { b.Release(budget.Request, cost) }
+	b.AddCache(t)
+	release := func() {
+		b.RemoveCache(t)
+		b.Release(budget.Request, cost)
+	}
 	conn, err := t.Dialer.Watched(a.watch).Dial(ctx, addr, header)
 	if err != nil {
 		release()
@@ -147,6 +157,9 @@ func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, he
 	}
 	return &endpointConn{Conn: conn, release: release}, nil
 }
+
+// Drop implements [budget.Cache].
+func (t *transport) Drop() { t.http.CloseIdleConnections() }
 
 // refuseForBudget answers a request that does not fit.
 func (x *exchange) refuseForBudget() {

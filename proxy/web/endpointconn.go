@@ -1,6 +1,7 @@
 package web
 
 import (
+	"bytes"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ const minWait = time.Second
 type endpointConn struct {
 	*dial.Conn
 	unanswered atomic.Pointer[unanswered] // nil from the first byte of the response on
+	afterHead  atomic.Bool                // the last read may have ended with the head of a response
 	closing    sync.Once
 	release    func() // ends its charge to the budget
 }
@@ -36,8 +38,14 @@ func (c *endpointConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 {
 		c.unanswered.Store(nil)
+		c.afterHead.Store(mayEndHead(p[:n]))
 	}
 	return n, err
+}
+
+// mayEndHead reports whether p can be the last part of a head, which ends with an empty line.
+func mayEndHead(p []byte) bool {
+	return len(p) <= len("\r\n") || bytes.HasSuffix(p, []byte("\n\r\n")) || bytes.HasSuffix(p, []byte("\n\n"))
 }
 
 func (c *endpointConn) Close() (err error) {

@@ -38,10 +38,12 @@ type exchange struct {
 	reason       string // "" if an endpoint answered
 	err          error  // for operators
 	attempts     []accesslog.Attempt
+	endpoint     *endpointConn // of the last attempt
 	answeredIn   time.Duration // until the head of the endpoint's answer
 	upgradedFrom [2]uint64     // the connection's bytes when it was upgraded
 	upgraded     bool
 	duplex       bool // the body is still read while the response is sent
+	flushWrites  bool // ReverseProxy does not flush
 	handedOver   bool // the connection continues without HTTP
 }
 
@@ -236,6 +238,9 @@ func (x *exchange) Write(p []byte) (int, error) {
 	}
 	n, err := x.ResponseWriter.Write(p)
 	x.sent += uint64(n)
+	if err == nil && x.flushWrites {
+		err = http.NewResponseController(x.ResponseWriter).Flush()
+	}
 	return n, err
 }
 

@@ -32,16 +32,10 @@ func (x *exchange) forward(u *Upstream) {
 		http.NewResponseController(x.ResponseWriter).EnableFullDuplex()
 	}
 	p := httputil.ReverseProxy{
-		Transport:     u,
-		Rewrite:       x.rewrite,
-		FlushInterval: -1, // event streams, and whatever else the client waits for
-		BufferPool:    responseBuffers{x, &u.buffers},
-		ErrorLog:      x.conn.server.errors,
-		ModifyResponse: func(r *http.Response) error {
-			x.relocate(r)
-			x.watchEndless(r, cancel)
-			return nil
-		},
+		Transport:  u,
+		Rewrite:    x.rewrite,
+		BufferPool: responseBuffers{x, &u.buffers},
+		ErrorLog:   x.conn.server.errors,
 		ErrorHandler: func(_ http.ResponseWriter, _ *http.Request, err error) {
 			if x.upgraded { // the connection is closed already
 				x.err = err
@@ -54,7 +48,24 @@ func (x *exchange) forward(u *Upstream) {
 			x.refuse(x.failureOf(err))
 		},
 	}
+	p.ModifyResponse = func(r *http.Response) error {
+		x.relocate(r)
+		x.watchEndless(r, cancel)
+		if x.flushWrites = x.headNeedsNoFlush(r); !x.flushWrites {
+			p.FlushInterval = -1
+		}
+		return nil
+	}
 	p.ServeHTTP(x, x.request)
+}
+
+// headNeedsNoFlush reports whether the head of a response can leave with the first part of the body, or with the end of the handler,
+// without waiting for the endpoint. ReverseProxy flushes a head in another goroutine, and mostly with a write of its own.
+func (x *exchange) headNeedsNoFlush(r *http.Response) bool {
+	if r.ContentLength < 0 || x.duplex && x.body.unfinished() {
+		return false
+	}
+	return r.ContentLength == 0 || !x.endpoint.afterHead.Load()
 }
 
 // rewrite tells the endpoint who the client is. What the request says about that counts only from a trusted peer.

@@ -22,8 +22,9 @@ const (
 	// keepIdle is how long a connection to an endpoint waits for another request. Node.js closes them after 5 s, and most
 	// other servers later. A request that meets the close is lost if it cannot be repeated.
 	keepIdle = 4 * time.Second
-	// maxIdle is how many such connections there are for each endpoint.
-	maxIdle = 64
+	// maxIdle is how many such connections there are for each endpoint. With fewer than the requests in progress, connections are
+	// closed and opened all the time.
+	maxIdle = 1024
 	// continueWithin is how long an endpoint may take to ask for a body, if the client wants to be asked.
 	continueWithin = time.Second
 )
@@ -145,7 +146,8 @@ func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*ht
 	x := a.exchange
 	ctx := context.WithValue(r.Context(), attemptKey{}, a)
 	out := r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
-		got.Conn.(*endpointConn).await(r.Context())
+		x.endpoint = got.Conn.(*endpointConn)
+		x.endpoint.await(r.Context())
 	}}))
 	to := *r.URL
 	to.Host = lease.Addr()
