@@ -9,6 +9,9 @@ import (
 	"github.com/mqedge/mqedge/bench/stats"
 )
 
+// smallest is the least figure that is not shown as zero. There is no ratio to less, such as the CPU time of an idle nginx.
+const smallest = 0.001
+
 // summary writes the table of bench/README.md: a row for each scenario and each configuration of mqedge in it.
 func (r Report) summary(b *strings.Builder) {
 	b.WriteString("\n| scenario | figure | mqedge | best nginx | best HAProxy | ratio to the best |\n|---|---|---|---|---|---|\n")
@@ -37,13 +40,9 @@ func (s Scenario) summaryCells(own Row) []string {
 		if median := stats.Median(best.values()); !(lowest <= median) {
 			lowest = median
 		}
-		cell := s.cell(best)
-		if variant, ok := strings.CutPrefix(best.Peer, family+"-"); ok {
-			cell += " (" + variant + ")"
-		}
-		cells = append(cells, cell)
+		cells = append(cells, s.cell(best))
 	}
-	if !(lowest > 0) { // an idle nginx needs no CPU time at all
+	if !(lowest >= smallest) {
 		return append(cells, "–")
 	}
 	return append(cells, number(stats.Median(own.values())/lowest, "%.2f"))
@@ -69,6 +68,9 @@ func (s Scenario) cell(r Row) string {
 	text := figure(median) + " " + s.Unit
 	if slices.ContainsFunc(r.Rounds, func(m Measurement) bool { return m.Failed != "" || len(m.Remarks) > 0 }) {
 		text += `\*`
+	}
+	if variant, ok := strings.CutPrefix(r.Peer, r.Family+"-"); ok {
+		text += " (" + variant + ")"
 	}
 	if n := stats.Median(r.each(Measurement.endpointConnections)); n > 0 {
 		text += fmt.Sprintf(", %.0f connections", n)
