@@ -83,6 +83,9 @@ func sourcePorts(s subject) []Finding {
 		} else {
 			out = append(out, u.short(s.host, now, better))
 		}
+		if f, found := slowSearch(u, s.host, now); found && enough {
+			out = append(out, f)
+		}
 		if f, found := waiting(u, s.host, room); found {
 			out = append(out, f)
 		}
@@ -117,6 +120,26 @@ func (u upstream) short(h *Host, now, better span) Finding {
 	f.Why += fmt.Sprintf("name more addresses of this host in upstreams.%s.source_addresses, or give EMQX a second listener on another port.", u.name)
 	f.Why = strings.Replace(f.Why, ". name", ". Name", 1)
 	return f
+}
+
+// slowSearch checks whether the configuration admits connections for more than half of the source ports, on a kernel that
+// searches long for the second half. The dialler avoids that with IP_LOCAL_PORT_RANGE, which has this effect from Linux 6.8 on.
+func slowSearch(u upstream, h *Host, r span) (Finding, bool) {
+	major, minor, ok := parseRelease(h.Release)
+	if !ok || major > 6 || major == 6 && minor >= 8 {
+		return Finding{}, false
+	}
+	capacity, _ := u.capacity(h, r)
+	exceeds := func(e endpoint) bool { return e.maxConnections > u.sources(e, h)*h.ports(r)/2 }
+	if u.maxConnections <= capacity/2 && !slices.ContainsFunc(u.endpoints, exceeds) {
+		return Finding{}, false
+	}
+	return Finding{
+		Severity: Warning, What: fmt.Sprintf("upstream %s: with Linux %s, connecting is slow once half of the source ports are in use", u.name, h.Release),
+		Why: fmt.Sprintf("Kernels before 6.8 try all even ports before an odd one. Beyond %s connections to an endpoint, a new one takes over a millisecond of an event loop. "+
+			"Use a newer kernel, or provide twice as many ports as connections, for example with upstreams.%s.source_addresses.",
+			grouped(u.sources(u.endpoints[0], h)*h.ports(r)/2), u.name),
+	}, true
 }
 
 // timeWait is how long a closed connection occupies its port, in seconds.

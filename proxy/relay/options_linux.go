@@ -10,10 +10,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// everyPort is a value for IP_LOCAL_PORT_RANGE that leaves the host's range as it is: no upper bound, and a lower bound of 1.
+// Without that option, connect tries all even ports before the first odd one, which takes over a millisecond once they are in use.
+// With it, Linux 6.8 and later try all ports alike (__inet_hash_connect). It also applies to IPv6.
+const everyPort = 1
+
 // prepare sets the options of a new socket with as few system calls as possible, since every connection pays for
 // them.
 func (o *DialOptions) prepare(fd int) {
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
+	rawSetInt(fd, unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, everyPort) // doctor warns of kernels that ignore it
 	if o.TCP.KeepAlive > 0 {
 		idle, interval, count := o.TCP.probes()
 		rawSetInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)

@@ -165,18 +165,46 @@ func TestTheSourcePortIsChosenWithTheEndpointInMind(t *testing.T) {
 				t.Errorf("%d loops: %v", loops, err)
 				return
 			}
-			var v int
-			ask := func(fd uintptr) { v, err = unix.GetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT) }
-			if u.tcp == nil {
-				ask(uintptr(u.socket.fd))
-			} else {
-				u.raw.Control(ask)
-			}
+			v, err := socketOption(u, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT)
 			if err != nil || v != 1 {
 				t.Errorf("%d loops: IP_BIND_ADDRESS_NO_PORT is %d, %v", loops, v, err)
 			}
 		})
 	}
+}
+
+func TestDialledSocketsMayUseEveryPortOfTheHost(t *testing.T) {
+	for _, c := range []struct{ listen, source string }{
+		{"127.0.0.1:0", ""}, {"127.0.0.1:0", "127.0.0.14"}, {"[::1]:0", ""}, {"[::1]:0", "::1"},
+	} {
+		ln, err := net.Listen("tcp", c.listen)
+		if errors.Is(err, unix.EADDRNOTAVAIL) || errors.Is(err, unix.EAFNOSUPPORT) {
+			continue // this host has no IPv6
+		}
+		must(t, err)
+		t.Cleanup(func() { ln.Close() })
+		source, _ := netip.ParseAddr(c.source) // zero for ""
+		for _, loops := range []int{0, 1} {
+			dialledWith(t, loops, ln.Addr().String(), DialOptions{Source: source}, func(u *Conn, err error) {
+				if err != nil {
+					t.Errorf("%+v, %d loops: %v", c, loops, err)
+					return
+				}
+				v, err := socketOption(u, unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE)
+				if v != everyPort && err != unix.ENOPROTOOPT { // Linux has the option from 6.3 on
+					t.Errorf("%+v, %d loops: IP_LOCAL_PORT_RANGE is %d, %v", c, loops, v, err)
+				}
+			})
+		}
+	}
+}
+
+func socketOption(c *Conn, level, option int) (v int, err error) {
+	if c.tcp == nil {
+		return unix.GetsockoptInt(c.socket.fd, level, option)
+	}
+	c.raw.Control(func(fd uintptr) { v, err = unix.GetsockoptInt(int(fd), level, option) })
+	return v, err
 }
 
 func TestADialFromAnAddressThatTheHostDoesNotHaveFails(t *testing.T) {
