@@ -2,6 +2,7 @@ package relay
 
 import (
 	"net"
+	"net/netip"
 	"os"
 	"syscall"
 	"time"
@@ -19,7 +20,18 @@ func (r *Relay) listenInLoop(raw syscall.RawConn) (*Conn, error) {
 		return nil, err
 	}
 	r.loops[0].running.Add(1)
-	return &Conn{socket: socket{fd: fd, slot: -1, loop: r.loops[0]}}, nil
+	return &Conn{socket: socket{fd: fd, slot: -1, loop: r.loops[0], bound: onlyAddress(fd)}}, nil
+}
+
+// onlyAddress returns the local address that all connections of a listening socket have, or nil if they may differ. A transparent
+// socket, which systemd can pass on, also gets connections to other addresses than its own.
+func onlyAddress(fd int) *netip.AddrPort {
+	bound := rawLocal(fd)
+	transparent, err := unix.GetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TRANSPARENT)
+	if err != nil || transparent != 0 || !bound.IsValid() || bound.Addr().IsUnspecified() {
+		return nil
+	}
+	return &bound
 }
 
 func (a *Acceptor) acceptInLoop() (*Conn, error) {
@@ -53,7 +65,7 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			if closed {
 				a.late++
 			}
-			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, loop: a.relay.chooseForCoroutine(a.storm)}, onlyIfHook: onlyIfHook}, nil
+			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, bound: s.bound, loop: a.relay.chooseForCoroutine(a.storm)}, onlyIfHook: onlyIfHook}, nil
 		case err == unix.EINTR, closed && err == unix.ECONNABORTED:
 		case closed: // the queue is empty, or there are no descriptors
 			return nil, net.ErrClosed

@@ -26,6 +26,9 @@ func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) 
 	}
 	begun := c.conn.coroutineIn(l)
 	m := message{pair: p}
+	if begun && u.conn.tcp == nil {
+		m.settled = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket})
+	}
 	for i, e := range [...]end{c.takeOver(), u.takeOver()} {
 		p.sides[i].tls = e.tlsSide()
 		if rest := e.leftOver(); e.ours != nil || e.tls != nil || len(rest.bytes) > 0 {

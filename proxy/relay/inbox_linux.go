@@ -14,6 +14,7 @@ type message struct {
 	pair       *loopPair
 	rest       *[2]leftOver   // bytes that were received already; nil for none
 	registered [2]bool        // sides whose sockets the loop watches already
+	settled    [2]bool        // sides for which epoll needs no change; see inheritSlot
 	moved      bool           // it was carried before
 	close      bool           // close the pair
 	graceful   *gracefulClose // nil closes it at once

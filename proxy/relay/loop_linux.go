@@ -22,15 +22,14 @@ type loop struct {
 	epoll  int
 	wakeFD int // eventfd
 
-	pairs []*loopPair // by slot; nil where free
+	pairs []*loopPair // by slot; nil where free or reserved
 	free  []int32     // slots
 	again []*loopPair // have more to read than fits in one turn
 
-	idle        []*coroutine // have no connection
-	runnable    []*coroutine // to be resumed
-	deadlines   wheel[*coroutine]
-	sockets     []*socket // used by coroutines, by slot
-	freeSockets []int32
+	idle      []*coroutine // have no connection
+	runnable  []*coroutine // to be resumed
+	deadlines wheel[*coroutine]
+	sockets   map[slotSide]*socket // used by coroutines
 
 	streams  streamSet
 	backlogs budget.Meter // of pairs and streams
@@ -121,14 +120,16 @@ func openLoop(r *Relay) (*loop, error) {
 	}
 	return &loop{
 		relay: r, index: len(r.loops), kernel: hostKernel{}, epoll: ep, wakeFD: wakeFD, backlogs: r.budget.Meter(budget.Backlog),
-		in: make([]byte, maxRead), plain: make([]byte, maxRead+record.MaxRecord), staged: make([]byte, 0, minRead),
+		sockets: make(map[slotSide]*socket),
+		in:      make([]byte, maxRead), plain: make([]byte, maxRead+record.MaxRecord), staged: make([]byte, 0, minRead),
 	}, nil
 }
 
 const (
 	wakeSlot    = -1 // for events of the eventfd
-	socketEvent = 2  // for events of a socket that belongs to a coroutine
-	streamEvent = 3  // for events of a stream
+	streamEvent = 2  // in place of a side, for events of a stream
+
+	endEvents = unix.EPOLLRDHUP | unix.EPOLLHUP | unix.EPOLLERR
 )
 
 func (l *loop) close() {
@@ -257,24 +258,22 @@ func (l *loop) handle(ev *unix.EpollEvent) {
 		unix.Read(l.wakeFD, b[:])
 		return
 	}
-	if ev.Pad >= socketEvent {
-		if ev.Pad == streamEvent {
-			l.handleStream(ev.Fd, ev.Events)
-		} else if s := l.sockets[ev.Fd]; s != nil {
-			s.handle(ev.Events)
-		}
+	if ev.Pad == streamEvent {
+		l.handleStream(ev.Fd, ev.Events)
 		return
 	}
 	p := l.pairs[ev.Fd]
 	if p == nil {
-		return // it was closed earlier in this turn
+		if s := l.sockets[slotSide{ev.Fd, ev.Pad}]; s != nil { // Otherwise it was closed earlier in this turn.
+			s.handle(ev.Events)
+		}
+		return
 	}
 	s := &p.sides[ev.Pad]
-	const ends = unix.EPOLLRDHUP | unix.EPOLLHUP | unix.EPOLLERR
-	if ev.Events&(unix.EPOLLIN|unix.EPOLLPRI|ends) != 0 {
+	if ev.Events&(unix.EPOLLIN|unix.EPOLLPRI|endEvents) != 0 {
 		s.readable = true
 		// A read also ends before an urgent byte (RFC 6093).
-		s.readFully = s.readFully || ev.Events&(unix.EPOLLPRI|ends) != 0
+		s.readFully = s.readFully || ev.Events&(unix.EPOLLPRI|endEvents) != 0
 	}
 	if s.blocked() && ev.Events&(unix.EPOLLOUT|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
 		p.flush(s)
@@ -314,13 +313,9 @@ func (l *loop) carry(m *message) {
 	p := m.pair
 	resumed := p.detached
 	p.detached = false
-	if n := len(l.free); n > 0 {
-		p.slot = l.free[n-1]
-		l.free = l.free[:n-1]
+	if !l.carries(p) { // Otherwise it has inherited a slot.
+		p.slot = l.takeSlot()
 		l.pairs[p.slot] = p
-	} else {
-		p.slot = int32(len(l.pairs))
-		l.pairs = append(l.pairs, p)
 	}
 	for i := range p.sides {
 		s := &p.sides[i]
@@ -337,6 +332,9 @@ func (l *loop) carry(m *message) {
 		// Both operations report the current state of the socket, so earlier bytes cause an event as well. Reading
 		// now would usually return nothing.
 		s.readable = false
+		if m.settled[i] {
+			continue
+		}
 		if err := l.watch(op, int(s.fd), p.watchWrites[i], p.slot, int32(i)); err != nil {
 			p.setReason(sideBroke(i), err)
 			p.finish()

@@ -91,7 +91,7 @@ func (p *loopPair) emptyPipe(i int) {
 	b := *s.backlog
 	b.pending = make([]byte, b.pipe.n)
 	for have := 0; have < len(b.pending); {
-		n, err := rawRead(b.pipe.r, b.pending[have:])
+		n, err := unix.Read(b.pipe.r, b.pending[have:])
 		if err == unix.EINTR {
 			continue
 		}

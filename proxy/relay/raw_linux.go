@@ -13,13 +13,20 @@ import (
 // thread would take the processor away from the loop during longer calls, and check thousands of times a second from
 // then on. At 4,000 messages a second that cost a quarter of the CPU time.
 
-func rawRead(fd int, b []byte) (int, error) {
-	n, _, errno := unix.RawSyscall(unix.SYS_READ, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
-	return result(n, errno)
-}
+// rawRead reads from a socket. Unlike read and write, recvfrom and sendto skip the kernel's permission checks and notifications for files.
+func rawRead(fd int, b []byte) (int, error) { return rawTransfer(unix.SYS_RECVFROM, fd, b, 0) }
 
 func rawWrite(fd int, b []byte) (int, error) {
-	n, _, errno := unix.RawSyscall(unix.SYS_WRITE, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
+	return rawTransfer(unix.SYS_SENDTO, fd, b, unix.MSG_NOSIGNAL)
+}
+
+// rawPeek is like rawRead, but leaves the bytes in the socket.
+func rawPeek(fd int, b []byte) (int, error) {
+	return rawTransfer(unix.SYS_RECVFROM, fd, b, unix.MSG_PEEK)
+}
+
+func rawTransfer(call uintptr, fd int, b []byte, flags uintptr) (int, error) {
+	n, _, errno := unix.RawSyscall6(call, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)), flags, 0, 0)
 	return result(n, errno)
 }
 

@@ -18,16 +18,20 @@ type socket struct {
 	fd          int // -1 if closed or given to a pair
 	loop        *loop
 	coroutine   *coroutine // nil before and after the setup
-	slot        int32      // in loop.sockets, from the first wait on; otherwise -1
+	slot        int32      // reserved in loop.pairs, from the first wait on; otherwise -1
+	side        int32      // of that slot
 	ready       uint32     // events that came since the last wait for them
 	awaits      uint32     // events that the coroutine waits for; 0 if none
 	watchWrites bool       // the loop also gets an event when the socket becomes writable
+	drained     bool       // a read would find nothing, unless an event is on its way
+	readFully   bool       // there may be more after a short read
 	failed      bool       // the kernel reported an error
 	aborted     bool       // Conn.Abort was called
 	batch       int        // connections accepted without a pause
 
 	readBy, writeBy int64 // ticks; 0 means never
 	peer            netip.AddrPort
+	bound           *netip.AddrPort // the local address, if the listening socket determines it; otherwise nil
 }
 
 const (
@@ -73,47 +77,14 @@ func (s *socket) park() error {
 	return err
 }
 
-// register makes the loop watch s. It watches for writes only if someone waits for them: a new socket is writable,
-// and the event would cost the loop a turn.
-func (l *loop) register(s *socket, watchWrites bool) error {
-	op := unix.EPOLL_CTL_ADD
-	switch n := len(l.freeSockets); {
-	case s.slot >= 0:
-		op = unix.EPOLL_CTL_MOD
-	case n > 0:
-		s.slot = l.freeSockets[n-1]
-		l.freeSockets = l.freeSockets[:n-1]
-		l.sockets[s.slot] = s
-	default:
-		s.slot = int32(len(l.sockets))
-		l.sockets = append(l.sockets, s)
-	}
-	s.watchWrites = s.watchWrites || watchWrites
-	if err := l.watch(op, s.fd, s.watchWrites, s.slot, socketEvent); err != nil {
-		s.forget()
-		return os.NewSyscallError("epoll_ctl", err)
-	}
-	return nil
-}
-
-// forget removes s from the loop's table. It reports whether the loop still watches the socket.
-func (s *socket) forget() (registered bool) {
-	if s.slot < 0 {
-		return false
-	}
-	l := s.loop
-	l.sockets[s.slot] = nil
-	l.freeSockets = append(l.freeSockets, s.slot)
-	s.slot = -1
-	return true
-}
-
 // handle stores events of s, and resumes the coroutine if it waits for them.
 func (s *socket) handle(events uint32) {
 	s.failed = s.failed || events&(unix.EPOLLHUP|unix.EPOLLERR) != 0
-	if events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
+	s.readFully = s.readFully || events&(unix.EPOLLPRI|endEvents) != 0
+	if events&endEvents != 0 {
 		events |= toRead | toWrite
 	}
+	s.drained = s.drained && events&(toRead|unix.EPOLLPRI) == 0
 	s.ready |= events & (toRead | toWrite)
 	if events&s.awaits != 0 {
 		s.coroutine.ready()
@@ -125,7 +96,15 @@ func (s *socket) read(p []byte) (int, error) {
 		if s.fd < 0 || s.coroutine.aborted {
 			return 0, net.ErrClosed
 		}
+		if s.drained && s.coroutine.over(s.readBy) == nil { // After the deadline, a read still returns what has just arrived.
+			if err := s.wait(toRead, s.readBy); err != nil {
+				return 0, err
+			}
+		}
 		n, err := rawRead(s.fd, p)
+		if s.drained = err == unix.EAGAIN || 0 < n && n < len(p) && !s.readFully; s.drained {
+			s.ready &^= toRead
+		}
 		switch {
 		case err == unix.EINTR:
 		case err == unix.EAGAIN:
@@ -201,7 +180,12 @@ func (s *socket) deadline(t time.Time) int64 {
 }
 
 // local returns the address that the peer dialled.
-func (s *socket) local() netip.AddrPort { return rawLocal(s.fd) }
+func (s *socket) local() netip.AddrPort {
+	if s.bound != nil {
+		return *s.bound
+	}
+	return rawLocal(s.fd)
+}
 
 // peerClosed reports whether the peer has closed or reset the connection, even if there are unread bytes before the
 // end.
@@ -238,7 +222,7 @@ func (s *socket) dial(to netip.AddrPort, o DialOptions) (*Conn, error) {
 	if err != nil {
 		return nil, dialError(to, o, os.NewSyscallError("socket", err))
 	}
-	c := &Conn{socket: socket{fd: fd, slot: -1, loop: s.loop, coroutine: s.coroutine, peer: to, writeBy: s.deadline(o.Deadline)}}
+	c := &Conn{socket: socket{fd: fd, slot: -1, loop: s.loop, coroutine: s.coroutine, peer: to, writeBy: s.deadline(o.Deadline), drained: true}}
 	if err := c.socket.connect(o); err != nil {
 		c.Close()
 		return nil, dialError(to, o, err)
