@@ -105,6 +105,24 @@ func TestASocketIsRegisteredOnceForItsSetupAndItsPair(t *testing.T) {
 	}
 }
 
+func TestAReadAfterItsDeadlineDoesNotRegisterTheSocket(t *testing.T) {
+	g := newSetupRig(t, func(c, u *Conn) {
+		for _, side := range []*Conn{u, c} { // The first read may have to wait for the loop's first tick.
+			side.SetReadDeadline(time.Unix(1, 0))
+			side.Read(make([]byte, 100))
+		}
+		if c.socket.slot >= 0 {
+			t.Error("the client has a slot")
+		}
+	})
+	<-g.added
+	passes(t, g.client, g.server, "up")
+	passes(t, g.server, g.client, "down")
+	if n := g.kernel.changes.Load(); n > 0 {
+		t.Errorf("%d registrations were changed", n)
+	}
+}
+
 func TestBytesThatTheSetupLeftUnreadAreRelayed(t *testing.T) {
 	g := newSetupRig(t, func(c, _ *Conn) {
 		awaitEvent(t, c)

@@ -108,7 +108,7 @@ func (s *socket) read(p []byte) (int, error) {
 		switch {
 		case err == unix.EINTR:
 		case err == unix.EAGAIN:
-			if err := s.wait(toRead, s.readBy); err != nil {
+			if err := s.coroutine.over(s.readBy); err != nil {
 				return 0, err
 			}
 		case err != nil:
