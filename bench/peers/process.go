@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -66,11 +67,15 @@ func (p Peer) Start(ctx context.Context, opts Options) (*Process, error) {
 		_ = cmd.Wait()
 		close(process.ended)
 	}()
-	for _, addr := range addrs {
-		if err := process.awaitReady(ctx, addr); err != nil {
-			process.Stop()
-			return nil, fmt.Errorf("start %s: %w; its output: %s", p.Name, err, process.lastOutput())
-		}
+	if p.template == "mqedge.yaml" { // it opens and closes its addresses once as a check, so a connection proves nothing yet
+		err = process.await(ctx, admin, isLive)
+	}
+	for i := 0; err == nil && i < len(addrs); i++ {
+		err = process.await(ctx, addrs[i], accepts)
+	}
+	if err != nil {
+		process.Stop()
+		return nil, fmt.Errorf("start %s: %w; its output: %s", p.Name, err, process.lastOutput())
 	}
 	return process, nil
 }
@@ -92,15 +97,36 @@ func (p *Process) kill() {
 	<-p.ended
 }
 
-func (p *Process) awaitReady(ctx context.Context, addr string) error {
+func accepts(ctx context.Context, addr string) error {
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return err
+	}
+	return c.Close()
+}
+
+func isLive(ctx context.Context, admin string) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+admin+"/livez", nil)
+	if err != nil {
+		return err
+	}
+	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	return response.Body.Close()
+}
+
+// await repeats try until it succeeds.
+func (p *Process) await(ctx context.Context, addr string, try func(context.Context, string) error) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
-		c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		err := try(ctx, addr)
 		if err == nil {
-			return c.Close()
+			return nil
 		}
 		select {
 		case <-tick.C:
