@@ -15,6 +15,7 @@ func TestAutomaticRebalancingWaitsUntilThePodsAreStable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pool, log := balancer.New("emqx", balancer.Options{}), slog.New(slog.DiscardHandler)
 		merger := endpoints.NewMerger(pool, endpoints.Handover{})
+		merger.Configure(nil, endpoints.FromKubernetes)
 		want := func(when string, rate, surplus int) {
 			t.Helper()
 			var p Path
@@ -29,13 +30,14 @@ func TestAutomaticRebalancingWaitsUntilThePodsAreStable(t *testing.T) {
 			pool.AdoptConnection("a:1", "")
 		}
 		merger.UpdatePods([]kubernetes.Pod{a, b}, log)
-		want("by hand", 0, 15)
+		want("with the command", 0, 15)
 		time.Sleep(50 * time.Second)
 		merger.UpdatePods([]kubernetes.Pod{a, b, c}, log)
 		time.Sleep(59 * time.Second)
 		want("59 s after the last change", 50, 0)
 
 		merger = endpoints.NewMerger(pool, merger.Handover())
+		merger.Configure(nil, endpoints.FromKubernetes)
 		merger.UpdatePods([]kubernetes.Pod{a, b, c, {Address: "d:1"}}, log) // A pod that does not serve is not a change.
 		want("after an upgrade", 50, 0)
 		time.Sleep(time.Second)
