@@ -20,7 +20,7 @@ func fitHost(t testing.TB, changes map[string]string) (root string) {
 	root = t.TempDir()
 	files := map[string]string{
 		"proc/self/limits":                             "Max open files            1024                 1048576              files     \n",
-		"proc/sys/kernel/osrelease":                    "6.1.0-18-amd64\n",
+		"proc/sys/kernel/osrelease":                    "6.12.0-1-amd64\n",
 		"proc/sys/net/core/somaxconn":                  "4096\n",
 		"proc/sys/net/ipv4/ip_local_port_range":        "1\t600\n", // tests listen on other ports
 		"proc/sys/net/ipv4/ip_local_reserved_ports":    "\n",
