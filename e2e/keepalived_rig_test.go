@@ -57,7 +57,7 @@ func newEdgePair(t testing.TB, name string) *edgePair {
 // startBrokers serves both endpoints.
 func (p *edgePair) startBrokers() {
 	serveFake(p.t, p.others.listen("0.0.0.0:1883"), func(c net.Conn) {
-		header := make([]byte, 16) // of PROXY protocol v2
+		header := make([]byte, 16) // The fixed part of a PROXY v2 header.
 		if _, err := io.ReadFull(c, header); err == nil {
 			io.CopyN(io.Discard, c, int64(binary.BigEndian.Uint16(header[14:])))
 			acknowledge(c)

@@ -63,7 +63,7 @@ type reach struct {
 	hooks             bool   // it has exhook, so EMQX must reach it whether or not a provider works
 	worked            bool   // an endpoint has worked
 	doubted           bool   // none has, although they have been tried or are being tried
-	failure           string // of the latest attempt of mqedge's own; may be ""
+	failure           string // Why mqedge's own latest attempt failed. It may be empty.
 }
 
 // used returns the names of the upstreams that listeners use.

@@ -15,7 +15,7 @@ import (
 
 // Targets.
 const (
-	maxWait          = time.Second  // of any client, from its first attempt until it is logged in
+	maxWait          = time.Second  // The time from a client's first attempt until it is logged in.
 	maxPeak          = Clients / 10 // disconnects in one second of a rollout
 	maxImbalance     = 20           // percent by which a broker's clients differ from an even share
 	maxRebalanceTime = 3 * time.Minute

@@ -28,7 +28,7 @@ type Host struct {
 	Endpoints  map[string]error        // by key; nil: it answered; missing: not probed
 	Resolved   map[string][]netip.Addr // by name
 	Engine     *Engine                 // nil: not read
-	RSA        rsasign.Status          // of this command
+	RSA        rsasign.Status          // The signer that this program uses.
 	Now        time.Time
 
 	RunningNodes map[string]map[string]int // the size of the cluster as each EMQX node sees it, by upstream and host

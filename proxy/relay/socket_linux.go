@@ -19,7 +19,7 @@ type socket struct {
 	loop        *loop
 	coroutine   *coroutine // nil before and after the setup
 	slot        int32      // reserved in loop.pairs, from the first wait on; otherwise -1
-	side        int32      // of that slot
+	side        int32      // Which side of that slot the socket is.
 	ready       uint32     // events that came since the last wait for them
 	awaits      uint32     // events that the coroutine waits for; 0 if none
 	watchWrites bool       // the loop also gets an event when the socket becomes writable

@@ -38,7 +38,7 @@ type exchange struct {
 	reason       string // "" if an endpoint answered
 	err          error  // for operators
 	attempts     []accesslog.Attempt
-	endpoint     *endpointConn // of the last attempt
+	endpoint     *endpointConn // The connection that the last attempt used.
 	answeredIn   time.Duration // until the head of the endpoint's answer
 	upgradedFrom [2]uint64     // the connection's bytes when it was upgraded
 	upgraded     bool
