@@ -22,22 +22,33 @@ func TestLargePacketsAreSplicedAndSmallOnesSeen(t *testing.T) {
 			}
 			large := publish(0, string(stream(1, 0, 4<<20)))
 			small := publish(0, "small")
-			go func() {
-				for range packets {
-					io.WriteString(from, large+small)
-				}
-				io.WriteString(g.server, small[:1])
-			}()
-			to.SetReadDeadline(time.Now().Add(patience))
 			want := []byte(large + small)
 			got := make([]byte, len(want))
-			for range packets {
-				_, err := io.ReadFull(to, got)
-				must(t, err)
-				if !bytes.Equal(got, want) {
-					t.Fatal("a packet is not what was sent")
+			// The loop splices only while the sender is ahead of it, which a busy host can prevent for a while.
+			for deadline := time.Now().Add(patience); ; {
+				before := w.shown.Load()
+				go func() {
+					for range packets {
+						from.Write(want)
+					}
+				}()
+				to.SetReadDeadline(time.Now().Add(patience))
+				for range packets {
+					_, err := io.ReadFull(to, got)
+					must(t, err)
+					if !bytes.Equal(got, want) {
+						t.Fatal("a packet is not what was sent")
+					}
+				}
+				seen := w.shown.Load() - before
+				if seen <= packets*int64(len(want))/2 {
+					break
+				}
+				if time.Now().After(deadline) {
+					t.Fatalf("%d bytes of %d were read", seen, packets*len(want))
 				}
 			}
+			io.WriteString(g.server, small[:1])
 			expect(t, g.client, small[:1])
 			g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
 			nothing(t, g.client)
@@ -45,9 +56,6 @@ func TestLargePacketsAreSplicedAndSmallOnesSeen(t *testing.T) {
 			expectLast(t, g.client, small[1:]+bye)
 			expectLast(t, g.server, "")
 			g.leave(t, "drained", bye)
-			if seen := w.shown.Load(); seen > packets*int64(len(want))/2 {
-				t.Errorf("%d bytes of %d were read", seen, packets*len(want))
-			}
 		})
 	}
 }
