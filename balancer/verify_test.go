@@ -122,6 +122,7 @@ func TestAHungEndpointIsEjectedWhileAClientStillWaitsForIt(t *testing.T) {
 		l := takeAt(t, p, "B")
 		l.Suspect()
 		time.Sleep(5 * time.Second)
+		synctest.Wait() // The second probe can time out at this very instant.
 		if !l.Ejected() {
 			t.Error("it is in use after 5 s")
 		}
@@ -164,6 +165,7 @@ func TestAllEndpointsThatHangAreEjectedWhileOneReacts(t *testing.T) {
 		a.Suspect()
 		b.Suspect()
 		time.Sleep(5 * time.Second)
+		synctest.Wait() // The second probe can time out at this very instant.
 		if !a.Ejected() || !b.Ejected() || ejected(p) != 2 {
 			t.Errorf("%d are ejected after 5 s, want A and B", ejected(p))
 		}
