@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/mqedge/mqedge/internal/wordwrap"
 )
 
 // shortWidth is the maximum width of a line in Short, if it can be broken.
@@ -145,7 +147,7 @@ func (w *shortWriter) field(v, normal reflect.Value, f field, path string, depth
 		w.section(v, normal, path, depth+1)
 	default:
 		w.line(f.key+": >-", path, depth)
-		for _, part := range fold(v.String(), shortWidth) {
+		for _, part := range wordwrap.Lines(v.String(), shortWidth) {
 			w.line(part, "", depth+1)
 		}
 	}
@@ -248,17 +250,4 @@ func encoded(n *yaml.Node) string {
 // foldable reports whether YAML's folded style preserves a text.
 func foldable(s string) bool {
 	return s == strings.Join(strings.Fields(s), " ") && !strings.ContainsFunc(s, unprintable)
-}
-
-// fold breaks a text at spaces into lines of at most about width.
-func fold(s string, width int) []string {
-	var lines []string
-	for word := range strings.FieldsSeq(s) {
-		if n := len(lines); n > 0 && len(lines[n-1])+1+len(word) <= width {
-			lines[n-1] += " " + word
-		} else {
-			lines = append(lines, word)
-		}
-	}
-	return lines
 }

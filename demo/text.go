@@ -6,27 +6,16 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/mqedge/mqedge/internal/wordwrap"
 )
 
 const width = 80
 
-// wrap wraps text, and indents the lines after the first by the length of beginning.
-func wrap(beginning, text string) []string {
-	indent := strings.Repeat(" ", utf8.RuneCountInString(beginning))
-	var lines []string
-	line, begun := beginning, false
-	for word := range strings.FieldsSeq(text) {
-		if begun && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > width {
-			lines = append(lines, line)
-			line, begun = indent, false
-		}
-		if begun {
-			line += " "
-		}
-		line += word
-		begun = true
-	}
-	return append(lines, line)
+// wrap wraps text after a prefix, and indents the later lines by the length of the prefix.
+func wrap(prefix, text string) []string {
+	indent := utf8.RuneCountInString(prefix)
+	return strings.Split(prefix+wordwrap.Indented(text, width-indent, strings.Repeat(" ", indent)), "\n")
 }
 
 // brief formats a duration with few digits.

@@ -16,7 +16,7 @@ const module = "github.com/mqedge/mqedge/"
 // further up, and only edge, the command and the demo see the file format.
 var allowed = map[string][]string{
 	"cmd/mqedge":           {"admin", "admin/terminal", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext"},
-	"demo":                 {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/fakecluster", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/intent"},
+	"demo":                 {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/fakecluster", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/intent", "internal/wordwrap"},
 	"demo/broker":          {},
 	"demo/fakecluster":     {"demo/codec"},
 	"demo/hooks":           {},
@@ -42,10 +42,10 @@ var allowed = map[string][]string{
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
-	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/freebind", "proxy/dial", "proxy/ports"},
+	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/freebind", "internal/wordwrap", "proxy/dial", "proxy/ports"},
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
-	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused", "proxy/served", "proxy/takeover"},
+	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "internal/wordwrap", "proxy", "proxy/refused", "proxy/served", "proxy/takeover"},
 	"exhook":               {"balancer", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/served"},
 	"exhook/carrier":       {"exhook", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/ports", "proxy/relay"},
 	"exhook/hook":          {"internal/atomicfile"},
@@ -76,7 +76,7 @@ var allowed = map[string][]string{
 	"certs/ca":             {},
 	"certs/rsasign":        {},
 	"certs/acme":           {"internal/atomicfile", "internal/watch"},
-	"configs":              {"certs", "proxy/forwarded", "proxy/route"},
+	"configs":              {"certs", "internal/wordwrap", "proxy/forwarded", "proxy/route"},
 	"configs/convert":      {"configs", "proxy/route"},
 	"configs/golden":       {"certs/ca", "configs", "configs/convert"}, // for tests
 	"configs/haproxy":      {"configs", "configs/convert", "proxy/route"},
@@ -106,6 +106,7 @@ var allowed = map[string][]string{
 	"internal/safetext":   {},
 	"internal/testport":   {}, // for tests
 	"internal/watch":      {},
+	"internal/wordwrap":   {},
 }
 
 func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/internal/wordwrap"
 )
 
 const (
@@ -116,7 +117,7 @@ func (p *page) line(indent int, text string) { p.hanging(strings.Repeat(" ", ind
 func (p *page) hanging(head, text string) {
 	head = admin.Printable(head)
 	indent := columns(head)
-	for i, line := range broken(admin.Printable(text), max(p.width-indent, 20)) {
+	for i, line := range wordwrap.LinesFunc(admin.Printable(text), max(p.width-indent, 20), columns) {
 		if i > 0 { // a long path moves to the left, and stays whole
 			head = strings.Repeat(" ", max(min(indent, p.width-columns(line)), 0))
 		}
@@ -129,25 +130,6 @@ func Hanging(head, text string, width int) string {
 	p := page{width: width}
 	p.hanging(head, text)
 	return p.text.String()
-}
-
-// broken cuts text between words into lines of at most that many columns if possible. There is at least one line.
-func broken(text string, room int) []string {
-	lines, used := []string{""}, 0
-	for word := range strings.FieldsSeq(text) {
-		n, last := columns(word), len(lines)-1
-		switch {
-		case used == 0:
-			lines[last] = word
-		case used+1+n > room:
-			lines, used = append(lines, word), 0
-		default:
-			lines[last] += " " + word
-			used++
-		}
-		used += n
-	}
-	return lines
 }
 
 func sum(widths []int) int {

@@ -132,11 +132,7 @@ func TestTheKernelsFilesAreRead(t *testing.T) {
 	}
 }
 
-func TestTextIsWrappedBetweenWords(t *testing.T) {
-	got := wrapped("one two three four", 9, "  ")
-	if got != "one two\n  three\n  four" {
-		t.Errorf("%q", got)
-	}
+func TestWordsAreQuotedForTheShell(t *testing.T) {
 	for text, want := range map[string]string{"10240 65535": "'10240 65535'", "a,b-1": "a,b-1", "it's": `'it'\''s'`, "": "''"} {
 		if got := quoted(text); got != want {
 			t.Errorf("%s: %s", text, got)

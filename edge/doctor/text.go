@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/mqedge/mqedge/internal/wordwrap"
 )
 
 const (
@@ -19,7 +21,7 @@ const persistent = "/etc/sysctl.d/60-mqedge.conf"
 // Text returns the report for people: a paragraph for each finding, and a summary. Width is that of the terminal, or 0.
 func (r Report) Text(width int) string {
 	width = min(max(cmp.Or(width, widest), 40), widest)
-	indented := func(text string) string { return wrapped(printable(text), width-len(margin), margin) }
+	indented := func(text string) string { return wordwrap.Indented(printable(text), width-len(margin), margin) }
 	var b strings.Builder
 	var keep []Setting
 	for _, f := range r.Findings {
@@ -42,7 +44,7 @@ func (r Report) Text(width int) string {
 		b.WriteByte('\n')
 	}
 	if keep != nil {
-		fmt.Fprintln(&b, wrapped("Kernel settings last until the next boot. To keep them, write into "+persistent+":", width, ""))
+		fmt.Fprintln(&b, wordwrap.Indented("Kernel settings last until the next boot. To keep them, write into "+persistent+":", width, ""))
 		for _, s := range keep {
 			fmt.Fprintf(&b, "  %s = %s\n", s.Key, s.Value)
 		}
@@ -55,7 +57,7 @@ func (r Report) Text(width int) string {
 	if n := r.count(Note); n > 0 {
 		verdict += ", " + plural(n, "note")
 	}
-	fmt.Fprintln(&b, wrapped(verdict+": looked at "+strings.Join(r.Checked, ", "), width, ""))
+	fmt.Fprintln(&b, wordwrap.Indented(verdict+": looked at "+strings.Join(r.Checked, ", "), width, ""))
 	if r.RSASigner != "" {
 		fmt.Fprintln(&b, "RSA signer:", r.RSASigner)
 	}
@@ -75,27 +77,6 @@ func detail(text string, width int) string {
 		text = strings.TrimLeft(text[end:], " ")
 	}
 	return b.String() + text
-}
-
-// wrapped breaks text into lines of at most that many columns if possible. All lines except the first begin with the margin.
-func wrapped(text string, columns int, margin string) string {
-	var b strings.Builder
-	used := 0
-	for i, word := range strings.Fields(text) {
-		n := utf8.RuneCountInString(word)
-		switch {
-		case i == 0:
-		case used+1+n > columns:
-			b.WriteString("\n" + margin)
-			used = 0
-		default:
-			b.WriteByte(' ')
-			used++
-		}
-		b.WriteString(word)
-		used += n
-	}
-	return b.String()
 }
 
 // printable replaces control characters, since names of processes and nodes may contain anything.
