@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/editdistance"
 )
 
 func (c *checker) tls(t *TLS, path string) {
@@ -131,7 +133,7 @@ func checkSuite(name string) error {
 	}
 	best, least := "", len(name)/3
 	for _, candidate := range can {
-		if d := distance(suiteLetters(name), suiteLetters(candidate)); d < least {
+		if d := editdistance.Between(suiteLetters(name), suiteLetters(candidate)); d < least {
 			best, least = candidate, d
 		}
 	}

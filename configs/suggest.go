@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/mqedge/mqedge/internal/editdistance"
 )
 
 // Suggest returns the candidate that a misspelled word probably means, or "".
@@ -25,7 +27,7 @@ func suggest(word string, candidates []string) string {
 	for _, candidate := range candidates {
 		d := limit + 1
 		if bareCandidate := bare(candidate); max(len(bareWord)-len(bareCandidate), len(bareCandidate)-len(bareWord)) <= limit {
-			d = distance(bareWord, bareCandidate)
+			d = editdistance.Between(bareWord, bareCandidate)
 		}
 		if len(candidate) > 2 && (strings.HasPrefix(word, candidate) || strings.HasSuffix(word, candidate)) {
 			d = min(d, 2) // warning for warn, TLSv1.2 for 1.2
@@ -48,28 +50,6 @@ func didYouMean(word string, candidates []string, otherwise string) string {
 // bare removes differences that are not misspellings: case, hyphens and underscores.
 func bare(word string) string {
 	return strings.ToLower(strings.ReplaceAll(strings.ReplaceAll(word, "-", ""), "_", ""))
-}
-
-// distance is the Levenshtein distance in bytes.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			above := row[j+1]
-			cost := diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			row[j+1] = min(cost, above+1, row[j]+1)
-			diagonal = above
-		}
-	}
-	return row[len(b)]
 }
 
 // words joins a list as prose: "a, b or c".

@@ -48,14 +48,14 @@ var allowed = map[string][]string{
 	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "internal/wordwrap", "proxy", "proxy/refused", "proxy/served", "proxy/takeover"},
 	"exhook":               {"balancer", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/served"},
 	"exhook/carrier":       {"exhook", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/ports", "proxy/relay"},
-	"exhook/hook":          {"internal/atomicfile"},
+	"exhook/hook":          {"internal/atomicfile", "internal/editdistance"},
 	"proxy":                {"balancer", "certs", "exhook/grpcrelay", "internal/freebind", "proxy/access", "proxy/accesslog", "proxy/admit", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/mqtt", "proxy/ports", "proxy/proxyheader", "proxy/reason", "proxy/refused", "proxy/relay", "proxy/route", "proxy/served", "proxy/sniff", "proxy/takeover", "proxy/web", "proxy/ws"},
 	"proxy/access":         {"proxy/forwarded", "proxy/proxyheader", "proxy/route"},
 	"proxy/forwarded":      {},
 	"proxy/proxyheader":    {},
 	"proxy/sniff":          {"proxy/mqtt"},
 	"proxy/served":         {},
-	"proxy/accesslog":      {"internal/safetext"},
+	"proxy/accesslog":      {"internal/editdistance", "internal/safetext"},
 	"proxy/admit":          {},
 	"proxy/budget":         {},
 	"proxy/dial":           {"balancer", "certs", "proxy/budget", "proxy/ports", "proxy/relay"},
@@ -76,7 +76,7 @@ var allowed = map[string][]string{
 	"certs/ca":             {},
 	"certs/rsasign":        {},
 	"certs/acme":           {"internal/atomicfile", "internal/watch"},
-	"configs":              {"certs", "internal/wordwrap", "proxy/forwarded", "proxy/route"},
+	"configs":              {"certs", "internal/editdistance", "internal/wordwrap", "proxy/forwarded", "proxy/route"},
 	"configs/convert":      {"configs", "proxy/route"},
 	"configs/golden":       {"certs/ca", "configs", "configs/convert"}, // for tests
 	"configs/haproxy":      {"configs", "configs/convert", "proxy/route"},
@@ -100,13 +100,14 @@ var allowed = map[string][]string{
 	"deploy/kubetest":          {},
 	"deploy/kubetest/workload": {"demo/codec", "demo/hooks", "deploy/kubetest"},
 
-	"internal/atomicfile": {},
-	"internal/freebind":   {},
-	"internal/records":    {},
-	"internal/safetext":   {},
-	"internal/testport":   {}, // for tests
-	"internal/watch":      {},
-	"internal/wordwrap":   {},
+	"internal/atomicfile":   {},
+	"internal/editdistance": {},
+	"internal/freebind":     {},
+	"internal/records":      {},
+	"internal/safetext":     {},
+	"internal/testport":     {}, // for tests
+	"internal/watch":        {},
+	"internal/wordwrap":     {},
 }
 
 func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {

@@ -1,6 +1,10 @@
 package hook
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/mqedge/mqedge/internal/editdistance"
+)
 
 // suggest returns the hook that a misspelled name probably means, or "". The first version with a similar name counts.
 func suggest(name string, versions []Version) string {
@@ -20,7 +24,7 @@ func suggest(name string, versions []Version) string {
 			if word == method || "on"+word == method {
 				return candidate
 			}
-			if d := edits(word, letters(candidate)); d < distance {
+			if d := editdistance.Between(word, letters(candidate)); d < distance {
 				best, distance = candidate, d
 			}
 		}
@@ -31,25 +35,4 @@ func suggest(name string, versions []Version) string {
 // letters removes case and separators.
 func letters(name string) string {
 	return strings.ToLower(strings.NewReplacer(".", "", "-", "", "_", "", " ", "").Replace(name))
-}
-
-// edits returns the Levenshtein distance in bytes.
-func edits(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			above, cost := row[j+1], diagonal
-			if a[i] != b[j] {
-				cost++
-			}
-			row[j+1] = min(cost, above+1, row[j]+1)
-			diagonal = above
-		}
-	}
-	return row[len(b)]
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/editdistance"
 )
 
 // nginxBasic is the format in nginx's documentation of the stream log module.
@@ -146,7 +148,10 @@ func cutName(s string) (name, rest string, err error) {
 func unknownVariable(name string) error {
 	best, distance := "", 4
 	for _, known := range Variables() {
-		if d := editDistance(name, known); d < distance {
+		if len(name)-len(known) >= distance {
+			continue // it cannot be similar, and comparing a very long name is slow
+		}
+		if d := editdistance.Between(name, known); d < distance {
 			best, distance = known, d
 		}
 	}
@@ -154,27 +159,4 @@ func unknownVariable(name string) error {
 		return fmt.Errorf("unknown variable $%.40s: there are $%s", name, strings.Join(Variables(), " $"))
 	}
 	return fmt.Errorf("unknown variable $%s: did you mean $%s?", name, best)
-}
-
-// editDistance returns the Levenshtein distance, or a rough value if the lengths differ a lot.
-func editDistance(a, b string) int {
-	if len(a) > len(b)+3 {
-		return len(a) - len(b)
-	}
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := diagonal
-			if a[i] != b[j] {
-				cost = 1 + min(diagonal, row[j], row[j+1])
-			}
-			diagonal, row[j+1] = row[j+1], cost
-		}
-	}
-	return row[len(b)]
 }
