@@ -2,11 +2,11 @@ package demo
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/wordwrap"
 )
 
@@ -29,11 +29,4 @@ func brief(d time.Duration) string {
 	return fmt.Sprintf("%.1fms", float64(d.Microseconds())/1000)
 }
 
-// count formats a number with commas between thousands.
-func count(n int) string {
-	s := strconv.Itoa(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func count(n int) string { return numtext.Grouped(n) }

@@ -16,7 +16,7 @@ const module = "github.com/mqedge/mqedge/"
 // further up, and only edge, the command and the demo see the file format.
 var allowed = map[string][]string{
 	"cmd/mqedge":           {"admin", "admin/terminal", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext"},
-	"demo":                 {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/fakecluster", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/intent", "internal/wordwrap"},
+	"demo":                 {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/fakecluster", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/intent", "internal/numtext", "internal/wordwrap"},
 	"demo/broker":          {},
 	"demo/fakecluster":     {"demo/codec"},
 	"demo/hooks":           {},
@@ -42,10 +42,10 @@ var allowed = map[string][]string{
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
-	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/freebind", "internal/wordwrap", "proxy/dial", "proxy/ports"},
+	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/freebind", "internal/numtext", "internal/wordwrap", "proxy/dial", "proxy/ports"},
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
-	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "internal/wordwrap", "proxy", "proxy/refused", "proxy/served", "proxy/takeover"},
+	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "internal/numtext", "internal/wordwrap", "proxy", "proxy/refused", "proxy/served", "proxy/takeover"},
 	"exhook":               {"balancer", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/served"},
 	"exhook/carrier":       {"exhook", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/ports", "proxy/relay"},
 	"exhook/hook":          {"internal/atomicfile", "internal/editdistance"},
@@ -103,6 +103,7 @@ var allowed = map[string][]string{
 	"internal/atomicfile":   {},
 	"internal/editdistance": {},
 	"internal/freebind":     {},
+	"internal/numtext":      {},
 	"internal/records":      {},
 	"internal/safetext":     {},
 	"internal/testport":     {}, // for tests

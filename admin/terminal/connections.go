@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -137,11 +138,4 @@ func size(n uint64) string {
 	return strconv.FormatUint(n, 10) + units[i:i+1] + "iB"
 }
 
-// grouped prints 48210 as 48,210.
-func grouped(n int) string {
-	s := strconv.Itoa(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func grouped(n int) string { return numtext.Grouped(n) }

@@ -2,10 +2,9 @@ package doctor
 
 import (
 	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // subject is the input of a check.
@@ -77,18 +76,7 @@ func orEmpty[T any](list []T) []T {
 	return list
 }
 
-// grouped writes 28232 as 28,232.
-func grouped[N int | uint64](n N) string {
-	digits := strconv.FormatUint(uint64(n), 10)
-	var b strings.Builder
-	for i, d := range digits {
-		if i > 0 && (len(digits)-i)%3 == 0 {
-			b.WriteByte(',')
-		}
-		b.WriteRune(d)
-	}
-	return b.String()
-}
+func grouped[N int | uint64](n N) string { return numtext.Grouped(n) }
 
 // mebibytes writes a number of bytes in MiB or GiB.
 func mebibytes(n uint64) string {
@@ -98,13 +86,7 @@ func mebibytes(n uint64) string {
 	return fmt.Sprintf("%d MiB", n>>20)
 }
 
-// plural is "1 port" or "2 ports".
-func plural(n int, word string) string {
-	if n == 1 {
-		return "1 " + word
-	}
-	return grouped(n) + " " + word + "s"
-}
+func plural(n int, word string) string { return numtext.Count(n, word) }
 
 // dropIn returns commands that add a line to the [Service] section of mqedge's unit.
 func dropIn(name, line string) []string {

@@ -1,0 +1,28 @@
+// Package numtext formats numbers for people to read.
+package numtext
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Integer is a type of number that can be formatted.
+type Integer interface{ ~int | ~int64 | ~uint64 }
+
+// Grouped formats a number with commas between thousands, such as 48,210.
+func Grouped[N Integer](n N) string {
+	s := fmt.Sprintf("%d", n)
+	first := strings.IndexAny(s, "0123456789") // after the sign
+	for i := len(s) - 3; i > first; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+// Count formats a number with a noun whose plural ends in s, such as "1 port" or "28,232 ports".
+func Count[N Integer](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return Grouped(n) + " " + noun + "s"
+}
