@@ -42,7 +42,7 @@ var allowed = map[string][]string{
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
-	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/freebind", "internal/numtext", "internal/wordwrap", "proxy/dial", "proxy/ports"},
+	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/emqxenv", "internal/freebind", "internal/numtext", "internal/wordwrap", "proxy/dial", "proxy/ports"},
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/refused"},
 	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "internal/numtext", "internal/wordwrap", "proxy", "proxy/refused", "proxy/served", "proxy/takeover"},
@@ -84,7 +84,7 @@ var allowed = map[string][]string{
 	"discovery":            {"balancer"},
 	"discovery/announce":   {"balancer", "balancer/probe", "discovery/docker", "discovery/gossip", "proxy/dial"},
 	"discovery/dns":        {"balancer"},
-	"discovery/docker":     {},
+	"discovery/docker":     {"internal/emqxenv"},
 	"discovery/gossip":     {"balancer", "internal/atomicfile", "internal/records"},
 	"discovery/kubernetes": {},
 	"e2e":                  {}, // tests only
@@ -102,6 +102,7 @@ var allowed = map[string][]string{
 
 	"internal/atomicfile":   {},
 	"internal/editdistance": {},
+	"internal/emqxenv":      {},
 	"internal/freebind":     {},
 	"internal/numtext":      {},
 	"internal/records":      {},

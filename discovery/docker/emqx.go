@@ -1,12 +1,15 @@
 package docker
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/emqxenv"
 )
 
 // server is a server process in a container.
@@ -96,19 +99,10 @@ func imageName(image string) (name, tag string) {
 	return name, tag
 }
 
-// environment returns the variables of EMQX by name. EMQX accepts names in either case.
-func (d details) environment() map[string]string {
-	env := make(map[string]string)
-	for _, v := range d.Config.Env {
-		if name, value, ok := strings.Cut(v, "="); ok && strings.HasPrefix(name, "EMQX_") {
-			env[strings.ToUpper(name)] = value
-		}
-	}
-	return env
-}
+func (d details) environment() emqxenv.Env { return emqxenv.Parse(d.Config.Env) }
 
 // isOld reports whether it is EMQX 4, whose variables have other names. It uses the tag of the image, or else the variables.
-func (d details) isOld(env map[string]string) bool {
+func (d details) isOld(env emqxenv.Env) bool {
 	name, tag := imageName(d.Config.Image)
 	tag = strings.TrimPrefix(tag, "v")
 	if slices.Contains(emqxImages, name) && tag != "" && tag[0] >= '0' && tag[0] <= '9' {
@@ -145,65 +139,28 @@ func (d details) listeners() []listener {
 			out = append(out, listener{whole: true, err: fmt.Errorf("%s sets whole sections, which are not read here", whole)})
 		}
 	}
-	for _, name := range listenerNames(env, "EMQX_LISTENERS__TCP__") { // variables for several listeners come first
+	for _, name := range env.ListenerNames("EMQX_LISTENERS__TCP") { // variables for several listeners come first
 		defaultPort := 0
 		if name == "DEFAULT" {
 			defaultPort = defaultListener
 		}
-		out = append(out, newListener(env, "EMQX_LISTENERS__TCP__"+name, defaultPort))
+		out = append(out, newListener(env.Listener("EMQX_LISTENERS__TCP__"+name, defaultPort), name == "DEFAULT"))
 	}
 	return out
 }
 
-// listenerNames returns the default listener and the names in variables with this prefix.
-func listenerNames(env map[string]string, prefix string) []string {
-	names := map[string]bool{"DEFAULT": true}
-	for variable := range env {
-		if rest, ok := strings.CutPrefix(variable, prefix); ok {
-			name, _, _ := strings.Cut(rest, "__")
-			names[name] = true
-		}
+func newListener(from emqxenv.Listener, main bool) listener {
+	l := listener{main: main, off: from.Off}
+	l.server = server{port: from.Port, ip: from.IP, from: from.From, sendProxy: from.ProxyProtocol, check: "mqtt"}
+	if from.Port == 0 {
+		bind := clean(from.Bind)
+		l.err = fmt.Errorf("%s=%s is not understood: %q is not a port from 1 to 65535", from.From, bind, bind[strings.LastIndexByte(bind, ':')+1:])
 	}
-	return slices.Sorted(maps.Keys(names))
-}
-
-var (
-	bindIn  = regexp.MustCompile(`(?i)(?:^|[{,\s"])bind"?\s*[:=]\s*("[^"]*"|[^",\s}]+)`)
-	offIn   = regexp.MustCompile(`(?i)(?:^|[{,\s"])enabled?"?\s*[:=]\s*"?false`)
-	proxyIn = regexp.MustCompile(`(?i)(?:^|[{,\s"])proxy_protocol"?\s*[:=]\s*"?(true|false)`)
-)
-
-// newListener reads the variables of a listener of EMQX 5 and later. Their values are HOCON: one for each setting, or one object.
-// defaultPort is the port of a listener that exists without variables, or else 0.
-func newListener(env map[string]string, variable string, defaultPort int) listener {
-	l := listener{main: defaultPort != 0}
-	l.check = "mqtt"
-	object := env[variable]
-	bind, from := env[variable+"__BIND"], variable+"__BIND"
-	if m := bindIn.FindStringSubmatch(object); bind == "" && m != nil {
-		bind, from = m[1], variable
-	}
-	l.off = offIn.MatchString(object)
-	for _, last := range []string{"__ENABLE", "__ENABLED"} {
-		if v := word(env[variable+last]); v != "" {
-			l.off = v == "false"
-		}
-	}
-	proxy := word(env[variable+"__PROXY_PROTOCOL"])
-	if m := proxyIn.FindStringSubmatch(object); proxy == "" && m != nil {
-		proxy = strings.ToLower(m[1])
-	}
-	l.sendProxy = map[string]string{"true": "on", "on": "on", "false": "off", "off": "off"}[proxy]
-	if bind == "" && l.main {
-		l.port = defaultPort
-		return l
-	}
-	l.listen(bind, from)
 	return l
 }
 
 // oldListeners returns the listeners of EMQX 4: external on port 1883, and others by name.
-func oldListeners(env map[string]string) []listener {
+func oldListeners(env emqxenv.Env) []listener {
 	const of = "EMQX_LISTENER__TCP__"
 	names := map[string]bool{"EXTERNAL": true}
 	for name := range env {
@@ -213,59 +170,16 @@ func oldListeners(env map[string]string) []listener {
 	}
 	var out []listener
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		l := listener{main: name == "EXTERNAL"}
-		l.check = "mqtt"
-		l.sendProxy = map[string]string{"on": "on", "true": "on", "off": "off", "false": "off"}[word(env[of+name+"__PROXY_PROTOCOL"])]
-		if bind := env[of+name]; bind != "" {
-			l.listen(bind, of+name)
-		} else {
-			l.port = defaultListener
-		}
-		out = append(out, l)
+		out = append(out, newListener(env.ListenerV4(of+name, strconv.Itoa(defaultListener)), name == "EXTERNAL"))
 	}
 	return out
-}
-
-// listen parses PORT, IP:PORT and :PORT.
-func (l *listener) listen(bind, from string) {
-	l.from = from
-	bind = bare(bind)
-	host, port := "", bind
-	if i := strings.LastIndexByte(bind, ':'); i >= 0 {
-		host, port = strings.Trim(bind[:i], "[]"), bind[i+1:]
-	}
-	var err error
-	if l.port, err = parsePort(port); err != nil {
-		l.err = fmt.Errorf("%s=%s is not understood: %w", from, clean(bind), err)
-		return
-	}
-	if ip, err := netip.ParseAddr(host); err == nil && !ip.IsUnspecified() && ip.Zone() == "" {
-		l.ip = ip.Unmap()
-	}
 }
 
 // dashboard returns the port of EMQX's HTTP API.
 func (d details) dashboard() int {
 	env := d.environment()
-	names, defaultPort := []string{"EMQX_DASHBOARD__LISTENERS__HTTP__BIND", "EMQX_DASHBOARD__LISTENERS__HTTP"}, defaultDashboard
 	if d.isOld(env) {
-		names, defaultPort = []string{"EMQX_MANAGEMENT__LISTENER__HTTP"}, 8081
+		return cmp.Or(env.ListenerV4("EMQX_MANAGEMENT__LISTENER__HTTP", "").Port, 8081)
 	}
-	for _, name := range names {
-		text := env[name]
-		if m := bindIn.FindStringSubmatch(text); m != nil {
-			text = m[1]
-		}
-		var l listener
-		if l.listen(text, name); l.err == nil {
-			return l.port
-		}
-	}
-	return defaultPort
+	return cmp.Or(env.Listener("EMQX_DASHBOARD__LISTENERS__HTTP", 0).Port, defaultDashboard)
 }
-
-// bare removes quotes.
-func bare(s string) string { return strings.Trim(strings.TrimSpace(s), `"'`+" ") }
-
-// word returns a value that is not case-sensitive, in lower case.
-func word(s string) string { return strings.ToLower(bare(s)) }

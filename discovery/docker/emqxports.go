@@ -5,39 +5,22 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
-)
 
-// Ports at which EMQX nodes connect to each other (ekka_dist, gen_rpc_helper). A node adds its [NodeNumber] to the first two.
-const (
-	ClusterPort   = 4370
-	RPCPort       = 5370
-	ManualRPCPort = 5369 // with rpc.port_discovery: manual, the default in EMQX's image
+	"github.com/mqedge/mqedge/internal/emqxenv"
 )
-
-// NodeNumber returns the number at the end of a node's name, before the @.
-func NodeNumber(node string) int {
-	name, _, _ := strings.Cut(node, "@")
-	digits := name[len(strings.TrimRight(name, "0123456789")):]
-	n := 0
-	for _, d := range digits {
-		n = (n*10 + int(d-'0')) % 60000
-	}
-	return n
-}
 
 // node returns the name that EMQX's image gives the node.
 func (d details) node() string {
 	env := d.environment()
-	if name := cmp.Or(bare(env["EMQX_NODE_NAME"]), bare(env["EMQX_NODE__NAME"])); name != "" {
+	if name := env.NodeName(); name != "" {
 		return name
 	}
 	name := "emqx"
 	if d.isOld(env) {
 		name = d.Config.Hostname
 	}
-	return cmp.Or(bare(env["EMQX_NAME"]), name) + "@" + cmp.Or(bare(env["EMQX_HOST"]), "127.0.0.1")
+	return cmp.Or(env.Value("EMQX_NAME"), name) + "@" + cmp.Or(env.Value("EMQX_HOST"), "127.0.0.1")
 }
 
 // emqxPorts returns the TCP ports that EMQX listens on, according to its environment.
@@ -51,15 +34,15 @@ func (d details) emqxPorts() []Port {
 }
 
 // portsOf5 returns the ports of the listeners of EMQX 5 and later.
-func portsOf5(env map[string]string) []Port {
+func portsOf5(env emqxenv.Env) []Port {
 	var out []Port
 	add := func(variable string, defaultPort int) {
-		l := newListener(env, variable, defaultPort)
-		if l.off || l.err != nil {
+		l := env.Listener(variable, defaultPort)
+		if l.Off || l.Port == 0 {
 			return
 		}
-		p := portAt(l.ip, l.port, variable+"__BIND")
-		p.Default = l.from == ""
+		p := portAt(l.IP, l.Port, variable+"__BIND")
+		p.Default = l.From == ""
 		out = append(out, p)
 	}
 	for _, kind := range []struct {
@@ -70,7 +53,7 @@ func portsOf5(env map[string]string) []Port {
 		if env["EMQX_LISTENERS"] != "" || env[section] != "" {
 			continue // a value for several listeners, which is not parsed here
 		}
-		for _, name := range listenerNames(env, section+"__") {
+		for _, name := range env.ListenerNames(section) {
 			defaultPort := 0
 			if name == "DEFAULT" {
 				defaultPort = kind.port
@@ -89,7 +72,7 @@ var defaultsOf4 = map[string]string{
 	"EMQX_MANAGEMENT__LISTENER__HTTP": "8081", "EMQX_DASHBOARD__LISTENER__HTTP": "18083",
 }
 
-func portsOf4(env map[string]string) []Port {
+func portsOf4(env emqxenv.Env) []Port {
 	binds := maps.Clone(defaultsOf4)
 	for name, value := range env {
 		listener := strings.HasPrefix(name, "EMQX_LISTENER__") && strings.Count(name, "__") == 2
@@ -99,11 +82,11 @@ func portsOf4(env map[string]string) []Port {
 	}
 	var out []Port
 	for _, name := range slices.Sorted(maps.Keys(binds)) {
-		var l listener
-		if l.listen(binds[name], name); l.err != nil {
+		l := env.ListenerV4(name, binds[name])
+		if l.Port == 0 {
 			continue
 		}
-		p := portAt(l.ip, l.port, name)
+		p := portAt(l.IP, l.Port, name)
 		p.Default = env[name] == ""
 		out = append(out, p)
 	}
@@ -111,23 +94,17 @@ func portsOf4(env map[string]string) []Port {
 }
 
 // clusterPorts returns the two ports at which other nodes connect.
-func (d details) clusterPorts(env map[string]string) []Port {
-	const name, discovery = "EMQX_NODE_NAME", "EMQX_RPC__PORT_DISCOVERY"
-	everywhere, number := netip.Addr{}, NodeNumber(d.node())
-	cluster := portAt(everywhere, ClusterPort+number, name)
+func (d details) clusterPorts(env emqxenv.Env) []Port {
+	const name, discovery = emqxenv.NodeNameVariable, emqxenv.RPCDiscoveryVariable
+	everywhere, number := netip.Addr{}, emqxenv.NodeNumber(d.node())
+	cluster := portAt(everywhere, emqxenv.ClusterPort+number, name)
 	cluster.Default = env[name] == "" && env["EMQX_NODE__NAME"] == "" && env["EMQX_NAME"] == ""
-	if word(env[discovery]) == "stateless" {
-		rpc := portAt(everywhere, RPCPort+number, name)
+	if env.RPCDiscovery() == "stateless" {
+		rpc := portAt(everywhere, emqxenv.RPCPort+number, name)
 		rpc.Default = cluster.Default
 		return []Port{cluster, rpc}
 	}
-	number = ManualRPCPort
-	for _, variable := range []string{"EMQX_RPC__SERVER_PORT", "EMQX_RPC__TCP_SERVER_PORT"} {
-		if n, err := strconv.ParseUint(bare(env[variable]), 10, 16); err == nil && n > 0 {
-			number = int(n)
-		}
-	}
-	rpc := portAt(everywhere, number, discovery)
+	rpc := portAt(everywhere, env.ManualRPCPort(), discovery)
 	rpc.Default = env[discovery] == ""
 	return []Port{cluster, rpc}
 }

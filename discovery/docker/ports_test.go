@@ -160,13 +160,3 @@ func TestAnEngineWhoseInfoIsRefusedOrThatIsPodmanHidesNothing(t *testing.T) {
 		}
 	}
 }
-
-func TestTheNumberInTheNameOfANodeMovesItsPorts(t *testing.T) {
-	for name, want := range map[string]int{
-		"emqx@10.0.0.1": 0, "emqx1@10.0.0.1": 1, "emqx10@h2": 10, "n2x@h": 0, "7@h": 7, "a60001@h": 1, "": 0,
-	} {
-		if got := NodeNumber(name); got != want {
-			t.Errorf("%s: %d, want %d", name, got, want)
-		}
-	}
-}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/discovery/docker"
+	"github.com/mqedge/mqedge/internal/emqxenv"
 )
 
 // portConflicts finds containers that need a port which another program uses. This is the usual reason for a container that keeps
@@ -116,8 +117,8 @@ func (h *Host) alsoNeeds(c docker.Surveyed, p docker.Port, listening bool) strin
 }
 
 const (
-	rpcDiscovery = "EMQX_RPC__PORT_DISCOVERY"
-	nodeName     = "EMQX_NODE_NAME"
+	rpcDiscovery = emqxenv.RPCDiscoveryVariable
+	nodeName     = emqxenv.NodeNameVariable
 )
 
 // otherPorts returns options of docker run that give a container free ports.
@@ -131,11 +132,11 @@ func (h *Host) otherPorts(c docker.Surveyed, taken []docker.Port, given map[int]
 		case p.From == rpcDiscovery:
 			add("-e " + rpcDiscovery + "=stateless")
 		case p.From == nodeName && number == 0: // determines both ports
-			number = docker.NodeNumber(c.Node) + 1
-			for h.used(docker.ClusterPort+number) || h.used(docker.RPCPort+number) || given[docker.ClusterPort+number] {
+			number = emqxenv.NodeNumber(c.Node) + 1
+			for h.used(emqxenv.ClusterPort+number) || h.used(emqxenv.RPCPort+number) || given[emqxenv.ClusterPort+number] {
 				number++
 			}
-			given[docker.ClusterPort+number] = true
+			given[emqxenv.ClusterPort+number] = true
 			add("-e " + nodeName + "=" + quoted(withNumber(c.Node, number)))
 		case p.From == nodeName:
 		case p.From == docker.Published:

@@ -4,10 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/mqedge/mqedge/discovery/docker"
+	"github.com/mqedge/mqedge/internal/emqxenv"
 )
 
 func (p Process) String() string {
@@ -24,47 +23,7 @@ func (p Process) node() string {
 			return p.Args[i+1]
 		}
 	}
-	if name := p.Env["EMQX_NODE_NAME"]; name != "" {
-		return name
-	}
-	return strings.Trim(p.Env["EMQX_NODE__NAME"], `"`)
-}
-
-// rpcPort returns the port of gen_rpc if it is configured manually.
-func (p Process) rpcPort() (port int, manual bool) {
-	if strings.Trim(p.Env["EMQX_RPC__PORT_DISCOVERY"], `"`) != "manual" {
-		return 0, false
-	}
-	for _, name := range []string{"EMQX_RPC__SERVER_PORT", "EMQX_RPC__TCP_SERVER_PORT"} {
-		if n, err := strconv.Atoi(strings.Trim(p.Env[name], `"`)); err == nil {
-			return n, true
-		}
-	}
-	return docker.ManualRPCPort, true
-}
-
-// listens returns the ports that the environment configures, with their variables: those of EMQX 5, and those of EMQX 4, which end with the
-// name of the listener.
-func (p Process) listens() map[int]string {
-	out := make(map[int]string)
-	for _, name := range slices.Sorted(maps.Keys(p.Env)) {
-		listener, isBind := strings.CutSuffix(name, "__BIND")
-		if !isBind && !isListener4(name) || p.Env[listener+"__ENABLE"] == "false" || p.Env[listener+"__ENABLED"] == "false" {
-			continue
-		}
-		value := strings.Trim(p.Env[name], `"`)
-		port, err := strconv.Atoi(value[strings.LastIndexByte(value, ':')+1:])
-		if err == nil && port > 0 {
-			out[port] = name
-		}
-	}
-	return out
-}
-
-// isListener4 matches EMQX_LISTENER__TCP__EXTERNAL and EMQX_DASHBOARD__LISTENER__HTTP.
-func isListener4(name string) bool {
-	parts := strings.Split(name, "__")
-	return len(parts) == 3 && (parts[0] == "EMQX_LISTENER" || parts[1] == "LISTENER" && (parts[0] == "EMQX_DASHBOARD" || parts[0] == "EMQX_MANAGEMENT"))
+	return p.Env.NodeName()
 }
 
 // emqx finds EMQX nodes that share a network, such as containers with --network host, and need the same ports.
@@ -100,7 +59,8 @@ func collisions(nodes []Process) []Finding {
 		for _, b := range nodes[i+1:] {
 			out = append(out, pair(a, b)...)
 		}
-		if port, is := a.rpcPort(); is {
+		if a.Env.RPCDiscovery() == "manual" {
+			port := a.Env.ManualRPCPort()
 			manual[port] = append(manual[port], a.String())
 		}
 	}
@@ -111,7 +71,7 @@ func collisions(nodes []Process) []Finding {
 		out = append(out, Finding{
 			Severity: Error, What: fmt.Sprintf("%d EMQX nodes on one network want port %d for rpc", len(manual[port]), port),
 			Why: fmt.Sprintf("Their rpc.port_discovery is manual, as the Docker image sets it: one port for all nodes of a cluster. "+
-				"With stateless each has its own, %d and the number in its name; all members of the cluster must agree.", docker.RPCPort),
+				"With stateless each has its own, %d and the number in its name; all members of the cluster must agree.", emqxenv.RPCPort),
 			Details:  manual[port],
 			Commands: []string{"docker run -e EMQX_RPC__PORT_DISCOVERY=stateless …"},
 		})
@@ -137,16 +97,16 @@ func pair(a, b Process) []Finding {
 			Why:      "They want the same ports, and a cluster takes one of them only. Number them.",
 			Commands: []string{"docker run -e EMQX_NODE_NAME=" + numbered(first) + " …"},
 		})
-	case docker.NodeNumber(first) == docker.NodeNumber(second):
-		n := docker.NodeNumber(first)
+	case emqxenv.NodeNumber(first) == emqxenv.NodeNumber(second):
+		n := emqxenv.NodeNumber(first)
 		out = append(out, Finding{
-			Severity: Error, What: fmt.Sprintf("%s and %s want the same port for the cluster, %d", a, b, docker.ClusterPort+n),
-			Why:      fmt.Sprintf("It is %d and the number before the @ in the name; that of rpc is %d and the number. Give them different numbers.", docker.ClusterPort, docker.RPCPort),
+			Severity: Error, What: fmt.Sprintf("%s and %s want the same port for the cluster, %d", a, b, emqxenv.ClusterPort+n),
+			Why:      fmt.Sprintf("It is %d and the number before the @ in the name; that of rpc is %d and the number. Give them different numbers.", emqxenv.ClusterPort, emqxenv.RPCPort),
 			Commands: []string{"docker run -e EMQX_NODE_NAME=" + numbered(second) + " …"},
 		})
 	}
-	theirs := b.listens()
-	ours := a.listens()
+	theirs := b.Env.ConfiguredPorts()
+	ours := a.Env.ConfiguredPorts()
 	for _, port := range slices.Sorted(maps.Keys(ours)) {
 		if name, both := theirs[port]; both {
 			out = append(out, Finding{
@@ -159,7 +119,7 @@ func pair(a, b Process) []Finding {
 }
 
 // numbered returns the name of a node with the next number.
-func numbered(node string) string { return withNumber(node, docker.NodeNumber(node)+1) }
+func numbered(node string) string { return withNumber(node, emqxenv.NodeNumber(node)+1) }
 
 func withNumber(node string, number int) string {
 	name, host, _ := strings.Cut(node, "@")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/rsasign"
+	"github.com/mqedge/mqedge/internal/emqxenv"
 )
 
 // Host contains facts about a host. Facts that could not be read have their zero value, and the checks that need them find nothing.
@@ -57,10 +58,10 @@ type Process struct {
 	PID       int
 	Name      string // as in /proc/PID/comm, at most 15 characters
 	Args      []string
-	Env       map[string]string // only for EMQX, and only its own variables; nil: not readable
-	Network   string            // identifies its network namespace; "": not known
-	Container string            // the id of its container; "": none
-	Shares    bool              // it has the network namespace of this command
+	Env       emqxenv.Env // only for EMQX, and only its own variables; nil: not readable
+	Network   string      // identifies its network namespace; "": not known
+	Container string      // the id of its container; "": none
+	Shares    bool        // it has the network namespace of this command
 }
 
 // Memory is the available memory in bytes.

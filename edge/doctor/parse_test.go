@@ -102,8 +102,8 @@ func FuzzWhatTheKernelWrites(f *testing.F) {
 		parseRelease(text)
 		splitZero([]byte(text))
 		p := Process{Name: beamName, Args: []string{"-name", text}, Env: map[string]string{"EMQX_X__BIND": text, "EMQX_RPC__PORT_DISCOVERY": "manual", "EMQX_RPC__SERVER_PORT": text}}
-		p.listens()
-		p.rpcPort()
+		p.Env.ConfiguredPorts()
+		p.Env.ManualRPCPort()
 		for _, r := range printable(p.String()) {
 			if r < ' ' || r == 0x7f {
 				t.Errorf("%q", p.String())

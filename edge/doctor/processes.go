@@ -1,12 +1,15 @@
 package doctor
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/emqxenv"
 )
 
 const (
@@ -75,24 +78,9 @@ func readProcess(dir string, pid int) Process {
 	if err != nil {
 		return p
 	}
-	p.Env = make(map[string]string)
-	for _, word := range splitZero(text) {
-		name, value, _ := strings.Cut(word, "=")
-		if relevant(name) {
-			p.Env[name] = value
-		}
-	}
+	p.Env = emqxenv.Parse(splitZero(text))
+	maps.DeleteFunc(p.Env, func(name, _ string) bool { return !emqxenv.IsNetworkSetting(name) }) // keep no secrets
 	return p
-}
-
-// relevant selects variables of EMQX. It excludes passwords and cookies.
-func relevant(name string) bool {
-	if name == "EMQX_NODE_NAME" || name == "EMQX_NODE__NAME" {
-		return true
-	}
-	_, ofEMQX := strings.CutPrefix(name, "EMQX_")
-	port := strings.HasSuffix(name, "__BIND") || strings.HasSuffix(name, "__ENABLE") || strings.HasSuffix(name, "__ENABLED")
-	return ofEMQX && (port || isListener4(name) || strings.HasSuffix(name, "_SERVER_PORT") || name == "EMQX_RPC__PORT_DISCOVERY")
 }
 
 // isEMQX distinguishes EMQX from other Erlang programs, such as RabbitMQ.
