@@ -84,8 +84,6 @@ func FuzzWhatTheKernelWrites(f *testing.F) {
 	f.Add("32768\t60999\n")
 	f.Add("Max open files            1024                 4096                 files     \n")
 	f.Add("Uid:\t0\t0\t0\t0\nCapEff:\t000001ffffffffff\n")
-	f.Add("MemTotal:       16308364 kB\n")
-	f.Add("TCP: inuse 5 orphan 0 tw 12 alloc 7 mem 3\n")
 	f.Add("socket:[12345]")
 	f.Add("6.1.0-18-amd64")
 	f.Fuzz(func(t *testing.T, text string) {
@@ -94,13 +92,8 @@ func FuzzWhatTheKernelWrites(f *testing.F) {
 		}
 		parseOpenFiles(text)
 		parseRoot(text)
-		parseMemTotal(text)
-		if n := parseTimeWait(text); n < 0 {
-			t.Errorf("%d", n)
-		}
 		parseSocketLink(text)
 		parseRelease(text)
-		splitZero([]byte(text))
 		p := Process{Name: beamName, Args: []string{"-name", text}, Env: map[string]string{"EMQX_X__BIND": text, "EMQX_RPC__PORT_DISCOVERY": "manual", "EMQX_RPC__SERVER_PORT": text}}
 		p.Env.ConfiguredPorts()
 		p.Env.ManualRPCPort()
@@ -123,12 +116,6 @@ func TestTheKernelsFilesAreRead(t *testing.T) {
 	}
 	if parseRoot("Name:\tmqedge\nUid:\t0\t101\t0\t0\n") || !parseRoot("Name:\troot\nUid:\t100\t0\t102\t103\n") {
 		t.Error("it is the effective user that counts")
-	}
-	if n := parseMemTotal("MemTotal:       16308364 kB\nMemFree: 1 kB\n"); n != 16308364<<10 {
-		t.Errorf("%d", n)
-	}
-	if n := parseTimeWait("sockets: used 9\nTCP: inuse 5 orphan 0 tw 12 alloc 7 mem 3\n"); n != 12 {
-		t.Errorf("%d", n)
 	}
 }
 

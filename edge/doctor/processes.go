@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/mqedge/mqedge/internal/emqxenv"
 )
 
@@ -23,7 +25,11 @@ var containerID = regexp.MustCompile(`[0-9a-f]{64}`)
 // readProcesses finds mqedge, EMQX, and the owners of the sockets.
 func (h *Host) readProcesses(root string) {
 	proc := filepath.Join(root, "proc")
-	entries, err := os.ReadDir(proc)
+	fs, err := procfs.NewFS(proc)
+	if err != nil {
+		return
+	}
+	all, err := fs.AllProcs()
 	if err != nil {
 		return
 	}
@@ -35,13 +41,14 @@ func (h *Host) readProcesses(root string) {
 			owners[s.Inode] = i
 		}
 	}
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil || e.Name() == self {
+	slices.SortFunc(all, func(a, b procfs.Proc) int { return a.PID - b.PID }) // so that every run gives the same report
+	for _, each := range all {
+		pid := each.PID
+		if strconv.Itoa(pid) == self {
 			continue
 		}
-		dir := filepath.Join(proc, e.Name())
-		p := readProcess(dir, pid)
+		dir := filepath.Join(proc, strconv.Itoa(pid))
+		p := readProcess(dir, each)
 		p.Shares = p.Network != "" && p.Network == ours
 		owns := h.findOwner(dir, pid, owners)
 		if owns || p.Name == mqedgeName || p.isEMQX() {
@@ -65,20 +72,19 @@ func (p Process) Command() string {
 	return printable(strings.Join(append([]string{p.Name}, p.Args[min(1, len(p.Args)):]...), " "))
 }
 
-func readProcess(dir string, pid int) Process {
-	p := Process{PID: pid, Name: strings.TrimSpace(readText(dir, "comm"))}
+func readProcess(dir string, from procfs.Proc) Process {
+	p := Process{PID: from.PID}
+	p.Name, _ = from.Comm() // the process may have ended
+	p.Args, _ = from.CmdLine()
 	p.Network, _ = os.Readlink(filepath.Join(dir, "ns/net")) // only root may read it for other users
-	if text, err := os.ReadFile(filepath.Join(dir, "cmdline")); err == nil {
-		p.Args = splitZero(text)
-	}
 	if !p.isErlang() {
 		return p
 	}
-	text, err := os.ReadFile(filepath.Join(dir, "environ"))
+	environ, err := from.Environ()
 	if err != nil {
 		return p
 	}
-	p.Env = emqxenv.Parse(splitZero(text))
+	p.Env = emqxenv.Parse(environ)
 	maps.DeleteFunc(p.Env, func(name, _ string) bool { return !emqxenv.IsNetworkSetting(name) }) // keep no secrets
 	return p
 }

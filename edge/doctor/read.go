@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"bytes"
 	"context"
 	"net"
 	"net/netip"
@@ -11,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/mqedge/mqedge/certs/rsasign"
 	"github.com/mqedge/mqedge/configs"
@@ -53,8 +54,10 @@ func Read(ctx context.Context, o Options) *Host {
 	h.Release = strings.TrimSpace(readText(root, "proc/sys/kernel/osrelease"))
 	h.OpenFiles.Hard = parseOpenFiles(readText(root, "proc/self/limits"))
 	h.Root = parseRoot(readText(root, "proc/self/status"))
-	h.Memory.Total = parseMemTotal(readText(root, "proc/meminfo"))
-	h.TimeWait = parseTimeWait(readText(root, "proc/net/sockstat"))
+	if proc, err := procfs.NewFS(filepath.Join(root, "proc")); err == nil {
+		h.Memory.Total = readMemTotal(proc)
+		h.TimeWait = readTimeWait(proc)
+	}
 	for _, g := range cgroup.Groups(root) {
 		if limit, _, ok := g.Read(); ok && (h.Memory.Limit == 0 || limit < h.Memory.Limit) {
 			h.Memory.Limit, h.Memory.LimitFile = limit, g.Limit
@@ -88,7 +91,7 @@ func readText(root, name string) string {
 }
 
 // parseOpenFiles returns the hard limit in /proc/PID/limits: "Max open files  1024  4096  files". It is 0 if it is missing, and the greatest
-// number for "unlimited".
+// number for "unlimited". Package procfs reads only the soft limit.
 func parseOpenFiles(text string) uint64 {
 	for line := range strings.Lines(text) {
 		rest, found := strings.CutPrefix(line, "Max open files")
@@ -119,21 +122,13 @@ func parseRoot(text string) bool {
 	return false
 }
 
-// parseMemTotal parses /proc/meminfo, "MemTotal:  16308364 kB", and returns bytes.
-func parseMemTotal(text string) uint64 {
-	for line := range strings.Lines(text) {
-		rest, found := strings.CutPrefix(line, "MemTotal:")
-		fields := strings.Fields(rest)
-		if !found || len(fields) == 0 {
-			continue
-		}
-		kib, err := strconv.ParseUint(fields[0], 10, 44)
-		if err != nil {
-			return 0
-		}
-		return kib << 10
+// readMemTotal returns the memory of the host in bytes, or 0 if it is not known.
+func readMemTotal(proc procfs.FS) uint64 {
+	info, err := proc.Meminfo()
+	if err != nil || info.MemTotalBytes == nil {
+		return 0
 	}
-	return 0
+	return *info.MemTotalBytes
 }
 
 func interfaceAddresses() []netip.Addr {
@@ -198,13 +193,4 @@ func (h *Host) resolve(ctx context.Context, n needs) {
 			h.Resolved[e.host] = addrs
 		}
 	}
-}
-
-// splitZero splits words that each end with a zero byte, as in /proc/PID/cmdline and environ.
-func splitZero(text []byte) []string {
-	var out []string
-	for word := range bytes.SplitSeq(bytes.TrimSuffix(text, []byte{0}), []byte{0}) {
-		out = append(out, string(word))
-	}
-	return out
 }

@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"github.com/prometheus/procfs"
 )
 
 // States of sockets from include/net/tcp_states.h.
@@ -18,6 +20,7 @@ const (
 )
 
 // parseSockets parses /proc/net/tcp or tcp6 and calls found for each socket that has an owner. Invalid lines are ignored.
+// Package procfs would hold the whole table in memory, which may have a million lines.
 func parseSockets(r io.Reader, found func(Socket)) {
 	lines := bufio.NewScanner(r)
 	for lines.Scan() {
@@ -65,21 +68,15 @@ func parseHexAddress(text string) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(addr.Unmap(), uint16(port)), nil
 }
 
-// parseTimeWait returns the number of closed connections that still occupy a port, from /proc/net/sockstat: "TCP: inuse 5 orphan 0 tw 12 …".
-func parseTimeWait(text string) int {
-	for line := range strings.Lines(text) {
-		fields := strings.Fields(line)
-		if len(fields) == 0 || fields[0] != "TCP:" {
-			continue
-		}
-		for i := 1; i+1 < len(fields); i += 2 {
-			if fields[i] == "tw" {
-				n, err := strconv.ParseUint(fields[i+1], 10, 31)
-				if err != nil {
-					return 0
-				}
-				return int(n)
-			}
+// readTimeWait returns the number of closed connections that still occupy a port, or 0 if it is not known.
+func readTimeWait(proc procfs.FS) int {
+	stat, err := proc.NetSockstat()
+	if err != nil {
+		return 0
+	}
+	for _, p := range stat.Protocols {
+		if p.Protocol == "TCP" && p.TW != nil {
+			return *p.TW
 		}
 	}
 	return 0

@@ -1,9 +1,9 @@
 package limits
 
 import (
-	"fmt"
 	"math"
-	"os"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/mqedge/mqedge/proxy/budget"
 )
@@ -23,10 +23,15 @@ func SlowClients() int {
 
 // hostMemory returns the memory of this host, without a limit where it is not known.
 func hostMemory() memory {
-	text, _ := os.ReadFile("/proc/meminfo")
-	var total, free, available uint64
-	if _, err := fmt.Sscanf(string(text), "MemTotal: %d kB\nMemFree: %d kB\nMemAvailable: %d kB", &total, &free, &available); err != nil {
-		return memory{limit: math.MaxInt64}
+	unknown := memory{limit: math.MaxInt64}
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return unknown
 	}
-	return memory{source: "this host", limit: total << 10, used: (total - min(available, total)) << 10}
+	info, err := proc.Meminfo()
+	if err != nil || info.MemTotalBytes == nil || info.MemAvailableBytes == nil {
+		return unknown
+	}
+	total, available := *info.MemTotalBytes, *info.MemAvailableBytes
+	return memory{source: "this host", limit: total, used: total - min(available, total)}
 }

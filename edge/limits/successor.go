@@ -2,9 +2,10 @@ package limits
 
 import (
 	"fmt"
-	"os"
 	"runtime/debug"
 	"time"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/mqedge/mqedge/edge/cgroup"
 )
@@ -73,8 +74,13 @@ func (s successor) fits(m memory, share uint64) error {
 
 // residentMemory returns the memory of this process in bytes, with the text of the program, or 0 where it is not known.
 func residentMemory() uint64 {
-	text, _ := os.ReadFile("/proc/self/statm") // proc(5): all in pages
-	var size, resident uint64
-	fmt.Sscan(string(text), &size, &resident)
-	return resident * uint64(os.Getpagesize())
+	self, err := procfs.Self()
+	if err != nil {
+		return 0
+	}
+	statm, err := self.Statm()
+	if err != nil {
+		return 0
+	}
+	return statm.ResidentBytes()
 }
