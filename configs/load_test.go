@@ -162,6 +162,24 @@ listeners:
 	}
 }
 
+func TestBooleansHaveTheSpellingsOfYAML(t *testing.T) {
+	const config = "listeners: {a: {bind: ':1', upstream: b, freebind: VALUE, mqtt: {retry: VALUE}}}\n" + // their defaults differ
+		"upstreams: {b: {endpoints: [{address: '10.0.0.1:1883'}]}}\n"
+	for text, want := range map[string]bool{"true": true, "True": true, "TRUE": true, "false": false, "False": false, "FALSE": false} {
+		cfg, problems := parseText(t.TempDir(), strings.ReplaceAll(config, "VALUE", text))
+		if err := problems.Err(); err != nil {
+			t.Errorf("%s: %v", text, err)
+		} else if l := cfg.Listeners["a"]; l.Freebind != want || l.MQTT.Retry != want {
+			t.Errorf("%s is read as %t and %t", text, l.Freebind, l.MQTT.Retry)
+		}
+	}
+	for _, text := range []string{"tRUE", "T", "1", "yes", `"True"`} {
+		if _, problems := parseText(t.TempDir(), strings.ReplaceAll(config, "VALUE", text)); problems.Err() == nil {
+			t.Errorf("%s is accepted", text)
+		}
+	}
+}
+
 func TestKeysOfDiscoveryMayStandAtTheirDefaults(t *testing.T) {
 	cfg, problems := parseText(t.TempDir(), `
 gossip:

@@ -31,10 +31,14 @@ func (d *decoder) read(text string, v reflect.Value, tag reflect.StructTag, p pa
 		}
 		v.Set(reflect.ValueOf(prefix))
 	case v.Kind() == reflect.Bool:
-		if text != "true" && text != "false" {
+		switch text { // the spellings of the core schema, YAML 1.2.2 section 10.3.2
+		case "true", "True", "TRUE":
+			v.SetBool(true)
+		case "false", "False", "FALSE":
+			v.SetBool(false)
+		default:
 			return fmt.Errorf("expected true or false, found %s", shown(text))
 		}
-		v.SetBool(text == "true")
 	case v.Kind() == reflect.String:
 		s, err := d.text(text, tag, p)
 		if err != nil {
