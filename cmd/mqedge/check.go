@@ -14,10 +14,12 @@ func newCheck() *cobra.Command {
 	var asJSON, show bool
 	var config configFlag
 	cmd := &cobra.Command{
-		Use:        "check FILE",
+		Use:        "check [FILE]",
 		Short:      "Check a configuration and print every mistake in it",
 		SuggestFor: []string{"test", "validate", "verify", "lint", "configtest"},
 		Long: `Check a configuration and the files that it names. Nothing else is opened.
+
+` + defaultConfigHelp + `
 
 Each mistake is printed on a line:
   FILE:LINE:COLUMN: path.to.key: what is wrong and how to correct it

@@ -2,11 +2,23 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
+	"os"
 
 	"github.com/spf13/cobra"
 )
 
-// configFlag is the configuration file of a command, which is its argument or the value of -c.
+// The configuration files that are used if the command line names none, in this order.
+const (
+	localConfig  = "mqedge.yaml"
+	systemConfig = "/etc/mqedge/mqedge.yaml"
+)
+
+// defaultConfigHelp is a paragraph in the help of each command that has a configFlag.
+const defaultConfigHelp = "The default FILE is ./" + localConfig + " if it exists, and otherwise " + systemConfig + "."
+
+// configFlag is the configuration file of a command: its argument, the value of -c, or a default file.
 type configFlag struct{ file string }
 
 func (f *configFlag) add(cmd *cobra.Command) {
@@ -20,9 +32,12 @@ func (f *configFlag) add(cmd *cobra.Command) {
 	}
 }
 
-// read returns the name of the file, or "" if there is none.
-func (f *configFlag) read(args []string) (string, error) {
+// find returns the file that the command line names, or else the first default file that exists. It returns "" if there is none. An empty
+// name, as from an unset shell variable, does not select a default file.
+func (f *configFlag) find(cmd *cobra.Command, args []string) (string, error) {
 	switch {
+	case usesDefaultConfig(cmd, args):
+		return firstConfig(localConfig, systemConfig), nil
 	case len(args) == 0:
 		return f.file, nil
 	case f.file != "" && f.file != args[0]:
@@ -31,11 +46,32 @@ func (f *configFlag) read(args []string) (string, error) {
 	return args[0], nil
 }
 
-// required is read for a command that cannot do without the file.
+// required is find for a command that cannot do without the file.
 func (f *configFlag) required(cmd *cobra.Command, args []string) (string, error) {
-	file, err := f.read(args)
-	if err == nil && file == "" {
-		err = errors.New(cmd.Name() + " needs the configuration FILE")
+	file, err := f.find(cmd, args)
+	switch {
+	case err != nil || file != "":
+		return file, err
+	case usesDefaultConfig(cmd, args):
+		return "", fmt.Errorf("%s needs the configuration FILE, because neither ./%s nor %s exists", cmd.Name(), localConfig, systemConfig)
 	}
-	return file, err
+	return "", errors.New("the name of the configuration FILE is empty")
+}
+
+// usesDefaultConfig reports whether the command line names no configuration file.
+func usesDefaultConfig(cmd *cobra.Command, args []string) bool {
+	return len(args) == 0 && !cmd.Flags().Changed("config")
+}
+
+// firstConfig returns local or system, whichever exists first, or "". A file that exists but cannot be read is returned, so that the user
+// sees why, and never gets the other configuration by accident.
+func firstConfig(local, system string) string {
+	// Any error skips the local file: after `sudo -u mqedge`, the working directory is often not accessible.
+	if _, err := os.Lstat(local); err == nil {
+		return local
+	}
+	if _, err := os.Lstat(system); !errors.Is(err, fs.ErrNotExist) {
+		return system
+	}
+	return ""
 }

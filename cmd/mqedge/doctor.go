@@ -28,8 +28,10 @@ func newDoctor() *cobra.Command {
 		Long: `Check whether this host is suitable for a configuration: open files, ports, source
 ports, kernel queues, connection tracking, memory, files, endpoints, containers whose
 ports are taken, and EMQX nodes that conflict with each other. Each finding shows the
-command that corrects it; mqedge itself changes nothing. Without FILE, only the host's
-general settings are checked.
+command that corrects it; mqedge itself changes nothing.
+
+` + defaultConfigHelp + `
+If neither exists, or with -c "", only the host's general settings are checked.
 
 Run it as the user that runs mqedge, to check its permissions. Only root sees which
 process has a port. The endpoints are tested with a short MQTT connection.
@@ -38,9 +40,12 @@ Exit codes: 0 no problems (there may be notes), 1 errors or warnings, 2 wrong us
 an invalid configuration, whose mistakes are printed as by mqedge check.`,
 		Args: takes(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			file, err := config.read(args)
+			file, err := config.find(cmd, args)
 			if err != nil {
 				return err
+			}
+			if file != "" && usesDefaultConfig(cmd, args) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "using the configuration file", file)
 			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 			defer stop()

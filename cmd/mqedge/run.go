@@ -29,10 +29,13 @@ const printTimeout = 5 * time.Second
 func newRun() *cobra.Command {
 	var config configFlag
 	cmd := &cobra.Command{
-		Use:        "run FILE",
+		Use:        "run [FILE]",
 		Short:      "Serve until SIGTERM or SIGINT, then drain",
 		SuggestFor: []string{"start", "serve", "server"},
 		Long: `Serve in the foreground.
+
+` + defaultConfigHelp + `
+Reloads and upgrades read the file that was chosen at the start.
 
   SIGHUP            reload the configuration; an invalid one changes nothing
   SIGUSR1           reopen log files
@@ -48,14 +51,14 @@ Exit codes: 0 ended by a signal, 1 could not start, 2 wrong usage or configurati
 			if err != nil {
 				return err
 			}
-			return run(file)
+			return run(file, usesDefaultConfig(cmd, args))
 		},
 	}
 	config.add(cmd)
 	return cmd
 }
 
-func run(file string) error {
+func run(file string, isDefault bool) error {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2)
 	defer signal.Stop(signals)
@@ -87,7 +90,13 @@ func run(file string) error {
 	if noProgram != nil {
 		e.Log().Warn("USR2 will not upgrade: the path of the program is not known", "error", noProgram)
 	}
-	newService(e, program).run(signals, upgrades, predecessor)
+	args := os.Args[1:]
+	if isDefault {
+		e.Log().Info("using the default configuration file", "file", file)
+		// An upgrade names the file, because the new process could find another default file, or be a version without defaults.
+		args = []string{"run", "-c", file}
+	}
+	newService(e, program, args).run(signals, upgrades, predecessor)
 	return nil
 }
 

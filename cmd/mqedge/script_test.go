@@ -29,8 +29,17 @@ func TestScripts(t *testing.T) {
 			"isjson":   isJSON,
 			"checkall": checkAll,
 		},
+		Condition:           condition,
 		RequireExplicitExec: true,
 	})
+}
+
+// condition defines [installed], which is true on a host with a configuration in /etc. Scripts must not use that file.
+func condition(name string) (bool, error) {
+	if name != "installed" {
+		return false, errors.New("unknown condition " + name)
+	}
+	return firstConfig("", systemConfig) != "", nil
 }
 
 // setUp puts certs/cert.pem and certs/key.pem, the example configurations and the bad ones into the folder of a script.

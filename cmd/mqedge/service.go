@@ -29,7 +29,8 @@ const (
 // service is a running edge with its signals, upgrades and notifications for systemd.
 type service struct {
 	edge    *edge.Edge
-	program string // path of the program that an upgrade starts
+	program string   // path of the program that an upgrade starts
+	args    []string // arguments of that program
 	systemd systemd.Notifier
 
 	draining    context.Context // ends when drain is called
@@ -45,9 +46,9 @@ type service struct {
 	ended       chan struct{} // closed when the edge has stopped
 }
 
-func newService(e *edge.Edge, program string) *service {
+func newService(e *edge.Edge, program string, args []string) *service {
 	return &service{
-		edge: e, program: program, systemd: systemd.Notifier{Failed: logOnce(e.Log())},
+		edge: e, program: program, args: args, systemd: systemd.Notifier{Failed: logOnce(e.Log())},
 		upgraded: make(chan error, 1), ended: make(chan struct{}),
 	}
 }
@@ -174,7 +175,7 @@ func (s *service) upgrade() error {
 	s.upgrading = true
 	go func() {
 		s.upgraded <- s.edge.Upgrade(s.draining, edge.UpgradeOptions{
-			Program: s.program, Args: os.Args[1:], Without: systemd.Private[:], Within: upgradeTimeout,
+			Program: s.program, Args: s.args, Without: systemd.Private[:], Within: upgradeTimeout,
 			Serving: s.handOver,
 		})
 	}()
