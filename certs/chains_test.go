@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
@@ -21,7 +22,7 @@ func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
 	root, both := files.put("root.pem", large.root.PEM()), files.put("both.pem", slices.Concat(large.root.PEM(), large.below.PEM()))
 	revoking := func(by *ca.CA, serial int64) *Store {
 		o := base
-		o.ClientCAFile, o.ClientCRLFile = both, files.put("later.pem", must[[]byte](t)(by.CRL(big.NewInt(serial))))
+		o.ClientCAFile, o.ClientCRLFile = both, files.put("later.pem", must.Value(by.CRL(big.NewInt(serial)))(t))
 		return open(t, o, nil)
 	}
 	device, itsCA, other := revoking(large.below, 3), revoking(large.root, 2), revoking(large.root, 3)
@@ -32,7 +33,7 @@ func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
 			store, config := open(t, o, nil), resuming(t, server, large.device, version)
 			for _, resumed := range []bool{false, true} {
 				state := connect(t, store.ServerConfig(), config).ok(t).server.ConnectionState()
-				chains := must[*Chains](t)(store.Chains(state)).Save().Restore()
+				chains := must.Value(store.Chains(state))(t).Save().Restore()
 				got := []bool{state.DidResume, store.Revoked(chains), other.Revoked(chains), device.Revoked(chains), itsCA.Revoked(chains)}
 				if want := []bool{resumed, false, false, true, true}; !slices.Equal(got, want) {
 					t.Errorf("grace %v: got %v, want %v", grace, got, want)
@@ -44,7 +45,7 @@ func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
 	base.ClientCAFile, base.ClientCRLFile = root, ""
 	store := open(t, base, nil)
 	state := connect(t, store.ServerConfig(), client(t, server, large.device)).ok(t).server.ConnectionState()
-	if must[*Chains](t)(store.Chains(state)) != nil || store.CRLVersion() != 0 {
+	if must.Value(store.Chains(state))(t) != nil || store.CRLVersion() != 0 {
 		t.Error("a store without a CRL keeps chains")
 	}
 }
@@ -67,7 +68,7 @@ func BenchmarkRevoked(b *testing.B) {
 	all := make([]*Chains, 100_000)
 	before := heap()
 	for i := range all {
-		all[i] = must[*Chains](b)(encodeChains([][]*x509.Certificate{{leaf, root.Cert}}))
+		all[i] = must.Value(encodeChains([][]*x509.Certificate{{leaf, root.Cert}}))(b)
 	}
 	kept := (heap() - before) / float64(len(all))
 	for b.Loop() {

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func openClient(t testing.TB, o ClientOptions) *ClientStore {
 	t.Helper()
-	return must[*ClientStore](t)(OpenClient("emqx", o, quiet))
+	return must.Value(OpenClient("emqx", o, quiet))(t)
 }
 
 func TestAnUpstreamIsVerifiedByTheCAFileAndSeesTheClientCertificate(t *testing.T) {
@@ -87,7 +88,7 @@ func TestBrokenClientFilesAreNamedAndKeepTheOld(t *testing.T) {
 		}
 		device := m.putPair("device", issue(t, m.authority, ca.Leaf{CommonName: "device", Client: true, NotAfter: time.Now().Add(time.Minute)}))
 		var log bytes.Buffer
-		dial := must[*ClientStore](t)(OpenClient("emqx", ClientOptions{CertFile: device.CertFile, KeyFile: device.KeyFile}, textLog(&log)))
+		dial := must.Value(OpenClient("emqx", ClientOptions{CertFile: device.CertFile, KeyFile: device.KeyFile}, textLog(&log)))(t)
 		defer start(t, dial)()
 		m.put("device.key", []byte("garbage"))
 		<-time.After(5 * time.Minute)

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // subordinate is a CA below another.
@@ -29,8 +30,8 @@ func subordinate(t testing.TB, of *ca.CA) *ca.CA {
 
 func subordinateNamed(t testing.TB, of *ca.CA, name string) *ca.CA {
 	t.Helper()
-	key := must[*ecdsa.PrivateKey](t)(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	der := must[[]byte](t)(x509.CreateCertificate(rand.Reader, &x509.Certificate{
+	key := must.Value(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))(t)
+	der := must.Value(x509.CreateCertificate(rand.Reader, &x509.Certificate{
 		SerialNumber:          big.NewInt(4711),
 		Subject:               pkix.Name{CommonName: name},
 		NotBefore:             of.Cert.NotBefore,
@@ -38,8 +39,8 @@ func subordinateNamed(t testing.TB, of *ca.CA, name string) *ca.CA {
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 		IsCA:                  true,
 		BasicConstraintsValid: true,
-	}, of.Cert, key.Public(), of.Key))
-	return &ca.CA{Cert: must[*x509.Certificate](t)(x509.ParseCertificate(der)), Key: key}
+	}, of.Cert, key.Public(), of.Key))(t)
+	return &ca.CA{Cert: must.Value(x509.ParseCertificate(der))(t), Key: key}
 }
 
 // signCRL signs whatever the template says.
@@ -49,7 +50,7 @@ func signCRL(t testing.TB, by *ca.CA, template x509.RevocationList) []byte {
 	if template.ThisUpdate.IsZero() {
 		template.ThisUpdate, template.NextUpdate = time.Now(), time.Now().Add(time.Hour)
 	}
-	return must[[]byte](t)(x509.CreateRevocationList(rand.Reader, &template, by.Cert, by.Key))
+	return must.Value(x509.CreateRevocationList(rand.Reader, &template, by.Cert, by.Key))(t)
 }
 
 func TestARevokedCertificateIsRefusedWithAnAlert(t *testing.T) {
@@ -101,7 +102,7 @@ func TestARevokedIntermediateRevokesWhatItIssued(t *testing.T) {
 	files := newFolder(t)
 	device := issue(t, below, ca.Leaf{CommonName: "device", Client: true})
 	device.CertPEM = append(device.CertPEM, below.PEM()...)
-	crl := must[[]byte](t)(root.CRL(below.Cert.SerialNumber))
+	crl := must.Value(root.CRL(below.Cert.SerialNumber))(t)
 
 	for name, cas := range map[string][]byte{
 		"sent by the client":       root.PEM(),
@@ -153,12 +154,12 @@ func TestAnExpiredCRLStaysInUseAndIsReported(t *testing.T) {
 		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: pairOf(t, device).Leaf.SerialNumber, RevocationTime: time.Now()}},
 	})
 	var log bytes.Buffer
-	store := must[*Store](t)(Open("mqtts", Options{
+	store := must.Value(Open("mqtts", Options{
 		Certificates:  []KeyPair{issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}, NotAfter: time.Now().Add(time.Hour)})},
 		ClientAuth:    Require,
 		ClientCAFile:  files.put("ca.pem", authority.PEM()),
 		ClientCRLFile: files.put("crl.der", crl),
-	}, nil, textLog(&log)))
+	}, nil, textLog(&log)))(t)
 
 	if c := connect(t, store.ServerConfig(), client(t, authority, device)); !errors.Is(c.serverErr, ErrRevoked) {
 		t.Errorf("server: %v, want %v", c.serverErr, ErrRevoked)
@@ -305,7 +306,7 @@ func BenchmarkLoadingAMillionRevocations(b *testing.B) {
 	serial := make([]byte, 16)
 	for range n {
 		rand.Read(serial)
-		entries = append(entries, must[[]byte](b)(asn1.Marshal(entry{new(big.Int).SetBytes(serial), time.Unix(1e9, 0)}))...)
+		entries = append(entries, must.Value(asn1.Marshal(entry{new(big.Int).SetBytes(serial), time.Unix(1e9, 0)}))(b)...)
 	}
 	tbs, _, _ := readElement(list.RawTBSRevocationList)
 	var head, tail []byte
@@ -318,13 +319,13 @@ func BenchmarkLoadingAMillionRevocations(b *testing.B) {
 			head = append(head, field.full...)
 		}
 	}
-	sequenceOf := func(parts ...[]byte) []byte { return must[[]byte](b)(sequence(slices.Concat(parts...))) }
+	sequenceOf := func(parts ...[]byte) []byte { return must.Value(sequence(slices.Concat(parts...)))(b) }
 	signed := sequenceOf(head, sequenceOf(entries), tail)
 	digest := sha256.Sum256(signed)
-	signature := must[[]byte](b)(authority.Key.Sign(rand.Reader, digest[:], crypto.SHA256))
+	signature := must.Value(authority.Key.Sign(rand.Reader, digest[:], crypto.SHA256))(b)
 	_, afterVersion, _ := readElement(tbs.body)
 	algorithm, _, _ := readElement(afterVersion)
-	bits := must[[]byte](b)(asn1.Marshal(asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}))
+	bits := must.Value(asn1.Marshal(asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}))(b)
 	der := sequenceOf(signed, algorithm.full, bits)
 
 	b.ReportAllocs()

@@ -2,7 +2,6 @@ package certs
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -13,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // opensslPKI creates certificates that crypto/x509 cannot create. Each has the files NAME.pem and NAME.key.
@@ -89,7 +90,7 @@ func (p opensslPKI) options(cas string) Options {
 // device returns the configuration of a client that always sends its certificate, and resumes sessions.
 func (p opensslPKI) device(name string, version uint16) *tls.Config {
 	p.t.Helper()
-	cert := must[*tls.Certificate](p.t)(p.pair(name).Load())
+	cert := must.Value(p.pair(name).Load())(p.t)
 	return &tls.Config{
 		InsecureSkipVerify: true, ServerName: "server", MaxVersion: version, ClientSessionCache: tls.NewLRUClientSessionCache(1),
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert, nil },
@@ -100,7 +101,7 @@ func (p opensslPKI) device(name string, version uint16) *tls.Config {
 func (p opensslPKI) handshake(o Options, args string) error {
 	p.t.Helper()
 	config := open(p.t, o, nil).ServerConfig()
-	listener := must[net.Listener](p.t)(net.Listen("tcp", "127.0.0.1:0"))
+	listener := must.Value(net.Listen("tcp", "127.0.0.1:0"))(p.t)
 	result := make(chan error, 1)
 	go func() {
 		raw, err := listener.Accept()
@@ -147,7 +148,7 @@ func TestCRLsOfVersion1AreEnforcedInAnySpellingOfTheIssuer(t *testing.T) {
 		}
 	}
 
-	list, _ := pem.Decode(must[[]byte](t)(os.ReadFile(o.ClientCRLFile)))
+	list, _ := pem.Decode(must.Value(os.ReadFile(o.ClientCRLFile))(t))
 	parsed, _, _ := parseCRL(list.Bytes)
 	parsed.entries[6] ^= 1 // a serial number in list.Bytes
 	_, err := Open("mqtts", Options{
@@ -236,7 +237,7 @@ func TestLegacyAcceptsRespelledIssuersAndHardwareNames(t *testing.T) {
 func TestHundredsOfClientCAsAreTrustedWithoutBeingNamed(t *testing.T) {
 	p := newOpenSSLPKI(t)
 	p.issue("device", "root", newEC)
-	cas := must[[]byte](t)(os.ReadFile(p.file("root.pem")))
+	cas := must.Value(os.ReadFile(p.file("root.pem")))(t)
 	root := newCA(t)
 	for i := range 600 {
 		cas = append(cas, subordinateNamed(t, root, fmt.Sprintf("%0120d", i)).PEM()...)
@@ -273,7 +274,7 @@ func TestUnsupportedKeysAreNamedWithARemedyThatWorks(t *testing.T) {
 			asSentCA := p.handshake(p.options("root.pem"), "-cert below.pem -key below.key -cert_chain odd.pem")
 			_, asCA := Open("mqtts", p.options("odd.pem"), nil, quiet)
 			if asCA == nil { // Other CAs of the file still work, so configurations only get a warning.
-				wantError(t, CheckPublicKey(must[[]*x509.Certificate](t)(ReadCertificates(p.file("odd.pem")))[0]), test.cause)
+				wantError(t, CheckPublicKey(must.Value(ReadCertificates(p.file("odd.pem")))(t)[0]), test.cause)
 				asCA = p.handshake(p.options("odd.pem"), "-cert below.pem -key below.key")
 			}
 			_, asServer := p.pair("odd").Load()
@@ -314,7 +315,7 @@ func TestAKeyWithExplicitParametersIsConvertedByTheCommandInTheError(t *testing.
 		err := ReadKey(p.file("server.key"))
 		wantError(t, err, "explicit curve parameters")
 		p.runRemedy(err, "")
-		must[*tls.Certificate](t)(KeyPair{CertFile: p.file("root.pem"), KeyFile: p.file("server.key.new")}.Load())
+		must.Value(KeyPair{CertFile: p.file("root.pem"), KeyFile: p.file("server.key.new")}.Load())(t)
 	}
 }
 
@@ -338,5 +339,5 @@ func TestTheTwoCommandsForPKCS12GiveAKeyPair(t *testing.T) {
 	for _, err := range []error{certErr, ReadKey(both)} {
 		p.runRemedy(fmt.Errorf("%w -passin pass:secret", err), "")
 	}
-	must[*tls.Certificate](t)(KeyPair{CertFile: both + ".cert.pem", KeyFile: both + ".key.pem"}.Load())
+	must.Value(KeyPair{CertFile: both + ".cert.pem", KeyFile: both + ".key.pem"}.Load())(t)
 }

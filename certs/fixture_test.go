@@ -13,8 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/certs/ca"
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -28,19 +30,9 @@ func eachVersion(t *testing.T, test func(t *testing.T, version uint16)) {
 	}
 }
 
-func must[T any](t testing.TB) func(T, error) T {
-	return func(v T, err error) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-}
-
 func newCA(t testing.TB) *ca.CA {
 	t.Helper()
-	return must[*ca.CA](t)(ca.New())
+	return must.Value(ca.New())(t)
 }
 
 func issue(t testing.TB, from *ca.CA, leaf ca.Leaf) KeyPair {
@@ -58,17 +50,17 @@ func crlOf(t testing.TB, from *ca.CA, revoked ...KeyPair) []byte {
 	for _, pair := range revoked {
 		serials = append(serials, pairOf(t, pair).Leaf.SerialNumber)
 	}
-	return must[[]byte](t)(from.CRL(serials...))
+	return must.Value(from.CRL(serials...))(t)
 }
 
 func pairOf(t testing.TB, pair KeyPair) tls.Certificate {
 	t.Helper()
-	return must[tls.Certificate](t)(tls.X509KeyPair(pair.CertPEM, pair.KeyPEM))
+	return must.Value(tls.X509KeyPair(pair.CertPEM, pair.KeyPEM))(t)
 }
 
 func open(t testing.TB, o Options, tickets *Tickets) *Store {
 	t.Helper()
-	return must[*Store](t)(Open("mqtts", o, tickets, quiet))
+	return must.Value(Open("mqtts", o, tickets, quiet))(t)
 }
 
 // folder writes files in place, each time with another time of modification: two writes in a test may be closer than
@@ -147,7 +139,7 @@ func (c *connection) shown() string {
 
 func connect(t testing.TB, server, client *tls.Config) *connection {
 	t.Helper()
-	listener := must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
+	listener := must.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer listener.Close()
 	deadline := time.Now().Add(20 * time.Second)
 
@@ -168,7 +160,7 @@ func connect(t testing.TB, server, client *tls.Config) *connection {
 			raw.(*net.TCPConn).CloseWrite() // not Close: unread bytes would reset the connection before the alert
 		}
 	}()
-	raw := must[net.Conn](t)(net.Dial("tcp", listener.Addr().String()))
+	raw := must.Value(net.Dial("tcp", listener.Addr().String()))(t)
 	t.Cleanup(func() { raw.Close() })
 	c.client = tls.Client(raw, client)
 	c.client.SetDeadline(deadline)

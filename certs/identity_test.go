@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // issueLike issues a client certificate with the template's subject, serial number and extensions.
@@ -21,7 +22,7 @@ func issueLike(t testing.TB, by *ca.CA, template x509.Certificate) KeyPair {
 	pair := issue(t, by, ca.Leaf{Client: true})
 	leaf := pairOf(t, pair).Leaf
 	template.NotBefore, template.NotAfter = leaf.NotBefore, leaf.NotAfter
-	der := must[[]byte](t)(x509.CreateCertificate(rand.Reader, &template, by.Cert, leaf.PublicKey, by.Key))
+	der := must.Value(x509.CreateCertificate(rand.Reader, &template, by.Cert, leaf.PublicKey, by.Key))(t)
 	pair.CertPEM = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 	return pair
 }

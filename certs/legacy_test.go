@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // special issues a certificate that package ca does not. edit may change the signed part, but not its length.
@@ -30,7 +31,7 @@ func special(t testing.TB, from *ca.CA, template x509.Certificate, edit func(tbs
 	if template.NotAfter.IsZero() {
 		template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	}
-	der := must[[]byte](t)(x509.CreateCertificate(rand.Reader, &template, from.Cert, pairOf(t, pair).Leaf.PublicKey, from.Key))
+	der := must.Value(x509.CreateCertificate(rand.Reader, &template, from.Cert, pairOf(t, pair).Leaf.PublicKey, from.Key))(t)
 	if edit != nil {
 		var cert struct {
 			TBS       asn1.RawValue
@@ -42,9 +43,9 @@ func special(t testing.TB, from *ca.CA, template x509.Certificate, edit func(tbs
 		}
 		edit(cert.TBS.FullBytes)
 		digest := sha256.Sum256(cert.TBS.FullBytes)
-		cert.Signature.Bytes = must[[]byte](t)(from.Key.Sign(rand.Reader, digest[:], crypto.SHA256))
+		cert.Signature.Bytes = must.Value(from.Key.Sign(rand.Reader, digest[:], crypto.SHA256))(t)
 		cert.Signature.BitLength = 8 * len(cert.Signature.Bytes)
-		der = must[[]byte](t)(asn1.Marshal(cert))
+		der = must.Value(asn1.Marshal(cert))(t)
 	}
 	pair.CertPEM = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 	return pair
@@ -62,7 +63,7 @@ func showing(t testing.TB, trusted *ca.CA, pair KeyPair) *tls.Config {
 	config := client(t, trusted, KeyPair{})
 	block, _ := pem.Decode(pair.CertPEM)
 	key, _ := pem.Decode(pair.KeyPEM)
-	shown := &tls.Certificate{Certificate: [][]byte{block.Bytes}, PrivateKey: must[any](t)(x509.ParsePKCS8PrivateKey(key.Bytes))}
+	shown := &tls.Certificate{Certificate: [][]byte{block.Bytes}, PrivateKey: must.Value(x509.ParsePKCS8PrivateKey(key.Bytes))(t)}
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return shown, nil }
 	return config
 }
@@ -123,8 +124,8 @@ func TestLegacyVerifiesAChainWithSHA1InEveryLink(t *testing.T) {
 	withSHA1.SignatureAlgorithm = x509.ECDSAWithSHA1
 	intermediate := *below.Cert
 	intermediate.SignatureAlgorithm = x509.ECDSAWithSHA1
-	below.Cert = must[*x509.Certificate](t)(x509.ParseCertificate(must[[]byte](t)(
-		x509.CreateCertificate(rand.Reader, &intermediate, root.Cert, below.Key.Public(), root.Key))))
+	below.Cert = must.Value(x509.ParseCertificate(must.Value(
+		x509.CreateCertificate(rand.Reader, &intermediate, root.Cert, below.Key.Public(), root.Key))(t)))(t)
 	files := newFolder(t)
 	o := Options{
 		Certificates: []KeyPair{issue(t, root, ca.Leaf{DNSNames: []string{"edge.example"}})},
@@ -137,7 +138,7 @@ func TestLegacyVerifiesAChainWithSHA1InEveryLink(t *testing.T) {
 	pair.CertPEM = append(pair.CertPEM, below.PEM()...)
 	connect(t, open(t, o, nil).ServerConfig(), client(t, root, pair)).ok(t)
 
-	o.ClientCRLFile = files.put("crl.pem", must[[]byte](t)(root.CRL(below.Cert.SerialNumber)))
+	o.ClientCRLFile = files.put("crl.pem", must.Value(root.CRL(below.Cert.SerialNumber))(t))
 	if c := connect(t, open(t, o, nil).ServerConfig(), client(t, root, pair)); !errors.Is(c.serverErr, ErrRevoked) {
 		t.Errorf("with a revoked intermediate: %v", c.serverErr)
 	}
@@ -227,15 +228,15 @@ func endpointWith(t testing.TB, pair KeyPair) *tls.Config {
 	t.Helper()
 	block, _ := pem.Decode(pair.CertPEM)
 	key, _ := pem.Decode(pair.KeyPEM)
-	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{block.Bytes}, PrivateKey: must[any](t)(x509.ParsePKCS8PrivateKey(key.Bytes))}}}
+	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{block.Bytes}, PrivateKey: must.Value(x509.ParsePKCS8PrivateKey(key.Bytes))(t)}}}
 }
 
 func TestAnEndpointsCommonNameIsAcceptedIfTheServerNameIsConfigured(t *testing.T) {
 	authority, stranger := newCA(t), newCA(t)
 	constrained := *authority.Cert
 	constrained.PermittedDNSDomains = []string{"example"}
-	limited := &ca.CA{Key: authority.Key, Cert: must[*x509.Certificate](t)(x509.ParseCertificate(must[[]byte](t)(
-		x509.CreateCertificate(rand.Reader, &constrained, &constrained, authority.Key.Public(), authority.Key))))}
+	limited := &ca.CA{Key: authority.Key, Cert: must.Value(x509.ParseCertificate(must.Value(
+		x509.CreateCertificate(rand.Reader, &constrained, &constrained, authority.Key.Public(), authority.Key))(t)))(t)}
 	files := newFolder(t)
 	for name, test := range map[string]struct {
 		from, trusted  *ca.CA

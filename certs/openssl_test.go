@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestLegacyServesOpenSSLClientsThatOnlySupportSHA1(t *testing.T) {
@@ -34,7 +35,7 @@ func TestLegacyServesOpenSSLClientsThatOnlySupportSHA1(t *testing.T) {
 		{true, "-tls1_3", "TLS_AES_128_GCM_SHA256"},
 	} {
 		o.Legacy = test.legacy
-		listener := must[net.Listener](t)(net.Listen("tcp", "127.0.0.1:0"))
+		listener := must.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 		result := make(chan error, 1)
 		go func() {
 			raw, err := listener.Accept()

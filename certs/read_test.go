@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // owned is a file of somebody else.
@@ -57,7 +59,7 @@ func TestTheObstacleIsLookedForThroughLinks(t *testing.T) {
 		}
 	}
 	key := files.put("archive/key", nil)
-	if path, info := obstacle(files.file("key")); info == nil || !os.SameFile(info, must[fs.FileInfo](t)(os.Stat(key))) {
+	if path, info := obstacle(files.file("key")); info == nil || !os.SameFile(info, must.Value(os.Stat(key))(t)) {
 		t.Errorf("got %s", path)
 	}
 	if path, info := obstacle(files.file("loop")); info != nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -91,7 +92,7 @@ func TestATornStateKeepsTheOldCertificateUntilTheKeyFollows(t *testing.T) {
 		after := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 		files := newFolder(t)
 		var log bytes.Buffer
-		store := must[*Store](t)(Open("mqtts", Options{Certificates: []KeyPair{files.putPair("tls", before)}}, nil, textLog(&log)))
+		store := must.Value(Open("mqtts", Options{Certificates: []KeyPair{files.putPair("tls", before)}}, nil, textLog(&log)))(t)
 		loadedAt := store.Status().LoadedAt
 		defer start(t, store)()
 
@@ -129,7 +130,7 @@ func TestBrokenFilesOfAnyKindKeepTheOldAndHealWithoutARestart(t *testing.T) {
 		m.o.Certificates = []KeyPair{m.putPair("tls", m.o.Certificates[0])}
 		foreign := crlOf(t, newCA(t))
 		var log bytes.Buffer
-		store := must[*Store](t)(Open("mqtts", m.o, nil, textLog(&log)))
+		store := must.Value(Open("mqtts", m.o, nil, textLog(&log)))(t)
 		loaded := store.Status().LoadedAt
 		defer start(t, store)()
 
@@ -143,7 +144,7 @@ func TestBrokenFilesOfAnyKindKeepTheOldAndHealWithoutARestart(t *testing.T) {
 			{"crl.pem", foreign},
 			{"crl.pem", []byte("-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n")},
 		} {
-			good := must[[]byte](t)(os.ReadFile(m.file(test.name)))
+			good := must.Value(os.ReadFile(m.file(test.name)))(t)
 			if test.broken == nil {
 				os.Remove(m.file(test.name))
 			} else {
@@ -172,7 +173,7 @@ func TestAFileThatIsWrittenWithPausesIsInUseOnceItIsCompleteAndNoErrorIsReported
 	synctest.Test(t, func(t *testing.T) {
 		m := newMutual(t)
 		var log bytes.Buffer
-		store := must[*Store](t)(Open("mqtts", m.o, nil, textLog(&log)))
+		store := must.Value(Open("mqtts", m.o, nil, textLog(&log)))(t)
 		loaded := store.Status().LoadedAt
 		defer start(t, store)()
 		list := crlOf(t, m.authority, m.device)
@@ -206,7 +207,7 @@ func TestAStoreThatReplacesOneWithAnotherCRLWarns(t *testing.T) {
 	}{"whole": {slices.Concat(other, first), 0}, "cut": {first, 1}} {
 		var log bytes.Buffer
 		m.put("crl.pem", c.crl)
-		store := must[*Store](t)(Open("mqtts", m.o, nil, textLog(&log)))
+		store := must.Value(Open("mqtts", m.o, nil, textLog(&log)))(t)
 		store.Replace(nil)
 		store.Replace(before)
 		if n := count(&log, "WARN"); n != c.warnings {
@@ -254,7 +255,7 @@ func TestStatusTellsWhatIsInUseInPlainJSON(t *testing.T) {
 	if status.Certificates[1].KeyType != "ECDSA P-256" || status.Certificates[1].CertFile != "" || status.CAs != 1 || len(status.CRLs) != 1 {
 		t.Errorf("%+v", status)
 	}
-	text := string(must[[]byte](t)(json.Marshal(status)))
+	text := string(must.Value(json.Marshal(status))(t))
 	for _, want := range []string{`"name":"mqtts"`, `"names":["edge.example","*.edge.example"]`, `"cas":1`, `"error":""`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%s lacks %s", text, want)

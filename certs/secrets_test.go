@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -227,10 +228,10 @@ func TestAMissingTicketKeysFileIsMadeOnceForItsOwnerAlone(t *testing.T) {
 			t.Fatal("not one secret for all")
 		}
 	}
-	if mode := must[os.FileInfo](t)(os.Stat(files.file("keys"))).Mode(); mode != 0o600 {
+	if mode := must.Value(os.Stat(files.file("keys")))(t).Mode(); mode != 0o600 {
 		t.Errorf("mode %v", mode)
 	}
-	if left := must[[]os.DirEntry](t)(os.ReadDir(files.path)); len(left) != 1 {
+	if left := must.Value(os.ReadDir(files.path))(t); len(left) != 1 {
 		t.Errorf("left behind: %v", left)
 	}
 }

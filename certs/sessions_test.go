@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // largeChain is a device's certificate below two CAs, all with RSA-4096.
@@ -24,7 +25,7 @@ type largeChain struct {
 
 func newLargeChain(t testing.TB) largeChain {
 	t.Helper()
-	key := must[*rsa.PrivateKey](t)(rsa.GenerateKey(rand.Reader, 4096)) // one for all, because it takes long
+	key := must.Value(rsa.GenerateKey(rand.Reader, 4096))(t) // one for all, because it takes long
 	sign := func(serial int64, name string, by *x509.Certificate, isCA bool) *x509.Certificate {
 		template := &x509.Certificate{
 			SerialNumber: big.NewInt(serial),
@@ -40,15 +41,15 @@ func newLargeChain(t testing.TB) largeChain {
 		if by == nil {
 			by = template
 		}
-		der := must[[]byte](t)(x509.CreateCertificate(rand.Reader, template, by, key.Public(), key))
-		return must[*x509.Certificate](t)(x509.ParseCertificate(der))
+		der := must.Value(x509.CreateCertificate(rand.Reader, template, by, key.Public(), key))(t)
+		return must.Value(x509.ParseCertificate(der))(t)
 	}
 	root := sign(1, "Root CA", nil, true)
 	below := sign(2, "Issuing CA", root, true)
 	leaf := sign(3, "device-7", below, false)
 	c := largeChain{root: &ca.CA{Cert: root, Key: key}, below: &ca.CA{Cert: below, Key: key}}
 	c.device.CertPEM = slices.Concat(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: leaf.Raw}), c.below.PEM())
-	c.device.KeyPEM = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must[[]byte](t)(x509.MarshalPKCS8PrivateKey(key))})
+	c.device.KeyPEM = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must.Value(x509.MarshalPKCS8PrivateKey(key))(t)})
 	return c
 }
 
@@ -112,7 +113,7 @@ func TestATicketIsSmallAndTheDeviceKeepsItsIdentity(t *testing.T) {
 				check("and then with a small one", store.ServerConfig(), true)
 
 				revoking := o
-				revoking.ClientCRLFile = files.put("revoking.pem", must[[]byte](t)(large.root.CRL(large.below.Cert.SerialNumber)))
+				revoking.ClientCRLFile = files.put("revoking.pem", must.Value(large.root.CRL(large.below.Cert.SerialNumber))(t))
 				if c := connect(t, open(t, revoking, tickets).ServerConfig(), config); !errors.Is(c.serverErr, ErrRevoked) {
 					t.Errorf("a session below a revoked CA: %v", c.serverErr)
 				}
@@ -129,14 +130,14 @@ func TestASessionEndsWithTheFirstCertificateOfItsChain(t *testing.T) {
 	for _, grace := range []time.Duration{0, 24 * time.Hour} {
 		rule := &clientRule{verifier: &verifier{grace: grace}}
 		s := newSessions(config, cas, rule, "")
-		entry := must[[]byte](t)(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))
+		entry := must.Value(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))(t)
 		for after, want := range map[time.Duration]bool{-time.Minute: true, grace - time.Minute: true, grace + time.Minute: false} {
 			if _, _, ok := s.decode(entry[len(clientEntry):], nil, leaf.NotAfter.Add(after)); ok != want {
 				t.Errorf("grace %v, %v after the expiry: valid: %v", grace, after, ok)
 			}
 		}
 		rule.legacy = true
-		legacy := must[[]byte](t)(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))
+		legacy := must.Value(s.encode([]byte{0x13, 1}, [][]*x509.Certificate{{leaf, large.below.Cert, large.root.Cert}}))(t)
 		rule.legacy = false
 		if _, _, ok := s.decode(legacy[len(clientEntry):], nil, leaf.NotBefore); ok {
 			t.Error("a session with exceptions is valid where there are none")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestACertificateThatWasChangedAfterItsCASignedItIsFound(t *testing.T) {
@@ -20,7 +21,7 @@ func TestACertificateThatWasChangedAfterItsCASignedItIsFound(t *testing.T) {
 		der := slices.Clone(cert.Raw)
 		der[len(der)-1] ^= 1 // the end of the signature
 		changed := slices.Clone(chain)
-		changed[i] = must[*x509.Certificate](t)(x509.ParseCertificate(der))
+		changed[i] = must.Value(x509.ParseCertificate(der))(t)
 		if got := damaged(changed); got != i {
 			t.Errorf("got number %d, want %d", got, i)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/certs/rsasign"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // `make test-libcrypto` runs these tests with libcrypto, and `make test` without.
@@ -46,5 +47,5 @@ func TestAReloadReleasesThePreviousKey(t *testing.T) {
 
 func onlyCertificate(t *testing.T, s *Store) *tls.Certificate {
 	t.Helper()
-	return must[*tls.Certificate](t)(s.current.Load().config.GetCertificate(&tls.ClientHelloInfo{}))
+	return must.Value(s.current.Load().config.GetCertificate(&tls.ClientHelloInfo{}))(t)
 }

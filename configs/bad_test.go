@@ -6,15 +6,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 var update = flag.Bool("update", false, "write what Load reports now as what is expected")
 
 func TestEveryMistakeIsReportedWithItsPlaceAndRemedy(t *testing.T) {
 	bad, err := filepath.Abs(filepath.Join("testdata", "bad"))
-	must(t, err)
+	must.Succeed(t, err)
 	files, err := filepath.Glob(filepath.Join(bad, "*.yaml"))
-	must(t, err)
+	must.Succeed(t, err)
 	if len(files) < 20 {
 		t.Fatalf("found %d files", len(files))
 	}
@@ -26,7 +28,7 @@ func TestEveryMistakeIsReportedWithItsPlaceAndRemedy(t *testing.T) {
 		name := filepath.Base(file)
 		t.Run(strings.TrimSuffix(name, ".yaml"), func(t *testing.T) {
 			data, err := os.ReadFile(file)
-			must(t, err)
+			must.Succeed(t, err)
 			write(t, filepath.Join(dir, name), data)
 			cfg, problems := Load(name)
 			if (cfg == nil) != (problems.Err() != nil) {
@@ -38,10 +40,10 @@ func TestEveryMistakeIsReportedWithItsPlaceAndRemedy(t *testing.T) {
 			}
 			golden := strings.TrimSuffix(file, ".yaml") + ".txt"
 			if *update {
-				must(t, os.WriteFile(golden, []byte(got.String()), 0o644))
+				must.Succeed(t, os.WriteFile(golden, []byte(got.String()), 0o644))
 			}
 			want, err := os.ReadFile(golden)
-			must(t, err)
+			must.Succeed(t, err)
 			if got.String() != string(want) {
 				t.Errorf("got\n%swant\n%s", got.String(), want)
 			}

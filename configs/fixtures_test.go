@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 var year2020 = time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -32,9 +34,9 @@ func newAuthority(t testing.TB, name string, until time.Time) *authority {
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, a.key.Public(), a.key)
-	must(t, err)
+	must.Succeed(t, err)
 	a.cert, err = x509.ParseCertificate(der)
-	must(t, err)
+	must.Succeed(t, err)
 	return a
 }
 
@@ -48,16 +50,16 @@ func (a *authority) pair(from, until time.Time) (cert, key []byte) {
 		NotBefore: from, NotAfter: until,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, private.Public(), a.key)
-	must(a.t, err)
+	must.Succeed(a.t, err)
 	pkcs8, err := x509.MarshalPKCS8PrivateKey(private)
-	must(a.t, err)
+	must.Succeed(a.t, err)
 	return encodePEM("CERTIFICATE", der), encodePEM("PRIVATE KEY", pkcs8)
 }
 
 func (a *authority) crl(nextUpdate time.Time) []byte {
 	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: year2020, NextUpdate: nextUpdate}
 	der, err := x509.CreateRevocationList(rand.Reader, list, a.cert, a.key)
-	must(a.t, err)
+	must.Succeed(a.t, err)
 	return encodePEM("X509 CRL", der)
 }
 
@@ -102,7 +104,7 @@ func secretLine(size int) string { return base64.StdEncoding.EncodeToString(make
 
 func newKey(t testing.TB) *ecdsa.PrivateKey {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
+	must.Succeed(t, err)
 	return key
 }
 
@@ -111,15 +113,8 @@ func encodePEM(kind string, der []byte) []byte {
 }
 
 func write(t testing.TB, file string, data []byte) {
-	must(t, os.MkdirAll(filepath.Dir(file), 0o755))
-	must(t, os.WriteFile(file, data, 0o600))
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, os.MkdirAll(filepath.Dir(file), 0o755))
+	must.Succeed(t, os.WriteFile(file, data, 0o600))
 }
 
 // parseText parses a file that stands in dir.

@@ -3,6 +3,8 @@ package configs
 import (
 	"os"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestGeneratedFilesAreUpToDate(t *testing.T) {
@@ -10,10 +12,10 @@ func TestGeneratedFilesAreUpToDate(t *testing.T) {
 		"mqedge.schema.json": string(Schema()), "../docs/reference.md": string(Markdown()),
 	} {
 		if *update {
-			must(t, os.WriteFile(file, []byte(want), 0o644))
+			must.Succeed(t, os.WriteFile(file, []byte(want), 0o644))
 		}
 		got, err := os.ReadFile(file)
-		must(t, err)
+		must.Succeed(t, err)
 		if string(got) != want {
 			t.Errorf("%s is not up to date: run go generate ./configs", file)
 		}

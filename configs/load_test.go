@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestLoadSaysWhatIsWrongWithAFileItCannotRead(t *testing.T) {
@@ -36,7 +38,7 @@ func TestAFileMayHaveThousandsOfEndpoints(t *testing.T) {
 		b.WriteString("      - {address: " + addr.String() + ":1883}\n")
 	}
 	cfg, problems := parseText(t.TempDir(), b.String())
-	must(t, problems.Err())
+	must.Succeed(t, problems.Err())
 	if n := len(cfg.Upstreams["emqx"].Endpoints); n != 65_000 {
 		t.Errorf("%d endpoints", n)
 	}
@@ -257,7 +259,7 @@ admin: {token_file: ../token}
 		t.Fatal(problems)
 	}
 	here, err := os.Getwd()
-	must(t, err)
+	must.Succeed(t, err)
 	if cfg.AccessLog.Path != filepath.Join(here, "etc/log/access.log") || cfg.Admin.TokenFile != filepath.Join(here, "token") {
 		t.Errorf("got %+v", cfg)
 	}

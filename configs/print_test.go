@@ -10,13 +10,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestThePrintedConfigLoadsAgainAsItWas(t *testing.T) {
 	dir := t.TempDir()
 	fixtures(t, dir)
 	examples, err := filepath.Glob("examples/*.yaml")
-	must(t, err)
+	must.Succeed(t, err)
 	texts := map[string]string{
 		"reference": string(Reference()), "full reference": string(fullReference()), "minimal": minimal,
 		"odd": `
@@ -33,13 +35,13 @@ listeners:
 	}
 	for _, file := range examples {
 		data, err := os.ReadFile(file)
-		must(t, err)
+		must.Succeed(t, err)
 		texts[file] = string(data)
 	}
 	for name, text := range texts {
 		t.Run(name, func(t *testing.T) {
 			first, problems := parseText(dir, text)
-			must(t, problems.Err())
+			must.Succeed(t, problems.Err())
 			problems = slices.DeleteFunc(problems, func(p Problem) bool { return strings.Contains(p.Message, "restricts nothing") }) // Such keys are not printed.
 			second, again := parseText(dir, string(first.YAML()))
 			if len(again) != len(problems) {
@@ -64,7 +66,7 @@ upstreams:
   other: {health: {active: {type: emqx, authorization: Basic hush}}, endpoints: [{address: "10.0.0.2:1883"}]}
 listeners: {mqtt: {bind: "0.0.0.0:1883", upstream: emqx}}
 `)
-	must(t, problems.Err())
+	must.Succeed(t, problems.Err())
 	if text := string(cfg.Public()); strings.Contains(text, "hush") || !strings.Contains(text, "password: (hidden)") || !strings.Contains(text, "monitor") {
 		t.Errorf("others see\n%s", text)
 	}
@@ -94,7 +96,7 @@ upstreams:
     endpoints: [{address: 10.0.0.1:1883, weight: 2}, {address: 10.0.0.2:1883}]
     health: {passive: {max_fails: 1}, active: {interval: 5s}}
 `)
-	must(t, problems.Err())
+	must.Succeed(t, problems.Err())
 	want := `access_log:
   path: /var/log/access.log
   format: >-
@@ -141,10 +143,10 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(minimal))
 	for _, pattern := range []string{"examples/*.yaml", "testdata/bad/*.yaml"} {
 		files, err := filepath.Glob(pattern)
-		must(f, err)
+		must.Succeed(f, err)
 		for _, file := range files {
 			data, err := os.ReadFile(file)
-			must(f, err)
+			must.Succeed(f, err)
 			f.Add(data)
 		}
 	}
@@ -195,7 +197,7 @@ func TestInShortALongListStandsOnlyOnce(t *testing.T) {
 		t.Errorf("an item stands %d times in\n%s", n, out)
 	}
 	again, problems := Parse("mqedge.yaml", out)
-	must(t, problems.Err())
+	must.Succeed(t, problems.Err())
 	if !bytes.Equal(again.YAML(), cfg.YAML()) {
 		t.Error("the result means something else")
 	}

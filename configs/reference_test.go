@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTheReferenceFileIsTheDefaults(t *testing.T) {
@@ -94,14 +96,14 @@ func TestTheReferenceFileNamesEveryVariableOfTheAccessLog(t *testing.T) {
 
 func TestEveryExampleLoads(t *testing.T) {
 	files, err := filepath.Glob("examples/*.yaml")
-	must(t, err)
+	must.Succeed(t, err)
 	if len(files) < 10 { // the pattern may be wrong
 		t.Errorf("found %v", files)
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			data, err := os.ReadFile(file)
-			must(t, err)
+			must.Succeed(t, err)
 			dir := t.TempDir()
 			fixtures(t, dir)
 			_, problems := parseText(dir, string(data))
@@ -118,9 +120,9 @@ func TestTheNginxReplacementKeepsTheLogFormat(t *testing.T) {
 	dir := t.TempDir()
 	fixtures(t, dir)
 	data, err := os.ReadFile("examples/nginx-replacement.yaml")
-	must(t, err)
+	must.Succeed(t, err)
 	cfg, problems := parseText(dir, string(data))
-	must(t, problems.Err())
+	must.Succeed(t, problems.Err())
 	const nginx = `$proxy_protocol_addr - $remote_addr [$time_local] ` +
 		`$protocol $status $bytes_sent $bytes_received ` +
 		`$session_time "$upstream_addr" ` +

@@ -11,11 +11,13 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"gopkg.in/yaml.v3"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTheSchemaAcceptsTheReferenceFileAndTheExamples(t *testing.T) {
 	files, err := filepath.Glob("examples/*.yaml")
-	must(t, err)
+	must.Succeed(t, err)
 	texts := map[string][]byte{
 		"reference": Reference(), "full reference": fullReference(), "minimal": []byte(minimal),
 		"expanded": []byte(`
@@ -25,7 +27,7 @@ upstreams: {u: {endpoints: [{address: "x:1", backup: "${BACKUP}"}]}}`),
 	}
 	for _, file := range files {
 		texts[file], err = os.ReadFile(file)
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	for name, text := range texts {
 		if err := againstSchema(t, text); err != nil {
@@ -73,7 +75,7 @@ func TestTheSchemaHasDescriptionsAndDefaults(t *testing.T) {
 func under(t *testing.T, keys ...string) map[string]any {
 	t.Helper()
 	var at map[string]any
-	must(t, json.Unmarshal(Schema(), &at))
+	must.Succeed(t, json.Unmarshal(Schema(), &at))
 	for _, key := range keys {
 		next, ok := at[key].(map[string]any)
 		if !ok {
@@ -87,11 +89,11 @@ func under(t *testing.T, keys ...string) map[string]any {
 func againstSchema(t *testing.T, text []byte) error {
 	t.Helper()
 	var parsed any
-	must(t, yaml.Unmarshal(text, &parsed))
+	must.Succeed(t, yaml.Unmarshal(text, &parsed))
 	data, err := json.Marshal(parsed)
-	must(t, err)
+	must.Succeed(t, err)
 	value, err := jsonschema.UnmarshalJSON(bytes.NewReader(data))
-	must(t, err)
+	must.Succeed(t, err)
 	return compiledSchema(t).Validate(value)
 }
 
@@ -99,11 +101,11 @@ func againstSchema(t *testing.T, text []byte) error {
 func compiledSchema(t *testing.T) *jsonschema.Schema {
 	t.Helper()
 	schema, err := jsonschema.UnmarshalJSON(bytes.NewReader(Schema()))
-	must(t, err)
+	must.Succeed(t, err)
 	c := jsonschema.NewCompiler()
-	must(t, c.AddResource("mqedge.schema.json", schema))
+	must.Succeed(t, c.AddResource("mqedge.schema.json", schema))
 	compiled, err := c.Compile("mqedge.schema.json")
-	must(t, err)
+	must.Succeed(t, err)
 	return compiled
 }
 
@@ -112,17 +114,17 @@ var schemaLine = regexp.MustCompile(`(?m)^# yaml-language-server: \$schema=(.*)$
 
 func TestEveryFileOfOursNamesTheSchema(t *testing.T) {
 	files, err := filepath.Glob("examples/*.yaml")
-	must(t, err)
+	must.Succeed(t, err)
 	for _, file := range append(files, "mqedge.yaml") {
 		text, err := os.ReadFile(file)
-		must(t, err)
+		must.Succeed(t, err)
 		m := schemaLine.FindSubmatch(text)
 		if m == nil {
 			t.Errorf("%s does not name it", file)
 			continue
 		}
 		named, err := os.ReadFile(filepath.Join(filepath.Dir(file), string(m[1])))
-		must(t, err)
+		must.Succeed(t, err)
 		if !bytes.Equal(named, Schema()) {
 			t.Errorf("%s names another than that of the program", file)
 		}

@@ -9,12 +9,14 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // A key without effect is one that edge does not pass on. Fields are compared by name, so a new field with a common name is not noticed.
 func TestEveryKeyIsUsed(t *testing.T) {
 	selected := map[string]bool{}
-	must(t, filepath.WalkDir("../edge", func(file string, d fs.DirEntry, err error) error {
+	must.Succeed(t, filepath.WalkDir("../edge", func(file string, d fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
 			return err
 		}

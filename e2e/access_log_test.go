@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const logged = `
@@ -31,8 +33,8 @@ upstreams:
 	began := time.Now()
 	id := "line\nbreak \"quoted\" \x7f ü"
 	d := mustConnect(t, e.addr("mqtts"), pki.trusting(), id)
-	must(t, d.ping())
-	must(t, d.leave())
+	must.Succeed(t, d.ping())
+	must.Succeed(t, d.leave())
 
 	line := e.awaitAccess("mqtt_client_id", id)
 	connect := float64(len(connectPacket(id, 0)))
@@ -78,7 +80,7 @@ func TestNginxLogFormatsGiveTheSameLines(t *testing.T) {
 		`${mqtt_client_id}:$mqtt_version|$ssl_protocol`: regexp.MustCompile(`^one \\x22 \\x0A:3\.1\.1\|-\n$`),
 	} {
 		e := start(t, fmt.Sprintf(logged, "access.log", format, endpoints(node.address())))
-		must(t, mustConnect(t, e.addr("mqtt"), nil, "one \" \n").leave())
+		must.Succeed(t, mustConnect(t, e.addr("mqtt"), nil, "one \" \n").leave())
 		if got := awaitText(t, e.path("access.log")); !want.MatchString(got) {
 			t.Errorf("%s\ngave %q", format, got)
 		}
@@ -132,7 +134,7 @@ func TestARotationNeitherLosesNorRepeatsLines(t *testing.T) {
 	}
 	for n := range rotations {
 		awaitText(t, e.path("access.log"))
-		must(t, os.Rename(e.path("access.log"), e.path(fmt.Sprintf("access.log.%d", n))))
+		must.Succeed(t, os.Rename(e.path("access.log"), e.path(fmt.Sprintf("access.log.%d", n))))
 		e.signal(syscall.SIGUSR1)
 		eventually(t, func() string {
 			if got := strings.Count(e.stderr.text(), "log files reopened"); got != n+1 {
@@ -154,7 +156,7 @@ func TestARotationNeitherLosesNorRepeatsLines(t *testing.T) {
 			file = "access.log"
 		}
 		text, err := os.ReadFile(e.path(file))
-		must(t, err)
+		must.Succeed(t, err)
 		for line := range strings.Lines(string(text)) {
 			got[strings.TrimSuffix(line, "\n")]++
 		}
@@ -184,9 +186,9 @@ func TestAFullDiskLosesLogLinesButNoTraffic(t *testing.T) {
 func TestABlockedPipeLosesLogLinesButNoTraffic(t *testing.T) {
 	t.Parallel()
 	pipe := t.TempDir() + "/pipe"
-	must(t, syscall.Mkfifo(pipe, 0o600))
+	must.Succeed(t, syscall.Mkfifo(pipe, 0o600))
 	reader, err := os.OpenFile(pipe, os.O_RDONLY|syscall.O_NONBLOCK, 0) // never reads
-	must(t, err)
+	must.Succeed(t, err)
 	defer reader.Close()
 	checkTrafficWithBlockedLog(t, pipe)
 }
@@ -201,8 +203,8 @@ func checkTrafficWithBlockedLog(t *testing.T, path string) {
 	eventually(t, func() string {
 		for range 10 {
 			d := mustConnect(t, addr, nil, fmt.Sprintf("client-%d", n))
-			must(t, d.ping())
-			must(t, d.leave())
+			must.Succeed(t, d.ping())
+			must.Succeed(t, d.leave())
 			n++
 		}
 		if e.metrics()[lost] == 0 {
@@ -210,7 +212,7 @@ func checkTrafficWithBlockedLog(t *testing.T, path string) {
 		}
 		return ""
 	})
-	must(t, stays.ping())
+	must.Succeed(t, stays.ping())
 	mustConnect(t, addr, nil, "after")
 	e.awaitActive("mqtt", 2)
 	e.signal(syscall.SIGTERM) // the blocked log must not delay the exit
@@ -223,19 +225,19 @@ func checkTrafficWithBlockedLog(t *testing.T, path string) {
 func TestABlockedStandardOutputDoesNotBlockTraffic(t *testing.T) {
 	t.Parallel()
 	reader, writer, err := os.Pipe()
-	must(t, err)
+	must.Succeed(t, err)
 	defer reader.Close()
 	node := startFake(t, acknowledge)
 	e := newEdge(t, fmt.Sprintf(logged, "-", longLine, endpoints(node.address())))
 	e.cmd.Stdout = writer
 	e.launch()
-	must(t, writer.Close())
+	must.Succeed(t, writer.Close())
 	e.awaitReady()
 	stays := mustConnect(t, e.addr("mqtt"), nil, "stays")
 	for i := range 20 { // ten times the capacity of a pipe
-		must(t, mustConnect(t, e.addr("mqtt"), nil, fmt.Sprintf("client-%d", i)).leave())
+		must.Succeed(t, mustConnect(t, e.addr("mqtt"), nil, fmt.Sprintf("client-%d", i)).leave())
 	}
-	must(t, stays.ping())
+	must.Succeed(t, stays.ping())
 	e.signal(syscall.SIGTERM)
 	if code := e.exit(); code != 0 {
 		t.Errorf("exit code %d", code)
@@ -246,7 +248,7 @@ func TestWithoutAPathConnectionsAreNotLogged(t *testing.T) {
 	t.Parallel()
 	node := startFake(t, acknowledge)
 	e := start(t, fmt.Sprintf(logged, "", "json", endpoints(node.address())))
-	must(t, mustConnect(t, e.addr("mqtt"), nil, "unseen").leave())
+	must.Succeed(t, mustConnect(t, e.addr("mqtt"), nil, "unseen").leave())
 	e.awaitActive("mqtt", 0)
 	e.signal(syscall.SIGUSR1)
 	e.signal(syscall.SIGTERM)

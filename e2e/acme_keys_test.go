@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const keyRecords = `mqedge_gossip_facts{kind="certificate"}`
@@ -65,7 +66,7 @@ func TestAStolenKeyIsReplacedOnAllEdgesAndNeverReachesAnAgent(t *testing.T) {
 	away.terminate()
 
 	mustWrite(t, filepath.Join(dirs[0], "replace"), nil)
-	must(t, os.Chtimes(filepath.Join(dirs[0], "replace"), time.Time{}, time.Now()))
+	must.Succeed(t, os.Chtimes(filepath.Join(dirs[0], "replace"), time.Time{}, time.Now()))
 	if !first.hup() {
 		t.Fatal("the reload failed")
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -117,17 +118,17 @@ upstreams:
 
 			// The authority may want a renewal at any time.
 			files, err := filepath.Glob(filepath.Join(dirs[1], hostOfEdges+"-*.pem"))
-			if must(t, err); len(files) != 1 {
+			if must.Succeed(t, err); len(files) != 1 {
 				t.Fatalf("files of certificates: %v", files)
 			}
 			pair, err := tls.LoadX509KeyPair(files[0], files[0])
-			must(t, err)
+			must.Succeed(t, err)
 			a.WantsRenewal(pair.Leaf)
 			if !edges[1].hup() { // otherwise it asks within 6 hours
 				t.Fatal("the reload failed")
 			}
 			awaitSame(t, a, first, edges...)
-			must(t, device.ping())
+			must.Succeed(t, device.ping())
 
 			// Without the authority everything goes on, also after a restart.
 			a.Stop()
@@ -140,7 +141,7 @@ upstreams:
 			if out, _, code := run(t, "status", "--admin", again.admin); code != 0 || !strings.Contains(out, hostOfEdges) || strings.Contains(out, "ERROR") {
 				t.Errorf("status: %d\n%s", code, out)
 			}
-			must(t, device.ping())
+			must.Succeed(t, device.ping())
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // frequentChecks find a failure within a second. The long timeout prevents false alarms on a busy machine.
@@ -104,7 +105,7 @@ func TestAnEvacuatingNodeKeepsItsClientsButGetsNoNewOnes(t *testing.T) {
 	}
 	e.awaitLog("endpoint is out of use", leaving, "EMQX is evacuating")
 	for _, d := range old {
-		must(t, d.ping())
+		must.Succeed(t, d.ping())
 	}
 	crowd(t, e, 4)
 	if now := e.endpoint("emqx", leaving); now.Connections != 2 {
@@ -197,7 +198,7 @@ func TestTheMQTTCheckUsesPROXYProtocolAndTLS(t *testing.T) {
 	pki := newAuthority(t)
 	ends := pki.server()
 	pair, err := tls.LoadX509KeyPair(ends.cert, ends.key)
-	must(t, err)
+	must.Succeed(t, err)
 	n := startBrokerWith(t, broker.Options{ProxyProtocol: true, TLS: &tls.Config{Certificates: []tls.Certificate{pair}}})
 	e := balanced(t, fmt.Sprintf(`{send_proxy: v2, tls: {ca_file: %q}, health: {active: {type: mqtt, %s, fall: 1}}, endpoints: %s}`,
 		pki.file(), strings.ReplaceAll(frequentChecks, ", fall: 2", ""), endpoints(n.Addr())))

@@ -6,6 +6,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestEveryRouteOfTheAdminAddressAnswers(t *testing.T) {
@@ -14,7 +16,7 @@ func TestEveryRouteOfTheAdminAddressAnswers(t *testing.T) {
 	pair := pki.server()
 	e := start(t, fmt.Sprintf(oneCertificate, pair.yaml(), endpoints(node.address())))
 	d := mustConnect(t, e.addr("mqtts"), pki.trusting(), "asked-about")
-	must(t, d.ping()) // The TLS details are listed only once the connection is relayed.
+	must.Succeed(t, d.ping()) // The TLS details are listed only once the connection is relayed.
 
 	for path, want := range map[string][]string{
 		"/":                              {"/metrics", "/api/v1/"},
@@ -51,7 +53,7 @@ func TestEveryRouteOfTheAdminAddressAnswers(t *testing.T) {
 	if status, body, _ := e.request("GET", "/api/v2/listeners", ""); status != 404 || !strings.Contains(body, "error") {
 		t.Errorf("an unknown path: %d %s", status, body)
 	}
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 }
 
 func TestUpstreamsInTheAPIHaveTheirFields(t *testing.T) {
@@ -89,7 +91,7 @@ func TestAnEndpointCanBeDrainedAndEnabledManually(t *testing.T) {
 		t.Errorf("the drained endpoint: %+v", got)
 	}
 	for _, d := range old {
-		must(t, d.ping())
+		must.Succeed(t, d.ping())
 	}
 	if !e.hup() || !e.endpoint("emqx", a.address()).Draining {
 		t.Error("a reload has ended the drain")
@@ -122,7 +124,7 @@ func TestAClientIsKickedByItsID(t *testing.T) {
 	}
 	awaitClosed(t, one)
 	awaitClosed(t, two)
-	must(t, stays.ping())
+	must.Succeed(t, stays.ping())
 	e.awaitMetric(`mqedge_connections_closed_total{listener="mqtt",reason="kicked"}`, 2)
 }
 
@@ -132,7 +134,7 @@ func TestRemoteChangesNeedAToken(t *testing.T) {
 	config := fmt.Sprintf("listeners:\n  mqtt: {bind: 127.0.0.1:0, upstream: emqx}\nupstreams:\n  emqx: {endpoints: %s}\n", endpoints(node.address()))
 	useLoopback := func(e *edge) { // the log has 0.0.0.0
 		_, port, err := net.SplitHostPort(e.admin)
-		must(t, err)
+		must.Succeed(t, err)
 		e.admin = "127.0.0.1:" + port
 	}
 
@@ -162,7 +164,7 @@ func TestRemoteChangesNeedAToken(t *testing.T) {
 			}
 		}
 	}
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 	if status, body, _ := e.request("POST", drain, "secret-1"); status != 200 {
 		t.Errorf("with the token: %d %s", status, body)
 	}
@@ -194,7 +196,7 @@ func TestAReloadCanMoveOrRemoveTheAdminAddress(t *testing.T) {
 		}
 		return ""
 	})
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 
 	e.configure("admin: {bind: \"\"}\n" + config)
 	e.call("POST", "/api/v1/reload")
@@ -205,7 +207,7 @@ func TestAReloadCanMoveOrRemoveTheAdminAddress(t *testing.T) {
 		}
 		return ""
 	})
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 }
 
 func TestStatusAndHealthShowARunningEdge(t *testing.T) {

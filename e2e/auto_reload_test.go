@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // reloading returns a configuration whose only listener has this name.
@@ -41,10 +43,10 @@ func (e *edge) awaitListener(name string) {
 func (e *edge) mountConfigMap(config string) {
 	e.t.Helper()
 	version, err := os.MkdirTemp(e.dir, "..version")
-	must(e.t, err)
+	must.Succeed(e.t, err)
 	mustWrite(e.t, filepath.Join(version, "mqedge.yaml"), []byte(config))
-	must(e.t, os.Symlink(filepath.Base(version), e.path("..data_tmp")))
-	must(e.t, os.Rename(e.path("..data_tmp"), e.path("..data")))
+	must.Succeed(e.t, os.Symlink(filepath.Base(version), e.path("..data_tmp")))
+	must.Succeed(e.t, os.Rename(e.path("..data_tmp"), e.path("..data")))
 }
 
 func TestAutoReloadFollowsAConfigMapAcrossAnUpgrade(t *testing.T) {
@@ -52,15 +54,15 @@ func TestAutoReloadFollowsAConfigMapAcrossAnUpgrade(t *testing.T) {
 	node := startFake(t, acknowledge)
 	e := newUpgradable(t, "")
 	e.mountConfigMap(reloading(true, "first", node))
-	must(t, os.Remove(e.path("mqedge.yaml")))
-	must(t, os.Symlink("..data/mqedge.yaml", e.path("mqedge.yaml")))
+	must.Succeed(t, os.Remove(e.path("mqedge.yaml")))
+	must.Succeed(t, os.Symlink("..data/mqedge.yaml", e.path("mqedge.yaml")))
 	e.launch()
 	e.awaitReady()
 	client := mustConnect(t, e.addr("first"), nil, "stays")
 
 	e.mountConfigMap(reloading(true, "second", node))
 	e.awaitListener("second")
-	must(t, client.ping())
+	must.Succeed(t, client.ping())
 
 	e.upgrade()
 	e.mountConfigMap(reloading(true, "third", node))

@@ -18,13 +18,14 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // documented returns the configuration under a heading of a page.
 func documented(t testing.TB, page, heading string, replacements map[string]string) string {
 	t.Helper()
 	text, err := os.ReadFile("../docs/" + page)
-	must(t, err)
+	must.Succeed(t, err)
 	_, section, found := strings.Cut(string(text), "\n## "+heading+"\n")
 	block := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(section)
 	if !found || block == nil {
@@ -48,7 +49,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 	pki := newAuthority(t)
 	pair := pki.issue("front", ca.Leaf{CommonName: "edge.example", DNSNames: []string{"edge.example", "dash.example.com"}})
 	node, webSocketPort, err := net.SplitHostPort(startWebSocketBroker(t))
-	must(t, err)
+	must.Succeed(t, err)
 	emqx, gateways := startBrokerWith(t, broker.Options{Addr: node + ":0"}), startBrokerWith(t, broker.Options{})
 	fromPage := make(chan string, 1)
 	dashboard := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -72,7 +73,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 	}))
 	addr := e.addr("front")
 	host, port, err := net.SplitHostPort(addr)
-	must(t, err)
+	must.Succeed(t, err)
 
 	t.Run("mosquitto", func(t *testing.T) {
 		for id, node := range map[string]*recorder{"device": emqx, "gw-1": gateways} {
@@ -107,7 +108,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 		browser.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		log := new(output) // Wait then also waits for the child processes, which write to the temporary folder.
 		browser.Stderr, browser.WaitDelay = log, patience()
-		must(t, browser.Start())
+		must.Succeed(t, browser.Start())
 		defer browser.Wait()
 		defer syscall.Kill(-browser.Process.Pid, syscall.SIGKILL)
 		select {
@@ -125,10 +126,10 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 		defer transport.CloseIdleConnections()
 		transport.DialContext = (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 9)}}).DialContext
 		r, err := http.NewRequest("GET", "https://"+addr, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		r.Host = "dash.example.com"
 		answer, err := transport.RoundTrip(r)
-		must(t, err)
+		must.Succeed(t, err)
 		defer answer.Body.Close()
 		if text, err := io.ReadAll(answer.Body); err != nil || string(text) != "dashboard " || answer.ProtoMajor != 2 {
 			t.Errorf("%s %q, %v", answer.Proto, text, err)
@@ -141,7 +142,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 		client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, Transport: new(http.Transport)}
 		defer client.CloseIdleConnections()
 		answer, err := client.Get("http://" + addr + "/x")
-		must(t, err)
+		must.Succeed(t, err)
 		answer.Body.Close()
 		if to := answer.Header.Get("Location"); to != "https://"+addr+"/x" {
 			t.Errorf("%s to %q", answer.Status, to)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestClientsOfAllProtocolsOnOnePortSurviveAnUpgrade(t *testing.T) {
@@ -36,7 +37,7 @@ upstreams:
 	addr := l.addr("front")
 
 	conn, err := tls.Dial("tcp", addr, pki.trusting())
-	must(t, err)
+	must.Succeed(t, err)
 	device := connect311(t, conn, "device")
 	device.subscribe("device")
 	browser := dial311(t, "wss://"+addr+"/mqtt", "browser", func(o *paho3.ClientOptions) { o.SetTLSConfig(pki.trusting()) })

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestBadClientsReachNoEndpointAndAreCountedByReason(t *testing.T) {
@@ -47,7 +49,7 @@ upstreams:
 			clients++
 			source := fmt.Sprint("127.0.1.", clients) // identifies the line in the access log, as two clients can get the same port
 			c, err := dialer(source).Dial("tcp", e.addr(bad.listener))
-			must(t, err)
+			must.Succeed(t, err)
 			defer c.Close()
 			c.Write(bad.bytes) // ignore errors: the edge may have closed the connection
 			awaitClosed(t, c)
@@ -62,7 +64,7 @@ upstreams:
 	t.Run("a port scan", func(t *testing.T) {
 		e := e.in(t)
 		c := dial(t, e.addr("mqtt"))
-		must(t, c.Close())
+		must.Succeed(t, c.Close())
 		e.awaitMetric(`mqedge_connections_refused_total{listener="mqtt",reason="client_gone"}`, 1)
 	})
 	t.Run("TLS without CONNECT", func(t *testing.T) {
@@ -104,8 +106,8 @@ upstreams:
 		e.awaitMetric(fmt.Sprintf("mqedge_connections_refused_total{listener=%q,reason=%q}", listener, reason), 1)
 	}
 	for _, d := range guests {
-		must(t, d.ping())
-		must(t, d.leave())
+		must.Succeed(t, d.ping())
+		must.Succeed(t, d.leave())
 	}
 	e.awaitActive("two", 0)
 	e.awaitActive("one_ip", 0)

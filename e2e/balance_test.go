@@ -3,6 +3,8 @@ package e2e
 import (
 	"fmt"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // balanced starts an edge with a listener for this upstream.
@@ -134,7 +136,7 @@ func TestAFullEndpointIsSkippedAndAFullUpstreamRefuses(t *testing.T) {
 		t.Error("a client beyond all limits was accepted")
 	}
 	e.awaitMetric(`mqedge_connections_refused_total{listener="mqtt",reason="no_endpoint"}`, 1)
-	must(t, clients[0].leave())
+	must.Succeed(t, clients[0].leave())
 	e.awaitActive("mqtt", 6)
 	mustConnect(t, e.addr("mqtt"), nil, "next")
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -44,7 +45,7 @@ func TestAResetByTheEndpointClosesTheClientConnection(t *testing.T) {
 			t.Error("got an answer")
 		}
 		awaitClosed(t, d)
-		must(t, d.Close())
+		must.Succeed(t, d.Close())
 		if line := e.awaitAccess("mqtt_client_id", id); line["reason"] != "upstream_reset" || line["status"] != 200.0 {
 			t.Errorf("access log: %v", line)
 		}
@@ -62,12 +63,12 @@ func TestARefusalByTheEndpointReachesTheClientAndIsCounted(t *testing.T) {
 	e := balanced(t, fmt.Sprintf(`{endpoints: %s}`, endpoints(node.address())))
 	c := dial(t, e.addr("mqtt"))
 	_, err := c.Write(connectPacket("stranger", 0))
-	must(t, err)
+	must.Succeed(t, err)
 	kind, body, err := readPacket(bufio.NewReader(c))
 	if err != nil || kind != packetConnack || body[1] != 5 {
 		t.Errorf("the client received %#x % x, %v", kind, body, err)
 	}
-	must(t, c.Close())
+	must.Succeed(t, c.Close())
 	if line := e.awaitAccess("mqtt_client_id", "stranger"); line["connack_code"] != 5.0 {
 		t.Errorf("access log: %v", line)
 	}

@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const bulk = 64 << 20
@@ -53,7 +55,7 @@ func Test64MiBPassThroughTLSInBothDirections(t *testing.T) {
 	if got := digest(t, c); !bytes.Equal(got, digest(t, stream(down))) {
 		t.Error("what the client received is not what the endpoint sent")
 	}
-	must(t, <-sent)
+	must.Succeed(t, <-sent)
 	if !bytes.Equal(<-arrived, digest(t, stream(up))) {
 		t.Error("what the endpoint received is not what the client sent")
 	}
@@ -87,7 +89,7 @@ func TestAPeerThatNeverReadsDoesNotBlockOthers(t *testing.T) {
 	if got := digest(t, other); !bytes.Equal(got, digest(t, stream(1))) {
 		t.Error("the other client received wrong data")
 	}
-	must(t, other.Close())
-	must(t, deaf.NetConn().Close())
+	must.Succeed(t, other.Close())
+	must.Succeed(t, deaf.NetConn().Close())
 	e.awaitActive("tls", 0)
 }

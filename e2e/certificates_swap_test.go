@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const oneCertificate = `
@@ -24,17 +26,17 @@ func TestAChangedKubernetesSecretReplacesTheCertificateAndKeepsConnections(t *te
 	leaf := issued("edge.example")
 	install := func(version string) *big.Int { // as in a mounted secret: tls.crt -> ..data/tls.crt, ..data -> ..version
 		dir := filepath.Join(volume, ".."+version)
-		must(t, os.Mkdir(dir, 0o755))
+		must.Succeed(t, os.Mkdir(dir, 0o755))
 		pair := keyPair{filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key")}
 		pki.reissue(pair, leaf)
-		must(t, os.Symlink(".."+version, filepath.Join(volume, "..data_tmp")))
-		must(t, os.Rename(filepath.Join(volume, "..data_tmp"), filepath.Join(volume, "..data")))
+		must.Succeed(t, os.Symlink(".."+version, filepath.Join(volume, "..data_tmp")))
+		must.Succeed(t, os.Rename(filepath.Join(volume, "..data_tmp"), filepath.Join(volume, "..data")))
 		return pair.leaf(t).SerialNumber
 	}
 	first := install("2026_01_01")
 	mounted := keyPair{filepath.Join(volume, "tls.crt"), filepath.Join(volume, "tls.key")}
-	must(t, os.Symlink("..data/tls.crt", mounted.cert))
-	must(t, os.Symlink("..data/tls.key", mounted.key))
+	must.Succeed(t, os.Symlink("..data/tls.crt", mounted.cert))
+	must.Succeed(t, os.Symlink("..data/tls.key", mounted.key))
 	e := start(t, fmt.Sprintf(oneCertificate, mounted.yaml(), endpoints(node.address())))
 	if got := serial(t, e); got.Cmp(first) != 0 {
 		t.Fatalf("serial %x, want %x", got, first)
@@ -42,7 +44,7 @@ func TestAChangedKubernetesSecretReplacesTheCertificateAndKeepsConnections(t *te
 	d := mustConnect(t, e.addr("mqtts"), pki.trusting(), "stays")
 
 	second := install("2026_02_02")
-	must(t, os.RemoveAll(filepath.Join(volume, "..2026_01_01")))
+	must.Succeed(t, os.RemoveAll(filepath.Join(volume, "..2026_01_01")))
 	eventually(t, func() string {
 		if got := serial(t, e); got.Cmp(second) != 0 {
 			return fmt.Sprintf("serial %x, want %x", got, second)
@@ -50,7 +52,7 @@ func TestAChangedKubernetesSecretReplacesTheCertificateAndKeepsConnections(t *te
 		return ""
 	})
 	e.awaitLog("changed TLS files are in use", "mqtts")
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 }
 
 // serial returns the serial number of the certificate that new clients get.
@@ -93,7 +95,7 @@ func TestABrokenCertificateFileIsReportedAndTheOldOneStaysInUse(t *testing.T) {
 	if got := serial(t, e); got.Cmp(before) == 0 {
 		t.Error("the repaired files are not in use")
 	}
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 }
 
 func TestSessionsResumeAcrossAReloadAndANewCertificate(t *testing.T) {

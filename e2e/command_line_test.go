@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestShellsCompleteWhatTheRunningProcessHas(t *testing.T) {
@@ -65,15 +67,15 @@ upstreams: {emqx: {endpoints: %s}}
 	e.awaitReady()
 	mustConnect(t, e.addr("mqtt"), nil, "one")
 
-	must(t, os.Rename(log, log+".1"))
+	must.Succeed(t, os.Rename(log, log+".1"))
 	if out, errs, code := run(t, "reopen", "--admin", e.admin); code != 0 || out != "reopened\n" {
 		t.Errorf("%d %s%s", code, out, errs)
 	}
 	if _, err := os.Stat(log); err != nil {
 		t.Error(err)
 	}
-	must(t, os.Remove(log))
-	must(t, os.Mkdir(log, 0o755))
+	must.Succeed(t, os.Remove(log))
+	must.Succeed(t, os.Mkdir(log, 0o755))
 	if _, errs, code := run(t, "reopen", "--admin", e.admin); code != 1 || !strings.Contains(errs, "is a directory") {
 		t.Errorf("%d %s", code, errs)
 	}

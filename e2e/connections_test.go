@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 type connectionList struct {
@@ -100,14 +102,14 @@ func TestKickWorksForAnyClientID(t *testing.T) {
 	if _, errs, code := run(t, "kick", "--admin", e.admin, "--", id); code != 1 || !strings.Contains(errs, "token") {
 		t.Errorf("without the token: %d %s", code, errs)
 	}
-	must(t, one.ping())
+	must.Succeed(t, one.ping())
 	kick := []string{"kick", "--admin", e.admin, "--token-file", e.path("token"), "--", id}
 	if out, errs, code := run(t, kick...); code != 0 || out != "kicked 2\n" {
 		t.Errorf("%d %s%s", code, out, errs)
 	}
 	awaitClosed(t, one)
 	awaitClosed(t, two)
-	must(t, stays.ping())
+	must.Succeed(t, stays.ping())
 	e.awaitActive("other", 0)
 	if out, errs, code := run(t, kick...); code != 1 || out != "" || !strings.Contains(errs, "no client") {
 		t.Errorf("a disconnected client: %d %s%s", code, out, errs)

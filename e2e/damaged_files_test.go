@@ -11,15 +11,16 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // joined returns two files as cat does if the first has no newline at its end.
 func joined(t testing.TB, first, second string) []byte {
 	t.Helper()
 	a, err := os.ReadFile(first)
-	must(t, err)
+	must.Succeed(t, err)
 	b, err := os.ReadFile(second)
-	must(t, err)
+	must.Succeed(t, err)
 	return slices.Concat(bytes.TrimSpace(a), b)
 }
 
@@ -89,7 +90,7 @@ func TestAnUnreadableKeyIsReportedWithItsOwner(t *testing.T) {
 	t.Parallel()
 	pki := newAuthority(t)
 	pair := pki.server()
-	must(t, os.Chmod(pair.key, 0))
+	must.Succeed(t, os.Chmod(pair.key, 0))
 	says, code := failedStart(t, fmt.Sprintf(oneCertificate, pair.yaml(), endpoints("127.0.0.1:1")), func(e *edge) {
 		if os.Getuid() != 0 {
 			return // not even the owner can read it
@@ -98,11 +99,11 @@ func TestAnUnreadableKeyIsReportedWithItsOwner(t *testing.T) {
 		e.cmd.SysProcAttr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
 		for _, path := range []string{e.dir, pki.dir, mqedge} {
 			for dir := filepath.Dir(path); len(dir) > len(os.TempDir()); dir = filepath.Dir(dir) {
-				must(t, os.Chmod(dir, 0o755))
+				must.Succeed(t, os.Chmod(dir, 0o755))
 			}
 		}
-		must(t, os.Chmod(e.dir, 0o755))
-		must(t, os.Chmod(pki.dir, 0o755))
+		must.Succeed(t, os.Chmod(e.dir, 0o755))
+		must.Succeed(t, os.Chmod(pki.dir, 0o755))
 	})
 	if code != 2 || !containsAll(says, []string{"key_file: cannot read " + pair.key + ": permission denied", "with mode 0000 and mqedge runs as ", ": ch"}) {
 		t.Errorf("exit code %d: %s", code, says)

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // First bytes of MQTT packets.
@@ -98,7 +100,7 @@ func connect(addr string, config *tls.Config, id string) (*device, error) {
 func mustConnect(t testing.TB, addr string, config *tls.Config, id string) *device {
 	t.Helper()
 	d, err := connect(addr, config, id)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { d.Close() })
 	return d
 }
@@ -157,7 +159,7 @@ func isTimeout(err error) bool {
 func dial(t testing.TB, addr string) *net.TCPConn {
 	t.Helper()
 	c, err := net.DialTimeout("tcp", addr, patience())
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
 	c.SetDeadline(time.Now().Add(patience()))
 	return c.(*net.TCPConn)
@@ -167,15 +169,15 @@ func dial(t testing.TB, addr string) *net.TCPConn {
 func dialTLS(t testing.TB, addr string, config *tls.Config) *tls.Conn {
 	t.Helper()
 	c := tls.Client(dial(t, addr), config)
-	must(t, c.Handshake())
+	must.Succeed(t, c.Handshake())
 	return c
 }
 
 func portOf(t testing.TB, address string) int {
 	t.Helper()
 	_, port, err := net.SplitHostPort(address)
-	must(t, err)
+	must.Succeed(t, err)
 	n, err := strconv.Atoi(port)
-	must(t, err)
+	must.Succeed(t, err)
 	return n
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // Backends listen on these ports of each address in backendIPs. The importers take the ports as evidence of the protocol.
@@ -63,7 +65,7 @@ func startBackends(t testing.TB, h *host, pair keyPair) *backends {
 	t.Helper()
 	b := &backends{delivered: map[string]*delivery{}}
 	cert, err := tls.LoadX509KeyPair(pair.cert, pair.key)
-	must(t, err)
+	must.Succeed(t, err)
 	web := &http.Server{Handler: b, Protocols: new(http.Protocols)}
 	web.Protocols.SetHTTP1(true)
 	web.Protocols.SetUnencryptedHTTP2(true)

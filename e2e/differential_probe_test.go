@@ -15,6 +15,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // The protocols of probes.
@@ -121,7 +123,7 @@ type prober struct {
 // send returns when each probe has been answered or its connection has been closed. It returns the ids by which backends know them.
 func (s *prober) send(t testing.TB, probes ...probe) (ids []string) {
 	t.Helper()
-	must(t, s.host.do(func() error {
+	must.Succeed(t, s.host.do(func() error {
 		for _, p := range probes {
 			s.sent++
 			id := fmt.Sprint("probe", s.sent)

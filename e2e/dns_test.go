@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // nameServer answers each query with the same addresses.
@@ -20,7 +22,7 @@ type nameServer struct {
 func startNameServer(t testing.TB) *nameServer {
 	t.Helper()
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	return serveNames(t, conn)
 }
 
@@ -113,7 +115,7 @@ upstreams:
 	names.set("127.82.1.3")
 	e.awaitEndpoints("emqx", written.address(), second.address())
 	for _, d := range clients {
-		must(t, d.ping())
+		must.Succeed(t, d.ping())
 	}
 }
 

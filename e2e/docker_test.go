@@ -11,6 +11,7 @@ import (
 
 	paho5 "github.com/eclipse/paho.golang/paho"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -269,7 +270,7 @@ func (h *dockerHost) reloaded(t *testing.T) {
 	agent.reload(config("{socket: /nowhere.sock}", ", name: renamed"))
 	agent.awaitLog("there is no socket /nowhere.sock")
 	e.awaitEndpoints("emqx", all)
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 	if log := e.stderr.text(); strings.Contains(log, "endpoint was withdrawn") {
 		t.Errorf("a reload withdrew a container:\n%s", log)
 	}
@@ -283,7 +284,7 @@ func (h *dockerHost) reloaded(t *testing.T) {
 func (h *dockerHost) taken(t *testing.T) {
 	t.Parallel()
 	program, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer program.Close()
 	port, other := portOf(t, program.Addr().String()), freePort(t)
 	image := fmt.Sprintf("mqedge-test-%d/emqx", os.Getpid())

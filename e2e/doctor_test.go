@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // fitHost writes the files of a suitable host for --root.
@@ -32,7 +33,7 @@ func fitHost(t testing.TB, changes map[string]string) (root string) {
 	}
 	maps.Copy(files, changes)
 	for name, text := range files {
-		must(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
+		must.Succeed(t, os.MkdirAll(filepath.Dir(filepath.Join(root, name)), 0o755))
 		mustWrite(t, filepath.Join(root, name), []byte(text))
 	}
 	return root
@@ -111,7 +112,7 @@ func TestDoctorReportsAnnouncedPortsInTheEphemeralRange(t *testing.T) {
 			break
 		}
 	}
-	must(t, err)
+	must.Succeed(t, err)
 	defer outgoing.Close()
 	agent := strings.NewReplacer("127.0.0.1:7946", "127.0.0.1:1", "127.0.0.1:7947", "127.0.0.1:0", "127.0.0.1:9902", "127.0.0.1:0").
 		Replace(example(t, "host-network-agent.yaml", map[string]string{":61881": fmt.Sprintf("127.0.0.9:%d", port), "  key_file: gossip.keys": ""}))
@@ -133,7 +134,7 @@ func TestDoctorReportsAnnouncedPortsInTheEphemeralRange(t *testing.T) {
 func TestDoctorNamesTheProcessThatHasAPort(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer taken.Close()
 	config := strings.Replace(fitting("127.0.0.1:1", ""), `"127.0.0.1:0"`, fmt.Sprintf("%q", taken.Addr()), 1)
 	out, code := doctorOf(t, config, "--offline")
@@ -151,7 +152,7 @@ func TestDoctorAcceptsThePortsOfARunningMqedge(t *testing.T) {
 	config := strings.Replace(fitting(n.Addr(), "send_proxy: v2,"), `"127.0.0.1:0"`, fmt.Sprintf("%q", e.addr("mqtt")), 1)
 	root := fitHost(t, nil) // with the real sockets, and without the processes of other tests
 	for _, name := range []string{"/proc/net", fmt.Sprint("/proc/", e.cmd.Process.Pid)} {
-		must(t, os.Symlink(name, filepath.Join(root, name)))
+		must.Succeed(t, os.Symlink(name, filepath.Join(root, name)))
 	}
 	out, _ := doctorOf(t, config, "--json", "--root", root)
 	for _, f := range findings(t, out) {
@@ -172,7 +173,7 @@ type finding struct {
 func findings(t testing.TB, out string) []finding {
 	t.Helper()
 	var report struct{ Findings []finding }
-	must(t, json.Unmarshal([]byte(out), &report))
+	must.Succeed(t, json.Unmarshal([]byte(out), &report))
 	return report.Findings
 }
 
@@ -209,7 +210,7 @@ func TestDoctorReportsAnUntrustedEndpointCertificate(t *testing.T) {
 	pki, other := newAuthority(t), newAuthority(t)
 	ends := pki.server()
 	pair, err := tls.LoadX509KeyPair(ends.cert, ends.key)
-	must(t, err)
+	must.Succeed(t, err)
 	n := startBrokerWith(t, broker.Options{TLS: &tls.Config{Certificates: []tls.Certificate{pair}}})
 	root := fitHost(t, nil)
 	for file, want := range map[string]int{pki.file(): 0, other.file(): 1} {

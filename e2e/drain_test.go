@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -101,7 +102,7 @@ func TestStuckConnectionsAreClosedAtTheDeadline(t *testing.T) {
 	e := start(t, fmt.Sprintf(draining, "{over: 100ms, deadline: 300ms}", endpoints(flood.address())))
 	deaf := dial(t, e.addr("mqtt"))
 	_, err := deaf.Write(connectPacket("deaf", 0))
-	must(t, err)
+	must.Succeed(t, err)
 	bytes, since := 0, time.Now()
 	eventually(t, func() string { // until the edge is blocked in a write
 		if now := e.listener("mqtt").BytesOut; now == 0 || now != bytes {
@@ -129,7 +130,7 @@ func TestADialInProgressDoesNotDelayTheExit(t *testing.T) {
 	e := start(t, fmt.Sprintf(draining, "{over: 100ms, deadline: 1s}", endpoints(testport.BlackHole(t))))
 	c := dial(t, e.addr("mqtt"))
 	_, err := c.Write(connectPacket("waits", 0)) // the edge now dials for up to a minute
-	must(t, err)
+	must.Succeed(t, err)
 	eventually(t, func() string {
 		if len(fetch[[]connectionState](e, "/api/v1/connections?client_id=waits")) == 0 {
 			return "the CONNECT has not been read"

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // edge is a running mqedge with its own configuration.
@@ -78,7 +80,7 @@ func (e *edge) configure(config string) {
 		}
 	}
 	mustWrite(e.t, e.path("new.yaml"), []byte(config))
-	must(e.t, os.Rename(e.path("new.yaml"), e.path("mqedge.yaml")))
+	must.Succeed(e.t, os.Rename(e.path("new.yaml"), e.path("mqedge.yaml")))
 }
 
 // limitOpenFiles sets the limit for a process that has not started.
@@ -90,7 +92,7 @@ func (e *edge) limitOpenFiles(n int) {
 func (e *edge) launch() {
 	e.t.Helper()
 	e.cmd.WaitDelay = patience() // a process that it leaves behind may keep its output open
-	must(e.t, e.cmd.Start())
+	must.Succeed(e.t, e.cmd.Start())
 	go func() {
 		defer close(e.ended)
 		e.cmd.Wait() // exit reads the result
@@ -149,7 +151,7 @@ func (e *edge) awaitReadyz() {
 
 func (e *edge) signal(s syscall.Signal) {
 	e.t.Helper()
-	must(e.t, e.cmd.Process.Signal(s))
+	must.Succeed(e.t, e.cmd.Process.Signal(s))
 }
 
 // hup sends SIGHUP and reports whether the reload succeeded.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // Not parallel, because it measures CPU time.
@@ -29,7 +31,7 @@ upstreams:
 	for i := range 100 {
 		c := dial(t, addr) // the kernel accepts them
 		_, err := c.Write(connectPacket(fmt.Sprintf("client-%d", i), 0))
-		must(t, err)
+		must.Succeed(t, err)
 		open = append(open, c)
 	}
 	e.awaitLog("WARN", "open files are short", "LimitNOFILE")
@@ -52,7 +54,7 @@ upstreams:
 		if _, err := io.ReadFull(c, make([]byte, 4)); err != nil {
 			t.Fatalf("client %d was not served: %v", i, err)
 		}
-		must(t, c.Close())
+		must.Succeed(t, c.Close())
 	}
 	e.awaitActive("mqtt", 0)
 	e.awaitReadyz()
@@ -76,7 +78,7 @@ func cpuTime(t testing.TB, e *edge) time.Duration {
 	var ticks time.Duration
 	for _, field := range fields[11:13] {
 		n, err := strconv.Atoi(field)
-		must(t, err)
+		must.Succeed(t, err)
 		ticks += time.Duration(n)
 	}
 	return ticks * time.Second / 100

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -36,7 +37,7 @@ func startBrokerWith(t testing.TB, o broker.Options) *recorder {
 	r := &recorder{clients: make(map[string]broker.Client)}
 	o.OnEvent, o.Addr = r.note, reserved(t, cmp.Or(o.Addr, "127.0.0.1:0"))
 	b, err := broker.Start(o)
-	must(t, err)
+	must.Succeed(t, err)
 	r.Broker = b
 	t.Cleanup(b.Close)
 	return r
@@ -101,7 +102,7 @@ func startFake(t testing.TB, serve func(net.Conn)) *fake {
 func startFakeAt(t testing.TB, address string, serve func(net.Conn)) *fake {
 	t.Helper()
 	l, err := net.Listen("tcp", reserved(t, address))
-	must(t, err)
+	must.Succeed(t, err)
 	return serveFake(t, l, serve)
 }
 
@@ -187,7 +188,7 @@ func deadAddress(t testing.TB) string {
 func reserved(t testing.TB, address string) string {
 	t.Helper()
 	host, port, err := net.SplitHostPort(address)
-	must(t, err)
+	must.Succeed(t, err)
 	if port != "0" {
 		return address
 	}

@@ -18,6 +18,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const engineSocket = "/var/run/docker.sock"
@@ -55,7 +57,7 @@ func needDocker(t *testing.T) *dockerHost {
 	}
 	tar := exec.Command("tar", "-C", dir, "-c", "broker")
 	archive, err := tar.Output()
-	must(t, err)
+	must.Succeed(t, err)
 	load := exec.Command("docker", "import", "-c", `ENTRYPOINT ["/broker"]`, "-", h.image)
 	load.Stdin = bytes.NewReader(archive)
 	if out, err := load.CombinedOutput(); err != nil {
@@ -126,7 +128,7 @@ type watched struct {
 func watchEngine(t testing.TB) *watched {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "mqedge-engine-") // the path of a socket must be short
-	must(t, err)
+	must.Succeed(t, err)
 	w := &watched{t: t, path: filepath.Join(dir, "docker.sock"), asked: make(map[string]int)}
 	t.Cleanup(func() {
 		w.stop()
@@ -138,7 +140,7 @@ func watchEngine(t testing.TB) *watched {
 func (w *watched) start() {
 	w.t.Helper()
 	l, err := net.Listen("unix", w.path)
-	must(w.t, err)
+	must.Succeed(w.t, err)
 	transport := &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", engineSocket)

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func (c *cluster) fedByGossip(more string) string {
@@ -158,7 +160,7 @@ gossip: {bind: '[::1]:0', key_file: keys}
 	at := regexp.MustCompile(`advertise=(\S+)`).FindStringSubmatch(e.awaitLog("gossip runs"))[1]
 	node := startFakeAt(t, "[::1]:0", acknowledge)
 	_, port, err := net.SplitHostPort(node.address())
-	must(t, err)
+	must.Succeed(t, err)
 	launch(fmt.Sprintf("gossip: {bind: '[::1]:0', join: ['%s'], key_file: keys, announce: [{service: emqx, address: ':%s'}]}\n", at, port)).awaitReady()
 	e.awaitReady()
 	e.awaitEndpoints("emqx", "[::1]:"+port)
@@ -184,7 +186,7 @@ func TestHookServersAreDiscoveredByGossipAndDrainedOnEveryEdge(t *testing.T) {
 		e.awaitEndpoints("hooks", a.addr, b.addr)
 		node := startEMQX(t, e.addr("hooks"), fmt.Sprint("emqx-", i), insecure.NewCredentials())
 		_, err := node.load()
-		must(t, err)
+		must.Succeed(t, err)
 		if got, err := node.authenticate("device"); err != nil || got != allowed {
 			t.Fatalf("%q %v", got, err)
 		}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // edges runs n edges of one cluster with this upstream. more has further keys of the gossip section.
@@ -176,7 +178,7 @@ func TestADrainCanBeLocalAndCanPrecedeItsEndpoint(t *testing.T) {
 func mustRead(t testing.TB, file string) []byte {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	must(t, err)
+	must.Succeed(t, err)
 	return text
 }
 

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	paho5 "github.com/eclipse/paho.golang/paho"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 type memberState struct {
@@ -271,7 +273,7 @@ gossip: {bind: '%s1:7946', key_file: keys%s}
 		t.Errorf("the member after the reload: %+v", self)
 	}
 	e.awaitMetric("mqedge_gossip_members", 2)
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 
 	// With a taken port the reload fails and changes nothing.
 	e.configure(strings.Replace(edgeConfig("", ""), c.net+"1:7946", c.net+"2:7946", 1))

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestSessionsResumeOnEveryEdgeOfTheClusterAndAfterARestart(t *testing.T) {
@@ -160,8 +161,8 @@ func handshake(t *testing.T, openssl string, e *edge, file string, options ...st
 	var out output
 	client.Stdout = &out
 	in, err := client.StdinPipe()
-	must(t, err)
-	must(t, client.Start())
+	must.Succeed(t, err)
+	must.Succeed(t, client.Start())
 	eventually(t, func() string {
 		if file != "" {
 			if text, _ := os.ReadFile(file); !strings.Contains(string(text), "END SSL SESSION") {

@@ -20,6 +20,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // whoServes makes a call to a server of startService. It returns the name of the server or the status, and what the server was told
@@ -103,16 +105,16 @@ func streamLargeMessages(t *testing.T, c *grpc.ClientConn, method string) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience())
 	defer cancel()
 	stream, err := c.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
-	must(t, err)
+	must.Succeed(t, err)
 	for i := range 12 {
 		in, out := bytes.Repeat([]byte{byte(i)}, 2<<20), []byte(nil)
-		must(t, stream.SendMsg(&in))
-		must(t, stream.RecvMsg(&out))
+		must.Succeed(t, stream.SendMsg(&in))
+		must.Succeed(t, stream.RecvMsg(&out))
 		if !bytes.HasSuffix(out, in) {
 			t.Fatalf("message %d came back changed", i)
 		}
 	}
-	must(t, stream.CloseSend())
+	must.Succeed(t, stream.CloseSend())
 	if err := stream.RecvMsg(new([]byte)); err != io.EOF {
 		t.Errorf("the stream ends with %v", err)
 	}
@@ -186,24 +188,24 @@ upstreams:
 func statusOverHTTP2(t *testing.T, addr string, waits bool) string {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
-	must(t, err)
+	must.Succeed(t, err)
 	defer c.Close()
 	c.SetDeadline(time.Now().Add(patience()))
 	out := bytes.NewBufferString(http2.ClientPreface)
 	frames := http2.NewFramer(out, c)
 	frames.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
-	must(t, frames.WriteSettings())
+	must.Succeed(t, frames.WriteSettings())
 	for sent := false; ; waits = false {
 		if !waits && !sent {
 			sent = true
-			must(t, frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndStream: true, EndHeaders: true, BlockFragment: []byte("\x82\x86\x84\x01\x04site")}))
+			must.Succeed(t, frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, EndStream: true, EndHeaders: true, BlockFragment: []byte("\x82\x86\x84\x01\x04site")}))
 		}
 		_, err = out.WriteTo(c)
-		must(t, err)
+		must.Succeed(t, err)
 		f, err := frames.ReadFrame()
-		must(t, err)
+		must.Succeed(t, err)
 		if settings, ok := f.(*http2.SettingsFrame); ok && !settings.IsAck() {
-			must(t, frames.WriteSettingsAck())
+			must.Succeed(t, frames.WriteSettingsAck())
 		}
 		if _, ended := f.(*http2.GoAwayFrame); ended {
 			t.Fatal(f)

@@ -18,6 +18,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // startService runs a gRPC server for any service. It returns each message with its name in front, the metadata x-ask and what it is told of the client as headers,
@@ -25,7 +27,7 @@ import (
 func startService(t testing.TB, name string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	s := grpc.NewServer(grpc.ForceServerCodec(raw{}), grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		path, _ := grpc.MethodFromServerStream(stream)
 		md, _ := metadata.FromIncomingContext(stream.Context())
@@ -95,19 +97,19 @@ func TestCallsOfAnyServicePassWithMetadataTrailersAndStatus(t *testing.T) {
 	}
 
 	stream, err := c.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/any.Service/Stream")
-	must(t, err)
+	must.Succeed(t, err)
 	large := []byte(strings.Repeat("x", 1<<20))
 	const messages = 20
 	for i := range messages { // each is answered before the next is sent
 		message := append([]byte(fmt.Sprint(i, " ")), large...)
-		must(t, stream.SendMsg(&message))
+		must.Succeed(t, stream.SendMsg(&message))
 		var got []byte
-		must(t, stream.RecvMsg(&got))
+		must.Succeed(t, stream.RecvMsg(&got))
 		if string(got) != "a "+string(message) {
 			t.Fatalf("message %d came back as %d bytes", i, len(got))
 		}
 	}
-	must(t, stream.CloseSend())
+	must.Succeed(t, stream.CloseSend())
 	if err := stream.RecvMsg(new([]byte)); !errors.Is(err, io.EOF) {
 		t.Errorf("the end of the stream: %v", err)
 	}
@@ -122,11 +124,11 @@ func TestInvalidHTTP2IsClosedAndCounted(t *testing.T) {
 	t.Parallel()
 	e := start(t, balancing("balance: round_robin", startService(t, "a")))
 	c, err := net.Dial("tcp", e.addr("grpc"))
-	must(t, err)
+	must.Succeed(t, err)
 	defer c.Close()
-	must(t, c.SetDeadline(time.Now().Add(patience())))
+	must.Succeed(t, c.SetDeadline(time.Now().Add(patience())))
 	_, err = io.WriteString(c, http2.ClientPreface+"\x00\x00\x01\x00\x00\x00\x00\x00\x00x") // DATA on stream 0
-	must(t, err)
+	must.Succeed(t, err)
 	if _, err := io.ReadAll(c); err != nil && !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the connection did not end: %v", err)
 	}
@@ -154,7 +156,7 @@ func TestCallsWithTheSameMetadataValueGoToTheSameEndpoint(t *testing.T) {
 			in, out := []byte("x"), []byte(nil)
 			err := c.Invoke(metadata.AppendToOutgoingContext(ctx, "x-tenant", tenant), "/any.Service/Unary", &in, &out)
 			cancel()
-			must(t, err)
+			must.Succeed(t, err)
 			if round == 0 {
 				where[tenant] = string(out)
 			} else if where[tenant] != string(out) {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // hashing returns a configuration that selects endpoints by this key.
@@ -64,7 +66,7 @@ func TestAClientReachesTheSameEndpointOnEveryEdgeAndAfterAReload(t *testing.T) {
 	leave := func(all []*device, e *edge) {
 		t.Helper()
 		for _, d := range all {
-			must(t, d.leave())
+			must.Succeed(t, d.leave())
 		}
 		e.awaitActive("mqtt", 0)
 	}
@@ -100,7 +102,7 @@ func TestClientsWithTheSameHashKeyShareAnEndpoint(t *testing.T) {
 		"source_ip": func(e *edge, key string, n int) net.Conn {
 			from := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 7, key[0])}, Timeout: patience()}
 			c, err := from.Dial("tcp", e.addr("mqtt"))
-			must(t, err)
+			must.Succeed(t, err)
 			t.Cleanup(func() { c.Close() })
 			return named(t, c, fmt.Sprintf("%s/%d", key, n), fmt.Sprint(n))
 		},
@@ -142,7 +144,7 @@ func named(t testing.TB, c net.Conn, id, username string) net.Conn {
 	}
 	c.SetDeadline(time.Now().Add(patience()))
 	_, err := c.Write(append(binary.AppendUvarint([]byte{packetConnect}, uint64(len(body))), body...))
-	must(t, err)
+	must.Succeed(t, err)
 	answer := make([]byte, 4)
 	if _, err := c.Read(answer); err != nil || answer[0] != packetConnack || answer[3] != 0 {
 		t.Fatalf("%s: % x, %v", id, answer, err)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestADeadEndpointLosesNoClient(t *testing.T) {
@@ -18,7 +20,7 @@ func TestADeadEndpointLosesNoClient(t *testing.T) {
 	}
 	e.awaitMetric(fmt.Sprintf(`mqedge_upstream_retries_total{endpoint=%q,upstream="emqx"}`, alive.address()), float64(got.Failures))
 	for _, d := range clients {
-		must(t, d.leave())
+		must.Succeed(t, d.leave())
 	}
 	line := e.awaitAccess("upstream_addr", dead+", "+alive.address())
 	if line["status"] != 200.0 {

@@ -18,6 +18,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // unreliable is a provider that can fail.
@@ -99,7 +101,7 @@ func startTraffic(t testing.TB, addr string, perSecond int) *traffic {
 		nodes = append(nodes, startEMQX(t, addr, "emqx@10.0.0.1", insecure.NewCredentials()))
 	}
 	_, err := nodes[0].load()
-	must(t, err)
+	must.Succeed(t, err)
 	tr.calling.Go(func() {
 		const turn = 5 * time.Millisecond
 		pace := time.NewTicker(turn)

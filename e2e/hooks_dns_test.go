@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestHookServersAreReachedDuringADNSOutage(t *testing.T) {
@@ -17,7 +19,7 @@ func TestHookServersAreReachedDuringADNSOutage(t *testing.T) {
 		t.Helper()
 		server.SetDeadline(time.Now().Add(patience()))
 		c, err := server.Accept()
-		must(t, err)
+		must.Succeed(t, err)
 		c.Close()
 	}
 	reconnect()

@@ -11,13 +11,14 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // example returns a file of configs/examples with replacements.
 func example(t testing.TB, name string, replacements map[string]string) string {
 	t.Helper()
 	text, err := os.ReadFile("../configs/examples/" + name)
-	must(t, err)
+	must.Succeed(t, err)
 	config := replaceAll(t, withoutComments(string(text)), replacements)
 	if left := regexp.MustCompile(`10\.0\.0\.\d+:|example\.com|/var/`).FindString(config); left != "" {
 		t.Fatalf("%s has %s, which the test does not replace", name, left)
@@ -61,7 +62,7 @@ func TestTheCentralExampleServesHooksAndABridgeOverTLS(t *testing.T) {
 	pki := newAuthority(t)
 	pair := pki.server()
 	certificate, err := tls.LoadX509KeyPair(pair.cert, pair.key)
-	must(t, err)
+	must.Succeed(t, err)
 	secure := &tls.Config{Certificates: []tls.Certificate{certificate}, NextProtos: []string{"h2"}}
 	var decide, bridge []*provider
 	for range 3 {
@@ -86,7 +87,7 @@ func TestTheCentralExampleServesHooksAndABridgeOverTLS(t *testing.T) {
 	if _, err := node.load(); err != nil {
 		t.Fatal(err)
 	}
-	must(t, node.notify("OnClientConnected", "device"))
+	must.Succeed(t, node.notify("OnClientConnected", "device"))
 	eventually(t, func() string {
 		if len(deliveries("device", bridge...)) == 0 {
 			return "the notification was not delivered"
@@ -99,7 +100,7 @@ func TestTheCentralExampleServesHooksAndABridgeOverTLS(t *testing.T) {
 func checkHooks(t testing.TB, node *emqx) {
 	t.Helper()
 	loaded, err := node.load()
-	must(t, err)
+	must.Succeed(t, err)
 	for _, name := range []string{"client.authenticate", "client.authorize", "message.publish"} {
 		if strings.Count(loaded, name) != 1 {
 			t.Errorf("%s: EMQX got %q", name, loaded)

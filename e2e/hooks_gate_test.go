@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const missingNodes = `mqedge_exhook_nodes{hooks="missing",upstream="hooks"}`
@@ -61,7 +63,7 @@ func (g *gated) loadedNode(e *edge, f *fake) *emqx {
 func (n *emqx) unloadHooks() {
 	n.t.Helper()
 	_, err := n.call("OnProviderUnloaded", field(1, field(1, n.node)))
-	must(n.t, err)
+	must.Succeed(n.t, err)
 }
 
 func (e *edge) awaitExcluded(f *fake, want bool) {
@@ -102,7 +104,7 @@ func TestANodeWithoutHooksGetsNoNewClientsAcrossAReloadAndAnUpgrade(t *testing.T
 	e.reload(config)
 	e.wantNewClientsAt(g.bad, 0)
 	for _, d := range connected {
-		must(t, d.ping())
+		must.Succeed(t, d.ping())
 	}
 	l.upgrade()
 	e.awaitMetric(missingNodes, 1)
@@ -156,7 +158,7 @@ func TestADrainMovesNoClientsToANodeWithoutHooks(t *testing.T) {
 	clients := e.wantNewClientsAt(g.good, 4)
 	e.command("drain", "emqx", g.good.address(), "--over", "1s")
 	e.awaitPause("no endpoint of emqx can take the clients")
-	must(t, clients[0].ping())
+	must.Succeed(t, clients[0].ping())
 	g.loadedNode(e, g.bad)
 	for _, d := range clients {
 		awaitClosed(t, d.Conn)
@@ -200,7 +202,7 @@ func sidecarTellsEdges(t *testing.T, r release) {
 	// The node calls another member than the one that saw it unload its hooks.
 	moved := startEMQX(t, e.addr("hooks"), node.node, insecure.NewCredentials())
 	_, err := moved.authenticate("device")
-	must(t, err)
+	must.Succeed(t, err)
 	e.awaitExcluded(g.bad, false)
 	sidecar.awaitMetric(missingNodes, 0)
 }
@@ -234,7 +236,7 @@ func TestDoctorReportsASplitCluster(t *testing.T) {
 		g, port := newGated(t), 0
 		for _, host := range []string{"101", "102"} {
 			l, err := net.Listen("tcp", fmt.Sprintf("%s%s:%d", g.net, host, port))
-			must(t, err)
+			must.Succeed(t, err)
 			port = portOf(t, l.Addr().String())
 			api := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 				fmt.Fprintf(w, "# TYPE emqx_cluster_nodes_running gauge\nemqx_cluster_nodes_running %d\n", running)

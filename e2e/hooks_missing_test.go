@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAnEMQXNodeWithoutLoadedHooksIsReported(t *testing.T) {
@@ -49,7 +51,7 @@ func TestCheckRecommendsHooksOrAStateFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "mqedge.yaml")
 	for more, warned := range map[string]bool{"": true, "state_file: hooks.json": false, "hooks: [{name: client.authenticate}]": false} {
-		must(t, os.WriteFile(file, []byte(strings.Replace(hooking("exhook: {"+more+"}", &provider{addr: "127.0.0.1:9001"}), ":0", ":9000", 1)), 0o600))
+		must.Succeed(t, os.WriteFile(file, []byte(strings.Replace(hooking("exhook: {"+more+"}", &provider{addr: "127.0.0.1:9001"}), ":0", ":9000", 1)), 0o600))
 		stdout, stderr, code := run(t, "check", file)
 		if code != 0 || strings.Contains(stdout+stderr, "list them under hooks, or set state_file") != warned {
 			t.Errorf("exhook: {%s}: exit code %d\n%s%s", more, code, stdout, stderr)

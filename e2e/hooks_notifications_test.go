@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // notify calls a hook about a client or session.
@@ -125,7 +127,7 @@ func TestSIGTERMDropsQueuedNotificationsAtTheDeadline(t *testing.T) {
 	if _, err := node.load(); err != nil {
 		t.Fatal(err)
 	}
-	must(t, node.notify("OnClientConnected", "device"))
+	must.Succeed(t, node.notify("OnClientConnected", "device"))
 	e.signal(syscall.SIGTERM)
 	if code := e.exit(); code != 0 {
 		t.Errorf("exit code %d", code)

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // raw is a codec for encoded messages.
@@ -60,7 +61,7 @@ func startProvider(t testing.TB, addr string, hooks ...string) *provider {
 func (p *provider) start(t testing.TB, addr string, config *tls.Config) *provider {
 	t.Helper()
 	l, err := net.Listen("tcp", reserved(t, addr))
-	must(t, err)
+	must.Succeed(t, err)
 	p.addr = l.Addr().String()
 	options := []grpc.ServerOption{grpc.ForceServerCodec(raw{}), grpc.UnknownServiceHandler(p.answer)}
 	if config != nil {
@@ -145,7 +146,7 @@ func startEMQX(t testing.TB, addr, node string, secure credentials.TransportCred
 	t.Helper()
 	c, err := grpc.NewClient("passthrough:///"+addr, grpc.WithTransportCredentials(secure), grpc.WithNoProxy(),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(raw{})))
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
 	return &emqx{t: t, conn: c, node: node, version: "v2"}
 }
@@ -197,7 +198,7 @@ func TestEMQXGetsTheHooksOfAllProvidersAndEachClientUsesOne(t *testing.T) {
 	e := start(t, hooking("exhook: {}", a, b))
 	node := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	answer, err := node.load()
-	must(t, err)
+	must.Succeed(t, err)
 	for _, name := range []string{"client.authenticate", "client.connected", "session.created"} {
 		if strings.Count(answer, name) != 1 {
 			t.Errorf("%s: EMQX got %q", name, answer)
@@ -280,7 +281,7 @@ func TestWithoutProvidersEMQXGetsTheRememberedHooksAndValidAnswers(t *testing.T)
 	e := start(t, config)
 	node := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	before, err := node.load()
-	must(t, err)
+	must.Succeed(t, err)
 	eventually(t, func() string {
 		if _, err := os.Stat(file); err != nil {
 			return err.Error()
@@ -313,7 +314,7 @@ func TestCallsUseTLSOnBothSides(t *testing.T) {
 	pki := newAuthority(t)
 	pair := pki.server()
 	certificate, err := tls.LoadX509KeyPair(pair.cert, pair.key)
-	must(t, err)
+	must.Succeed(t, err)
 	a := &provider{hooks: []string{"client.authenticate"}}
 	a.start(t, "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{certificate}, NextProtos: []string{"h2"}})
 	e := start(t, fmt.Sprintf(`

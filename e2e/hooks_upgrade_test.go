@@ -12,6 +12,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // startSlowProvider starts a provider that needs longer for a call than keepBusy waits between two.
@@ -80,9 +82,9 @@ upstreams:
 `, pki.server().yaml(), endpoints(p.addr)))
 	connect := func(listener, header string, version uint16) *wire {
 		c, err := net.Dial("tcp", l.addr(listener))
-		must(t, err)
+		must.Succeed(t, err)
 		_, err = c.Write([]byte(header))
-		must(t, err)
+		must.Succeed(t, err)
 		config := pki.trusting()
 		config.ServerName, config.NextProtos, config.MaxVersion = "127.0.0.1", []string{"h2"}, version
 		return newWire(t, tls.Client(c, config))
@@ -128,7 +130,7 @@ func TestAConnectionWithAStreamStaysInTheOldProcess(t *testing.T) {
 	l.upgrade()
 	l.awaitMetric(`mqedge_upgrade_connections{result="calls"}`, 1)
 	close(p.open)
-	must(t, <-ended)
+	must.Succeed(t, <-ended)
 	if code := l.exit(); code != 0 {
 		t.Errorf("exit code %d of the old process", code)
 	}
@@ -141,7 +143,7 @@ func TestNotificationsStayInOrderAcrossUpgrades(t *testing.T) {
 	l := startUpgradable(t, hooking("exhook: {early_ack: ["+earlyHooks+"]}", p.provider))
 	node := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	_, err := node.load()
-	must(t, err)
+	must.Succeed(t, err)
 	node.notifyAll(clients, 1) // the first of each client stays in flight in the first process
 	for range upgrades {
 		l.upgrade()

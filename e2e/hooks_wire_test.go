@@ -16,6 +16,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // wire is an HTTP/2 connection of EMQX. It finds frames that mqedge must not send.
@@ -41,7 +43,7 @@ type wire struct {
 func dialWire(t testing.TB, addr string) *wire {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
-	must(t, err)
+	must.Succeed(t, err)
 	return newWire(t, c)
 }
 
@@ -55,9 +57,9 @@ func newWire(t testing.TB, c net.Conn) *wire {
 	w.encoder = hpack.NewEncoder(&w.fields)
 	w.framer.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
 	_, err := c.Write([]byte(http2.ClientPreface))
-	must(t, err)
-	must(t, w.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 8000000}))
-	must(t, w.framer.WriteWindowUpdate(0, 7934465))
+	must.Succeed(t, err)
+	must.Succeed(t, w.framer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 8000000}))
+	must.Succeed(t, w.framer.WriteWindowUpdate(0, 7934465))
 	go func() {
 		defer close(w.closed)
 		w.read()
@@ -84,11 +86,11 @@ func (w *wire) call(method, message string) {
 		{"content-type", "application/grpc+proto"}, {"user-agent", "grpc-erlang/0.1.0"}, {"grpc-encoding", "identity"},
 		{"grpc-message-type", "emqx.exhook.v2.XRequest"}, {"te", "trailers"}, {"grpc-timeout", "60S"},
 	} {
-		must(w.t, w.encoder.WriteField(hpack.HeaderField{Name: f[0], Value: f[1]}))
+		must.Succeed(w.t, w.encoder.WriteField(hpack.HeaderField{Name: f[0], Value: f[1]}))
 	}
-	must(w.t, w.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: w.next, BlockFragment: w.fields.Bytes(), EndHeaders: true}))
+	must.Succeed(w.t, w.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: w.next, BlockFragment: w.fields.Bytes(), EndHeaders: true}))
 	data := binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message)))
-	must(w.t, w.framer.WriteData(w.next, true, append(data, message...)))
+	must.Succeed(w.t, w.framer.WriteData(w.next, true, append(data, message...)))
 	w.next += 2
 }
 
@@ -101,7 +103,7 @@ func (w *wire) ping(n int) {
 	w.t.Helper()
 	w.writing.Lock()
 	defer w.writing.Unlock()
-	must(w.t, w.framer.WritePing(false, [8]byte{byte(n)}))
+	must.Succeed(w.t, w.framer.WritePing(false, [8]byte{byte(n)}))
 }
 
 // read records all frames until the connection ends.

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // instancePorts returns the ports of an instance, as in docs/host-network.md.
@@ -127,7 +129,7 @@ func newReturners(t testing.TB, address string, config *tls.Config, size int) *r
 	var first []*device
 	for i := range size {
 		d, err := connect(address, config, fmt.Sprint("returner-", i))
-		must(t, err)
+		must.Succeed(t, err)
 		first = append(first, d)
 	}
 	over := make(chan struct{})

@@ -13,6 +13,7 @@ import (
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // startHAProxy starts HAProxy with more lines for its configuration.
@@ -124,7 +125,7 @@ http {
 	}
 }
 `, ready, dir, e.addr("front"), front))
-	must(t, os.Chmod(dir, 0o777))
+	must.Succeed(t, os.Chmod(dir, 0o777))
 	runOther(t, exec.Command(nginx, "-p", dir, "-c", conf), ready)
 
 	client := &http.Client{Transport: new(http.Transport), Timeout: patience()}
@@ -153,9 +154,9 @@ func TestTheNameInACertificateReachesTheBrokerThroughABalancer(t *testing.T) {
 	pki, node := newAuthority(t), startBroker(t)
 	pair, both := pki.server(), filepath.Join(t.TempDir(), "both.pem")
 	cert, err := os.ReadFile(pair.cert)
-	must(t, err)
+	must.Succeed(t, err)
 	key, err := os.ReadFile(pair.key)
-	must(t, err)
+	must.Succeed(t, err)
 	mustWrite(t, both, bytes.Join([][]byte{cert, key}, nil))
 	e := start(t, fmt.Sprintf(`
 listeners:
@@ -185,7 +186,7 @@ upstreams:
 		}
 		return ""
 	})
-	must(t, d.leave())
+	must.Succeed(t, d.leave())
 	if line := e.awaitAccess("mqtt_client_id", "with"); line["ssl_client_s_dn_cn"] != "device-7" {
 		t.Errorf("access log: %v", line)
 	}

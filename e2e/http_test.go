@@ -13,6 +13,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // startApplication runs a web application that answers with its name, and with the body of a request.
@@ -30,13 +32,13 @@ func startApplication(t testing.TB, name string) (addr string) {
 func browse(t testing.TB, c *http.Client, method, url, host, body string) (int, string) {
 	t.Helper()
 	r, err := http.NewRequest(method, url, strings.NewReader(body))
-	must(t, err)
+	must.Succeed(t, err)
 	r.Host = host
 	answer, err := c.Do(r)
-	must(t, err)
+	must.Succeed(t, err)
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	return answer.StatusCode, string(text)
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // identifying returns a configuration whose listener requires certificates, with further keys for tls and mqtt.
@@ -74,7 +75,7 @@ func TestAClientThatClaimsAnotherNameIsRefused(t *testing.T) {
 	conn := dialTLS(t, e.addr("mqtts"), pki.trusting(pair))
 	defer conn.Close()
 	conn.Write(connectPacket("meter", 0))
-	must(t, expectBytes(conn, "\x20\x02\x00\x05")) // not authorized
+	must.Succeed(t, expectBytes(conn, "\x20\x02\x00\x05")) // not authorized
 	if line := e.awaitAccess("reason", "identity_mismatch"); line["ssl_client_s_dn_cn"] != serial || !strings.Contains(fmt.Sprint(line["error"]), serial) {
 		t.Errorf("access log: %v", line)
 	}
@@ -107,7 +108,7 @@ func TestRevocationClosesConnectionsAfterAReloadAndAnUpgrade(t *testing.T) {
 	e.upgrade()
 	pki.crl(second, pairs["late"].leaf(t).SerialNumber)
 	awaitClosed("late")
-	must(t, devices["good"].ping())
+	must.Succeed(t, devices["good"].ping())
 }
 
 func TestTicketsAndConnectionsOfAReleasedVersionWorkWithIdentityAndRevocation(t *testing.T) {
@@ -134,5 +135,5 @@ func TestTicketsAndConnectionsOfAReleasedVersionWorkWithIdentityAndRevocation(t 
 	if line := e.awaitAccess("mqtt_client_id", "resumed"); line["reason"] != "certificate_revoked" {
 		t.Errorf("access log: %v", line)
 	}
-	must(t, inherited.ping()) // Its certificate is unknown.
+	must.Succeed(t, inherited.ping()) // Its certificate is unknown.
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // visitor is a client with the source address peer. Unless client is "", it sends a PROXY header with that address.
@@ -158,7 +159,7 @@ func TestImportedNginxRulesAcceptTheSameClients(t *testing.T) {
 		text += fmt.Sprintf("server { listen %s%s; %s proxy_pass %s; }\n", addresses[i], map[bool]string{true: " proxy_protocol"}[proxy], rule, broker.Addr())
 	}
 	mustWrite(t, conf, []byte(text+"}\n"))
-	must(t, os.Chmod(dir, 0o777))
+	must.Succeed(t, os.Chmod(dir, 0o777))
 	compareAccess(t, "nginx", conf, rules, addresses, runOther(t, exec.Command(binary, "-p", dir, "-c", conf), ready))
 }
 
@@ -167,7 +168,7 @@ func runOther(t testing.TB, cmd *exec.Cmd, ready string) (stop func()) {
 	t.Helper()
 	log := new(output)
 	cmd.Stderr = log
-	must(t, cmd.Start())
+	must.Succeed(t, cmd.Start())
 	stopped := false
 	stop = func() {
 		if !stopped {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAnImportedLogNamesTheSameClientsAsNginx(t *testing.T) {
@@ -26,7 +27,7 @@ stream {
     server { listen %s proxy_protocol; set_real_ip_from 127.0.0.0/8; proxy_pass %s; }
 }
 `, loadStream(), ready, log, address, node.Addr()))
-	must(t, os.Chmod(dir, 0o777))
+	must.Succeed(t, os.Chmod(dir, 0o777))
 	client := visitor{peer: "127.1.0.1", client: "198.51.100.1"}
 	logged := func() string {
 		t.Helper()
@@ -39,7 +40,7 @@ stream {
 	stop := runOther(t, exec.Command(binary, "-p", dir, "-c", conf), ready)
 	want := logged()
 	stop()
-	must(t, os.Remove(log))
+	must.Succeed(t, os.Remove(log))
 	config, stderr, code := run(t, "import", "nginx", conf)
 	if code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
@@ -55,7 +56,7 @@ func TestImportedListenersPassTLSOnWhereHAProxyDoes(t *testing.T) {
 	binary, dir, pki := program(t, "haproxy"), t.TempDir(), newAuthority(t)
 	server := pki.server()
 	pair, err := tls.LoadX509KeyPair(server.cert, server.key)
-	must(t, err)
+	must.Succeed(t, err)
 	secure := startBrokerWith(t, broker.Options{TLS: &tls.Config{Certificates: []tls.Certificate{pair}}})
 	conf, ready := filepath.Join(dir, "haproxy.cfg"), filepath.Join(dir, "haproxy.pid")
 	names := []string{"mqtt-wss", "mqtts", "brokers"} // none of which says where TLS ends
@@ -74,7 +75,7 @@ func TestImportedListenersPassTLSOnWhereHAProxyDoes(t *testing.T) {
 				t.Errorf("%s does not serve a client of %s: %v", program, names[i], err)
 				continue
 			}
-			must(t, d.leave())
+			must.Succeed(t, d.leave())
 		}
 	}
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // The configuration follows the documentation of EMQX.
@@ -22,9 +23,9 @@ func TestAnImportedHAProxyConfigurationServesClients(t *testing.T) {
 	plain, secure := deadAddress(t), deadAddress(t)
 	brokers := []*recorder{startBroker(t), startBroker(t), startBroker(t)}
 	cert, err := os.ReadFile(pair.cert)
-	must(t, err)
+	must.Succeed(t, err)
 	key, err := os.ReadFile(pair.key)
-	must(t, err)
+	must.Succeed(t, err)
 	both, conf := filepath.Join(dir, "both.pem"), filepath.Join(dir, "haproxy.cfg")
 	mustWrite(t, both, bytes.Join([][]byte{cert, key}, nil))
 	mustWrite(t, conf, fmt.Appendf(nil, `global
@@ -76,7 +77,7 @@ backend mqtt_backend
 		id := fmt.Sprint("client-", i)
 		d := mustConnect(t, plain, nil, id)
 		first := at(id)
-		must(t, d.leave())
+		must.Succeed(t, d.leave())
 		eventually(t, func() string {
 			if at(id) >= 0 {
 				return id + " has left and is still there"
@@ -90,7 +91,7 @@ backend mqtt_backend
 		if got := brokers[first].client(t, id); got.ProxyVersion != 2 || got.Addr.String() != d.LocalAddr().String() {
 			t.Errorf("%s came from %v by PROXY v%d", id, got.Addr, got.ProxyVersion)
 		}
-		must(t, d.leave())
+		must.Succeed(t, d.leave())
 		used[first] = true
 	}
 	if len(used) != len(brokers) {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAnImportedNginxGRPCConfigurationServesHooks(t *testing.T) {
@@ -41,7 +43,7 @@ http {
 	start(t, config)
 	node := startEMQX(t, address, "emqx@10.0.0.1", insecure.NewCredentials())
 	answer, err := node.load()
-	must(t, err)
+	must.Succeed(t, err)
 	for _, name := range []string{"client.authenticate", "client.connected"} {
 		if !strings.Contains(answer, name) {
 			t.Errorf("%s: EMQX got %q, so mqedge does not recognize the hooks", name, answer)

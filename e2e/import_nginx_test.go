@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAnImportedNginxConfigurationServesClients(t *testing.T) {
@@ -72,7 +73,7 @@ func TestAnImportedNginxConfigurationServesClients(t *testing.T) {
 	first := 0
 	for i := range 2 * nodes {
 		id := fmt.Sprintf("client-%d", i)
-		must(t, mustConnect(t, address, pki.trusting(), id).publish("a/b", []byte("c")))
+		must.Succeed(t, mustConnect(t, address, pki.trusting(), id).publish("a/b", []byte("c")))
 		if i == 0 {
 			first = at(id)
 		}
@@ -86,7 +87,7 @@ func TestAnImportedNginxConfigurationServesClients(t *testing.T) {
 	if got := brokers[first].client(t, "old-device"); got.ProxyVersion != 1 || got.Addr.String() != d.LocalAddr().String() {
 		t.Errorf("the broker saw the old device at %v by PROXY v%d", got.Addr, got.ProxyVersion)
 	}
-	must(t, d.leave())
+	must.Succeed(t, d.leave())
 	if line := awaitText(t, log); !basicLine.MatchString(line) {
 		t.Errorf("the log has %q", line)
 	}
@@ -97,7 +98,7 @@ func TestTheImportAcceptsTheSameFilesAsNginx(t *testing.T) {
 	binary := program(t, "nginx")
 	pair := newAuthority(t).server()
 	dir := t.TempDir()
-	must(t, os.Chmod(dir, 0o777))
+	must.Succeed(t, os.Chmod(dir, 0o777))
 	for i, c := range []struct {
 		stream string
 		valid  bool

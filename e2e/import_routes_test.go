@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // namesAsked are server names that the configurations below distinguish, and some that they do not.
@@ -85,7 +87,7 @@ stream {
 }
 `, loadStream(), ready, startTLSEndpoint(t, pki, "mqtt"), startTLSEndpoint(t, pki, "one"), startTLSEndpoint(t, pki, "two"), startTLSEndpoint(t, pki, "rest"),
 		addresses[0], addresses[1], addresses[2]))
-	must(t, os.Chmod(dir, 0o777))
+	must.Succeed(t, os.Chmod(dir, 0o777))
 	compareRoutes(t, "nginx", conf, addresses, runOther(t, exec.Command(binary, "-p", dir, "-c", conf), ready))
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // gets returns what a client with an address of its own gets for a URL and a host: the answer of a site, a redirect, or that it is refused.
@@ -25,7 +26,7 @@ func gets(t testing.TB, from, url, host string, certificates ...tls.Certificate)
 	}
 	client := &http.Client{Transport: transport, Timeout: patience(), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	request, err := http.NewRequest("GET", url, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	request.Host = host
 	response, err := client.Do(request)
 	if err != nil {
@@ -36,7 +37,7 @@ func gets(t testing.TB, from, url, host string, certificates ...tls.Certificate)
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	switch {
 	case response.StatusCode >= 400:
 		return "refused"
@@ -52,7 +53,7 @@ func TestImportedSitesOfOneAddressGetTheSameClients(t *testing.T) {
 	pair := pki.server()
 	shown := pki.issue("device", ca.Leaf{CommonName: "device", Client: true})
 	device, err := tls.LoadX509KeyPair(shown.cert, shown.key)
-	must(t, err)
+	must.Succeed(t, err)
 	conf, ready, plain, secure := filepath.Join(dir, "nginx.conf"), filepath.Join(dir, "nginx.pid"), deadAddress(t), deadAddress(t)
 	mustWrite(t, conf, fmt.Appendf(nil, `pid %[1]s;
 daemon off;
@@ -74,7 +75,7 @@ http {
 	server { listen %[7]s ssl; server_name files.example.com; root %[2]s/none; }
 }
 `, ready, dir, pair.cert, pair.key, pki.file(), plain, secure, startSite(t, "one"), startSite(t, "two")))
-	must(t, os.Chmod(dir, 0o777))
+	must.Succeed(t, os.Chmod(dir, 0o777))
 	visits := func() map[string]string {
 		all := map[string]string{}
 		for _, from := range []string{"127.0.0.1", "127.0.0.2"} {

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	paho3 "github.com/eclipse/paho.mqtt.golang"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // startSite answers every request with its name and what was asked for.
@@ -38,13 +40,13 @@ func answers(t testing.TB, plain, secure string) []string {
 	var all []string
 	ask := func(method, url, host string) {
 		request, err := http.NewRequest(method, url, strings.NewReader(map[string]string{"POST": "a body"}[method]))
-		must(t, err)
+		must.Succeed(t, err)
 		request.Host = host
 		response, err := client.Do(request)
-		must(t, err)
+		must.Succeed(t, err)
 		defer response.Body.Close()
 		body, err := io.ReadAll(response.Body)
-		must(t, err)
+		must.Succeed(t, err)
 		if to := response.Header.Get("Location"); to != "" {
 			body = []byte("redirected to " + to) // with another status and text
 		}
@@ -110,7 +112,7 @@ http {
 }
 `, ready, dir, plain, secure, pair.cert, pair.key, startSite(t, "dashboard"), startSite(t, "api"), startSite(t, "exact"), startSite(t, "v5"), startWebSocketBroker(t),
 		secure, pair.cert, pair.key, startSite(t, "another site")))
-	must(t, os.Chmod(dir, 0o777))
+	must.Succeed(t, os.Chmod(dir, 0o777))
 	compareSites(t, "nginx", conf, plain, secure, runOther(t, exec.Command(binary, "-p", dir, "-c", conf), ready))
 }
 
@@ -119,9 +121,9 @@ func TestImportedSitesOfHAProxyAnswerTheSame(t *testing.T) {
 	binary, dir, pair := program(t, "haproxy"), t.TempDir(), newAuthority(t).server()
 	conf, ready, both, plain, secure := filepath.Join(dir, "haproxy.cfg"), filepath.Join(dir, "haproxy.pid"), filepath.Join(dir, "both.pem"), deadAddress(t), deadAddress(t)
 	cert, err := os.ReadFile(pair.cert)
-	must(t, err)
+	must.Succeed(t, err)
 	key, err := os.ReadFile(pair.key)
-	must(t, err)
+	must.Succeed(t, err)
 	mustWrite(t, both, slices.Concat(cert, key))
 	mustWrite(t, conf, fmt.Appendf(nil, `global
  pidfile %s

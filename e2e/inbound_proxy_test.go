@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/pires/go-proxyproto"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 var (
@@ -32,7 +34,7 @@ upstreams:
 	for _, version := range []byte{1, 2} {
 		id := fmt.Sprintf("by-v%d", version)
 		header, err := proxyproto.HeaderProxyFromAddrs(version, farClient, dialledLB).Format()
-		must(t, err)
+		must.Succeed(t, err)
 		balancer := dial(t, e.addr("mqtts"))
 		for i := range header { // byte by byte
 			if _, err := balancer.Write(header[i : i+1]); err != nil {
@@ -40,7 +42,7 @@ upstreams:
 			}
 		}
 		d, err := introduce(tls.Client(balancer, pki.trusting()), id, 0)
-		must(t, err)
+		must.Succeed(t, err)
 
 		got := node.client(t, id)
 		if got.Addr.String() != farClient.String() || got.ProxyDestination.String() != dialledLB.String() || got.TLVs.Authority != "edge.example" {
@@ -50,7 +52,7 @@ upstreams:
 		if len(list) != 1 || list[0].Client != farClient.String() || list[0].Peer != balancer.LocalAddr().String() {
 			t.Errorf("%s: /api/v1/connections: %+v", id, list)
 		}
-		must(t, d.leave())
+		must.Succeed(t, d.leave())
 		line := e.awaitAccess("mqtt_client_id", id)
 		peer := netip.MustParseAddrPort(balancer.LocalAddr().String())
 		if line["proxy_protocol_addr"] != "203.0.113.7" || line["remote_addr"] != "127.0.0.1" || line["remote_port"] != float64(peer.Port()) {
@@ -71,9 +73,9 @@ upstreams:
 	balancer := dial(t, e.addr("mqtt"))
 	local := &proxyproto.Header{Version: 2, Command: proxyproto.LOCAL, TransportProtocol: proxyproto.UNSPEC}
 	_, err := local.WriteTo(balancer)
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = introduce(balancer, "check", 0)
-	must(t, err)
+	must.Succeed(t, err)
 	if got := node.client(t, "check"); got.Addr.String() != balancer.LocalAddr().String() {
 		t.Errorf("the broker saw %v", got.Addr)
 	}
@@ -98,9 +100,9 @@ upstreams:
 		for _, version := range []byte{1, 2} {
 			attacker := dial(t, e.addr(listener))
 			header, err := proxyproto.HeaderProxyFromAddrs(version, farClient, dialledLB).Format()
-			must(t, err)
+			must.Succeed(t, err)
 			_, err = attacker.Write(append(header, connectPacket("attacker", 0)...))
-			must(t, err)
+			must.Succeed(t, err)
 			awaitClosed(t, attacker)
 		}
 		e.awaitMetric(fmt.Sprintf("mqedge_connections_refused_total{listener=%q,reason=%q}", listener, reason), 2)

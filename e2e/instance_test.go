@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // instanceVariable makes a process of the test binary an instance with these addresses.
@@ -36,11 +37,11 @@ func startInstanceBy(t testing.TB, cmd *exec.Cmd, addresses ...string) *instance
 	i.cmd.Env = append(os.Environ(), instanceVariable+"="+strings.Join(addresses, ","))
 	i.cmd.Stderr = os.Stderr
 	stdin, err := i.cmd.StdinPipe()
-	must(t, err)
+	must.Succeed(t, err)
 	stdout, err := i.cmd.StdoutPipe()
-	must(t, err)
+	must.Succeed(t, err)
 	i.stdin = stdin
-	must(t, i.cmd.Start())
+	must.Succeed(t, i.cmd.Start())
 	t.Cleanup(i.kill)
 	if line, err := bufio.NewReader(stdout).ReadString('\n'); line != "listening\n" {
 		t.Fatalf("the instance at %v said %q, %v", addresses, line, err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestIPv4AndIPv6CanBeMixed(t *testing.T) {
@@ -27,7 +28,7 @@ upstreams:
   emqx: {send_proxy: %s, endpoints: %s}
 `, version, endpoints(node.Addr())))
 		_, port, err := net.SplitHostPort(e.addr("both"))
-		must(t, err)
+		must.Succeed(t, err)
 		for id, addr := range map[string]string{
 			"six": e.addr("six"), "four": e.addr("four"),
 			"both-six": net.JoinHostPort("::1", port), "both-four": net.JoinHostPort("127.0.0.1", port),

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const shortIdle = `
@@ -18,9 +20,9 @@ func TestAKeepaliveMultiplierClosesASilentClientBeforeTheIdleTimeout(t *testing.
 	e := start(t, fmt.Sprintf(shortIdle, "350s, mqtt: {keepalive_multiplier: 1.5}", endpoints(startFake(t, acknowledge).address())))
 	began := time.Now()
 	silent, err := introduce(dial(t, e.addr("mqtt")), "silent", 3)
-	must(t, err)
+	must.Succeed(t, err)
 	lively, err := introduce(dial(t, e.addr("mqtt")), "lively", 3)
-	must(t, err)
+	must.Succeed(t, err)
 
 	closed := make(chan time.Duration)
 	go func() {
@@ -32,7 +34,7 @@ func TestAKeepaliveMultiplierClosesASilentClientBeforeTheIdleTimeout(t *testing.
 	for after := time.Duration(0); after == 0 || time.Since(began) < 6*time.Second; {
 		select {
 		case <-pings.C:
-			must(t, lively.ping())
+			must.Succeed(t, lively.ping())
 		case after = <-closed:
 			if after < 4500*time.Millisecond {
 				t.Errorf("closed after %v, before 1.5 times the keepalive", after)
@@ -44,7 +46,7 @@ func TestAKeepaliveMultiplierClosesASilentClientBeforeTheIdleTimeout(t *testing.
 		t.Errorf("access log: %v", line)
 	}
 	e.awaitMetric(`mqedge_connections_closed_total{listener="mqtt",reason="keepalive_timeout"}`, 1)
-	must(t, lively.ping())
+	must.Succeed(t, lively.ping())
 }
 
 func TestAClientWithoutKeepaliveHasTheIdleTimeout(t *testing.T) {
@@ -52,7 +54,7 @@ func TestAClientWithoutKeepaliveHasTheIdleTimeout(t *testing.T) {
 	e := start(t, fmt.Sprintf(shortIdle, "300ms", endpoints(startFake(t, acknowledge).address())))
 	began := time.Now()
 	d, err := introduce(dial(t, e.addr("mqtt")), "silent", 0)
-	must(t, err)
+	must.Succeed(t, err)
 	awaitClosed(t, d)
 	if after := time.Since(began); after < 300*time.Millisecond {
 		t.Errorf("closed after %v", after)

@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // The hosts get the interface and the addresses that deploy/keepalived names, so that keepalived's files are used unchanged.
@@ -96,7 +98,7 @@ func (p *edgePair) startKeepalived(h *host, conf string) {
 	t := p.t
 	t.Helper()
 	etc, dir := filepath.Join(h.etc(), "keepalived"), t.TempDir()
-	must(t, os.Mkdir(etc, 0o755))
+	must.Succeed(t, os.Mkdir(etc, 0o755))
 	mustWrite(t, filepath.Join(etc, "keepalived.conf"), mustRead(t, filepath.Join(keepalivedFiles, conf)))
 	writeProgram(t, filepath.Join(etc, "mqedge-check"), mustRead(t, filepath.Join(keepalivedFiles, "mqedge-check")))
 	writeProgram(t, filepath.Join(etc, "mqedge"), mustRead(t, mqedge)) // The check runs as nobody, who cannot read the test's directories.
@@ -104,7 +106,7 @@ func (p *edgePair) startKeepalived(h *host, conf string) {
 		"--pid", filepath.Join(dir, "pid"), "--vrrp_pid", filepath.Join(dir, "vrrp-pid"))
 	log := new(output)
 	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = checkEnvironment("/etc/keepalived"), log, log, patience()
-	must(t, cmd.Start())
+	must.Succeed(t, cmd.Start())
 	t.Cleanup(func() {
 		cmd.Process.Signal(syscall.SIGTERM)
 		if !finishes(t, "keepalived", func() { cmd.Wait() }) {
@@ -126,7 +128,7 @@ func (p *edgePair) startKeepalived(h *host, conf string) {
 func (h *host) hasSharedIP() bool {
 	h.of.t.Helper()
 	out, err := exec.Command("ip", "-n", h.namespace, "address", "show", "to", sharedIP).Output()
-	must(h.of.t, err)
+	must.Succeed(h.of.t, err)
 	return len(bytes.TrimSpace(out)) > 0
 }
 

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const fromKubernetes = "kubernetes: {service: emqx}"
@@ -142,11 +143,11 @@ func TestATerminatingHookServerGetsCallsOnlyIfNoOtherServes(t *testing.T) {
 	e.awaitEndpoints("hooks", a.addr)
 	node := startEMQX(t, e.addr("hooks"), "emqx@a", insecure.NewCredentials())
 	_, err := node.load()
-	must(t, err)
+	must.Succeed(t, err)
 	answeredBy := func(p *provider, client string) bool {
 		before := len(p.received())
 		_, err := node.authenticate(client)
-		must(t, err)
+		must.Succeed(t, err)
 		return len(p.received()) > before
 	}
 	if !answeredBy(a, "alone") {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // withOpenSSL issues a certificate with options of openssl x509 that package ca does not have.
@@ -22,7 +23,7 @@ func (a *authority) withOpenSSL(name string, options ...string) keyPair {
 	openssl := program(a.t, "openssl")
 	pair, request := keyPair{filepath.Join(a.dir, name+".pem"), filepath.Join(a.dir, name+"-key.pem")}, filepath.Join(a.dir, name+".csr")
 	der, err := x509.MarshalPKCS8PrivateKey(a.ca.Key)
-	must(a.t, err)
+	must.Succeed(a.t, err)
 	key := filepath.Join(a.dir, "ca-key.pem")
 	mustWrite(a.t, key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 	for _, args := range [][]string{
@@ -45,7 +46,7 @@ func TestLegacyServesOldDevicesAndShowsThatInStatus(t *testing.T) {
 	config := "log: {level: debug}" + strings.Replace(mutualTLS, "client_auth:", "max_version: \"1.2\"%s\n      client_auth:", 1)
 	e := start(t, fmt.Sprintf(config, edge.yaml(), "", "require", pki.file(), "", endpoints(node.Addr())))
 	host, port, err := net.SplitHostPort(e.addr("mqtts"))
-	must(t, err)
+	must.Succeed(t, err)
 
 	devices := map[string]struct {
 		shown   keyPair
@@ -100,7 +101,7 @@ func TestAnEndpointsCommonNameIsEnoughWithServerName(t *testing.T) {
 	pki := newAuthority(t)
 	pair := pki.withOpenSSL("broker.internal", "-set_serial", "7")
 	served, err := tls.LoadX509KeyPair(pair.cert, pair.key)
-	must(t, err)
+	must.Succeed(t, err)
 	node := startBrokerWith(t, broker.Options{TLS: &tls.Config{Certificates: []tls.Certificate{served}}})
 	config := `{tls: {ca_file: %q%s}, endpoints: %s}`
 	e := balanced(t, fmt.Sprintf(config, pki.file(), ", server_name: broker.internal", endpoints(node.Addr())))

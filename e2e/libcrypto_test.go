@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // buildLibcrypto builds the program as `make build-libcrypto` does. That needs only Go.
@@ -28,7 +29,7 @@ var buildLibcrypto = sync.OnceValues(func() (string, error) {
 func libcryptoProgram(t *testing.T) string {
 	t.Helper()
 	program, err := buildLibcrypto()
-	must(t, err)
+	must.Succeed(t, err)
 	if out, err := exec.Command(program, "version").CombinedOutput(); !strings.Contains(string(out), "RSA signer: OpenSSL ") {
 		without(t, fmt.Sprintf("glibc or libcrypto is not installed: see `make tools`: %s %v", out, err))
 	}
@@ -52,7 +53,7 @@ func rsaLeaf() ca.Leaf { return ca.Leaf{DNSNames: []string{"edge.example"}, RSA:
 func hasLoadedLibcrypto(t *testing.T, pid int) bool {
 	t.Helper()
 	maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
-	must(t, err)
+	must.Succeed(t, err)
 	return strings.Contains(string(maps), "/libcrypto.so")
 }
 
@@ -73,7 +74,7 @@ func TestUpgradesBetweenBothRSASignersKeepConnections(t *testing.T) {
 		}
 		devices = append(devices, mustConnect(t, l.addr("mqtts"), pki.trusting(), fmt.Sprint("device-", i)))
 		for _, d := range devices {
-			must(t, d.ping())
+			must.Succeed(t, d.ping())
 		}
 		if got := hasLoadedLibcrypto(t, l.current()); got != (next == withLibcrypto) {
 			t.Errorf("upgrade %d: libcrypto is loaded: %v", i+1, got)
@@ -131,7 +132,7 @@ func TestGoSignsWithoutAUsableLibcrypto(t *testing.T) {
 			e.launch()
 			e.awaitReady()
 			e.reload(config)
-			must(t, mustConnect(t, e.addr("mqtts"), pki.trusting(), "device").ping())
+			must.Succeed(t, mustConnect(t, e.addr("mqtts"), pki.trusting(), "device").ping())
 			if log := e.stderr.text(); strings.Count(log, "libcrypto cannot be used") != c.warnings {
 				t.Errorf("want %d warnings:\n%s", c.warnings, log)
 			}

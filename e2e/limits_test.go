@@ -13,6 +13,7 @@ import (
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestClientsOfAFullListenerWaitForOthersToLeave(t *testing.T) {
@@ -42,8 +43,8 @@ upstreams:
 	if _, err := connect(e.addr("mqtts"), pki.trusting(), "too many"); err == nil {
 		t.Error("a client was served although the queue is full")
 	}
-	must(t, first.ping())
-	must(t, first.leave())
+	must.Succeed(t, first.ping())
+	must.Succeed(t, first.leave())
 	<-served
 	node.client(t, "waits")
 }
@@ -170,7 +171,7 @@ listen marked
 			awaitClosed(t, d)
 		}
 		for _, d := range stay {
-			must(t, d.ping())
+			must.Succeed(t, d.ping())
 		}
 		node.stop()
 	}
@@ -193,15 +194,15 @@ func oneLeavesForAnother(t testing.TB, program, address string) {
 	t.Helper()
 	first := mustConnect(t, address, nil, program+"-first")
 	second, err := net.Dial("tcp", address)
-	must(t, err)
+	must.Succeed(t, err)
 	defer second.Close()
 	served := make(chan error, 1)
 	go func() {
 		_, err := introduce(second, program+"-second", 0)
 		served <- err
 	}()
-	must(t, first.ping())
-	must(t, first.leave())
+	must.Succeed(t, first.ping())
+	must.Succeed(t, first.leave())
 	if err := <-served; err != nil {
 		t.Errorf("%s does not let a client wait: %v", program, err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/demo/codec"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const (
@@ -52,7 +53,7 @@ func connectStrictly(t testing.TB, stream io.ReadWriteCloser, name string, conne
 		outgoing: make(map[uint16]byte), incoming: make(map[uint16]byte),
 	}
 	if conn, ok := stream.(net.Conn); ok {
-		must(t, conn.SetDeadline(time.Time{})) // Each wait has its own limit.
+		must.Succeed(t, conn.SetDeadline(time.Time{})) // Each wait has its own limit.
 	}
 	var running sync.WaitGroup
 	t.Cleanup(func() {
@@ -61,7 +62,7 @@ func connectStrictly(t testing.TB, stream io.ReadWriteCloser, name string, conne
 	})
 	defer time.AfterFunc(patience(), func() { stream.Close() }).Stop()
 	r := bufio.NewReader(stream)
-	must(t, codec.Write(stream, c.version, connect))
+	must.Succeed(t, codec.Write(stream, c.version, connect))
 	if ack, err := codec.Read(r, c.version); err != nil || ack.FixedHeader.Type != packets.Connack || ack.ReasonCode != 0 {
 		t.Fatalf("%s is not accepted: code %#x, %v", name, ack.ReasonCode, err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const (
@@ -53,7 +54,7 @@ func liveNodes(t testing.TB) (a, b liveNode) {
 func startStandIn(t testing.TB, c *fakecluster.Cluster, o fakecluster.Options) (liveNode, *fakecluster.Node) {
 	t.Helper()
 	n, err := c.Start(o)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(n.Close)
 	return liveNode{o.Host, n.Addr(), n.WebSocketAddr()}, n
 }
@@ -161,7 +162,7 @@ func (r *liveRig) dial(transport string) io.ReadWriteCloser {
 	}
 	dialer := websocket.Dialer{Subprotocols: []string{"mqtt"}, TLSClientConfig: r.pki.trusting(), HandshakeTimeout: patience()}
 	c, response, err := dialer.Dial(transport+"://"+r.addr(transport)+"/mqtt", nil)
-	must(r.t, err)
+	must.Succeed(r.t, err)
 	response.Body.Close()
 	return codec.WebSocket(c)
 }
@@ -233,7 +234,7 @@ func dialNode(t testing.TB, n liveNode) net.Conn {
 	t.Helper()
 	c := dial(t, n.tcp)
 	_, err := io.WriteString(c, "PROXY TCP4 127.0.0.1 127.0.0.1 1 1\r\n")
-	must(t, err)
+	must.Succeed(t, err)
 	return c
 }
 

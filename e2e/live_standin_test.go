@@ -7,6 +7,7 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/demo/codec"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // This test has no edge. It passes with a real cluster too, which shows that the stand-in behaves as EMQX does.
@@ -26,7 +27,7 @@ func TestLiveNodesRepeatMessagesAndPublishUndelayedWillsOnATakeover(t *testing.T
 		open := func(n liveNode, kind clientKind) (send func(packets.Packet), expect func(byte) packets.Packet) {
 			conn := dialNode(t, n)
 			r := bufio.NewReader(conn)
-			send = func(pk packets.Packet) { must(t, codec.Write(conn, kind.version, pk)) }
+			send = func(pk packets.Packet) { must.Succeed(t, codec.Write(conn, kind.version, pk)) }
 			send(kind.connect(id, backend.name))
 			return send, func(want byte) packets.Packet {
 				t.Helper()

@@ -5,6 +5,8 @@ import (
 	"os"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAClosedLogDoesNotStopTheProcess(t *testing.T) {
@@ -17,7 +19,7 @@ upstreams:
   emqx: {endpoints: `+endpoints(node.address())+`}
 `)
 	r, w, err := os.Pipe()
-	must(t, err)
+	must.Succeed(t, err)
 	e.cmd.Stderr = w
 	copied := make(chan struct{})
 	go func() { io.Copy(e.stderr, r); close(copied) }()

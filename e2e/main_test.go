@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // mqedge is the path of the program. TestMain builds it.
@@ -59,13 +61,6 @@ func build() error {
 		return fmt.Errorf("build mqedge: %w\n%s", err, out)
 	}
 	return nil
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // eventually waits until check returns no complaint.
@@ -146,7 +141,7 @@ func without(t testing.TB, what string) {
 
 func mustWrite(t testing.TB, file string, text []byte) {
 	t.Helper()
-	must(t, os.WriteFile(file, text, 0o644))
+	must.Succeed(t, os.WriteFile(file, text, 0o644))
 }
 
 // writeProgram replaces an executable file atomically, as package managers do.
@@ -158,6 +153,6 @@ func writeProgram(t testing.TB, file string, content []byte) {
 	syscall.ForkLock.RLock()
 	err := os.WriteFile(file+".new", content, 0o755)
 	syscall.ForkLock.RUnlock()
-	must(t, err)
-	must(t, os.Rename(file+".new", file))
+	must.Succeed(t, err)
+	must.Succeed(t, os.Rename(file+".new", file))
 }

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // awaitPause waits until a move is paused for a reason that contains these words, and returns how many connections it has left.
@@ -48,7 +49,7 @@ func connectWithSession(t *testing.T, e *edge, id string) net.Conn {
 	c, packet := dial(t, e.addr("mqtt")), connectPacket(id, 0)
 	packet[flags] = 0
 	_, err := c.Write(packet)
-	must(t, err)
+	must.Succeed(t, err)
 	if kind, body, err := readPacket(bufio.NewReader(c)); err != nil || kind != packetConnack || body[1] != 0 {
 		t.Fatalf("%s: not accepted: %#x % x %v", id, kind, body, err)
 	}
@@ -198,9 +199,9 @@ func TestADrainEndsAnEndlessCall(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience())
 	defer cancel()
 	stream, err := c.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/test.Service/Echo")
-	must(t, err)
-	must(t, stream.SendMsg(&[]byte{1}))
-	must(t, stream.RecvMsg(new([]byte)))
+	must.Succeed(t, err)
+	must.Succeed(t, stream.SendMsg(&[]byte{1}))
+	must.Succeed(t, stream.RecvMsg(new([]byte)))
 	e.command("drain", "services", node, "--wait")
 	if err := stream.RecvMsg(new([]byte)); status.Code(err) != codes.Unavailable {
 		t.Errorf("the stream ends with %v", err)

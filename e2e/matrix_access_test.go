@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func allowAndDeny(r *rig) {
@@ -24,7 +26,7 @@ func allowAndDeny(r *rig) {
 		p.header.Set("X-Forwarded-For", alice+", "+bob) // the first address is the client's own claim
 		r.wantStatus(p.ask(reply), r.denied)
 		p.header.Set("X-Forwarded-For", carol)
-		must(r.t, p.ask(reply))
+		must.Succeed(r.t, p.ask(reply))
 	}
 }
 
@@ -41,7 +43,7 @@ func denyOnOpenConnections(r *rig) {
 	denied, other := r.mustServe(alice, reply), r.mustServe(bob, reply)
 	r.reload(r.config(setup{listener: "deny: [" + alice + "]"}))
 	r.wantStatus(denied.ask(reply), r.denied)
-	must(r.t, other.ask(reply))
+	must.Succeed(r.t, other.ask(reply))
 	r.awaitRecord(r.accessLogged, alice, "denied", 1)
 	r.awaitRecord(r.refusalsListed, alice, "denied", 1)
 }
@@ -58,7 +60,7 @@ func routesRefuse(r *rig) {
 	r.reload(r.config(s))
 	p := r.mustServe(alice, reply)
 	r.wantStatus(p.ask(hold), r.noRoute)
-	must(r.t, p.ask(reply))
+	must.Succeed(r.t, p.ask(reply))
 	r.awaitRecord(r.accessLogged, alice, "no_route", 1)
 	r.awaitRecord(r.refusalsListed, alice, "no_route", 1)
 }
@@ -97,9 +99,9 @@ func forwardedIdentity(r *rig) {
 
 	const forged = "198.51.100.7"
 	c, err := r.dialFrom(bob)
-	must(r.t, err)
+	must.Succeed(r.t, err)
 	if !r.fields {
-		must(r.t, writeProxyHeader(c, forged))
+		must.Succeed(r.t, writeProxyHeader(c, forged))
 		if _, err := r.talkOver(c, nil); err == nil {
 			r.t.Error("a client was served after a PROXY header of its own")
 		}
@@ -110,8 +112,8 @@ func forwardedIdentity(r *rig) {
 		header.Set(name, forged)
 	}
 	p, err := r.talkOver(c, header)
-	must(r.t, err)
-	must(r.t, p.ask(reply))
+	must.Succeed(r.t, err)
+	must.Succeed(r.t, p.ask(reply))
 	for name, values := range check(bob, false).header {
 		if strings.Contains(fmt.Sprint(values), forged) {
 			r.t.Errorf("the client's %s reached the application", name)

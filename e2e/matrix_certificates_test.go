@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // chosenIdentity checks that routes get the field of tls.identity, also from a resumed session, and that a client without it is refused.
@@ -48,7 +50,7 @@ func revocationClosesConnections(r *rig) {
 	if full.ask(reply) == nil {
 		r.t.Error("the revoked client is still served")
 	}
-	must(r.t, good.ask(reply))
+	must.Succeed(r.t, good.ask(reply))
 }
 
 func TestRevocationClosesConnectionsOfEveryProtocolAfterAnUpgrade(t *testing.T) {
@@ -71,7 +73,7 @@ func TestRevocationClosesConnectionsOfEveryProtocolAfterAnUpgrade(t *testing.T) 
 			e.upgrade()
 			if !stays {
 				e.exit() // of the previous process
-				must(t, client.ask(reply))
+				must.Succeed(t, client.ask(reply))
 			}
 
 			r.pki.crl(crl, serial)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -32,7 +33,7 @@ func dnsOutage(r *rig) {
 	r.host = newInternet(r.t, r.name+"-"+string(r.way), 1).hosts[0]
 	mustWrite(r.t, filepath.Join(r.host.etc(), "resolv.conf"), []byte("nameserver 127.0.0.1\n"))
 	var socket net.PacketConn
-	must(r.t, r.host.do(func() (err error) {
+	must.Succeed(r.t, r.host.do(func() (err error) {
 		socket, err = net.ListenPacket("udp", "127.0.0.1:53")
 		return err
 	}))
@@ -81,7 +82,7 @@ func readiness(r *rig) {
 	r.awaitUnreached(address)
 
 	l, err := net.Listen("tcp", address)
-	must(r.t, err)
+	must.Succeed(r.t, err)
 	r.app = serveApplication(r.t, l, r.protocol)
 	r.awaitReadyz()
 

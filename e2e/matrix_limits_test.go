@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func limitPerAddress(r *rig) {
@@ -36,7 +38,7 @@ func halfOpenLimit(r *rig) {
 		r.awaitActive("front", 0)
 	}
 	slow, err := r.dialAs(alice)
-	must(r.t, err)
+	must.Succeed(r.t, err)
 	check(slow, "no TLS handshake")
 	for _, input := range r.halfOpen {
 		check(r.send(alice, input), fmt.Sprintf("%q after TLS", input))
@@ -69,7 +71,7 @@ func memoryLimit(r *rig) {
 // peakMemory returns the most memory that the process has used, without the text of the program.
 func (e *edge) peakMemory() int {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", e.cmd.Process.Pid))
-	must(e.t, err)
+	must.Succeed(e.t, err)
 	field := func(name string) int {
 		found := regexp.MustCompile(name + `:\s+(\d+) kB`).FindSubmatch(status)
 		if found == nil {

@@ -3,6 +3,8 @@ package e2e
 import (
 	"cmp"
 	"fmt"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // recordCounter counts the refusals of a client with a reason. An empty client or reason stands for any.
@@ -59,7 +61,7 @@ func (r *rig) checkRefusalsAreRecorded(count recordCounter) {
 func accessLogLines(r *rig) {
 	r.start(setup{listener: "deny: [" + bob + "]"})
 	p := r.mustServe(alice, reply)
-	must(r.t, p.ask(reply))
+	must.Succeed(r.t, p.ask(reply))
 	p.Close()
 	client, want := alice, 1
 	if r.key == "http" {

@@ -16,6 +16,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // Addresses of clients and of the load balancer. EMQX calls its hooks from 127.0.0.1.
@@ -84,7 +85,7 @@ func (r *rig) onHost(open func() error) error {
 
 func (r *rig) startApplication() {
 	var l net.Listener
-	must(r.t, r.onHost(func() (err error) {
+	must.Succeed(r.t, r.onHost(func() (err error) {
 		l, err = (&net.ListenConfig{Control: smallBuffers}).Listen(r.t.Context(), "tcp", "127.0.0.1:0")
 		return err
 	}))

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"text/tabwriter"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // The protocol matrix checks each promise (a row) for each protocol and each way in which its clients arrive (a column).
@@ -114,7 +116,7 @@ func protocolKeys(t testing.TB) []string {
 		}
 	}
 	out, _, _ := run(t, "schema")
-	must(t, json.Unmarshal([]byte(out), &schema))
+	must.Succeed(t, json.Unmarshal([]byte(out), &schema))
 	var keys []string
 	for _, choice := range schema.Properties.Listeners.AdditionalProperties.Properties.Protocol.AnyOf {
 		keys = append(keys, choice.Enum...)

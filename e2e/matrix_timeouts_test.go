@@ -8,6 +8,8 @@ import (
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // shortTimeout can also end a step that should succeed on a busy host, so the tests repeat such steps.
@@ -24,7 +26,7 @@ func (r *rig) greetingTimeouts(d string) string {
 func handshakeTimeout(r *rig) {
 	r.start(setup{listener: r.greetingTimeouts(shortTimeout)})
 	c, err := r.dialAs(alice)
-	must(r.t, err)
+	must.Succeed(r.t, err)
 	slow := []net.Conn{c}
 	for _, input := range r.halfOpen {
 		slow = append(slow, r.send(alice, input))
@@ -111,13 +113,13 @@ func shutdownOrder(r *rig) {
 	var clients []net.Conn
 	for range 3 { // the drain may close the first one at once
 		c, err := connectClient()
-		must(r.t, err)
+		must.Succeed(r.t, err)
 		r.t.Cleanup(func() { c.Close() })
 		clients = append(clients, c)
 	}
 	node := startEMQX(r.t, hookAddr, "emqx@10.0.0.1", secure)
 	_, err := node.load()
-	must(r.t, err)
+	must.Succeed(r.t, err)
 
 	r.signal(syscall.SIGTERM)
 	eventually(r.t, func() string {
@@ -136,7 +138,7 @@ func shutdownOrder(r *rig) {
 		n.conn.Close()
 	}
 	if caller != nil {
-		must(r.t, caller.ask(reply))
+		must.Succeed(r.t, caller.ask(reply))
 		caller.Close()
 		r.mustServe(bob, reply).Close()
 	}

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // limited runs mqedge with a memory limit. Clients have an hour to send CONNECT.
@@ -44,7 +46,7 @@ func fill(t *testing.T, e *edge) (hogs []net.Conn) {
 	for _, c := range hogs {
 		c.SetDeadline(time.Now().Add(patience()))
 		_, err := c.Write(packet)
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	eventually(t, func() string {
 		if grown := e.metrics()["mqedge_memory_used_bytes"] - before; grown < 5<<20 {
@@ -59,7 +61,7 @@ func TestUnderMemoryPressureOnlyExistingConnectionsAreServed(t *testing.T) {
 	t.Parallel()
 	e := limited(t, "48MiB")
 	subscriber, publisher := mustConnect(t, e.addr("mqtt"), nil, "subscriber"), mustConnect(t, e.addr("other"), nil, "publisher")
-	must(t, subscriber.exchange([]byte("\x82\x08\x00\x01\x00\x03t/1\x00"), 0x90)) // SUBSCRIBE, SUBACK
+	must.Succeed(t, subscriber.exchange([]byte("\x82\x08\x00\x01\x00\x03t/1\x00"), 0x90)) // SUBSCRIBE, SUBACK
 	e.awaitMetric("mqedge_memory_limit_bytes", 48<<20)
 	if m := e.metrics(); m["mqedge_memory_pressure"] != 0 || m["mqedge_memory_used_bytes"] == 0 {
 		t.Errorf("before: %v used, pressure %v", m["mqedge_memory_used_bytes"], m["mqedge_memory_pressure"])
@@ -88,11 +90,11 @@ func TestUnderMemoryPressureOnlyExistingConnectionsAreServed(t *testing.T) {
 	for i, addr := range addrs {
 		c := dial(t, addr) // the kernel accepts it
 		_, err := c.Write(connectPacket(fmt.Sprintf("waiting-%d", i), 0))
-		must(t, err)
+		must.Succeed(t, err)
 		waiting = append(waiting, c)
 	}
 	for range 50 {
-		must(t, publisher.publish("t/1", []byte("goes on")))
+		must.Succeed(t, publisher.publish("t/1", []byte("goes on")))
 		subscriber.SetDeadline(time.Now().Add(patience()))
 		kind, body, err := readPacket(subscriber.r)
 		if err != nil || kind != packetPublish || !strings.HasSuffix(string(body), "goes on") {
@@ -121,7 +123,7 @@ func TestUnderMemoryPressureOnlyExistingConnectionsAreServed(t *testing.T) {
 	e.awaitMetric("mqedge_memory_pressure", 0)
 	e.awaitLog("INFO", "memory is no longer short", "after=")
 	e.call("GET", "/readyz")
-	must(t, subscriber.ping())
+	must.Succeed(t, subscriber.ping())
 }
 
 func TestReloadAndExitWorkUnderMemoryPressure(t *testing.T) {

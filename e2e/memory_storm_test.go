@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // paused is a connection whose client waits after the first answer of the server.
@@ -30,13 +32,13 @@ func (p *paused) Read(b []byte) (int, error) {
 func (e *edge) peak() int {
 	e.t.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", e.cmd.Process.Pid))
-	must(e.t, err)
+	must.Succeed(e.t, err)
 	found := regexp.MustCompile(`VmHWM:\s+(\d+) kB`).FindSubmatch(status)
 	if found == nil {
 		e.t.Fatalf("no VmHWM in\n%s", status)
 	}
 	n, err := strconv.Atoi(string(found[1]))
-	must(e.t, err)
+	must.Succeed(e.t, err)
 	return n << 10
 }
 

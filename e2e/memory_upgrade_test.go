@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // inGroup runs mqedge in a control group with a memory limit, that of a container. It is not the first process there, so it
@@ -35,7 +37,7 @@ func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, con
 	const parent = `"$0" "$@" & wait; exec sleep infinity` // it outlives the first process, and so its successor does
 	e.cmd = exec.Command("docker", "exec", c.name, "/bin/sh", "-c", parent, program, "run", "-c", e.path("mqedge.yaml"))
 	e.cmd.Stdout, e.cmd.Stderr = e.stdout, e.stderr
-	must(t, e.cmd.Start())
+	must.Succeed(t, e.cmd.Start())
 	go func() {
 		defer close(e.ended)
 		e.cmd.Wait()

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // conditional are metrics that need an event or a limit that this test does not have.
@@ -21,7 +23,7 @@ var conditional = []string{
 func TestMetricsHaveTheDocumentedLabels(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../docs/metrics.md")
-	must(t, err)
+	must.Succeed(t, err)
 	pki, node, c := newAuthority(t), startBroker(t), newCluster(t)
 	hook := startProvider(t, "127.0.0.1:0", "client.authenticate", "client.connected")
 	e := c.prepare(fmt.Sprintf(`
@@ -47,17 +49,17 @@ upstreams:
 	e.launch()
 	e.awaitReady()
 	mustConnect(t, e.addr("mqtts"), pki.trusting(), "stays")
-	must(t, mustConnect(t, e.addr("mqtts"), pki.trusting(), "leaves").Close())
+	must.Succeed(t, mustConnect(t, e.addr("mqtts"), pki.trusting(), "leaves").Close())
 	bad := dial(t, e.addr("mqtts"))
 	bad.Write([]byte("not TLS"))
 	awaitClosed(t, bad)
 	emqx := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	_, err = emqx.load()
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = emqx.authenticate("stays")
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = emqx.call("OnClientConnected", field(1, field(1, emqx.node), field(2, "stays"))+field(2, field(1, emqx.node)))
-	must(t, err)
+	must.Succeed(t, err)
 	e.awaitActive("mqtts", 1)
 	request := dial(t, e.addr("web"))
 	request.Write([]byte("GET / HTTP/1.0\r\nHost: localhost\r\n\r\n"))

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // stableMetrics are metrics with their labels that dashboards and alerts of users rely on.
@@ -43,7 +45,7 @@ upstreams:
   emqx: {balance: round_robin, send_proxy: v2, endpoints: %s}
 `, pair.yaml(), endpoints(node.Addr(), dead)))
 	stays := mustConnect(t, e.addr("mqtts"), pki.trusting(), "a-client-id")
-	must(t, mustConnect(t, e.addr("mqtts"), pki.trusting(), "another-client-id").Close())
+	must.Succeed(t, mustConnect(t, e.addr("mqtts"), pki.trusting(), "another-client-id").Close())
 	bad := dial(t, e.addr("mqtts"))
 	bad.Write([]byte("not TLS"))
 	awaitClosed(t, bad)
@@ -51,7 +53,7 @@ upstreams:
 	if !e.hup() {
 		t.Fatal("the reload failed")
 	}
-	must(t, stays.ping())
+	must.Succeed(t, stays.ping())
 
 	clientData := regexp.MustCompile(fmt.Sprintf(`client-id|\b%d\b`, portOf(t, stays.LocalAddr().String())))
 	for series := range e.metrics() {

@@ -11,6 +11,7 @@ import (
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // fleet are clients that publish all the time. They send a message again after a reconnect if it was not acknowledged.
@@ -42,7 +43,7 @@ func startFleet(t testing.TB, n int, brokers []*recorder, addresses ...string) *
 	for i := range n {
 		id, addr := fmt.Sprint("device-", i), addresses[i%len(addresses)]
 		d, err := connect(addr, nil, id)
-		must(t, err)
+		must.Succeed(t, err)
 		f.all.Go(func() { f.publish(d, addr, id) })
 	}
 	t.Cleanup(f.stop)

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestMosquittoClientsExchangeMessages(t *testing.T) {
@@ -22,7 +24,7 @@ upstreams:
   emqx: {send_proxy: v2, endpoints: %s}
 `, pki.server().yaml(), endpoints(node.Addr())))
 	host, port, err := net.SplitHostPort(e.addr("mqtts"))
-	must(t, err)
+	must.Succeed(t, err)
 
 	for _, version := range []string{"mqttv31", "mqttv311", "mqttv5"} {
 		t.Run(version, func(t *testing.T) {

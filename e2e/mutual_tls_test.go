@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // mutualTLS is a listener that requests client certificates.
@@ -55,7 +56,7 @@ func TestOnlyClientsWithAValidCertificateAreAcceptedAndTheBrokerGetsTheirNames(t
 	if got := node.client(t, "with").TLVs; got.CN != "device-7" || got.Verify != 0 || !got.SSL {
 		t.Errorf("the broker got %+v", got)
 	}
-	must(t, d.leave())
+	must.Succeed(t, d.leave())
 	if line := e.awaitAccess("mqtt_client_id", "with"); line["ssl_client_s_dn_cn"] != "device-\x01\n7" {
 		t.Errorf("access log: %v", line)
 	}

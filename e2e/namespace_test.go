@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // A network of hosts. Each host is a network namespace with two interfaces: gossip with address 10.77.0.N, and data with 10.78.0.N for
@@ -77,7 +79,7 @@ func newInternet(t testing.TB, what string, hosts int) *internet {
 		etcNetns.Lock()
 		err := os.MkdirAll(h.etc(), 0o755) // its files replace those in /etc for processes of the host
 		etcNetns.Unlock()
-		must(t, err)
+		must.Succeed(t, err)
 		h.resolve("")
 		n.ip("netns", "add", h.namespace)
 		n.ip("-n", h.namespace, "link", "set", "lo", "up")
@@ -159,7 +161,7 @@ func (h *host) dialContext(ctx context.Context, network, address string) (conn n
 func (h *host) listen(address string) *net.TCPListener {
 	h.of.t.Helper()
 	var l net.Listener
-	must(h.of.t, h.do(func() error {
+	must.Succeed(h.of.t, h.do(func() error {
 		var err error
 		l, err = net.Listen("tcp", address)
 		return err

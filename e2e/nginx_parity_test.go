@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 var exampleEndpoint = regexp.MustCompile(`127\.0\.0\.1:218\d\d`)
@@ -19,7 +21,7 @@ var exampleEndpoint = regexp.MustCompile(`127\.0\.0\.1:218\d\d`)
 func nginxReplacement(t testing.TB, pair keyPair, brokers []*recorder) string {
 	t.Helper()
 	text, err := os.ReadFile("../configs/examples/nginx-replacement.yaml")
-	must(t, err)
+	must.Succeed(t, err)
 	next := 0
 	config := exampleEndpoint.ReplaceAllStringFunc(withoutComments(string(text)), func(string) string {
 		next++
@@ -52,7 +54,7 @@ func TestTheNginxReplacementExampleServesFifteenBrokers(t *testing.T) {
 		clients = append(clients, mustConnect(t, e.addr("mqtts"), pki.trusting(), fmt.Sprintf("client-%d", i)))
 	}
 	for i, d := range clients {
-		must(t, d.publish("a/b", []byte("c")))
+		must.Succeed(t, d.publish("a/b", []byte("c")))
 		id := fmt.Sprintf("client-%d", i)
 		at := slices.IndexFunc(brokers, func(b *recorder) bool { return len(b.Clients()) == 1 && b.Clients()[0].ID == id })
 		if at < 0 {
@@ -72,7 +74,7 @@ func TestTheNginxReplacementExampleServesFifteenBrokers(t *testing.T) {
 	old.MinVersion, old.MaxVersion = tls.VersionTLS10, tls.VersionTLS10
 	mustConnect(t, e.addr("mqtts"), old, "old-device")
 
-	must(t, clients[0].leave())
+	must.Succeed(t, clients[0].leave())
 	eventually(t, func() string {
 		for line := range strings.Lines(e.stdout.text()) {
 			if basicLine.MatchString(line) {
@@ -137,9 +139,9 @@ func basicFields(t testing.TB, log func() string) []string {
 func visit(t testing.TB, addr string, pki *authority, node *recorder) {
 	t.Helper()
 	d := mustConnect(t, addr, pki.trusting(), "visitor")
-	must(t, d.publish("a/b", make([]byte, 1000)))
-	must(t, d.ping())
-	must(t, d.leave())
+	must.Succeed(t, d.publish("a/b", make([]byte, 1000)))
+	must.Succeed(t, d.ping())
+	must.Succeed(t, d.leave())
 	eventually(t, func() string {
 		if node.Connections() > 0 {
 			return "the client is still connected"
@@ -182,7 +184,7 @@ func startNginx(t testing.TB, binary, dir string, pair keyPair, to string) strin
 	t.Helper()
 	address, conf := deadAddress(t), filepath.Join(dir, "nginx.conf")
 	mustWrite(t, conf, fmt.Appendf(nil, nginxConf, loadStream(), dir, basic, address, to, pair.cert, pair.key))
-	must(t, os.Chmod(dir, 0o777))
+	must.Succeed(t, os.Chmod(dir, 0o777))
 	runOther(t, exec.Command(binary, "-p", dir, "-c", conf), filepath.Join(dir, "nginx.pid")) // a probe would add a line to its log
 	return address
 }

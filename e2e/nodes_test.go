@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // node is a broker that can refuse clients.
@@ -56,7 +58,7 @@ type api struct {
 func startAPI(t testing.TB, address string) *api {
 	t.Helper()
 	l, err := net.Listen("tcp", address)
-	must(t, err)
+	must.Succeed(t, err)
 	a := &api{}
 	a.Server = &http.Server{Addr: l.Addr().String(), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		(*a.answer.Load())(w, r)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // startReverser starts OpenSSL's server that sends each line back in reverse. It serves one connection after the other.
@@ -16,8 +18,8 @@ func startReverser(t *testing.T, pair keyPair, options ...string) (addr string) 
 		"s_server", "-accept", "127.0.0.1:0", "-cert", pair.cert, "-key", pair.key, "-rev",
 	}, options...)...)
 	out, err := server.StdoutPipe()
-	must(t, err)
-	must(t, server.Start())
+	must.Succeed(t, err)
+	must.Succeed(t, server.Start())
 	t.Cleanup(func() { server.Process.Kill(); server.Wait() })
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		if addr, found := strings.CutPrefix(lines.Text(), "ACCEPT "); found {
@@ -33,10 +35,10 @@ func reversed(t *testing.T, addr string, options []string, lines ...string) (got
 	t.Helper()
 	client := exec.Command(program(t, "openssl"), append([]string{"s_client", "-quiet", "-connect", addr}, options...)...)
 	in, err := client.StdinPipe()
-	must(t, err)
+	must.Succeed(t, err)
 	out, err := client.StdoutPipe()
-	must(t, err)
-	must(t, client.Start())
+	must.Succeed(t, err)
+	must.Succeed(t, client.Start())
 	defer func() { client.Process.Kill(); client.Wait() }()
 	answers := bufio.NewScanner(out)
 	for _, line := range lines {

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"reflect"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestOpenSSLGetsACertificateThatItCanVerify(t *testing.T) {
@@ -35,7 +37,7 @@ func TestOpenSSLGetsACertificateThatItCanVerify(t *testing.T) {
 			continue
 		}
 		leaf, err := x509.ParseCertificate(block.Bytes)
-		must(t, err)
+		must.Succeed(t, err)
 		if got := reflect.TypeOf(leaf.PublicKey); got != c.want {
 			t.Errorf("%v: shown %v, want %v", c.options, got, c.want)
 		}

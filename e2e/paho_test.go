@@ -9,6 +9,8 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 	paho5 "github.com/eclipse/paho.golang/paho"
 	paho3 "github.com/eclipse/paho.mqtt.golang"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // client is a paho client for MQTT 3.1.1 or 5.
@@ -53,7 +55,7 @@ func (c *client311) await(token paho3.Token) {
 	if !token.WaitTimeout(patience()) {
 		c.t.Fatal("no answer from the broker")
 	}
-	must(c.t, token.Error())
+	must.Succeed(c.t, token.Error())
 }
 
 func (c *client311) subscribe(topic string) { c.t.Helper(); c.await(c.paho.Subscribe(topic, 1, nil)) }
@@ -84,7 +86,7 @@ func connect5With(t testing.TB, conn net.Conn, id string, disconnected func(*pah
 	ctx, cancel := c.bounded()
 	defer cancel()
 	_, err := c.paho.Connect(ctx, &paho5.Connect{ClientID: id, KeepAlive: 30, CleanStart: true})
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		c.paho.Disconnect(&paho5.Disconnect{}) // the broker may have closed the connection
 		finishes(t, "the client "+id, func() { <-c.paho.Done() })
@@ -107,7 +109,7 @@ func (c *client5) subscribe(topic string) {
 	ctx, cancel := c.bounded()
 	defer cancel()
 	_, err := c.paho.Subscribe(ctx, &paho5.Subscribe{Subscriptions: []paho5.SubscribeOptions{{Topic: topic, QoS: 1}}})
-	must(c.t, err)
+	must.Succeed(c.t, err)
 }
 
 func (c *client5) publish(topic, payload string) {
@@ -115,7 +117,7 @@ func (c *client5) publish(topic, payload string) {
 	ctx, cancel := c.bounded()
 	defer cancel()
 	_, err := c.paho.Publish(ctx, &paho5.Publish{Topic: topic, QoS: 1, Payload: []byte(payload)})
-	must(c.t, err)
+	must.Succeed(c.t, err)
 }
 
 func (c *client5) received() <-chan string { return c.messages }

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const (
@@ -26,10 +28,10 @@ func (h *host) serves(e *edge, clients int) (by map[string]int) {
 	}
 	for i := range clients {
 		conn, err := h.dial(e.addr("mqtt"))
-		must(h.of.t, err)
+		must.Succeed(h.of.t, err)
 		d, err := introduce(conn, fmt.Sprint("client-", i), 0)
-		must(h.of.t, err)
-		must(h.of.t, d.leave())
+		must.Succeed(h.of.t, err)
+		must.Succeed(h.of.t, d.leave())
 	}
 	by = map[string]int{}
 	for _, ep := range e.upstream("emqx").Endpoints {

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // startTLSEndpoint shows a certificate with this name, and sends it over the connection.
@@ -16,7 +18,7 @@ func startTLSEndpoint(t testing.TB, pki *authority, name string) string {
 	t.Helper()
 	pair := pki.issue(name, issued(name))
 	cert, err := tls.LoadX509KeyPair(pair.cert, pair.key)
-	must(t, err)
+	must.Succeed(t, err)
 	return startFake(t, func(c net.Conn) {
 		c.SetDeadline(time.Now().Add(patience()))
 		secure := tls.Server(c, &tls.Config{Certificates: []tls.Certificate{cert}})
@@ -72,7 +74,7 @@ upstreams:
 					continue
 				}
 				leaf, err := x509.ParseCertificate(block.Bytes)
-				must(t, err)
+				must.Succeed(t, err)
 				if got := leaf.Subject.CommonName; got != want {
 					t.Errorf("%v: reached %s, want %s", args, got, want)
 				}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // authority is a CA with a folder for its certificates.
@@ -24,7 +25,7 @@ type authority struct {
 func newAuthority(t testing.TB) *authority {
 	t.Helper()
 	root, err := ca.New()
-	must(t, err)
+	must.Succeed(t, err)
 	a := &authority{t: t, ca: root, dir: t.TempDir()}
 	mustWrite(t, a.file(), root.PEM())
 	return a
@@ -43,10 +44,10 @@ func (p keyPair) yaml() string { return fmt.Sprintf("{cert_file: %q, key_file: %
 func (p keyPair) leaf(t testing.TB) *x509.Certificate {
 	t.Helper()
 	text, err := os.ReadFile(p.cert)
-	must(t, err)
+	must.Succeed(t, err)
 	block, _ := pem.Decode(text)
 	leaf, err := x509.ParseCertificate(block.Bytes)
-	must(t, err)
+	must.Succeed(t, err)
 	return leaf
 }
 
@@ -65,9 +66,9 @@ func (a *authority) reissue(pair keyPair, leaf ca.Leaf) {
 		leaf.IPs = append(leaf.IPs, net.IPv4(127, 0, 0, 1), net.IPv6loopback)
 	}
 	cert, key, err := a.ca.Issue(leaf)
-	must(a.t, err)
+	must.Succeed(a.t, err)
 	mustWrite(a.t, pair.cert, cert)
-	must(a.t, os.WriteFile(pair.key, key, 0o600))
+	must.Succeed(a.t, os.WriteFile(pair.key, key, 0o600))
 }
 
 // server issues a certificate for edge.example, the server name of trusting.
@@ -80,7 +81,7 @@ func (a *authority) server() keyPair {
 func (a *authority) crl(file string, serials ...*big.Int) {
 	a.t.Helper()
 	list, err := a.ca.CRL(serials...)
-	must(a.t, err)
+	must.Succeed(a.t, err)
 	mustWrite(a.t, file, list)
 }
 
@@ -93,7 +94,7 @@ func (a *authority) trusting(shown ...keyPair) *tls.Config {
 	c := &tls.Config{RootCAs: roots, ServerName: "edge.example"}
 	for _, pair := range shown {
 		cert, err := tls.LoadX509KeyPair(pair.cert, pair.key)
-		must(a.t, err)
+		must.Succeed(a.t, err)
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &cert, nil }
 	}
 	return c

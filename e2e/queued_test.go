@@ -5,6 +5,8 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestSIGTERMAnswersClientsInTheAcceptQueue(t *testing.T) {
@@ -63,7 +65,7 @@ func queue(t *testing.T, addr string, clients int) []net.Conn {
 	var waiting []net.Conn
 	for range clients {
 		c, err := dialer("127.0.0.1").Dial("tcp", addr)
-		must(t, err)
+		must.Succeed(t, err)
 		waiting = append(waiting, c)
 	}
 	return waiting

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // Scripts, dashboards and alerts rely on the interfaces of the released versions.
@@ -48,7 +50,7 @@ var (
 func commands(t *testing.T, program string, path ...string) map[string]bool {
 	t.Helper()
 	out, err := exec.Command(program, append(path, "--help")...).Output()
-	must(t, err)
+	must.Succeed(t, err)
 	name := strings.Join(path, " ")
 	found := map[string]bool{name: true}
 	for _, m := range aFlag.FindAllStringSubmatch(string(out), -1) {
@@ -68,7 +70,7 @@ func TestReleasedConfigurationKeysStillExist(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		keys := func(program string) map[string]bool {
 			out, err := exec.Command(program, "schema").Output()
-			must(t, err)
+			must.Succeed(t, err)
 			return paths(t, out, func(path string) bool {
 				mandatory := strings.HasSuffix(path, ".minLength") || strings.HasSuffix(path, ".minItems") || strings.HasSuffix(path, ".required")
 				return strings.Contains(path, ".properties.") && !mandatory // a key may become optional
@@ -136,9 +138,9 @@ upstreams:
 			mustConnect(t, e.addr("mqtts"), pki.trusting(), "secure")
 			emqx := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 			_, err := emqx.load()
-			must(t, err)
+			must.Succeed(t, err)
 			_, err = emqx.authenticate("device")
-			must(t, err)
+			must.Succeed(t, err)
 			return e
 		}
 		before, now := use(r.program(t)).interfaces(), use(mqedge)
@@ -183,7 +185,7 @@ func TestReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
 			var names [2]map[string]bool
 			for i, dir := range []string{r.source(t), ".."} {
 				text, err := os.ReadFile(filepath.Join(dir, "docs", page))
-				must(t, err)
+				must.Succeed(t, err)
 				names[i] = map[string]bool{}
 				for _, m := range first.FindAllStringSubmatch(string(text), -1) {
 					names[i][m[1]] = true

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // release is a released version. Later versions must be compatible with it.
@@ -118,7 +120,7 @@ upstreams:
 		t.Fatal(errs)
 	}
 	loaded, err := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials()).load()
-	must(t, err)
+	must.Succeed(t, err)
 	for _, next := range []struct{ name, program string }{{"today's", mqedge}, {"the released one", before}, {"today's again", mqedge}} {
 		l.install(next.program)
 		l.upgrade()
@@ -204,7 +206,7 @@ func stateFilesWorkInBothVersions(t *testing.T, r release) {
 		first.awaitReady()
 		first.awaitEndpoints("emqx", node.address())
 		loaded, err := startEMQX(t, first.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials()).load()
-		must(t, err)
+		must.Succeed(t, err)
 		agent.signal(syscall.SIGKILL)
 		agent.exit()
 		first.signal(syscall.SIGTERM)

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAHundredReloadsUnderTrafficLoseNoConnection(t *testing.T) {
@@ -107,7 +109,7 @@ upstreams:
 	}
 	e.awaitActive("mqtts", publishers)
 	for _, d := range crowd {
-		must(t, d.leave())
+		must.Succeed(t, d.leave())
 	}
 	e.awaitActive("mqtts", 0)
 	e.awaitNoMoreThan(before)
@@ -134,7 +136,7 @@ func TestFailedReloadsLeakNothing(t *testing.T) {
 	e := start(t, config)
 	before := e.metrics()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer taken.Close()
 	e.configure("access_log: {path: new.log}\n" + strings.Replace(config, "listeners:", fmt.Sprintf(
 		"listeners:\n  another: {bind: [127.0.0.2:0, 127.0.0.3:0], upstream: emqx}\n  taken: {bind: %q, upstream: emqx}", taken.Addr()), 1))
@@ -159,7 +161,7 @@ func TestAReloadWithAnInvalidFileChangesNothing(t *testing.T) {
 
 	e.configure(strings.Replace(good, "upstream: emqx", "upstream: emxq, idle_timout: 5s", 1))
 	status, body, err := e.request("POST", "/api/v1/reload", "")
-	must(t, err)
+	must.Succeed(t, err)
 	if status != 422 || !containsAll(body, []string{
 		"mqedge.yaml:4:39: listeners.mqtt.upstream: there is no upstream", "did you mean",
 		"mqedge.yaml:4:45: listeners.mqtt.idle_timout: ", "idle_timeout",
@@ -172,23 +174,23 @@ func TestAReloadWithAnInvalidFileChangesNothing(t *testing.T) {
 	e.awaitLog("reload failed", "stays in force", "mqedge.yaml:4:39")
 
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer taken.Close()
 	e.configure(strings.Replace(good, "listeners:", fmt.Sprintf("listeners:\n  other: {bind: %q, upstream: emqx}", taken.Addr()), 1))
 	status, body, err = e.request("POST", "/api/v1/reload", "")
-	must(t, err)
+	must.Succeed(t, err)
 	if status != 422 || !containsAll(body, []string{"listeners.other.bind", taken.Addr().String(), "ss -ltnp"}) {
 		t.Errorf("with a taken port: %d %s", status, body)
 	}
 
-	must(t, os.Remove(e.path("mqedge.yaml")))
+	must.Succeed(t, os.Remove(e.path("mqedge.yaml")))
 	if e.hup() {
 		t.Error("SIGHUP accepted a missing file")
 	}
 	if e.call("GET", "/api/v1/config") != before || e.addr("mqtt") != addr {
 		t.Error("the failed reloads have changed something")
 	}
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 	mustConnect(t, addr, nil, "comes")
 	e.awaitMetric(`mqedge_reloads_total{result="failed"}`, 4)
 	e.awaitMetric(`mqedge_reloads_total{result="ok"}`, 0)
@@ -206,7 +208,7 @@ upstreams:
 	e := start(t, fmt.Sprintf(config, "old", addr, endpoints(node.address())))
 	d := mustConnect(t, addr, nil, "stays")
 	e.reload(fmt.Sprintf(config, "new", addr, endpoints(node.address())))
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 	mustConnect(t, addr, nil, "comes")
 	e.awaitActive("new", 1)
 	for series := range e.metrics() {
@@ -214,7 +216,7 @@ upstreams:
 			t.Errorf("still there: %s", series)
 		}
 	}
-	must(t, d.leave())
+	must.Succeed(t, d.leave())
 	if line := e.awaitAccess("mqtt_client_id", "stays"); line["listener"] != "old" {
 		t.Errorf("access log: %v", line)
 	}
@@ -236,8 +238,8 @@ listeners:
 	if _, err := connect(addr, nil, "late"); err == nil {
 		t.Error("the port still accepts connections")
 	}
-	must(t, d.ping())
-	must(t, d.leave())
+	must.Succeed(t, d.ping())
+	must.Succeed(t, d.leave())
 	e.awaitAccess("mqtt_client_id", "stays")
 }
 
@@ -291,7 +293,7 @@ upstreams:
 		}
 	}
 	for _, d := range old {
-		must(t, d.ping())
+		must.Succeed(t, d.ping())
 	}
 	crowd(t, e, 2)
 	if a.came() != 2 || b.came() != 4 {
@@ -320,15 +322,15 @@ listeners:
 			return ""
 		})
 	}
-	must(t, mustConnect(t, e.addr("mqtt"), nil, "early").leave())
+	must.Succeed(t, mustConnect(t, e.addr("mqtt"), nil, "early").leave())
 	lines("old.log", "mqtt early\n")
 	stays, ofGone := mustConnect(t, e.addr("mqtt"), nil, "stays"), mustConnect(t, e.addr("gone"), nil, "outlives")
 
 	e.reload(fmt.Sprintf(config, "new.log"))
-	must(t, stays.leave())
+	must.Succeed(t, stays.leave())
 	lines("new.log", "mqtt stays\n")
 	e.awaitOldAccessLogClosed("old.log")
-	must(t, ofGone.leave()) // its listener was removed
+	must.Succeed(t, ofGone.leave()) // its listener was removed
 	lines("new.log", "mqtt stays\ngone outlives\n")
 	lines("old.log", "mqtt early\n")
 }
@@ -342,7 +344,7 @@ func (e *edge) awaitOldAccessLogClosed(file string) {
 	}
 	eventually(e.t, func() string {
 		descriptors, err := os.ReadDir(folder)
-		must(e.t, err)
+		must.Succeed(e.t, err)
 		for _, d := range descriptors {
 			if to, _ := os.Readlink(folder + "/" + d.Name()); to == e.path(file) {
 				return file + " is still open"
@@ -371,7 +373,7 @@ func TestOverlappingReloadsSucceed(t *testing.T) {
 		})
 	}
 	work.Wait()
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 	mustConnect(t, e.addr("mqtt"), nil, "comes")
 	e.awaitMetric(`mqedge_reloads_total{result="failed"}`, 0)
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // restarting is a configuration with fixed addresses, which the next process needs too.
@@ -96,7 +98,7 @@ func TestARestartDuringALongDrainKeepsServingHooks(t *testing.T) {
 	stays := crowd(t, old, 3)
 	emqx := startEMQX(t, calls, "emqx@10.0.0.1", insecure.NewCredentials())
 	_, err := emqx.load()
-	must(t, err)
+	must.Succeed(t, err)
 	caller := startCaller(t, emqx)
 	caller.works(t, "before the restart")
 
@@ -141,7 +143,7 @@ func TestWithASystemdSocketCallsWaitForTheNextProcess(t *testing.T) {
 	stays := crowd(t, old.edge, 3)
 	emqx := startEMQX(t, calls.Addr().String(), "emqx@10.0.0.1", insecure.NewCredentials())
 	_, err := emqx.load()
-	must(t, err)
+	must.Succeed(t, err)
 	caller := startCaller(t, emqx)
 	old.signal(syscall.SIGTERM)
 	old.awaitLog("msg=draining")
@@ -199,7 +201,7 @@ func TestAnAddressOfAnotherProcessIsReportedAndTakenOverLater(t *testing.T) {
 	t.Parallel()
 	m, node := newManager(t), startFake(t, acknowledge)
 	taken, err := net.Listen("tcp", reserved(t, "127.0.0.10:0"))
-	must(t, err)
+	must.Succeed(t, err)
 	defer taken.Close()
 	address := taken.Addr().String()
 	config := fmt.Sprintf("listeners:\n  a: {bind: \"127.0.0.1:0\", upstream: emqx}\n  b: {bind: %q, upstream: emqx}\nupstreams:\n  emqx: {endpoints: %s}\n",
@@ -231,7 +233,7 @@ func TestAnUpgradeMovesHooksAndClients(t *testing.T) {
 	calls := l.addr("hooks")
 	emqx := startEMQX(t, calls, "emqx@10.0.0.1", insecure.NewCredentials())
 	_, err := emqx.load()
-	must(t, err)
+	must.Succeed(t, err)
 	caller := startCaller(t, emqx)
 	before := dialWire(t, calls)
 	before.authenticate("device")
@@ -244,7 +246,7 @@ func TestAnUpgradeMovesHooksAndClients(t *testing.T) {
 		t.Errorf("exit code %d of the old process", code)
 	}
 	for _, d := range stays {
-		must(t, d.ping())
+		must.Succeed(t, d.ping())
 	}
 	if n := caller.failed.Load(); n > 0 {
 		t.Errorf("%d calls failed: %v", n, *caller.last.Load())
@@ -263,7 +265,7 @@ func TestADrainingEdgeKeepsTheProvidersThatItAnnounces(t *testing.T) {
 	old.awaitEndpoints("hooks", hooks.addr)
 	emqx := startEMQX(t, old.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	_, err := emqx.load()
-	must(t, err)
+	must.Succeed(t, err)
 	caller := startCaller(t, emqx)
 	caller.works(t, "before the restart")
 	old.signal(syscall.SIGTERM)

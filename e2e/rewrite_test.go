@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestRoutesChangeThePathsOfRequestsAndRedirects(t *testing.T) {
@@ -65,9 +67,9 @@ upstreams:
 		c := dial(t, e.addr("web"))
 		fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: edge.example\r\n\r\n", target)
 		response, err := http.ReadResponse(bufio.NewReader(c), nil)
-		must(t, err)
+		must.Succeed(t, err)
 		body, err := io.ReadAll(response.Body)
-		must(t, err)
+		must.Succeed(t, err)
 		response.Body.Close()
 		got := fmt.Sprintf("%d %s", response.StatusCode, cmp.Or(response.Header.Get("Location"), string(body)))
 		if response.StatusCode >= 400 {
@@ -99,7 +101,7 @@ func TestRequestHeadersReplaceTheClientsInEveryProtocol(t *testing.T) {
 	}))
 	grpc_health_v1.RegisterHealthServer(calls, health.NewServer())
 	socket, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	go calls.Serve(socket)
 	t.Cleanup(calls.Stop)
 
@@ -127,18 +129,18 @@ upstreams:
 			"\x82\x8f\x00\x00\x00\x00\x10\x0d\x00\x04MQTT\x04\x02\x00\x00\x00\x01x",
 	} {
 		_, err := io.WriteString(dial(t, e.addr("all")), request)
-		must(t, err)
+		must.Succeed(t, err)
 		if got := awaitValue(t, "the request", seen); got != want {
 			t.Errorf("%s: the endpoint got %s, want %s", protocol, got, want)
 		}
 	}
 
 	client, err := grpc.NewClient(e.addr("all"), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(t, err)
+	must.Succeed(t, err)
 	defer client.Close()
 	ctx := metadata.AppendToOutgoingContext(t.Context(), "x-real-ip", "10.0.0.1", "x-admin", "yes", "x_admin", "yes", "x-zone", "mine", "x-other", "kept")
 	_, err = grpc_health_v1.NewHealthClient(client).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
-	must(t, err)
+	must.Succeed(t, err)
 	if got := awaitValue(t, "the call", seen); got != want {
 		t.Errorf("grpc: the endpoint got %s, want %s", got, want)
 	}

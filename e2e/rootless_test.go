@@ -8,17 +8,19 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // rootlessEngine answers as a rootless Docker Engine with one container on its host network.
 func rootlessEngine(t testing.TB) (socket string) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "mqedge-rootless-") // the path of a socket must be short
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	socket = filepath.Join(dir, "docker.sock")
 	l, err := net.Listen("unix", socket)
-	must(t, err)
+	must.Succeed(t, err)
 	type object = map[string]any
 	labels := object{"mqedge.service": "emqx"}
 	answers := map[string]any{

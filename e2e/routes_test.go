@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // nodes are brokers, each of which is the only endpoint of an upstream.
@@ -159,7 +160,7 @@ upstreams:
 			grpc.WithDefaultCallOptions(grpc.ForceCodec(raw{})), grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 				return dialer.DialContext(ctx, "tcp", addr)
 			}))
-		must(t, err)
+		must.Succeed(t, err)
 		t.Cleanup(func() { c.Close() })
 		ctx, cancel := context.WithTimeout(context.Background(), patience())
 		defer cancel()
@@ -188,7 +189,7 @@ func TestAReloadSendsNewClientsElsewhereAndKeepsTheOthers(t *testing.T) {
 	if line := e.awaitAccess("mqtt_client_id", "c"); line["reason"] != "no_route" {
 		t.Errorf("access log: %v", line)
 	}
-	must(t, before.ping())
+	must.Succeed(t, before.ping())
 }
 
 func TestAListOfClientsInAFileIsWatchedAndABadOneIsNotUsed(t *testing.T) {
@@ -242,8 +243,8 @@ func TestAShareOfTheClientsIsTheSameOnEveryEdgeAndGrows(t *testing.T) {
 		for i := range clients {
 			id := fmt.Sprintf("device-%d", i)
 			d, err := connect(e.addr("mqtt"), nil, id)
-			must(t, err)
-			must(t, d.leave())
+			must.Succeed(t, err)
+			must.Succeed(t, d.leave())
 			if n := all["new"].total(); n > before {
 				found[id], before = true, n
 			}
@@ -288,8 +289,8 @@ listeners: {mqtt: {bind: 127.0.0.1:0, routes: [{client_id: "gw-*", upstream: gat
 		}
 		return ""
 	})
-	must(t, gateway.ping())
-	must(t, other.ping())
+	must.Succeed(t, gateway.ping())
+	must.Succeed(t, other.ping())
 	if n := all["gateways"].total() + all["rest"].total(); n != 2 {
 		t.Errorf("%d connections came to the brokers", n)
 	}

@@ -9,13 +9,15 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // startSource starts a server that sends so many line ends to each client and closes.
 func startSource(t *testing.T, n int) (addr string) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { ln.Close() })
 	go func() {
 		for {
@@ -49,11 +51,11 @@ upstreams:
 			args := append(strings.Fields(options), "-quiet", "-msg", "-maxfraglen", strconv.Itoa(size), "-connect", e.addr("tls"))
 			client := exec.Command(openssl, append([]string{"s_client"}, args...)...)
 			out, err := client.Output()
-			must(t, err)
+			must.Succeed(t, err)
 			largest, total := 0, 0
 			for _, header := range recordHeader.FindAllSubmatch(out, -1) {
 				n, err := strconv.ParseUint(string(header[2])+string(header[3]), 16, 16)
-				must(t, err)
+				must.Succeed(t, err)
 				if string(header[1]) == "17" {
 					total += int(n)
 				}

@@ -5,13 +5,15 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestConnectionsUseAllSourceAddressesEvenly(t *testing.T) {
 	t.Parallel()
 	one, two := startFake(t, acknowledge), startFake(t, acknowledge)
 	_, port, err := net.SplitHostPort(one.address())
-	must(t, err)
+	must.Succeed(t, err)
 	sources := []string{"127.0.0.11", "127.0.0.12"}
 	e := balanced(t, fmt.Sprintf("{balance: round_robin, source_addresses: [127.0.0.11, 127.0.0.12], endpoints: %s}",
 		endpoints("localhost:"+port, two.address()))) // names must work too
@@ -21,7 +23,7 @@ func TestConnectionsUseAllSourceAddressesEvenly(t *testing.T) {
 		f.mu.Lock()
 		for _, c := range f.conns {
 			host, _, err := net.SplitHostPort(c.RemoteAddr().String())
-			must(t, err)
+			must.Succeed(t, err)
 			came[host]++
 		}
 		f.mu.Unlock()
@@ -36,7 +38,7 @@ func TestConnectionsUseAllSourceAddressesEvenly(t *testing.T) {
 		t.Errorf("each has %v ports", n)
 	}
 	for _, d := range clients[1:] {
-		must(t, d.leave())
+		must.Succeed(t, d.leave())
 	}
 	eventually(t, func() string {
 		held := 0.0

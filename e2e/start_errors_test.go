@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // failedStart runs mqedge with a configuration it cannot start with.
@@ -32,7 +34,7 @@ func simple(bind string) string {
 func TestATakenPortIsReportedWithARemedy(t *testing.T) {
 	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer taken.Close()
 	for key, config := range map[string]string{
 		"listeners.mqtt.bind": simple(taken.Addr().String()),
@@ -66,9 +68,9 @@ func TestAPrivilegedPortIsReportedWithARemedy(t *testing.T) {
 		const nobody = 65534
 		e.cmd.SysProcAttr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
 		for dir := e.dir; len(dir) > len(os.TempDir()); dir = filepath.Dir(dir) {
-			must(t, os.Chmod(dir, 0o755))
+			must.Succeed(t, os.Chmod(dir, 0o755))
 		}
-		must(t, os.Chmod(filepath.Dir(mqedge), 0o755))
+		must.Succeed(t, os.Chmod(filepath.Dir(mqedge), 0o755))
 	})
 	if code != 1 || !containsAll(says, []string{"listeners.mqtt.bind", "127.0.0.1:883", "permission denied", "CAP_NET_BIND_SERVICE"}) {
 		t.Errorf("exit code %d: %s", code, says)
@@ -111,7 +113,7 @@ upstreams:
 
 func TestAMissingFileIsAnInvalidConfiguration(t *testing.T) {
 	t.Parallel()
-	says, code := failedStart(t, "", func(e *edge) { must(t, os.Remove(e.path("mqedge.yaml"))) })
+	says, code := failedStart(t, "", func(e *edge) { must.Succeed(t, os.Remove(e.path("mqedge.yaml"))) })
 	if code != 2 || !containsAll(says, []string{"mqedge.yaml:1:1: cannot read the file: no such file or directory"}) {
 		t.Errorf("exit code %d: %s", code, says)
 	}

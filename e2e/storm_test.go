@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // arrivals is a broker that records when its clients connect.
@@ -219,7 +221,7 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 	})
 
 	c, err := dialer("127.1.0.1").Dial("tcp", addr)
-	must(t, err)
+	must.Succeed(t, err)
 	defer c.Close()
 	if f := fateOf(c, 4, "another"); f != served {
 		t.Errorf("the client of another network: %s", f)
@@ -247,7 +249,7 @@ func TestOnlyFullHandshakesArePaced(t *testing.T) {
 	resuming := pki.trusting()
 	resuming.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 	first := mustConnect(t, addr, resuming, "first") // gets a session ticket
-	must(t, first.leave())
+	must.Succeed(t, first.leave())
 
 	began := time.Now()
 	results := make(chan map[fate]int, 1)

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // rsyslog is a real server. It writes the fields that it has parsed into a file.
@@ -18,7 +20,7 @@ type rsyslog struct {
 
 func newRsyslog(t *testing.T) *rsyslog {
 	dir, err := os.MkdirTemp("", "syslog") // the path of a socket is short
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	r := &rsyslog{dir, deadAddress(t)}
 	host, port, _ := strings.Cut(r.address, ":")
@@ -40,7 +42,7 @@ func (r *rsyslog) path(name string) string { return filepath.Join(r.dir, name) }
 
 func (r *rsyslog) start(t *testing.T) (stop func()) {
 	cmd := exec.Command(program(t, "rsyslogd"), "-n", "-f", r.path("conf"), "-i", "NONE")
-	must(t, cmd.Start())
+	must.Succeed(t, cmd.Start())
 	stop = sync.OnceFunc(func() { cmd.Process.Kill(); cmd.Wait() })
 	t.Cleanup(stop)
 	return stop

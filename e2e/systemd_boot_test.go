@@ -11,6 +11,8 @@ import (
 	"time"
 
 	paho5 "github.com/eclipse/paho.golang/paho"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // booted is a container in which systemd runs the service with the units of deploy/systemd. Its programs are those of this host.
@@ -48,11 +50,11 @@ func boot(t *testing.T) *booted {
 	dir := t.TempDir()
 	b := &booted{units: filepath.Join(dir, "units"), config: filepath.Join(dir, "config"), programs: filepath.Join(dir, "local", "bin")}
 	for _, folder := range []string{b.units, b.config, b.programs} {
-		must(t, os.MkdirAll(folder, 0o755))
+		must.Succeed(t, os.MkdirAll(folder, 0o755))
 	}
 	for _, name := range []string{"mqedge.service", "mqedge.socket"} {
 		text, err := os.ReadFile(unitFolder + name)
-		must(t, err)
+		must.Succeed(t, err)
 		mustWrite(t, filepath.Join(b.units, name), text)
 	}
 	mustWrite(t, filepath.Join(b.units, "broker.service"), []byte(brokerUnit))
@@ -60,7 +62,7 @@ func boot(t *testing.T) *booted {
 	mustWrite(t, filepath.Join(dir, "machine-id"), []byte(strings.Repeat("1", 32)+"\n")) // without one, systemd asks questions
 	writeProgram(t, filepath.Join(dir, "boot"), []byte(bootScript))
 	program, err := os.ReadFile(mqedge)
-	must(t, err)
+	must.Succeed(t, err)
 	writeProgram(t, filepath.Join(b.programs, "mqedge"), program)
 	options := []string{"--cgroupns", "private", "--cap-add", "SYS_ADMIN", "--security-opt", "apparmor=unconfined", "-e", "container=docker",
 		"--tmpfs", "/run", "--tmpfs", "/tmp", "--tmpfs", "/var", "--entrypoint", "/boot"}
@@ -189,12 +191,12 @@ func TestABootedSystemdSupervisesTheServiceAcrossUpgrades(t *testing.T) {
 
 	// A failed upgrade leaves the main process.
 	main := b.served()
-	must(t, os.Rename(program, program+".good"))
+	must.Succeed(t, os.Rename(program, program+".good"))
 	writeProgram(t, program, []byte("#!/bin/sh\nexit 7\n"))
 	if out, ok := b.exec(installed+".good", "upgrade"); ok || !strings.Contains(out, "ended before it served") {
 		t.Errorf("an upgrade to a program that ends: %s", out)
 	}
-	must(t, os.Rename(program+".good", program))
+	must.Succeed(t, os.Rename(program+".good", program))
 	if now := b.served(); now != main {
 		t.Errorf("a failed upgrade replaced the main process %s by %s", main, now)
 	}
@@ -209,10 +211,10 @@ func TestABootedSystemdSupervisesTheServiceAcrossUpgrades(t *testing.T) {
 	b.systemctl("reload", "mqedge")
 	b.awaitLog("mqedge["+main+"]", "msg=reloaded")
 	dropIns := filepath.Join(b.units, "mqedge.service.d")
-	must(t, os.Mkdir(dropIns, 0o755))
+	must.Succeed(t, os.Mkdir(dropIns, 0o755))
 	mustWrite(t, filepath.Join(dropIns, "watchdog.conf"), []byte("[Service]\nWatchdogSec=10s\n")) // from the next start on
 	conf, err := os.ReadFile(unitFolder + "reload-upgrades.conf")
-	must(t, err)
+	must.Succeed(t, err)
 	mustWrite(t, filepath.Join(dropIns, "reload-upgrades.conf"), conf)
 	b.systemctl("daemon-reload")
 

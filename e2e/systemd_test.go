@@ -10,6 +10,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // manager receives the notifications for systemd.
@@ -23,11 +25,11 @@ type manager struct {
 func newManager(t testing.TB) *manager {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "mqedge-") // the path of a socket must be short
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	m := &manager{t: t, path: filepath.Join(dir, "notify")}
 	l, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: m.path, Net: "unixgram"})
-	must(t, err)
+	must.Succeed(t, err)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -82,7 +84,7 @@ func (l *upgradable) underSystemd(m *manager, names []string, sockets ...net.Lis
 		case *net.UnixListener:
 			f, err = s.File()
 		}
-		must(l.t, err)
+		must.Succeed(l.t, err)
 		l.t.Cleanup(func() { f.Close() })
 		l.cmd.ExtraFiles = append(l.cmd.ExtraFiles, f)
 	}
@@ -98,7 +100,7 @@ func listen(t testing.TB, network, address string) net.Listener {
 	var plain net.ListenConfig
 	plain.SetMultipathTCP(false) // the default of systemd
 	l, err := plain.Listen(t.Context(), network, address)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l
 }
@@ -122,7 +124,7 @@ func TestSystemdStartsReloadsUpgradesAndStopsTheService(t *testing.T) {
 	l.kill(syscall.SIGUSR2)
 	l.awaitLog("upgrade failed, this process goes on")
 	_, err := syscall.Wait4(-first, nil, 0, nil) // the new process was a child of the service manager, which is this test
-	must(t, err)
+	must.Succeed(t, err)
 	m.awaitMessages("WATCHDOG=1", "WATCHDOG=1")
 
 	l.configure(config)

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // halfCloser is a TCP or TLS connection.
@@ -35,8 +37,8 @@ func TestAClientGetsTheAnswerAfterItHasClosedItsSide(t *testing.T) {
 	} {
 		question := make([]byte, 300_000)
 		_, err := c.Write(question)
-		must(t, err)
-		must(t, c.CloseWrite())
+		must.Succeed(t, err)
+		must.Succeed(t, c.CloseWrite())
 		answer, err := io.ReadAll(c)
 		if err != nil || string(answer) != fmt.Sprintf("%x", sha256.Sum256(question)) {
 			t.Errorf("%s: answer %q, %v", name, answer, err)
@@ -65,8 +67,8 @@ func TestAnEndpointGetsDataAfterItHasClosedItsSide(t *testing.T) {
 			t.Errorf("%s: received %q, %v", name, said, err)
 		}
 		_, err = c.Write([]byte("and to you"))
-		must(t, err)
-		must(t, c.CloseWrite())
+		must.Succeed(t, err)
+		must.Succeed(t, c.CloseWrite())
 		if got := awaitValue(t, "the endpoint", received); got != "and to you" {
 			t.Errorf("%s: the endpoint received %q", name, got)
 		}

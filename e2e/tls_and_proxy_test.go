@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTheBrokerSeesTheAddressAndTheTLSDetailsOfClients(t *testing.T) {
@@ -100,7 +101,7 @@ upstreams:
   emqx: {endpoints: %s}
 `, endpoints(node.Addr())))
 	d := mustConnect(t, e.addr("mqtt"), nil, "plain")
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 	if got := node.client(t, "plain"); got.ProxyVersion != 0 || got.Addr.String() == d.LocalAddr().String() {
 		t.Errorf("the broker saw %v by PROXY v%d", got.Addr, got.ProxyVersion)
 	}

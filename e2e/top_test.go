@@ -12,6 +12,8 @@ import (
 
 	"github.com/creack/pty"
 	"golang.org/x/term"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // screen is `mqedge top` in a pseudo terminal.
@@ -29,15 +31,15 @@ func startTop(t testing.TB, e *edge, environment ...string) *screen {
 	s := &screen{t: t, out: &output{}}
 	var err error
 	s.pty, s.tty, err = pty.Open()
-	must(t, err)
+	must.Succeed(t, err)
 	s.resize(100)
 	s.before, err = term.GetState(int(s.tty.Fd()))
-	must(t, err)
+	must.Succeed(t, err)
 	s.cmd = exec.Command(mqedge, "top", "--admin", e.admin, "--interval", "100ms")
 	s.cmd.Stdin, s.cmd.Stdout, s.cmd.Stderr = s.tty, s.tty, s.tty
 	s.cmd.Env = append(append(os.Environ(), "TERM=xterm-256color", "NO_COLOR="), environment...)
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	must(t, s.cmd.Start())
+	must.Succeed(t, s.cmd.Start())
 	read := make(chan struct{})
 	go func() {
 		defer close(read)
@@ -54,7 +56,7 @@ func startTop(t testing.TB, e *edge, environment ...string) *screen {
 
 func (s *screen) resize(columns uint16) {
 	s.t.Helper()
-	must(s.t, pty.Setsize(s.pty, &pty.Winsize{Rows: 40, Cols: columns}))
+	must.Succeed(s.t, pty.Setsize(s.pty, &pty.Winsize{Rows: 40, Cols: columns}))
 }
 
 func (s *screen) shows(text string) {
@@ -74,7 +76,7 @@ func (s *screen) ended() {
 		s.t.Errorf("mqedge top: %v", err)
 	}
 	after, err := term.GetState(int(s.tty.Fd()))
-	must(s.t, err)
+	must.Succeed(s.t, err)
 	if !reflect.DeepEqual(after, s.before) {
 		s.t.Errorf("the state of the terminal is %+v, want %+v", after, s.before)
 	}
@@ -106,7 +108,7 @@ func TestTopShowsAnEdgeAndRestoresTheTerminal(t *testing.T) {
 	if strings.Contains(killed.out.text(), "\x1b[1m") {
 		t.Error("colours in spite of NO_COLOR")
 	}
-	must(t, killed.cmd.Process.Signal(syscall.SIGTERM))
+	must.Succeed(t, killed.cmd.Process.Signal(syscall.SIGTERM))
 	killed.ended()
 
 	interrupted := startTop(t, e)
@@ -174,5 +176,5 @@ func TestEventsAndTheHistoryAreRecorded(t *testing.T) {
 		}
 		return fmt.Sprintf("the history is %+v", h)
 	})
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const (
@@ -21,7 +23,7 @@ const (
 func unit(t testing.TB, name string) map[string][]string {
 	t.Helper()
 	text, err := os.ReadFile(unitFolder + name)
-	must(t, err)
+	must.Succeed(t, err)
 	lines := make(map[string][]string)
 	for line := range strings.Lines(string(text)) {
 		if key, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && !strings.HasPrefix(key, "#") {
@@ -63,12 +65,12 @@ func TestTheSystemdUnitsMatchTheProgram(t *testing.T) {
 		}
 	}
 	stop, err := time.ParseDuration(u["TimeoutStopSec"][0])
-	must(t, err)
+	must.Succeed(t, err)
 	printed, _, _ := run(t, "check", "--print", filepath.Join(dir, "mqedge.yaml"))
 	var defaults struct {
 		Drain struct{ Delay, Deadline time.Duration }
 	}
-	must(t, yaml.Unmarshal([]byte(printed), &defaults))
+	must.Succeed(t, yaml.Unmarshal([]byte(printed), &defaults))
 	if d := defaults.Drain; d.Deadline == 0 || stop <= d.Delay+d.Deadline+11*time.Second {
 		t.Errorf("TimeoutStopSec=%v is too short for a drain with %+v", stop, d)
 	}
@@ -88,7 +90,7 @@ func TestSystemdAcceptsTheUnits(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"mqedge.service", "mqedge.socket"} {
 		text, err := os.ReadFile(unitFolder + name)
-		must(t, err)
+		must.Succeed(t, err)
 		mustWrite(t, filepath.Join(dir, name), []byte(strings.ReplaceAll(string(text), installed, mqedge)))
 	}
 	out, err := exec.Command(analyze, "verify", "--man=no", filepath.Join(dir, "mqedge.service"), filepath.Join(dir, "mqedge.socket")).CombinedOutput()

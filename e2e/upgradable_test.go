@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // upgradable is a mqedge process that can be upgraded, and the processes that replace it.
@@ -35,7 +37,7 @@ func startUpgradable(t testing.TB, config string) *upgradable {
 // newUpgradable prepares a process without starting it. A test can change l.cmd, then call launch and awaitReady.
 func newUpgradable(t testing.TB, config string) *upgradable {
 	t.Helper()
-	must(t, unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)) // adopt processes whose parent has ended, to wait for them
+	must.Succeed(t, unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)) // adopt processes whose parent has ended, to wait for them
 	l := &upgradable{edge: newEdge(t, config)}
 	l.binary = filepath.Join(t.TempDir(), "mqedge")
 	l.install(mqedge)
@@ -55,7 +57,7 @@ func (l *upgradable) launch() {
 	})
 	pipe := func(to *output) *os.File {
 		out, in, err := os.Pipe()
-		must(l.t, err)
+		must.Succeed(l.t, err)
 		copying.Go(func() {
 			io.Copy(to, out)
 			out.Close()
@@ -75,7 +77,7 @@ func (l *upgradable) launch() {
 func (l *upgradable) install(program string) {
 	l.t.Helper()
 	data, err := os.ReadFile(program)
-	must(l.t, err)
+	must.Succeed(l.t, err)
 	writeProgram(l.t, l.binary, data)
 }
 
@@ -111,7 +113,7 @@ func (l *upgradable) upgrade() {
 
 func (l *upgradable) kill(s syscall.Signal) {
 	l.t.Helper()
-	must(l.t, syscall.Kill(l.current(), s))
+	must.Succeed(l.t, syscall.Kill(l.current(), s))
 }
 
 // awaitEnd waits for the end of a later process and returns its exit code, or -1 if it is unknown.

@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTheCommandUpgradesAndSaysHowItWent(t *testing.T) {
@@ -24,7 +26,7 @@ func TestTheCommandUpgradesAndSaysHowItWent(t *testing.T) {
 	for range 2 {
 		command(0, "upgraded: 1 connection moved in ")
 		l.upgraded()
-		must(t, d.ping())
+		must.Succeed(t, d.ping())
 		if status, body, err := l.request("GET", "/api/v1/status", ""); !strings.Contains(body, `"state":"done"`) {
 			t.Errorf("the new process reports no upgrade: %d %s %v", status, body, err)
 		}

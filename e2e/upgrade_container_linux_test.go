@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // childOfInit is an init process such as tini: it passes signals to its child and ends with it.
@@ -32,7 +34,7 @@ func TestAnUpgradeIsRefusedWhereItWouldEndTheContainer(t *testing.T) {
 			d := mustConnect(t, l.addr("mqtt"), nil, "stays")
 			l.kill(syscall.SIGUSR2)
 			l.awaitLog("no upgrade", want)
-			must(t, d.ping())
+			must.Succeed(t, d.ping())
 		})
 	}
 }

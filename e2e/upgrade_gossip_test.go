@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestUpgradingAnAgentDrainsNoEndpoint(t *testing.T) {
@@ -55,7 +56,7 @@ upstreams:
 		agent.upgrade()
 		agent.awaitLog("gossip runs")
 		members(edge, edge, agent)
-		must(t, d.ping())
+		must.Succeed(t, d.ping())
 	}
 	if text := edge.stderr.text(); strings.Contains(text, "was withdrawn") || strings.Contains(text, "out of use") {
 		t.Error("the edge drained the endpoint of an agent that was upgraded")
@@ -105,7 +106,7 @@ func TestHooksAreServedDuringAnUpgrade(t *testing.T) {
 	l := startUpgradable(t, "drain: {over: 500ms, deadline: 20s}\n"+hooking("exhook: {}", p))
 	node := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	loaded, err := node.load()
-	must(t, err)
+	must.Succeed(t, err)
 	over, ended := make(chan struct{}), make(chan error, 1)
 	go func() {
 		for n := 0; ; n++ {

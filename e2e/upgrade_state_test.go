@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestEventsAndPlotsSurviveAnUpgrade(t *testing.T) {
@@ -70,7 +72,7 @@ func TestConnectionsOfRenamedListenersAndUpstreamsSurviveUpgrades(t *testing.T) 
 			second := l.current()
 			l.upgrade()
 			l.awaitEnd(second)
-			must(t, device.ping())
+			must.Succeed(t, device.ping())
 			list := l.call("GET", "/api/v1/connections")
 			if !containsAll(list, []string{`"stays"`, `"mqtt"`, `"emqx"`, `"node1"`}) {
 				t.Errorf("the connection has lost its names: %s", list)
@@ -95,14 +97,14 @@ func blockedPipe(t *testing.T) *os.File {
 	syscall.CloseOnExec(ends[0])
 	syscall.CloseOnExec(ends[1])
 	syscall.ForkLock.RUnlock()
-	must(t, err)
+	must.Succeed(t, err)
 	r, w := os.NewFile(uintptr(ends[0]), "unread"), os.NewFile(uintptr(ends[1]), "blocked")
 	t.Cleanup(func() { r.Close(); w.Close() })
-	must(t, syscall.SetNonblock(ends[1], true))
+	must.Succeed(t, syscall.SetNonblock(ends[1], true))
 	for err == nil {
 		_, err = syscall.Write(ends[1], []byte{'\n'})
 	}
-	must(t, syscall.SetNonblock(ends[1], false))
+	must.Succeed(t, syscall.SetNonblock(ends[1], false))
 	return w
 }
 
@@ -110,7 +112,7 @@ func TestABlockedLogDoesNotBlockAStartAnUpgradeOrAStop(t *testing.T) {
 	t.Parallel()
 	// The process cannot log its addresses or the id of its successor, so it reports to a syslog server as well.
 	server, err := net.ListenPacket("udp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { server.Close() })
 	node := startFake(t, acknowledge)
 	l := newUpgradable(t, fmt.Sprintf(upgrading+"log: {syslog: {address: \"udp://%s\"}}\n", "0s", endpoints(node.address()), "", server.LocalAddr()))
@@ -133,7 +135,7 @@ func TestABlockedLogDoesNotBlockAStartAnUpgradeOrAStop(t *testing.T) {
 	if code := l.exit(); code != 0 {
 		t.Errorf("exit code %d of the old process", code)
 	}
-	must(t, device.ping())
+	must.Succeed(t, device.ping())
 	l.kill(syscall.SIGTERM)
 	if code := l.awaitEnd(l.current()); code > 0 {
 		t.Errorf("exit code %d of the new process", code)

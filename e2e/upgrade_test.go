@@ -18,6 +18,7 @@ import (
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const upgrading = `
@@ -169,7 +170,7 @@ func TestAFailedUpgradeChangesNothing(t *testing.T) {
 			}
 			return ""
 		})
-		must(t, d.ping())
+		must.Succeed(t, d.ping())
 		mustConnect(t, l.addr("mqtt"), nil, "new")
 		if status, body, err := l.request("GET", "/readyz", ""); status != 200 {
 			t.Errorf("/readyz: %d %s %v", status, body, err)
@@ -178,7 +179,7 @@ func TestAFailedUpgradeChangesNothing(t *testing.T) {
 	l.configure("listeners: {mqtt: {bindd: 127.0.0.1:0}}\n")
 	fails("mqedge.yaml:", "bindd")
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer taken.Close()
 	l.configure(config + fmt.Sprintf("  more: {endpoints: %s}\n", endpoints(node.address())))
 	l.configure(fmt.Sprintf("listeners:\n  mqtt: {bind: [127.0.0.1:0, %q], upstream: emqx}\nupstreams:\n  emqx: {endpoints: %s}\n", taken.Addr(), endpoints(node.address())))
@@ -189,7 +190,7 @@ func TestAFailedUpgradeChangesNothing(t *testing.T) {
 	fails("exit status 7")
 	writeProgram(t, l.binary, []byte("no program"))
 	fails("exec format error")
-	must(t, os.Remove(l.binary))
+	must.Succeed(t, os.Remove(l.binary))
 	fails("no such file")
 
 	l.install(mqedge)
@@ -197,7 +198,7 @@ func TestAFailedUpgradeChangesNothing(t *testing.T) {
 		t.Error("a reload fails after failed upgrades")
 	}
 	l.upgrade()
-	must(t, d.ping())
+	must.Succeed(t, d.ping())
 	mustConnect(t, l.addr("mqtt"), nil, "after")
 	if code := l.exit(); code != 0 {
 		t.Errorf("exit code %d", code)

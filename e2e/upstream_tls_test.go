@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestConnectionsToEndpointsUseMutualTLSAfterThePROXYHeader(t *testing.T) {
@@ -17,7 +18,7 @@ func TestConnectionsToEndpointsUseMutualTLSAfterThePROXYHeader(t *testing.T) {
 	shown := pki.issue("edge", ca.Leaf{CommonName: "edge-7", Client: true})
 	ends := pki.issue("node", ca.Leaf{CommonName: "node", DNSNames: []string{"node.example"}})
 	pair, err := tls.LoadX509KeyPair(ends.cert, ends.key)
-	must(t, err)
+	must.Succeed(t, err)
 	roots := x509.NewCertPool()
 	roots.AddCert(pki.ca.Cert)
 	node := startBrokerWith(t, broker.Options{
@@ -28,7 +29,7 @@ func TestConnectionsToEndpointsUseMutualTLSAfterThePROXYHeader(t *testing.T) {
 
 	e := balanced(t, fmt.Sprintf(config, pki.file(), fmt.Sprintf(`, cert_file: %q, key_file: %q`, shown.cert, shown.key), endpoints(node.Addr())))
 	d := mustConnect(t, e.addr("mqtt"), nil, "through")
-	must(t, d.publish("a", make([]byte, 100_000)))
+	must.Succeed(t, d.publish("a", make([]byte, 100_000)))
 	if got := node.client(t, "through"); got.Addr.String() != d.LocalAddr().String() || got.ProxyVersion != 2 {
 		t.Errorf("the broker saw %v by PROXY v%d", got.Addr, got.ProxyVersion)
 	}
@@ -45,7 +46,7 @@ func TestAnEndpointWithAnUntrustedCertificateGetsNoClient(t *testing.T) {
 		"another name": {pki.issue("other", ca.Leaf{DNSNames: []string{"other.example"}}), "not edge.example"},
 	} {
 		pair, err := tls.LoadX509KeyPair(c.ends.cert, c.ends.key)
-		must(t, err)
+		must.Succeed(t, err)
 		got := make(chan error, 1)
 		node := startFake(t, func(conn net.Conn) {
 			got <- tls.Server(conn, &tls.Config{Certificates: []tls.Certificate{pair}}).Handshake()
@@ -72,7 +73,7 @@ func TestANewUpstreamCAAppliesWithoutARestart(t *testing.T) {
 	pki, next := newAuthority(t), newAuthority(t)
 	ends := next.server()
 	pair, err := tls.LoadX509KeyPair(ends.cert, ends.key)
-	must(t, err)
+	must.Succeed(t, err)
 	node := startBrokerWith(t, broker.Options{TLS: &tls.Config{Certificates: []tls.Certificate{pair}}})
 	e := balanced(t, fmt.Sprintf(`{tls: {ca_file: %q}, endpoints: %s}`, pki.file(), endpoints(node.Addr())))
 	if _, err := connect(e.addr("mqtt"), nil, "early"); err == nil {

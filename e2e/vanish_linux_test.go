@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // vanish makes the kernel drop all packets for c, as if its host had lost power.
@@ -16,11 +18,11 @@ func vanish(t testing.TB, c *net.TCPConn) {
 	t.Helper()
 	drop := [1]unix.SockFilter{{Code: unix.BPF_RET | unix.BPF_K, K: 0}}
 	raw, err := c.SyscallConn()
-	must(t, err)
-	must(t, raw.Control(func(fd uintptr) {
+	must.Succeed(t, err)
+	must.Succeed(t, raw.Control(func(fd uintptr) {
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &drop[0]})
 	}))
-	must(t, err)
+	must.Succeed(t, err)
 }
 
 func TestAReloadChangesTheDetectionOfVanishedPeers(t *testing.T) {
@@ -43,7 +45,7 @@ upstreams:
 	endpoint := awaitValue(t, "the second connection", conns)
 	vanish(t, client)
 	_, err := endpoint.Write([]byte("hello"))
-	must(t, err)
+	must.Succeed(t, err)
 	e.awaitAccess("reason", "client_reset")
 
 	dial(t, e.addr("tcp"))
@@ -51,9 +53,9 @@ upstreams:
 	e.awaitAccess("reason", "upstream_reset")
 
 	_, err = before.Write([]byte("hello")) // older than the reload
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = io.ReadFull(before, make([]byte, 5))
-	must(t, err)
+	must.Succeed(t, err)
 	if n := e.listener("tcp").Active; n != 1 {
 		t.Errorf("%d connections are left, want 1", n)
 	}
@@ -83,17 +85,17 @@ upstreams:
   emqx: {endpoints: %s}
 `, userTimeout, endpoints(node.address())))
 	full, shrunk := dial(t, e.addr("mqtt")), dial(t, e.addr("mqtt"))
-	must(t, shrunk.SetReadBuffer(4096)) // Its kernel has offered a larger window already.
+	must.Succeed(t, shrunk.SetReadBuffer(4096)) // Its kernel has offered a larger window already.
 	clients := map[string]*net.TCPConn{"full": full, "shrunk": shrunk}
 	for id, c := range clients {
-		must(t, c.SetDeadline(time.Time{}))
+		must.Succeed(t, c.SetDeadline(time.Time{}))
 		_, err := c.Write(connectPacket(id, 600))
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	for began, ticks := time.Now(), time.Tick(time.Second); time.Since(began) < userTimeout+4*time.Second; <-ticks {
 		for id, c := range clients {
 			_, err := c.Write([]byte{packetPingreq, 0})
-			must(t, err)
+			must.Succeed(t, err)
 			awaitValue(t, "the ping of "+id, pings)
 		}
 	}

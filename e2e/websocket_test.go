@@ -13,6 +13,8 @@ import (
 	"github.com/mochi-mqtt/server/v2/hooks/auth"
 	"github.com/mochi-mqtt/server/v2/listeners"
 	"github.com/pires/go-proxyproto"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestMQTTOverWebSocketWorksPlainAndWithTLS(t *testing.T) {
@@ -62,7 +64,7 @@ upstreams:
 	_, err := c.Write([]byte("GET /mqtt HTTP/1.1\r\nHost: edge.example\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n" +
 		"\x82\x8f\x00\x00\x00\x00\x10\x0d\x00\x04MQTT\x04\x02\x00\x00\x00\x01x")) // the mask is zero
-	must(t, err)
+	must.Succeed(t, err)
 	if got, want := awaitValue(t, "the upgrade request", seen), c.LocalAddr().String()+" asks for /mqtt"; got != want {
 		t.Errorf("the endpoint saw %q, want %q", got, want)
 	}
@@ -73,9 +75,9 @@ func startWebSocketBroker(t testing.TB) string {
 	t.Helper()
 	address := deadAddress(t)
 	b := mochi.New(&mochi.Options{Logger: slog.New(slog.DiscardHandler)})
-	must(t, b.AddHook(new(auth.AllowHook), nil))
-	must(t, b.AddListener(listeners.NewWebsocket(listeners.Config{ID: "ws", Address: address})))
-	must(t, b.Serve())
+	must.Succeed(t, b.AddHook(new(auth.AllowHook), nil))
+	must.Succeed(t, b.AddListener(listeners.NewWebsocket(listeners.Config{ID: "ws", Address: address})))
+	must.Succeed(t, b.Serve())
 	t.Cleanup(func() { b.Close() })
 	eventually(t, func() string {
 		c, err := net.Dial("tcp", address)

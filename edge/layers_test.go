@@ -78,7 +78,7 @@ var allowed = map[string][]string{
 	"certs/acme":           {"internal/atomicfile", "internal/watch"},
 	"configs":              {"certs", "internal/editdistance", "internal/wordwrap", "proxy/forwarded", "proxy/route"},
 	"configs/convert":      {"configs", "proxy/route"},
-	"configs/golden":       {"certs/ca", "configs", "configs/convert"}, // for tests
+	"configs/golden":       {"certs/ca", "configs", "configs/convert", "internal/must"}, // for tests
 	"configs/haproxy":      {"configs", "configs/convert", "proxy/route"},
 	"configs/nginx":        {"configs", "configs/convert", "proxy/route"},
 	"discovery":            {"balancer"},
@@ -92,8 +92,8 @@ var allowed = map[string][]string{
 	"deploy":               {}, // tests only
 	"deploy/release":       {}, // a module of its own
 	"deploy/standin":       {"demo/broker"},
-	"deploy/validate":      {},           // tests only, and a module of its own
-	"certs/acme/pebble":    {"certs/ca"}, // for tests
+	"deploy/validate":      {},                            // tests only, and a module of its own
+	"certs/acme/pebble":    {"certs/ca", "internal/must"}, // for tests
 
 	"discovery/kubernetes/kubetest": {}, // for tests
 
@@ -104,6 +104,7 @@ var allowed = map[string][]string{
 	"internal/editdistance": {},
 	"internal/emqxenv":      {},
 	"internal/freebind":     {},
+	"internal/must":         {}, // for tests
 	"internal/numtext":      {},
 	"internal/records":      {},
 	"internal/safetext":     {},

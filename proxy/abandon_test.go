@@ -16,6 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -49,7 +50,7 @@ func unansweredMQTT(secure bool) unansweredClient {
 			from = tls.Server(node, &tls.Config{Certificates: []tls.Certificate{certificate(t, ca.Leaf{IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})}})
 		}
 		_, _, err := mqtt.ReadConnect(from, nil, 1<<16)
-		must(t, err)
+		must.Succeed(t, err)
 		return r, client, node
 	}
 }
@@ -64,7 +65,7 @@ func unansweredWebSocket(t *testing.T, s *Settings) (*rig, net.Conn, net.Conn) {
 		}
 	}))
 	client := r.dial(t)
-	must(t, webSocketClient(t, client).WriteMessage(websocket.BinaryMessage, connects("device")["5"]))
+	must.Succeed(t, webSocketClient(t, client).WriteMessage(websocket.BinaryMessage, connects("device")["5"]))
 	until(t, "CONNECT", func() bool { return len(nodes) > 0 })
 	node := <-nodes
 	t.Cleanup(func() { node.Close() })
@@ -98,7 +99,7 @@ func TestAnAbandonedCONNECTIsReset(t *testing.T) {
 func TestAnEndpointThatDeclinesIsNotReset(t *testing.T) {
 	_, _, node := unansweredMQTT(false)(t, settings(MQTT))
 	_, err := node.Write(connackOf(5, 0x88))
-	must(t, err)
+	must.Succeed(t, err)
 	wantReset(t, node, false)
 }
 
@@ -143,14 +144,14 @@ func TestAFailingWebSocketPortDoesNotCountAgainstTheMQTTPort(t *testing.T) {
 			s := settings(MQTTOverWebSocket)
 			var err error
 			s.Route.WebSocketPort, err = strconv.Atoi(c.addr[strings.LastIndexByte(c.addr, ':')+1:])
-			must(t, err)
+			must.Succeed(t, err)
 			s.Route.Dialer.Timeout = 200 * time.Millisecond
 			if c.tls {
 				s.Route.Dialer.TLS = upstreamTLS(t)
 			}
 			p, asked := judging(t, s, 1, newEndpoint(t, nil), newEndpoint(t, nil))
 			r := newRig(t, s)
-			must(t, webSocketClient(t, r.dial(t)).WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+			must.Succeed(t, webSocketClient(t, r.dial(t)).WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 			r.lines(t, 1)
 			until(t, "a probe of the MQTT port", func() bool { return asked.asked.Load() > 0 })
 			for _, e := range p.Status().Endpoints {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -101,12 +102,12 @@ func TestAnAuthExchangeWorksOverWebSocket(t *testing.T) {
 	upgraded := webSocketEndpoint(t, authPacket) // sends back what it gets from then on
 	r := newRig(t, settings(MQTTOverWebSocket), upgraded)
 	client := webSocketClient(t, r.dial(t))
-	must(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+	must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 	for _, answer := range [][]byte{authPacket, connackWithKeepAlive} {
 		if _, got, err := client.ReadMessage(); err != nil || !bytes.Equal(got, authPacket) {
 			t.Fatalf("got %x, %v", got, err)
 		}
-		must(t, client.WriteMessage(websocket.BinaryMessage, answer))
+		must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, answer))
 	}
 	if _, got, err := client.ReadMessage(); err != nil || !bytes.Equal(got, connackWithKeepAlive) {
 		t.Fatalf("got %x, %v", got, err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/web"
@@ -33,9 +34,9 @@ func newAutoRig(t *testing.T, change func(*Settings)) *autoRig {
 	a := &autoRig{node: newEndpoint(t, nil), callers: newCallers()}
 	s := settings(Auto)
 	_, port, err := net.SplitHostPort(webSocketEndpoint(t, connackOf(5, 0)))
-	must(t, err)
+	must.Succeed(t, err)
 	s.Route.WebSocketPort, err = strconv.Atoi(port)
-	must(t, err)
+	must.Succeed(t, err)
 	s.Route.Upstream = newPool(a.node.addr)
 	dashboard := web.NewUpstream(newPool(application(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") == "" {
@@ -108,7 +109,7 @@ func TestOnePortServesMQTTInAnyPieces(t *testing.T) {
 func TestOnePortServesWebSocketsOfMQTTAndOfApplications(t *testing.T) {
 	eachAuto(t, func(t *testing.T, a *autoRig, enter func(*net.TCPConn, ...string) stream) {
 		device := webSocketClient(t, enter(a.dial(t), "http/1.1"))
-		must(t, device.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+		must.Succeed(t, device.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 		if _, got, err := device.ReadMessage(); err != nil || string(got) != string(connackOf(5, 0)) {
 			t.Fatalf("got %x, %v", got, err)
 		}
@@ -134,9 +135,9 @@ func TestOnePortChoosesAnUpstreamForEachRequest(t *testing.T) {
 		} {
 			sendEach(client, []byte(c.request))
 			answer, err := http.ReadResponse(answers, nil)
-			must(t, err)
+			must.Succeed(t, err)
 			body, err := io.ReadAll(answer.Body)
-			must(t, err)
+			must.Succeed(t, err)
 			if got := fmt.Sprint(answer.StatusCode, " ", string(body)); got != c.want {
 				t.Errorf("%q: got %q, want %q", c.request, got, c.want)
 			}
@@ -152,9 +153,9 @@ func ask(t *testing.T, c net.Conn, fields string) string {
 	t.Helper()
 	send(t, c, []byte("GET /page HTTP/1.1\r\n"+fields+"\r\n\r\n"))
 	answer, err := http.ReadResponse(bufio.NewReader(c), nil)
-	must(t, err)
+	must.Succeed(t, err)
 	body, err := io.ReadAll(answer.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	return string(body)
 }
 
@@ -167,7 +168,7 @@ func TestAConnectionCarriesMQTTAfterRequests(t *testing.T) {
 			}
 		}
 		device := webSocketClient(t, c)
-		must(t, device.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+		must.Succeed(t, device.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 		if _, got, err := device.ReadMessage(); err != nil || string(got) != string(connackOf(5, 0)) {
 			t.Fatalf("got %x, %v", got, err)
 		}
@@ -191,9 +192,9 @@ func TestABalancerNamesTheClientAfterRequestsOfOthers(t *testing.T) {
 	a := newAutoRig(t, func(s *Settings) {
 		s.TrustForwarded, s.MaxConnectionsPerIP, s.Route.Dialer.Proxy = prefixes("127.0.0.1/32"), 1, 2
 		_, port, err := net.SplitHostPort(broker)
-		must(t, err)
+		must.Succeed(t, err)
 		s.Route.WebSocketPort, err = strconv.Atoi(port)
-		must(t, err)
+		must.Succeed(t, err)
 	})
 	enter := func(client string) *websocket.Conn {
 		c := a.dial(t)
@@ -225,9 +226,9 @@ func TestAClosedConnectionEndsItsSuccessor(t *testing.T) {
 			ask(t, c, "Host: dash")
 			before := a.conns.all()[0] // as a drain may have found it
 			device := webSocketClient(t, c)
-			must(t, device.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+			must.Succeed(t, device.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 			_, _, err := device.ReadMessage()
-			must(t, err)
+			must.Succeed(t, err)
 			end(before)
 			receiveEnd(t, c)
 			a.lines(t, 2)
@@ -254,9 +255,9 @@ func TestOnePortServesHTTP2AndCalls(t *testing.T) {
 		transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return enter(a.dial(t), "h2"), nil }
 		defer transport.CloseIdleConnections()
 		request, err := http.NewRequest("GET", "http://dash/z", nil)
-		must(t, err)
+		must.Succeed(t, err)
 		answer, err := transport.RoundTrip(request)
-		must(t, err)
+		must.Succeed(t, err)
 		defer answer.Body.Close()
 		if body, err := io.ReadAll(answer.Body); err != nil || string(body) != "GET dash /z " || answer.ProtoMajor != 2 {
 			t.Errorf("got %s %q, %v", answer.Proto, body, err)
@@ -272,7 +273,7 @@ func TestClientsWithoutTheRequiredTLSLearnWhy(t *testing.T) {
 		a := newAutoRig(t, secure)
 		client := a.dial(t)
 		send(t, client, []byte(begin))
-		must(t, client.CloseWrite())
+		must.Succeed(t, client.CloseWrite())
 		receiveEnd(t, client)
 		a.wantRefused(t, reason, 400)
 	}
@@ -281,7 +282,7 @@ func TestClientsWithoutTheRequiredTLSLearnWhy(t *testing.T) {
 	client := a.dial(t)
 	sendEach(client, []byte("GET /a?b=c HTTP/1.1\r\nHost: dash:8443\r\n\r\n"))
 	answer, err := http.ReadResponse(bufio.NewReader(client), nil)
-	must(t, err)
+	must.Succeed(t, err)
 	if got := answer.Header.Get("Location"); answer.StatusCode != 308 || got != "https://dash:8443/a?b=c" {
 		t.Errorf("%s to %q", answer.Status, got)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -139,7 +140,7 @@ func TestAfterAWebServerWithoutMQTTAnotherEndpointIsTried(t *testing.T) {
 	defer web.Close()
 	r := newRig(t, inOrder(settings(MQTTOverWebSocket), web.Listener.Addr().String(), webSocketEndpoint(t, connackOf(5, 0))))
 	client := webSocketClient(t, r.dial(t))
-	must(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+	must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 	if _, got, err := client.ReadMessage(); err != nil || !bytes.Equal(got, connackOf(5, 0)) {
 		t.Errorf("got %x, %v", got, err)
 	}
@@ -207,7 +208,7 @@ func TestAfterAnEjectionDuringConnectAnotherEndpointIsTried(t *testing.T) {
 	until(t, "the hung endpoint has CONNECT", func() bool { return hung.dials.Load() == 1 })
 	for range 10 {
 		l, err := p.Take(p.Members()[0].ID)
-		must(t, err)
+		must.Succeed(t, err)
 		l.Done(balancer.ConnectFailed)
 	}
 	receiveText(t, client, string(connack))
@@ -281,7 +282,7 @@ func TestASilentEndpointIsNotBlamedIfTheOthersAreSilentToo(t *testing.T) {
 			if busy {
 				until(t, "they are served elsewhere", func() bool {
 					l, err := p.Take(p.Members()[1].ID)
-					must(t, err)
+					must.Succeed(t, err)
 					l.Answered(time.Millisecond)
 					l.Done(balancer.Served)
 					return good.dials.Load() > 0
@@ -302,7 +303,7 @@ func TestASilentEndpointIsNotBlamedIfTheOthersAreSilentToo(t *testing.T) {
 func TestALateRefusalCountsOnlyIfOthersServedMeanwhile(t *testing.T) {
 	p := newPool("refuses", "accepts")
 	next, err := p.Take(p.Members()[1].ID)
-	must(t, err)
+	must.Succeed(t, err)
 	defer next.Done(balancer.Served)
 	refused := &declined{level: mqtt.Level311, code: 3}
 	for _, c := range []struct {

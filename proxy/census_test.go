@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/pires/go-proxyproto"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestOperatorsSeeWhatClientsUse(t *testing.T) {
@@ -64,10 +66,10 @@ func TestTheTLSVersionOfAClientMayComeFromALoadBalancer(t *testing.T) {
 		if name == "" {
 			ssl = ssl[:5]
 		}
-		must(t, header.SetTLVs([]proxyproto.TLV{{Type: proxyproto.PP2_TYPE_SSL, Value: append(ssl, name...)}}))
+		must.Succeed(t, header.SetTLVs([]proxyproto.TLV{{Type: proxyproto.PP2_TYPE_SSL, Value: append(ssl, name...)}}))
 		var sent bytes.Buffer
 		_, err := header.WriteTo(&sent)
-		must(t, err)
+		must.Succeed(t, err)
 		client := r.dial(t)
 		send(t, client, append(sent.Bytes(), connects("dev-7")["5"]...))
 		receive(t, client, len(connack))

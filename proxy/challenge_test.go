@@ -8,14 +8,15 @@ import (
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
 func TestAnAuthorityThatAsksOverTLSIsNotARefusedClient(t *testing.T) {
 	a, err := authority()
-	must(t, err)
+	must.Succeed(t, err)
 	cert, key, err := a.Issue(ca.Leaf{CommonName: "edge", DNSNames: []string{"edge.test"}})
-	must(t, err)
+	must.Succeed(t, err)
 	answer := certificate(t, ca.Leaf{DNSNames: []string{"edge.test"}})
 	store, err := certs.Open("test", certs.Options{
 		Certificates: []certs.KeyPair{{CertPEM: cert, KeyPEM: key}},
@@ -26,7 +27,7 @@ func TestAnAuthorityThatAsksOverTLSIsNotARefusedClient(t *testing.T) {
 			return nil
 		},
 	}, nil, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	for _, protocol := range []Protocol{MQTT, MQTTOverWebSocket, TCP, HTTP, Auto} {
 		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 			t.Run(string(protocol)+" "+tls.VersionName(version), func(t *testing.T) {
@@ -82,9 +83,9 @@ func TestAnAuthorityIsAnsweredWhereTLSIsRequired(t *testing.T) {
 	})
 	c := a.dial(t)
 	_, err := c.Write([]byte("GET /.well-known/acme-challenge/known HTTP/1.0\r\nHost: edge.test\r\n\r\n"))
-	must(t, err)
+	must.Succeed(t, err)
 	text, err := io.ReadAll(c)
-	must(t, err)
+	must.Succeed(t, err)
 	if !strings.Contains(string(text), " 200 OK\r\n") || !strings.HasSuffix(string(text), "\r\n\r\nanswer") {
 		t.Errorf("%s", text)
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/sniff"
 )
@@ -27,10 +28,10 @@ func helloOf(t testing.TB, config *tls.Config) []byte {
 	}()
 	head := make([]byte, 5)
 	_, err := io.ReadFull(server, head)
-	must(t, err)
+	must.Succeed(t, err)
 	body := make([]byte, binary.BigEndian.Uint16(head[3:]))
 	_, err = io.ReadFull(server, body)
-	must(t, err)
+	must.Succeed(t, err)
 	server.Close()
 	<-done
 	return append(head, body...)
@@ -140,7 +141,7 @@ func TestTLSThatIsPassedThroughGoesByItsServerName(t *testing.T) {
 			server := a.next(t)
 			got := make([]byte, len(hello))
 			_, err := io.ReadFull(server, got)
-			must(t, err)
+			must.Succeed(t, err)
 			if !bytes.Equal(got, hello) {
 				t.Error("the endpoint got something else than the client has sent")
 			}
@@ -202,7 +203,7 @@ func TestAClientHelloAndEarlyDataMayComeWithThePROXYHeader(t *testing.T) {
 	send(t, r.dial(t), append(rawV2(0x21, 0x11, 12+603, append(addresses, nothing...)), hello...))
 	got := make([]byte, len(hello))
 	_, err := io.ReadFull(a.next(t), got)
-	must(t, err)
+	must.Succeed(t, err)
 	if !bytes.Equal(got, hello) {
 		t.Error("the endpoint got something else than the client has sent")
 	}

@@ -5,6 +5,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAConnectIsForwardedUnchangedAndWhatFollowsAfterItsConnack(t *testing.T) {
@@ -132,7 +134,7 @@ func TestAClientThatResetsAtOnceIsGone(t *testing.T) {
 		secure(s)
 		r := newRig(t, s, e.addr)
 		client := r.dial(t)
-		must(t, client.SetLinger(0))
+		must.Succeed(t, client.SetLinger(0))
 		client.Close()
 		r.wantRefused(t, "client_gone", 400)
 		e.wantNoDials(t)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/route"
@@ -188,7 +189,7 @@ func TestAClientIsMisplacedOnlyIfItsKeyBelongsToAnotherEndpoint(t *testing.T) {
 	pool.Update([]balancer.Endpoint{{Addr: a.addr}, {Addr: b.addr}})
 	for _, c := range r.open(t, 20) {
 		home, err := newHashPool(a.addr, b.addr).Pick(balancer.PickInfo{Key: balancer.KeyOf(c.Info().ClientID)})
-		must(t, err)
+		must.Succeed(t, err)
 		if c.Misplaced() != (home.Addr() == b.addr) {
 			t.Errorf("%s belongs to %s, and Misplaced is %v", c.Info().ClientID, home.Addr(), c.Misplaced())
 		}

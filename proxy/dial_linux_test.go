@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/ports"
@@ -60,14 +61,14 @@ func dialThrough(t testing.TB, r *rig, e *endpoint) (conn *net.TCPConn, source s
 	send(t, client, []byte("hello"))
 	receiveText(t, conn, "hello")
 	host, _, err := net.SplitHostPort(conn.RemoteAddr().String())
-	must(t, err)
+	must.Succeed(t, err)
 	return conn, host
 }
 
 func TestConnectionsAreSpreadOverTheSourceAddresses(t *testing.T) {
 	e := newEndpoint(t, nil)
 	_, port, err := net.SplitHostPort(e.addr)
-	must(t, err)
+	must.Succeed(t, err)
 	for _, addr := range []string{e.addr, "localhost:" + port} {
 		set := sourcesOf(100, here, alsoHere)
 		r := newRig(t, fromSources(TCP, set), addr)
@@ -161,7 +162,7 @@ func TestWithoutAUsableSourceTheRefusalSaysWhy(t *testing.T) {
 
 func TestTheRefusalOfANameIsThatOfAnAddressOfTheRightFamily(t *testing.T) {
 	_, port, err := net.SplitHostPort(testport.Reserve(t))
-	must(t, err)
+	must.Succeed(t, err)
 	r := newRig(t, fromSources(TCP, sourcesOf(100, here)), "localhost:"+port)
 	receiveEnd(t, r.dial(t))
 	r.wantRefused(t, "upstream_failed", 502)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -37,7 +38,7 @@ func slowApplication(t *testing.T, finish <-chan struct{}) string {
 func (r *webRig) begin(t *testing.T, path string) io.Reader {
 	t.Helper()
 	response, err := r.client.Get(r.url + path)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { response.Body.Close() })
 	receiveText(t, response.Body, "begin")
 	return response.Body
@@ -113,7 +114,7 @@ func TestAWebSocketOfAnApplicationBelongsToItsEndpoint(t *testing.T) {
 	})
 	r := newWebRig(t, settings(HTTP), addr)
 	client, response, err := websocket.DefaultDialer.Dial("ws://"+r.addr, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	defer response.Body.Close()
 	defer client.Close()
 	c := r.at(addr)[0]

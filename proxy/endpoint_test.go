@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/pires/go-proxyproto"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // endpoint is a server that the test plays.
@@ -26,7 +28,7 @@ type endpoint struct {
 func newEndpoint(t testing.TB, handle func(*net.TCPConn)) *endpoint {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	e := &endpoint{addr: ln.Addr().String(), conns: make(chan *net.TCPConn, 1024)}
 	var running sync.WaitGroup
 	running.Go(func() {

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // inChild runs the test by itself in a process whose limits it may change, and
@@ -19,7 +21,7 @@ func inChild(t *testing.T) bool {
 	}
 	t.Parallel()
 	self, err := os.Executable()
-	must(t, err)
+	must.Succeed(t, err)
 	cmd := exec.Command(self, "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=60s")
 	cmd.Env = append(os.Environ(), mark+"=1", "GORACE=atexit_sleep_ms=0")
 	out, err := cmd.CombinedOutput()
@@ -35,7 +37,7 @@ func takeFiles(t *testing.T, free int) (release func()) {
 	t.Helper()
 	const few, enough = 256, 1024
 	limit := func(n uint64) {
-		must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: n, Max: enough}))
+		must.Succeed(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: n, Max: enough}))
 	}
 	limit(few)
 	var taken []int
@@ -44,7 +46,7 @@ func takeFiles(t *testing.T, free int) (release func()) {
 		if err == syscall.EMFILE {
 			break
 		}
-		must(t, err)
+		must.Succeed(t, err)
 		taken = append(taken, fd)
 	}
 	for _, fd := range taken[:free] {

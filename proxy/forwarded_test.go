@@ -15,6 +15,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/mqtt"
@@ -58,7 +59,7 @@ func xForwardedFor(value string) http.Header { return http.Header{"X-Forwarded-F
 // introduce sends a CONNECT and returns the reason code of the answer.
 func introduce(t *testing.T, c *websocket.Conn, id string) byte {
 	t.Helper()
-	must(t, c.WriteMessage(websocket.BinaryMessage, connects(id)["5"]))
+	must.Succeed(t, c.WriteMessage(websocket.BinaryMessage, connects(id)["5"]))
 	_, got, err := c.ReadMessage()
 	if err != nil || len(got) < 4 || got[0] != 0x20 {
 		t.Fatalf("got %x, %v instead of a CONNACK", got, err)

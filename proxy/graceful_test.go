@@ -10,6 +10,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -91,9 +92,9 @@ func TestByDefaultAMovedWebSocketGetsOnlyACloseFrame(t *testing.T) {
 	s.SendDisconnect = false
 	r := newRig(t, s, webSocketEndpoint(t, connackOf(5, 0)))
 	client := webSocketClient(t, r.dial(t))
-	must(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+	must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 	_, _, err := client.ReadMessage()
-	must(t, err)
+	must.Succeed(t, err)
 	r.open(t, 1)[0].Close(reason.EndpointDrained, 0)
 	if _, b, err := client.ReadMessage(); !websocket.IsCloseError(err, websocket.CloseGoingAway) {
 		t.Errorf("got %x, %v", b, err)
@@ -174,7 +175,7 @@ func TestOverWebSocketTheFinalPacketIsInFrames(t *testing.T) {
 	s := settings(MQTTOverWebSocket)
 	r := newRig(t, s, webSocketEndpoint(t, connackOf(5, 0)))
 	client := webSocketClient(t, r.dial(t))
-	must(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+	must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 	if _, b, err := client.ReadMessage(); err != nil || !bytes.Equal(b, connackOf(5, 0)) {
 		t.Fatalf("%x %v", b, err)
 	}

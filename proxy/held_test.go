@@ -12,6 +12,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -160,7 +161,7 @@ func TestADeviceNeedNotWaitForItsConnackOverWebSocket(t *testing.T) {
 			r := newRig(t, settings(MQTTOverWebSocket), e.Listener.Addr().String())
 			device := webSocketClient(t, r.dial(t))
 			for _, b := range messages {
-				must(t, device.WriteMessage(websocket.BinaryMessage, b))
+				must.Succeed(t, device.WriteMessage(websocket.BinaryMessage, b))
 			}
 			device.Close()
 			close(closed)

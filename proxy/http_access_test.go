@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -19,10 +20,10 @@ func exchangeRaw(t *testing.T, c net.Conn, request string) (int, string) {
 	t.Helper()
 	send(t, c, []byte(request))
 	response, err := http.ReadResponse(bufio.NewReader(c), nil)
-	must(t, err)
+	must.Succeed(t, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	return response.StatusCode, string(body)
 }
 

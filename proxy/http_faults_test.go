@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -26,7 +27,7 @@ func (r *webRig) dialHTTP2(t *testing.T) *http2.Framer {
 	send(t, c, []byte(http2Preface))
 	go io.Copy(io.Discard, c) // ends when the test closes the connection
 	frames := http2.NewFramer(c, nil)
-	must(t, frames.WriteSettings())
+	must.Succeed(t, frames.WriteSettings())
 	return frames
 }
 
@@ -44,9 +45,9 @@ func writeRequest(t *testing.T, frames *http2.Framer, method, path string, field
 	e := hpack.NewEncoder(&block)
 	fields = append([]string{":method", method, ":scheme", "https", ":authority", "app", ":path", path}, fields...)
 	for i := 0; i < len(fields); i += 2 {
-		must(t, e.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]}))
+		must.Succeed(t, e.WriteField(hpack.HeaderField{Name: fields[i], Value: fields[i+1]}))
 	}
-	must(t, frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: method == "GET"}))
+	must.Succeed(t, frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: method == "GET"}))
 }
 
 // wantRejected waits for the last of n lines in the access log.
@@ -173,7 +174,7 @@ func TestABodyThatStallsEndsAfterTheIdleTimeout(t *testing.T) {
 				s.IdleTimeout, s.TLS.NextProtos = 2*time.Second, []string{protocol}
 				r := newWebRig(t, s, stallingEndpoint(t, c.endpoint))
 				request, err := http.NewRequestWithContext(t.Context(), "POST", r.url, c.upload)
-				must(t, err)
+				must.Succeed(t, err)
 				go func() { // ends with the test; an HTTP/1 client may not read the response while it sends
 					if response, err := r.client.Do(request); err == nil {
 						io.Copy(io.Discard, response.Body)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -39,7 +40,7 @@ func TestAClientOfAnUnknownLevelGetsAConnack(t *testing.T) {
 func TestAWebSocketClientOfAnUnknownLevelGetsAConnack(t *testing.T) {
 	r := newRig(t, settings(MQTTOverWebSocket), testport.Reserve(t))
 	client := webSocketClient(t, r.dial(t))
-	must(t, client.WriteMessage(websocket.BinaryMessage, connectOfLevel(6)))
+	must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connectOfLevel(6)))
 	if _, got, err := client.ReadMessage(); err != nil || !bytes.Equal(got, []byte{0x20, 3, 0, 0x84, 0}) {
 		t.Errorf("got %x, %v", got, err)
 	}

@@ -20,6 +20,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -300,7 +301,7 @@ func TestThePasswordIsNeitherListedNorLogged(t *testing.T) {
 	l.old.Close()
 	l.lines(t, 1)
 	logged, errLog := os.ReadFile(l.log)
-	must(t, errors.Join(err, errLog))
+	must.Succeed(t, errors.Join(err, errLog))
 	if !bytes.Contains(l.old.connect, []byte("secret")) || bytes.Contains(slices.Concat(listed, logged), []byte("secret")) {
 		t.Errorf("the node got %q; listed: %s; logged: %s", l.old.connect, listed, logged)
 	}
@@ -324,12 +325,12 @@ func TestWebSocketControlFramesAreHandledDuringALiveMove(t *testing.T) {
 	l.connect(connects("device")["5"])
 	client, next := l.client.(*messageConn).ws, l.beginMove()
 	client.SetPongHandler(func(data string) error { return errors.New("pong " + data) })
-	must(t, client.WriteMessage(websocket.PingMessage, []byte("alive")))
+	must.Succeed(t, client.WriteMessage(websocket.PingMessage, []byte("alive")))
 	if _, _, err := client.ReadMessage(); err == nil || err.Error() != "pong alive" {
 		t.Errorf("the ping got %v", err)
 	}
 	send(t, l.client, message("last"))
-	must(t, client.WriteMessage(websocket.CloseMessage, nil))
+	must.Succeed(t, client.WriteMessage(websocket.CloseMessage, nil))
 	receiveEnd(t, client.NetConn())
 	l.client.Close()
 	l.takeOver(next)

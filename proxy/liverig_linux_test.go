@@ -15,6 +15,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -138,20 +139,20 @@ func (l *liveRig) accept() *node {
 	tcp.SetDeadline(time.Now().Add(testTimeout))
 	header, rest := receiveHeader(t, tcp)
 	raw, err := header.Format()
-	must(t, err)
+	must.Succeed(t, err)
 	n := &node{Conn: buffered{tcp, rest}, addr: tcp.LocalAddr().String(), opening: string(raw)}
 	if l.version != 0 {
 		config := serverTLS(t)
 		config.MaxVersion = l.version
 		secure := tls.Server(n.Conn, config)
-		must(t, secure.Handshake())
+		must.Succeed(t, secure.Handshake())
 		n.Conn = secure
 	}
 	if l.webSocket {
 		request, err := http.ReadRequest(bufio.NewReader(n.Conn))
-		must(t, err)
+		must.Succeed(t, err)
 		c, err := (&websocket.Upgrader{Subprotocols: []string{"mqtt"}}).Upgrade(hijacked{httptest.NewRecorder(), n.Conn}, request, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		tcp.SetDeadline(time.Now().Add(testTimeout))
 		request.Header.Del("Sec-WebSocket-Key")
 		n.Conn, n.opening = &messageConn{Conn: n.Conn, ws: c}, fmt.Sprint(n.opening, request.Host, request.URL, request.Header)
@@ -163,7 +164,7 @@ func (n *node) readConnect(t *testing.T) {
 	t.Helper()
 	var err error
 	_, n.connect, err = mqtt.ReadConnect(n, nil, 1<<16)
-	must(t, err)
+	must.Succeed(t, err)
 }
 
 func (l *liveRig) expect(c io.Reader, packets ...[]byte) {

@@ -42,13 +42,6 @@ const testTimeout = 30 * time.Second
 // brief is a timeout that a test waits for, and within which another step must succeed even on a busy host.
 const brief = 3 * time.Second
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // until polls for what comes about without a signal.
 func until(t testing.TB, what string, ok func() bool) {
 	t.Helper()

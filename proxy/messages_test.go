@@ -9,6 +9,8 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // published is three messages with other packets around them, which the client and
@@ -54,7 +56,7 @@ func TestMessagesInFramesCountToo(t *testing.T) {
 	r := newRig(t, settings(MQTTOverWebSocket), webSocketEndpoint(t, connackOf(5, 0)))
 	client := webSocketClient(t, r.dial(t))
 	for i, b := range [][]byte{connects("browser")["5"], published, published} {
-		must(t, client.WriteMessage(websocket.BinaryMessage, b))
+		must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, b))
 		if _, got, err := client.ReadMessage(); err != nil || i > 0 && !bytes.Equal(got, b) {
 			t.Fatalf("got %x, %v", got, err)
 		}

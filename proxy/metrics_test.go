@@ -10,6 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTheMetricsAreTheReleasedOnes(t *testing.T) {
@@ -36,7 +38,7 @@ func TestTheMetricsAreTheReleasedOnes(t *testing.T) {
 	r.lines(t, 3)
 
 	families, err := registry.Gather()
-	must(t, err)
+	must.Succeed(t, err)
 	got := make(map[string]string)
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
@@ -140,7 +142,7 @@ func TestTheTimeToConnackShowsWhoNeededIt(t *testing.T) {
 		registry := prometheus.NewRegistry()
 		registry.MustRegister(r.metrics)
 		families, err := registry.Gather()
-		must(t, err)
+		must.Succeed(t, err)
 		sums := make(map[string]float64)
 		for _, f := range families {
 			for _, m := range f.GetMetric() {

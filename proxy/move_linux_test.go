@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -159,7 +160,7 @@ func TestAWebSocketMovesWithinAFrame(t *testing.T) {
 		before, after := newRig(t, s, addr), newProcess(t, s, addr)
 		wire := enter(before.dial(t))
 		client := webSocketClient(t, wire)
-		must(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+		must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 		if _, got, err := client.ReadMessage(); err != nil || !bytes.Equal(got, connackOf(5, 0)) {
 			t.Fatalf("got %x, %v", got, err)
 		}

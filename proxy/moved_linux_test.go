@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -106,7 +107,7 @@ func TestAHalfClosedConnectionMoves(t *testing.T) {
 		client := enter(before.dial(t))
 		endpoint := e.next(t)
 		exchange(t, client, endpoint)
-		must(t, client.CloseWrite())
+		must.Succeed(t, client.CloseWrite())
 		if got := receiveEnd(t, endpoint); len(got) > 0 {
 			t.Errorf("the endpoint got %x", got)
 		}

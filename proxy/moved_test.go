@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/ports"
@@ -23,7 +24,7 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 	set := ports.New()
 	set.Configure([]netip.Addr{netip.MustParseAddr("10.0.0.2")}, 1)
 	use, err := set.Take(at("10.0.0.9:1883"), time.Now())
-	must(t, err)
+	must.Succeed(t, err)
 	pool := newPool("10.0.0.9:1883")
 	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
 	c := &conn{
@@ -53,9 +54,9 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 	}
 
 	var wire bytes.Buffer
-	must(t, gob.NewEncoder(&wire).Encode(c.save(&relay.Detached{Follow: new(mqtt.Follower)})))
+	must.Succeed(t, gob.NewEncoder(&wire).Encode(c.save(&relay.Detached{Follow: new(mqtt.Follower)})))
 	var m Moved
-	must(t, gob.NewDecoder(&wire).Decode(&m))
+	must.Succeed(t, gob.NewDecoder(&wire).Decode(&m))
 	if m.Listener != "test" || m.Upstream != "test" || m.Endpoint != "10.0.0.9:1883" || m.Source != use.Source() || m.SourceEndpoint != use.Endpoint() {
 		t.Errorf("got %+v", m)
 	}
@@ -108,12 +109,12 @@ func TestMovedConnectionsShareWhatIsKnownOfTheirTLS(t *testing.T) {
 func TestAConnectionOfTheFirstVersionIsStillUnderstood(t *testing.T) {
 	var got, want Moved
 	sent, err := os.Open("testdata/moved.gob")
-	must(t, err)
+	must.Succeed(t, err)
 	defer sent.Close()
-	must(t, gob.NewDecoder(sent).Decode(&got))
+	must.Succeed(t, gob.NewDecoder(sent).Decode(&got))
 	content, err := os.ReadFile("testdata/moved.json")
-	must(t, err)
-	must(t, json.Unmarshal(content, &want))
+	must.Succeed(t, err)
+	must.Succeed(t, json.Unmarshal(content, &want))
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v\nwant %+v", got, want)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -16,7 +17,7 @@ import (
 func newProcess(t testing.TB, s *Settings, endpoints ...string) *rig {
 	t.Helper()
 	own, err := relay.New(relay.RelayOptions{Loops: 2})
-	must(t, err)
+	must.Succeed(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() { defer close(ended); own.Run(ctx) }()
@@ -52,20 +53,20 @@ func (r *rig) moveTo(t testing.TB, next *rig) int {
 func pass(t testing.TB, moving *Moving, next *rig) {
 	t.Helper()
 	var wire bytes.Buffer
-	must(t, gob.NewEncoder(&wire).Encode(moving.Moved))
+	must.Succeed(t, gob.NewEncoder(&wire).Encode(moving.Moved))
 	a := Adoption{
 		Pool: next.pool, Sources: next.settings.Load().Route.Dialer.Sources,
 		Files: []int{duplicate(t, moving.Files[0]), duplicate(t, moving.Files[1])},
 	}
-	must(t, gob.NewDecoder(&wire).Decode(&a.Moved))
+	must.Succeed(t, gob.NewDecoder(&wire).Decode(&a.Moved))
 	moving.Release()
-	must(t, next.Adopt(a))
+	must.Succeed(t, next.Adopt(a))
 }
 
 func duplicate(t testing.TB, fd int) int {
 	t.Helper()
 	fd, err := unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
-	must(t, err)
+	must.Succeed(t, err)
 	return fd
 }
 

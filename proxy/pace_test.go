@@ -12,6 +12,7 @@ import (
 
 	"github.com/pires/go-proxyproto"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -159,7 +160,7 @@ func TestATCPClientThatShutsDownItsSideWhileItWaitsIsServed(t *testing.T) {
 	c := r.dial(t)
 	r.awaitWaiting(t, 1)
 	send(t, c, []byte("hello"))
-	must(t, c.CloseWrite())
+	must.Succeed(t, c.CloseWrite())
 	after := *s
 	after.ConnectRate.PerSecond = 1000
 	r.Configure(&after)
@@ -265,7 +266,7 @@ func TestFullHandshakesWaitAndResumedOnesDoNot(t *testing.T) {
 			after.FullHandshakes.PerSecond = 1000
 			r.Configure(&after)
 			for range waiting {
-				must(t, <-shaken)
+				must.Succeed(t, <-shaken)
 			}
 			for _, c := range waiting {
 				hello(c)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/pires/go-proxyproto"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const (
@@ -24,9 +26,9 @@ func headerOf(t testing.TB, version byte, tlvs ...proxyproto.TLV) []byte {
 	t.Helper()
 	tcp := func(s string) net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(s)) }
 	h := proxyproto.HeaderProxyFromAddrs(version, tcp(theClient), tcp(theDialed))
-	must(t, h.SetTLVs(tlvs))
+	must.Succeed(t, h.SetTLVs(tlvs))
 	b, err := h.Format()
-	must(t, err)
+	must.Succeed(t, err)
 	return b
 }
 
@@ -215,7 +217,7 @@ func TestATrustedPeerThatClosesWithinItsHeaderIsGone(t *testing.T) {
 			client := r.dial(t)
 			send(t, client, []byte(sent))
 			if reset {
-				must(t, client.SetLinger(0))
+				must.Succeed(t, client.SetLinger(0))
 			}
 			client.Close()
 			r.wantRefused(t, "client_gone", 400)

@@ -14,6 +14,7 @@ import (
 	"github.com/pires/go-proxyproto/tlvparse"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTheHeaderAndTheConnectAreOneWrite(t *testing.T) {
@@ -32,16 +33,16 @@ func TestTheHeaderAndTheConnectAreOneWrite(t *testing.T) {
 				server := e.next(t)
 				first := make([]byte, 64<<10)
 				n, err := server.Read(first)
-				must(t, err)
+				must.Succeed(t, err)
 				rest := bytes.NewReader(first[:n])
 				if version > 0 {
 					buffered := bufio.NewReader(rest)
 					h, err := proxyproto.Read(buffered)
-					must(t, err)
+					must.Succeed(t, err)
 					wantAddresses(t, h, version, client.LocalAddr().String(), r.addr)
-					rest = bytes.NewReader(must1(io.ReadAll(buffered)))
+					rest = bytes.NewReader(must.Value(io.ReadAll(buffered))(t))
 				}
-				if got := must1(io.ReadAll(rest)); !bytes.Equal(got, packet) {
+				if got := must.Value(io.ReadAll(rest))(t); !bytes.Equal(got, packet) {
 					t.Errorf("behind the header came %q, want %q", got, packet)
 				}
 				if n := dataSegments(t, server); n != 1 {
@@ -62,13 +63,6 @@ func TestTheHeaderAndTheConnectAreOneWrite(t *testing.T) {
 			})
 		})
 	}
-}
-
-func must1[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }
 
 func wantAddresses(t testing.TB, h *proxyproto.Header, version byte, source, destination string) {
@@ -105,7 +99,7 @@ func told(t *testing.T, mode tls.ClientAuthType, resume bool, certificates ...tl
 
 	enter := func() (*tls.Conn, *proxyproto.Header) {
 		client := tls.Client(r.dial(t), config)
-		must(t, client.Handshake())
+		must.Succeed(t, client.Handshake())
 		send(t, client, connect("x", 0))
 		server := e.next(t)
 		h, _ := receiveHeader(t, server)
@@ -120,7 +114,7 @@ func told(t *testing.T, mode tls.ClientAuthType, resume bool, certificates ...tl
 		}
 	}
 	tlvs, err := h.TLVs()
-	must(t, err)
+	must.Succeed(t, err)
 	texts := make(map[proxyproto.PP2Type]string)
 	for _, tlv := range tlvs {
 		texts[tlv.Type] = string(tlv.Value)
@@ -174,11 +168,11 @@ func TestV2HasTheCommonNameOfAVerifiedCertificate(t *testing.T) {
 func TestV2HasNoCommonNameOfAnUnverifiedCertificate(t *testing.T) {
 	leaf := certificate(t, ca.Leaf{CommonName: "admin", Client: true})
 	other, err := ca.New()
-	must(t, err)
+	must.Succeed(t, err)
 	certPEM, keyPEM, err := other.Issue(ca.Leaf{CommonName: "admin", Client: true})
-	must(t, err)
+	must.Succeed(t, err)
 	stranger, err := tls.X509KeyPair(certPEM, keyPEM)
-	must(t, err)
+	must.Succeed(t, err)
 	cases := []struct {
 		name string
 		mode tls.ClientAuthType

@@ -16,6 +16,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
@@ -122,7 +123,7 @@ func TestTheHeaderGoesInClearBeforeTLSToAnEndpoint(t *testing.T) {
 			r2 := bufio.NewReader(raw)
 			if version > 0 {
 				h, err := proxyproto.Read(r2)
-				must(t, err)
+				must.Succeed(t, err)
 				wantAddresses(t, h, version, client.LocalAddr().String(), r.addr)
 			}
 			server := tls.Server(buffered{raw, r2}, &tls.Config{Certificates: []tls.Certificate{leaf}})
@@ -142,11 +143,11 @@ func TestTheHeaderGoesInClearBeforeTLSToAnEndpoint(t *testing.T) {
 
 func TestAnEndpointWithAnotherNameOrAuthorityGetsNothing(t *testing.T) {
 	theirs, err := ca.New()
-	must(t, err)
+	must.Succeed(t, err)
 	certPEM, keyPEM, err := theirs.Issue(ca.Leaf{IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
-	must(t, err)
+	must.Succeed(t, err)
 	foreign, err := tls.X509KeyPair(certPEM, keyPEM)
-	must(t, err)
+	must.Succeed(t, err)
 	serve := func(leaf tls.Certificate, got chan<- []byte) func(*net.TCPConn) {
 		return func(c *net.TCPConn) {
 			server := tls.Server(c, &tls.Config{Certificates: []tls.Certificate{leaf}})

@@ -15,6 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/pires/go-proxyproto"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/route"
@@ -64,16 +65,16 @@ func application(t *testing.T, h http.HandlerFunc) string {
 func (r *webRig) do(t *testing.T, method, path, body string, fields ...string) (*http.Response, string) {
 	t.Helper()
 	request, err := http.NewRequest(method, r.url+path, strings.NewReader(body))
-	must(t, err)
+	must.Succeed(t, err)
 	for _, f := range fields {
 		name, value, _ := strings.Cut(f, ": ")
 		request.Header.Set(name, value)
 	}
 	answer, err := r.client.Do(request)
-	must(t, err)
+	must.Succeed(t, err)
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
-	must(t, err)
+	must.Succeed(t, err)
 	return answer, string(text)
 }
 
@@ -125,7 +126,7 @@ func TestBodiesMoveInBothDirectionsAtOnce(t *testing.T) {
 		const size = 8 << 20
 		reader, writer := io.Pipe()
 		request, err := http.NewRequest("POST", r.url, reader)
-		must(t, err)
+		must.Succeed(t, err)
 		go func() {
 			for part := range size / 4096 {
 				if _, err := writer.Write(bytes.Repeat([]byte{byte(part)}, 4096)); err != nil {
@@ -135,7 +136,7 @@ func TestBodiesMoveInBothDirectionsAtOnce(t *testing.T) {
 			writer.Close()
 		}()
 		answer, err := r.client.Do(request)
-		must(t, err)
+		must.Succeed(t, err)
 		defer answer.Body.Close()
 		part := make([]byte, 4096)
 		for i := range size / 4096 {
@@ -162,7 +163,7 @@ func TestAnEventArrivesBeforeTheStreamEnds(t *testing.T) {
 			}
 		}))
 		answer, err := r.client.Get(r.url)
-		must(t, err)
+		must.Succeed(t, err)
 		defer answer.Body.Close()
 		receiveText(t, answer.Body, "first")
 		close(seen)
@@ -192,10 +193,10 @@ func (r *webRig) webSocket(t *testing.T) *websocket.Conn {
 	t.Helper()
 	d := websocket.Dialer{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, HandshakeTimeout: testTimeout}
 	c, _, err := d.Dial("ws"+strings.TrimPrefix(r.url, "http")+"/socket", nil)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
 	c.SetReadDeadline(time.Now().Add(testTimeout))
-	must(t, c.WriteMessage(websocket.TextMessage, []byte("hello")))
+	must.Succeed(t, c.WriteMessage(websocket.TextMessage, []byte("hello")))
 	if _, b, err := c.ReadMessage(); string(b) != "hello" {
 		t.Fatalf("got %q, %v", b, err)
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -69,9 +70,9 @@ func prepareRigOn(t testing.TB, carrier *relay.Relay, bind string, s *Settings, 
 		s.Route.Name, s.Route.Upstream = "test", r.pool
 	}
 	format, err := accesslog.Compile("json")
-	must(t, err)
+	must.Succeed(t, err)
 	log, err := accesslog.Open(r.log, accesslog.Options{Format: format, Logger: quiet})
-	must(t, err)
+	must.Succeed(t, err)
 
 	ctx, cancel := context.WithCancel(context.Background())
 	logged := make(chan struct{})
@@ -80,7 +81,7 @@ func prepareRigOn(t testing.TB, carrier *relay.Relay, bind string, s *Settings, 
 	r.Listener = NewListener("test", carrier, NewMetrics(func() []*Listener { return []*Listener{r.Listener} }), quiet, s)
 	r.Listener.LogTo(log)
 	r.socket, err = Bind(bind, carrier, s.TCP, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	r.socket.Assign(r.Listener)
 	r.addr = r.socket.Addr().String()
 	t.Cleanup(func() {
@@ -161,7 +162,7 @@ func (r *rig) dialFrom(t testing.TB, source string) *net.TCPConn {
 		d.LocalAddr = &net.TCPAddr{IP: net.ParseIP(source)}
 	}
 	c, err := d.Dial("tcp", r.addr)
-	must(t, err)
+	must.Succeed(t, err)
 	c.SetDeadline(time.Now().Add(testTimeout))
 	t.Cleanup(func() { c.Close() })
 	return c.(*net.TCPConn)
@@ -207,7 +208,7 @@ func (r *rig) lines(t testing.TB, n int) []line {
 	var out []line
 	for text := range strings.Lines(string(text)) {
 		var l line
-		must(t, json.Unmarshal([]byte(text), &l))
+		must.Succeed(t, json.Unmarshal([]byte(text), &l))
 		out = append(out, l)
 	}
 	return out

@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"unsafe"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // dataSegments is how many segments with payload have come in. A small write
@@ -13,12 +15,12 @@ import (
 func dataSegments(t testing.TB, c *net.TCPConn) uint32 {
 	t.Helper()
 	raw, err := c.SyscallConn()
-	must(t, err)
+	must.Succeed(t, err)
 	const dataSegsIn = 152 // offset of tcpi_data_segs_in in struct tcp_info
 	var info [256]byte
 	size := uint32(len(info))
 	var errno syscall.Errno
-	must(t, raw.Control(func(fd uintptr) {
+	must.Succeed(t, raw.Control(func(fd uintptr) {
 		_, _, errno = syscall.Syscall6(syscall.SYS_GETSOCKOPT, fd, syscall.IPPROTO_TCP, syscall.TCP_INFO,
 			uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0)
 	}))

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -54,7 +55,7 @@ var behaviours = []func(c net.Conn, tcp *net.TCPConn){
 func openFiles(t testing.TB) int {
 	t.Helper()
 	entries, err := os.ReadDir("/proc/self/fd")
-	must(t, err)
+	must.Succeed(t, err)
 	return len(entries)
 }
 

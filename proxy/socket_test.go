@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -18,13 +19,13 @@ func TestOneListenerServesTwoSockets(t *testing.T) {
 	e := newEndpoint(t, echo)
 	r := newRig(t, settings(TCP), e.addr)
 	second, err := Bind("[::1]:0", carrier, relay.TCP{}, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	second.Assign(r.Listener)
 	served := make(chan struct{})
 	go func() { defer close(served); second.Serve() }()
 	for _, addr := range []string{r.addr, second.Addr().String()} {
 		c, err := net.Dial("tcp", addr)
-		must(t, err)
+		must.Succeed(t, err)
 		send(t, c, []byte("hello"))
 		receiveText(t, c, "hello")
 		c.Close()
@@ -82,7 +83,7 @@ func TestASocketGetsAnotherListenerWithoutLosingAConnection(t *testing.T) {
 
 func TestAClosedSocketAcceptsNothingAndItsPortIsFree(t *testing.T) {
 	s, err := Bind("127.0.0.1:0", carrier, relay.TCP{}, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	served := make(chan struct{})
 	go func() { defer close(served); s.Serve() }()
 	s.Close()
@@ -92,7 +93,7 @@ func TestAClosedSocketAcceptsNothingAndItsPortIsFree(t *testing.T) {
 		t.Errorf("a connection came about: %v, %v", c, err)
 	}
 	again, err := Bind(addr, carrier, relay.TCP{}, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	again.Close()
 }
 
@@ -100,12 +101,12 @@ func TestConnectionsOfAClosedSocketLiveOn(t *testing.T) {
 	e := newEndpoint(t, echo)
 	r := newRig(t, settings(TCP), e.addr)
 	second, err := Bind("127.0.0.1:0", carrier, relay.TCP{}, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	second.Assign(r.Listener)
 	served := make(chan struct{})
 	go func() { defer close(served); second.Serve() }()
 	c, err := net.Dial("tcp", second.Addr().String())
-	must(t, err)
+	must.Succeed(t, err)
 	defer c.Close()
 	send(t, c, []byte("before"))
 	receiveText(t, c, "before")
@@ -117,7 +118,7 @@ func TestConnectionsOfAClosedSocketLiveOn(t *testing.T) {
 
 func TestABindErrorNamesTheAddressAndTheRemedy(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer taken.Close()
 	privileged := &net.OpError{Op: "listen", Net: "tcp", Err: os.NewSyscallError("bind", syscall.EACCES)}
 	for _, c := range []struct {
@@ -157,21 +158,21 @@ func TestASocketThatWasHandedOverServesAfterItsFirstOwnerHasClosed(t *testing.T)
 	e := newEndpoint(t, echo)
 	r := newRig(t, settings(TCP), e.addr)
 	first, err := Bind("127.0.0.1:0", carrier, relay.TCP{}, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	file, err := first.File()
-	must(t, err)
+	must.Succeed(t, err)
 	early, err := net.Dial("tcp", first.Addr().String()) // waits in the queue that both share
-	must(t, err)
+	must.Succeed(t, err)
 	defer early.Close()
 	first.Close()
 	if _, err := first.File(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("File after Close: %v", err)
 	}
 	ln, err := net.FileListener(file)
-	must(t, err)
+	must.Succeed(t, err)
 	file.Close()
 	second, err := Adopt(ln.(*net.TCPListener), carrier, relay.TCP{}, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	if second.Addr().String() != first.Addr().String() {
 		t.Errorf("it listens on %v, not on %v", second.Addr(), first.Addr())
 	}

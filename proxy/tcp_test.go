@@ -5,6 +5,8 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTCPHalfClosesBothWays(t *testing.T) {
@@ -23,7 +25,7 @@ func TestTCPHalfClosesBothWays(t *testing.T) {
 				first, second, reason = server, client, "upstream_closed"
 			}
 			send(t, first, []byte("question"))
-			must(t, first.CloseWrite())
+			must.Succeed(t, first.CloseWrite())
 			question, err := io.ReadAll(second)
 			if string(question) != "question" || err != nil {
 				t.Errorf("got %q, %v", question, err)
@@ -60,7 +62,7 @@ func TestAResetOfTheEndpointHasItsOwnReason(t *testing.T) {
 	server := e.next(t)
 	send(t, client, []byte("hello"))
 	receiveText(t, server, "hello") // nothing is under way when the reset comes
-	must(t, server.SetLinger(0))
+	must.Succeed(t, server.SetLinger(0))
 	server.Close()
 	receiveEnd(t, client)
 	client.Close()

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 var authority = sync.OnceValues(ca.New)
@@ -15,18 +16,18 @@ var authority = sync.OnceValues(ca.New)
 func certificate(t testing.TB, leaf ca.Leaf) tls.Certificate {
 	t.Helper()
 	a, err := authority()
-	must(t, err)
+	must.Succeed(t, err)
 	certPEM, keyPEM, err := a.Issue(leaf)
-	must(t, err)
+	must.Succeed(t, err)
 	pair, err := tls.X509KeyPair(certPEM, keyPEM)
-	must(t, err)
+	must.Succeed(t, err)
 	return pair
 }
 
 func roots(t testing.TB) *x509.CertPool {
 	t.Helper()
 	a, err := authority()
-	must(t, err)
+	must.Succeed(t, err)
 	pool := x509.NewCertPool()
 	pool.AddCert(a.Cert)
 	return pool
@@ -80,6 +81,6 @@ func eachTransport(t *testing.T, test func(t *testing.T, secure func(*Settings),
 func tlsClient(t testing.TB, c net.Conn, config *tls.Config) *tls.Conn {
 	t.Helper()
 	client := tls.Client(c, config)
-	must(t, client.Handshake())
+	must.Succeed(t, client.Handshake())
 	return client
 }

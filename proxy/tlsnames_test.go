@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const withCertificate = tlvparse.PP2_BITFIELD_CLIENT_SSL | tlvparse.PP2_BITFIELD_CLIENT_CERT_CONN | tlvparse.PP2_BITFIELD_CLIENT_CERT_SESS
@@ -22,7 +23,7 @@ func offloads(t *testing.T, client uint8, verify uint32, commonName string) []by
 		{Type: proxyproto.PP2_SUBTYPE_SSL_CN, Value: []byte(commonName)},
 	}}
 	tlv, err := ssl.Marshal()
-	must(t, err)
+	must.Succeed(t, err)
 	return headerOf(t, 2, proxyproto.TLV{Type: proxyproto.PP2_TYPE_AUTHORITY, Value: []byte("devices.test")}, tlv)
 }
 
@@ -58,7 +59,7 @@ func tellsOn(t *testing.T, s *Settings, header []byte, enter func(net.Conn) net.
 		t.Errorf("the log has the common name %q, the API %q", l.ClientCN, listed.CommonName)
 	}
 	tlvs, err := h.TLVs()
-	must(t, err)
+	must.Succeed(t, err)
 	texts = make(map[proxyproto.PP2Type]string)
 	for _, tlv := range tlvs {
 		texts[tlv.Type] = string(tlv.Value)
@@ -135,7 +136,7 @@ func TestClientsStayTogetherByTheServerNameInATrustedHeader(t *testing.T) {
 			server := e.next(t)
 			h, _ := receiveHeader(t, server)
 			tlvs, err := h.TLVs()
-			must(t, err)
+			must.Succeed(t, err)
 			if len(tlvs) == 0 || tlvs[0].Type != proxyproto.PP2_TYPE_AUTHORITY || string(tlvs[0].Value) != "devices.test" {
 				t.Errorf("the endpoint was told %v", tlvs)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -16,11 +17,11 @@ func vanish(t testing.TB, c *net.TCPConn) {
 	t.Helper()
 	drop := [1]unix.SockFilter{{Code: unix.BPF_RET | unix.BPF_K, K: 0}}
 	raw, err := c.SyscallConn()
-	must(t, err)
-	must(t, raw.Control(func(fd uintptr) {
+	must.Succeed(t, err)
+	must.Succeed(t, raw.Control(func(fd uintptr) {
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &drop[0]})
 	}))
-	must(t, err)
+	must.Succeed(t, err)
 }
 
 func TestAPeerThatVanishesIsDetected(t *testing.T) {
@@ -84,9 +85,9 @@ func TestConnectionsThatWaitForTheirListenerHaveItsOptionsToo(t *testing.T) {
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(TCP), e.addr)
 	second, err := Bind("127.0.0.1:0", carrier, relay.TCP{UserTimeout: time.Second}, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	c, err := net.Dial("tcp", second.Addr().String()) // the kernel queues it
-	must(t, err)
+	must.Succeed(t, err)
 	defer c.Close()
 	second.Assign(r.Listener)
 	served := make(chan struct{})

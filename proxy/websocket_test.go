@@ -11,6 +11,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
@@ -51,7 +52,7 @@ func forwardedClient(t *testing.T, conn net.Conn, fields http.Header) *websocket
 		HandshakeTimeout: testTimeout, EnableCompression: true,
 	}
 	c, _, err := d.Dial("ws://edge.test/mqtt", fields)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
 	return c
 }
@@ -67,7 +68,7 @@ func TestMQTTOverWebSocketIsReadLikeMQTT(t *testing.T) {
 			if i > 0 {
 				send = want
 			}
-			must(t, client.WriteMessage(websocket.BinaryMessage, send))
+			must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, send))
 			if _, got, err := client.ReadMessage(); err != nil || !bytes.Equal(got, want) {
 				t.Fatalf("got %x, %v; want %x", got, err, want)
 			}
@@ -85,7 +86,7 @@ func TestMQTTOverWebSocketIsReadLikeMQTT(t *testing.T) {
 func TestARefusalOverWebSocketIsAConnackInAFrame(t *testing.T) {
 	r := newRig(t, settings(MQTTOverWebSocket), testport.Reserve(t))
 	client := webSocketClient(t, r.dial(t))
-	must(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
+	must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 	if _, got, err := client.ReadMessage(); err != nil || len(got) != 5 || got[3] != mqtt.ServerUnavailable {
 		t.Errorf("got %x, %v", got, err)
 	}

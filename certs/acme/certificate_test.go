@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -39,14 +40,14 @@ func startFront(t *testing.T) *front {
 	f := &front{}
 	var err error
 	f.http, err = net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	f.tls, err = tls.Listen("tcp", "127.0.0.1:0", &tls.Config{
 		NextProtos: []string{"acme-tls/1"},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return f.Certificate(hello.ServerName), nil
 		},
 	})
-	must(t, err)
+	must.Succeed(t, err)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		answer, ok := f.HTTP(strings.TrimPrefix(r.URL.Path, "/.well-known/acme-challenge/"))
 		if !ok {
@@ -113,13 +114,6 @@ func (c *Certificate) await(t *testing.T, what string, is func(Status) bool) Sta
 
 func issued(s Status) bool { return s.State == Issued }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestACertificateIsObtainedWithEachChallenge(t *testing.T) {
 	t.Parallel()
 	f := startFront(t)
@@ -132,9 +126,9 @@ func TestACertificateIsObtainedWithEachChallenge(t *testing.T) {
 			c := run(t, o, &f.Answers)
 			s := c.await(t, "issued", issued)
 			pair, err := tls.LoadX509KeyPair(s.File, s.File)
-			must(t, err)
+			must.Succeed(t, err)
 			for _, name := range o.Names {
-				must(t, pair.Leaf.VerifyHostname(name))
+				must.Succeed(t, pair.Leaf.VerifyHostname(name))
 			}
 			if _, rsa := pair.PrivateKey.(interface{ Size() int }); !rsa {
 				t.Errorf("the key is %T", pair.PrivateKey)
@@ -143,7 +137,7 @@ func TestACertificateIsObtainedWithEachChallenge(t *testing.T) {
 				c.await(t, "to be renewed before it expires", func(s Status) bool { return s.RenewAt.After(pair.Leaf.NotBefore) })
 			}
 			files, err := os.ReadDir(o.StateDir)
-			must(t, err)
+			must.Succeed(t, err)
 			for _, file := range files {
 				if info, err := file.Info(); err != nil || info.Mode().Perm() != 0o600 {
 					t.Errorf("%s has mode %v, %v", file.Name(), info.Mode(), err)
@@ -210,7 +204,7 @@ func TestEdgesWithACommonFolderOrderOnceAndAnswerForEachOther(t *testing.T) {
 	a := f.authority(t, nil)
 	o := options(t, a, "tls-alpn-01", "mqtt.example.com")
 	release, ok, err := lock(o.StateDir) // so that the edge whose answers the authority does not see is the first
-	if must(t, err); !ok {
+	if must.Succeed(t, err); !ok {
 		t.Fatal("the folder is locked")
 	}
 	asked := run(t, o, &f.Answers)
@@ -219,8 +213,8 @@ func TestEdgesWithACommonFolderOrderOnceAndAnswerForEachOther(t *testing.T) {
 		t.Fatalf("it is locked twice: %v", err)
 	}
 	made, err := newOrder(orders).obtain(t.Context(), nil)
-	must(t, err)
-	must(t, orders.take(made))
+	must.Succeed(t, err)
+	must.Succeed(t, orders.take(made))
 	release()
 	if s := asked.await(t, "issued", issued); s.Orders != 0 {
 		t.Errorf("both have ordered: %+v", s)

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // behaviour is what a fakeCA does that Pebble cannot.
@@ -44,7 +46,7 @@ func startFakeCA(t *testing.T, b behaviour) (*fakeCA, Options) {
 		Directory: ca.URL + "/directory/" + rand.Text(), // acmez caches directories by URL, and a port can be used again.
 		Names:     []string{"mqtt.example.com"}, AgreeTerms: true, CAFile: filepath.Join(t.TempDir(), "ca.pem"), StateDir: t.TempDir(),
 	}
-	must(t, os.WriteFile(o.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate().Raw}), 0o600))
+	must.Succeed(t, os.WriteFile(o.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Certificate().Raw}), 0o600))
 	return ca, o
 }
 

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTheInterimCertificateIsTheOneThatMostClientsAccept(t *testing.T) {
 	o := Options{Names: []string{"a.example", "b.example", "c.example"}, Directory: "https://real.test/dir", StateDir: t.TempDir()}
 	root, err := ca.New()
-	must(t, err)
+	must.Succeed(t, err)
 	want := ""
 	for i, added := range []struct {
 		authority string
@@ -31,10 +32,10 @@ func TestTheInterimCertificateIsTheOneThatMostClientsAccept(t *testing.T) {
 		{"real.test", o.Names[:2], 4 * time.Hour, 2 * time.Hour, false},
 	} {
 		cert, key, err := root.Issue(ca.Leaf{DNSNames: added.names, NotAfter: time.Now().Add(added.left)})
-		must(t, err)
+		must.Succeed(t, err)
 		file := filepath.Join(o.StateDir, fmt.Sprintf("%d.pem", i))
 		ordered := time.Now().Add(-added.age).Format(time.RFC3339Nano)
-		must(t, os.WriteFile(file, fmt.Appendf(nil, "%shttps://%s/1\n%s%s\n%s%s", accountLine, added.authority, timeLine, ordered, key, cert), 0o600))
+		must.Succeed(t, os.WriteFile(file, fmt.Appendf(nil, "%shttps://%s/1\n%s%s\n%s%s", accountLine, added.authority, timeLine, ordered, key, cert), 0o600))
 		if added.better {
 			want = file
 		}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // idle returns a certificate that does something only when the test calls turn.
@@ -25,8 +27,8 @@ func (c *Certificate) wantSerial(t *testing.T, want int64) {
 // requestReplacement touches the file. It sets the time itself, because the clock of a file system is coarse.
 func requestReplacement(t *testing.T, o Options, at time.Time) {
 	file := filepath.Join(o.StateDir, replaceFile)
-	must(t, os.WriteFile(file, nil, 0o600))
-	must(t, os.Chtimes(file, at, at))
+	must.Succeed(t, os.WriteFile(file, nil, 0o600))
+	must.Succeed(t, os.Chtimes(file, at, at))
 }
 
 func TestReplacesIsSentOnlyToACAWithRenewalInformation(t *testing.T) {
@@ -50,13 +52,13 @@ func TestTheNewestCertificateWinsAlthoughItExpiresFirst(t *testing.T) {
 	second, _ := c.Data()
 
 	restarted := idle(t, o)
-	must(t, restarted.Accept(first))
+	must.Succeed(t, restarted.Accept(first))
 	restarted.wantSerial(t, 2)
 
 	o.StateDir = t.TempDir()
 	other := idle(t, o)
 	for _, data := range [][]byte{first, second, first} {
-		must(t, other.Accept(data))
+		must.Succeed(t, other.Accept(data))
 	}
 	other.wantSerial(t, 2)
 }
@@ -75,7 +77,7 @@ func TestAFileOfAReleasedVersionIsAsOldAsItsStartOfValidity(t *testing.T) {
 	c.turn(t.Context())
 	data, _ := c.Data()
 	b, err := parseBundle(data[bytes.Index(data, []byte("-----BEGIN")):])
-	if must(t, err); !b.ordered.Equal(b.leaf.NotBefore) {
+	if must.Succeed(t, err); !b.ordered.Equal(b.leaf.NotBefore) {
 		t.Errorf("it has the time %v", b.ordered)
 	}
 }
@@ -96,7 +98,7 @@ func TestAnOperatorReplacesTheKeyOnce(t *testing.T) {
 	}
 	c = idle(t, o) // The request lasts through a restart.
 	c.turn(t.Context())
-	must(t, c.Accept(stolen.data))
+	must.Succeed(t, c.Accept(stolen.data))
 	c.wantSerial(t, 2)
 	if bytes.Equal(c.bundle().leaf.RawSubjectPublicKeyInfo, stolen.leaf.RawSubjectPublicKeyInfo) {
 		t.Error("the key is the same")
@@ -112,8 +114,8 @@ func TestADeletedCertificateDoesNotComeBackFromAnotherEdge(t *testing.T) {
 	c := idle(t, o)
 	c.turn(t.Context())
 	stolen, _ := c.Data()
-	must(t, os.RemoveAll(o.StateDir))
-	must(t, c.Accept(stolen))
+	must.Succeed(t, os.RemoveAll(o.StateDir))
+	must.Succeed(t, c.Accept(stolen))
 	c.turn(t.Context())
 	c.wantSerial(t, 2)
 }

@@ -11,20 +11,15 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func newKey(t *testing.T, bits int) *rsa.PrivateKey {
 	t.Helper()
 	private, err := rsa.GenerateKey(rand.Reader, bits)
-	must(t, err)
+	must.Succeed(t, err)
 	return private
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func newLog() (*slog.Logger, *bytes.Buffer) {
@@ -73,7 +68,7 @@ func TestGoSignsWhatTheLibraryRefuses(t *testing.T) {
 	signer := withoutSHA1(&signatures).wrap(newKey(t, 1024), log)
 	signatures = 0
 	for _, hash := range []crypto.Hash{crypto.SHA1, crypto.SHA256, crypto.SHA1, crypto.SHA256} {
-		must(t, signAndVerify(signer, hash))
+		must.Succeed(t, signAndVerify(signer, hash))
 	}
 	if signatures != 2 {
 		t.Errorf("the library computed %d signatures, want 2", signatures)
@@ -121,7 +116,7 @@ func TestAWrappedKeyDecrypts(t *testing.T) {
 	private := newKey(t, 1024)
 	log, _ := newLog()
 	ciphertext, err := rsa.EncryptOAEP(sha256.New(), rand.Reader, &private.PublicKey, []byte("secret"), nil)
-	must(t, err)
+	must.Succeed(t, err)
 	got, err := withoutSHA1(new(int)).wrap(private, log).(crypto.Decrypter).Decrypt(rand.Reader, ciphertext, &rsa.OAEPOptions{Hash: crypto.SHA256})
 	if string(got) != "secret" {
 		t.Errorf("got %q, %v", got, err)

@@ -10,13 +10,15 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // wrapped returns a key that libcrypto signs with. The test fails if Go has to sign instead.
 func wrapped(t *testing.T, bits int) crypto.Signer {
 	t.Helper()
 	l := load()
-	must(t, l.status.Err)
+	must.Succeed(t, l.status.Err)
 	log, text := newLog()
 	t.Cleanup(func() {
 		if text.Len() > 0 {
@@ -29,10 +31,10 @@ func wrapped(t *testing.T, bits int) crypto.Signer {
 func TestLibcryptoSignsWithEverySchemeOfTLS(t *testing.T) {
 	signer := wrapped(t, 2048)
 	for _, hash := range []crypto.Hash{crypto.SHA256, crypto.SHA384, crypto.SHA512} {
-		must(t, signAndVerify(signer, hash))
-		must(t, signAndVerify(signer, &rsa.PSSOptions{SaltLength: rsa.PSSSaltLengthEqualsHash, Hash: hash}))
+		must.Succeed(t, signAndVerify(signer, hash))
+		must.Succeed(t, signAndVerify(signer, &rsa.PSSOptions{SaltLength: rsa.PSSSaltLengthEqualsHash, Hash: hash}))
 	}
-	must(t, signAndVerify(signer, crypto.MD5SHA1)) // TLS 1.0 and 1.1
+	must.Succeed(t, signAndVerify(signer, crypto.MD5SHA1)) // TLS 1.0 and 1.1
 }
 
 // As in event loops, several threads resume coroutines that share a key, while the garbage collector shrinks their stacks.

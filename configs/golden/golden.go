@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // Folder returns a folder with the files of testdata and, in certs, those that they name: ca.pem and crl.pem, cert.pem with key.pem for RSA,
@@ -20,11 +21,11 @@ func Folder(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
 	dir = filepath.Join(dir, strings.Repeat("d", max(1, 90-len(dir))))
-	must(t, os.CopyFS(dir, os.DirFS("testdata")))
+	must.Succeed(t, os.CopyFS(dir, os.DirFS("testdata")))
 	authority, err := ca.New()
-	must(t, err)
+	must.Succeed(t, err)
 	crl, err := authority.CRL()
-	must(t, err)
+	must.Succeed(t, err)
 	files := map[string][]byte{"ca.pem": authority.PEM(), "crl.pem": crl}
 	for name, leaf := range map[string]ca.Leaf{
 		"cert.pem key.pem":    {CommonName: "edge.example", DNSNames: []string{"edge.example"}, RSA: true},
@@ -32,11 +33,11 @@ func Folder(t testing.TB) string {
 	} {
 		cert, key, _ := strings.Cut(name, " ")
 		files[cert], files[key], err = authority.Issue(leaf)
-		must(t, err)
+		must.Succeed(t, err)
 	}
-	must(t, os.Mkdir(filepath.Join(dir, "certs"), 0o755))
+	must.Succeed(t, os.Mkdir(filepath.Join(dir, "certs"), 0o755))
 	for name, data := range files {
-		must(t, os.WriteFile(filepath.Join(dir, "certs", name), data, 0o600))
+		must.Succeed(t, os.WriteFile(filepath.Join(dir, "certs", name), data, 0o600))
 	}
 	return dir
 }
@@ -55,10 +56,10 @@ func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere s
 	for end, got := range map[string]string{".yaml": string(result.YAML), ".txt": lines.String()} {
 		got = strings.ReplaceAll(got, dir, "DIR")
 		if update {
-			must(t, os.WriteFile(want+end, []byte(got), 0o644))
+			must.Succeed(t, os.WriteFile(want+end, []byte(got), 0o644))
 		}
 		expected, err := os.ReadFile(want + end)
-		must(t, err)
+		must.Succeed(t, err)
 		if got != string(expected) {
 			t.Errorf("%s: got\n%s\nwant\n%s", filepath.Base(want+end), got, expected)
 		}
@@ -71,7 +72,7 @@ func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere s
 		here = strings.ReplaceAll(here, elsewhere, filepath.Join(dir, "certs"))
 	}
 	cfg, problems := configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(here))
-	must(t, problems.Err())
+	must.Succeed(t, problems.Err())
 	if here == string(result.YAML) && !reflect.DeepEqual(*cfg, result.Config) {
 		t.Errorf("what is printed is\n%s\nand not\n%s", cfg.YAML(), result.Config.YAML())
 	}
@@ -104,7 +105,7 @@ func Protocols(t *testing.T, importWith func(protocol string) (*convert.Result, 
 	t.Helper()
 	for protocol, want := range map[string]string{"mqtt": "mqtt mqtt tcp", "tcp": "tcp tcp tcp", "": "mqtt_ws tcp tcp"} {
 		result, err := importWith(protocol)
-		must(t, err)
+		must.Succeed(t, err)
 		byPort := map[string]string{}
 		for _, l := range result.Config.Listeners {
 			byPort[l.Bind[0]] = l.Protocol
@@ -112,12 +113,5 @@ func Protocols(t *testing.T, importWith func(protocol string) (*convert.Result, 
 		if got := byPort["0.0.0.0:8083"] + " " + byPort["0.0.0.0:7777"] + " " + byPort["0.0.0.0:8883"]; got != want {
 			t.Errorf("with %q they are %s, want %s", protocol, got, want)
 		}
-	}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // listenWith is a file with rules for one listener.
@@ -137,7 +138,7 @@ func TestWhoMayConnectIsAsInHAProxy(t *testing.T) {
 		served := r.lists()
 		result, err := importText(t, listenWith(r.text.String()), convert.Options{})
 		stricter := slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return n.Severity == convert.Stricter })
-		must(t, err)
+		must.Succeed(t, err)
 		if result.LeftOut != nil {
 			continue
 		}
@@ -158,7 +159,7 @@ func TestWhoMayConnectIsAsInHAProxy(t *testing.T) {
 
 func TestRulesGoByWhatTheListenerIs(t *testing.T) {
 	list := filepath.Join(t.TempDir(), "blocked.lst")
-	must(t, os.WriteFile(list, []byte("# a list\n198.51.100.0/24\n\n  192.0.2.7\n"), 0o600))
+	must.Succeed(t, os.WriteFile(list, []byte("# a list\n198.51.100.0/24\n\n  192.0.2.7\n"), 0o600))
 	for rules, want := range map[string]string{
 		"tcp-request content reject if { src 198.51.100.0/24 } or !{ req.payload(0,0),mqtt_is_valid }":    "[] [198.51.100.0/24] 0",
 		"tcp-request content reject unless { req.payload(0,1) -m bin 10 } !{ src 198.51.100.0/24 }":       "[] [198.51.100.0/24] 0",
@@ -178,7 +179,7 @@ func TestRulesGoByWhatTheListenerIs(t *testing.T) {
 		"tcp-request connection track-sc0 src\n tcp-request connection accept if { src_conn_cur lt 5 }\n tcp-request connection reject": "[] [] 5",
 	} {
 		result, err := importText(t, listenWith(rules), convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		l := result.Config.Listeners["mqtt"]
 		if got := fmt.Sprint(l.Allow, l.Deny, l.MaxConnectionsPerIP); got != want {
 			t.Errorf("%s: %s, want %s", rules, got, want)
@@ -200,7 +201,7 @@ func TestWhomImportTreatsOtherwiseIsNamed(t *testing.T) {
 		"tcp-request connection reject if { src -f nowhere.lst }":                                                                                   "cannot read the file: no such file or directory: import where that file is",
 	} {
 		result, err := importText(t, listenWith(rules), convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		if !slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return strings.Contains(n.Text, want) }) {
 			t.Errorf("%s: %v, want %s", rules, result.Notes, want)
 		}
@@ -211,7 +212,7 @@ func TestWhoIsSentToABackendWithoutServersIsRefused(t *testing.T) {
 	const text = "defaults\n mode tcp\nfrontend a\n bind :1883\n acl blocked src 10.0.0.0/8\n use_backend nowhere if blocked\n default_backend b\n" +
 		"backend nowhere\nbackend b\n server a 10.0.0.1:1883\n"
 	result, err := importText(t, text, convert.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	if l := result.Config.Listeners["mqtt"]; fmt.Sprint(l.Deny) != "[10.0.0.0/8]" {
 		t.Errorf("deny %v", l.Deny)
 	}
@@ -223,7 +224,7 @@ func TestRulesOfDefaultsComeFirst(t *testing.T) {
 		"frontend a from base\n bind :1883\n acl some src 10.0.0.0/8\n tcp-request connection reject if some\n default_backend b\n" +
 		"defaults other\n mode tcp\nbackend b from other\n server a 10.0.0.1:1883\n"
 	result, err := importText(t, text, convert.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	l := result.Config.Listeners["mqtt"]
 	for address, want := range map[string]bool{"10.0.0.1": true, "10.0.0.2": false, "192.0.2.1": true} {
 		if serves(l, netip.MustParseAddr(address)) != want {
@@ -234,7 +235,7 @@ func TestRulesOfDefaultsComeFirst(t *testing.T) {
 
 func TestRulesByPortMakeAListenerOfEachPort(t *testing.T) {
 	result, err := importText(t, listenWith("bind :1884,:1885\n tcp-request connection reject if !{ src 10.0.0.0/8 } { dst_port 1884 }"), convert.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	got := map[string]string{}
 	for _, l := range result.Config.Listeners {
 		got[strings.Join(l.Bind, " ")] = fmt.Sprint(l.Allow)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestClientsLeaveServersThatAreMarkedDown(t *testing.T) {
@@ -15,7 +16,7 @@ func TestClientsLeaveServersThatAreMarkedDown(t *testing.T) {
 		" server a 10.0.0.1:1883 check\n":                                                                            "keep",
 	} {
 		result, err := importText(t, text+servers, convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		for _, u := range result.Config.Upstreams {
 			if u.Health.OnDown != want {
 				t.Errorf("%s: %s, want %s", servers, u.Health.OnDown, want)

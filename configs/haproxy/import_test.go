@@ -12,16 +12,10 @@ import (
 
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/configs/golden"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 var update = flag.Bool("update", false, "write what Import makes now as what is expected")
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // folder adds HAProxy's ways to keep a certificate and its key to the usual files.
 func folder(t testing.TB) string {
@@ -29,34 +23,34 @@ func folder(t testing.TB) string {
 	certs := filepath.Join(dir, "certs")
 	pem := func(name string) []byte {
 		data, err := os.ReadFile(filepath.Join(certs, name))
-		must(t, err)
+		must.Succeed(t, err)
 		return data
 	}
 	both := slices.Concat(pem("cert.pem"), pem("key.pem"))
-	must(t, os.Mkdir(filepath.Join(certs, "folder"), 0o755))
+	must.Succeed(t, os.Mkdir(filepath.Join(certs, "folder"), 0o755))
 	for name, data := range map[string][]byte{
 		"both.pem": both, "ecdsa.pem.key": pem("ecdsa.key"), "certs.list": []byte("# a list\nboth.pem\necdsa.pem [alpn h2] *.example\n"),
 		"folder/a.pem": both, "folder/b.pem": pem("ecdsa.pem"), "folder/b.pem.key": pem("ecdsa.key"), "folder/.hidden": nil, "folder/c.ocsp": nil,
 	} {
-		must(t, os.WriteFile(filepath.Join(certs, name), data, 0o600))
+		must.Succeed(t, os.WriteFile(filepath.Join(certs, name), data, 0o600))
 	}
 	return dir
 }
 
 func TestEachConfigurationBecomesWhatIsWrittenBesideIt(t *testing.T) {
 	testdata, err := filepath.Abs("testdata")
-	must(t, err)
+	must.Succeed(t, err)
 	dir := folder(t)
 	t.Chdir(dir)
 	files, err := filepath.Glob("*.cfg")
-	must(t, err)
+	must.Succeed(t, err)
 	if len(files) < 8 {
 		t.Fatalf("there are %d files", len(files))
 	}
 	for _, file := range files {
 		t.Run(file, func(t *testing.T) {
 			result, err := Import(file, acceptingAll())
-			must(t, err)
+			must.Succeed(t, err)
 			golden.Compare(t, dir, filepath.Join(testdata, strings.TrimSuffix(file, ".cfg")), result, "", *update)
 		})
 	}
@@ -68,7 +62,7 @@ func acceptingAll() convert.Options { return convert.Options{Accept: []string{co
 func importText(t testing.TB, text string, o convert.Options) (*convert.Result, error) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "haproxy.cfg")
-	must(t, os.WriteFile(file, []byte(text), 0o600))
+	must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
 	return Import(file, o)
 }
 
@@ -144,7 +138,7 @@ func TestAddressesMayHaveVariablesWithoutQuotes(t *testing.T) {
 	t.Setenv("MQTT_PORT", "2883")
 	t.Setenv("MQTT_HOST", "10.0.0.7")
 	result, err := importText(t, "\ufefflisten a\n bind 127.0.0.1:${MQTT_PORT}\n server a $MQTT_HOST:1883\n server b ${MISSING}:1883\n", convert.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	yaml := string(result.YAML)
 	if !strings.Contains(yaml, "bind: 127.0.0.1:2883") || !strings.Contains(yaml, "address: 10.0.0.7:1883") {
 		t.Error(yaml)
@@ -163,7 +157,7 @@ func TestATransparentBindOfASpecificAddressSetsFreebind(t *testing.T) {
 		"bind :1883 transparent": false,
 	} {
 		result, err := importText(t, "listen a\n "+lines+"\n server a 10.0.0.1:1883\n", convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		if got := strings.Contains(string(result.YAML), "freebind: true"); got != want {
 			t.Errorf("%s: %s", lines, result.YAML)
 		}
@@ -172,7 +166,7 @@ func TestATransparentBindOfASpecificAddressSetsFreebind(t *testing.T) {
 
 func TestServersWithoutAPortGetTheOneOfTheListener(t *testing.T) {
 	result, err := importText(t, "listen a\n bind 127.0.0.1:1883,127.0.0.1:1884\n bind 127.0.0.2:1883\n server a 10.0.0.1\n", convert.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	for port, binds := range map[string]int{"1883": 2, "1884": 1} {
 		found := false
 		for _, l := range result.Config.Listeners {
@@ -190,10 +184,10 @@ func TestServersWithoutAPortGetTheOneOfTheListener(t *testing.T) {
 func FuzzImport(f *testing.F) {
 	dir := folder(f)
 	files, err := filepath.Glob("testdata/*.cfg")
-	must(f, err)
+	must.Succeed(f, err)
 	for _, file := range files {
 		data, err := os.ReadFile(file)
-		must(f, err)
+		must.Succeed(f, err)
 		f.Add(string(data), "")
 	}
 	f.Add("listen a\nbind :1\nserver a ::1:1 port 70000 check\n", "mqtt")
@@ -202,7 +196,7 @@ func FuzzImport(f *testing.F) {
 			protocol = ""
 		}
 		file := filepath.Join(dir, "fuzz.cfg")
-		must(t, os.WriteFile(file, []byte(text), 0o600))
+		must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
 		result, err := Import(file, convert.Options{Protocol: protocol})
 		golden.Sound(t, file, result, err)
 	})

@@ -8,13 +8,14 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAFileThatDecidesAloneStaysAFile(t *testing.T) {
 	dir := t.TempDir()
 	list, masks := filepath.Join(dir, "some.lst"), filepath.Join(dir, "masks.lst")
-	must(t, os.WriteFile(list, []byte("# some\n192.0.2.7\n\n198.51.100.0/24\n"), 0o600))
-	must(t, os.WriteFile(masks, []byte("10.0.0.0/255.0.0.0\n"), 0o600))
+	must.Succeed(t, os.WriteFile(list, []byte("# some\n192.0.2.7\n\n198.51.100.0/24\n"), 0o600))
+	must.Succeed(t, os.WriteFile(masks, []byte("10.0.0.0/255.0.0.0\n"), 0o600))
 	const limit = "tcp-request connection track-sc0 src\n tcp-request connection reject if { src_conn_cur ge 50 } !{ src 10.0.0.0/8 }\n "
 	for rules, want := range map[string]string{
 		"tcp-request connection reject if { src -f LIST }":                                                         "[]  [] LIST",
@@ -27,7 +28,7 @@ func TestAFileThatDecidesAloneStaysAFile(t *testing.T) {
 		"tcp-request connection reject if { src -f LIST }\n tcp-request connection reject if { src 192.0.2.8/32 }": "[]  [192.0.2.7/32 192.0.2.8/32 198.51.100.0/24] ",
 	} {
 		result, err := importText(t, listenWith(strings.ReplaceAll(rules, "LIST", list)), convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		l := result.Config.Listeners["mqtt"]
 		if got := strings.ReplaceAll(fmt.Sprint(l.Allow, " ", l.AllowFile, " ", l.Deny, " ", l.DenyFile), list, "LIST"); got != want {
 			t.Errorf("%s: %s, want %s", rules, got, want)
@@ -47,7 +48,7 @@ func TestNetworksWithoutALimitStayWithoutIt(t *testing.T) {
 		track + "\n tcp-request connection reject if { src_conn_cur gt 50 }\n rate-limit sessions 10": "50 []",
 	} {
 		result, err := importText(t, listenWith(rules), convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		if l := result.Config.Listeners["mqtt"]; fmt.Sprint(l.MaxConnectionsPerIP, l.Unlimited) != want {
 			t.Errorf("%s: %d %v, want %s", rules, l.MaxConnectionsPerIP, l.Unlimited, want)
 		}

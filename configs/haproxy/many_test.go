@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestVeryManyRulesOfAKindGetOneNote(t *testing.T) {
@@ -18,7 +19,7 @@ func TestVeryManyRulesOfAKindGetOneNote(t *testing.T) {
 			fmt.Fprintf(&rules, " "+rule+"\n", i+1)
 		}
 		result, err := importText(t, "defaults\n mode tcp\nlisten a\n bind :1883\n tcp-request connection track-sc0 src\n"+rules.String()+" server a 10.0.0.1:1883\n", convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		if len(result.Notes) != 1 || !strings.HasPrefix(result.Notes[0].Text, want) {
 			t.Errorf("%d notes, the first is %v", len(result.Notes), result.Notes[0])
 		}

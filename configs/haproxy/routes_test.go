@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // withBackends returns a frontend that leads to main, unless its rule chooses other.
@@ -16,7 +18,7 @@ func withBackends(rule, ofMain, ofOther string) string {
 func wantImport(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	result, err := importText(t, text, acceptingAll())
-	must(t, err)
+	must.Succeed(t, err)
 	got := strings.Join(strings.Fields(fmt.Sprintf("%s %v", result.YAML, result.Notes)), " ")
 	for _, part := range parts {
 		if words, absent := strings.CutPrefix(part, "!"); strings.Contains(got, words) == absent {

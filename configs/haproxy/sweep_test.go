@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // swept has a frontend on port 8443 with every kind of section in its scope, and a bystander on port 1883.
@@ -52,9 +53,9 @@ func TestAnUnknownKeywordBlocksTheFrontendInEveryPosition(t *testing.T) {
 		for inserted, distance := range insertions {
 			file := filepath.Join(t.TempDir(), "haproxy.cfg")
 			changed := strings.Join(slices.Concat(lines[:i], []string{text + inserted}, lines[i+1:]), "\n") + bystander
-			must(t, os.WriteFile(file, []byte(changed), 0o600))
+			must.Succeed(t, os.WriteFile(file, []byte(changed), 0o600))
 			result, err := Import(file, convert.Options{})
-			must(t, err)
+			must.Succeed(t, err)
 			place := convert.Place{File: file, Line: i + 1 + distance}
 			named := slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return n.Severity == convert.Looser && n.Line == place.Line })
 			inGlobal := i < 2
@@ -70,7 +71,7 @@ func TestAnUnknownKeywordBlocksTheFrontendInEveryPosition(t *testing.T) {
 
 func TestWhatIsTranslatedOnlyInPartBlocksTheFrontend(t *testing.T) {
 	dir := folder(t) + "/certs"
-	must(t, os.WriteFile(dir+"/strict.list", []byte(dir+"/both.pem [ca-file ca.pem verify required] a.example\n"), 0o600))
+	must.Succeed(t, os.WriteFile(dir+"/strict.list", []byte(dir+"/both.pem [ca-file ca.pem verify required] a.example\n"), 0o600))
 	for _, rule := range []string{
 		"use_backend other if { hdr(x-key) secret }",
 		"http-request deny if { path_beg -i /admin }",
@@ -100,7 +101,7 @@ func TestWhatIsTranslatedOnlyInPartBlocksTheFrontend(t *testing.T) {
 func TestARiskOfASharedBackendBlocksEachFrontend(t *testing.T) {
 	result, err := importText(t, "frontend a\n bind :1\n default_backend b\nfrontend c\n bind :2\n default_backend b\n"+
 		"backend b\n server a 10.0.0.1:1883 source 0.0.0.0 usesrc clientip\n", convert.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	if len(result.LeftOut) != 2 {
 		t.Errorf("left out: %v", result.LeftOut)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // TestWhoMayConnectIsAsInNginx compares allow and deny with nginx's rule, the first that fits, for addresses near
@@ -37,7 +38,7 @@ func TestWhoMayConnectIsAsInNginx(t *testing.T) {
 			text.WriteString("allow all;")
 		}
 		result, err := importText(t, "stream { server { listen 1883; proxy_pass a:1883; "+text.String()+"} }", convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		l := result.Config.Listeners["mqtt"]
 		for _, addr := range []netip.Addr{
 			netip.AddrFrom4([4]byte{10, 0, byte(r.IntN(2)), byte(r.IntN(9))}), netip.AddrFrom4([4]byte{10, 0, 0, byte(r.IntN(9))}),

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const (
@@ -34,7 +35,7 @@ func TestAnUnknownDirectiveBlocksItsServerInEveryPosition(t *testing.T) {
 			for _, unknown := range []string{"gatekeeper on;", "gatekeeper { strict; }"} {
 				text := strings.Join(parts[:i], "") + "\n" + unknown + "\n" + strings.Join(parts[i:], "")
 				result, err := importText(t, text, convert.Options{})
-				must(t, err)
+				must.Succeed(t, err)
 				named := slices.ContainsFunc(result.Notes, func(n convert.Note) bool {
 					return n.Severity == convert.Looser && n.Line == 2 && strings.Contains(n.Text, "--accept-looser=nginx.conf:2")
 				})
@@ -42,7 +43,7 @@ func TestAnUnknownDirectiveBlocksItsServerInEveryPosition(t *testing.T) {
 					t.Errorf("%s: %s\n%s%v", kind, text, result.YAML, result.Notes)
 				}
 				result, err = importText(t, text, convert.Options{Accept: []string{"nginx.conf:2"}})
-				must(t, err)
+				must.Succeed(t, err)
 				if len(result.Config.Listeners) != 1 || result.LeftOut != nil {
 					t.Errorf("%s, accepted: %s\n%v", kind, text, result.Notes)
 				}
@@ -83,7 +84,7 @@ func TestWhatMayKeepClientsOutBlocksOnlyItsServer(t *testing.T) {
 		"http { server { listen 80; include rules.conf; location / { proxy_pass http://a; } } }",
 	} {
 		result, err := importText(t, text+" stream { server { listen 2883; proxy_pass 10.0.0.1:1883; } }", convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		if len(result.Config.Listeners) != 1 || len(result.LeftOut) != 1 {
 			t.Errorf("%s\n%s%v", text, result.YAML, result.Notes)
 		}
@@ -111,7 +112,7 @@ func TestRulesBecomeRoutesAndKeys(t *testing.T) {
 			" mqtt_set_connect clientid $ssl_client_serial; proxy_pass a:1883; } }": {"identity: serial", "send_proxy: v2"},
 	} {
 		result, err := importText(t, text, convert.Options{})
-		must(t, err)
+		must.Succeed(t, err)
 		for _, part := range want {
 			if !strings.Contains(string(result.YAML), part) {
 				t.Errorf("%s: %s is missing in\n%s%v", text, part, result.YAML, result.Notes)

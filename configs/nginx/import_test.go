@@ -10,31 +10,25 @@ import (
 
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/configs/golden"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 var update = flag.Bool("update", false, "write what Import makes now as what is expected")
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestEachConfigurationBecomesWhatIsWrittenBesideIt(t *testing.T) {
 	testdata, err := filepath.Abs("testdata")
-	must(t, err)
+	must.Succeed(t, err)
 	dir := golden.Folder(t)
 	t.Chdir(dir)
 	files, err := filepath.Glob("*.conf")
-	must(t, err)
+	must.Succeed(t, err)
 	if len(files) < 12 {
 		t.Fatalf("there are %d files", len(files))
 	}
 	for _, file := range append(files, "included/nginx.conf") {
 		t.Run(file, func(t *testing.T) {
 			result, err := Import(file, convert.Options{Accept: []string{convert.AcceptAll}}) // The notes show what is looser.
-			must(t, err)
+			must.Succeed(t, err)
 			golden.Compare(t, dir, filepath.Join(testdata, strings.TrimSuffix(file, ".conf")), result, "/etc/nginx/certs", *update)
 		})
 	}
@@ -43,7 +37,7 @@ func TestEachConfigurationBecomesWhatIsWrittenBesideIt(t *testing.T) {
 func importText(t testing.TB, text string, o convert.Options) (*convert.Result, error) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "nginx.conf")
-	must(t, os.WriteFile(file, []byte(text), 0o600))
+	must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
 	return Import(file, o)
 }
 
@@ -115,10 +109,10 @@ func TestMissingFilesMatterOnlyWhereSomethingIsImported(t *testing.T) {
 func FuzzImport(f *testing.F) {
 	dir := golden.Folder(f)
 	files, err := filepath.Glob("testdata/*.conf")
-	must(f, err)
+	must.Succeed(f, err)
 	for _, file := range files {
 		data, err := os.ReadFile(file)
-		must(f, err)
+		must.Succeed(f, err)
 		f.Add(string(data), "")
 	}
 	f.Add("stream { server { listen 1883; content_by_lua_block { return '}' } proxy_pass a:1; } }", "mqtt")
@@ -132,7 +126,7 @@ func FuzzImport(f *testing.F) {
 			return // of files that are not the fuzzer's
 		}
 		file := filepath.Join(dir, "fuzz.conf")
-		must(t, os.WriteFile(file, []byte(text), 0o600))
+		must.Succeed(t, os.WriteFile(file, []byte(text), 0o600))
 		result, err := Import(file, convert.Options{Protocol: protocol})
 		golden.Sound(t, file, result, err)
 	})

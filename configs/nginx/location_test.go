@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestALongerLocationComesBeforeOneThatSkipsExpressions(t *testing.T) {
 	result, err := importText(t, `http { server { listen 80; location ^~ /a/ { proxy_pass http://10.0.0.1:81; }
 		location /a/private/ { deny all; } location ~ ^/b { deny all; } location / { proxy_pass http://10.0.0.1:82; } } }`, convert.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	var paths []string
 	for _, r := range result.Config.Listeners["http"].Routes {
 		paths = append(paths, r.Path...)
@@ -23,7 +24,7 @@ func TestALongerLocationComesBeforeOneThatSkipsExpressions(t *testing.T) {
 func TestAServerNameThatConflictsWithAnEarlierOneIsIgnored(t *testing.T) {
 	result, err := importText(t, `http { server { listen 80; server_name a.example; location / { proxy_pass http://10.0.0.1:81; } }
 		server { listen 80; server_name .a.example b.example; location / { proxy_pass http://10.0.0.1:82; } } }`, convert.Options{})
-	must(t, err)
+	must.Succeed(t, err)
 	if routes := result.Config.Listeners["http"].Routes; len(routes) != 1 || fmt.Sprint(routes[0].Host) != "[b.example]" {
 		t.Errorf("%s", result.YAML)
 	}

@@ -14,6 +14,8 @@ import (
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	rbac "k8s.io/api/rbac/v1"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTheChartChoosesTheSourceOfEndpoints(t *testing.T) {
@@ -74,7 +76,7 @@ func TestAnUpgradeFindsTheServiceAccountOfRunningSidecars(t *testing.T) {
   - spec: {serviceAccountName: other, volumes: [{name: a, configMap: {name: other}}]}`)
 	for values, want := range map[string]string{"sidecar: {enabled: true}": "broker", "sidecar: {enabled: true, serviceAccount: own}": "own"} {
 		manifests, _, err := release{values: values, cluster: objects{"Pod ": pods}}.render(t)
-		must(t, err)
+		must.Succeed(t, err)
 		if got := get[rbac.RoleBinding](t, decode(t, manifests), "RoleBinding", "mqedge-sidecar").Subjects[0].Name; got != want {
 			t.Errorf("%s: the Role is bound to %s, want %s", values, got, want)
 		}
@@ -153,7 +155,7 @@ func TestTerminatingPodsOutlastTheirDrain(t *testing.T) {
 	made := decode(t, kustomize(t, kubernetes))
 	edge, sidecar := instanceNamed(t, made, "Deployment mqedge"), instanceNamed(t, made, "StatefulSet emqx")
 	brokerSleep, err := strconv.Atoi(sidecar.pod.Containers[0].Lifecycle.PreStop.Exec.Command[1])
-	must(t, err)
+	must.Succeed(t, err)
 	hooks := get[apps.Deployment](t, decode(t, kustomize(t, kubernetes+"/hookserver")), "Deployment", "hookserver").Spec.Template.Spec
 	for name, c := range map[string]struct {
 		sleep, grace int64

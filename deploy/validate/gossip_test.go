@@ -7,6 +7,8 @@ import (
 
 	core "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestSeveralEdgesGossipByDefault(t *testing.T) {
@@ -33,7 +35,7 @@ func TestSeveralEdgesGossipByDefault(t *testing.T) {
 func TestTheGeneratedKeySurvivesAnUpgrade(t *testing.T) {
 	renderKey := func(cluster objects) (secret *core.Secret, warned bool) {
 		manifests, _, err := release{cluster: cluster}.render(t)
-		must(t, err)
+		must.Succeed(t, err)
 		return get[core.Secret](t, decode(t, manifests), "Secret", "mqedge-gossip-key"), strings.Contains(manifests, "set gossip.secret")
 	}
 	first, _ := renderKey(nil)

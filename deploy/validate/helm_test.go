@@ -8,13 +8,15 @@ import (
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // install returns the objects of the chart.
 func install(t *testing.T, values string) objects {
 	t.Helper()
 	manifests, err := render(t, values)
-	must(t, err)
+	must.Succeed(t, err)
 	return decode(t, manifests)
 }
 
@@ -106,7 +108,7 @@ func TestTheNotesFitTheRelease(t *testing.T) {
 		"emqx-listeners": {cluster: operator},
 	} {
 		_, notes, err := r.render(t)
-		must(t, err)
+		must.Succeed(t, err)
 		if !strings.Contains(notes, want) {
 			t.Errorf("the notes lack %q:\n%s", want, notes)
 		}
@@ -117,7 +119,7 @@ func TestTheNotesFitTheRelease(t *testing.T) {
 func TestAnUpgradeCanReuseThePreviousValues(t *testing.T) {
 	for _, file := range []string{"defaults.yaml", "custom.yaml", "everything.yaml"} {
 		manifests, _, err := release{values: read(t, "testdata/values/"+file), defaults: "testdata/previous-values.yaml"}.render(t)
-		must(t, err)
+		must.Succeed(t, err)
 		made := decode(t, manifests)
 		for _, p := range instances(t, made) {
 			checkPod(t, made, p)

@@ -15,6 +15,8 @@ import (
 	networking "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/yaml"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const kubernetes = "../kubernetes"
@@ -26,7 +28,7 @@ func eachSetup(t *testing.T, test func(*testing.T, objects)) {
 		t.Run("kustomize "+dir, func(t *testing.T) { test(t, buildWith(t, kustomize(t, filepath.Join(kubernetes, dir)), "monitoring")) })
 	}
 	files, err := os.ReadDir("testdata/values")
-	must(t, err)
+	must.Succeed(t, err)
 	for _, f := range files {
 		t.Run("helm "+f.Name(), func(t *testing.T) { test(t, install(t, read(t, "testdata/values/"+f.Name()))) })
 	}

@@ -19,6 +19,8 @@ import (
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // kinds are the types of the objects in deploy, by apiVersion and kind.
@@ -72,9 +74,9 @@ func decode(t *testing.T, manifests string) objects {
 func kustomize(t *testing.T, dir string) string {
 	t.Helper()
 	made, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
-	must(t, err)
+	must.Succeed(t, err)
 	text, err := made.AsYaml()
-	must(t, err)
+	must.Succeed(t, err)
 	return string(text)
 }
 
@@ -83,7 +85,7 @@ func buildWith(t *testing.T, manifests string, components ...string) objects {
 	t.Helper()
 	dir := t.TempDir()
 	for _, c := range components {
-		must(t, os.CopyFS(filepath.Join(dir, c), os.DirFS(filepath.Join(kubernetes, c))))
+		must.Succeed(t, os.CopyFS(filepath.Join(dir, c), os.DirFS(filepath.Join(kubernetes, c))))
 	}
 	write(t, filepath.Join(dir, "own.yaml"), manifests)
 	write(t, filepath.Join(dir, "kustomization.yaml"), "resources: [own.yaml]\ncomponents: ["+strings.Join(components, ", ")+"]")

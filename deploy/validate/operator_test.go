@@ -10,6 +10,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	core "k8s.io/api/core/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 var crd = flag.String("crd", "", "also check EMQX resources against this `file`, apps.emqx.io_emqxes.yaml of the EMQX operator")
@@ -55,11 +57,11 @@ func checkAgainstCRD(t *testing.T, manifest string) {
 	}
 	for _, v := range versions {
 		forbidUnknownFields(v.Schema.OpenAPIV3Schema)
-		must(t, compiler.AddResource("apps.emqx.io/"+v.Name, v.Schema.OpenAPIV3Schema))
+		must.Succeed(t, compiler.AddResource("apps.emqx.io/"+v.Name, v.Schema.OpenAPIV3Schema))
 	}
 	schema, err := compiler.Compile(apiVersion)
-	must(t, err)
-	must(t, schema.Validate(parse[any](t, manifest)))
+	must.Succeed(t, err)
+	must.Succeed(t, schema.Validate(parse[any](t, manifest)))
 }
 
 func TestTheOperatorsReplicantsGetTheClients(t *testing.T) {

@@ -18,6 +18,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/yaml"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // Helm takes minutes to compile, also as a library. So by default the tests render the chart with the libraries that Helm uses for it.
@@ -56,20 +58,20 @@ func (r release) render(t *testing.T) (manifests, notes string, err error) {
 	values := parse[map[string]any](t, read(t, cmp.Or(r.defaults, chart+"/values.yaml")))
 	override(values, parse[map[string]any](t, r.values))
 	schema, err := jsonschema.NewCompiler().Compile(chart + "/values.schema.json")
-	must(t, err)
+	must.Succeed(t, err)
 	if err := schema.Validate(values); err != nil {
 		return "", "", err
 	}
 	all := template.New("").Option("missingkey=zero")
 	_, err = all.Funcs(helmFunctions(t, all, r.cluster)).ParseGlob(chart + "/templates/*")
-	must(t, err)
+	must.Succeed(t, err)
 	top := map[string]any{
 		"Values":  values,
 		"Chart":   parse[struct{ AppVersion string }](t, read(t, chart+"/Chart.yaml")),
 		"Release": map[string]any{"Name": "mqedge", "Namespace": "default", "Service": "Helm", "IsUpgrade": r.cluster != nil},
 	}
 	files, err := os.ReadDir(chart + "/templates")
-	must(t, err)
+	must.Succeed(t, err)
 	for _, file := range files {
 		var out strings.Builder
 		if err := all.ExecuteTemplate(&out, file.Name(), top); err != nil {

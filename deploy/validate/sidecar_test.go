@@ -12,6 +12,8 @@ import (
 	core "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/yaml"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestTheSidecarFitsEveryWayToRunEMQX(t *testing.T) {
@@ -63,15 +65,15 @@ func patched(t *testing.T, manifest, values string) objects {
 	t.Helper()
 	made := install(t, values)
 	patch, err := yaml.YAMLToJSON([]byte(get[core.ConfigMap](t, made, "ConfigMap", "mqedge-sidecar").Data["patch"]))
-	must(t, err)
+	must.Succeed(t, err)
 	object, err := yaml.YAMLToJSON([]byte(manifest))
-	must(t, err)
+	must.Succeed(t, err)
 	if strings.Contains(manifest, "kind: EMQX") {
 		object, err = parse[jsonpatch.Patch](t, string(patch)).Apply(object)
 	} else {
 		object, err = strategicpatch.StrategicMergePatch(object, patch, apps.StatefulSet{}) // a Deployment has the same pod template
 	}
-	must(t, err)
+	must.Succeed(t, err)
 	maps.Copy(made, decode(t, string(object)))
 	return made
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestADirectMessageCanBeAnsweredFromReceive(t *testing.T) {
@@ -22,7 +24,7 @@ func TestADirectMessageCanBeAnsweredFromReceive(t *testing.T) {
 	members(t, 2, a, b)
 
 	payload := bytes.Repeat([]byte{7}, MaxPayload)
-	must(t, a.Send(b.name, payload))
+	must.Succeed(t, a.Send(b.name, payload))
 	select {
 	case got := <-answers:
 		if got.from != b.name || !bytes.Equal(got.payload, payload) {
@@ -47,7 +49,7 @@ func TestADirectMessageCanBeAnsweredFromReceive(t *testing.T) {
 func TestWaitingDirectMessagesAreBounded(t *testing.T) {
 	for size, fit := range map[int]int{1: maxInbox, MaxPayload: maxInboxBytes / MaxPayload} {
 		n, err := New(Options{Bind: "127.0.0.1:0", Receive: func(string, []byte) {}})
-		must(t, err)
+		must.Succeed(t, err)
 		for range fit + 2 {
 			delegate{n}.NotifyMsg(encodeDirect(direct{"a~1", make([]byte, size)}))
 		}

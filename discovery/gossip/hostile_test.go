@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAMemberOutsideOfTheAllowListIsRefused(t *testing.T) {
@@ -41,7 +42,7 @@ func TestGarbageIsCountedAndDoesNoHarm(t *testing.T) {
 	friend := start(t, Options{Name: "friend", Join: join(edge)})
 	members(t, 2, edge, friend)
 	udp, err := net.Dial("udp", edge.Addr().String())
-	must(t, err)
+	must.Succeed(t, err)
 	defer udp.Close()
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 500 {
@@ -64,7 +65,7 @@ func TestGarbageIsCountedAndDoesNoHarm(t *testing.T) {
 	n.mu.Unlock()
 	for _, m := range list.Members() {
 		if m.Name == edge.name {
-			must(t, list.SendReliable(m, []byte("\x01\x09what")))
+			must.Succeed(t, list.SendReliable(m, []byte("\x01\x09what")))
 		}
 	}
 	refused(t, edge, refusedMalformed, 1)
@@ -77,7 +78,7 @@ func TestStreamsThatSayNothingAreBounded(t *testing.T) {
 	var open []net.Conn
 	for range maxStreams + 50 {
 		conn, err := net.Dial("tcp", edge.Addr().String())
-		must(t, err)
+		must.Succeed(t, err)
 		defer conn.Close()
 		open = append(open, conn)
 	}
@@ -137,7 +138,7 @@ func TestAPoolFollowsWhatIsAnnounced(t *testing.T) {
 
 func TestAnnouncementsThatCannotBeUsedAreNamed(t *testing.T) {
 	n, err := New(Options{Bind: "127.0.0.1:0", Allow: prefixes("10.0.0.0/8", "127.0.0.0/8")})
-	must(t, err)
+	must.Succeed(t, err)
 	for want, a := range map[string]Announcement{
 		`gossip.announce[1]: service ""`:                           {Addr: ":1"},
 		`gossip.announce[1]: address "x": want IP:port`:            {Service: "s", Addr: "x"},

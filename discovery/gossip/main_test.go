@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/goleak"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -251,13 +252,6 @@ func prefixes(texts ...string) []netip.Prefix {
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func drain(key, value string) records.Record {
 	return records.Record{Kind: "drain", Key: key, Value: []byte(value)}
 }
@@ -268,7 +262,7 @@ func write(t testing.TB, n interface{ Records() *records.Store }, r records.Reco
 	now := time.Now()
 	r.Until = now.Add(ttl)
 	r, err := n.Records().Write(r, now)
-	must(t, err)
+	must.Succeed(t, err)
 	return r
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -16,7 +17,7 @@ import (
 func idle(t *testing.T, name string) *Node {
 	t.Helper()
 	n, err := New(Options{Name: name, Bind: "127.0.0.1:0"})
-	must(t, err)
+	must.Succeed(t, err)
 	return n
 }
 
@@ -154,9 +155,9 @@ func TestAnEndedRecordDoesNotEndItsProlongedCopy(t *testing.T) {
 func TestTheWireFormIsSafeForReleasedVersions(t *testing.T) {
 	store := records.New("edge~abc")
 	replaced, err := store.Write(records.Record{Kind: "block", Key: "x", Until: noon.Add(24 * time.Hour)}, noon)
-	must(t, err)
+	must.Succeed(t, err)
 	ban, err := store.Write(records.Record{Kind: "block", Key: "x", Until: noon.Add(time.Minute)}, noon)
-	must(t, err)
+	must.Succeed(t, err)
 
 	if fact, _ := wireForm(ban, noon); fact.deleted || fact.ttl != time.Minute {
 		t.Errorf("a ban of a minute travels as %+v", fact)

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // memory is a network in memory. Packets take no time and are lost only when a receiver has thousands waiting.
@@ -150,7 +152,7 @@ func (s *simulation) start(endpoints int) *running {
 	for port := range endpoints {
 		set = append(set, Announcement{Service: "emqx", Addr: fmt.Sprintf(":%d", 20000+port)})
 	}
-	must(s.t, n.Announce(set))
+	must.Succeed(s.t, n.Announce(set))
 	s.nodes = append(s.nodes, n)
 	return n
 }
@@ -217,7 +219,7 @@ func (s *simulation) run(count, each int) {
 		s.t.Errorf("a join took %v", took)
 	}
 
-	must(s.t, s.nodes[1].Announce(many(500)))
+	must.Succeed(s.t, s.nodes[1].Announce(many(500)))
 	s.until("500 endpoints of one host", time.Minute, func(n *running) bool {
 		set := n.catalog.sets[s.nodes[1].name]
 		return n == s.nodes[1] || len(set.announcements) == 500
@@ -225,8 +227,8 @@ func (s *simulation) run(count, each int) {
 	one := many(500)
 	one[3].Health = Down
 	changed, err := one[3].resolve(netip.Addr{})
-	must(s.t, err)
-	must(s.t, s.nodes[1].Announce(one))
+	must.Succeed(s.t, err)
+	must.Succeed(s.t, s.nodes[1].Announce(one))
 	s.until("one of them changes", time.Minute, func(n *running) bool {
 		if n == s.nodes[1] {
 			return true
@@ -261,7 +263,7 @@ func (s *simulation) run(count, each int) {
 // cpu is the time that all members together have used, which the bubble does not change. Sockets are not in it: there are none.
 func cpu(t *testing.T) time.Duration {
 	var used syscall.Rusage
-	must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
+	must.Succeed(t, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 

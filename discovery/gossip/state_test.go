@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -19,7 +20,7 @@ func restored(t *testing.T, o Options) *Node {
 	t.Helper()
 	o.Bind = "127.0.0.1:0"
 	n, err := New(o)
-	must(t, err)
+	must.Succeed(t, err)
 	n.Restore()
 	return n
 }
@@ -28,7 +29,7 @@ func withState(t *testing.T, saved savedState) *Node {
 	t.Helper()
 	saved.Format = format
 	known, err := json.Marshal(saved)
-	must(t, err)
+	must.Succeed(t, err)
 	return restored(t, Options{Predecessor: Predecessor{Known: known}})
 }
 
@@ -60,7 +61,7 @@ func TestTheStateFileKeepsSharedRecordsExceptSecrets(t *testing.T) {
 func TestTheStateFileOfAReleasedVersionIsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // The clock starts on 1 January 2000.
 		file := filepath.Join(t.TempDir(), "state")
-		must(t, os.WriteFile(file, []byte(`{"format":1,"saved":"2000-01-01T00:00:00Z","members":null,"sets":null,"facts":[
+		must.Succeed(t, os.WriteFile(file, []byte(`{"format":1,"saved":"2000-01-01T00:00:00Z","members":null,"sets":null,"facts":[
 			{"kind":"drain","key":"emqx 10.0.0.1:1883","value":"e30=","member":"a~1","stamp":7,"until":"2000-01-02T00:00:00Z"}]}`), 0o600))
 		wantDrains(t, restored(t, Options{StateFile: file, Label: "any"}), "emqx 10.0.0.1:1883={}")
 	})

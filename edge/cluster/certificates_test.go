@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/acme"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -56,7 +57,7 @@ func TestAnEdgeThatSharesNothingOrdersItsCertificates(t *testing.T) {
 		t.Fatal("the claim failed")
 	}
 	release()
-	must(t, e.Answer("mqtt.example.com-01234567", []acme.Challenge{{Token: "t", Answer: "a"}}))
+	must.Succeed(t, e.Answer("mqtt.example.com-01234567", []acme.Challenge{{Token: "t", Answer: "a"}}))
 	if all := slices.Concat(applying(e.node.Records(), KindClaim), applying(e.node.Records(), KindAnswer)); len(all) > 0 {
 		t.Errorf("it has shared %v", all)
 	}
@@ -66,7 +67,7 @@ func TestTheOldestClaimOfAnotherHostCounts(t *testing.T) {
 	node := newNode(t)
 	const id = "mqtt.example.com-01234567"
 	_, err := writeSecret(node.Records(), KindClaim, id+" "+node.Name(), []byte{1}, time.Minute)
-	must(t, err)
+	must.Succeed(t, err)
 	if claimedBefore(node, id, records.Record{Stamp: ^uint64(0)}) {
 		t.Error("the own claim is one of another host")
 	}

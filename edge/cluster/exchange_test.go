@@ -13,15 +13,16 @@ import (
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
 // newServingEdge returns an edge with encrypted gossip that serves a certificate, which it does not have yet, and data for that certificate.
 func newServingEdge(t *testing.T) (e *edge, c *acme.Certificate, data []byte) {
 	keys := filepath.Join(t.TempDir(), "keys")
-	must(t, os.WriteFile(keys, append(bytes.Repeat([]byte("A"), 43), '='), 0o600))
+	must.Succeed(t, os.WriteFile(keys, append(bytes.Repeat([]byte("A"), 43), '='), 0o600))
 	node, err := gossip.New(gossip.Options{Name: "edge-1", Bind: "127.0.0.1:0", KeyFile: keys})
-	must(t, err)
+	must.Succeed(t, err)
 	e = newEdge(t)
 	e.node = node
 	e.Join(Member{Node: node, Share: []string{"certificates"}})
@@ -30,9 +31,9 @@ func newServingEdge(t *testing.T) (e *edge, c *acme.Certificate, data []byte) {
 	c = acme.New(acme.Options{Names: names, StateDir: t.TempDir()}, &acme.Answers{}, e, slog.New(slog.DiscardHandler))
 	e.Serve([]*acme.Certificate{c})
 	root, err := ca.New()
-	must(t, err)
+	must.Succeed(t, err)
 	cert, key, err := root.Issue(ca.Leaf{DNSNames: names, NotAfter: time.Now().Add(time.Hour)})
-	must(t, err)
+	must.Succeed(t, err)
 	return e, c, fmt.Appendf(nil, "%s%s", key, cert)
 }
 

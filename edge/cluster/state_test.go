@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // edge is an edge with an upstream emqx.
@@ -30,7 +31,7 @@ func newEdge(t *testing.T, addrs ...string) *edge {
 func newNode(t *testing.T) *gossip.Node {
 	t.Helper()
 	node, err := gossip.New(gossip.Options{Name: "edge-1", Bind: "127.0.0.1:0"})
-	must(t, err)
+	must.Succeed(t, err)
 	return node
 }
 
@@ -48,11 +49,4 @@ func (e *edge) join(node *gossip.Node) {
 
 func (e *edge) configure() {
 	e.Configure(Config{Upstreams: map[string]Upstream{"emqx": {Pool: e.pool}}})
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

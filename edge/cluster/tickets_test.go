@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -48,7 +49,7 @@ func TestUnencryptedSecretsAreNotUsed(t *testing.T) {
 	e := newEdge(t) // without a key
 	key := strconv.FormatInt(certs.TicketPeriod(time.Now()), 10) + " a"
 	_, err := writeSecret(e.node.Records(), KindTickets, key, make([]byte, 32), time.Hour) // any process of this host can do this
-	must(t, err)
+	must.Succeed(t, err)
 	e.configure()
 	before := certs.NewTickets(0).Keys()
 	if got := certs.NewSharedTickets("mqtts", e.TicketSecrets()).Keys(); len(got.Keys) != len(before.Keys) {

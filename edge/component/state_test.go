@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func newSet() *component.Set { return component.NewSet(slog.New(slog.DiscardHandler)) }
@@ -50,13 +51,6 @@ func saved(t *testing.T, save func(*handover.State) error) *handover.State {
 	return h
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestAComponentWithoutADeclarationIsRejected(t *testing.T) {
 	neither, both := counter("neither"), counter("both")
 	neither.State, both.Stateless = component.State[int]{}, "it has no state"
@@ -73,7 +67,7 @@ func TestAComponentWithoutADeclarationIsRejected(t *testing.T) {
 func TestOnlyTheFirstPlanInheritsState(t *testing.T) {
 	old, next := newSet(), newSet()
 	commit(t, old, counter("a"), counter("b"))
-	must(t, next.Inherit(saved(t, old.Save)))
+	must.Succeed(t, next.Inherit(saved(t, old.Save)))
 	commit(t, next, counter("a"))
 	commit(t, next, counter("a"), counter("b"))
 	if got := component.Current[int](next); !slices.Equal(got, []int{2, 1}) {
@@ -97,7 +91,7 @@ func TestDepartedComponentsAreSavedWhileTheyAreInUse(t *testing.T) {
 func TestUndecodableStateFailsTheUpgradeUnlessItIsOptional(t *testing.T) {
 	var log strings.Builder
 	s := component.NewSet(slog.New(slog.NewTextHandler(&log, nil)))
-	must(t, s.Inherit(saved(t, func(h *handover.State) error { return h.Put("text", "counters", "a") })))
+	must.Succeed(t, s.Inherit(saved(t, func(h *handover.State) error { return h.Put("text", "counters", "a") })))
 	spec := counter("a")
 	if _, err := component.Use(s.Plan(), spec); err == nil || !strings.Contains(err.Error(), "state of a from the previous process: key counters.a") {
 		t.Errorf("required state: %v", err)
@@ -119,8 +113,8 @@ func TestResidentsFollowTheStepsOfAnUpgrade(t *testing.T) {
 		}
 	}
 	s := newSet()
-	must(t, s.Add(resident("a", false), resident("b", true)))
-	must(t, s.Inherit(saved(t, s.Save)))
+	must.Succeed(t, s.Add(resident("a", false), resident("b", true)))
+	must.Succeed(t, s.Inherit(saved(t, s.Save)))
 	value = "second"
 	s.Arrived(saved(t, s.SaveAgain))
 	s.Resume()

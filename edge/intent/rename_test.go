@@ -5,20 +5,15 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
 func TestEnableReachesAnEdgeThatStillHasTheFormerNameOfTheUpstream(t *testing.T) {
 	const address = "192.0.2.1:1883"
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	configure := func(b *intent.Book, name string) {
 		b.View = intent.View{Member: true, Shared: true, Upstreams: []intent.Upstream{{Name: name, Sources: []string{address}, Endpoints: []intent.Endpoint{{Address: address}}}}}
-		must(b.Configured())
+		must.Succeed(t, b.Configured())
 	}
 	now := time.Now()
 	renamed, unchanged := &intent.Book{Store: records.New("a"), Now: now}, &intent.Book{Store: records.New("b"), Now: now}
@@ -33,15 +28,15 @@ func TestEnableReachesAnEdgeThatStillHasTheFormerNameOfTheUpstream(t *testing.T)
 	}
 
 	_, err := renamed.Drain(intent.Target{Host: "192.0.2.1"}, intent.How{})
-	must(err)
+	must.Succeed(t, err)
 	if !drainedAfterGossip() {
 		t.Fatal("the drain has not reached the edge with the former name")
 	}
 	target := intent.Target{Upstream: "new", Endpoint: address}
 	_, err = unchanged.Drain(intent.Target{Upstream: "old", Endpoint: address}, intent.How{})
-	must(err)
+	must.Succeed(t, err)
 	renamed.Now = now.Add(time.Minute)
-	must(renamed.Enable(target, false))
+	must.Succeed(t, renamed.Enable(target, false))
 	if drainedAfterGossip() {
 		t.Error("the endpoint is still drained on the edge with the former name")
 	}

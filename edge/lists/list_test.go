@@ -14,19 +14,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/watch"
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
 // noticed is enough time for a change to be read.
 const noticed = 2*watch.PollInterval + time.Millisecond
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // rig is a running list of the names a, b and c.
 type rig struct {
@@ -62,7 +56,7 @@ func startList(t *testing.T, text, inherited string) *rig {
 	}
 	var err error
 	r.List, err = Open(Options[string]{Key: "key", File: r.file, Read: read, Parse: parse, Inherited: []byte(inherited), Log: slog.New(slog.NewTextHandler(r, nil))})
-	must(t, err)
+	must.Succeed(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
 	go r.Run(ctx)
@@ -76,7 +70,7 @@ func (r *rig) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func (r *rig) write(text string) { must(r.t, os.WriteFile(r.file, []byte(text), 0o600)) }
+func (r *rig) write(text string) { must.Succeed(r.t, os.WriteFile(r.file, []byte(text), 0o600)) }
 
 // expectAfter waits, and checks which names match and that the log has got one line for each of the texts since the last call.
 func (r *rig) expectAfter(d time.Duration, names string, logged ...string) {
@@ -109,7 +103,7 @@ func TestAChangedFileIsUsedAndABadOrMissingOneIsNot(t *testing.T) {
 		r.expectAfter(noticed, "b", "odd line", "changed list is in use")
 		r.write("bad c\n\n")
 		r.expectAfter(time.Minute, "b", "first mistake", "second mistake")
-		must(t, os.Remove(r.file))
+		must.Succeed(t, os.Remove(r.file))
 		r.expectAfter(time.Minute, "b", "no such file")
 		r.write("b odd\n")
 		r.expectAfter(noticed, "b", "odd line", "changed list is in use")
@@ -171,8 +165,8 @@ func TestAFileThatIsCutWithinALineIsWaitedForWhileItGrows(t *testing.T) {
 func TestARenamedFileNeedsNoFinalLineEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startList(t, "a\nb\n", "")
-		must(t, os.WriteFile(r.file+".new", []byte("a"), 0o600))
-		must(t, os.Rename(r.file+".new", r.file))
+		must.Succeed(t, os.WriteFile(r.file+".new", []byte("a"), 0o600))
+		must.Succeed(t, os.Rename(r.file+".new", r.file))
 		r.expectAfter(noticed, "a", "changed list is in use")
 	})
 }

@@ -5,19 +5,21 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAFileIsWaitedForWhileItsWriterHasItOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startList(t, "a\nb\nc\n", "")
 		export, err := os.Create(r.file)
-		must(t, err)
+		must.Succeed(t, err)
 		defer export.Close()
 		export.WriteString("a\n")
 		r.expectAfter(holdTime/2, "abc", "open for writing")
 		export.WriteString("b\n")
 		r.expectAfter(holdTime/2, "abc")
-		must(t, export.Close())
+		must.Succeed(t, export.Close())
 		r.expectAfter(time.Second, "ab", "changed list is in use")
 	})
 }
@@ -26,7 +28,7 @@ func TestAppendedLinesApplyWhileTheFileIsStillOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startList(t, "a\n", "")
 		daemon, err := os.OpenFile(r.file, os.O_WRONLY|os.O_APPEND, 0)
-		must(t, err)
+		must.Succeed(t, err)
 		defer daemon.Close()
 		daemon.WriteString("b\n")
 		r.expectAfter(noticed, "ab", "changed list is in use")
@@ -37,7 +39,7 @@ func TestTheHeaderOfAnExportDoesNotEmptyTheList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startList(t, "a\n", "")
 		export, err := os.Create(r.file)
-		must(t, err)
+		must.Succeed(t, err)
 		defer export.Close()
 		export.WriteString("#generated\n")
 		r.expectAfter(holdTime/2, "a", "open for writing")

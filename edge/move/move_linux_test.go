@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -20,13 +21,6 @@ import (
 const patience = 30 * time.Second
 
 var quiet = slog.New(slog.DiscardHandler)
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // process has what one process has: a relay, and a listener whose clients get an echo.
 type process struct {
@@ -38,14 +32,14 @@ type process struct {
 func newProcess(t *testing.T, echo string) *process {
 	t.Helper()
 	r, err := relay.New(relay.RelayOptions{Loops: 1})
-	must(t, err)
+	must.Succeed(t, err)
 	p := &process{pool: balancer.New("up", balancer.Options{Policy: balancer.RoundRobin})}
 	p.pool.Update([]balancer.Endpoint{{Addr: echo}})
 	p.listener = proxy.NewListener("in", r, proxy.NewMetrics(func() []*proxy.Listener { return []*proxy.Listener{p.listener} }), quiet, &proxy.Settings{
 		Protocol: proxy.TCP, Policy: proxy.Policy{Route: proxy.Route{Upstream: p.pool, Dialer: dial.Dialer{Timeout: patience}}}, IdleTimeout: patience,
 	})
 	s, err := proxy.Bind("127.0.0.1:0", r, relay.TCP{}, quiet)
-	must(t, err)
+	must.Succeed(t, err)
 	s.Assign(p.listener)
 	p.addr = s.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -67,7 +61,7 @@ func newProcess(t *testing.T, echo string) *process {
 func startEcho(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
@@ -89,7 +83,7 @@ func (p *process) connect(t *testing.T, n int) (clients []net.Conn) {
 	t.Helper()
 	for range n {
 		c, err := net.Dial("tcp", p.addr)
-		must(t, err)
+		must.Succeed(t, err)
 		t.Cleanup(func() { c.Close() })
 		c.SetDeadline(time.Now().Add(patience))
 		clients = append(clients, c)
@@ -102,7 +96,7 @@ func expectEcho(t *testing.T, clients []net.Conn) {
 	t.Helper()
 	for i, c := range clients {
 		_, err := c.Write([]byte("ping"))
-		must(t, err)
+		must.Succeed(t, err)
 		if _, err := io.ReadFull(c, make([]byte, 4)); err != nil {
 			t.Fatalf("client %d: %v", i, err)
 		}
@@ -113,9 +107,9 @@ func expectEcho(t *testing.T, clients []net.Conn) {
 func channels(t *testing.T) (old, next *upgrade.Channel) {
 	t.Helper()
 	old, f, err := upgrade.NewChannelPair()
-	must(t, err)
+	must.Succeed(t, err)
 	next, err = upgrade.NewChannel(f)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		old.Close()
 		next.Close()
@@ -163,7 +157,7 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 	run(t, r)
 	var progress []int
 	s, err := Connect(SenderOptions{Channel: old, Kill: func() { t.Error("killed") }, Moved: func(n int) { progress = append(progress, n) }})
-	must(t, err)
+	must.Succeed(t, err)
 	if full, err := s.Move(proxy.NewMover([]*proxy.Listener{before.listener}, s.Receiver())); full || err != nil {
 		t.Fatal(full, err)
 	}
@@ -174,11 +168,11 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 	if a, b := before.listener.Stats(), after.listener.Stats(); a.Active != 0 || b.Active != len(clients) {
 		t.Errorf("%d connections are in the old process, %d in the new one", a.Active, b.Active)
 	}
-	must(t, s.Complete(Final{Moved: s.Moved(), Staying: map[string]int{"tls": 3}}))
+	must.Succeed(t, s.Complete(Final{Moved: s.Moved(), Staying: map[string]int{"tls": 3}}))
 	if f := <-seen.completed; f.Moved != len(clients) || f.Staying["tls"] != 3 {
 		t.Errorf("%+v", f)
 	}
-	must(t, s.Draining(3))
+	must.Succeed(t, s.Draining(3))
 	s.Close()
 	if a, b := <-seen.draining, <-seen.draining; a != 3 || b != 0 {
 		t.Errorf("%d, then %d connections drain", a, b)
@@ -190,9 +184,9 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 // greet says hello, and returns what the sender does after that with all connections of p.
 func (p *process) greet(t *testing.T, old, next *upgrade.Channel, kill func()) (moved chan error, full *bool) {
 	t.Helper()
-	must(t, next.Send(message{Kind: hello, Version: protocolVersion, Receiver: proxy.Receiver{Listeners: []string{"in"}, Upstreams: []string{"up"}}}, nil))
+	must.Succeed(t, next.Send(message{Kind: hello, Version: protocolVersion, Receiver: proxy.Receiver{Listeners: []string{"in"}, Upstreams: []string{"up"}}}, nil))
 	s, err := Connect(SenderOptions{Channel: old, Kill: kill, Moved: func(int) {}})
-	must(t, err)
+	must.Succeed(t, err)
 	moved, full = make(chan error, 1), new(bool)
 	go func() {
 		var err error
@@ -206,11 +200,11 @@ func (p *process) greet(t *testing.T, old, next *upgrade.Channel, kill func()) (
 func takeBatch(t *testing.T, c *upgrade.Channel) {
 	t.Helper()
 	m, err := expect(c, batch)
-	must(t, err)
+	must.Succeed(t, err)
 	for range m.Count {
 		var a arrival
 		a.files, err = c.Receive(&a.Moved)
-		must(t, err)
+		must.Succeed(t, err)
 		discard([]arrival{a})
 	}
 }
@@ -235,7 +229,7 @@ func TestConnectionsStayIfTheNewProcessCannotOpenMoreFiles(t *testing.T) {
 	old, next := channels(t)
 	moved, full := p.greet(t, old, next, func() { t.Error("killed") })
 	takeBatch(t, next)
-	must(t, next.Send(message{Kind: received, Refused: true}, nil))
+	must.Succeed(t, next.Send(message{Kind: received, Refused: true}, nil))
 	if err := <-moved; err != nil || !*full {
 		t.Errorf("%v; full: %t", err, *full)
 	}
@@ -249,9 +243,9 @@ func TestConnectionsEndIfTheNewProcessEndsWhileItTakesOver(t *testing.T) {
 	old, next := channels(t)
 	moved, _ := p.greet(t, old, next, func() {})
 	takeBatch(t, next)
-	must(t, next.Send(message{Kind: received}, nil))
+	must.Succeed(t, next.Send(message{Kind: received}, nil))
 	_, err := expect(next, takeOver)
-	must(t, err)
+	must.Succeed(t, err)
 	next.Close()
 	if err := <-moved; err == nil {
 		t.Error("no error")
@@ -276,9 +270,9 @@ func TestTheNewProcessTakesOverIfTheOldOneEndsAfterItHasSentABatch(t *testing.T)
 	r, _ := after.receiver(next)
 	run(t, r)
 	_, err := expect(old, hello)
-	must(t, err)
+	must.Succeed(t, err)
 	all := proxy.NewMover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)
-	must(t, (&Sender{options: SenderOptions{Channel: old}}).send(all))
+	must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).send(all))
 	for _, c := range all {
 		c.Release() // as the end of a process does
 	}
@@ -294,7 +288,7 @@ func TestAVersionThatCannotTakeOverIsRecognised(t *testing.T) {
 		t.Error(err)
 	}
 	old, next = channels(t)
-	must(t, next.Send(message{Kind: hello, Version: protocolVersion + 1}, nil))
+	must.Succeed(t, next.Send(message{Kind: hello, Version: protocolVersion + 1}, nil))
 	if _, err := Connect(SenderOptions{Channel: old}); err != ErrCannotReceive {
 		t.Error(err)
 	}

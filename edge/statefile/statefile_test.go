@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -49,7 +50,7 @@ func (p *process) store(r records.Record, ttl time.Duration) {
 	p.t.Helper()
 	r.Kind, r.Until = "drain", time.Now().Add(ttl)
 	_, err := p.o.Store.Write(r, time.Now())
-	must(p.t, err)
+	must.Succeed(p.t, err)
 }
 
 // wantSaved checks which keys a restart would find.
@@ -67,13 +68,6 @@ func wantSaved(t *testing.T, path string, want ...string) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestSaveWritesEverythingExceptSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "state")
@@ -81,7 +75,7 @@ func TestSaveWritesEverythingExceptSecrets(t *testing.T) {
 		defer stop()
 		p.store(records.Record{Key: "local", Local: true}, time.Second)
 		p.store(records.Record{Key: "secret", Secret: true}, time.Hour)
-		must(t, p.Save())
+		must.Succeed(t, p.Save())
 		wantSaved(t, path, "local")
 	})
 }
@@ -133,7 +127,7 @@ func TestOnlyOneProcessWritesDuringAnUpgrade(t *testing.T) {
 func TestACorruptFileIsReportedAndKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path, corrupt := filepath.Join(t.TempDir(), "state"), `{"format":1,"records":[{"ki`
-		must(t, os.WriteFile(path, []byte(corrupt), 0o600))
+		must.Succeed(t, os.WriteFile(path, []byte(corrupt), 0o600))
 		p, stop := startProcess(t, path)
 		stop()
 		if kept, err := os.ReadFile(path + unusableSuffix); string(kept) != corrupt {
@@ -157,7 +151,7 @@ func TestAFailedWriteIsReportedOnceAndRetried(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		must(t, os.Mkdir(filepath.Dir(path), 0o700))
+		must.Succeed(t, os.Mkdir(filepath.Dir(path), 0o700))
 		time.Sleep(writeInterval)
 		wantSaved(t, path, "a")
 		if log := p.log.String(); strings.Count(log, "cannot be written") != 1 || !strings.Contains(log, "can be written again") {

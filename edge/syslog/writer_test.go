@@ -12,14 +12,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"github.com/mqedge/mqedge/internal/must"
+)
 
 func writerTo(t *testing.T, server net.Addr, rfc3164 bool) *Writer {
 	w := New(Options{
@@ -37,7 +32,7 @@ func warning(text string) Message {
 
 func listenPacket(t *testing.T, network, address string) net.PacketConn {
 	server, err := net.ListenPacket(network, address)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { server.Close() })
 	server.SetDeadline(time.Now().Add(time.Minute))
 	return server
@@ -47,20 +42,20 @@ func receive(t *testing.T, server net.PacketConn) string {
 	t.Helper()
 	b := make([]byte, 1<<16)
 	n, _, err := server.ReadFrom(b)
-	must(t, err)
+	must.Succeed(t, err)
 	return string(b[:n])
 }
 
 func listen(t *testing.T, network, address string) net.Listener {
 	server, err := net.Listen(network, address)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { server.Close() })
 	return server
 }
 
 func accept(t *testing.T, server net.Listener) net.Conn {
 	c, err := server.Accept()
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
 	c.SetDeadline(time.Now().Add(time.Minute))
 	return c
@@ -85,15 +80,15 @@ func TestEachTransportHasItsHeaderAndFraming(t *testing.T) {
 		var got string
 		if test.network == "udp" || test.network == "unixgram" {
 			server := listenPacket(t, test.network, test.address)
-			must(t, writerTo(t, server.LocalAddr(), test.rfc3164).Send(warning("grün")))
+			must.Succeed(t, writerTo(t, server.LocalAddr(), test.rfc3164).Send(warning("grün")))
 			got = receive(t, server)
 		} else {
 			server := listen(t, test.network, test.address)
 			w := writerTo(t, server.Addr(), test.rfc3164)
-			must(t, w.Send(warning("grün")))
+			must.Succeed(t, w.Send(warning("grün")))
 			w.Close()
 			all, err := io.ReadAll(accept(t, server))
-			must(t, err)
+			must.Succeed(t, err)
 			got = string(all)
 		}
 		if got != test.want {
@@ -106,7 +101,7 @@ func TestNoMessageIsLostAfterTheServerClosedTheConnection(t *testing.T) {
 	server := listen(t, "tcp", "127.0.0.1:0")
 	w := writerTo(t, server.Addr(), true)
 	for _, text := range []string{"first", "second"} {
-		must(t, w.Send(warning(text)))
+		must.Succeed(t, w.Send(warning(text)))
 		c := accept(t, server)
 		if line, err := bufio.NewReader(c).ReadString('\n'); !strings.HasSuffix(line, text+"\n") {
 			t.Fatalf("got %q, %v, want %s", line, err, text)
@@ -121,7 +116,7 @@ func TestNoMessageIsLostAfterTheServerClosedTheConnection(t *testing.T) {
 func TestAUDPPortWithoutAServerIsAnError(t *testing.T) {
 	// A connected socket keeps its port, and refuses datagrams of others.
 	other, err := net.Dial("udp", listenPacket(t, "udp", "127.0.0.1:0").LocalAddr().String())
-	must(t, err)
+	must.Succeed(t, err)
 	defer other.Close()
 	_, err = writerTo(t, other.LocalAddr(), false).Write([]byte("one\ntwo\nthree\n"))
 	if err == nil || !strings.Contains(err.Error(), "connection refused: start the syslog server") {
@@ -133,7 +128,7 @@ func TestALineThatIsTooLongForADatagramIsShortened(t *testing.T) {
 	server := listenPacket(t, "udp", "127.0.0.1:0")
 	lines := strings.Repeat("x", 100_000) + "\nnext\n"
 	n, err := writerTo(t, server.LocalAddr(), false).Write([]byte(lines))
-	must(t, err)
+	must.Succeed(t, err)
 	if first, second := receive(t, server), receive(t, server); n != len(lines) || len(first) < 2048 || !strings.HasSuffix(second, "- next") {
 		t.Errorf("wrote %d bytes; received %d, then %q", n, len(first), second)
 	}
@@ -148,7 +143,7 @@ func TestCloseInterruptsAWriteToAServerThatDoesNotRead(t *testing.T) {
 		failed <- err
 	}()
 	_, err := accept(t, server).Read(make([]byte, 1))
-	must(t, err)
+	must.Succeed(t, err)
 	w.Close()
 	if err := <-failed; err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v", err)

@@ -25,6 +25,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -43,13 +44,6 @@ func (raw) Unmarshal(b []byte, v any) error {
 	return nil
 }
 func (raw) Name() string { return "proto" }
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // rig is a carrier between a client and a provider. The provider responds when answer is closed.
 type rig struct {
@@ -78,7 +72,7 @@ func newRig(t *testing.T, loops int, certificate *tls.Certificate) *rig {
 	r.sources = ports.New()
 	r.sources.Configure([]netip.Addr{netip.MustParseAddr("127.0.0.1")}, 10)
 	providers, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	var secure func(string) *tls.Config
 	transport := insecure.NewCredentials()
 	if certificate != nil {
@@ -101,7 +95,7 @@ func newRig(t *testing.T, loops int, certificate *tls.Certificate) *rig {
 	go func() { defer close(served); server.Serve(providers) }()
 
 	r.relay, err = relay.New(relay.RelayOptions{Loops: loops})
-	must(t, err)
+	must.Succeed(t, err)
 	pool := balancer.New("calls", balancer.Options{})
 	pool.Update([]balancer.Endpoint{{Addr: providers.Addr().String()}})
 	r.Carrier = New(r.relay, 0, exhook.Options{Name: "calls", Pool: pool, Settings: exhook.Settings{
@@ -116,7 +110,7 @@ func newRig(t *testing.T, loops int, certificate *tls.Certificate) *rig {
 	go func() { defer close(carrying); r.Run(running) }()
 
 	r.accept, err = net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	accepted := make(chan struct{})
 	go func() {
 		defer close(accepted)
@@ -140,7 +134,7 @@ func newRig(t *testing.T, loops int, certificate *tls.Certificate) *rig {
 	}()
 	r.client, err = grpc.NewClient("passthrough:///"+r.accept.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(raw{})), grpc.WithNoProxy())
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		r.client.Close()
 		r.accept.Close()
@@ -217,10 +211,10 @@ func TestCallsAreCarriedAndCounted(t *testing.T) {
 
 func TestProvidersAreCalledOverTLS(t *testing.T) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
+	must.Succeed(t, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	must(t, err)
+	must.Succeed(t, err)
 	for _, loops := range []int{0, 1} {
 		r := newRig(t, loops, &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key})
 		close(r.answer)
@@ -234,11 +228,11 @@ func TestProvidersAreCalledOverTLS(t *testing.T) {
 
 func TestAHandshakeWithASilentProviderEndsWithItsContext(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer silent.Close()
 	for _, loops := range []int{0, 1} {
 		r, err := relay.New(relay.RelayOptions{Loops: loops})
-		must(t, err)
+		must.Succeed(t, err)
 		defer r.Close()
 		ctx, cancel := context.WithCancel(context.Background())
 		go func() {
@@ -330,7 +324,7 @@ func TestShutdownClosesIdleClients(t *testing.T) {
 		r.ready(t)
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
-		must(t, r.Shutdown(ctx))
+		must.Succeed(t, r.Shutdown(ctx))
 		r.end(t)
 	})
 }
@@ -353,7 +347,7 @@ func TestShutdownServesTheCallInProgressAndClosesLaterConnections(t *testing.T) 
 		left := make(chan error, 1)
 		go func() { left <- r.Shutdown(ctx) }()
 		late, err := grpc.NewClient("passthrough:///"+r.accept.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
-		must(t, err)
+		must.Succeed(t, err)
 		defer late.Close()
 		late.Connect()
 		r.end(t) // the late connection, which has no call
@@ -363,8 +357,8 @@ func TestShutdownServesTheCallInProgressAndClosesLaterConnections(t *testing.T) 
 		default:
 		}
 		close(r.answer)
-		must(t, <-answered)
-		must(t, <-left)
+		must.Succeed(t, <-answered)
+		must.Succeed(t, <-left)
 		r.end(t)
 	})
 }

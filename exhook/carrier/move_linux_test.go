@@ -4,6 +4,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -46,11 +47,11 @@ func TestAnAdoptedConnectionIsServedAndEndsOnce(t *testing.T) {
 	next.ready(t)
 	detached, _ := old.detach(t)
 	fd, err := syscall.Dup(detached.FD)
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = next.Adopt(detached.Saved, fd, nil, &old.counters, func(res relay.Result) { next.ends <- res })
-	must(t, err)
+	must.Succeed(t, err)
 	detached.Release()
-	must(t, old.Shutdown(t.Context()))
+	must.Succeed(t, old.Shutdown(t.Context()))
 	old.wantSameConnection(t)
 	old.client.Close()
 	if res := next.end(t); res.FromClient != old.counters.FromClient.Load() || len(old.ends) > 0 {

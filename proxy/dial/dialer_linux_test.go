@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -28,7 +29,7 @@ type named struct {
 
 func newNamed(t *testing.T, addresses ...string) *named {
 	_, port, err := net.SplitHostPort(listen(t, working+":0").Addr().String())
-	must(t, err)
+	must.Succeed(t, err)
 	n := &named{dns: new(dnsServer), addr: host + ":" + port, port: port}
 	n.dns.set(false, nil, addresses...)
 	n.Dialer = &Dialer{Names: n.dns.names(), Sources: ports.New(), Timeout: patience}
@@ -106,7 +107,7 @@ func TestTheTimeoutEndsADialAndCountsAgainstTheEndpoint(t *testing.T) {
 		n := newNamed(t, "127.0.0.23")
 		testport.Silent(t, "127.0.0.23:"+n.port)
 		_, err := n.Names.lookup(t.Context(), host, nameFresh) // so that the resolver cannot be too slow
-		must(t, err)
+		must.Succeed(t, err)
 		n.Timeout = 50 * time.Millisecond
 		for _, addr := range []string{"127.0.0.23:" + n.port, n.addr} {
 			if _, _, err := reach(n.Dialer, addr); err == nil || Outcome(err) != balancer.ConnectFailed {
@@ -160,7 +161,7 @@ func TestWithoutLoopsAnAbortResetsOnlyAConnectionThatIsNotCommitted(t *testing.T
 			client.Abort()
 		})
 		c, err := endpoint.Accept()
-		must(t, err)
+		must.Succeed(t, err)
 		c.SetDeadline(time.Now().Add(patience))
 		if _, err = c.Read(make([]byte, 1)); committed && err != io.EOF || !committed && !errors.Is(err, syscall.ECONNRESET) {
 			t.Errorf("committed %v: the connection ended with %v", committed, err)
@@ -173,7 +174,7 @@ func TestOpenAllocatesNoMoreThanTheRelay(t *testing.T) {
 	n := newNamed(t, working)
 	to := netip.MustParseAddrPort(working + ":" + n.port)
 	_, err := n.Names.lookup(t.Context(), host, nameFresh)
-	must(t, err)
+	must.Succeed(t, err)
 	n.age(-time.Hour) // the answer stays fresh
 	setups(t, 1)(func(r *relay.Relay, client *relay.Conn) {
 		want := testing.AllocsPerRun(20, func() {

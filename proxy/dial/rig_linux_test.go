@@ -7,26 +7,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/proxy/relay"
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const patience = 15 * time.Second
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // listen returns a listener that is closed when the test ends. Connections wait in its queue until they are accepted.
 func listen(t *testing.T, addr string) *net.TCPListener {
 	t.Helper()
 	l, err := net.Listen("tcp", addr)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l.(*net.TCPListener)
 }
@@ -63,7 +58,7 @@ func eachWay(t *testing.T, test func(t *testing.T, reach reachFunc)) {
 	})
 	t.Run("DialHTTP2", func(t *testing.T) {
 		r, err := relay.New(relay.RelayOptions{Loops: 1})
-		must(t, err)
+		must.Succeed(t, err)
 		defer r.Close()
 		test(t, func(d *Dialer, addr string) (_, _ netip.AddrPort, _ error) {
 			return ends(d.DialHTTP2(t.Context(), r, addr))
@@ -74,11 +69,11 @@ func eachWay(t *testing.T, test func(t *testing.T, reach reachFunc)) {
 // setups returns a function that runs f as the setup of a new client, and waits for it.
 func setups(t *testing.T, loops int) func(f func(*relay.Relay, *relay.Conn)) {
 	r, err := relay.New(relay.RelayOptions{Loops: loops})
-	must(t, err)
+	must.Succeed(t, err)
 	front := listen(t, "127.0.0.1:0")
 	addr := front.Addr().String()
 	a, err := r.Acceptor(front)
-	must(t, err)
+	must.Succeed(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	work, done := make(chan func(*relay.Relay, *relay.Conn), 1), make(chan struct{}, 1)
 	relayed, accepted := make(chan struct{}), make(chan struct{})
@@ -95,7 +90,7 @@ func setups(t *testing.T, loops int) func(f func(*relay.Relay, *relay.Conn)) {
 	return func(f func(*relay.Relay, *relay.Conn)) {
 		work <- f
 		c, err := net.Dial("tcp", addr)
-		must(t, err)
+		must.Succeed(t, err)
 		defer c.Close()
 		<-done
 	}

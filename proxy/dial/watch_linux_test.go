@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -15,7 +16,7 @@ func TestAWatchedAttemptEndsEarlyOnlyIfThereIsAnotherEndpoint(t *testing.T) {
 			pool, search := balancer.New("emqx", balancer.Options{}), new(balancer.Search)
 			pool.Update(endpoints)
 			lease, err := search.Next(pool)
-			must(t, err)
+			must.Succeed(t, err)
 			_, _, err = reach((&Dialer{Timeout: timeout}).Watched(search.Watch(&lease)), lease.Addr())
 			return err
 		}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/pires/go-proxyproto"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAHeaderIsWrittenAsTheLibraryWritesIt(t *testing.T) {
@@ -23,10 +25,10 @@ func TestAHeaderIsWrittenAsTheLibraryWritesIt(t *testing.T) {
 			ours := appendHeaderV1(nil, source, destination)
 			if version == 2 {
 				tlvs := []proxyproto.TLV{{Type: proxyproto.PP2_TYPE_AUTHORITY, Value: []byte("mqtt.example")}}
-				must(t, theirs.SetTLVs(tlvs))
-				ours = appendHeaderV2(nil, source, destination, must1(proxyproto.JoinTLVs(tlvs)))
+				must.Succeed(t, theirs.SetTLVs(tlvs))
+				ours = appendHeaderV2(nil, source, destination, must.Value(proxyproto.JoinTLVs(tlvs))(t))
 			}
-			if want := must1(theirs.Format()); !bytes.Equal(ours, want) && addresses[0][1] != 'f' { // a zone means nothing elsewhere; the library writes it
+			if want := must.Value(theirs.Format())(t); !bytes.Equal(ours, want) && addresses[0][1] != 'f' { // a zone means nothing elsewhere; the library writes it
 				t.Errorf("%v, v%d: %q, the library %q", addresses, version, ours, want)
 			}
 			h, err := proxyproto.Read(bufio.NewReader(bytes.NewReader(ours)))

@@ -13,6 +13,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/pires/go-proxyproto"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // pieces reads b in two pieces, the second with the end of the stream.
@@ -24,14 +26,14 @@ func TestAHeaderReadsTheSameHoweverItIsCut(t *testing.T) {
 	long := proxyproto.TLV{Type: proxyproto.PP2_TYPE_UNIQUE_ID, Value: make([]byte, maxHeaderV2-12-3)}
 	for name, header := range map[string][]byte{"v1": headerOf(t, 1), "v2": headerOf(t, 2), "the longest v2": headerOf(t, 2, long)} {
 		want, err := proxyproto.Read(bufio.NewReader(bytes.NewReader(header)))
-		must(t, err)
+		must.Succeed(t, err)
 		whole := append(bytes.Clone(header), "what follows"...)
 		for cut := range len(whole) + 1 {
 			if cut == 600 {
 				break // of the longest: the rest is more of the same
 			}
 			h, unread, err := readHeader(pieces(whole, cut))
-			must(t, err)
+			must.Succeed(t, err)
 			// What the second piece had may not have been read yet.
 			if !h.EqualsTo(want) || !strings.HasPrefix("what follows", string(unread)) {
 				t.Fatalf("%s cut at %d: %+v, then %q", name, cut, h, unread)
@@ -95,7 +97,7 @@ func FuzzFormattedHeaderIsReadBack(f *testing.F) {
 		h := proxyproto.HeaderProxyFromAddrs(version,
 			&net.TCPAddr{IP: source, Port: int(sourcePort)}, &net.TCPAddr{IP: destination, Port: int(destinationPort)})
 		if v2 && len(value) > 0 && len(value) < 4000 {
-			must(t, h.SetTLVs([]proxyproto.TLV{{Type: proxyproto.PP2_TYPE_UNIQUE_ID, Value: value}}))
+			must.Succeed(t, h.SetTLVs([]proxyproto.TLV{{Type: proxyproto.PP2_TYPE_UNIQUE_ID, Value: value}}))
 		}
 		b, err := h.Format()
 		if err != nil {
@@ -173,25 +175,11 @@ func FuzzReadTLS(f *testing.F) {
 func headerOf(t testing.TB, version byte, tlvs ...proxyproto.TLV) []byte {
 	t.Helper()
 	h := proxyproto.HeaderProxyFromAddrs(version, &net.TCPAddr{IP: net.IPv4(192, 0, 2, 7), Port: 4000}, &net.TCPAddr{IP: net.IPv4(198, 51, 100, 1), Port: 8883})
-	must(t, h.SetTLVs(tlvs))
-	return must1(h.Format())
+	must.Succeed(t, h.SetTLVs(tlvs))
+	return must.Value(h.Format())(t)
 }
 
 // rawV2 returns a header whose fields need not fit together.
 func rawV2(command, family byte, length uint16, rest []byte) []byte {
 	return append(append([]byte(signatureV2), command, family, byte(length>>8), byte(length)), rest...)
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func must1[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }

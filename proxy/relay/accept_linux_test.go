@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestFinishAcceptsTheQueueAsFarAsAllowed(t *testing.T) {
@@ -34,7 +36,7 @@ func TestFinishAcceptsTheQueueAsFarAsAllowed(t *testing.T) {
 func TestAnAcceptorFinishesThoughClientsComeAllTheTime(t *testing.T) {
 	const queue = 10
 	a := newCounting(t, 1)
-	must(t, unix.Listen(a.acceptor.listen.socket.fd, queue))
+	must.Succeed(t, unix.Listen(a.acceptor.listen.socket.fd, queue))
 	allow(a.relay, 0)
 	ended := make(chan struct{})
 	go func() {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -27,10 +28,10 @@ func newCounting(t *testing.T, loops int) *counting {
 	a := &counting{relay: newRelay(t, loops), ended: make(chan struct{})}
 	stopped := running(t, a.relay)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	a.addr = ln.Addr().String()
 	a.acceptor, err = a.relay.Acceptor(ln.(*net.TCPListener))
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(stopped)
 	return a
 }
@@ -67,9 +68,9 @@ func (a *counting) close(t *testing.T) {
 func answered(t *testing.T, c net.Conn) {
 	t.Helper()
 	_, err := c.Write([]byte("x"))
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = io.ReadFull(c, make([]byte, 1))
-	must(t, err)
+	must.Succeed(t, err)
 }
 
 // allow leaves files for n more connections.
@@ -173,9 +174,9 @@ func TestASuspendedAcceptorLeavesConnectionsInTheQueue(t *testing.T) {
 		before := dialled(t, a.addr)
 		answered(t, before)
 		file, err := a.acceptor.File()
-		must(t, err)
+		must.Succeed(t, err)
 		other, err := net.FileListener(file)
-		must(t, err)
+		must.Succeed(t, err)
 		file.Close()
 		a.acceptor.Suspend()
 		var clients []net.Conn
@@ -184,7 +185,7 @@ func TestASuspendedAcceptorLeavesConnectionsInTheQueue(t *testing.T) {
 		}
 		for range 3 { // as another process that has the socket
 			c, err := other.Accept()
-			must(t, err)
+			must.Succeed(t, err)
 			c.Close()
 		}
 		other.Close()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -32,15 +33,15 @@ func roundTrips(b *testing.B, loops, size int, followed bool) {
 	co, ci := tcpPair(b)
 	so, si := tcpPair(b)
 	near, err := NewConn(ci, nil)
-	must(b, err)
+	must.Succeed(b, err)
 	far, err := NewConn(si, nil)
-	must(b, err)
+	must.Succeed(b, err)
 	var o Options
 	if followed {
 		o.Follow = new(mqtt.Follower)
 	}
 	_, err = r.Add(near, far, o, func(Result) {})
-	must(b, err)
+	must.Succeed(b, err)
 	message := []byte(publish(0, strings.Repeat("x", size)))
 	got := make([]byte, len(message))
 	hop := func(from, to net.Conn) {

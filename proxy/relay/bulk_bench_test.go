@@ -5,6 +5,7 @@ import (
 	"io"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
@@ -21,9 +22,9 @@ func BenchmarkBulk(b *testing.B) {
 				near.(*TLS).rec.LimitPayload(limit)
 				source, far := tcpPair(b)
 				u, err := NewConn(far, nil)
-				must(b, err)
+				must.Succeed(b, err)
 				_, err = r.Add(near, u, Options{}, func(Result) {})
-				must(b, err)
+				must.Succeed(b, err)
 				b.SetBytes(size)
 				buf, from := make([]byte, size), c.(*tls.Conn).NetConn()
 				for b.Loop() {

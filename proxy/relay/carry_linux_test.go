@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // carried makes a loop that does not run carry a pair and returns the pair with
@@ -23,10 +25,10 @@ func carried(t *testing.T, l *loop, before func(client, server *net.TCPConn)) (p
 	p.loop.Store(l)
 	for i, tcp := range []*net.TCPConn{near, far} {
 		raw, err := tcp.SyscallConn()
-		must(t, err)
+		must.Succeed(t, err)
 		fd, err := duplicate(raw)
-		must(t, err)
-		must(t, tcp.Close())
+		must.Succeed(t, err)
+		must.Succeed(t, tcp.Close())
 		p.sides[i] = side{fd: int32(fd)}
 	}
 	l.relay.pairs.Add(1)
@@ -87,11 +89,11 @@ func TestAFullSocketIsWrittenToWhenItAcceptsMore(t *testing.T) {
 	for !p.sides[upstream].blocked() {
 		client.SetWriteDeadline(time.Now().Add(5 * time.Second))
 		n, err := client.Write(make([]byte, 256<<10))
-		must(t, err)
+		must.Succeed(t, err)
 		sent += n
 		turn(l, 0)
 	}
-	must(t, client.CloseWrite())
+	must.Succeed(t, client.CloseWrite())
 	got := make(chan int64, 1)
 	go func() {
 		n, _ := io.Copy(io.Discard, server)
@@ -112,7 +114,7 @@ func TestAPairAddedByACoroutineIsCarriedInTheSameTurn(t *testing.T) {
 	r := newRelay(t, 1)
 	stopped := running(t, r)
 	far, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer far.Close()
 	direct, dialledAtOnce := make(chan bool, 1), make(chan bool, 1)
 	addr, stop := serveInCoroutines(t, r, func(c *Conn) {
@@ -136,7 +138,7 @@ func TestAPairAddedByACoroutineIsCarriedInTheSameTurn(t *testing.T) {
 		t.Error("the pair went by the inbox, which takes another turn")
 	}
 	server, err := far.Accept()
-	must(t, err)
+	must.Succeed(t, err)
 	client.Write([]byte("through"))
 	buf := make([]byte, 7)
 	if _, err := io.ReadFull(server, buf); err != nil || string(buf) != "through" {

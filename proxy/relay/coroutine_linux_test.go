@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -19,10 +20,10 @@ import (
 func serveInCoroutines(t *testing.T, r *Relay, f func(*Conn)) (addr string, stop func()) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	addr = ln.Addr().String()
 	a, err := r.Acceptor(ln.(*net.TCPListener))
-	must(t, err)
+	must.Succeed(t, err)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -56,7 +57,7 @@ func TestACoroutineReadsWritesAndDialsAsBlockingCodeDoes(t *testing.T) {
 			r := newRelay(t, loops)
 			stopped := running(t, r)
 			endpoint, err := net.Listen("tcp", "127.0.0.1:0")
-			must(t, err)
+			must.Succeed(t, err)
 			go func() {
 				for {
 					c, err := endpoint.Accept()

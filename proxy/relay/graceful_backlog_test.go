@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -27,7 +28,7 @@ func (g *rig) flood(t *testing.T, from net.Conn) (taken uint64) {
 			}
 		}
 	}()
-	must(t, eventually(func() bool {
+	must.Succeed(t, eventually(func() bool {
 		taken, _ = g.stuck(t)
 		return g.holdsBacklog()
 	}))

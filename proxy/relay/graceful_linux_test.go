@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/proxy/mqtt"
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
 func TestLargePacketsAreSplicedAndSmallOnesSeen(t *testing.T) {
@@ -35,7 +37,7 @@ func TestLargePacketsAreSplicedAndSmallOnesSeen(t *testing.T) {
 				to.SetReadDeadline(time.Now().Add(patience))
 				for range packets {
 					_, err := io.ReadFull(to, got)
-					must(t, err)
+					must.Succeed(t, err)
 					if !bytes.Equal(got, want) {
 						t.Fatal("a packet is not what was sent")
 					}
@@ -74,7 +76,7 @@ func TestTheFinalPacketFollowsWhatIsInThePipe(t *testing.T) {
 	got := make([]byte, len(large))
 	g.stopInSplice(t, client, func() {
 		_, err := io.ReadFull(g.client, got)
-		must(t, err)
+		must.Succeed(t, err)
 	})
 	l.runIn(func() { rawSetInt(int(p.sides[client].fd), unix.SOL_SOCKET, unix.SO_SNDBUF, 64<<10) })
 	g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
@@ -117,7 +119,7 @@ func TestAnEmptyPipeDoesNotDelayTheFinalPacket(t *testing.T) {
 // pipe.
 func (g *rig) stopInSplice(t *testing.T, to int, read func()) {
 	t.Helper()
-	must(t, eventually(func() bool {
+	must.Succeed(t, eventually(func() bool {
 		for range 5 {
 			read()
 		}
@@ -137,7 +139,7 @@ func TestNothingFollowsWhatIsInThePipeForTheEndpoint(t *testing.T) {
 	got, buf := uint64(0), make([]byte, 4<<20)
 	g.stopInSplice(t, upstream, func() {
 		n, err := io.ReadFull(g.server, buf)
-		must(t, err)
+		must.Succeed(t, err)
 		got += uint64(n)
 	})
 	taken, _ := g.pair.Bytes()
@@ -173,7 +175,7 @@ func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
 			g := newRig(t, v, Options{Follow: anywhere{}})
 			go io.Copy(g.server, neverEnding{})
 			p := g.pair.(*loopPair)
-			must(t, eventually(func() bool {
+			must.Succeed(t, eventually(func() bool {
 				begun := make(chan bool, 1)
 				g.relay.loops[0].runIn(func() {
 					if !p.sides[client].blocked() {

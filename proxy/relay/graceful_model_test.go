@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -182,9 +183,9 @@ func playGracefulClose(t *testing.T, r *Relay, add adder, v variant, seed uint64
 		}
 	}
 	near, err := NewConn(ci, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	far, err := NewConn(si, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	s := &speaker{conn: so, seed: 2*seed + 1, own: rng.IntN(300)}
 	c := &speaker{seed: 2*seed + 2, own: rng.IntN(300), other: s}
 	s.other = c
@@ -204,7 +205,7 @@ func playGracefulClose(t *testing.T, r *Relay, add adder, v variant, seed uint64
 	done := make(chan Result, 2)
 	var counters Counters
 	pair, err := add(inner, far, Options{Idle: time.Minute, Follow: new(mqtt.Follower), Counters: &counters}, func(res Result) { done <- res })
-	must(t, err)
+	must.Succeed(t, err)
 
 	var all sync.WaitGroup
 	all.Go(func() { s.speak(rand.New(rand.NewPCG(seed, 1))) })

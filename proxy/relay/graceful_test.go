@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
@@ -51,7 +52,7 @@ func forEach(t *testing.T, f func(t *testing.T, g *rig)) {
 func (g *rig) pass(t *testing.T, from, to net.Conn, s string) {
 	t.Helper()
 	_, err := io.WriteString(from, s)
-	must(t, err)
+	must.Succeed(t, err)
 	expect(t, to, s)
 }
 
@@ -89,7 +90,7 @@ func nothing(t *testing.T, c net.Conn) {
 func (g *rig) stuck(t *testing.T) (fromClient, toClient uint64) {
 	t.Helper()
 	still := 0
-	must(t, eventually(func() bool {
+	must.Succeed(t, eventually(func() bool {
 		up, down := fromClient, toClient
 		fromClient, toClient = g.pair.Bytes()
 		if still++; up+down == 0 || up != fromClient || down != toClient {
@@ -378,7 +379,7 @@ func finalPacketReachesTheSender(t *testing.T, g *rig) (inTime bool) {
 	p := publish(0, strings.Repeat("x", 1000))
 	all := strings.Repeat(p, 512<<10/len(p))
 	_, err := io.WriteString(g.server, all)
-	must(t, err)
+	must.Succeed(t, err)
 	g.stuck(t)
 	var sending sync.WaitGroup
 	defer sending.Wait()
@@ -390,7 +391,7 @@ func finalPacketReachesTheSender(t *testing.T, g *rig) (inTime bool) {
 			}
 		}
 	})
-	must(t, eventually(func() bool { up, _ := g.pair.Bytes(); return up > 0 }))
+	must.Succeed(t, eventually(func() bool { up, _ := g.pair.Bytes(); return up > 0 }))
 	began := time.Now()
 	g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
 	io.Copy(io.Discard, g.server)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // clientHello returns a ClientHello with these extensions.
@@ -106,19 +108,19 @@ func TestRecordsToClientsFitInto4KiBHoweverMuchIsSent(t *testing.T) {
 				received <- err
 			}()
 			c, err := NewConn(inner, nil)
-			must(t, err)
+			must.Succeed(t, err)
 			secure, _, err := r.Handshake(c, server, nil)
-			must(t, err)
+			must.Succeed(t, err)
 			_, err = secure.Write(make([]byte, early)) // before the relay has it
-			must(t, err)
+			must.Succeed(t, err)
 			source, far := tcpPair(t)
 			u, err := NewConn(far, nil)
-			must(t, err)
+			must.Succeed(t, err)
 			_, err = r.Add(secure, u, Options{}, func(Result) {})
-			must(t, err)
+			must.Succeed(t, err)
 			_, err = source.Write(make([]byte, bulk))
-			must(t, err)
-			must(t, <-received)
+			must.Succeed(t, err)
+			must.Succeed(t, <-received)
 			if n := seen.largest(); n > 4096 || n < 4000 {
 				t.Errorf("%d loops, %s: the largest record has %d bytes", loops, tls.CipherSuiteName(suite), n)
 			}

@@ -9,15 +9,17 @@ import (
 	"math/big"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func rsaCertificate(t *testing.T) tls.Certificate {
 	t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	must(t, err)
+	must.Succeed(t, err)
 	tmpl := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
-	must(t, err)
+	must.Succeed(t, err)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
@@ -29,7 +31,7 @@ func shake(t *testing.T, r *Relay, server, client *tls.Config, answer error) (ca
 	defer inner.Close()
 	outer.SetDeadline(time.Now().Add(patience))
 	c, err := NewConn(inner, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	c.SetDeadline(time.Now().Add(patience))
 	ended := make(chan error, 1)
 	go func() {

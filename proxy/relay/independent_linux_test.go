@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestADependentConnectionContinuesWithWhatWasUnread(t *testing.T) {
@@ -45,7 +47,7 @@ func TestADependentConnectionContinuesWithWhatWasUnread(t *testing.T) {
 		defer stop()
 
 		client, err := net.Dial("tcp", addr)
-		must(t, err)
+		must.Succeed(t, err)
 		defer client.Close()
 		client.SetDeadline(time.Now().Add(patience))
 		if v.tls != 0 {
@@ -53,7 +55,7 @@ func TestADependentConnectionContinuesWithWhatWasUnread(t *testing.T) {
 		}
 		for _, c := range []struct{ send, want string }{{"request frames", "frames"}, {" and more", " and more"}} {
 			_, err = io.WriteString(client, c.send)
-			must(t, err)
+			must.Succeed(t, err)
 			got := make([]byte, len(c.want))
 			if _, err := io.ReadFull(client, got); err != nil || string(got) != c.want {
 				t.Fatalf("got %q, %v, want %q", got, err, c.want)
@@ -78,7 +80,7 @@ func TestAConnectionThatWasResetBeforeItBecameIndependentKnowsItsPeer(t *testing
 	defer stop()
 	client := dialled(t, addr)
 	_, err := client.Read(make([]byte, 1))
-	must(t, err)
+	must.Succeed(t, err)
 	client.SetLinger(0)
 	client.Close()
 	if got := <-peers; got == nil || got.String() != client.LocalAddr().String() {

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
@@ -25,7 +26,7 @@ func independent(t *testing.T, v variant) (outer, inner net.Conn) {
 	t.Cleanup(func() { raw.Close() })
 	raw.SetDeadline(time.Now().Add(patience))
 	c, err := NewConn(accepted, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	var near net.Conn = c
 	outer = raw
 	if v.tls != 0 {
@@ -33,11 +34,11 @@ func independent(t *testing.T, v variant) (outer, inner net.Conn) {
 		shaken := make(chan error, 1)
 		go func() { shaken <- peer.Handshake() }()
 		near = v.handshake(t, r, c)
-		must(t, <-shaken)
+		must.Succeed(t, <-shaken)
 		outer = peer
 	}
 	inner, err = Independent(near)
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() { inner.Close() })
 	return outer, inner
 }
@@ -66,7 +67,7 @@ func TestAnIndependentConnectionReadsAndWritesAtTheSameTime(t *testing.T) {
 			t.Errorf("after the deadline: %v", err)
 		}
 		inner.SetReadDeadline(time.Time{})
-		must(t, inner.Close())
+		must.Succeed(t, inner.Close())
 		if n, err := outer.Read(make([]byte, 1)); err != io.EOF {
 			t.Errorf("after the end: %d bytes, %v", n, err)
 		}
@@ -78,9 +79,9 @@ func TestKeyUpdatesOfAPeerThatDoesNotReadCostOneGoroutineAndEndTheConnection(t *
 		secret := make([]byte, 32)
 		secrets := record.Secrets{Suite: tls.TLS_AES_128_GCM_SHA256, Read: secret, Write: secret}
 		ours, err := record.New(secrets)
-		must(t, err)
+		must.Succeed(t, err)
 		peer, err := record.New(secrets)
-		must(t, err)
+		must.Succeed(t, err)
 		c := &independentTLS{TLS: &TLS{rec: ours}}
 		c.writing.Lock() // as during a write that the peer does not take
 		before := runtime.NumGoroutine()

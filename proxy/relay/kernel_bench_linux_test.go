@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // ThreadTime is the CPU time of the calling thread, which other work on the host does not lengthen.
@@ -42,22 +44,22 @@ func measureKernel(b *testing.B, total map[string]time.Duration) {
 	}
 	socket := func() int {
 		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-		must(b, err)
+		must.Succeed(b, err)
 		return fd
 	}
 	listener := socket()
 	defer unix.Close(listener)
-	must(b, unix.Bind(listener, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
-	must(b, unix.Listen(listener, batch))
+	must.Succeed(b, unix.Bind(listener, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
+	must.Succeed(b, unix.Listen(listener, batch))
 	for first := 0; first < n; first += batch {
 		for i := range batch {
 			far[first+i] = socket()
-			must(b, unix.Connect(far[first+i], &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: int(rawLocal(listener).Port())}))
+			must.Succeed(b, unix.Connect(far[first+i], &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: int(rawLocal(listener).Port())}))
 		}
 		before := ThreadTime()
 		for i := range batch {
 			fd, _, err := rawAccept(listener)
-			must(b, err)
+			must.Succeed(b, err)
 			near[first+i] = fd
 		}
 		total["accept"] += (ThreadTime() - before) / n
@@ -65,7 +67,7 @@ func measureKernel(b *testing.B, total map[string]time.Duration) {
 	r := newRelay(b, 1)
 	defer r.Close()
 	l, message, events := r.loops[0], make([]byte, 150), make([]unix.EpollEvent, perTurn)
-	measure("control", func(i int) { must(b, l.watch(unix.EPOLL_CTL_ADD, near[i], false, 0, 0)) })
+	measure("control", func(i int) { must.Succeed(b, l.watch(unix.EPOLL_CTL_ADD, near[i], false, 0, 0)) })
 	measure("wait", func(int) { l.wait(events, 0, true) })
 	for _, fd := range far {
 		rawWrite(fd, message)
@@ -80,19 +82,19 @@ func measureKernel(b *testing.B, total map[string]time.Duration) {
 	measure("info", func(i int) { rawTCPInfo(near[i]) })
 
 	channel, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	must(b, err)
+	must.Succeed(b, err)
 	defer unix.Close(channel[0])
 	defer unix.Close(channel[1])
 	rights := make([]byte, unix.CmsgSpace(8))
 	measure("pass", func(i int) {
-		must(b, unix.Sendmsg(channel[0], l.in[:400], unix.UnixRights(near[i], far[i]), nil, 0))
+		must.Succeed(b, unix.Sendmsg(channel[0], l.in[:400], unix.UnixRights(near[i], far[i]), nil, 0))
 		_, size, _, _, err := unix.Recvmsg(channel[1], l.in[:8], rights, 0)
-		must(b, err)
+		must.Succeed(b, err)
 		rawRead(channel[1], l.in)
 		messages, err := unix.ParseSocketControlMessage(rights[:size])
-		must(b, err)
+		must.Succeed(b, err)
 		files, err := unix.ParseUnixRights(&messages[0])
-		must(b, err)
+		must.Succeed(b, err)
 		for _, fd := range files {
 			rawClose(fd)
 		}

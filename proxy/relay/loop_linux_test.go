@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAPairInALoopStaysSmall(t *testing.T) {
@@ -22,10 +24,10 @@ func TestAnUrgentByteDoesNotHoldUpTheBytesBehindIt(t *testing.T) {
 	buf := make([]byte, 20)
 	g.client.Write([]byte("aaaaaaaaaa"))
 	_, err := io.ReadFull(g.server, buf[:10])
-	must(t, err)
+	must.Succeed(t, err)
 	raw, err := g.client.(*net.TCPConn).SyscallConn()
-	must(t, err)
-	must(t, raw.Control(func(fd uintptr) {
+	must.Succeed(t, err)
+	must.Succeed(t, raw.Control(func(fd uintptr) {
 		if err := unix.Sendto(int(fd), []byte("b!"), unix.MSG_OOB, nil); err != nil {
 			t.Error(err)
 		}
@@ -49,7 +51,7 @@ func TestRepliesOfTLSDoNotPileUpForAPeerThatReadsNothing(t *testing.T) {
 	r := newRelay(t, 1)
 	defer r.Close()
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK, 0)
-	must(t, err)
+	must.Succeed(t, err)
 	defer unix.Close(fds[0])
 	defer unix.Close(fds[1])
 	p := &loopPair{}
@@ -57,7 +59,7 @@ func TestRepliesOfTLSDoNotPileUpForAPeerThatReadsNothing(t *testing.T) {
 	p.loop.Store(r.loops[0])
 	s := &p.sides[client]
 	s.fd = int32(fds[0])
-	must(t, r.loops[0].watch(unix.EPOLL_CTL_ADD, fds[0], false, 0, client))
+	must.Succeed(t, r.loops[0].watch(unix.EPOLL_CTL_ADD, fds[0], false, 0, client))
 	answer := make([]byte, 100<<10)
 	for range 100 {
 		p.write(s, answer, 0)
@@ -72,7 +74,7 @@ func TestRepliesOfTLSDoNotPileUpForAPeerThatReadsNothing(t *testing.T) {
 
 func TestALoopIsStuckWhenItIsAtOneTurnForOverASecond(t *testing.T) {
 	r, err := New(RelayOptions{Loops: 2})
-	must(t, err)
+	must.Succeed(t, err)
 	defer r.Close()
 	r.began = time.Now().Add(-time.Minute)
 	for since, want := range map[time.Duration]bool{0: false, 59*time.Second + 500*time.Millisecond: false, 50 * time.Second: true} {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -79,13 +80,13 @@ func playTalk(t *testing.T, r *Relay, v variant, seed uint64, fromClient, fromSe
 	co, ci := tcpPair(t)
 	so, si := tcpPair(t)
 	near, err := NewConn(ci, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	far, err := NewConn(si, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	outer, inner := modelClient(t, r, v, seed, co, near)
 	done := make(chan Result, 1)
 	_, err = r.Add(inner, far, Options{Idle: time.Minute, Follow: new(mqtt.Follower), Counters: counters}, func(res Result) { done <- res })
-	must(t, err)
+	must.Succeed(t, err)
 	var all sync.WaitGroup
 	for _, end := range []struct {
 		conn net.Conn

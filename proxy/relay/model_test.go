@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
@@ -204,14 +205,14 @@ func modelClient(t *testing.T, r *Relay, v variant, seed uint64, co *net.TCPConn
 		return &chopped{co, rand.New(rand.NewPCG(seed, 7))}, near
 	}
 	own, err := NewConn(co, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	var keys secrets
 	own.handshake = &transcript{}
 	std := v.peer(t, own, &keys)
 	shaken := make(chan error, 1)
 	go func() { shaken <- std.Handshake() }()
 	inner = v.handshake(t, r, near)
-	must(t, <-shaken)
+	must.Succeed(t, <-shaken)
 	own.handshake = nil
 	state := std.ConnectionState()
 	rec, err := record.New(record.Secrets{Suite: state.CipherSuite, Read: keys.server, Write: keys.client})
@@ -239,9 +240,9 @@ func playPair(t *testing.T, r *Relay, add adder, v variant, seed uint64) {
 		}
 	}
 	near, err := NewConn(ci, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	far, err := NewConn(si, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	c := &player{conn: co, raw: co, seed: 2*seed + 1, total: rng.IntN(2 << 20), slow: rng.IntN(3) == 0}
 	s := &player{conn: so, raw: so, seed: 1e6 * (2*seed + 2), total: rng.IntN(2 << 20), slow: rng.IntN(3) == 0}
 	c.other, s.other = s, c
@@ -255,7 +256,7 @@ func playPair(t *testing.T, r *Relay, add adder, v variant, seed uint64) {
 	c.conn, client = modelClient(t, r, v, seed, co, near)
 	done := make(chan Result, 2)
 	_, err = add(client, far, Options{Idle: time.Minute}, func(res Result) { done <- res })
-	must(t, err)
+	must.Succeed(t, err)
 
 	var both sync.WaitGroup
 	var fromServer, fromClient int

@@ -8,8 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/proxy/mqtt"
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
 // movable are the variants whose pairs can move.
@@ -32,7 +34,7 @@ func move(t testing.TB, from, to *Relay, pair Pair, o Options, done func(Result)
 	s, fds := travelled(t, res.Detached)
 	res.Detached.Release()
 	moved, err := to.Adopt(s, fds[client], fds[upstream], o, done)
-	must(t, err)
+	must.Succeed(t, err)
 	return moved, ""
 }
 
@@ -42,7 +44,7 @@ func travelled(t testing.TB, d *Detached) (s Saved, fds [2]int) {
 	for i, fd := range [...]int{d.Client, d.Upstream} {
 		var err error
 		fds[i], err = unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
-		must(t, err)
+		must.Succeed(t, err)
 	}
 	return recoded(t, d.Saved), fds
 }
@@ -51,8 +53,8 @@ func travelled(t testing.TB, d *Detached) (s Saved, fds [2]int) {
 func recoded[T any](t testing.TB, s T) (other T) {
 	t.Helper()
 	var wire bytes.Buffer
-	must(t, gob.NewEncoder(&wire).Encode(s))
-	must(t, gob.NewDecoder(&wire).Decode(&other))
+	must.Succeed(t, gob.NewEncoder(&wire).Encode(s))
+	must.Succeed(t, gob.NewDecoder(&wire).Decode(&other))
 	return other
 }
 
@@ -131,7 +133,7 @@ func TestABusyPairMovesWithoutLosingAByte(t *testing.T) {
 		for range 20 {
 			move()
 			up, down := g.pair.Bytes()
-			must(t, eventually(func() bool {
+			must.Succeed(t, eventually(func() bool {
 				nowUp, nowDown := g.pair.Bytes()
 				return nowUp+nowDown > up+down || nowUp == before+size && nowDown == size
 			}))

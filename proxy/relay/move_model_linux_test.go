@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -90,17 +91,17 @@ func newMoveWorld(t *testing.T, seed uint64, seen *coverage, o Options) *moveWor
 	for i := range w.peers {
 		outer, near := tcpPair(t)
 		if small {
-			must(t, outer.SetReadBuffer(64<<10))
-			must(t, outer.SetWriteBuffer(64<<10))
-			must(t, near.SetReadBuffer(64<<10))
-			must(t, near.SetWriteBuffer(64<<10))
+			must.Succeed(t, outer.SetReadBuffer(64<<10))
+			must.Succeed(t, outer.SetWriteBuffer(64<<10))
+			must.Succeed(t, near.SetReadBuffer(64<<10))
+			must.Succeed(t, near.SetWriteBuffer(64<<10))
 		}
 		raw, err := outer.SyscallConn()
-		must(t, err)
+		must.Succeed(t, err)
 		p := &movingPeer{t: t, seed: 3*seed + uint64(i), in: make([]byte, 1<<20)}
 		p.fd, err = duplicate(raw)
-		must(t, err)
-		must(t, outer.Close())
+		must.Succeed(t, err)
+		must.Succeed(t, outer.Close())
 		body := w.rng.IntN(1 << (1 + w.rng.IntN(15)))
 		if bulk {
 			body += 3 << 20
@@ -110,7 +111,7 @@ func newMoveWorld(t *testing.T, seed uint64, seen *coverage, o Options) *moveWor
 		p.header = p.header[:p.size-body]
 		w.peers[i] = p
 		c, err := NewConn(near, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		inner[i] = &TLS{Conn: c}
 		if !bulk {
 			inner[i].rec, p.rec = tlsEnds(t, w.rng)
@@ -121,7 +122,7 @@ func newMoveWorld(t *testing.T, seed uint64, seen *coverage, o Options) *moveWor
 	o.Follow, o.Counters, o.IdleClient = w.follow, &w.counters, w.rng.IntN(2) == 0
 	var err error
 	w.pair, err = w.relays[0].Add(asConn(inner[client]), asConn(inner[upstream]), o, w.done)
-	must(t, err)
+	must.Succeed(t, err)
 	return w
 }
 
@@ -307,7 +308,7 @@ func (w *moveWorld) release(d *Detached) {
 	w.at = 1 - w.at
 	var err error
 	w.pair, err = w.relays[w.at].Adopt(s, fds[client], fds[upstream], Options{Follow: w.follow, Counters: &w.counters}, w.done)
-	must(w.t, err)
+	must.Succeed(w.t, err)
 }
 
 // end lets both peers finish their packets and their streams, and checks the result.

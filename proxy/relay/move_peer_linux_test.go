@@ -8,8 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/proxy/relay/record"
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
 // movingPeer is an outer end of a pair. Its stream is MQTT packets of one size, whose bytes are a function of the offset.
@@ -200,7 +202,7 @@ func tlsEnds(t *testing.T, rng *rand.Rand) (inner, outer *record.State) {
 		s.Client = true
 		outer, err2 = record.New12(s)
 	}
-	must(t, err)
-	must(t, err2)
+	must.Succeed(t, err)
+	must.Succeed(t, err2)
 	return inner, outer
 }

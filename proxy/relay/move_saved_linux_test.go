@@ -8,9 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/relay/record"
-	"golang.org/x/sys/unix"
 )
 
 // firstFormat is in testdata/saved-1.gob, as the first version with moves sends it. Never change the file: other versions
@@ -42,16 +44,16 @@ func firstFormat() Saved {
 
 func TestPairsOfTheFirstFormatAreUnderstood(t *testing.T) {
 	sample, err := os.ReadFile("testdata/saved-1.gob")
-	must(t, err)
+	must.Succeed(t, err)
 	var s Saved
-	must(t, gob.NewDecoder(bytes.NewReader(sample)).Decode(&s))
+	must.Succeed(t, gob.NewDecoder(bytes.NewReader(sample)).Decode(&s))
 	if want := firstFormat(); !reflect.DeepEqual(s, want) {
 		t.Errorf("got %+v, want %+v", s, want)
 	}
 	r := newRelay(t, 2)
 	defer r.Close()
 	p, err := r.restore(s, Options{Follow: new(mqtt.Follower)}, func(Result) {})
-	must(t, err)
+	must.Succeed(t, err)
 	p.loop.Store(r.loops[1])
 	r.loops[1].now = r.tick(time.Now())
 	if again := recoded(t, p.save()); !reflect.DeepEqual(again, s) {
@@ -65,7 +67,7 @@ func FuzzAdopt(f *testing.F) {
 		s := firstFormat()
 		change(&s)
 		var wire bytes.Buffer
-		must(f, gob.NewEncoder(&wire).Encode(s))
+		must.Succeed(f, gob.NewEncoder(&wire).Encode(s))
 		f.Add(wire.Bytes(), true)
 		f.Add(wire.Bytes(), false)
 	}
@@ -88,7 +90,7 @@ func FuzzAdopt(f *testing.F) {
 		var near, far [2]int
 		for i := range near {
 			fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)
-			must(t, err)
+			must.Succeed(t, err)
 			near[i], far[i] = fds[0], fds[1]
 		}
 		o, dones := Options{Counters: new(Counters)}, 0

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAMovedStreamKeepsItsBacklogAndItsInput(t *testing.T) {
@@ -31,10 +33,10 @@ func TestAMovedStreamKeepsItsBacklogAndItsInput(t *testing.T) {
 			t.Fatal("there is no backlog")
 		}
 		_, err := outer.Write([]byte("meanwhile"))
-		must(t, err)
+		must.Succeed(t, err)
 		fd, err := unix.Dup(detached.FD)
-		must(t, err)
-		must(t, AdoptStream(next.group, detached.Saved, fd, after.begin))
+		must.Succeed(t, err)
+		must.Succeed(t, AdoptStream(next.group, detached.Saved, fd, after.begin))
 		detached.Release()
 		wantEnd(t, before, ErrMoved)
 

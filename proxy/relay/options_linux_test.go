@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -54,10 +55,10 @@ func TestAcceptedConnectionsHaveTheOptionsOfTheListeningSocket(t *testing.T) {
 		lc := net.ListenConfig{KeepAlive: -1}
 		lc.SetMultipathTCP(false)
 		ln, err := lc.Listen(t.Context(), "tcp", "127.0.0.1:0")
-		must(t, err)
+		must.Succeed(t, err)
 		addr := ln.Addr().String()
 		a, err := r.Acceptor(ln.(*net.TCPListener))
-		must(t, err)
+		must.Succeed(t, err)
 		ended, accepted := make(chan struct{}), make(chan *Conn)
 		go func() {
 			defer close(ended)
@@ -82,7 +83,7 @@ func TestAcceptedConnectionsHaveTheOptionsOfTheListeningSocket(t *testing.T) {
 			{TCP{KeepAlive: 9 * time.Hour, UserTimeout: 24 * time.Hour}, tcpOptions{1, 1, 32400, 18000, 3, 86_400_000}},
 			{TCP{}, tcpOptions{noDelay: 1}},
 		} {
-			must(t, a.Configure(c.tcp))
+			must.Succeed(t, a.Configure(c.tcp))
 			dialled(t, addr)
 			conn := <-accepted
 			got := optionsOf(t, conn)
@@ -94,7 +95,7 @@ func TestAcceptedConnectionsHaveTheOptionsOfTheListeningSocket(t *testing.T) {
 		}
 		a.Close()
 		<-ended
-		must(t, a.Configure(TCP{KeepAlive: time.Minute}))
+		must.Succeed(t, a.Configure(TCP{KeepAlive: time.Minute}))
 		stopped()
 	}
 }
@@ -122,7 +123,7 @@ func dialledWith(t *testing.T, loops int, addr string, o DialOptions, f func(*Co
 
 func TestDialledConnectionsHaveTheirOptionsAndSource(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer ln.Close()
 	for _, c := range []struct {
 		options DialOptions
@@ -156,7 +157,7 @@ func TestDialledConnectionsHaveTheirOptionsAndSource(t *testing.T) {
 
 func TestTheSourcePortIsChosenWithTheEndpointInMind(t *testing.T) {
 	first, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer first.Close()
 	from := netip.MustParseAddr("127.0.0.13")
 	for _, loops := range []int{0, 1} {
@@ -181,7 +182,7 @@ func TestDialledSocketsMayUseEveryPortOfTheHost(t *testing.T) {
 		if errors.Is(err, unix.EADDRNOTAVAIL) || errors.Is(err, unix.EAFNOSUPPORT) {
 			continue // this host has no IPv6
 		}
-		must(t, err)
+		must.Succeed(t, err)
 		t.Cleanup(func() { ln.Close() })
 		source, _ := netip.ParseAddr(c.source) // zero for ""
 		for _, loops := range []int{0, 1} {

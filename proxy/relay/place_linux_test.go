@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // onMachine runs a test on a deterministic machine.
@@ -30,7 +32,7 @@ type rigged struct {
 func (m *rigged) adopt(loop int) {
 	fds := m.Open()
 	p, err := m.Relay.Adopt(Saved{Loop: loop, Idle: m.idle}, fds[client], fds[upstream], Options{Counters: &m.counters}, func(Result) {})
-	must(m.t, err)
+	must.Succeed(m.t, err)
 	m.pairs = append(m.pairs, p)
 }
 
@@ -138,7 +140,7 @@ func TestMetricsShowTheConnectionsAndTheWorkOfEachLoop(t *testing.T) {
 		m.adopt(1)
 		m.Relay.loops[0].busy = 50 * time.Millisecond
 		m.Pass(tick)
-		must(t, testutil.CollectAndCompare(NewCollector(m.Relay), strings.NewReader(`
+		must.Succeed(t, testutil.CollectAndCompare(NewCollector(m.Relay), strings.NewReader(`
 # HELP mqedge_relay_connections Connections of MQTT and TCP clients that an event loop carries.
 # TYPE mqedge_relay_connections gauge
 mqedge_relay_connections{loop="0"} 0

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -83,7 +85,7 @@ func TestTheOtherDirectionOutlivesAHalfClose(t *testing.T) {
 		t.Run(v.name, func(t *testing.T) {
 			g := newRig(t, v, Options{})
 			g.client.Write([]byte("ask"))
-			must(t, g.client.(closeWriter).CloseWrite())
+			must.Succeed(t, g.client.(closeWriter).CloseWrite())
 			got, err := io.ReadAll(g.server)
 			if string(got) != "ask" || err != nil {
 				t.Fatalf("server got %q, %v", got, err)
@@ -114,12 +116,12 @@ func TestBytesThatCameWithTheHandshakeGoFirst(t *testing.T) {
 		defer co.Close()
 		defer so.Close()
 		c, err := NewConn(ci, []byte("early "))
-		must(t, err)
+		must.Succeed(t, err)
 		u, err := NewConn(si, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		done := make(chan Result, 1)
 		_, err = r.Add(c, u, Options{}, func(res Result) { done <- res })
-		must(t, err)
+		must.Succeed(t, err)
 		co.Write([]byte("late"))
 		co.Close()
 		got, err := io.ReadAll(so)
@@ -233,7 +235,7 @@ func TestAResetReachesTheOtherEndAsAClose(t *testing.T) {
 			g.client.Write([]byte("last words"))
 			buf := make([]byte, 10)
 			_, err := io.ReadFull(g.server, buf)
-			must(t, err)
+			must.Succeed(t, err)
 			raw := g.client
 			if tc, ok := raw.(*tls.Conn); ok {
 				raw = tc.NetConn()
@@ -258,12 +260,12 @@ func TestWhatAnEndpointSentBeforeItDiedStillArrives(t *testing.T) {
 			t.Parallel()
 			g := newRig(t, v, Options{})
 			g.client.Write([]byte("unread by the server"))
-			must(t, eventually(func() bool { n, _ := g.pair.Bytes(); return n > 0 }))
+			must.Succeed(t, eventually(func() bool { n, _ := g.pair.Bytes(); return n > 0 }))
 			g.server.Write([]byte("bye"))
 			buf := make([]byte, 3)
 			g.client.SetReadDeadline(time.Now().Add(patience))
 			_, err := io.ReadFull(g.client, buf)
-			must(t, err)
+			must.Succeed(t, err)
 			g.server.Close() // with bytes unread: the kernel sends RST
 			if _, err := g.client.Read(buf); err != io.EOF {
 				t.Errorf("client read %v, want EOF", err)

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // patience is how long something may take that normally takes a moment. Hosts are busy when they run tests.
@@ -39,9 +41,9 @@ func newRig(t *testing.T, v variant, o Options) *rig {
 	clientOuter, clientInner := tcpPair(t)
 	serverOuter, serverInner := tcpPair(t)
 	c, err := NewConn(clientInner, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	u, err := NewConn(serverInner, nil)
-	must(t, err)
+	must.Succeed(t, err)
 
 	g := &rig{relay: r, server: serverOuter, client: clientOuter, result: make(chan Result, 2)}
 	var near net.Conn = c
@@ -50,14 +52,14 @@ func newRig(t *testing.T, v variant, o Options) *rig {
 		shaken := make(chan error, 1)
 		go func() { shaken <- tc.Handshake() }()
 		near = v.handshake(t, r, c)
-		must(t, <-shaken)
+		must.Succeed(t, <-shaken)
 		g.client = tc
 	}
 	g.pair, err = r.Add(near, u, o, func(res Result) {
 		g.dones.Add(1)
 		g.result <- res
 	})
-	must(t, err)
+	must.Succeed(t, err)
 	t.Cleanup(func() {
 		g.client.Close()
 		g.server.Close()
@@ -101,7 +103,7 @@ func running(t testing.TB, r *Relay) (stop func()) {
 func dialled(t *testing.T, addr string) *net.TCPConn {
 	t.Helper()
 	c, err := net.Dial("tcp", addr)
-	must(t, err)
+	must.Succeed(t, err)
 	c.SetDeadline(time.Now().Add(patience))
 	t.Cleanup(func() { c.Close() })
 	return c.(*net.TCPConn)
@@ -110,36 +112,29 @@ func dialled(t *testing.T, addr string) *net.TCPConn {
 func tcpPair(t testing.TB) (dialled, accepted *net.TCPConn) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer ln.Close()
 	d, err := net.Dial("tcp", ln.Addr().String())
-	must(t, err)
+	must.Succeed(t, err)
 	a, err := ln.Accept()
-	must(t, err)
+	must.Succeed(t, err)
 	return d.(*net.TCPConn), a.(*net.TCPConn)
 }
 
 func testCertificate(t testing.TB) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
+	must.Succeed(t, err)
 	tmpl := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
-	must(t, err)
+	must.Succeed(t, err)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func newRelay(t testing.TB, loops int) *Relay {
 	t.Helper()
 	r, err := New(RelayOptions{Loops: loops})
-	must(t, err)
+	must.Succeed(t, err)
 	return r
 }
 
@@ -169,17 +164,17 @@ func (v variant) handshake(t *testing.T, r *Relay, c *Conn) net.Conn {
 	t.Helper()
 	if v.dials {
 		secure, err := r.ClientHandshake(c, &tls.Config{InsecureSkipVerify: true, ServerName: "edge.example", ClientSessionCache: tls.NewLRUClientSessionCache(1)})
-		must(t, err)
+		must.Succeed(t, err)
 		return secure
 	}
 	config := &tls.Config{Certificates: []tls.Certificate{testCertificate(t)}, SessionTicketsDisabled: true}
 	if v.std {
 		std := tls.Server(c, config)
-		must(t, std.Handshake())
+		must.Succeed(t, std.Handshake())
 		return std
 	}
 	secure, _, err := r.Handshake(c, config, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	if _, ours := secure.(*TLS); ours != (v.loops > 0) {
 		t.Errorf("%s: the connection is a %T", v.name, secure)
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // countingKernel counts how often a socket that is watched already is registered again.
@@ -39,7 +41,7 @@ func newSetupRig(t *testing.T, setup func(c, u *Conn)) *setupRig {
 	l.kernel = &g.kernel
 	stopped := running(t, r)
 	far, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	addr, stop := serveInCoroutines(t, r, func(c *Conn) {
 		defer close(g.added)
 		u, err := c.Dial(netip.MustParseAddrPort(far.Addr().String()), DialOptions{})
@@ -53,7 +55,7 @@ func newSetupRig(t *testing.T, setup func(c, u *Conn)) *setupRig {
 	})
 	g.client = dialled(t, addr)
 	server, err := far.Accept()
-	must(t, err)
+	must.Succeed(t, err)
 	g.server = server.(*net.TCPConn)
 	g.client.SetDeadline(time.Now().Add(patience))
 	g.server.SetDeadline(time.Now().Add(patience))
@@ -74,7 +76,7 @@ func newSetupRig(t *testing.T, setup func(c, u *Conn)) *setupRig {
 func passes(t *testing.T, from io.Writer, to io.Reader, text string) {
 	t.Helper()
 	_, err := io.WriteString(from, text)
-	must(t, err)
+	must.Succeed(t, err)
 	got := make([]byte, len(text))
 	if _, err := io.ReadFull(to, got); err != nil || string(got) != text {
 		t.Fatalf("got %q, %v; want %q", got, err, text)
@@ -152,7 +154,7 @@ func TestAnEndThatCameWithTheLastBytesOfTheSetupIsRelayed(t *testing.T) {
 
 func TestAPairDoesNotTakeTheEventsOfAnotherSocketOfItsCoroutine(t *testing.T) {
 	other, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer other.Close()
 	g := newSetupRig(t, func(c, u *Conn) {
 		awaitEvent(t, c)
@@ -179,8 +181,8 @@ func TestAPairDoesNotTakeTheEventsOfAnotherSocketOfItsCoroutine(t *testing.T) {
 func TestTheLocalAddressIsKnownUnlessTheListenerHasAWildcard(t *testing.T) {
 	for bind, known := range map[string]bool{"127.0.0.1:0": true, "0.0.0.0:0": false} {
 		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-		must(t, err)
-		must(t, rawBind(fd, netip.MustParseAddrPort(bind).Addr()))
+		must.Succeed(t, err)
+		must.Succeed(t, rawBind(fd, netip.MustParseAddrPort(bind).Addr()))
 		if got := onlyAddress(fd); (got != nil) != known || known && *got != rawLocal(fd) {
 			t.Errorf("bound to %s: %v", bind, got)
 		}

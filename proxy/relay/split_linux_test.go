@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // splitAndJoin takes the pair of g apart, relays its streams for some turns, and joins them again.
@@ -101,7 +103,7 @@ func TestAPairIsSplitAndJoinedWithoutLosingAByte(t *testing.T) {
 
 func TestAPairThatIsEndingCannotBeSplit(t *testing.T) {
 	g := newRig(t, movable()[0], Options{})
-	must(t, g.client.(interface{ CloseWrite() error }).CloseWrite())
+	must.Succeed(t, g.client.(interface{ CloseWrite() error }).CloseWrite())
 	expectLast(t, g.server, "")
 	d := detached(t, g)
 	defer d.Resume()

@@ -12,16 +12,18 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // segments is how many segments with data came to c.
 func segments(t *testing.T, c *net.TCPConn) (n uint32) {
 	t.Helper()
 	raw, err := c.SyscallConn()
-	must(t, err)
-	must(t, raw.Control(func(fd uintptr) {
+	must.Succeed(t, err)
+	must.Succeed(t, raw.Control(func(fd uintptr) {
 		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-		must(t, err)
+		must.Succeed(t, err)
 		n = info.Data_segs_in
 	}))
 	return n
@@ -41,7 +43,7 @@ func TestWhatATurnQueuesLeavesInOneWrite(t *testing.T) {
 		buf := make([]byte, 1000)
 		g.do(t, func() { h.Write(buf) })
 		_, err := io.ReadFull(outer, buf)
-		must(t, err)
+		must.Succeed(t, err)
 		before := segments(t, raw)
 		g.do(t, func() {
 			for range 999 {
@@ -50,7 +52,7 @@ func TestWhatATurnQueuesLeavesInOneWrite(t *testing.T) {
 			last = true
 		})
 		_, err = io.ReadFull(outer, buf)
-		must(t, err)
+		must.Succeed(t, err)
 		if n := segments(t, raw) - before; n != 1 {
 			t.Errorf("1000 writes came in %d segments", n)
 		}
@@ -63,7 +65,7 @@ func TestStreamsLeaveNoDescriptorsAndNoBuffersBehind(t *testing.T) {
 	g := &streamRig{variant: variant{loops: 1}, relay: r, group: r.NewGroup(GroupOptions{})}
 	open := func() int {
 		all, err := os.ReadDir("/proc/self/fd")
-		must(t, err)
+		must.Succeed(t, err)
 		return len(all)
 	}
 	before := open()
@@ -108,7 +110,7 @@ func TestAnIdleStreamDerivesItsKeysAgain(t *testing.T) {
 	for range 3 {
 		outer.Write([]byte("hello"))
 		_, err := io.ReadFull(outer, buf)
-		must(t, err)
+		must.Succeed(t, err)
 		g.do(t, func() {
 			s := h.Stream.(*loopStream)
 			s.last -= int64(dropKeysAfter)
@@ -123,7 +125,7 @@ func TestRepliesOfTLSDoNotPileUpInAStream(t *testing.T) {
 	r := newRelay(t, 1)
 	defer r.Close()
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK, 0)
-	must(t, err)
+	must.Succeed(t, err)
 	defer unix.Close(fds[0])
 	defer unix.Close(fds[1])
 	s := &loopStream{group: &loopGroup{loop: r.loops[0]}, fd: int32(fds[0])}

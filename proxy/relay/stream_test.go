@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
@@ -47,7 +48,7 @@ func (g *streamRig) add(t *testing.T, begin func(Stream) Handler) (outer net.Con
 	}
 	raw.SetDeadline(time.Now().Add(60 * time.Second))
 	c, err := NewConn(inner, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	outer = raw
 	var near net.Conn = c
 	if g.tls != 0 {
@@ -55,10 +56,10 @@ func (g *streamRig) add(t *testing.T, begin func(Stream) Handler) (outer net.Con
 		shaken := make(chan error, 1)
 		go func() { shaken <- tc.Handshake() }()
 		near = g.handshake(t, g.relay, c)
-		must(t, <-shaken)
+		must.Succeed(t, <-shaken)
 		outer = tc
 	}
-	must(t, g.group.Add(near, begin))
+	must.Succeed(t, g.group.Add(near, begin))
 	return outer, raw
 }
 
@@ -180,21 +181,21 @@ func TestAPeerThatChangesItsKeysGetsItsAnswers(t *testing.T) {
 		g := newStreamRig(t, v, GroupOptions{})
 		raw, inner := tcpPair(t)
 		near, err := NewConn(inner, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		own, err := NewConn(raw, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		var keys secrets
 		own.handshake = &transcript{}
 		client := tls.Client(own, &tls.Config{InsecureSkipVerify: true, KeyLogWriter: &keys})
 		shaken := make(chan error, 1)
 		go func() { shaken <- client.Handshake() }()
 		secure := v.handshake(t, g.relay, near)
-		must(t, <-shaken)
+		must.Succeed(t, <-shaken)
 		own.handshake = nil
 		rec, err := record.New(record.Secrets{Suite: client.ConnectionState().CipherSuite, Read: keys.server, Write: keys.client})
-		must(t, err)
+		must.Succeed(t, err)
 		h := echo()
-		must(t, g.group.Add(secure, h.begin))
+		must.Succeed(t, g.group.Add(secure, h.begin))
 		peer := &TLS{Conn: own, rec: rec}
 		ask := rec.KeyUpdate(nil, true)
 		want := append(rec.Seal(ask, []byte("under new keys")), rec.CloseNotify(nil)...)
@@ -224,11 +225,11 @@ func TestTurnIsCalledAfterWhatHappenedAndWhatItWritesGoesOut(t *testing.T) {
 		for range 50 {
 			outer.Write([]byte("ping"))
 			_, err := io.ReadFull(outer, buf)
-			must(t, err)
+			must.Succeed(t, err)
 		}
 		g.do(t, func() { got = []byte("done") })
 		_, err := io.ReadFull(outer, buf)
-		must(t, err)
+		must.Succeed(t, err)
 		if string(buf) != "done" {
 			t.Errorf("got %q", buf)
 		}
@@ -259,7 +260,7 @@ func TestWhatASocketDoesNotTakeIsABacklogUntilItIsDrained(t *testing.T) {
 		})
 		got := make([]byte, size)
 		_, err := io.ReadFull(outer, got)
-		must(t, err)
+		must.Succeed(t, err)
 		if !bytes.Equal(got, text) {
 			t.Error("the bytes differ")
 		}
@@ -268,7 +269,7 @@ func TestWhatASocketDoesNotTakeIsABacklogUntilItIsDrained(t *testing.T) {
 		}
 		g.do(t, func() { h.Write([]byte("more")) })
 		_, err = io.ReadFull(outer, got[:4])
-		must(t, err)
+		must.Succeed(t, err)
 		if string(got[:4]) != "more" {
 			t.Errorf("after the backlog came %q", got[:4])
 		}
@@ -377,7 +378,7 @@ func TestAConnectionThatWasDialledElsewhereJoinsAGroup(t *testing.T) {
 		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 			g := newStreamRig(t, variant{loops: loops}, GroupOptions{})
 			ln, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{testCertificate(t)}, MaxVersion: version})
-			must(t, err)
+			must.Succeed(t, err)
 			served := make(chan struct{})
 			go func() {
 				defer close(served)
@@ -391,11 +392,11 @@ func TestAConnectionThatWasDialledElsewhereJoinsAGroup(t *testing.T) {
 				c.Close()
 			}()
 			tcp, err := net.Dial("tcp", ln.Addr().String())
-			must(t, err)
+			must.Succeed(t, err)
 			conn, err := NewConn(tcp.(*net.TCPConn), nil)
-			must(t, err)
+			must.Succeed(t, err)
 			client := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
-			must(t, client.Handshake())
+			must.Succeed(t, client.Handshake())
 			h := newHands()
 			var got []byte
 			h.receive = func(s Stream, b []byte) {
@@ -406,7 +407,7 @@ func TestAConnectionThatWasDialledElsewhereJoinsAGroup(t *testing.T) {
 					s.Close()
 				}
 			}
-			must(t, g.group.Add(client, h.begin))
+			must.Succeed(t, g.group.Add(client, h.begin))
 			wantEnd(t, h, net.ErrClosed)
 			within(t, served, "the server did not see the end")
 			ln.Close()
@@ -419,9 +420,9 @@ func TestWhatWasReadBeforeAddIsReceivedFirst(t *testing.T) {
 		g := newStreamRig(t, variant{loops: loops}, GroupOptions{})
 		outer, inner := tcpPair(t)
 		c, err := NewConn(inner, []byte("early "))
-		must(t, err)
+		must.Succeed(t, err)
 		outer.Write([]byte("late"))
-		must(t, g.group.Add(c, echo().begin))
+		must.Succeed(t, g.group.Add(c, echo().begin))
 		outer.CloseWrite()
 		got, err := io.ReadAll(outer)
 		if string(got) != "early late" || err != nil {
@@ -461,9 +462,9 @@ func TestAReleasedGroupServesItsStreamsToTheirEnd(t *testing.T) {
 			within(t, ticks, "the group has no ticks")
 		}
 		_, err := peer.Write([]byte{1})
-		must(t, err)
+		must.Succeed(t, err)
 		_, err = peer.Read(make([]byte, 1))
-		must(t, err)
+		must.Succeed(t, err)
 		peer.Close()
 		wantEnd(t, h, io.EOF)
 	})

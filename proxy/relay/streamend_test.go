@@ -8,6 +8,8 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestCloseSendsWhatIsQueuedAndTheEndOfTheStream(t *testing.T) {
@@ -52,7 +54,7 @@ func TestCloseSendsOneCloseNotify(t *testing.T) {
 		_, raw := g.add(t, h.begin)
 		g.do(t, func() { h.Close() })
 		got, err := io.ReadAll(raw)
-		must(t, err)
+		must.Succeed(t, err)
 		switch v.tls {
 		case 0:
 			if len(got) > 0 {
@@ -153,7 +155,7 @@ func TestAResetEndsAStream(t *testing.T) {
 		outer, raw := g.add(t, h.begin)
 		outer.Write([]byte("last words"))
 		_, err := io.ReadFull(outer, make([]byte, 10))
-		must(t, err)
+		must.Succeed(t, err)
 		raw.SetLinger(0)
 		raw.Close()
 		wantEnd(t, h, syscall.ECONNRESET)
@@ -221,16 +223,16 @@ func TestARelayEndsAfterItsStreamsAndTakesNoMoreCalls(t *testing.T) {
 		group := r.NewGroup(GroupOptions{Loop: 1})
 		outer, inner := tcpPair(t)
 		c, err := NewConn(inner, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		h := echo()
-		must(t, group.Add(c, h.begin))
+		must.Succeed(t, group.Add(c, h.begin))
 		stopped := make(chan struct{})
 		go func() { stop(); close(stopped) }()
 		buf := make([]byte, 1)
 		for range 20 { // it works on while it ends
 			outer.Write([]byte("x"))
 			_, err := io.ReadFull(outer, buf)
-			must(t, err)
+			must.Succeed(t, err)
 		}
 		select {
 		case <-stopped:
@@ -251,7 +253,7 @@ func TestARelayEndsAfterItsStreamsAndTakesNoMoreCalls(t *testing.T) {
 		}
 		outer, inner = tcpPair(t)
 		c, err = NewConn(inner, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		if err := group.Add(c, h.begin); err != net.ErrClosed {
 			t.Errorf("Add after the end: %v", err)
 		}

@@ -6,6 +6,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // accepted is the result of a handshake in the relay.
@@ -23,7 +25,7 @@ func meet(t *testing.T, r *Relay, server, client *tls.Config, relayIsClient bool
 	out.SetDeadline(time.Now().Add(20 * time.Second))
 	in.SetDeadline(time.Now().Add(20 * time.Second))
 	c, err := NewConn(in, nil)
-	must(t, err)
+	must.Succeed(t, err)
 	peer := tls.Client(outer(out), client)
 	if relayIsClient {
 		peer = tls.Server(outer(out), server)
@@ -39,14 +41,14 @@ func meet(t *testing.T, r *Relay, server, client *tls.Config, relayIsClient bool
 	} else {
 		a.conn, a.state, err = r.Handshake(c, server, nil)
 	}
-	must(t, err)
+	must.Succeed(t, err)
 	_, err = a.conn.Write([]byte("hello"))
-	must(t, err)
+	must.Succeed(t, err)
 	got := make([]byte, 5)
 	if _, err := io.ReadFull(a.conn, got); err != nil || string(got) != "hello" {
 		t.Errorf("%q came back, %v", got, err)
 	}
-	must(t, <-ended)
+	must.Succeed(t, <-ended)
 	if relayIsClient {
 		a.state = peer.ConnectionState()
 	}
@@ -89,24 +91,24 @@ func TestALoopTakesOverFromAnEndpointOfTLS13(t *testing.T) {
 		defer outer.Close()
 		outer.SetDeadline(time.Now().Add(20 * time.Second))
 		c, err := NewConn(inner, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		peer := tls.Server(outer, server)
 		shaken := make(chan error, 1)
 		go func() { shaken <- peer.Handshake() }()
 		secure, err := g.relay.ClientHandshake(c, client)
-		must(t, err)
-		must(t, <-shaken)
+		must.Succeed(t, err)
+		must.Succeed(t, <-shaken)
 		if resumed := peer.ConnectionState().DidResume; resumed != (round > 0) { // the ticket came after the handshake
 			t.Errorf("round %d: resumed: %v", round, resumed)
 		}
 		_, err = secure.Write([]byte("early"))
-		must(t, err)
+		must.Succeed(t, err)
 		h := echo()
-		must(t, g.group.Add(secure, h.begin))
+		must.Succeed(t, g.group.Add(secure, h.begin))
 		for i, text := range []string{"early", "one", "two", "three"} {
 			if i > 0 {
 				_, err = peer.Write([]byte(text))
-				must(t, err)
+				must.Succeed(t, err)
 			}
 			got := make([]byte, len(text))
 			if _, err := io.ReadFull(peer, got); err != nil || string(got) != text {
@@ -118,7 +120,7 @@ func TestALoopTakesOverFromAnEndpointOfTLS13(t *testing.T) {
 				}
 			})
 		}
-		must(t, peer.CloseWrite())
+		must.Succeed(t, peer.CloseWrite())
 		wantEnd(t, h, io.EOF)
 	}
 }
@@ -134,7 +136,7 @@ func TestAnEndpointOfTLS13ThatHasAnsweredTheSetupNeedsNoCryptoTLS(t *testing.T) 
 		defer outer.Close()
 		outer.SetDeadline(time.Now().Add(patience))
 		u, err := NewConn(inner, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		peer := tls.Server(outer, server)
 		sent := make(chan error, 1)
 		go func() {
@@ -142,18 +144,18 @@ func TestAnEndpointOfTLS13ThatHasAnsweredTheSetupNeedsNoCryptoTLS(t *testing.T) 
 			sent <- err
 		}()
 		secure, err := r.ClientHandshake(u, clientConfig)
-		must(t, err)
+		must.Succeed(t, err)
 		expect(t, secure, "connack")
-		must(t, <-sent)
+		must.Succeed(t, <-sent)
 		if resumed := peer.ConnectionState().DidResume; resumed != (round > 0) {
 			t.Errorf("round %d: resumed: %v", round, resumed)
 		}
 		device, near := tcpPair(t)
 		defer device.Close()
 		c, err := NewConn(near, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		pair, err := r.Add(c, secure, Options{}, func(Result) {})
-		must(t, err)
+		must.Succeed(t, err)
 		expect(t, device, ", and more")
 		r.loops[0].runIn(func() {
 			if pair.(*loopPair).sides[upstream].tls.own == nil {
@@ -161,10 +163,10 @@ func TestAnEndpointOfTLS13ThatHasAnsweredTheSetupNeedsNoCryptoTLS(t *testing.T) 
 			}
 		})
 		_, err = io.WriteString(device, "ping")
-		must(t, err)
+		must.Succeed(t, err)
 		expect(t, peer, "ping")
 		_, err = io.WriteString(peer, "pong")
-		must(t, err)
+		must.Succeed(t, err)
 		expect(t, device, "pong")
 	}
 }

@@ -10,8 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/proxy/budget"
 	"golang.org/x/sys/unix"
+
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/proxy/budget"
 )
 
 // leave makes the budget of r measure free bytes of memory, and waits until the first loop knows.
@@ -52,20 +54,20 @@ func carryPair(t *testing.T, r *Relay, v variant) testPair {
 	var inner [2]net.Conn
 	for i := range inner {
 		outer, near := tcpPair(t)
-		must(t, near.SetWriteBuffer(32<<10))
-		must(t, outer.SetDeadline(time.Now().Add(patience)))
+		must.Succeed(t, near.SetWriteBuffer(32<<10))
+		must.Succeed(t, outer.SetDeadline(time.Now().Add(patience)))
 		conn, err := NewConn(near, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		c.ends[i], inner[i] = outer, conn
 	}
 	if v.tls != 0 {
 		peer, shaken := v.peer(t, c.ends[client], nil), make(chan error, 1)
 		go func() { shaken <- peer.Handshake() }()
 		c.ends[client], inner[client] = peer, v.handshake(t, r, inner[client].(*Conn))
-		must(t, <-shaken)
+		must.Succeed(t, <-shaken)
 	}
 	pair, err := r.Add(inner[client], inner[upstream], Options{}, func(Result) {})
-	must(t, err)
+	must.Succeed(t, err)
 	c.pair = pair.(*loopPair)
 	t.Cleanup(func() {
 		pair.Close("test_over")
@@ -150,9 +152,9 @@ func TestThrottlingLimitsUnsentBytesInTheKernelUntilMemoryIsFree(t *testing.T) {
 	}{{0, throttledUnsent}, {1 << 30, 0}} {
 		leave(t, r, step.free)
 		_, err := c.ends[upstream].Write([]byte("x"))
-		must(t, err)
+		must.Succeed(t, err)
 		_, err = c.ends[client].Read(make([]byte, 1))
-		must(t, err)
+		must.Succeed(t, err)
 		inFirstLoop(r, func() {
 			if got, err := unix.GetsockoptInt(int(c.pair.sides[client].fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT); got != step.want {
 				t.Errorf("with %d bytes free the limit is %d: %v", step.free, got, err)
@@ -186,13 +188,13 @@ func TestAnIncompleteTLSRecordIsChargedOrStaysInTheKernel(t *testing.T) {
 		shaken := make(chan error, 1)
 		go func() { shaken <- peer.Handshake() }()
 		c, err := NewConn(near, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		u, err := NewConn(far, nil)
-		must(t, err)
+		must.Succeed(t, err)
 		secure := v.handshake(t, r, c)
-		must(t, <-shaken)
+		must.Succeed(t, <-shaken)
 		pair, err := r.Add(secure, u, Options{}, func(Result) {})
-		must(t, err)
+		must.Succeed(t, err)
 		leave(t, r, free)
 
 		sent := randomBytes(16 << 10)
@@ -202,7 +204,7 @@ func TestAnIncompleteTLSRecordIsChargedOrStaysInTheKernel(t *testing.T) {
 		outer.Write(wire.kept.Next(10 << 10))
 		server.SetDeadline(time.Now().Add(patience))
 		_, err = server.Read(make([]byte, 1))
-		must(t, err)
+		must.Succeed(t, err)
 		s := &pair.(*loopPair).sides[client]
 		untilInLoop(t, r, "the loop waits for more", func() bool { return !s.readable })
 		inFirstLoop(r, func() {

@@ -5,13 +5,15 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestASetupKnowsForWhomItHasWaited(t *testing.T) {
 	t.Parallel()
 	const byClient, byEndpoint = 3 * time.Second, time.Second
 	endpoint, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	defer endpoint.Close()
 	go func() {
 		for {

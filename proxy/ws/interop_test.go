@@ -14,17 +14,11 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
 const patience = 15 * time.Second
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // startBroker returns the address of a WebSocket server that tells each request,
 // answers the first message with CONNACK and sends all others back.
@@ -62,7 +56,7 @@ func startBroker(t *testing.T, u websocket.Upgrader) (string, <-chan *http.Reque
 func startEdge(t *testing.T, serve func(client net.Conn) error) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	must.Succeed(t, err)
 	served := make(chan error, 1)
 	go func() {
 		client, err := l.Accept()
@@ -136,12 +130,12 @@ func TestAnotherImplementationTalksThroughTheEdgeToItsServer(t *testing.T) {
 	dialer := websocket.Dialer{Subprotocols: []string{"chat", "mqttv3.1"}, EnableCompression: true, HandshakeTimeout: patience}
 	fields := http.Header{"Origin": {"https://app.example"}, "X-Forwarded-For": {"1.2.3.4"}}
 	c, answer, err := dialer.Dial("ws://"+edge+"/mqtt?a=b", fields)
-	must(t, err)
+	must.Succeed(t, err)
 	defer c.Close()
 	if c.Subprotocol() != "mqttv3.1" || answer.Header.Get("Sec-WebSocket-Extensions") != "" {
 		t.Errorf("answered %v", answer.Header)
 	}
-	must(t, c.WriteMessage(websocket.BinaryMessage, []byte(connect(5))))
+	must.Succeed(t, c.WriteMessage(websocket.BinaryMessage, []byte(connect(5))))
 	_, got, err := c.ReadMessage()
 	if err != nil || string(got) != "\x20\x02\x00\x00" {
 		t.Fatalf("CONNACK is %q, %v", got, err)
@@ -154,7 +148,7 @@ func TestAnotherImplementationTalksThroughTheEdgeToItsServer(t *testing.T) {
 	}
 	for _, n := range []int{0, 1, 125, 126, 1<<16 - 1, 1 << 16, 1 << 20} {
 		want := bytes.Repeat([]byte{'x'}, n)
-		must(t, c.WriteMessage(websocket.BinaryMessage, want))
+		must.Succeed(t, c.WriteMessage(websocket.BinaryMessage, want))
 		if _, got, err := c.ReadMessage(); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("%d bytes came back as %d, %v", n, len(got), err)
 		}
@@ -180,9 +174,9 @@ func TestAnotherImplementationHearsTheRefusalAndTheEnd(t *testing.T) {
 	})
 	dialer := websocket.Dialer{Subprotocols: []string{"mqtt"}, HandshakeTimeout: patience}
 	c, _, err := dialer.Dial("ws://"+edge+"/mqtt", nil)
-	must(t, err)
+	must.Succeed(t, err)
 	defer c.Close()
-	must(t, c.WriteMessage(websocket.BinaryMessage, []byte(connect(5))))
+	must.Succeed(t, c.WriteMessage(websocket.BinaryMessage, []byte(connect(5))))
 	if kind, got, err := c.ReadMessage(); err != nil || kind != websocket.BinaryMessage || string(got) != "\x20\x02\x00\x03" {
 		t.Errorf("CONNACK is %q, %v", got, err)
 	}
@@ -226,12 +220,12 @@ func TestAnotherImplementationsServerRefusesWithItsStatus(t *testing.T) {
 	} {
 		s := httptest.NewServer(tt.serve)
 		upstream, err := net.Dial("tcp", s.Listener.Addr().String())
-		must(t, err)
+		must.Succeed(t, err)
 		upstream.SetDeadline(time.Now().Add(patience))
 		u := read(t, with("Origin:"))
 		key := NewKey()
 		_, err = upstream.Write(u.AppendRequest(nil, key, netip.AddrPort{}))
-		must(t, err)
+		must.Succeed(t, err)
 		if _, err := ReadAccepted(upstream, key); err == nil || !strings.Contains(err.Error(), tt.says) {
 			t.Errorf("%s: %v", name, err)
 		}

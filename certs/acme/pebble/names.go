@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // names is a name server over TCP, as Pebble wants it. Every name has one of the addresses, the next one with each question.
@@ -20,7 +22,7 @@ type names struct {
 }
 
 func startNames(t testing.TB, addresses []string) *names {
-	n := &names{Listener: must(net.Listen("tcp", "127.0.0.1:0"))(t), addresses: addresses}
+	n := &names{Listener: must.Value(net.Listen("tcp", "127.0.0.1:0"))(t), addresses: addresses}
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		for {

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 const patience = time.Minute // the host may be busy
@@ -79,13 +80,13 @@ func Start(t testing.TB, o Options) *Authority {
 	dir := t.TempDir()
 	// Pebble opens its ports itself. On 127.0.0.1 a connection of another test could take one of them first.
 	host := net.IPv4(127, 200, byte(rand.N(256)), byte(1+rand.N(254)))
-	root := must(ca.New())(t)
+	root := must.Value(ca.New())(t)
 	cert, key, err := root.Issue(ca.Leaf{CommonName: "authority", IPs: []net.IP{host}})
-	check(t, err)
+	must.Succeed(t, err)
 	a := &Authority{t: t, config: filepath.Join(dir, "config.json"), CAFile: filepath.Join(dir, "ca.pem"), names: startNames(t, o.Addresses)}
-	check(t, os.WriteFile(a.CAFile, root.PEM(), 0o600))
-	check(t, os.WriteFile(filepath.Join(dir, "cert.pem"), cert, 0o600))
-	check(t, os.WriteFile(filepath.Join(dir, "key.pem"), key, 0o600))
+	must.Succeed(t, os.WriteFile(a.CAFile, root.PEM(), 0o600))
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "cert.pem"), cert, 0o600))
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "key.pem"), key, 0o600))
 	listen, management := freeAddresses(t, host)
 	a.Directory, a.management = "https://"+listen+"/dir", "https://"+management
 	config, err := json.Marshal(map[string]any{"pebble": map[string]any{
@@ -94,8 +95,8 @@ func Start(t testing.TB, o Options) *Authority {
 		"httpPort": o.HTTPPort, "tlsPort": o.TLSPort, "keyAlgorithm": "ecdsa", "retryAfter": map[string]int{"authz": 1, "order": 1},
 		"externalAccountBindingRequired": o.Accounts != nil, "externalAccountMACKeys": o.Accounts,
 	}})
-	check(t, err)
-	check(t, os.WriteFile(a.config, config, 0o600))
+	must.Succeed(t, err)
+	must.Succeed(t, os.WriteFile(a.config, config, 0o600))
 	roots := x509.NewCertPool()
 	roots.AddCert(root.Cert)
 	a.client = &http.Client{Timeout: patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
@@ -112,11 +113,11 @@ func Start(t testing.TB, o Options) *Authority {
 // Run starts the authority again after Stop, at the same address.
 func (a *Authority) Run() {
 	a.t.Helper()
-	a.process = exec.Command(must(program())(a.t), "-config", a.config, "-dnsserver", a.names.Addr().String())
+	a.process = exec.Command(must.Value(program())(a.t), "-config", a.config, "-dnsserver", a.names.Addr().String())
 	a.process.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", "PEBBLE_VA_ALWAYS_VALID=0")
 	a.output, a.ended = new(output), make(chan struct{})
 	a.process.Stdout, a.process.Stderr = a.output, a.output
-	check(a.t, a.process.Start())
+	must.Succeed(a.t, a.process.Start())
 	process, ended := a.process, a.ended
 	go func() {
 		defer close(ended)
@@ -150,7 +151,7 @@ func (a *Authority) Stop() {
 func (a *Authority) Roots() *x509.CertPool {
 	a.t.Helper()
 	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(must(a.get("/roots/0"))(a.t))
+	roots.AppendCertsFromPEM(must.Value(a.get("/roots/0"))(a.t))
 	return roots
 }
 
@@ -162,9 +163,9 @@ func (a *Authority) WantsRenewal(cert *x509.Certificate) {
 	request, err := json.Marshal(map[string]string{
 		"Certificate": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})), "ARIResponse": window,
 	})
-	check(a.t, err)
+	must.Succeed(a.t, err)
 	answer, err := a.client.Post(a.management+"/set-renewal-info/", "application/json", bytes.NewReader(request))
-	check(a.t, err)
+	must.Succeed(a.t, err)
 	answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
 		a.t.Fatalf("Pebble does not take the window: %s", answer.Status)
@@ -190,26 +191,11 @@ func (a *Authority) fetch(url string) ([]byte, error) {
 
 // freeAddresses returns two different ports of a host.
 func freeAddresses(t testing.TB, host net.IP) (first, second string) {
-	a := must(net.ListenTCP("tcp", &net.TCPAddr{IP: host}))(t)
+	a := must.Value(net.ListenTCP("tcp", &net.TCPAddr{IP: host}))(t)
 	defer a.Close()
-	b := must(net.ListenTCP("tcp", &net.TCPAddr{IP: host}))(t)
+	b := must.Value(net.ListenTCP("tcp", &net.TCPAddr{IP: host}))(t)
 	defer b.Close()
 	return a.Addr().String(), b.Addr().String()
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func must[T any](v T, err error) func(testing.TB) T {
-	return func(t testing.TB) T {
-		t.Helper()
-		check(t, err)
-		return v
-	}
 }
 
 // output collects what a process prints.
