@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAnAwaitedCertificateIsUsedAsSoonAsItExists(t *testing.T) {
@@ -25,12 +26,12 @@ func TestAnAwaitedCertificateIsUsedAsSoonAsItExists(t *testing.T) {
 	}
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	files.put("both.pem", slices.Concat(pair.KeyPEM, pair.CertPEM))
-	eventually(t, "the certificate is in use", func() bool { return connect(t, store.ServerConfig(), as).serverErr == nil })
+	testwait.Until(t, "the certificate is in use", func() bool { return connect(t, store.ServerConfig(), as).serverErr == nil })
 
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "its absence is noticed", func() bool { return store.Status().Error != "" })
+	testwait.Until(t, "its absence is noticed", func() bool { return store.Status().Error != "" })
 	connect(t, store.ServerConfig(), as).ok(t)
 }
 

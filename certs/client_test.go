@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func openClient(t testing.TB, o ClientOptions) *ClientStore {
@@ -68,13 +69,13 @@ func TestNewClientFilesApplyToNewConnectionsAndEndOldSessions(t *testing.T) {
 
 	renewed := issue(t, m.authority, ca.Leaf{CommonName: "device", Client: true})
 	m.putPair("device", renewed)
-	eventually(t, "the server sees the new certificate", func() bool {
+	testwait.Until(t, "the server sees the new certificate", func() bool {
 		peer := connect(t, server, dial.ClientConfig("edge.example")).ok(t).server.ConnectionState().PeerCertificates[0]
 		return peer.SerialNumber.Text(16) == serialOf(t, renewed)
 	})
 
 	m.put("ca.pem", newCA(t).PEM())
-	eventually(t, "the server's CA is not trusted any more", func() bool {
+	testwait.Until(t, "the server's CA is not trusted any more", func() bool {
 		return connect(t, server, dial.ClientConfig("edge.example")).clientErr != nil
 	})
 }

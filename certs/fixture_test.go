@@ -174,21 +174,6 @@ func connect(t testing.TB, server, client *tls.Config) *connection {
 	return c
 }
 
-// eventually polls.
-func eventually(t testing.TB, what string, true func() bool) {
-	t.Helper()
-	deadline := time.After(20 * time.Second)
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !true() {
-		select {
-		case <-deadline:
-			t.Fatalf("not within 20 s: %s", what)
-		case <-tick.C:
-		}
-	}
-}
-
 func count(log *bytes.Buffer, level string) int {
 	return bytes.Count(log.Bytes(), []byte("level="+level))
 }

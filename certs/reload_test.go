@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -70,7 +71,7 @@ func TestAKubernetesSymlinkSwapReachesNewHandshakesAndNoLiveConnection(t *testin
 		t.Fatal("not the first certificate")
 	}
 	publish(files, "..2026_2", after)
-	eventually(t, "the new certificate is shown", func() bool {
+	testwait.Until(t, "the new certificate is shown", func() bool {
 		return connect(t, config, client(t, authority, KeyPair{})).ok(t).shown() == serialOf(t, after)
 	})
 

@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/certs/rsasign"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // `make test-libcrypto` runs these tests with libcrypto, and `make test` without.
@@ -38,7 +39,7 @@ func TestAReloadReleasesThePreviousKey(t *testing.T) {
 	if err := s.reload(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the previous key is collected", func() bool {
+	testwait.Until(t, "the previous key is collected", func() bool {
 		runtime.GC()
 		return previous.Value() == nil
 	})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const logged = `
@@ -91,7 +92,7 @@ func TestNginxLogFormatsGiveTheSameLines(t *testing.T) {
 func awaitText(t testing.TB, file string) string {
 	t.Helper()
 	var text []byte
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		var err error
 		if text, err = os.ReadFile(file); err != nil || len(text) == 0 {
 			return fmt.Sprintf("%s is empty (%v)", file, err)
@@ -136,7 +137,7 @@ func TestARotationNeitherLosesNorRepeatsLines(t *testing.T) {
 		awaitText(t, e.path("access.log"))
 		must.Succeed(t, os.Rename(e.path("access.log"), e.path(fmt.Sprintf("access.log.%d", n))))
 		e.signal(syscall.SIGUSR1)
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if got := strings.Count(e.stderr.text(), "log files reopened"); got != n+1 {
 				return fmt.Sprintf("reopened %d times, want %d", got, n+1)
 			}
@@ -200,7 +201,7 @@ func checkTrafficWithBlockedLog(t *testing.T, path string) {
 	stays := mustConnect(t, addr, nil, "stays")
 	const lost = `mqedge_access_log_lines_total{result="lost"}`
 	n := 0
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		for range 10 {
 			d := mustConnect(t, addr, nil, fmt.Sprintf("client-%d", n))
 			must.Succeed(t, d.ping())

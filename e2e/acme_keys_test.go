@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const keyRecords = `mqedge_gossip_facts{kind="certificate"}`
@@ -74,7 +75,7 @@ func TestAStolenKeyIsReplacedOnAllEdgesAndNeverReachesAnAgent(t *testing.T) {
 	if got := awaitSame(t, c.ca, stolen, first, second, c.startEdge(3, mqedge, dirs[2])); got != replaced {
 		t.Errorf("after an edge has returned with the stolen key, all serve %s instead of %s", got, replaced)
 	}
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if c.agent.metrics()[`mqedge_gossip_facts{kind="acme_holder"}`] == 0 {
 			return "the agent has no records of the edges"
 		}
@@ -91,7 +92,7 @@ func TestAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *testing.T)
 	c := newACMECluster(t, released)
 	old := c.startEdge(1, released, t.TempDir())
 	stolen := awaitSame(t, c.ca, "", old)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if c.agent.metrics()[keyRecords] == 0 {
 			return "the released agent does not have the key"
 		}
@@ -105,7 +106,7 @@ func TestAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *testing.T)
 
 	current.terminate()
 	old.terminate()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if log := c.agent.stderr.text(); strings.Count(log, "gossip member left") < 2 {
 			return "the agent has not seen both edges leave:\n" + log
 		}

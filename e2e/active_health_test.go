@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // frequentChecks find a failure within a second. The long timeout prevents false alarms on a busy machine.
@@ -25,7 +26,7 @@ func checked(t testing.TB, check, more, one, two string) *edge {
 func (e *edge) awaitState(address string, up bool, words ...string) endpointState {
 	e.t.Helper()
 	var got endpointState
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		got = e.endpoint("emqx", address)
 		if got.Up != up || !containsAll(got.Reason, words) || len(words) == 0 && got.Reason != "" {
 			return fmt.Sprintf("%+v, want up %v and a reason with %q", got, up, words)
@@ -150,7 +151,7 @@ upstreams:
 			t.Errorf("mqedge status:\n%s", out)
 		}
 		more := one.total() + 3
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if one.total() < more {
 				return "no more probes"
 			}
@@ -178,7 +179,7 @@ upstreams:
 	mustWrite(t, e.path("secret"), []byte("not to be seen\n"))
 	e.launch()
 	e.awaitReady()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		asked := n.asked.Load()
 		if asked == nil {
 			return "no probe arrived"
@@ -204,7 +205,7 @@ func TestTheMQTTCheckUsesPROXYProtocolAndTLS(t *testing.T) {
 		pki.file(), strings.ReplaceAll(frequentChecks, ", fall: 2", ""), endpoints(n.Addr())))
 	for range 2 { // the second time after a reload
 		more := n.total() + 3
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if n.total() < more {
 				return fmt.Sprintf("%d probes: %+v", n.total(), e.endpoint("emqx", n.Addr()))
 			}

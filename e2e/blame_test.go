@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAWebServerAmongTheEndpointsLosesNoClient(t *testing.T) {
@@ -41,7 +43,7 @@ func TestAHangingNodeIsEjectedBeforeItsClientTimesOutAndRestored(t *testing.T) {
 		t.Errorf("the hanging node: %+v", got)
 	}
 	hung.Store(false)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := e.endpoint("emqx", node.address()); !got.Up {
 			return fmt.Sprintf("not restored: %+v", got)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAnEndpointThatNeverAnswersOnlyDelaysClients(t *testing.T) {
@@ -16,7 +17,7 @@ func TestAnEndpointThatNeverAnswersOnlyDelaysClients(t *testing.T) {
 	e := balanced(t, fmt.Sprintf(`{connect_timeout: 1h, health: {passive: {max_fails: 1, fail_timeout: 60s}}, endpoints: [{address: %q, weight: 100}, {address: %q}]}`,
 		hole, alive.address()))
 	crowd(t, e, 1) // The client leaves the silent endpoint without waiting for the timeout.
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := e.endpoint("emqx", hole); !got.Ejected || !containsAll(got.Reason, []string{"no answer"}) {
 			return fmt.Sprintf("the endpoint that never answers: %+v", got)
 		}

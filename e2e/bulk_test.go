@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const bulk = 64 << 20
@@ -78,7 +79,7 @@ func TestAPeerThatNeverReadsDoesNotBlockOthers(t *testing.T) {
 	})
 	e := start(t, fmt.Sprintf(opaque, pki.server().yaml(), endpoints(node.address())))
 	deaf := dialTLS(t, e.addr("tls"), pki.trusting())
-	eventually(t, func() string { // until all buffers are full
+	testwait.For(t, func() string { // until all buffers are full
 		before := e.listener("tls").BytesOut
 		if before == 0 || e.listener("tls").BytesOut != before {
 			return "bytes still move"

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestClientsAreServedDuringADNSOutage(t *testing.T) {
@@ -24,7 +26,7 @@ upstreams:
 	e.awaitReady()
 	serveUntil := func(log string) { // connects clients until the log has this text
 		t.Helper()
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if by := at.serves(e, 1); by["emqx.test:1883"] != 1 {
 				t.Fatalf("a client was served by %v", by)
 			}

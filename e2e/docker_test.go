@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // TestDocker needs a Docker Engine.
@@ -44,7 +45,7 @@ func serviceName(number int) string { return fmt.Sprintf("test%d-%d", number, os
 func (e *edge) launchWithoutEndpoints() {
 	e.t.Helper()
 	e.launch()
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		if found := adminURL.FindStringSubmatch(e.stderr.text()); found != nil {
 			e.admin = found[1]
 			return ""
@@ -209,7 +210,7 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 		wrong := h.run(t, labels...)
 		agent.awaitLog("container cannot be announced", wrong.name, remedy)
 	}
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if n := agent.metrics()[`mqedge_docker_containers{state="wrong"}`]; n < 3 {
 			return fmt.Sprintf("%v invalid containers", n)
 		}
@@ -294,7 +295,7 @@ func (h *dockerHost) taken(t *testing.T) {
 
 	bind := func(port int) string { return fmt.Sprintf("EMQX_LISTENERS__TCP__DEFAULT__BIND=127.0.0.1:%d", port) }
 	holder := h.run(t, "--network", "host", "-e", bind(other))
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		c, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", other))
 		if err != nil {
 			return err.Error()
@@ -305,7 +306,7 @@ func (h *dockerHost) taken(t *testing.T) {
 	labelled := h.run(t, "--restart", "always", "--network", "host", "--label", "mqedge.service="+serviceName(12), "-e", bind(port))
 	ofEMQX := h.runImage(t, image, "--restart", "always", "--network", "host", "-e", bind(other))
 	for _, c := range []container{labelled, ofEMQX} {
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if c.inspect("{{.RestartCount}}") == "0" {
 				return c.name + " was not restarted"
 			}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // draining uses an address of its own, so that no other test gets the port after it is closed.
@@ -41,7 +42,7 @@ func TestSIGTERMDrains(t *testing.T) {
 	e.signal(syscall.SIGTERM)
 
 	// It is not ready at once, but accepts clients during the delay.
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if status, body, err := e.request("GET", "/readyz", ""); err != nil || status != 503 || body != "draining\n" {
 			return fmt.Sprintf("/readyz: %d %q %v", status, body, err)
 		}
@@ -104,7 +105,7 @@ func TestStuckConnectionsAreClosedAtTheDeadline(t *testing.T) {
 	_, err := deaf.Write(connectPacket("deaf", 0))
 	must.Succeed(t, err)
 	bytes, since := 0, time.Now()
-	eventually(t, func() string { // until the edge is blocked in a write
+	testwait.For(t, func() string { // until the edge is blocked in a write
 		if now := e.listener("mqtt").BytesOut; now == 0 || now != bytes {
 			bytes, since = now, time.Now()
 		}
@@ -131,7 +132,7 @@ func TestADialInProgressDoesNotDelayTheExit(t *testing.T) {
 	c := dial(t, e.addr("mqtt"))
 	_, err := c.Write(connectPacket("waits", 0)) // the edge now dials for up to a minute
 	must.Succeed(t, err)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if len(fetch[[]connectionState](e, "/api/v1/connections?client_id=waits")) == 0 {
 			return "the CONNECT has not been read"
 		}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // edge is a running mqedge with its own configuration.
@@ -111,7 +112,7 @@ func onlyDeadEndpoints(reason string) bool {
 // endpoint, and tests count those connections.
 func (e *edge) awaitReady() {
 	e.t.Helper()
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		if e.hasEnded() && !upgradedTo.MatchString(e.stderr.text()) {
 			e.t.Fatalf("mqedge ended with exit code %d:\n%s", e.cmd.ProcessState.ExitCode(), e.stderr.text())
 		}
@@ -141,7 +142,7 @@ func (e *edge) awaitReady() {
 // awaitReadyz waits until /readyz answers 200, which takes an endpoint that works.
 func (e *edge) awaitReadyz() {
 	e.t.Helper()
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		if status, body, err := e.request("GET", "/readyz", ""); status != 200 {
 			return fmt.Sprintf("/readyz: %d %s %v", status, body, err)
 		}
@@ -161,7 +162,7 @@ func (e *edge) hup() bool {
 	before := e.metrics()
 	e.signal(syscall.SIGHUP)
 	var after map[string]float64
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		after = e.metrics()
 		if after[ok]+after[failed] == before[ok]+before[failed] {
 			return "the reload has not ended"
@@ -237,7 +238,7 @@ func (e *edge) end() {
 func (e *edge) awaitLog(words ...string) string {
 	e.t.Helper()
 	var found string
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		for line := range strings.Lines(e.stderr.text()) {
 			if containsAll(line, words) {
 				found = line

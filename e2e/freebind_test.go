@@ -5,12 +5,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // awaitServed waits until a client on the host is accepted at the address.
 func (h *host) awaitServed(address string) {
 	h.of.t.Helper()
-	eventually(h.of.t, func() string {
+	testwait.For(h.of.t, func() string {
 		conn, err := h.dial(address)
 		if err == nil {
 			defer conn.Close()

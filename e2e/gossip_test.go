@@ -16,6 +16,7 @@ import (
 	paho5 "github.com/eclipse/paho.golang/paho"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 type memberState struct {
@@ -50,7 +51,7 @@ func newCluster(t testing.TB) *cluster {
 	const most, apart = 27, 8
 	pid := os.Getpid()
 	c := &cluster{t: t, keys: gossipKey()}
-	eventually(t, func() string { // The counter can wrap around while a long test still has its network.
+	testwait.For(t, func() string { // The counter can wrap around while a long test still has its network.
 		c.net = fmt.Sprintf("127.%d.%d.", 30+apart*int(clusters.Add(1)%most)+pid/256%apart, pid%256)
 		if _, used := usedNetworks.LoadOrStore(c.net, true); used {
 			return "no network is free for a cluster"
@@ -92,7 +93,7 @@ func (c *cluster) agentWith(announce string) *edge {
 // awaitEndpoints waits until the pool of the upstream has exactly these endpoints.
 func (e *edge) awaitEndpoints(upstream string, want ...string) {
 	e.t.Helper()
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		found := map[string]bool{}
 		for _, ep := range e.upstream(upstream).Endpoints {
 			if ep.Absent == "" {
@@ -125,7 +126,7 @@ upstreams:
   emqx: {balance: round_robin, send_proxy: v2, gossip: emqx, health: {active: {type: mqtt, interval: 500ms, timeout: 20s}}}
 ` + c.section(""))
 	e.launch()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if found := adminURL.FindStringSubmatch(e.stderr.text()); found != nil {
 			e.admin = found[1]
 		}
@@ -158,7 +159,7 @@ upstreams:
 	c.keys = gossipKey()
 	c.agent(stranger, `{type: none}`)
 	c.keys = right
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if e.metrics()[`mqedge_gossip_refused_total{reason="key"}`] == 0 {
 			return "no message with a wrong key was refused"
 		}

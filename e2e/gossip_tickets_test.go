@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestSessionsResumeOnEveryEdgeOfTheClusterAndAfterARestart(t *testing.T) {
@@ -43,7 +44,7 @@ upstreams:
 
 	for version, client := range rememberingClients(pki) {
 		name := tls.VersionName(version)
-		eventually(t, func() string { // x may have started with its own keys
+		testwait.For(t, func() string { // x may have started with its own keys
 			resumes(t, x, "open", client)
 			if !resumes(t, y, "open", client) {
 				return name + ": a session of one edge is not resumed by the other"
@@ -109,7 +110,7 @@ upstreams:
 // awaitSecrets waits until the edge has shared ticket keys.
 func (e *edge) awaitSecrets() {
 	e.t.Helper()
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		if e.metrics()[`mqedge_gossip_facts{kind="tickets"}`] == 0 {
 			return "no secrets"
 		}
@@ -142,7 +143,7 @@ func TestOpenSSLResumesOnAnotherEdgeOfTheCluster(t *testing.T) {
 	all[1].awaitSecrets()
 	for _, version := range []string{"-tls1_2", "-tls1_3"} {
 		session := filepath.Join(t.TempDir(), "session")
-		eventually(t, func() string { // the first edge may have started with its own keys
+		testwait.For(t, func() string { // the first edge may have started with its own keys
 			if out := handshake(t, openssl, all[0], session, version, "-sess_out", session); !strings.Contains(out, "New, TLSv1.") {
 				t.Fatalf("%s: %s", version, out)
 			}
@@ -163,7 +164,7 @@ func handshake(t *testing.T, openssl string, e *edge, file string, options ...st
 	in, err := client.StdinPipe()
 	must.Succeed(t, err)
 	must.Succeed(t, client.Start())
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if file != "" {
 			if text, _ := os.ReadFile(file); !strings.Contains(string(text), "END SSL SESSION") {
 				return "no session yet"

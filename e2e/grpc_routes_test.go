@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // whoServes makes a call to a server of startService. It returns the name of the server or the status, and what the server was told
@@ -40,7 +41,7 @@ func whoServes(t testing.TB, c *grpc.ClientConn, method string, fields ...string
 // awaitServedBy repeats a call until whoServes returns want. An upstream takes a moment to connect to its endpoint.
 func awaitServedBy(t *testing.T, c *grpc.ClientConn, method, want string) {
 	t.Helper()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got, _ := whoServes(t, c, method); got != want {
 			return fmt.Sprintf("%s: %s, want %s", method, got, want)
 		}
@@ -139,7 +140,7 @@ upstreams:
 		c := startEMQX(t, e.addr("front"), "", insecure.NewCredentials()).conn
 		expect := func(client, want string) {
 			t.Helper()
-			eventually(t, func() string {
+			testwait.For(t, func() string {
 				who, told := whoServes(t, c, "/any.Service/Get", "x-forwarded-for", "1.2.3.4, "+client, "x-real-ip", "1.2.3.4")
 				if got := who + ": " + told; got != want {
 					return fmt.Sprintf("a call of %s: %q, want %q", client, got, want)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestADeadEndpointLosesNoClient(t *testing.T) {
@@ -60,7 +61,7 @@ func TestFewClientsAreRefusedWhenFourOfFiveEndpointsDie(t *testing.T) {
 	for _, f := range brokers[:4] {
 		f.stop()
 	}
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		for _, address := range addresses[:4] {
 			if n := e.endpoint("emqx", address).Connections; n > 0 {
 				return fmt.Sprintf("%d clients are still on %s", n, address)
@@ -104,7 +105,7 @@ func TestAFailingEndpointIsEjectedAndRestored(t *testing.T) {
 	}
 
 	back := startFakeAt(t, flaky, acknowledge)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		mustConnect(t, e.addr("mqtt"), nil, "probe")
 		if got := e.endpoint("emqx", flaky); got.Ejected || !got.Up || got.Reason != "" {
 			return fmt.Sprintf("not restored: %+v", got)
@@ -127,7 +128,7 @@ func TestAfterATotalOutageTheFirstRestoredEndpointServesAtOnce(t *testing.T) {
 	if _, err := connect(e.addr("mqtt"), nil, "unlucky"); err == nil {
 		t.Fatal("a client was accepted")
 	}
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if !e.endpoint("emqx", a).Ejected || !e.endpoint("emqx", b).Ejected {
 			return "not both are ejected"
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // example returns a file of configs/examples with replacements.
@@ -49,7 +50,7 @@ func TestTheSidecarExampleServesHooks(t *testing.T) {
 	}))
 	node := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	checkHooks(t, node)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if _, err := os.Stat(state); err != nil {
 			return err.Error()
 		}
@@ -88,7 +89,7 @@ func TestTheCentralExampleServesHooksAndABridgeOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	must.Succeed(t, node.notify("OnClientConnected", "device"))
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if len(deliveries("device", bridge...)) == 0 {
 			return "the notification was not delivered"
 		}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // startSlowProvider starts a provider that needs longer for a call than keepBusy waits between two.
@@ -178,7 +179,7 @@ func TestHooksFallBackToReconnectingWithTheReleasedVersions(t *testing.T) {
 
 func (g *gate) awaitCalls(t testing.TB, n int) {
 	t.Helper()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := int(g.calls.Load()); got < n {
 			return fmt.Sprintf("%d of %d calls have reached the provider", got, n)
 		}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // wire is an HTTP/2 connection of EMQX. It finds frames that mqedge must not send.
@@ -176,7 +177,7 @@ func (w *wire) record(f http2.Frame) {
 // awaitAnswers waits for n answers, which must have status OK.
 func (w *wire) awaitAnswers(n int) {
 	w.t.Helper()
-	eventually(w.t, func() string {
+	testwait.For(w.t, func() string {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if len(w.wrong) > 0 {
@@ -236,7 +237,7 @@ func TestSIGTERMAnswersEveryCallInFlight(t *testing.T) {
 		}
 		busy = append(busy, w)
 	}
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if n := a.calls.Load() + b.calls.Load(); n < connections*calls {
 			return fmt.Sprintf("%d of %d calls arrived", n, connections*calls)
 		}
@@ -245,7 +246,7 @@ func TestSIGTERMAnswersEveryCallInFlight(t *testing.T) {
 
 	e.signal(syscall.SIGTERM)
 	<-idle.closed
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			return ""
@@ -254,7 +255,7 @@ func TestSIGTERMAnswersEveryCallInFlight(t *testing.T) {
 		return "mqedge still listens"
 	})
 	busy[0].authenticate("device-late") // on a connection that will be closed
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if n := a.calls.Load() + b.calls.Load(); n < connections*calls+1 {
 			return "the late call has not arrived"
 		}
@@ -299,7 +300,7 @@ func TestFrequentPingsFromEMQXAreAnswered(t *testing.T) {
 	for i := range pings {
 		w.ping(i)
 	}
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.pongs < pings {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // instancePorts returns the ports of an instance, as in docs/host-network.md.
@@ -182,7 +183,7 @@ func (c *returners) run(d *device, over <-chan struct{}, address string, config 
 // awaitReturns waits until n clients have tried to connect again.
 func (c *returners) awaitReturns(n int) {
 	c.t.Helper()
-	eventually(c.t, func() string {
+	testwait.For(c.t, func() string {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if len(c.gaps) < n {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // visitor is a client with the source address peer. Unless client is "", it sends a PROXY header with that address.
@@ -180,7 +181,7 @@ func runOther(t testing.TB, cmd *exec.Cmd, ready string) (stop func()) {
 		}
 	}
 	t.Cleanup(stop)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if _, err := os.Stat(ready); err != nil {
 			return "not started: " + log.text()
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // The configuration follows the documentation of EMQX.
@@ -78,7 +79,7 @@ backend mqtt_backend
 		d := mustConnect(t, plain, nil, id)
 		first := at(id)
 		must.Succeed(t, d.leave())
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if at(id) >= 0 {
 				return id + " has left and is still there"
 			}

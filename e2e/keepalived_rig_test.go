@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // The hosts get the interface and the addresses that deploy/keepalived names, so that keepalived's files are used unchanged.
@@ -116,7 +117,7 @@ func (p *edgePair) startKeepalived(h *host, conf string) {
 			t.Logf("keepalived with %s:\n%s", conf, log.text())
 		}
 	})
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if !strings.Contains(log.text(), "Entering BACKUP STATE") {
 			return "keepalived has not found mqedge in order"
 		}
@@ -134,7 +135,7 @@ func (h *host) hasSharedIP() bool {
 
 func (h *host) awaitSharedIP() {
 	h.of.t.Helper()
-	eventually(h.of.t, func() string {
+	testwait.For(h.of.t, func() string {
 		if !h.hasSharedIP() {
 			return fmt.Sprintf("host %d does not have the shared address", h.number)
 		}
@@ -219,7 +220,7 @@ func (c *failoverClients) run(ctx context.Context, h *host, config *tls.Config, 
 // await waits until a counter includes all clients.
 func (c *failoverClients) await(t testing.TB, what string, counter *atomic.Int64) {
 	t.Helper()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if n := counter.Load(); n < c.size {
 			return fmt.Sprintf("%d of %d clients have %s", n, c.size, what)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const fromKubernetes = "kubernetes: {service: emqx}"
@@ -35,7 +36,7 @@ func startPod(t *testing.T, name string) kubetest.Pod {
 func (e *edge) awaitPod(pod kubetest.Pod, state, reason string) {
 	e.t.Helper()
 	want := regexp.MustCompile(fmt.Sprintf(`%s %s +%s .*\n +%s`, pod.Name, pod.Address, state, reason))
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		if out, _, _ := run(e.t, "status", "--admin", e.admin); !want.MatchString(out) {
 			return fmt.Sprintf("the status does not match %s:\n%s", want, out)
 		}
@@ -85,7 +86,7 @@ func TestTheStatusSaysWhyThePodsCannotBeFollowed(t *testing.T) {
 	e := startInPod(t, api, mqttTo("emqx", fromKubernetes))
 	awaitError := func(want string) {
 		t.Helper()
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			out, _, _ := run(t, "status", "--admin", e.admin)
 			_, reason, found := strings.Cut(strings.Join(strings.Fields(out), " "), "cannot follow the pods: ")
 			if found != (want != "") || !strings.Contains(reason, want) {
@@ -154,7 +155,7 @@ func TestATerminatingHookServerGetsCallsOnlyIfNoOtherServes(t *testing.T) {
 		t.Fatal("the only server got no call")
 	}
 	api.Put(kubetest.Pod{Name: "hooks-b", Address: b.addr})
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if answeredBy(a, "waiting") {
 			return "the terminating server still gets calls"
 		}

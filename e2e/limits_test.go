@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestClientsOfAFullListenerWaitForOthersToLeave(t *testing.T) {
@@ -95,7 +96,7 @@ upstreams:
 	}
 	share := func(address string, want int) {
 		t.Helper()
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if n := e.endpoint("emqx", address).Connections; n != want {
 				return fmt.Sprintf("%s has %d clients, want %d", address, n, want)
 			}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const (
@@ -114,7 +115,7 @@ func (c *strictClient) exchange(pk packets.Packet, response byte) (code byte) {
 // await waits for a condition, which is checked with the lock held. The connection must last.
 func (c *strictClient) await(what string, condition func() bool) {
 	c.t.Helper()
-	eventually(c.t, func() string {
+	testwait.For(c.t, func() string {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if c.ended != nil {
@@ -129,7 +130,7 @@ func (c *strictClient) await(what string, condition func() bool) {
 
 func (c *strictClient) awaitEnd() {
 	c.t.Helper()
-	eventually(c.t, func() (complaint string) {
+	testwait.For(c.t, func() (complaint string) {
 		c.locked(func() {
 			if c.ended == nil {
 				complaint = c.name + " is connected"

@@ -63,30 +63,6 @@ func build() error {
 	return nil
 }
 
-// eventually waits until check returns no complaint.
-func eventually(t testing.TB, check func() (complaint string)) {
-	t.Helper()
-	within(t, patience(), check)
-}
-
-// within waits until check returns no complaint, and returns how long it took.
-func within(t testing.TB, limit time.Duration, check func() (complaint string)) time.Duration {
-	t.Helper()
-	began := time.Now()
-	again := time.NewTicker(5 * time.Millisecond)
-	defer again.Stop()
-	for {
-		complaint := check()
-		switch {
-		case complaint == "":
-			return time.Since(began)
-		case time.Since(began) > limit:
-			t.Fatalf("after %v still: %s", limit, complaint)
-		}
-		<-again.C
-	}
-}
-
 // awaitValue waits for the next value of a channel, or until it is closed.
 func awaitValue[T any](t testing.TB, what string, c <-chan T) (v T) {
 	t.Helper()

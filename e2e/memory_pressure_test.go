@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // limited runs mqedge with a memory limit. Clients have an hour to send CONNECT.
@@ -48,7 +49,7 @@ func fill(t *testing.T, e *edge) (hogs []net.Conn) {
 		_, err := c.Write(packet)
 		must.Succeed(t, err)
 	}
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if grown := e.metrics()["mqedge_memory_used_bytes"] - before; grown < 5<<20 {
 			return fmt.Sprintf("the packets take only %v bytes", grown)
 		}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // conditional are metrics that need an event or a limit that this test does not have.
@@ -70,7 +71,7 @@ upstreams:
 		t.Errorf("the page has %d metrics", len(rows))
 	}
 	var labels map[string][]string // of each metric, in order
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		labels = e.labels()
 		for _, row := range rows {
 			if _, there := labels[row[1]]; !there && !slices.Contains(conditional, row[1]) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // fleet are clients that publish all the time. They send a message again after a reconnect if it was not acknowledged.
@@ -79,7 +80,7 @@ func (f *fleet) publish(d *device, addr, id string) {
 // awaitAll waits until the brokers have passed on all acknowledged messages.
 func (f *fleet) awaitAll() {
 	f.t.Helper()
-	eventually(f.t, func() string {
+	testwait.For(f.t, func() string {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		lost := 0
@@ -99,7 +100,7 @@ func (f *fleet) awaitAll() {
 func (f *fleet) awaitMore(n int64) {
 	f.t.Helper()
 	want := f.acked.Load() + n
-	eventually(f.t, func() string {
+	testwait.For(f.t, func() string {
 		if f.acked.Load() < want {
 			return "clients publish nothing"
 		}
@@ -119,7 +120,7 @@ func (e *edge) setShare(upstream, share string, words ...string) {
 // awaitShare waits until a share of the clients is in force.
 func (e *edge) awaitShare(upstream string, percent float64) {
 	e.t.Helper()
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		type listener struct {
 			Routes []struct {
 				Upstream string
@@ -138,7 +139,7 @@ func (e *edge) awaitShare(upstream string, percent float64) {
 // awaitClients waits until an upstream has n connections.
 func (e *edge) awaitClients(upstream string, n int) {
 	e.t.Helper()
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		if got := e.upstream(upstream).Endpoints[0].Connections; got != n {
 			return fmt.Sprintf("%s has %d connections, want %d", upstream, got, n)
 		}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 var exampleEndpoint = regexp.MustCompile(`127\.0\.0\.1:218\d\d`)
@@ -75,7 +76,7 @@ func TestTheNginxReplacementExampleServesFifteenBrokers(t *testing.T) {
 	mustConnect(t, e.addr("mqtts"), old, "old-device")
 
 	must.Succeed(t, clients[0].leave())
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		for line := range strings.Lines(e.stdout.text()) {
 			if basicLine.MatchString(line) {
 				return ""
@@ -142,7 +143,7 @@ func visit(t testing.TB, addr string, pki *authority, node *recorder) {
 	must.Succeed(t, d.publish("a/b", make([]byte, 1000)))
 	must.Succeed(t, d.ping())
 	must.Succeed(t, d.leave())
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if node.Connections() > 0 {
 			return "the client is still connected"
 		}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAHundredReloadsUnderTrafficLoseNoConnection(t *testing.T) {
@@ -118,7 +119,7 @@ upstreams:
 // awaitNoMoreThan waits until gauges such as goroutines and open files are not higher than before.
 func (e *edge) awaitNoMoreThan(before map[string]float64) {
 	e.t.Helper()
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		after := e.metrics()
 		for _, gauge := range []string{"process_open_fds", "go_goroutines"} {
 			if after[gauge] > before[gauge]+8 {
@@ -314,7 +315,7 @@ listeners:
 	e := start(t, fmt.Sprintf(config, "old.log")+"  gone: {bind: 127.0.0.2:0, upstream: emqx}\n")
 	lines := func(file, want string) {
 		t.Helper()
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			text, err := os.ReadFile(e.path(file))
 			if err != nil || string(text) != want {
 				return fmt.Sprintf("%s holds %q, want %q (%v)", file, text, want, err)
@@ -342,7 +343,7 @@ func (e *edge) awaitOldAccessLogClosed(file string) {
 	if _, err := os.Stat(folder); err != nil {
 		without(e.t, "list open files: "+err.Error())
 	}
-	eventually(e.t, func() string {
+	testwait.For(e.t, func() string {
 		descriptors, err := os.ReadDir(folder)
 		must.Succeed(e.t, err)
 		for _, d := range descriptors {

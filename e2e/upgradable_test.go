@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // upgradable is a mqedge process that can be upgraded, and the processes that replace it.
@@ -94,7 +95,7 @@ var upgradedTo = regexp.MustCompile(`msg="upgraded: .*pid=(\d+)`)
 // upgraded waits for the end of an upgrade.
 func (l *upgradable) upgraded() {
 	l.t.Helper()
-	eventually(l.t, func() string {
+	testwait.For(l.t, func() string {
 		found := upgradedTo.FindAllStringSubmatch(l.stderr.text(), -1)
 		if len(found) <= len(l.pids) {
 			return "not upgraded"
@@ -119,7 +120,7 @@ func (l *upgradable) kill(s syscall.Signal) {
 // awaitEnd waits for the end of a later process and returns its exit code, or -1 if it is unknown.
 func (l *upgradable) awaitEnd(pid int) (code int) {
 	l.t.Helper()
-	eventually(l.t, func() string {
+	testwait.For(l.t, func() string {
 		var status syscall.WaitStatus
 		got, err := syscall.Wait4(pid, &status, syscall.WNOHANG, nil)
 		if errors.Is(err, syscall.ECHILD) && syscall.Kill(pid, 0) != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestUpgradingAnAgentDrainsNoEndpoint(t *testing.T) {
@@ -35,7 +36,7 @@ upstreams:
 
 	members := func(l *upgradable, want ...*upgradable) {
 		t.Helper()
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			var alive []string
 			for _, m := range fetch[[]struct {
 				Name  string `json:"name"`

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestEventsAndPlotsSurviveAnUpgrade(t *testing.T) {
@@ -34,7 +35,7 @@ func TestEventsAndPlotsSurviveAnUpgrade(t *testing.T) {
 		return ""
 	}
 	device := mustConnect(t, l.addr("mqtt"), nil, "plotted")
-	eventually(t, plotsTheClient)
+	testwait.For(t, plotsTheClient)
 	device.Close()
 	l.awaitActive("mqtt", 0)
 	before := fetch[events](l.edge, "/api/v1/events")

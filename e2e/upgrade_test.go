@@ -19,6 +19,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const upgrading = `
@@ -117,7 +118,7 @@ func TestAnUpgradeUnderTrafficRefusesNoConnectionAndLosesNoMessage(t *testing.T)
 	for range rounds {
 		before, devices := sent.Load(), came.Load()
 		l.upgrade()
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if now := sent.Load(); now < before+50 || came.Load() < devices+20 {
 				return fmt.Sprintf("%d messages and %d devices since the upgrade", now-before, came.Load()-devices)
 			}
@@ -135,7 +136,7 @@ func TestAnUpgradeUnderTrafficRefusesNoConnectionAndLosesNoMessage(t *testing.T)
 	if n := connects.Load(); refused.Load() > 0 || n != publishers+1 {
 		t.Errorf("%d clients connected %d times, %d were refused", publishers+1, n, refused.Load())
 	}
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		mu.Lock()
 		defer mu.Unlock()
 		if int64(len(got)) != sent.Load() {
@@ -161,7 +162,7 @@ func TestAFailedUpgradeChangesNothing(t *testing.T) {
 		seen := len(l.stderr.text())
 		l.kill(syscall.SIGUSR2)
 		failures++
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if n := l.metrics()[`mqedge_upgrades_total{result="failed"}`]; n != failures {
 				return fmt.Sprintf("%v failed upgrades are counted, want %v", n, failures)
 			}

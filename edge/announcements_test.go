@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestChecksOfAnnouncedAndOfUsedEndpointsHaveDifferentClientIDs(t *testing.T) {
@@ -65,7 +66,7 @@ func TestAReplacedMemberKeepsItsAnnouncements(t *testing.T) {
   announce: [{service: back, address: "ECHO", check: {type: tcp, interval: 1h}}]
 `, Options{})
 	state := func() string { return source{h.Edge}.Announcements().Announcements[0].State }
-	eventually(t, func() bool { return state() == "up" })
+	testwait.Until(t, "the announcement is up", func() bool { return state() == "up" })
 	before := h.current.Load().gossip.node
 	if err := h.rewrite("label: one", "label: two"); err != nil {
 		t.Fatal(err)
@@ -77,7 +78,7 @@ func TestAReplacedMemberKeepsItsAnnouncements(t *testing.T) {
 	if node == before {
 		t.Fatal("the member is the same")
 	}
-	eventually(t, func() bool { return len(node.Endpoints("back")) == 1 })
+	testwait.Until(t, "the other member has the endpoint", func() bool { return len(node.Endpoints("back")) == 1 })
 }
 
 func TestACheckOfAnotherPortUsesTheSameHost(t *testing.T) {

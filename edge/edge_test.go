@@ -23,6 +23,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -243,7 +244,7 @@ func TestDrainEndsWhenTheLastConnectionDoes(t *testing.T) {
 		t.Fatalf("readyz %d before the drain", code)
 	}
 	h.drain()
-	eventually(t, func() bool { return get(t, admin+"/readyz") == 503 })
+	testwait.Until(t, "the edge is not ready", func() bool { return get(t, admin+"/readyz") == 503 })
 	if err := h.Reload(); !errors.Is(err, errDraining) {
 		t.Errorf("reload while draining: %v", err)
 	}
@@ -261,16 +262,6 @@ func get(t *testing.T, url string) int {
 	r.Body.Close()
 	http.DefaultClient.CloseIdleConnections()
 	return r.StatusCode
-}
-
-func eventually(t *testing.T, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !ok(); {
-		if time.Now().After(deadline) {
-			t.Fatal("it did not come true within 10 s")
-		}
-		<-time.After(5 * time.Millisecond)
-	}
 }
 
 func TestAStartThatFailsLeavesNothingOpen(t *testing.T) {
@@ -321,14 +312,14 @@ func TestTheAdminAddressAndTokenChangeOnReload(t *testing.T) {
 	if got := h.AdminAddress().String(); got != first {
 		t.Errorf("the admin address moved from %s to %s", first, got)
 	}
-	eventually(t, func() bool { return post(first, "") == 401 && post(first, "secret") == 200 })
+	testwait.Until(t, "the admin API requires the token", func() bool { return post(first, "") == 401 && post(first, "secret") == 200 })
 	if err := h.rewrite("127.0.0.1:0\", token", "127.0.0.2:0\", token"); err != nil {
 		t.Fatal(err)
 	}
 	if code := post(h.AdminAddress().String(), "secret"); code != 200 {
 		t.Errorf("reload on the new address: %d", code)
 	}
-	eventually(t, func() bool {
+	testwait.Until(t, "the previous admin address is closed", func() bool {
 		c, err := net.Dial("tcp", first)
 		if err == nil {
 			c.Close()
@@ -343,7 +334,7 @@ func TestTheAccessLogMovesWithoutLosingALine(t *testing.T) {
 	h := startEdge(t, strings.Replace(oneListener, `path: ""`, fmt.Sprintf("format: $status, path: %q", one), 1), Options{})
 	stays := h.talk("front")
 	h.talk("front").Close()
-	eventually(t, func() bool { return h.current.Load().listeners["front"].proxy.Stats().Active == 1 })
+	testwait.Until(t, "the client is connected", func() bool { return h.current.Load().listeners["front"].proxy.Stats().Active == 1 })
 	if err := h.rewrite(one, two); err != nil {
 		t.Fatal(err)
 	}
@@ -366,7 +357,7 @@ func TestLogLevelAndFormatFollowAReload(t *testing.T) {
 		t.Fatal(err)
 	}
 	derived.Debug("seen", "k", 1)
-	eventually(t, func() bool {
+	testwait.Until(t, "the message is logged", func() bool {
 		return strings.Contains(h.log.String(), `"msg":"seen","part":"x","g":{"k":1}`)
 	})
 	if text := h.log.String(); strings.Contains(text, "unseen") {
@@ -460,7 +451,7 @@ func TestABrokenCAOfAnUpstreamIsShown(t *testing.T) {
 	if err := os.WriteFile(file, []byte("garbage"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool {
+	testwait.Until(t, "the error of the CA file is shown", func() bool {
 		got := (source{h.Edge}).Certificates()
 		return len(got) == 1 && got[0].Listeners[0] == "upstream back" && strings.Contains(got[0].Error, file)
 	})

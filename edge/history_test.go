@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestTheCountersOfALiveEdgeAreSampled(t *testing.T) {
@@ -26,14 +28,14 @@ upstreams:
 		c.SetReadDeadline(time.Now().Add(10 * time.Second))
 		c.Read(make([]byte, 1))
 	}
-	eventually(t, func() bool {
+	testwait.Until(t, "three connections are counted as refused", func() bool {
 		in := h.snapshot().Listeners["in"]
 		return in.Accepted == 3 && in.Refused["proxy_header_invalid"] == 3
 	})
 	if s := h.snapshot(); len(s.Upstreams["u"].Endpoints) != 1 || s.Upstreams["u"].Calls != nil || s.Members != nil {
 		t.Errorf("got %+v", s)
 	}
-	eventually(t, func() bool { return len(h.journal.History(0).Listeners) == 1 })
+	testwait.Until(t, "the history has the listener", func() bool { return len(h.journal.History(0).Listeners) == 1 })
 }
 
 func TestReloadsAreEventsWhateverTheLevelOfTheLogIs(t *testing.T) {

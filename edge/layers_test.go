@@ -109,6 +109,7 @@ var allowed = map[string][]string{
 	"internal/records":      {},
 	"internal/safetext":     {},
 	"internal/testport":     {}, // for tests
+	"internal/testwait":     {}, // for tests
 	"internal/watch":        {},
 	"internal/wordwrap":     {},
 }

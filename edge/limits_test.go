@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/limits"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
@@ -87,7 +88,7 @@ func TestAFullEdgeServesHooksAndRefusesOtherClientsOfTheirPortAlsoAfterAReload(t
 		return budget.Measurement{Limit: budget.Amount{Memory: 1 << 30, Files: 1024}, Free: budget.Amount{Memory: 1 << 30, Files: 120}}
 	}
 	for range 2 {
-		eventually(t, func() bool { // the upstreams claim the reserve when they have started
+		testwait.Until(t, "the budget is full", func() bool { // the upstreams claim the reserve when they have started
 			h.relay.Budget().Update(onlyTheReserve)
 			return h.relay.Budget().Full()
 		})
@@ -103,5 +104,5 @@ func TestAFullEdgeServesHooksAndRefusesOtherClientsOfTheirPortAlsoAfterAReload(t
 			t.Fatal(err)
 		}
 	}
-	eventually(t, func() bool { return h.current.Load().listeners["all"].proxy.Stats().Refused["local_limit"] == 2 })
+	testwait.Until(t, "two clients are counted as refused", func() bool { return h.current.Load().listeners["all"].proxy.Stats().Refused["local_limit"] == 2 })
 }

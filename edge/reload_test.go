@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 	"weak"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAReloadReleasesThePreviousConfiguration(t *testing.T) {
@@ -57,7 +59,7 @@ upstreams:
 			t.Fatal(err)
 		}
 	}
-	eventually(t, func() bool {
+	testwait.Until(t, "the previous generations are collected", func() bool {
 		runtime.GC()
 		return !slices.ContainsFunc(previous, func(p weak.Pointer[generation]) bool { return p.Value() != nil })
 	})
@@ -74,7 +76,7 @@ upstreams: {before: {endpoints: [{address: ECHO}], exhook: {}}}
 		if err := h.rewrite("before", "after"); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, func() bool {
+		testwait.Until(t, "what was removed is collected", func() bool {
 			runtime.GC()
 			return removed.Value() == nil
 		})

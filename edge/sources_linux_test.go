@@ -4,6 +4,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // portsUsed are the values of the gauge, by source.
@@ -36,7 +38,7 @@ func TestCountsOfSourcePortsSurviveReloads(t *testing.T) {
 	conns := []net.Conn{h.talk("front"), h.talk("front"), h.talk("front"), h.talk("front")}
 	want := func(when string, first, second, third float64) {
 		t.Helper()
-		eventually(t, func() bool {
+		testwait.Until(t, "the source ports are counted", func() bool {
 			got := h.portsUsed()
 			return got["127.0.0.11"] == first && got["127.0.0.12"] == second && got["127.0.0.13"] == third
 		})

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // successor is a program that takes a process's place as soon as a word is written to the file that is returned, and that ends
@@ -54,9 +55,9 @@ func TestAProcessThatBeginsToDrainBeforeTheNewOneServesIsNotReplaced(t *testing.
 	o.Serving = func(int) { t.Error("it gives way all the same") }
 	upgraded := make(chan error, 1)
 	go func() { upgraded <- h.Upgrade(t.Context(), o) }()
-	eventually(t, func() bool { return h.upgrades.Frozen() })
+	testwait.Until(t, "the edge is frozen for the upgrade", func() bool { return h.upgrades.Frozen() })
 	h.drain()
-	eventually(t, func() bool { return h.draining.Load() })
+	testwait.Until(t, "the edge drains", func() bool { return h.draining.Load() })
 	if _, err := say.WriteString("now\n"); err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +82,7 @@ func TestANewProcessThatEndsBeforeTheOldOneIsToldOf(t *testing.T) {
 	if err := h.Upgrade(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, func() bool {
+	testwait.Until(t, "the end of the new process is logged", func() bool {
 		return strings.Contains(h.log.String(), "the new process has ended") && strings.Contains(h.log.String(), "exit status 9")
 	})
 }

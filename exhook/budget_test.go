@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -48,7 +49,7 @@ func TestAResponseThatDoesNotFitIsNoFailureOfTheProvider(t *testing.T) {
 	}
 	a.answers(func(context.Context, received, []byte) ([]byte, error) { return nil, nil })
 	r.mustCall(hook.MessagePublish, "c", "t")
-	eventually(t, "the status shows the last call", func() bool { return r.status(a.addr).Calls > 0 })
+	testwait.Until(t, "the status shows the last call", func() bool { return r.status(a.addr).Calls > 0 })
 	if s := r.status(a.addr); len(a.got(hook.MessagePublish)) != 21 || s.Failures != 0 {
 		t.Errorf("the provider got %d calls: %+v", len(a.got()), s)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestOneClientsHooksGoToOneProviderInOrder(t *testing.T) {
@@ -112,7 +113,7 @@ func TestOtherCallsAreBalancedByMetadata(t *testing.T) {
 // connected waits until a status shows that those providers are.
 func (r *rig) connected(providers ...*provider) {
 	r.t.Helper()
-	eventually(r.t, "connected", func() bool {
+	testwait.Until(r.t, "connected", func() bool {
 		for _, p := range providers {
 			if !r.status(p.addr).Connected {
 				return false
@@ -185,7 +186,7 @@ func TestDrainEndsWhenNothingIsUnderWay(t *testing.T) {
 		_, err := r.call(hook.ClientConnected, "c", "")
 		answered <- err
 	}()
-	eventually(t, "in flight", func() bool { return len(a.got()) == 1 })
+	testwait.Until(t, "in flight", func() bool { return len(a.got()) == 1 })
 	short, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := r.u.Drain(short); err == nil {
@@ -200,7 +201,7 @@ func TestDrainEndsWhenNothingIsUnderWay(t *testing.T) {
 	if err := <-drained; err != nil {
 		t.Error(err)
 	}
-	eventually(t, "disconnected", func() bool { return !r.status(a.addr).Connected })
+	testwait.Until(t, "disconnected", func() bool { return !r.status(a.addr).Connected })
 }
 
 func TestStatsCountCallsByMethodAndCode(t *testing.T) {
@@ -212,7 +213,7 @@ func TestStatsCountCallsByMethodAndCode(t *testing.T) {
 	}
 	r.invoke("/some.Service/Do", nil)
 	count := map[string]uint64{}
-	eventually(t, "all counted", func() bool {
+	testwait.Until(t, "all counted", func() bool {
 		for _, c := range r.u.Stats().Calls {
 			count[c.Method+" "+c.Code.String()] = c.Count
 			if last := c.Buckets[10]; last != c.Count {
@@ -221,7 +222,7 @@ func TestStatsCountCallsByMethodAndCode(t *testing.T) {
 		}
 		return count["OnClientConnected OK"] == 3 && count["OnProviderLoaded OK"] == 1 && count["other OK"] == 1
 	})
-	eventually(t, "the provider's counts", func() bool {
+	testwait.Until(t, "the provider's counts", func() bool {
 		s := r.status(a.addr)
 		return s.Calls == 4 && s.InFlight == 0 && s.Seconds > 0 && s.Hooks[0] == "emqx.exhook.v2 client.connected"
 	})
@@ -252,7 +253,7 @@ func TestTheEndDoesNotWaitForCallsAtAnEndpointThatWasRemoved(t *testing.T) {
 	a := aProvider(t)
 	a.answers(hang)
 	r := aRig(t, setup{general: true, pool: balancer.Options{Policy: balancer.RoundRobin}}, a)
-	eventually(t, "connected", func() bool { return r.status(a.addr).Connected })
+	testwait.Until(t, "connected", func() bool { return r.status(a.addr).Connected })
 	ctx, cancel := context.WithCancel(t.Context()) // no deadline
 	failed := make(chan error, 1)
 	go func() {
@@ -260,9 +261,9 @@ func TestTheEndDoesNotWaitForCallsAtAnEndpointThatWasRemoved(t *testing.T) {
 		failed <- r.conn.Invoke(ctx, "/a.Service/Hang", &in, &out)
 	}()
 	defer cancel()
-	eventually(t, "at the provider", func() bool { return len(a.got()) == 1 })
+	testwait.Until(t, "at the provider", func() bool { return len(a.got()) == 1 })
 	r.endpoints()
-	eventually(t, "removed", func() bool { return len(r.u.Status().Providers) == 0 })
+	testwait.Until(t, "removed", func() bool { return len(r.u.Status().Providers) == 0 })
 	ended := make(chan struct{})
 	go func() { defer close(ended); r.stop() }()
 	select {
@@ -310,7 +311,7 @@ func TestACallGoesToAProviderThatHasItsService(t *testing.T) {
 			_, err = r.invoke(exproto+"OnReceivedBytes", []byte("x"))
 			wantCode(t, err, codes.Unavailable)
 			proto.start()
-			eventually(t, "served again", func() bool {
+			testwait.Until(t, "served again", func() bool {
 				_, err := r.invoke(exproto+"OnReceivedBytes", []byte("x"))
 				return err == nil
 			})

@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // odd serves connections in place of a provider, in ways that no provider should.
@@ -144,7 +145,7 @@ func TestEveryCallIsAnsweredInTimeWhateverProvidersDo(t *testing.T) {
 	more := func(n int64) {
 		t.Helper()
 		from := good.Load()
-		eventually(t, fmt.Sprintf("%d more good calls", n), func() bool { return good.Load() >= from+n })
+		testwait.Until(t, fmt.Sprintf("%d more good calls", n), func() bool { return good.Load() >= from+n })
 	}
 	more(200)
 	b.kill()
@@ -153,7 +154,7 @@ func TestEveryCallIsAnsweredInTimeWhateverProvidersDo(t *testing.T) {
 	r.back(b)
 	more(200)
 	hung.Store(true)
-	eventually(t, "the hung one out of use", func() bool { return !r.pool.Status().Endpoints[2].Up })
+	testwait.Until(t, "the hung one out of use", func() bool { return !r.pool.Status().Endpoints[2].Up })
 	more(400)
 	hung.Store(false)
 	r.back(c)
@@ -164,7 +165,7 @@ func TestEveryCallIsAnsweredInTimeWhateverProvidersDo(t *testing.T) {
 	if made.Load() != good.Load()+failed.Load()+late.Load() || late.Load() > 0 {
 		t.Error("calls without an answer in time")
 	}
-	eventually(t, "nothing in flight", func() bool {
+	testwait.Until(t, "nothing in flight", func() bool {
 		return r.status(a.addr).InFlight+r.status(b.addr).InFlight+r.status(c.addr).InFlight == 0 && r.u.Status().Waiting == 0
 	})
 	for _, s := range r.pool.Status().Endpoints {
@@ -178,7 +179,7 @@ func TestEveryCallIsAnsweredInTimeWhateverProvidersDo(t *testing.T) {
 func (r *rig) back(p *provider) {
 	r.t.Helper()
 	p.forget()
-	eventually(r.t, "back", func() bool { return len(p.got()) > 3 && r.status(p.addr).Loaded })
+	testwait.Until(r.t, "back", func() bool { return len(p.got()) > 3 && r.status(p.addr).Loaded })
 }
 
 func TestARemovedEndpointFinishesItsCalls(t *testing.T) {
@@ -199,13 +200,13 @@ func TestARemovedEndpointFinishesItsCalls(t *testing.T) {
 		_, err := r.call(hook.ClientConnected, "slow", "")
 		answered <- err
 	}()
-	eventually(t, "in flight", func() bool { return len(a.got())+len(b.got()) == 1 })
+	testwait.Until(t, "in flight", func() bool { return len(a.got())+len(b.got()) == 1 })
 	stays := a
 	if len(a.got()) == 1 {
 		stays = b
 	}
 	r.endpoints(stays.addr)
-	eventually(t, "one link", func() bool { return len(r.u.Status().Providers) == 1 })
+	testwait.Until(t, "one link", func() bool { return len(r.u.Status().Providers) == 1 })
 	close(free)
 	if err := <-answered; err != nil {
 		t.Error(err)

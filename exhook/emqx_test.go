@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // emqx plays EMQX's client: it sends the same frames, and records every frame that it receives.
@@ -116,7 +117,7 @@ func (e *emqx) send(h hook.Hook, client string) *stream {
 // answer waits for the end of an answer.
 func (e *emqx) answer(s *stream) string {
 	e.t.Helper()
-	eventually(e.t, "an answer", func() bool {
+	testwait.Until(e.t, "an answer", func() bool {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		return s.ended
@@ -210,7 +211,7 @@ func (r *rig) servesAgain(e *emqx, p *provider) {
 	r.t.Helper()
 	p.forget()
 	n := 0
-	eventually(r.t, "back", func() bool {
+	testwait.Until(r.t, "back", func() bool {
 		n++
 		e.answer(e.send(hook.ClientAuthenticate, fmt.Sprint(n)))
 		return len(p.got()) > 0

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // A hook that only a provider registered that is down is a failure, not a lack of interest.
@@ -218,12 +219,12 @@ func TestTheStatusAndTheLogHaveAProvidersErrorText(t *testing.T) {
 		for method, h := range map[string]hook.Hook{"OnClientAuthenticate": hook.ClientAuthenticate, "OnClientConnected": hook.ClientConnected} {
 			r.call(h, "c", "")
 			want := method + ": " + code.String() + ", no table users in the xxx"
-			eventually(t, want, func() bool { return strings.HasPrefix(r.status(a.addr).LastError, want) })
+			testwait.Until(t, want, func() bool { return strings.HasPrefix(r.status(a.addr).LastError, want) })
 			if n := len(r.status(a.addr).LastError); n > 300 {
 				t.Errorf("%d bytes of text", n)
 			}
 		}
-		eventually(t, "a line", func() bool { return strings.Contains(r.log.String(), "no table users in the") })
+		testwait.Until(t, "a line", func() bool { return strings.Contains(r.log.String(), "no table users in the") })
 	}
 }
 
@@ -271,7 +272,7 @@ func TestCallsInFlightAtALostProviderEndAtOnceAndAuthenticateGoesOn(t *testing.T
 			to <- result{reply, err}
 		}()
 	}
-	eventually(t, "both in flight", func() bool { return len(its.got()) == 3 })
+	testwait.Until(t, "both in flight", func() bool { return len(its.got()) == 3 })
 	began := time.Now()
 	its.kill()
 	if got := <-results[hook.ClientAuthenticate]; got.err != nil || string(got.reply) != "\x18\x01" || len(other.got()) != 1 {
@@ -309,7 +310,7 @@ func TestAFailingProviderIsEjectedAndComesBack(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	failing.Store(false)
-	eventually(t, "back", func() bool {
+	testwait.Until(t, "back", func() bool {
 		r.call(hook.ClientConnected, "c", "")
 		return r.pool.Status().Endpoints[1].Up
 	})

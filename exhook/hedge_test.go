@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // after responds to hooks after a delay.
@@ -92,5 +93,5 @@ func TestASlowProviderIsHedged(t *testing.T) {
 	if reply := r.mustCall(hook.ClientAuthenticate, "c", ""); string(reply) != "\x18\x01" || len(a.got()) != 1 || len(b.got()) != 1 {
 		t.Errorf("%x; %d calls at a, %d at b", reply, len(a.got()), len(b.got()))
 	}
-	eventually(t, "nothing in flight", func() bool { return r.status(a.addr).InFlight+r.status(b.addr).InFlight == 0 })
+	testwait.Until(t, "nothing in flight", func() bool { return r.status(a.addr).InFlight+r.status(b.addr).InFlight == 0 })
 }

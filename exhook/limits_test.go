@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // manyCalls are more than are tried in one turn of the event loop when none of them can be sent.
@@ -63,7 +64,7 @@ func TestAFloodOfMessagesDoesNotStarveAuthenticate(t *testing.T) {
 			if options != nil {
 				inFlight = 6
 			}
-			eventually(t, "as many as may be", func() bool { return r.status(a.addr).InFlight == inFlight && r.u.Status().Waiting == 40-inFlight })
+			testwait.Until(t, "as many as may be", func() bool { return r.status(a.addr).InFlight == inFlight && r.u.Status().Waiting == 40-inFlight })
 			for i := range 20 {
 				r.mustCall(hook.ClientAuthenticate, fmt.Sprint(i), "")
 			}
@@ -98,7 +99,7 @@ func TestCallsThatFindNoPlaceToWaitAreAnsweredAndTheOthersAtTheirDeadline(t *tes
 	for range 3 {
 		wantCode(t, <-results, codes.DeadlineExceeded)
 	}
-	eventually(t, "nothing waits", func() bool { return r.u.Status().Waiting == 0 && r.status(a.addr).InFlight == 0 })
+	testwait.Until(t, "nothing waits", func() bool { return r.u.Status().Waiting == 0 && r.status(a.addr).InFlight == 0 })
 }
 
 func TestAProviderThatIsFullHoldsUpNoCallsForOthers(t *testing.T) {
@@ -148,7 +149,7 @@ func TestAMessageOverTheLimitIsAnsweredAsConfiguredAndALargerLimitLetsItPass(t *
 	if s := r.u.Stats(); s.Fallbacks["message.publish"] != 1 {
 		t.Errorf("%+v", s.Fallbacks)
 	}
-	eventually(t, "a word in the log", func() bool { return strings.Contains(r.log.String(), "max_message_size=4194304") })
+	testwait.Until(t, "a word in the log", func() bool { return strings.Contains(r.log.String(), "max_message_size=4194304") })
 
 	t.Log("EMQX 4.3 would publish what is denied, without its payload")
 	_, err = r.invoke(hook.Method{Version: hook.V1, Hook: hook.MessagePublish}.Path(), large)
@@ -166,7 +167,7 @@ func TestAMessageOverTheLimitIsAnsweredAsConfiguredAndALargerLimitLetsItPass(t *
 	larger := hooks(8 << 20)
 	larger.Dial = r.dialProvider
 	r.configure(larger)
-	eventually(t, "the provider asked", func() bool {
+	testwait.Until(t, "the provider asked", func() bool {
 		reply, err := r.invoke(path, large)
 		return err == nil && string(reply) == "\x08\x01" && len(a.got(hook.MessagePublish)) == 1
 	})

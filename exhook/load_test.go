@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestOnProviderLoadedGoesToAllAndTheirAnswersAreMerged(t *testing.T) {
@@ -63,7 +64,7 @@ func TestAProviderGetsOnProviderLoadedOfAllNodesFirst(t *testing.T) {
 	check(b)
 	t.Log("one that is restarted")
 	b.kill()
-	eventually(t, "the loss noticed", func() bool { return !r.status(b.addr).Connected })
+	testwait.Until(t, "the loss noticed", func() bool { return !r.status(b.addr).Connected })
 	b.forget()
 	b.start()
 	check(b)
@@ -77,7 +78,7 @@ func TestANodeIsLearntFromItsCalls(t *testing.T) {
 	if len(all) != 2 || all[0].hook != hook.ProviderLoaded || all[0].node != node1 || all[1].client != "c" {
 		t.Fatalf("the provider got %+v", all)
 	}
-	eventually(t, "the node in the status", func() bool {
+	testwait.Until(t, "the node in the status", func() bool {
 		n := r.u.Status().Nodes
 		return len(n) == 1 && n[0].Node == node1 && n[0].Version == "5.8.9" && n[0].Cluster == "emqxcl" && n[0].Calls == 1
 	})
@@ -100,11 +101,11 @@ func TestEMQXIsAnsweredWhileAProviderIsSlow(t *testing.T) {
 	}
 	close(free)
 	t.Log("what it says later is drift")
-	eventually(t, "drift in the status", func() bool {
+	testwait.Until(t, "drift in the status", func() bool {
 		d := r.u.Status().Drift
 		return len(d) == 1 && d[0].Node == node1 && len(d[0].Unknown) == 1 && d[0].Unknown[0] == "client.authenticate"
 	})
-	eventually(t, "drift in the log", func() bool { return strings.Contains(r.log.String(), "EMQX does not know of") })
+	testwait.Until(t, "drift in the log", func() bool { return strings.Contains(r.log.String(), "EMQX does not know of") })
 	if n := r.u.Stats().Drift; n != 1 {
 		t.Errorf("drift of %d hooks", n)
 	}
@@ -112,7 +113,7 @@ func TestEMQXIsAnsweredWhileAProviderIsSlow(t *testing.T) {
 	if err != nil || shown(got) != "[client.connected client.authenticate]" {
 		t.Fatalf("loaded again EMQX is told %v, %v", got, err)
 	}
-	eventually(t, "no drift", func() bool { return len(r.u.Status().Drift) == 0 })
+	testwait.Until(t, "no drift", func() bool { return len(r.u.Status().Drift) == 0 })
 }
 
 func TestWithoutProvidersEMQXIsAnsweredFromWhatIsConfigured(t *testing.T) {
@@ -150,7 +151,7 @@ func TestAProviderThatComesInTimeIsWaitedFor(t *testing.T) {
 		got, err := r.load(hook.V2, node1)
 		answered <- result{got, err}
 	}()
-	eventually(t, "the node in the status", func() bool { return len(r.u.Status().Nodes) == 1 })
+	testwait.Until(t, "the node in the status", func() bool { return len(r.u.Status().Nodes) == 1 })
 	a.start()
 	if got := <-answered; got.err != nil || shown(got.specs) != "[client.connected]" {
 		t.Fatalf("EMQX is told %v", got)
@@ -173,14 +174,14 @@ func TestTheStateFileSurvivesARestart(t *testing.T) {
 		t.Fatalf("EMQX is told %v, %v", got, err)
 	}
 	a.start()
-	eventually(t, "both nodes heard of", func() bool { return len(r.status(a.addr).Nodes) == 2 })
+	testwait.Until(t, "both nodes heard of", func() bool { return len(r.status(a.addr).Nodes) == 2 })
 	if calls := a.got(hook.ProviderLoaded); len(calls) != 2 || calls[0].node == calls[1].node {
 		t.Errorf("the provider got %+v", calls)
 	}
 	a.kill()
 	a.register("client.connected", "session.created")
 	a.start()
-	eventually(t, "drift against what EMQX was told before", func() bool {
+	testwait.Until(t, "drift against what EMQX was told before", func() bool {
 		for _, d := range r.u.Status().Drift {
 			if d.Node == node1 && len(d.Unknown) == 1 && d.Unknown[0] == "session.created" {
 				return true
@@ -205,7 +206,7 @@ func TestTheStateOfTheProcessBeforeCountsInPlaceOfAStateFile(t *testing.T) {
 		t.Fatalf("EMQX is told %v, %v", got, err)
 	}
 	a.start()
-	eventually(t, "both nodes heard of", func() bool { return len(r.status(a.addr).Nodes) == 2 })
+	testwait.Until(t, "both nodes heard of", func() bool { return len(r.status(a.addr).Nodes) == 2 })
 }
 
 func TestABrokenStateFileIsNamedAndCountsAsNone(t *testing.T) {
@@ -229,7 +230,7 @@ func TestOnProviderUnloadedGoesToThoseThatSawLoaded(t *testing.T) {
 		t.Fatal(reply, err)
 	}
 	for _, p := range []*provider{a, b} {
-		eventually(t, "OnProviderUnloaded at "+p.addr, func() bool { return len(p.got(hook.ProviderUnloaded)) > 0 })
+		testwait.Until(t, "OnProviderUnloaded at "+p.addr, func() bool { return len(p.got(hook.ProviderUnloaded)) > 0 })
 		if calls := p.got(hook.ProviderUnloaded); len(calls) != 1 || calls[0].node != node1 {
 			t.Errorf("%s got %+v", p.addr, calls)
 		}
@@ -259,7 +260,7 @@ func TestAProviderThatFailsLoadingIsTriedAgainAndGetsNoCallsUntilThen(t *testing
 		t.Errorf("it got %+v", calls)
 	}
 	r.loaded(b)
-	eventually(t, "calls", func() bool {
+	testwait.Until(t, "calls", func() bool {
 		r.mustCall(hook.ClientConnected, time.Now().String(), "")
 		return len(b.got()) > 0
 	})
@@ -283,7 +284,7 @@ func TestAProviderThatIsBackGetsNoCallBeforeItHasAnsweredOnProviderLoaded(t *tes
 		return nil, nil
 	})
 	b.start()
-	eventually(t, "it hears", func() bool { return len(b.got(hook.ProviderLoaded)) == 1 })
+	testwait.Until(t, "it hears", func() bool { return len(b.got(hook.ProviderLoaded)) == 1 })
 	for i := range 50 {
 		r.mustCall(hook.ClientConnected, fmt.Sprint(i), "")
 	}
@@ -294,7 +295,7 @@ func TestAProviderThatIsBackGetsNoCallBeforeItHasAnsweredOnProviderLoaded(t *tes
 		t.Errorf("loaded: %+v", s)
 	}
 	close(free)
-	eventually(t, "it gets calls", func() bool {
+	testwait.Until(t, "it gets calls", func() bool {
 		for i := range 20 {
 			r.mustCall(hook.ClientConnected, fmt.Sprint(i), "")
 		}
@@ -330,7 +331,7 @@ func TestAVersionThatNoProviderServesIsAnErrorAndNoLackOfInterest(t *testing.T) 
 	r := aRig(t, setup{}, a)
 	_, err := r.call(hook.ClientAuthenticate, "c", "")
 	wantCode(t, err, codes.Unavailable)
-	eventually(t, "the reason", func() bool { return strings.Contains(r.status(a.addr).Reason, "does not serve emqx.exhook.v2") })
+	testwait.Until(t, "the reason", func() bool { return strings.Contains(r.status(a.addr).Reason, "does not serve emqx.exhook.v2") })
 }
 
 func TestANodeThatLeftDoesNotKeepAProviderFromOtherCalls(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -32,13 +33,13 @@ func TestAnEndlessStreamCanBeEndedButAHookCannot(t *testing.T) {
 		_, err := r.invokeIn(time.Minute, path, request(hook.ClientAuthenticate, "device", "", "node"))
 		hookEnded <- err
 	}()
-	eventually(t, "the hook is at the provider", func() bool { return len(p.got(hook.ClientAuthenticate)) == 1 })
+	testwait.Until(t, "the hook is at the provider", func() bool { return len(p.got(hook.ClientAuthenticate)) == 1 })
 	go func() {
 		_, err := r.invokeIn(time.Minute, "/test.Service/Watch", []byte("x"))
 		streamEnded <- err
 	}()
 	var long []served.Conn
-	eventually(t, "a long call", func() bool { long = slices.Collect(r.u.LongCalls()); return len(long) > 0 })
+	testwait.Until(t, "a long call", func() bool { long = slices.Collect(r.u.LongCalls()); return len(long) > 0 })
 	if info := long[0].Info(); len(long) != 1 || info.Upstream != "hooks" || info.Endpoint != p.addr || info.State != served.Open {
 		t.Errorf("%d calls are listed, the first as %+v", len(long), info)
 	}
@@ -46,7 +47,7 @@ func TestAnEndlessStreamCanBeEndedButAHookCannot(t *testing.T) {
 	wantCode(t, <-streamEnded, codes.Unavailable)
 	close(finish)
 	wantCode(t, <-hookEnded, codes.OK)
-	eventually(t, "the provider is empty", func() bool {
+	testwait.Until(t, "the provider is empty", func() bool {
 		return r.pool.Connections(p.addr) == 0 && len(slices.Collect(r.u.LongCalls())) == 0
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // node returns the status of an EMQX node.
@@ -32,7 +33,7 @@ func (r *rig) node(name string) exhook.NodeStatus {
 // awaitHooks waits until the status has this state for a node, and a reason with these words.
 func (r *rig) awaitHooks(name string, want exhook.NodeHooks, words string) {
 	r.t.Helper()
-	eventually(r.t, name+"'s hooks are "+string(want)+": "+words, func() bool {
+	testwait.Until(r.t, name+"'s hooks are "+string(want)+": "+words, func() bool {
 		n := r.node(name)
 		return n.Hooks == want && strings.Contains(n.Reason, words)
 	})
@@ -130,7 +131,7 @@ func TestANodeThatLoadsBeforeAllProvidersHaveNamedTheirHooksIsReported(t *testin
 	r := aRig(t, setup{}, a, b)
 	r.mustLoad(node1)
 	r.awaitHooks(node1, exhook.HooksPartial, b.addr)
-	eventually(t, "a warning", func() bool { return strings.Contains(r.log.String(), "before all providers have named theirs") })
+	testwait.Until(t, "a warning", func() bool { return strings.Contains(r.log.String(), "before all providers have named theirs") })
 	b.start()
 	r.awaitHooks(node1, exhook.HooksUnconfirmed, "")
 }
@@ -156,7 +157,7 @@ func TestANodeWithoutHooksThatIsSilentForADayIsForgotten(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		r.awaitHooks(node1, exhook.HooksMissing, "")
 		time.Sleep(time.Minute)
-		eventually(t, "forgotten", func() bool { return len(r.u.Status().Nodes) == 0 })
+		testwait.Until(t, "forgotten", func() bool { return len(r.u.Status().Nodes) == 0 })
 	})
 }
 
@@ -172,7 +173,7 @@ func TestANodeThatLoadsWithoutItsNameIsShownOnce(t *testing.T) {
 	}
 	shown := func(want ...string) {
 		t.Helper()
-		eventually(t, fmt.Sprint("only ", want), func() bool {
+		testwait.Until(t, fmt.Sprint("only ", want), func() bool {
 			var nodes []string
 			for _, n := range r.u.Status().Nodes {
 				nodes = append(nodes, n.Node+" "+n.Version)

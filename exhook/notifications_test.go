@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func earlyHooks(queue int) *exhook.Hooks {
@@ -46,7 +47,7 @@ func TestEarlyAcknowledgedHooksAreAnsweredAtOnceAndDeliveredInOrder(t *testing.T
 	if reply := r.mustCall(hook.ClientAuthenticate, "c", ""); string(reply) != "\x18\x01" {
 		t.Errorf("a deciding hook was answered early: %x", reply)
 	}
-	eventually(t, "one of each client under way", func() bool {
+	testwait.Until(t, "one of each client under way", func() bool {
 		return len(a.got(hook.MessageDelivered))+len(b.got(hook.MessageDelivered)) == 5 && r.u.Status().EarlyWaiting == 50
 	})
 	close(free)
@@ -128,14 +129,14 @@ func TestEarlyAcknowledgedHooksAreTriedAgainAndThenDropped(t *testing.T) {
 	r.mustLoad(node1)
 	failures.Store(2)
 	r.mustCall(hook.ClientConnected, "c", "")
-	eventually(t, "delivered", func() bool { return len(a.got()) == 3 })
-	eventually(t, "off the queue", func() bool { return r.u.Status().EarlyWaiting == 0 })
+	testwait.Until(t, "delivered", func() bool { return len(a.got()) == 3 })
+	testwait.Until(t, "off the queue", func() bool { return r.u.Status().EarlyWaiting == 0 })
 	if s := r.u.Stats(); s.EarlyDropped["client.connected"] != 0 {
 		t.Errorf("%+v", s)
 	}
 	failures.Store(100)
 	r.mustCall(hook.ClientConnected, "c", "")
-	eventually(t, "dropped", func() bool { return r.u.Stats().EarlyDropped["client.connected"] == 1 })
+	testwait.Until(t, "dropped", func() bool { return r.u.Stats().EarlyDropped["client.connected"] == 1 })
 	if n := len(a.got()); n != 3+3 { // each is tried three times
 		t.Errorf("%d attempts", n-3)
 	}
@@ -166,12 +167,12 @@ func TestAProviderThatIsDownHoldsUpNoEarlyNotificationsOfOthers(t *testing.T) {
 	r.mustLoad(node1)
 	r.loaded(a, b)
 	a.kill()
-	eventually(t, "lost", func() bool { return !r.status(a.addr).Connected })
+	testwait.Until(t, "lost", func() bool { return !r.status(a.addr).Connected })
 	for i := range manyCalls {
 		r.mustCall(hook.ClientConnected, fmt.Sprint("c", i), "")
 	}
 	r.mustCall(hook.MessageDelivered, "another", "")
-	eventually(t, "delivered to the one that is there", func() bool { return len(b.got(hook.MessageDelivered)) == 1 })
+	testwait.Until(t, "delivered to the one that is there", func() bool { return len(b.got(hook.MessageDelivered)) == 1 })
 	a.start()
 	if err := r.u.Drain(t.Context()); err != nil {
 		t.Fatal(err)

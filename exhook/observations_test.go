@@ -7,12 +7,13 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // observation waits until the only node has or lacks its hooks.
 func (r *rig) observation(missing bool) (o exhook.Observation) {
 	r.t.Helper()
-	eventually(r.t, "an observation", func() bool {
+	testwait.Until(r.t, "an observation", func() bool {
 		all := r.u.Observations()
 		if len(all) != 1 {
 			return false
@@ -51,7 +52,7 @@ func TestANodeThatHasUnloadedItsHooksIsReportedForAsLongAsItRuns(t *testing.T) {
 			t.Error("the provider counts as not loaded")
 		}
 		r.u.NodeRuns(o, false)
-		eventually(t, "it has left the status", func() bool { return len(r.u.Status().Nodes) == 0 })
+		testwait.Until(t, "it has left the status", func() bool { return len(r.u.Status().Nodes) == 0 })
 		r.u.NodeRuns(o, true)
 		r.awaitHooks(node1, exhook.HooksMissing, "unloaded")
 		r.mustLoad(node1)
@@ -83,7 +84,7 @@ func TestANodeThatHasLoadedItsHooksElsewhereIsNoLongerReported(t *testing.T) {
 		time.Sleep(time.Second)
 		r.awaitHooks(node1, exhook.HooksMissing, "unloaded")
 		r.u.NodeLoadedElsewhere(o, o.At.Add(time.Second))
-		eventually(t, "it has left the status", func() bool { return len(r.u.Status().Nodes) == 0 })
+		testwait.Until(t, "it has left the status", func() bool { return len(r.u.Status().Nodes) == 0 })
 	}, "client.authenticate")
 }
 

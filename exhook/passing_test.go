@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // blockFirst makes a provider keep the notification with topic 0 of the client "slow" until the result is closed.
@@ -37,7 +38,7 @@ func topicsOf(p *provider, client string) (topics []string) {
 
 func awaitTopics(t *testing.T, p *provider, client string, want ...string) {
 	t.Helper()
-	eventually(t, fmt.Sprint("the notifications ", want), func() bool { return len(topicsOf(p, client)) >= len(want) })
+	testwait.Until(t, fmt.Sprint("the notifications ", want), func() bool { return len(topicsOf(p, client)) >= len(want) })
 	if got := topicsOf(p, client); !slices.Equal(got, want) {
 		t.Fatalf("%s: the provider got %v, want %v", client, got, want)
 	}

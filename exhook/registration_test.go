@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // The provider that never responded may be the one that wants the hook.
@@ -22,7 +23,7 @@ func TestHooksThatAnUnknownProviderMayWantFailAndAreNotNeutral(t *testing.T) {
 	_, err := r.call(hook.ClientAuthenticate, "c", "")
 	wantCode(t, err, codes.Unavailable)
 	r.endpoints(a.addr)
-	eventually(t, "neutral once it has left", func() bool {
+	testwait.Until(t, "neutral once it has left", func() bool {
 		reply, err := r.call(hook.ClientAuthenticate, "c", "")
 		return err == nil && string(reply) == "\x08\x01"
 	})
@@ -52,7 +53,7 @@ func TestConfiguredHooksAreAlwaysPartOfTheAnswer(t *testing.T) {
 	if err != nil || shown(got) != "[client.connected message.publish a/#]" {
 		t.Fatal(got, err)
 	}
-	eventually(t, "reported as served by nobody", func() bool {
+	testwait.Until(t, "reported as served by nobody", func() bool {
 		d := r.u.Status().Drift
 		return len(d) == 1 && len(d[0].Unknown) == 0 && fmt.Sprint(d[0].Unserved) == "[message.publish (a/#)]"
 	})
@@ -68,7 +69,7 @@ func TestNamesThatEMQXDoesNotKnowAreLeftOutAndReported(t *testing.T) {
 	if err != nil || shown(got) != "[client.connected]" {
 		t.Fatal(got, err)
 	}
-	eventually(t, "a word in the log", func() bool { return strings.Contains(r.log.String(), `did you mean \"client.connected\"`) })
+	testwait.Until(t, "a word in the log", func() bool { return strings.Contains(r.log.String(), `did you mean \"client.connected\"`) })
 }
 
 func TestChangingTheVersionRepeatsOnProviderLoaded(t *testing.T) {
@@ -102,7 +103,7 @@ func TestCallsAreCountedByNodeUpToAPoint(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually(t, "all counted", func() bool {
+	testwait.Until(t, "all counted", func() bool {
 		n := r.u.Stats().Nodes
 		return len(n) == maxNames+1 && n["emqx@0"] == 1 && n["other"] == 6
 	})
@@ -120,7 +121,7 @@ func TestNodesBeyondTheBoundAreServed(t *testing.T) {
 	}
 	t.Log("a node that loads makes room for itself")
 	r.mustLoad("emqx@new")
-	eventually(t, "at the bound", func() bool { return len(r.u.Status().Nodes) == maxNodes })
+	testwait.Until(t, "at the bound", func() bool { return len(r.u.Status().Nodes) == maxNodes })
 }
 
 func TestAnUpgradedNodeIsKnownInItsNewVersionOnly(t *testing.T) {
@@ -130,7 +131,7 @@ func TestAnUpgradedNodeIsKnownInItsNewVersionOnly(t *testing.T) {
 	if _, err := r.load(hook.V3, node1); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "one node", func() bool {
+	testwait.Until(t, "one node", func() bool {
 		n := r.u.Status().Nodes
 		return len(n) == 1 && n[0].Protocol == "emqx.exhook.v3"
 	})

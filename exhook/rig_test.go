@@ -23,6 +23,7 @@ import (
 	"github.com/mqedge/mqedge/exhook/carrier"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -101,7 +102,7 @@ func (p *provider) answers(f func(ctx context.Context, h received, request []byt
 // start listens at the same address as before.
 func (p *provider) start() {
 	var l net.Listener
-	eventually(p.t, "listening at "+p.addr, func() bool {
+	testwait.Until(p.t, "listening at "+p.addr, func() bool {
 		var err error
 		l, err = p.net.listen(p.addr)
 		return err == nil
@@ -429,7 +430,7 @@ func (r *rig) mustCall(h hook.Hook, client, topic string) []byte {
 // loaded waits until these providers have responded to OnProviderLoaded of all nodes.
 func (r *rig) loaded(providers ...*provider) {
 	r.t.Helper()
-	eventually(r.t, "loaded", func() bool {
+	testwait.Until(r.t, "loaded", func() bool {
 		for _, p := range providers {
 			if s := r.status(p.addr); !s.Loaded || len(s.Nodes) == 0 {
 				return false
@@ -478,17 +479,6 @@ func request(h hook.Hook, client, topic, node string) []byte {
 		}
 	}
 	return append(b, text(metaField[h], string(slices.Concat(text(1, node), text(2, "5.8.9"), text(4, "emqxcl"))))...)
-}
-
-// eventually polls for up to a minute, because an endpoint that is ejected repeatedly may be out for half of that.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !ok(); {
-		if time.Now().After(end) {
-			t.Fatalf("not in time: %s", what)
-		}
-		time.Sleep(2 * time.Millisecond)
-	}
 }
 
 func wantCode(t testing.TB, err error, want codes.Code) {

@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const failTimeout = 10 * time.Second
@@ -154,12 +155,12 @@ func TestACallWaitsForABusyProviderInsteadOfGoingToAnEjectedOne(t *testing.T) {
 
 func TestOnProviderUnloadedWaitsForTheOnProviderLoadedOfATrial(t *testing.T) {
 	withEjected(t, []hook.Hook{hook.ClientAuthenticate}, stuck, func(t *testing.T, r *rig, p, _ *provider) {
-		eventually(t, "a trial", func() bool { return len(p.got(hook.ProviderLoaded)) == 1 })
+		testwait.Until(t, "a trial", func() bool { return len(p.got(hook.ProviderLoaded)) == 1 })
 		r.mustCall(hook.ProviderUnloaded, "", "")
 		time.Sleep(time.Second)
 		if len(p.got(hook.ProviderUnloaded)) > 0 {
 			t.Fatal("both calls are in flight")
 		}
-		eventually(t, "OnProviderUnloaded", func() bool { return len(p.got(hook.ProviderUnloaded)) == 1 })
+		testwait.Until(t, "OnProviderUnloaded", func() bool { return len(p.got(hook.ProviderUnloaded)) == 1 })
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -66,7 +67,7 @@ func unansweredWebSocket(t *testing.T, s *Settings) (*rig, net.Conn, net.Conn) {
 	}))
 	client := r.dial(t)
 	must.Succeed(t, webSocketClient(t, client).WriteMessage(websocket.BinaryMessage, connects("device")["5"]))
-	until(t, "CONNECT", func() bool { return len(nodes) > 0 })
+	testwait.Until(t, "CONNECT", func() bool { return len(nodes) > 0 })
 	node := <-nodes
 	t.Cleanup(func() { node.Close() })
 	return r, client, node
@@ -153,7 +154,7 @@ func TestAFailingWebSocketPortDoesNotCountAgainstTheMQTTPort(t *testing.T) {
 			r := newRig(t, s)
 			must.Succeed(t, webSocketClient(t, r.dial(t)).WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 			r.lines(t, 1)
-			until(t, "a probe of the MQTT port", func() bool { return asked.asked.Load() > 0 })
+			testwait.Until(t, "a probe of the MQTT port", func() bool { return asked.asked.Load() > 0 })
 			for _, e := range p.Status().Endpoints {
 				if e.Ejected || e.FailuresTotal != 0 {
 					t.Errorf("%+v", e)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAllowAndDenyDecideByTheClientsAddress(t *testing.T) {
@@ -122,7 +124,7 @@ func TestMaxConnectionsHoldsInABurstAndPlacesAreReleased(t *testing.T) {
 		for _, c := range served {
 			c.Close()
 		}
-		until(t, "all places free", func() bool { return r.places.Load() == 0 })
+		testwait.Until(t, "all places free", func() bool { return r.places.Load() == 0 })
 		r.lines(t, (round+1)*clients)
 	}
 	for _, l := range r.lines(t, 3*clients) {
@@ -160,7 +162,7 @@ func TestMaxConnectionsPerIPGoesByTheAddressInTheHeader(t *testing.T) {
 		for _, c := range all {
 			c.Close()
 		}
-		until(t, "all places free", func() bool {
+		testwait.Until(t, "all places free", func() bool {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			return len(r.perIP) == 0
@@ -192,5 +194,5 @@ func TestALimitThatComesWithAReloadHoldsForNewConnections(t *testing.T) {
 	}
 	r.Configure(before) // the places taken under the limits are still given back
 	served[0].Close()
-	until(t, "its place is given back", func() bool { return r.places.Load() == 4 })
+	testwait.Until(t, "its place is given back", func() bool { return r.places.Load() == 4 })
 }

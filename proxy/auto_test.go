@@ -16,6 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/web"
@@ -245,7 +246,7 @@ func TestOnePortServesHTTP2AndCalls(t *testing.T) {
 				t.Errorf("%d connections for calls", n)
 			}
 			c.Close("test_over")
-			until(t, "no connection for calls", func() bool { return a.Stats().ActiveGRPC == 0 })
+			testwait.Until(t, "no connection for calls", func() bool { return a.Stats().ActiveGRPC == 0 })
 		case <-time.After(testTimeout):
 			t.Fatal("no connection came to the callers")
 		}

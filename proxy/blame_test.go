@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -86,7 +87,7 @@ func TestAClientThatEveryEndpointRefusesEjectsNone(t *testing.T) {
 				}
 			}
 			if c.refuse == nil || c.refuse[3] != mqtt.QuotaExceeded {
-				until(t, "a probe", func() bool { return asked.asked.Load() > 0 })
+				testwait.Until(t, "a probe", func() bool { return asked.asked.Load() > 0 })
 			}
 			if out := ejected(p); out != nil {
 				t.Errorf("out of use: %v", out)
@@ -106,14 +107,14 @@ func TestSeveralRefusedClientsEjectAnEndpointButOneDoesNot(t *testing.T) {
 			t.Fatalf("got %x", got)
 		}
 	}
-	until(t, "20 connections have ended", func() bool { return r.Stats().Active == 0 })
+	testwait.Until(t, "20 connections have ended", func() bool { return r.Stats().Active == 0 })
 	if out := ejected(p); out != nil {
 		t.Errorf("one client took out %v", out)
 	}
 	for _, id := range []string{"a", "b", "c", "d", "e", "f"} { // half of them meet the bad one
 		visit(t, r, connects(id)["3.1.1"])
 	}
-	until(t, "the bad endpoint is ejected", func() bool { out := ejected(p); return len(out) == 1 && out[0] == bad.addr })
+	testwait.Until(t, "the bad endpoint is ejected", func() bool { out := ejected(p); return len(out) == 1 && out[0] == bad.addr })
 }
 
 func TestAnEndpointThatIsNoBrokerIsEjected(t *testing.T) {
@@ -177,7 +178,7 @@ func TestAProbeDecidesIfNoOtherEndpointIsTried(t *testing.T) {
 			r := newRig(t, s)
 			visit(t, r, connects("one")["3.1.1"])
 			visit(t, r, connects("two")["3.1.1"])
-			until(t, "a probe", func() bool { return asked.asked.Load() > 0 })
+			testwait.Until(t, "a probe", func() bool { return asked.asked.Load() > 0 })
 			if out := ejected(p); out != nil {
 				t.Errorf("out of use: %v", out)
 			}
@@ -205,7 +206,7 @@ func TestAfterAnEjectionDuringConnectAnotherEndpointIsTried(t *testing.T) {
 	r := newRig(t, s)
 	client := r.dial(t)
 	send(t, client, connects("waits")["3.1.1"])
-	until(t, "the hung endpoint has CONNECT", func() bool { return hung.dials.Load() == 1 })
+	testwait.Until(t, "the hung endpoint has CONNECT", func() bool { return hung.dials.Load() == 1 })
 	for range 10 {
 		l, err := p.Take(p.Members()[0].ID)
 		must.Succeed(t, err)
@@ -247,10 +248,10 @@ func TestALateConnackCountsAndAClosedClientEndsTheWait(t *testing.T) {
 			patient, impatient := r.dial(t), r.dial(t)
 			send(t, patient, connects("patient")["3.1.1"])
 			send(t, impatient, connects("impatient")["3.1.1"])
-			until(t, "both have sent CONNECT", func() bool { return e.dials.Load() == 2 })
+			testwait.Until(t, "both have sent CONNECT", func() bool { return e.dials.Load() == 2 })
 			impatient.Close()
 			<-left // before connack_timeout
-			until(t, "a probe", func() bool { return asked.asked.Load() > 0 })
+			testwait.Until(t, "a probe", func() bool { return asked.asked.Load() > 0 })
 			close(release)
 			receiveText(t, patient, string(connack))
 			if e := p.Status().Endpoints[0]; e.Ejected || e.FailuresTotal != 0 {
@@ -278,9 +279,9 @@ func TestASilentEndpointIsNotBlamedIfTheOthersAreSilentToo(t *testing.T) {
 			for i, c := range clients {
 				send(t, c, connects(string(rune('a' + i)))["3.1.1"])
 			}
-			until(t, "both wait", func() bool { return silent.dials.Load() == 2 })
+			testwait.Until(t, "both wait", func() bool { return silent.dials.Load() == 2 })
 			if busy {
-				until(t, "they are served elsewhere", func() bool {
+				testwait.Until(t, "they are served elsewhere", func() bool {
 					l, err := p.Take(p.Members()[1].ID)
 					must.Succeed(t, err)
 					l.Answered(time.Millisecond)
@@ -291,7 +292,7 @@ func TestASilentEndpointIsNotBlamedIfTheOthersAreSilentToo(t *testing.T) {
 			for _, c := range clients {
 				receiveText(t, c, string(connack))
 			}
-			until(t, "both are counted", func() bool { return p.Status().Endpoints[0].FailuresTotal == 2 })
+			testwait.Until(t, "both are counted", func() bool { return p.Status().Endpoints[0].FailuresTotal == 2 })
 			if got := len(ejected(p)) == 1; got != busy {
 				t.Errorf("ejected: %v, want %v", got, busy)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestOperatorsSeeWhatClientsUse(t *testing.T) {
@@ -28,7 +29,7 @@ func TestOperatorsSeeWhatClientsUse(t *testing.T) {
 		send(t, client, connects("with " + mqttVersion)[mqttVersion])
 		receive(t, client, len(connack))
 	}
-	until(t, "three connections", func() bool {
+	testwait.Until(t, "three connections", func() bool {
 		return r.Stats().MQTTVersions["5"]+r.Stats().MQTTVersions["3.1"]+r.Stats().MQTTVersions["3.1.1"] == 3
 	})
 	if got := r.Stats().TLSVersions; got["1.0"] != 1 || got["1.1"] != 0 || got["1.2"] != 1 || got["1.3"] != 1 || got["none"] != 0 {
@@ -49,7 +50,7 @@ func TestOperatorsSeeWhatClientsUse(t *testing.T) {
 		}
 	}
 	clients["3.1"].Close()
-	until(t, "the end of the old client", func() bool {
+	testwait.Until(t, "the end of the old client", func() bool {
 		got := r.Stats()
 		return got.TLSVersions["1.0"] == 0 && got.TLSCiphers["TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA"] == 0 && got.Protocols["mqtt"] == 2
 	})
@@ -73,7 +74,7 @@ func TestTheTLSVersionOfAClientMayComeFromALoadBalancer(t *testing.T) {
 		client := r.dial(t)
 		send(t, client, append(sent.Bytes(), connects("dev-7")["5"]...))
 		receive(t, client, len(connack))
-		until(t, "a connection", func() bool { return r.Stats().TLSVersions[want] == 1 })
+		testwait.Until(t, "a connection", func() bool { return r.Stats().TLSVersions[want] == 1 })
 		if all := r.list("dev-7", 0); len(all) != 1 || all[0].TLSVersion != want {
 			t.Errorf("%q: %+v", name, all)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -50,7 +51,7 @@ func TestAnAuthorityThatAsksOverTLSIsNotARefusedClient(t *testing.T) {
 				if tls.Client(r.dial(t), config).Handshake() == nil {
 					t.Error("a challenge that does not exist was answered")
 				}
-				until(t, "the second one is counted", func() bool { return r.Stats().Closed["acme_challenge"] == 2 })
+				testwait.Until(t, "the second one is counted", func() bool { return r.Stats().Closed["acme_challenge"] == 2 })
 				if s := r.Stats(); len(s.Refused) != 0 || s.LastRefusal != "" {
 					t.Errorf("%+v", s)
 				}

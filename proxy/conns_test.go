@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -18,7 +19,7 @@ import (
 // open waits until exactly n connections are open, and returns them.
 func (r *rig) open(t testing.TB, n int) (open []served.Conn) {
 	t.Helper()
-	until(t, "the connections are open", func() bool {
+	testwait.Until(t, "the connections are open", func() bool {
 		open = slices.DeleteFunc(slices.Collect(r.Conns()), func(c served.Conn) bool { return c.Info().State != served.Open })
 		return len(open) == n
 	})
@@ -61,7 +62,7 @@ func dialEach(t *testing.T, r *rig, n int) map[string]net.Conn {
 		send(t, all[id], connectAs(id, ""))
 		receiveText(t, all[id], string(connack))
 	}
-	until(t, "all are served", func() bool { return r.Stats().HalfOpen == 0 })
+	testwait.Until(t, "all are served", func() bool { return r.Stats().HalfOpen == 0 })
 	return all
 }
 
@@ -74,7 +75,7 @@ func arrivals(s *Settings) <-chan served.Arrival {
 
 func nextArrival(t *testing.T, reported <-chan served.Arrival) served.Arrival {
 	t.Helper()
-	until(t, "an arrival", func() bool { return len(reported) > 0 })
+	testwait.Until(t, "an arrival", func() bool { return len(reported) > 0 })
 	return <-reported
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/ports"
 )
@@ -87,7 +88,7 @@ func TestConnectionsAreSpreadOverTheSourceAddresses(t *testing.T) {
 			c.SetLinger(0)
 			c.Close()
 		}
-		until(t, "all ports given back", func() bool { return len(inUse(set)) == 0 })
+		testwait.Until(t, "all ports given back", func() bool { return len(inUse(set)) == 0 })
 	}
 }
 
@@ -123,7 +124,7 @@ func TestWhenASourceIsFullTheNextServesAndThenTheNextEndpoint(t *testing.T) {
 	}
 	first.SetLinger(0)
 	first.Close()
-	until(t, "a port of the first endpoint", func() bool { return inUse(set)[here] == 1 }) // the other is that of the second endpoint
+	testwait.Until(t, "a port of the first endpoint", func() bool { return inUse(set)[here] == 1 }) // the other is that of the second endpoint
 	dialThrough(t, r, a)
 }
 
@@ -195,8 +196,8 @@ func TestEveryFailureReleasesThePort(t *testing.T) {
 			client := r.dial(t)
 			send(t, client, connects("device")["5"])
 			if c.reason == "kicked" {
-				until(t, "a port in use", func() bool { return len(inUse(set)) == 1 })
-				until(t, "the client id", func() bool { return r.Kick("device") == 1 })
+				testwait.Until(t, "a port in use", func() bool { return len(inUse(set)) == 1 })
+				testwait.Until(t, "the client id", func() bool { return r.Kick("device") == 1 })
 			}
 			if line := r.lines(t, 1)[0]; line.Reason != c.reason {
 				t.Errorf("access log: %+v, want %s", line, c.reason)

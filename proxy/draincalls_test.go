@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -69,7 +70,7 @@ func TestADrainOfCallsServesTheLatestConnections(t *testing.T) {
 	idle, late := r.dial(t), r.dial(t)
 	send(t, idle, header)
 	<-calls.served
-	until(t, "two connections", func() bool { return r.Stats().Active == 2 })
+	testwait.Until(t, "two connections", func() bool { return r.Stats().Active == 2 })
 
 	drained := make(chan struct{})
 	go func() {
@@ -98,7 +99,7 @@ func TestADrainOfCallsDoesNotWaitForeverForASilentClient(t *testing.T) {
 	s.Trust = prefixes("127.0.0.1/32")
 	r := newRig(t, s)
 	silent := r.dial(t)
-	until(t, "a connection", func() bool { return r.Stats().Active == 1 })
+	testwait.Until(t, "a connection", func() bool { return r.Stats().Active == 1 })
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	DrainCalls(ctx, []*Listener{r.Listener})

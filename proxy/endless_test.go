@@ -10,6 +10,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -84,7 +85,7 @@ func TestEventStreamsEndCleanlyWhileOtherResponsesFinish(t *testing.T) {
 				t.Errorf("an ordinary response ended with %q, %v", rest, err)
 			}
 		}
-		until(t, "the endpoint is empty", func() bool { return r.pool.Connections(addr) == 0 && len(r.at(addr)) == 0 })
+		testwait.Until(t, "the endpoint is empty", func() bool { return r.pool.Connections(addr) == 0 && len(r.at(addr)) == 0 })
 	})
 }
 
@@ -122,7 +123,7 @@ func TestAWebSocketOfAnApplicationBelongsToItsEndpoint(t *testing.T) {
 		t.Errorf("%+v has the destination %q", c.Info(), to)
 	}
 	c.Close(reason.EndpointDrained, 0)
-	until(t, "the endpoint is empty", func() bool { return r.pool.Connections(addr) == 0 })
+	testwait.Until(t, "the endpoint is empty", func() bool { return r.pool.Connections(addr) == 0 })
 }
 
 func TestAnEventStreamDoesNotDelayAShutdown(t *testing.T) {
@@ -133,6 +134,6 @@ func TestAnEventStreamDoesNotDelayAShutdown(t *testing.T) {
 		if _, err := io.ReadAll(body); err != nil {
 			t.Errorf("it ended with %v", err)
 		}
-		until(t, "the connection is closed", func() bool { return r.Stats().Active == 0 })
+		testwait.Until(t, "the connection is closed", func() bool { return r.Stats().Active == 0 })
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // inChild runs the test by itself in a process whose limits it may change, and
@@ -66,7 +67,7 @@ func TestOutOfFilesTheAcceptLoopWaitsWithoutSpinningAndRecovers(t *testing.T) {
 	began := time.Now()
 	r.serve()
 	// The pauses begin at 5 ms and double up to 250 ms. Without that limit, 20 attempts would take most of an hour.
-	until(t, "20 attempts", func() bool { return r.Stats().AcceptErrors >= 20 })
+	testwait.Until(t, "20 attempts", func() bool { return r.Stats().AcceptErrors >= 20 })
 	if took := time.Since(began); took < 3*time.Second {
 		t.Errorf("it tried 20 times in %v", took)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
@@ -196,7 +197,7 @@ func TestTheConnectRateAppliesBehindABalancer(t *testing.T) {
 	s := behindBalancer()
 	s.ConnectRate = admit.Limit{PerSecond: 1, Burst: 1}
 	r := newRig(t, s, broker)
-	until(t, "a client over the rate", func() bool {
+	testwait.Until(t, "a client over the rate", func() bool {
 		return introduce(t, forwardedClient(t, r.dial(t), xForwardedFor("203.0.113.1")), "eager") == mqtt.ConnectionRateExceeded
 	})
 	if l := r.lines(t, 1)[0]; l.Reason != "connect_rate" || l.Status != 503 || l.ForwardedAddr != "203.0.113.1" {

@@ -11,6 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -163,7 +164,7 @@ func TestAKickDoesNotWaitForTheEndOfADrain(t *testing.T) {
 	send(t, client, publish)
 	receive(t, broker, len(publish))
 	c := r.conns.all()[0]
-	until(t, "the relay has the connection", func() bool { return !isSettingUp(c) })
+	testwait.Until(t, "the relay has the connection", func() bool { return !isSettingUp(c) })
 	c.closeGracefully(endpointDrained, time.Hour)
 	r.Kick("device")
 	if got, want := receiveEnd(t, client), []byte{0xe0, 2, 0x9c, 0}; !bytes.Equal(got, want) {
@@ -196,7 +197,7 @@ func TestAClientThatIsNotServedYetIsRefusedDuringADrain(t *testing.T) {
 		client := r.dial(t)
 		packet := connects("late")[version]
 		send(t, client, packet[:5])
-		until(t, "the connection", func() bool { return r.Stats().Active == 1 })
+		testwait.Until(t, "the connection", func() bool { return r.Stats().Active == 1 })
 		r.closeEach(reason.Shutdown, time.Hour)
 		send(t, client, packet[5:])
 		if got := receiveEnd(t, client); !bytes.Equal(got, words) {

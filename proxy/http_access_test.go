@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -73,7 +74,7 @@ func TestANewDenyAppliesToOpenConnections(t *testing.T) {
 	ask(t, requests, "Host: dash")
 	ask(t, upgrading, "Host: dash")
 	send(t, connecting, connects("device")["5"][:1])
-	until(t, "a client in its CONNECT", func() bool { return a.Stats().HalfOpen == 1 })
+	testwait.Until(t, "a client in its CONNECT", func() bool { return a.Stats().HalfOpen == 1 })
 
 	after := *a.settings.Load()
 	after.Deny = networks("127.0.0.1/32")
@@ -115,7 +116,7 @@ func TestRequestsBehindABalancerCountTowardsTheLimitOfTheirClient(t *testing.T) 
 		t.Errorf("the same client got %d, another %d", same, other)
 	}
 	close(finish)
-	until(t, "a free place", func() bool { return statusOf("203.0.113.1") == 200 })
+	testwait.Until(t, "a free place", func() bool { return statusOf("203.0.113.1") == 200 })
 }
 
 func TestNothingAfterABrokenBodyIsTakenForARequest(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -206,10 +207,10 @@ func TestAConnectionIsHalfOpenUntilItsFirstRequest(t *testing.T) {
 		r := newRig(t, s)
 		slow := r.dial(t)
 		send(t, slow, []byte(first[:10]))
-		until(t, "a half-open connection", func() bool { return r.Stats().HalfOpen == 1 })
+		testwait.Until(t, "a half-open connection", func() bool { return r.Stats().HalfOpen == 1 })
 		receiveEnd(t, r.dial(t))
 		r.wantRefused(t, "max_half_open", 503)
 		send(t, slow, []byte(first[10:]))
-		until(t, "a served connection", func() bool { return r.Stats().Protocols[string(p)] == 1 && r.Stats().HalfOpen == 0 })
+		testwait.Until(t, "a served connection", func() bool { return r.Stats().Protocols[string(p)] == 1 && r.Stats().HalfOpen == 0 })
 	}
 }

@@ -3,6 +3,8 @@ package proxy
 import (
 	"net"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestLiveConnectionsAreListed(t *testing.T) {
@@ -21,11 +23,11 @@ func TestLiveConnectionsAreListed(t *testing.T) {
 		}
 	}
 	silent := r.dial(t) // is only in its handshake
-	until(t, "four connections", func() bool { return len(r.list("", 0)) == 4 })
+	testwait.Until(t, "four connections", func() bool { return len(r.list("", 0)) == 4 })
 
 	size := uint64(len(connects("a")["5"]))
 	var c Connection
-	until(t, "the bytes of a, which are counted after they are passed on", func() bool {
+	testwait.Until(t, "the bytes of a, which are counted after they are passed on", func() bool {
 		if got := r.list("a", 0); len(got) == 1 {
 			c = got[0]
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -217,7 +218,7 @@ func TestConnectionsEndDuringALiveMove(t *testing.T) {
 			next.Close()
 			l.client.Close()
 			l.wantClosed(t, why)
-			until(t, "the result of the move", func() bool { return len(l.results) > 0 })
+			testwait.Until(t, "the result of the move", func() bool { return len(l.results) > 0 })
 		})
 	}
 }
@@ -351,7 +352,7 @@ func TestAWebSocketFrameMayBeIncompleteAtTheEndOfALiveMove(t *testing.T) {
 	up, down := ws.AppendClientFrame(nil, payload), ws.AppendFrame(nil, slices.Concat(pingresp, payload))
 	before := l.Stats().BytesIn
 	send(t, client, up[:9])
-	until(t, "the first part has been read", func() bool { return l.Stats().BytesIn == before+9 })
+	testwait.Until(t, "the first part has been read", func() bool { return l.Stats().BytesIn == before+9 })
 	l.takeOver(next)
 	send(t, node, down[:9])
 	l.wantResult(served.Moved, "")

@@ -16,6 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -129,7 +130,7 @@ func (l *liveRig) accept() *node {
 	t := l.t
 	t.Helper()
 	var tcp *net.TCPConn
-	until(t, "a connection to a node", func() bool {
+	testwait.Until(t, "a connection to a node", func() bool {
 		select {
 		case tcp = <-l.connected:
 		default:
@@ -226,7 +227,7 @@ func (l *liveRig) completeMove(next *node) {
 
 func (l *liveRig) wantResult(outcome served.MoveOutcome, why string) served.MoveResult {
 	l.t.Helper()
-	until(l.t, "the result of the move", func() bool { return len(l.results) > 0 })
+	testwait.Until(l.t, "the result of the move", func() bool { return len(l.results) > 0 })
 	r := <-l.results
 	if r.Outcome != outcome || r.Reason != why {
 		l.t.Fatalf("%+v, want outcome %d and reason %q", r, outcome, why)

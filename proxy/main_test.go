@@ -42,18 +42,6 @@ const testTimeout = 30 * time.Second
 // brief is a timeout that a test waits for, and within which another step must succeed even on a busy host.
 const brief = 3 * time.Second
 
-// until polls for what comes about without a signal.
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(testTimeout)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("never came about: %s", what)
-		}
-		<-time.After(2 * time.Millisecond)
-	}
-}
-
 func send(t testing.TB, c net.Conn, b []byte) {
 	t.Helper()
 	if _, err := c.Write(b); err != nil {

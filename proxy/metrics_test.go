@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestTheMetricsAreTheReleasedOnes(t *testing.T) {
@@ -127,7 +128,7 @@ func TestTheTimeToConnackShowsWhoNeededIt(t *testing.T) {
 		e := newEndpoint(t, nil)
 		r := newRig(t, settings(MQTT), e.addr)
 		client := r.dial(t)
-		until(t, "the connection", func() bool { return r.Stats().Active == 1 })
+		testwait.Until(t, "the connection", func() bool { return r.Stats().Active == 1 })
 		if who == "client" {
 			<-time.After(slow)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // The same session is served by one process and by three in a row.
@@ -75,7 +76,7 @@ func TestAMovedConnectionIsListedAsBefore(t *testing.T) {
 	before, after := newRig(t, s, e.addr), newProcess(t, s, e.addr)
 	client, broker := attend(t, before, e, func(c *net.TCPConn) stream { return tlsClient(t, c, clientTLS(t)) }, "5")
 	exchange(t, client, broker)
-	until(t, "the message is counted", func() bool { // That happens after it has been written.
+	testwait.Until(t, "the message is counted", func() bool { // That happens after it has been written.
 		return int(before.list("device", 0)[0].BytesOut) > len(published)
 	})
 	was := before.list("device", 0)[0]
@@ -116,7 +117,7 @@ func TestNoByteIsLostWhileAConnectionMoves(t *testing.T) {
 				}
 				rigs := []*rig{newRig(t, s, e.addr), newProcess(t, s, e.addr)}
 				client := enter(rigs[0].dial(t))
-				until(t, "the first move", func() bool { // not before the first payload of a TLS 1.3 endpoint
+				testwait.Until(t, "the first move", func() bool { // not before the first payload of a TLS 1.3 endpoint
 					send(t, client, []byte("hello"))
 					receiveText(t, client, "hello")
 					return rigs[0].moveTo(t, rigs[1]) == 1
@@ -170,11 +171,11 @@ func TestAWebSocketMovesWithinAFrame(t *testing.T) {
 			}
 			return 0
 		}
-		until(t, "the relay has the connection", func() bool { return served() > 0 })
+		testwait.Until(t, "the relay has the connection", func() bool { return served() > 0 })
 		had := served()
 		frame := append([]byte{0x82, 0x80 | byte(len(published)), 0, 0, 0, 0}, published...) // masked with zeros
 		send(t, wire, frame[:9])
-		until(t, "the first bytes of the frame", func() bool { return served() == had+9 })
+		testwait.Until(t, "the first bytes of the frame", func() bool { return served() == had+9 })
 		if n := before.moveTo(t, after); n != 1 {
 			t.Fatalf("%d moved", n)
 		}

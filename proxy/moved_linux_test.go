@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -58,7 +59,7 @@ func TestAnExchangeThatBeganBeforeAMoveIsWaitedFor(t *testing.T) {
 	publish := []byte{0x34, 6, 0, 1, 'q', 0, 7, 0} // QoS 2, identifier 7
 	send(t, client, publish)
 	receive(t, broker, len(publish))
-	until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
+	testwait.Until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
 	after.conns.all()[0].closeGracefully(endpointDrained, time.Hour)
 	for _, step := range []struct {
 		from, to net.Conn
@@ -89,7 +90,7 @@ func TestADrainThatHasBegunGoesOnAfterAMove(t *testing.T) {
 		send(t, client, publish)
 		receive(t, broker, len(publish))
 		before.conns.all()[0].closeGracefully(endpointDrained, time.Hour)
-		until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
+		testwait.Until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
 		send(t, broker, []byte{0x50, 3, 0, 7, 0x97}) // PUBREC, which ends the exchange
 		if got, want := receiveEnd(t, client), []byte{0x50, 3, 0, 7, 0x97, 0xe0, 2, 0x9c, 0}; !bytes.Equal(got, want) {
 			t.Errorf("the client got %x, want %x", got, want)
@@ -153,7 +154,7 @@ func TestAMovedConnectionKeepsItsPlaceAmongTheLimits(t *testing.T) {
 		late := after.dial(t)
 		send(t, late, connects("late")["5"])
 		receiveEnd(t, late)
-		until(t, "a refusal for "+reason, func() bool { return after.Stats().Refused[reason] == 1 })
+		testwait.Until(t, "a refusal for "+reason, func() bool { return after.Stats().Refused[reason] == 1 })
 	}
 	before.moveTo(t, after)
 	refused("max_connections_per_ip")
@@ -210,7 +211,7 @@ func TestASilentClientIsClosedOnTimeAfterAMove(t *testing.T) {
 	broker := e.next(t)
 	send(t, broker, connack)
 	receive(t, client, len(connack))
-	until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
+	testwait.Until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
 	receiveEnd(t, client)
 	if l := after.wantClosed(t, "keepalive_timeout"); l.KeepAlive != 5 || time.Since(began) < 4*time.Second {
 		t.Errorf("closed after %v: %+v", time.Since(began), l)
@@ -292,7 +293,7 @@ func TestConnectionsThatCannotMoveAreCountedByReason(t *testing.T) {
 	client, broker = attend(t, plain, e, onTCP, "5")
 	exchange(t, client, broker)
 	late := plain.dial(t)
-	until(t, "two connections", func() bool { return plain.Stats().Active == 2 })
+	testwait.Until(t, "two connections", func() bool { return plain.Stats().Active == 2 })
 
 	calls := newCallers()
 	hooks := settings(GRPC)
@@ -333,7 +334,7 @@ func TestAConnectionMovesOnceItIsServed(t *testing.T) {
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
 	client := before.dial(t)
-	until(t, "the connection", func() bool { return before.Stats().Active == 1 })
+	testwait.Until(t, "the connection", func() bool { return before.Stats().Active == 1 })
 	m := NewMover([]*Listener{before.Listener}, everything)
 	if moving := m.Next(1); moving != nil {
 		t.Fatal("it moves before it is served")
@@ -343,7 +344,7 @@ func TestAConnectionMovesOnceItIsServed(t *testing.T) {
 	receive(t, broker, len(connects("device")["5"]))
 	send(t, broker, connackOf(5, 0))
 	receive(t, client, len(connackOf(5, 0)))
-	until(t, "the move", func() bool {
+	testwait.Until(t, "the move", func() bool {
 		moving := m.Next(1)
 		for _, one := range moving {
 			pass(t, one, after)
@@ -360,7 +361,7 @@ func TestAnAdoptedConnectionArrivesWithItsOriginalTime(t *testing.T) {
 	send(t, before.dial(t), connects("device")["5"])
 	want, old := nextArrival(t, reported), before.open(t, 1)[0]
 	moved := time.Now()
-	until(t, "it has moved", func() bool { return before.moveTo(t, after) == 1 })
+	testwait.Until(t, "it has moved", func() bool { return before.moveTo(t, after) == 1 })
 	got := nextArrival(t, reported)
 	if want.At = got.At; got != want || !got.At.Before(moved) {
 		t.Errorf("got %+v, want %+v from before %v", got, want, moved)

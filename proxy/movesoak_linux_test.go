@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // Connections are moved at any moment of their lives, from a process that still accepts to another one and back.
@@ -56,7 +58,7 @@ func TestClientsComeAndGoWhileConnectionsMove(t *testing.T) {
 			if n := <-moves; n == 0 {
 				t.Error("none has moved")
 			}
-			until(t, "a line in an access log for each connection", func() bool {
+			testwait.Until(t, "a line in an access log for each connection", func() bool {
 				return rigs[0].Stats().Closed["client_closed"]+rigs[1].Stats().Closed["client_closed"] == connections
 			})
 		})

@@ -13,6 +13,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -42,7 +43,7 @@ func newPacedRig(t *testing.T, s *Settings, l admit.Limit, endpoints ...string) 
 
 func (r *rig) awaitWaiting(t *testing.T, n int) {
 	t.Helper()
-	until(t, fmt.Sprintf("%d wait", n), func() bool { return r.Stats().Waiting == n })
+	testwait.Until(t, fmt.Sprintf("%d wait", n), func() bool { return r.Stats().Waiting == n })
 }
 
 func TestConnectionsBeyondTheRateWaitAndAreServedInTheEnd(t *testing.T) {
@@ -106,7 +107,7 @@ func TestAClientGetsAReasonIfTheQueueIsFull(t *testing.T) {
 			if got := receiveEnd(t, client); string(got) != string(answers[version]) {
 				t.Errorf("told % x, want % x", got, answers[version])
 			}
-			until(t, "it is counted", func() bool { return r.Stats().Refused["connect_rate"] == 1 })
+			testwait.Until(t, "it is counted", func() bool { return r.Stats().Refused["connect_rate"] == 1 })
 		})
 	}
 }
@@ -122,7 +123,7 @@ func TestBeforeTLSAndInTCPARefusalIsAPlainClose(t *testing.T) {
 		if got := receiveEnd(t, r.dial(t)); len(got) != 0 {
 			t.Errorf("%s: told % x", p, got)
 		}
-		until(t, "it is counted", func() bool { return r.Stats().Refused["connect_rate"] == 1 })
+		testwait.Until(t, "it is counted", func() bool { return r.Stats().Refused["connect_rate"] == 1 })
 	}
 }
 
@@ -133,7 +134,7 @@ func TestAClientThatWaitsTooLongIsRefused(t *testing.T) {
 	for _, c := range clients {
 		receiveEnd(t, c)
 	}
-	until(t, "they are counted", func() bool { return r.Stats().Refused["connect_rate"] == 3 })
+	testwait.Until(t, "they are counted", func() bool { return r.Stats().Refused["connect_rate"] == 3 })
 	e.wantNoDials(t)
 }
 
@@ -148,7 +149,7 @@ func TestAClientThatClosesReleasesItsPlaceInTheQueue(t *testing.T) {
 		c := r.dial(t)
 		r.awaitWaiting(t, 1)
 		end(c)
-		until(t, "it is gone", func() bool { return r.Stats().Refused["client_gone"] == uint64(i+1) })
+		testwait.Until(t, "it is gone", func() bool { return r.Stats().Refused["client_gone"] == uint64(i+1) })
 		r.awaitWaiting(t, 0)
 	}
 }
@@ -199,7 +200,7 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 		from("192.0.2.1")
 	}
 	refused := func(n int) {
-		until(t, fmt.Sprintf("%d are refused", n), func() bool { return r.Stats().Refused["connect_rate"] == uint64(n) })
+		testwait.Until(t, fmt.Sprintf("%d are refused", n), func() bool { return r.Stats().Refused["connect_rate"] == uint64(n) })
 	}
 	refused(flood - queue)
 	from("203.0.113.1")
@@ -252,14 +253,14 @@ func TestFullHandshakesWaitAndResumedOnesDoNot(t *testing.T) {
 				go func() { shaken <- c.Handshake() }()
 			}
 			full := func() int { return r.Stats().WaitingFull }
-			until(t, "they wait", func() bool { return full() == len(waiting) })
+			testwait.Until(t, "they wait", func() bool { return full() == len(waiting) })
 			r.Configure(&limited)
 			again := tlsClient(t, r.dial(t), config)
 			if n := full(); !again.ConnectionState().DidResume || n != len(waiting) {
 				t.Errorf("resumed %v, while %d wait", again.ConnectionState().DidResume, n)
 			}
 			hello(again)
-			until(t, "they have waited for longer than a handshake may take", func() bool {
+			testwait.Until(t, "they have waited for longer than a handshake may take", func() bool {
 				return time.Since(began) > hurried.HandshakeTimeout+2*time.Second/10
 			})
 			after := *s
@@ -290,7 +291,7 @@ func TestAFullHandshakeWithoutAPlaceIsClosedWithoutAnAlert(t *testing.T) {
 	if err == nil || errors.As(err, &op) && op.Op == "remote error" {
 		t.Errorf("told %v", err)
 	}
-	until(t, "it is counted", func() bool { return r.Stats().Refused["handshake_rate"] == 1 })
+	testwait.Until(t, "it is counted", func() bool { return r.Stats().Refused["handshake_rate"] == 1 })
 	if n := r.handshakes[handshakeFailed].Load(); n != 0 {
 		t.Errorf("%d handshakes are counted as failed", n)
 	}
@@ -303,11 +304,11 @@ func TestARefusedClientDoesNotUseUpTheHandshakeRate(t *testing.T) {
 	s.MaxConnections, s.FullHandshakes = 1, admit.Limit{PerSecond: 1000, Queue: 100}
 	r := newRig(t, s, e.addr)
 	r.dial(t)
-	until(t, "the place is taken", func() bool { return r.places.Load() == 1 })
+	testwait.Until(t, "the place is taken", func() bool { return r.places.Load() == 1 })
 	if err := tls.Client(r.dial(t), clientTLS(t)).Handshake(); err == nil {
 		t.Error("a full handshake was made only to say that there is no place")
 	}
-	until(t, "it is counted", func() bool { return r.Stats().Refused["max_connections"] == 1 })
+	testwait.Until(t, "it is counted", func() bool { return r.Stats().Refused["max_connections"] == 1 })
 }
 
 func TestMaxHalfOpenCountsThoseThatAreNotServedYet(t *testing.T) {
@@ -321,18 +322,18 @@ func TestMaxHalfOpenCountsThoseThatAreNotServedYet(t *testing.T) {
 		send(t, c, connect("a", 0))
 		receive(t, c, len(connack))
 	}
-	until(t, "none is half open", func() bool { return r.Stats().HalfOpen == 0 })
+	testwait.Until(t, "none is half open", func() bool { return r.Stats().HalfOpen == 0 })
 	var silent []*net.TCPConn
 	for range limit {
 		silent = append(silent, r.dial(t))
 	}
-	until(t, "all places are taken", func() bool { return r.Stats().HalfOpen == limit })
+	testwait.Until(t, "all places are taken", func() bool { return r.Stats().HalfOpen == limit })
 	if got := receiveEnd(t, r.dial(t)); len(got) != 0 {
 		t.Errorf("told % x", got)
 	}
-	until(t, "it is counted", func() bool { return r.Stats().Refused["max_half_open"] == 1 })
+	testwait.Until(t, "it is counted", func() bool { return r.Stats().Refused["max_half_open"] == 1 })
 	silent[0].Close()
-	until(t, "its place is free", func() bool { return r.Stats().HalfOpen == limit-1 })
+	testwait.Until(t, "its place is free", func() bool { return r.Stats().HalfOpen == limit-1 })
 	c := r.dial(t)
 	send(t, c, connect("a", 0))
 	if got, err := c.Read(make([]byte, 1)); got != 1 || err == io.EOF {

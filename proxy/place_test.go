@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/admit"
 )
 
@@ -18,14 +19,14 @@ func newFullRig(t *testing.T, s *Settings, queue int, wait time.Duration) (r *ri
 		send(t, served, []byte("x"))
 		receive(t, served, 1)
 	}
-	until(t, "the place is taken", func() bool { return r.places.Load() == 1 })
+	testwait.Until(t, "the place is taken", func() bool { return r.places.Load() == 1 })
 	return r, served
 }
 
 // awaitPlaces waits until n wait for one of the places.
 func (r *rig) awaitPlaces(t *testing.T, n int) {
 	t.Helper()
-	until(t, "they wait", func() bool { return r.Stats().WaitingPlace == n && r.Stats().Waiting == n })
+	testwait.Until(t, "they wait", func() bool { return r.Stats().WaitingPlace == n && r.Stats().Waiting == n })
 }
 
 func TestClientsBeyondMaxConnectionsWaitInTheOrderOfArrival(t *testing.T) {

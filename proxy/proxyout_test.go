@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestTheHeaderAndTheConnectAreOneWrite(t *testing.T) {
@@ -50,7 +51,7 @@ func TestTheHeaderAndTheConnectAreOneWrite(t *testing.T) {
 				}
 				send(t, server, connack)
 				receiveText(t, client, string(connack)) // unread bytes would make the close a reset
-				until(t, "a connection listed with the bytes of its CONNECT", func() bool {
+				testwait.Until(t, "a connection listed with the bytes of its CONNECT", func() bool {
 					got := r.list("", 0)
 					return len(got) == 1 && got[0].BytesIn == uint64(len(packet))
 				})

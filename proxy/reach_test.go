@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
@@ -218,7 +219,7 @@ func TestAConnectionThatIsToEndTriesNoFurtherEndpoint(t *testing.T) {
 	r := newRig(t, s, a.addr, b.addr)
 	client := r.dial(t)
 	send(t, client, connect("unwanted", 0))
-	until(t, "a dial", func() bool { return a.dials.Load()+b.dials.Load() == 1 })
+	testwait.Until(t, "a dial", func() bool { return a.dials.Load()+b.dials.Load() == 1 })
 	if n := r.Kick("unwanted"); n != 1 {
 		t.Errorf("kicked %d", n)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/web"
@@ -366,10 +367,10 @@ func TestADrainEndsIdleConnectionsAtOnceAndFinishesRequests(t *testing.T) {
 			io.WriteString(w, "done")
 		}))
 		r.do(t, "GET", "/", "") // this connection is idle afterwards
-		until(t, "an idle connection", func() bool { return r.Stats().Active == 1 })
+		testwait.Until(t, "an idle connection", func() bool { return r.Stats().Active == 1 })
 		all := []*Listener{r.Listener}
 		EndIdle(all)
-		until(t, "the end of the idle connection", func() bool { return r.Stats().Active == 0 })
+		testwait.Until(t, "the end of the idle connection", func() bool { return r.Stats().Active == 0 })
 		result := make(chan string)
 		go func() {
 			answer, text := r.do(t, "GET", "/slow", "")
@@ -384,7 +385,7 @@ func TestADrainEndsIdleConnectionsAtOnceAndFinishesRequests(t *testing.T) {
 		if got := <-result; got != "donetrue" {
 			t.Errorf("the request in progress got %s", got)
 		}
-		until(t, "the end of the other one", func() bool { return r.Stats().Active == 0 })
+		testwait.Until(t, "the end of the other one", func() bool { return r.Stats().Active == 0 })
 		if closed := r.Stats().Closed; closed["shutdown"] != 2 {
 			t.Errorf("closed: %v", closed)
 		}
@@ -398,7 +399,7 @@ func TestDuringAnUpgradeAnIdleConnectionIsAnsweredOnceMore(t *testing.T) {
 	if answer, text := r.do(t, "POST", "/", "content"); text != "done" || !answer.Close || r.Stats().Accepted != 1 {
 		t.Errorf("got %q, the connection ends: %v, connections: %d", text, answer.Close, r.Stats().Accepted)
 	}
-	until(t, "the connection is closed", func() bool { return r.Stats().Active == 0 })
+	testwait.Until(t, "the connection is closed", func() bool { return r.Stats().Active == 0 })
 }
 
 func TestAnUploadThatStopsIsATimeout(t *testing.T) {

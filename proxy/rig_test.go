@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -201,7 +202,7 @@ type line struct {
 func (r *rig) lines(t testing.TB, n int) []line {
 	t.Helper()
 	var text []byte
-	until(t, "a line in the access log", func() bool {
+	testwait.Until(t, "a line in the access log", func() bool {
 		text, _ = os.ReadFile(r.log)
 		return bytes.Count(text, []byte("\n")) >= n
 	})

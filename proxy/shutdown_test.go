@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -32,7 +33,7 @@ func TestADrainEndsConnectionsInEveryStage(t *testing.T) {
 		send(t, inHandshake, header)
 		client := tlsClient(t, &withPrefix{inConnect, header}, clientTLS(t))
 		send(t, client, connect("half", 0)[:5])
-		until(t, "three connections", func() bool { return r.Stats().Active == 3 })
+		testwait.Until(t, "three connections", func() bool { return r.Stats().Active == 3 })
 
 		if closedBefore {
 			r.closeEach(reason.Shutdown, time.Hour)

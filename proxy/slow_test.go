@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/admit"
 )
 
@@ -29,7 +30,7 @@ func TestSlowClientsAreClosedWhileTooManyAreAwaited(t *testing.T) {
 		send(t, served, connect("quick", 60))
 		receiveText(t, served, string(connack))
 
-		until(t, "a slow client is closed", func() bool { return r.Stats().Refused["max_half_open"] == 1 })
+		testwait.Until(t, "a slow client is closed", func() bool { return r.Stats().Refused["max_half_open"] == 1 })
 		if took := time.Since(start); took < slowAfter {
 			t.Errorf("closed after %v", took)
 		}

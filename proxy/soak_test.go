@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -122,7 +123,7 @@ func TestFiveHundredMixedConnectionsLeaveNothingBehind(t *testing.T) {
 	}
 	close(next)
 	clients.Wait()
-	until(t, "all accepted", func() bool { // Wait is for when nothing more is
+	testwait.Until(t, "all accepted", func() bool { // Wait is for when nothing more is
 		var n uint64
 		for _, r := range rigs {
 			n += r.Stats().Accepted
@@ -135,6 +136,6 @@ func TestFiveHundredMixedConnectionsLeaveNothingBehind(t *testing.T) {
 	}
 	close(stop)
 	kicker.Wait()
-	until(t, "as many goroutines as before", func() bool { return runtime.NumGoroutine() <= goroutines })
-	until(t, "as many open files as before", func() bool { return openFiles(t) <= files })
+	testwait.Until(t, "as many goroutines as before", func() bool { return runtime.NumGoroutine() <= goroutines })
+	testwait.Until(t, "as many open files as before", func() bool { return openFiles(t) <= files })
 }

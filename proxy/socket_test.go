@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -66,7 +67,7 @@ func TestASocketGetsAnotherListenerWithoutLosingAConnection(t *testing.T) {
 		for _, r := range []*rig{b, a} {
 			a.socket.Assign(r.Listener)
 			seen := r.Stats().Accepted
-			until(t, "a connection to its new owner", func() bool {
+			testwait.Until(t, "a connection to its new owner", func() bool {
 				select {
 				case <-done:
 					busy = false

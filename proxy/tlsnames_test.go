@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const withCertificate = tlvparse.PP2_BITFIELD_CLIENT_SSL | tlvparse.PP2_BITFIELD_CLIENT_CERT_CONN | tlvparse.PP2_BITFIELD_CLIENT_CERT_SESS
@@ -31,7 +32,7 @@ func offloads(t *testing.T, client uint8, verify uint32, commonName string) []by
 func (r *rig) relayed(t *testing.T, clientID string) Connection {
 	t.Helper()
 	var found []Connection
-	until(t, "a relayed connection", func() bool {
+	testwait.Until(t, "a relayed connection", func() bool {
 		found = r.list(clientID, 0)
 		return len(found) == 1 && found[0].BytesOut > 0
 	})

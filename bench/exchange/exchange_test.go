@@ -9,13 +9,13 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/bench/endpoints"
 	"github.com/mqedge/mqedge/bench/mqtt"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -33,9 +33,9 @@ func TestMessagesOfEveryKindOfConnectionReturn(t *testing.T) {
 		defer close(ended)
 		cs.Publish(ctx, 5000)
 	}()
-	await(t, "300 messages", func() bool { return cs.quiet.summary().Messages >= 300 })
+	testwait.Until(t, "300 messages", func() bool { return cs.quiet.summary().Messages >= 300 })
 	cs.Upgrading(true)
-	await(t, "300 messages during an upgrade", func() bool { return cs.upgrading.summary().Messages >= 300 })
+	testwait.Until(t, "300 messages during an upgrade", func() bool { return cs.upgrading.summary().Messages >= 300 })
 	cs.Upgrading(false)
 	stop()
 	<-ended
@@ -80,7 +80,7 @@ func TestWrongMessagesAreReported(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "the other messages", func() bool { return len(c.clients[0].missing()) == 1 && c.clients[0].unfinished() == 0 })
+	testwait.Until(t, "the other messages", func() bool { return len(c.clients[0].missing()) == 1 && c.clients[0].unfinished() == 0 })
 	r := c.Close()
 	end()
 	if r.Kept != 1 || r.Count(Lost) != 1 || r.Count(Duplicated) != 1 || r.Count(Reordered) != 1 || len(r.Faults) != 3 {
@@ -99,7 +99,7 @@ func TestClosedConnectionsAreReportedWithTheirMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "the end of the connection", func() bool { return c.Open() == 0 })
+	testwait.Until(t, "the end of the connection", func() bool { return c.Open() == 0 })
 	r := c.Close()
 	end()
 	if r.Kept != 0 || r.Cut != 2 || r.Count(Closed) != 1 || len(r.Faults) != 1 {
@@ -181,16 +181,5 @@ func servers(t *testing.T) Options {
 			WebSocket: ws.Listener.Addr().String(), WebSocketTLS: wss.Listener.Addr().String(),
 		},
 		CA: authority.PEM(), ServerName: "exchange.test",
-	}
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(patience)
-	for !done() {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain for %s", what)
-		}
-		time.Sleep(time.Millisecond)
 	}
 }

@@ -3,6 +3,7 @@ package acme
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -12,12 +13,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -98,18 +99,15 @@ func run(t *testing.T, o Options, answers *Answers) *Certificate {
 	return c
 }
 
-// await waits until the status fulfils a condition.
-func (c *Certificate) await(t *testing.T, what string, is func(Status) bool) Status {
+func (c *Certificate) await(t *testing.T, what string, is func(Status) bool) (s Status) {
 	t.Helper()
-	for until := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		s := c.Status()
-		if is(s) {
-			return s
+	testwait.For(t, func() string {
+		if s = c.Status(); !is(s) {
+			return fmt.Sprintf("not %s: %+v", what, s)
 		}
-		if time.Now().After(until) {
-			t.Fatalf("not %s: %+v", what, s)
-		}
-	}
+		return ""
+	})
+	return s
 }
 
 func issued(s Status) bool { return s.State == Issued }

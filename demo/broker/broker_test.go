@@ -21,6 +21,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const timeout = 30 * time.Second
@@ -141,7 +142,7 @@ func TestCloseLeavesNoGoroutine(t *testing.T) {
 	}
 	silent := dial(t, b.Addr(), nil)
 	half := dial(t, b.Addr(), []byte("PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n\x10\x20"))
-	eventually(t, "both connections", func() bool { return b.Connections() == 2 })
+	testwait.Until(t, "both connections", func() bool { return b.Connections() == 2 })
 	began := time.Now()
 	b.Close()
 	b.Close()
@@ -309,20 +310,6 @@ func receive(t *testing.T, received <-chan string) string {
 	case <-time.After(timeout):
 		t.Fatal("nothing received")
 		return ""
-	}
-}
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(timeout)
-	for !done() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatal("waited in vain for " + what)
-		}
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAContainerHasEndpointsFromItsStartToItsEnd(t *testing.T) {
@@ -176,7 +178,7 @@ func TestAContainerThatTheEngineHangsOnHoldsUpNoOther(t *testing.T) {
 		}
 	})
 	f.event("rename", "a", "")
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if f.asked["/containers/a/json"] < 2 {
@@ -240,7 +242,7 @@ func TestTheFirstResultIsComplete(t *testing.T) {
 	}
 	f.start()
 	w := follow(t, f, time.Hour)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.told == 0 {
@@ -256,7 +258,7 @@ func TestTheFirstResultIsComplete(t *testing.T) {
 func TestWhatWasKnownStaysWhileTheEngineIsAway(t *testing.T) {
 	f := newFake(t)
 	w := follow(t, f, time.Hour)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if s := w.State(); s.Connected || !strings.Contains(s.Error, "there is no socket "+f.path) {
 			return fmt.Sprintf("%+v", s)
 		}
@@ -266,7 +268,7 @@ func TestWhatWasKnownStaysWhileTheEngineIsAway(t *testing.T) {
 	f.has("b", labels)
 	f.start()
 	w.sees("name-a"+announced, "name-b"+announced)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if s := w.State(); !s.Connected || s.Error != "" {
 			return fmt.Sprintf("%+v", s)
 		}
@@ -274,7 +276,7 @@ func TestWhatWasKnownStaysWhileTheEngineIsAway(t *testing.T) {
 	})
 
 	f.stop()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if w.State().Connected {
 			return "it has not noticed"
 		}
@@ -351,7 +353,7 @@ func TestAListThatIsNotUnderstoodChangesNothing(t *testing.T) {
 	w := follow(t, f, 50*time.Millisecond)
 	w.sees("name-a" + announced)
 	f.answer("/containers/json", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"message":"?"}`) })
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if s := w.State(); s.Connected || !strings.Contains(s.Error, "not that of a Docker Engine") {
 			return fmt.Sprintf("%+v", s)
 		}
@@ -383,7 +385,7 @@ func TestAProxyThatRefusesIsRecognised(t *testing.T) {
 	f.answer("/events", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) })
 	f.start()
 	w := follow(t, f, time.Hour)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if s := w.State(); !strings.Contains(s.Error, "GET /events is not allowed (403): let the proxy in front of the socket pass GET of /_ping, /containers and /events") {
 			return fmt.Sprintf("%+v", s)
 		}

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // fake is an Engine that answers as it is told.
@@ -226,7 +228,7 @@ func follow(t *testing.T, f *fake, resync time.Duration, before ...Container) *f
 // sees waits until these are the containers, each as its name and its endpoints, or why it has none.
 func (w *follower) sees(want ...string) {
 	w.t.Helper()
-	eventually(w.t, func() string {
+	testwait.For(w.t, func() string {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		var got []string
@@ -242,24 +244,6 @@ func (w *follower) sees(want ...string) {
 		}
 		return ""
 	})
-}
-
-func eventually(t *testing.T, check func() string) {
-	t.Helper()
-	deadline := time.After(20 * time.Second)
-	again := time.NewTicker(2 * time.Millisecond)
-	defer again.Stop()
-	for {
-		complaint := check()
-		if complaint == "" {
-			return
-		}
-		select {
-		case <-again.C:
-		case <-deadline:
-			t.Fatal(complaint)
-		}
-	}
 }
 
 var (

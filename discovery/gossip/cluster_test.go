@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestFiveNodesLearnWhatEachAnnounces(t *testing.T) {
@@ -88,7 +90,7 @@ func TestFiveHundredEndpointsOfOneHostArriveAndChange(t *testing.T) {
 	set := many(500)
 	announce(t, agent, set...)
 	for _, e := range edges {
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			if got := len(e.Endpoints("emqx")); got != 500 {
 				return fmt.Sprintf("%d endpoints, want 500; %+v", got, e.Stats())
 			}
@@ -100,7 +102,7 @@ func TestFiveHundredEndpointsOfOneHostArriveAndChange(t *testing.T) {
 		}
 	}
 	late := start(t, Options{Name: "late", Join: join(edges[0])})
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := len(late.Endpoints("emqx")); got != 500 {
 			return fmt.Sprintf("%d endpoints, want 500", got)
 		}
@@ -111,7 +113,7 @@ func TestFiveHundredEndpointsOfOneHostArriveAndChange(t *testing.T) {
 	set[0].Health = Down
 	announce(t, agent, set...)
 	for _, e := range append(edges, late) {
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			endpoints := e.Endpoints("emqx")
 			if endpoints[0].State != Left || endpoints[0].Addr != "10.1.0.1:1883" {
 				return fmt.Sprintf("the first is %+v, want it left", endpoints[0])
@@ -163,7 +165,7 @@ func TestARestartedAgentIsAcceptedAtOnceAtANewPort(t *testing.T) {
 	announce(t, again, at("emqx", "10.0.0.1:1883")...)
 	began := time.Now()
 	sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883 suspected")
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		for _, e := range edge.Endpoints("emqx") {
 			if e.Addr == "10.0.0.1:1883" && !slices.Equal(e.Announced, []string{again.name}) {
 				return fmt.Sprintf("announced by %v, want %v", e.Announced, again.name)
@@ -193,7 +195,7 @@ func TestAnEndpointOfTwoAnnouncersGoesWhenBothWithdrawIt(t *testing.T) {
 	b := start(t, Options{Name: "b", Join: join(edge)})
 	announce(t, a, at("emqx", "10.0.0.1:1883")...)
 	announce(t, b, Announcement{Service: "emqx", Addr: "10.0.0.1:1883", Health: Down})
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if e := edge.Endpoints("emqx"); len(e) != 1 || len(e[0].Announced) != 2 || e[0].Health != Up {
 			return fmt.Sprintf("%+v, want one, up, of two announcers", e)
 		}
@@ -201,7 +203,7 @@ func TestAnEndpointOfTwoAnnouncersGoesWhenBothWithdrawIt(t *testing.T) {
 	})
 	members(t, 3, edge, a, b) // the edge can know a before a knows anybody to tell
 	a.leave()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if e := edge.Endpoints("emqx"); len(e) != 1 || len(e[0].Announced) != 1 || e[0].Health != Down || e[0].State != Present {
 			return fmt.Sprintf("%+v, want it down as the other says", e)
 		}

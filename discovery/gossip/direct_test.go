@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestADirectMessageCanBeAnsweredFromReceive(t *testing.T) {
@@ -64,7 +65,7 @@ func TestMembersShowWhetherTheyAnnounceEndpoints(t *testing.T) {
 	edge := start(t, Options{Name: "edge", Join: join(agent)})
 	announce(t, agent, at("emqx", "10.0.0.1:1883")...)
 	for _, n := range []*running{agent, edge} {
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			got := make(map[string]bool)
 			for _, m := range n.Members() {
 				got[m.Host] = m.Announces

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAMemberOutsideOfTheAllowListIsRefused(t *testing.T) {
@@ -106,7 +107,7 @@ func TestAPoolFollowsWhatIsAnnounced(t *testing.T) {
 	}()
 	has := func(want ...string) {
 		t.Helper()
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			var got []string
 			for _, e := range pool.Status().Endpoints {
 				got = append(got, fmt.Sprintf("%s x%d %s", e.Address, e.Weight, e.Source))
@@ -125,7 +126,7 @@ func TestAPoolFollowsWhatIsAnnounced(t *testing.T) {
 	agent.leave()
 	has("10.0.0.3:1883 x1 gossip")
 	other.kill()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := edge.Stats(); got.Suspected["emqx"] != 1 || got.Members != 1 || got.Announcements["emqx"] != 1 || got.BytesIn == 0 || got.BytesOut == 0 {
 			return fmt.Sprintf("%+v", got)
 		}
@@ -164,7 +165,7 @@ func TestAnnouncementsThatCannotBeUsedAreNamed(t *testing.T) {
 
 func TestLeaveNeedsARunningNode(t *testing.T) {
 	n := start(t, Options{})
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if err := n.Leave(t.Context()); err != nil {
 			return err.Error()
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestANodeWithAnotherKeyIsRefusedAndCounted(t *testing.T) {
@@ -23,7 +25,7 @@ func TestANodeWithAnotherKeyIsRefusedAndCounted(t *testing.T) {
 	if got := strings.Count(log.String(), "reason=key"); got != 1 {
 		t.Errorf("%d lines about keys, want 1:\n%s", got, log)
 	}
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := strangerLog.String(); !strings.Contains(got, "is gossip.key_file the same on both hosts?") {
 			return "the stranger is not told why: " + got
 		}
@@ -73,7 +75,7 @@ func TestAnotherProductIsRefusedAndCounted(t *testing.T) {
 
 func refused(t *testing.T, n *running, reason string, least uint64) {
 	t.Helper()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := n.Stats().Refused; got[reason] < least {
 			return fmt.Sprintf("refused %v, want %s at least %d times", got, reason, least)
 		}
@@ -105,7 +107,7 @@ func TestKeysAreChangedOneHostAfterTheOther(t *testing.T) {
 			addr := fmt.Sprintf("10.0.0.%d:1883", step)
 			announce(t, nodes[0], at("emqx", addr)...)
 			for _, n := range nodes {
-				eventually(t, func() string {
+				testwait.For(t, func() string {
 					for _, e := range n.Endpoints("emqx") {
 						if e.Addr == addr && e.State == Present {
 							return ""

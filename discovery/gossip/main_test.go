@@ -19,6 +19,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // memberlist's own timers sleep on for up to a few probe intervals after it was shut down.
@@ -139,27 +140,11 @@ func (l *testLog) String() string {
 	return l.text.String()
 }
 
-// eventually polls until what returns "" and fails with what it says otherwise.
-func eventually(t testing.TB, what func() string) {
-	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for {
-		missing := what()
-		if missing == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(missing)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
 // sees waits until a node knows exactly these endpoints of a service. Each is its address, with the state if it is not present.
 func sees(t testing.TB, n *running, service string, want ...string) {
 	t.Helper()
 	slices.Sort(want)
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := known(n, service); !slices.Equal(got, want) {
 			return fmt.Sprintf("%s sees %s %v, want %v", n.name, service, got, want)
 		}
@@ -206,7 +191,7 @@ func many(count int) []Announcement {
 
 func members(t testing.TB, want int, nodes ...*running) {
 	t.Helper()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		for _, n := range nodes {
 			if got := n.Stats().Members; got != want {
 				return fmt.Sprintf("%s has %d members, want %d", n.name, got, want)
@@ -279,7 +264,7 @@ func applying(store *records.Store, kind string, now time.Time) (list []string) 
 // holds waits until exactly these records of a kind apply at a node.
 func holds(t testing.TB, n *running, kind string, want ...string) {
 	t.Helper()
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := applying(n.Records(), kind, time.Now()); !slices.Equal(got, want) {
 			return fmt.Sprintf("%s has the %s records %q, want %q", n.name, kind, got, want)
 		}

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // cut is a network in which some addresses cannot be reached.
@@ -72,7 +74,7 @@ func (p *cutPackets) WriteTo(b []byte, to net.Addr) (int, error) {
 func meet(t *testing.T, nodes ...*running) {
 	t.Helper()
 	for _, n := range nodes[1:] {
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			n.mu.Lock()
 			list := n.list
 			n.mu.Unlock()

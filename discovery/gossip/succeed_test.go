@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // successor takes the place of a node that was killed, as another process does.
@@ -63,7 +64,7 @@ func TestANodeThatTakesAnothersPlaceIsAMemberAtOnceAndNothingIsWithdrawn(t *test
 		if agent.Addr() != began || agent.name == before {
 			t.Errorf("it is %s at %v", agent.name, agent.Addr())
 		}
-		eventually(t, func() string {
+		testwait.For(t, func() string {
 			for _, e := range edge.Endpoints("emqx") {
 				if e.State == Left {
 					t.Fatalf("%s was withdrawn", e.Addr)
@@ -86,7 +87,7 @@ func TestWhatThePredecessorKnewIsThereBeforeAnybodyAnswers(t *testing.T) {
 	sees(t, edge, "emqx", "10.0.0.1:1883")
 	agent.kill()
 	edge = successor(t, edge, Options{})
-	eventually(t, func() string {
+	testwait.For(t, func() string {
 		if got := known(edge, "emqx"); len(got) != 1 || !strings.HasPrefix(got[0], "10.0.0.1:1883 ") {
 			return fmt.Sprintf("it knows %v, want the endpoint, suspected", got)
 		}

@@ -14,7 +14,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func open(t *testing.T, path string, o Options) *Log {
@@ -41,17 +42,6 @@ func run(t *testing.T, l *Log) (stop func()) {
 	stop = func() { cancel(); <-ended }
 	t.Cleanup(stop)
 	return stop
-}
-
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for !is() {
-		if time.Now().After(deadline) {
-			t.Fatalf("never: %s", what)
-		}
-		<-time.After(time.Millisecond)
-	}
 }
 
 func content(t *testing.T, path string) string {
@@ -87,10 +77,10 @@ func TestLinesAreAppendedWithoutWaitingForTheEnd(t *testing.T) {
 	l := open(t, path, Options{})
 	run(t, l)
 	l.Log(&Record{Status: 200})
-	eventually(t, "the line is in the file", func() bool {
+	testwait.Until(t, "the line is in the file", func() bool {
 		return content(t, path) == "line of yesterday end\nline 200 - end\n"
 	})
-	eventually(t, "it is counted", func() bool { return l.Written() == 1 && l.Lost() == 0 })
+	testwait.Until(t, "it is counted", func() bool { return l.Written() == 1 && l.Lost() == 0 })
 }
 
 func TestANewFileIsForOwnerAndGroup(t *testing.T) {

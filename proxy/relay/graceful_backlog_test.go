@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -28,10 +28,10 @@ func (g *rig) flood(t *testing.T, from net.Conn) (taken uint64) {
 			}
 		}
 	}()
-	must.Succeed(t, eventually(func() bool {
+	testwait.Until(t, "the relay holds a backlog", func() bool {
 		taken, _ = g.stuck(t)
 		return g.holdsBacklog()
-	}))
+	})
 	return taken
 }
 

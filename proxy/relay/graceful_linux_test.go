@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -119,7 +120,7 @@ func TestAnEmptyPipeDoesNotDelayTheFinalPacket(t *testing.T) {
 // pipe.
 func (g *rig) stopInSplice(t *testing.T, to int, read func()) {
 	t.Helper()
-	must.Succeed(t, eventually(func() bool {
+	testwait.Until(t, "data waits in the pipe", func() bool {
 		for range 5 {
 			read()
 		}
@@ -130,7 +131,7 @@ func (g *rig) stopInSplice(t *testing.T, to int, read func()) {
 			piped <- b != nil && b.pipe != nil && b.pipe.n > 0
 		})
 		return <-piped
-	}))
+	})
 }
 
 func TestNothingFollowsWhatIsInThePipeForTheEndpoint(t *testing.T) {
@@ -175,7 +176,7 @@ func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
 			g := newRig(t, v, Options{Follow: anywhere{}})
 			go io.Copy(g.server, neverEnding{})
 			p := g.pair.(*loopPair)
-			must.Succeed(t, eventually(func() bool {
+			testwait.Until(t, "the client is blocked and the close has begun", func() bool {
 				begun := make(chan bool, 1)
 				g.relay.loops[0].runIn(func() {
 					if !p.sides[client].blocked() {
@@ -191,7 +192,7 @@ func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
 					begun <- true
 				})
 				return <-begun
-			}))
+			})
 			g.client.SetReadDeadline(time.Now().Add(patience))
 			got, err := io.ReadAll(g.client)
 			got, complete := bytes.CutSuffix(got, []byte(bye))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
@@ -90,7 +91,7 @@ func nothing(t *testing.T, c net.Conn) {
 func (g *rig) stuck(t *testing.T) (fromClient, toClient uint64) {
 	t.Helper()
 	still := 0
-	must.Succeed(t, eventually(func() bool {
+	testwait.Until(t, "the transfer is stuck", func() bool {
 		up, down := fromClient, toClient
 		fromClient, toClient = g.pair.Bytes()
 		if still++; up+down == 0 || up != fromClient || down != toClient {
@@ -98,7 +99,7 @@ func (g *rig) stuck(t *testing.T) (fromClient, toClient uint64) {
 		}
 		<-time.After(10 * time.Millisecond)
 		return still == 30
-	}))
+	})
 	return fromClient, toClient
 }
 
@@ -391,7 +392,7 @@ func finalPacketReachesTheSender(t *testing.T, g *rig) (inTime bool) {
 			}
 		}
 	})
-	must.Succeed(t, eventually(func() bool { up, _ := g.pair.Bytes(); return up > 0 }))
+	testwait.Until(t, "the client has sent something", func() bool { up, _ := g.pair.Bytes(); return up > 0 })
 	began := time.Now()
 	g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
 	io.Copy(io.Discard, g.server)

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -133,10 +134,10 @@ func TestABusyPairMovesWithoutLosingAByte(t *testing.T) {
 		for range 20 {
 			move()
 			up, down := g.pair.Bytes()
-			must.Succeed(t, eventually(func() bool {
+			testwait.Until(t, "the transfer makes progress", func() bool {
 				nowUp, nowDown := g.pair.Bytes()
 				return nowUp+nowDown > up+down || nowUp == before+size && nowDown == size
-			}))
+			})
 		}
 		all.Wait()
 		g.client.Close()

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	mrand "math/rand/v2"
 	"net"
@@ -16,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -260,7 +260,7 @@ func TestWhatAnEndpointSentBeforeItDiedStillArrives(t *testing.T) {
 			t.Parallel()
 			g := newRig(t, v, Options{})
 			g.client.Write([]byte("unread by the server"))
-			must.Succeed(t, eventually(func() bool { n, _ := g.pair.Bytes(); return n > 0 }))
+			testwait.Until(t, "the client has sent something", func() bool { n, _ := g.pair.Bytes(); return n > 0 })
 			g.server.Write([]byte("bye"))
 			buf := make([]byte, 3)
 			g.client.SetReadDeadline(time.Now().Add(patience))
@@ -275,16 +275,6 @@ func TestWhatAnEndpointSentBeforeItDiedStillArrives(t *testing.T) {
 			}
 		})
 	}
-}
-
-func eventually(ok func() bool) error {
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
-		if ok() {
-			return nil
-		}
-		<-time.After(time.Millisecond)
-	}
-	return fmt.Errorf("it did not come true within %v", patience)
 }
 
 func TestLingerBoundsAClientThatDoesNotCloseAfterItsEndpointDid(t *testing.T) {
