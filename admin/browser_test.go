@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -17,6 +16,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 var screenshots = flag.String("screenshots", "", "a folder for pictures of the dashboard")
@@ -35,19 +36,7 @@ type browser struct {
 // startBrowser runs the system's Chromium until the test ends. On CI it has to be there.
 func startBrowser(t *testing.T) *browser {
 	t.Helper()
-	path := ""
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		if found, err := exec.LookPath(name); err == nil {
-			path = found
-			break
-		}
-	}
-	if path == "" {
-		if os.Getenv("CI") == "true" {
-			t.Fatal("chromium is not installed: see `make tools`")
-		}
-		t.Skip("NOT TESTED: chromium is not installed: see `make tools`")
-	}
+	path := testneed.Program(t, "chromium", "chromium-browser", "google-chrome")
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.Flag("host-resolver-rules", "MAP evil.example 127.0.0.1"), chromedp.UserDataDir(t.TempDir()))
 	options = append(options, chromedp.WSURLReadTimeout(4*patience)) // it starts slowly on a busy host
 	if os.Geteuid() == 0 {

@@ -11,13 +11,11 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestLegacyServesOpenSSLClientsThatOnlySupportSHA1(t *testing.T) {
-	openssl, err := exec.LookPath("openssl")
-	if err != nil {
-		t.Fatal(err)
-	}
+	openssl := testneed.Program(t, "openssl")
 	authority := newCA(t)
 	o := Options{Certificates: []KeyPair{
 		issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}}),

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // notRunComment marks the next block as one whose commands are not run: <!-- not run: needs a load balancer -->
@@ -171,20 +173,11 @@ func firstLine(text string) string {
 // requireTools skips the test if the host lacks something. On CI that is a failure.
 func requireTools(t *testing.T) {
 	t.Helper()
-	missing := ""
 	for _, name := range []string{"unshare", "ip", "openssl", "curl", "mosquitto_pub", "pidof", "jq"} {
-		if _, err := exec.LookPath(name); err != nil {
-			missing = name + " is not installed"
-		}
+		testneed.Program(t, name)
 	}
-	if out, err := exec.Command("unshare", isolated("true")...).CombinedOutput(); missing == "" && err != nil {
-		missing = "namespaces cannot be created: " + strings.TrimSpace(string(out))
-	}
-	if missing != "" && os.Getenv("CI") == "true" {
-		t.Fatal(missing)
-	}
-	if missing != "" {
-		t.Skip("NOT TESTED: " + missing)
+	if out, err := exec.Command("unshare", isolated("true")...).CombinedOutput(); err != nil {
+		testneed.Missing(t, "namespaces", "namespaces cannot be created: "+strings.TrimSpace(string(out)))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -179,7 +180,7 @@ var longLine = strings.Repeat("x", 32<<10) + " $status"
 func TestAFullDiskLosesLogLinesButNoTraffic(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/dev/full"); err != nil {
-		without(t, "a full disk: "+err.Error())
+		testneed.Missing(t, "dev-full", "a full disk: "+err.Error())
 	}
 	checkTrafficWithBlockedLog(t, "/dev/full")
 }

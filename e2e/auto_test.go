@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // documented returns the configuration under a heading of a page.
@@ -77,7 +78,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 
 	t.Run("mosquitto", func(t *testing.T) {
 		for id, node := range map[string]*recorder{"device": emqx, "gw-1": gateways} {
-			out, err := exec.Command(program(t, "mosquitto_pub"), "-h", host, "-p", port, "--cafile", pki.file(), "-i", id, "-t", "x", "-q", "1", "-m", "hello").CombinedOutput()
+			out, err := exec.Command(testneed.Program(t, "mosquitto_pub"), "-h", host, "-p", port, "--cafile", pki.file(), "-i", id, "-t", "x", "-q", "1", "-m", "hello").CombinedOutput()
 			if err != nil {
 				t.Errorf("%v\n%s", err, out)
 			}
@@ -95,7 +96,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 	t.Run("curl", func(t *testing.T) {
 		url := "https://dash.example.com:" + port + "/api"
 		for _, c := range []struct{ option, want string }{{"--http1.1", "1.1 200"}, {"--http2", "1.1 200"}} {
-			out, err := exec.Command(program(t, "curl"), "--silent", "--show-error", "--cacert", pki.file(), "--resolve", "dash.example.com:"+port+":127.0.0.1",
+			out, err := exec.Command(testneed.Program(t, "curl"), "--silent", "--show-error", "--cacert", pki.file(), "--resolve", "dash.example.com:"+port+":127.0.0.1",
 				"--interface", "127.0.0.9", c.option, "--data", "content", "--write-out", " %{http_version} %{http_code}", url).CombinedOutput()
 			if want := "dashboard content " + c.want; err != nil || string(out) != want {
 				t.Errorf("%s: %q, %v, want %q", c.option, out, err, want)
@@ -103,7 +104,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 		}
 	})
 	t.Run("browser", func(t *testing.T) {
-		browser := exec.Command(program(t, "chromium"), "--headless", "--no-sandbox", "--disable-gpu", "--user-data-dir="+t.TempDir(), "--ignore-certificate-errors",
+		browser := exec.Command(testneed.Program(t, "chromium"), "--headless", "--no-sandbox", "--disable-gpu", "--user-data-dir="+t.TempDir(), "--ignore-certificate-errors",
 			"--host-resolver-rules=MAP * 127.0.0.1", "--remote-debugging-port=0", "https://dash.example.com:"+port+"/page")
 		browser.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 		log := new(output) // Wait then also waits for the child processes, which write to the temporary folder.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // The differential test generates a configuration for nginx or HAProxy from each seed, imports it, and sends the same probes to mqedge
@@ -71,7 +72,7 @@ type comparison struct {
 
 func newComparison(t *testing.T, o original) *comparison {
 	t.Helper()
-	c := &comparison{original: o, binary: program(t, o.name), admitted: map[string]int{}, refused: map[string]int{}}
+	c := &comparison{original: o, binary: testneed.Program(t, o.name), admitted: map[string]int{}, refused: map[string]int{}}
 	c.host = newInternet(t, "differential-"+o.name, 1).hosts[0]
 	pki := newAuthority(t)
 	server := pki.server()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // Not parallel, because it measures CPU time.
@@ -71,7 +72,7 @@ func cpuTime(t testing.TB, e *edge) time.Duration {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", e.cmd.Process.Pid))
 	if err != nil {
-		without(t, "CPU time of a process: "+err.Error())
+		testneed.Missing(t, "proc", "CPU time of a process: "+err.Error())
 	}
 	_, after, _ := strings.Cut(string(text), ") ") // proc(5): utime and stime are fields 14 and 15
 	fields := strings.Fields(after)

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 const engineSocket = "/var/run/docker.sock"
@@ -36,15 +37,15 @@ type dockerHost struct {
 func needDocker(t *testing.T) *dockerHost {
 	t.Helper()
 	if _, err := exec.LookPath("docker"); err != nil {
-		t.Skip("NOT TESTED: there is no docker command")
+		testneed.Missing(t, "docker", "there is no docker command")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	if out, err := exec.CommandContext(ctx, "docker", "version").CombinedOutput(); err != nil {
-		t.Skipf("NOT TESTED: no Docker Engine answers: %s", out)
+		testneed.Missing(t, "docker", fmt.Sprintf("no Docker Engine answers: %s", out))
 	}
 	if c, err := net.Dial("unix", engineSocket); err != nil {
-		t.Skipf("NOT TESTED: the Engine is not at %s: %v", engineSocket, err)
+		testneed.Missing(t, "docker", fmt.Sprintf("the Engine is not at %s: %v", engineSocket, err))
 	} else {
 		c.Close()
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -140,7 +141,7 @@ func TestAReloadCanRemoveAndAddGossip(t *testing.T) {
 func TestMembersFindEachOtherOverIPv6(t *testing.T) {
 	t.Parallel()
 	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
-		without(t, "this host has no IPv6: "+err.Error())
+		testneed.Missing(t, "ipv6", "this host has no IPv6: "+err.Error())
 	} else {
 		l.Close()
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -128,7 +129,7 @@ func copyOf(config *tls.Config) *tls.Config {
 
 func TestOpenSSLResumesOnAnotherEdgeOfTheCluster(t *testing.T) {
 	t.Parallel()
-	openssl := program(t, "openssl")
+	openssl := testneed.Program(t, "openssl")
 	c := newCluster(t)
 	pair, node := newAuthority(t).server().yaml(), startFake(t, acknowledge)
 	var all []*edge

@@ -14,13 +14,14 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // startHAProxy starts HAProxy with more lines for its configuration.
 func startHAProxy(t testing.TB, lines string) {
 	t.Helper()
-	binary, dir := program(t, "haproxy"), t.TempDir()
+	binary, dir := testneed.Program(t, "haproxy"), t.TempDir()
 	conf, ready := filepath.Join(dir, "haproxy.cfg"), filepath.Join(dir, "haproxy.pid")
 	mustWrite(t, conf, fmt.Appendf(nil, `global
  pidfile %s
@@ -88,7 +89,7 @@ upstreams:
 
 func TestNginxUsesOneConnectionForPagesAndThenForMQTT(t *testing.T) {
 	t.Parallel()
-	pair, nginx, dir, front := newAuthority(t).server(), program(t, "nginx"), t.TempDir(), deadAddress(t)
+	pair, nginx, dir, front := newAuthority(t).server(), testneed.Program(t, "nginx"), t.TempDir(), deadAddress(t)
 	e := start(t, fmt.Sprintf(`
 listeners:
   front:

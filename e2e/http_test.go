@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // startApplication runs a web application that answers with its name, and with the body of a request.
@@ -84,7 +85,7 @@ upstreams:
 
 func TestCurlSendsALargeFileWithHTTP2(t *testing.T) {
 	t.Parallel()
-	curl, pki := program(t, "curl"), newAuthority(t)
+	curl, pki := testneed.Program(t, "curl"), newAuthority(t)
 	e := start(t, fmt.Sprintf(`
 listeners:
   web: {bind: 127.0.0.1:0, protocol: http, upstream: app, tls: {certificates: [%s]}}

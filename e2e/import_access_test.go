@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -102,7 +103,7 @@ func compareAccess(t *testing.T, program, conf string, rules, addresses []string
 
 func TestImportedHAProxyRulesAcceptTheSameClients(t *testing.T) {
 	t.Parallel()
-	binary, dir, broker := program(t, "haproxy"), t.TempDir(), startBrokerWith(t, broker.Options{})
+	binary, dir, broker := testneed.Program(t, "haproxy"), t.TempDir(), startBrokerWith(t, broker.Options{})
 	list, conf, ready := filepath.Join(dir, "some.lst"), filepath.Join(dir, "haproxy.cfg"), filepath.Join(dir, "haproxy.pid")
 	mustWrite(t, list, []byte("# some\n127.1.0.0/16\n127.2.0.2\n"))
 	rules := []string{
@@ -138,7 +139,7 @@ func TestImportedHAProxyRulesAcceptTheSameClients(t *testing.T) {
 
 func TestImportedNginxRulesAcceptTheSameClients(t *testing.T) {
 	t.Parallel()
-	binary, dir, broker := program(t, "nginx"), t.TempDir(), startBrokerWith(t, broker.Options{})
+	binary, dir, broker := testneed.Program(t, "nginx"), t.TempDir(), startBrokerWith(t, broker.Options{})
 	conf, ready := filepath.Join(dir, "nginx.conf"), filepath.Join(dir, "nginx.pid")
 	rules := []string{
 		"",

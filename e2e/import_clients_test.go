@@ -10,11 +10,12 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestAnImportedLogNamesTheSameClientsAsNginx(t *testing.T) {
 	t.Parallel()
-	binary, dir, node, address := program(t, "nginx"), t.TempDir(), startBrokerWith(t, broker.Options{}), deadAddress(t)
+	binary, dir, node, address := testneed.Program(t, "nginx"), t.TempDir(), startBrokerWith(t, broker.Options{}), deadAddress(t)
 	conf, ready, log := filepath.Join(dir, "nginx.conf"), filepath.Join(dir, "nginx.pid"), filepath.Join(dir, "access.log")
 	mustWrite(t, conf, fmt.Appendf(nil, `%s
 pid %s;
@@ -53,7 +54,7 @@ stream {
 
 func TestImportedListenersPassTLSOnWhereHAProxyDoes(t *testing.T) {
 	t.Parallel()
-	binary, dir, pki := program(t, "haproxy"), t.TempDir(), newAuthority(t)
+	binary, dir, pki := testneed.Program(t, "haproxy"), t.TempDir(), newAuthority(t)
 	server := pki.server()
 	pair, err := tls.LoadX509KeyPair(server.cert, server.key)
 	must.Succeed(t, err)

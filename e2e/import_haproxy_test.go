@@ -12,13 +12,14 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // The configuration follows the documentation of EMQX.
 func TestAnImportedHAProxyConfigurationServesClients(t *testing.T) {
 	t.Parallel()
-	binary := program(t, "haproxy")
+	binary := testneed.Program(t, "haproxy")
 	pki := newAuthority(t)
 	pair, dir := pki.server(), t.TempDir()
 	plain, secure := deadAddress(t), deadAddress(t)
@@ -102,7 +103,7 @@ backend mqtt_backend
 
 func TestTheImportAcceptsTheSameFilesAsHAProxy(t *testing.T) {
 	t.Parallel()
-	binary := program(t, "haproxy")
+	binary := testneed.Program(t, "haproxy")
 	dir := t.TempDir()
 	const times = "defaults\n mode tcp\n timeout connect 1s\n timeout client 1m\n timeout server 1m\n"
 	for i, c := range []struct {

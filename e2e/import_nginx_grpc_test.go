@@ -10,11 +10,12 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestAnImportedNginxGRPCConfigurationServesHooks(t *testing.T) {
 	t.Parallel()
-	binary := program(t, "nginx")
+	binary := testneed.Program(t, "nginx")
 	a := startProvider(t, "127.0.0.1:0", "client.authenticate")
 	b := startProvider(t, "127.0.0.1:0", "client.connected")
 	address, dir := deadAddress(t), t.TempDir()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestAnImportedNginxConfigurationServesClients(t *testing.T) {
@@ -95,7 +96,7 @@ func TestAnImportedNginxConfigurationServesClients(t *testing.T) {
 
 func TestTheImportAcceptsTheSameFilesAsNginx(t *testing.T) {
 	t.Parallel()
-	binary := program(t, "nginx")
+	binary := testneed.Program(t, "nginx")
 	pair := newAuthority(t).server()
 	dir := t.TempDir()
 	must.Succeed(t, os.Chmod(dir, 0o777))

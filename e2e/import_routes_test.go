@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // namesAsked are server names that the configurations below distinguish, and some that they do not.
@@ -58,7 +59,7 @@ func compareRoutes(t *testing.T, program, conf string, addresses []string, stop 
 
 func TestImportedMapsOfNginxLeadToTheSameEndpoints(t *testing.T) {
 	t.Parallel()
-	binary, dir, pki := program(t, "nginx"), t.TempDir(), newAuthority(t)
+	binary, dir, pki := testneed.Program(t, "nginx"), t.TempDir(), newAuthority(t)
 	conf, ready, addresses := filepath.Join(dir, "nginx.conf"), filepath.Join(dir, "nginx.pid"), []string{deadAddress(t), deadAddress(t), deadAddress(t)}
 	mustWrite(t, conf, fmt.Appendf(nil, `%s
 pid %s;
@@ -93,7 +94,7 @@ stream {
 
 func TestImportedRulesOfHAProxyLeadToTheSameEndpoints(t *testing.T) {
 	t.Parallel()
-	binary, dir, pki := program(t, "haproxy"), t.TempDir(), newAuthority(t)
+	binary, dir, pki := testneed.Program(t, "haproxy"), t.TempDir(), newAuthority(t)
 	conf, ready := filepath.Join(dir, "haproxy.cfg"), filepath.Join(dir, "haproxy.pid")
 	names, table := filepath.Join(dir, "names.list"), filepath.Join(dir, "names.map")
 	mustWrite(t, names, []byte("# names\nmqtt.example.com\na.example.com\n"))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // gets returns what a client with an address of its own gets for a URL and a host: the answer of a site, a redirect, or that it is refused.
@@ -49,7 +50,7 @@ func gets(t testing.TB, from, url, host string, certificates ...tls.Certificate)
 
 func TestImportedSitesOfOneAddressGetTheSameClients(t *testing.T) {
 	t.Parallel()
-	binary, dir, pki := program(t, "nginx"), t.TempDir(), newAuthority(t)
+	binary, dir, pki := testneed.Program(t, "nginx"), t.TempDir(), newAuthority(t)
 	pair := pki.server()
 	shown := pki.issue("device", ca.Leaf{CommonName: "device", Client: true})
 	device, err := tls.LoadX509KeyPair(shown.cert, shown.key)

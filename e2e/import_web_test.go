@@ -16,6 +16,7 @@ import (
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // startSite answers every request with its name and what was asked for.
@@ -82,7 +83,7 @@ func compareSites(t *testing.T, program, conf, plain, secure string, stop func()
 
 func TestImportedSitesOfNginxAnswerTheSame(t *testing.T) {
 	t.Parallel()
-	binary, dir, pair := program(t, "nginx"), t.TempDir(), newAuthority(t).server()
+	binary, dir, pair := testneed.Program(t, "nginx"), t.TempDir(), newAuthority(t).server()
 	conf, ready, plain, secure := filepath.Join(dir, "nginx.conf"), filepath.Join(dir, "nginx.pid"), deadAddress(t), deadAddress(t)
 	mustWrite(t, conf, fmt.Appendf(nil, `pid %s;
 daemon off;
@@ -118,7 +119,7 @@ http {
 
 func TestImportedSitesOfHAProxyAnswerTheSame(t *testing.T) {
 	t.Parallel()
-	binary, dir, pair := program(t, "haproxy"), t.TempDir(), newAuthority(t).server()
+	binary, dir, pair := testneed.Program(t, "haproxy"), t.TempDir(), newAuthority(t).server()
 	conf, ready, both, plain, secure := filepath.Join(dir, "haproxy.cfg"), filepath.Join(dir, "haproxy.pid"), filepath.Join(dir, "both.pem"), deadAddress(t), deadAddress(t)
 	cert, err := os.ReadFile(pair.cert)
 	must.Succeed(t, err)

@@ -7,12 +7,13 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestIPv4AndIPv6CanBeMixed(t *testing.T) {
 	t.Parallel()
 	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
-		without(t, "this host has no IPv6: "+err.Error())
+		testneed.Missing(t, "ipv6", "this host has no IPv6: "+err.Error())
 	} else {
 		l.Close()
 	}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -40,7 +41,7 @@ type edgePair struct {
 
 func newEdgePair(t testing.TB, name string) *edgePair {
 	t.Helper()
-	program(t, "keepalived")
+	testneed.Program(t, "keepalived")
 	n := newInternet(t, name, 3)
 	p := &edgePair{t: t, a: n.hosts[0], b: n.hosts[1], others: n.hosts[2], pki: newAuthority(t)}
 	for h, addresses := range map[*host][]string{p.a: {"192.0.2.11"}, p.b: {"192.0.2.12"}, p.others: {"192.0.2.21", "192.0.2.22"}} {
@@ -103,7 +104,7 @@ func (p *edgePair) startKeepalived(h *host, conf string) {
 	mustWrite(t, filepath.Join(etc, "keepalived.conf"), mustRead(t, filepath.Join(keepalivedFiles, conf)))
 	writeProgram(t, filepath.Join(etc, "mqedge-check"), mustRead(t, filepath.Join(keepalivedFiles, "mqedge-check")))
 	writeProgram(t, filepath.Join(etc, "mqedge"), mustRead(t, mqedge)) // The check runs as nobody, who cannot read the test's directories.
-	cmd := h.command(program(t, "keepalived"), "--dont-fork", "--vrrp", "--log-console", "--no-syslog",
+	cmd := h.command(testneed.Program(t, "keepalived"), "--dont-fork", "--vrrp", "--log-console", "--no-syslog",
 		"--pid", filepath.Join(dir, "pid"), "--vrrp_pid", filepath.Join(dir, "vrrp-pid"))
 	log := new(output)
 	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = checkEnvironment("/etc/keepalived"), log, log, patience()

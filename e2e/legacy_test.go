@@ -15,12 +15,13 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // withOpenSSL issues a certificate with options of openssl x509 that package ca does not have.
 func (a *authority) withOpenSSL(name string, options ...string) keyPair {
 	a.t.Helper()
-	openssl := program(a.t, "openssl")
+	openssl := testneed.Program(a.t, "openssl")
 	pair, request := keyPair{filepath.Join(a.dir, name+".pem"), filepath.Join(a.dir, name+"-key.pem")}, filepath.Join(a.dir, name+".csr")
 	der, err := x509.MarshalPKCS8PrivateKey(a.ca.Key)
 	must.Succeed(a.t, err)
@@ -39,7 +40,7 @@ func (a *authority) withOpenSSL(name string, options ...string) keyPair {
 
 func TestLegacyServesOldDevicesAndShowsThatInStatus(t *testing.T) {
 	t.Parallel()
-	pub := program(t, "mosquitto_pub")
+	pub := testneed.Program(t, "mosquitto_pub")
 	pki, node := newAuthority(t), startBroker(t)
 	edge := pki.issue("server", ca.Leaf{CommonName: "edge.example", DNSNames: []string{"edge.example"}, RSA: true})
 	expired := pki.issue("expired", ca.Leaf{CommonName: "expired", Client: true, NotAfter: time.Now().Add(-48 * time.Hour)})
@@ -87,7 +88,7 @@ func TestLegacyServesOldDevicesAndShowsThatInStatus(t *testing.T) {
 
 func TestAServerNameWithADotAtItsEndIsExplained(t *testing.T) {
 	t.Parallel()
-	openssl := program(t, "openssl")
+	openssl := testneed.Program(t, "openssl")
 	pki, node := newAuthority(t), startBroker(t)
 	e := start(t, fmt.Sprintf("log: {level: debug}"+mutualTLS, pki.server().yaml(), "none", "", "", endpoints(node.Addr())))
 	if exec.Command(openssl, "s_client", "-connect", e.addr("mqtts"), "-servername", "edge.example.").Run() == nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // buildLibcrypto builds the program as `make build-libcrypto` does. That needs only Go.
@@ -31,7 +32,7 @@ func libcryptoProgram(t *testing.T) string {
 	program, err := buildLibcrypto()
 	must.Succeed(t, err)
 	if out, err := exec.Command(program, "version").CombinedOutput(); !strings.Contains(string(out), "RSA signer: OpenSSL ") {
-		without(t, fmt.Sprintf("glibc or libcrypto is not installed: see `make tools`: %s %v", out, err))
+		testneed.Missing(t, "libcrypto", fmt.Sprintf("glibc or libcrypto is not installed: see `make tools`: %s %v", out, err))
 	}
 	return program
 }

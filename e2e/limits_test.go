@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -118,7 +119,7 @@ upstreams:
 
 func TestImportedLimitsHaveTheSameEffectAsInHAProxy(t *testing.T) {
 	t.Parallel()
-	binary, dir, steady := program(t, "haproxy"), t.TempDir(), startBrokerWith(t, broker.Options{})
+	binary, dir, steady := testneed.Program(t, "haproxy"), t.TempDir(), startBrokerWith(t, broker.Options{})
 	full, limited, marked, sick := deadAddress(t), deadAddress(t), deadAddress(t), deadAddress(t)
 	conf, ready, blocked := filepath.Join(dir, "haproxy.cfg"), filepath.Join(dir, "haproxy.pid"), filepath.Join(dir, "blocked.lst")
 	mustWrite(t, blocked, []byte("# some\n127.0.0.64/28\n"))

@@ -92,29 +92,6 @@ func finishes(t testing.TB, what string, wait func()) bool {
 	}
 }
 
-// program returns the path of a program that a test needs.
-func program(t testing.TB, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil { // not every PATH has /usr/sbin
-		path, err = exec.LookPath(filepath.Join("/usr/sbin", name))
-	}
-	if err == nil {
-		return path
-	}
-	without(t, name+" is not installed: see `make tools`")
-	return ""
-}
-
-// without skips a test because the host lacks something. On CI it fails the test.
-func without(t testing.TB, what string) {
-	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatal(what)
-	}
-	t.Skip("NOT TESTED: " + what)
-}
-
 func mustWrite(t testing.TB, file string, text []byte) {
 	t.Helper()
 	must.Succeed(t, os.WriteFile(file, text, 0o644))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // paused is a connection whose client waits after the first answer of the server.
@@ -45,7 +46,7 @@ func (e *edge) peak() int {
 // Not parallel, because it needs the whole machine.
 func TestManyHandshakesStayWithinTheMemoryLimit(t *testing.T) {
 	if underRace {
-		t.Skip("NOT TESTED: the race detector needs more memory than the limit")
+		testneed.Skip(t, "the race detector needs more memory than the limit")
 	}
 	const clients, limit = 3000, 48 << 20
 	pki, node := newAuthority(t), startFake(t, acknowledge)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // inGroup runs mqedge in a control group with a memory limit, that of a container. It is not the first process there, so it
@@ -70,7 +71,7 @@ func each(n int, f func(i int)) {
 // Not parallel, because it needs the whole machine.
 func TestAnUpgradeHappensOnlyIfTwoProcessesFitIntoTheControlGroup(t *testing.T) {
 	if underRace {
-		t.Skip("NOT TESTED: the race detector needs more memory than the limit")
+		testneed.Skip(t, "the race detector needs more memory than the limit")
 	}
 	const clients = 3000
 	docker, pki, node := needDocker(t), newAuthority(t), startFake(t, acknowledge)

@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestMosquittoClientsExchangeMessages(t *testing.T) {
 	t.Parallel()
-	pub, sub := program(t, "mosquitto_pub"), program(t, "mosquitto_sub")
+	pub, sub := testneed.Program(t, "mosquitto_pub"), testneed.Program(t, "mosquitto_sub")
 	pki, node := newAuthority(t), startBroker(t)
 	e := start(t, fmt.Sprintf(`
 listeners:

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // A network of hosts. Each host is a network namespace with two interfaces: gossip with address 10.77.0.N, and data with 10.78.0.N for
@@ -47,7 +48,7 @@ type host struct {
 func newInternet(t testing.TB, what string, hosts int) *internet {
 	t.Helper()
 	if _, err := exec.LookPath("ip"); err != nil {
-		without(t, "ip is not installed: see `make tools`")
+		testneed.Missing(t, "ip", "ip is not installed: see `make tools`")
 	}
 	n := &internet{t: t, name: fmt.Sprintf("%s%d-%s", namespacePrefix, os.Getpid(), what)}
 	n.bridges = n.name + "-switch"
@@ -59,10 +60,10 @@ func newInternet(t testing.TB, what string, hosts int) *internet {
 		}
 	})
 	if out, err := exec.Command("ip", "netns", "add", n.bridges).CombinedOutput(); err != nil {
-		without(t, fmt.Sprintf("cannot create network namespaces: %v: %s", err, out))
+		testneed.Missing(t, "namespaces", fmt.Sprintf("cannot create network namespaces: %v: %s", err, out))
 	}
 	if out, err := exec.Command("ip", "-n", n.bridges, "link", "add", "gossip", "type", "bridge").CombinedOutput(); err != nil {
-		without(t, fmt.Sprintf("cannot create bridges in network namespaces: %v: %s", err, out))
+		testneed.Missing(t, "namespaces", fmt.Sprintf("cannot create bridges in network namespaces: %v: %s", err, out))
 	}
 	n.ip("-n", n.bridges, "link", "set", "gossip", "up")
 	for _, bridge := range []string{"data", "gossip-beyond", "data-beyond"} {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -88,7 +89,7 @@ func TestTheNginxReplacementExampleServesFifteenBrokers(t *testing.T) {
 
 func TestTheAccessLogMatchesThatOfNginx(t *testing.T) {
 	t.Parallel()
-	binary := program(t, "nginx")
+	binary := testneed.Program(t, "nginx")
 	pki := newAuthority(t)
 	pair := pki.server()
 

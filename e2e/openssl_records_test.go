@@ -9,12 +9,13 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // startReverser starts OpenSSL's server that sends each line back in reverse. It serves one connection after the other.
 func startReverser(t *testing.T, pair keyPair, options ...string) (addr string) {
 	t.Helper()
-	server := exec.Command(program(t, "openssl"), append([]string{
+	server := exec.Command(testneed.Program(t, "openssl"), append([]string{
 		"s_server", "-accept", "127.0.0.1:0", "-cert", pair.cert, "-key", pair.key, "-rev",
 	}, options...)...)
 	out, err := server.StdoutPipe()
@@ -33,7 +34,7 @@ func startReverser(t *testing.T, pair keyPair, options ...string) (addr string) 
 // reversed sends lines with OpenSSL's client and returns what comes back.
 func reversed(t *testing.T, addr string, options []string, lines ...string) (got []string) {
 	t.Helper()
-	client := exec.Command(program(t, "openssl"), append([]string{"s_client", "-quiet", "-connect", addr}, options...)...)
+	client := exec.Command(testneed.Program(t, "openssl"), append([]string{"s_client", "-quiet", "-connect", addr}, options...)...)
 	in, err := client.StdinPipe()
 	must.Succeed(t, err)
 	out, err := client.StdoutPipe()

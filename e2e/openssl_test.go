@@ -11,11 +11,12 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestOpenSSLGetsACertificateThatItCanVerify(t *testing.T) {
 	t.Parallel()
-	openssl := program(t, "openssl")
+	openssl := testneed.Program(t, "openssl")
 	e := startWithRSAAndECDSA(t)
 
 	for _, c := range []struct {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // startTLSEndpoint shows a certificate with this name, and sends it over the connection.
@@ -59,7 +60,7 @@ upstreams:
 		}
 	})
 	t.Run("OpenSSL", func(t *testing.T) {
-		openssl := program(t, "openssl")
+		openssl := testneed.Program(t, "openssl")
 		for asked, want := range wanted {
 			name := []string{"-servername", asked}
 			if asked == "" {

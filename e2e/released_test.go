@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // release is a released version. Later versions must be compatible with it.
@@ -80,7 +81,7 @@ func (r release) source(t testing.TB) string {
 	t.Helper()
 	dir, err := r.build()
 	if err != nil {
-		without(t, err.Error())
+		testneed.Missing(t, "releases", err.Error())
 	}
 	return dir
 }

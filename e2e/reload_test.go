@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -341,7 +342,7 @@ func (e *edge) awaitOldAccessLogClosed(file string) {
 	e.t.Helper()
 	folder := fmt.Sprintf("/proc/%d/fd", e.cmd.Process.Pid)
 	if _, err := os.Stat(folder); err != nil {
-		without(e.t, "list open files: "+err.Error())
+		testneed.Missing(e.t, "proc", "list open files: "+err.Error())
 	}
 	testwait.For(e.t, func() string {
 		descriptors, err := os.ReadDir(folder)

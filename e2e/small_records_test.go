@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // startSource starts a server that sends so many line ends to each client and closes.
@@ -37,7 +38,7 @@ var recordHeader = regexp.MustCompile(`(?m)^<<< .*RecordHeader.*\n +(\w\w) \w\w 
 func TestOpenSSLGetsRecordsAsSmallAsItAsks(t *testing.T) {
 	t.Parallel()
 	const sent = 300_000
-	openssl, pki := program(t, "openssl"), newAuthority(t)
+	openssl, pki := testneed.Program(t, "openssl"), newAuthority(t)
 	e := start(t, fmt.Sprintf(`
 listeners:
   tls: {bind: 127.0.0.1:0, protocol: tcp, upstream: source, tls: {certificates: [%s]}}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // failedStart runs mqedge with a configuration it cannot start with.
@@ -58,8 +59,7 @@ func TestAnUnavailableAddressIsReportedWithARemedy(t *testing.T) {
 func TestAPrivilegedPortIsReportedWithARemedy(t *testing.T) {
 	t.Parallel()
 	if start, err := os.ReadFile("/proc/sys/net/ipv4/ip_unprivileged_port_start"); err != nil || strings.TrimSpace(string(start)) == "0" {
-		t.Logf("every port is open to everybody on this host (%v): nothing to refuse", err)
-		return
+		testneed.Skip(t, "this host has no privileged ports: see net.ipv4.ip_unprivileged_port_start")
 	}
 	says, code := failedStart(t, simple("127.0.0.1:883"), func(e *edge) {
 		if os.Getuid() != 0 {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -42,7 +43,7 @@ action(type="omfile" file="%[1]s/lines" template="fields")
 func (r *rsyslog) path(name string) string { return filepath.Join(r.dir, name) }
 
 func (r *rsyslog) start(t *testing.T) (stop func()) {
-	cmd := exec.Command(program(t, "rsyslogd"), "-n", "-f", r.path("conf"), "-i", "NONE")
+	cmd := exec.Command(testneed.Program(t, "rsyslogd"), "-n", "-f", r.path("conf"), "-i", "NONE")
 	must.Succeed(t, cmd.Start())
 	stop = sync.OnceFunc(func() { cmd.Process.Kill(); cmd.Wait() })
 	t.Cleanup(stop)

@@ -13,6 +13,7 @@ import (
 	paho5 "github.com/eclipse/paho.golang/paho"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -45,7 +46,7 @@ mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec /usr/lib/systemd/systemd --unit=
 func boot(t *testing.T) *booted {
 	t.Helper()
 	if _, err := os.Stat("/usr/lib/systemd/systemd"); err != nil {
-		without(t, "systemd is not installed")
+		testneed.Missing(t, "systemd", "systemd is not installed")
 	}
 	h := needDocker(t)
 	dir := t.TempDir()

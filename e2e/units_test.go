@@ -12,6 +12,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 const (
@@ -82,11 +83,7 @@ func TestTheSystemdUnitsMatchTheProgram(t *testing.T) {
 
 func TestSystemdAcceptsTheUnits(t *testing.T) {
 	t.Parallel()
-	analyze, err := exec.LookPath("systemd-analyze")
-	if err != nil {
-		t.Log("NOT TESTED: systemd-analyze is not installed here")
-		return
-	}
+	analyze := testneed.Program(t, "systemd-analyze")
 	dir := t.TempDir()
 	for _, name := range []string{"mqedge.service", "mqedge.socket"} {
 		text, err := os.ReadFile(unitFolder + name)

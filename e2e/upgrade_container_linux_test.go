@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // childOfInit is an init process such as tini: it passes signals to its child and ends with it.
@@ -21,13 +22,13 @@ func TestAnUpgradeIsRefusedWhereItWouldEndTheContainer(t *testing.T) {
 			l := newUpgradable(t, fmt.Sprintf(upgrading, "0s", endpoints(node.address()), ""))
 			if init != "" {
 				l.cmd.Args = append([]string{"sh", "-c", init, l.binary}, l.cmd.Args[1:]...)
-				l.cmd.Path = program(t, "sh")
+				l.cmd.Path = testneed.Program(t, "sh")
 			}
 			l.cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWPID
 			probe := *l.cmd
-			probe.Path, probe.Args = program(t, "true"), []string{"true"}
+			probe.Path, probe.Args = testneed.Program(t, "true"), []string{"true"}
 			if err := probe.Run(); errors.Is(err, syscall.EPERM) {
-				t.Skipf("NOT TESTED: cannot create a PID namespace: %v", err)
+				testneed.Missing(t, "namespaces", "cannot create a PID namespace: "+err.Error())
 			}
 			l.launch()
 			l.awaitReady()

@@ -108,6 +108,7 @@ var allowed = map[string][]string{
 	"internal/numtext":      {},
 	"internal/records":      {},
 	"internal/safetext":     {},
+	"internal/testneed":     {}, // for tests
 	"internal/testport":     {}, // for tests
 	"internal/testwait":     {}, // for tests
 	"internal/watch":        {},

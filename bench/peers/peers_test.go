@@ -23,19 +23,27 @@ import (
 	"github.com/mqedge/mqedge/bench/sink"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// installedVersion returns the version of a peer, or ends the test if the peer is not installed.
+func installedVersion(t *testing.T, p Peer) string {
+	t.Helper()
+	version, err := p.Version(t.Context())
+	if err != nil {
+		testneed.Missing(t, p.binary, err.Error())
+	}
+	return version
+}
+
 func TestInstalledPeersRelayConnectionsAndStop(t *testing.T) {
 	for _, p := range All("") {
-		if version, err := p.Version(t.Context()); err != nil {
-			t.Logf("NOT TESTED: %v", err)
-			continue
-		} else if version == "" {
-			t.Errorf("%s has no version", p.Name)
-		}
 		t.Run(p.Name, func(t *testing.T) {
+			if installedVersion(t, p) == "" {
+				t.Errorf("%s has no version", p.Name)
+			}
 			s, err := sink.Listen("127.0.0.1:0")
 			if err != nil {
 				t.Fatal(err)
@@ -75,11 +83,8 @@ func TestInstalledPeersRelayCallsToAllHookServers(t *testing.T) {
 		if p.Tuned != "" && p.Tuned != "grpc" {
 			continue
 		}
-		if _, err := p.Version(t.Context()); err != nil {
-			t.Logf("NOT TESTED: %v", err)
-			continue
-		}
 		t.Run(p.Name, func(t *testing.T) {
+			installedVersion(t, p)
 			providers, err := provider.Listen("127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0")
 			if err != nil {
 				t.Fatal(err)

@@ -6,13 +6,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestCipherStringsMeanWhatTheyMeanToOpenSSL(t *testing.T) {
-	openssl, err := exec.LookPath("openssl")
-	if err != nil {
-		t.Fatal(err)
-	}
+	openssl := testneed.Program(t, "openssl")
 	for _, text := range []string{
 		"HIGH:!aNULL:!MD5", "HIGH:!aNULL:!kRSA", "ALL", "DEFAULT", "AES128-SHA", "ECDHE-RSA-AES128-GCM-SHA256:AES256-SHA", "ECDH+AESGCM:DH+AESGCM:!aNULL:!MD5",
 		"EECDH+AESGCM:EDH+AESGCM:AES256+EECDH:AES256+EDH", "HIGH:-AES128:AES128-SHA", "HIGH:!AES128:AES128-SHA:!aNULL", "RSA+AES !SHA256", "ALL:!SHA1:!kRSA", "HIGH:+SHA1",
