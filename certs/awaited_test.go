@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAnAwaitedCertificateIsUsedAsSoonAsItExists(t *testing.T) {
-	authority, files := newCA(t), newFolder(t)
+	authority, files := testcert.NewCA(t), newFolder(t)
 	file := files.file("both.pem")
 	store := open(t, Options{Certificates: []KeyPair{{CertFile: file, KeyFile: file, Awaited: true}}}, nil)
 	store.poll = 5 * time.Millisecond
@@ -36,7 +37,7 @@ func TestAnAwaitedCertificateIsUsedAsSoonAsItExists(t *testing.T) {
 }
 
 func TestAnAuthorityGetsTheAnswerToItsChallenge(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	answer := pairOf(t, issue(t, authority, ca.Leaf{DNSNames: []string{"mqtt.example.com"}}))
 	files := newFolder(t)
 	store := open(t, Options{

@@ -10,10 +10,11 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
-	large, server, files := newLargeChain(t), newCA(t), newFolder(t)
+	large, server, files := newLargeChain(t), testcert.NewCA(t), newFolder(t)
 	base := Options{
 		Certificates:  []KeyPair{issue(t, server, ca.Leaf{DNSNames: []string{"edge.example"}})},
 		ClientAuth:    Require,
@@ -52,7 +53,7 @@ func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
 
 // BenchmarkRevoked reports the time to check one open connection, and the memory that it keeps for that.
 func BenchmarkRevoked(b *testing.B) {
-	root, files := newCA(b), newFolder(b)
+	root, files := testcert.NewCA(b), newFolder(b)
 	pair := issue(b, root, ca.Leaf{Client: true})
 	store := open(b, Options{
 		Certificates: []KeyPair{pair}, ClientAuth: Require, ClientCAFile: files.put("ca.pem", root.PEM()), ClientCRLFile: files.put("crl.pem", crlOf(b, root)),

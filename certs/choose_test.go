@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // serialOf is as connection.shown has it.
 func serialOf(t testing.TB, pair KeyPair) string { return pairOf(t, pair).Leaf.SerialNumber.Text(16) }
 
 func TestTheNameAskedForDecidesTheCertificate(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	first := issue(t, authority, ca.Leaf{DNSNames: []string{"first.example"}})
 	exact := issue(t, authority, ca.Leaf{DNSNames: []string{"Edge.example", "a.wild.example"}})
 	wildcard := issue(t, authority, ca.Leaf{DNSNames: []string{"*.wild.example"}})
@@ -46,7 +47,7 @@ func TestTheNameAskedForDecidesTheCertificate(t *testing.T) {
 }
 
 func TestAClientGetsTheECDSACertificateWhenItCanAndTheRSAOneWhenNot(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	asRSA := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}, RSA: true})
 	asECDSA := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	store := open(t, Options{Certificates: []KeyPair{asRSA, asECDSA}}, nil)
@@ -76,7 +77,7 @@ func TestAClientGetsTheECDSACertificateWhenItCanAndTheRSAOneWhenNot(t *testing.T
 }
 
 func TestAWildcardForAnotherKeyTypeIsBetterThanAnExactNameTheClientCannotUse(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	exact := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	wildcard := issue(t, authority, ca.Leaf{DNSNames: []string{"*.example"}, RSA: true})
 	store := open(t, Options{Certificates: []KeyPair{exact, wildcard}}, nil)
@@ -99,7 +100,7 @@ func inUse(t testing.TB, s *Store) *tls.Config {
 }
 
 func BenchmarkChoosingACertificate(b *testing.B) {
-	authority := newCA(b)
+	authority := testcert.NewCA(b)
 	names := []string{"a.example", "b.example", "*.wild.example"}
 	var pairs []KeyPair
 	for _, name := range names {

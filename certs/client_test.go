@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -74,7 +75,7 @@ func TestNewClientFilesApplyToNewConnectionsAndEndOldSessions(t *testing.T) {
 		return peer.SerialNumber.Text(16) == serialOf(t, renewed)
 	})
 
-	m.put("ca.pem", newCA(t).PEM())
+	m.put("ca.pem", testcert.NewCA(t).PEM())
 	testwait.Until(t, "the server's CA is not trusted any more", func() bool {
 		return connect(t, server, dial.ClientConfig("edge.example")).clientErr != nil
 	})

@@ -3,8 +3,6 @@ package certs
 import (
 	"bytes"
 	"crypto"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
@@ -20,6 +18,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // subordinate is a CA below another.
@@ -30,31 +29,13 @@ func subordinate(t testing.TB, of *ca.CA) *ca.CA {
 
 func subordinateNamed(t testing.TB, of *ca.CA, name string) *ca.CA {
 	t.Helper()
-	key := must.Value(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))(t)
-	der := must.Value(x509.CreateCertificate(rand.Reader, &x509.Certificate{
-		SerialNumber:          big.NewInt(4711),
-		Subject:               pkix.Name{CommonName: name},
-		NotBefore:             of.Cert.NotBefore,
-		NotAfter:              of.Cert.NotAfter,
-		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
-		IsCA:                  true,
-		BasicConstraintsValid: true,
-	}, of.Cert, key.Public(), of.Key))(t)
-	return &ca.CA{Cert: must.Value(x509.ParseCertificate(der))(t), Key: key}
-}
-
-// signCRL signs whatever the template says.
-func signCRL(t testing.TB, by *ca.CA, template x509.RevocationList) []byte {
-	t.Helper()
-	template.Number = big.NewInt(1)
-	if template.ThisUpdate.IsZero() {
-		template.ThisUpdate, template.NextUpdate = time.Now(), time.Now().Add(time.Hour)
-	}
-	return must.Value(x509.CreateRevocationList(rand.Reader, &template, by.Cert, by.Key))(t)
+	return testcert.SignCA(t, of, x509.Certificate{
+		SerialNumber: big.NewInt(4711), Subject: pkix.Name{CommonName: name}, NotBefore: of.Cert.NotBefore, NotAfter: of.Cert.NotAfter,
+	})
 }
 
 func TestARevokedCertificateIsRefusedWithAnAlert(t *testing.T) {
-	authority, second := newCA(t), newCA(t)
+	authority, second := testcert.NewCA(t), testcert.NewCA(t)
 	files := newFolder(t)
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	revoked := issue(t, authority, ca.Leaf{CommonName: "lost device", Client: true})
@@ -97,7 +78,7 @@ func TestARevokedCertificateIsRefusedWithAnAlert(t *testing.T) {
 }
 
 func TestARevokedIntermediateRevokesWhatItIssued(t *testing.T) {
-	root := newCA(t)
+	root := testcert.NewCA(t)
 	below := subordinate(t, root)
 	files := newFolder(t)
 	device := issue(t, below, ca.Leaf{CommonName: "device", Client: true})
@@ -145,10 +126,10 @@ func TestASecondChainWithoutARevokedCAIsEnough(t *testing.T) {
 }
 
 func TestAnExpiredCRLStaysInUseAndIsReported(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	files := newFolder(t)
 	device := issue(t, authority, ca.Leaf{CommonName: "device", Client: true})
-	crl := signCRL(t, authority, x509.RevocationList{
+	crl := testcert.SignCRL(t, authority, x509.RevocationList{
 		ThisUpdate:                time.Now().Add(-2 * time.Hour),
 		NextUpdate:                time.Now().Add(-time.Hour),
 		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: pairOf(t, device).Leaf.SerialNumber, RevocationTime: time.Now()}},
@@ -181,9 +162,9 @@ func TestAnExpiredCRLStaysInUseAndIsReported(t *testing.T) {
 }
 
 func TestACRLThatCannotBeTrustedOrUnderstoodIsRefused(t *testing.T) {
-	authority, namesake := newCA(t), newCA(t)
+	authority, namesake := testcert.NewCA(t), testcert.NewCA(t)
 	namesake.Cert.Subject, namesake.Cert.RawSubject = authority.Cert.Subject, authority.Cert.RawSubject
-	noSign := newCA(t)
+	noSign := testcert.NewCA(t)
 	noSign.Cert.KeyUsage = x509.KeyUsageCertSign
 	mayNot := *noSign.Cert
 	noSign.Cert.KeyUsage |= x509.KeyUsageCRLSign
@@ -196,13 +177,13 @@ func TestACRLThatCannotBeTrustedOrUnderstoodIsRefused(t *testing.T) {
 		what, want string
 		crl        []byte
 	}{
-		{"signed by another key", "signature", signCRL(t, namesake, x509.RevocationList{})},
-		{"by a CA that may not", "keyUsage", signCRL(t, noSign, x509.RevocationList{})},
-		{"a delta", "delta", signCRL(t, authority, x509.RevocationList{ExtraExtensions: critical(2, 5, 29, 27)})},
-		{"unknown", "1.2.3.4", signCRL(t, authority, x509.RevocationList{ExtraExtensions: critical(1, 2, 3, 4)})},
-		{"indirect", "indirect", signCRL(t, authority, x509.RevocationList{RevokedCertificateEntries: []x509.RevocationListEntry{entry}})},
-		{"partitioned, which is fine", "", signCRL(t, authority, x509.RevocationList{ExtraExtensions: critical(2, 5, 29, 28)})},
-		{"cut off", "malformed", signCRL(t, authority, x509.RevocationList{})[:100]},
+		{"signed by another key", "signature", testcert.SignCRL(t, namesake, x509.RevocationList{})},
+		{"by a CA that may not", "keyUsage", testcert.SignCRL(t, noSign, x509.RevocationList{})},
+		{"a delta", "delta", testcert.SignCRL(t, authority, x509.RevocationList{ExtraExtensions: critical(2, 5, 29, 27)})},
+		{"unknown", "1.2.3.4", testcert.SignCRL(t, authority, x509.RevocationList{ExtraExtensions: critical(1, 2, 3, 4)})},
+		{"indirect", "indirect", testcert.SignCRL(t, authority, x509.RevocationList{RevokedCertificateEntries: []x509.RevocationListEntry{entry}})},
+		{"partitioned, which is fine", "", testcert.SignCRL(t, authority, x509.RevocationList{ExtraExtensions: critical(2, 5, 29, 28)})},
+		{"cut off", "malformed", testcert.SignCRL(t, authority, x509.RevocationList{})[:100]},
 		{"nothing", "crl is empty", nil},
 	} {
 		_, err := file{"crl", test.crl}.revocations([]*x509.Certificate{authority.Cert, &mayNot})
@@ -244,15 +225,15 @@ func TestSerialNumbersOfAnyLengthAreFoundAndTakeOnlyTheirBytes(t *testing.T) {
 }
 
 func FuzzACRLIsReadAsCryptoX509ReadsIt(f *testing.F) {
-	authority := newCA(f)
+	authority := testcert.NewCA(f)
 	entries := []x509.RevocationListEntry{
 		{SerialNumber: big.NewInt(0), RevocationTime: time.Unix(1e9, 0)},
 		{SerialNumber: big.NewInt(255), RevocationTime: time.Unix(1e9, 0), ReasonCode: 1},
 		{SerialNumber: new(big.Int).Lsh(big.NewInt(3), 150), RevocationTime: time.Unix(3e9, 0)},
 	}
-	one := signCRL(f, authority, x509.RevocationList{RevokedCertificateEntries: entries})
+	one := testcert.SignCRL(f, authority, x509.RevocationList{RevokedCertificateEntries: entries})
 	f.Add(one)
-	f.Add(append(one, signCRL(f, authority, x509.RevocationList{})...))
+	f.Add(append(one, testcert.SignCRL(f, authority, x509.RevocationList{})...))
 	f.Add(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: one}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		file{"crl", data}.revocations([]*x509.Certificate{authority.Cert})
@@ -292,9 +273,9 @@ func FuzzACRLIsReadAsCryptoX509ReadsIt(f *testing.F) {
 
 func BenchmarkLoadingAMillionRevocations(b *testing.B) {
 	const n = 1_000_000
-	authority := newCA(b)
+	authority := testcert.NewCA(b)
 	// x509.CreateRevocationList would take minutes: entries are put into an empty list, which is then signed anew.
-	list, _, err := parseCRL(signCRL(b, authority, x509.RevocationList{}))
+	list, _, err := parseCRL(testcert.SignCRL(b, authority, x509.RevocationList{}))
 	if err != nil {
 		b.Fatal(err)
 	}

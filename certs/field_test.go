@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // opensslPKI creates certificates that crypto/x509 cannot create. Each has the files NAME.pem and NAME.key.
@@ -238,7 +239,7 @@ func TestHundredsOfClientCAsAreTrustedWithoutBeingNamed(t *testing.T) {
 	p := newOpenSSLPKI(t)
 	p.issue("device", "root", newEC)
 	cas := must.Value(os.ReadFile(p.file("root.pem")))(t)
-	root := newCA(t)
+	root := testcert.NewCA(t)
 	for i := range 600 {
 		cas = append(cas, subordinateNamed(t, root, fmt.Sprintf("%0120d", i)).PEM()...)
 	}

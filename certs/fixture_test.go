@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -30,17 +31,9 @@ func eachVersion(t *testing.T, test func(t *testing.T, version uint16)) {
 	}
 }
 
-func newCA(t testing.TB) *ca.CA {
-	t.Helper()
-	return must.Value(ca.New())(t)
-}
-
 func issue(t testing.TB, from *ca.CA, leaf ca.Leaf) KeyPair {
 	t.Helper()
-	cert, key, err := from.Issue(leaf)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert, key := testcert.PEM(t, from, leaf)
 	return KeyPair{CertPEM: cert, KeyPEM: key}
 }
 

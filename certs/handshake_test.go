@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func TestClientCertificatesAreIgnoredRequestedOrRequired(t *testing.T) {
-	authority, stranger := newCA(t), newCA(t)
+	authority, stranger := testcert.NewCA(t), testcert.NewCA(t)
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	known := issue(t, authority, ca.Leaf{CommonName: "device", Client: true})
 	unknown := issue(t, stranger, ca.Leaf{CommonName: "device", Client: true})
@@ -57,7 +58,7 @@ func TestClientCertificatesAreIgnoredRequestedOrRequired(t *testing.T) {
 }
 
 func TestVersionsCipherSuitesAndALPNAreAsConfigured(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	store := open(t, Options{
 		Certificates: []KeyPair{pair},
@@ -87,7 +88,7 @@ func TestVersionsCipherSuitesAndALPNAreAsConfigured(t *testing.T) {
 }
 
 func TestAClientThatOffersOnlyOtherProtocolsIsRefusedAndOneThatOffersNoneIsNot(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	store := open(t, Options{Certificates: []KeyPair{pair}, ALPN: []string{"mqtt"}}, nil)
 	eachVersion(t, func(t *testing.T, version uint16) {
@@ -103,7 +104,7 @@ func TestAClientThatOffersOnlyOtherProtocolsIsRefusedAndOneThatOffersNoneIsNot(t
 }
 
 func TestOpenNamesTheFileAndTheRemedy(t *testing.T) {
-	authority, other := newCA(t), newCA(t)
+	authority, other := testcert.NewCA(t), testcert.NewCA(t)
 	files := newFolder(t)
 	good := files.putPair("good", issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}}))
 	another := files.putPair("another", issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}}))

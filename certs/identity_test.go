@@ -1,19 +1,17 @@
 package certs
 
 import (
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"encoding/pem"
 	"fmt"
 	"math/big"
 	"strings"
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // issueLike issues a client certificate with the template's subject, serial number and extensions.
@@ -22,8 +20,7 @@ func issueLike(t testing.TB, by *ca.CA, template x509.Certificate) KeyPair {
 	pair := issue(t, by, ca.Leaf{Client: true})
 	leaf := pairOf(t, pair).Leaf
 	template.NotBefore, template.NotAfter = leaf.NotBefore, leaf.NotAfter
-	der := must.Value(x509.CreateCertificate(rand.Reader, &template, by.Cert, leaf.PublicKey, by.Key))(t)
-	pair.CertPEM = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	pair.CertPEM = testcert.Encode(testcert.Sign(t, by, template, leaf.PublicKey))
 	return pair
 }
 
@@ -70,7 +67,7 @@ func TestSubjectsAndSerialNumbersAreFormattedAsByNginx(t *testing.T) {
 }
 
 func TestAnIdentityNeedsExactlyOneUsableValue(t *testing.T) {
-	root := newCA(t)
+	root := testcert.NewCA(t)
 	for _, c := range []struct {
 		field    Identity
 		template x509.Certificate
@@ -98,7 +95,7 @@ func TestAnIdentityNeedsExactlyOneUsableValue(t *testing.T) {
 }
 
 func TestEveryIdentitySurvivesResumption(t *testing.T) {
-	root := newCA(t)
+	root := testcert.NewCA(t)
 	name := func(tag int, text string) asn1.RawValue {
 		return asn1.RawValue{Class: asn1.ClassContextSpecific, Tag: tag, Bytes: []byte(text)}
 	}

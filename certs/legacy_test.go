@@ -21,6 +21,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // special issues a certificate that package ca does not. edit may change the signed part, but not its length.
@@ -28,10 +29,7 @@ func special(t testing.TB, from *ca.CA, template x509.Certificate, edit func(tbs
 	t.Helper()
 	pair := issue(t, from, ca.Leaf{})
 	template.SerialNumber = big.NewInt(0x4142434445464748)
-	if template.NotAfter.IsZero() {
-		template.NotBefore, template.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
-	}
-	der := must.Value(x509.CreateCertificate(rand.Reader, &template, from.Cert, pairOf(t, pair).Leaf.PublicKey, from.Key))(t)
+	der := testcert.Sign(t, from, template, pairOf(t, pair).Leaf.PublicKey).Raw
 	if edit != nil {
 		var cert struct {
 			TBS       asn1.RawValue
@@ -69,12 +67,12 @@ func showing(t testing.TB, trusted *ca.CA, pair KeyPair) *tls.Config {
 }
 
 func TestLegacyAcceptsDeviceCertificatesThatOnlyOpenSSLAccepts(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	withSHA1 := device
 	withSHA1.SignatureAlgorithm = x509.ECDSAWithSHA1
 	forServers := withSHA1
 	forServers.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	strangers := newCA(t)
+	strangers := testcert.NewCA(t)
 	strangers.Cert.RawSubject = authority.Cert.RawSubject // the same name with another key
 
 	for name, test := range map[string]struct {
@@ -118,14 +116,13 @@ func TestLegacyAcceptsDeviceCertificatesThatOnlyOpenSSLAccepts(t *testing.T) {
 }
 
 func TestLegacyVerifiesAChainWithSHA1InEveryLink(t *testing.T) {
-	root := newCA(t)
+	root := testcert.NewCA(t)
 	below := subordinate(t, root)
 	withSHA1 := device
 	withSHA1.SignatureAlgorithm = x509.ECDSAWithSHA1
 	intermediate := *below.Cert
 	intermediate.SignatureAlgorithm = x509.ECDSAWithSHA1
-	below.Cert = must.Value(x509.ParseCertificate(must.Value(
-		x509.CreateCertificate(rand.Reader, &intermediate, root.Cert, below.Key.Public(), root.Key))(t)))(t)
+	below.Cert = testcert.Sign(t, root, intermediate, below.Key.Public())
 	files := newFolder(t)
 	o := Options{
 		Certificates: []KeyPair{issue(t, root, ca.Leaf{DNSNames: []string{"edge.example"}})},
@@ -146,7 +143,7 @@ func TestLegacyVerifiesAChainWithSHA1InEveryLink(t *testing.T) {
 }
 
 func TestACertificateWithANegativeSerialNumberCanBeRevoked(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	pair := special(t, authority, device, negativeSerial)
 	files := newFolder(t)
 	negative := pairOf(t, pair).Leaf.SerialNumber
@@ -155,7 +152,7 @@ func TestACertificateWithANegativeSerialNumberCanBeRevoked(t *testing.T) {
 		listed  *big.Int
 		revoked bool
 	}{"itself": {negative, true}, "the same octets": {positive, false}, "the absolute value": {new(big.Int).Neg(negative), false}} {
-		list := signCRL(t, authority, x509.RevocationList{RevokedCertificateEntries: []x509.RevocationListEntry{
+		list := testcert.SignCRL(t, authority, x509.RevocationList{RevokedCertificateEntries: []x509.RevocationListEntry{
 			{SerialNumber: test.listed, RevocationTime: time.Now()}, {SerialNumber: big.NewInt(7), RevocationTime: time.Now()},
 		}})
 		o := Options{
@@ -169,7 +166,7 @@ func TestACertificateWithANegativeSerialNumberCanBeRevoked(t *testing.T) {
 }
 
 func TestExpiredDeviceCertificatesAreAcceptedForTheGracePeriod(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	expired := issue(t, authority, ca.Leaf{CommonName: "device", Client: true, NotAfter: time.Now().Add(-48 * time.Hour)})
 	withSHA1 := device
 	withSHA1.NotBefore, withSHA1.NotAfter = time.Now().Add(-72*time.Hour), time.Now().Add(-48*time.Hour)
@@ -206,7 +203,7 @@ func TestExpiredDeviceCertificatesAreAcceptedForTheGracePeriod(t *testing.T) {
 }
 
 func TestSessionsOfALegacyListenerDoNotResumeAfterItBecameStrict(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	withSHA1 := device
 	withSHA1.SignatureAlgorithm = x509.ECDSAWithSHA1
 	o := Options{
@@ -232,11 +229,10 @@ func endpointWith(t testing.TB, pair KeyPair) *tls.Config {
 }
 
 func TestAnEndpointsCommonNameIsAcceptedIfTheServerNameIsConfigured(t *testing.T) {
-	authority, stranger := newCA(t), newCA(t)
+	authority, stranger := testcert.NewCA(t), testcert.NewCA(t)
 	constrained := *authority.Cert
 	constrained.PermittedDNSDomains = []string{"example"}
-	limited := &ca.CA{Key: authority.Key, Cert: must.Value(x509.ParseCertificate(must.Value(
-		x509.CreateCertificate(rand.Reader, &constrained, &constrained, authority.Key.Public(), authority.Key))(t)))(t)}
+	limited := &ca.CA{Key: authority.Key, Cert: testcert.Sign(t, authority, constrained, authority.Key.Public())}
 	files := newFolder(t)
 	for name, test := range map[string]struct {
 		from, trusted  *ca.CA
@@ -282,7 +278,7 @@ func TestAnEndpointsCommonNameIsAcceptedIfTheServerNameIsConfigured(t *testing.T
 }
 
 func TestLegacyAcceptsEndpointCertificatesThatOnlyOpenSSLAccepts(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	cas := newFolder(t).put("ca.pem", authority.PEM())
 	node := x509.Certificate{DNSNames: []string{"node.example"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
 	withSHA1 := node
@@ -307,7 +303,7 @@ func TestLegacyAcceptsEndpointCertificatesThatOnlyOpenSSLAccepts(t *testing.T) {
 }
 
 func TestLegacyAddsCipherSuitesForBothSides(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	asRSA := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}, RSA: true})
 	cas := newFolder(t).put("ca.pem", authority.PEM())
 	for _, suite := range []uint16{tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_RSA_WITH_AES_128_CBC_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256} {
@@ -330,7 +326,7 @@ func TestLegacyAddsCipherSuitesForBothSides(t *testing.T) {
 }
 
 func TestWhatGoDoesNotSupportIsExplained(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	named := x509.Certificate{Subject: pkix.Name{CommonName: "device-7"}}
 	underscore := special(t, authority, named, func(tbs []byte) { copy(tbs[bytes.Index(tbs, []byte("device-7")):], "device_7") })
 	asRSA := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}, RSA: true})
@@ -354,7 +350,7 @@ func TestWhatGoDoesNotSupportIsExplained(t *testing.T) {
 }
 
 func TestTheRemedyDependsOnTheCipherSuitesOfTheClient(t *testing.T) {
-	ecdsa := issue(t, newCA(t), ca.Leaf{DNSNames: []string{"edge.example"}})
+	ecdsa := issue(t, testcert.NewCA(t), ca.Leaf{DNSNames: []string{"edge.example"}})
 	server := open(t, Options{Certificates: []KeyPair{ecdsa}}, nil)
 	for want, suite := range map[string]uint16{
 		"it needs another certificate": tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,

@@ -11,12 +11,13 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestLegacyServesOpenSSLClientsThatOnlySupportSHA1(t *testing.T) {
 	openssl := testneed.Program(t, "openssl")
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	o := Options{Certificates: []KeyPair{
 		issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}}),
 		issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}, RSA: true}),

@@ -11,6 +11,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // numberOf returns how many blocks are read, and -1 if the file is refused.
@@ -24,7 +25,7 @@ func numberOf(text []byte) int {
 
 // samples are files with two blocks each.
 func samples(t testing.TB) map[string][]byte {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	return map[string][]byte{
 		"chain":               slices.Concat(pair.CertPEM, authority.PEM()),
@@ -93,7 +94,7 @@ func TestNoSingleByteThatIsLostOrWrongLosesABlock(t *testing.T) {
 }
 
 func TestTextAndOtherBlocksMayStandBesideCertificates(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	cert, root, key := string(pair.CertPEM), string(authority.PEM()), string(pair.KeyPEM)
 	oneLine := pemBegin + "CERTIFICATE-----\n" + base64.StdEncoding.EncodeToString(authority.Cert.Raw) + "\n" + pemEnd + "CERTIFICATE-----\n"
@@ -126,7 +127,7 @@ func TestTextAndOtherBlocksMayStandBesideCertificates(t *testing.T) {
 }
 
 func TestADamagedBlockIsNamedWithItsLineAndTheRemedy(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	one, two := string(crlOf(t, authority)), string(authority.PEM())
 	lines := strings.Count(one, "\n")
 	secondLine := strings.SplitAfter(two, "\n")[1]
@@ -168,7 +169,7 @@ func inUTF16(text string) []byte {
 }
 
 func TestAFileOfAnotherKindIsNamedWithTheCommandThatConvertsIt(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	crl := crlOf(t, authority)
 	der := func(text []byte) []byte { b, _ := pem.Decode(text); return b.Bytes }
@@ -217,7 +218,7 @@ func TestAFileOfAnotherKindIsNamedWithTheCommandThatConvertsIt(t *testing.T) {
 }
 
 func TestAChainThatBeginsWithTheCAIsRefusedWithTheRightOrder(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	pair.CertPEM = slices.Concat(authority.PEM(), pair.CertPEM)
 	_, err := pair.Load()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/internal/watch"
 )
@@ -56,7 +57,7 @@ func publish(f *folder, version string, pair KeyPair) {
 }
 
 func TestAKubernetesSymlinkSwapReachesNewHandshakesAndNoLiveConnection(t *testing.T) {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	before := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	after := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	files := newFolder(t)
@@ -88,7 +89,7 @@ func TestAKubernetesSymlinkSwapReachesNewHandshakesAndNoLiveConnection(t *testin
 
 func TestATornStateKeepsTheOldCertificateUntilTheKeyFollows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		authority := newCA(t)
+		authority := testcert.NewCA(t)
 		before := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 		after := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 		files := newFolder(t)
@@ -129,7 +130,7 @@ func TestBrokenFilesOfAnyKindKeepTheOldAndHealWithoutARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMutual(t)
 		m.o.Certificates = []KeyPair{m.putPair("tls", m.o.Certificates[0])}
-		foreign := crlOf(t, newCA(t))
+		foreign := crlOf(t, testcert.NewCA(t))
 		var log bytes.Buffer
 		store := must.Value(Open("mqtts", m.o, nil, textLog(&log)))(t)
 		loaded := store.Status().LoadedAt
@@ -196,7 +197,7 @@ func TestAFileThatIsWrittenWithPausesIsInUseOnceItIsCompleteAndNoErrorIsReported
 }
 
 func TestAStoreThatReplacesOneWithAnotherCRLWarns(t *testing.T) {
-	m, second := newMutual(t), newCA(t)
+	m, second := newMutual(t), testcert.NewCA(t)
 	lost := issue(t, second, ca.Leaf{CommonName: "lost device", Client: true})
 	m.put("ca.pem", slices.Concat(m.authority.PEM(), second.PEM()))
 	first, other := crlOf(t, m.authority), crlOf(t, second, lost)
@@ -219,7 +220,7 @@ func TestAStoreThatReplacesOneWithAnotherCRLWarns(t *testing.T) {
 
 func TestACRLFileThatLostTheListOfATrustedCAIsNotTakenByARunningStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, second := newMutual(t), newCA(t)
+		m, second := newMutual(t), testcert.NewCA(t)
 		lost := issue(t, second, ca.Leaf{CommonName: "lost device", Client: true})
 		m.put("ca.pem", slices.Concat(m.authority.PEM(), second.PEM()))
 		first, other := crlOf(t, m.authority), crlOf(t, second, lost)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -49,7 +50,7 @@ func TestSessionsResumeWithEveryStoreOfTheSameFile(t *testing.T) {
 }
 
 func TestATicketIsOnlyReadUnderTheRuleItWasGivenUnderWhoeverHasTheFile(t *testing.T) {
-	m, other := newMutual(t), newCA(t)
+	m, other := newMutual(t), testcert.NewCA(t)
 	m.o.TicketKeysFile = m.put("keys", []byte(secretLine(1)))
 	one, two := m.o.ClientCAFile, m.put("both.pem", slices.Concat(other.PEM(), m.authority.PEM()))
 	rules := []struct {
@@ -170,7 +171,7 @@ func TestSecretsAreRolledOverWithoutAFullHandshake(t *testing.T) {
 
 func TestABrokenTicketKeysFileKeepsTheKeysAndIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		authority, files := newCA(t), newFolder(t)
+		authority, files := testcert.NewCA(t), newFolder(t)
 		o := Options{
 			Certificates:   []KeyPair{issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})},
 			TicketKeysFile: files.put("keys", []byte(secretLine(1))),
@@ -238,7 +239,7 @@ func TestAMissingTicketKeysFileIsMadeOnceForItsOwnerAlone(t *testing.T) {
 
 func TestAnUnusableTicketKeysFileIsNamedWithLineAndRemedy(t *testing.T) {
 	files := newFolder(t)
-	pair := issue(t, newCA(t), ca.Leaf{DNSNames: []string{"edge.example"}})
+	pair := issue(t, testcert.NewCA(t), ca.Leaf{DNSNames: []string{"edge.example"}})
 	if err := os.Symlink("nowhere", files.file("dangling")); err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"math/big"
 	"slices"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // largeChain is a device's certificate below two CAs, all with RSA-4096.
@@ -41,15 +41,14 @@ func newLargeChain(t testing.TB) largeChain {
 		if by == nil {
 			by = template
 		}
-		der := must.Value(x509.CreateCertificate(rand.Reader, template, by, key.Public(), key))(t)
-		return must.Value(x509.ParseCertificate(der))(t)
+		return testcert.Sign(t, &ca.CA{Cert: by, Key: key}, *template, key.Public())
 	}
 	root := sign(1, "Root CA", nil, true)
 	below := sign(2, "Issuing CA", root, true)
 	leaf := sign(3, "device-7", below, false)
 	c := largeChain{root: &ca.CA{Cert: root, Key: key}, below: &ca.CA{Cert: below, Key: key}}
-	c.device.CertPEM = slices.Concat(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: leaf.Raw}), c.below.PEM())
-	c.device.KeyPEM = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must.Value(x509.MarshalPKCS8PrivateKey(key))(t)})
+	c.device.CertPEM = slices.Concat(testcert.Encode(leaf), c.below.PEM())
+	c.device.KeyPEM = testcert.EncodeKey(t, key)
 	return c
 }
 
@@ -75,7 +74,7 @@ func likeBefore(s *Store) *tls.Config {
 }
 
 func TestATicketIsSmallAndTheDeviceKeepsItsIdentity(t *testing.T) {
-	large, server, files := newLargeChain(t), newCA(t), newFolder(t)
+	large, server, files := newLargeChain(t), testcert.NewCA(t), newFolder(t)
 	base := Options{
 		Certificates:  []KeyPair{issue(t, server, ca.Leaf{DNSNames: []string{"edge.example"}})},
 		ClientAuth:    Require,

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func sharedSecret(period int64, fill byte) SharedSecret {
@@ -29,7 +31,7 @@ func keep(config *tls.Config) *tls.Config {
 
 func TestSessionsResumeInEveryProcessThatSharesTheSecretAndForNoOtherListener(t *testing.T) {
 	eachVersion(t, func(t *testing.T, version uint16) {
-		m, other := newMutual(t), newCA(t)
+		m, other := newMutual(t), testcert.NewCA(t)
 		now := TicketPeriod(time.Now())
 		secrets := []SharedSecret{sharedSecret(now, 1), sharedSecret(now+1, 2)}
 		config := resuming(t, m.authority, m.device, version)

@@ -7,10 +7,11 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func TestACertificateThatWasChangedAfterItsCASignedItIsFound(t *testing.T) {
-	root := newCA(t)
+	root := testcert.NewCA(t)
 	below := subordinate(t, root)
 	leaf := pairOf(t, issue(t, below, ca.Leaf{DNSNames: []string{"edge.example"}})).Leaf
 	chain := []*x509.Certificate{leaf, below.Cert, root.Cert}
@@ -29,7 +30,7 @@ func TestACertificateThatWasChangedAfterItsCASignedItIsFound(t *testing.T) {
 }
 
 func TestACAWithANewKeyAndItsOldNameIsNoDamage(t *testing.T) {
-	before, after := newCA(t), newCA(t)
+	before, after := testcert.NewCA(t), testcert.NewCA(t)
 	below := subordinate(t, before)
 	after.Cert.RawSubject, after.Cert.RawIssuer = before.Cert.RawSubject, before.Cert.RawSubject
 	if i := damaged([]*x509.Certificate{below.Cert, after.Cert}); i >= 0 {

@@ -12,13 +12,14 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/certs/rsasign"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // `make test-libcrypto` runs these tests with libcrypto, and `make test` without.
 
 func TestServerAndClientKeysUseTheSignerOfTheBuild(t *testing.T) {
-	pair := newFolder(t).putPair("edge", issue(t, newCA(t), ca.Leaf{DNSNames: []string{"edge.example"}, RSA: true}))
+	pair := newFolder(t).putPair("edge", issue(t, testcert.NewCA(t), ca.Leaf{DNSNames: []string{"edge.example"}, RSA: true}))
 	for side, cert := range map[string]*tls.Certificate{
 		"server": onlyCertificate(t, open(t, Options{Certificates: []KeyPair{pair}}, nil)),
 		"client": openClient(t, ClientOptions{CertFile: pair.CertFile, KeyFile: pair.KeyFile}).current.Load().cert,
@@ -32,7 +33,7 @@ func TestServerAndClientKeysUseTheSignerOfTheBuild(t *testing.T) {
 
 // libcrypto's copy of a key is freed when the key becomes unreachable.
 func TestAReloadReleasesThePreviousKey(t *testing.T) {
-	root := newCA(t)
+	root := testcert.NewCA(t)
 	pair := newFolder(t).putPair("edge", issue(t, root, ca.Leaf{DNSNames: []string{"edge.example"}, RSA: true}))
 	s := open(t, Options{Certificates: []KeyPair{pair}}, nil)
 	previous := weak.Make(onlyCertificate(t, s).PrivateKey.(crypto.Signer).Public().(*rsa.PublicKey)) // part of the private key

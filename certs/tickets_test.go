@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // mutual is a listener's options with client certificates and what the parts are made of.
@@ -21,7 +22,7 @@ type mutual struct {
 }
 
 func newMutual(t *testing.T) mutual {
-	authority := newCA(t)
+	authority := testcert.NewCA(t)
 	files := newFolder(t)
 	return mutual{
 		folder:    files,
@@ -38,7 +39,7 @@ func newMutual(t *testing.T) mutual {
 
 func TestASessionResumesAcrossStoresWithTheSameTicketsAndRule(t *testing.T) {
 	eachVersion(t, func(t *testing.T, version uint16) {
-		m, other := newMutual(t), newCA(t)
+		m, other := newMutual(t), testcert.NewCA(t)
 		tickets := NewTickets(0)
 		m.put("ca.pem", slices.Concat(m.authority.PEM(), other.PEM()))
 		config := resuming(t, m.authority, m.device, version)
@@ -85,7 +86,7 @@ func TestARevokedCertificateIsRefusedInAResumedSession(t *testing.T) {
 
 func TestASessionDoesNotOutliveItsCA(t *testing.T) {
 	eachVersion(t, func(t *testing.T, version uint16) {
-		m, other := newMutual(t), newCA(t)
+		m, other := newMutual(t), testcert.NewCA(t)
 		m.o.ClientCRLFile = ""
 		tickets := NewTickets(0)
 		store := open(t, m.o, tickets)
@@ -126,7 +127,7 @@ func TestATicketOfAListenerWithoutClientCertificatesSaysNothingToOneWith(t *test
 
 func TestATicketGivenUnderAnotherRuleLeadsToAFullHandshake(t *testing.T) {
 	eachVersion(t, func(t *testing.T, version uint16) {
-		m, other := newMutual(t), newCA(t)
+		m, other := newMutual(t), testcert.NewCA(t)
 		m.o.ClientCRLFile = ""
 		m.o.ClientAuth = Request
 		tickets := NewTickets(0)
@@ -198,7 +199,7 @@ func TestKeysAreRotatedByTheClock(t *testing.T) {
 
 func TestRunRotatesTheKeysOfEveryStoreWithTheSameTickets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		authority := newCA(t)
+		authority := testcert.NewCA(t)
 		o := Options{Certificates: []KeyPair{issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})}}
 		tickets := NewTickets(time.Minute)
 		one, other := open(t, o, tickets), open(t, o, tickets)

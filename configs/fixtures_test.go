@@ -2,85 +2,63 @@ package configs
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/base64"
 	"encoding/pem"
-	"math/big"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 var year2020 = time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
 
 // authority signs certificates and revocation lists for a test.
 type authority struct {
-	t    testing.TB
-	cert *x509.Certificate
-	key  *ecdsa.PrivateKey
+	t testing.TB
+	*ca.CA
 }
 
 func newAuthority(t testing.TB, name string, until time.Time) *authority {
-	a := &authority{t: t, key: newKey(t)}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: year2020.AddDate(-1, 0, 0), NotAfter: until,
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, a.key.Public(), a.key)
-	must.Succeed(t, err)
-	a.cert, err = x509.ParseCertificate(der)
-	must.Succeed(t, err)
-	return a
+	template := x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: year2020.AddDate(-1, 0, 0), NotAfter: until}
+	return &authority{t, testcert.SignCA(t, nil, template)}
 }
-
-func (a *authority) pem() []byte { return encodePEM("CERTIFICATE", a.cert.Raw) }
 
 // pair returns a server certificate and its key.
 func (a *authority) pair(from, until time.Time) (cert, key []byte) {
-	private := newKey(a.t)
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "edge.example.com"}, DNSNames: []string{"edge.example.com"},
-		NotBefore: from, NotAfter: until,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, private.Public(), a.key)
-	must.Succeed(a.t, err)
-	pkcs8, err := x509.MarshalPKCS8PrivateKey(private)
-	must.Succeed(a.t, err)
-	return encodePEM("CERTIFICATE", der), encodePEM("PRIVATE KEY", pkcs8)
+	const name = "edge.example.com"
+	private := testcert.NewKey(a.t)
+	template := x509.Certificate{Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, NotBefore: from, NotAfter: until}
+	return testcert.Encode(testcert.Sign(a.t, a.CA, template, private.Public())), testcert.EncodeKey(a.t, private)
 }
 
 func (a *authority) crl(nextUpdate time.Time) []byte {
-	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: year2020, NextUpdate: nextUpdate}
-	der, err := x509.CreateRevocationList(rand.Reader, list, a.cert, a.key)
-	must.Succeed(a.t, err)
-	return encodePEM("X509 CRL", der)
+	return encodePEM("X509 CRL", testcert.SignCRL(a.t, a.CA, x509.RevocationList{ThisUpdate: year2020, NextUpdate: nextUpdate}))
 }
 
 // fixtures fills DIR/certs with what the files in testdata and examples name.
 func fixtures(t testing.TB, dir string) {
 	far := time.Now().AddDate(10, 0, 0)
-	ca := newAuthority(t, "devices CA", far)
+	devices := newAuthority(t, "devices CA", far)
 	stranger := newAuthority(t, "another CA", far)
 	old := newAuthority(t, "old CA", year2020)
-	cert, key := ca.pair(year2020, far)
-	cert2, key2 := ca.pair(year2020, far)
-	expired, expiredKey := ca.pair(year2020.AddDate(-1, 0, 0), year2020)
-	future, futureKey := ca.pair(time.Date(2900, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2901, 1, 1, 0, 0, 0, 0, time.UTC))
-	crl := ca.crl(far)
+	cert, key := devices.pair(year2020, far)
+	cert2, key2 := devices.pair(year2020, far)
+	expired, expiredKey := devices.pair(year2020.AddDate(-1, 0, 0), year2020)
+	future, futureKey := devices.pair(time.Date(2900, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2901, 1, 1, 0, 0, 0, 0, time.UTC))
+	crl := devices.crl(far)
 	der, _ := pem.Decode(crl)
 	for name, data := range map[string][]byte{
 		"cert.pem": cert, "key.pem": key, "cert-ecdsa.pem": cert2, "key-ecdsa.pem": key2,
 		"both.pem":    append(bytes.Clone(cert), key...),
 		"expired.pem": expired, "expired-key.pem": expiredKey, "future.pem": future, "future-key.pem": futureKey,
-		"devices-ca.pem": ca.pem(), "old-ca.pem": old.pem(), "emqx-ca.pem": ca.pem(), "providers-ca.pem": ca.pem(),
-		"devices-crl.pem": crl, "devices-crl.der": der.Bytes, "old-crl.pem": ca.crl(year2020.AddDate(0, 1, 0)),
+		"devices-ca.pem": devices.PEM(), "old-ca.pem": old.PEM(), "emqx-ca.pem": devices.PEM(), "providers-ca.pem": devices.PEM(),
+		"devices-crl.pem": crl, "devices-crl.der": der.Bytes, "old-crl.pem": devices.crl(year2020.AddDate(0, 1, 0)),
 		"stranger-crl.pem": stranger.crl(far),
 		"garbage.pem":      []byte("not PEM at all\n"),
 		"broken.pem":       encodePEM("CERTIFICATE", []byte("nothing")),
@@ -101,12 +79,6 @@ func fixtures(t testing.TB, dir string) {
 
 // secretLine is a line of a file of secrets for session tickets.
 func secretLine(size int) string { return base64.StdEncoding.EncodeToString(make([]byte, size)) + "\n" }
-
-func newKey(t testing.TB) *ecdsa.PrivateKey {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must.Succeed(t, err)
-	return key
-}
 
 func encodePEM(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})

@@ -14,8 +14,8 @@ func TestADamagedFileIsReportedAtEachKeyThatCanNameIt(t *testing.T) {
 	cert, key := ca.pair(year2020, time.Now().AddDate(1, 0, 0))
 	crl := ca.crl(time.Now().AddDate(1, 0, 0))
 	for name, data := range map[string][]byte{
-		"ca": ca.pem(), "cert": cert, "key": key, "crl": crl, "wrong-order": slices.Concat(ca.pem(), cert),
-		"cut-ca": slices.Concat(ca.pem(), ca.pem()[:99]), "cut-cert": slices.Concat(cert, ca.pem()[:99]),
+		"ca": ca.PEM(), "cert": cert, "key": key, "crl": crl, "wrong-order": slices.Concat(ca.PEM(), cert),
+		"cut-ca": slices.Concat(ca.PEM(), ca.PEM()[:99]), "cut-cert": slices.Concat(cert, ca.PEM()[:99]),
 		"cut-key": key[:99], "cut-crl": slices.Concat(crl, crl[:99]), "keys": []byte("\xff\xfeA\x00\n\x00"),
 	} {
 		write(t, filepath.Join(dir, name), data)

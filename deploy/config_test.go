@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // environment are the variables that Kubernetes and Compose set.
@@ -98,14 +99,7 @@ func writeSecret(t *testing.T, file string) {
 		write(t, file, []byte(base64.StdEncoding.EncodeToString(secret)+"\n"))
 		return
 	}
-	authority, err := ca.New()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, key, err := authority.Issue(ca.Leaf{CommonName: "edge.example", DNSNames: []string{"edge.example"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert, key := testcert.PEM(t, testcert.NewCA(t), ca.Leaf{CommonName: "edge.example", DNSNames: []string{"edge.example"}})
 	dir := filepath.Dir(file)
 	for name, pem := range map[string][]byte{"cert.pem": cert, "tls.crt": cert, "key.pem": key, "tls.key": key} {
 		write(t, filepath.Join(dir, name), pem)

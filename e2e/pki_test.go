@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // authority is a CA with a folder for its certificates.
@@ -24,8 +25,7 @@ type authority struct {
 
 func newAuthority(t testing.TB) *authority {
 	t.Helper()
-	root, err := ca.New()
-	must.Succeed(t, err)
+	root := testcert.NewCA(t)
 	a := &authority{t: t, ca: root, dir: t.TempDir()}
 	mustWrite(t, a.file(), root.PEM())
 	return a
@@ -65,8 +65,7 @@ func (a *authority) reissue(pair keyPair, leaf ca.Leaf) {
 	if !leaf.Client {
 		leaf.IPs = append(leaf.IPs, net.IPv4(127, 0, 0, 1), net.IPv6loopback)
 	}
-	cert, key, err := a.ca.Issue(leaf)
-	must.Succeed(a.t, err)
+	cert, key := testcert.PEM(a.t, a.ca, leaf)
 	mustWrite(a.t, pair.cert, cert)
 	must.Succeed(a.t, os.WriteFile(pair.key, key, 0o600))
 }

@@ -12,18 +12,12 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // A program that reads the API may loop over every list without a check.
 func TestTheAPISaysEmptyAndNotNull(t *testing.T) {
-	authority, err := ca.New()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, key, err := authority.Issue(ca.Leaf{CommonName: "edge", IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert, key := testcert.PEM(t, testcert.NewCA(t), ca.Leaf{CommonName: "edge", IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	file := filepath.Join(t.TempDir(), "edge.pem")
 	if err := os.WriteFile(file, append(cert, key...), 0o600); err != nil {
 		t.Fatal(err)

@@ -22,6 +22,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
@@ -366,14 +367,7 @@ func TestLogLevelAndFormatFollowAReload(t *testing.T) {
 }
 
 func TestCertificatesInMemoryServeAListenerWithoutFiles(t *testing.T) {
-	authority, err := ca.New()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, key, err := authority.Issue(ca.Leaf{DNSNames: []string{"localhost"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert, key := testcert.PEM(t, testcert.NewCA(t), ca.Leaf{DNSNames: []string{"localhost"}})
 	c := configs.Default()
 	c.AccessLog.Path, c.Admin.Bind = "", ""
 	l, u := configs.DefaultListener(), configs.DefaultUpstream()
@@ -439,10 +433,7 @@ func TestAnUpstreamThatComesBackKnowsItsConnections(t *testing.T) {
 }
 
 func TestABrokenCAOfAnUpstreamIsShown(t *testing.T) {
-	authority, err := ca.New()
-	if err != nil {
-		t.Fatal(err)
-	}
+	authority := testcert.NewCA(t)
 	file := filepath.Join(t.TempDir(), "ca.pem")
 	if err := os.WriteFile(file, authority.PEM(), 0o600); err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // shortTimeout is every timeout of an impatient front.
@@ -160,14 +161,7 @@ func (k frontKind) steps(x *exchange, id int) []step {
 // writeKeyPair returns the path of a file with a certificate and its key.
 func writeKeyPair(t *testing.T) string {
 	t.Helper()
-	authority, err := ca.New()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, key, err := authority.Issue(ca.Leaf{DNSNames: []string{"localhost"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert, key := testcert.PEM(t, testcert.NewCA(t), ca.Leaf{DNSNames: []string{"localhost"}})
 	path := filepath.Join(t.TempDir(), "localhost.pem")
 	if err := os.WriteFile(path, append(cert, key...), 0o600); err != nil {
 		t.Fatal(err)

@@ -108,9 +108,10 @@ var allowed = map[string][]string{
 	"internal/numtext":      {},
 	"internal/records":      {},
 	"internal/safetext":     {},
-	"internal/testneed":     {}, // for tests
-	"internal/testport":     {}, // for tests
-	"internal/testwait":     {}, // for tests
+	"internal/testcert":     {"certs/ca", "internal/must"}, // for tests
+	"internal/testneed":     {},                            // for tests
+	"internal/testport":     {},                            // for tests
+	"internal/testwait":     {},                            // for tests
 	"internal/watch":        {},
 	"internal/wordwrap":     {},
 }

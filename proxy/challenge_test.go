@@ -9,6 +9,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -16,8 +17,7 @@ import (
 func TestAnAuthorityThatAsksOverTLSIsNotARefusedClient(t *testing.T) {
 	a, err := authority()
 	must.Succeed(t, err)
-	cert, key, err := a.Issue(ca.Leaf{CommonName: "edge", DNSNames: []string{"edge.test"}})
-	must.Succeed(t, err)
+	cert, key := testcert.PEM(t, a, ca.Leaf{CommonName: "edge", DNSNames: []string{"edge.test"}})
 	answer := certificate(t, ca.Leaf{DNSNames: []string{"edge.test"}})
 	store, err := certs.Open("test", certs.Options{
 		Certificates: []certs.KeyPair{{CertPEM: cert, KeyPEM: key}},

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -168,12 +169,7 @@ func TestV2HasTheCommonNameOfAVerifiedCertificate(t *testing.T) {
 
 func TestV2HasNoCommonNameOfAnUnverifiedCertificate(t *testing.T) {
 	leaf := certificate(t, ca.Leaf{CommonName: "admin", Client: true})
-	other, err := ca.New()
-	must.Succeed(t, err)
-	certPEM, keyPEM, err := other.Issue(ca.Leaf{CommonName: "admin", Client: true})
-	must.Succeed(t, err)
-	stranger, err := tls.X509KeyPair(certPEM, keyPEM)
-	must.Succeed(t, err)
+	stranger := testcert.TLS(t, testcert.NewCA(t), ca.Leaf{CommonName: "admin", Client: true})
 	cases := []struct {
 		name string
 		mode tls.ClientAuthType

@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -143,12 +144,7 @@ func TestTheHeaderGoesInClearBeforeTLSToAnEndpoint(t *testing.T) {
 }
 
 func TestAnEndpointWithAnotherNameOrAuthorityGetsNothing(t *testing.T) {
-	theirs, err := ca.New()
-	must.Succeed(t, err)
-	certPEM, keyPEM, err := theirs.Issue(ca.Leaf{IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
-	must.Succeed(t, err)
-	foreign, err := tls.X509KeyPair(certPEM, keyPEM)
-	must.Succeed(t, err)
+	foreign := testcert.Untrusted(t)
 	serve := func(leaf tls.Certificate, got chan<- []byte) func(*net.TCPConn) {
 		return func(c *net.TCPConn) {
 			server := tls.Server(c, &tls.Config{Certificates: []tls.Certificate{leaf}})

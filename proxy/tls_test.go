@@ -9,28 +9,19 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 var authority = sync.OnceValues(ca.New)
 
 func certificate(t testing.TB, leaf ca.Leaf) tls.Certificate {
 	t.Helper()
-	a, err := authority()
-	must.Succeed(t, err)
-	certPEM, keyPEM, err := a.Issue(leaf)
-	must.Succeed(t, err)
-	pair, err := tls.X509KeyPair(certPEM, keyPEM)
-	must.Succeed(t, err)
-	return pair
+	return testcert.TLS(t, must.Value(authority())(t), leaf)
 }
 
 func roots(t testing.TB) *x509.CertPool {
 	t.Helper()
-	a, err := authority()
-	must.Succeed(t, err)
-	pool := x509.NewCertPool()
-	pool.AddCert(a.Cert)
-	return pool
+	return testcert.Pool(must.Value(authority())(t))
 }
 
 func serverTLS(t testing.TB) *tls.Config {

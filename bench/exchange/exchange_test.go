@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/bench/endpoints"
 	"github.com/mqedge/mqedge/bench/mqtt"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -145,14 +146,8 @@ func tampered(t *testing.T, respond func(s *session, topic string, sequence uint
 // servers returns the options for a broker that clients of all kinds reach directly.
 func servers(t *testing.T) Options {
 	t.Helper()
-	authority, err := ca.New()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, key, err := authority.Issue(ca.Leaf{DNSNames: []string{"exchange.test"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	authority := testcert.NewCA(t)
+	cert, key := testcert.PEM(t, authority, ca.Leaf{DNSNames: []string{"exchange.test"}})
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)

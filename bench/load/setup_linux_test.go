@@ -1,20 +1,16 @@
 package load_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"io"
-	"math/big"
 	"net"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/bench/load"
+	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func TestConnectionsAreOpenedAndClosed(t *testing.T) {
@@ -41,9 +37,9 @@ func TestConnectionsAreOpenedAndClosed(t *testing.T) {
 
 func TestEachWorkerResumesItsSessionIfRequested(t *testing.T) {
 	s := listen(t)
-	addr, ca := terminate(t, s.Addrs()[0])
+	addr, root := terminate(t, s.Addrs()[0])
 	var setups load.Setups
-	opts := load.SetupOptions{Options: load.Options{Addr: addr, CA: ca, ServerName: "soak.test", Conns: 40}, Workers: 4}
+	opts := load.SetupOptions{Options: load.Options{Addr: addr, CA: root, ServerName: "soak.test", Conns: 40}, Workers: 4}
 	run := func() load.SetupResult {
 		t.Helper()
 		r, err := setups.Run(t.Context(), opts)
@@ -65,9 +61,9 @@ func TestEachWorkerResumesItsSessionIfRequested(t *testing.T) {
 }
 
 func TestX25519MLKEM768IsUsedOnlyIfRequested(t *testing.T) {
-	addr, ca := terminate(t, listen(t).Addrs()[0])
+	addr, root := terminate(t, listen(t).Addrs()[0])
 	for offered, want := range map[bool]int{false: 0, true: 2} {
-		opts := load.Options{Addr: addr, CA: ca, ServerName: "soak.test", Conns: 2, MLKEM: offered}
+		opts := load.Options{Addr: addr, CA: root, ServerName: "soak.test", Conns: 2, MLKEM: offered}
 		r, err := new(load.Setups).Run(t.Context(), load.SetupOptions{Options: opts, Workers: 1})
 		if err != nil || r.OK != 2 || r.MLKEM != want {
 			t.Errorf("offered %v: %+v, %v", offered, r, err)
@@ -76,20 +72,11 @@ func TestX25519MLKEM768IsUsedOnlyIfRequested(t *testing.T) {
 }
 
 // terminate runs a TLS server that relays to upstream.
-func terminate(t *testing.T, upstream string) (addr string, ca []byte) {
+func terminate(t *testing.T, upstream string) (addr string, rootPEM []byte) {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), DNSNames: []string{"soak.test"}, NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}})
+	root := testcert.NewCA(t)
+	cert := testcert.TLS(t, root, ca.Leaf{DNSNames: []string{"soak.test"}})
+	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{cert}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +91,7 @@ func terminate(t *testing.T, upstream string) (addr string, ca []byte) {
 			wg.Go(func() { relay(client, upstream) })
 		}
 	})
-	return l.Addr().String(), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	return l.Addr().String(), root.PEM()
 }
 
 func relay(client net.Conn, upstream string) {

@@ -23,6 +23,7 @@ import (
 	"github.com/mqedge/mqedge/bench/sink"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
@@ -183,14 +184,7 @@ func TestTheConfigurationOfMqedgeHasTheSettingsOfTheComparison(t *testing.T) {
 }
 
 func TestTheConfigurationOfMqedgeForMixedConnectionsIsValid(t *testing.T) {
-	authority, err := ca.New()
-	if err != nil {
-		t.Fatal(err)
-	}
-	cert, key, err := authority.Issue(ca.Leaf{DNSNames: []string{"bench.test"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert, key := testcert.PEM(t, testcert.NewCA(t), ca.Leaf{DNSNames: []string{"bench.test"}})
 	dir := t.TempDir()
 	opts := Options{
 		Dir: dir, Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}, WebSockets: []string{"127.0.0.4:1"},

@@ -9,12 +9,12 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func TestTheInterimCertificateIsTheOneThatMostClientsAccept(t *testing.T) {
 	o := Options{Names: []string{"a.example", "b.example", "c.example"}, Directory: "https://real.test/dir", StateDir: t.TempDir()}
-	root, err := ca.New()
-	must.Succeed(t, err)
+	root := testcert.NewCA(t)
 	want := ""
 	for i, added := range []struct {
 		authority string
@@ -31,8 +31,7 @@ func TestTheInterimCertificateIsTheOneThatMostClientsAccept(t *testing.T) {
 		{"real.test", o.Names[:2], time.Hour, time.Hour, true},
 		{"real.test", o.Names[:2], 4 * time.Hour, 2 * time.Hour, false},
 	} {
-		cert, key, err := root.Issue(ca.Leaf{DNSNames: added.names, NotAfter: time.Now().Add(added.left)})
-		must.Succeed(t, err)
+		cert, key := testcert.PEM(t, root, ca.Leaf{DNSNames: added.names, NotAfter: time.Now().Add(added.left)})
 		file := filepath.Join(o.StateDir, fmt.Sprintf("%d.pem", i))
 		ordered := time.Now().Add(-added.age).Format(time.RFC3339Nano)
 		must.Succeed(t, os.WriteFile(file, fmt.Appendf(nil, "%shttps://%s/1\n%s%s\n%s%s", accountLine, added.authority, timeLine, ordered, key, cert), 0o600))

@@ -1,15 +1,10 @@
 package broker_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"net"
 	"net/url"
 	"os"
@@ -21,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -60,7 +56,7 @@ func TestBrokersThatPassMessagesOnMakeNoLoop(t *testing.T) {
 }
 
 func TestTLSStartsAfterThePROXYHeader(t *testing.T) {
-	b := start(t, broker.Options{ProxyProtocol: true, TLS: &tls.Config{Certificates: []tls.Certificate{certificate(t)}}})
+	b := start(t, broker.Options{ProxyProtocol: true, TLS: &tls.Config{Certificates: []tls.Certificate{testcert.Untrusted(t)}}})
 	connect(t, b, "device", func(addr string) (net.Conn, error) {
 		c, err := dialWith([]byte("PROXY TCP4 192.0.2.1 192.0.2.2 4711 8883\r\n"))(addr)
 		if err != nil {
@@ -311,20 +307,6 @@ func receive(t *testing.T, received <-chan string) string {
 		t.Fatal("nothing received")
 		return ""
 	}
-}
-
-func certificate(t *testing.T) tls.Certificate {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
 func port(t *testing.T, addr net.Addr) uint16 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // Selectors of pods.
@@ -53,14 +54,8 @@ func (n *namespace) install(args ...string) {
 
 func (n *namespace) createCertificate() {
 	n.t.Helper()
-	root, err := ca.New()
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	cert, key, err := root.Issue(ca.Leaf{DNSNames: []string{"mqedge"}})
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	root := testcert.NewCA(n.t)
+	cert, key := testcert.PEM(n.t, root, ca.Leaf{DNSNames: []string{"mqedge"}})
 	n.kubectl("create", "secret", "generic", "mqedge-tls", "--from-literal", "tls.crt="+string(cert),
 		"--from-literal", "tls.key="+string(key), "--from-literal", "ca.crt="+string(root.PEM()))
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // instance is a container that runs mqedge.
@@ -138,10 +138,8 @@ func filesOf(t *testing.T, made objects, v core.Volume) map[string]string {
 		}
 		return files
 	}
-	authority, err := ca.New()
-	must.Succeed(t, err)
-	cert, key, err := authority.Issue(ca.Leaf{CommonName: "edge.example", DNSNames: []string{"edge.example"}})
-	must.Succeed(t, err)
+	authority := testcert.NewCA(t)
+	cert, key := testcert.PEM(t, authority, ca.Leaf{CommonName: "edge.example", DNSNames: []string{"edge.example"}})
 	return map[string]map[string]string{
 		"mqedge-tls":    {"tls.crt": string(cert), "tls.key": string(key)},
 		"mqedge-gossip": {"gossip.keys": base64.StdEncoding.EncodeToString([]byte(strings.Repeat("test", 8)))},

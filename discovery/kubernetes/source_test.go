@@ -15,8 +15,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -159,10 +159,7 @@ func TestAnUnknownPortIsReportedOnceAndChangesNothing(t *testing.T) {
 func TestTheTokenIsNotSentToAServerOfAnotherCA(t *testing.T) {
 	t.Parallel()
 	api := kubetest.Start(t)
-	other, err := ca.New()
-	if err != nil {
-		t.Fatal(err)
-	}
+	other := testcert.NewCA(t)
 	if err := os.WriteFile(filepath.Join(api.Getenv("MQEDGE_SERVICE_ACCOUNT_DIR"), "ca.crt"), other.PEM(), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // newServingEdge returns an edge with encrypted gossip that serves a certificate, which it does not have yet, and data for that certificate.
@@ -30,10 +31,7 @@ func newServingEdge(t *testing.T) (e *edge, c *acme.Certificate, data []byte) {
 	names := []string{"mqtt.example.com"}
 	c = acme.New(acme.Options{Names: names, StateDir: t.TempDir()}, &acme.Answers{}, e, slog.New(slog.DiscardHandler))
 	e.Serve([]*acme.Certificate{c})
-	root, err := ca.New()
-	must.Succeed(t, err)
-	cert, key, err := root.Issue(ca.Leaf{DNSNames: names, NotAfter: time.Now().Add(time.Hour)})
-	must.Succeed(t, err)
+	cert, key := testcert.PEM(t, testcert.NewCA(t), ca.Leaf{DNSNames: names, NotAfter: time.Now().Add(time.Hour)})
 	return e, c, fmt.Appendf(nil, "%s%s", key, cert)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func TestAnAutomaticCertificateThatWasNotRenewedIsFound(t *testing.T) {
@@ -26,15 +27,9 @@ func TestAnAutomaticCertificateThatWasNotRenewedIsFound(t *testing.T) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	authority, err := ca.New()
-	if err != nil {
-		t.Fatal(err)
-	}
+	authority := testcert.NewCA(t)
 	for left, want := range map[time.Duration]Severity{24 * time.Hour: "", 5 * time.Minute: Warning, -time.Hour: Error} {
-		cert, _, err := authority.Issue(ca.Leaf{DNSNames: []string{"mqtt.example.com"}, NotAfter: time.Now().Add(left)})
-		if err != nil {
-			t.Fatal(err)
-		}
+		cert, _ := testcert.PEM(t, authority, ca.Leaf{DNSNames: []string{"mqtt.example.com"}, NotAfter: time.Now().Add(left)})
 		if err := os.WriteFile(automaticFiles(config)[0].path, cert, 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -2,14 +2,9 @@ package carrier
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"net/netip"
 	"strings"
@@ -26,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -210,13 +206,9 @@ func TestCallsAreCarriedAndCounted(t *testing.T) {
 }
 
 func TestProvidersAreCalledOverTLS(t *testing.T) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must.Succeed(t, err)
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	must.Succeed(t, err)
+	cert := testcert.Untrusted(t)
 	for _, loops := range []int{0, 1} {
-		r := newRig(t, loops, &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key})
+		r := newRig(t, loops, &cert)
 		close(r.answer)
 		r.ready(t)
 		text := strings.Repeat("x", 100_000)

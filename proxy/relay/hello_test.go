@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // clientHello returns a ClientHello with these extensions.
@@ -132,7 +133,7 @@ func TestRecordsToClientsFitInto4KiBHoweverMuchIsSent(t *testing.T) {
 }
 
 func configs12(t *testing.T) (server, client *tls.Config) {
-	server = &tls.Config{Certificates: []tls.Certificate{testCertificate(t)}, MaxVersion: tls.VersionTLS12}
+	server = &tls.Config{Certificates: []tls.Certificate{testcert.Untrusted(t)}, MaxVersion: tls.VersionTLS12}
 	server.SetSessionTicketKeys([][32]byte{{1}})
 	client = &tls.Config{InsecureSkipVerify: true, ServerName: "edge.example", ClientSessionCache: tls.NewLRUClientSessionCache(1)}
 	return server, client

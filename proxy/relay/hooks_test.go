@@ -1,27 +1,15 @@
 package relay
 
 import (
-	"crypto/rand"
-	"crypto/rsa"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"math/big"
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
-
-func rsaCertificate(t *testing.T) tls.Certificate {
-	t.Helper()
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	must.Succeed(t, err)
-	tmpl := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
-	must.Succeed(t, err)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
-}
 
 // shake makes a handshake and returns how often full was called.
 func shake(t *testing.T, r *Relay, server, client *tls.Config, answer error) (calls int, resumed bool, err error) {
@@ -52,7 +40,7 @@ func shake(t *testing.T, r *Relay, server, client *tls.Config, answer error) (ca
 }
 
 func TestFullIsCalledOnceByHandshakesThatResumeNothing(t *testing.T) {
-	ecdsa, withRSA := testCertificate(t), rsaCertificate(t)
+	ecdsa, withRSA := testcert.Untrusted(t), testcert.TLS(t, testcert.NewCA(t), ca.Leaf{RSA: true})
 	for _, c := range []struct {
 		name    string
 		cert    tls.Certificate
@@ -106,7 +94,7 @@ func TestFullIsCalledOnceByHandshakesThatResumeNothing(t *testing.T) {
 
 func TestAnErrorOfFullEndsTheHandshake(t *testing.T) {
 	refused := errors.New("refused")
-	cert := testCertificate(t)
+	cert := testcert.Untrusted(t)
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		for _, loops := range []int{0, 1} {
 			for _, stale := range []bool{false, true} {

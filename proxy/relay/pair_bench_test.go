@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // The benchmarks are round trips of 200 bytes on loopback, most of which is the
@@ -68,7 +70,7 @@ func benchEnd(b *testing.B, r *Relay, v variant, asked bool) (inner net.Conn, ou
 	}
 	tc := tls.Client(o, &tls.Config{InsecureSkipVerify: true, MaxVersion: v.tls})
 	go tc.Handshake()
-	near, _, err := r.Handshake(c, &tls.Config{Certificates: []tls.Certificate{testCertificate(b)}, SessionTicketsDisabled: true}, nil)
+	near, _, err := r.Handshake(c, &tls.Config{Certificates: []tls.Certificate{testcert.Untrusted(b)}, SessionTicketsDisabled: true}, nil)
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -8,6 +8,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 func TestParkWaitsForWakeForTheSocketOrForAbort(t *testing.T) {
@@ -94,7 +96,7 @@ func TestWhatComesWhileItIsParkedIsReadAfterwards(t *testing.T) {
 }
 
 func TestAFullHandshakeMayWaitBeyondItsDeadlineIfItSetsAnother(t *testing.T) {
-	config := &tls.Config{Certificates: []tls.Certificate{testCertificate(t)}}
+	config := &tls.Config{Certificates: []tls.Certificate{testcert.Untrusted(t)}}
 	for _, loops := range []int{0, 1} {
 		for _, extend := range []bool{true, false} {
 			r := newRelay(t, loops)

@@ -2,19 +2,15 @@ package relay
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"io"
-	"math/big"
 	"net"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // patience is how long something may take that normally takes a moment. Hosts are busy when they run tests.
@@ -121,16 +117,6 @@ func tcpPair(t testing.TB) (dialled, accepted *net.TCPConn) {
 	return d.(*net.TCPConn), a.(*net.TCPConn)
 }
 
-func testCertificate(t testing.TB) tls.Certificate {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must.Succeed(t, err)
-	tmpl := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
-	must.Succeed(t, err)
-	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
-}
-
 func newRelay(t testing.TB, loops int) *Relay {
 	t.Helper()
 	r, err := New(RelayOptions{Loops: loops})
@@ -153,7 +139,7 @@ type variant struct {
 func (v variant) peer(t testing.TB, c net.Conn, log io.Writer) *tls.Conn {
 	t.Helper()
 	if v.dials {
-		return tls.Server(c, &tls.Config{Certificates: []tls.Certificate{testCertificate(t)}, MaxVersion: v.tls})
+		return tls.Server(c, &tls.Config{Certificates: []tls.Certificate{testcert.Untrusted(t)}, MaxVersion: v.tls})
 	}
 	return tls.Client(c, &tls.Config{InsecureSkipVerify: true, MaxVersion: v.tls, KeyLogWriter: log})
 }
@@ -167,7 +153,7 @@ func (v variant) handshake(t *testing.T, r *Relay, c *Conn) net.Conn {
 		must.Succeed(t, err)
 		return secure
 	}
-	config := &tls.Config{Certificates: []tls.Certificate{testCertificate(t)}, SessionTicketsDisabled: true}
+	config := &tls.Config{Certificates: []tls.Certificate{testcert.Untrusted(t)}, SessionTicketsDisabled: true}
 	if v.std {
 		std := tls.Server(c, config)
 		must.Succeed(t, std.Handshake())

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // segments is how many segments with data came to c.
@@ -206,7 +207,7 @@ func TestACoroutineHandsItsConnectionOverToAGroupInAnyLoop(t *testing.T) {
 			r := newRelay(t, loops)
 			stopped := running(t, r)
 			group := r.NewGroup(GroupOptions{Loop: 1}) // coroutines begin in the first
-			config := &tls.Config{Certificates: []tls.Certificate{testCertificate(t)}}
+			config := &tls.Config{Certificates: []tls.Certificate{testcert.Untrusted(t)}}
 			var live atomic.Int32
 			ended := make(chan error, 100)
 			addr, stop := serveInCoroutines(t, r, func(c *Conn) {

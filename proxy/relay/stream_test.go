@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
@@ -377,7 +378,7 @@ func TestAConnectionThatWasDialledElsewhereJoinsAGroup(t *testing.T) {
 	for _, loops := range []int{0, 1} {
 		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 			g := newStreamRig(t, variant{loops: loops}, GroupOptions{})
-			ln, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{testCertificate(t)}, MaxVersion: version})
+			ln, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{Certificates: []tls.Certificate{testcert.Untrusted(t)}, MaxVersion: version})
 			must.Succeed(t, err)
 			served := make(chan struct{})
 			go func() {

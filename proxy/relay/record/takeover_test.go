@@ -2,19 +2,17 @@ package record
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/hex"
 	"errors"
 	"io"
-	"math/big"
 	"net"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/internal/testcert"
 )
 
 // timeout is how long a test waits.
@@ -235,30 +233,15 @@ func (c *taken) exchange(text []byte) {
 
 func newConfigs(t testing.TB) (server, client *tls.Config) {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), DNSNames: []string{"edge"}, IsCA: true, BasicConstraintsValid: true,
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	leaf, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	certificates := []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}
-	roots := x509.NewCertPool()
-	roots.AddCert(leaf)
+	root := testcert.NewCA(t)
+	roots := testcert.Pool(root)
+	certificates := []tls.Certificate{testcert.TLS(t, root, ca.Leaf{DNSNames: []string{"edge"}})}
 	server = &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: certificates, ClientCAs: roots, SessionTicketsDisabled: true,
 	}
 	server.SetSessionTicketKeys([][32]byte{{1}}) // so that a clone takes another's tickets
-	client = &tls.Config{MinVersion: tls.VersionTLS13, Certificates: certificates, RootCAs: roots, ServerName: "edge"}
+	device := testcert.TLS(t, root, ca.Leaf{Client: true})
+	client = &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{device}, RootCAs: roots, ServerName: "edge"}
 	return server, client
 }
 
