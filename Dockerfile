@@ -1,5 +1,5 @@
 # The image holds one static binary, the CA certificates and an empty folder for state files, nothing else.
-# deploy/release builds the published images with the same settings.
+# deploy/release builds the images of `make release` with the same settings.
 #
 # `make image-libcrypto` builds the variant with faster RSA: TAGS is libcrypto, and BASE is an image with glibc and libcrypto.
 ARG BASE=scratch

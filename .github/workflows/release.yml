@@ -73,7 +73,11 @@ jobs:
       - name: Chart
         run: |
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          helm push "dist/mqedge-${GITHUB_REF_NAME#v}.tgz" oci://ghcr.io/mqedge/charts
+          # The chart in dist names a local image. The one in the registry names the image that was just pushed.
+          tar -xzf "dist/mqedge-${GITHUB_REF_NAME#v}.tgz"
+          sed -i 's|^  repository: .*|  repository: ghcr.io/mqedge/mqedge|' mqedge/values.yaml
+          helm package mqedge
+          helm push "mqedge-${GITHUB_REF_NAME#v}.tgz" oci://ghcr.io/mqedge/charts
       - name: Files
         run: |
           gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --prerelease="$PRERELEASE" \

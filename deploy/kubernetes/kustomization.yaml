@@ -8,4 +8,4 @@ components:
   - sidecar
   #- monitoring    # needs the Prometheus operator
 images:
-  - {name: ghcr.io/mqedge/mqedge, newTag: latest} # write a version here
+  - {name: mqedge, newName: mqedge, newTag: latest} # no image is published: write your own here, see docs/install.md

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-const repository = "ghcr.io/mqedge/mqedge"
+const repository = "mqedge"
 
 // images returns a file for `docker load` for each architecture, and an OCI archive of all for a registry. They are built without
 // Docker, whose result depends on its version and on a base image.

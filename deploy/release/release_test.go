@@ -80,7 +80,7 @@ func TestAReleaseHasItsVersionEverywhereAndDoesNotDependOnTheHost(t *testing.T) 
 	shell(t, "tar -xzf "+p.fileName(".tar.gz")+"; bin/mqedge version", "mqedge 1.2.3-rc.1 ", "RSA signer: Go)")
 	shell(t, "cat share/man/man1/mqedge.1 "+licenseFile, `2023-11-14 "mqedge 1.2.3-rc.1"`, "github.com/hashicorp/memberlist: LICENSE")
 	shell(t, "tar -xzOf mqedge-1.2.3-rc.1.tgz mqedge/Chart.yaml", `version: "1.2.3-rc.1"`, `appVersion: "1.2.3-rc.1"`)
-	shell(t, "tar -xOf "+p.fileName(".docker.tar")+" manifest.json", `"ghcr.io/mqedge/mqedge:1.2.3-rc.1"`)
+	shell(t, "tar -xOf "+p.fileName(".docker.tar")+" manifest.json", `"mqedge:1.2.3-rc.1"`)
 	shell(t, "cat mqedge.cdx.json", "pkg:golang/github.com/mqedge/mqedge@v1.2.3-rc.1", "pkg:golang/github.com/spf13/cobra@v", "stdlib@1.")
 	shell(t, "dpkg-deb -R "+p.fileName(".deb")+" deb; cd deb; cat DEBIAN/control", "Version: 1.2.3~rc.1\n") // sorts before 1.2.3
 	shell(t, "deb/usr/bin/mqedge version; cat deb/DEBIAN/control", "RSA signer: OpenSSL ", ", libc6, libssl3t64 | libssl3 |")

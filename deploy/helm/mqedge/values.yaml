@@ -2,7 +2,7 @@
 # The chart writes admin, drain and auto_reload, because probes, grace periods and rollouts depend on them.
 
 image:
-  repository: ghcr.io/mqedge/mqedge
+  repository: mqedge              # no image is published: build one with `make image` or `make release`, and push it to your registry
   tag: ""                         # "": the chart's appVersion
   pullPolicy: IfNotPresent
   pullSecrets: []                 # such as [{name: registry}]; the sidecar uses those of EMQX's pods

@@ -25,7 +25,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: mqedge
-          image: ghcr.io/mqedge/mqedge:latest
+          image: mqedge:latest
           imagePullPolicy: IfNotPresent
           args: [run, -c, /etc/mqedge/mqedge.yaml]
           env:

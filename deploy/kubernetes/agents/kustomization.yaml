@@ -21,4 +21,4 @@ configMapGenerator:
     files: [mqedge.yaml=mqedge-agent.yaml]
     options: {disableNameSuffixHash: true}
 images:
-  - {name: ghcr.io/mqedge/mqedge, newTag: latest} # write a version here
+  - {name: mqedge, newName: mqedge, newTag: latest} # no image is published: write your own here, see docs/install.md

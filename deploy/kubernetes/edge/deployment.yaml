@@ -39,7 +39,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: mqedge}
       containers:
         - name: mqedge
-          image: ghcr.io/mqedge/mqedge:latest
+          image: mqedge:latest
           imagePullPolicy: IfNotPresent
           args: [run, -c, /etc/mqedge/mqedge.yaml]
           env:

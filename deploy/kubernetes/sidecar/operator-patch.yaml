@@ -3,7 +3,7 @@
   path: /spec/coreTemplate/spec/initContainers/-
   value:
     name: mqedge
-    image: ghcr.io/mqedge/mqedge:latest
+    image: mqedge:latest
     imagePullPolicy: IfNotPresent
     restartPolicy: Always
     args: [run, -c, /etc/mqedge/mqedge.yaml]

@@ -8,7 +8,7 @@ spec:
     spec:
       initContainers:
         - name: mqedge
-          image: ghcr.io/mqedge/mqedge:latest
+          image: mqedge:latest
           imagePullPolicy: IfNotPresent
           restartPolicy: Always # a sidecar: up before EMQX asks for its hooks, and ended after EMQX
           args: [run, -c, /etc/mqedge/mqedge.yaml]
