@@ -1,4 +1,4 @@
-# What there is to make. `make demo` and `make test` need Go alone.
+# `make demo` and `make test` need only Go. CONTRIBUTING.md describes the other targets.
 LINT        = go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 ACTIONLINT  = go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GO_BUILD    = CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=$(VERSION)"
@@ -17,7 +17,7 @@ LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
 SLOW_PACKAGES = /(balancer/probe|bench.*|cmd/mqedge|demo|discovery/gossip|e2e|exhook|proxy|proxy/relay)$$
 SLOW_TESTS    = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestSimulated
 
-.PHONY: build build-libcrypto install demo unit test test-libcrypto race lint check check-deploy test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
+.PHONY: build build-libcrypto install demo unit test test-libcrypto race lint check check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
 
 build: ## the program, static: ./mqedge
 	$(GO_BUILD) -o mqedge ./cmd/mqedge
@@ -62,6 +62,10 @@ check-deploy: ## what deploy has, against the types of Kubernetes, Compose and P
 	  cd deploy/prometheus && promtool check config prometheus.yaml && promtool test rules mqedge.rules_test.yaml; \
 	else echo "NOT TESTED: the alerts, as promtool is not installed: see make tools"; fi
 
+test-docker: ## builds the container image, and runs it alone and with deploy/compose/cluster
+	@if docker info >/dev/null 2>&1; then .ci/image && .ci/compose mqedge:ci; \
+	else echo "NOT TESTED: the container image and deploy/compose, because no Docker Engine answers"; fi
+
 test-kubernetes: ## rollouts of the chart in the cluster that KUBECONFIG names; see CONTRIBUTING.md
 	cd deploy/kubetest && go test -count=1 -timeout 60m -tags kubernetes -v . $(KUBETEST)
 
@@ -78,11 +82,11 @@ fuzz: ## each fuzz target for FUZZ_TIME
 bench: build build-libcrypto ## side by side with nginx and HAProxy; see bench/README.md
 	go run ./bench --mqedge ./mqedge --mqedge-libcrypto ./mqedge-libcrypto $(BENCH)
 
-image: ## the container image mqedge:latest, also under its published name
-	$(DOCKER_BUILD) -t mqedge -t ghcr.io/mqedge/mqedge .
+image: ## the container image mqedge:latest
+	$(DOCKER_BUILD) -t mqedge .
 
 image-libcrypto: ## its variant with faster RSA, mqedge:libcrypto
-	$(DOCKER_BUILD) --build-arg TAGS=libcrypto --build-arg BASE=$(LIBCRYPTO_BASE) -t mqedge:libcrypto -t ghcr.io/mqedge/mqedge:libcrypto .
+	$(DOCKER_BUILD) --build-arg TAGS=libcrypto --build-arg BASE=$(LIBCRYPTO_BASE) -t mqedge:libcrypto .
 
 release-base: ## downloads LIBCRYPTO_BASE into BASE_DIR, for release
 	skopeo copy --all docker://$(LIBCRYPTO_BASE) oci:$(or $(BASE_DIR),$(error set BASE_DIR to a new directory))
