@@ -250,17 +250,12 @@ page() {
   case "$1" in
   ../README.md) cp "$DIR/mqedge.yaml" . ;; # as the reader saves it
   host-network.md) # the page creates the rest
-    cp -r "$DIR/configs" .
-    mkdir certs; cp "$DIR/cert.pem" certs/cert.pem; cp "$DIR/cert.pem" certs/key.pem ;;
+    for role in agent edge; do cp "$DIR/configs/examples/host-network-$role.yaml" $role.yaml; done ;;
   *)
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN=localhost \
       -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout key.pem -out cert.pem 2>/dev/null
     cp "$DIR/mqedge.yaml" mqedge.yaml
     serve ;;
-  esac
-  case "$1" in replace.md) # a client connects through nginx's configuration
-    cp cert.pem key.pem /etc/nginx/certs
-    start_standin 21871 28083 ;;
   esac
 }
 run() {
