@@ -35,8 +35,11 @@ demo: build ## the product at work on loopback, until Ctrl-C
 unit: ## the quick tests, for use while working: under 30 seconds once they are compiled
 	go test -p 6 -skip '$(SLOW_TESTS)' $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
 
-test: ## every test, end to end too
-	go test -count=1 -timeout 30m -p 5 -parallel 6 ./e2e ./proxy/relay ./proxy ./... # most of them wait most of the time; the longest first
+# Most tests wait most of the time, so several packages run at once, the longest first. `go test` hides skips, so tests report them in a file.
+test: ## every test, end to end too; lists at the end what this host could not test
+	@report=$$(mktemp); \
+	MQEDGE_TEST_REPORT=$$report go test -count=1 -timeout 30m -p 5 -parallel 6 ./e2e ./proxy/relay ./proxy ./...; code=$$?; \
+	sort -u "$$report"; rm -f "$$report"; exit $$code
 
 test-libcrypto: ## the signer of build-libcrypto, against this host's library
 	CGO_ENABLED=0 go test -count=1 -trimpath -tags libcrypto ./certs/rsasign ./certs
