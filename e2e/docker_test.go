@@ -16,6 +16,9 @@ import (
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
+// dockerService is the service that the containers announce.
+const dockerService = "brokers"
+
 // TestDocker needs a Docker Engine.
 func TestDocker(t *testing.T) {
 	t.Parallel()
@@ -38,9 +41,6 @@ func freePort(t testing.TB) int {
 	return int(testport.ReserveAt(t, "::").Port())
 }
 
-// serviceName returns a name that concurrent test runs with the same Engine do not use.
-func serviceName(number int) string { return fmt.Sprintf("test%d-%d", number, os.Getpid()) }
-
 // launchWithoutEndpoints starts an edge that is not ready yet because it has no endpoints.
 func (e *edge) launchWithoutEndpoints() {
 	e.t.Helper()
@@ -55,16 +55,16 @@ func (e *edge) launchWithoutEndpoints() {
 }
 
 // dockerPair starts an edge and an agent on the host of the Engine, at 127.N.N.2.
-func dockerPair(t *testing.T, number int, docker string) (e, agent *edge, host, service string) {
+func dockerPair(t *testing.T, docker string) (e, agent *edge, host string) {
 	t.Helper()
-	c, service := newCluster(t), serviceName(number)
+	c := newCluster(t)
 	e = c.prepare(fmt.Sprintf(`
 drain: {over: 0s, send_disconnect: true}
 listeners:
   mqtt: {bind: "127.0.0.1:0", upstream: emqx}
 upstreams:
   emqx: {balance: round_robin, send_proxy: v2, gossip: %s, health: {active: {type: mqtt, interval: 500ms, timeout: 20s}}}
-`, service) + c.section(""))
+`, dockerService) + c.section(""))
 	e.launchWithoutEndpoints()
 	agent = c.prepare(c.dockerSection(docker))
 	agent.launch()
@@ -83,18 +83,18 @@ upstreams:
 			}
 		}
 	})
-	return e, agent, c.net + "2:", service
+	return e, agent, c.net + "2:"
 }
 
 func (h *dockerHost) startToEnd(t *testing.T) {
 	t.Parallel()
-	e, agent, host, service := dockerPair(t, 8, "{}")
+	e, agent, host := dockerPair(t, "{socket: "+ownEngine(t)+"}")
 	const emqx = "EMQX_LISTENERS__TCP__DEFAULT__"
 	port := strconv.Itoa(freePort(t))
 
 	// On the host's network with only the service label: port and PROXY protocol come from EMQX's environment variables.
 	began := time.Now()
-	onHost := h.run(t, "--network", "host", "--label", "mqedge.service="+service, "-e", "STUBBORN=1",
+	onHost := h.run(t, "--network", "host", "--label", "mqedge.service="+dockerService, "-e", "STUBBORN=1",
 		"-e", emqx+`BIND="0.0.0.0:`+port+`"`, "-e", emqx+"PROXY_PROTOCOL=true")
 	e.awaitReady()
 	t.Logf("served %v after docker run", time.Since(began).Round(time.Millisecond))
@@ -104,11 +104,11 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 	}
 
 	// On a bridge network, with labels, two services and a published port.
-	onBridge := h.run(t, "-p", "1883", "--label", "mqedge.0.service="+service, "--label", "mqedge.0.port=1883", "--label", "mqedge.0.weight=5",
+	onBridge := h.run(t, "-p", "1883", "--label", "mqedge.0.service="+dockerService, "--label", "mqedge.0.port=1883", "--label", "mqedge.0.weight=5",
 		"--label", "mqedge.0.check=mqtt", "--label", "mqedge.0.check.interval=300ms", "--label", "mqedge.0.check.timeout=20s", "--label", "mqedge.0.send_proxy=v2",
-		"--label", "mqedge.1.service="+service+"-too", "--label", "mqedge.1.port=1883", "--label", "mqedge.1.tags.zone=b", "-e", emqx+"PROXY_PROTOCOL=true")
+		"--label", "mqedge.1.service="+dockerService+"-too", "--label", "mqedge.1.port=1883", "--label", "mqedge.1.tags.zone=b", "-e", emqx+"PROXY_PROTOCOL=true")
 	e.awaitEndpoints("emqx", host+port, host+onBridge.published(1883))
-	e.awaitMetric(`mqedge_gossip_announcements{service="`+service+`-too"}`, 1)
+	e.awaitMetric(`mqedge_gossip_announcements{service="`+dockerService+`-too"}`, 1)
 	if ep := e.endpoint("emqx", host+onBridge.published(1883)); ep.Weight != 5 {
 		t.Errorf("weight 5 became %d", ep.Weight)
 	}
@@ -129,9 +129,13 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 
 	// A container that stops slowly: its clients move before it ends.
 	stopped := make(chan struct{})
+	t.Cleanup(func() { // After a failure, docker stop may still be waiting.
+		onHost.docker("rm", "-f", onHost.name)
+		<-stopped
+	})
 	go func() {
 		defer close(stopped)
-		onHost.docker("stop", "-t", "8", onHost.name)
+		onHost.docker("stop", "-t", "600", onHost.name) // The test ends it earlier.
 	}()
 	e.awaitEndpoints("emqx", host+onBridge.published(1883))
 	if !onHost.runs() {
@@ -145,6 +149,7 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 	case <-time.After(patience()):
 		t.Error("no client of the stopping container got a DISCONNECT")
 	}
+	onHost.docker("kill", onHost.name)
 	<-stopped
 	onHost.docker("start", onHost.name)
 	e.awaitEndpoints("emqx", host+port, host+onBridge.published(1883))
@@ -155,11 +160,11 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 	e.awaitEndpoints("emqx", host+port, host+onBridge.published(1883))
 	onHost.docker("rm", "-f", onHost.name)
 	e.awaitEndpoints("emqx", host+onBridge.published(1883))
-	h.run(t, "--network", "host", "--label", "mqedge.service="+service, "-e", emqx+"BIND=0.0.0.0:"+port, "-e", emqx+"PROXY_PROTOCOL=true")
+	h.run(t, "--network", "host", "--label", "mqedge.service="+dockerService, "-e", emqx+"BIND=0.0.0.0:"+port, "-e", emqx+"PROXY_PROTOCOL=true")
 	e.awaitEndpoints("emqx", host+port, host+onBridge.published(1883))
 
 	// Without a published port, the address is that of the container.
-	inside := h.run(t, "--label", "mqedge.service="+service, "-e", emqx+"PROXY_PROTOCOL=true")
+	inside := h.run(t, "--label", "mqedge.service="+dockerService, "-e", emqx+"PROXY_PROTOCOL=true")
 	e.awaitEndpoints("emqx", host+port, host+onBridge.published(1883), inside.inspect("{{.NetworkSettings.IPAddress}}")+":1883")
 	if out, _, _ := run(t, "status", "--admin", agent.admin); !strings.Contains(strings.Join(strings.Fields(out), " "), "port 1883 is not published") {
 		t.Errorf("the status of the agent lacks the port that is not published:\n%s", out)
@@ -176,11 +181,11 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 	build.docker("commit", "-c", `HEALTHCHECK --interval=300ms --timeout=30s --retries=1 CMD ["/broker", "health"]`, from.name, image)
 	t.Cleanup(func() { build.docker("rmi", "-f", image) })
 
-	e, agent, _, service := dockerPair(t, 9, "{host: 127.0.0.1}")
+	e, agent, _ := dockerPair(t, "{host: 127.0.0.1, socket: "+ownEngine(t)+"}")
 	const host = "127.0.0.1:"
-	steady := h.run(t, "-p", "1883", "--label", "mqedge.service="+service, "--label", "mqedge.port=1883",
+	steady := h.run(t, "-p", "1883", "--label", "mqedge.service="+dockerService, "--label", "mqedge.port=1883",
 		"--label", "mqedge.check=none", "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true")
-	c := h.runImage(t, image, "-p", "1883", "--label", "mqedge.service="+service, "--label", "mqedge.port=1883",
+	c := h.runImage(t, image, "-p", "1883", "--label", "mqedge.service="+dockerService, "--label", "mqedge.port=1883",
 		"--label", "mqedge.check=mqtt", "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true")
 	all := []string{host + steady.published(1883), host + c.published(1883)}
 	e.awaitEndpoints("emqx", all...)
@@ -205,13 +210,13 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 	} {
 		labels := []string{"--label", label}
 		if !strings.HasPrefix(label, "mqedge.servcie") {
-			labels = append(labels, "--label", "mqedge.service="+service)
+			labels = append(labels, "--label", "mqedge.service="+dockerService)
 		}
 		wrong := h.run(t, labels...)
 		agent.awaitLog("container cannot be announced", wrong.name, remedy)
 	}
 	testwait.For(t, func() string {
-		if n := agent.metrics()[`mqedge_docker_containers{state="wrong"}`]; n < 3 {
+		if n := agent.metrics()[`mqedge_docker_containers{state="wrong"}`]; n != 3 {
 			return fmt.Sprintf("%v invalid containers", n)
 		}
 		return ""
@@ -222,11 +227,11 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 func (h *dockerHost) engineAway(t *testing.T) {
 	t.Parallel()
 	w := watchEngine(t)
-	e, agent, host, service := dockerPair(t, 10, "{socket: "+w.path+"}")
+	e, agent, host := dockerPair(t, "{socket: "+w.path+"}")
 	agent.awaitLog("the Docker Engine does not answer", "there is no socket "+w.path)
 	agent.awaitMetric("mqedge_docker_up", 0)
 
-	labels := []string{"-p", "1883", "--label", "mqedge.service=" + service, "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true"}
+	labels := []string{"-p", "1883", "--label", "mqedge.service=" + dockerService, "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true"}
 	first, second := h.run(t, labels...), h.run(t, labels...)
 	w.start()
 	agent.awaitLog("the Docker Engine answers again")
@@ -255,8 +260,8 @@ func (h *dockerHost) reloaded(t *testing.T) {
 	t.Parallel()
 	w := watchEngine(t)
 	w.start()
-	e, agent, host, service := dockerPair(t, 11, "{socket: "+w.path+"}")
-	a := h.run(t, "-p", "1883", "--label", "mqedge.service="+service, "--label", "mqedge.tags.zone=b", "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true")
+	e, agent, host := dockerPair(t, "{socket: "+w.path+"}")
+	a := h.run(t, "-p", "1883", "--label", "mqedge.service="+dockerService, "--label", "mqedge.tags.zone=b", "-e", "EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true")
 	all := host + a.published(1883)
 	e.awaitEndpoints("emqx", all)
 	d := mustConnect(t, e.addr("mqtt"), nil, "stays")
@@ -278,7 +283,7 @@ func (h *dockerHost) reloaded(t *testing.T) {
 
 	agent.reload(config("{socket: ''}", ", name: renamed, announce: [{service: other, address: ':1'}]"))
 	e.awaitEndpoints("emqx")
-	agent.reload(config("{}", ", name: renamed"))
+	agent.reload(config("{socket: "+w.path+"}", ", name: renamed"))
 	e.awaitEndpoints("emqx", all)
 }
 
@@ -288,7 +293,7 @@ func (h *dockerHost) taken(t *testing.T) {
 	must.Succeed(t, err)
 	defer program.Close()
 	port, other := portOf(t, program.Addr().String()), freePort(t)
-	image := fmt.Sprintf("mqedge-test-%d/emqx", os.Getpid())
+	image := fmt.Sprintf("mqedge-test-%s/emqx", runID)
 	build := container{t, ""}
 	build.docker("tag", h.image, image)
 	t.Cleanup(func() { build.docker("rmi", "-f", image) })
@@ -303,8 +308,9 @@ func (h *dockerHost) taken(t *testing.T) {
 		c.Close()
 		return ""
 	})
-	labelled := h.run(t, "--restart", "always", "--network", "host", "--label", "mqedge.service="+serviceName(12), "-e", bind(port))
-	ofEMQX := h.runImage(t, image, "--restart", "always", "--network", "host", "-e", bind(other))
+	const restart = "on-failure:20" // Unlike always, this ends by itself if the test is killed.
+	labelled := h.run(t, "--restart", restart, "--network", "host", "--label", "mqedge.service="+dockerService, "-e", bind(port))
+	ofEMQX := h.runImage(t, image, "--restart", restart, "--network", "host", "-e", bind(other))
 	for _, c := range []container{labelled, ofEMQX} {
 		testwait.For(t, func() string {
 			if c.inspect("{{.RestartCount}}") == "0" {
@@ -313,7 +319,8 @@ func (h *dockerHost) taken(t *testing.T) {
 			return ""
 		})
 	}
-	for _, section := range []string{"docker: {}", `announce: [{service: emqx, address: "127.0.0.1:1"}]`} {
+	// Without a docker section, the doctor uses the default socket.
+	for _, section := range []string{"docker: {socket: " + ownEngine(t) + "}", `announce: [{service: emqx, address: "127.0.0.1:1"}]`} {
 		out, code := doctorOf(t, `{gossip: {bind: "127.0.0.1:0", `+section+`}, admin: {bind: ""}}`)
 		if code != 1 || !containsAll(strings.Join(strings.Fields(out), " "), []string{
 			fmt.Sprintf("error container %s is restarted again and again: port", labelled.name), // containers of other tests can add further lines

@@ -1,9 +1,9 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -36,7 +36,7 @@ func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, con
 	}
 	install()
 	const parent = `"$0" "$@" & wait; exec sleep infinity` // it outlives the first process, and so its successor does
-	e.cmd = exec.Command("docker", "exec", c.name, "/bin/sh", "-c", parent, program, "run", "-c", e.path("mqedge.yaml"))
+	e.cmd = dockerCommand(context.Background(), "exec", c.name, "/bin/sh", "-c", parent, program, "run", "-c", e.path("mqedge.yaml"))
 	e.cmd.Stdout, e.cmd.Stderr = e.stdout, e.stderr
 	must.Succeed(t, e.cmd.Start())
 	go func() {

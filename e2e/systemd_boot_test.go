@@ -1,9 +1,9 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -96,7 +96,7 @@ func boot(t *testing.T) *booted {
 
 // exec runs a command in the container.
 func (b *booted) exec(command ...string) (out string, ok bool) {
-	text, err := exec.Command("docker", append([]string{"exec", b.name}, command...)...).CombinedOutput()
+	text, err := dockerCommand(context.Background(), append([]string{"exec", b.name}, command...)...).CombinedOutput()
 	return strings.TrimSpace(string(text)), err == nil
 }
 
