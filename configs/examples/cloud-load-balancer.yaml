@@ -1,18 +1,18 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# Behind a cloud load balancer that passes TCP on and sends a PROXY header, as AWS NLB does with proxy protocol v2
-# enabled on its target group: mqedge takes the client's address from the header and hands it on to EMQX.
+# mqedge behind a cloud load balancer that forwards TCP and sends a PROXY header, such as an AWS NLB with proxy protocol v2 enabled
+# on its target group. mqedge takes the client's address from the header and passes it on to EMQX.
 #
-# Change: trust, to the subnets the load balancer connects from; the certificate files; the endpoints. A header from
-# anybody else is not honoured, and who is trusted must send one.
+# What to change: the certificate files, the endpoints, and trust, which must list the subnets that the load balancer connects from.
+# Trusted peers must send a header, and other peers are refused if they send one.
 #
 # On EMQX 5 and later: listeners.tcp.default.proxy_protocol = true
 
 admin:
   bind: 0.0.0.0:9901                # for the load balancer's health check: HTTP, /readyz
-  token_file: certs/admin-token     # without it, calls that change something would be refused
+  token_file: certs/admin-token     # without it, API calls that change something are refused
 
 drain:
-  delay: 20s                        # until the load balancer has seen that /readyz says 503
+  delay: 20s                        # time for the load balancer to see that /readyz returns 503
   over: 60s
   deadline: 90s
 
@@ -25,7 +25,7 @@ listeners:
         - {cert_file: certs/cert.pem, key_file: certs/key.pem}
     proxy_protocol:
       trust: [10.0.0.0/20, 10.0.16.0/20]
-    idle_timeout: 340s              # for clients without keepalive: less than the 350 s after which an NLB forgets them
+    idle_timeout: 340s              # for clients without keepalive: less than the 350 s after which an NLB drops idle connections
 
 upstreams:
   emqx:

@@ -1,15 +1,16 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# On each host with containers: announces those with a label mqedge.service to the edges, from their start to their end.
+# An agent for each Docker host. It announces every container with the label mqedge.service to the edges, for as long as the
+# container runs:
 #
 #   docker run -d --network host --label mqedge.service=emqx -e EMQX_LISTENERS__TCP__DEFAULT__BIND=21871 … emqx/emqx:5.8.9
 #
-# EMQX's port comes from that variable; other containers have a label mqedge.port. docs/docker.md has all labels.
+# The agent reads EMQX's port from that variable. Other containers need the label mqedge.port. docs/docker.md lists all labels.
 #
-# Change: join and allow. Make the key once with mqedge keygen and copy it to every host. mqedge must be able to read the socket:
-# put it into the group docker, or let socket be a proxy that only lets reads pass.
+# What to change: join and allow. Create the key once with mqedge keygen, and copy it to every host. mqedge must be able to read the
+# Docker socket: add its user to the group docker, or point socket at a read-only socket proxy.
 
 gossip:
   key_file: gossip.keys
   join: [10.0.0.1:7946, 10.0.0.2:7946]        # the edges
-  allow: [10.0.0.0/8]                         # where members and containers are
+  allow: [10.0.0.0/8]                         # the network of the members and the containers
   docker: {socket: "${DOCKER_HOST:-/var/run/docker.sock}"}

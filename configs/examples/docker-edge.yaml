@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# The edge for containers that agents announce (docker-agent.yaml), on a host with containers of its own: it is agent and edge.
+# The edge for the containers that agents announce (see docker-agent.yaml). It also announces the containers on its own host, so
+# that host needs no separate agent.
 #
-# Change: the certificate, join and allow. On a host without Docker remove the line with docker.
+# What to change: the certificate files, join and allow. On a host without Docker, remove the line with docker.
 
 listeners:
   mqtts:
@@ -12,7 +13,7 @@ listeners:
 
 upstreams:
   emqx:
-    gossip: emqx                              # what containers have at the label mqedge.service
+    gossip: emqx                              # the value of the containers' label mqedge.service
     send_proxy: v2                            # EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true
     health: {active: {type: mqtt}}
     slow_start: {connects_per_second: 200, for: 30s}
@@ -21,5 +22,5 @@ gossip:
   key_file: gossip.keys
   join: [10.0.0.1:7946, 10.0.0.2:7946]        # the edges
   allow: [10.0.0.0/8]
-  state_file: /var/lib/mqedge/gossip.json     # what is known survives a restart
+  state_file: /var/lib/mqedge/gossip.json     # keeps the known endpoints across a restart
   docker: {}

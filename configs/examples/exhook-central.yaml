@@ -1,11 +1,12 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# EMQX's hooks, with one mqedge for all nodes of the cluster: TLS with client certificates from EMQX, TLS to the hook servers
-# (providers), which are asked how they are. A second group of providers gets notifications only, for a bridge to Kafka or a
-# database: EMQX does not wait for it.
+# EMQX's hooks, with one central mqedge for all nodes of the cluster. EMQX connects with TLS and a client certificate. mqedge
+# connects to the hook servers with TLS, and checks their health. A second group of hook servers, such as a bridge to Kafka or a
+# database, only gets notifications, and EMQX does not wait for it.
 #
-# Change: the files under certs, the endpoints and the names. Run two of these behind one DNS name.
+# What to change: the files under certs, the endpoints and the host names. For redundancy, run two of these behind one DNS name.
 #
-# On EMQX 5 and later, once for the cluster. The URLs need DNS names that are in the certificate: EMQX finds no IP address there.
+# On EMQX 5 and later, set this once for the cluster. The URLs must use DNS names that are in the certificate, because EMQX does not
+# match IP addresses in it.
 #   exhook.servers = [
 #     {name = hooks,  url = "https://hooks.example.com:9443", request_timeout = 5s, failed_action = deny,
 #      ssl = {enable = true, verify = verify_peer, cacertfile = "ca.pem", certfile = "emqx.pem", keyfile = "emqx-key.pem"}},
@@ -14,11 +15,11 @@
 #   ]
 
 admin:
-  bind: 127.0.0.1:9901              # /metrics: mqedge_exhook_fallbacks_total is what to watch
+  bind: 127.0.0.1:9901              # watch mqedge_exhook_fallbacks_total in /metrics
 
 drain:
-  over: 5s                          # connections end when no call is under way
-  deadline: 60s                     # and until then what was answered early is delivered
+  over: 5s                          # a connection is closed only when it has no call in progress
+  deadline: 60s                     # queued early_ack notifications are delivered until this deadline
 
 listeners:
   hooks:
@@ -47,7 +48,7 @@ upstreams:
       - {address: provider-2.example.com:9000}
       - {address: provider-3.example.com:9000}
     health:
-      active: {type: grpc}          # grpc.health.v1, where providers have it
+      active: {type: grpc}          # grpc.health.v1, if the hook servers implement it
     exhook:
       hooks:
         - {name: client.authenticate}
@@ -58,12 +59,12 @@ upstreams:
       retries: 2
       hedge_after: 200ms
       on_failure:
-        client.authenticate: deny   # whatever failed_action says
+        client.authenticate: deny   # regardless of EMQX's failed_action
         client.authorize: deny
-        message.publish: deny       # EMQX would publish it unchecked, also with failed_action = deny
+        message.publish: deny       # otherwise EMQX publishes the message unchecked, even with failed_action = deny
 
   bridge:
-    balance: hash                   # one client's notifications to one provider, in order
+    balance: hash                   # sends each client's notifications to one hook server, in order
     tls: {ca_file: certs/providers-ca.pem}
     endpoints:
       - {address: bridge-1.example.com:9000}

@@ -1,14 +1,15 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# EMQX's hooks, with a mqedge beside each EMQX node: EMQX calls it on loopback, and it spreads the calls over the hook servers
-# (providers). The mqedges of all nodes choose the same provider for a client, without talking to each other. One that fails takes
-# nothing with it but the hooks of its node.
+# EMQX's hooks, with one mqedge next to each EMQX node. EMQX calls it on loopback, and it balances the calls over the hook servers.
+# All mqedge instances pick the same hook server for a client, without talking to each other. If one instance fails, only the hooks
+# of its own node are affected.
 #
-# Change: the endpoints, and under hooks what your providers register, so that a node that starts while none of them is up knows
-# its hooks all the same; EMQX lets everybody in otherwise. The folder of state_file must exist and be writable.
+# What to change: the endpoints, and the list under hooks, which must name the hooks that your hook servers register. Without that
+# list, a node that starts while no hook server is up could run without hooks and accept every client. The directory of state_file
+# must exist and be writable.
 #
-# On EMQX 5 and later, once for the cluster:
+# On EMQX 5 and later, set this once for the cluster:
 #   exhook.servers = [{name = hooks, url = "http://127.0.0.1:9000", request_timeout = 5s, failed_action = deny, pool_size = 8}]
-# on EMQX 4:
+# On EMQX 4:
 #   exhook.server.hooks.url = http://127.0.0.1:9000
 
 listeners:
@@ -30,5 +31,5 @@ upstreams:
         - {name: client.authorize}
         - {name: message.publish, topics: ["site/#"]}
       state_file: /var/lib/mqedge/exhook.json
-      timeout: 2s                   # less than request_timeout: a publish at a provider that hangs waits no longer
-      hedge_after: 200ms            # then a second provider is asked to authenticate or authorize, too
+      timeout: 2s                   # less than request_timeout; limits how long a publish waits for a hook server that hangs
+      hedge_after: 200ms            # after this time, authenticate and authorize calls also go to a second hook server

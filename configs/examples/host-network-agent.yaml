@@ -1,26 +1,26 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# The agent of a host on which EMQX instances share the host's network, as `docker run --network host` has them. Each listens on
-# three ports, and its number is the last digit: instance 1 on 61881, 61891 and 61871. What the edge has: host-network-edge.yaml.
+# The agent for a host whose EMQX instances share the host's network, as with `docker run --network host`. Each instance listens on
+# three ports, whose last digit is its number: instance 1 uses 61881, 61891 and 61871. The matching edge is host-network-edge.yaml.
 #
-# A sixth instance: three more lines, and a HUP to this process. The edge is not touched. Lines may as well be here before the instance
-# is: it is announced once it answers.
+# To add a sixth instance, add three lines and send SIGHUP to this process. The edge needs no change. You can add the lines before
+# the instance exists, because it is announced only once it responds.
 #
-# On EMQX, on each listener named here:
+# On EMQX, for each listener named here:
 #   EMQX 5 and later    listeners.tcp.NAME.proxy_protocol = true
 #   EMQX 4 and before   listener.tcp.NAME.proxy_protocol = on
 #
-# Linux gives ports up to 60999 to outgoing connections, so these are safe from them; `mqedge doctor` on this file says whether
-# that is so on this host. The walk through all of it is docs/host-network.md.
+# By default, Linux uses ports up to 60999 for outgoing connections, so these ports cannot collide with them. Run `mqedge doctor` on
+# this file to check that on your host. docs/host-network.md describes the whole setup.
 
 admin:
-  bind: 127.0.0.1:9902              # the edge beside it has 9901
+  bind: 127.0.0.1:9902              # the edge on this host uses 9901
 
 gossip:
   name: agent
-  bind: 127.0.0.1:7947              # the edge beside it has 7946. With edges on other hosts: 0.0.0.0:7947
+  bind: 127.0.0.1:7947              # the edge on this host uses 7946. With edges on other hosts: 0.0.0.0:7947
   join: ["127.0.0.1:7946"]          # the edges, or some of them
-  key_file: gossip.keys             # mqedge keygen gossip.keys; the same on every host
-  announce:                         # no host: the one that others reach this host at
+  key_file: gossip.keys             # create it with mqedge keygen gossip.keys, and copy it to every host
+  announce:                         # without a host, the address at which other members reach this host is used
     - {service: emqx, address: ":61881", send_proxy: v2, check: {type: mqtt}}
     - {service: emqx, address: ":61891", send_proxy: v2, check: {type: mqtt}}
     - {service: emqx, address: ":61871", send_proxy: v2, check: {type: mqtt}}

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# In place of nginx in front of EMQX instances that come and go: no instance is named here. They are announced by an agent on their
-# host, host-network-agent.yaml, and this file is not touched when one is added. The walk through all of it is docs/host-network.md.
+# Replaces nginx in front of EMQX instances that come and go. No instance is listed here: an agent on their host announces them (see
+# host-network-agent.yaml), so this file does not change when you add one. docs/host-network.md describes the whole setup.
 #
-# Change: cert_file and key_file.
+# What to change: cert_file and key_file.
 
 listeners:
   mqtts:
@@ -11,17 +11,18 @@ listeners:
     tls:
       certificates:
         - {cert_file: certs/cert.pem, key_file: certs/key.pem}
-    idle_timeout: 350s              # proxy_timeout; a client with a keepalive is given 1.5 times that instead
+    idle_timeout: 350s              # proxy_timeout; a client with a keepalive gets at least 1.5 times its keepalive
 
 upstreams:
   emqx:
     gossip: emqx                    # the service that agents announce
     send_proxy: v2                  # proxy_protocol on
-    tries: 0                        # all: of an instance that was killed three endpoints fail at once, and whoever finds out would have no try left
-    # source_addresses: [127.0.1.1, 127.0.1.2]   # each is good for 28,000 connections more to each of the ports
+    # Try all endpoints. When an instance is killed, its three endpoints fail at once, which could use up the default of three tries.
+    tries: 0
+    # source_addresses: [127.0.1.1, 127.0.1.2]   # each address allows 28,000 more connections to each endpoint
 
 gossip:
   name: edge
   bind: 127.0.0.1:7946              # with agents on other hosts: 0.0.0.0:7946
-  key_file: gossip.keys             # mqedge keygen gossip.keys; the same on every host
-  state_file: /var/lib/mqedge/gossip.json   # a restart begins with the instances known before
+  key_file: gossip.keys             # create it with mqedge keygen gossip.keys, and copy it to every host
+  state_file: /var/lib/mqedge/gossip.json   # keeps the known instances across a restart

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# MQTT over WebSocket for browsers: passed through to EMQX's WebSocket listener, plain on 8083 and with TLS on 8084.
-# What the HTTP request says, its path /mqtt included, is between the client and EMQX.
+# MQTT over WebSocket for browsers, without TLS on port 8083 and with TLS on port 8084. mqedge forwards the connections to EMQX's
+# WebSocket listener, and keeps the path of the HTTP request, such as /mqtt.
 #
-# Change: the certificate files and the endpoints.
+# What to change: the certificate files and the endpoints.
 #
 # On EMQX 5 and later: listeners.ws.default.proxy_protocol = true
-# Without it EMQX takes the client's address from X-Forwarded-For, which any client can write.
+# send_proxy needs that setting. Without both, EMQX takes the client's address from X-Forwarded-For, which mqedge sets.
 
 listeners:
   ws:

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# Devices with certificates of their own: only those signed by your CA and not revoked get in, and EMQX learns the
-# common name (CN) of each through PROXY protocol v2.
+# Devices with their own certificates. A device can connect only if its certificate is signed by your CA and not revoked. EMQX gets
+# the common name (CN) of the certificate in a PROXY protocol v2 header.
 #
-# Change: the files under certs, and the endpoints. Renewed files, the CRL too, are taken over while running.
+# What to change: the files under certs, and the endpoints. Renewed files, including the CRL, are loaded automatically.
 #
 # On EMQX 5 and later, to use the CN as the username:
 #   listeners.tcp.default.proxy_protocol = true
 #   mqtt.peer_cert_as_username = cn
-# EMQX believes any PROXY header on that listener, so let nobody but mqedge reach it.
+# EMQX trusts any PROXY header on that listener, so make sure that only mqedge can reach it.
 
 listeners:
   mqtts:
@@ -16,13 +16,13 @@ listeners:
     tls:
       certificates:
         - {cert_file: certs/cert.pem, key_file: certs/key.pem}
-      client_auth: require                    # request lets clients without a certificate in, too
+      client_auth: require                    # request would also accept clients without a certificate
       client_ca_file: certs/devices-ca.pem
-      client_crl_file: certs/devices-crl.pem  # leave it out if you revoke nothing
+      client_crl_file: certs/devices-crl.pem  # omit this if you do not revoke certificates
 
 upstreams:
   emqx:
-    send_proxy: v2                            # v1 has no room for the CN
+    send_proxy: v2                            # v1 cannot carry the CN
     endpoints:
       - {address: 10.0.0.11:1883}
       - {address: 10.0.0.12:1883}

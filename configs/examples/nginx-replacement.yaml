@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# In place of an nginx stream block like this one, in front of EMQX instances on the same host:
+# Replaces an nginx stream block like this one, in front of EMQX instances on the same host:
 #
 #   stream {
 #     upstream mqtt_broker { server 127.0.0.1:21871; … }
@@ -9,18 +9,18 @@
 #     }
 #   }
 #
-# Change: cert_file and key_file, and the endpoints. Then stop nginx, or try another port in bind first.
+# What to change: cert_file, key_file and the endpoints. Then stop nginx, or test with another port in bind first.
 #
-# On EMQX, on each listener named as an endpoint, as it had to be for nginx:
+# On EMQX, each listener that is an endpoint needs the same setting as for nginx:
 #   EMQX 5 and later    listeners.tcp.default.proxy_protocol = true
 #   EMQX 4 and before   listener.tcp.external.proxy_protocol = on
 #
-# The ports of the endpoints lie below Linux's default ip_local_port_range, 32768 to 60999, so that no outgoing
-# connection of this host can hold one of them when EMQX starts.
+# The ports of the endpoints are below Linux's default ip_local_port_range, 32768 to 60999, so that no outgoing
+# connection of this host can occupy one of them when EMQX starts.
 
 access_log:
   path: "-"                         # or /var/log/mqedge/access.log; reopened on SIGUSR1, as nginx does
-  format: >-                        # the log_format of the nginx file, as it was
+  format: >-                        # nginx's log_format, unchanged
     $proxy_protocol_addr - $remote_addr [$time_local]
     $protocol $status $bytes_sent $bytes_received
     $session_time "$upstream_addr"
@@ -29,21 +29,21 @@ access_log:
 listeners:
   mqtts:
     bind: 0.0.0.0:8884              # listen 8884 ssl
-    protocol: mqtt                  # tcp would pass on anything, as nginx did; mqtt keeps garbage from EMQX
+    protocol: mqtt                  # tcp relays any bytes, as nginx does; mqtt keeps other traffic away from EMQX
     upstream: mqtt_broker           # proxy_pass
     tls:
       certificates:
         - cert_file: certs/cert.pem # ssl_certificate
           key_file: certs/key.pem   # ssl_certificate_key
-      min_version: "1.0"            # ssl_protocols TLSv1 …; make it "1.2" as soon as no device needs less
-    idle_timeout: 350s              # proxy_timeout; a client with a keepalive is given 1.5 times that instead
+      min_version: "1.0"            # ssl_protocols TLSv1 …; set "1.2" as soon as no device needs an older version
+    idle_timeout: 350s              # proxy_timeout; a client with a keepalive gets at least 1.5 times its keepalive
 
 upstreams:
   mqtt_broker:
-    balance: round_robin            # nginx's default; least_conn evens out after an EMQX node was restarted
+    balance: round_robin            # nginx's default; least_conn evens out the load after an EMQX node restarts
     send_proxy: v1                  # proxy_protocol on
     connect_timeout: 60s            # nginx's default of proxy_connect_timeout; 3s finds a dead host sooner
-    tries: 0                        # proxy_next_upstream on: all of them
+    tries: 0                        # proxy_next_upstream on: try all endpoints
     health:
       passive: {max_fails: 1, fail_timeout: 10s}   # nginx's defaults
     endpoints:

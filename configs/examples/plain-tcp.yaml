@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# The least there is: MQTT without encryption spread over three EMQX nodes, for a network you trust.
+# The smallest configuration: unencrypted MQTT, balanced over three EMQX nodes, for a network that you trust.
 #
-# Change: the endpoints.
+# What to change: the endpoints.
 #
-# On EMQX: nothing. It sees mqedge's address as that of every client; to have theirs, set send_proxy: v2 here and
-# listeners.tcp.default.proxy_protocol = true there, both at once.
+# EMQX needs no change, but it sees mqedge's address as the address of every client. To pass on the clients' addresses, set
+# send_proxy: v2 here and listeners.tcp.default.proxy_protocol = true in EMQX, both at the same time.
 
 listeners:
   mqtt:

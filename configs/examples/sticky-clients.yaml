@@ -1,12 +1,13 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# A device that reconnects finds the EMQX node it was on, where its session is: clients are spread by a hash of the client id. Every
-# edge with the same endpoints chooses alike, in whatever order they stand. When a node goes away its clients are spread over the
-# others, and come back to it afterwards; the rest stay where they are.
+# A device that reconnects gets the same EMQX node, where its session is, because clients are balanced by a hash of the client id.
+# All edges with the same endpoints pick the same node, in whatever order the endpoints are listed. When a node goes away, its
+# clients are spread over the other nodes, and return to it when they reconnect after it is back. All other clients stay where they
+# are.
 #
-# EMQX says by its HTTP API which nodes want clients: one that is starting, or that is evacuated for maintenance, gets none. A node
-# that comes back is spared the rush of everybody at once.
+# The health check asks EMQX's HTTP API whether a node accepts clients, so a node that is starting or is being evacuated gets none.
+# Slow start protects a returning node from too many connections at once.
 #
-# Change: the certificate files and the endpoints. The dashboard's port 18083 of each node must be reachable from here.
+# What to change: the certificate files and the endpoints. mqedge must be able to reach each node's dashboard port, 18083.
 #
 # On EMQX 5 and later: listeners.tcp.default.proxy_protocol = true
 
@@ -23,9 +24,9 @@ upstreams:
     balance: hash
     hash_key: client_id
     send_proxy: v2
-    slow_start: {connects_per_second: 200, for: 60s}   # a node that comes back; the others take the rest
+    slow_start: {connects_per_second: 200, for: 60s}   # for a returning node; the other nodes take the rest
     health:
-      active: {type: emqx}          # with several nodes on one host use mqtt, which asks each listener itself
+      active: {type: emqx}          # with several nodes on one host use mqtt, which checks each listener directly
     endpoints:
       - {address: 10.0.0.11:1883}
       - {address: 10.0.0.12:1883}
