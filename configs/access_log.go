@@ -33,7 +33,7 @@ func checkFormat(text string) (string, error) {
 		return text, nil
 	}
 	if strings.ContainsFunc(text, unprintable) {
-		return "", errors.New("the template holds a control character: remove it")
+		return "", errors.New("the template contains a control character: remove it")
 	}
 	var known []string
 	for _, name := range AccessLogVariables() {
@@ -41,7 +41,7 @@ func checkFormat(text string) (string, error) {
 	}
 	variables := logVariable.FindAllStringSubmatch(text, -1)
 	if len(variables) == 0 {
-		return "", fmt.Errorf("%s is not json or nginx, nor a template, which has a $variable%s",
+		return "", fmt.Errorf("%s is not json, nginx or a template with at least one $variable%s",
 			shown(text), didYouMean(text, formats, ": try $remote_addr $status"))
 	}
 	var wrong []string
@@ -50,15 +50,15 @@ func checkFormat(text string) (string, error) {
 		if inner, braced := strings.CutPrefix(name, "{"); braced {
 			var closed bool
 			if name, closed = strings.CutSuffix(inner, "}"); !closed {
-				return "", fmt.Errorf("%s is not closed by }", shown(v[0]))
+				return "", fmt.Errorf("%s has no closing }", shown(v[0]))
 			}
 		}
 		switch {
 		case name == "":
-			wrong = append(wrong, "a $ stands before no name")
+			wrong = append(wrong, "a $ is not followed by a variable name")
 		case !slices.Contains(known, "$"+name):
 			wrong = append(wrong, "there is no variable $"+name+
-				didYouMean("$"+name, known, ": see the list at access_log.format in the reference file"))
+				didYouMean("$"+name, known, ": `mqedge explain access_log.format` lists the variables"))
 		}
 	}
 	if wrong != nil {

@@ -12,8 +12,8 @@ import (
 
 // ACME obtains a certificate from an authority, and renews it.
 type ACME struct {
-	Names           []string         `yaml:"names" kind:"certificate_name" single:"yes" required:"write the hosts that clients connect to, such as mqtt.example.com"`
-	AcceptTerms     bool             `yaml:"accept_terms" required:"read the terms of service of the authority, and write true if you agree"`
+	Names           []string         `yaml:"names" kind:"certificate_name" single:"yes" required:"write the host names that clients connect to, such as mqtt.example.com"`
+	AcceptTerms     bool             `yaml:"accept_terms" required:"read the CA's terms of service, and write true if you agree"`
 	Email           string           `yaml:"email" kind:"email"`
 	Directory       string           `yaml:"directory" default:"https://acme-v02.api.letsencrypt.org/directory" kind:"https"`
 	CAFile          string           `yaml:"ca_file" kind:"file"` // "": the system's roots
@@ -25,8 +25,8 @@ type ACME struct {
 
 // ExternalAccount proves to the authority that its customer has made the ACME account.
 type ExternalAccount struct {
-	KeyID  string `yaml:"key_id" required:"write the key id that the authority gave you"`
-	MACKey string `yaml:"mac_key" kind:"secret" required:"write the key that the authority gave you, in base64url"`
+	KeyID  string `yaml:"key_id" required:"write the key id that the CA gave you"`
+	MACKey string `yaml:"mac_key" kind:"secret" required:"write the MAC key that the CA gave you, in base64url"`
 }
 
 // The challenges by which an authority finds out whose a name is.
@@ -62,21 +62,24 @@ func (c *checker) acme(a *ACME, path string) {
 	}
 	if x := a.ExternalAccount; x != nil && !c.failed(path+".external_account.mac_key") {
 		if _, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(x.MACKey, "=")); err != nil {
-			c.errorf(path+".external_account.mac_key", "is not base64url: copy it again from the authority")
+			c.errorf(path+".external_account.mac_key", "is not valid base64url: copy the key from your CA account again")
 		}
 	}
 	if a.StateDir == "" {
-		c.errorf(path+".state_dir", "is empty: write a folder that mqedge's user may write in")
+		c.errorf(path+".state_dir", "is empty: write a directory that is writable by mqedge's user")
 	}
 	served := c.cfg.Challenges()
 	switch at := path + ".challenge"; {
 	case c.failed(at):
 	case a.Challenge == TLSALPN01 && !slices.Contains(served, TLSALPN01):
-		c.warnf(at, "the authority connects to port 443, where no listener with tls takes everybody: add one, unless another port is forwarded")
+		c.warnf(at, "the CA validates on port 443, but no listener with tls is open to all clients there: "+
+			"add one, unless port 443 is forwarded to another port")
 	case a.Challenge == HTTP01 && !slices.Contains(served, HTTP01):
-		c.warnf(at, "the authority connects to port 80, where no listener with protocol http or auto takes everybody: add one, unless another port is forwarded")
+		c.warnf(at, "the CA validates on port 80, but no listener with protocol http or auto is open to all clients there: "+
+			"add one, unless port 80 is forwarded to another port")
 	case a.Challenge == "auto" && len(served) == 0:
-		c.warnf(path, "the authority connects to port 443 or 80, where no listener takes everybody: add one with tls on 443, or one with protocol http and redirect: https on 80, unless another port is forwarded")
+		c.warnf(path, "the CA validates on port 443 or 80, but no suitable listener is open to all clients there: add one with tls on "+
+			"443, or one with protocol http and redirect: https on 80, unless one of these ports is forwarded to another port")
 	}
 }
 
@@ -86,19 +89,20 @@ func checkCertificateName(text string) (string, error) {
 	_, notIP := netip.ParseAddr(text)
 	switch {
 	case strings.Contains(text, "*"):
-		return "", fmt.Errorf("%s is a wildcard, which needs the challenge dns-01, and mqedge does not do that: "+
-			"write each name, or let certbot or lego renew the files of certificates", shown(text))
+		return "", fmt.Errorf("%s is a wildcard, which needs the dns-01 challenge, and mqedge does not support dns-01: "+
+			"list each name, or let certbot or lego renew the files in tls.certificates", shown(text))
 	case notIP == nil:
-		return "", fmt.Errorf("%s is an address: write the name that clients connect to", shown(text))
+		return "", fmt.Errorf("%s is an IP address: write the host name that clients connect to", shown(text))
 	case checkHost(text) != nil || !strings.Contains(text, ".") || strings.HasSuffix(text, "."):
-		return "", fmt.Errorf("%s is not the whole name of a host: write one such as mqtt.example.com, with xn-- for letters beyond a to z", shown(text))
+		return "", fmt.Errorf("%s is not a fully qualified host name: "+
+			"write one such as mqtt.example.com, and international names in Punycode (xn--)", shown(text))
 	}
 	return name, nil
 }
 
 func checkHTTPS(text string) error {
 	if u, err := url.Parse(text); err != nil || u.Scheme != "https" || u.Host == "" {
-		return fmt.Errorf("%s is not a URL with https: write one such as https://acme.example.com/directory", shown(text))
+		return fmt.Errorf("%s is not an https URL: write one such as https://acme.example.com/directory", shown(text))
 	}
 	return nil
 }
@@ -106,7 +110,7 @@ func checkHTTPS(text string) error {
 func checkEmail(text string) error {
 	before, after, _ := strings.Cut(text, "@")
 	if before == "" || after == "" || strings.ContainsAny(text, " ,<>:") {
-		return errors.New(shown(text) + " is not one e-mail address: write one such as ops@example.com")
+		return errors.New(shown(text) + " is not a single e-mail address: write one such as ops@example.com")
 	}
 	return nil
 }

@@ -28,12 +28,13 @@ func splitAddress(text string) (hostPort, error) {
 		return hostPort{}, fmt.Errorf("%s is a URL: write host:port, without %s", shown(text), scheme)
 	}
 	if strings.HasPrefix(text, "unix:") || strings.HasPrefix(text, "/") {
-		return hostPort{}, fmt.Errorf("%s is a unix socket, which mqedge does not do: write host:port", shown(text))
+		return hostPort{}, fmt.Errorf("%s is a Unix socket, which is not supported here: write host:port", shown(text))
 	}
 	if addr, err := netip.ParseAddr(text); err == nil {
 		if addr.Is6() {
 			if last := strings.LastIndexByte(text, ':'); wholeNumber.MatchString(text[last+1:]) && checkHost(text[:last]) == nil {
-				return hostPort{}, fmt.Errorf("%s has no brackets: write [%s]:%s", shown(text), text[:last], text[last+1:])
+				return hostPort{}, fmt.Errorf("%s needs brackets around the IPv6 address: write [%s]:%s",
+					shown(text), text[:last], text[last+1:])
 			}
 			return hostPort{}, fmt.Errorf("%s has no port: write [%s]:PORT", shown(text), text)
 		}
@@ -52,7 +53,7 @@ func splitAddress(text string) (hostPort, error) {
 		return hostPort{}, fmt.Errorf("%s is not a port: write a number from 1 to 65535", shown(portText))
 	}
 	if port < 0 || port > 65535 {
-		return hostPort{}, fmt.Errorf("port %d is out of range: the most is 65535", port)
+		return hostPort{}, fmt.Errorf("port %d is out of range: write a number from 1 to 65535", port)
 	}
 	a := hostPort{host: strings.ToLower(host), port: port}
 	inner, bracketed := strings.CutPrefix(host, "[")
@@ -66,12 +67,12 @@ func splitAddress(text string) (hostPort, error) {
 		a.ip = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 		a.host = a.ip.String()
 	case err == nil && ip.Is6() && !bracketed:
-		return hostPort{}, fmt.Errorf("%s has no brackets: write [%s]:%d", shown(text), host, port)
+		return hostPort{}, fmt.Errorf("%s needs brackets around the IPv6 address: write [%s]:%d", shown(text), host, port)
 	case err == nil && ip.Is6() == bracketed:
 		a.ip = ip.Unmap()
 		a.host = a.ip.String()
 	case bracketed:
-		return hostPort{}, fmt.Errorf("%s is not an IPv6 address: only those stand in brackets", shown(inner))
+		return hostPort{}, fmt.Errorf("%s is not an IPv6 address: remove the brackets", shown(inner))
 	default:
 		if err := checkHost(host); err != nil {
 			return hostPort{}, err
@@ -116,7 +117,8 @@ func checkHostPattern(text string) error {
 // checkBind allows port 0, which means any free port, and an empty host, which means every address of the host.
 func checkBind(text string) error {
 	if strings.HasPrefix(text, "*:") {
-		return fmt.Errorf("%s: write 0.0.0.0%s, or [::]%s for IPv6 as well", shown(text), text[1:], text[1:])
+		return fmt.Errorf("%s has * as its host, which is not supported: write 0.0.0.0%s, or [::]%s for IPv6 as well",
+			shown(text), text[1:], text[1:])
 	}
 	_, err := splitAddress(text)
 	return err
@@ -130,7 +132,7 @@ func checkAddress(text string) error {
 	case a.host == "":
 		return fmt.Errorf("%s has no host: write host:port", shown(text))
 	case a.port == 0:
-		return errors.New("port 0 cannot be connected to: write the port of the server")
+		return errors.New("cannot connect to port 0: write the port that the server listens on")
 	}
 	return nil
 }

@@ -68,7 +68,8 @@ func (c *checker) index() {
 func (c *checker) drain() {
 	drain := c.cfg.Drain
 	if drain.Deadline < drain.Over && !c.failed("drain.over") && !c.failed("drain.deadline") {
-		c.errorf("drain.deadline", "%s is before connections have been closed over %s: make it at least drain.over",
+		c.errorf("drain.deadline", "%s is shorter than drain.over (%s), so the drain could not finish: "+
+			"raise drain.deadline or lower drain.over",
 			formatDuration(drain.Deadline), formatDuration(drain.Over))
 	}
 }
@@ -90,7 +91,8 @@ func (c *checker) admin() {
 		return
 	}
 	if !address.ip.IsLoopback() {
-		c.warnf("admin.bind", "others can reach %s, so calls that change something are refused: set admin.token_file to allow them",
+		c.warnf("admin.bind", "%s is reachable from other hosts and has no token, so API calls that change something are refused: "+
+			"set admin.token_file to allow them",
 			admin.Bind)
 	}
 }
@@ -110,7 +112,7 @@ func (c *checker) references() {
 	}
 	for _, name := range names {
 		if len(c.leading[name]) == 0 {
-			c.warnf(namePath("upstreams", name), "no listener uses this upstream: name it in one, or remove it")
+			c.warnf(namePath("upstreams", name), "no listener uses this upstream: refer to it in a listener or a route, or remove it")
 		}
 	}
 }
@@ -122,7 +124,7 @@ func (c *checker) reference(upstream, path string, names []string) {
 	}
 	otherwise := ": define it under upstreams"
 	if n := len(names); n > 0 && n <= 10 {
-		otherwise = ": the upstreams are " + words(names)
+		otherwise = ": choose " + words(names)
 	}
 	c.errorf(path+".upstream", "there is no upstream %s%s", shown(upstream), didYouMean(upstream, names, otherwise))
 }
@@ -144,7 +146,8 @@ func (c *checker) listener(l *Listener, path string) {
 	c.webSocket(l, path+".websocket")
 	c.redirect(l, path)
 	if n := l.MQTT.KeepAliveMultiplier.Float(); 0 < n && n < 1 {
-		c.errorf(path+".mqtt.keepalive_multiplier", "would close clients before their keepalive is over: write at least 1, or remove this")
+		c.errorf(path+".mqtt.keepalive_multiplier", "a value below 1 would disconnect clients before their keepalive expires: "+
+			"write at least 1, or remove this key")
 	}
 	if lacking := l.lacking("client_cn", l.Protocol); l.MQTT.MatchIdentity != "" && lacking != "" && !c.failed(path+".tls.client_auth") {
 		c.errorf(path+".mqtt.match_identity", "%s", lacking)
@@ -162,7 +165,8 @@ func (c *checker) upstream(u *Upstream, path string) {
 	c.sources(u, path)
 	c.slowStart(u.SlowStart, path+".slow_start")
 	if r := u.Rebalance; r.DisconnectsPerSecond == 0 && r != c.normalUpstream.Rebalance && !c.failed(path+".rebalance.disconnects_per_second") {
-		c.warnf(path+".rebalance.threshold_percent", "has no effect without disconnects_per_second: write how many clients may be sent off a second, such as 50")
+		c.warnf(path+".rebalance.threshold_percent", "has no effect without disconnects_per_second: "+
+			"set it to the number of clients to disconnect per second, such as 50")
 	}
 	c.endpointNames(u.Endpoints, path)
 	first := map[hostPort]int{}
@@ -173,7 +177,8 @@ func (c *checker) upstream(u *Upstream, path string) {
 			continue
 		}
 		if number, seen := first[address]; seen {
-			c.errorf(at, "%s is endpoint %d already: remove one, and give the other a greater weight if that was meant",
+			c.errorf(at, "%s duplicates endpoint number %d: "+
+				"remove one of them, and raise the weight of the other if it should get more clients",
 				endpoint.Address, number)
 			continue
 		}
@@ -181,7 +186,7 @@ func (c *checker) upstream(u *Upstream, path string) {
 		for _, b := range c.listens[address.port] {
 			if address.reaches(b.address) && c.leadsTo(b.path, path) {
 				_, path := c.place(b.path)
-				c.warnf(at, "mqedge itself listens here (%s), so connections would go round in a loop: write the address of a server", path)
+				c.warnf(at, "mqedge itself listens on this address (%s), so connections would loop: write the address of a server", path)
 			}
 		}
 	}
@@ -202,9 +207,10 @@ func (c *checker) slowStart(s SlowStart, path string) {
 	switch {
 	case c.failed(rate) || c.failed(lasts):
 	case s.ConnectsPerSecond > 0 && s.For == 0:
-		c.warnf(rate, "has no effect without for: write for how long, such as for: 30s")
+		c.warnf(rate, "has no effect without slow_start.for: set the duration of the slow start, such as for: 30s")
 	case s.ConnectsPerSecond == 0 && s.For > 0:
-		c.warnf(lasts, "has no effect without connects_per_second: write how many connections an endpoint gets, such as 50")
+		c.warnf(lasts, "has no effect without connects_per_second: "+
+			"set it to the number of new connections per second for the endpoint, such as 50")
 	}
 }
 
@@ -234,19 +240,21 @@ func (c *checker) hash(upstream, path string) {
 	}
 	if u.Balance != "hash" {
 		if u.HashKey != c.normalUpstream.HashKey {
-			c.warnf(at, "has no effect with balance %s: set that to hash", u.Balance)
+			c.warnf(at, "has no effect with balance %s: set balance to hash, or remove this key", u.Balance)
 		}
 		return
 	}
 	switch u.HashKey {
 	case "client_id", "username":
 		if names := c.users(upstream, "tcp", "http"); len(names) > 0 {
-			c.warnf(at, "listeners.%s has protocol %s, which reads no %s, so its clients go by their address: write source_ip",
+			c.warnf(at, "listeners.%s has protocol %s, which does not read the %s, so its clients are hashed on their address: "+
+				"set hash_key to source_ip",
 				names[0], c.protocols[names[0]][upstream], u.HashKey)
 		}
 	case "sni":
 		if i := slices.IndexFunc(c.leading[upstream], func(name string) bool { return !c.cfg.Listeners[name].HasServerNames() }); i >= 0 {
-			c.warnf(at, "listeners.%s has neither tls nor proxy_protocol and so no server names, so its clients go by their address: write source_ip",
+			c.warnf(at, "listeners.%s has neither tls nor proxy_protocol, so it sees no server name and its clients are hashed on their "+
+				"address: set hash_key to source_ip",
 				c.leading[upstream][i])
 		}
 	}

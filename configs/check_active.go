@@ -20,7 +20,7 @@ func (c *checker) active(upstream, path string) {
 		return
 	}
 	if a.Timeout > a.Interval && !c.failed(path+".timeout") && !c.failed(path+".interval") {
-		c.warnf(path+".timeout", "%s is longer than interval, %s, so that a check without answer delays the next: write %s or less",
+		c.warnf(path+".timeout", "%s is longer than the interval (%s), so a check that times out delays the next one: write %s or less",
 			formatDuration(a.Timeout), formatDuration(a.Interval), formatDuration(a.Interval))
 	}
 	if a.Path != "" && a.Type != "http" && a.Type != "emqx" {
@@ -28,7 +28,7 @@ func (c *checker) active(upstream, path string) {
 	}
 	switch {
 	case strings.ContainsFunc(a.Authorization, unicode.IsControl):
-		c.errorf(path+".authorization", "has a control character: write the value of the header on one line")
+		c.errorf(path+".authorization", "contains a control character: write the value of the header on one line")
 	case a.Authorization != "" && a.Type != "http" && a.Type != "emqx":
 		c.warnf(path+".authorization", "has no effect with type %s: remove it", a.Type)
 	}
@@ -54,9 +54,9 @@ func (c *checker) onDown(upstream, path string) {
 	grpc := c.users(upstream, "grpc")
 	switch {
 	case len(grpc) > 0:
-		c.warnf(at, "has no effect on gRPC, where each call goes to an endpoint that works: remove it")
+		c.warnf(at, "has no effect on gRPC, because each call is sent to a healthy endpoint anyway: remove it")
 	case h.Active.Type == "none":
-		c.warnf(at, "has no effect without a check: set health.active.type, such as to mqtt")
+		c.warnf(at, "has no effect without an active health check: set health.active.type, for example to mqtt")
 	}
 }
 
@@ -70,14 +70,16 @@ func (c *checker) activePort(upstream, path string) {
 	switch a.Type {
 	case "mqtt":
 		if names := c.users(upstream, "mqtt_ws"); len(names) > 0 {
-			c.warnf(path+".type", "the endpoints of listeners.%s speak WebSocket: set port to that of EMQX's MQTT listener, or use tcp", names[0])
+			c.warnf(path+".type", "the endpoints of listeners.%s expect WebSocket, so a plain MQTT check fails: "+
+				"set health.active.port to the port of EMQX's MQTT listener, or use type tcp", names[0])
 		}
 		if names := c.users(upstream, "http"); len(names) > 0 {
-			c.warnf(path+".type", "the endpoints of listeners.%s speak HTTP: write http or tcp", names[0])
+			c.warnf(path+".type", "the endpoints of listeners.%s expect HTTP, so an MQTT check fails: use type http or tcp", names[0])
 		}
 	case "http":
 		if names := c.users(upstream, "mqtt", "mqtt_ws", "grpc"); len(names) > 0 {
-			c.warnf(path+".type", "the endpoints of listeners.%s answer no HTTP: set port, which is %d for EMQX's dashboard, or use emqx",
+			c.warnf(path+".type", "the endpoints of listeners.%s do not serve plain HTTP requests: "+
+				"set health.active.port (%d for EMQX's dashboard), or use type emqx",
 				names[0], dashboardPort)
 		}
 	}
@@ -99,7 +101,8 @@ func (c *checker) sharedPort(u *Upstream, path string) {
 		}
 		checked := fmt.Sprint(address.host, " ", port)
 		if other, seen := first[checked]; seen {
-			c.warnf(path+".type", "port %d of one host answers for %s and %s both: use tcp or mqtt without port, which ask each endpoint itself, or give each its check_port",
+			c.warnf(path+".type", "the same port %d on the same host is checked for both %s and %s: "+
+				"give each endpoint its own check_port, or use type tcp or mqtt without health.active.port",
 				port, other, endpoint.Address)
 			return
 		}
@@ -113,7 +116,7 @@ func checkPath(text string) error {
 		return fmt.Errorf("%s does not begin with /: write a path such as /status", shown(text))
 	}
 	if _, err := url.ParseRequestURI(text); err != nil || strings.ContainsAny(text, " #") {
-		return fmt.Errorf("%s is not the path of a URL: write a space as %%20, # as %%23 and %% as %%25", shown(text))
+		return fmt.Errorf("%s is not a valid URL path: write a space as %%20, # as %%23 and %% as %%25", shown(text))
 	}
 	return nil
 }

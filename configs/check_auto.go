@@ -9,11 +9,12 @@ func (c *checker) protocolOf(l *Listener, r *Route, path string) {
 	case c.failed(at):
 	case l.Protocol != "auto":
 		if r.Protocol != "" {
-			c.errorf(at, "all clients of the listener have protocol %s: remove this, or set the listener's protocol to auto", l.Protocol)
+			c.errorf(at, "the listener only serves protocol %s: remove this key, or set the listener's protocol to auto", l.Protocol)
 		}
 	case r.Protocol == "grpc" && c.cfg.Upstreams[r.Upstream] != nil && c.cfg.Upstreams[r.Upstream].ExHook != nil:
 		if !l.knowsCallers(r) {
-			c.warnf(path, "everybody who can connect here can call the hooks: write the addresses of EMQX's nodes into source, or set tls.client_auth to require")
+			c.warnf(path, "anyone who can connect to this listener can call the hook servers: "+
+				"list the addresses of the EMQX nodes in source, or set tls.client_auth to require")
 		}
 	}
 }
@@ -32,10 +33,12 @@ func (c *checker) auto(l *Listener, path string) {
 	protocols := l.Protocols()
 	for i, r := range l.Routes {
 		if p := protocols[r.Upstream]; r.Upstream != "" && (r.Protocol == "http" || p == "grpc") && r.Protocol != p {
-			c.errorf(fmt.Sprintf("%s.routes[%d].upstream", path, i), "%s gets clients with protocol %s, too: give these an upstream of their own", r.Upstream, p)
+			c.errorf(fmt.Sprintf("%s.routes[%d].upstream", path, i), "upstream %s also gets clients with protocol %s: "+
+				"use a separate upstream for each protocol", r.Upstream, p)
 		}
 	}
 	if p := protocols[l.Upstream]; p == "grpc" {
-		c.errorf(path+".upstream", "%s gets clients with protocol %s, too: give these an upstream of their own", l.Upstream, p)
+		c.errorf(path+".upstream", "upstream %s also gets clients with protocol %s: use a separate upstream for each protocol",
+			l.Upstream, p)
 	}
 }

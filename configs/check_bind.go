@@ -58,16 +58,17 @@ func (c *checker) freebind(l *Listener, path string) {
 		return err != nil || address.host != "" && !address.ip.IsUnspecified()
 	}
 	if l.Freebind && len(l.Bind) > 0 && !slices.ContainsFunc(l.Bind, specific) {
-		c.warnf(path+".freebind", "has no effect, because %s includes addresses that the host gets later: remove it, or bind the shared address", l.Bind[0])
+		c.warnf(path+".freebind", "has no effect, because %s already covers addresses that the host gets later: "+
+			"remove freebind, or bind to the shared address", l.Bind[0])
 	}
 }
 
 func (c *checker) conflict(later, earlier listen) {
 	if _, written := c.at["admin.bind"]; !written && earlier.path == "admin.bind" {
-		c.errorf(later.path, `%s is taken by the default of admin.bind, %s: choose another port, or set admin.bind ("" turns it off)`,
+		c.errorf(later.path, "%s conflicts with the default of admin.bind (%s): choose another port, or set admin.bind (\"\" turns it off)",
 			later.text, earlier.text)
 		return
 	}
 	at, path := c.place(earlier.path)
-	c.errorf(later.path, "%s is taken by %s in line %d, %s: choose another port", later.text, path, at.line, earlier.text)
+	c.errorf(later.path, "%s conflicts with %s on line %d (%s): choose another port", later.text, path, at.line, earlier.text)
 }

@@ -13,20 +13,20 @@ func checkHook(name string, names []string) error {
 	case slices.Contains(names, name):
 		return nil
 	case slices.Contains(DecidingHooks(), name):
-		return fmt.Errorf("EMQX waits for the answer to %s, so it cannot be answered early: remove it", name)
+		return fmt.Errorf("EMQX acts on the response to %s, so it cannot be acknowledged early: remove it from the list", name)
 	}
-	return fmt.Errorf("%s is not a hook%s", shown(name), didYouMean(name, names, ": they are "+strings.Join(names, ", ")))
+	return fmt.Errorf("%s is not a hook%s", shown(name), didYouMean(name, names, ": the hooks are "+strings.Join(names, ", ")))
 }
 
 // checkMetadata checks a key of gRPC metadata, which HTTP/2 requires to be in lower case.
 func checkMetadata(key string) error {
 	for _, c := range key {
 		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && !strings.ContainsRune("-_.", c) {
-			return fmt.Errorf("%s is not a key of metadata: write lower-case letters, digits, -, . and _", shown(key))
+			return fmt.Errorf("%s is not a valid gRPC metadata key: use only lower-case letters, digits, -, . and _", shown(key))
 		}
 	}
 	if strings.HasPrefix(key, "grpc-") {
-		return errors.New("keys that begin with grpc- are of the protocol: name one that callers set")
+		return errors.New("metadata keys that begin with grpc- are reserved by gRPC: write a key that the callers set")
 	}
 	return nil
 }
@@ -44,13 +44,14 @@ func (c *checker) calls(upstream, path string) {
 		return
 	}
 	if u.SendProxy != "off" {
-		c.errorf(path+".send_proxy", "providers of gRPC take no PROXY header: remove it")
+		c.errorf(path+".send_proxy", "a PROXY header cannot be sent to gRPC endpoints: remove send_proxy")
 	}
 	if u.Rebalance != c.normalUpstream.Rebalance {
-		c.warnf(path+".rebalance", "has no effect on gRPC, where every call is balanced: remove it")
+		c.warnf(path+".rebalance", "has no effect on gRPC, because each call is balanced separately: remove it")
 	}
 	if a := u.Health.Active.Type; a == "mqtt" || a == "emqx" {
-		c.errorf(path+".health.active.type", "%s asks an MQTT broker: set it to grpc, tcp or none", a)
+		c.errorf(path+".health.active.type", "type %s checks an MQTT broker, but these endpoints serve gRPC: set it to grpc, tcp or none",
+			a)
 	}
 	c.hashOfCalls(u, path)
 	c.knownHooks(u.ExHook, path+".exhook")
@@ -64,13 +65,13 @@ func (c *checker) knownHooks(x *ExHook, path string) {
 		return
 	}
 	c.warnf(path, "an EMQX node that starts while no hook server is up runs without hooks and accepts every client: "+
-		"list them under hooks, or set state_file")
+		"list the hooks in exhook.hooks, or set exhook.state_file")
 }
 
 // ingress checks that providers can be called for message.ingress, if it is configured.
 func (c *checker) ingress(x *ExHook, path string) {
 	if x != nil && x.CallAs == "v2" && slices.ContainsFunc(x.Hooks, func(h HookSpec) bool { return h.Name == "message.ingress" }) {
-		c.errorf(path+".call_as", "v2 has no message.ingress: remove call_as, or remove that hook from hooks")
+		c.errorf(path+".call_as", "ExHook v2 has no message.ingress hook: remove call_as, or remove that hook from exhook.hooks")
 	}
 }
 
@@ -81,7 +82,7 @@ func (c *checker) stateFile(upstream, path string) {
 		return
 	}
 	if first := c.writers[filepath.Clean(x.StateFile)]; first != upstream {
-		c.errorf(path+".exhook.state_file", "upstreams.%s writes this file, too: give each a file of its own", first)
+		c.errorf(path+".exhook.state_file", "upstreams.%s uses the same state file: give each upstream its own file", first)
 	}
 }
 
@@ -90,14 +91,18 @@ func (c *checker) streamsOnly(upstream, path, listener string, grpc []string) {
 	u := c.cfg.Upstreams[upstream]
 	switch {
 	case len(grpc) > 0:
-		c.errorf(path, "listeners.%s and listeners.%s lead here, one with protocol grpc and one without: give each an upstream of its own",
+		c.errorf(path, "listeners.%s sends gRPC calls to this upstream, and listeners.%s sends another protocol: "+
+			"use a separate upstream for each",
 			grpc[0], listener)
 	case u.ExHook != nil && c.cfg.Listeners[listener].Protocol == "auto":
-		c.errorf(path+".exhook", "the routes of listeners.%s to this upstream are not for gRPC: write protocol: grpc into them, or remove exhook", listener)
+		c.errorf(path+".exhook", "the routes from listeners.%s to this upstream are not for gRPC: add protocol: "+
+			"grpc to them, or remove exhook", listener)
 	case u.ExHook != nil:
-		c.errorf(path+".exhook", "listeners.%s is not of protocol grpc: set that, or remove exhook", listener)
+		c.errorf(path+".exhook", "listeners.%s uses this upstream but does not have protocol grpc: "+
+			"set its protocol to grpc, or remove exhook", listener)
 	case u.Health.Active.Type == "grpc":
-		c.errorf(path+".health.active.type", "listeners.%s is not of protocol grpc: set it to tcp, mqtt, http or emqx", listener)
+		c.errorf(path+".health.active.type", "listeners.%s uses this upstream but does not have protocol grpc: "+
+			"set the check's type to tcp, mqtt, http or emqx", listener)
 	}
 	if u.Authority != "" {
 		c.warnf(path+".authority", "has no effect with protocol %s: remove it", c.protocols[listener][upstream])
@@ -110,14 +115,15 @@ func (c *checker) streamsOnly(upstream, path, listener string, grpc []string) {
 func (c *checker) hashOfCalls(u *Upstream, path string) {
 	switch {
 	case u.ExHook != nil && u.HashMetadata != "":
-		c.warnf(path+".hash_metadata", "has no effect with exhook, which goes by client id: remove it")
+		c.warnf(path+".hash_metadata", "has no effect with exhook, because hook calls are hashed on the client id: remove it")
 	case u.Balance == "hash" && u.ExHook == nil && u.HashMetadata == "":
-		c.errorf(path+".balance", "hash needs hash_metadata, the key of the callers' metadata to go by, where exhook is not present")
+		c.errorf(path+".balance", "balance hash needs hash_metadata for gRPC calls other than EMQX's hooks: "+
+			"set it to the metadata key to hash on, or add exhook")
 	case u.Balance != "hash" && u.HashMetadata != "":
-		c.warnf(path+".hash_metadata", "has no effect with balance %s: set that to hash", u.Balance)
+		c.warnf(path+".hash_metadata", "has no effect with balance %s: set balance to hash, or remove this key", u.Balance)
 	}
 	if u.ExHook != nil && u.Balance == "hash" && u.HashKey != "client_id" {
-		c.errorf(path+".hash_key", "hooks go by client_id: remove it")
+		c.errorf(path+".hash_key", "hook calls are always hashed on the client id: remove hash_key")
 	}
 }
 
@@ -127,6 +133,6 @@ func (c *checker) grpcListener(l *Listener, path string) {
 		c.errorf(path+".tls.alpn", "gRPC needs h2 in this list: add it, or remove the list")
 	}
 	if l.IdleTimeout != c.normalListener.IdleTimeout {
-		c.warnf(path+".idle_timeout", "has no effect with protocol grpc, whose connections stay open: remove it")
+		c.warnf(path+".idle_timeout", "has no effect with protocol grpc, because idle gRPC connections stay open: remove it")
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 const (
 	maxGossipKeys = 8
-	keysRemedy    = "write one key a line, at most 8, each the output of mqedge keygen"
+	keysRemedy    = "write at most 8 keys from mqedge keygen, one per line"
 	maxTags       = 16
 )
 
@@ -24,7 +24,7 @@ func (c *checker) removeEmpty() {
 	for name, u := range c.cfg.Upstreams {
 		if path := namePath("upstreams", name) + ".dns"; u.DNS != nil && u.DNS.Name == "" {
 			if !c.failed(path) && !c.failed(path+".name") && (u.DNS.Port != 0 || u.DNS.Resolver != "" || u.DNS.Type != DefaultDNS().Type) {
-				c.errorf(path+".name", "is empty: write the name to ask for, such as emqx.example.com")
+				c.errorf(path+".name", "is empty: write the DNS name to resolve, such as emqx.example.com")
 			}
 			u.DNS = nil
 		}
@@ -54,7 +54,7 @@ func (c *checker) purpose() {
 		return
 	}
 	if c.cfg.Gossip == nil || len(c.cfg.Gossip.Announce) == 0 && c.cfg.Gossip.Docker == nil {
-		c.missing("listeners", "name at least one listener, with bind and upstream")
+		c.missing("listeners", "define at least one listener, with bind and upstream")
 	}
 }
 
@@ -75,17 +75,18 @@ func (c *checker) discovery(u *Upstream, path string) {
 	if len(u.Endpoints) == 0 && u.Gossip == "" && u.DNS == nil && u.Kubernetes == nil &&
 		!c.failed(path+".endpoints") && !c.failed(path+".gossip") && !c.failed(path+".dns") &&
 		!c.failed(path+".kubernetes") && !c.failed(path+".kubernetes.service") {
-		c.missing(path+".endpoints", "write at least one, such as - {address: 127.0.0.1:1883}")
+		c.missing(path+".endpoints", "list at least one endpoint, such as - {address: 127.0.0.1:1883}")
 	}
 	if u.Gossip != "" && c.cfg.Gossip == nil && !c.failed("gossip") {
-		c.errorf(path+".gossip", "there is no gossip section to hear of endpoints: write one, with join and key_file")
+		c.errorf(path+".gossip", "needs a top-level gossip section to discover endpoints: add one with join and key_file")
 	}
 	if d := u.DNS; d != nil && !c.failed(path+".dns") && !c.failed(path+".dns.type") && !c.failed(path+".dns.port") {
 		switch {
 		case d.Type == "a" && d.Port == 0:
-			c.errorf(path+".dns.port", "is missing: addresses have no port, so write that of the endpoints, or set type to srv")
+			c.errorf(path+".dns.port", "is missing: A and AAAA records have no port, so write the port of the endpoints, or set type to "+
+				"srv")
 		case d.Type == "srv" && d.Port != 0:
-			c.warnf(path+".dns.port", "has no effect with type srv, whose records have ports: remove it")
+			c.warnf(path+".dns.port", "has no effect with type srv, because SRV records include the port: remove it")
 		}
 	}
 }
@@ -96,7 +97,7 @@ func (c *checker) gossip() {
 		return
 	}
 	if len(g.Label) > 255 {
-		c.errorf("gossip.label", "has %d bytes: at most 255", len(g.Label))
+		c.errorf("gossip.label", "is %d bytes long, which exceeds the maximum of 255", len(g.Label))
 	}
 	c.gossipKeys(g)
 	type place struct{ service, address string }
@@ -104,7 +105,7 @@ func (c *checker) gossip() {
 	for i, a := range g.Announce {
 		path := fmt.Sprintf("gossip.announce[%d]", i)
 		if other, seen := first[place{a.Service, a.Address}]; seen {
-			c.errorf(path, "this is announcement %d already: remove one", other)
+			c.errorf(path, "duplicates announcement number %d: remove one of them", other)
 		} else if a.Service != "" && a.Address != "" {
 			first[place{a.Service, a.Address}] = i + 1
 		}
@@ -119,7 +120,8 @@ func (c *checker) gossipKeys(g *Gossip) {
 	}
 	if g.KeyFile == "" {
 		if bind, err := netip.ParseAddrPort(g.Bind); err == nil && !bind.Addr().IsLoopback() {
-			c.errorf("gossip.key_file", "is missing: others can reach %s, so make a file with mqedge keygen and copy it to every host", g.Bind)
+			c.errorf("gossip.key_file", "is missing: %s is reachable from other hosts, so gossip must be encrypted: "+
+				"create a key file with mqedge keygen and copy it to every host", g.Bind)
 		}
 		return
 	}
@@ -149,20 +151,20 @@ func checkGossipKeys(data []byte) error {
 		case err != nil:
 			return fmt.Errorf("line %d is not base64", number)
 		case !slices.Contains([]int{16, 24, 32}, len(key)):
-			return fmt.Errorf("line %d holds %d bytes instead of 32", number, len(key))
+			return fmt.Errorf("line %d has a key of %d bytes instead of 32", number, len(key))
 		case keys > maxGossipKeys:
-			return fmt.Errorf("line %d is one key too many", number)
+			return fmt.Errorf("line %d exceeds the maximum number of keys", number)
 		}
 	}
 	if keys == 0 {
-		return errors.New("holds no key")
+		return errors.New("contains no key")
 	}
 	return nil
 }
 
 func (c *checker) tags(tags map[string]string, path string) {
 	if len(tags) > maxTags {
-		c.errorf(path, "there are %d: at most %d", len(tags), maxTags)
+		c.errorf(path, "has %d tags, which exceeds the maximum of %d", len(tags), maxTags)
 	}
 	for _, name := range sorted(tags) {
 		if err := errors.Join(checkPrintable(name, 128), checkPrintable(tags[name], 256)); err != nil {
@@ -173,7 +175,7 @@ func (c *checker) tags(tags map[string]string, path string) {
 
 func (c *checker) announcedCheck(a Announcement, path string) {
 	if a.Check.Type == "none" && a.Check != DefaultAnnouncement().Check && !c.failed(path+".type") {
-		c.warnf(path, "has no effect without type: write one, such as mqtt")
+		c.warnf(path, "has no effect without check.type: set it, for example to mqtt")
 	}
 }
 
@@ -184,7 +186,8 @@ func checkBindIP(text string) error {
 	case err != nil:
 		return fmt.Errorf("%s is not IP:port: write an address of this host, or 0.0.0.0:7946", shown(text))
 	case bind.Addr().IsMulticast() || bind.Addr().Zone() != "":
-		return fmt.Errorf("%s is not an address of a host: write one of this host, or 0.0.0.0:%d", shown(text), bind.Port())
+		return fmt.Errorf("%s is a multicast address or has a zone: write a plain address of this host, or 0.0.0.0:%d",
+			shown(text), bind.Port())
 	}
 	return nil
 }
@@ -205,14 +208,16 @@ func checkAnnounced(text string) error {
 	case err != nil:
 		return err
 	case a.port == 0:
-		return errors.New("port 0 cannot be connected to: write the port of the server")
+		return errors.New("cannot connect to port 0: write the port that the server listens on")
 	case a.host != "" && !a.ip.IsValid():
-		return fmt.Errorf("%s has a name, which others cannot check: write an IP address, or :%d for the one that others reach this host at", shown(text), a.port)
+		return fmt.Errorf("%s has a host name, but only IP addresses can be announced: "+
+			"write an IP address, or :%d to use the address at which other members reach this host", shown(text), a.port)
 	case a.ip.IsValid() && (a.ip.IsUnspecified() || a.ip.IsMulticast()):
-		return fmt.Errorf("%s is nowhere to connect to: write :%d for the address that others reach this host at", shown(text), a.port)
+		return fmt.Errorf("%s is not an address that edges can connect to: "+
+			"write :%d to use the address at which other members reach this host", shown(text), a.port)
 	}
 	if host, _, err := net.SplitHostPort(text); err == nil && strings.EqualFold(host, "localhost") {
-		return fmt.Errorf("%s has a name, which others cannot check: write 127.0.0.1:%d", shown(text), a.port)
+		return fmt.Errorf("%s has a host name, but only IP addresses can be announced: write 127.0.0.1:%d", shown(text), a.port)
 	}
 	return nil
 }
@@ -229,25 +234,28 @@ func checkEngine(text string) error {
 		}
 		return nil
 	case scheme == "https" || scheme == "ssh" || scheme == "http":
-		return fmt.Errorf("%s:// is not spoken: run mqedge on the host of the containers and write its socket, or tcp://HOST:PORT of a proxy of it", scheme)
+		return fmt.Errorf("%s:// is not supported: run mqedge on the Docker host and write the path of the Docker socket, or "+
+			"tcp://HOST:PORT of a socket proxy", scheme)
 	}
-	return fmt.Errorf("%s is not where an Engine listens: write the path of its socket such as /var/run/docker.sock, or tcp://HOST:PORT of a proxy of it", shown(text))
+	return fmt.Errorf("%s is not a Docker Engine address: "+
+		"write the path of the Docker socket, such as /var/run/docker.sock, or tcp://HOST:PORT of a socket proxy", shown(text))
 }
 
 func checkAnnouncedIP(text string) error {
 	ip, err := netip.ParseAddr(text)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s is not an IP address: write the one that others reach the ports of the containers at", shown(text))
+		return fmt.Errorf("%s is not an IP address: write the IP address at which edges reach the containers' ports", shown(text))
 	case ip.IsUnspecified() || ip.IsMulticast() || ip.Zone() != "":
-		return fmt.Errorf("%s is nowhere to connect to: write the IP address that others reach the ports of the containers at", shown(text))
+		return fmt.Errorf("%s is not an address that edges can connect to: write the IP address at which they reach the containers' ports",
+			shown(text))
 	}
 	return nil
 }
 
 func checkResolver(text string) error {
 	if addr, err := netip.ParseAddrPort(text); err != nil || addr.Port() == 0 {
-		return fmt.Errorf("%s is not IP:port: write that of a DNS server, such as 127.0.0.1:53", shown(text))
+		return fmt.Errorf("%s is not IP:port: write the address of a DNS server, such as 127.0.0.1:53", shown(text))
 	}
 	return nil
 }
@@ -257,7 +265,7 @@ func checkMember(text string) error {
 		return err
 	}
 	if strings.ContainsAny(text, "~/") {
-		return fmt.Errorf("%s holds ~ or /: remove it", shown(text))
+		return fmt.Errorf("%s contains ~ or /, which a member name cannot have: remove the character", shown(text))
 	}
 	return nil
 }
@@ -265,9 +273,9 @@ func checkMember(text string) error {
 func checkPrintable(text string, limit int) error {
 	switch {
 	case len(text) > limit:
-		return fmt.Errorf("has %d bytes: at most %d", len(text), limit)
+		return fmt.Errorf("is %d bytes long, which exceeds the maximum of %d", len(text), limit)
 	case strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return fmt.Errorf("%s holds what does not print: remove it", shown(text))
+		return fmt.Errorf("%s contains an unprintable character: remove it", shown(text))
 	}
 	return nil
 }

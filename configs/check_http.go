@@ -6,13 +6,13 @@ func (c *checker) redirect(l *Listener, path string) {
 	switch {
 	case l.Redirect == "" || c.failed(at):
 	case l.Protocol != "http" && l.Protocol != "auto":
-		c.errorf(at, "clients of protocol %s cannot be redirected: set it to http, or remove this", l.Protocol)
+		c.errorf(at, "clients of protocol %s cannot be redirected: set protocol to http, or remove redirect", l.Protocol)
 	case l.TLS != nil && l.Protocol == "auto":
-		c.warnf(at, "has no effect with tls, where requests without it are redirected anyway: remove this")
+		c.warnf(at, "has no effect, because protocol auto with tls already redirects plain HTTP requests: remove it")
 	case l.TLS != nil:
-		c.errorf(at, "clients of this listener use https already, and would be redirected for ever: remove this, or tls")
+		c.errorf(at, "clients of this listener already use https, so the redirect would loop: remove either redirect or tls")
 	case l.Protocol == "http" && (l.Upstream != "" || len(l.Routes) > 0):
-		c.warnf(at, "no request gets to an upstream: remove upstream and routes, or this")
+		c.warnf(at, "redirects every request, so none reaches an upstream: remove either redirect, or upstream and routes")
 	}
 }
 
@@ -21,9 +21,9 @@ func (c *checker) requests(upstream, path string) {
 	u := c.cfg.Upstreams[upstream]
 	http := c.users(upstream, "http")
 	if len(http) == 0 && u.ResponseTimeout != c.normalUpstream.ResponseTimeout {
-		c.warnf(path+".response_timeout", "has no effect without a listener of protocol http: remove it")
+		c.warnf(path+".response_timeout", "has no effect, because no listener sends HTTP requests to this upstream: remove it")
 	}
 	if len(http) > 0 && len(http) == len(c.leading[upstream]) && u.Rebalance != c.normalUpstream.Rebalance {
-		c.warnf(path+".rebalance", "has no effect on HTTP, where every request is balanced: remove it")
+		c.warnf(path+".rebalance", "has no effect on HTTP, because each request is balanced separately: remove it")
 	}
 }

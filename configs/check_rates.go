@@ -3,10 +3,10 @@ package configs
 // rates checks the limits for new connections of a listener.
 func (c *checker) rates(l *Listener, path string) {
 	if l.MaxConnections == 0 && l.MaxConnectionsQueue > 0 && !c.failed(path+".max_connections") {
-		c.warnf(path+".max_connections_queue", "has no effect without max_connections: write how many connections there may be")
+		c.warnf(path+".max_connections_queue", "has no effect without max_connections: set that limit, or remove this key")
 	}
 	if len(l.Unlimited) > 0 && l.MaxConnectionsPerIP == 0 && l.ConnectRate.PerSecond == 0 && !c.failed(path+".max_connections_per_ip") && !c.failed(path+".connect_rate") {
-		c.warnf(path+".unlimited", "has no effect without max_connections_per_ip or connect_rate: set one of them, or remove this")
+		c.warnf(path+".unlimited", "has no effect without max_connections_per_ip or connect_rate: set one of them, or remove this key")
 	}
 	c.rate(l.ConnectRate, path+".connect_rate")
 	waiting := l.ConnectRate.Queue
@@ -16,7 +16,8 @@ func (c *checker) rates(l *Listener, path string) {
 	}
 	at := path + ".max_half_open"
 	if l.MaxHalfOpen > 0 && l.MaxHalfOpen <= waiting && !c.failed(at) {
-		c.warnf(at, "%d would be reached before the queues are full, since those that wait count: make it greater than %d",
+		c.warnf(at, "queued clients count as half-open, so the limit of %d is reached before the rate limits' queues are full: "+
+			"make it greater than %d",
 			l.MaxHalfOpen, waiting)
 	}
 }
@@ -27,11 +28,11 @@ func (c *checker) rate(r Rate, path string) {
 	}
 	if r.PerSecond == 0 {
 		if r != (Rate{}) {
-			c.warnf(path, "has no effect without per_second: write how many there may be in a second")
+			c.warnf(path, "has no effect without per_second: set the rate, or remove this section")
 		}
 		return
 	}
 	if r.Queue == 0 && r.Wait > 0 && !c.failed(path+".queue") && !c.failed(path+".wait") {
-		c.warnf(path+".wait", "has no effect without queue: write how many may wait, such as %d", 4*r.PerSecond)
+		c.warnf(path+".wait", "has no effect without queue: set it to the number of clients that may wait, such as %d", 4*r.PerSecond)
 	}
 }

@@ -30,7 +30,7 @@ func (c *checker) requestHeaders(headers map[string]string, protocol, at string)
 		case err != nil:
 			c.errorf(key, "%v", err)
 		case same >= 0:
-			c.errorf(key, "applications take this for the same header as %s: remove one of them", names[same])
+			c.errorf(key, "applications treat this as the same header as %s: remove one of them", names[same])
 		case protocol == "grpc" && strings.EqualFold(name, "Host"):
 			c.warnf(key, "has no effect on gRPC calls: set authority in the upstream instead")
 		}
@@ -51,19 +51,19 @@ func (c *checker) rewrite(r *Route, protocol, at string) {
 	case len(paths) == 0:
 		c.errorf(at+".strip_path", "the route has no path to remove: add one such as path: /emqx")
 	case slices.ContainsFunc(paths, func(p string) bool { return strings.Contains(p, "*") }):
-		c.errorf(at+".strip_path", "a path with * cannot be removed: write one such as /emqx, which also matches everything below it")
+		c.errorf(at+".strip_path", "a path with * cannot be stripped: write a path such as /emqx, which also matches everything below it")
 	}
 	switch {
 	case r.AddPath == "":
 	case !sendsRequests(protocol):
 		c.errorf(at+".add_path", "%s", noRequests(protocol))
 	case strings.Contains(r.AddPath, "?"):
-		c.errorf(at+".add_path", "requests keep their own query: write only what is before the ?")
+		c.errorf(at+".add_path", "cannot contain a query string, because requests keep their own: remove the ? and what follows it")
 	}
 }
 
 func sendsRequests(protocol string) bool { return protocol != "mqtt" && protocol != "tcp" }
 
 func noRequests(protocol string) string {
-	return fmt.Sprintf("clients of protocol %s send no HTTP request: set it to mqtt_ws, http or grpc, or remove this", protocol)
+	return fmt.Sprintf("clients of protocol %s send no HTTP request: set protocol to mqtt_ws, http or grpc, or remove this key", protocol)
 }

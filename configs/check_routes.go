@@ -40,11 +40,11 @@ func (l *Listener) lacking(key, protocol string) string {
 	certificates := l.TLS != nil && l.TLS.ClientAuth != "none" || l.ProxyProtocol != nil
 	switch {
 	case key == "sni" && l.TLS == nil && l.ProxyProtocol == nil && protocol != "tcp":
-		return "clients without TLS ask for no server name: add tls to the listener, or remove this"
+		return "clients send a server name (SNI) only with TLS: add tls to the listener, or remove this key"
 	case (key == "client_id" || key == "username") && protocol != "mqtt" && protocol != "mqtt_ws" && protocol != "auto":
-		return fmt.Sprintf("protocol %s does not read CONNECT: set it to mqtt, or remove this", protocol)
+		return fmt.Sprintf("protocol %s does not read the MQTT CONNECT packet: set protocol to mqtt, or remove this key", protocol)
 	case key == "client_cn" && !certificates:
-		return "the listener asks for no client certificates: set tls.client_auth to request or require, or remove this"
+		return "the listener does not request client certificates: set tls.client_auth to request or require, or remove this key"
 	case (key == "host" || isPath(key)) && !sendsRequests(protocol):
 		return noRequests(protocol)
 	}
@@ -74,7 +74,7 @@ func (c *checker) routes(l *Listener, path string) {
 		group := r.Group()
 		before := shares[group]
 		if before+r.Share > all {
-			c.errorf(at+".share", "the shares up to this one add up to %s: make it at most %s",
+			c.errorf(at+".share", "the shares of this route and the routes before it add up to %s: make this share at most %s",
 				formatPercent(int64(before+r.Share)), formatPercent(int64(all-before)))
 		}
 		shares[group] = min(before+r.Share, all)
@@ -90,16 +90,16 @@ func (c *checker) destination(l *Listener, r *Route, at string) {
 	switch {
 	case c.failed(at+".upstream") || c.failed(redirect) || c.failed(at+".refuse"):
 	case r.Upstream == "" && r.Redirect == "" && !r.Refuse:
-		c.missing(at+".upstream", "write the name of one of the upstreams; redirect: https or refuse: true can stand in its place")
+		c.missing(at+".upstream", "write the name of one of the upstreams, or use redirect: https or refuse: true instead")
 	case r.Refuse && (r.Upstream != "" || r.Redirect != ""):
-		c.errorf(at+".refuse", "these clients cannot be served as well: remove this, or upstream and redirect")
+		c.errorf(at+".refuse", "a route that refuses clients cannot also have upstream or redirect: keep only one of these keys")
 	case r.Redirect == "":
 	case r.Upstream != "":
-		c.errorf(redirect, "these clients cannot go to an upstream as well: remove this, or upstream")
+		c.errorf(redirect, "a route cannot have both redirect and upstream: remove one of them")
 	case l.Protocol != "http" && l.Protocol != "auto" || r.Protocol != "" && r.Protocol != "http":
-		c.errorf(redirect, "only requests of HTTP can be redirected: set protocol to http, or remove this")
+		c.errorf(redirect, "only HTTP requests can be redirected: set protocol to http, or remove redirect")
 	case l.TLS != nil:
-		c.errorf(redirect, "clients of this listener use https already, and would be redirected for ever: remove this, or tls")
+		c.errorf(redirect, "clients of this listener already use https, so the redirect would loop: remove either redirect or tls")
 	}
 }
 
@@ -117,13 +117,15 @@ func (c *checker) unreachable(l *Listener, path string) {
 		}
 		earlier := byProtocol[key]
 		if earlier.haveAll(r, conditions) {
-			c.warnf(fmt.Sprintf("%s.routes[%d]", path, i), "no client gets here, because the routes before it take them all: move it up, or remove it")
+			c.warnf(fmt.Sprintf("%s.routes[%d]", path, i), "this route is unreachable, because earlier routes match all of its clients: "+
+				"move it up, or remove it")
 		}
 		earlier.add(r, conditions)
 		everybody = everybody || earlier.everybody
 	}
 	if l.Upstream == "" && len(l.Routes) > 0 && !everybody {
-		c.warnf(path+".routes", "clients that meet the conditions of none are refused: name an upstream for them in the listener, or add {refuse: true} if that is meant")
+		c.warnf(path+".routes", "clients that match no route are refused: "+
+			"set the listener's upstream for them, or add a last route {refuse: true} if that is intended")
 	}
 }
 
@@ -150,10 +152,10 @@ func (c *checker) condition(cond condition, at string) {
 	}
 	for i, pattern := range cond.patterns {
 		if isPath(cond.key) && strings.Contains(pattern, "?") {
-			c.errorf(fmt.Sprintf("%s[%d]", key, i), "requests are compared without their query: write only what is before the ?")
+			c.errorf(fmt.Sprintf("%s[%d]", key, i), "paths are matched without the query string: remove the ? and what follows it")
 		}
 		if decoded, err := url.PathUnescape(pattern); isPath(cond.key) && err == nil && decoded != pattern {
-			c.warnf(fmt.Sprintf("%s[%d]", key, i), "paths are compared after they are decoded: write %q", decoded)
+			c.warnf(fmt.Sprintf("%s[%d]", key, i), "paths are matched after percent-decoding: write %q", decoded)
 		}
 	}
 }

@@ -14,7 +14,8 @@ func (c *checker) tcp(t TCP, path string) {
 	keepalive, timeout := path+".keepalive", path+".user_timeout"
 	for at, value := range map[string]time.Duration{keepalive: t.KeepAlive, timeout: t.UserTimeout} {
 		if value > 0 && value < minKeepalive {
-			c.errorf(at, "%s is too small: the least is %s, and 0s turns it off", formatDuration(value), formatDuration(minKeepalive))
+			c.errorf(at, "%s is below the minimum of %s: raise it, or write 0s to turn it off",
+				formatDuration(value), formatDuration(minKeepalive))
 		}
 	}
 	if t.KeepAlive == 0 || t.UserTimeout == 0 || c.failed(keepalive) || c.failed(timeout) {
@@ -25,7 +26,8 @@ func (c *checker) tcp(t TCP, path string) {
 		if _, written := c.at[timeout]; !written {
 			at = keepalive
 		}
-		c.warnf(at, "user_timeout, %s, is not longer than keepalive, %s, so that the kernel gives up at the first probe that is lost: write %s or more for user_timeout, or 0s",
+		c.warnf(at, "user_timeout (%s) is not longer than keepalive (%s), so one lost keepalive probe closes the connection: "+
+			"set user_timeout to %s or more, or to 0s",
 			formatDuration(t.UserTimeout), formatDuration(t.KeepAlive), formatDuration(2*t.KeepAlive))
 	}
 }
@@ -41,7 +43,7 @@ func (c *checker) sources(u *Upstream, path string) {
 			return
 		}
 		if number, seen := first[text]; seen {
-			c.errorf(at, "%s is address %d already: remove one", text, number)
+			c.errorf(at, "%s duplicates source address number %d: remove one of them", text, number)
 			continue
 		}
 		first[text], is4[addr.Is4()] = i+1, true
@@ -70,7 +72,7 @@ func checkSource(text string) (string, error) {
 	addr, err := netip.ParseAddr(text)
 	if err != nil {
 		if ap, err := netip.ParseAddrPort(text); err == nil {
-			return "", fmt.Errorf("%s has a port, which the kernel chooses: write %s", shown(text), ap.Addr().Unmap())
+			return "", fmt.Errorf("%s has a port, but the kernel chooses the source port: write %s", shown(text), ap.Addr().Unmap())
 		}
 		if p, err := netip.ParsePrefix(text); err == nil {
 			return "", fmt.Errorf("%s is a range: write each address of this host, such as %s", shown(text), p.Addr().Unmap())
@@ -80,11 +82,11 @@ func checkSource(text string) (string, error) {
 	addr = addr.Unmap()
 	switch {
 	case addr.IsUnspecified():
-		return "", fmt.Errorf("%s stands for every address: write those of this host one by one", text)
+		return "", fmt.Errorf("%s is the wildcard address: list the addresses of this host individually", text)
 	case addr.IsMulticast():
-		return "", fmt.Errorf("%s is a multicast address, which no connection can come from: write one of this host", text)
+		return "", fmt.Errorf("%s is a multicast address, which cannot be the source of a connection: write an address of this host", text)
 	case addr.Zone() != "" || addr.Is6() && addr.IsLinkLocalUnicast():
-		return "", fmt.Errorf("%s is a link-local address: write one that holds beyond one link", text)
+		return "", fmt.Errorf("%s is a link-local address: write a routable address of this host", text)
 	}
 	return addr.String(), nil
 }

@@ -13,7 +13,7 @@ import (
 func (c *checker) ticketKeys(file, path string) {
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Dir(file)); err != nil {
-			c.errorf(path, "%s is to be made in a folder that is not there: create the folder, or correct the path", file)
+			c.errorf(path, "cannot create %s, because its directory does not exist: create the directory, or correct the path", file)
 		}
 		return
 	}

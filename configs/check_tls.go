@@ -24,7 +24,8 @@ func (c *checker) tls(t *TLS, path string) {
 	for i, name := range t.CipherSuites {
 		insecure := slices.ContainsFunc(tls.InsecureCipherSuites(), func(s *tls.CipherSuite) bool { return s.Name == name })
 		if insecure {
-			c.warnf(fmt.Sprintf("%s.cipher_suites[%d]", path, i), "%s is insecure: keep it only for devices that know nothing better", name)
+			c.warnf(fmt.Sprintf("%s.cipher_suites[%d]", path, i), "%s is insecure: keep it only for devices that support no secure suite",
+				name)
 		}
 	}
 	c.legacy(t.Legacy, path)
@@ -32,9 +33,10 @@ func (c *checker) tls(t *TLS, path string) {
 	switch {
 	case t.Identity == "" || c.failed(path+".client_auth"):
 	case t.ClientAuth == "none":
-		c.warnf(path+".identity", "has no effect with client_auth none: set that to require")
+		c.warnf(path+".identity", "has no effect with client_auth none: set client_auth to require")
 	case t.ClientAuth == "request":
-		c.warnf(path+".identity", "refuses clients without a certificate, although client_auth is request: give those another listener")
+		c.warnf(path+".identity", "makes mqedge refuse clients without a certificate, although client_auth is request: "+
+			"serve those clients on another listener")
 	}
 	if t.TicketKeysFile != "" {
 		c.ticketKeys(t.TicketKeysFile, path+".ticket_keys_file")
@@ -48,10 +50,12 @@ func (c *checker) tlsVersions(t *TLS, path string) {
 		}
 	}
 	if t.MaxVersion != "" && t.MaxVersion < t.MinVersion && !c.failed(path+".min_version") {
-		c.errorf(path+".max_version", "%s is below min_version, %s: no client could connect", t.MaxVersion, t.MinVersion)
+		c.errorf(path+".max_version", "%s is below min_version (%s), so no client could connect: raise max_version or lower min_version",
+			t.MaxVersion, t.MinVersion)
 	}
 	if t.MinVersion == "1.3" && len(t.CipherSuites) > 0 {
-		c.warnf(path+".cipher_suites", "has no effect with min_version 1.3, whose suites cannot be chosen: remove it")
+		c.warnf(path+".cipher_suites", "has no effect with min_version 1.3, because the cipher suites of TLS 1.3 are not configurable: "+
+			"remove it")
 	}
 }
 
@@ -66,7 +70,7 @@ func (c *checker) clientCertificates(t *TLS, path string) {
 	switch {
 	case t.ClientExpiryGrace == 0 || c.failed(path+".client_auth"):
 	case t.ClientAuth == "none":
-		c.warnf(path+".client_expiry_grace", "has no effect with client_auth none: set that to request or require")
+		c.warnf(path+".client_expiry_grace", "has no effect with client_auth none: set client_auth to request or require")
 	default:
 		c.warnf(path+".client_expiry_grace", "accepts expired certificates: keep it only until they are renewed")
 	}
@@ -74,17 +78,19 @@ func (c *checker) clientCertificates(t *TLS, path string) {
 		switch {
 		case c.failed(caPath):
 		case t.ClientAuth == "require":
-			c.errorf(path+".client_auth", "require needs client_ca_file: without it no client certificate could be verified")
+			c.errorf(path+".client_auth", "require needs client_ca_file to verify client certificates: "+
+				"set it to the PEM file with the clients' CAs")
 		case t.ClientAuth == "request":
-			c.warnf(path+".client_auth", "request has no use without client_ca_file: no client certificate could be verified")
+			c.warnf(path+".client_auth", "request needs client_ca_file to verify client certificates: "+
+				"set it to the PEM file with the clients' CAs")
 		}
 		if t.ClientCRLFile != "" && !c.failed(caPath) {
-			c.errorf(crlPath, "needs client_ca_file: the list is only believed when one of those CAs has signed it")
+			c.errorf(crlPath, "needs client_ca_file, because a revocation list must be signed by one of the client CAs")
 		}
 		return
 	}
 	if t.ClientAuth == "none" && !c.failed(path+".client_auth") {
-		c.warnf(caPath, "has no effect with client_auth none: set that to request or require")
+		c.warnf(caPath, "has no effect with client_auth none: set client_auth to request or require")
 	}
 	cas := c.authorities(t.ClientCAFile, caPath)
 	if t.ClientCRLFile != "" {
@@ -127,9 +133,10 @@ func checkSuite(name string) error {
 	case slices.Contains(can, name):
 		return nil
 	case slices.Contains(cannot, name):
-		return fmt.Errorf("%s is a suite of TLS 1.3, which cannot be chosen and are always on: remove it", name)
+		return fmt.Errorf("%s is a TLS 1.3 cipher suite, and those are always enabled: remove it", name)
 	case strings.ContainsAny(name, ":!+@"):
-		return fmt.Errorf("%s is OpenSSL's notation: leave the list empty for the secure ones, or write names such as "+exampleSuite, shown(name))
+		return fmt.Errorf("%s is an OpenSSL cipher string: leave the list empty to use the secure suites, or write IANA names such as "+
+			exampleSuite, shown(name))
 	}
 	best, least := "", len(name)/3
 	for _, candidate := range can {
@@ -140,7 +147,8 @@ func checkSuite(name string) error {
 	if best != "" {
 		return fmt.Errorf("there is no cipher suite %s: did you mean %q?", shown(name), best)
 	}
-	return fmt.Errorf("there is no cipher suite %s: leave the list empty for the secure ones, or write names such as "+exampleSuite, shown(name))
+	return fmt.Errorf("there is no cipher suite %s: leave the list empty to use the secure suites, or write IANA names such as "+
+		exampleSuite, shown(name))
 }
 
 // suiteLetters removes the differences between the names of OpenSSL and IANA.

@@ -18,6 +18,6 @@ func (c *checker) webSocket(l *Listener, path string) {
 		return
 	}
 	if strings.Contains(w.HealthPath, "?") {
-		c.errorf(path+".health_path", "requests are compared without their query: write only what is before the ?")
+		c.errorf(path+".health_path", "paths are matched without the query string: remove the ? and what follows it")
 	}
 }

@@ -129,7 +129,7 @@ type Certificate struct {
 
 // ProxyProtocol makes a listener require a PROXY header from trusted peers.
 type ProxyProtocol struct {
-	Trust   []netip.Prefix `yaml:"trust" required:"with nobody to trust no header would be believed: write the load balancer's addresses"`
+	Trust   []netip.Prefix `yaml:"trust" required:"write the addresses of the load balancers whose PROXY headers mqedge should trust"`
 	Timeout time.Duration  `yaml:"timeout" default:"15s" min:"1ms"`
 }
 

@@ -184,7 +184,7 @@ func (d *decoder) names(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p 
 		at := p.name(name)
 		d.mark(e, at)
 		if name == "" || strings.ContainsFunc(name, unprintable) {
-			d.add(position{e.key.Line, e.key.Column}, at.text, "this is not a name: write some letters", false)
+			d.add(position{e.key.Line, e.key.Column}, at.text, "a name must not be empty or contain control characters", false)
 			continue
 		}
 		element := reflect.New(v.Type().Elem()).Elem()
@@ -233,7 +233,7 @@ func (d *decoder) fits(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 	case n.ShortTag() == "!!bool" && t.Kind() != reflect.Bool:
 		d.errorf(p.text, "expected %s, found %s", wanted(t, tag), n.Value)
 	case quoted && (t.Kind() == reflect.Bool || t.Kind() == reflect.Int):
-		d.errorf(p.text, "expected %s, found the text %s: remove the quotes", wanted(t, tag), shown(n.Value))
+		d.errorf(p.text, "expected %s, found the string %s: remove the quotes", wanted(t, tag), shown(n.Value))
 	default:
 		return true
 	}
@@ -247,7 +247,7 @@ func wanted(t reflect.Type, tag reflect.StructTag) string {
 	case t == reflect.TypeFor[Factor]():
 		return "a number such as 1.5"
 	case t == reflect.TypeFor[Percent]():
-		return "a share such as 5%"
+		return "a percentage such as 5%"
 	case t.Kind() == reflect.Int64:
 		return "a size such as 64KiB"
 	case tag.Get("kind") == "auto":
@@ -261,5 +261,5 @@ func wanted(t reflect.Type, tag reflect.StructTag) string {
 	case tag.Get("one_of") != "":
 		return words(choices(tag))
 	}
-	return "a text"
+	return "a string"
 }

@@ -15,7 +15,7 @@ func checkEndpointName(text string) error {
 		return err
 	}
 	if strings.ContainsFunc(text, func(r rune) bool { return r == ':' || r == '/' || unicode.IsSpace(r) }) {
-		return fmt.Errorf("%s holds a space, a colon or a slash: write a name such as node2", shown(text))
+		return fmt.Errorf("%s contains a space, a colon or a slash: write a name such as node2", shown(text))
 	}
 	return nil
 }
@@ -28,7 +28,8 @@ func (c *checker) endpointNames(endpoints []Endpoint, path string) {
 	first := map[string]int{}
 	for i, endpoint := range endpoints {
 		if number := first[endpoint.Name]; endpoint.Name != "" && number > 0 {
-			c.errorf(fmt.Sprintf("%s.endpoints[%d].name", path, i), "%s is the name of endpoint %d already: write another one", shown(endpoint.Name), number)
+			c.errorf(fmt.Sprintf("%s.endpoints[%d].name", path, i), "%s is already the name of endpoint number %d: choose another name",
+				shown(endpoint.Name), number)
 			continue
 		}
 		first[endpoint.Name] = i + 1

@@ -34,7 +34,7 @@ func (d *decoder) expand(text string) (string, error) {
 		b.WriteString(before)
 		inner, after, closed := strings.Cut(rest, "}")
 		if !closed {
-			return "", errors.New("${ is not closed by }: " + expandForms)
+			return "", errors.New("${ has no closing }: " + expandForms)
 		}
 		value, err := d.lookUp(inner)
 		if err != nil {

@@ -38,7 +38,7 @@ func (r *report) foreign(data []byte) bool {
 	if program == "" {
 		return false
 	}
-	r.add(position{1, 1}, "", fmt.Sprintf("this is a configuration of %s: convert it with mqedge import %s %s > mqedge.yaml",
+	r.add(position{1, 1}, "", fmt.Sprintf("this is a configuration file for %s: convert it with mqedge import %s %s > mqedge.yaml",
 		names[program], program, r.file), false)
 	return true
 }

@@ -31,7 +31,7 @@ type Gossip struct {
 
 // Announcement is an endpoint of this host that edges may use.
 type Announcement struct {
-	Service   string            `yaml:"service" kind:"service" required:"write the name that edges have at upstreams.NAME.gossip"`
+	Service   string            `yaml:"service" kind:"service" required:"write the service name that the edges use in upstreams.NAME.gossip"`
 	Address   string            `yaml:"address" kind:"announced" required:"write :PORT, or IP:PORT"`
 	Name      string            `yaml:"name" kind:"endpoint"` // "": none
 	Weight    int               `yaml:"weight" default:"1" min:"1" max:"65535"`

@@ -37,7 +37,7 @@ const FirstRelease = "the first release"
 func Keys() Key {
 	b := keyBuilder{descriptions: descriptions()}
 	root := b.of(reflect.ValueOf(Default()), "", path{}, "")
-	root.Text, root.Value = "the top of the file", "sections"
+	root.Text, root.Value = "the top level of the file", "sections"
 	return root
 }
 
@@ -65,21 +65,21 @@ func (b keyBuilder) of(v reflect.Value, tag reflect.StructTag, p path, shown str
 		k.Value = valueText(t, tag)
 	case t.Kind() == reflect.Pointer:
 		inner := b.of(defaultOf(t.Elem()), tag, p, shown)
-		inner.Value += ", off unless it is there"
+		inner.Value += ", off if omitted"
 		return inner
 	case t.Kind() == reflect.Slice && isScalar(t.Elem()):
-		k.Value = "a list; each " + valueText(t.Elem(), tag)
+		k.Value = "a list; each item is " + valueText(t.Elem(), tag)
 		if tag.Get("single") != "" {
-			k.Value = "one or a list; each " + valueText(t.Elem(), tag)
+			k.Value = "one item or a list; each item is " + valueText(t.Elem(), tag)
 		}
 	case t.Kind() == reflect.Slice:
 		items := b.of(defaultOf(t.Elem()), tag, p.index(0), shown+"[]")
 		k.Value, k.Keys = "a list of sections", items.Keys
 	case t.Kind() == reflect.Map && isScalar(t.Elem()):
-		k.Value, k.Default = "texts by names of your choice", "{}"
+		k.Value, k.Default = "a map from names to strings", "{}"
 	case t.Kind() == reflect.Map:
 		items := b.of(defaultOf(element(t)), "", p.name("*"), shown+".NAME")
-		k.Value, k.Keys, k.named = "sections by names of your choice", items.Keys, true
+		k.Value, k.Keys, k.named = "a map from names of your choice to sections", items.Keys, true
 	default:
 		k.Value = "a section"
 		for _, f := range fieldsOf(t) {
@@ -114,11 +114,11 @@ func valueText(t reflect.Type, tag reflect.StructTag) string {
 	case t.Kind() == reflect.Bool:
 		return "true or false"
 	case tag.Get("kind") == "size":
-		text = "a number of bytes, or one with KiB, MiB or GiB"
+		text = "a size in bytes, KiB, MiB or GiB"
 	case t == reflect.TypeFor[Factor]():
 		text = "a number such as 1.5"
 	case t == reflect.TypeFor[Percent]():
-		text = "a share such as 5%"
+		text = "a percentage such as 5%"
 	case tag.Get("kind") == "auto":
 		text = "auto or a whole number"
 	case t.Kind() == reflect.Int || t.Kind() == reflect.Int64:
@@ -130,7 +130,7 @@ func valueText(t reflect.Type, tag reflect.StructTag) string {
 		}
 		return words(list)
 	default:
-		return cmp.Or(kindTexts()[tag.Get("kind")], "a text")
+		return cmp.Or(kindTexts()[tag.Get("kind")], "a string")
 	}
 	switch {
 	case lowest != "" && highest != "":
@@ -145,17 +145,21 @@ func valueText(t reflect.Type, tag reflect.StructTag) string {
 
 func kindTexts() map[string]string {
 	return map[string]string{
-		"log": `a path, "-" or ""`, "format": "json, nginx, or a text with $variables", "file": "a path, from the folder of the file",
+		"log": `a path, "-" or ""`, "format": "json, nginx, or a template with $variables", "file": "a path, absolute or relative to the " +
+			"configuration file",
 		"bind": "host:port", "bind_ip": "IP:port", "address": "host:port", "announced": ":port or IP:port", "advertise": "host or host:port",
-		"host": "a host name or an address", "path": "a path of HTTP such as /status", "source": "an address of this host", "resolver": "IP:port",
-		"suite": "the name of a cipher suite, as IANA has it, or default", "hook": "the name of a hook, such as client.authenticate",
-		"notification": "the name of a hook whose answer EMQX does not act on, such as client.connected", "service": "a name",
-		"object": "a name in Kubernetes", "service_port": "the name or the number of a port",
+		"host": "a host name or an address", "path": "a URL path such as /status",
+		"source": "an address of this host", "resolver": "IP:port",
+		"suite": "the IANA name of a cipher suite, or default", "hook": "the name of a hook, such as client.authenticate",
+		"notification": "the name of a hook whose response EMQX ignores, such as client.connected", "service": "a name",
+		"object": "a Kubernetes object name", "service_port": "the name or the number of a port",
 		"authority": "host or host:port",
-		"member":    "a name", "metadata": "a key of metadata in lower case, such as x-tenant", "alpn": "the name of a protocol", "secret": "a text that no message shows",
-		"certificate_name": "the name of a host, such as mqtt.example.com", "https": "a URL that begins with https://", "email": "an e-mail address",
+		"member":    "a name", "metadata": "a gRPC metadata key in lower case, such as x-tenant",
+		"alpn": "the name of a protocol", "secret": "a string that is never shown in messages",
+		"certificate_name": "a host name such as mqtt.example.com",
+		"https":            "a URL that begins with https://", "email": "an e-mail address",
 		"syslog": "udp://host:port, tcp://host:port, or the path of a socket", "tag": "a name",
-		"pattern": "a text, in which * stands for any characters", "host_pattern": "a host name, in which * stands for any characters",
+		"pattern": "a string in which * matches any characters", "host_pattern": "a host name in which * matches any characters",
 	}
 }
 
@@ -222,7 +226,7 @@ func (k Key) unknown(text string, at Key, rest string) error {
 	like := suggest(name, here)
 	switch {
 	case len(at.Keys) == 0:
-		return fmt.Errorf("there is no key %s: %s has none below it", shown(text), at.Path)
+		return fmt.Errorf("there is no key %s: %s is not a section", shown(text), at.Path)
 	case len(elsewhere) > 0:
 		return fmt.Errorf("there is no key %s: did you mean %s?", shown(text), words(elsewhere))
 	case like != "" && at.named:

@@ -43,7 +43,7 @@ func TestAKeyThatIsNotThereIsGuessed(t *testing.T) {
 		"upstreams.emqx.balanse": `there is no key "upstreams.emqx.balanse": did you mean upstreams.NAME.balance?`,
 		"client_auth":            `there is no key "client_auth": did you mean listeners.NAME.tls.client_auth?`,
 		"active.rise":            `there is no key "active.rise": did you mean upstreams.NAME.health.active.rise?`,
-		"log.level.x":            `there is no key "log.level.x": log.level has none below it`,
+		"log.level.x":            `there is no key "log.level.x": log.level is not a section`,
 		"drain.zzzzzzzz":         `there is no key "drain.zzzzzzzz": the keys of drain are delay, over, deadline or send_disconnect`,
 		"zzzzzzzzz":              `there is no key "zzzzzzzzz": the keys of the file are `,
 	} {
@@ -76,15 +76,15 @@ func TestWhatMayBeWrittenHasItsUnitAndItsBounds(t *testing.T) {
 	root := Keys()
 	for path, want := range map[string]string{
 		"listeners.NAME.tcp.keepalive":         "a duration such as 5s or 1m30s, at most 9h",
-		"listeners.NAME.mqtt.max_connect_size": "a number of bytes, or one with KiB, MiB or GiB, from 128 to 16MiB",
+		"listeners.NAME.mqtt.max_connect_size": "a size in bytes, KiB, MiB or GiB, from 128 to 16MiB",
 		"upstreams.NAME.endpoints[].weight":    "a whole number, from 1 to 65535",
 		"listeners.NAME.tls.max_version":       `"", 1.0, 1.1, 1.2 or 1.3`,
-		"listeners.NAME.bind":                  "one or a list; each host:port",
-		"listeners.NAME.allow":                 "a list; each an address or a range such as 10.0.0.0/8",
-		"listeners.NAME.tls":                   "a section, off unless it is there",
+		"listeners.NAME.bind":                  "one item or a list; each item is host:port",
+		"listeners.NAME.allow":                 "a list; each item is an address or a range such as 10.0.0.0/8",
+		"listeners.NAME.tls":                   "a section, off if omitted",
 		"upstreams.NAME.endpoints":             "a list of sections",
-		"upstreams":                            "sections by names of your choice",
-		"gossip.announce[].tags":               "texts by names of your choice",
+		"upstreams":                            "a map from names of your choice to sections",
+		"gossip.announce[].tags":               "a map from names to strings",
 	} {
 		if k, err := root.Find(path); err != nil || k.Value != want {
 			t.Errorf("%s is %s, %v, want %s", path, k.Value, err, want)

@@ -23,7 +23,7 @@ func checkObjectName(text string) error {
 	case strings.Contains(text, "."):
 		return fmt.Errorf("%s is a DNS name: write the Service's name as service, and its namespace as namespace", shown(text))
 	}
-	return fmt.Errorf("%s is not a name in Kubernetes: write at most 63 lower-case letters, digits and hyphens", shown(text))
+	return fmt.Errorf("%s is not a valid Kubernetes name: write at most 63 lower-case letters, digits and hyphens", shown(text))
 }
 
 func checkServicePort(text string) error {

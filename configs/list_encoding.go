@@ -19,11 +19,11 @@ var doubleEncoded = regexp.MustCompile(`[ÂÃ][\x{a0}-\x{bf}ŸœƒˆŠŒŽšž�
 func encodingMistake(line string, order binary.ByteOrder) string {
 	switch {
 	case strings.ContainsRune(line, 0):
-		return "contains NUL bytes, as UTF-16 does when it is added to another file: " + saveAsUTF8
+		return "contains NUL bytes, as when UTF-16 text is appended to a UTF-8 file: " + saveAsUTF8
 	case isASCII(line):
 		return ""
 	case !utf8.ValidString(line):
-		return "is not UTF-8, which clients use: " + saveAsUTF8
+		return "is not valid UTF-8, so no client would match it: " + saveAsUTF8
 	case order != nil && hasAppendedUTF8(line, order):
 		return "looks like UTF-8 that was added to a file in UTF-16: write these lines again, and " + saveAsUTF8
 	case doubleEncoded.MatchString(line):

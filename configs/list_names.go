@@ -58,7 +58,7 @@ func controlMistake(line string) string {
 	if strings.Contains(line, "\t") {
 		return "has a tab: write one name on each line, without other columns, and comments on lines of their own"
 	}
-	return "holds a control character: remove it"
+	return "contains a control character: remove it"
 }
 
 // characterMistake describes a character that a word processor, a web page or a file system has added or replaced, or returns "".
@@ -71,7 +71,7 @@ func characterMistake(name string) string {
 		case c >= '‐' && c <= '―' || c == '−':
 			return fmt.Sprintf("contains the typographic dash %U, which does not match a hyphen: write - in a name, and no dash before it", c)
 		case c >= 0x300 && c <= 0x36f:
-			return fmt.Sprintf("contains the separate accent %U, which does not match a letter with that accent: type the letter again", c)
+			return fmt.Sprintf("contains the combining accent %U, which does not match the precomposed letter: type the letter again", c)
 		}
 	}
 	return ""
@@ -111,7 +111,8 @@ func syntaxMistake(name string) string {
 	case note != nil:
 		return "has a comment, which counts as a part of the name: write " + note[1] + ", and the comment on a line of its own that begins with #"
 	case strings.ContainsAny(name, separators+" "):
-		return "counts as one name, including all after " + shown(first) + ": write one name on each line, without other columns or separators"
+		return "counts as one name, including everything after " +
+			shown(first) + ": write one name on each line, without other columns or separators"
 	case name[0] == '^' || strings.HasSuffix(name, "$") || strings.Contains(name, `\.`):
 		return "looks like a regular expression, but only * has a meaning here: write the name with * for any characters"
 	case strings.HasSuffix(name, ":"):

@@ -36,7 +36,7 @@ func ParseNetworks(file string, data []byte) (networks []netip.Prefix, warnings 
 func ParseAllowed(file string, data []byte) (networks []netip.Prefix, warnings []string, err error) {
 	networks, warnings, err = ParseNetworks(file, data)
 	if err == nil && len(networks) == 0 {
-		err = fmt.Errorf("%s has no address, so nobody could connect: write some into it, such as 10.0.0.0/8", file)
+		err = fmt.Errorf("%s contains no address, so no client could connect: add at least one address or range, such as 10.0.0.0/8", file)
 	}
 	return networks, warnings, err
 }
@@ -72,9 +72,9 @@ func networkOnLine(line string) (netip.Prefix, error) {
 	case err != nil:
 		return parsePrefix(value)
 	case strings.HasPrefix(fields[1], "255."):
-		mistake = "has a network mask: write its length, as in 10.0.0.0/8"
+		mistake = "has a netmask: use CIDR notation, as in 10.0.0.0/8"
 	case len(fields) == 3 && strings.Trim(fields[1], "-–to") == "" && isNetwork(fields[2]):
-		mistake = "is a range from one address to another: write it with the length of a mask, as in 10.0.0.0/8"
+		mistake = "is a range from one address to another: use CIDR notation, as in 10.0.0.0/8"
 	case isNetwork(fields[1]):
 		mistake = "has several addresses: write one on each line"
 	default:

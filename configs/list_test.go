@@ -44,7 +44,7 @@ func TestADoubtfulNameIsReportedAndStillMatchesAsWritten(t *testing.T) {
 		"- gw-1": "write gw-1", "* gw-1": "write gw-1", "1. gw-1": "write gw-1", "•gw-1": "write gw-1",
 		`["gw-1","gw-2"]`: "JSON", "]": "JSON", "stolen:": "heading", "8.61234E+14": "spreadsheet", "^gw-.*": "regular expression",
 		"gw-1\u200b": "U+200B", "gw\u00a01": "U+00A0", "\u202egw-1": "U+202E", "gw-1\u3164": "U+3164", "gw–1": "U+2013", "za\u0308hler": "U+0308",
-		"z\xe4hler": "not UTF-8", "zÃ¤hler": "damaged", "z\ufffdhler": "damaged",
+		"z\xe4hler": "not valid UTF-8", "zÃ¤hler": "damaged", "z\ufffdhler": "damaged",
 	} {
 		names, warnings, err := ParseNames("list", []byte("first\n"+line+"\r\n"))
 		if err != nil || !slices.Equal(names, []string{"first", line}) {
@@ -109,8 +109,8 @@ func TestWhatCannotBeAPartOfAnAddressIsIgnored(t *testing.T) {
 func TestAnAmbiguousLineOfAddressesIsAnError(t *testing.T) {
 	for line, want := range map[string]string{
 		"10.0.0.1 10.0.0.2": "one on each line", "10.0.0.1;10.0.0.2": "one on each line", "10.0.0.1 ; 10.0.0.2": "one on each line",
-		"10.0.0.1 - 10.0.0.9": "is a range", "10.0.0.0 255.0.0.0": "network mask", "10.0.0.0,8": "write only 10.0.0.0", "10.0.0.1\tallow": "put # before",
-		";10.0.0.1": "may be a comment", `["10.0.0.1"]`: "JSON", "10.0.0.*": "write them as", "deny 10.0.0.1;": "write them as", "10.0.0.1/8 # lab": "beyond its mask",
+		"10.0.0.1 - 10.0.0.9": "is a range", "10.0.0.0 255.0.0.0": "has a netmask", "10.0.0.0,8": "write only 10.0.0.0", "10.0.0.1\tallow": "put # before",
+		";10.0.0.1": "may be a comment", `["10.0.0.1"]`: "JSON", "10.0.0.*": "or a CIDR range", "deny 10.0.0.1;": "or a CIDR range", "10.0.0.1/8 # lab": "has host bits set",
 	} {
 		if _, _, err := ParseNetworks("list", []byte("\n"+line)); err == nil || !strings.HasPrefix(err.Error(), "list line 2: ") || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", line, err, want)

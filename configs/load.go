@@ -114,7 +114,7 @@ func (r *report) document(data []byte) *yaml.Node {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	first, err := nextDocument(decoder)
 	if err == io.EOF || err == nil && isNull(first.Content[0]) {
-		r.add(position{1, 1}, "", "the file holds no configuration: it needs at least listeners and upstreams", false)
+		r.add(position{1, 1}, "", "the file contains no configuration: it needs at least listeners and upstreams", false)
 		return nil
 	}
 	if err != nil {
@@ -124,7 +124,7 @@ func (r *report) document(data []byte) *yaml.Node {
 	second, err := nextDocument(decoder)
 	if err == nil {
 		r.add(position{second.Line, second.Column}, "",
-			"a second document begins here: keep one, without a --- line between", false)
+			"a second YAML document begins here, but only one is allowed: remove the --- line", false)
 		return nil
 	}
 	if err != io.EOF {

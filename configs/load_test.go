@@ -18,7 +18,7 @@ func TestLoadSaysWhatIsWrongWithAFileItCannotRead(t *testing.T) {
 		"missing":   {filepath.Join(dir, "no.yaml"), "/no.yaml:1:1: cannot read the file: no such file or directory"},
 		"directory": {dir, ":1:1: this is a directory: give the name of a file in it"},
 		"below":     {filepath.Join(dir, "big.yaml", "x"), "/x:1:1: cannot read the file: not a directory"},
-		"huge":      {filepath.Join(dir, "big.yaml"), "/big.yaml:1:1: the file is larger than 4MiB: this is not a configuration of mqedge"},
+		"huge":      {filepath.Join(dir, "big.yaml"), "/big.yaml:1:1: the file is larger than 4MiB, the maximum size of a configuration"},
 	} {
 		write(t, filepath.Join(dir, "big.yaml"), make([]byte, maxFileSize+1))
 		t.Run(name, func(t *testing.T) {

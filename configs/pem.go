@@ -16,7 +16,7 @@ func (c *checker) keyPair(certFile, keyFile, path string) {
 		leaf := chain[0]
 		switch {
 		case c.now.After(leaf.NotAfter):
-			c.warnf(certPath, "%s expired on %s: clients will refuse it, renew it", certFile, date(leaf.NotAfter))
+			c.warnf(certPath, "%s expired on %s, so clients will refuse it: renew the certificate", certFile, date(leaf.NotAfter))
 		case c.now.Before(leaf.NotBefore):
 			c.warnf(certPath, "%s is not valid before %s: clients will refuse it until then", certFile, date(leaf.NotBefore))
 		}
@@ -65,7 +65,7 @@ func (c *checker) authorities(file, path string) []*x509.Certificate {
 		}
 	}
 	if cas != nil && c.now.After(last) {
-		c.warnf(path, "every CA in %s has expired, the last on %s: certificates they signed will be refused", file, date(last))
+		c.warnf(path, "every CA in %s has expired, the last on %s: the certificates that they signed will be refused", file, date(last))
 	}
 	return cas
 }
@@ -79,7 +79,8 @@ func (c *checker) revocationList(file, path string, cas []*x509.Certificate) {
 	}
 	for _, list := range lists {
 		if !list.NextUpdate.IsZero() && c.now.After(list.NextUpdate) {
-			c.warnf(path, "%s has a list that was due for renewal on %s: fetch a new one", file, date(list.NextUpdate))
+			c.warnf(path, "%s contains a revocation list that was due for an update on %s: fetch a new one from the CA",
+				file, date(list.NextUpdate))
 		}
 	}
 }

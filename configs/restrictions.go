@@ -33,12 +33,12 @@ func (d *decoder) emptyRestrictions(v reflect.Value, fields []field, written map
 	if len(keys) == 0 || d.unread[p.text] {
 		return
 	}
-	others, remedy := "", "write a value, or remove the key if that is meant"
+	others, remedy := "", "add a value, or remove the key if that is intended"
 	if len(keys) > 1 {
-		others = " (like " + strings.Join(keys[1:], ", ") + ")"
+		others = " (as well as " + strings.Join(keys[1:], ", ") + ")"
 	}
 	if v.Type() == reflect.TypeFor[Route]() {
-		remedy += "; if nobody should take this route, remove the route"
+		remedy += "; if no client should take this route, remove the route"
 	}
-	d.warnf(p.key(keys[0]).text, "is empty%s, so it restricts nothing and everybody matches: %s", others, remedy)
+	d.warnf(p.key(keys[0]).text, "is empty%s, so it restricts nothing and every client matches: %s", others, remedy)
 }

@@ -19,9 +19,9 @@ func (d *decoder) read(text string, v reflect.Value, tag reflect.StructTag, p pa
 	switch kind := tag.Get("kind"); {
 	case kind == "format" || !strings.ContainsFunc(text, unprintable):
 	case kind == "secret":
-		return errors.New("holds a control character: remove it")
+		return errors.New("contains a control character: remove it")
 	default:
-		return fmt.Errorf("%s holds a control character: remove it", shown(text))
+		return fmt.Errorf("%s contains a control character: remove it", shown(text))
 	}
 	switch {
 	case v.Type() == reflect.TypeFor[netip.Prefix]():
@@ -69,7 +69,8 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 			return text, nil
 		}
 		if strings.HasPrefix(text, "syslog:") || urlScheme.MatchString(text) {
-			return "", fmt.Errorf("%s is not a file: in place of path, write syslog: {address: udp://HOST:514}", shown(text))
+			return "", fmt.Errorf("%s is not a file: to log to a syslog server, replace path with syslog: {address: udp://HOST:514}",
+				shown(text))
 		}
 		return d.resolve(text), nil
 	case "syslog":
@@ -82,7 +83,7 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 		return checkFormat(text)
 	case "bind":
 		if p.schema == "admin.bind" && (text == "off" || text == "none") {
-			return "", errors.New(`to turn it off, write bind: ""`)
+			return "", errors.New("is not an address: to turn the admin server off, write bind: \"\"")
 		}
 		return text, checkBind(text)
 	case "address":
@@ -135,7 +136,7 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 		return text, checkEmail(text)
 	case "alpn":
 		if len(text) > 255 {
-			return "", errors.New("a protocol name of ALPN has at most 255 bytes")
+			return "", errors.New("an ALPN protocol name cannot be longer than 255 bytes")
 		}
 	}
 	return text, nil
@@ -196,20 +197,20 @@ func parseNumber(text string, t reflect.Type, tag reflect.StructTag) (int64, err
 	if err != nil {
 		return 0, err
 	}
-	least, most := int64(0), int64(math.MaxInt64)
+	minimum, maximum := int64(0), int64(math.MaxInt64)
 	if s := tag.Get("min"); s != "" {
-		least, _ = parse(s)
+		minimum, _ = parse(s)
 	}
 	if s := tag.Get("max"); s != "" {
-		most, _ = parse(s)
+		maximum, _ = parse(s)
 	}
 	switch {
 	case n < 0:
-		return 0, fmt.Errorf("%s is negative: the least is %s", text, show(least))
-	case n < least:
-		return 0, fmt.Errorf("%s is too small: the least is %s", text, show(least))
-	case n > most:
-		return 0, fmt.Errorf("%s is too large: the most is %s", text, show(most))
+		return 0, fmt.Errorf("%s is negative: write %s or more", text, show(minimum))
+	case n < minimum:
+		return 0, fmt.Errorf("%s is below the minimum of %s", text, show(minimum))
+	case n > maximum:
+		return 0, fmt.Errorf("%s exceeds the maximum of %s", text, show(maximum))
 	}
 	return n, nil
 }
@@ -218,11 +219,11 @@ func parseCount(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
-		return 0, fmt.Errorf("%s is out of range: the most is %d", shown(text), int64(math.MaxInt64))
+		return 0, fmt.Errorf("%s exceeds the maximum of %d", shown(text), int64(math.MaxInt64))
 	case err != nil:
 		return 0, fmt.Errorf("expected a whole number, found %s", shown(text))
 	case text != strconv.FormatInt(n, 10):
-		return 0, fmt.Errorf("%s reads as octal to some: write %d", text, n)
+		return 0, fmt.Errorf("%s has a leading zero or sign, which YAML parsers read in different ways: write %d", text, n)
 	}
 	return n, nil
 }
@@ -250,7 +251,7 @@ func parseDuration(text string) (int64, error) {
 	}
 	if m := days.FindStringSubmatch(text); m != nil {
 		n, _ := strconv.Atoi(m[1])
-		return 0, fmt.Errorf("%s is not a duration, days vary: write %dh", shown(text), 24*n)
+		return 0, fmt.Errorf("%s uses days, which are not a supported unit: write %dh", shown(text), 24*n)
 	}
 	if spacedUnits.MatchString(text) {
 		return 0, fmt.Errorf("%s is not a duration: write %s", shown(text), strings.ReplaceAll(text, " ", ""))
@@ -317,13 +318,14 @@ func parsePrefix(text string) (netip.Prefix, error) {
 	}
 	prefix, err := netip.ParsePrefix(text)
 	if err != nil {
-		return netip.Prefix{}, fmt.Errorf("%s is not an address or a range of addresses: write them as 10.0.0.1, 10.0.0.0/8 or fd00::/8", shown(text))
+		return netip.Prefix{}, fmt.Errorf("%s is not an IP address or a CIDR range: write one such as 10.0.0.1, 10.0.0.0/8 or fd00::/8",
+			shown(text))
 	}
 	if addr := prefix.Addr(); addr.Is4In6() && prefix.Bits() >= 96 {
 		prefix = netip.PrefixFrom(addr.Unmap(), prefix.Bits()-96)
 	}
 	if prefix != prefix.Masked() {
-		return netip.Prefix{}, fmt.Errorf("%s has bits beyond its mask: write %v for the range, or %v for the one address",
+		return netip.Prefix{}, fmt.Errorf("%s has host bits set: write %v for the range, or %v for the single address",
 			text, prefix.Masked(), prefix.Addr())
 	}
 	return prefix, nil

@@ -25,7 +25,7 @@ func (d *decoder) hasShape(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 	}
 	switch {
 	case !slices.Contains([]string{"!!map", "!!seq", "!!str", "!!int", "!!float", "!!bool", "!!timestamp", "!!merge"}, n.ShortTag()):
-		d.errorf(p.text, "the tag %s means nothing here: remove it", n.ShortTag())
+		d.errorf(p.text, "the YAML tag %s is not supported: remove it", n.ShortTag())
 	case n.Kind != want:
 		d.errorf(p.text, "expected %s, found %s: %s", kindName(want), kindName(n.Kind), d.reshaped(n, t, tag, p))
 	default:
@@ -62,7 +62,7 @@ func (d *decoder) reshaped(n *yaml.Node, t reflect.Type, tag reflect.StructTag, 
 	case p.schema == "admin" || p.schema == "access_log": // these are on by default
 		values = []string{""}
 	case t.Kind() != reflect.Struct:
-		return "remove the line to go without"
+		return "to turn this off, remove the line"
 	default:
 		values = nil
 	}

@@ -37,13 +37,14 @@ func (c *checker) ownStateFile() {
 	unwritable := unix.Access(filepath.Dir(file), unix.W_OK|unix.X_OK)
 	switch {
 	case c.writers[file] != "":
-		c.errorf("state_file", "upstreams.%s writes this file, too: give each a file of its own", c.writers[file])
+		c.errorf("state_file", "upstreams.%s.exhook.state_file is the same file: use a different file for each", c.writers[file])
 	case c.cfg.Gossip != nil && filepath.Clean(c.cfg.Gossip.StateFile) == file:
-		c.errorf("state_file", "gossip.state_file is the same file: give each a file of its own")
+		c.errorf("state_file", "gossip.state_file is the same file: use a different file for each")
 	case missing == nil && !info.Mode().IsRegular():
 		c.errorf("state_file", "%s is not a regular file: write the path of a file that mqedge may replace", file)
 	case unwritable != nil:
-		c.warnf("state_file", "cannot write in %s: %v: create the directory for mqedge's user, or a restart forgets commands such as drain",
+		c.warnf("state_file", "cannot write to %s: %v: create the directory and make it writable by mqedge's user, or drains, shares and "+
+			"bans are lost on a restart",
 			filepath.Dir(file), unwritable)
 	}
 }

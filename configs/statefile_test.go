@@ -33,7 +33,7 @@ func TestTheStateFileHasADefaultPlace(t *testing.T) {
 func TestAnUnusableStateFileIsReported(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "mqedge.yaml")
 	for text, want := range map[string]string{
-		"state_file: missing/state": "warning: state_file: cannot write in",
+		"state_file: missing/state": "warning: state_file: cannot write to",
 		"state_file: .":             "is not a regular file",
 		"state_file: a\ngossip: {bind: 127.0.0.1:7946, state_file: ./a}": "gossip.state_file is the same file",
 	} {

@@ -14,7 +14,7 @@ import (
 // checkText finds text that cannot be YAML, with its position, which the YAML parser does not return.
 func checkText(data []byte) (position, string) {
 	if len(data) > maxFileSize {
-		return position{1, 1}, fmt.Sprintf("the file is larger than %s: this is not a configuration of mqedge", formatSize(maxFileSize))
+		return position{1, 1}, fmt.Sprintf("the file is larger than %s, the maximum size of a configuration", formatSize(maxFileSize))
 	}
 	at := position{1, 1}
 	for len(data) > 0 {
@@ -78,20 +78,20 @@ func lineText(data []byte, line int) string {
 func syntaxMessage(data []byte, line int, err error) string {
 	text := lineText(data, line)
 	if indent := text[:len(text)-len(strings.TrimLeft(text, " \t"))]; strings.Contains(indent, "\t") {
-		return "the line is indented with a tab: YAML wants spaces"
+		return "the line is indented with a tab, which YAML does not allow: use spaces"
 	}
 	message := errorLine.ReplaceAllString(err.Error(), "")
 	for _, hint := range [][2]string{
-		{"mapping values are not allowed", `a value that contains ": " needs quotes, and keys of one section need one indentation`},
+		{"mapping values are not allowed", "quote a value that contains \": \", and indent all keys of a section equally"},
 		{"cannot start any token", "a value that begins with @, ` or % needs quotes"},
 		{"did not find expected node content", "a value that begins with one of : , [ ] { } # & * ! | needs quotes"},
-		{"did not find expected key", "keys of one section need one indentation, and quotes need an end"},
-		{"did not find expected '-' indicator", "items of one list need one indentation"},
-		{"did not find expected ',' or ']'", "the list needs a comma or its ]"},
-		{"did not find expected ',' or '}'", "the section needs a comma or its }, and ${…} in it needs quotes"},
+		{"did not find expected key", "indent all keys of a section equally, and close all quotes"},
+		{"did not find expected '-' indicator", "indent all items of a list equally"},
+		{"did not find expected ',' or ']'", "the list is missing a comma or its closing ]"},
+		{"did not find expected ',' or '}'", "the section is missing a comma or its closing }, or a ${…} inside it needs quotes"},
 		{"could not find expected ':'", `a key needs ": " after it`},
-		{"unexpected end of stream", "quotes that are opened here need an end"},
-		{"unknown anchor", "define it with & above its first use"},
+		{"unexpected end of stream", "a quote that is opened here is not closed"},
+		{"unknown anchor", "define the anchor with &name above its first use"},
 	} {
 		if strings.Contains(message, hint[0]) {
 			return "not valid YAML: " + message + ": " + hint[1]

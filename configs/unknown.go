@@ -43,7 +43,7 @@ func sectionsOf(key string, keys []string) []string {
 			continue
 		}
 		if section == "" {
-			section = "the top of the file"
+			section = "the top level of the file"
 		}
 		places = append(places, strings.ReplaceAll(section, "*", "NAME"))
 	}

@@ -54,7 +54,7 @@ func TestCheckRecommendsHooksOrAStateFile(t *testing.T) {
 	for more, warned := range map[string]bool{"": true, "state_file: hooks.json": false, "hooks: [{name: client.authenticate}]": false} {
 		must.Succeed(t, os.WriteFile(file, []byte(strings.Replace(hooking("exhook: {"+more+"}", &provider{addr: "127.0.0.1:9001"}), ":0", ":9000", 1)), 0o600))
 		stdout, stderr, code := run(t, "check", file)
-		if code != 0 || strings.Contains(stdout+stderr, "list them under hooks, or set state_file") != warned {
+		if code != 0 || strings.Contains(stdout+stderr, "list the hooks in exhook.hooks, or set exhook.state_file") != warned {
 			t.Errorf("exhook: {%s}: exit code %d\n%s%s", more, code, stdout, stderr)
 		}
 	}

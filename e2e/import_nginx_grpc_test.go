@@ -38,7 +38,7 @@ http {
 	}
 	config, stderr, code := run(t, "import", "nginx", conf)
 	// nginx has no equivalent of hooks and state_file, so check recommends them.
-	if code != 0 || strings.Count(stderr, "mqedge check:") != 1 || !strings.Contains(stderr, "or set state_file") {
+	if code != 0 || strings.Count(stderr, "mqedge check:") != 1 || !strings.Contains(stderr, "or set exhook.state_file") {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	start(t, config)

@@ -62,7 +62,7 @@ func (a Addresses) Prefixes() []netip.Prefix {
 	return a.six.prefixes(all[1], a.four.prefixes(all[0], nil))
 }
 
-// String names the addresses for a message, such as "10.0.0.0/8, 192.0.2.1" or "everybody but 10.0.0.0/8".
+// String names the addresses for a message, such as "10.0.0.0/8, 192.0.2.1" or "everybody except 10.0.0.0/8".
 func (a Addresses) String() string {
 	allow, deny := a.Lists()
 	switch {
@@ -71,11 +71,11 @@ func (a Addresses) String() string {
 	case allow == nil && deny == nil:
 		return "everybody"
 	case allow == nil:
-		return "everybody but " + enumerate(deny)
+		return "everybody except " + enumerate(deny)
 	case deny == nil:
 		return enumerate(allow)
 	}
-	return enumerate(allow) + " without " + enumerate(deny)
+	return enumerate(allow) + " except " + enumerate(deny)
 }
 
 func enumerate(prefixes []netip.Prefix) string {

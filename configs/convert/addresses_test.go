@@ -35,8 +35,8 @@ func TestListsAreTheShortestForASet(t *testing.T) {
 func TestASetIsNamedInFewWords(t *testing.T) {
 	ten := From(prefixes("10.0.0.0/8")...)
 	for want, a := range map[string]Addresses{
-		"everybody": Everyone(), "nobody": {}, "10.0.0.0/8": ten, "everybody but 10.0.0.0/8": ten.Not(),
-		"10.0.0.0/8 without 10.0.0.1": ten.Without(From(prefixes("10.0.0.1/32")...)),
+		"everybody": Everyone(), "nobody": {}, "10.0.0.0/8": ten, "everybody except 10.0.0.0/8": ten.Not(),
+		"10.0.0.0/8 except 10.0.0.1": ten.Without(From(prefixes("10.0.0.1/32")...)),
 	} {
 		if got := a.String(); got != want {
 			t.Errorf("%q, want %q", got, want)

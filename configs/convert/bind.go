@@ -47,14 +47,15 @@ func (d *Draft) Claim(binds []Bind) []string {
 			d.taken[b.port][SameHost(b.host)] = claim{b.Address, b.At}
 			mine = append(mine, b.Address)
 			if b.host == "::" && b.Only6 && !both["0.0.0.0:"+b.port] {
-				d.Note(b.At, "%s takes IPv4 as well in mqedge: write the host's own IPv6 address if that must not be", b.Address)
+				d.Note(b.At, "in mqedge, %s also accepts IPv4 clients: to prevent that, bind to the host's own IPv6 address", b.Address)
 			}
 		case slices.Contains(mine, at):
 			if at != b.Address {
-				d.Note(b.At, "%s is part of %s in mqedge, which is written for both", b.Address, at)
+				d.Note(b.At, "%s is covered by %s in mqedge, so only the latter address is in bind", b.Address, at)
 			}
 		default:
-			d.Stricter(b.At, "%s is taken by %s of %v, mqedge has one listener for an address: left out%s", b.Address, at, taken, b.Else)
+			d.Stricter(b.At, "%s is left out, because it conflicts with %s at %v and mqedge allows only one listener per address%s",
+				b.Address, at, taken, b.Else)
 		}
 	}
 	return mine

@@ -14,10 +14,10 @@ import (
 func SuggestCipherSuites(t *configs.TLS, text, origin string, comments map[string]string) string {
 	names := insecureSuites(text)
 	if names == nil || t.MinVersion == "1.3" {
-		return "the secure suites are on: nothing to set"
+		return "mqedge enables the secure cipher suites by default: nothing to set"
 	}
-	comments[".tls.#cipher_suites"] = fmt.Sprintf("[default, %s] # for old devices, as %s", strings.Join(names, ", "), origin)
-	return "the secure suites are on; if old devices need the others, remove the # before cipher_suites"
+	comments[".tls.#cipher_suites"] = fmt.Sprintf("[default, %s] # for old devices, from %s", strings.Join(names, ", "), origin)
+	return "only the secure cipher suites are enabled; if old devices need the others, uncomment cipher_suites in the result"
 }
 
 // insecureSuites returns the suites that a cipher string of OpenSSL allows and mqedge does not by default, by the names that mqedge uses.

@@ -115,8 +115,8 @@ func (d *Draft) Finish(file, program, remark string) *Result {
 		return &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}
 	}
 	d.moveAdmin()
-	head := "# Made from " + Shown(filepath.Base(file)) + " by `mqedge import " + program + "`. A remark such as " + remark +
-		" names the line that\n# a section comes from. Every other key has its default: see `mqedge check --print FILE`.\n\n"
+	head := "# Generated from " + Shown(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
+		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}
 	result.YAML = append([]byte(head), d.Config.Short(d.Comments)...)
 	_, problems := configs.Parse("mqedge.yaml", result.YAML)
@@ -138,6 +138,6 @@ func (d *Draft) moveAdmin() {
 			d.Config.Admin.Bind = bind
 			return
 		}
-		d.Comments["admin.bind"] = at + " is taken, " + d.Origin(*listen)
+		d.Comments["admin.bind"] = at + " is used by the listener from " + d.Origin(*listen)
 	}
 }

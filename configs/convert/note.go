@@ -8,8 +8,8 @@ import (
 )
 
 // NotTransparent is the note about a proxy that connects to endpoints from the address of the client.
-const NotTransparent = "mqedge connects from an address of its own, so the endpoint sees that instead of the client's: " +
-	"set send_proxy: v2 in the upstream and proxy_protocol = true in EMQX's listener, which then gets the client's"
+const NotTransparent = "mqedge has no transparent proxying, so endpoints see its address instead of the client's: " +
+	"to pass on the client's address, set send_proxy: v2 in the upstream and proxy_protocol = true in EMQX's listener"
 
 // Place is a position in the imported configuration.
 type Place struct {

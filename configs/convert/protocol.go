@@ -20,7 +20,7 @@ type Stream struct {
 }
 
 // TLSPassed is the reason why a listener that does not terminate TLS has protocol tcp.
-const TLSPassed = "TLS is passed on as it is"
+const TLSPassed = "TLS is passed through unchanged"
 
 // Protocol decides the protocol of a listener, because the configuration of a proxy for TCP does not contain it. why is set if an operator should
 // check the result. In doubt it is tcp, which always works like the other program. The rules, in this order:
@@ -51,9 +51,9 @@ func (s Stream) Protocol() (protocol, why string) {
 	case slices.ContainsFunc(s.Behind, otherPort), slices.ContainsFunc(s.Front, otherPort):
 		return "tcp", ""
 	case doubtful:
-		return "tcp", "if this is MQTT over WebSocket, write mqtt_ws: mqedge can do more for it then"
+		return "tcp", "if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features"
 	}
-	return "tcp", "if this is MQTT, write mqtt: mqedge can do more for it then"
+	return "tcp", "if this is MQTT, write mqtt to enable the MQTT features"
 }
 
 // mqtt reports whether the listener is for plain MQTT. Endpoints on the ports that IANA has registered for it are enough. Any other port is

@@ -90,7 +90,7 @@ func (d *Draft) settleRisks() {
 	for _, r := range d.harmless {
 		sameLine := func(n Note) bool { return n.Severity == Looser && n.File == r.at.File && n.Line == r.at.Line }
 		if !slices.ContainsFunc(d.notes, sameLine) {
-			d.add(r.at, Information, "it has no effect on what was imported")
+			d.add(r.at, Information, "it has no effect on the imported listeners")
 		}
 	}
 	if len(d.leftOut) == 0 {

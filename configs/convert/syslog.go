@@ -8,12 +8,12 @@ import "github.com/mqedge/mqedge/configs"
 func (d *Draft) Syslog(at Place, wanted configs.Syslog) *configs.Syslog {
 	s := configs.DefaultSyslog()
 	if err := s.Set("address", wanted.Address); err != nil {
-		d.Note(at, "left out, lines go to stdout or stderr until you set syslog.address: %v", err)
+		d.Note(at, "the syslog server is skipped, so the log goes to stdout or stderr until you set syslog.address: %v", err)
 		return nil
 	}
 	for _, key := range [][2]string{{"facility", wanted.Facility}, {"tag", wanted.Tag}, {"format", wanted.Format}} {
 		if err := s.Set(key[0], key[1]); err != nil {
-			d.Note(at, "syslog.%s has its default: %v", key[0], err)
+			d.Note(at, "syslog.%s keeps its default: %v", key[0], err)
 		}
 	}
 	return &s

@@ -110,7 +110,8 @@ func (im *importer) decide(lists ruleLists) (served convert.Addresses, s situati
 	in, out := lists.uncertain(s, unknown)
 	if served.Empty() && !out.Empty() { // Such a listener would be useless, so the operator has to decide.
 		for _, r := range doubts[:min(len(doubts), maxDoubts)] {
-			im.looser(r.line, "HAProxy lets in only some clients, depending on %s, which mqedge does not check: all of them would be served", convert.Shown(strings.Join(r.unknown(), ", ")))
+			im.looser(r.line, "HAProxy accepts only some clients, depending on %s, which mqedge cannot check, so all clients would be "+
+				"served", convert.Shown(strings.Join(r.unknown(), ", ")))
 		}
 		return out, s
 	}
@@ -190,12 +191,13 @@ func (im *importer) noteDifference(l *line, unknown []string, served, in, out co
 		}
 		instead := ""
 		if strings.Contains(about, "_rate") {
-			instead = "; connect_rate limits a listener, and those that wait are taken in turn by their networks"
+			instead = "; connect_rate limits the rate of a whole listener, and shares it fairly between the clients' networks"
 		}
-		im.looser(l, "HAProxy refuses some %s, depending on %s, which mqedge does not check: they are let in%s", who, about, instead)
+		im.looser(l, "HAProxy refuses some %s, depending on %s, which mqedge cannot check, so it serves them%s", who, about, instead)
 	}
 	if !out.Empty() {
-		im.stricter(l, "HAProxy lets in some clients from %s, depending on %s, which mqedge does not check: they are refused", strings.Replace(out.String(), "everybody", "everywhere", 1), about)
+		im.stricter(l, "HAProxy accepts some clients from %s, depending on %s, which mqedge cannot check, so it refuses them",
+			strings.Replace(out.String(), "everybody", "everywhere", 1), about)
 	}
 }
 
@@ -204,26 +206,31 @@ func (im *importer) behindProxy(peers, clients ruleLists, senders convert.Addres
 	accepted, _ := im.decide(peers)
 	served, asked := im.decide(clients)
 	if first.like.proxy && !senders.Empty() && !senders.Not().Empty() {
-		im.looser(first.from, "accept-proxy wants the header from everybody, the rule names who sends it: proxy_protocol.trust has those; others are refused if they send one, and served if they send none")
+		im.looser(first.from, "accept-proxy requires a PROXY header from every peer, but proxy_protocol.trust lists only the peers of "+
+			"the expect-proxy rule; mqedge refuses other peers if they send a header, and serves them if they do not")
 	}
 	if senders.Empty() {
 		senders = convert.Everyone()
 	}
 	trust, served, refused, ok := convert.Access{Peers: accepted, Senders: senders, Clients: served}.Listener()
 	if !ok {
-		return fmt.Sprintf("HAProxy accepts connections of %s alone, whoever the client is; mqedge would serve everybody else who sends no PROXY header: "+
-			"let a firewall do that, remove the rule and name the load balancers by expect-proxy layer4 if { src … }", accepted)
+		return fmt.Sprintf("HAProxy accepts connections only from %s, whichever client the PROXY header names, but mqedge would also "+
+			"serve other peers that send no header: block those with a firewall, replace the rule with expect-proxy layer4 if { src … } "+
+			"for the load balancers, and import again", accepted)
 	}
 	if !refused.Empty() {
-		im.stricter(first.from, "HAProxy refuses connections of %s, but serves these as clients of a load balancer: here they are refused there too", refused)
+		im.stricter(first.from, "HAProxy refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
+			"refuses them in both cases", refused)
 	}
 	im.writeAccess(served, slices.Concat(peers, clients), l)
 	im.writePerIP(clients, asked, l)
 	if n, exempt := im.perIP(peers, situation{}); n > 0 && (l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP) {
 		l.MaxConnectionsPerIP = n
-		im.looser(first.from, "HAProxy counts the connections of a load balancer, mqedge those of each client behind it: max_connections_per_ip %d", n)
+		im.looser(first.from, "HAProxy counts the connections of each load balancer, but mqedge applies max_connections_per_ip %d to "+
+			"each client behind it", n)
 		if !exempt.Empty() {
-			im.stricter(first.from, "HAProxy has no such limit for connections of %s, mqedge has one for the clients behind them", exempt)
+			im.stricter(first.from, "HAProxy exempts connections from %s from this limit, but mqedge applies it to the clients behind them",
+				exempt)
 		}
 	}
 	if trust.Empty() {
@@ -232,8 +239,9 @@ func (im *importer) behindProxy(peers, clients ruleLists, senders convert.Addres
 	p := configs.DefaultProxyProtocol()
 	p.Trust = trust.Prefixes()
 	if trust.Most() {
-		comments[".proxy_protocol.trust"] = "dangerous: name the load balancers"
-		im.note(first.from, "accept-proxy believes everybody, so anybody could claim any address: write the load balancers' addresses into proxy_protocol.trust")
+		comments[".proxy_protocol.trust"] = "dangerous: list only your load balancers"
+		im.note(first.from, "accept-proxy trusts the PROXY header of every peer, so anybody could claim any address: "+
+			"list only your load balancers in proxy_protocol.trust")
 	}
 	l.ProxyProtocol = &p
 	return ""

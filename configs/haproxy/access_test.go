@@ -194,11 +194,11 @@ func TestRulesGoByWhatTheListenerIs(t *testing.T) {
 func TestWhomImportTreatsOtherwiseIsNamed(t *testing.T) {
 	const track = "tcp-request connection track-sc0 src\n "
 	for rules, want := range map[string]string{
-		track + "tcp-request connection reject if { src_conn_cur ge 10 } { src 10.0.0.0/8 }":                                                        "HAProxy lets an address of 10.0.0.0/8 have 10 connections and others any number",
-		track + "tcp-request connection reject if { src_conn_cur ge 5 } { src 10.0.0.1 }\n tcp-request connection reject if { src_conn_cur ge 10 }": "HAProxy lets an address of 10.0.0.1 have 5 connections, mqedge has one number for a listener: they may have max_connections_per_ip 10 as everybody",
-		"tcp-request content reject if { src 10.0.0.0/8 } { src_get_gpc0 gt 0 }":                                                                    "HAProxy refuses some clients from 10.0.0.0/8, depending on src_get_gpc0 gt 0, which mqedge does not check: they are let in",
-		"tcp-request content reject unless { src 10.0.0.0/8 } or { src_get_gpc0 gt 0 }":                                                             "HAProxy lets in some clients from everywhere but 10.0.0.0/8, depending on src_get_gpc0 gt 0, which mqedge does not check: they are refused",
-		"tcp-request connection reject if { src -f nowhere.lst }":                                                                                   "cannot read the file: no such file or directory: import where that file is",
+		track + "tcp-request connection reject if { src_conn_cur ge 10 } { src 10.0.0.0/8 }":                                                        "HAProxy limits each address in 10.0.0.0/8 to 10 connections and does not limit others",
+		track + "tcp-request connection reject if { src_conn_cur ge 5 } { src 10.0.0.1 }\n tcp-request connection reject if { src_conn_cur ge 10 }": "HAProxy limits each address in 10.0.0.1 to 5 connections, but mqedge has one limit per listener, so max_connections_per_ip 10 applies to them too",
+		"tcp-request content reject if { src 10.0.0.0/8 } { src_get_gpc0 gt 0 }":                                                                    "HAProxy refuses some clients from 10.0.0.0/8, depending on src_get_gpc0 gt 0, which mqedge cannot check, so it serves them",
+		"tcp-request content reject unless { src 10.0.0.0/8 } or { src_get_gpc0 gt 0 }":                                                             "HAProxy accepts some clients from everywhere except 10.0.0.0/8, depending on src_get_gpc0 gt 0, which mqedge cannot check, so it refuses them",
+		"tcp-request connection reject if { src -f nowhere.lst }":                                                                                   "cannot read the file: no such file or directory: run the import on a host that has this file",
 	} {
 		result, err := importText(t, listenWith(rules), convert.Options{})
 		must.Succeed(t, err)
@@ -247,9 +247,9 @@ func TestRulesByPortMakeAListenerOfEachPort(t *testing.T) {
 
 func TestAListenerThatWouldBeOpenToNearlyEverybodyIsLeftOut(t *testing.T) {
 	for rules, want := range map[string]string{
-		"tcp-request connection reject if !{ src -f nowhere.lst }":                       "HAProxy lets in only some clients, depending on src -f nowhere.lst",
-		"tcp-request connection reject if { src_get_gpc0 eq 0 }":                         "HAProxy lets in only some clients, depending on src_get_gpc0 eq 0",
-		"bind :1884 accept-proxy\n tcp-request connection reject if !{ src 10.0.0.0/8 }": "HAProxy accepts connections of 10.0.0.0/8 alone, whoever the client is",
+		"tcp-request connection reject if !{ src -f nowhere.lst }":                       "HAProxy accepts only some clients, depending on src -f nowhere.lst",
+		"tcp-request connection reject if { src_get_gpc0 eq 0 }":                         "HAProxy accepts only some clients, depending on src_get_gpc0 eq 0",
+		"bind :1884 accept-proxy\n tcp-request connection reject if !{ src 10.0.0.0/8 }": "HAProxy accepts connections only from 10.0.0.0/8, whichever client the PROXY header names",
 	} {
 		result, err := importText(t, listenWith(rules), convert.Options{})
 		if result == nil || !slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return strings.Contains(n.Text, want) }) {

@@ -41,10 +41,10 @@ func (im *importer) classify(s *section) {
 			}
 		}
 		if l.conditional && k.class == guard {
-			l.risk("mqedge cannot evaluate the .if around this line, so it is left out, with whatever it refuses")
+			l.risk("the importer cannot evaluate the .if around this line, so the line is skipped, and clients that it refuses are served")
 		}
 		for _, name := range l.unset {
-			const text = "the variable %s is not set here, so it is empty: run this with the environment of HAProxy"
+			const text = "the variable %s is not set, so it is empty: run the import with HAProxy's environment"
 			if k.class == guard || words[0] == "bind" {
 				l.risk(text, convert.Shown(name))
 			} else {
@@ -84,7 +84,8 @@ func (l *line) checkArguments(k keyword, args []string) {
 		}
 	}
 	if len(args) > k.args {
-		l.risk("%s is not expected here, and is left out with whatever it refuses: correct the line", convert.Shown(strings.Join(args[k.args:], " ")))
+		l.risk("%s is not expected here and is skipped, so a rule may be lost: correct the line",
+			convert.Shown(strings.Join(args[k.args:], " ")))
 	}
 	if l.begins("acl") && len(args) < 2 {
 		l.risk("the ACL has no test: correct the line")
@@ -159,9 +160,10 @@ func (im *importer) remarks(s *section) {
 	case sectionNotes()[s.kind] != "":
 		im.note(s.head, "%s", sectionNotes()[s.kind])
 	case s.kind == "backend" && !im.reached[s]:
-		im.note(s.head, "no frontend that is imported leads to %s: left out", convert.Shown(s.name))
+		im.note(s.head, "left out, because no imported frontend uses %s", convert.Shown(s.name))
 	case s.kind == "resolvers" && !im.reached[s]:
-		im.note(s.head, "the system's resolver is asked for the names of endpoints: if it does not know one, write dns: {name: …, port: …, resolver: …} into the upstream")
+		im.note(s.head, "skipped, so the system's resolver looks up the endpoints' names; if it cannot resolve one, add dns: {name: "+
+			"…, port: …, resolver: …} to the upstream")
 	default:
 		for _, l := range s.lines {
 			for _, k := range l.remarks {

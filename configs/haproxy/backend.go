@@ -16,9 +16,10 @@ func (im *importer) backendOf(f *section) (*section, string) {
 	case name != "" && im.backends[name] == nil:
 		return nil, "there is no backend " + convert.Shown(name)
 	case f.redirects():
-		return nil, "it only redirects requests, which mqedge does not: keep HAProxy for this port, or browsers that ask for http:// get no answer"
+		return nil, "it only redirects requests, in a way that mqedge does not support: " +
+			"keep HAProxy for this port, or http:// requests get no response"
 	default:
-		return nil, "it leads to no backend with servers"
+		return nil, "it uses no backend that has servers"
 	}
 	preferred := []func(*section) bool{im.hasServers}
 	if im.readsHTTP(f) && !im.isWeb(f) { // EMQX is what mqedge is for.
@@ -77,7 +78,8 @@ func (r *ruleReader) serves(b *section) bool {
 // noteRefused adds a note if HAProxy serves the clients of a backend that mqedge refuses.
 func (r *ruleReader) noteRefused(l *line, name string) {
 	if b := r.importer.backends[name]; name != "" && !b.refuses() && !r.serves(b) {
-		r.importer.stricter(l, "there is no backend %s with servers for a listener of protocol %s: its clients are refused", convert.Shown(name), r.listener.Protocol)
+		r.importer.stricter(l, "backend %s does not exist or has no servers for a listener with protocol %s, so its clients are refused",
+			convert.Shown(name), r.listener.Protocol)
 	}
 }
 

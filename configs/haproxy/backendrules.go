@@ -38,7 +38,8 @@ func (r *ruleReader) withBackendRules(f *section, routes decision) decision {
 		}
 		narrowed, ok := rules.decision.within(route.Route)
 		if !ok {
-			r.importer.looser(route.to.head, "routes cannot combine its rules with those that lead to it, so clients that it refuses are served")
+			r.importer.looser(route.to.head, "routes cannot combine the rules of this backend with the conditions that select it, so "+
+				"clients that it refuses are served")
 			narrowed = decision{route}
 		}
 		for _, each := range narrowed {
@@ -58,9 +59,10 @@ func (r *ruleReader) rulesOf(b *section) backendRules {
 	im, lists := r.importer, own.byAddress(own.ofBackend(b))
 	served, _ := im.decide(lists)
 	for _, each := range slices.Concat(lists...) {
-		im.noteCopied(each, "the source of routes")
+		im.noteCopied(each, "the source conditions of the routes")
 		if slices.ContainsFunc(each.condition.tests(), func(t test) bool { return t.limit > 0 }) {
-			im.looser(each.line, "left out, so these clients have no limit: set max_connections_per_ip, which is for all clients of a listener")
+			im.looser(each.line, "skipped, so these clients have no connection limit: "+
+				"set max_connections_per_ip, which applies to all clients of a listener")
 		}
 	}
 	d := own.guarded(decision{{Route: convert.AnyClient(), to: b}}, own.refusals)

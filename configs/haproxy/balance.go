@@ -18,7 +18,7 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 		u.Balance = "least_conn"
 	case "first":
 		u.Balance = "least_conn"
-		im.note(line, "first fills one server after the other: mqedge spreads them, least_conn is written instead")
+		im.note(line, "mqedge cannot fill one server after another, so least_conn is used instead")
 	case "source":
 		im.hashBy(line, "source_ip", l, u)
 	case "random":
@@ -27,7 +27,8 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 		key := hashKey(strings.Join(line.words[2:], " "))
 		if key == "" {
 			u.Balance = "least_conn"
-			im.note(line, "mqedge does not hash by %s, only by client_id, username, source_ip or sni: least_conn is written instead", convert.Shown(strings.Join(line.words[2:], " ")))
+			im.note(line, "mqedge cannot hash on %s, only on client_id, username, source_ip or sni, so least_conn is used instead",
+				convert.Shown(strings.Join(line.words[2:], " ")))
 		} else {
 			im.hashBy(line, key, l, u)
 		}
@@ -37,7 +38,7 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 			break
 		}
 		u.Balance = "least_conn"
-		im.note(line, "mqedge does not balance by %s: least_conn is written instead", convert.Shown(policy))
+		im.note(line, "mqedge cannot balance by %s, so least_conn is used instead", convert.Shown(policy))
 	}
 	im.sticky(b, l, u)
 }
@@ -45,15 +46,17 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 // hashBy makes clients with the same key use the same endpoint.
 func (im *importer) hashBy(line *line, key string, l *configs.Listener, u *configs.Upstream) {
 	if (key == "client_id" || key == "username") && l.Protocol == "tcp" {
-		im.note(line, "goes by %s, which mqedge reads with protocol mqtt only: clients of this listener go by their address", key)
+		im.note(line, "mqedge does not read the %s with protocol tcp, so clients of this listener are hashed on their address", key)
 		key = "source_ip"
 	}
 	if key == "sni" && !l.HasServerNames() {
-		im.note(line, "mqedge knows the server name only of TLS that ends in it, from a PROXY header, or with routes that go by sni: clients of this listener go by their address")
+		im.note(line, "mqedge knows the server name only if it terminates TLS, gets a PROXY header or has sni routes, so clients of this "+
+			"listener are hashed on their address")
 		key = "source_ip"
 	}
 	u.Balance, u.HashKey = "hash", key
-	im.note(line, "carried over as hash_key %s, by a function that is the same on every edge and needs no table: clients change their server once, when you switch", key)
+	im.note(line, "imported as hash_key %s, which gives the same result on every edge without a stick table; clients may move to another "+
+		"server once, when you switch to mqedge", key)
 }
 
 // sticky reads stick-table and its keys. mqedge hashes by the same key, which needs no table.
@@ -64,7 +67,8 @@ func (im *importer) sticky(b *section, l *configs.Listener, u *configs.Upstream)
 			key := hashKey(strings.Join(line.words[2:], " "))
 			switch {
 			case key == "":
-				im.note(line, "mqedge has no tables, only balance: hash by client_id, username, source_ip or sni: left out")
+				im.note(line, "skipped, because mqedge has no stick tables; balance: "+
+					"hash can only use client_id, username, source_ip or sni")
 			case !found:
 				found = true
 				im.hashBy(line, key, l, u)
@@ -89,12 +93,12 @@ func (im *importer) balanceCalls(b *section, u *configs.Upstream) {
 		switch {
 		case u.ExHook != nil:
 			u.Balance = "hash"
-			im.note(line, "hooks go by client id: balance: hash is written instead")
+			im.note(line, "imported as balance: hash, which hashes hook calls on the client id")
 		case header != "":
 			u.Balance, u.HashMetadata = "hash", header
 		default:
 			u.Balance = "least_conn"
-			im.note(line, "mqedge hashes calls by their metadata only, which is hdr(NAME) in HAProxy: least_conn is written instead")
+			im.note(line, "mqedge can hash gRPC calls only on metadata (hdr(NAME) in HAProxy), so least_conn is used instead")
 		}
 	}
 }

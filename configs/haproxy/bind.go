@@ -58,7 +58,7 @@ func (im *importer) binds(f *section) []bind {
 
 func (im *importer) bind(l *line) (b bind, ok bool) {
 	if len(l.words) < 2 {
-		im.stricter(l, "has no address: left out")
+		im.stricter(l, "left out, because it has no address")
 		return bind{}, false
 	}
 	b.from = l
@@ -78,17 +78,17 @@ func (im *importer) bind(l *line) (b bind, ok bool) {
 func bindAddresses(text string) (addresses []string, why string) {
 	for _, family := range []string{"unix@", "abns@", "abnsz@", "fd@", "sockpair@", "udp@", "udp4@", "udp6@", "quic4@", "quic6@", "rhttp@", "rev@"} {
 		if strings.HasPrefix(text, family) {
-			return nil, "mqedge listens on TCP only: left out"
+			return nil, "left out, because mqedge listens only on TCP"
 		}
 	}
 	if strings.HasPrefix(text, "/") {
-		return nil, "mqedge does not listen on unix sockets: left out"
+		return nil, "left out, because mqedge does not listen on Unix sockets"
 	}
 	six := strings.HasPrefix(text, "ipv6@")
 	text = strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(text, "ipv4@"), "ipv6@"), "tcp4@"), "tcp6@")
 	colon := strings.LastIndexByte(text, ':')
 	if colon < 0 {
-		return nil, "is not an address with a port: left out"
+		return nil, "left out, because it is not an address with a port"
 	}
 	host, ports := strings.Trim(text[:colon], "[]"), text[colon+1:]
 	ip, err := netip.ParseAddr(host)
@@ -100,10 +100,10 @@ func bindAddresses(text string) (addresses []string, why string) {
 		}
 	case err == nil && ip.Zone() == "":
 	case !convert.IsHost(host):
-		return nil, "is not an address with a port: left out"
+		return nil, "left out, because it is not an address with a port"
 	}
 	if addresses = convert.PortRange(host, ports); addresses == nil {
-		return nil, "is not an address with a port, or has more than 256 ports: left out"
+		return nil, "left out, because it is not an address with a port, or has more than 256 ports"
 	}
 	return addresses, ""
 }
@@ -117,7 +117,7 @@ func (b *bind) options(im *importer, words []string) {
 		case "maxconn":
 			n, ok := convert.Count(p.value)
 			if !ok {
-				b.from.risk("%s is not understood, so there is no limit", p)
+				b.from.risk("%s is not a valid limit, so connections are not limited", p)
 			}
 			b.like.maxConnections = n
 		case "tcp-ut":
@@ -199,19 +199,20 @@ func (im *importer) checkWildcards(kind []bind, addresses []string) {
 	for _, b := range kind {
 		for _, address := range b.binds {
 			if port, six := strings.CutPrefix(address, "[::]:"); six && b.only6 && !slices.ContainsFunc(kind, func(b bind) bool { return slices.Contains(b.binds, "0.0.0.0:"+port) }) {
-				im.looser(b.from, "v6only: mqedge would also serve clients with IPv4")
+				im.looser(b.from, "mqedge does not support v6only, so it would also serve IPv4 clients")
 			}
 		}
 	}
 	for _, other := range im.specific {
 		if slices.Contains(ports, other.port) && !slices.ContainsFunc(kind, func(b bind) bool { return b.from == other.from }) {
-			im.looser(kind[0].from, "this listener would also get the clients of line %d, without the rules there: give it a specific address", other.from.at.Line)
+			im.looser(kind[0].from, "this listener would also get the clients of the bind on line %d, without applying their rules: "+
+				"bind it to a specific address", other.from.at.Line)
 		}
 	}
 }
 
-// ofLinux is how many clients wait in a socket at most, unless net.core.somaxconn is changed.
-const ofLinux = 4096
+// defaultSomaxconn is Linux's maximum backlog of a listening socket, unless net.core.somaxconn is changed.
+const defaultSomaxconn = 4096
 
 // listener adds a listener for binds of the same kind.
 func (im *importer) listener(f, b *section, kind []bind, calls callKind, port int) {
@@ -220,7 +221,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	if first.tls != nil {
 		tls, why := im.tls(first, comments)
 		if tls == nil {
-			im.stricter(first.from, "left out, as %s", why)
+			im.stricter(first.from, "left out, because %s", why)
 			return
 		}
 		l.TLS = tls
@@ -235,8 +236,9 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		l.MaxConnections, limit = first.like.maxConnections, first.from
 	}
 	if l.MaxConnections > 0 {
-		l.MaxConnectionsQueue = min(cmp.Or(im.number(f.last("backlog")), l.MaxConnections), ofLinux)
-		im.stricter(limit, "clients beyond it wait for others to leave, but only for max_connections_wait, 30s; HAProxy lets them wait until they give up")
+		l.MaxConnectionsQueue = min(cmp.Or(im.number(f.last("backlog")), l.MaxConnections), defaultSomaxconn)
+		im.stricter(limit, "clients over this limit wait for at most max_connections_wait, which is 30s by default; HAProxy lets them "+
+			"wait until they give up")
 	}
 	im.protocolOf(f, b, &l, calls, comments)
 	if l.Protocol == "mqtt_ws" && l.TLS != nil { // a client that chose h2 could not open its WebSocket
@@ -246,7 +248,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	}
 	rules := im.newRuleReader(f, &l, calls)
 	if why := im.access(f, b, first, rules, comments); why != "" {
-		im.stricter(first.from, "left out, as %s", why)
+		im.stricter(first.from, "left out, because %s", why)
 		return
 	}
 	if l.Protocol == "auto" {
@@ -256,7 +258,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 	}
 	im.rate(f, &l)
 	if im.lead(f, rules, port); l.Upstream == "" && !slices.ContainsFunc(l.Routes, func(r configs.Route) bool { return !r.Refuse }) {
-		im.stricter(first.from, "left out, as it would lead nowhere")
+		im.stricter(first.from, "left out, because it has no backend that can be imported")
 		return
 	}
 	im.checkWildcards(kind, l.Bind)
@@ -272,7 +274,7 @@ func (im *importer) number(l *line) int {
 	n, ok := convert.Count(l.arg(1))
 	if !ok {
 		n = 0
-		l.risk("%s is not a number that mqedge can take: left out", convert.Shown(l.arg(1)))
+		l.risk("%s is not a number that mqedge accepts, so this setting is lost", convert.Shown(l.arg(1)))
 	}
 	return n
 }

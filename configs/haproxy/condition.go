@@ -155,7 +155,7 @@ func (r *ruleReader) literal(l *line, words []string) (literal, []string) {
 	end := slices.Index(words, "}")
 	if end < 0 {
 		end = len(words)
-		l.risk("{ is not closed: correct the line")
+		l.risk("a { has no closing }: correct the line")
 	}
 	next.tests = r.test(l, words[1:end])
 	return next, words[min(end+1, len(words)):]

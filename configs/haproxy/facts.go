@@ -208,7 +208,7 @@ func (r *ruleReader) sources(l *line, values []string) []test {
 				files = append(files, addressFile{l, at(values, i)})
 			} else {
 				if l != nil {
-					r.importer.note(l, "%v: import where that file is, so that its addresses are carried over", err)
+					r.importer.note(l, "%v: run the import on a host that has this file, so that its addresses are imported", err)
 				}
 				open("-f " + at(values, i))
 			}

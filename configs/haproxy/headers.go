@@ -21,20 +21,22 @@ func (r *ruleReader) headerRule(before ruleList, l *line, args []string, c condi
 	value, translated := headerValue(at(args, 1))
 	switch {
 	case removes && len(args) > 1 && !slices.Equal(args[1:], []string{"-m", "str"}):
-		im.looser(l, "mqedge removes headers only by their whole name, so endpoints get these from clients")
+		im.looser(l, "mqedge can remove headers only by their full name, so clients can still send these headers to the endpoints")
 	case removes:
 		if r.setHeader(l, name, "") && !always {
 			im.stricter(l, "mqedge removes %s from all requests, whatever the condition", convert.Shown(name))
 		}
 	case strings.EqualFold(name, "Connection") || strings.EqualFold(name, "Upgrade"):
-		im.note(l, "mqedge sets %s itself: left out", name)
+		im.note(l, "skipped, because mqedge sets the %s header itself", name)
 	case !translated:
 		r.setHeader(l, name, "")
-		im.looser(l, "mqedge has no variable for %s, so endpoints do not get the header %s, on which their decisions may depend", convert.Shown(at(args, 1)), convert.Shown(name))
+		im.looser(l, "mqedge has no variable for %s, so endpoints do not get the header %s, which they may use for access control",
+			convert.Shown(at(args, 1)), convert.Shown(name))
 	case always && r.sentAnyway(name, value):
 	case !always || slices.ContainsFunc(before, func(b rule) bool { return b.accept }):
 		r.setHeader(l, name, "")
-		im.looser(l, "HAProxy sets %s only for some requests, and mqedge removes it from all: the decisions of endpoints may depend on it", convert.Shown(name))
+		im.looser(l, "HAProxy sets %s only for some requests, but mqedge removes it from all of them, and endpoints may use it for "+
+			"access control", convert.Shown(name))
 	default:
 		r.setHeader(l, name, value)
 	}

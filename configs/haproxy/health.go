@@ -39,7 +39,7 @@ func (im *importer) health(b *section, servers []server, l *configs.Listener, u 
 	}
 	for _, s := range servers {
 		if of(s) != most {
-			im.note(s.from, "its check is not that of the other servers: mqedge has one for an upstream")
+			im.note(s.from, "its health check differs from that of the other servers, and mqedge uses one check for the whole upstream")
 		}
 		if s.observe {
 			u.Health.Passive.MaxFails = s.errors
@@ -109,9 +109,9 @@ func (im *importer) checkType(b *section, l *configs.Listener, a *configs.Active
 		im.httpCheck(b, http, a)
 	case len(rules) > 0 && l.Protocol == "mqtt":
 		a.Type = "mqtt"
-		im.note(rules[0], "mqedge's own check of MQTT is written instead: a client that connects, pings and leaves")
+		im.note(rules[0], "imported as mqedge's own MQTT check, which connects as a client, pings and disconnects")
 	case len(rules) > 0:
-		im.note(rules[0], "mqedge sends nothing of its own: endpoints are connected to")
+		im.note(rules[0], "skipped, because mqedge cannot send or expect custom data in a check: it only tests that it can connect")
 	}
 	if connect != nil && a.Port == 0 && a.Type == "tcp" {
 		for i, word := range connect.words {
@@ -143,15 +143,16 @@ func (im *importer) httpCheck(b *section, option *line, a *configs.Active) {
 			if n, ok := convert.Number(l.arg(i + 1)); word == "port" && ok && a.Port == 0 {
 				a.Port = n
 			} else if word == "ssl" {
-				im.note(l, "mqedge asks in plain HTTP: left out")
+				im.note(l, "ssl is skipped, because this check uses plain HTTP in mqedge")
 			}
 		}
 	}
 	for _, l := range b.under("http-check", "expect") {
-		im.note(l, "mqedge takes every status from 200 to 399 for good; a check of type emqx takes what EMQX means by it")
+		im.note(l, "skipped, because a check of type http accepts any status from 200 to 399, and one of type emqx interprets EMQX's "+
+			"response itself")
 	}
 	if !strings.HasPrefix(path, "/") || strings.ContainsFunc(path, func(c rune) bool { return c <= ' ' || c > '~' }) {
-		im.note(option, "%s is not a path: / is written", convert.Shown(path))
+		im.note(option, "%s is not a valid path, so the check uses /", convert.Shown(path))
 		path = "/"
 	}
 	switch {

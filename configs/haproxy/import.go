@@ -44,7 +44,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 	im.audit(im.global, &section{head: &line{}, lines: macros})
 	for _, l := range macros {
 		if l.begins(".if") && !l.conditional {
-			im.stricter(l, "mqedge cannot evaluate the condition: all lines up to .endif are left out")
+			im.stricter(l, "the importer cannot evaluate this condition, so all lines up to .endif are skipped")
 		}
 	}
 	for _, s := range sections {
@@ -60,10 +60,10 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 func nothing(file string, sections []*section) error {
 	for _, s := range sections {
 		if (s.kind == "frontend" || s.kind == "listen") && !s.http() && len(s.own("bind")) > 0 {
-			return fmt.Errorf("%s: %w: no frontend or listen could be carried over", file, convert.ErrNothing)
+			return fmt.Errorf("%s: %w: no frontend or listen section could be imported", file, convert.ErrNothing)
 		}
 	}
-	return fmt.Errorf("%s: %w: it has no frontend or listen that passes clients on to servers in a way that mqedge knows", file, convert.ErrNothing)
+	return fmt.Errorf("%s: %w: the file has no frontend or listen section that mqedge can replace", file, convert.ErrNothing)
 }
 
 // importer collects the result.
@@ -125,7 +125,8 @@ func (im *importer) collect(sections []*section) {
 			im.global.conditional = append(im.global.conditional, s.head) // It is audited, but not imported.
 		case named == nil || s.head.conditional:
 		case named[s.name] != nil:
-			named[s.name].head.risk("line %d has the same name, which HAProxy refuses: the rules there are left out", s.head.at.Line)
+			named[s.name].head.risk("the section on line %d has the same name, which HAProxy does not allow, so its rules are not imported",
+				s.head.at.Line)
 		default:
 			named[s.name] = s
 		}
@@ -136,12 +137,12 @@ func (im *importer) collect(sections []*section) {
 func (im *importer) frontend(f *section) {
 	if f.disabled() || f.head.conditional {
 		f.skipped = true
-		im.note(f.head, "left out, as it is disabled, or within .if")
+		im.note(f.head, "left out, because it is disabled or inside .if")
 		return
 	}
 	if f.statistics() {
 		f.skipped = true
-		im.note(f.head, "left out, as it is HAProxy's page of statistics: mqedge has its own at the admin address, with metrics at /metrics")
+		im.note(f.head, "left out, because it is HAProxy's statistics page: mqedge has a dashboard at admin.bind, and metrics at /metrics")
 		return
 	}
 	binds := im.binds(f)
@@ -153,7 +154,7 @@ func (im *importer) frontend(f *section) {
 		return
 	}
 	if b == nil {
-		im.skip(f, "left out, as %s", why)
+		im.skip(f, "left out, because %s", why)
 		return
 	}
 	calls, why := im.calls(f, b)
@@ -162,12 +163,12 @@ func (im *importer) frontend(f *section) {
 		return
 	}
 	if len(binds) == 0 {
-		im.skip(f, "left out, as it has no bind that mqedge can have")
+		im.skip(f, "left out, because it has no bind line that mqedge supports")
 		return
 	}
 	ports := portsOf(binds)
 	if !im.hasServers(b) {
-		im.skip(f, "left out, as %s %s has no server that can be carried over", b.kind, convert.Shown(b.name))
+		im.skip(f, "left out, because %s %s has no server that can be imported", b.kind, convert.Shown(b.name))
 		return
 	}
 	if f.tests("dst_port") || b.tests("dst_port") || len(ports) > 1 && b.followsPort() {
@@ -214,7 +215,8 @@ func (im *importer) calls(f, b *section) (kind callKind, why string) {
 	if protocol, _ := im.stream(f, b, nil).Protocol(); protocol == "mqtt_ws" {
 		return websocket, ""
 	}
-	return streams, "left out, as mqedge cannot change its requests in this way, or serve them next to gRPC: keep HAProxy for it"
+	return streams, "left out, because mqedge cannot rewrite its requests in this way, or serve them together with gRPC: " +
+		"keep HAProxy for it"
 }
 
 // http2 reports whether the servers of a backend get HTTP/2, which gRPC needs.

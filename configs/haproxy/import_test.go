@@ -80,9 +80,9 @@ func TestAnInvalidConfigurationIsReportedWithItsPlace(t *testing.T) {
 		"frontend a\n bind \"${A:1\"\n":       "haproxy.cfg:2: this is not an HAProxy configuration: ${ is not closed",
 		"":                                    "there is nothing to import: it is empty",
 		"# only this\n":                       "there is nothing to import: it is empty",
-		"global\n daemon\n":                   "there is nothing to import: it has no frontend or listen that passes clients on",
-		"frontend a\n bind :1\n":              "no frontend or listen could be carried over",
-		"listen a\n bind :1\n mode http\n":    "it has no frontend or listen",
+		"global\n daemon\n":                   "there is nothing to import: the file has no frontend or listen section that mqedge can replace",
+		"frontend a\n bind :1\n":              "no frontend or listen section could be imported",
+		"listen a\n bind :1\n mode http\n":    "the file has no frontend or listen section",
 		"\x7fELF\x00\x01\x02":                 "this is not an HAProxy configuration",
 		"listeners:\n  mqtts: {bind: \":1\"}": "this is not an HAProxy configuration",
 	} {
@@ -143,7 +143,7 @@ func TestAddressesMayHaveVariablesWithoutQuotes(t *testing.T) {
 	if !strings.Contains(yaml, "bind: 127.0.0.1:2883") || !strings.Contains(yaml, "address: 10.0.0.7:1883") {
 		t.Error(yaml)
 	}
-	if !slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return strings.Contains(n.Text, "the variable MISSING is not set here") }) {
+	if !slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return strings.Contains(n.Text, "the variable MISSING is not set") }) {
 		t.Error(result.Notes)
 	}
 }

@@ -32,15 +32,16 @@ type table map[string]keyword
 
 // Notes that several rows share.
 const (
-	byManager  = "this belongs to the service manager, such as systemd: nothing to set"
-	byAdmin    = "the admin address, 127.0.0.1:9901, has metrics and a dashboard, and serves `mqedge status` and `mqedge drain`"
-	byReadyz   = "use /readyz of the admin address, or websocket.health_path"
-	noTables   = "mqedge needs no tables: left out"
-	noTuning   = "mqedge has no such setting: left out"
-	goDefaults = "left out, because Go's secure defaults apply"
-	noQueue    = "connections do not wait for an endpoint: at max_connections another one is used"
-	noMail     = "mqedge sends no mail: alert on its metrics"
-	noCheck    = "mqedge has no such check, and only connects to the endpoints: see health.active for the types mqtt, emqx and http"
+	byManager = "the service manager, such as systemd, sets this: nothing to set"
+	byAdmin   = "mqedge serves metrics, a dashboard and commands such as `mqedge status` and `mqedge drain` at admin.bind, " +
+		"127.0.0.1:9901 by default"
+	byReadyz   = "skipped: use /readyz at admin.bind, or websocket.health_path"
+	noTables   = "skipped, because mqedge has no persistence tables"
+	noTuning   = "skipped, because mqedge has no such setting"
+	goDefaults = "skipped, because mqedge uses its own secure TLS defaults"
+	noQueue    = "skipped, because connections do not queue for an endpoint: if one is at max_connections, another one is used"
+	noMail     = "skipped, because mqedge sends no e-mail: set up alerts on its metrics instead"
+	noCheck    = "mqedge has no such check, so it only tests that it can connect: see health.active for the types mqtt, emqx and http"
 )
 
 // keywords returns all that the importer knows. The scopes are global, proxy (defaults, frontend, backend and listen) and resolvers for lines,
@@ -52,7 +53,7 @@ func keywords() table {
 	t.addRules()
 	t.addParameters()
 	t.add("resolvers", setting, many, "", "nameserver, timeout resolve")
-	t.add("resolvers", harmless, many, "mqedge repeats its lookups, and keeps the endpoints if one fails: nothing to set",
+	t.add("resolvers", harmless, many, "mqedge retries DNS lookups, and keeps the endpoints if a lookup fails: nothing to set",
 		"resolve_retries, resolve_timeout, resolution_pool_size, timeout retry, hold, accepted_payload_size, parse-resolv-conf")
 	return t
 }
@@ -68,26 +69,32 @@ func (t table) addGlobal() {
 	ignore := func(note, names string) { t.add("global", harmless, many, note, names) }
 	t.add("global", setting, many, "", "log, log-tag, ssl-default-bind-ciphers")
 	t.add("global", guard, many, "", "ssl-default-bind-options, ca-base, crt-base")
-	t.add("global", guard, many, "mqedge expands ${VAR} in its own file: the values are written out", "setenv, presetenv")
+	t.add("global", guard, many, "variables are replaced by their values in the result; mqedge's own file can use ${VAR} too",
+		"setenv, presetenv")
 	ignore("", "description, zero-warning, quiet, debug, expose-experimental-directives, expose-deprecated-directives")
 	ignore(byManager, `chroot, user, group, uid, gid, daemon, pidfile, master-worker, mworker-max-reloads, node, log-send-hostname, setcap, set-dumpable,
 		insecure-fork-wanted, insecure-setuid-wanted, unix-bind, strict-limits, harden.*`)
-	ignore("mqedge is one process on all cores: nothing to set", "nbproc, nbthread, cpu-map, cpu-set, cpu-policy, thread-group, thread-groups, numa-cpu-mapping")
-	ignore("the service manager limits open files, with LimitNOFILE or ulimit -n; max_connections limits a listener", "maxconn, ulimit-n, maxsock, maxpipes, fd-hard-limit")
-	ignore("mqedge limits each listener: see connect_rate, and tls.full_handshakes for handshakes", "maxconnrate, maxsessrate, maxsslrate, maxsslconn")
+	ignore("mqedge is a single process that uses all cores: nothing to set",
+		"nbproc, nbthread, cpu-map, cpu-set, cpu-policy, thread-group, thread-groups, numa-cpu-mapping")
+	ignore("the service manager sets the limit of open files (LimitNOFILE or ulimit -n); to limit the connections of a listener, set "+
+		"max_connections", "maxconn, ulimit-n, maxsock, maxpipes, fd-hard-limit")
+	ignore("skipped, because mqedge's limits apply to each listener: see connect_rate, and tls.full_handshakes for handshakes",
+		"maxconnrate, maxsessrate, maxsslrate, maxsslconn")
 	ignore(byAdmin, "stats, stats-file")
-	ignore("Go has no finite-field DH: left out", "ssl-dh-param-file, tune.ssl.default-dh-param")
-	ignore("sessions resume by tickets, whose keys change automatically: nothing to set", "tune.ssl.cachesize, tune.ssl.lifetime")
-	ignore("mqedge has no buffers of a fixed size, and mqtt.max_connect_size limits CONNECT: nothing to set", "tune.bufsize")
+	ignore("skipped, because mqedge does not support finite-field Diffie-Hellman (DHE)", "ssl-dh-param-file, tune.ssl.default-dh-param")
+	ignore("TLS sessions are resumed with tickets, whose keys rotate automatically: nothing to set",
+		"tune.ssl.cachesize, tune.ssl.lifetime")
+	ignore("mqedge sizes its buffers automatically, and mqtt.max_connect_size limits the CONNECT packet: nothing to set", "tune.bufsize")
 	ignore(goDefaults, `ssl-default-bind-ciphersuites, ssl-default-bind-curves, ssl-default-bind-sigalgs, ssl-default-bind-client-sigalgs, ssl-default-server-*,
 		ssl-engine, ssl-mode-async, ssl-provider, ssl-provider-path, ssl-propquery, ssl-security-level, ssl-skip-self-issued-ca, ssl-load-extra-files,
 		ssl-load-extra-del-ext, issuers-chain-path, ocsp-update.*, key-base`)
 	ignore("mqedge always verifies the certificates of endpoints", "ssl-server-verify")
-	ignore("mqedge runs no scripts: left out; the rules that call them have their own notes", "lua-load, lua-load-per-thread, lua-prepend-path")
-	ignore("connections have drain.deadline, 60s, to end", "hard-stop-after, close-spread-time")
-	ignore("use drain.delay, 0s", "grace")
-	ignore("mqedge does not read HAProxy's state: left out", "server-state-file, server-state-base")
-	ignore("mqedge spreads checks by itself: nothing to set", "spread-checks, max-spread-checks")
+	ignore("skipped, because mqedge runs no scripts; the rules that call them get their own notes",
+		"lua-load, lua-load-per-thread, lua-prepend-path")
+	ignore("the equivalent is drain.deadline, which is 60s by default", "hard-stop-after, close-spread-time")
+	ignore("the equivalent is drain.delay, which is 0s by default", "grace")
+	ignore("skipped, because mqedge does not read HAProxy's state files", "server-state-file, server-state-base")
+	ignore("mqedge spreads its health checks automatically: nothing to set", "spread-checks, max-spread-checks")
 	ignore(noTuning, `tune.*, profiling.*, httpclient.*, localpeer, external-check, h1-case-adjust, h1-case-adjust-file, h1-accept-payload-with-any-method,
 		h2-workaround-bogus-websocket-clients, maxcomprate, maxcompcpuusage, maxzlibmem, nopoll, noepoll, nokqueue, noevports, nosplice, nogetaddrinfo,
 		noreuseport, no-memory-trimming, no-quic, limited-quic, busy-polling, cluster-secret, pp2-never-send-local, anonkey, set-var, set-var-fmt,
@@ -115,16 +122,20 @@ func (t table) addProxy() {
 	ignore(byManager, "id, guid, bind-process")
 	ignore(noMail, "email-alert")
 	ignore(noTables, "option persist, force-persist, ignore-persist, persist, hash-preserve-affinity")
-	ignore("mqedge's hash is always consistent, and bounded by load: nothing to set", "hash-type, hash-balance-factor")
+	ignore("mqedge always uses consistent hashing with bounded load: nothing to set", "hash-type, hash-balance-factor")
 	ignore(noQueue, "timeout queue, fullconn")
-	ignore("a connection that is closed on one side ends with tcp.user_timeout, or for protocol tcp with idle_timeout: nothing to set", "timeout client-fin, timeout server-fin")
-	ignore("mqedge chooses the number and the interval of probes, four of at most 15 s: left out", "clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
-	ignore("mqedge sets no cookies, so each request can go to another endpoint: balance: hash with hash_key: source_ip keeps clients at one", "cookie, dynamic-cookie-key, appsession")
+	ignore("a half-closed connection ends after tcp.user_timeout, or with protocol tcp after idle_timeout: nothing to set",
+		"timeout client-fin, timeout server-fin")
+	ignore("skipped, because mqedge always sends four keepalive probes, at most 15 s apart",
+		"clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
+	ignore("mqedge sets no cookies, so each request can go to another endpoint; to keep a client on one endpoint, use balance: "+
+		"hash with hash_key: source_ip", "cookie, dynamic-cookie-key, appsession")
 	ignore(noCheck, `option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check, option ldap-check, option external-check,
 		option spop-check, external-check`)
-	ignore("mqedge has its own error pages: left out", "errorfile, errorfiles, errorloc, errorloc302, errorloc303, http-error")
-	ignore("mqedge neither compresses nor caches: left out", "compression, filter compression, filter cache, http-request cache-use, http-response cache-store")
-	ignore("mqedge removes a client's Forwarded header, and sends X-Forwarded-For: left out", "option forwarded")
+	ignore("skipped, because mqedge has its own error pages", "errorfile, errorfiles, errorloc, errorloc302, errorloc303, http-error")
+	ignore("skipped, because mqedge neither compresses nor caches",
+		"compression, filter compression, filter cache, http-request cache-use, http-response cache-store")
+	ignore("skipped, because mqedge removes a client's Forwarded header and sends X-Forwarded-For instead", "option forwarded")
 	ignore(noTuning, `option abortonclose, option nolinger, option independent-streams, option prefer-last-server, option checkcache, option httpclose, option forceclose,
 		option http-server-close, option http-keep-alive, option http-tunnel, option http-pretend-keepalive, option http-no-delay, option http-buffer-request,
 		option http-use-htx, option http-use-proxy-header, option idle-close-on-response, option disable-h2-upgrade, option h1-case-adjust-bogus-client,
@@ -132,18 +143,20 @@ func (t table) addProxy() {
 		contimeout, redispatch, grace, http-reuse, max-keep-alive-queue, max-session-srv-conns, retry-on, load-server-state-from-file, server-state-file-name,
 		unique-id-header, http-send-name-header, filter trace, tcp-response inspect-delay, http-check disable-on-404, http-check send-state, http-check set-var*,
 		http-check unset-var*, tcp-check send-lf, tcp-check send-binary-lf, tcp-check set-var*, tcp-check unset-var*`)
-	t.add("proxy", limiting, many, "mqedge accepts only valid HTTP: left out", `option accept-invalid-http-request, option accept-invalid-http-response,
+	t.add("proxy", limiting, many, "skipped, because mqedge accepts only valid HTTP",
+		`option accept-invalid-http-request, option accept-invalid-http-response,
 		option accept-unsafe-violations-in-http-request, option accept-unsafe-violations-in-http-response`)
-	t.add("proxy", limiting, many, "left out: write the address as an endpoint", "dispatch")
+	t.add("proxy", limiting, many, "skipped: add this address to the upstream's endpoints", "dispatch")
 	t.add("proxy", risky, many, convert.NotTransparent, "option transparent")
 	t.add("proxy", risky, many, "mqedge cannot choose a server by a rule, so these clients can reach the other servers", "use-server")
-	t.add("proxy", risky, many, "mqedge has no filters, so it serves whatever this one refuses", "filter")
+	t.add("proxy", risky, many, "mqedge has no filters, so clients that this filter refuses are served", "filter")
 }
 
 // addRules adds the actions of rules. Those that only count or set variables are harmless, because a rule that tests the result has its own note.
 func (t table) addRules() {
 	for _, rules := range []string{"tcp-request connection", "tcp-request session", "tcp-request content", "tcp-response content", "http-request", "http-response", "http-after-response"} {
-		t.add("proxy "+rules, harmless, many, "mqedge has no variables, counters or marks: left out", `set-var*, unset-var*, sc-inc-gpc*, sc-add-gpc*, sc-set-gpt*,
+		t.add("proxy "+rules, harmless, many, "skipped, because mqedge has no variables, counters or marks",
+			`set-var*, unset-var*, sc-inc-gpc*, sc-add-gpc*, sc-set-gpt*,
 			capture, set-log-level, set-mark, set-tos, set-fc-mark, set-fc-tos, set-nice, set-priority-class, set-priority-offset, do-log`)
 	}
 	for _, rules := range []string{"tcp-request connection", "tcp-request session", "tcp-request content", "http-request"} {
@@ -157,10 +170,10 @@ func (t table) addRules() {
 	t.add("proxy http-request", harmless, many, noTuning, "set-timeout, wait-for-body, wait-for-handshake, disable-l7-retry, early-hint, strict-mode")
 	t.add("proxy tcp-response content", harmless, 0, "", "accept")
 	for _, rules := range []string{"http-response", "http-after-response"} {
-		t.add("proxy "+rules, harmless, many, "mqedge does not change the headers of responses: left out",
+		t.add("proxy "+rules, harmless, many, "skipped, because mqedge does not modify response headers",
 			"allow, set-header, add-header, del-header, replace-header, replace-value, strict-mode, track-sc*")
 	}
-	t.add("proxy", harmless, many, "mqedge does not change the headers of responses: left out", "rspadd, rspdel, rspidel")
+	t.add("proxy", harmless, many, "skipped, because mqedge does not modify response headers", "rspadd, rspdel, rspidel")
 }
 
 func (t table) addParameters() {
@@ -173,19 +186,24 @@ func (t table) addParameters() {
 		expose-fd, nbconn, label, ca-sign-pass, quic-cc-algo, quic-socket, ktls`)
 	t.add("bind", harmless, 1, noTuning, "mss, cc, npn, ocsp-update, ech")
 	t.add("bind", harmless, 1, goDefaults, "ciphersuites, curves, ecdhe, sigalgs, client-sigalgs")
-	t.add("bind", harmless, 0, "mqedge accepts no early data: left out", "allow-0rtt")
-	t.add("bind", harmless, 0, "sessions always resume by tickets, whose keys change automatically", "no-tls-tickets")
-	t.add("bind", harmless, 1, "mqedge cannot read this format; tls.ticket_keys_file keeps its keys over a restart and shares them between edges", "tls-ticket-keys")
-	t.add("bind", limiting, 1, "mqedge has one file of CAs: add these to client_ca_file", "ca-verify-file")
-	t.add("bind", limiting, 1, "mqedge ignores no error of a certificate; tls.client_expiry_grace accepts expired ones for a time", "crt-ignore-err, ca-ignore-err")
-	t.add("bind", limiting, 0, "mqedge does not generate certificates: left out", "generate-certificates")
-	t.add("bind", limiting, 1, "mqedge does not generate certificates: left out", "ca-sign-file")
-	t.add("bind", risky, 0, "clients that ask for no known name get the first certificate, and are served: add a route with sni", "strict-sni")
-	t.add("bind", risky, 1, "mqedge accepts connections to this address from every interface of its own namespace", "interface, namespace")
+	t.add("bind", harmless, 0, "skipped, because mqedge does not accept TLS early data", "allow-0rtt")
+	t.add("bind", harmless, 0, "skipped, because session tickets are always on, and their keys rotate automatically", "no-tls-tickets")
+	t.add("bind", harmless, 1, "mqedge cannot use HAProxy's key files; set tls.ticket_keys_file to keep ticket keys across restarts and "+
+		"share them between edges", "tls-ticket-keys")
+	t.add("bind", limiting, 1, "mqedge has a single CA file: add these CAs to client_ca_file", "ca-verify-file")
+	t.add("bind", limiting, 1, "mqedge does not ignore certificate errors; tls.client_expiry_grace accepts expired certificates for a "+
+		"limited time", "crt-ignore-err, ca-ignore-err")
+	t.add("bind", limiting, 0, "skipped, because mqedge does not generate certificates", "generate-certificates")
+	t.add("bind", limiting, 1, "skipped, because mqedge does not generate certificates", "ca-sign-file")
+	t.add("bind", risky, 0, "clients that send no known server name get the first certificate and are served: "+
+		"to refuse them, use routes with sni", "strict-sni")
+	t.add("bind", risky, 1, "mqedge accepts connections to this address on every interface of its own network namespace",
+		"interface, namespace")
 
 	t.add("crt-list", harmless, 0, "", "allow-0rtt, no-ca-names, no-alpn")
 	t.add("crt-list", harmless, 1, "", "alpn, npn, ciphers, ciphersuites, curves, ecdhe, sigalgs, client-sigalgs, ocsp-update")
-	t.add("crt-list", risky, 1, "mqedge has one such setting for a listener, and takes that of the bind line", "verify, ca-file, ca-verify-file, crl-file, ssl-min-ver, ssl-max-ver")
+	t.add("crt-list", risky, 1, "mqedge has this setting only once per listener, and uses the value from the bind line",
+		"verify, ca-file, ca-verify-file, crl-file, ssl-min-ver, ssl-max-ver")
 
 	t.add("server", guard, 0, "", `disabled, enabled, ssl, no-ssl, send-proxy, send-proxy-v2, send-proxy-v2-ssl, send-proxy-v2-ssl-cn, no-send-proxy, no-send-proxy-v2,
 		no-send-proxy-v2-ssl, no-send-proxy-v2-ssl-cn`)
@@ -196,17 +214,21 @@ func (t table) addParameters() {
 		no-verifyhost, no-sslv3, no-tlsv10, no-tlsv11, tfo, no-tfo, allow-0rtt, check-reuse-pool, no-agent-check, strict-maxconn, sni-auto, no-sni-auto`)
 	t.add("server", harmless, 1, "", `init-addr, init-state, resolve-opts, cookie, id, alpn, proto, check-proto, check-alpn, check-sni, pool-max-conn, pool-purge-delay,
 		pool-low-conn, pool-conn-name, max-reuse, log-proto, guid, ws, hash-key, idle-ping, shard`)
-	t.add("server", harmless, 1, "mqedge has a rate instead, such as slow_start: {connects_per_second: 50, for: 30s} of the upstream", "slowstart")
+	t.add("server", harmless, 1, "skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
+		"set it in the upstream, such as slow_start: {connects_per_second: 50, for: 30s}", "slowstart")
 	t.add("server", harmless, 1, noQueue, "minconn, maxqueue")
-	t.add("server", harmless, 0, "mqedge checks each endpoint itself: left out, see health.active", "agent-check")
-	t.add("server", harmless, 1, "mqedge checks each endpoint itself: left out, see health.active", "track, agent-port, agent-inter, agent-addr, agent-send, addr")
-	t.add("server", harmless, 1, "mqedge has one interval for all checks, inter: left out", "fastinter, downinter")
-	t.add("server", harmless, 1, "left out; health.passive ejects endpoints whose connections fail", "on-error, on-marked-up")
-	t.add("server", harmless, 1, "mqedge connects to whichever address of a name works: left out", "resolve-prefer, resolve-net")
+	t.add("server", harmless, 0, "skipped, because mqedge checks each endpoint directly: see health.active", "agent-check")
+	t.add("server", harmless, 1, "skipped, because mqedge checks each endpoint directly: see health.active",
+		"track, agent-port, agent-inter, agent-addr, agent-send, addr")
+	t.add("server", harmless, 1, "skipped, because mqedge uses the same interval, inter, for all checks", "fastinter, downinter")
+	t.add("server", harmless, 1, "skipped; health.passive ejects endpoints whose connections fail", "on-error, on-marked-up")
+	t.add("server", harmless, 1, "skipped, because mqedge connects to whichever address of a name works", "resolve-prefer, resolve-net")
 	t.add("server", harmless, 0, goDefaults, "force-sslv3, force-tlsv10, force-tlsv11, force-tlsv12, force-tlsv13, no-tlsv12, no-tlsv13")
 	t.add("server", harmless, 1, goDefaults, "ssl-min-ver, ssl-max-ver, ciphers, ciphersuites, curves, npn, sigalgs, client-sigalgs")
-	t.add("server", limiting, 1, "send_proxy v2 carries only TLS data, the server name and a verified common name: left out", "set-proxy-v2-tlv-fmt*")
-	t.add("server", risky, 1, "mqedge also connects to endpoints whose certificate is revoked", "crl-file")
+	t.add("server", limiting, 1, "skipped, because send_proxy v2 carries only TLS data, the server name and a verified common name",
+		"set-proxy-v2-tlv-fmt*")
+	t.add("server", risky, 1, "mqedge does not check revocation lists for endpoints, so it connects to an endpoint even if its "+
+		"certificate is revoked", "crl-file")
 }
 
 // find returns the row for the longest name that the words begin with, and the number of words in that name.
@@ -223,7 +245,7 @@ func (t table) find(scope string, words []string) (k keyword, length int) {
 			}
 		}
 	}
-	return keyword{note: "mqedge does not know this keyword, and would serve clients that HAProxy may refuse because of it", args: many}, 0
+	return keyword{note: "the importer does not know this keyword, and it may restrict access", args: many}, 0
 }
 
 // parameter is a word after the address of a bind or server line, with its value if it has one.
@@ -252,18 +274,18 @@ func (t table) parameters(scope string, words []string) []parameter {
 // sectionNotes are for sections that mqedge does not need. A rule that refers to one has its own note.
 func sectionNotes() map[string]string {
 	return map[string]string{
-		"peers":       "edges agree on the endpoint of a client without a table: nothing is shared, nothing to set",
-		"userlist":    "mqedge checks no passwords: left out",
+		"peers":       "with balance: hash, all edges pick the same endpoint for a client without sharing a stick table: nothing to set",
+		"userlist":    "skipped, because mqedge does not check passwords",
 		"mailers":     noMail,
-		"program":     "mqedge starts no programs: leave that to the service manager",
-		"cache":       "mqedge has no cache: left out",
-		"ring":        "left out: write its server as tcp://HOST:PORT into log.syslog.address and access_log.syslog.address",
-		"log-forward": "mqedge passes on no logs: left out",
-		"http-errors": "mqedge has its own error pages: left out",
-		"fcgi-app":    "mqedge does not speak FastCGI: left out",
-		"crt-store":   "write the files into tls.certificates: left out",
-		"traces":      "left out; log.level debug tells most",
-		"log-profile": "left out; access_log.format takes a template of $variables",
-		"acme":        "left out: see tls.acme",
+		"program":     "skipped, because mqedge starts no programs: use the service manager for that",
+		"cache":       "skipped, because mqedge has no cache",
+		"ring":        "skipped: write the ring's server as tcp://HOST:PORT in log.syslog.address and access_log.syslog.address",
+		"log-forward": "skipped, because mqedge does not forward logs",
+		"http-errors": "skipped, because mqedge has its own error pages",
+		"fcgi-app":    "skipped, because mqedge does not support FastCGI",
+		"crt-store":   "skipped: list these files in tls.certificates",
+		"traces":      "skipped; log.level: debug gives the most detailed log",
+		"log-profile": "skipped; access_log.format accepts a template with $variables",
+		"acme":        "skipped: configure tls.acme instead",
 	}
 }

@@ -36,7 +36,8 @@ func (r *ruleReader) limit(l *line, name string, words []string, t test) test {
 	if !counted {
 		from = convert.Everyone()
 		if r.secondPass && !strings.Contains(t.unknown, "(") { // which can be a table that others fill
-			r.importer.stricter(l, "HAProxy counts no connections here without tcp-request connection track-sc0 src, so it has no such limit, and mqedge has")
+			r.importer.stricter(l, "without tcp-request connection track-sc0 src, HAProxy counts no connections here and never applies "+
+				"this limit, but mqedge does apply it")
 		}
 	}
 	return test{limit: n, below: op == "lt" || op == "le", from: from}
@@ -75,7 +76,8 @@ func (im *importer) perIP(lists ruleLists, s situation) (limit int, unlimited co
 		}
 	}
 	if different > maxLimits {
-		im.looser(all[0].line, "HAProxy has %d different limits here, mqedge has one number for a listener: left out, so nobody has a limit; max_connections_per_ip sets one for everybody but those in unlimited", different)
+		im.looser(all[0].line, "HAProxy has %d different connection limits here, but mqedge has one per listener, so none is imported: "+
+			"set max_connections_per_ip, which applies to all clients except those in unlimited", different)
 		return 0, convert.Addresses{}
 	}
 	s.connections = 0
@@ -102,9 +104,12 @@ func (im *importer) perIP(lists ruleLists, s situation) (limit int, unlimited co
 		switch {
 		case l.limit == most.limit:
 		case most.limit == 0:
-			im.looser(l.line, "HAProxy lets an address of %s have %d connections and others any number, mqedge has one number for a listener: left out, so they have no limit; max_connections_per_ip sets one for everybody but those in unlimited", l.who, l.limit)
+			im.looser(l.line, "HAProxy limits each address in %s to %d connections and does not limit others, but mqedge has one limit "+
+				"per listener, so none is imported: set max_connections_per_ip, which applies to all clients except those in unlimited",
+				l.who, l.limit)
 		default:
-			im.differs(l.limit < most.limit, l.line, "HAProxy lets an address of %s have %d connections, mqedge has one number for a listener: they may have max_connections_per_ip %d as everybody", l.who, l.limit, most.limit)
+			im.differs(l.limit < most.limit, l.line, "HAProxy limits each address in %s to %d connections, but mqedge has one limit per "+
+				"listener, so max_connections_per_ip %d applies to them too", l.who, l.limit, most.limit)
 		}
 	}
 	if most.limit == 0 {

@@ -26,11 +26,11 @@ func (im *importer) logs(sections []*section) {
 		}
 		for _, name := range []string{"log-format", "error-log-format", "log-steps"} {
 			for _, l := range s.own(name) {
-				im.note(l, "left out, mqedge writes JSON; access_log.format takes a template of $variables")
+				im.note(l, "skipped, so the access log is written as JSON; access_log.format accepts a template with $variables")
 			}
 		}
 		for _, l := range s.own("log-tag") {
-			im.note(l, "left out, all listeners have one tag: set access_log.syslog.tag")
+			im.note(l, "skipped, because all listeners share one syslog tag: set access_log.syslog.tag")
 		}
 	}
 	all := slices.Concat(global, ofConnections)
@@ -44,11 +44,11 @@ func (im *importer) logs(sections []*section) {
 		im.Config.AccessLog.Syslog = im.syslog(connections)
 	} else {
 		im.Config.AccessLog.Path = ""
-		im.Comments["access_log.path"] = `HAProxy logs no connections either; "-" is stdout`
+		im.Comments["access_log.path"] = "HAProxy does not log connections either; \"-\" is stdout"
 	}
 	for _, l := range all {
 		if l.text() != messages.text() && (connections == nil || l.text() != connections.text()) {
-			im.note(l, "left out, each log of mqedge has one destination: see log.syslog and access_log.syslog")
+			im.note(l, "skipped, because each of mqedge's two logs has only one destination: see log.syslog and access_log.syslog")
 		}
 	}
 }
@@ -75,13 +75,13 @@ func (im *importer) syslog(l *line) *configs.Syslog {
 	}
 	options := logOptions(l)
 	if options["sample"] != "" {
-		im.note(l, "sample: left out, every line goes to this server")
+		im.note(l, "sample is skipped, so every line is sent to this server")
 	}
 	format := "rfc3164"
 	if options["format"] == "rfc5424" {
 		format = "rfc5424"
 	} else if !slices.Contains([]string{"", "local", "rfc3164"}, options["format"]) {
-		im.note(l, "format %s: lines get the header of RFC 3164; syslog.format can also be rfc5424", convert.Shown(options["format"]))
+		im.note(l, "format %s is not supported, so rfc3164 is used; syslog.format can also be rfc5424", convert.Shown(options["format"]))
 	}
 	return im.Syslog(l.place(), configs.Syslog{
 		Address:  syslogAddress(l.arg(1)),

@@ -12,7 +12,7 @@ import (
 func TestVeryManyRulesOfAKindGetOneNote(t *testing.T) {
 	for rule, want := range map[string]string{
 		"tcp-request content reject if { src_get_gpc0(t%d) gt 0 }":                        "HAProxy refuses some clients, depending on",
-		"tcp-request connection reject if { src 10.0.0.%[1]d } { src_conn_cur ge %[1]d }": "HAProxy has 199 different limits here",
+		"tcp-request connection reject if { src 10.0.0.%[1]d } { src_conn_cur ge %[1]d }": "HAProxy has 199 different connection limits here",
 	} {
 		var rules strings.Builder
 		for i := range 199 {

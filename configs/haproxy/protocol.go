@@ -92,7 +92,7 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 		return
 	case websocket:
 		l.Protocol = "mqtt_ws"
-		im.stricter(f.head, "mode http is carried over as MQTT over WebSocket, so other requests are refused")
+		im.stricter(f.head, "mode http is imported as MQTT over WebSocket, so other HTTP requests are refused")
 		return
 	}
 	var why string
@@ -100,6 +100,6 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 		comments[".protocol"] = why
 	}
 	if why == convert.TLSPassed && im.protocol == "mqtt" {
-		im.note(f.head, "its TLS does not end here, so it stays protocol tcp: mqedge could not read what clients say")
+		im.note(f.head, "this frontend passes TLS through, so it keeps protocol tcp: mqedge cannot read MQTT inside the encrypted stream")
 	}
 }

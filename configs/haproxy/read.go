@@ -60,7 +60,7 @@ func read(file string) (sections []*section, macros []*line, err error) {
 		}
 	}
 	for _, b := range r.blocks {
-		b.from.risk("it has no .endif, so the rest of the file is left out: correct the file")
+		b.from.risk("there is no matching .endif, so the rest of the file is skipped: correct the file")
 	}
 	return r.sections, r.macros, nil
 }
@@ -71,7 +71,7 @@ func contents(file string) ([]byte, error) {
 		defer f.Close()
 		var data []byte
 		if data, err = io.ReadAll(io.LimitReader(f, maxSize+1)); err == nil && len(data) > maxSize {
-			return nil, fmt.Errorf("%s: it has more than %d MiB: is it a configuration?", file, maxSize>>20)
+			return nil, fmt.Errorf("%s: the file exceeds the maximum of %d MiB", file, maxSize>>20)
 		} else if err == nil {
 			return configs.Text(data), nil
 		}
@@ -132,7 +132,7 @@ func (r *reader) line(text string, number int) error {
 		s.conditional = append(s.conditional, l)
 		return nil
 	case r.doubtful:
-		l.risk("the section of this line depends on an .if, which mqedge cannot evaluate")
+		l.risk("which section this line belongs to depends on an .if, which the importer cannot evaluate")
 	}
 	s.lines, s.comments, r.comments = append(s.lines, l), append(s.comments, r.comments...), nil
 	if s.kind == "global" && len(words) > 2 && (words[0] == "setenv" || words[0] == "presetenv") {
@@ -186,7 +186,7 @@ func (r *reader) macro(l *line) {
 		r.blocks = append(r.blocks, block{l, r.current})
 	case ".elif", ".else", ".endif":
 		if len(r.blocks) == 0 {
-			l.risk("it has no .if: correct the file")
+			l.risk("there is no matching .if: correct the file")
 			return
 		}
 		last := len(r.blocks) - 1
@@ -198,7 +198,7 @@ func (r *reader) macro(l *line) {
 		}
 	case ".diag", ".notice", ".warning", ".alert":
 	default:
-		l.risk("mqedge does not know this directive, which may decide about any line")
+		l.risk("the importer does not know this directive, which may affect any other line")
 	}
 }
 
@@ -223,7 +223,7 @@ func (r *reader) begin(l *line) {
 		}
 	}
 	if from != "" && s.defaults == nil {
-		l.risk("there are no defaults %s in this file, so their rules are missing", convert.Shown(from))
+		l.risk("there is no defaults section named %s in this file, so its rules are missing", convert.Shown(from))
 	}
 	r.sections = append(r.sections, s)
 }

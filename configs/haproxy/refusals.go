@@ -34,10 +34,11 @@ func (r *ruleReader) split(list ruleList) (byAddress, byRoutes ruleList) {
 			byAddress = append(byAddress, each)
 			about := convert.Shown(each.subject())
 			if !each.accept && excepted {
-				im.looser(each.line, "routes cannot depend on %s, so clients that this rule refuses may be served", about)
+				im.looser(each.line, "routes cannot express %s, so clients that this rule refuses may be served", about)
 			}
 			if each.accept && slices.ContainsFunc(list[i:], func(later rule) bool { return !later.accept }) {
-				im.stricter(each.line, "routes cannot depend on %s, so the later rules also apply to the clients that this one accepts", about)
+				im.stricter(each.line, "routes cannot express %s, so the later rules also apply to the clients that this rule accepts",
+					about)
 			}
 		}
 	}
@@ -82,8 +83,8 @@ func (im *importer) noteInexact(r rule) {
 }
 
 const (
-	widerPatterns = "mqedge has only patterns with *, and %s matches more texts than the expression"
-	casedPatterns = "mqedge distinguishes upper and lower case in paths, so this applies only to %s"
+	widerPatterns = "mqedge supports only * wildcards, and %s matches more than the original expression"
+	casedPatterns = "mqedge matches paths case-sensitively, so this applies only to %s"
 )
 
 // routable reports whether routes of the listener can express all tests of a condition.
@@ -105,11 +106,12 @@ func (r *ruleReader) guarded(routes decision, lists ruleLists) decision {
 			if !each.accept {
 				then = refusal()
 			}
-			r.importer.noteCopied(each, "the source of routes")
+			r.importer.noteCopied(each, "the source conditions of the routes")
 			if next, ok := each.condition.choose(r.listener, then, routes); ok {
 				routes = next
 			} else {
-				r.importer.differs(!each.accept, each.line, "left out, because routes cannot combine %s with the other rules", convert.Shown(each.subject()))
+				r.importer.differs(!each.accept, each.line, "skipped, because routes cannot combine %s with the other rules",
+					convert.Shown(each.subject()))
 			}
 		}
 	}

@@ -200,15 +200,16 @@ func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
 	}
 	if unclear == "" {
 		im.noteAssumed(l, c, to)
-		im.noteCopied(rule{condition: c}, "the source of routes")
+		im.noteCopied(rule{condition: c}, "the source conditions of the routes")
 		return now
 	}
-	remedy := "give them a listener with an address of its own"
+	remedy := "give these clients their own listener on another address"
 	if isShare(unclear) {
 		remedy = "add an upstream for them, and a route with share, such as {share: 10%, upstream: NAME}"
 	}
 	elsewhere := later.rest != nil && later.rest != to || slices.ContainsFunc(later.routes, func(r routed) bool { return !r.Refuse && r.to != to })
-	im.differs(elsewhere && !countsServers(unclear), l, "depends on %s, which mqedge cannot choose by: clients that HAProxy sends to %s go %s; %s",
+	im.differs(elsewhere && !countsServers(unclear), l, "this rule depends on %s, which routes cannot express, so clients that HAProxy "+
+		"sends to %s %s; %s",
 		convert.Shown(unclear), convert.Shown(l.arg(1)), later.name(), remedy)
 	return later
 }
@@ -246,9 +247,11 @@ func (im *importer) noteAssumed(l *line, c condition, to *section) {
 		case t.text.cased: // With another spelling, a client could get around the rules of the backend.
 			im.differs(to.under("http-request") != nil || to.under("tcp-request") != nil, l, casedPatterns, t.text)
 		case t.usual && countsServers(t.unknown):
-			im.stricter(l, "mqedge does not choose by %s, and takes it for true: for servers that are used when the others fail, write them into the same upstream, with backup: true", convert.Shown(t.unknown))
+			im.stricter(l, "mqedge cannot route by %s and assumes that it is true; put servers that take over when others fail into the "+
+				"same upstream, with backup: true", convert.Shown(t.unknown))
 		case t.usual && t.text.key == "":
-			im.looser(l, "mqedge does not choose by %s, and takes it for true: other clients reach %s too", convert.Shown(t.unknown), convert.Shown(to.name))
+			im.looser(l, "mqedge cannot route by %s and assumes that it is true, so other clients reach %s too",
+				convert.Shown(t.unknown), convert.Shown(to.name))
 		}
 	}
 }
@@ -257,11 +260,11 @@ func (im *importer) noteAssumed(l *line, c condition, to *section) {
 func (to leading) name() string {
 	switch {
 	case len(to.routes) > 0:
-		return "where the rules after it say"
+		return "are routed by the later rules"
 	case to.rest == nil:
-		return "nowhere, they are refused"
+		return "are refused"
 	}
-	return "to " + convert.Shown(to.rest.name)
+	return "go to " + convert.Shown(to.rest.name)
 }
 
 // with returns where clients go if some of them, or all others, go to b.
@@ -276,7 +279,7 @@ func (to leading) with(c clients, b *section) (now leading, unclear string) {
 		return to, ""
 	}
 	if to.rest == nil {
-		return to, "who is excepted"
+		return to, "a negated condition"
 	}
 	for _, excepted := range c.routes {
 		now.routes = append(now.routes, routed{Route: excepted, to: to.rest})

@@ -43,9 +43,9 @@ func TestTheRulesOfABackendApplyToItsClientsAlone(t *testing.T) {
 	wantImport(t, withBackends(gateways, reject, ""), "!deny",
 		"- {client_id: gw-*, upstream: other} - {source: 192.0.2.0/24, refuse: true}")
 	wantImport(t, withBackends("", reject, ""), "deny: [192.0.2.0/24]")
-	wantImport(t, withBackends(gateways, "", "tcp-request content reject if { src_conn_rate gt 9 }"), "they are let in")
+	wantImport(t, withBackends(gateways, "", "tcp-request content reject if { src_conn_rate gt 9 }"), "so it serves them")
 	wantImport(t, withBackends(gateways, "", "tcp-request content reject unless { var(sess.ok) -m found }"),
-		"looser than before: HAProxy lets in only some clients")
+		"looser than before: HAProxy accepts only some clients")
 	wantImport(t, withBackends(gateways, "", "tcp-request content reject if { src_conn_cur gt 9 }"), "set max_connections_per_ip")
 }
 

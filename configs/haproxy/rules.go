@@ -122,7 +122,8 @@ func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, con
 		r.importer.noteCopied(sends, "proxy_protocol.trust")
 		r.senders = r.senders.Or(reached.And(sends.condition.holds(situation{}).surely))
 		if about := sends.unknown(); about != nil {
-			r.importer.looser(l, "who sends a PROXY header depends on %s, which mqedge does not check: write who it is into proxy_protocol.trust", convert.Shown(strings.Join(about, ", ")))
+			r.importer.looser(l, "which peers send a PROXY header depends on %s, which mqedge cannot check: "+
+				"list these peers in proxy_protocol.trust", convert.Shown(strings.Join(about, ", ")))
 		}
 	case action == "set-header" || action == "add-header" || action == "del-header":
 		r.headerRule(before, l, args, r.condition(l, condition))
@@ -134,6 +135,6 @@ func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, con
 	case l.words[0] == "http-request" && r.forwards(before, l, args, condition):
 	default:
 		r.changed = true
-		r.importer.looser(l, "mqedge cannot replace the client's address, so rules and endpoints see that of the peer")
+		r.importer.looser(l, "mqedge cannot replace the client's address in this way, so rules and endpoints see the peer's address")
 	}
 }

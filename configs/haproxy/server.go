@@ -11,7 +11,7 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-const mostWeight = 65535
+const maxWeight = 65535
 
 // server is a server line with the settings of default-server.
 type server struct {
@@ -67,22 +67,23 @@ func (im *importer) readServers(b *section, port int) []server {
 		s.from = l
 		var ok bool
 		if s.endpoint.Address, ok = serverAddress(l.arg(2), port); !ok || l.arg(1) == "" {
-			im.stricter(l, "%s is not an address of TCP with a port: left out", convert.Shown(l.arg(2)))
+			im.stricter(l, "left out, because %s is not a TCP address with a port", convert.Shown(l.arg(2)))
 			continue
 		}
 		im.options(&s, l, l.from(3))
 		if s.disabled {
-			im.note(l, "disabled: left out; add it to endpoints once it is back (`mqedge drain` takes one out while running)")
+			im.note(l, "left out, because it is disabled: "+
+				"add it to endpoints when it is back (`mqedge drain` takes an endpoint out of service at runtime)")
 			continue
 		}
 		if s.endpoint.Weight == 0 {
-			im.note(l, "weight 0 takes no new connections: left out; `mqedge drain` does that while running")
+			im.note(l, "left out, because a server with weight 0 gets no new connections (`mqedge drain` has the same effect at runtime)")
 			continue
 		}
 		address := convert.SameAddress(s.endpoint.Address)
 		if i, is := known[address]; is {
-			im.note(l, "%s is there already in line %d: its weight is added to that one", s.endpoint.Address, all[i].from.at.Line)
-			all[i].endpoint.Weight = min(all[i].endpoint.Weight+s.endpoint.Weight, mostWeight)
+			im.note(l, "%s duplicates the server on line %d, so their weights are added together", s.endpoint.Address, all[i].from.at.Line)
+			all[i].endpoint.Weight = min(all[i].endpoint.Weight+s.endpoint.Weight, maxWeight)
 			continue
 		}
 		known[address] = len(all)
@@ -134,7 +135,7 @@ func (im *importer) options(s *server, l *line, words []string) {
 		case "weight", "port", "rise", "fall", "error-limit":
 			var n int
 			if n, valid = convert.Number(p.value); valid {
-				*numbers[p.name] = min(n, mostWeight)
+				*numbers[p.name] = min(n, maxWeight)
 			}
 		case "inter", "tcp-ut":
 			var t time.Duration
@@ -189,7 +190,8 @@ func (im *importer) option(s *server, l *line, p parameter) {
 		s.leaves = p.value == "shutdown-sessions"
 	case "proxy-v2-options":
 		if strings.Contains(p.value, "unique-id") || strings.Contains(p.value, "crc32c") {
-			im.note(l, "%s: send_proxy v2 carries TLS, the name asked for and a verified common name by itself, and neither unique-id nor crc32c", convert.Shown(p.value))
+			im.note(l, "%s: send_proxy v2 always carries TLS data, the server name and a verified common name, but neither unique-id nor "+
+				"crc32c", convert.Shown(p.value))
 		}
 	}
 }
@@ -200,16 +202,17 @@ func (im *importer) sni(s *server, l *line, expression string) {
 		s.name = name
 		return
 	}
-	im.stricter(l, "sni %s: mqedge sends one name to an endpoint: write tls.server_name if that is not the host of the address", convert.Shown(expression))
+	im.stricter(l, "sni %s is skipped, because mqedge sends a fixed server name to each endpoint: "+
+		"set tls.server_name in the upstream if it differs from the endpoint's host", convert.Shown(expression))
 }
 
 // sourceOption adds a note about a parameter that follows a source address.
 func (im *importer) sourceOption(l *line, p parameter) {
 	switch p.name {
 	case "interface":
-		im.note(l, "%s: left out, the kernel chooses the interface by its routes", p)
+		im.note(l, "%s is skipped, so the kernel chooses the interface from its routing table", p)
 	case "usesrc":
-		l.risk("%s: the endpoint's rules about addresses no longer apply, because %s", p, convert.NotTransparent)
+		l.risk("%s: the endpoint's address-based rules no longer apply, because %s", p, convert.NotTransparent)
 	default:
 		l.risk("%s is not expected here: correct the line", p)
 	}
@@ -223,7 +226,7 @@ func (im *importer) source(l *line, text string) string {
 	}
 	address, ok := convert.SourceAddress(host)
 	if !ok && host != "0.0.0.0" && host != "*" {
-		im.stricter(l, "source %s is not an address to come from: left out, the kernel chooses", convert.Shown(text))
+		im.stricter(l, "source %s is skipped, because it is not a usable source address, so the kernel chooses one", convert.Shown(text))
 	}
 	return address
 }

@@ -209,10 +209,11 @@ func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
 	key := r.textKey(subject)
 	if !ok || subject != "src" && !(textTest{key: key}).fits(r.listener) {
 		im.differs(later.rest != nil || later.routes != nil, l,
-			"where it leads is worked out for each connection, which mqedge does only for maps of names and addresses that it can read: its clients go %s", later.name())
+			"this backend name is computed for each connection, which the importer supports only for readable maps of names or "+
+				"addresses, so these clients %s", later.name())
 		return later
 	}
-	im.note(l, "the map is copied into the routes: change them there from now on")
+	im.note(l, "the entries of the map are copied into the routes: change them there from now on")
 	var names []convert.Entry[string]
 	var networks []convert.Entry[netip.Prefix]
 	for _, e := range entries {
@@ -222,7 +223,7 @@ func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
 		case subject != "src" && isPattern(key, e[0]) && !strings.Contains(e[0], "*"):
 			names = append(names, convert.Entry[string]{Key: e[0], To: e[1]})
 		default:
-			im.looser(l, "routes cannot have the entry %s, so its clients go where all others go", convert.Shown(e[0]))
+			im.looser(l, "routes cannot express the entry %s, so its clients are routed like all others", convert.Shown(e[0]))
 		}
 	}
 	lead := func(route configs.Route, name string) routed {

@@ -50,7 +50,7 @@ func (im *importer) timeout(s *section, name string) (time.Duration, *line) {
 		return 0, nil
 	}
 	if !ok || t < time.Millisecond {
-		im.note(l, "%s is not a time that mqedge can take: left out", convert.Shown(l.arg(2)))
+		im.note(l, "skipped, because %s is not a duration that mqedge accepts", convert.Shown(l.arg(2)))
 		return 0, nil
 	}
 	return t, l
@@ -63,7 +63,7 @@ func (im *importer) listenerTimes(f, b *section, from bind, l *configs.Listener,
 	tunnel, tunnelLine := im.timeout(b, "tunnel")
 	if l.TLS != nil && client > 0 {
 		l.HandshakeTimeout = min(client, time.Minute)
-		comments[".handshake_timeout"] = "HAProxy's is timeout client"
+		comments[".handshake_timeout"] = "from timeout client, at most 60s"
 	}
 	if l.Protocol != "grpc" {
 		idle, from := client, clientLine
@@ -73,7 +73,8 @@ func (im *importer) listenerTimes(f, b *section, from bind, l *configs.Listener,
 		case l.Protocol != "http" && server > 0 && (client == 0 || server < client): // see response_timeout
 			idle, from = server, serverLine
 			if client > 0 {
-				im.stricter(serverLine, "mqedge has one time for silence in both directions, idle_timeout: it is this, the shorter one")
+				im.stricter(serverLine, "mqedge has a single idle_timeout for both directions, so it uses this timeout, which is shorter "+
+					"than timeout client")
 			}
 		}
 		l.IdleTimeout, comments[".idle_timeout"] = noLimit, "HAProxy has no limit here"
@@ -94,7 +95,7 @@ func (im *importer) listenerTimes(f, b *section, from bind, l *configs.Listener,
 	}
 	l.TCP.UserTimeout = userTimeout(from.like.userTimeout)
 	if l.TCP.UserTimeout == 0 {
-		comments[".tcp"] = "HAProxy leaves this to the kernel: 15 minutes"
+		comments[".tcp"] = "as in HAProxy, the kernel's timeout of about 15 minutes applies"
 	}
 }
 
@@ -108,13 +109,13 @@ func userTimeout(t time.Duration) time.Duration {
 
 // probes returns the idle time after which the kernel probes, which is configured or the kernel's default.
 func (im *importer) probes(s *section, name string) time.Duration {
-	const ofLinux = 2 * time.Hour
+	const kernelKeepAlive = 2 * time.Hour
 	if l := s.last(name); l != nil {
 		if t, ok := parseSeconds(l.arg(1)); ok && t >= time.Second {
 			return min(t.Truncate(time.Second), 9*time.Hour)
 		}
 	}
-	return ofLinux
+	return kernelKeepAlive
 }
 
 // rate imports a limit for new connections.
@@ -131,8 +132,10 @@ func (im *importer) rate(f *section, l *configs.Listener) {
 		return
 	}
 	l.ConnectRate = configs.Rate{PerSecond: n, Queue: min(10*n, 1_000_000)}
-	im.stricter(limit, "those beyond it wait in HAProxy's socket, here in a queue that is fair between networks: connect_rate.queue %d is a guess, what ten seconds bring", l.ConnectRate.Queue)
+	im.stricter(limit, "HAProxy leaves clients over this rate in the socket's backlog, but mqedge queues them, fairly between networks, "+
+		"and refuses them if the queue is full; connect_rate.queue %d is a guess that holds ten seconds' worth", l.ConnectRate.Queue)
 	if l.Unlimited != nil {
-		im.note(limit, "HAProxy limits the rate of everybody, mqedge not that of %s, because max_connections_per_ip does not apply to them: see unlimited", convert.From(l.Unlimited...))
+		im.note(limit, "HAProxy applies this rate to all clients, but mqedge exempts %s, because unlimited covers both "+
+			"max_connections_per_ip and connect_rate", convert.From(l.Unlimited...))
 	}
 }

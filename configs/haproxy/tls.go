@@ -37,7 +37,7 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 	im.versions(b.from, words, &t)
 	im.cipherSuites(b.from, b.tls, &t, comments)
 	if t.Certificates == nil {
-		return nil, "it has no certificate that mqedge can have: write cert_file and key_file for it"
+		return nil, "it has no certificate that mqedge can use: add the listener manually, with cert_file and key_file"
 	}
 	comments[".tls"] = im.Origin(b.from.place())
 	switch auth {
@@ -49,7 +49,7 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 		t.ClientCAFile, t.ClientCRLFile = "", ""
 	}
 	if t.ClientAuth != "none" && t.ClientCAFile == "" {
-		return nil, "verify " + auth + " has no ca-file that mqedge can verify with"
+		return nil, "verify " + auth + " has no ca-file that mqedge can use"
 	}
 	return &t, ""
 }
@@ -84,12 +84,12 @@ func (im *importer) pem(name, base string) string {
 // caFile returns the path of a file of CAs; "" for a folder and other values.
 func (im *importer) caFile(from *line, name string) string {
 	if strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
-		im.stricter(from, "ca-file %s: mqedge verifies with a PEM file: write the path of one", convert.Shown(name))
+		im.stricter(from, "ca-file %s is not a file: mqedge needs the path of a PEM file with the CAs", convert.Shown(name))
 		return ""
 	}
 	file := im.pem(name, "ca-base")
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
-		im.stricter(from, "ca-file %s is a folder: put its files into one, which mqedge verifies with", convert.Shown(name))
+		im.stricter(from, "ca-file %s is a directory: concatenate its certificates into one PEM file for mqedge", convert.Shown(name))
 		return ""
 	}
 	return file
@@ -98,7 +98,7 @@ func (im *importer) caFile(from *line, name string) string {
 // certificates returns the certificate of a file, or those of every file in a folder.
 func (im *importer) certificates(from *line, name string) []configs.Certificate {
 	if name == "" || strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
-		im.stricter(from, "crt %s is not a file: left out", convert.Shown(name))
+		im.stricter(from, "crt %s is left out, because it is not a file", convert.Shown(name))
 		return nil
 	}
 	path := im.pem(name, "crt-base")
@@ -124,7 +124,7 @@ func (im *importer) certificates(from *line, name string) []configs.Certificate 
 func (im *importer) folder(from *line, dir string) []configs.Certificate {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		im.stricter(from, "crt: cannot read the folder %s: write its certificates", convert.Shown(dir))
+		im.stricter(from, "crt: cannot read the directory %s: list its certificates in tls.certificates", convert.Shown(dir))
 		return nil
 	}
 	var found []configs.Certificate
@@ -135,7 +135,8 @@ func (im *importer) folder(from *line, dir string) []configs.Certificate {
 		}
 		found = append(found, pair(filepath.Join(dir, e.Name())))
 	}
-	im.note(from, "crt %s is a folder: each file that is in it now is written; name one that comes later, the rest is noticed", convert.Shown(dir))
+	im.note(from, "crt %s is a directory, so its present files are listed in tls.certificates; mqedge loads renewed files automatically, "+
+		"but you must add new files to the list", convert.Shown(dir))
 	return found
 }
 
@@ -159,7 +160,8 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 	file := im.pem(name, "crt-base")
 	data, err := contents(file)
 	if err != nil {
-		im.looser(b.from, "crt-list: cannot read %s, whose options may require certificates of clients: import where that file is", convert.Shown(file))
+		im.looser(b.from, "crt-list: cannot read %s, whose options may require client certificates: "+
+			"run the import on a host that has this file", convert.Shown(file))
 		return nil
 	}
 	var found []configs.Certificate
@@ -173,7 +175,8 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 		}
 		found = append(found, pair(im.pem(words[0], "crt-base")))
 		if len(words) > 1 || hasOptions {
-			im.note(b.from, "crt-list: names and settings in %s are left out, certificates are chosen by the names in them", convert.Shown(name))
+			im.note(b.from, "crt-list: the SNI filters and options in %s are skipped; mqedge selects a certificate by the names that it "+
+				"contains", convert.Shown(name))
 		}
 		for _, p := range im.keywords.parameters("crt-list", strings.Fields(options)) {
 			same := slices.ContainsFunc(b.tls, func(own parameter) bool { return own.name == p.name && own.value == p.value })
@@ -214,7 +217,7 @@ func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 		}
 	}
 	if oldest > newest || oldest >= len(versions) {
-		im.looser(from, "no version of TLS is left: mqedge's default is taken, 1.2 and 1.3")
+		im.looser(from, "these options disable every TLS version, so mqedge's default of TLS 1.2 and 1.3 is used")
 		return
 	}
 	t.MinVersion = versions[oldest]
@@ -222,7 +225,8 @@ func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 		t.MaxVersion = versions[newest]
 	}
 	if oldest < 2 {
-		im.note(from, `carried over, but TLS %s is insecure: make tls.min_version "1.2" as soon as no device needs less`, versions[oldest])
+		im.note(from, "imported, but TLS %s is insecure: set tls.min_version to \"1.2\" as soon as no device needs an older version",
+			versions[oldest])
 	}
 }
 

@@ -82,13 +82,17 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 	for _, s := range servers {
 		switch {
 		case s.proxy != "off" && u.SendProxy == "off":
-			s.from.risk("the other servers get no PROXY header, and mqedge has one setting for an upstream: clients could send this one a header of their own")
+			s.from.risk("the other servers get no PROXY header, and mqedge has one setting for the whole upstream, so clients could send " +
+				"this server a forged header")
 		case s.ssl && !secure:
-			s.from.risk("the other servers have no TLS, and mqedge has one setting for an upstream: this one would be reached without TLS")
+			s.from.risk("the other servers do not use TLS, and mqedge has one setting for the whole upstream, so this server would be " +
+				"reached without TLS")
 		case s.proxy != u.SendProxy:
-			im.stricter(s.from, "its PROXY protocol is not that of the other servers: mqedge has one for an upstream, send_proxy %s", u.SendProxy)
+			im.stricter(s.from, "its PROXY protocol setting differs from the other servers, and mqedge has one for the whole upstream: "+
+				"send_proxy %s", u.SendProxy)
 		case s.ssl != secure:
-			im.stricter(s.from, "TLS is on for some of the servers only: mqedge has it for an upstream: give this one an upstream of its own")
+			im.stricter(s.from, "only some of the servers use TLS, and mqedge has one setting for the whole upstream: "+
+				"move this server to its own upstream")
 		}
 		if s.ssl && !first.ssl {
 			first = s
@@ -119,15 +123,18 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 		u.TLS = im.upstreamTLS(first)
 		for _, s := range servers {
 			if s.ssl && (s.verify != first.verify || s.caFile != first.caFile || s.cert != first.cert || s.name != first.name) {
-				im.stricter(s.from, "its TLS is not that of line %d: mqedge has one for an upstream, which is that: give this one an upstream of its own", first.from.at.Line)
+				im.stricter(s.from, "its TLS settings differ from those on line %d, which mqedge uses for the whole upstream: "+
+					"move this server to its own upstream", first.from.at.Line)
 			}
 		}
 	}
 	if i := slices.IndexFunc(servers, func(s server) bool { return s.endpoint.MaxConnections > 0 }); i >= 0 && l.Protocol != "grpc" {
-		im.stricter(servers[i].from, "HAProxy lets clients wait when every server has its maxconn, mqedge refuses them: raise max_connections of the endpoints if that happens")
+		im.stricter(servers[i].from, "HAProxy queues clients when every server has reached its maxconn, but mqedge refuses them: "+
+			"raise the endpoints' max_connections if that happens")
 	}
 	if backups > 1 && !b.on("allbackups") {
-		im.note(b.head, "HAProxy uses the first backup alone, mqedge all of them together: leave the others out if that must not be")
+		im.note(b.head, "HAProxy uses only the first backup server, but mqedge uses all of them together: "+
+			"remove the others if you do not want that")
 	}
 }
 
@@ -155,9 +162,11 @@ func (im *importer) upstreamTLS(s server) *configs.UpstreamTLS {
 	}
 	switch {
 	case s.verify == "none":
-		im.stricter(s.from, "verify none takes any certificate, mqedge verifies it always: write tls.ca_file, and tls.server_name if the certificate is not for the host of the address")
+		im.stricter(s.from, "verify none accepts any certificate, but mqedge always verifies it: "+
+			"set tls.ca_file in the upstream, and tls.server_name if the certificate is not for the endpoint's host")
 	case u.ServerName == "":
-		im.stricter(s.from, "HAProxy verifies no name without verifyhost or sni, mqedge that of the address: write tls.server_name if the certificate is for another")
+		im.stricter(s.from, "without verifyhost or sni, HAProxy does not verify the name in the certificate, but mqedge compares it with "+
+			"the endpoint's host: set tls.server_name in the upstream if the certificate is for another name")
 	}
 	return &u
 }
@@ -170,7 +179,7 @@ func (im *importer) upstreamTimes(b *section, u *configs.Upstream, comments map[
 	if l := b.last("retries"); l != nil {
 		if n, ok := convert.Number(l.arg(1)); ok {
 			u.Tries = n + 1
-			comments[".tries"] = im.Origin(l.at) + ", each at another endpoint"
+			comments[".tries"] = im.Origin(l.at) + ", each try uses another endpoint"
 		}
 	}
 	if b.on("srvtcpka") || b.on("tcpka") {
@@ -188,10 +197,11 @@ func (im *importer) useCalls(b *section, u *configs.Upstream, calls callKind) {
 	if calls == hookCalls {
 		x := configs.DefaultExHook()
 		u.ExHook = &x
-		im.note(b.head, "carried over with exhook: {}, as its names, rules or comments are about EMQX's hooks; remove that if these are other calls")
+		im.note(b.head, "imported with exhook: {}, because its names, rules or comments suggest EMQX's hooks; remove that key if this is "+
+			"another gRPC service")
 		return
 	}
-	im.note(b.head, "carried over for any gRPC service; if EMQX's hooks come here, add exhook: {} to the upstream")
+	im.note(b.head, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
 }
 
 // template imports a server-template as DNS discovery, and returns its server settings.
@@ -201,7 +211,8 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 		return nil
 	}
 	for _, l := range lines[1:] {
-		im.stricter(l, "mqedge asks for one name in an upstream, that of line %d: left out, write its endpoints", lines[0].at.Line)
+		im.stricter(l, "left out, because mqedge resolves only one DNS name per upstream, the one on line %d: "+
+			"add these servers to endpoints", lines[0].at.Line)
 	}
 	l, s := lines[0], plainServer()
 	for _, d := range inForce(b) {
@@ -219,13 +230,13 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 		dns.Type, dns.Port = "srv", 0
 	}
 	if !convert.IsHost(name) || dns.Type == "a" && (dns.Port < 1 || dns.Port > 65535) {
-		im.stricter(l, "%s is not a name with a port, or of SRV records: left out", convert.Shown(l.arg(3)))
+		im.stricter(l, "left out, because %s is neither a name with a port nor an SRV name", convert.Shown(l.arg(3)))
 		return nil
 	}
 	dns.Name = name
 	im.resolver(s.resolvers, &dns)
 	if s.endpoint != configs.DefaultEndpoint() {
-		im.note(l, "weight, maxconn and backup are those of SRV records, or the default for each address")
+		im.note(l, "weight, maxconn and backup are skipped: each resolved address gets the values from its SRV record, or the defaults")
 	}
 	u.DNS = &dns
 	return []server{s}
@@ -243,7 +254,7 @@ func (im *importer) resolver(name string, dns *configs.DNS) {
 		if address, ok := convert.Address(text); ok && i == 0 {
 			dns.Resolver = address
 		} else if i > 0 {
-			im.note(l, "mqedge asks one server of the DNS, the first: without dns.resolver those of the system")
+			im.note(l, "mqedge queries only one DNS server, so the first one is imported; remove dns.resolver to use the system's servers")
 		}
 	}
 	if host, _, _ := net.SplitHostPort(dns.Resolver); dns.Resolver != "" && net.ParseIP(host) == nil {

@@ -9,10 +9,11 @@ import (
 )
 
 const (
-	believesAll = "believes everybody, so anybody could claim any address: write the load balancers in front into websocket.trust_forwarded"
+	believesAll = "trusts the forwarded address from every peer, so anybody could claim any address: " +
+		"list only your load balancers in websocket.trust_forwarded"
 	// onlyBalancers is a note because allow applies to the clients that load balancers name, and not to the load balancers.
-	onlyBalancers = "few but %s may connect, and mqedge's allow applies to the clients whom these name: " +
-		"write them into websocket.trust_forwarded, remove allow, and let a firewall refuse others"
+	onlyBalancers = "the rules refuse most peers but accept the load balancers %s, while mqedge's allow applies to their clients: " +
+		"list the load balancers in websocket.trust_forwarded, remove allow, and block other peers with a firewall"
 )
 
 // requests imports what a frontend of MQTT over WebSocket has for load balancers in front of it. The access rules must have been read.
@@ -55,7 +56,7 @@ func (im *importer) except(l *line) (peers convert.Addresses) {
 		case "except":
 			p, ok := network(value)
 			if !ok {
-				im.stricter(l, "%s is not an address or a range: left out", convert.Shown(value))
+				im.stricter(l, "skipped, because %s is not an IP address or a range", convert.Shown(value))
 			}
 			peers = convert.From(p...)
 		case "if-none":
@@ -72,16 +73,17 @@ func (im *importer) healthPath(f *section, l *configs.Listener) {
 		return
 	}
 	if !isPath(uri.arg(1)) {
-		im.stricter(uri, "%s is not a path without a query: left out", convert.Shown(uri.arg(1)))
+		im.stricter(uri, "skipped, because %s is not a path without a query string", convert.Shown(uri.arg(1)))
 		return
 	}
 	if other := l.WebSocket.HealthPath; other != "" && other != uri.arg(1) {
-		im.stricter(uri, "mqedge has one path for health checks, which is %s here", other)
+		im.stricter(uri, "skipped, because a listener has only one health check path, here %s", other)
 		return
 	}
 	l.WebSocket.HealthPath = uri.arg(1)
 	for _, fail := range f.own("monitor", "fail") {
-		im.note(fail, "mqedge answers 503 while it drains, is short of memory, or has no endpoint: see websocket.health_path")
+		im.note(fail, "skipped, because mqedge decides itself: "+
+			"websocket.health_path returns 503 while mqedge drains, is short of memory or has no endpoint")
 	}
 }
 

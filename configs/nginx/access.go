@@ -38,10 +38,12 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 	trust, served, refused, ok := a.Listener()
 	switch {
 	case !ok:
-		return fmt.Sprintf("nginx accepts connections of %s alone, whoever the client is; mqedge would serve everybody else who sends no PROXY header: "+
-			"let a firewall do that, and name the load balancers by set_real_ip_from instead of allow", a.Peers)
+		return fmt.Sprintf("nginx accepts connections only from %s, whichever client the PROXY header names, but mqedge would also serve "+
+			"other peers that send no header: "+
+			"block those with a firewall, list the load balancers in set_real_ip_from instead of allow, and import again", a.Peers)
 	case !refused.Empty():
-		im.stricter(first.from, "nginx refuses connections of %s, but serves these as clients of a load balancer: here they are refused there too", refused)
+		im.stricter(first.from, "nginx refuses direct connections from %s, but serves these addresses through a load balancer; mqedge "+
+			"refuses them in both cases", refused)
 	}
 	l.Allow, l.Deny = served.Lists()
 	im.perIP(s, l, !replaced)
@@ -51,16 +53,16 @@ func (im *importer) access(s *directive, first listen, l *configs.Listener, comm
 	p := configs.DefaultProxyProtocol()
 	p.Trust = trust.Prefixes()
 	if !named {
-		comments[".proxy_protocol.trust"] = "dangerous: name the load balancers"
+		comments[".proxy_protocol.trust"] = "dangerous: list only your load balancers"
 		report := im.note
 		if trust.Most() && im.reliesOnAddress(s, l) {
 			report = im.looser
 		}
-		report(first.from, "proxy_protocol without set_real_ip_from: mqedge believes the header, so anybody could claim any address: "+
-			"write the load balancers' addresses into proxy_protocol.trust instead of everybody's")
+		report(first.from, "proxy_protocol without set_real_ip_from trusts the PROXY header of every peer, so anybody could claim any "+
+			"address: list only your load balancers in proxy_protocol.trust")
 	} else if !balancers.Not().Empty() {
-		im.stricter(first.from, "nginx wants a PROXY header from everybody, and believes that of %s; mqedge refuses others if they send one, and serves them if they send none: "+
-			"name all load balancers in proxy_protocol.trust", balancers)
+		im.stricter(first.from, "nginx requires a PROXY header from every peer and trusts it from %s; mqedge refuses other peers if they "+
+			"send a header, and serves them if they do not: list all load balancers in proxy_protocol.trust", balancers)
 	}
 	p.Timeout = im.orDefault(s, "proxy_protocol_timeout", 30*time.Second, ".proxy_protocol.timeout", comments)
 	l.ProxyProtocol = &p
@@ -92,7 +94,8 @@ func (im *importer) balancers(s *directive) convert.Addresses {
 		if p, ok := convert.Prefix(text); ok {
 			all = all.Or(convert.From(p))
 		} else if text != "unix:" {
-			d.risk("%s is not an address or a range, so rules see that load balancer instead of its clients", convert.Shown(text))
+			d.risk("%s is not an IP address or a range, so access rules see the address of that load balancer instead of its clients' "+
+				"addresses", convert.Shown(text))
 		}
 	}
 	return all
@@ -143,9 +146,9 @@ func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
 		key, unlimited := counted(s, im.zoneKey(s, d.args[0]))
 		switch {
 		case im.on(s, "limit_conn_dry_run", false):
-			im.note(d, "it is a dry run: left out")
+			im.note(d, "skipped, because limit_conn_dry_run is on")
 		case !ok || n == 0:
-			im.looser(d, "%s is not a limit, so connections are not limited", convert.Shown(d.args[1]))
+			im.looser(d, "%s is not a valid limit, so connections are not limited", convert.Shown(d.args[1]))
 		case key == "":
 			im.looser(d, "there is no limit_conn_zone named %s, so connections are not limited", convert.Shown(d.args[0]))
 		case slices.Contains([]string{"server_port", "server_addr"}, variable(key)) && s.section() == inStream:
@@ -153,10 +156,11 @@ func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
 				l.MaxConnections = n
 			}
 		case !slices.Contains([]string{"binary_remote_addr", "remote_addr", "proxy_protocol_addr"}, variable(key)):
-			im.looser(d, "mqedge does not count by %s, so this limit is lost; max_connections limits a listener, max_connections_per_ip an address", convert.Shown(key))
+			im.looser(d, "mqedge cannot count connections by %s, so this limit is lost; use max_connections for a listener, or "+
+				"max_connections_per_ip for each client address", convert.Shown(key))
 		default:
 			if ofPeers && variable(key) != "proxy_protocol_addr" {
-				im.note(d, "nginx counts the connections of a load balancer, mqedge those of each client behind it")
+				im.note(d, "nginx counts the connections of each load balancer, but mqedge counts those of each client behind it")
 			}
 			if l.MaxConnectionsPerIP == 0 || n < l.MaxConnectionsPerIP {
 				l.MaxConnectionsPerIP, l.Unlimited = n, unlimited.Prefixes()

@@ -63,10 +63,10 @@ func TestWhoMayConnectIsAsInNginx(t *testing.T) {
 func TestRulesBehindALoadBalancerAreForWhomNginxComparesThemWith(t *testing.T) {
 	for rules, want := range map[string]string{
 		"":                               "trust [0.0.0.0/0 ::/0] allow [] deny []: proxy_protocol without set_real_ip_from",
-		"set_real_ip_from 192.0.2.0/24;": "trust [192.0.2.0/24] allow [] deny []: nginx wants a PROXY header from everybody, and believes that of 192.0.2.0/24; mqedge refuses others if they send one, and serves them if they send none",
-		"set_real_ip_from 192.0.2.0/24; allow 10.0.0.0/8; deny all;": "trust [192.0.2.0/24] allow [10.0.0.0/8] deny []: nginx wants",
-		"allow 10.0.0.0/8; deny all;":                                "left out, as nginx accepts connections of 10.0.0.0/8 alone, whoever the client is",
-		"deny 128.0.0.0/2;":                                          "trust [0.0.0.0/1 192.0.0.0/2 ::/0] allow [] deny [128.0.0.0/2]: nginx refuses connections of 128.0.0.0/2, but serves these as clients of a load balancer: here they are refused there too",
+		"set_real_ip_from 192.0.2.0/24;": "trust [192.0.2.0/24] allow [] deny []: nginx requires a PROXY header from every peer and trusts it from 192.0.2.0/24; mqedge refuses other peers if they send a header, and serves them if they do not",
+		"set_real_ip_from 192.0.2.0/24; allow 10.0.0.0/8; deny all;": "trust [192.0.2.0/24] allow [10.0.0.0/8] deny []: nginx requires",
+		"allow 10.0.0.0/8; deny all;":                                "left out, because nginx accepts connections only from 10.0.0.0/8, whichever client the PROXY header names",
+		"deny 128.0.0.0/2;":                                          "trust [0.0.0.0/1 192.0.0.0/2 ::/0] allow [] deny [128.0.0.0/2]: nginx refuses direct connections from 128.0.0.0/2, but serves these addresses through a load balancer; mqedge refuses them in both cases",
 	} {
 		result, err := importText(t, "stream { server { listen 1883 proxy_protocol; proxy_pass a:1883; "+rules+" } }", convert.Options{})
 		var got string

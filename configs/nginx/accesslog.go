@@ -25,22 +25,24 @@ func (im *importer) accessLog(streams []*directive) {
 	for _, d := range logs {
 		switch {
 		case len(d.args) == 0:
-			im.note(d, "has no file: left out")
+			im.note(d, "skipped, because it names no file")
 		case d.args[0] == "off" && chosen != nil:
-			im.note(d, "mqedge has one access log for all listeners: their connections are in that of line %d", chosen.line)
+			im.note(d, "mqedge has one access log for all listeners, so these connections are logged too, in the log from line %d",
+				chosen.line)
 		case d.args[0] == "off":
 		case chosen != nil && slices.Equal(d.args, chosen.args):
 		case chosen != nil:
-			im.note(d, "mqedge has one access log for all listeners, that of line %d: left out; $listener tells them apart", chosen.line)
+			im.note(d, "skipped, because mqedge has one access log for all listeners and uses the one from line %d; add $listener to the "+
+				"format to tell listeners apart", chosen.line)
 		case im.log(d, streams):
 			chosen = d
 		}
 	}
 	if chosen == nil {
 		im.Config.AccessLog.Path = ""
-		im.Comments["access_log.path"] = `there is none in nginx's stream either; "-" is stdout`
+		im.Comments["access_log.path"] = "nginx's stream block has no access log either; \"-\" is stdout"
 		if streams == nil {
-			im.Comments["access_log.path"] = `nginx's is about HTTP requests; "-" is stdout`
+			im.Comments["access_log.path"] = "nginx's HTTP access log is not imported; \"-\" is stdout"
 		}
 		return
 	}
@@ -54,16 +56,16 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 	case toSyslog(d):
 		im.Config.AccessLog.Syslog, path = im.syslog(d), "-"
 	case strings.Contains(path, "$"):
-		im.note(d, "mqedge knows no variables in a path: left out")
+		im.note(d, "skipped, because mqedge does not support variables in the path of a log")
 		return false
 	case strings.ContainsFunc(path, convert.Control):
-		im.note(d, "holds a control character: left out")
+		im.note(d, "skipped, because the path contains a control character")
 		return false
 	case path == "/dev/stdout":
 		path = "-"
 	case !filepath.IsAbs(path):
 		path = im.File(path)
-		im.note(d, "nginx looks for %s below the folder it was built for, mqedge writes %s", convert.Shown(d.args[0]), convert.Shown(path))
+		im.note(d, "nginx resolves %s relative to its prefix directory; mqedge writes to %s", convert.Shown(d.args[0]), convert.Shown(path))
 	}
 	im.Config.AccessLog.Path = path
 	name := "combined"
@@ -73,9 +75,9 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 	for _, option := range d.args[1:] {
 		switch key, _, _ := strings.Cut(option, "="); key {
 		case "buffer", "flush", "gzip":
-			im.note(d, "%s: left out, mqedge has a buffer of its own and writes plain text", convert.Shown(option))
+			im.note(d, "%s is skipped, because mqedge does its own buffering and does not compress the log", convert.Shown(option))
 		case "if":
-			im.note(d, "%s: mqedge has no conditions, every connection is logged", convert.Shown(option))
+			im.note(d, "%s is skipped, because mqedge has no conditional logging and logs every connection", convert.Shown(option))
 		}
 	}
 	im.Config.AccessLog.Format = im.format(d, name, streams)
@@ -100,7 +102,8 @@ func (im *importer) peerVariable(d *directive, v string) string {
 	case im.direct == 0:
 		return "$proxy_protocol_addr"
 	}
-	im.note(d, "$remote_addr is the load balancer in mqedge, where nginx logs the client behind it: add $proxy_protocol_addr to access_log.format, which is that client")
+	im.note(d, "in mqedge, $remote_addr is the load balancer, while nginx logs the client behind it: "+
+		"add $proxy_protocol_addr to access_log.format to log the client")
 	return v
 }
 
@@ -116,7 +119,7 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 		}
 	}
 	if d == nil {
-		im.note(log, "there is no log_format %s in stream: lines are JSON", convert.Shown(name))
+		im.note(log, "the stream block has no log_format %s, so the access log is written as JSON", convert.Shown(name))
 		return configs.Default().AccessLog.Format
 	}
 	parts := d.args[1:]
@@ -127,7 +130,8 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 		case "json", "default":
 			escape = "escape=" + value + " "
 		default:
-			im.note(d, "%s: left out, mqedge always escapes what a client could forge lines with", convert.Shown("escape="+value))
+			im.note(d, "%s is skipped, because mqedge always escapes characters with which a client could forge log lines",
+				convert.Shown("escape="+value))
 		}
 	}
 	text := lineBreaks.ReplaceAllString(strings.TrimSpace(strings.Join(parts, "")), " ")
@@ -153,10 +157,10 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 		return "-"
 	})
 	if len(unknown) > 0 {
-		im.note(d, "mqedge does not have %s: there is a - in their place", convert.Shown(strings.Join(unknown, " ")))
+		im.note(d, "mqedge does not support %s, and logs a - instead", convert.Shown(strings.Join(unknown, " ")))
 	}
 	if !some {
-		im.note(d, "has no variable that mqedge has: lines are JSON")
+		im.note(d, "mqedge supports none of these variables, so the access log is written as JSON")
 		return configs.Default().AccessLog.Format
 	}
 	return escape + strings.TrimSpace(text)

@@ -116,11 +116,11 @@ func (a audit) judge(d *directive) (valid bool) {
 	r, known := d.row()
 	switch {
 	case d.unread != "" && d.isUsual():
-		a.note(d, "%s: left out, as mqedge needs nothing of it", d.unread)
+		a.note(d, "%s; it is skipped, because mqedge needs nothing from this file", d.unread)
 	case d.unread != "":
-		a.looser(d, "%s, and it may have rules that keep clients out", d.unread)
+		a.looser(d, "%s, and it may contain access rules", d.unread)
 	case d.name == "include":
-		a.note(d, "no file matches: nothing to read")
+		a.note(d, "no file matches this pattern, so nothing is included")
 	case entry:
 	case !known:
 		a.looser(d, "%s", r.note)
@@ -147,7 +147,7 @@ func (a audit) applies(d *directive) bool {
 func (im *importer) noteUnused(block *directive) {
 	for _, d := range block.block {
 		if (d.name == "upstream" || d.setsVariable()) && len(d.args) > 0 && !im.audited[d] {
-			im.note(d, "no server that is imported uses %s: left out", convert.Shown(d.args[len(d.args)-1]))
+			im.note(d, "skipped, because no imported server uses %s", convert.Shown(d.args[len(d.args)-1]))
 		}
 	}
 }

@@ -50,10 +50,10 @@ func (im *importer) one(d *directive, name string) *directive {
 		return nil
 	}
 	for _, again := range found[1:] {
-		again.risk("nginx does not allow it twice, and only the first is imported")
+		again.risk("this directive is a duplicate, which nginx does not allow, and only the first one is imported")
 	}
 	if len(found[0].args) != 1 {
-		found[0].risk("one value is expected, so a rule may be lost")
+		found[0].risk("this directive needs exactly one value, so a rule may be lost")
 	}
 	if len(found[0].args) == 0 {
 		return nil
@@ -83,11 +83,11 @@ func (im *importer) word(d *directive, name string) (string, *directive) {
 		return "", nil
 	}
 	if strings.Contains(found.args[0], "$") {
-		found.risk("mqedge has no variables here, so this setting is lost")
+		found.risk("mqedge does not support variables here, so this setting is lost")
 		return "", found
 	}
 	if strings.ContainsFunc(found.args[0], convert.Control) {
-		found.risk("it has a control character, so this setting is lost")
+		found.risk("the value contains a control character, so this setting is lost")
 		return "", found
 	}
 	return found.args[0], found

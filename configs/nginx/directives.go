@@ -38,9 +38,11 @@ type row struct {
 // directives is the table of all directives that the importer knows. Whatever else is in the scope of a server blocks that server.
 func directives() []row {
 	const (
-		oneProcess = "mqedge is one process on all cores: nothing to set"
-		openFiles  = "the service manager sets the limit of open files, which is the only limit: see LimitNOFILE, or ulimit -n"
-		noScripts  = "mqedge runs no scripts: left out; it reads client ids and user names from CONNECT by itself (protocol mqtt), for hash_key and the log"
+		oneProcess = "mqedge is a single process that uses all cores: nothing to set"
+		openFiles  = "the service manager sets the limit of open files, which limits the number of connections: " +
+			"see LimitNOFILE or ulimit -n"
+		noScripts = "skipped, because mqedge runs no scripts; with protocol mqtt it reads the client id and the user name from CONNECT " +
+			"itself, for hash_key and the access log"
 	)
 	return []row{
 		{translated, inMain | inServers | inUpstream, "include", ""},
@@ -63,45 +65,59 @@ func directives() []row {
 		{harmless, inMain, "worker_processes worker_cpu_affinity master_process thread_pool timer_resolution pcre_jit", oneProcess},
 		{harmless, inMain, "worker_rlimit_nofile", openFiles},
 		{harmless, inMain, "events", "nothing to set; " + openFiles},
-		{harmless, inMain, "worker_shutdown_timeout", "the time for connections to end is drain.deadline, 60s"},
+		{harmless, inMain, "worker_shutdown_timeout", "the equivalent is drain.deadline, which is 60s by default"},
 		{harmless, inMain, "load_module", "mqedge has no modules: nothing to load"},
-		{harmless, inMain, "ssl_engine", "mqedge has no engines: left out"},
-		{harmless, inMain, "mgmt", "it concerns NGINX Plus: left out"},
-		{stricter, inMain, "mail", "mqedge does not proxy mail: left out, keep nginx for it"},
+		{harmless, inMain, "ssl_engine", "skipped, because mqedge does not support OpenSSL engines"},
+		{harmless, inMain, "mgmt", "skipped, because it only applies to NGINX Plus"},
+		{stricter, inMain, "mail", "left out, because mqedge does not proxy mail: keep nginx for it"},
 		{harmless, inMain, `worker_connections worker_aio_requests worker_rlimit_core worker_rlimit_sigpending use multi_accept accept_mutex
 			accept_mutex_delay epoll_events debug_connection debug_points quic_bpf ssl_object_cache_inheritable google_perftools_profiles`, ""},
-		{harmless, inMain | inServers, "error_log", "messages go to stderr; log.level says how many, info by default"},
+		{harmless, inMain | inServers, "error_log", "mqedge logs to stderr; log.level sets the level, which is info by default"},
 
 		// TLS.
-		{harmless, inServers, "ssl_prefer_server_ciphers ssl_ecdh_curve", "Go chooses among the secure ones: nothing to set"},
-		{harmless, inServers, "ssl_dhparam", "Go has no finite-field DH: left out"},
-		{harmless, inServers, "ssl_session_cache", "sessions resume by tickets, which need no cache: nothing to set"},
+		{harmless, inServers, "ssl_prefer_server_ciphers ssl_ecdh_curve", "mqedge chooses among the secure cipher suites and curves " +
+			"itself: nothing to set"},
+		{harmless, inServers, "ssl_dhparam", "skipped, because mqedge does not support finite-field Diffie-Hellman (DHE)"},
+		{harmless, inServers, "ssl_session_cache", "TLS sessions are resumed with tickets, which need no cache: nothing to set"},
 		{harmless, inServers, "ssl_session_tickets ssl_session_timeout", "session tickets are always on, and their keys rotate automatically: nothing to set"},
-		{harmless, inServers, "ssl_session_ticket_key", "files in nginx's format cannot be used: ticket keys are kept in memory; tls.ticket_keys_file keeps them over a restart and shares them between edges"},
+		{harmless, inServers, "ssl_session_ticket_key", "mqedge cannot use nginx's key files, so ticket keys are kept in memory; set " +
+			"tls.ticket_keys_file to keep them across restarts and share them between edges"},
 		{harmless, inServers, "ssl_password_file proxy_ssl_password_file grpc_ssl_password_file", "mqedge cannot read encrypted keys: decrypt the file with openssl pkey, and restrict its permissions"},
-		{harmless, inServers, "ssl_stapling ssl_stapling_file ssl_stapling_responder ssl_stapling_verify", "mqedge does not staple OCSP responses: left out"},
+		{harmless, inServers, "ssl_stapling ssl_stapling_file ssl_stapling_responder ssl_stapling_verify", "skipped, because mqedge does " +
+			"not support OCSP stapling"},
 		{harmless, inServers, `proxy_ssl_session_reuse proxy_ssl_protocols proxy_ssl_ciphers proxy_ssl_conf_command proxy_ssl_verify_depth grpc_ssl_session_reuse
-			grpc_ssl_protocols grpc_ssl_ciphers grpc_ssl_conf_command grpc_ssl_verify_depth`, "left out, Go's secure defaults apply to connections to endpoints"},
+			grpc_ssl_protocols grpc_ssl_ciphers grpc_ssl_conf_command grpc_ssl_verify_depth`, "skipped, because mqedge uses its own " +
+			"secure TLS defaults for connections to endpoints"},
 		{harmless, inServers, `ssl_buffer_size ssl_early_data ssl_ocsp_cache ssl_ocsp_responder ssl_certificate_cache ssl_certificate_compression ssl_key_log
 			proxy_ssl_certificate_cache proxy_ssl_key_log grpc_ssl_certificate_cache grpc_ssl_key_log ssl_dyn_rec_enable`, ""},
-		{looser, inServers, "ssl_ocsp", "mqedge asks no OCSP responder, so revoked certificates are accepted unless they are in tls.client_crl_file"},
+		{looser, inServers, "ssl_ocsp", "mqedge does not query OCSP responders, so revoked certificates are accepted unless they are in " +
+			"tls.client_crl_file"},
 		{looser, inStream, "ssl_reject_handshake", "mqedge completes the handshakes that nginx rejects"},
 
 		// Connections and upstreams.
-		{harmless, inStream, "proxy_buffer_size proxy_downstream_buffer proxy_upstream_buffer preread_buffer_size", "mqedge needs no buffer of a fixed size for a connection: nothing to set"},
-		{harmless, inStream, "preread_timeout", "the time for a whole CONNECT is mqtt.connect_timeout, 15s"},
-		{harmless, inServers, "proxy_upload_rate proxy_download_rate proxy_limit_rate limit_rate limit_rate_after", "left out, mqedge does not limit bandwidth"},
-		{harmless, inStream, "proxy_half_close", "mqedge passes on a half-close with protocol tcp; MQTT has none"},
-		{harmless, inStream, "proxy_requests proxy_responses", "it concerns UDP: left out"},
-		{harmless, inStream, "proxy_session_drop", "clients of an endpoint that is down stay connected: to disconnect them, write health.on_down: close and a check in health.active"},
-		{harmless, inServers, "limit_conn_log_level", "refused connections are counted, and are in the access log: nothing to set"},
-		{harmless, inServers, "resolver", "it is used for servers with resolve; other names go to the system's resolver, unless the upstream has dns.resolver"},
+		{harmless, inStream, "proxy_buffer_size proxy_downstream_buffer proxy_upstream_buffer preread_buffer_size", "mqedge sizes its " +
+			"buffers automatically: nothing to set"},
+		{harmless, inStream, "preread_timeout", "the equivalent is mqtt.connect_timeout, the time for the whole CONNECT packet, which is " +
+			"15s by default"},
+		{harmless, inServers, "proxy_upload_rate proxy_download_rate proxy_limit_rate limit_rate limit_rate_after", "skipped, because " +
+			"mqedge does not limit bandwidth"},
+		{harmless, inStream, "proxy_half_close", "mqedge always forwards a half-close with protocol tcp, and MQTT does not use " +
+			"half-closes: nothing to set"},
+		{harmless, inStream, "proxy_requests proxy_responses", "skipped, because it only applies to UDP"},
+		{harmless, inStream, "proxy_session_drop", "clients stay connected when their endpoint goes down: " +
+			"to disconnect them, set health.on_down: close and configure health.active"},
+		{harmless, inServers, "limit_conn_log_level", "refused connections are counted in the metrics and written to the access log: " +
+			"nothing to set"},
+		{harmless, inServers, "resolver", "it is only imported for upstream servers with the resolve parameter; other names use the " +
+			"system's resolver, unless the upstream has dns.resolver"},
 		{harmless, inServers | inUpstream, "health_check health_check_timeout match check check_http_send check_http_expect_alive check_keepalive_requests check_shm_size",
-			"mqedge has its own checks, which understand MQTT and EMQX: see health.active"},
+			"skipped: configure health.active instead, whose checks understand MQTT and EMQX"},
 		{harmless, inServers, "status_zone", "counters of listeners and upstreams are at /metrics: nothing to set"},
-		{harmless, inUpstream, "keepalive keepalive_requests keepalive_time keepalive_timeout", "mqedge keeps connections to endpoints open by itself: nothing to set"},
-		{harmless, inUpstream, "sticky fair queue", "left out; balance: hash keeps a client on its endpoint"},
-		{stricter, inUpstream, "state ntlm", "mqedge has nothing like it: left out"},
+		{harmless, inUpstream, "keepalive keepalive_requests keepalive_time keepalive_timeout", "mqedge reuses connections to endpoints " +
+			"automatically: nothing to set"},
+		{harmless, inUpstream, "sticky fair queue", "skipped, because mqedge has no equivalent; to keep each client on the same " +
+			"endpoint, use balance: hash"},
+		{stricter, inUpstream, "state ntlm", "skipped, because mqedge has no equivalent"},
 		{harmless, inServers | inUpstream, "zone resolver_timeout", ""},
 		{harmless, inServers, `tcp_nodelay mqtt_buffers mqtt_rewrite_buffer_size open_log_file_cache map_hash_bucket_size map_hash_max_size
 			variables_hash_bucket_size variables_hash_max_size server_names_hash_bucket_size server_names_hash_max_size zone_sync_server`, ""},
@@ -151,29 +167,36 @@ func directives() []row {
 
 			otel_exporter otel_service_name otel_span_attr otel_span_name otel_trace otel_trace_context vhost_traffic_status vhost_traffic_status_zone
 			vhost_traffic_status_filter_by_host vhost_traffic_status_filter_by_set_key`, ""},
-		{harmless, inHTTP, "add_header add_trailer expires more_set_headers userid proxy_cookie_flags", "mqedge adds nothing to responses: clients get this header only if the endpoint sends it"},
-		{harmless, inHTTP, "proxy_hide_header grpc_hide_header more_clear_headers", "mqedge removes nothing from responses: clients get this header if the endpoint sends it"},
-		{harmless, inHTTP, "error_page", "mqedge answers failures with its own short text or gRPC status: left out"},
-		{harmless, inHTTP, "mirror", "mqedge does not copy requests: left out"},
+		{harmless, inHTTP, "add_header add_trailer expires more_set_headers userid proxy_cookie_flags", "mqedge adds no headers to " +
+			"responses, so clients get this header only if the endpoint sends it"},
+		{harmless, inHTTP, "proxy_hide_header grpc_hide_header more_clear_headers", "mqedge does not hide response headers, so clients " +
+			"get this header if the endpoint sends it"},
+		{harmless, inHTTP, "error_page", "skipped, because mqedge responds to failures with its own short text or gRPC status"},
+		{harmless, inHTTP, "mirror", "skipped, because mqedge does not mirror requests"},
 		{stricter, inHTTP, "satisfy", "allow and deny always apply in mqedge"},
-		{stricter, inHTTP, "sub_filter ssi add_before_body add_after_body proxy_cookie_domain proxy_cookie_path", "mqedge does not change responses: left out"},
+		{stricter, inHTTP, "sub_filter ssi add_before_body add_after_body proxy_cookie_domain proxy_cookie_path", "skipped, because " +
+			"mqedge does not modify responses"},
 		{stricter, inHTTP, `alias fastcgi_pass scgi_pass uwsgi_pass memcached_pass stub_status api empty_gif flv mp4 dav_methods random_index`,
-			"mqedge only passes requests on to HTTP endpoints: left out"},
+			"skipped, because mqedge only proxies requests to HTTP endpoints"},
 
 		// What may refuse clients. The importer translates some forms of if, return and mqtt_set_connect, and marks those directives.
-		{looser, inHTTP, "auth_basic auth_jwt auth_oidc auth_pam auth_ldap secure_link_secret", "mqedge asks for no password or token, so clients without one are served"},
-		{looser, inHTTP, "auth_request", "mqedge asks no other server for permission, so the clients that it refuses are served"},
+		{looser, inHTTP, "auth_basic auth_jwt auth_oidc auth_pam auth_ldap secure_link_secret", "mqedge does not check passwords or " +
+			"tokens, so clients without one are served"},
+		{looser, inHTTP, "auth_request", "mqedge sends no authorization subrequests, so clients that the authorization server would " +
+			"refuse are served"},
 		{looser, inHTTP, "if", "mqedge cannot evaluate this condition, so the requests that it refuses or diverts are served"},
 		{looser, inHTTP, "limit_except", "mqedge has no rules for methods, so all methods are served"},
 		{looser, inHTTP, "rewrite try_files proxy_method proxy_set_body more_set_input_headers more_clear_input_headers",
-			"mqedge cannot change requests in this way, so endpoints get what clients send"},
-		{looser, inHTTP, "limit_req", "mqedge does not limit the rate of requests, so those above it are served; connect_rate and max_connections_per_ip limit connections"},
+			"mqedge cannot rewrite requests in this way, so endpoints get them as clients send them"},
+		{looser, inHTTP, "limit_req", "mqedge does not limit the request rate, so requests above this rate are served; connect_rate and " +
+			"max_connections_per_ip limit connections"},
 		{looser, inHTTP, "modsecurity app_protect_enable", "mqedge has no web application firewall, so the requests that it blocks are served"},
 		{looser, inServers, "return pass", "nginx answers or diverts these clients, and mqedge would pass them on to the endpoints"},
 		{looser, inServers, `js_access js_filter js_preread js_content js_header_filter js_body_filter preread_by_lua_block preread_by_lua_file
 			access_by_lua access_by_lua_block access_by_lua_file rewrite_by_lua rewrite_by_lua_block rewrite_by_lua_file content_by_lua
-			content_by_lua_block content_by_lua_file`, "mqedge runs no scripts, so the clients that this one refuses are let in"},
-		{looser, inStream, "mqtt_set_connect", "mqedge does not change CONNECT, so the broker gets the value that the client chooses; tls.identity can tell it one field of a verified certificate"},
+			content_by_lua_block content_by_lua_file`, "mqedge runs no scripts, so clients that this script refuses are served"},
+		{looser, inStream, "mqtt_set_connect", "mqedge does not modify CONNECT, so the broker gets the value that the client chooses; " +
+			"tls.identity can pass one field of a verified certificate to the broker instead"},
 	}
 }
 
@@ -195,7 +218,7 @@ func (d *directive) row() (r row, known bool) {
 			return r, true
 		}
 	}
-	return row{effect: looser, note: "mqedge does not know this directive here, and it may be what keeps clients out"}, false
+	return row{effect: looser, note: "the importer does not know this directive in this context, and it may restrict access"}, false
 }
 
 func (d *directive) section() section {

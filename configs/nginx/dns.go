@@ -43,7 +43,7 @@ func (im *importer) discovered(s *directive) (*configs.DNS, configs.Passive) {
 		return nil, passive
 	}
 	if e.Address = ""; e != configs.DefaultEndpoint() {
-		im.note(s, "weight, max_conns and backup are those of SRV records, or the default for each address")
+		im.note(s, "weight, max_conns and backup are skipped: each resolved address gets the values from its SRV record, or the defaults")
 	}
 	im.resolver(s.parent, &dns)
 	return &dns, passive
@@ -69,7 +69,8 @@ func (im *importer) resolver(upstream *directive, dns *configs.DNS) {
 			case dns.Resolver == "":
 				dns.Resolver = net.JoinHostPort(ip.String(), port)
 			default:
-				im.note(d, "mqedge asks one server of the DNS, the first: without dns.resolver those of the system")
+				im.note(d, "mqedge queries only one DNS server, so the first one is imported; remove dns.resolver to use the system's "+
+					"servers")
 			}
 		}
 	}
@@ -82,8 +83,8 @@ func (im *importer) noteName(t *target) {
 	}
 	host, port, _ := net.SplitHostPort(t.endpoints[0].Address)
 	if _, err := netip.ParseAddr(convert.SameHost(host)); err != nil {
-		im.note(t.places[0], "if %s has several addresses, nginx uses them all, and mqedge the first that accepts: "+
-			"write dns: {name: %s, port: %s} in place of the endpoint then", host, host, port)
+		im.note(t.places[0], "if %s has several addresses, nginx balances over all of them, but mqedge uses the first that accepts the "+
+			"connection: to balance, replace the endpoint with dns: {name: %s, port: %s}", host, host, port)
 	}
 }
 

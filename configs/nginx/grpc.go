@@ -42,12 +42,13 @@ func (im *importer) useCalls(c webRoute, l *configs.Listener) string {
 	u.TCP.KeepAlive = im.probes(s, "grpc_socket_keepalive", u.TCP.KeepAlive)
 	tries := im.tries(s, "grpc_next_upstream", comments)
 	if hooks := aboutHooks(c); hooks != "" {
-		im.note(c.pass, "carried over with exhook: {}, as %q is about EMQX's hooks; remove that if these are other calls", strings.TrimSpace(hooks))
+		im.note(c.pass, "imported with exhook: {}, because %q suggests EMQX's hooks; remove that key if this is another gRPC service",
+			strings.TrimSpace(hooks))
 		im.useHooks(s, &u, tries, comments)
 	} else {
-		im.note(c.pass, "carried over for any gRPC service; if EMQX's hooks come here, add exhook: {} to the upstream")
+		im.note(c.pass, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
 		if d := im.one(s, "grpc_read_timeout"); d != nil {
-			im.note(d, "left out, a call ends only at the deadline that its caller sent (grpc-timeout)")
+			im.note(d, "skipped, because a call only times out at the deadline that its caller sends (grpc-timeout)")
 		}
 		u.Tries = tries
 		im.useMetadata(c, &u)
@@ -78,7 +79,7 @@ func (im *importer) useMetadata(c webRoute, u *configs.Upstream) {
 		u.Balance = "least_conn"
 		for _, name := range []string{"hash", "ip_hash"} {
 			for _, d := range c.target.from.named(name) {
-				im.note(d, "mqedge hashes calls by their metadata only, which is $http_NAME in nginx: least_conn is written instead")
+				im.note(d, "mqedge can hash gRPC calls only on metadata ($http_NAME in nginx), so least_conn is used instead")
 			}
 		}
 	}

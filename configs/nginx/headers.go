@@ -32,9 +32,9 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 		case configs.CheckRequestHeader(name, value) == nil && (value != "" || lower != "host"):
 			headers[name] = value
 		case lower == "host":
-			im.note(d, "mqedge passes on the host that clients ask for, not %s", convert.Shown(value))
+			im.note(d, "mqedge forwards the client's Host header instead of %s", convert.Shown(value))
 		case strings.HasPrefix(lower, "sec-websocket-") && value != "" || lower == "te":
-			im.note(d, "mqedge passes on the %s that clients send", convert.Shown(name))
+			im.note(d, "mqedge forwards the client's own %s header", convert.Shown(name))
 		case configs.CheckRequestHeader(name, "") != nil:
 			im.looser(d, "mqedge cannot set %s, so endpoints get what clients send", convert.Shown(name))
 		case strings.HasPrefix(lower, "x-forwarded-") && !strings.Contains(value, "$ssl_"):
@@ -44,7 +44,8 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 			im.note(d, "mqedge has no request ids: %s is removed from requests", convert.Shown(name))
 		default:
 			headers[name] = ""
-			im.looser(d, "mqedge cannot compute %s, so %s is removed from requests, and endpoints cannot refuse clients by it", convert.Shown(value), convert.Shown(name))
+			im.looser(d, "mqedge cannot compute %s, so %s is removed from requests, and endpoints cannot use it to refuse clients",
+				convert.Shown(value), convert.Shown(name))
 		}
 	}
 	if len(headers) == 0 {

@@ -30,9 +30,9 @@ func (im *importer) http(http *directive) {
 	switch {
 	case http.order == 0: // the file is only meant to be included in one
 	case !im.carriedHTTP:
-		im.note(http, "mqedge passes requests on, but serves no files: keep nginx for this")
+		im.note(http, "mqedge proxies requests, but serves no files: keep nginx for this block")
 	case !whole:
-		im.note(http, "mqedge passes requests on, but serves no files: keep nginx for what is left out")
+		im.note(http, "mqedge proxies requests, but serves no files: keep nginx for the servers that are left out")
 	}
 }
 

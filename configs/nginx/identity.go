@@ -14,10 +14,12 @@ func (im *importer) identity(server *directive, l *configs.Listener) {
 		case l.TLS == nil || l.TLS.ClientAuth == "none":
 			im.looser(d, "this listener verifies no certificates, so the broker gets the %s that the client chooses", d.args[0])
 		case l.TLS.Identity != "" && l.TLS.Identity != field:
-			im.looser(d, "mqedge tells the broker one field of a certificate, here %s, so the broker gets the %s that the client chooses", l.TLS.Identity, d.args[0])
+			im.looser(d, "mqedge passes only one certificate field to the broker, here %s, so the broker gets the %s that the client "+
+				"chooses", l.TLS.Identity, d.args[0])
 		default:
 			l.TLS.Identity = field
-			im.note(d, "carried over as tls.identity: %s, which is sent in a PROXY v2 header: set mqtt.peer_cert_as_%s = cn in EMQX, and proxy_protocol = true in its listener",
+			im.note(d, "imported as tls.identity: %s, which is sent in a PROXY v2 header: "+
+				"set mqtt.peer_cert_as_%s = cn in EMQX, and proxy_protocol = true in its listener",
 				field, d.args[0])
 			if l.TLS.ClientAuth == "request" {
 				im.stricter(d, "with tls.identity, clients without a certificate are refused")

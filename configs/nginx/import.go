@@ -45,11 +45,12 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 func nothing(file string, streams []*directive, notes []convert.Note) error {
 	switch {
 	case len(notes) > 0 && len(streams) > 0:
-		return fmt.Errorf("%s: %w: no server of stream {} could be carried over", file, convert.ErrNothing)
+		return fmt.Errorf("%s: %w: no server in stream {} could be imported", file, convert.ErrNothing)
 	case len(streams) > 0:
 		return fmt.Errorf("%s: %w: stream {} has no server", file, convert.ErrNothing)
 	}
-	return fmt.Errorf("%s: %w: it has no server that only passes clients on: no stream {} block, grpc_pass or proxy_pass that mqedge can replace", file, convert.ErrNothing)
+	return fmt.Errorf("%s: %w: the file has no stream {} block, and no server with a grpc_pass or proxy_pass that mqedge can replace",
+		file, convert.ErrNothing)
 }
 
 // importer collects the result.
@@ -123,7 +124,7 @@ func (im *importer) readUpstreams(block *directive) {
 		case len(u.args) != 1 || u.block == nil:
 			// The audit reports it.
 		case im.blocks[u.args[0]] != nil:
-			im.blocks[u.args[0]].risk("nginx does not allow it twice, and the one in line %d is not imported", u.line)
+			im.blocks[u.args[0]].risk("nginx does not allow two upstreams with this name, and the one on line %d is not imported", u.line)
 		default:
 			im.blocks[u.args[0]] = u
 		}

@@ -59,17 +59,17 @@ func TestAnInvalidConfigurationIsReportedWithItsPlace(t *testing.T) {
 		"stream {}\n}\n":                                       `nginx.conf:2: this is not an nginx configuration: unexpected "}"`,
 		"stream {};\n":                                         `nginx.conf:1: this is not an nginx configuration: unexpected ";"`,
 		"\n; stream {}\n":                                      `nginx.conf:2: this is not an nginx configuration: unexpected ";"`,
-		"stream":                                               "nginx.conf:1: this is not an nginx configuration: it ends within a directive",
+		"stream":                                               "nginx.conf:1: this is not an nginx configuration: the file ends in the middle of a directive",
 		strings.Repeat("a {", 200):                             "nested more than 100 deep",
 		"include nowhere.conf;":                                "nowhere.conf: cannot read the file: no such file or directory",
 		"http { server { location / { include nowhere.conf; grpc_pass a:1; } } }": "nginx.conf:1: include: ",
 		"stream { include nowhere.conf; server { listen 1; proxy_pass a:1; } }":   "nginx.conf:1: include: ",
 		"\ninclude nowhere.conf;\ninclude not.conf;":                              "nginx.conf:3: include: ",
 		"include nginx.conf;":                   "include cycle",
-		"":                                      "nginx.conf: there is nothing to import: it has no server that only passes clients on",
-		"http { server { listen 80; } }":        "it has no server that only passes clients on",
+		"":                                      "nginx.conf: there is nothing to import: the file has no stream {} block",
+		"http { server { listen 80; } }":        "the file has no stream {} block",
 		"stream {}":                             "stream {} has no server",
-		"stream { server { listen 1; } }":       "no server of stream {} could be carried over",
+		"stream { server { listen 1; } }":       "no server in stream {} could be imported",
 		"\x7fELF\x00\x01\x02":                   "this is not an nginx configuration",
 		"listeners:\n  mqtts: {bind: \":1\"}\n": "this is not an nginx configuration",
 	} {
@@ -99,7 +99,7 @@ func TestMissingFilesMatterOnlyWhereSomethingIsImported(t *testing.T) {
 	} {
 		text = strings.NewReplacer("SERVER", "server { listen 1883; proxy_pass 10.0.0.1:1883; }", "UPGRADE", "proxy_set_header Upgrade $http_upgrade;").Replace(text)
 		_, err := importText(t, text, convert.Options{})
-		if (err != nil) != needed || err != nil && !strings.Contains(err.Error(), "copy it here, or import what `nginx -T` prints") {
+		if (err != nil) != needed || err != nil && !strings.Contains(err.Error(), "copy it to this host, or import the output of `nginx -T`") {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

@@ -46,21 +46,21 @@ func (im *importer) listens(server *directive) []listen {
 
 func (im *importer) listen(d *directive) (l listen, ok bool) {
 	if len(d.args) == 0 {
-		im.stricter(d, "has no address: left out")
+		im.stricter(d, "left out, because it has no address")
 		return listen{}, false
 	}
 	l.from = d
 	if strings.HasPrefix(d.args[0], "unix:") {
-		im.stricter(d, "mqedge does not listen on unix sockets: left out")
+		im.stricter(d, "left out, because mqedge does not listen on Unix sockets")
 		return listen{}, false
 	}
 	if slices.Contains(d.args[1:], "udp") || slices.Contains(d.args[1:], "quic") {
-		im.stricter(d, "mqedge has neither UDP nor QUIC: left out, keep nginx for it")
+		im.stricter(d, "left out, because mqedge supports neither UDP nor QUIC: keep nginx for it")
 		return listen{}, false
 	}
 	l.binds = listenBinds(d)
 	if l.binds == nil {
-		im.stricter(d, "%s is not an address with a port, or has more than 256 ports: left out", convert.Shown(d.args[0]))
+		im.stricter(d, "left out, because %s is not an address with a port, or has more than 256 ports", convert.Shown(d.args[0]))
 		return listen{}, false
 	}
 	l.only6 = strings.HasPrefix(l.binds[0], "[::]:")
@@ -87,29 +87,29 @@ func (im *importer) listenOption(l *listen, option string) {
 		l.first = true
 	case "http2": // always used for calls
 	case "rcvbuf", "sndbuf", "fastopen", "setfib", "accept_filter", "multipath", "spdy":
-		im.note(l.from, "%s: left out, mqedge has nothing like it", convert.Shown(option))
+		im.note(l.from, "%s is skipped, because mqedge has no equivalent", convert.Shown(option))
 	default:
-		l.from.risk("mqedge does not know the parameter %s, and it may be what keeps clients out", convert.Shown(option))
+		l.from.risk("the importer does not know the parameter %s, and it may restrict access", convert.Shown(option))
 	}
 }
 
 // soKeepalive parses on, off, or IDLE:INTERVAL:COUNT, of which each part may be missing.
 func (im *importer) soKeepalive(d *directive, value string) time.Duration {
-	const ofLinux = 2 * time.Hour
+	const kernelKeepAlive = 2 * time.Hour
 	idle, rest, parts := strings.Cut(value, ":")
 	switch {
 	case value == "on" || parts && idle == "":
-		return ofLinux
+		return kernelKeepAlive
 	case value == "off":
 		return 0
 	}
 	t, ok := parseTime(idle)
 	if !parts || !ok || t < time.Second {
-		im.note(d, "so_keepalive=%s is not understood: left out", convert.Shown(value))
+		im.note(d, "so_keepalive=%s is skipped, because the value is not valid", convert.Shown(value))
 		return 0
 	}
 	if strings.Trim(rest, ":") != "" {
-		im.note(d, "so_keepalive: the time is kept; mqedge chooses the interval and the number of the probes, four of at most 15 s")
+		im.note(d, "only the idle time of so_keepalive is imported; mqedge sends four probes, at most 15 s apart")
 	}
 	return min(t, 9*time.Hour)
 }
@@ -175,7 +175,8 @@ func (im *importer) claim(kind []listen) []string {
 		case len(l.binds) > 0 && im.redirecting[l.binds[0]]:
 			other = ", and its clients are redirected to https"
 		case l.ssl && l.from.section() == inStream:
-			other = "; if the servers differ in their certificates only, add these to tls.certificates there: they are chosen by SNI"
+			other = "; if the servers differ only in their certificates, add these certificates to tls.certificates of that listener, " +
+				"which selects one by SNI"
 		}
 		for _, bind := range l.binds {
 			all = append(all, convert.Bind{Address: bind, At: l.from.place(), Else: other})

@@ -120,7 +120,8 @@ func (im *importer) readAccess(s *site) {
 		}
 		for _, name := range []string{"limit_conn", "set_real_ip_from", "real_ip_header"} {
 			if found := r.location.inherited(name); found != nil && found[0].parent.name == "location" {
-				found[0].risk("mqedge has this setting for a whole listener and not for one path, so the clients that it keeps out are served")
+				found[0].risk("in mqedge this setting applies to a whole listener and not to one path, so clients that it keeps out are " +
+					"served")
 			}
 		}
 		var own access
@@ -130,7 +131,8 @@ func (im *importer) readAccess(s *site) {
 		}
 		s.routes[i].access = &own
 		if !im.replaces(s.server) && slices.ContainsFunc(s.listens, func(l listen) bool { return l.proxy }) {
-			r.location.risk("nginx compares the rules of this location with the load balancer's address, and mqedge with the address in the PROXY header")
+			r.location.risk("nginx applies the access rules of this location to the load balancer's address, but mqedge applies them to " +
+				"the address in the PROXY header")
 		}
 	}
 }

@@ -69,11 +69,11 @@ func (im *importer) refuseIPv4(kind []listen, l *configs.Listener) {
 		switch {
 		case !k.only6 || withIPv4 || !slices.Contains(l.Bind, k.binds[0]):
 		case l.ProxyProtocol != nil || l.WebSocket.TrustForwarded != nil || slices.ContainsFunc(kind, func(other listen) bool { return !strings.HasPrefix(other.binds[0], "[") }):
-			im.looser(k.from, "%s also accepts IPv4 clients in mqedge, unless you write the host's own IPv6 address", k.binds[0])
+			im.looser(k.from, "in mqedge, %s also accepts IPv4 clients, unless you bind to the host's own IPv6 address", k.binds[0])
 		default:
 			ipv4, _ := convert.Prefix("0.0.0.0/0")
 			l.Deny = convert.From(append(l.Deny, ipv4)...).Prefixes()
-			im.note(k.from, "%s includes IPv4 in mqedge, so deny refuses those clients", k.binds[0])
+			im.note(k.from, "in mqedge, %s also accepts IPv4 clients, so a deny rule is added to refuse them", k.binds[0])
 		}
 	}
 }

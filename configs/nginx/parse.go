@@ -204,7 +204,7 @@ func (r *reader) errors(payload *crossplane.Payload, root *directive) error {
 			}
 			remedy := ""
 			if strings.Contains(p.What, "cannot read the file") {
-				remedy = ": copy it here, or import what `nginx -T` prints on its host"
+				remedy = ": copy it to this host, or import the output of `nginx -T` from the original host"
 			}
 			errs = append(errs, fmt.Errorf("%s:%d: include: %s%s", *p.File, *p.Line, p.What, remedy))
 		}
@@ -282,7 +282,7 @@ func (r *reader) read(file string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: cannot read the file: %w", file, cause(err))
 	}
 	if r.size += int64(len(data)); r.size > maxSize {
-		return nil, fmt.Errorf("%s: with this the configuration has more than %d MiB: is it one?", file, maxSize>>20)
+		return nil, fmt.Errorf("%s: with this file the configuration exceeds the maximum of %d MiB", file, maxSize>>20)
 	}
 	return configs.Text(data), nil
 }
@@ -341,7 +341,7 @@ func wellFormed(file string, data []byte) error {
 		}
 	}
 	if words > 0 || depth > 0 {
-		return fmt.Errorf("%s:%d: this is not an nginx configuration: it ends within a directive", file, line)
+		return fmt.Errorf("%s:%d: this is not an nginx configuration: the file ends in the middle of a directive or block", file, line)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func isPlainPath(path string) bool {
 // readPaths sets the paths of a route. If mqedge cannot compare them as nginx does, it returns the risk. alone means that no other location
 // passes requests on.
 func (im *importer) readPaths(r *webRoute, alone bool) (risk string) {
-	const unlike = "mqedge cannot compare paths as this location does, so requests may take a route with other rules"
+	const unlike = "mqedge cannot match paths as this location does, so requests may take a route with other rules"
 	modifier, path := r.modifier(), r.written()
 	switch {
 	case r.isExpression():
@@ -80,9 +80,10 @@ func (im *importer) readExpression(r *webRoute, alone bool) bool {
 	case ignoresCase && (r.pass == nil || !alone):
 		return false
 	case ignoresCase:
-		im.stricter(r.location, "mqedge compares paths with their case: only %s is served", convert.Shown(strings.Join(paths, ", ")))
+		im.stricter(r.location, "mqedge matches paths case-sensitively, so only %s is served", convert.Shown(strings.Join(paths, ", ")))
 	case r.refuses && (!exact || expression != r.written()):
-		im.stricter(r.location, "mqedge has only patterns with *: all of %s is refused", convert.Shown(strings.Join(paths, ", ")))
+		im.stricter(r.location, "mqedge supports only * wildcards, so everything that matches %s is refused",
+			convert.Shown(strings.Join(paths, ", ")))
 	}
 	return exact || r.refuses
 }
@@ -109,7 +110,7 @@ func (im *importer) readURI(r *webRoute) (risk string) {
 			r.addPath = uri
 		}
 	case r.mqtt: // A broker serves one path.
-		im.stricter(r.pass, "mqedge passes on the path that clients ask for: it must be the one that EMQX expects, /mqtt by default")
+		im.stricter(r.pass, "mqedge forwards the client's path unchanged, so clients must use the path that EMQX expects, /mqtt by default")
 	default:
 		return "mqedge cannot replace the path in this way, so clients could reach other paths of the endpoints"
 	}
@@ -175,7 +176,8 @@ func beforeExpressions(routes []webRoute) map[*directive]bool {
 				continue
 			}
 			if early[r.location] = true; r.pass != nil {
-				r.location.risk("nginx tries the locations with ~ before this one and mqedge does not, so their rules are lost below %s", convert.Shown(r.written()))
+				r.location.risk("nginx tries regular expression locations before this one, but mqedge does not, so their rules are lost "+
+					"below %s", convert.Shown(r.written()))
 			}
 		}
 	}

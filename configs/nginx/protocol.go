@@ -33,7 +33,7 @@ func (im *importer) protocolOf(s *directive, to []destination, l *configs.Listen
 		return "mqtt", "" // which has these
 	}
 	if why == convert.TLSPassed && im.protocol == "mqtt" {
-		im.note(s, "its TLS does not end here, so it stays protocol tcp: mqedge could not read what clients say")
+		im.note(s, "this server passes TLS through, so it keeps protocol tcp: mqedge cannot read MQTT inside the encrypted stream")
 	}
 	return protocol, why
 }

@@ -43,7 +43,7 @@ func (im *importer) redirectListener(server *directive, kind []listen) {
 		return
 	}
 	if why := im.access(server, kind[0], &l, comments); why != "" {
-		im.stricter(kind[0].from, "left out, as %s", why)
+		im.stricter(kind[0].from, "left out, because %s", why)
 		return
 	}
 	l.TCP = kind[0].tcp(comments)
@@ -55,11 +55,13 @@ func (im *importer) redirectListener(server *directive, kind []listen) {
 func (im *importer) noteRedirect(server *directive) {
 	d := toHTTPS(server)
 	if !d.keepsURL() {
-		im.note(d, "mqedge keeps the host and the path that a client asks for, and removes the port: %s is not carried over", convert.Shown(d.args[len(d.args)-1]))
+		im.note(d, "the redirect target %s is not imported: mqedge redirects to the host and path of the request, without the port",
+			convert.Shown(d.args[len(d.args)-1]))
 	}
 	for _, location := range locations(server) {
 		if !slices.Contains(location.block, d) {
-			im.stricter(location, "mqedge serves no files: its requests are redirected, too; if certificates are renewed by them, that fails now: set tls.acme, or let certbot use DNS")
+			im.stricter(location, "mqedge serves no files, so requests for this location are redirected too; if it serves ACME "+
+				"challenges, certificate renewal will fail: set tls.acme, or let certbot use the DNS challenge")
 		}
 	}
 }

@@ -60,11 +60,11 @@ func (im *importer) destinations(server *directive) (all []destination, why stri
 	for i, d := range failed {
 		switch {
 		case !convert.Unconditional(d.conditions):
-			im.stricter(d.from, "left out, as %s: its clients are refused", reasons[i])
+			im.stricter(d.from, "left out, because %s; its clients are refused", reasons[i])
 		case d.port != 0:
-			im.stricter(d.from, "left out, as %s: there is no listener for this port", reasons[i])
+			im.stricter(d.from, "left out, because %s; this port gets no listener", reasons[i])
 		case d.to != "":
-			im.stricter(d.from, "left out, as %s: clients that take no route are refused", reasons[i])
+			im.stricter(d.from, "left out, because %s; clients that match no route are refused", reasons[i])
 		}
 	}
 	return all, ""
@@ -103,16 +103,18 @@ func (im *importer) lead(s *directive, to []destination, l *configs.Listener) {
 		case convert.Unconditional(d.conditions):
 			rest = d.target
 		case key != "" && key != "sni" && im.on(s, "mqtt_preread", false):
-			im.looser(d.from, "with protocol %s mqedge does not read the %s, so these clients go where others go", l.Protocol, key)
+			im.looser(d.from, "with protocol %s, mqedge does not read the %s, so these clients are routed like all others", l.Protocol, key)
 		case key != "":
-			im.note(d.from, "clients of %s have no %s that mqedge or nginx could read: left out, nobody goes there", l.Bind[0], key)
+			im.note(d.from, "skipped, because clients of %s have no %s that mqedge or nginx could read, so this entry never matches",
+				l.Bind[0], key)
 		default:
 			routes = append(routes, d)
 			l.Routes = append(l.Routes, d.conditions)
 		}
 	}
 	if l.ReadsServerNames() && !im.on(s, "ssl_preread", false) {
-		im.looser(s.named("proxy_pass")[0], "without ssl_preread nginx sends everybody to the default, but mqedge reads server names, so clients reach the other upstreams")
+		im.looser(s.named("proxy_pass")[0], "without ssl_preread, nginx sends all clients to the default, but mqedge reads server names, "+
+			"so clients can reach the other upstreams")
 	}
 	for i, d := range routes { // when it is known whether they go by server names
 		if d.target != nil {

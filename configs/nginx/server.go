@@ -11,23 +11,24 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-const nginxs = "nginx's default"
+const nginxDefault = "nginx's default"
 
 // server adds a listener for each kind of listen directive of a server.
 func (im *importer) server(s *directive) {
 	kinds := im.listens(s)
 	to, why := im.destinations(s)
 	if to == nil {
-		im.stricter(s, "left out, as %s", why)
+		im.stricter(s, "left out, because %s", why)
 		return
 	}
 	if len(kinds) == 0 {
-		im.stricter(s, "left out, as it has no listen that mqedge can have")
+		im.stricter(s, "left out, because it has no listen directive that mqedge supports")
 		return
 	}
 	if !slices.ContainsFunc(kinds, func(l listen) bool { return l.ssl }) {
 		for _, d := range s.named("ssl_certificate") {
-			im.note(d, "listen has no ssl, so TLS does not end here, and nginx passes on what comes: write tls.certificates if that is not meant")
+			im.note(d, "skipped, because no listen directive has ssl, so nginx does not terminate TLS here; if it should, set "+
+				"tls.certificates")
 		}
 	}
 	if slices.ContainsFunc(to, func(d destination) bool { return d.port != 0 }) {
@@ -47,7 +48,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	if kind[0].ssl {
 		tls, why := im.tls(s, comments)
 		if tls == nil {
-			im.stricter(from, "left out, as %s", why)
+			im.stricter(from, "left out, because %s", why)
 			return
 		}
 		l.TLS = tls
@@ -57,7 +58,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		return
 	}
 	if why := im.access(s, kind[0], &l, comments); why != "" {
-		im.stricter(from, "left out, as %s", why)
+		im.stricter(from, "left out, because %s", why)
 		return
 	}
 	l.TCP = kind[0].tcp(comments)
@@ -74,7 +75,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		comments[".idle_timeout"] = strings.TrimPrefix(comments[".idle_timeout"]+", for clients without keepalive", ", ")
 	}
 	if im.lead(s, to, &l); l.Upstream == "" && l.Routes == nil {
-		im.stricter(from, "left out, as it would lead nowhere")
+		im.stricter(from, "left out, because it has no upstream that can be imported")
 		return
 	}
 	im.refuseIPv4(kind, &l)
@@ -86,14 +87,14 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 func (im *importer) orDefault(s *directive, name string, normal time.Duration, at string, comments map[string]string) time.Duration {
 	value, d := im.duration(s, name, normal)
 	if d == nil {
-		comments[at] = nginxs
+		comments[at] = nginxDefault
 	}
 	return value
 }
 
 // tcp sets what the kernel does about a client that is gone: probes after a time, if so_keepalive asks for them, and nothing else.
 func (l listen) tcp(comments map[string]string) configs.TCP {
-	comments[".tcp"] = "nginx leaves this to the kernel: 15 minutes"
+	comments[".tcp"] = "as in nginx, the kernel's timeout of about 15 minutes applies"
 	return configs.TCP{KeepAlive: l.keepalive}
 }
 
@@ -106,7 +107,8 @@ func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
 	if u.HashKey == "sni" && !l.HasServerNames() {
 		u.HashKey = "source_ip"
 		for _, d := range t.from.named("hash") {
-			im.note(d, "mqedge knows the server name only of TLS that ends in it, from a PROXY header, or with routes that go by sni: clients of %v go by their address", s)
+			im.note(d, "mqedge knows the server name only if it terminates TLS, gets a PROXY header or has sni routes, so clients of the "+
+				"server at %v are hashed on their address", s)
 		}
 	}
 	if u.SendProxy = im.sendProxy(s); l.TLS != nil && l.TLS.Identity != "" {
@@ -172,13 +174,13 @@ func (im *importer) tries(s *directive, next string, comments map[string]string)
 		d.risk("%s is not a number, so all endpoints are tried", convert.Shown(text))
 	}
 	if limit := im.one(s, next+"_timeout"); limit != nil && strings.Trim(limit.args[0], "0smhdwMy") != "" {
-		im.note(limit, "mqedge has no limit for all tries together: tries times connect_timeout is the longest it can take")
+		im.note(limit, "mqedge has no time limit for all tries together: connecting can take up to tries times connect_timeout")
 	}
 	switch {
 	case im.never(s, next):
 		return 1
 	case n == 0:
-		comments[".tries"] = "all of them, " + nginxs
+		comments[".tries"] = "all endpoints, " + nginxDefault
 	}
 	return n
 }
@@ -195,7 +197,8 @@ func (im *importer) never(s *directive, next string) bool {
 		}
 		for _, when := range d.args {
 			if when != "error" && when != "timeout" && next == "grpc_next_upstream" {
-				im.note(d, "%s: mqedge tries another endpoint where a call surely was not acted on, whatever it failed of", convert.Shown(when))
+				im.note(d, "%s is skipped, because mqedge retries a call on another endpoint whenever it is certain that the call was "+
+					"not processed, whatever the failure", convert.Shown(when))
 			}
 		}
 	}
@@ -218,7 +221,8 @@ func (im *importer) source(s *directive, name string) []string {
 	}
 	address, ok := convert.SourceAddress(d.args[0])
 	if !ok {
-		im.note(d, "%s is not an address to come from: left out, the kernel chooses; several can stand in source_addresses", convert.Shown(d.args[0]))
+		im.note(d, "skipped, because %s is not a usable source address, so the kernel chooses one; to use several addresses, list them "+
+			"in source_addresses", convert.Shown(d.args[0]))
 		return nil
 	}
 	return []string{address}

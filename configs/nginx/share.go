@@ -43,16 +43,20 @@ func (im *importer) forwarders(s *site, first listen) convert.Addresses {
 	var why string
 	switch {
 	case !strings.EqualFold(header, "X-Forwarded-For"):
-		why = "mqedge reads X-Forwarded-For and Forwarded, not " + convert.Shown(header) + ": let the load balancers write one of them, and name them in websocket.trust_forwarded"
+		why = "mqedge reads X-Forwarded-For and Forwarded, not " + convert.Shown(header) + ": make the load balancers send one of these " +
+			"headers, and list them in websocket.trust_forwarded"
 	case first.proxy:
-		why = "behind a PROXY header mqedge uses the address in it: name the load balancers that it has in websocket.trust_forwarded"
+		why = "with proxy_protocol, mqedge treats the address in the PROXY header as the peer: " +
+			"list the load balancers that appear in that header in websocket.trust_forwarded"
 	case trusted.Most():
-		why = "it trusts everybody, so anybody could claim any address: write the load balancers in front into websocket.trust_forwarded"
+		why = "set_real_ip_from trusts every peer, so anybody could claim any address: " +
+			"list only your load balancers in websocket.trust_forwarded"
 	default:
 		return trusted
 	}
 	if slices.ContainsFunc(s.passing(), func(location *directive) bool { return !im.served(location).Not().Empty() }) {
-		im.looser(from, "%s. Until then, allow and deny see the load balancer, so the clients that they refuse are served", why)
+		im.looser(from, "%s. Until then, allow and deny see the load balancer's address, so clients that they should refuse are served",
+			why)
 	} else {
 		im.note(from, "%s", why)
 	}
@@ -79,7 +83,7 @@ func differences(a, b *configs.Listener) string {
 func (im *importer) join(l, other *configs.Listener, from listen) {
 	switch path := other.WebSocket.HealthPath; {
 	case path != "" && l.WebSocket.HealthPath != "" && path != l.WebSocket.HealthPath:
-		im.stricter(from.from, "%s: mqedge has one path for health checks, which is %s here", path, l.WebSocket.HealthPath)
+		im.stricter(from.from, "%s is left out, because a listener has only one health check path, here %s", path, l.WebSocket.HealthPath)
 	default:
 		l.WebSocket.HealthPath = cmp.Or(l.WebSocket.HealthPath, path)
 	}
@@ -100,8 +104,9 @@ func (im *importer) join(l, other *configs.Listener, from listen) {
 			l.TLS.ClientCAFile, l.TLS.ClientCRLFile = other.TLS.ClientCAFile, other.TLS.ClientCRLFile
 		}
 		l.TLS.ClientAuth = "request"
-		im.stricter(from.from, "ssl_verify_client is not the same for all sites at this address: now all clients are asked for a certificate, and only some sites require it, "+
-			"by client_cn in their routes; it must have a common name, and an invalid one is refused everywhere")
+		im.stricter(from.from, "ssl_verify_client differs between the sites at this address, so mqedge requests a certificate from all "+
+			"clients, and some sites require one through client_cn in their routes; the certificate must have a common name, and an "+
+			"invalid one is refused on every site")
 	}
 }
 
@@ -154,16 +159,18 @@ func (m *member) accessOf(r webRoute) access {
 
 // leaveOut adds a note about a site that does more than mqedge can.
 func (im *importer) leaveOut(s *site) {
-	why := "left out, as " + cmp.Or(s.why, "it does more than pass all requests on")
+	why := "left out, because " + cmp.Or(s.why, "it does more than proxy requests")
 	upgrade := slices.IndexFunc(locations(s.server), upgrades)
 	switch {
 	case s.refusedAt != "":
-		im.stricter(s.server, "%s: its clients at %s are refused (404) now; give nginx another address for it, and write that as the upstream of its route, in place of refuse", why, s.refusedAt)
+		im.stricter(s.server, "%s; its clients at %s are refused with 404: move this server to another address in nginx, and replace "+
+			"refuse in its route with an upstream for that address", why, s.refusedAt)
 	case upgrade >= 0:
-		im.stricter(s.server, "%s; mqedge can stand in front of nginx: give this server another address, and write a listener with protocol auto, "+
-			"with a route for location %s to EMQX's WebSocket listener (protocol: mqtt_ws), and one to nginx for all else (protocol: http)",
+		im.stricter(s.server, "%s; to put mqedge in front of nginx, move this server to another address, and add a listener with "+
+			"protocol auto and two routes: one for location %s to EMQX's WebSocket listener (protocol: "+
+			"mqtt_ws), and one to nginx for everything else (protocol: http)",
 			why, convert.Shown(strings.Join(locations(s.server)[upgrade].args, " ")))
 	default:
-		im.stricter(s.server, "%s: keep nginx for it", why)
+		im.stricter(s.server, "%s; keep nginx for it", why)
 	}
 }

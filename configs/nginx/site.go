@@ -217,7 +217,8 @@ func (im *importer) share(sites []*site, key string) (l *configs.Listener, comme
 			m.refused = true
 			continue
 		case i > 0 && s.names.none():
-			im.note(from.from, "left out, as nginx sends nobody here: it has no server_name, and %s gets clients with unknown names", im.Origin(sites[0].server.place()))
+			im.note(from.from, "left out, because nginx sends no requests to this server: "+
+				"it has no server_name, and the default server is the one at %s", im.Origin(sites[0].server.place()))
 			together = together[:len(together)-1]
 			continue
 		}
@@ -228,13 +229,14 @@ func (im *importer) share(sites []*site, key string) (l *configs.Listener, comme
 				different = "the protocol (grpc_pass or proxy_pass)"
 			}
 			if different != "" {
-				why = fmt.Sprintf("%s is not that of %s, and mqedge has one for an address: give it an address of its own", different, im.Origin(first.server.place()))
+				why = fmt.Sprintf("%s differs from that of the server at %s, and mqedge allows only one per address: "+
+					"give this server its own address", different, im.Origin(first.server.place()))
 			}
 		}
 		switch {
 		case why != "":
 			m.refused = true
-			im.stricter(from.from, "left out, as %s; until then its clients are refused", why)
+			im.stricter(from.from, "left out, because %s; until then its clients are refused", why)
 			continue
 		case l == nil:
 			l, comments, first = &own, ownComments, s

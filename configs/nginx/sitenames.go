@@ -32,11 +32,11 @@ func (im *importer) readHostNames(server *directive, open bool) hostNames {
 			case name[0] == '~':
 				n.expressions = append(n.expressions, im.hostExpression(d, name, open)...)
 			case strings.Contains(name, "$"):
-				d.risk("mqedge does not know the name that %s stands for, so its clients get the site for unknown names", convert.Shown(name))
+				d.risk("mqedge cannot resolve the variable in %s, so clients of that name get the default server", convert.Shown(name))
 			case begins && convert.IsHost(beginning):
 				n.beginnings = append(n.beginnings, name)
 			case !convert.IsHost(strings.TrimPrefix(rest, "*.")):
-				im.note(d, "%s is not a name that clients could ask for: left out", convert.Shown(name))
+				im.note(d, "%s is skipped, because it is not a valid host name", convert.Shown(name))
 			case both:
 				n.plain, n.dotted = append(n.plain, rest, "*."+rest), append(n.dotted, rest)
 			default:
@@ -56,12 +56,14 @@ func (im *importer) hostExpression(d *directive, name string, open bool) []strin
 	patterns, exact := convert.Patterns(expression)
 	switch {
 	case patterns == nil || slices.ContainsFunc(patterns, func(p string) bool { return strings.ContainsAny(p, "/: ") }):
-		d.risk("mqedge has only patterns with *, which cannot express %s, so clients with such names get the site for unknown names", convert.Shown(name))
+		d.risk("mqedge supports only * wildcards, which cannot express %s, so clients with such names get the default server",
+			convert.Shown(name))
 		return nil
 	case !exact && open:
-		im.note(d, "%s becomes %s, as mqedge has only patterns with *: this site also gets some unknown names", convert.Shown(name), convert.Shown(strings.Join(patterns, ", ")))
+		im.note(d, "%s becomes %s, because mqedge supports only * wildcards, so this site also gets some names that went to the default "+
+			"server", convert.Shown(name), convert.Shown(strings.Join(patterns, ", ")))
 	case !exact:
-		d.risk("%s becomes %s, as mqedge has only patterns with *, so this site also gets names that nginx sends elsewhere",
+		d.risk("%s becomes %s, because mqedge supports only * wildcards, so this site also gets names that nginx sends elsewhere",
 			convert.Shown(name), convert.Shown(strings.Join(patterns, ", ")))
 	}
 	return patterns

@@ -43,7 +43,7 @@ func (d *directive) syntaxError() string {
 	if !known { // It belongs to another module or version.
 		return d.swallowed(0)
 	}
-	problem := "nginx does not allow it in this block"
+	problem := "nginx does not allow this directive in this block"
 	for _, mask := range masks {
 		switch n := len(d.args); {
 		case mask&placeBit(d.parent) == 0:

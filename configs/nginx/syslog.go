@@ -8,7 +8,7 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-// errorLog imports the first error_log that goes to syslog. Those of stream come before that of the whole file, as in nginx.
+// errorLog imports the first error_log that goes to syslog. A stream-level error_log overrides the top-level one, as in nginx.
 func (im *importer) errorLog(root *directive, streams []*directive) {
 	for _, block := range append(slices.Clone(streams), root) {
 		for _, d := range block.named("error_log") {
@@ -19,7 +19,7 @@ func (im *importer) errorLog(root *directive, streams []*directive) {
 				im.Config.Log.Syslog = im.syslog(d)
 			default:
 				d.translated = true
-				im.note(d, "left out, mqedge sends its messages to one server: see log.syslog")
+				im.note(d, "skipped, because mqedge sends its log to only one syslog server: see log.syslog")
 			}
 		}
 	}
@@ -43,9 +43,9 @@ func (im *importer) syslog(log *directive) *configs.Syslog {
 		case key == "tag":
 			s.Tag = value
 		case key == "severity" && value != "info" && log.name == "access_log":
-			im.note(log, "%s: left out, connections have the severity info", convert.Shown(option))
+			im.note(log, "%s is skipped, because access log lines always have the severity info", convert.Shown(option))
 		case key == "nohostname" && !strings.Contains(log.args[0], "server=unix:"):
-			im.note(log, "nohostname: left out, lines that are sent over the network have the name of the host")
+			im.note(log, "nohostname is skipped, because lines that are sent over the network always include the host name")
 		}
 	}
 	return im.Syslog(log.place(), s)

@@ -15,7 +15,7 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 	certificates, keys := s.inherited("ssl_certificate"), s.inherited("ssl_certificate_key")
 	for i, d := range certificates {
 		if i >= len(keys) {
-			im.stricter(d, "has no ssl_certificate_key: left out")
+			im.stricter(d, "left out, because it has no matching ssl_certificate_key")
 			continue
 		}
 		certificate, ok1 := im.pemFile(d)
@@ -28,7 +28,7 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 		}
 	}
 	if t.Certificates == nil {
-		return nil, "it has no certificate that mqedge can have: write cert_file and key_file for it"
+		return nil, "it has no certificate that mqedge can use: add the listener manually, with cert_file and key_file"
 	}
 	im.versions(s, &t)
 	im.cipherSuites(s, &t, comments)
@@ -50,13 +50,14 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 func (im *importer) pemFile(d *directive) (string, bool) {
 	switch {
 	case len(d.args) != 1 || d.args[0] == "":
-		im.stricter(d, "is not understood, one file is expected: left out")
+		im.stricter(d, "left out, because it needs exactly one file")
 	case strings.Contains(d.args[0], "$"):
-		im.stricter(d, "mqedge knows no variables here: left out; several certificates are chosen by SNI, write each")
+		im.stricter(d, "left out, because mqedge does not support variables here: "+
+			"list each certificate in tls.certificates, which selects one by SNI")
 	case strings.ContainsFunc(d.args[0], convert.Control):
-		im.stricter(d, "holds a control character: left out")
+		im.stricter(d, "left out, because the path contains a control character")
 	case strings.HasPrefix(d.args[0], "data:"), strings.HasPrefix(d.args[0], "engine:"), strings.HasPrefix(d.args[0], "store:"):
-		im.stricter(d, "mqedge reads keys and certificates from PEM files only: left out")
+		im.stricter(d, "left out, because mqedge reads keys and certificates only from PEM files")
 	default:
 		return im.File(d.args[0]), true
 	}
@@ -70,8 +71,8 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	}
 	if len(listed) == 0 {
 		d := s.inherited("ssl_certificate")[0]
-		im.stricter(d, "there is no ssl_protocols: nginx before 1.27.3 takes TLSv1 and TLSv1.1 then, mqedge begins at 1.2: "+
-			`if old devices need less, write tls.min_version: "1.0"`)
+		im.stricter(d, "without ssl_protocols, nginx before 1.27.3 accepts TLSv1 and TLSv1.1, but mqedge requires TLS 1.2 or newer: "+
+			"if old devices need those versions, set tls.min_version: \"1.0\"")
 		return
 	}
 	d := listed[0]
@@ -81,13 +82,13 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	for _, arg := range d.args {
 		i := slices.Index(names, arg)
 		if i < 0 {
-			im.stricter(d, "mqedge does not have %s: left out, devices that know nothing newer are cut off", convert.Shown(arg))
+			im.stricter(d, "mqedge does not support %s, so devices that support nothing newer cannot connect", convert.Shown(arg))
 			continue
 		}
 		on = append(on, i)
 	}
 	if on == nil {
-		im.looser(d, "it names no version that mqedge has, so TLS 1.2 and 1.3 are accepted")
+		im.looser(d, "it lists no version that mqedge supports, so TLS 1.2 and 1.3 are accepted")
 		return
 	}
 	slices.Sort(on)
@@ -98,10 +99,11 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 		t.MaxVersion = versions[last]
 	}
 	if last-first >= len(on) {
-		im.looser(d, "mqedge has a minimum and a maximum version, so those in between are accepted too")
+		im.looser(d, "mqedge only has a minimum and a maximum TLS version, so the versions between the listed ones are accepted too")
 	}
 	if first < 2 {
-		im.note(d, `carried over, but TLS %s is insecure: make tls.min_version "1.2" as soon as no device needs less`, versions[first])
+		im.note(d, "imported, but TLS %s is insecure: set tls.min_version to \"1.2\" as soon as no device needs an older version",
+			versions[first])
 	}
 }
 
@@ -109,9 +111,9 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 func (im *importer) noteCommands(s *directive) {
 	for _, d := range s.inherited("ssl_conf_command") {
 		if len(d.args) > 0 && slices.Contains([]string{"options", "ciphersuites", "cipherstring", "curves", "groups", "signaturealgorithms"}, strings.ToLower(d.args[0])) {
-			im.note(d, "left out, Go's secure defaults apply")
+			im.note(d, "skipped, because mqedge uses its own secure TLS defaults")
 		} else {
-			im.looser(d, "mqedge does not understand OpenSSL's commands, so the clients that this one refuses are accepted")
+			im.looser(d, "mqedge does not support OpenSSL commands, so clients that this command refuses are accepted")
 		}
 	}
 }
@@ -134,7 +136,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	case "", "off":
 		return ""
 	case "optional_no_ca":
-		im.note(d, "mqedge verifies a certificate or asks for none: none is asked for")
+		im.note(d, "mqedge cannot request a client certificate without verifying it, so it requests none")
 		return ""
 	default:
 		return "ssl_verify_client " + convert.Shown(verify) + " is not understood"
@@ -143,7 +145,8 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 	more, trusted := im.word(s, "ssl_trusted_certificate")
 	switch {
 	case file != "" && more != "" && file != more:
-		im.stricter(trusted, "mqedge has one file of CAs, client_ca_file, made of ssl_client_certificate: put both into it, clients of the others are refused")
+		im.stricter(trusted, "mqedge has a single CA file, client_ca_file, which is imported from ssl_client_certificate: "+
+			"add these CAs to that file, or their clients are refused")
 	case file == "":
 		file, from = more, trusted
 	}
@@ -155,7 +158,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 		t.ClientCRLFile = im.File(crl)
 	}
 	if depth := im.one(s, "ssl_verify_depth"); depth != nil {
-		im.note(depth, "mqedge has no limit for the length of a chain: every CA in it has to be valid all the same")
+		im.note(depth, "mqedge does not limit the length of a certificate chain, but it verifies every certificate in the chain")
 	}
 	return ""
 }
@@ -174,17 +177,20 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 	verified := im.on(s, ssl+"_verify", false)
 	switch {
 	case !verified:
-		im.stricter(on, "without %s_verify nginx takes any certificate, mqedge verifies it always: write tls.ca_file, and tls.server_name if the certificate is not for the host of the address", ssl)
+		im.stricter(on, "without %s_verify, nginx accepts any certificate, but mqedge always verifies it: "+
+			"set tls.ca_file in the upstream, and tls.server_name if the certificate is not for the endpoint's host", ssl)
 	case named == nil && t.known:
 		name = t.name // the name that nginx verifies
 	}
 	if crl := im.one(s, ssl+"_crl"); crl != nil && verified {
-		im.looser(crl, "mqedge has no CRL for endpoints, so it connects to one whose certificate is revoked")
+		im.looser(crl, "mqedge does not check revocation lists for endpoints, so it connects to an endpoint even if its certificate is "+
+			"revoked")
 	}
 	if convert.IsHost(name) {
 		u.ServerName = name
 	} else if name != "" {
-		im.note(on, "the name that nginx verifies, %s, is not one of a host: write tls.server_name if the certificate is not for the host of the address", convert.Shown(name))
+		im.note(on, "the name that nginx verifies, %s, is not a host name: "+
+			"set tls.server_name in the upstream if the certificate is not for the endpoint's host", convert.Shown(name))
 	}
 	certificates, keys := s.inherited(ssl+"_certificate"), s.inherited(ssl+"_certificate_key")
 	if len(certificates) > 0 && len(keys) > 0 {
@@ -196,7 +202,7 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 	}
 	for _, d := range s.inherited(ssl + "_server_name") {
 		if !strings.EqualFold(strings.Join(d.args, " "), "on") {
-			im.note(d, "mqedge always sends the name, as SNI")
+			im.note(d, "mqedge always sends the server name (SNI) to endpoints")
 		}
 	}
 	return &u

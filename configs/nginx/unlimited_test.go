@@ -27,7 +27,7 @@ func TestNetworksWithoutALimitOfConnectionsStayWithoutIt(t *testing.T) {
 		}
 		said := false
 		for _, n := range result.Notes {
-			said = said || strings.Contains(n.Text, "does not count by $key")
+			said = said || strings.Contains(n.Text, "cannot count connections by $key")
 		}
 		if lost := want == "0 []"; said != lost {
 			t.Errorf("%s: %v", blocks, result.Notes)

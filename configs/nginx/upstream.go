@@ -32,9 +32,10 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	name := convert.Shown(pass.name)
 	switch {
 	case strings.Contains(to, "$"):
-		return nil, name + " goes by a variable, " + convert.Shown(to) + ", which mqedge does not have: give each address a listener of its own"
+		return nil, name + " depends on the variable in " + convert.Shown(to) + ", which mqedge does not support: " +
+			"use a separate listener for each destination"
 	case strings.HasPrefix(to, "unix:"):
-		return nil, name + " goes to a unix socket, which mqedge does not do: let the server behind it listen on TCP"
+		return nil, name + " points to a Unix socket, which mqedge does not support: make that server listen on TCP"
 	}
 	if u := im.blocks[to]; u != nil {
 		if im.targets[u] == nil {
@@ -43,13 +44,13 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 		pass.upstreams = append(pass.upstreams, u)
 		t := im.targets[u]
 		if len(t.endpoints) == 0 && t.dns == nil {
-			return nil, "upstream " + convert.Shown(to) + " has no server that can be carried over"
+			return nil, "upstream " + convert.Shown(to) + " has no server that can be imported"
 		}
 		return t, ""
 	}
 	address, ok := convert.Address(to)
 	if !ok {
-		return nil, name + " goes to " + convert.Shown(to) + ", which is neither an upstream nor host:port"
+		return nil, name + " points to " + convert.Shown(to) + ", which is neither an upstream nor host:port"
 	}
 	endpoint := configs.DefaultEndpoint()
 	endpoint.Address = address
@@ -82,8 +83,8 @@ func (im *importer) upstream(u *directive, calls bool) *target {
 			continue
 		}
 		if i, is := known[convert.SameAddress(endpoint.Address)]; is {
-			im.note(s, "%s is there already in line %d: its weight is added to that one", endpoint.Address, t.places[i].line)
-			t.endpoints[i].Weight = min(t.endpoints[i].Weight+endpoint.Weight, mostWeight)
+			im.note(s, "%s duplicates the server on line %d, so their weights are added together", endpoint.Address, t.places[i].line)
+			t.endpoints[i].Weight = min(t.endpoints[i].Weight+endpoint.Weight, maxWeight)
 			continue
 		}
 		known[convert.SameAddress(endpoint.Address)] = len(t.endpoints)
@@ -108,14 +109,15 @@ func (im *importer) passive(t *target, judged []configs.Passive) configs.Passive
 	}
 	for i, p := range judged {
 		if p != best {
-			im.note(t.places[i], "max_fails=%d fail_timeout=%s is not that of the other servers: mqedge has one for an upstream, max_fails %d and fail_timeout %s",
+			im.note(t.places[i], "max_fails=%d fail_timeout=%s differs from the other servers, and mqedge has one setting for the whole "+
+				"upstream: max_fails %d and fail_timeout %s",
 				p.MaxFails, p.FailTimeout, best.MaxFails, best.FailTimeout)
 		}
 	}
 	return best
 }
 
-const mostWeight = 65535
+const maxWeight = 65535
 
 // serviceOf returns the name for SRV records, from service=NAME after a host, or "".
 func serviceOf(args []string) string {
@@ -134,24 +136,25 @@ func serviceOf(args []string) string {
 
 func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passive, ok bool) {
 	if len(s.args) == 0 {
-		im.stricter(s, "has no address: left out")
+		im.stricter(s, "left out, because it has no address")
 		return e, p, false
 	}
 	text := s.args[0]
 	if strings.HasPrefix(text, "unix:") {
-		im.stricter(s, "mqedge does not connect to unix sockets: left out, let the server listen on TCP")
+		im.stricter(s, "left out, because mqedge does not connect to Unix sockets: make the server listen on TCP")
 		return e, p, false
 	}
 	e, p = configs.DefaultEndpoint(), nginxPassive()
 	if name := serviceOf(s.args); name != "" {
-		im.stricter(s, "left out, as mqedge asks for one name in an upstream: write the endpoints of %s", convert.Shown(name))
+		im.stricter(s, "left out, because mqedge resolves only one DNS name per upstream: add the servers of %s to endpoints",
+			convert.Shown(name))
 		return e, p, false
 	}
 	if s.parent.section() == inHTTP {
 		text = withPort(text, false)
 	}
 	if e.Address, ok = convert.Address(text); !ok {
-		im.stricter(s, "%s is not host:port: left out", convert.Shown(text))
+		im.stricter(s, "left out, because %s is not host:port", convert.Shown(text))
 		return e, p, false
 	}
 	for _, option := range s.args[1:] {
@@ -168,10 +171,10 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 			}
 			switch key {
 			case "weight":
-				if n > mostWeight {
-					im.note(s, "weight=%d is more than mqedge takes: it is %d now", n, mostWeight)
+				if n > maxWeight {
+					im.note(s, "weight=%d exceeds mqedge's maximum, so it is lowered to %d", n, maxWeight)
 				}
-				e.Weight = min(n, mostWeight)
+				e.Weight = min(n, maxWeight)
 			case "max_fails":
 				p.MaxFails = n
 			default:
@@ -181,7 +184,7 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 			if t, ok := parseTime(value); ok && t > 0 {
 				p.FailTimeout = t
 			} else {
-				im.note(s, "%s is not a time that mqedge can take: it is %s", convert.Shown(option), p.FailTimeout)
+				im.note(s, "%s is not a duration that mqedge accepts, so %s is used instead", convert.Shown(option), p.FailTimeout)
 			}
 		case "backup":
 			e.Backup = true
@@ -190,16 +193,19 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 			if _, err := netip.ParseAddr(host); err == nil {
 				continue // nothing to resolve
 			}
-			im.note(s, "resolve: the name is one endpoint, resolved at every connection; with dns: {name: %s, port: %s} in place of it each of its addresses is one", host, port)
+			im.note(s, "despite resolve, this name becomes a single endpoint, because only one name per upstream can be expanded; to get "+
+				"an endpoint for each of its addresses, use dns: {name: %s, port: %s} for it instead", host, port)
 		case "route":
-			im.note(s, "%s: left out, mqedge has no sticky routes", convert.Shown(option))
+			im.note(s, "%s is skipped, because mqedge has no sticky routes", convert.Shown(option))
 		case "down", "drain":
-			im.note(s, "it is down: left out; add it to endpoints once it is back (`mqedge drain` takes one out while running)")
+			im.note(s, "left out, because it is marked down or drain: "+
+				"add it to endpoints when it is back (`mqedge drain` takes an endpoint out of service at runtime)")
 			return e, p, false
 		case "slow_start":
-			im.note(s, "%s: mqedge has a rate instead, such as slow_start: {connects_per_second: 50, for: 30s} of the upstream", convert.Shown(option))
+			im.note(s, "%s is skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
+				"set it in the upstream, such as slow_start: {connects_per_second: 50, for: 30s}", convert.Shown(option))
 		default:
-			s.risk("mqedge does not know the parameter %s, and it may be what keeps clients away from this endpoint", convert.Shown(option))
+			s.risk("the importer does not know the parameter %s, and it may keep clients away from this endpoint", convert.Shown(option))
 		}
 	}
 	return e, p, true
@@ -218,13 +224,13 @@ func (im *importer) balance(u *directive, t *target, calls bool) {
 	case len(u.named("random")) > 0:
 		t.balance = "random_two"
 		if d := u.named("random")[0]; len(d.args) == 0 || d.args[0] != "two" {
-			im.note(d, "one at random: mqedge takes the better of two, random_two, which is at least as even")
+			im.note(d, "imported as random_two, which picks the less loaded of two random endpoints and balances at least as evenly")
 		} else if len(d.args) > 1 && d.args[1] != "least_conn" {
-			im.note(d, "%s: mqedge takes the one with fewer connections of two", convert.Shown(d.args[1]))
+			im.note(d, "%s is skipped, because random_two always picks the endpoint with fewer connections", convert.Shown(d.args[1]))
 		}
 	case len(u.named("least_time")) > 0:
 		t.balance = "least_conn"
-		im.note(u.named("least_time")[0], "mqedge does not go by time: least_conn is written instead")
+		im.note(u.named("least_time")[0], "mqedge does not balance by response time, so least_conn is used instead")
 	case len(u.named("ip_hash")) > 0:
 		t.balance, t.hashKey = "hash", "source_ip"
 	}
@@ -232,7 +238,7 @@ func (im *importer) balance(u *directive, t *target, calls bool) {
 
 func (im *importer) hash(d *directive, t *target) {
 	if len(d.args) == 0 {
-		im.note(d, "goes by nothing: left out")
+		im.note(d, "skipped, because it has no key to hash on")
 		return
 	}
 	t.balance = "hash"
@@ -248,14 +254,17 @@ func (im *importer) hash(d *directive, t *target) {
 	default:
 		if key := im.scripted(variable(d.args[0])); key != "" {
 			t.hashKey = key
-			im.note(d, "carried over as hash_key %s, as a script seems to read that: mqedge reads CONNECT by itself; clients change their server once, when you switch", key)
+			im.note(d, "imported as hash_key %s, because the script seems to read that field and mqedge reads CONNECT itself; clients "+
+				"may move to another server once, when you switch to mqedge", key)
 			return
 		}
 		t.balance = "least_conn"
-		im.note(d, "mqedge does not hash by %s, only by client_id, username, source_ip or sni: least_conn is written instead", convert.Shown(d.args[0]))
+		im.note(d, "mqedge cannot hash on %s, only on client_id, username, source_ip or sni, so least_conn is used instead",
+			convert.Shown(d.args[0]))
 		return
 	}
-	im.note(d, "carried over, by another function than nginx's, always consistent: clients change their server once, when you switch")
+	im.note(d, "imported as a consistent hash, whose function differs from nginx's, so clients may move to another server once, when you "+
+		"switch to mqedge")
 }
 
 // scripted guesses the meaning of a js_set variable from its name and that of its function.

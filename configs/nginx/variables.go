@@ -62,11 +62,12 @@ func (im *importer) choices(text string, from *directive, left *int) (all []choi
 		d.values, d.why = im.values(d.directive)
 	}
 	if d.why != "" {
-		return nil, convert.Shown(from.name) + " goes by " + convert.Shown(text[at[0]:at[1]]) + ", and " + d.why + ": give each address a listener of its own"
+		return nil, convert.Shown(from.name) + " depends on " + convert.Shown(text[at[0]:at[1]]) + ", and " + d.why + ": use a separate " +
+			"listener for each destination"
 	}
 	for _, v := range d.values {
 		if *left--; *left < 0 || len(text) > maxValue {
-			return nil, convert.Shown(from.name) + " has too many values"
+			return nil, convert.Shown(from.name) + " has too many possible values"
 		}
 		whole := text[:at[0]] + v.to + text[at[1]:]
 		if strings.HasPrefix(whole, ":") { // a port without a host
@@ -80,7 +81,8 @@ func (im *importer) choices(text string, from *directive, left *int) (all []choi
 		}
 		for _, c := range inner {
 			if v.conditions.Share != convert.AllClients && c.conditions.Share != convert.AllClients {
-				return nil, convert.Shown(from.name) + " goes by a share of a share, which mqedge does not have: give each address a listener of its own"
+				return nil, convert.Shown(from.name) + " depends on nested split_clients, which mqedge does not support: " +
+					"use a separate listener for each destination"
 			}
 			both, ok := convert.Both(v.conditions, c.conditions)
 			if !ok || v.port != 0 && c.port != 0 && v.port != c.port {
@@ -108,7 +110,7 @@ func (im *importer) values(d *directive) (all []choice, why string) {
 	case d.name == "geo" && (len(d.args) == 1 || isAddress(source)):
 		t.key = "source"
 	case d.name == "geo":
-		return nil, "mqedge does not choose by " + convert.Shown(d.args[0])
+		return nil, "mqedge cannot route by " + convert.Shown(d.args[0])
 	case source == "server_port":
 		t.key = "port"
 	case isAddress(source):
@@ -118,7 +120,7 @@ func (im *importer) values(d *directive) (all []choice, why string) {
 			t.key = im.scripted(source)
 		}
 		if t.key == "" {
-			return nil, "mqedge does not choose by " + convert.Shown(d.args[0])
+			return nil, "mqedge cannot route by " + convert.Shown(d.args[0])
 		}
 	}
 	t.read(d)
@@ -128,7 +130,7 @@ func (im *importer) values(d *directive) (all []choice, why string) {
 // mapped returns the values of a map of a variable that another block sets.
 func (im *importer) mapped(d *directive, inner *definition) (all []choice, why string) {
 	if inner.read && inner.values == nil && inner.why == "" {
-		return nil, "it goes by itself"
+		return nil, "that variable is defined in terms of itself"
 	}
 	if !inner.read {
 		inner.read = true
@@ -141,13 +143,13 @@ func (im *importer) mapped(d *directive, inner *definition) (all []choice, why s
 	for _, e := range d.block {
 		name := unescape(e.name)
 		if len(e.args) != 1 || strings.HasPrefix(name, "~") {
-			return nil, "mqedge does not choose by expressions about " + convert.Shown(d.args[0])
+			return nil, "mqedge cannot route by regular expressions on " + convert.Shown(d.args[0])
 		}
 		results[strings.TrimPrefix(name, `\`)] = e
 	}
 	for _, c := range inner.values {
 		if strings.Contains(c.to, "$") {
-			return nil, "mqedge does not choose by " + convert.Shown(c.to)
+			return nil, "mqedge cannot route by " + convert.Shown(c.to)
 		}
 		e := cmp.Or(results[c.to], results["default"])
 		if c.to, c.from = "", d; e != nil {
@@ -232,7 +234,7 @@ func (t *table) read(d *directive) {
 }
 
 func (t *table) skip(e *directive, format string, args ...any) {
-	e.risk(format+", so its clients take the next entry that is for them, or the default", args...)
+	e.risk(format+", so its clients get the next matching entry, or the default", args...)
 }
 
 // impossible reports whether no client sends such a text. Client ids and user names can have any characters.
@@ -246,9 +248,9 @@ func (t *table) noteCase(d *directive, name, to string) {
 	switch {
 	case t.key == "sni" || !ignored || strings.ToLower(name) == strings.ToUpper(name):
 	case to == "":
-		d.risk("nginx ignores case here and mqedge does not, so a %s that is refused is served in another spelling", t.key)
+		d.risk("nginx ignores case here, but mqedge does not, so a refused %s is served if its case differs", t.key)
 	default:
-		t.note(d, "nginx ignores case here, mqedge does not: write each spelling that clients use into %s of the routes", t.key)
+		t.note(d, "nginx ignores case here, but mqedge does not: list each spelling that clients use in the routes' %s", t.key)
 	}
 }
 
@@ -265,9 +267,10 @@ func (t *table) name(e *directive, name, to string, hostnames bool) {
 	case hostnames && begins && !strings.Contains(beginning, "*"):
 		t.beginnings = append(t.beginnings, convert.Entry[string]{Key: name, To: to})
 	case strings.Contains(plain, "*") || plain != name && !hostnames:
-		t.note(e, "left out: nginx compares this with names as it is, so nobody meets it; `hostnames;` in the map would make * a wildcard")
+		t.note(e, "skipped, because nginx compares this entry literally, so no client matches it; `hostnames;` in the map would make * a "+
+			"wildcard")
 	case strings.ContainsFunc(name, convert.Control) || t.impossible(name):
-		t.note(e, "left out: it is not a name that clients could send")
+		t.note(e, "skipped, because no client can send this name")
 	default:
 		t.names = append(t.names, convert.Entry[string]{Key: name, To: to})
 	}
@@ -281,12 +284,14 @@ func (t *table) expression(e *directive, name, to string) {
 	patterns, exact := convert.Patterns(expression)
 	switch {
 	case patterns == nil || slices.ContainsFunc(patterns, t.impossible):
-		t.skip(e, "mqedge has only patterns with *, which cannot express this")
+		t.skip(e, "mqedge supports only * wildcards, which cannot express this regular expression")
 		return
 	case !exact && t.refuses && to != "":
-		e.risk("mqedge has only patterns with *, and %s also serves clients that nginx refuses", convert.Shown(strings.Join(patterns, ", ")))
+		e.risk("mqedge supports only * wildcards, and %s also matches clients that nginx refuses",
+			convert.Shown(strings.Join(patterns, ", ")))
 	case !exact:
-		t.note(e, "mqedge has only patterns with *: it is %s now, which is for more texts than this", convert.Shown(strings.Join(patterns, ", ")))
+		t.note(e, "mqedge supports only * wildcards, so this becomes %s, which matches more than the regular expression",
+			convert.Shown(strings.Join(patterns, ", ")))
 	}
 	if last := len(t.expressions) - 1; last >= 0 && t.expressions[last].to == to {
 		patterns = append(patternsOf(t.key, t.expressions[last].conditions), patterns...)
@@ -345,7 +350,7 @@ func (t *table) shares(d *directive) (all []choice, why string) {
 		if e.name != "*" {
 			var ok bool
 			if share, ok = percent(e.name); !ok || share > left {
-				return nil, convert.Shown(e.name) + " is not a share"
+				return nil, convert.Shown(e.name) + " is not a valid percentage"
 			}
 		}
 		c := choice{conditions: convert.AnyClient(), to: e.args[0], from: e}
@@ -361,7 +366,8 @@ func (t *table) shares(d *directive) (all []choice, why string) {
 
 func (t *table) noted(d *directive, all []choice) []choice {
 	if len(all) > 0 {
-		t.note(d, "carried over as shares of the client ids, which are the same on every edge: they are as large as in nginx, and have other clients")
+		t.note(d, "imported as routes with share, which splits clients by client id in the same way on every edge; the percentages are "+
+			"the same as in nginx, but individual clients may get another upstream")
 	}
 	return all
 }

@@ -18,7 +18,7 @@ func TestVariablesThatContainThemselvesDoNotKeepTheImportBusy(t *testing.T) {
 	text.WriteString("} server { listen 443; ssl_preread on; proxy_pass $a; } server { listen 1883; proxy_pass 10.0.0.1:1883; } }")
 	result, err := importText(t, text.String(), convert.Options{})
 	must.Succeed(t, err)
-	if len(result.Config.Listeners) != 1 || !strings.Contains(fmt.Sprint(result.Notes), "has too many values") {
+	if len(result.Config.Listeners) != 1 || !strings.Contains(fmt.Sprint(result.Notes), "has too many possible values") {
 		t.Errorf("%s\n%v", result.YAML, result.Notes)
 	}
 }

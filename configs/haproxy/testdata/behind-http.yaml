@@ -1,8 +1,8 @@
-# Made from behind-http.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from behind-http.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # HAProxy logs no connections either; "-" is stdout
+  path: "" # HAProxy does not log connections either; "-" is stdout
 
 listeners:
   ws: # behind-http.cfg:11
@@ -11,7 +11,7 @@ listeners:
     upstream: emqx_ws
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
     deny: [198.51.100.0/24]
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.0/8], health_path: /health}
 
   ws_8085: # behind-http.cfg:18
@@ -20,7 +20,7 @@ listeners:
     upstream: emqx_ws
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
     deny: [203.0.113.0/24]
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.0/8], health_path: /alb}
 
   ws_8086: # behind-http.cfg:26
@@ -28,7 +28,7 @@ listeners:
     protocol: mqtt_ws
     upstream: emqx_ws
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [127.0.0.0/8]}
 
   ws_8087: # behind-http.cfg:33
@@ -39,7 +39,7 @@ listeners:
       X-Client: $remote_addr
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {health_path: /health}
 
   ws_8088: # behind-http.cfg:39
@@ -48,7 +48,7 @@ listeners:
     upstream: emqx_ws
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {health_path: /health}
 
 upstreams:

@@ -1,5 +1,5 @@
-# Made from compose.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from compose.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 listeners:
   http: # compose.cfg:42
@@ -9,7 +9,7 @@ listeners:
     idle_timeout: 600s # compose.cfg:20
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt: # compose.cfg:26
     bind: 0.0.0.0:1883
@@ -17,7 +17,7 @@ listeners:
     idle_timeout: 600s # compose.cfg:20, for clients without keepalive
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtts: # compose.cfg:34
     bind: 0.0.0.0:8883
@@ -27,11 +27,11 @@ listeners:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 600s # compose.cfg:20, for clients without keepalive
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws: # compose.cfg:30
     bind: 0.0.0.0:8083
@@ -40,7 +40,7 @@ listeners:
     idle_timeout: 600s # compose.cfg:20, for clients without keepalive
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   wss: # compose.cfg:38
     bind: 0.0.0.0:8084
@@ -49,11 +49,11 @@ listeners:
     tls: # compose.cfg:38
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 600s # compose.cfg:20, for clients without keepalive
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx_backend: # compose.cfg:45

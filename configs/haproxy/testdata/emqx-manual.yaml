@@ -1,5 +1,5 @@
-# Made from emqx-manual.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from emqx-manual.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 log:
   syslog: {address: udp://127.0.0.1:514, facility: local3, tag: haproxy, format: rfc3164}
@@ -14,7 +14,7 @@ listeners:
     idle_timeout: 240s # emqx-manual.cfg:14, for clients without keepalive
     max_connections: 20000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {connect_timeout: 10s}
 
   mqtts: # emqx-manual.cfg:37
@@ -23,11 +23,11 @@ listeners:
     tls: # emqx-manual.cfg:37
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 240s # emqx-manual.cfg:14, for clients without keepalive
     max_connections: 20000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_18083: # emqx-manual.cfg:60
     bind: 0.0.0.0:18083
@@ -36,7 +36,7 @@ listeners:
     idle_timeout: 240s # emqx-manual.cfg:14
     max_connections: 20000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws: # emqx-manual.cfg:49
     bind: 0.0.0.0:8083
@@ -45,7 +45,7 @@ listeners:
     idle_timeout: 240s # emqx-manual.cfg:14, for clients without keepalive
     max_connections: 20000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx_dashboard_backend: # emqx-manual.cfg:53

@@ -1,8 +1,8 @@
-# Made from grpc.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from grpc.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # HAProxy logs no connections either; "-" is stdout
+  path: "" # HAProxy does not log connections either; "-" is stdout
 
 listeners:
   grpc: # grpc.cfg:9
@@ -11,7 +11,7 @@ listeners:
     upstream: other
     routes:
       - {path: /emqx.exhook*, upstream: exhook}
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   grpcs: # grpc.cfg:25
     bind: 0.0.0.0:9443
@@ -20,15 +20,15 @@ listeners:
     tls: # grpc.cfg:25
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
-    handshake_timeout: 60s # HAProxy's is timeout client
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    handshake_timeout: 60s # from timeout client, at most 60s
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   http: # grpc.cfg:45
     bind: 0.0.0.0:80
     protocol: http
     redirect: https
     idle_timeout: 3600s # grpc.cfg:5
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws: # grpc.cfg:33
     bind: 0.0.0.0:8083
@@ -37,7 +37,7 @@ listeners:
     request_headers:
       X-Real-IP: $remote_addr
     idle_timeout: 3600s # grpc.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx_ws: # grpc.cfg:38

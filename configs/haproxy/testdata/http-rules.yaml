@@ -1,8 +1,8 @@
-# Made from http-rules.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from http-rules.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # HAProxy logs no connections either; "-" is stdout
+  path: "" # HAProxy does not log connections either; "-" is stdout
 
 listeners:
   ws: # http-rules.cfg:9
@@ -17,7 +17,7 @@ listeners:
       X-Frontend: web
     idle_timeout: 60s # http-rules.cfg:5, for clients without keepalive
     deny: [10.9.0.0/16, 198.51.100.0/24]
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws_8085: # http-rules.cfg:18
     bind: 0.0.0.0:8085
@@ -26,7 +26,7 @@ listeners:
     idle_timeout: 60s # http-rules.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
     deny: [10.9.0.0/16]
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws_8086: # http-rules.cfg:24
     bind: 0.0.0.0:8086
@@ -34,7 +34,7 @@ listeners:
     upstream: emqx_ws
     idle_timeout: 60s # http-rules.cfg:5, for clients without keepalive
     deny: [10.9.0.0/16]
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx_ws: # http-rules.cfg:31

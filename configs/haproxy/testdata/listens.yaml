@@ -1,26 +1,26 @@
-# Made from listens.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from listens.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # HAProxy logs no connections either; "-" is stdout
+  path: "" # HAProxy does not log connections either; "-" is stdout
 
 listeners:
   mqtt: # listens.cfg:33
     bind: 0.0.0.0:1893
     upstream: behind-balancer
     proxy_protocol:
-      trust: [0.0.0.0/0, '::/0'] # dangerous: name the load balancers
+      trust: [0.0.0.0/0, '::/0'] # dangerous: list only your load balancers
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
     max_connections: 1000
     max_connections_queue: 1000
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1894: # listens.cfg:38
     bind: 0.0.0.0:1894
     upstream: trusted
     proxy_protocol: {trust: [10.0.0.0/8, 192.0.2.7/32]}
     idle_timeout: 3600s # listens.cfg:40, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtts: # listens.cfg:22
     bind: 0.0.0.0:8883
@@ -30,14 +30,14 @@ listeners:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.pem.key}
       min_version: "1.1"
-      #cipher_suites: [default, TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_GCM_SHA384, TLS_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_CBC_SHA, TLS_RSA_WITH_AES_256_CBC_SHA] # for old devices, as listens.cfg:22
+      #cipher_suites: [default, TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_GCM_SHA384, TLS_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_CBC_SHA, TLS_RSA_WITH_AES_256_CBC_SHA] # for old devices, from listens.cfg:22
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
       client_crl_file: DIR/certs/crl.pem
       alpn: [mqtt, x-amzn-mqtt-ca]
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {connect_timeout: 3s}
 
   mqtts_8885: # listens.cfg:23
@@ -49,7 +49,7 @@ listeners:
       max_version: "1.2"
       client_auth: request
       client_ca_file: DIR/certs/ca.pem
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
     tcp: {keepalive: 7200s, user_timeout: 30s}
     mqtt: {connect_timeout: 3s}
@@ -62,9 +62,9 @@ listeners:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.pem.key}
       min_version: "1.3"
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {connect_timeout: 3s}
 
   mqtts_8887: # listens.cfg:25
@@ -75,35 +75,35 @@ listeners:
         - {cert_file: DIR/certs/folder/a.pem, key_file: DIR/certs/folder/a.pem}
         - {cert_file: DIR/certs/folder/b.pem, key_file: DIR/certs/folder/b.pem.key}
       min_version: "1.1"
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {connect_timeout: 3s}
 
   tcp_11883: # listens.cfg:13
     bind: [0.0.0.0:11883, 0.0.0.0:11884, 0.0.0.0:11885]
-    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws: mqedge can do more for it then
+    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features
     upstream: ranges
     idle_timeout: 60s # listens.cfg:8
     max_connections: 500
     max_connections_queue: 500
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_2883: # listens.cfg:12
     bind: ['[::]:2883', '[::]:3883', 10.0.0.1:1883, 10.0.0.2:1883]
-    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws: mqedge can do more for it then
+    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features
     upstream: ranges
     idle_timeout: 60s # listens.cfg:8
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_8443: # listens.cfg:44
     bind: 0.0.0.0:8443
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: passed
     routes:
       - {sni: other.example.com, upstream: other}
     idle_timeout: 60s # listens.cfg:8
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   behind-balancer: # listens.cfg:32

@@ -1,8 +1,8 @@
-# Made from mixed.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from mixed.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # HAProxy logs no connections either; "-" is stdout
+  path: "" # HAProxy does not log connections either; "-" is stdout
 
 listeners:
   https: # mixed.cfg:18
@@ -16,11 +16,11 @@ listeners:
     tls: # mixed.cfg:18
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # mixed.cfg:12, for clients without keepalive
     max_connections: 1024000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt: # mixed.cfg:49
     bind: 0.0.0.0:1883
@@ -28,7 +28,7 @@ listeners:
     idle_timeout: 3600s # mixed.cfg:12, for clients without keepalive
     max_connections: 1024000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {connect_timeout: 5s}
 
   mqtts: # mixed.cfg:37
@@ -38,12 +38,12 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
     proxy_protocol: {trust: [10.9.0.0/16]}
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # mixed.cfg:12, for clients without keepalive
     deny: [10.8.0.0/16]
     max_connections: 1024000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   api: # mixed.cfg:27

@@ -1,21 +1,21 @@
-# Made from routes.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from routes.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # HAProxy logs no connections either; "-" is stdout
+  path: "" # HAProxy does not log connections either; "-" is stdout
 
 listeners:
   mqtt: # routes.cfg:22
     bind: 0.0.0.0:1883
     upstream: plain
     idle_timeout: 60s # routes.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # routes.cfg:22
     bind: 0.0.0.0:1884
     upstream: brokers
     idle_timeout: 60s # routes.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1886: # routes.cfg:33
     bind: 0.0.0.0:1886
@@ -23,7 +23,7 @@ listeners:
     routes:
       - {client_id: gw-*, upstream: spare}
     idle_timeout: 60s # routes.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {connect_timeout: 5s}
 
   mqtts: # routes.cfg:27
@@ -36,13 +36,13 @@ listeners:
     tls: # routes.cfg:27
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # routes.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_443: # routes.cfg:9
     bind: 0.0.0.0:443
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: web
     routes:
       - {sni: mqtt.example.com, upstream: brokers}
@@ -50,25 +50,25 @@ listeners:
       - {sni: gw-*.example.com, upstream: tenant}
       - {sni_file: DIR/names.list, upstream: tenant}
     idle_timeout: 60s # routes.cfg:5
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_8443: # routes.cfg:41
     bind: 0.0.0.0:8443
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: web
     routes:
       - {sni: [old.example.com, c.example.com], upstream: brokers}
       - {sni: b.example.com, upstream: tenant}
       - {sni: d.example.com, refuse: true}
     idle_timeout: 60s # routes.cfg:5
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_8444: # routes.cfg:46
     bind: 0.0.0.0:8444
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: web
     idle_timeout: 60s # routes.cfg:5
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   brokers: # routes.cfg:54

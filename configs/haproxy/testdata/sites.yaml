@@ -1,8 +1,8 @@
-# Made from sites.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from sites.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # HAProxy logs no connections either; "-" is stdout
+  path: "" # HAProxy does not log connections either; "-" is stdout
 
 listeners:
   http: # sites.cfg:21
@@ -12,7 +12,7 @@ listeners:
       - {protocol: mqtt_ws, upstream: emqx_ws}
       - {protocol: http, upstream: dashboard}
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
   http_8081: # sites.cfg:28
@@ -22,7 +22,7 @@ listeners:
       - {path: /admin*, upstream: dashboard}
       - {protocol: mqtt_ws, upstream: emqx_ws}
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
   http_8083: # sites.cfg:33
@@ -33,7 +33,7 @@ listeners:
       - {protocol: http, path: /admin*, upstream: dashboard}
       - {protocol: http, upstream: shop}
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
   https: # sites.cfg:11
@@ -47,9 +47,9 @@ listeners:
     tls: # sites.cfg:11
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.9.0.0/16], health_path: /health}
 
   https_8082: # sites.cfg:40
@@ -62,9 +62,9 @@ listeners:
     tls: # sites.cfg:40
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
 upstreams:

@@ -1,5 +1,5 @@
-# Made from syslog.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from syslog.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 log:
   syslog: {address: /dev/log, facility: local1, tag: edge, format: rfc3164}
@@ -12,7 +12,7 @@ listeners:
     bind: 0.0.0.0:1883
     upstream: mqtt
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt: # syslog.cfg:9

@@ -1,8 +1,8 @@
-# Made from times.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from times.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # HAProxy logs no connections either; "-" is stdout
+  path: "" # HAProxy does not log connections either; "-" is stdout
 
 listeners:
   http: # times.cfg:46
@@ -10,7 +10,7 @@ listeners:
     protocol: http
     redirect: https
     idle_timeout: 60s # times.cfg:5
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt: # times.cfg:12
     bind: 127.0.0.1:1883
@@ -18,7 +18,7 @@ listeners:
     idle_timeout: 10800s # times.cfg:14, for clients without keepalive
     max_connections: 2000
     max_connections_queue: 2000
-    tcp: {keepalive: 7200s, user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # times.cfg:13
     bind: 127.0.0.1:1884
@@ -34,7 +34,7 @@ listeners:
     idle_timeout: 60s # times.cfg:5, for clients without keepalive
     max_connections: 2000
     max_connections_queue: 2000
-    tcp: {keepalive: 60s, user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {keepalive: 60s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1887: # times.cfg:28
     bind: ['[::]:1887', '[::]:1888', 0.0.0.0:1886]
@@ -42,7 +42,7 @@ listeners:
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
     max_connections: 2000
     max_connections_queue: 2000
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtts: # times.cfg:36
     bind: 0.0.0.0:8883
@@ -51,11 +51,11 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.pem.key}
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # times.cfg:5, for clients without keepalive
     max_connections: 2000
     max_connections_queue: 2000
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   certificates: # times.cfg:35

@@ -1,8 +1,8 @@
-# Made from web.cfg by `mqedge import haproxy`. A remark such as haproxy.cfg:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from web.cfg by `mqedge import haproxy`. A comment such as haproxy.cfg:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # HAProxy logs no connections either; "-" is stdout
+  path: "" # HAProxy does not log connections either; "-" is stdout
 
 listeners:
   http: # web.cfg:9
@@ -10,14 +10,14 @@ listeners:
     protocol: http
     redirect: https
     idle_timeout: 60s # web.cfg:5
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   http_8080: # web.cfg:18
     bind: 0.0.0.0:8080
     protocol: http
     redirect: https
     idle_timeout: 60s # web.cfg:5
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   https: # web.cfg:10
     bind: 0.0.0.0:443
@@ -30,10 +30,10 @@ listeners:
     tls: # web.cfg:10
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
-    handshake_timeout: 60s # HAProxy's is timeout client
+    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # web.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # HAProxy leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   api: # web.cfg:28

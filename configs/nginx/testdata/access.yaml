@@ -1,8 +1,8 @@
-# Made from access.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from access.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   mqtt: # access.conf:10
@@ -12,14 +12,14 @@ listeners:
     deny: [192.0.2.66/32]
     max_connections: 1000
     max_connections_per_ip: 100
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # access.conf:11
     bind: 0.0.0.0:1884
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
     allow: [10.0.0.0/8, 192.168.1.0/24]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1885: # access.conf:13
     bind: 0.0.0.0:1885
@@ -27,27 +27,27 @@ listeners:
     idle_timeout: 600s # nginx's default, for clients without keepalive
     allow: [10.0.0.0/8]
     deny: [10.0.0.1/32]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1886: # access.conf:14
     bind: 0.0.0.0:1886
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [10.0.0.0/32, 10.0.0.2/31]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1887: # access.conf:15
     bind: 0.0.0.0:1887
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [0.0.0.0/0, '::/0']
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1888: # access.conf:16
     bind: 0.0.0.0:1888
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1889: # access.conf:17
     bind: 0.0.0.0:1889
@@ -55,7 +55,7 @@ listeners:
     proxy_protocol: {trust: [10.2.0.1/32, fd00::/8], timeout: 3s}
     idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [192.0.2.66/32]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1890: # access.conf:18
     bind: 0.0.0.0:1890
@@ -65,20 +65,20 @@ listeners:
       timeout: 30s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [192.0.2.66/32]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1891: # access.conf:18
     bind: 0.0.0.0:1891
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [192.0.2.66/32]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt: # access.conf:8
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     health:

@@ -1,5 +1,5 @@
-# Made from clients.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from clients.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log: # clients.conf:5
   path: /var/log/nginx/mqtt.log
@@ -13,7 +13,7 @@ listeners:
       trust: [10.0.0.0/8]
       timeout: 30s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # clients.conf:8
     bind: 0.0.0.0:1884
@@ -22,24 +22,24 @@ listeners:
       trust: [10.0.0.0/8]
       timeout: 30s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_1885: # clients.conf:9
     bind: 0.0.0.0:1885
-    protocol: tcp # if this is MQTT, write mqtt: mqedge can do more for it then
+    protocol: tcp # if this is MQTT, write mqtt to enable the MQTT features
     upstream: tcp_1884
     proxy_protocol:
       trust: [10.0.0.0/8]
       timeout: 30s # nginx's default
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_1883: # clients.conf:7
     balance: round_robin
     send_proxy: v1
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     health:
@@ -49,7 +49,7 @@ upstreams:
     balance: round_robin
     send_proxy: v2
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     health:
@@ -59,7 +59,7 @@ upstreams:
     balance: round_robin
     send_proxy: v2
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1884}
     health:

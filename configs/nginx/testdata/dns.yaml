@@ -1,39 +1,39 @@
-# Made from dns.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from dns.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   mqtt: # dns.conf:7
     bind: 0.0.0.0:1883
     upstream: by_address
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # dns.conf:8
     bind: 0.0.0.0:1884
     upstream: by_service
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1885: # dns.conf:9
     bind: 0.0.0.0:1885
     upstream: both
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1886: # dns.conf:10
     bind: 0.0.0.0:1886
     upstream: brokers
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   both: # dns.conf:6
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     dns: {name: brokers.example.com, port: 1883, interval: 30s, resolver: 10.0.0.53:53}
@@ -43,7 +43,7 @@ upstreams:
   brokers: # dns.conf:10
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: brokers.example.com:1883}
     health:
@@ -52,13 +52,13 @@ upstreams:
   by_address: # dns.conf:4
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     dns: {name: brokers.example.com, port: 1883, interval: 30s, resolver: 10.0.0.53:53}
 
   by_service: # dns.conf:5
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     dns: {name: _mqtt._tcp.example.com, type: srv, resolver: 10.0.0.54:5353}
     health:
       passive: {max_fails: 1}

@@ -1,8 +1,8 @@
-# Made from dump.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from dump.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   mqtt: # stream.d/mqtt.conf:2
@@ -10,13 +10,13 @@ listeners:
     upstream: brokers
     idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [198.51.100.0/24]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   brokers: # stream.d/mqtt.conf:1
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
       - {address: 10.0.0.2:1883}

@@ -1,15 +1,15 @@
-# Made from emqx-manual.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from emqx-manual.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   mqtt: # emqx-manual.conf:30
     bind: 0.0.0.0:1883
     upstream: mqtt_servers
     idle_timeout: 1800s # for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts: # emqx-manual.conf:39
     bind: 0.0.0.0:8883
@@ -17,12 +17,12 @@ listeners:
     tls: # emqx-manual.conf:42
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      #cipher_suites: [default, TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_GCM_SHA384, TLS_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_CBC_SHA, TLS_RSA_WITH_AES_256_CBC_SHA] # for old devices, as emqx-manual.conf:46
+      #cipher_suites: [default, TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_GCM_SHA384, TLS_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_CBC_SHA, TLS_RSA_WITH_AES_256_CBC_SHA] # for old devices, from emqx-manual.conf:46
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
     handshake_timeout: 60s # nginx's default
     idle_timeout: 1800s # for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   ws: # emqx-manual.conf:10
     bind: 0.0.0.0:8083
@@ -31,13 +31,13 @@ listeners:
       - {path: /mqtt*, upstream: mqtt_websocket_servers}
       - {refuse: true}
     idle_timeout: 30s # for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_servers: # emqx-manual.conf:23
     send_proxy: v1
     connect_timeout: 10s
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: emqx1-cluster.emqx.io:1883}
       - {address: emqx2-cluster.emqx.io:1883}
@@ -48,7 +48,7 @@ upstreams:
   mqtt_websocket_servers: # emqx-manual.conf:5
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: emqx1-cluster.emqx.io:8083}
       - {address: emqx2-cluster.emqx.io:8083}

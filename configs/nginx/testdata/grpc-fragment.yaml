@@ -1,21 +1,21 @@
-# Made from grpc-fragment.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from grpc-fragment.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # nginx's is about HTTP requests; "-" is stdout
+  path: "" # nginx's HTTP access log is not imported; "-" is stdout
 
 listeners:
   grpc: # grpc-fragment.conf:14
     bind: 127.0.0.1:9000
     protocol: grpc
     upstream: exhook_servers
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   grpc_80: # grpc-fragment.conf:20
     bind: 0.0.0.0:80
     protocol: grpc
     upstream: plain
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   exhook_servers: # grpc-fragment.conf:1
@@ -30,7 +30,7 @@ upstreams:
 
   plain: # grpc-fragment.conf:7
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: a:80}
       - {address: b:50051}

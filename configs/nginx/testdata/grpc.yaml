@@ -1,8 +1,8 @@
-# Made from grpc.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from grpc.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # nginx's is about HTTP requests; "-" is stdout
+  path: "" # nginx's HTTP access log is not imported; "-" is stdout
 
 listeners:
   grpc: # grpc.conf:27
@@ -13,7 +13,7 @@ listeners:
       - {path: /grpc.health.v1.Health/*, upstream: grpc_9999}
       - {refuse: true}
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   grpc_50051: # grpc.conf:71
     bind: 0.0.0.0:50051
@@ -21,13 +21,13 @@ listeners:
     upstream: tenants
     routes:
       - {path: /static*, refuse: true}
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   grpc_50053: # grpc.conf:80
     bind: 0.0.0.0:50053
     protocol: grpc
     upstream: grpc_443
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   grpcs: # grpc.conf:49
     bind: 0.0.0.0:9443
@@ -39,14 +39,14 @@ listeners:
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
     handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   grpc_443: # grpc.conf:82
     balance: round_robin
     tls: {}
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     source_addresses: [10.0.0.1]
     endpoints:
       - {address: 10.0.0.31:443}
@@ -91,7 +91,7 @@ upstreams:
     balance: hash
     hash_metadata: x-tenant-id
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: tenants-1.example.com:50051}
       - {address: tenants-2.example.com:50051, weight: 2}

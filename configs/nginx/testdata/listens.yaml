@@ -1,18 +1,18 @@
-# Made from listens.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from listens.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 admin:
-  bind: 127.0.0.1:9902 # 0.0.0.0:9901 is taken, listens.conf:29
+  bind: 127.0.0.1:9902 # 0.0.0.0:9901 is used by the listener from listens.conf:29
 
 listeners:
   mqtt: # listens.conf:9
     bind: '[::]:1883'
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_2884: # listens.conf:19
     bind:
@@ -24,32 +24,32 @@ listeners:
       - '[2001:db8::5]:2883'
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_3883: # listens.conf:26
     bind: 0.0.0.0:3883
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_4883: # listens.conf:27
     bind: '[::]:4883'
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [0.0.0.0/0]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_5883: # listens.conf:28
     bind: '[::]:5883'
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_9901: # listens.conf:29
     bind: 0.0.0.0:9901
     upstream: mqtt
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts: # listens.conf:11
     bind: '[::]:8883'
@@ -59,7 +59,7 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {keepalive: 300s, user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {keepalive: 300s, user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts_8884: # listens.conf:13
     bind: 0.0.0.0:8884
@@ -69,13 +69,13 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {keepalive: 7200s, user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt: # listens.conf:6
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     health:

@@ -1,25 +1,25 @@
-# Made from nobody-trusted.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from nobody-trusted.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   mqtt: # nobody-trusted.conf:3
     bind: 0.0.0.0:1883
     upstream: mqtt_1883
     proxy_protocol:
-      trust: [0.0.0.0/0, '::/0'] # dangerous: name the load balancers
+      trust: [0.0.0.0/0, '::/0'] # dangerous: list only your load balancers
       timeout: 30s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_1883: # nobody-trusted.conf:3
     balance: round_robin
     send_proxy: v1
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     health:

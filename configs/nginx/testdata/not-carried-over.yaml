@@ -1,30 +1,30 @@
-# Made from not-carried-over.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from not-carried-over.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   mqtt: # not-carried-over.conf:20
     bind: 0.0.0.0:1883
     upstream: mqtt
     idle_timeout: 3600s # for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_8883: # not-carried-over.conf:32
     bind: 0.0.0.0:8883
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: tcp_8883
     routes:
       - {sni: a.example.com, upstream: a.example.com}
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   a.example.com: # not-carried-over.conf:10
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8883}
     health:
@@ -33,7 +33,7 @@ upstreams:
   mqtt: # not-carried-over.conf:18
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     health:
@@ -42,7 +42,7 @@ upstreams:
   tcp_8883: # not-carried-over.conf:11
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.2:8883}
     health:

@@ -1,8 +1,8 @@
-# Made from operators.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from operators.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   http: # operators.conf:17
@@ -13,7 +13,7 @@ listeners:
       - {source: 10.0.0.0/8, host: inside.example.com, upstream: http_8080}
       - {refuse: true}
     handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   https: # operators.conf:30
     bind: 127.0.0.1:8443
@@ -33,7 +33,7 @@ listeners:
       trust: [127.0.0.1/32]
       timeout: 30s # nginx's default
     handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt: # operators.conf:8
     bind: '[::]:1883'
@@ -41,21 +41,21 @@ listeners:
     routes:
       - {source: 10.0.0.0/8, upstream: internal}
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {keepalive: 7200s, user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_443: # operators.conf:9
     bind: 0.0.0.0:443
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: web
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   http_8080: # operators.conf:27
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.3:8080}
     health:
@@ -65,7 +65,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:18083}
     health:
@@ -74,7 +74,7 @@ upstreams:
   internal: # operators.conf:5
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     health:
@@ -83,7 +83,7 @@ upstreams:
   public: # operators.conf:6
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.2:1883}
     health:
@@ -93,7 +93,7 @@ upstreams:
     balance: round_robin
     send_proxy: v1
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 127.0.0.1:8443}
     health:

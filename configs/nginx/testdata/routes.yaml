@@ -1,8 +1,8 @@
-# Made from routes.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from routes.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   mqtt: # routes.conf:32
@@ -12,42 +12,42 @@ listeners:
       - {source: 10.1.0.0/16, upstream: tenant_a}
       - {source: [10.0.0.0/8, 192.0.2.7/32], upstream: plain}
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1888: # routes.conf:34
     bind: 0.0.0.0:1888
     routes:
       - {client_id: gw-*, upstream: plain}
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_1883: # routes.conf:30
     bind: 0.0.0.0:1883
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: tenant_a
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_1885: # routes.conf:30
     bind: 0.0.0.0:1885
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: web
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_1887: # routes.conf:33
     bind: 0.0.0.0:1887
-    protocol: tcp # if this is MQTT, write mqtt: mqedge can do more for it then
+    protocol: tcp # if this is MQTT, write mqtt to enable the MQTT features
     upstream: tenant_a
     routes:
       - {share: 5%, upstream: plain}
       - {share: 0.5%, upstream: web}
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_443: # routes.conf:29
     bind: '[::]:443'
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: web
     routes:
       - {sni: [old.b.example.com, a.example.com, '*.a.example.com'], upstream: tenant_a}
@@ -57,22 +57,22 @@ listeners:
       - {sni: www.*, upstream: web}
       - {sni: gw-*.example.com, upstream: tenant_a}
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_8884: # routes.conf:35
     bind: 0.0.0.0:8884
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: plain
     routes:
       - {sni: a.example.com, share: 5%, upstream: plain}
       - {sni: a.example.com, share: 0.5%, upstream: web}
       - {sni: a.example.com, upstream: tenant_a}
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_8887: # routes.conf:38
     bind: 0.0.0.0:8887
-    protocol: tcp # TLS is passed on as it is
+    protocol: tcp # TLS is passed through unchanged
     upstream: web
     routes:
       - {sni: [old.b.example.com, a.example.com, '*.a.example.com'], upstream: tenant_a}
@@ -82,11 +82,11 @@ listeners:
       - {sni: www.*, upstream: web}
       - {sni: gw-*.example.com, upstream: tenant_a}
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tls_8883: # routes.conf:31
     bind: 0.0.0.0:8883
-    protocol: tcp # if this is MQTT, write mqtt: mqedge can do more for it then
+    protocol: tcp # if this is MQTT, write mqtt to enable the MQTT features
     upstream: plain
     routes:
       - {sni: mqtt.example.com, upstream: tenant_a}
@@ -96,13 +96,13 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   b.example.com: # routes.conf:8
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.2.1:8883}
     health:
@@ -111,7 +111,7 @@ upstreams:
   plain: # routes.conf:27
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.4.1:1883}
     health:
@@ -120,7 +120,7 @@ upstreams:
   tenant_a: # routes.conf:25
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.1.1:8883}
       - {address: 10.0.1.2:8883}
@@ -130,7 +130,7 @@ upstreams:
   web: # routes.conf:26
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.3.1:443}
     health:

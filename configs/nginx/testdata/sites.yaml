@@ -1,15 +1,15 @@
-# Made from sites.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from sites.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # nginx's is about HTTP requests; "-" is stdout
+  path: "" # nginx's HTTP access log is not imported; "-" is stdout
 
 listeners:
   http: # sites.conf:80
     bind: 0.0.0.0:8000
     protocol: http
     redirect: https
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_80: # sites.conf:94
     bind: 0.0.0.0:80
@@ -18,7 +18,7 @@ listeners:
       - {host: b.example.com, upstream: http_80}
       - {redirect: https}
     handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8085: # sites.conf:98
     bind: 0.0.0.0:8085
@@ -28,7 +28,7 @@ listeners:
       - {protocol: http, upstream: emqx_8085}
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   https: # sites.conf:28
     bind: '[::]:443'
@@ -61,7 +61,7 @@ listeners:
       client_ca_file: DIR/certs/ca.pem
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     websocket: {health_path: /health}
 
   https_8443: # sites.conf:64
@@ -77,7 +77,7 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   ws: # sites.conf:85
     bind: 0.0.0.0:8084
@@ -89,13 +89,13 @@ listeners:
       - {refuse: true}
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx: # sites.conf:6
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}
       - {address: 10.0.0.2:8083}
@@ -106,7 +106,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}
       - {address: 10.0.0.2:8083}
@@ -117,7 +117,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.8:80}
     health:
@@ -127,7 +127,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:18083}
     health:
@@ -137,7 +137,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.5:3000}
     health:
@@ -147,7 +147,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.7:80}
     health:
@@ -157,7 +157,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.6:80}
     health:
@@ -166,7 +166,7 @@ upstreams:
   ws_8083: # sites.conf:92
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.1.1:8083}
     health:

@@ -1,27 +1,27 @@
-# Made from sources.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from sources.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   mqtt: # sources.conf:8
     bind: 0.0.0.0:1883
     upstream: mqtt_1883
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_8883: # sources.conf:9
     bind: 0.0.0.0:8883
     upstream: mqtt_1883_8883
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_1883: # sources.conf:8
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     source_addresses: [10.0.0.5, 10.0.0.6]
     endpoints:
       - {address: 10.0.0.1:1883}
@@ -31,7 +31,7 @@ upstreams:
   mqtt_1883_8883: # sources.conf:9
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     health:

@@ -1,81 +1,81 @@
-# Made from upstreams.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from upstreams.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # there is none in nginx's stream either; "-" is stdout
+  path: "" # nginx's stream block has no access log either; "-" is stdout
 
 listeners:
   mqtt: # upstreams.conf:45
     bind: 0.0.0.0:1883
     upstream: mqtt_a
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # upstreams.conf:46
     bind: 0.0.0.0:1884
     upstream: mqtt_b
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1885: # upstreams.conf:47
     bind: 0.0.0.0:1885
     upstream: mqtt_c
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1886: # upstreams.conf:48
     bind: 0.0.0.0:1886
     upstream: mqtt_d
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1887: # upstreams.conf:49
     bind: 0.0.0.0:1887
     upstream: mqtt_e
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1888: # upstreams.conf:50
     bind: 0.0.0.0:1888
     upstream: mqtt_f
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1889: # upstreams.conf:52
     bind: 0.0.0.0:1889
     upstream: mqtt_a_1889
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1890: # upstreams.conf:53
     bind: 0.0.0.0:1890
     upstream: mqtt_a
     idle_timeout: 300s # for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1892: # upstreams.conf:56
     bind: 0.0.0.0:1892
     upstream: mqtt_1883
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1893: # upstreams.conf:57
     bind: 0.0.0.0:1893
     upstream: mqtt_1883
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1894: # upstreams.conf:58
     bind: 0.0.0.0:1894
     upstream: emqx
     idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx: # upstreams.conf:58
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: emqx.example.com:1883}
     health:
@@ -84,7 +84,7 @@ upstreams:
   mqtt_1883: # upstreams.conf:56
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.8.1:1883}
     health:
@@ -92,7 +92,7 @@ upstreams:
 
   mqtt_a: # upstreams.conf:3
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883, weight: 3, max_connections: 20000}
       - {address: 10.0.0.2:1883}
@@ -106,7 +106,7 @@ upstreams:
   mqtt_a_1889: # upstreams.conf:3
     send_proxy: v1
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883, weight: 3, max_connections: 20000}
       - {address: 10.0.0.2:1883}
@@ -140,7 +140,7 @@ upstreams:
 
   mqtt_d: # upstreams.conf:27
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     tcp: {keepalive: 0s}
     source_addresses: [10.0.0.9]
     endpoints:
@@ -151,7 +151,7 @@ upstreams:
   mqtt_e: # upstreams.conf:31
     balance: hash
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.4.1:1883}
     health:
@@ -160,7 +160,7 @@ upstreams:
   mqtt_f: # upstreams.conf:38
     balance: random_two
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.6.1:1883}
     health:

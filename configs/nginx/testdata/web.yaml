@@ -1,21 +1,21 @@
-# Made from web.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from web.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # nginx's is about HTTP requests; "-" is stdout
+  path: "" # nginx's HTTP access log is not imported; "-" is stdout
 
 listeners:
   http: # web.conf:9
     bind: 0.0.0.0:80
     protocol: http
     redirect: https
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8080: # web.conf:33
     bind: 0.0.0.0:8080
     protocol: http
     redirect: https
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8086: # web.conf:36
     bind: 0.0.0.0:8086
@@ -24,7 +24,7 @@ listeners:
       - {path: /dashboard, upstream: dashboard_8086, strip_path: true}
       - {refuse: true}
     handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8088: # web.conf:39
     bind: 0.0.0.0:8088
@@ -32,7 +32,7 @@ listeners:
     upstream: dashboard_8086
     handshake_timeout: 60s # nginx's default
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8089: # web.conf:38
     bind: 0.0.0.0:8089
@@ -41,7 +41,7 @@ listeners:
     routes:
       - {exact_path: /, upstream: dashboard_8086}
     handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   https: # web.conf:15
     bind: 0.0.0.0:443
@@ -58,14 +58,14 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   dashboard: # web.conf:6
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 300s
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:18083}
       - {address: 10.0.0.2:18083}
@@ -76,7 +76,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:18083}
       - {address: 10.0.0.2:18083}
@@ -86,7 +86,7 @@ upstreams:
   emqx_ws: # web.conf:7
     balance: round_robin
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}
     health:
@@ -96,7 +96,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}
     health:
@@ -106,7 +106,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:18083}
     health:
@@ -116,7 +116,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.9:80}
     health:

@@ -1,8 +1,8 @@
-# Made from websocket.conf by `mqedge import nginx`. A remark such as nginx.conf:12 names the line that
-# a section comes from. Every other key has its default: see `mqedge check --print FILE`.
+# Generated from websocket.conf by `mqedge import nginx`. A comment such as nginx.conf:12 names the line that
+# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.
 
 access_log:
-  path: "" # nginx's is about HTTP requests; "-" is stdout
+  path: "" # nginx's HTTP access log is not imported; "-" is stdout
 
 listeners:
   http: # websocket.conf:59
@@ -12,7 +12,7 @@ listeners:
       - {path: /chat*, upstream: http_3000}
       - {refuse: true}
     handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.1/32]}
 
   ws: # websocket.conf:13
@@ -23,7 +23,7 @@ listeners:
       - {refuse: true}
     idle_timeout: 3600s # for clients without keepalive
     deny: [198.51.100.0/24]
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.1/32], health_path: /health}
 
   ws_8085: # websocket.conf:45
@@ -33,7 +33,7 @@ listeners:
       - {path: /mqtt*, upstream: emqx_ws_8085}
       - {refuse: true}
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   ws_8086: # websocket.conf:50
     bind: 0.0.0.0:8086
@@ -45,7 +45,7 @@ listeners:
       trust: [10.0.0.0/8, 127.0.0.1/32]
       timeout: 30s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   wss: # websocket.conf:29
     bind: 0.0.0.0:8084
@@ -56,7 +56,7 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # nginx leaves this to the kernel: 15 minutes
+    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx: # websocket.conf:38
@@ -85,7 +85,7 @@ upstreams:
     balance: hash
     hash_key: source_ip
     connect_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}
       - {address: 10.0.0.2:8083}
@@ -96,7 +96,7 @@ upstreams:
     balance: round_robin
     connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
-    tries: 0 # all of them, nginx's default
+    tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.9:3000}
     health:
