@@ -31,7 +31,7 @@ func instances(t *testing.T, made objects) []instance {
 	for name, o := range made {
 		for _, pod := range podsOf(o) {
 			for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
-				if strings.HasPrefix(c.Image, "mqedge:") {
+				if strings.Contains("/"+c.Image, "/mqedge:") { // from any registry
 					found = append(found, instance{name, pod, c, configOf(t, made, pod, c)})
 				}
 			}
