@@ -232,16 +232,25 @@ func (c *conn) done(res relay.Result) {
 	}
 	c.releaseSource()
 	c.releaseLease(outcome)
-	why := string(res.Reason)
+	why, status := c.countEnd(res)
+	c.finish(accesslog.Record{
+		Status: status, Reason: why, Error: c.rememberEnd(res),
+		BytesReceived: uint64(c.received) + res.FromClient, BytesSent: uint64(c.answered) + res.ToClient,
+		UpstreamBytesSent: uint64(c.sent) + res.ToUpstream, UpstreamBytesReceived: uint64(c.answered) + res.FromUpstream,
+	})
+}
+
+// countEnd counts the end of a relayed connection, and returns its reason and status for the access log.
+func (c *conn) countEnd(res relay.Result) (why string, status int) {
+	if c.connackCode > 0 {
+		return reason.UpstreamDeclined, c.countDeclined()
+	}
+	why = string(res.Reason)
 	if c.missedKeepAlive(res) {
 		why = reason.KeepAlive
 	}
 	c.listener.closed.add(why)
-	c.finish(accesslog.Record{
-		Status: 200, Reason: why, Error: c.rememberEnd(res),
-		BytesReceived: uint64(c.received) + res.FromClient, BytesSent: uint64(c.answered) + res.ToClient,
-		UpstreamBytesSent: uint64(c.sent) + res.ToUpstream, UpstreamBytesReceived: uint64(c.answered) + res.FromUpstream,
-	})
+	return why, 200
 }
 
 // releaseLease ends the lease of a served connection.

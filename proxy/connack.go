@@ -29,7 +29,7 @@ type declined struct {
 }
 
 func (d *declined) Error() string {
-	return "answered CONNECT with " + mqtt.CodeName(d.level, d.code)
+	return "answered CONNECT with " + d.name()
 }
 
 // awaitConnack reads the endpoint's answer to CONNECT. The client does not get it while another endpoint may accept.

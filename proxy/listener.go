@@ -49,19 +49,22 @@ type Listener struct {
 	mu    sync.Mutex
 	perIP map[netip.Addr]int // only connections accepted under a limit
 
-	accepted     atomic.Uint64
-	adopted      atomic.Uint64 // from another process
-	moved        atomic.Uint64 // to another process
-	acceptErrors atomic.Uint64
-	refused      reasons
-	closed       reasons
-	bytes        relay.Counters
-	taken        taken
-	handshakes   [handshakeResults]atomic.Uint64
-	connacks     [256]atomic.Uint64
-	lastRefusal  atomic.Pointer[string]
-	unserved     refused.History
-	census       census
+	accepted       atomic.Uint64
+	adopted        atomic.Uint64 // from another process
+	moved          atomic.Uint64 // to another process
+	acceptErrors   atomic.Uint64
+	refused        reasons
+	closed         reasons
+	declined       reasons // by the name of the code in an endpoint's CONNACK
+	failedRequests reasons
+	closedEarly    atomic.Uint64
+	bytes          relay.Counters
+	taken          taken
+	handshakes     [handshakeResults]atomic.Uint64
+	connacks       [256]atomic.Uint64
+	lastRefusal    atomic.Pointer[string]
+	unserved       refused.History
+	census         census
 
 	cutoverTimeout time.Duration // Tests change it.
 }

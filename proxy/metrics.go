@@ -30,7 +30,7 @@ type Metrics struct {
 
 	accepted, active, halfOpen, waiting, refused, closed, bytes, acceptErrors, handshakes, connacks, messages, routed, requests *prometheus.Desc
 
-	tlsVersions, tlsCiphers, mqttVersions, protocols *prometheus.Desc
+	tlsVersions, tlsCiphers, mqttVersions, protocols, refusedRequests *prometheus.Desc
 }
 
 // NewMetrics returns a collector. It calls listeners at each scrape.
@@ -68,6 +68,8 @@ func NewMetrics(listeners func() []*Listener) *Metrics {
 		tlsCiphers:   desc("mqedge_connections_by_tls_cipher", "Connections that are served, by cipher suite.", "cipher"),
 		protocols:    desc("mqedge_connections_by_protocol", "Connections that are served, by protocol.", "protocol"),
 		messages:     desc("mqedge_mqtt_messages_total", "PUBLISH packets: in from clients, out to clients.", "direction"),
+
+		refusedRequests: desc("mqedge_requests_refused_total", "HTTP requests that were not served, and gRPC calls that the listener refused.", "reason"),
 	}
 }
 
@@ -78,7 +80,7 @@ func (m *Metrics) Describe(out chan<- *prometheus.Desc) {
 	}
 	for _, d := range []*prometheus.Desc{
 		m.accepted, m.active, m.halfOpen, m.waiting, m.refused, m.closed, m.bytes, m.acceptErrors, m.handshakes, m.connacks, m.messages, m.routed, m.requests,
-		m.tlsVersions, m.tlsCiphers, m.mqttVersions, m.protocols,
+		m.tlsVersions, m.tlsCiphers, m.mqttVersions, m.protocols, m.refusedRequests,
 	} {
 		out <- d
 	}
@@ -96,7 +98,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		gauge := func(d *prometheus.Desc, v int, labels ...string) {
 			out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(v), append([]string{l.name}, labels...)...)
 		}
-		s := l.Stats()
+		s := l.counters()
 		gauge(m.active, s.Active)
 		gauge(m.halfOpen, s.HalfOpen)
 		gauge(m.waiting, s.WaitingPlace, "max_connections")
@@ -135,6 +137,9 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		}
 		for protocol, n := range s.Protocols {
 			gauge(m.protocols, n, protocol)
+		}
+		for reason, n := range s.RefusedRequests {
+			counter(m.refusedRequests, n, reason)
 		}
 		for status, n := range s.Requests {
 			counter(m.requests, n, status)

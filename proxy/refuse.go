@@ -68,6 +68,9 @@ func (c *conn) refuse(err error) {
 		l.refused.add(r.reason)
 		l.lastRefusal.Store(&text)
 	}
+	if d, ok := errors.AsType[*declined](r.err); ok {
+		l.declined.add(d.name())
+	}
 	l.log.Debug("refused", "client", c.from(), "peer", c.peer(), "reason", r.reason, "error", r.err)
 	c.finish(accesslog.Record{
 		Status: r.status, Reason: r.reason, Error: c.rememberRefusal(r),

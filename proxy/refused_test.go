@@ -121,6 +121,9 @@ func TestOperatorsLearnWhyAClientWasNotServed(t *testing.T) {
 			if text := (refused.Explanation{What: got.Error, Remedy: got.Remedy}).String(); line.Error != text {
 				t.Errorf("the access log has %q, want %q", line.Error, text)
 			}
+			if stats := r.Stats(); line.Reason != got.Reason || stats.Refused[got.Reason]+stats.ClosedEarly != 1 {
+				t.Errorf("the reason is %s, but the access log has %s, and the counters are %+v", got.Reason, line.Reason, stats)
+			}
 			if !strings.Contains(got.Error, want.Error) || want.Remedy != "" && got.Remedy != want.Remedy || got.Remedy == "" {
 				t.Errorf("got %q, remedy %q", got.Error, got.Remedy)
 			}
@@ -156,6 +159,9 @@ func TestOperatorsLearnWhyARequestWasNotServed(t *testing.T) {
 	}
 	if l := r.lines(t, 1)[0]; !strings.HasPrefix(l.Error, want) {
 		t.Errorf("access log: %+v", l)
+	}
+	if counted := r.Stats().RefusedRequests; counted["upstream_failed"] != 1 {
+		t.Errorf("the refused requests are %v", counted)
 	}
 }
 

@@ -37,10 +37,7 @@ func (c *conn) entry(why string, x refused.Explanation) refused.Entry {
 	if e.Protocol == string(Auto) {
 		e.Protocol = ""
 	}
-	if !c.connect.assigned {
-		connect := c.connect.unpack()
-		e.ClientID, e.Username = connect.ClientID, connect.Username
-	}
+	e.ClientID, e.Username = c.connect.chosenID(), c.connect.unpack().Username
 	return e
 }
 
@@ -76,6 +73,9 @@ func (c *conn) rememberEnd(res relay.Result) string {
 	default:
 		return ""
 	}
+	if c.connackCode <= 0 {
+		c.listener.closedEarly.Add(1)
+	}
 	c.listener.unserved.Add(c.entry(why, x))
 	return x.String()
 }
@@ -89,6 +89,7 @@ func (c *conn) rememberRequest(r *accesslog.Record, err error) string {
 	x := refused.ExplainRequest(r, err, c.listener.settings.Load().facts(client))
 	e := c.entry(r.Reason, x)
 	e.Address = client.WithZone("")
+	c.listener.failedRequests.add(r.Reason)
 	c.listener.unserved.Add(e)
 	return x.String()
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/web"
 )
@@ -42,10 +43,27 @@ type Stats struct {
 	TLSCiphers   map[string]int    `json:"tls_ciphers"`      // the same by cipher suite, where TLS ends here
 	Protocols    map[string]int    `json:"protocols"`        // the same by protocol
 	Routes       []RouteStats      `json:"routes,omitempty"` // in the order of the file, the listener's own upstream last; nil without routes
+
+	// Declined splits the refusals with the reason upstream_declined by the name of the code in the endpoint's CONNACK.
+	Declined map[string]uint64 `json:"declined,omitempty"`
+	// RefusedRequests counts, by reason, the HTTP requests that were not served and the gRPC calls that the listener refused.
+	RefusedRequests map[string]uint64 `json:"refused_requests,omitempty"`
+	// ClosedEarly counts the closed connections that their endpoint ended without an answer, or just after it had accepted the client.
+	ClosedEarly uint64 `json:"closed_early_total,omitempty"`
 }
 
 // Stats returns the counters.
 func (l *Listener) Stats() Stats {
+	s := l.counters()
+	if n := s.Closed[reason.UpstreamDeclined]; n > 0 {
+		s.Refused[reason.UpstreamDeclined] += n
+		delete(s.Closed, reason.UpstreamDeclined)
+	}
+	return s
+}
+
+// counters returns the counters as the metrics have them. See countDeclined for how they differ from Stats.
+func (l *Listener) counters() Stats {
 	s := Stats{
 		Active:       l.conns.len(),
 		ActiveGRPC:   int(l.callers.Load()),
@@ -64,6 +82,8 @@ func (l *Listener) Stats() Stats {
 		MessagesOut:  l.bytes.MessagesToClient.Load(),
 		Routes:       l.taken.stats(l.settings.Load().Routes),
 		Requests:     make(map[string]uint64),
+
+		Declined: l.declined.snapshot(), RefusedRequests: l.failedRequests.snapshot(), ClosedEarly: l.closedEarly.Load(),
 	}
 	l.census.addTo(&s)
 	for digit, n := range l.web.Requests() {

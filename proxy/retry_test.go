@@ -103,7 +103,8 @@ func TestARefusalThatIsTheClientsFaultIsForwarded(t *testing.T) {
 			t.Errorf("code %#x: the endpoint has %d failures", c.code, n)
 		}
 		client.Close()
-		if line := r.wantClosed(t, "client_closed"); line.Connack == nil || *line.Connack != int(c.code) {
+		r.wantRefused(t, "upstream_declined", 403)
+		if line := r.lines(t, 1)[0]; line.Connack == nil || *line.Connack != int(c.code) {
 			t.Errorf("access log: %+v", line)
 		}
 	}

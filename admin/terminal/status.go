@@ -81,23 +81,42 @@ func (p *page) listeners(s admin.Status) {
 		if more != "" {
 			more = "also on " + more
 		}
-		refused, why := tally(l.Refused)
-		last := l.LastRefusal
-		if last != "" {
-			last = "the last one: " + last
-		}
+		refused, _ := tally(l.Refused)
 		rows = append(rows, row{
 			cells: []string{
 				l.Name, address, protocol, strconv.Itoa(l.Active), strconv.FormatUint(l.Accepted, 10),
 				strconv.FormatUint(refused, 10),
 			},
-			note: sentence(more, listed("accepts ", l.Accepts), waiting(l.Waiting), why, last),
+			note: sentence(more, listed("accepts ", l.Accepts), waiting(l.Waiting), refusals(l)),
 		})
 	}
 	p.table(rows)
 	for _, l := range s.Listeners {
 		p.routes(l, s.Drains.Moves, s.Time)
 	}
+}
+
+// refusals summarises everything that `mqedge refused` lists for a listener.
+func refusals(l admin.Listener) string {
+	var parts []string
+	for _, kind := range []struct {
+		label  string
+		counts map[string]uint64
+	}{{"refused: ", l.Refused}, {"CONNACK of the endpoints: ", l.Declined}, {"requests refused: ", l.RefusedRequests}} {
+		if n, text := tally(kind.counts); n > 0 {
+			parts = append(parts, kind.label+text)
+		}
+	}
+	if l.LastRefusal != "" {
+		parts = append(parts, "latest refusal: "+l.LastRefusal)
+	}
+	if n := l.Requests["5xx"]; n > 0 {
+		parts = append(parts, fmt.Sprintf("HTTP responses with a 5xx status: %d", n))
+	}
+	if l.ClosedEarly > 0 {
+		parts = append(parts, fmt.Sprintf("closed early by the endpoint: %d (see mqedge refused)", l.ClosedEarly))
+	}
+	return sentence(parts...)
 }
 
 // waiting describes how many connections wait for their turn.
@@ -291,10 +310,7 @@ func tally(byReason map[string]uint64) (sum uint64, text string) {
 			parts = append(parts, fmt.Sprintf("%s %d", reason, n))
 		}
 	}
-	if len(parts) == 0 {
-		return 0, ""
-	}
-	return sum, "refused: " + strings.Join(parts, ", ")
+	return sum, strings.Join(parts, ", ")
 }
 
 func sentence(parts ...string) string {

@@ -240,9 +240,10 @@ func (p *page) topListeners(t *top) {
 		}
 		h := t.listeners[l.Name]
 		refused, _ := tally(l.Refused)
+		requests, _ := tally(l.RefusedRequests)
 		rows = append(rows, row{
 			cells: []string{
-				l.Name, protocol, grouped(l.Active), perSecond(latest(h.Accepted)), strconv.FormatUint(refused, 10),
+				l.Name, protocol, grouped(l.Active), perSecond(latest(h.Accepted)), strconv.FormatUint(refused+requests, 10),
 				perSecond(latest(h.MessagesIn)), perSecond(latest(h.MessagesOut)), volume(latest(h.BytesIn)), volume(latest(h.BytesOut)),
 			},
 			note: waiting(l.Waiting),

@@ -31,7 +31,7 @@ const (
 	NoRoute          = "no_route"          // the client meets the conditions of no route, and the listener has no upstream
 	NoEndpoint       = "no_endpoint"       // none available
 	UpstreamFailed   = "upstream_failed"   // none of those tried accepted the connection
-	UpstreamDeclined = "upstream_declined" // all of those tried refused CONNECT
+	UpstreamDeclined = "upstream_declined" // the client got the CONNACK with which an endpoint refused it
 	LocalLimit       = "local_limit"       // this process or host is out of files or source ports, or has no usable source address
 )
 

@@ -134,23 +134,6 @@ func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 	return x
 }
 
-// ExplainConnack explains a CONNACK with which an endpoint refused the client.
-func ExplainConnack(who string, level, code byte) Explanation {
-	name := mqtt.CodeName(level, code)
-	remedy := "see EMQX's log, and its limits"
-	switch strings.ToLower(name) { // the versions of MQTT have other codes for the same
-	case "bad user name or password", "not authorized":
-		remedy = "check the user name and password at EMQX"
-	case "banned":
-		remedy = "see the banned clients at EMQX"
-	case "identifier rejected", "client identifier not valid":
-		remedy = "use another client id"
-	case "unacceptable protocol version", "unsupported protocol version":
-		remedy = "use another version of MQTT in the client"
-	}
-	return Explanation{fmt.Sprintf("%s refused with '%s'", who, name), remedy}
-}
-
 // Text returns the details of a refusal, or its reason in words if there are none.
 func Text(why string, err error) string {
 	if err == nil {

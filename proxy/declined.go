@@ -1,0 +1,30 @@
+package proxy
+
+import (
+	"net/http"
+
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/refused"
+)
+
+// countDeclined counts a connection that has relayed an endpoint's refusal to the client, and returns its status for the access log.
+//
+// A refusal that every endpoint would repeat, such as that of a wrong password, goes to the counter of closed connections. Alerts take
+// upstream_declined in mqedge_connections_refused_total for an outage, and one misconfigured device must not page anybody.
+// [Listener.Stats] reports both kinds as refused.
+func (c *conn) countDeclined() (status int) {
+	l, d := c.listener, declined{level: c.connect.level, code: byte(c.connackCode)}
+	text := reason.UpstreamDeclined + ": " + c.lease.Addr() + ": " + d.Error()
+	l.lastRefusal.Store(&text)
+	l.declined.add(d.name())
+	if mqtt.Retryable(d.level, d.code) {
+		l.refused.add(reason.UpstreamDeclined)
+		return http.StatusBadGateway
+	}
+	l.closed.add(reason.UpstreamDeclined)
+	return http.StatusForbidden
+}
+
+// name returns the name of the CONNACK's code.
+func (d *declined) name() string { return refused.ConnackName(d.level, d.code) }
