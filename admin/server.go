@@ -32,6 +32,7 @@ type Source interface {
 	Drains() Drains
 	Blocked() []Block
 	FailedReload() *FailedReload    // nil unless the latest reload has failed
+	Problems() []string             // other failures that last, each with its effect
 	LatestUpgrade() *upgrade.Report // nil if there was none
 	Limits() limits.Usage
 	// Connections returns how many match, and up to the filter's limit of them, each as it is when the iterator reaches it.

@@ -140,6 +140,8 @@ func (p *process) Reload(ctx context.Context) (changed bool, err error) {
 	return true, p.reloadErr
 }
 
+func (p *process) Problems() []string { return nil }
+
 func (p *process) FailedReload() *FailedReload { return nil }
 
 func (p *process) Upgrade(context.Context) error { return p.refusal }

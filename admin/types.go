@@ -38,6 +38,7 @@ type Status struct {
 	Drains       Drains          `json:"drains"`
 	Certificates []Certificate   `json:"certificates"`
 	FailedReload *FailedReload   `json:"failed_reload,omitempty"` // until a reload succeeds
+	Problems     []string        `json:"problems,omitempty"`      // other failures that last, such as a list file that cannot be used
 	Upgrade      *upgrade.Report `json:"upgrade,omitempty"`       // the latest one
 	Time         time.Time       `json:"time"`                    // of the answer
 }

@@ -35,6 +35,7 @@ func TestAnUpgradeIsRefusedWhereItWouldEndTheContainer(t *testing.T) {
 			d := mustConnect(t, l.addr("mqtt"), nil, "stays")
 			l.kill(syscall.SIGUSR2)
 			l.awaitLog("no upgrade", want)
+			l.awaitMetric(`mqedge_upgrades_total{result="failed"}`, 1)
 			must.Succeed(t, d.ping())
 		})
 	}

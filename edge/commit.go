@@ -17,6 +17,7 @@ func (e *Edge) commit(g, old *generation, plan *component.Plan) {
 	e.journal.Configure(g.config.Log.Level, g.config.Log.Format)
 	e.journal.Forward(syslogOptions(g.config.Log.Syslog, "process"))
 	plan.Commit()
+	g.fallible = component.Current[fallible](e.components)
 	g.departed = component.Departed[*proxy.Listener](e.components)
 	for _, l := range g.departed {
 		l.LogTo(g.accessLog)

@@ -36,6 +36,7 @@ type generation struct {
 	admin         *adminServer                 // nil = off
 	gossip        *member                      // nil = not a member
 	awaited       []sockets.Awaited            // configured addresses that another process still has
+	fallible      []fallible                   // the components whose problems the status shows
 	inForce       chan struct{}                // closed when the generation is
 
 	// These read files of the host, for all listeners and upstreams together.

@@ -31,14 +31,14 @@ var allowed = map[string][]string{
 	"edge/hookgate":        {"balancer", "exhook", "internal/records"},
 	"edge/intent":          {"balancer", "internal/records"},
 	"edge/maintenance":     {"balancer", "edge/evict", "edge/intent", "internal/records", "proxy/reason", "proxy/served"},
-	"edge/journal":         {"edge/syslog", "internal/safetext"},
+	"edge/journal":         {"edge/syslog", "internal/safetext", "internal/problem"},
 	"edge/limits":          {"edge/cgroup", "proxy/budget"},
 	"edge/lists":           {"internal/watch", "proxy/route"},
 	"edge/datapath":        {"balancer", "edge/endpoints", "edge/intent", "proxy", "proxy/route", "proxy/served"},
 	"edge/move":            {"edge/upgrade", "exhook", "proxy", "proxy/reason"},
 	"edge/sampler":         {"balancer", "discovery/gossip", "edge/journal", "exhook", "proxy", "proxy/reason"},
 	"edge/sockets":         {"edge/handover", "edge/upgrade", "proxy"},
-	"edge/statefile":       {"internal/atomicfile", "internal/records"},
+	"edge/statefile":       {"internal/atomicfile", "internal/records", "internal/problem"},
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
@@ -55,7 +55,7 @@ var allowed = map[string][]string{
 	"proxy/proxyheader":    {},
 	"proxy/sniff":          {"proxy/mqtt"},
 	"proxy/served":         {},
-	"proxy/accesslog":      {"internal/editdistance", "internal/safetext"},
+	"proxy/accesslog":      {"internal/editdistance", "internal/safetext", "internal/problem"},
 	"proxy/admit":          {},
 	"proxy/budget":         {},
 	"proxy/dial":           {"balancer", "certs", "proxy/budget", "proxy/ports", "proxy/relay"},
@@ -83,9 +83,9 @@ var allowed = map[string][]string{
 	"configs/nginx":        {"configs", "configs/convert", "proxy/route"},
 	"discovery":            {"balancer"},
 	"discovery/announce":   {"balancer", "balancer/probe", "discovery/docker", "discovery/gossip", "proxy/dial"},
-	"discovery/dns":        {"balancer"},
+	"discovery/dns":        {"balancer", "internal/problem"},
 	"discovery/docker":     {"internal/emqxenv"},
-	"discovery/gossip":     {"balancer", "internal/atomicfile", "internal/records"},
+	"discovery/gossip":     {"balancer", "internal/atomicfile", "internal/records", "internal/problem"},
 	"discovery/kubernetes": {},
 	"e2e":                  {}, // tests only
 	"docs":                 {}, // tests only
@@ -108,12 +108,13 @@ var allowed = map[string][]string{
 	"internal/numtext":      {},
 	"internal/records":      {},
 	"internal/safetext":     {},
-	"internal/testcert":     {"certs/ca", "internal/must"}, // for tests
-	"internal/testneed":     {},                            // for tests
-	"internal/testport":     {},                            // for tests
-	"internal/testwait":     {},                            // for tests
+	"internal/testcert":     {"certs/ca", "internal/must"},
+	"internal/testneed":     {},
+	"internal/testport":     {},
+	"internal/testwait":     {},
 	"internal/watch":        {},
 	"internal/wordwrap":     {},
+	"internal/problem":      {},
 }
 
 func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {

@@ -31,6 +31,9 @@ func (e *Edge) Reload() error {
 	return err
 }
 
+// ReloadFailed reports whether the latest reload failed, so that the file differs from the configuration in force.
+func (e *Edge) ReloadFailed() bool { return e.failedReload.Load() != nil }
+
 // reload reports whether the configuration in the file differs from the one that was in force.
 func (e *Edge) reload(by trigger) (changed bool, err error) {
 	if err = e.lockForLoad(); err != nil {

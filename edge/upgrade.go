@@ -40,6 +40,13 @@ func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
 	return nil
 }
 
+// RefuseUpgrade makes the status and the metrics show an upgrade that could not begin. A signal has no other way to report that.
+func (e *Edge) RefuseUpgrade(why error) {
+	if !e.upgrades.Frozen() {
+		e.upgrades.Fail(time.Now(), why)
+	}
+}
+
 // Replaced reports whether a new process has replaced this one.
 func (e *Edge) Replaced() bool { return e.upgrades.Replaced() }
 

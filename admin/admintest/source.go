@@ -74,6 +74,10 @@ func (s source) FailedReload() *admin.FailedReload {
 	return get(s.Scene, func() *admin.FailedReload { return s.Now.FailedReload })
 }
 
+func (s source) Problems() []string {
+	return get(s.Scene, func() []string { return slices.Clone(s.Now.Problems) })
+}
+
 func (s source) LatestUpgrade() *upgrade.Report {
 	return get(s.Scene, func() *upgrade.Report { return s.Now.Upgrade })
 }

@@ -14,7 +14,10 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
-const defaultWidth = 80
+const (
+	defaultWidth = 80
+	problemLabel = "PROBLEM: "
+)
 
 // Render writes s as plain text for a screen of the given width; 0 means 80 columns. It writes no colour and no
 // control characters, even if names and reasons contain some.
@@ -54,6 +57,9 @@ func (p *page) heading(s admin.Status) {
 		for _, problem := range r.Problems {
 			p.line(4, problem)
 		}
+	}
+	for _, problem := range s.Problems {
+		p.hanging(problemLabel, problem)
 	}
 	if r := latestUpgrade(s); r != nil {
 		p.line(0, upgradeText(r, s.Time))

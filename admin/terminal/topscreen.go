@@ -107,6 +107,13 @@ func (t *top) head(l look, now time.Time) []string {
 	if r := s.FailedReload; r != nil {
 		lines = append(lines, l.paint(styleWarn, keepStart(failedReloadText(r, s.Time), l.width)))
 	}
+	if n := len(s.Problems); n > 0 { // The head does not scroll, so it has one line for all of them.
+		text := problemLabel + s.Problems[0]
+		if n > 1 {
+			text = fmt.Sprintf("%d PROBLEMS (see mqedge status): %s", n, s.Problems[0])
+		}
+		lines = append(lines, l.paint(styleWarn, keepStart(admin.Printable(text), l.width)))
+	}
 	if r := latestUpgrade(s); r != nil {
 		style := ""
 		if r.State == upgrade.Failed {

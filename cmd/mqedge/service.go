@@ -144,14 +144,9 @@ func (s *service) reload() {
 		return
 	}
 	s.systemd.Reloading()
-	status := s.status()
-	if err := s.edge.Reload(); err != nil {
-		status += "; the latest reload failed: see the log"
-	} else {
-		status = s.status()
-	}
+	s.edge.Reload() // The log and the status report a failure.
 	if s.draining.Err() == nil {
-		s.systemd.Ready(status)
+		s.systemd.Ready(s.status())
 	}
 }
 
@@ -169,6 +164,9 @@ func (s *service) upgrade() error {
 	}{{s.upgrading, errUpgrading}, {s.program == "", errNoProgram}, {container != nil, container}} {
 		if refusal.when {
 			s.edge.Log().Error("no upgrade", "error", refusal.why)
+			if !s.upgrading {
+				s.edge.RefuseUpgrade(refusal.why)
+			}
 			return refusal.why
 		}
 	}
@@ -244,6 +242,9 @@ func (s *service) status() string {
 	status := fmt.Sprintf("%s, %s", count(listeners, "listener"), count(connections, "connection"))
 	if taken := s.edge.Awaited(); len(taken) > 0 {
 		status += "; another process has " + strings.Join(taken, ", ")
+	}
+	if s.edge.ReloadFailed() {
+		status += "; the latest reload failed: see the log"
 	}
 	return status
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // Type is the kind of DNS records to query.
@@ -55,6 +56,7 @@ const (
 type Source struct {
 	o        Options
 	resolver *net.Resolver
+	queried  problem.Latest
 }
 
 // New returns an error that names the key to change when the options cannot work.
@@ -109,7 +111,7 @@ func (s *Source) Run(ctx context.Context, update func([]balancer.Endpoint)) {
 			current = next
 		}
 		s.log(len(current), failure, err)
-		failure = err
+		failure = s.queried.Set(err)
 		if changed {
 			update(slices.Clone(current))
 		}
@@ -147,6 +149,11 @@ func (s *Source) wait(ctx context.Context, pause, interval time.Duration) bool {
 			return true
 		}
 	}
+}
+
+// Problem returns why the latest query failed, or nil.
+func (s *Source) Problem() error {
+	return s.queried.Err("the DNS query for " + s.o.Name + " fails, so its endpoints are missing or may be out of date")
 }
 
 // log reports when queries begin to fail, fail for another reason, or succeed again.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -28,6 +29,8 @@ type Node struct {
 	log      *slog.Logger
 	refusals *refusals
 	ring     *memberlist.Keyring // nil: not encrypted
+
+	keysLoaded, stateSaved problem.Latest
 
 	broadcasts *memberlist.TransmitLimitedQueue
 	aliveCount atomic.Int64 // other members
@@ -239,11 +242,19 @@ func (n *Node) Reload() error {
 	}
 	keys, err := loadKeys(n.o.KeyFile)
 	if err != nil {
-		return err
+		return n.keysLoaded.Set(err)
 	}
 	n.listening.Lock() // one at a time
 	defer n.listening.Unlock()
-	return useKeys(n.ring, keys)
+	return n.keysLoaded.Set(useKeys(n.ring, keys))
+}
+
+// Problem returns why the key file cannot be used or the state file cannot be written, or nil.
+func (n *Node) Problem() error {
+	return errors.Join(
+		n.keysLoaded.Err("gossip.key_file could not be reloaded, so the previous keys stay in use"),
+		n.stateSaved.Err("gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
+	)
 }
 
 // schedule makes turn rebuild the views that changed, within delay. n.mu is held.

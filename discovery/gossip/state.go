@@ -172,7 +172,7 @@ func (n *Node) keepState(ctx context.Context) {
 		case <-ctx.Done():
 		case <-ticker.C:
 		}
-		err := n.save()
+		err := n.stateSaved.Set(n.save())
 		if err != nil && err.Error() != failure {
 			n.log.Warn("gossip state file cannot be written; endpoints will be unknown after a restart", "file", n.o.StateFile, "error", err)
 		}

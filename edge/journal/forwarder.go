@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/syslog"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // retryAfter is the pause after a line could not be sent.
@@ -17,6 +18,7 @@ type forwarder struct {
 	server atomic.Pointer[syslog.Writer] // nil: none
 	queue  chan syslog.Message
 	lost   atomic.Uint64
+	sent   problem.Latest
 }
 
 // use sets the server, or none with nil. Queued lines go to the new one.
@@ -31,6 +33,7 @@ func (f *forwarder) use(o *syslog.Options) {
 	if old := f.server.Swap(next); old != nil {
 		old.Close()
 	}
+	f.sent.Set(nil)
 }
 
 // add never blocks.
@@ -70,6 +73,7 @@ func (f *forwarder) send(ctx context.Context, m syslog.Message, log *slog.Logger
 	for server := f.server.Load(); server != nil; server = f.server.Load() {
 		err := server.Send(m)
 		if err == nil {
+			f.sent.Set(nil)
 			if failed != nil {
 				log.Info("log.syslog: sending again", "lost_total", f.lost.Load())
 			}
@@ -78,6 +82,7 @@ func (f *forwarder) send(ctx context.Context, m syslog.Message, log *slog.Logger
 		if server != f.server.Load() {
 			continue // a reload closed it
 		}
+		f.sent.Set(err)
 		if server != failed {
 			failed = server
 			log.Warn("log.syslog: cannot send; lines wait, and are still written to stderr", "error", err)

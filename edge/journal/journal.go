@@ -50,6 +50,14 @@ func (j *Journal) Run(ctx context.Context) {
 	<-forwarded
 }
 
+// Problem returns why the log does not reach its syslog server, or nil.
+func (j *Journal) Problem() error {
+	if j.syslog.server.Load() == nil {
+		return nil
+	}
+	return j.syslog.sent.Err("log.syslog: the log cannot be sent to the syslog server")
+}
+
 // AddEvent adds an event that happened n times and is not logged.
 func (j *Journal) AddEvent(now time.Time, level slog.Level, text string, attrs []Attribute, n uint64) {
 	j.events.add(now, level, text, attrs, n)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"strings"
@@ -39,11 +40,12 @@ type List[T any] struct {
 	watcher *watch.Watcher // Only used by Open and Run.
 	values  atomic.Pointer[route.Condition[T]]
 
-	mu    sync.Mutex
-	key   string
-	inUse version
-	hold  hold
-	stale bool // The log has said that the file is not in use.
+	mu      sync.Mutex
+	key     string
+	inUse   version
+	hold    hold
+	stale   bool  // The log has said that the file is not in use.
+	failure error // Why the file is not in use; nil if it is, or if it may only be unfinished.
 }
 
 // Open reads the file. Warnings are not logged, because the check of the configuration has reported them.
@@ -70,6 +72,16 @@ func (l *List[T]) Data() (file string, data []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.options.File, l.inUse.data
+}
+
+// Problem returns why the file is not in use, or nil.
+func (l *List[T]) Problem() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.failure == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: the list file cannot be used, so the previous list stays in use: %w", l.key, l.failure)
 }
 
 // Reload reads the file at once, for a new configuration that names it with this key.
@@ -127,14 +139,14 @@ func (l *List[T]) load(announce bool) error {
 }
 
 func (l *List[T]) use(v version, content Content[T]) {
-	l.inUse, l.hold, l.stale = v, hold{}, false
+	l.inUse, l.hold, l.stale, l.failure = v, hold{}, false, nil
 	l.values.Store(&content.Values)
 }
 
 func (l *List[T]) report(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.stale = true
+	l.stale, l.failure = true, err
 	for mistake := range strings.SplitSeq(err.Error(), "\n") {
 		l.options.Log.Error("changed list cannot be used, the one before stays in use", "key", l.key, "error", mistake)
 	}

@@ -105,8 +105,14 @@ func TestAChangedFileIsUsedAndABadOrMissingOneIsNot(t *testing.T) {
 		r.expectAfter(time.Minute, "b", "first mistake", "second mistake")
 		must.Succeed(t, os.Remove(r.file))
 		r.expectAfter(time.Minute, "b", "no such file")
+		if err := r.Problem(); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("the problem is %v", err)
+		}
 		r.write("b odd\n")
 		r.expectAfter(noticed, "b", "odd line", "changed list is in use")
+		if err := r.Problem(); err != nil {
+			t.Errorf("the problem remains: %v", err)
+		}
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -46,7 +47,8 @@ type Options struct {
 
 // File is the state file. It is safe for concurrent use.
 type File struct {
-	o Options
+	o       Options
+	written problem.Latest
 
 	mu       sync.Mutex // held during a write
 	current  bool       // The file holds the store's records as of revision.
@@ -130,6 +132,11 @@ func (f *File) Run(ctx context.Context) {
 	}
 }
 
+// Problem returns why the file cannot be written, or nil.
+func (f *File) Problem() error {
+	return f.written.Err("the state file " + f.o.Path + " cannot be written, so a restart will forget commands such as drain")
+}
+
 // stop writes what is still missing, unless the previous process never released the file.
 func (f *File) stop() {
 	select {
@@ -150,7 +157,7 @@ func (f *File) report(err, previous error) error {
 	case err == nil && previous != nil:
 		f.o.Log.Info("state file can be written again", "file", f.o.Path)
 	}
-	return err
+	return f.written.Set(err)
 }
 
 // write replaces the file, unless no record has changed that belongs in it and is remembered for longer than minLifetime.

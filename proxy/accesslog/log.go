@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 const defaultBuffer = 1 << 20
@@ -38,6 +41,8 @@ type Log struct {
 	retryAfter  time.Duration // pause after a failed write
 	reportEvery time.Duration
 	gather      time.Duration // pause after a write, to collect more lines
+
+	reopened, keptUp problem.Latest
 
 	written, lost atomic.Uint64
 	lines         chan struct{} // signals that lines are waiting; capacity 1
@@ -121,6 +126,20 @@ func (l *Log) Lost() uint64 {
 	return l.lost.Load()
 }
 
+// Problem returns why lines are lost, wait, or go to a rotated file, or nil.
+func (l *Log) Problem() error {
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	err := l.writeErr
+	l.mu.Unlock()
+	if err != nil {
+		return fmt.Errorf("the access log cannot be written: %w", err)
+	}
+	return cmp.Or(l.reopened.Err("the access log could not be reopened, so lines still go to the previous file"), l.keptUp.Err("the access log loses lines"))
+}
+
 // Reopen opens the path again, after a rotation has moved the file. Earlier lines go to the old file, later ones to
 // the new one. It does not wait for the writer. On error the old file stays in use.
 func (l *Log) Reopen() error {
@@ -128,7 +147,7 @@ func (l *Log) Reopen() error {
 		return nil
 	}
 	f, err := openFile(l.path)
-	if err != nil {
+	if l.reopened.Set(err) != nil {
 		return fmt.Errorf("reopen the access log: %w; lines still go to the file that was open before", err)
 	}
 	l.mu.Lock()

@@ -53,10 +53,11 @@ func (l *Log) report(before uint64) uint64 {
 	cause := l.writeErr
 	l.mu.Unlock()
 	if lost == before && cause == nil {
+		l.keptUp.Set(nil)
 		return before
 	}
 	if cause == nil {
-		cause = errSlow
+		cause = l.keptUp.Set(errSlow)
 	}
 	l.logger.Warn("access log: lines are lost or wait; traffic is not affected",
 		"path", l.path, "lost", lost-before, "lost_total", lost, "cause", cause)

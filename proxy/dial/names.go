@@ -73,6 +73,16 @@ func (n *Names) Known() map[string][]netip.Addr {
 	return known
 }
 
+// Stale returns the error of the latest query for a host whose previous addresses are still in use, or nil.
+func (n *Names) Stale(host string) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if e := n.known[host]; e != nil && len(e.addresses) > 0 {
+		return e.err
+	}
+	return nil
+}
+
 // Restore takes over the addresses that the previous process knew. They count as outdated, so they are only used if the resolver fails
 // or is slow. Call it before the first connection.
 func (n *Names) Restore(known map[string][]netip.Addr) {
