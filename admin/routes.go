@@ -208,9 +208,10 @@ func (s *Server) config(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
-	changed, err := s.o.Control.Reload(r.Context())
+	result, err := s.o.Control.Reload(r.Context())
 	if err == nil {
-		answer(w, http.StatusOK, Reload{Reloaded: true, Unchanged: !changed})
+		result.Problems = s.o.Source.Problems()
+		answer(w, http.StatusOK, result)
 		return
 	}
 	answer(w, http.StatusUnprocessableEntity, map[string]any{

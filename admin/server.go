@@ -46,9 +46,9 @@ type Source interface {
 
 // Control changes the running process. Its methods may be called concurrently.
 type Control interface {
-	// Reload reads the configuration again, and reports whether it differs from the previous one. After an error nothing has changed, and
+	// Reload reads the configuration again, and returns how it differs from the previous one. After an error nothing has changed, and
 	// each line of its text is one problem. It must not wait for the end of the admin server that called it.
-	Reload(context.Context) (changed bool, err error)
+	Reload(context.Context) (Reload, error)
 	// Upgrade starts the program again, which then takes the place of this process. It does not wait for that. An error says why the
 	// process cannot be upgraded.
 	Upgrade(context.Context) error

@@ -129,7 +129,7 @@ func (p *process) Config() []byte { return []byte(p.config) }
 
 func (p *process) Ready() (bool, string) { return p.notReady == "", p.notReady }
 
-func (p *process) Reload(ctx context.Context) (changed bool, err error) {
+func (p *process) Reload(ctx context.Context) (Reload, error) {
 	if p.reloading != nil {
 		p.reloading <- struct{}{}
 		select {
@@ -137,7 +137,7 @@ func (p *process) Reload(ctx context.Context) (changed bool, err error) {
 		case <-ctx.Done():
 		}
 	}
-	return true, p.reloadErr
+	return Reload{Reloaded: true}, p.reloadErr
 }
 
 func (p *process) Problems() []string { return nil }

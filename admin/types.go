@@ -47,6 +47,10 @@ type Status struct {
 type Reload struct {
 	Reloaded  bool `json:"reloaded"`
 	Unchanged bool `json:"unchanged,omitempty"` // The configuration equals the previous one. The files that it names were read again.
+
+	Changes  []string `json:"changes,omitempty"`  // One line for each key that differs, without secrets.
+	Warnings []string `json:"warnings,omitempty"` // Those that `mqedge check` prints for the file.
+	Problems []string `json:"problems,omitempty"` // As in the status, just after the reload.
 }
 
 // FailedReload says why the configuration in force is not the one in the file.

@@ -107,8 +107,9 @@ func TestReloadsTurnAutoReloadOnAndOff(t *testing.T) {
 	e.awaitListener("third")
 }
 
-func TestTheReloadCommandSaysWhenNothingHasChanged(t *testing.T) {
+func TestAReloadSaysWhatHasChanged(t *testing.T) {
 	t.Parallel()
+	const change = "log.level: changed from info to debug"
 	node := startFake(t, acknowledge)
 	config := strings.Replace(reloading(false, "first", node), "upstream: emqx", "upstream: emqx, tls: {certificates: ["+newAuthority(t).server().yaml()+"]}", 1)
 	e := start(t, config)
@@ -121,5 +122,12 @@ func TestTheReloadCommandSaysWhenNothingHasChanged(t *testing.T) {
 		if code != 0 || out != "reloaded\n" || strings.Contains(errs, "nothing has changed") != step.unchanged {
 			t.Errorf("unchanged is %t, but mqedge reload gave %d: %s%s", step.unchanged, code, out, errs)
 		}
+		if strings.Contains(errs, change) == step.unchanged {
+			t.Errorf("unchanged is %t, but mqedge reload printed %q", step.unchanged, errs)
+		}
+	}
+	e.awaitLog("msg=reloaded", change)
+	if out, _, _ := run(t, "events", "--json", "--admin", e.admin); !strings.Contains(out, change) {
+		t.Errorf("the events lack the change: %s", out)
 	}
 }

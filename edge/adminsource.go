@@ -215,7 +215,7 @@ func (s source) LatestUpgrade() *upgrade.Report { return s.e.upgrades.Report() }
 // control executes commands of the admin server.
 type control struct{ e *Edge }
 
-func (c control) Reload(context.Context) (changed bool, err error) { return c.e.reload(requested) }
+func (c control) Reload(context.Context) (admin.Reload, error) { return c.e.reload(requested) }
 
 func (c control) Upgrade(ctx context.Context) error {
 	if c.e.options.Upgrade == nil {

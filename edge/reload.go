@@ -8,12 +8,16 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
 // stableFor is how long the configuration file must stay unchanged before auto_reload reads it, so that a half-written file is not applied.
 const stableFor = 2 * time.Second
+
+// maxLoggedChanges limits the line that a reload logs. The API lists all changes.
+const maxLoggedChanges = 20
 
 // trigger is what has caused a reload.
 type trigger string
@@ -34,20 +38,21 @@ func (e *Edge) Reload() error {
 // ReloadFailed reports whether the latest reload failed, so that the file differs from the configuration in force.
 func (e *Edge) ReloadFailed() bool { return e.failedReload.Load() != nil }
 
-// reload reports whether the configuration in the file differs from the one that was in force.
-func (e *Edge) reload(by trigger) (changed bool, err error) {
+// reload returns how the configuration in the file differs from the one that was in force.
+func (e *Edge) reload(by trigger) (result admin.Reload, err error) {
 	if err = e.lockForLoad(); err != nil {
 		if by == requested {
 			e.reportReloadFailure(by, err)
 		}
-		return false, err
+		return result, err
 	}
 	defer e.mu.Unlock()
 	c, problems := e.options.Load()
-	changed = !reflect.DeepEqual(c, e.current.Load().config)
+	before := e.current.Load().config
+	changed := !reflect.DeepEqual(c, before)
 	previous := e.failedReload.Load()
 	if by == automatic && !changed && previous == nil {
-		return false, nil
+		return result, nil
 	}
 	if err = e.apply(c, problems); err != nil {
 		failure := &admin.FailedReload{At: time.Now(), Problems: strings.Split(strings.TrimSpace(err.Error()), "\n")}
@@ -55,13 +60,21 @@ func (e *Edge) reload(by trigger) (changed bool, err error) {
 			e.failedReload.Store(failure)
 			e.reportReloadFailure(by, err)
 		}
-		return false, err
+		return result, err
 	}
 	e.failedReload.Store(nil)
 	e.reloads.WithLabelValues("ok").Inc()
 	e.lastReload.SetToCurrentTime()
-	e.log.Info("reloaded", "trigger", string(by), "changed", changed)
-	return changed, nil
+	result = admin.Reload{Reloaded: true, Unchanged: !changed, Changes: configs.Changes(before, c)}
+	for _, p := range problems {
+		result.Warnings = append(result.Warnings, p.String())
+	}
+	details := []any{"trigger", string(by), "changed", changed}
+	if len(result.Changes) > 0 {
+		details = append(details, "changes", strings.Join(firstOf(result.Changes, maxLoggedChanges), "; "))
+	}
+	e.log.Info("reloaded", details...)
+	return result, nil
 }
 
 func (e *Edge) reportReloadFailure(by trigger, err error) {

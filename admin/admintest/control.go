@@ -20,7 +20,9 @@ type control struct {
 	admin.Control // nil: no test makes the other calls
 }
 
-func (s control) Reload(context.Context) (changed bool, err error) { return true, s.Refusal }
+func (s control) Reload(context.Context) (admin.Reload, error) {
+	return admin.Reload{Reloaded: true}, s.Refusal
+}
 
 // Upgrade begins one whose next states the test decides.
 func (s control) Upgrade(context.Context) error {

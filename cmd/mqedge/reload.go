@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -12,8 +13,14 @@ import (
 func newReload() *cobra.Command {
 	var f adminFlags
 	cmd := &cobra.Command{
-		Use:        "reload",
-		Short:      "Reload the configuration, as SIGHUP does, and print its mistakes",
+		Use:   "reload",
+		Short: "Reload the configuration, and print what changed or what is wrong",
+		Long: `Make a running mqedge read its configuration again, as SIGHUP does. The command
+prints "reloaded", and lists the changed keys on standard error. It never shows the
+values of secrets. If the file has errors, the command prints them, and the previous
+configuration stays in force.
+
+Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors.`,
 		SuggestFor: []string{"hup", "refresh"},
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -23,13 +30,26 @@ func newReload() *cobra.Command {
 					return err
 				}
 				_, err = fmt.Fprintln(cmd.OutOrStdout(), "reloaded")
-				if result.Unchanged { // This goes to standard error, because scripts may compare the output.
-					fmt.Fprintln(cmd.ErrOrStderr(), "nothing has changed in the configuration; certificates and lists were read again")
-				}
+				describeReload(cmd.ErrOrStderr(), result) // This goes to standard error, because scripts may compare the output.
 				return err
 			})
 		},
 	}
 	f.addToken(cmd)
 	return cmd
+}
+
+func describeReload(w io.Writer, r admin.Reload) {
+	if r.Unchanged {
+		fmt.Fprintln(w, "nothing has changed in the configuration; certificates and lists were read again")
+	}
+	for _, change := range r.Changes {
+		fmt.Fprintln(w, " ", admin.Printable(change))
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintln(w, admin.Printable(warning))
+	}
+	for _, problem := range r.Problems {
+		fmt.Fprintln(w, "warning:", admin.Printable(problem))
+	}
 }
