@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -59,31 +58,6 @@ func (c *Client) Status(ctx context.Context) (Status, error) {
 func (c *Client) Members(ctx context.Context) ([]gossip.Member, error) {
 	members := []gossip.Member{}
 	return members, c.call(ctx, http.MethodGet, "/api/v1/members", &members)
-}
-
-// Connections requests live connections.
-func (c *Client) Connections(ctx context.Context, f ConnectionFilter) (ConnectionList, error) {
-	q := make(url.Values)
-	for key, value := range map[string]string{
-		"client_id": f.ClientID, "client_id_prefix": f.ClientIDPrefix, "listener": f.Listener, "upstream": f.Upstream, "endpoint": f.Endpoint,
-		"protocol": f.Protocol, "tls_version": f.TLSVersion, "tls_cipher": f.TLSCipher, "mqtt_version": f.Version, "identity": f.Identity,
-	} {
-		if value != "" {
-			q.Set(key, value)
-		}
-	}
-	if f.Limit > 0 {
-		q.Set("limit", strconv.Itoa(f.Limit))
-	}
-	var list ConnectionList
-	header, err := c.fetch(ctx, http.MethodGet, "/api/v1/connections?"+q.Encode(), &list.Connections)
-	if err != nil {
-		return ConnectionList{}, err
-	}
-	if list.Total, err = strconv.Atoi(header.Get(totalHeader)); err != nil {
-		return ConnectionList{}, fmt.Errorf("%s does not say how many connections there are: is that mqedge of this version?", c.addr)
-	}
-	return list, nil
 }
 
 // Kick closes the connections of an MQTT client and returns how many there were.

@@ -2,13 +2,14 @@ package admin
 
 import (
 	"bufio"
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"iter"
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/mqedge/mqedge/proxy"
 )
@@ -21,47 +22,30 @@ const (
 	// totalHeader has the number of connections that match. moreHeader is set if the list is incomplete.
 	totalHeader = "X-Total-Count"
 	moreHeader  = "X-More"
-)
+	// filtersHeader lists the parameters that the server has applied. Older servers omit it, and ignore parameters that they do not know.
+	filtersHeader = "X-Filters"
+	// unidentifiedHeader has ConnectionList.Unidentified.
+	unidentifiedHeader = "X-Unidentified-Count"
 
-// ConnectionFilter selects connections. An empty field matches all of them.
-type ConnectionFilter struct {
-	ClientID       string
-	ClientIDPrefix string // what the client id begins with
-	Identity       string // in the client's certificate
-	Listener       string
-	Upstream       string
-	Endpoint       string
-	Protocol       string
-	TLSVersion     string // such as 1.2, or none or unknown
-	TLSCipher      string // a part of its name
-	Version        string // of MQTT
-	Limit          int    // of the list; 0 in a client leaves it to the server
-}
+	// maxFilteredHere limits how many connections a client requests in order to filter them in place of an older server.
+	maxFilteredHere = 100_000
+)
 
 // ConnectionList has up to ConnectionFilter.Limit of the connections that match.
 type ConnectionList struct {
 	Total       int                `json:"total"` // that match
 	Connections []proxy.Connection `json:"connections"`
+
+	// Unidentified is the number of connections that might match too, but whose CONNECT packet was not read. It is nil if the filter does not
+	// need that packet, or if the server is too old to tell.
+	Unidentified *int `json:"unidentified,omitempty"`
 }
 
 func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
-	q := r.URL.Query()
-	filter := ConnectionFilter{
-		ClientID: q.Get("client_id"), ClientIDPrefix: q.Get("client_id_prefix"), Listener: q.Get("listener"), Upstream: q.Get("upstream"), Endpoint: q.Get("endpoint"),
-		Protocol: q.Get("protocol"), TLSVersion: q.Get("tls_version"), TLSCipher: strings.ToUpper(q.Get("tls_cipher")), Version: q.Get("mqtt_version"),
-		Identity: q.Get("identity"), Limit: defaultConnections,
-	}
-	if wrong := filter.wrong(); wrong != "" {
-		fail(w, http.StatusBadRequest, wrong)
+	filter, err := parseConnectionFilter(r.URL.Query())
+	if err != nil {
+		fail(w, http.StatusBadRequest, err.Error())
 		return
-	}
-	if text := q.Get("limit"); text != "" {
-		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 || n > maxConnections {
-			fail(w, http.StatusBadRequest, fmt.Sprintf("limit %.20q: write a number from 1 to %d", text, maxConnections))
-			return
-		}
-		filter.Limit = n
 	}
 	total, some := s.o.Source.Connections(filter)
 	if total == 0 {
@@ -71,27 +55,15 @@ func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	w.Header().Set(totalHeader, strconv.Itoa(total))
+	w.Header().Set(filtersHeader, filter.applied())
+	if filter.NeedsConnect() {
+		n, _ := s.o.Source.Connections(filter.unidentified())
+		w.Header().Set(unidentifiedHeader, strconv.Itoa(n))
+	}
 	if total > filter.Limit {
 		w.Header().Set(moreHeader, "true")
 	}
 	stream(w, some)
-}
-
-// wrong describes a word of the filter that no connection can have, or returns "".
-func (f *ConnectionFilter) wrong() string {
-	for _, c := range []struct {
-		name, value string
-		known       []string
-	}{
-		{"protocol", f.Protocol, []string{"mqtt", "mqtt_ws", "tcp", "grpc", "http"}},
-		{"TLS version", f.TLSVersion, proxy.TLSVersions()},
-		{"MQTT version", f.Version, []string{"3.1", "3.1.1", "5"}},
-	} {
-		if c.value != "" && !slices.Contains(c.known, c.value) {
-			return fmt.Sprintf("there is no %s %.20q: there are %s", c.name, c.value, known(c.known))
-		}
-	}
-	return ""
 }
 
 // unknown describes which name of a filter is not in the configuration, or returns "". It is called only if nothing was found, because
@@ -144,4 +116,51 @@ func (s *Server) kick(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	answer(w, http.StatusOK, map[string]int{"kicked": s.o.Control.Kick(id)})
+}
+
+// Connections requests live connections. If the server is too old to know a filter, the client applies it.
+func (c *Client) Connections(ctx context.Context, f ConnectionFilter) (ConnectionList, error) {
+	list, filtered, err := c.connections(ctx, f)
+	if err != nil || filtered {
+		return list, err
+	}
+	mismatch := func(conn proxy.Connection) bool { return !f.Matches(conn) }
+	if f.isReleased() && !slices.ContainsFunc(list.Connections, mismatch) {
+		return list, nil
+	}
+	limit := cmp.Or(f.Limit, defaultConnections)
+	if len(list.Connections) < list.Total && list.Total <= maxFilteredHere {
+		f.Limit = maxFilteredHere
+		if list, _, err = c.connections(ctx, f); err != nil {
+			return ConnectionList{}, err
+		}
+	}
+	if len(list.Connections) < list.Total {
+		return ConnectionList{}, fmt.Errorf("the mqedge at %s is too old for this filter, and has too many connections to filter them here: "+
+			"upgrade it, or select fewer with --listener or --endpoint", c.addr)
+	}
+	if !f.canJudge(list.Connections) {
+		return ConnectionList{}, fmt.Errorf("the mqedge at %s is too old for this filter: upgrade it", c.addr)
+	}
+	found := slices.DeleteFunc(list.Connections, mismatch)
+	return ConnectionList{Total: len(found), Connections: found[:min(len(found), limit)]}, nil
+}
+
+// connections sends one request, and reports whether the server confirms that it has applied the whole filter.
+func (c *Client) connections(ctx context.Context, f ConnectionFilter) (list ConnectionList, filtered bool, err error) {
+	q := f.query()
+	if f.Limit > 0 {
+		q.Set("limit", strconv.Itoa(f.Limit))
+	}
+	header, err := c.fetch(ctx, http.MethodGet, "/api/v1/connections?"+q.Encode(), &list.Connections)
+	if err != nil {
+		return ConnectionList{}, false, err
+	}
+	if list.Total, err = strconv.Atoi(header.Get(totalHeader)); err != nil {
+		return ConnectionList{}, false, fmt.Errorf("the response of %s lacks the number of connections: is this mqedge's admin address?", c.addr)
+	}
+	if n, err := strconv.Atoi(header.Get(unidentifiedHeader)); err == nil {
+		list.Unidentified = &n
+	}
+	return list, header.Get(filtersHeader) == f.applied(), nil
 }

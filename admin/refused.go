@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"net/url"
 	"strconv"
 	"time"
@@ -27,6 +26,10 @@ type RefusedQuery struct {
 type RefusedList struct {
 	Total   int             `json:"total"`   // that match
 	Refused []refused.Entry `json:"refused"` // the latest first; up to the limit
+
+	// Unidentified is the number of entries without a client id that match the rest of the query. Any of them may be the client that was asked
+	// for. It is nil if the query has no client id, or if the server is too old to tell.
+	Unidentified *int `json:"unidentified,omitempty"`
 }
 
 func (s *Server) refused(w http.ResponseWriter, r *http.Request) {
@@ -36,13 +39,18 @@ func (s *Server) refused(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	all := orEmpty(s.o.Source.Refused(filter))
-	answer(w, http.StatusOK, RefusedList{Total: len(all), Refused: all[:min(len(all), limit)]})
+	list := RefusedList{Total: len(all), Refused: all[:min(len(all), limit)]}
+	if filter.ClientID != "" {
+		filter.ClientID, filter.Unidentified = "", true
+		list.Unidentified = new(len(s.o.Source.Refused(filter)))
+	}
+	answer(w, http.StatusOK, list)
 }
 
 func parseRefused(q url.Values, now time.Time) (f refused.Filter, limit int, err error) {
 	f.ClientID, limit = q.Get("client_id"), defaultRefused
 	if text := q.Get("address"); text != "" {
-		if f.Network, err = parseNetwork(text); err != nil {
+		if f.Network, err = ParseNetwork(text); err != nil {
 			return f, 0, err
 		}
 	}
@@ -59,23 +67,6 @@ func parseRefused(q url.Values, now time.Time) (f refused.Filter, limit int, err
 		}
 	}
 	return f, limit, nil
-}
-
-// parseNetwork reads a network, an address, or an address with a port, which it ignores.
-func parseNetwork(text string) (netip.Prefix, error) {
-	if network, err := netip.ParsePrefix(text); err == nil {
-		return network.Masked(), nil
-	}
-	address, err := netip.ParseAddr(text)
-	if err != nil {
-		both, err := netip.ParseAddrPort(text)
-		if err != nil {
-			return netip.Prefix{}, fmt.Errorf("address=%.50q: write an address or a network, such as 10.0.0.7 or 10.0.0.0/24", text)
-		}
-		address = both.Addr()
-	}
-	address = address.Unmap().WithZone("")
-	return netip.PrefixFrom(address, address.BitLen()), nil
 }
 
 // Refused requests the clients that were not served.

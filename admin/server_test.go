@@ -111,6 +111,9 @@ func (p *process) History(since uint64) journal.History {
 func (p *process) Connections(f ConnectionFilter) (int, iter.Seq[proxy.Connection]) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if f.Unidentified {
+		return 0, nil
+	}
 	p.filters = append(p.filters, f)
 	if f.ClientID == "nobody" {
 		return 0, slices.Values([]proxy.Connection(nil))

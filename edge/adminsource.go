@@ -177,6 +177,7 @@ func (s source) Connections(f admin.ConnectionFilter) (total int, some iter.Seq[
 		n, conns := l.Connections(proxy.Filter{
 			ClientID: f.ClientID, ClientIDPrefix: f.ClientIDPrefix, Identity: f.Identity, Upstream: f.Upstream, Endpoint: f.Endpoint,
 			Protocol: f.Protocol, TLSVersion: f.TLSVersion, TLSCipher: f.TLSCipher, Version: f.Version,
+			Username: f.Username, Network: f.Network, Unidentified: f.Unidentified,
 		}, left)
 		total += n
 		left = max(left-n, 0)

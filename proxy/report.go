@@ -125,9 +125,12 @@ type Connection struct {
 
 // Filter selects connections. Empty fields match all.
 type Filter struct {
-	ClientID       string // MQTT
-	ClientIDPrefix string // what the client id begins with
-	Identity       string // as in Connection.CommonName
+	ClientID       string       // MQTT
+	ClientIDPrefix string       // what the client id begins with
+	Username       string       // MQTT
+	Network        netip.Prefix // contains the address of Connection.Client
+	Unidentified   bool         // only those that may be MQTT clients whose CONNECT was not read
+	Identity       string       // as in Connection.CommonName
 	Upstream       string
 	Endpoint       string // its address, its name, or its host
 	Protocol       string
@@ -167,11 +170,11 @@ func (l *Listener) Connections(f Filter, limit int) (total int, some iter.Seq[Co
 func (c *conn) matches(f Filter) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	lease, clientID := c.endpointLease(), ""
-	if f.ClientID != "" || f.ClientIDPrefix != "" {
-		clientID = c.connect.unpack().ClientID
-	}
-	return (f.ClientID == "" || f.ClientID == clientID) && strings.HasPrefix(clientID, f.ClientIDPrefix) &&
+	lease, connect := c.endpointLease(), c.connect.unpack()
+	return (f.ClientID == "" || f.ClientID == connect.ClientID) && strings.HasPrefix(connect.ClientID, f.ClientIDPrefix) &&
+		(f.Username == "" || f.Username == connect.Username) &&
+		(!f.Network.IsValid() || f.Network.Contains(c.from().Addr().WithZone(""))) &&
+		(!f.Unidentified || c.unidentified()) &&
 		(f.Identity == "" || c.pair != nil && f.Identity == c.commonName()) &&
 		(f.Upstream == "" || f.Upstream == lease.Upstream()) &&
 		(f.Endpoint == "" || lease.Is(f.Endpoint)) &&
@@ -179,6 +182,15 @@ func (c *conn) matches(f Filter) bool {
 		(f.TLSVersion == "" || f.TLSVersion == tlsVersions[c.tlsVersion]) &&
 		(f.TLSCipher == "" || c.pair != nil && strings.Contains(c.usage().cipherName(), f.TLSCipher)) &&
 		(f.Version == "" || f.Version == (&mqtt.Connect{Level: c.connect.level}).Version())
+}
+
+// unidentified reports whether the connection may carry MQTT although mqedge has not read a CONNECT packet. c.mu is held.
+func (c *conn) unidentified() bool {
+	if w, ok := c.pair.(*web.Conn); ok {
+		_, upgraded := w.Lease()
+		return upgraded
+	}
+	return c.connect.level == 0 && c.protocol().name != GRPC && c.protocol().name != HTTP
 }
 
 // endpointLease returns the lease of the endpoint that serves the connection, or its latest HTTP request. c.mu is held.

@@ -3,7 +3,6 @@ package admintest
 import (
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/discovery/announce"
@@ -84,10 +83,8 @@ func (s source) LatestUpgrade() *upgrade.Report {
 
 func (s source) Connections(f admin.ConnectionFilter) (int, iter.Seq[proxy.Connection]) {
 	found := get(s.Scene, func() []proxy.Connection { return slices.Clone(s.Clients) })
-	differs := func(wanted, value string) bool { return wanted != "" && wanted != value }
 	found = slices.DeleteFunc(found, func(c proxy.Connection) bool {
-		return !strings.HasPrefix(c.ClientID, f.ClientIDPrefix) || differs(f.ClientID, c.ClientID) || differs(f.Endpoint, c.Endpoint) ||
-			differs(f.TLSVersion, c.TLSVersion) || differs(f.Version, c.Version) || differs(f.Protocol, c.Protocol)
+		return !f.Matches(c) || f.Endpoint != "" && f.Endpoint != c.Endpoint || f.Unidentified && c.Protocol != "tcp"
 	})
 	return len(found), slices.Values(found[:min(len(found), f.Limit)])
 }

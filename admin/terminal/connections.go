@@ -41,6 +41,20 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 	return err
 }
 
+// Unidentified explains which connections a filter could not check, or returns "".
+func Unidentified(filter admin.ConnectionFilter, list admin.ConnectionList) string {
+	const advice = "mqedge reads no CONNECT packet on tcp listeners or in WebSockets of http listeners, and a new client may not have sent one yet. " +
+		"Search with mqedge connections --address."
+	switch n := list.Unidentified; {
+	case n == nil && filter.NeedsConnect() && list.Total == 0:
+		return advice
+	case n == nil || *n == 0:
+		return ""
+	default:
+		return connections(*n) + " without a known client id could not be checked: " + advice
+	}
+}
+
 func connectionRows(connections []proxy.Connection, now time.Time) []row {
 	rows := []row{{cells: []string{"CLIENT ID", "ADDRESS", "LISTENER", "ENDPOINT", ">AGE", ">IN", ">OUT", ">KEEPALIVE", "MQTT", "TLS", "PROTOCOL", "CIPHER"}}}
 	identities := slices.ContainsFunc(connections, func(c proxy.Connection) bool { return c.CommonName != "" })

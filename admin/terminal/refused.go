@@ -11,8 +11,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// RenderRefused writes clients that were not served as a table for a screen of the given width; 0 means 80 columns.
-func RenderRefused(w io.Writer, list admin.RefusedList, now time.Time, width int) error {
+// RenderRefused writes the result of a query for clients that were not served, as a table for a screen of the given width; 0 means 80 columns.
+func RenderRefused(w io.Writer, query admin.RefusedQuery, list admin.RefusedList, now time.Time, width int) error {
 	if width <= 0 {
 		width = defaultWidth
 	}
@@ -30,7 +30,10 @@ func RenderRefused(w io.Writer, list admin.RefusedList, now time.Time, width int
 		p.table(rows)
 		p.text.WriteByte('\n')
 	}
-	p.line(0, countRefused(list))
+	p.line(0, countRefused(query, list))
+	if note := refusedWithoutID(list); query.ClientID != "" && note != "" {
+		p.line(0, note)
+	}
 	_, err := io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
 	return err
 }
@@ -51,12 +54,29 @@ func circumstances(e *refused.Entry) string {
 	return " (" + strings.Join(parts, ", ") + ")"
 }
 
-func countRefused(list admin.RefusedList) string {
+// refusedWithoutID explains what a search by client id cannot find, or returns "".
+func refusedWithoutID(list admin.RefusedList) string {
+	const advice = "A client that fails before its CONNECT packet is read has no known id. Search with --address, or without --client-id."
+	switch n := list.Unidentified; {
+	case n == nil && list.Total == 0:
+		return advice
+	case n == nil || *n == 0:
+		return ""
+	case *n == 1:
+		return "1 refusal without a client id may belong to this client. " + advice
+	default:
+		return grouped(*n) + " refusals without a client id may belong to this client. " + advice
+	}
+}
+
+func countRefused(query admin.RefusedQuery, list admin.RefusedList) string {
 	switch shown := len(list.Refused); {
 	case shown < list.Total:
 		return fmt.Sprintf("showing the latest %s of %s clients that were not served", grouped(shown), grouped(list.Total))
 	case shown == 1:
 		return "1 client was not served"
+	case shown == 0 && query != admin.RefusedQuery{Limit: query.Limit}:
+		return "none of the refusals that this edge remembers matches"
 	case shown == 0:
 		return "no clients were refused"
 	default:

@@ -19,7 +19,7 @@ func TestRefusedClientsAreATable(t *testing.T) {
 		width int
 	}{{"refused", admintest.Refused(noon), 0}, {"refused_wide", admintest.Refused(noon), 200}, {"refused_one", one, 0}, {"refused_none", admin.RefusedList{}, 0}} {
 		var got bytes.Buffer
-		if err := RenderRefused(&got, test.list, noon.Add(5*time.Second), test.width); err != nil {
+		if err := RenderRefused(&got, admin.RefusedQuery{}, test.list, noon.Add(5*time.Second), test.width); err != nil {
 			t.Fatal(err)
 		}
 		checkGolden(t, test.name, got.String())

@@ -113,7 +113,9 @@ func (k *kick) run(ctx context.Context, c *admin.Client, out, errs io.Writer, id
 			return err
 		}
 		if n == 0 {
-			return fmt.Errorf("no client with the id %q is connected", id)
+			filter := admin.ConnectionFilter{ClientID: id, Limit: 1}
+			list, _ := c.Connections(ctx, filter) // Without the list, the error has a general note in place of a number.
+			return notConnected(filter, list)
 		}
 		_, err = fmt.Fprintf(out, "kicked %d\n", n)
 		return err

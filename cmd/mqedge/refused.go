@@ -40,7 +40,7 @@ reason are one entry.`,
 				if asJSON {
 					return printJSON(cmd.OutOrStdout(), list)
 				}
-				return terminal.RenderRefused(cmd.OutOrStdout(), list, time.Now(), terminalWidth())
+				return terminal.RenderRefused(cmd.OutOrStdout(), query, list, time.Now(), terminalWidth())
 			})
 		},
 	}
@@ -49,6 +49,7 @@ reason are one entry.`,
 	cmd.Flags().StringVar(&query.ClientID, "client-id", "", "show only the client with this MQTT client `ID`")
 	cmd.Flags().Var(seconds{&query.Since}, "since", "show only attempts within this `TIME`, such as 10m")
 	cmd.Flags().IntVar(&query.Limit, "limit", query.Limit, "show at most this `NUMBER`")
+	cmd.PreRunE = notEmpty("address", "client-id")
 	jsonFlag(cmd, &asJSON)
 	f.completeFlag(cmd, "client-id", refusedIDs)
 	return cmd

@@ -42,6 +42,18 @@ func exclusive(flags ...string) func(*cobra.Command, []string) error {
 	}
 }
 
+// notEmpty refuses an empty value for these flags. An unset variable in a script would otherwise turn a filter off.
+func notEmpty(flags ...string) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, _ []string) error {
+		for _, name := range flags {
+			if f := cmd.Flags().Lookup(name); f.Changed && f.Value.String() == "" {
+				return fmt.Errorf("--%s is empty", name)
+			}
+		}
+		return nil
+	}
+}
+
 // noCommand allows no arguments to a command that has others below it, and guesses which of them was meant.
 func noCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {

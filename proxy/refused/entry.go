@@ -74,10 +74,13 @@ type Filter struct {
 	Network  netip.Prefix // of the address
 	ClientID string
 	Since    time.Time
+
+	Unidentified bool // only entries without a client id
 }
 
 func (f *Filter) matches(e *Entry) bool {
 	return (!f.Network.IsValid() || f.Network.Contains(e.Address)) &&
 		(f.ClientID == "" || cut(f.ClientID) == e.ID()) &&
+		(!f.Unidentified || e.ID() == "") &&
 		!e.Time.Before(f.Since)
 }
