@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/mqedge/mqedge/edge/journal"
@@ -34,4 +35,66 @@ func (c *Client) Events(ctx context.Context, since uint64) (journal.EventList, e
 	var list journal.EventList
 	err := c.call(ctx, http.MethodGet, "/api/v1/events?since="+strconv.FormatUint(since, 10), &list)
 	return list, err
+}
+
+// EventFollower returns each occurrence of an event once, also across upgrades and restarts of the process.
+//
+// Ids alone are not enough for that: they start again after a restart, and the new process may pass the last id before the next request. So
+// the follower always requests its latest event again. If that is missing, it requests all events and skips those that it knows.
+type EventFollower struct {
+	client *Client
+	latest journal.Event
+	counts map[eventKey]uint64 // of the events that were returned
+}
+
+// eventKey stays the same when an event is repeated.
+type eventKey struct {
+	firstID   uint64
+	firstTime int64
+}
+
+// maxFollowed bounds the memory of a follower. It is well above the number of events that a process keeps.
+const maxFollowed = 5000
+
+func keyOf(e journal.Event) eventKey { return eventKey{e.FirstID, e.FirstTime.UnixNano()} }
+
+// FollowEvents returns a follower that begins with all events that are kept.
+func (c *Client) FollowEvents() *EventFollower { return &EventFollower{client: c} }
+
+// Next returns the events that have occurred since the previous call. Forgotten is zero unless some of those may be missing. After an error
+// the next call continues at the same place.
+func (f *EventFollower) Next(ctx context.Context) (journal.EventList, error) {
+	if f.latest.ID > 0 && len(f.counts) < maxFollowed {
+		list, err := f.client.Events(ctx, f.latest.ID-1)
+		if err != nil {
+			return list, err
+		}
+		if slices.ContainsFunc(list.Events, func(e journal.Event) bool { return keyOf(e) == keyOf(f.latest) }) {
+			list.Forgotten = 0
+			return f.unseen(list, f.counts), nil
+		}
+	}
+	list, err := f.client.Events(ctx, 0)
+	if err != nil {
+		return list, err
+	}
+	known := f.counts
+	f.counts = make(map[eventKey]uint64)
+	if len(list.Events) > 0 && known[keyOf(list.Events[0])] == list.Events[0].Count {
+		list.Forgotten = 0 // The oldest event is known, so nothing after it was dropped.
+	}
+	return f.unseen(list, known), nil
+}
+
+// unseen removes the known events from a list, and remembers all of them.
+func (f *EventFollower) unseen(list journal.EventList, known map[eventKey]uint64) journal.EventList {
+	all := list.Events
+	list.Events = nil
+	for _, e := range all {
+		if known[keyOf(e)] < e.Count {
+			list.Events = append(list.Events, e)
+		}
+		f.latest, f.counts[keyOf(e)] = e, e.Count
+	}
+	return list
 }

@@ -10,17 +10,21 @@ import (
 	"github.com/mqedge/mqedge/edge/journal"
 )
 
-// RenderEvents writes events, one a line if it fits into the given width; 0 means 80 columns.
+// RenderEvents writes events as [Event] formats them.
 func RenderEvents(w io.Writer, list journal.EventList, width int) error {
-	p := page{width: cmp.Or(max(width, 0), defaultWidth)}
+	var text strings.Builder
 	for _, e := range list.Events {
-		p.hanging(e.Time.Local().Format(time.DateTime)+"  "+levelName(e.Level)+gap, eventText(e))
+		text.WriteString(Event(e, width))
 	}
-	if len(list.Events) == 0 {
-		p.line(0, "nothing yet")
-	}
-	_, err := io.WriteString(w, p.text.String())
+	_, err := io.WriteString(w, cmp.Or(text.String(), "no events yet\n"))
 	return err
+}
+
+// Event returns an event with its local time, wrapped for a screen of the given width. With width 0 it is one line.
+func Event(e journal.Event, width int) string {
+	p := page{width: cmp.Or(max(width, 0), 1<<20)}
+	p.hanging(e.Time.Local().Format(time.DateTime)+"  "+levelName(e.Level)+gap, eventText(e))
+	return p.text.String()
 }
 
 // levelName has the same width for all levels.

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/edge/journal"
+	"github.com/mqedge/mqedge/internal/testport"
+)
+
+func TestSinceLeavesOutEarlierEvents(t *testing.T) {
+	scene := new(admintest.Scene)
+	scene.Happened("info", "earlier")
+	scene.Happened("info", "later")
+	scene.List.Events[0].Time = time.Now().Add(-72 * time.Hour)
+	addr, yesterday := scene.Serve(t, admintest.Loopback, ""), time.Now().Add(-24*time.Hour)
+	for _, since := range []string{"1h", "3600", yesterday.Format(time.DateOnly), yesterday.Format(time.DateTime), yesterday.UTC().Format(time.RFC3339)} {
+		var out bytes.Buffer
+		root := newRoot()
+		root.SetOut(&out)
+		root.SetArgs([]string{"events", "--admin", addr, "--since", since})
+		if err := root.Execute(); err != nil || strings.Contains(out.String(), "earlier") || !strings.Contains(out.String(), "later") {
+			t.Errorf("--since %s: %v, %q", since, err, &out)
+		}
+	}
+}
+
+func TestFollowWaitsForARestartAndPrintsALineOfJSONForEachEvent(t *testing.T) {
+	addr := testport.Reserve(t)
+	serve := func(event string) (stop func()) {
+		l, err := net.Listen("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		scene := new(admintest.Scene)
+		scene.Happened("info", event)
+		return scene.Run(t, l, time.Now())
+	}
+	output, w := io.Pipe()
+	lines := bufio.NewScanner(output)
+	expectEvent := func(want string) {
+		t.Helper()
+		var e journal.Event
+		if lines.Scan(); json.Unmarshal(lines.Bytes(), &e) != nil || e.Text != want {
+			t.Errorf("got %q, want the event %q", lines.Text(), want)
+		}
+	}
+	expectNote := func(want string) {
+		t.Helper()
+		if lines.Scan(); !strings.Contains(lines.Text(), want) {
+			t.Errorf("got %q, want %q", lines.Text(), want)
+		}
+	}
+
+	stop := serve("before")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	go func() {
+		w.CloseWithError((&events{follow: true, asJSON: true, out: w, errs: w}).run(ctx, admin.NewClient(addr)))
+	}()
+	expectEvent("before")
+	stop()
+	expectNote("waiting for mqedge")
+	defer serve("after")()
+	expectNote("responds again")
+	expectEvent("after")
+	cancel()
+	if lines.Scan() || lines.Err() != nil {
+		t.Errorf("at the end: %q, %v", lines.Text(), lines.Err())
+	}
+}
