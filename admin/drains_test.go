@@ -159,7 +159,7 @@ func TestAnOlderServerNeedsTheUpstreamAndHasNoPreview(t *testing.T) {
 func TestAnUpstreamIsRebalanced(t *testing.T) {
 	c, over := NewClient(serve(t, &process{}, loopback, "")), 90*time.Second
 	got, err := c.Rebalance(t.Context(), "emqx", Drain{Over: &over})
-	if want := "emqx: clients of endpoints with more than their share move to the others over 90s, on all edges"; err != nil || got.String() != want {
+	if want := "emqx: clients of endpoints with more than their share move to the others over 1m30s, on all edges"; err != nil || got.String() != want {
 		t.Errorf("%s, %v", got, err)
 	}
 	if _, err := c.Rebalance(t.Context(), "other", Drain{}); err == nil {

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // Rebalance is the answer to a request to spread clients evenly.
@@ -50,7 +53,8 @@ func Staying(s Status, upstreams ...string) (names []string) {
 
 // String says what happens, in a sentence.
 func (r Rebalance) String() string {
-	text := fmt.Sprintf("%s: clients of endpoints with more than their share move to the others over %gs", r.Upstream, r.Over)
+	over := time.Duration(r.Over * float64(time.Second))
+	text := fmt.Sprintf("%s: clients of endpoints with more than their share move to the others over %s", r.Upstream, numtext.Duration(over))
 	if r.On != "" {
 		text += ", on " + r.On
 	}

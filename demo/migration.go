@@ -3,6 +3,8 @@ package demo
 import (
 	"context"
 	"time"
+
+	"github.com/mqedge/mqedge/admin/terminal"
 )
 
 const (
@@ -39,7 +41,8 @@ func (d *demo) moveShare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.screen.logf("Broker %d now stands for a new cluster. `mqedge route %s %s %s` says: %v.", addedBroker+1, listenerName, newClusterName, migratedShare, moving)
+	d.screen.logf("Broker %d now stands for a new cluster. `mqedge route %s %s %s` says: \"%s\".",
+		addedBroker+1, listenerName, newClusterName, migratedShare, terminal.Rerouted(moving))
 	back := 0
 	until(ctx, d.plan.drainOver+timeout, func() bool {
 		back, _ = returned(before, d.fleet.snapshot(), d.cluster.clientsOf(addedBroker), began)

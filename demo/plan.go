@@ -33,11 +33,11 @@ func planFor(d time.Duration) plan {
 	}
 	d = max(d, minDuration)
 	unit := d / 24
-	drainOver := min(max(2*unit, time.Second), 3*time.Second)
+	drainOver := min(max(2*unit, time.Second), 3*time.Second).Truncate(100 * time.Millisecond) // The edge's messages quote it.
 	return plan{
 		reload: 2*unit + unit/2, kill: 5 * unit, revive: 8 * unit, add: 10 * unit, withdraw: 12 * unit,
 		killHooks: 15 * unit, reviveHooks: 15*unit + min(11*unit/4, maxOutage), end: d - drainOver - unit/2,
-		failTimeout: min(max(2*unit, time.Second), 3*time.Second),
+		failTimeout: drainOver,
 		drainOver:   drainOver,
 	}
 }

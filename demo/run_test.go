@@ -18,6 +18,15 @@ import (
 	"go.uber.org/goleak"
 )
 
+// goValue matches what fmt makes of a struct, a map, a pointer, a wrong verb and a duration that is not rounded.
+var goValue = regexp.MustCompile(`[ =]&?\{\w|map\[|0x[0-9a-f]{8}|<nil>|%!|\.\d{4,}m?s`)
+
+func TestThePlanHasRoundDurations(t *testing.T) {
+	if p := planFor(14 * time.Second); goValue.MatchString(p.drainOver.String() + p.failTimeout.String()) {
+		t.Errorf("got %+v", p)
+	}
+}
+
 func TestEverythingPromisedComesTrueAndNothingIsLeft(t *testing.T) {
 	folder := t.TempDir()
 	t.Setenv("TMPDIR", folder)
@@ -36,6 +45,9 @@ func TestEverythingPromisedComesTrueAndNothingIsLeft(t *testing.T) {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in the output", want)
 		}
+	}
+	if raw := goValue.FindString(text); raw != "" {
+		t.Errorf("the output has the Go value %q", raw)
 	}
 	if strings.Contains(text, "\x1b") {
 		t.Error("control characters for a terminal that there is not")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // RenderRoutes writes the routes of a listener, as [Render] does.
@@ -41,7 +42,7 @@ func Rerouted(r admin.Rerouting) string {
 	case over == 0:
 		text += fmt.Sprintf("; %s now", moving(r.Clients))
 	default:
-		text += fmt.Sprintf("; %s over %s", moving(r.Clients), over)
+		text += fmt.Sprintf("; %s over %s", moving(r.Clients), numtext.Duration(over))
 	}
 	if r.Edges == 1 {
 		return text + ", on 1 edge"

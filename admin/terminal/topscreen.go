@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // look is how a screen of top is drawn.
@@ -334,7 +335,7 @@ func (t *top) foot(l look, now time.Time) []string {
 	if l.problems {
 		only = "all endpoints"
 	}
-	help := fmt.Sprintf("q quit  s sort: %s%s  r reverse  p %s  ↑↓ scroll  every %v", orderNames[l.order], direction, only, l.every)
+	help := fmt.Sprintf("q quit  s sort: %s%s  r reverse  p %s  ↑↓ scroll  every %s", orderNames[l.order], direction, only, numtext.Duration(l.every))
 	help = keepStart(help, l.width)
 	return append(lines, l.paint(styleKeys, help+strings.Repeat(" ", max(0, l.width-columns(help)))))
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // seconds is a flag for a time. A number without a unit is seconds, as for the commands sleep and timeout.
@@ -32,7 +33,7 @@ func (d seconds) String() string {
 	if d.Duration == nil || *d.Duration == 0 {
 		return ""
 	}
-	return d.Duration.String()
+	return numtext.Duration(*d.Duration)
 }
 
 // Type implements pflag.Value.

@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/terminal"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 const (
@@ -56,7 +57,7 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 		case <-ctx.Done():
 			return errors.New("interrupted; the drain goes on")
 		case <-timeout:
-			return &failure{exitTimeout, fmt.Errorf("not finished after %v: %s; the drain goes on", w.timeout, waitingFor)}
+			return &failure{exitTimeout, fmt.Errorf("not finished after %s: %s; the drain goes on", numtext.Duration(w.timeout), waitingFor)}
 		case <-time.After(waitInterval):
 		}
 	}

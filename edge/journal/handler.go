@@ -1,9 +1,12 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -71,9 +74,24 @@ func appendAttribute(to []Attribute, group string, a slog.Attr) []Attribute {
 	if a.Key == "" {
 		return to
 	}
-	text := value.String()
-	if list, ok := value.Any().([]string); ok {
-		text = strings.Join(list, ", ")
+	return append(to, Attribute{Name: group + a.Key, Value: readable(value)})
+}
+
+// readable formats a value without Go's notation for slices and maps.
+func readable(value slog.Value) string {
+	if value.Kind() != slog.KindAny {
+		return value.String()
 	}
-	return append(to, Attribute{Name: group + a.Key, Value: text})
+	var items []string
+	switch v := value.Any().(type) {
+	case []string:
+		items = v
+	case map[string]int:
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			items = append(items, name+" "+strconv.Itoa(v[name]))
+		}
+	default:
+		return value.String()
+	}
+	return cmp.Or(strings.Join(items, ", "), "none")
 }

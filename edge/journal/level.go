@@ -62,6 +62,15 @@ func (h *levelled) format(ctx context.Context, r slog.Record, replace func([]str
 	var line bytes.Buffer
 	o := &slog.HandlerOptions{ReplaceAttr: replace}
 	if !h.settings.json.Load() {
+		o.ReplaceAttr = func(groups []string, a slog.Attr) slog.Attr {
+			if _, isMap := a.Value.Any().(map[string]int); isMap {
+				a = slog.String(a.Key, readable(a.Value))
+			}
+			if replace != nil {
+				a = replace(groups, a)
+			}
+			return a
+		}
 		_ = h.derive(slog.NewTextHandler(&line, o)).Handle(ctx, r) // Writing to a buffer cannot fail.
 		return line.Bytes()
 	}

@@ -4,6 +4,7 @@ package numtext
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Integer is a type of number that can be formatted.
@@ -25,4 +26,20 @@ func Count[N Integer](n N, noun string) string {
 		return "1 " + noun
 	}
 	return Grouped(n) + " " + noun + "s"
+}
+
+// Duration formats a duration as one writes it in a flag, such as 10m, 1h30m or 1.5s. It rounds to milliseconds, and from one second on to
+// tenths of a second.
+func Duration(d time.Duration) string {
+	precision := time.Millisecond
+	if d >= time.Second {
+		precision = 100 * time.Millisecond
+	}
+	text := d.Round(precision).String()
+	for _, zero := range []string{"m0s", "h0m"} {
+		if strings.HasSuffix(text, zero) {
+			text = text[:len(text)-len("0s")]
+		}
+	}
+	return text
 }
