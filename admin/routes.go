@@ -26,7 +26,8 @@ GET  /api/v1/members
 GET  /api/v1/announcements
 GET  /api/v1/certificates
 GET  /api/v1/version
-GET  /api/v1/connections           ?client_id=X &client_id_prefix=X &listener=NAME &upstream=NAME &endpoint=ADDR &limit=N (1000)
+GET  /api/v1/connections           ?client_id=X &client_id_prefix=X &username=NAME &address=ADDR_OR_NETWORK &identity=NAME
+                                   &listener=NAME &upstream=NAME &endpoint=ADDR &limit=N (1000)
                                    &tls_version=1.0 (or none) &tls_cipher=CBC &mqtt_version=3.1.1 &protocol=mqtt
 DELETE /api/v1/connections         ?client_id=X
 GET  /api/v1/refused               clients that were not served, and why: ?address=ADDR_OR_NETWORK &client_id=X &since=10m &limit=N (1000)
