@@ -22,7 +22,7 @@ func (s *Server) block(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
 	lasts, err := time.ParseDuration(q.Get("for"))
 	if err != nil {
-		fail(w, http.StatusBadRequest, fmt.Sprintf("for=%q is no time: write for example for=1h", q.Get("for")))
+		fail(w, http.StatusBadRequest, fmt.Sprintf("for=%q is not a duration: write for example for=1h", q.Get("for")))
 		return
 	}
 	local, err := parseFlag(q, "local")

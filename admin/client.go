@@ -133,7 +133,7 @@ func (c *Client) fetch(ctx context.Context, method, path string, out any) (http.
 		return got.header, nil
 	}
 	if err := json.Unmarshal(got.body, out); err != nil {
-		return nil, fmt.Errorf("%s answered %s with something else than expected: %w: is this mqedge's admin address, and of this version?", c.addr, path, err)
+		return nil, fmt.Errorf("the response of %s to %s cannot be decoded: %w: is this the admin address of a compatible mqedge?", c.addr, path, err)
 	}
 	return got.header, nil
 }
@@ -172,7 +172,7 @@ type response struct {
 func (c *Client) do(ctx context.Context, method, path string) (response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, "http://"+c.addr+path, nil)
 	if err != nil {
-		return response{}, fmt.Errorf("%q is no admin address: write host:port", c.addr)
+		return response{}, fmt.Errorf("%q is not a valid admin address: write host:port", c.addr)
 	}
 	if c.Token != "" && method != http.MethodGet {
 		r.Header.Set("Authorization", "Bearer "+c.Token)
@@ -187,7 +187,7 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 		return response{}, c.noAnswer(err)
 	}
 	if len(body) > maxAnswer {
-		return response{}, fmt.Errorf("the answer of %s is larger than %d MiB: ask for less", c.addr, maxAnswer>>20)
+		return response{}, fmt.Errorf("the response of %s exceeds %d MiB: use a filter or a lower limit", c.addr, maxAnswer>>20)
 	}
 	return response{answer.StatusCode, answer.Header, body}, nil
 }
@@ -206,7 +206,7 @@ func (c *Client) noAnswer(err error) error {
 	case errors.As(err, &outer):
 		err = outer.Err
 	}
-	return &UnansweredError{fmt.Errorf("no answer from %s: %w: is mqedge running, and is admin.bind this address?", c.addr, err)}
+	return &UnansweredError{fmt.Errorf("no answer from %s: %w: is mqedge running, and is this its admin.bind address?", c.addr, err)}
 }
 
 func (c *Client) unexpected(status int, method, path string) error {

@@ -86,11 +86,11 @@ func TestAnAddressThatDoesNotAnswerIsNamedWithWhatToCheck(t *testing.T) {
 		ctx        context.Context
 		addr, want string
 	}{
-		{ctx, addr, "no answer from " + addr + ": connection refused: is mqedge running, and is admin.bind this address?"},
+		{ctx, addr, "no answer from " + addr + ": connection refused: is mqedge running, and is this its admin.bind address?"},
 		{short, silent.Addr().String(), "no answer from " + silent.Addr().String() + ": timed out: is mqedge running"},
 		{ctx, strings.TrimPrefix(other.URL, "http://"), "answered 404 to GET /api/v1/"},
-		{ctx, strings.TrimPrefix(web.URL, "http://"), "with something else than expected"},
-		{ctx, "a b", `"a b" is no admin address: write host:port`},
+		{ctx, strings.TrimPrefix(web.URL, "http://"), "cannot be decoded"},
+		{ctx, "a b", `"a b" is not a valid admin address: write host:port`},
 	} {
 		_, err := NewClient(test.addr).Status(test.ctx)
 		if err == nil || !strings.Contains(err.Error(), test.want) {

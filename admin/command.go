@@ -45,7 +45,7 @@ func (c *Client) command(ctx context.Context, path string) error {
 	case err != nil:
 		return err
 	case got.status == http.StatusNotFound:
-		return &UnansweredError{fmt.Errorf("the mqedge at %s does not know this command, which is newer", c.addr)}
+		return &UnansweredError{fmt.Errorf("the mqedge at %s is too old for this command", c.addr)}
 	case got.status != http.StatusOK:
 		return c.refusal(got, http.MethodPost, path)
 	}
@@ -71,7 +71,7 @@ func (c *Client) Stop(ctx context.Context, progress func(connections int)) error
 	for {
 		select {
 		case <-ctx.Done():
-			return errors.New("the drain continues, and mqedge status shows how far it is")
+			return errors.New("interrupted; the drain continues, and mqedge status shows its progress")
 		case <-time.After(stopInterval):
 		}
 		s, err := c.Status(ctx)

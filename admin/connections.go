@@ -112,7 +112,7 @@ func stream(w http.ResponseWriter, some iter.Seq[proxy.Connection]) {
 func (s *Server) kick(w http.ResponseWriter, r *http.Request) {
 	id := r.URL.Query().Get("client_id")
 	if id == "" {
-		fail(w, http.StatusBadRequest, "say which client to disconnect: ?client_id=X")
+		fail(w, http.StatusBadRequest, "the parameter client_id is missing: add ?client_id=X for the client to disconnect")
 		return
 	}
 	answer(w, http.StatusOK, map[string]int{"kicked": s.o.Control.Kick(id)})

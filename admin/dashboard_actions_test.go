@@ -51,7 +51,7 @@ func drains(t *testing.T, b *browser) {
 	value[bool](p, `document.querySelector("[name=time]").focus(), true`)
 	p.do(chromedp.KeyEvent("soon"))
 	p.press("Drain and move clients")
-	p.says("is no time: write for example 30s")
+	p.says("is not a duration: write for example 30s")
 	value[bool](p, `document.querySelector("[name=time]").select(), true`)
 	p.do(chromedp.KeyEvent("90"))
 	p.picture("drain")
@@ -93,7 +93,7 @@ func reloads(t *testing.T, b *browser) {
 	p, _ := watch(t, b, s)
 	p.press("Reload…")
 	p.press("Reload")
-	p.says("the configuration was not loaded; the one in effect stays")
+	p.says("the configuration was not loaded; the previous configuration stays in force")
 	p.says("a.yaml:3:4: drain: wrong")
 	p.clean()
 }

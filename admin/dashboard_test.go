@@ -176,7 +176,7 @@ func resistsOthers(t *testing.T, b *browser) {
 	p.until(`(() => { try { return document.querySelector("iframe").contentDocument === null; } catch { return true; } })()`)
 
 	rebound := b.open(t, "http://evil.example:"+port+"/")
-	rebound.says("nothing is told for the host name")
+	rebound.says("are refused on loopback")
 	if got := value[string](rebound, `document.querySelector("main").innerText`); strings.Contains(got, "10.0.0.11") {
 		t.Errorf("a name that was made to lead here is told: %s", got)
 	}

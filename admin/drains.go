@@ -107,7 +107,7 @@ func parseDrain(q url.Values) (how Drain, err error) {
 	if text := q.Get("over"); text != "" {
 		over, err := time.ParseDuration(text)
 		if err != nil || over < 0 {
-			return how, fmt.Errorf("over=%q is no time: write for example 30s", text)
+			return how, fmt.Errorf("over=%q is not a duration: write for example 30s", text)
 		}
 		how.Over = &over
 	}

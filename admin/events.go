@@ -23,7 +23,7 @@ func parseSince(w http.ResponseWriter, r *http.Request) (since uint64, ok bool) 
 	}
 	since, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		fail(w, http.StatusBadRequest, "since: write the number that the answer before ended with, or leave it out")
+		fail(w, http.StatusBadRequest, "since must be a number: use the last id or sample number of the previous response, or omit it")
 		return 0, false
 	}
 	return since, true

@@ -47,14 +47,14 @@ func (g *guard) change(r *http.Request) (*refusal, error) {
 		return g.token(r)
 	}
 	if !g.loopback {
-		return &refusal{http.StatusForbidden, "changing calls are refused on an address beyond loopback: set admin.token_file, " +
+		return &refusal{http.StatusForbidden, "changes are refused because the admin address is not a loopback address and has no token: set admin.token_file, " +
 			"or bind admin to 127.0.0.1"}, nil
 	}
 	if err := g.origins.Check(r); err != nil {
-		return &refusal{http.StatusForbidden, "changing calls are refused from web pages of another origin"}, nil
+		return &refusal{http.StatusForbidden, "changes are refused from web pages of another origin"}, nil
 	}
 	if !localName(r.Host) {
-		return &refusal{http.StatusForbidden, fmt.Sprintf("changing calls are refused for the host name %.80q: use an IP address or localhost", r.Host)}, nil
+		return &refusal{http.StatusForbidden, fmt.Sprintf("changes are refused for the host name %.80q: use an IP address or localhost", r.Host)}, nil
 	}
 	return nil, nil
 }
@@ -67,12 +67,12 @@ func (g *guard) token(r *http.Request) (*refusal, error) {
 	}
 	want = bytes.TrimSpace(want)
 	if len(want) == 0 {
-		return nil, fmt.Errorf("admin.token_file: %s is empty: put a long random text in it", g.tokenFile)
+		return nil, fmt.Errorf("admin.token_file: %s is empty: write a long random token into it", g.tokenFile)
 	}
 	scheme, got, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare([]byte(strings.TrimSpace(got)), want) != 1 {
-		return &refusal{http.StatusUnauthorized, "changing calls need the header Authorization: Bearer TOKEN with the token of admin.token_file; " +
-			"give a command that file with --token-file"}, nil
+		return &refusal{http.StatusUnauthorized, "changes need the header Authorization: Bearer TOKEN with the token from admin.token_file; " +
+			"pass that file to a command with --token-file"}, nil
 	}
 	return nil, nil
 }
@@ -83,14 +83,15 @@ func (g *guard) read(r *http.Request) *refusal {
 	if !g.loopback || !strings.HasPrefix(r.URL.Path, "/api/") || localName(r.Host) {
 		return nil
 	}
-	return &refusal{http.StatusForbidden, fmt.Sprintf("on loopback nothing is told for the host name %.80q, which a web page may have made up: use an IP address or localhost, and let a proxy in front set it", r.Host)}
+	return &refusal{http.StatusForbidden, fmt.Sprintf("requests for the host name %.80q are refused on loopback, to prevent DNS rebinding: "+
+		"use an IP address or localhost, and let a reverse proxy send one of them in the Host header", r.Host)}
 }
 
 // profile allows pprof: it shows memory, and it costs CPU.
 func (g *guard) profile(r *http.Request) *refusal {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	if !g.loopback || err != nil || !peer.Addr().Unmap().IsLoopback() || !localName(r.Host) {
-		return &refusal{http.StatusForbidden, "profiles are served on loopback only: bind admin to 127.0.0.1 and ask from this host"}
+		return &refusal{http.StatusForbidden, "profiles are served on loopback only: bind admin to 127.0.0.1 and send the request from this host"}
 	}
 	// A page of another origin cannot read a profile, but it could start one. The check lets every GET pass, so it is asked about a POST.
 	costly := *r

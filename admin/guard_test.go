@@ -35,7 +35,7 @@ func TestWhoMayChangeThings(t *testing.T) {
 		{"no token", anywhere, tokenFile, nil, 401, "Authorization: Bearer"},
 		{"a wrong token", anywhere, tokenFile, []string{"Authorization: Bearer s3cre"}, 401, "Authorization: Bearer"},
 		{"another scheme", anywhere, tokenFile, []string{"Authorization: Basic s3cret"}, 401, "Authorization: Bearer"},
-		{"a file that is gone", anywhere, tokenFile + ".gone", []string{"Authorization: Bearer s3cret"}, 500, "token file"},
+		{"a file that is gone", anywhere, tokenFile + ".gone", []string{"Authorization: Bearer s3cret"}, 500, "admin.token_file"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			p := &process{}

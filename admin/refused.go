@@ -57,13 +57,13 @@ func parseRefused(q url.Values, now time.Time) (f refused.Filter, limit int, err
 	if text := q.Get("since"); text != "" {
 		ago, err := time.ParseDuration(text)
 		if err != nil || ago <= 0 {
-			return f, 0, fmt.Errorf("since=%.20q is no time: write for example 10m", text)
+			return f, 0, fmt.Errorf("since=%.20q is not a positive duration: write for example 10m", text)
 		}
 		f.Since = now.Add(-ago)
 	}
 	if text := q.Get("limit"); text != "" {
 		if limit, err = strconv.Atoi(text); err != nil || limit < 1 {
-			return f, 0, fmt.Errorf("limit=%.20q: write a number from 1 on", text)
+			return f, 0, fmt.Errorf("the limit %.20q is invalid: write a number of at least 1", text)
 		}
 	}
 	return f, limit, nil

@@ -19,7 +19,7 @@ const index = `mqedge admin address
 GET  /                             the dashboard
 GET  /metrics                      Prometheus
 GET  /livez                        200 while the process runs
-GET  /readyz                       200 while it takes connections, else 503 and why
+GET  /readyz                       200 while it accepts connections, otherwise 503 with the reason
 GET  /api/v1/listeners
 GET  /api/v1/upstreams
 GET  /api/v1/members
@@ -31,13 +31,13 @@ GET  /api/v1/connections           ?client_id=X &client_id_prefix=X &username=NA
                                    &tls_version=1.0 (or none) &tls_cipher=CBC &mqtt_version=3.1.1 &protocol=mqtt
 DELETE /api/v1/connections         ?client_id=X
 GET  /api/v1/refused               clients that were not served, and why: ?address=ADDR_OR_NETWORK &client_id=X &since=10m &limit=N (1000)
-GET  /api/v1/blocked               clients that are kept out
+GET  /api/v1/blocked               blocked clients
 POST /api/v1/blocked               ?client_id=X &for=1h &local=true
 DELETE /api/v1/blocked             ?client_id=X
-GET  /api/v1/status                all of these five, whether it is ready, and the time
+GET  /api/v1/status                everything that mqedge status shows
 GET  /api/v1/events                ?since=ID
 GET  /api/v1/history               ?since=NUMBER
-GET  /api/v1/access                whether the token that is sent, if one is needed, allows changing calls
+GET  /api/v1/access                whether the sender of this request is allowed to make changes
 GET  /api/v1/config
 POST /api/v1/reload
 POST /api/v1/upgrade                starts the program again, which takes over the connections
@@ -54,11 +54,11 @@ POST /api/v1/endpoints/ADDR/enable
 GET  /api/v1/upstreams/NAME/endpoints/ADDR/drain/preview   what the drain would change: ?local=true
 GET  /api/v1/hosts/HOST/drain/preview
 GET  /api/v1/endpoints/ADDR/drain/preview
-GET  /api/v1/upstreams/NAME/endpoints/ADDR/drain/forecast  how many clients of all edges would move live, and why not the others: ?local=true
+GET  /api/v1/upstreams/NAME/endpoints/ADDR/drain/forecast  how many clients of all edges would move live, and why the others would not: ?local=true
 GET  /api/v1/hosts/HOST/drain/forecast
 GET  /api/v1/endpoints/ADDR/drain/forecast
-GET  /api/v1/drains                what is drained by hand, which edges a drain affects, and the moves of clients
-GET  /api/v1/drains/COMMAND        how far all edges are with a drain; COMMAND is in the response to it
+GET  /api/v1/drains                manual drains, the edges that they affect, and the clients that are being moved
+GET  /api/v1/drains/COMMAND        the progress of a drain on all edges; COMMAND is in the response to the drain
 GET  /debug/pprof/                 on loopback only
 `
 
@@ -132,7 +132,7 @@ func (s *Server) handler(loopback bool) http.Handler {
 		}})
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		fail(w, http.StatusNotFound, fmt.Sprintf("%s %.200s: GET /api/v1/ lists what there is", unknownPath, r.URL.Path))
+		fail(w, http.StatusNotFound, fmt.Sprintf("%s %.200s: GET /api/v1/ lists the available paths", unknownPath, r.URL.Path))
 	})
 	return mux
 }
@@ -157,7 +157,7 @@ func (s *Server) dispatch(g *guard, m methods) http.Handler {
 		h, ok := m[method]
 		if !ok {
 			w.Header().Set("Allow", allow)
-			fail(w, http.StatusMethodNotAllowed, fmt.Sprintf("%.20s is not for this path: it takes %s", r.Method, allow))
+			fail(w, http.StatusMethodNotAllowed, fmt.Sprintf("the method %.20s is not allowed for this path: use %s", r.Method, allow))
 			return
 		}
 		if method == http.MethodGet {
@@ -169,7 +169,7 @@ func (s *Server) dispatch(g *guard, m methods) http.Handler {
 			no, err := g.change(r)
 			if err != nil {
 				s.o.Logger.Error("admin: a changing call cannot be authorized", "error", err)
-				fail(w, http.StatusInternalServerError, "the token file cannot be used: the log says why")
+				fail(w, http.StatusInternalServerError, "mqedge cannot use its admin.token_file: see its log for the reason")
 				return
 			}
 			if no != nil {
@@ -216,7 +216,7 @@ func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	answer(w, http.StatusUnprocessableEntity, map[string]any{
-		"error":    "the configuration was not loaded; the one in effect stays",
+		"error":    "the configuration was not loaded; the previous configuration stays in force",
 		"problems": strings.Split(strings.TrimSpace(err.Error()), "\n"),
 	})
 }
@@ -243,7 +243,7 @@ func known(names []string) string {
 func answer(w http.ResponseWriter, status int, v any) {
 	body, err := json.Marshal(v)
 	if err != nil {
-		fail(w, http.StatusInternalServerError, fmt.Sprintf("the answer is not JSON: %v", err))
+		fail(w, http.StatusInternalServerError, fmt.Sprintf("the response cannot be encoded as JSON: %v", err))
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

@@ -379,7 +379,7 @@ func TestAReloadThatFailsListsItsProblems(t *testing.T) {
 	}
 	p.reloadErr = errors.Join(errors.New("a.yaml:1:2: log: wrong"), errors.New("a.yaml:3:4: drain: wrong"))
 	got := ask(t, http.MethodPost, addr, "/api/v1/reload")
-	want := `{"error":"the configuration was not loaded; the one in effect stays","problems":["a.yaml:1:2: log: wrong","a.yaml:3:4: drain: wrong"]}`
+	want := `{"error":"the configuration was not loaded; the previous configuration stays in force","problems":["a.yaml:1:2: log: wrong","a.yaml:3:4: drain: wrong"]}`
 	if got.status != http.StatusUnprocessableEntity || strings.TrimSpace(got.body) != want {
 		t.Errorf("%d\n got %s\nwant %s", got.status, got.body, want)
 	}

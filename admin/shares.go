@@ -24,7 +24,7 @@ func parseShare(text string) (*int, error) {
 	number, ok := strings.CutSuffix(text, "%")
 	percent, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	if !ok || err != nil || !(percent >= 0 && percent <= 100) {
-		return nil, fmt.Errorf("share %.40q: write a percentage from 0%% to 100%%, or %s for what the file says", text, shareInFile)
+		return nil, fmt.Errorf("the share %.40q is invalid: write a percentage from 0%% to 100%%, or %s to use the share in the configuration file", text, shareInFile)
 	}
 	size := int(math.Round(percent * 1000))
 	return &size, nil

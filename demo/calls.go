@@ -99,7 +99,7 @@ func (a account) String() string {
 		text += fmt.Sprintf(", %d answered by the edge in place of a hook server", a.inPlace)
 	}
 	if a.why != "" {
-		text += "; the first lost was " + a.why
+		text += "; the first lost call was " + a.why
 	}
 	return text
 }

@@ -35,7 +35,7 @@ func TestACallIsLostUnlessItWasAnsweredWellOrItsBrokerWasKilled(t *testing.T) {
 		t.Errorf("%d pend, want 1", n)
 	}
 	text := "3 calls, 1 lost, the slowest took 4.0ms, 1 answered by the edge in place of a hook server; " +
-		"the first lost was OnClientAuthenticate: refused"
+		"the first lost call was OnClientAuthenticate: refused"
 	if got := all.String(); got != text {
 		t.Errorf("got %q\nwant %q", got, text)
 	}

@@ -32,14 +32,14 @@ func (d *demo) countMessages(limit time.Duration) {
 		return // interrupted before any message was settled
 	}
 	d.promises.messages.record(t.lost == 0,
-		"%s published, %s acknowledged, %s delivered, %d interrupted by the end of a connection, %d lost; the latest took p50 %s, p99 %s",
+		"%s published, %s acknowledged, %s delivered, %d interrupted by the end of a connection, %d lost; recent latency p50 %s, p99 %s",
 		count(t.published), count(t.acknowledged), count(t.delivered), t.cutOff, t.lost, brief(p50), brief(p99))
 }
 
 func (d *demo) drain() {
 	d.fleet.retired.Store(true)
 	addr, n := d.front.addr().String(), connected(d.fleet.snapshot())
-	d.screen.logf("The edge drains, as on SIGTERM: it accepts no more and closes %d connections evenly over %v.", n, d.plan.drainOver)
+	d.screen.logf("The edge drains, as on SIGTERM: it stops accepting clients, and closes its %d connections evenly over %v.", n, d.plan.drainOver)
 	began := time.Now()
 	d.front.drain()
 	took := time.Since(began)
@@ -55,7 +55,7 @@ func (d *demo) drain() {
 		}
 	}
 	quarters := inQuarters(ends, d.plan.drainOver)
-	d.screen.logf("Drained in %s: %d connections ended, %s in its quarters; %d are left.",
+	d.screen.logf("The drain took %s and closed %d connections (%s in each quarter of that time); %d are left.",
 		brief(took), len(ends), join(quarters), left)
 	if n == 0 {
 		return
@@ -65,7 +65,8 @@ func (d *demo) drain() {
 		_ = c.Close()
 	}
 	d.promises.drain.record(gone && err != nil && gradual(quarters),
-		"%d over %s, %s in its quarters; %d left, the port closed: %t", len(ends), brief(took), join(quarters), left, err != nil)
+		"%d closed in %s (%s in each quarter); %d left; the port is %s",
+		len(ends), brief(took), join(quarters), left, map[bool]string{true: "closed", false: "still open"}[err != nil])
 }
 
 // inQuarters counts the times in each quarter of the whole. Later ones count in the last quarter.

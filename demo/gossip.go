@@ -100,14 +100,14 @@ func (d *demo) add(ctx context.Context) {
 		d.screen.logf("Broker %d (%s) is announced, and the edge does not use it.", addedBroker+1, addr)
 		return
 	}
-	d.screen.logf("Broker %d (%s) is new. The agent announces it. The configuration of the edge stays the same, and after %s the edge uses the broker, source %s. "+
-		"Every third device reconnects; these are others than before.", addedBroker+1, addr, took, e.Source)
+	d.screen.logf("Broker %d (%s) is new. The agent announces it. The configuration of the edge stays the same, and after %s the edge uses the broker (source: %s). "+
+		"Another third of the devices reconnects now.", addedBroker+1, addr, took, e.Source)
 	m := d.reconnectSome(ctx, 1, addedBroker)
 	if ctx.Err() != nil {
 		return
 	}
-	d.promises.added.record(e.Source == "gossip" && m.onIt > 0, "in the table after %s, source %s; %v", took, e.Source, m)
-	d.screen.logf("Of them, %v went to broker %d. All devices: %s.", m, addedBroker+1, d.spread(nil))
+	d.promises.added.record(e.Source == "gossip" && m.onIt > 0, "in use after %s (source: %s); it got %v", took, e.Source, m)
+	d.screen.logf("%v went to broker %d. All devices: %s.", m, addedBroker+1, d.spread(nil))
 	d.compareAddresses(ctx)
 }
 
@@ -137,10 +137,10 @@ func (d *demo) withdraw(ctx context.Context) {
 	_, err := d.front.endpoint(ctx, d.cluster.addr(addedBroker))
 	d.cluster.kill(addedBroker)
 	d.promises.withdrawn.record(back > 0 && back == len(its) && left == 0 && kept == others && err != nil && gradual(quarters),
-		"%d of %d within %s, %s in the quarters of %v; %d of the %d others kept their connection",
+		"%d of %d within %s, %s in each quarter of %v; %d of the %d others kept their connection",
 		back, len(its), brief(last), join(quarters), d.plan.drainOver, kept, others)
-	d.screen.logf("%d of %d are with the others after %s. They were disconnected over %v, %s in its quarters; %d of the %d others kept their connection. "+
-		"Broker %d has %d clients left and ends.",
+	d.screen.logf("%d of its %d devices are on other brokers after %s. They were disconnected over %v (%s in each quarter); %d of the %d other devices kept their connection. "+
+		"Broker %d has %d clients left and stops.",
 		back, len(its), brief(last), d.plan.drainOver, join(quarters), kept, others, addedBroker+1, left)
 }
 

@@ -56,7 +56,7 @@ func (d *demo) moveShare(ctx context.Context) error {
 	kept := undisturbed(before, d.fleet.snapshot(), its)
 	d.promises.migrated.record(back > 0 && back == moving.Clients && len(its) == back && kept == others,
 		"%d of %d within %s; %d of the %d others kept their connection", back, moving.Clients, brief(last), kept, others)
-	d.screen.logf("%d of %d are there after %s; %d of the %d others kept their connection.", back, moving.Clients, brief(last), kept, others)
+	d.screen.logf("%d of %d devices are on the new cluster after %s; %d of the %d other devices kept their connection.", back, moving.Clients, brief(last), kept, others)
 	return nil
 }
 

@@ -23,8 +23,8 @@ func (d *demo) load(ctx context.Context) {
 	}
 	first, _ := d.providers.received(0)
 	second, _ := d.providers.received(1)
-	d.screen.logf("The brokers send the ExHook calls of EMQX to the edge. Hook server 1 got OnProviderLoaded from %d brokers and has the calls "+
-		"for %d devices, hook server 2 from %d and for %d.", len(first.Nodes), len(first.Clients), len(second.Nodes), len(second.Clients))
+	d.screen.logf("The brokers send the ExHook calls of EMQX to the edge. Hook server 1 got OnProviderLoaded from %d brokers and handles the calls "+
+		"for %d devices. Hook server 2 got it from %d brokers and handles %d devices.", len(first.Nodes), len(first.Clients), len(second.Nodes), len(second.Clients))
 }
 
 // awaitCalls waits for a new call for each device, which shows whose it is. Calls of a broker that has just started go to whichever
@@ -47,7 +47,7 @@ func (d *demo) killProvider(ctx context.Context) {
 	was := d.providers.kill(v)
 	d.outage = outage{victim: v, its: clientsOf(was, other), others: clientsOf(other, was)}
 	its := d.outage.its
-	d.screen.logf("Hook server %d (%s) is killed, with the calls for %d devices.", v+1, d.providers.addrs[v], len(its))
+	d.screen.logf("Hook server %d (%s) is killed while it handles the calls for %d devices.", v+1, d.providers.addrs[v], len(its))
 
 	moved := 0
 	until(ctx, timeout, func() bool {
@@ -59,7 +59,7 @@ func (d *demo) killProvider(ctx context.Context) {
 		return
 	}
 	last := time.Since(killed)
-	d.screen.logf("Hook server %d has the calls for %d of them after %s: %v.", 2-v, moved, brief(last), d.calls.sinceMark())
+	d.screen.logf("Hook server %d handles the calls for %d of these devices after %s: %v.", 2-v, moved, brief(last), d.calls.sinceMark())
 	d.promises.failover.record(len(its) > 0 && moved == len(its), "%d of %d after %s", moved, len(its), brief(last))
 }
 
@@ -102,8 +102,8 @@ func (d *demo) reviveProvider(ctx context.Context) {
 	d.promises.rejoined.record(first && back == len(its),
 		"OnProviderLoaded from %d brokers, %d calls before it; %d of %d devices after %s, %d of the %d others",
 		nodes, received.Early, back, len(its), brief(last), strangers, len(d.outage.others))
-	d.screen.logf("It got OnProviderLoaded from %d brokers and %d calls before that, and has the calls for %d of its %d devices again after %s, "+
-		"and for %d of the %d others.", nodes, received.Early, back, len(its), brief(last), strangers, len(d.outage.others))
+	d.screen.logf("It got OnProviderLoaded from %d brokers, and %d hook calls before that. It handles %d of its %d devices again after %s, "+
+		"and %d of the %d other devices.", nodes, received.Early, back, len(its), brief(last), strangers, len(d.outage.others))
 
 	a := d.calls.sinceMark()
 	d.promises.outage.record(a.lost == 0, "%v", a)
@@ -130,5 +130,5 @@ func (d *demo) countCalls(limit time.Duration) {
 	if a.answered+a.lost == 0 {
 		return // interrupted before any call
 	}
-	d.promises.calls.record(a.lost == 0, "%v; %d interrupted because their broker was killed; the latest took p50 %s, p99 %s", a, a.cutOff, brief(p50), brief(p99))
+	d.promises.calls.record(a.lost == 0, "%v; %d interrupted because their broker was killed; recent latency p50 %s, p99 %s", a, a.cutOff, brief(p50), brief(p99))
 }

@@ -59,7 +59,7 @@ func TestAnEmptyTableSaysWhy(t *testing.T) {
 	if got := strings.Join(view{}.lines(), "\n"); !strings.Contains(got, "the admin address does not answer") {
 		t.Error(got)
 	}
-	if got := strings.Join(view{answered: true}.lines(), "\n"); !strings.Contains(got, "knows none yet") {
+	if got := strings.Join(view{answered: true}.lines(), "\n"); !strings.Contains(got, "knows no endpoints yet") {
 		t.Error(got)
 	}
 }

@@ -82,7 +82,7 @@ func (d *demo) compareAddresses(ctx context.Context) {
 	})
 	if ctx.Err() == nil {
 		d.compared += fleetSize
-		d.promises.addresses.record(same, "%d of %d the latest time, %d compared in all", equal, fleetSize, d.compared)
+		d.promises.addresses.record(same, "%d of %d in the last check, %d comparisons in total", equal, fleetSize, d.compared)
 	}
 }
 
@@ -147,7 +147,7 @@ func (d *demo) kill(ctx context.Context) {
 	kept := undisturbed(before, d.fleet.snapshot(), its)
 	d.promises.kill.record(victims > 0 && back == victims && kept == others,
 		"%d of %d after %s; %d of the %d others kept their connection", back, victims, brief(lastBack), kept, others)
-	d.screen.logf("%d of %d are back after %s, %s; %d of the %d others kept their connection.",
+	d.screen.logf("%d of its %d devices have reconnected after %s, %s; %d of the %d other devices kept their connection.",
 		back, victims, brief(lastBack), d.spread(its), kept, others)
 	if outAfter == 0 {
 		d.promises.ejection.record(false, "not within %v", timeout)
@@ -155,7 +155,7 @@ func (d *demo) kill(ctx context.Context) {
 		return
 	}
 	why, _, _ = strings.Cut(why, ", next try")
-	d.promises.ejection.record(true, "after %s, as %s", brief(outAfter), why)
+	d.promises.ejection.record(true, "after %s (%s)", brief(outAfter), why)
 	met += d.attempts(ctx, v)
 	d.screen.logf("The edge ejected broker %d after %s: %s. Until then %d connection attempts had failed there.",
 		v+1, brief(outAfter), why, met)
@@ -191,7 +191,7 @@ func (d *demo) revive(ctx context.Context) {
 	if !up {
 		verdict = "does not use it yet"
 	}
-	d.screen.logf("Of them, %v went to broker %d, and the edge %s. All devices: %s.", m, v+1, verdict, d.spread(nil))
+	d.screen.logf("%v went to broker %d, so the edge %s. All devices: %s.", m, v+1, verdict, d.spread(nil))
 	d.compareAddresses(ctx)
 }
 
@@ -202,7 +202,7 @@ type movement struct {
 }
 
 func (m movement) String() string {
-	return fmt.Sprintf("%d of %d that reconnected within %s", m.onIt, m.all, brief(m.last))
+	return fmt.Sprintf("%d of the %d devices that reconnected within %s", m.onIt, m.all, brief(m.last))
 }
 
 // reconnectSome makes every third device, from first on, reconnect, and counts those that reach broker v.

@@ -48,7 +48,7 @@ func (v view) lines() []string {
 	case !v.answered:
 		lines = append(lines, "              the admin address does not answer")
 	case len(v.endpoints) == 0:
-		lines = append(lines, "              the edge knows none yet")
+		lines = append(lines, "              the edge knows no endpoints yet")
 	}
 	lines = append(lines, v.hooks()...)
 	if len(v.members) > 0 {
@@ -56,7 +56,7 @@ func (v view) lines() []string {
 	}
 	lines = append(lines,
 		fmt.Sprintf("  devices     %d of %d connected: %s", connected(v.devices), len(v.devices), kinds(v.devices)),
-		fmt.Sprintf("  messages    %.0f a second, %s delivered, %s lost", v.perSecond, count(v.messages.delivered), count(v.messages.lost)),
+		fmt.Sprintf("  messages    %.0f per second, %s delivered, %s lost", v.perSecond, count(v.messages.delivered), count(v.messages.lost)),
 		fmt.Sprintf("  latency     p50 %s, p99 %s, device → edge → broker → edge → device", brief(v.p50), brief(v.p99)),
 	)
 	if len(v.seen) > 0 {
@@ -72,7 +72,7 @@ func (v view) hooks() []string {
 	if len(v.providers) != len(v.hookLoad) {
 		return nil
 	}
-	lines := []string{"              HOOK SERVER        STATE        CALLS  A SECOND   DEVICES"}
+	lines := []string{"              HOOK SERVER        STATE        CALLS   CALLS/S   DEVICES"}
 	for i, h := range v.hookLoad {
 		e := v.providers[i]
 		lines = append(lines, fmt.Sprintf("  hooks %d     %-17s  %s  %11s  %8.0f  %8d", i+1, e.Address, condition(e), count(h.calls), h.perSecond, h.clients))

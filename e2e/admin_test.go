@@ -242,7 +242,7 @@ func TestTheReloadCommandReportsMistakes(t *testing.T) {
 	}
 	e.configure("listeners: {mqtt: {bind: nowhere, upstream: emqx}}\nupstreams: {emqx: {endpoints: " + emqx + "}}\n")
 	_, errs, code := run(t, "reload", "--admin", e.admin)
-	if code != 1 || !containsAll(errs, []string{"the one in effect stays", "listeners.mqtt.bind: "}) {
+	if code != 1 || !containsAll(errs, []string{"the previous configuration stays in force", "listeners.mqtt.bind: "}) {
 		t.Errorf("mqedge reload: %d %s", code, errs)
 	}
 	if out, errs, code := run(t, "health", "--live", "--admin", e.admin); code != 0 || out != "alive\n" {

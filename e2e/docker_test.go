@@ -239,7 +239,7 @@ func (h *dockerHost) engineAway(t *testing.T) {
 
 	w.stop()
 	agent.awaitMetric("mqedge_docker_up", 0)
-	if out, _, _ := run(t, "status", "--admin", agent.admin); !strings.Contains(out, "what was known stays") {
+	if out, _, _ := run(t, "status", "--admin", agent.admin); !strings.Contains(out, "Docker Engine does not answer") {
 		t.Errorf("the status of an agent without its Engine:\n%s", out)
 	}
 	e.awaitEndpoints("emqx", host+first.published(1883), host+second.published(1883))

@@ -88,7 +88,7 @@ func TestTheStatusSaysWhyThePodsCannotBeFollowed(t *testing.T) {
 		t.Helper()
 		testwait.For(t, func() string {
 			out, _, _ := run(t, "status", "--admin", e.admin)
-			_, reason, found := strings.Cut(strings.Join(strings.Fields(out), " "), "cannot follow the pods: ")
+			_, reason, found := strings.Cut(strings.Join(strings.Fields(out), " "), "cannot watch the pods in Kubernetes: ")
 			if found != (want != "") || !strings.Contains(reason, want) {
 				return fmt.Sprintf("want the error %q in the status:\n%s", want, out)
 			}

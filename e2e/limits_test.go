@@ -39,7 +39,7 @@ upstreams:
 		dial311(t, "ssl://"+e.addr("mqtts"), "waits", func(o *paho3.ClientOptions) { o.SetTLSConfig(pki.trusting()) })
 	}()
 	e.awaitMetric(`mqedge_connections_waiting{listener="mqtts",queue="max_connections"}`, 1)
-	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, "1 wait for their turn") {
+	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, "queued connections: 1") {
 		t.Errorf("mqedge status:\n%s", out)
 	}
 	if _, err := connect(e.addr("mqtts"), pki.trusting(), "too many"); err == nil {

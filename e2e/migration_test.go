@@ -215,7 +215,7 @@ func TestAShareSetByHandLastsUntilTheFileChanges(t *testing.T) {
 	a, b := edges[0], edges[1]
 	a.setShare("emqx-new", "20%", "instead of 5%; no connected client has to move, on 2 edges")
 	b.awaitShare("emqx-new", 20)
-	if out, errs, _ := run(t, "route", "--admin", b.admin, "mqtt"); !strings.Contains(out, "set by hand on host-1") || !strings.Contains(out, "the file says 5%") {
+	if out, errs, _ := run(t, "route", "--admin", b.admin, "mqtt"); !strings.Contains(out, "set by hand on host-1") || !strings.Contains(out, "the configuration has 5%") {
 		t.Errorf("mqedge route mqtt: %s%s", out, errs)
 	}
 	b.awaitMetric(`mqedge_route_share_ratio{listener="mqtt",source="hand",upstream="emqx-new"}`, 0.2)
@@ -249,7 +249,7 @@ func TestAMoveContinuesAfterAnUpgrade(t *testing.T) {
 	old, latest := startBrokerWith(t, broker.Options{}), startBrokerWith(t, broker.Options{})
 	l := startUpgradable(t, migrating(old, latest, "0%")+"drain: {over: 1h, deadline: 2h}\n")
 	devices := crowd(t, l.edge, n)
-	l.setShare("emqx-new", "100%", "20 clients move over 1h0m0s, on 1 edge")
+	l.setShare("emqx-new", "100%", "20 clients move over 1h, on 1 edge")
 	l.awaitClients("emqx", n-1) // the first one goes at once
 	l.upgrade()
 	l.awaitReady()

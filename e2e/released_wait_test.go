@@ -32,7 +32,7 @@ func TestAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
 		e.awaitReady()
 		e.awaitEndpoints("emqx", s.plain, s.spare)
 		crowd(t, e, 4)
-		if out, errs, code := run(t, "drain", "--admin", e.admin, "emqx", s.plain, "--wait"); code != 0 || !strings.Contains(out, "taken for agents") {
+		if out, errs, code := run(t, "drain", "--admin", e.admin, "emqx", s.plain, "--wait"); code != 0 || !strings.Contains(out, "assumed to be agents") {
 			t.Errorf("mqedge drain: %d %s%s", code, out, errs)
 		}
 		if ep := e.endpoint("emqx", s.plain); ep.Connections != 0 {

@@ -211,7 +211,7 @@ func TestAnAddressOfAnotherProcessIsReportedAndTakenOverLater(t *testing.T) {
 	e.underSystemd(m, nil)
 	e.launch()
 	e.awaitLog("another process has an address", "listeners.b.bind", address, fmt.Sprintf("process %d", os.Getpid()))
-	m.awaitMessages("READY=1\nSTATUS=2 listeners, 0 connections; another process has " + regexp.QuoteMeta(address))
+	m.awaitMessages("READY=1\nSTATUS=2 listeners, 0 connections; waiting for addresses that another process uses: " + regexp.QuoteMeta(address))
 	e.admin = adminURL.FindStringSubmatch(e.awaitLog("admin address"))[1]
 	mustConnect(t, e.addr("a"), nil, "client")
 	if status, body, err := e.request("GET", "/readyz", ""); status != 200 || !strings.Contains(body, "ready, but another process has "+address) {

@@ -216,7 +216,7 @@ func TestAnUpgradeIsRefusedWhileDrainingAndWhileAnotherIsUnderWay(t *testing.T) 
 	l.kill(syscall.SIGUSR2)
 	l.awaitLog("msg=upgrading")
 	l.kill(syscall.SIGUSR2)
-	l.awaitLog("no upgrade", "under way already")
+	l.awaitLog("no upgrade", "already in progress")
 	if status, body, _ := l.request("POST", "/api/v1/reload", ""); status != 422 || !containsAll(body, []string{"being upgraded"}) {
 		t.Errorf("a reload during an upgrade: %d %s", status, body)
 	}

@@ -108,10 +108,10 @@ var allowed = map[string][]string{
 	"internal/numtext":      {},
 	"internal/records":      {},
 	"internal/safetext":     {},
-	"internal/testcert":     {"certs/ca", "internal/must"},
-	"internal/testneed":     {},
-	"internal/testport":     {},
-	"internal/testwait":     {},
+	"internal/testcert":     {"certs/ca", "internal/must"}, // for tests
+	"internal/testneed":     {},                            // for tests
+	"internal/testport":     {},                            // for tests
+	"internal/testwait":     {},                            // for tests
 	"internal/watch":        {},
 	"internal/wordwrap":     {},
 	"internal/problem":      {},

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestTheStatusShowsAProblemWhileItLasts(t *testing.T) {
@@ -31,7 +32,7 @@ upstreams: {echo: {endpoints: [{address: ECHO}]}}
 `, dir)+syslog, Options{})
 	await := func(want ...string) {
 		t.Helper()
-		eventually(t, func() bool { return slices.EqualFunc(source{h.Edge}.Problems(), want, strings.Contains) })
+		testwait.Until(t, fmt.Sprintf("the problems are %q", want), func() bool { return slices.EqualFunc(source{h.Edge}.Problems(), want, strings.Contains) })
 	}
 	await("log.syslog")
 	if err := h.rewrite(syslog, ""); err != nil {

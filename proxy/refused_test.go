@@ -62,7 +62,7 @@ func refusedClients(t *testing.T) []refusedClient {
 	}
 	return []refusedClient{
 		{"an address that is denied", func(s *Settings) { s.Deny = networks("127.0.0.0/8") }, broker, sends(nil),
-			refused.Entry{Reason: "denied", Error: "the address is in deny", Remedy: "take it out of the listener's deny or deny_file if the client may connect"}},
+			refused.Entry{Reason: "denied", Error: "the address is in the deny list", Remedy: "take it out of the listener's deny or deny_file if the client may connect"}},
 		{"an old version of TLS", secure, broker, speaks(func(c *tls.Config) { c.MinVersion, c.MaxVersion = tls.VersionTLS10, tls.VersionTLS10 }),
 			refused.Entry{Reason: "tls_failed", Error: "TLS 1.0 is not accepted", Remedy: "set tls.min_version", TLSVersion: "1.0", ServerName: "edge.test"}},
 		{"an expired certificate", mutual, broker, speaks(func(c *tls.Config) {

@@ -10,7 +10,7 @@ func (p *page) announcements(a announce.Status) {
 	if len(a.Announcements) > 0 {
 		rows := []row{{cells: []string{"ANNOUNCED", "ADDRESS", "STATE", ">WEIGHT", "BY"}}}
 		for _, one := range a.Announcements {
-			by := "the file"
+			by := "the configuration"
 			if one.Container != "" {
 				by = "container " + one.Container
 			}
@@ -24,9 +24,9 @@ func (p *page) announcements(a announce.Status) {
 	head := row{cells: []string{"CONTAINER", "ANNOUNCED"}}
 	switch {
 	case !a.Docker.Connected && a.Docker.Error == "":
-		head.note = "the Docker Engine at " + a.Docker.Socket + " has not answered yet"
+		head.note = "the Docker Engine at " + a.Docker.Socket + " has not responded yet"
 	case !a.Docker.Connected:
-		head.note = "the Docker Engine does not answer, what was known stays: " + a.Docker.Error
+		head.note = "the Docker Engine does not answer, so the last known containers stay announced: " + a.Docker.Error
 	case len(a.Docker.Containers) == 0:
 		head.note = "no container has a label mqedge.service"
 	}

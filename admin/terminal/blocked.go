@@ -21,7 +21,7 @@ func RenderBlocked(w io.Writer, list []admin.Block, now time.Time, width int) er
 	for _, b := range list {
 		by := orDash(b.By)
 		if b.Local {
-			by += ", for this edge alone"
+			by += ", on this edge only"
 		}
 		rows = append(rows, row{cells: []string{keepEnd(visible(b.ClientID), widestClientID), age(b.Until.Sub(now)), by}})
 	}

@@ -14,7 +14,7 @@ func TestBlockedClientsAreATable(t *testing.T) {
 	if err := RenderBlocked(&table, list, noon, 80); err != nil {
 		t.Error(err)
 	}
-	want := "CLIENT ID  ENDS IN  SET BY\ndev-7        1h30m  edge-1\n\\xff            1s  edge-2, for this edge alone\n"
+	want := "CLIENT ID  ENDS IN  SET BY\ndev-7        1h30m  edge-1\n\\xff            1s  edge-2, on this edge only\n"
 	if table.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", &table, want)
 	}

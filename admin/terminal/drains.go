@@ -72,10 +72,10 @@ func Drained(p maintenance.Progress) string {
 // notCounted returns the lines that name the members about which a result says nothing.
 func notCounted(edges, presumedAgents []string) (lines []string) {
 	if len(edges) > 0 {
-		lines = append(lines, "not counted, because they are dead or do not share this drain: "+strings.Join(edges, ", "))
+		lines = append(lines, "these edges are not counted, because they are dead or do not share this drain: "+strings.Join(edges, ", "))
 	}
 	if len(presumedAgents) > 0 {
-		lines = append(lines, "taken for agents without clients, because their version is too old to say: "+strings.Join(presumedAgents, ", "))
+		lines = append(lines, "these members are assumed to be agents without clients, because their version is too old to report it: "+strings.Join(presumedAgents, ", "))
 	}
 	return lines
 }
@@ -95,7 +95,7 @@ func emptyEdges(p maintenance.Progress) string {
 	case reported == 0:
 		return here + "; the others have not reported"
 	case reported < others:
-		return fmt.Sprintf("%s, nor on %d of %d others; the rest has not reported", here, reported, others)
+		return fmt.Sprintf("%s, nor on %d of %d others; the rest have not reported", here, reported, others)
 	}
 	return here + ", nor on the others"
 }

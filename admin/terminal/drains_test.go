@@ -51,11 +51,11 @@ func TestTheResultOfADrainClaimsOnlyWhatWasReported(t *testing.T) {
 		{maintenance.Progress{Edges: edges{done}, Alone: true}, back + "\nother edges cannot be seen without gossip; drain each of them"},
 		{maintenance.Progress{Edges: edges{done, done}}, ", nor on the others" + back},
 		{maintenance.Progress{Edges: edges{done, silent}}, "; the others have not reported"},
-		{maintenance.Progress{Edges: edges{done, done, silent}}, ", nor on 1 of 2 others; the rest has not reported"},
+		{maintenance.Progress{Edges: edges{done, done, silent}}, ", nor on 1 of 2 others; the rest have not reported"},
 		{maintenance.Progress{Edges: edges{away}}, "\n1,200 clients with persistent sessions are not back"},
 		{maintenance.Progress{Edges: edges{stranded}}, "\n1 client with a persistent session is without an endpoint to return to"},
 		{maintenance.Progress{Edges: edges{opaque}}, back + "\nsessions behind protocol tcp cannot be followed: 3 connections closed"},
-		{maintenance.Progress{Edges: edges{done}, Uncounted: []string{"a", "b\x1b"}}, back + "\nnot counted, because they are dead or do not share this drain: a, b?"},
+		{maintenance.Progress{Edges: edges{done}, Uncounted: []string{"a", "b\x1b"}}, back + "\nthese edges are not counted, because they are dead or do not share this drain: a, b?"},
 	} {
 		want := "no connection is left on this edge" + test.want + "\nsessions of offline devices stay on the node; only EMQX's own evacuation moves them\n"
 		if got := Drained(test.progress); got != want {

@@ -38,7 +38,7 @@ func (p *page) members(members []gossip.Member, now time.Time) {
 		}
 		note := ""
 		if m.Self {
-			note = "this one"
+			note = "this process"
 		}
 		rows = append(rows, row{cells: []string{m.Host, m.Addr.String(), state, age(now.Sub(m.Since))}, note: note})
 	}

@@ -82,7 +82,7 @@ func (p *page) routes(l admin.Listener, moves []maintenance.Move, now time.Time)
 		}
 		if set := byHand(l, r.Name, r.Upstream); set != nil {
 			share = percentage(r.Share)
-			note = fmt.Sprintf("set %s %s ago; the file says %s", set.By, age(now.Sub(set.Since)), percentage(set.InFile))
+			note = fmt.Sprintf("set %s %s ago; the configuration has %s", set.By, age(now.Sub(set.Since)), percentage(set.InFile))
 		}
 		rows = append(rows, row{
 			cells: []string{cmp.Or(r.Name, "(the rest)"), cmp.Or(r.Upstream, redirected(r.Redirect), "(refused)"), share, strconv.FormatUint(r.Clients, 10), connected},

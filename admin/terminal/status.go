@@ -130,7 +130,7 @@ func waiting(n int) string {
 	if n == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d wait for their turn", n)
+	return fmt.Sprintf("queued connections: %d", n)
 }
 
 func (p *page) upstream(u admin.Upstream, now time.Time) {
@@ -166,9 +166,9 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 
 // unmatched lists the EMQX nodes whose endpoints are not certain.
 func (p *page) unmatched(u admin.Upstream) {
-	rows := []row{{cells: []string{"UNMATCHED NODE"}, note: "would get clients of " + u.Name + " without its hooks: give its endpoint the node's name"}}
+	rows := []row{{cells: []string{"UNMATCHED NODE"}, note: "could get clients of " + u.Name + " while its hooks are not loaded: name its endpoint after the node"}}
 	for _, n := range u.UnmatchedNodes {
-		rows = append(rows, row{cells: []string{n.Node}, note: "its endpoint is not certain: " + n.Reason})
+		rows = append(rows, row{cells: []string{n.Node}, note: "its endpoint cannot be identified: " + n.Reason})
 	}
 	p.table(rows)
 }
@@ -179,8 +179,8 @@ func (p *page) exhook(x *exhook.Status) {
 	drift := make(map[string]string)
 	for _, d := range x.Drift {
 		drift[d.Node] = sentence(
-			listed("does not call, until its exhook is disabled (which admits every client meanwhile) and enabled: ", d.Unknown),
-			listed("calls what no provider wants: ", d.Unserved))
+			listed("does not call these hooks until its exhook is disabled and enabled again (it admits every client in between): ", d.Unknown),
+			listed("calls hooks that no hook server has registered: ", d.Unserved))
 	}
 	for _, n := range x.Nodes {
 		rows = append(rows, row{cells: []string{nameOf(n), n.Version, n.Protocol, strconv.FormatUint(n.Calls, 10)}, note: sentence(hooksOf(n), drift[n.Node])})
@@ -225,11 +225,11 @@ func provider(v *exhook.ProviderStatus) string {
 	}
 	took := ""
 	if v.Calls > 0 {
-		took = fmt.Sprintf("answers after %.1f ms", 1000*v.Seconds)
+		took = fmt.Sprintf("responds in %.1f ms", 1000*v.Seconds)
 	}
 	failed := ""
 	if v.LastError != "" {
-		failed = "the last failed call: " + v.LastError
+		failed = "latest failed call: " + v.LastError
 	}
 	return sentence(loaded, registered(v.Hooks), took, failed)
 }
@@ -266,7 +266,7 @@ func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
 		case problem != "":
 			problem = "ERROR: " + problem
 		case c.ACME != nil && c.ACME.RenewAt.After(now):
-			problem = "is renewed " + expiry(c.ACME.RenewAt, now)
+			problem = "will be renewed " + expiry(c.ACME.RenewAt, now)
 		}
 		rows = append(rows, row{cells: []string{c.CertFile, name, expiry(c.NotAfter, now)}, note: problem})
 	}
@@ -294,7 +294,7 @@ func slowness(e admin.Endpoint) string {
 	if e.AnswerSeconds < slow {
 		return ""
 	}
-	return fmt.Sprintf("answers after %.1fs", e.AnswerSeconds)
+	return fmt.Sprintf("responds in %.1fs", e.AnswerSeconds)
 }
 
 func first(all []string) (one, others string) {
@@ -356,5 +356,5 @@ func discoveryError(u admin.Upstream) string {
 	if u.DiscoveryError == "" {
 		return ""
 	}
-	return "cannot follow the pods: " + u.DiscoveryError
+	return "cannot watch the pods in Kubernetes: " + u.DiscoveryError
 }

@@ -234,3 +234,22 @@ func TestStatusDoesNotShortenTheNameOfAnEndpoint(t *testing.T) {
 		t.Errorf("got%s", text)
 	}
 }
+
+func TestTheStatusShowsProblemsAndEveryKindOfRefusal(t *testing.T) {
+	s := admin.Status{Problems: []string{"the access log cannot be written"}, Listeners: []admin.Listener{{Name: "front", Stats: proxy.Stats{
+		Refused: map[string]uint64{"upstream_declined": 20}, Declined: map[string]uint64{"Not authorized": 20},
+		RefusedRequests: map[string]uint64{"no_route": 3}, Requests: map[string]uint64{"5xx": 4}, ClosedEarly: 5,
+	}}}}
+	var got strings.Builder
+	if err := Render(&got, s, 1000); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		"PROBLEM: the access log cannot be written", "refused: upstream_declined 20", "Not authorized 20", "requests refused: no_route 3",
+		"5xx status: 4", "closed early by the endpoint: 5",
+	} {
+		if !strings.Contains(got.String(), want) {
+			t.Errorf("%q is missing from\n%s", want, &got)
+		}
+	}
+}

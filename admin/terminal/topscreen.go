@@ -237,7 +237,7 @@ func (t *top) middle(l look) []string {
 func (p *page) topListeners(t *top) {
 	if len(t.status.Listeners) == 0 {
 		p.text.WriteByte('\n')
-		p.line(0, "no listeners: this process takes no connections")
+		p.line(0, "no listeners: this process accepts no connections")
 		return
 	}
 	rows := []row{{cells: []string{"LISTENER", "PROTOCOL", ">ACTIVE", ">NEW/S", ">REFUSED", ">MSG IN", ">MSG OUT", ">IN/S", ">OUT/S"}, style: styleHead}}
@@ -304,7 +304,7 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 	}
 	p.table(p.without(rows, ">PROVIDERS"))
 	for _, d := range u.ExHook.Drift {
-		p.line(0, "hooks at "+d.Node+" differ: "+sentence(listed("not called: ", d.Unknown), listed("called and not wanted: ", d.Unserved)))
+		p.line(0, "the hooks of "+d.Node+" differ: "+sentence(listed("registered but not called: ", d.Unknown), listed("called but not registered: ", d.Unserved)))
 	}
 }
 
@@ -316,7 +316,7 @@ func (t *top) foot(l look, now time.Time) []string {
 	}
 	lines := []string{"", l.paint(styleHead, "EVENTS")}
 	if len(t.events) == 0 {
-		lines = append(lines, "nothing yet")
+		lines = append(lines, "no events yet")
 	}
 	for i := len(t.events) - 1; i >= max(0, len(t.events)-n); i-- {
 		e := t.events[i]

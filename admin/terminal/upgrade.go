@@ -42,7 +42,7 @@ func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, pro
 		s, err := c.Status(ctx)
 		if err != nil {
 			if ctx.Err() == nil && time.Since(answered) > upgradeSilence {
-				return "", fmt.Errorf("it is not known how the upgrade went, see the log: %w", err)
+				return "", fmt.Errorf("the result of the upgrade is unknown; see the log: %w", err)
 			}
 			continue
 		}
@@ -50,7 +50,7 @@ func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, pro
 		r := s.Upgrade
 		switch {
 		case r == nil && !s.Version.Started.Equal(before.Version.Started):
-			return fmt.Sprintf("upgraded: mqedge %s serves, and the connections drain because this version cannot take them", admin.Printable(s.Version.Version)), nil
+			return fmt.Sprintf("upgraded: mqedge %s is serving; the old process drains its connections, because this version cannot take them over", admin.Printable(s.Version.Version)), nil
 		case r == nil || before.Upgrade != nil && r.At.Equal(before.Upgrade.At):
 			continue // it has not begun
 		case r.State == upgrade.Failed:
@@ -77,7 +77,7 @@ func latestUpgrade(s admin.Status) *upgrade.Report {
 func upgradeText(r *upgrade.Report, now time.Time) string {
 	switch r.State {
 	case upgrade.Starting:
-		return "upgrading: the new process starts"
+		return "upgrading: the new process is starting"
 	case upgrade.Moving:
 		return fmt.Sprintf("moving connections: %s of %s", grouped(r.Moved), grouped(r.Connections))
 	case upgrade.Failed:

@@ -41,7 +41,7 @@ func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
 	if want := "upgraded: 9,950 connections moved in 1.2s, 12 draining"; result != want || err != nil {
 		t.Errorf("%q, %v; want %q", result, err, want)
 	}
-	if want := []string{"upgrading: the new process starts", "moving connections: 4,200 of 9,950"}; !slices.Equal(texts, want) {
+	if want := []string{"upgrading: the new process is starting", "moving connections: 4,200 of 9,950"}; !slices.Equal(texts, want) {
 		t.Errorf("%q; want %q", texts, want)
 	}
 }
@@ -62,7 +62,7 @@ func TestTheClientSaysWhenTheNewProcessIsOfAVersionWithoutReports(t *testing.T) 
 		stop = (&admintest.Scene{}).Run(t, l, noon.Add(time.Hour))
 	})
 	stop()
-	if err != nil || !strings.Contains(result, "mqedge 1.2.3 serves, and the connections drain") {
+	if err != nil || !strings.Contains(result, "mqedge 1.2.3 is serving; the old process drains") {
 		t.Errorf("%q, %v", result, err)
 	}
 }
@@ -80,7 +80,7 @@ func TestWhyThereIsNoUpgradeReachesTheUser(t *testing.T) {
 		}
 	}
 	fails(addr, "an upgrade is under way already", nil)
-	fails(testport.Reserve(t), "connection refused: is mqedge running, and is admin.bind this address?", nil)
+	fails(testport.Reserve(t), "connection refused: is mqedge running, and is this its admin.bind address?", nil)
 	s := &admintest.Scene{}
 	fails(s.Serve(t, admintest.Loopback, ""), "the upgrade failed: a.yaml:1:2: wrong\na.yaml:3:4:?[31m wrong", s)
 }

@@ -15,16 +15,17 @@ func newCheck() *cobra.Command {
 	var config configFlag
 	cmd := &cobra.Command{
 		Use:        "check [FILE]",
-		Short:      "Check a configuration and print every mistake in it",
+		Short:      "Check a configuration and print all errors and warnings",
 		SuggestFor: []string{"test", "validate", "verify", "lint", "configtest"},
-		Long: `Check a configuration and the files that it names. Nothing else is opened.
+		Long: `Check a configuration and the files that it names, without opening any port or
+connection.
 
 ` + defaultConfigHelp + `
 
-Each mistake is printed on a line:
+Each error or warning is printed on its own line:
   FILE:LINE:COLUMN: path.to.key: what is wrong and how to correct it
 
-Exit codes: 0 valid (there may be warnings), 2 errors.`,
+Exit codes: 0 valid (there may be warnings), 2 the configuration has errors.`,
 		Example: "  mqedge check /etc/mqedge/mqedge.yaml",
 		Args:    takes(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -22,7 +22,7 @@ const defaultConfigHelp = "The default FILE is ./" + localConfig + " if it exist
 type configFlag struct{ file string }
 
 func (f *configFlag) add(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&f.file, "config", "c", "", "the configuration `FILE`, which can also be written without -c")
+	cmd.Flags().StringVarP(&f.file, "config", "c", "", "the configuration `FILE`, as an alternative to the argument")
 	cmd.MarkFlagFilename("config", "yaml", "yml")
 	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 || f.file != "" {
@@ -41,7 +41,7 @@ func (f *configFlag) find(cmd *cobra.Command, args []string) (string, error) {
 	case len(args) == 0:
 		return f.file, nil
 	case f.file != "" && f.file != args[0]:
-		return "", errors.New("two configurations are given: write FILE or -c FILE")
+		return "", errors.New("two configuration files were given: write FILE or -c FILE")
 	}
 	return args[0], nil
 }

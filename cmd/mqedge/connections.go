@@ -83,12 +83,12 @@ Exit codes: 0 success, 1 mqedge did not respond, or --client-id found no client.
 	cmd.Flags().StringVar(&filter.Identity, "identity", "", "show only clients whose certificate has this `NAME`: its common name, or what tls.identity chooses")
 	cmd.Flags().StringVar(&filter.Listener, "listener", "", "show only connections of the listener `NAME`")
 	cmd.Flags().StringVar(&filter.Upstream, "upstream", "", "show only connections to the upstream `NAME`")
-	cmd.Flags().StringVar(&filter.Endpoint, "endpoint", "", "show only connections to the endpoint with this `ADDRESS`, with or without its port, or name")
-	cmd.Flags().StringVar(&filter.TLSVersion, "tls-version", "", "show only clients with this `VERSION` of TLS, such as 1.0, or none")
+	cmd.Flags().StringVar(&filter.Endpoint, "endpoint", "", "show only connections to this `ENDPOINT`: its name, or its address with or without the port")
+	cmd.Flags().StringVar(&filter.TLSVersion, "tls-version", "", "show only clients with this `VERSION` of TLS, such as 1.0; none selects clients without TLS")
 	cmd.Flags().StringVar(&filter.TLSCipher, "tls-cipher", "", "show only clients with this `TEXT` in their cipher suite, such as CBC")
 	cmd.Flags().StringVar(&filter.Version, "mqtt-version", "", "show only clients with this `VERSION` of MQTT: 3.1, 3.1.1 or 5")
 	cmd.Flags().StringVar(&filter.Protocol, "protocol", "", "show only connections with this `PROTOCOL`: mqtt, mqtt_ws, tcp, grpc or http")
-	cmd.Flags().IntVar(&filter.Limit, "limit", defaultConnections, "show at most this `NUMBER`")
+	cmd.Flags().IntVar(&filter.Limit, "limit", defaultConnections, "show at most this `NUMBER` of connections")
 	cmd.Flags().BoolVar(&wide, "wide", false, "show all columns, even if the terminal is too narrow")
 	jsonFlag(cmd, &asJSON)
 	cmd.PreRunE = notEmpty("client-id", "client-id-prefix", "username", "address")
@@ -118,6 +118,6 @@ func notConnected(filter admin.ConnectionFilter, list admin.ConnectionList) erro
 func noteUnknown(ctx context.Context, c *admin.Client, out io.Writer, endpoint string) {
 	s, err := c.Status(ctx)
 	if err == nil && !s.HasEndpoint(endpoint) {
-		fmt.Fprintf(out, "There is no endpoint %q: mqedge status lists them.\n", endpoint)
+		fmt.Fprintf(out, "There is no endpoint %q: mqedge status lists the endpoints.\n", endpoint)
 	}
 }

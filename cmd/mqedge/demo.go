@@ -23,7 +23,7 @@ does, and an agent that announces brokers and hook servers by gossip. Then stop
 and restart a broker and a hook server, add and remove a broker, and show what
 happens. The demo uses free ports on loopback and removes its files at the end.
 
-Exit codes: 0 everything worked as expected, 1 something did not.`,
+Exit codes: 0 everything worked as expected, 1 a check of the demo failed.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -33,11 +33,11 @@ command that corrects it; mqedge itself changes nothing.
 ` + defaultConfigHelp + `
 If neither exists, or with -c "", only the host's general settings are checked.
 
-Run it as the user that runs mqedge, to check its permissions. Only root sees which
-process has a port. The endpoints are tested with a short MQTT connection.
+Run it as the user that runs mqedge, to check that user's permissions. Only root can
+see which process uses a port. The endpoints are tested with a short MQTT connection.
 
 Exit codes: 0 no problems (there may be notes), 1 errors or warnings, 2 wrong usage or
-an invalid configuration, whose mistakes are printed as by mqedge check.`,
+an invalid configuration, whose errors are printed as by mqedge check.`,
 		Args: takes(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			file, err := config.find(cmd, args)

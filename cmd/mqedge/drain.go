@@ -27,23 +27,29 @@ func newDrain() *cobra.Command {
 		Use:   "drain [UPSTREAM] ENDPOINT | --host HOST",
 		Short: "Move clients away from an endpoint or a host",
 		Long: `Stop new connections to an endpoint, and disconnect its clients gradually, so that
-they connect to the others. ENDPOINT is an address or a name. UPSTREAM may be left
-out if only one upstream has it. With --host, this applies to all endpoints of a
-host in all upstreams. HOST is an IP address, a host name as in the endpoints'
-addresses, or a name of endpoints. On a terminal, the command asks before it
-leaves an upstream without any endpoint.
+they reconnect to the other endpoints. ENDPOINT is an address or a name. You can omit
+UPSTREAM if only one upstream has that endpoint. With --host, the command drains all
+endpoints of a host in all upstreams. HOST is an IP address, a host name from the
+endpoints' addresses, or an endpoint's name. On a terminal, the command asks for
+confirmation before it leaves an upstream without any endpoint.
 
 If the upstream has move: live, MQTT clients stay connected while they move, as far
 as that is safe. --dry-run changes nothing. It says how many clients of all edges
-can move live and why the others reconnect, or what move: live would gain.
+can move live and why the others must reconnect. Without move: live, it says how many
+could stay connected with that setting.
 
 With --wait, the command succeeds when every edge has reported that no client is
-left there, and that the moved clients with persistent sessions are back. Sessions
+left on the endpoint, and the moved clients with persistent sessions are back. Sessions
 of offline devices stay on the node; only EMQX's own evacuation moves them.
 
-Exit codes: 0 success, 1 no answer, no such endpoint, or the drain was ended, 3 not
-finished after --timeout, 4 an edge is silent or too old to report, 5 the node is
-empty, but some clients are not back. The drain goes on after 3, 4 and 5.`,
+Exit codes:
+  0  success
+  1  mqedge did not respond, the endpoint does not exist, or the drain was ended
+  3  the drain was not finished after --timeout
+  4  an edge does not respond, or is too old to report
+  5  the node is empty, but some clients have not reconnected
+
+The drain continues after exit codes 3, 4 and 5.`,
 		SuggestFor:        []string{"disable", "evacuate"},
 		Example:           "  mqedge drain emqx node2\n  mqedge drain node2 --wait\n  mqedge drain --host node2 --dry-run\n  mqedge drain --host 10.0.0.12 --over 5m --wait\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
@@ -71,12 +77,12 @@ empty, but some clients are not back. The drain goes on after 3, 4 and 5.`,
 	f.addToken(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "drain all endpoints of this `HOST`, in all upstreams")
 	cmd.Flags().Var(seconds{&over}, "over", "disconnect its clients over this `TIME`, such as 30s, instead of drain.over")
-	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "keep its clients until they disconnect")
+	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "stop new connections only, and do not disconnect its clients")
 	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask before leaving an upstream without any endpoint")
-	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "return when no edge has a client left there, and the moved clients are back")
+	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no edge has a client on the endpoint, and the moved clients have reconnected")
 	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", "wait no longer than this `TIME`")
-	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", "once it is empty, wait this `TIME` for moved clients; 0 does not wait")
+	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", "once the endpoint is empty, wait this `TIME` for moved clients to reconnect; 0 does not wait")
 	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say how many clients would move live or reconnect")
 	jsonFlag(cmd, &d.asJSON)
 	cmd.PreRunE = exclusive("over", "keep")
@@ -193,7 +199,7 @@ func newEnable() *cobra.Command {
 	}
 	f.addToken(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "enable all endpoints of this `HOST`, in all upstreams")
-	cmd.Flags().BoolVar(&local, "local", false, "enable it on this edge only, even if others drain it")
+	cmd.Flags().BoolVar(&local, "local", false, "enable it on this edge only, even if other edges still drain it")
 	f.completeFlag(cmd, "host", hostNames)
 	return cmd
 }
@@ -205,11 +211,11 @@ func endpointOrHost(host *string) cobra.PositionalArgs {
 		case cmd.Flags().Changed("host") && *host == "":
 			return errors.New("--host is empty")
 		case cmd.Flags().Changed("host") && len(args) > 0:
-			return fmt.Errorf("--host replaces UPSTREAM and ENDPOINT, found also %q", args[0])
+			return fmt.Errorf("--host replaces UPSTREAM and ENDPOINT, but %q was also given", args[0])
 		case !cmd.Flags().Changed("host") && len(args) == 0:
 			return fmt.Errorf("%s needs an ENDPOINT, or --host", cmd.Name())
 		case len(args) > 2:
-			return fmt.Errorf("%s takes UPSTREAM and ENDPOINT only, found also %q", cmd.Name(), args[2])
+			return fmt.Errorf("%s takes only UPSTREAM and ENDPOINT, but %q was also given", cmd.Name(), args[2])
 		case slices.Contains(args, ""):
 			return errors.New("UPSTREAM or ENDPOINT is empty")
 		}

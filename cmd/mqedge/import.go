@@ -41,14 +41,14 @@ func newImportNginx() *cobra.Command {
 		Use:   "nginx FILE",
 		Short: "Convert an nginx configuration: stream {}, proxy_pass and grpc_pass",
 		Long: `Print a configuration that does the same as the servers of an nginx configuration
-that pass clients on: those in stream {}, and those with proxy_pass or grpc_pass.
+that proxy clients: those in stream {}, and those with proxy_pass or grpc_pass.
 FILE is the main file, such as /etc/nginx/nginx.conf, or a file that is included
 in stream {} or http {}. Files that it includes are read too.
 FILE can also be the output of nginx -T from another host.
 
 ` + importNotes + `
 
-Then follow the messages of mqedge check for the result on this machine.
+The notes are followed by what mqedge check finds in the result on this host.
 
 An nginx configuration does not name the protocol. A listener gets protocol mqtt or
 mqtt_ws only if directives, ports and names give good evidence of it. Everything
@@ -82,7 +82,7 @@ environment variables, run the command in the environment of HAProxy.
 
 ` + importNotes + `
 
-Then follow the messages of mqedge check for the result on this machine.
+The notes are followed by what mqedge check finds in the result on this host.
 
 An HAProxy configuration does not name the protocol. A listener gets protocol mqtt
 or mqtt_ws only if rules, ports and names give good evidence of it. Everything else

@@ -16,11 +16,11 @@ func newSchema() *cobra.Command {
 		Use:   "schema",
 		Short: "Print the JSON Schema of the configuration, for editors",
 		Long: `Print the JSON Schema of the configuration. An editor with the YAML language
-server completes keys and marks mistakes if the configuration begins with
+server completes keys and marks errors if the configuration begins with
 
   # yaml-language-server: $schema=mqedge.schema.json
 
-and the schema is in the same folder: mqedge schema > mqedge.schema.json`,
+and the schema is in the same directory: mqedge schema > mqedge.schema.json`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			text := configs.Schema()
@@ -31,7 +31,7 @@ and the schema is in the same folder: mqedge schema > mqedge.schema.json`,
 			return err
 		},
 	}
-	cmd.Flags().BoolVar(&markdown, "markdown", false, "print a reference of all keys instead")
+	cmd.Flags().BoolVar(&markdown, "markdown", false, "print a reference of all keys as Markdown instead")
 	return cmd
 }
 

@@ -20,7 +20,7 @@ func newKeygen() *cobra.Command {
 		Short:      "Write a new gossip key into a file that only you can read",
 		SuggestFor: []string{"genkey"},
 		Long: `Write a random key of 32 bytes in base64 into a new file, which only its owner can
-read. A file that exists is not changed. Without FILE, print the key.
+read. An existing file is never overwritten. Without FILE, print the key.
 
 Exit codes: 0 success, 1 the file exists or cannot be written.`,
 		Example: "  mqedge keygen /etc/mqedge/gossip.key",
@@ -36,7 +36,7 @@ Exit codes: 0 success, 1 the file exists or cannot be written.`,
 				return nil
 			}
 			if info, err := os.Stdout.Stat(); err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o077 != 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "mqedge: others may read this file: write mqedge keygen FILE, without >")
+				fmt.Fprintln(cmd.ErrOrStderr(), "mqedge: other users can read this file: run mqedge keygen FILE instead of redirecting the output")
 			}
 			_, err := fmt.Fprint(cmd.OutOrStdout(), line)
 			return err
@@ -48,7 +48,7 @@ Exit codes: 0 success, 1 the file exists or cannot be written.`,
 func createSecret(name, text string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists and stays as it is: choose another name, or remove it first", name)
+		return fmt.Errorf("%s already exists and was not changed: choose another name, or remove it first", name)
 	}
 	if err != nil {
 		return err

@@ -18,22 +18,22 @@ func newKick() *cobra.Command {
 	var k kick
 	cmd := &cobra.Command{
 		Use:   "kick CLIENT_ID",
-		Short: "Disconnect an MQTT client, and keep it out for a time",
+		Short: "Disconnect an MQTT client, and optionally block it for a time",
 		Long: `Close the connections of an MQTT client to this edge. The client can connect
-again, unless --for keeps it out: then all edges of the gossip cluster disconnect
-and refuse it. EMQX has a list of banned clients, too, which applies to all its
-listeners.
+again, unless you block it with --for: then all edges of the gossip cluster disconnect
+and refuse it. EMQX also has its own list of banned clients, which applies to all of
+EMQX's listeners.
 
-Only clients of MQTT can be kept out. On a tcp listener nobody reads their id.
+Only MQTT clients can be blocked. A listener with protocol tcp does not read client ids.
 Write -- before an id that begins with a dash.
 
-Exit codes: 0 success, 1 no answer or no such client.`,
+Exit codes: 0 success, 1 mqedge did not respond, or the client was not found.`,
 		SuggestFor: []string{"disconnect", "ban", "block"},
 		Example:    "  mqedge kick dev-7\n  mqedge kick dev-7 --for 1h\n  mqedge kick --list\n  mqedge kick --undo dev-7",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case k.list && len(args) > 0:
-				return errors.New("--list shows all clients that are kept out, and takes no client id")
+				return errors.New("--list shows all blocked clients, and takes no client id")
 			case k.list:
 				return nil
 			case len(args) == 1 && args[0] == "":
@@ -44,13 +44,13 @@ Exit codes: 0 success, 1 no answer or no such client.`,
 		ValidArgsFunction: f.complete(k.candidates),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("for") && k.lasts <= 0 {
-				return errors.New("--for is how long the client is kept out, such as 1h")
+				return errors.New("--for needs a positive duration for which to block the client, such as 1h")
 			}
 			if k.local && k.lasts == 0 {
-				return errors.New("--local belongs to --for: without that, kick disconnects from this edge only")
+				return errors.New("--local requires --for: without --for, kick always affects only this edge")
 			}
 			if k.asJSON && !k.list {
-				return errors.New("--json belongs to --list")
+				return errors.New("--json requires --list")
 			}
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				if k.list {
@@ -63,8 +63,8 @@ Exit codes: 0 success, 1 no answer or no such client.`,
 	f.addToken(cmd)
 	cmd.Flags().Var(seconds{&k.lasts}, "for", "also refuse the client for this `TIME`, such as 1h, on all edges")
 	cmd.Flags().BoolVar(&k.local, "local", false, "with --for: refuse it on this edge only")
-	cmd.Flags().BoolVar(&k.list, "list", false, "list the clients that are kept out")
-	cmd.Flags().BoolVar(&k.undo, "undo", false, "let the client in again")
+	cmd.Flags().BoolVar(&k.list, "list", false, "list the blocked clients")
+	cmd.Flags().BoolVar(&k.undo, "undo", false, "end the block of the client")
 	jsonFlag(cmd, &k.asJSON)
 	cmd.PreRunE = exclusive("for", "list", "undo")
 	return cmd
@@ -130,7 +130,7 @@ func (k *kick) run(ctx context.Context, c *admin.Client, out, errs io.Writer, id
 	fmt.Fprintf(out, "refused%s until %s; --undo ends that\n", scope(result.On), result.Ban.Until.Local().Format(time.DateTime))
 	warnUnsaved(errs, result.Unsaved)
 	if result.Assigned > 0 {
-		fmt.Fprintln(errs, "The client has got its id from EMQX, and may get another one.\nTo keep it out, list its address in `deny` of the listener.")
+		fmt.Fprintln(errs, "EMQX assigned this client id, so the client may get another id when it reconnects.\nTo block it, add its address to `deny` of the listener.")
 	}
 	return nil
 }

@@ -74,7 +74,10 @@ func newRoot() *cobra.Command {
 		Use:   "mqedge",
 		Short: "The edge of an EMQX cluster in one process",
 		Long: `mqedge terminates TLS and balances MQTT connections over the nodes of an EMQX
-cluster. It passes the client's address to them by PROXY protocol.`,
+cluster. It passes each client's address to them with the PROXY protocol.
+
+One running mqedge is called an edge. Most commands contact an edge at its admin
+address.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noCommand,
@@ -87,7 +90,7 @@ cluster. It passes the client's address to them by PROXY protocol.`,
 		},
 	}
 	// With cobra's own flag, every command would compute the text, and load libcrypto for it.
-	root.Flags().BoolVarP(&showVersion, "version", "v", false, "version for mqedge")
+	root.Flags().BoolVarP(&showVersion, "version", "v", false, "print the version")
 	root.AddCommand(
 		newRun(), newCheck(), newImport(), newDoctor(), newKeygen(), newDemo(),
 		newStatus(), newTop(), newEvents(), newMembers(), newConnections(), newRefused(), newKick(), newHealth(), newReload(), newReopen(), newUpgrade(), newStop(), newDrain(), newEnable(), newRebalance(), newRoute(),

@@ -15,7 +15,7 @@ import (
 // newMan is for those who make packages. It is hidden, because users have --help.
 func newMan() *cobra.Command {
 	return &cobra.Command{
-		Use:    "man FOLDER",
+		Use:    "man DIRECTORY",
 		Short:  "Write the manual pages",
 		Long:   "Write a manual page for each command. SOURCE_DATE_EPOCH sets their date.",
 		Hidden: true,

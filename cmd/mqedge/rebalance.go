@@ -17,11 +17,11 @@ func newRebalance() *cobra.Command {
 	var over time.Duration
 	cmd := &cobra.Command{
 		Use:   "rebalance UPSTREAM",
-		Short: "Move connected clients to endpoints that have fewer",
+		Short: "Move connected clients to endpoints with fewer clients",
 		Long: `Disconnect clients of endpoints that have more than their share, so that they
-connect to the others: once, and gradually. Use it after an endpoint was added or
-has returned. Where the configuration has upstreams.NAME.rebalance, this happens
-by itself. With move: live, clients stay connected as far as that is safe.`,
+reconnect to the other endpoints. This happens once, and gradually. Use it after an
+endpoint was added or has recovered. With upstreams.NAME.rebalance, mqedge does this
+automatically. With move: live, clients stay connected as far as that is safe.`,
 		Example:           "  mqedge rebalance emqx --over 10m",
 		Args:              takes(1, 1),
 		ValidArgsFunction: f.complete(upstreamNames),
@@ -40,7 +40,7 @@ by itself. With move: live, clients stay connected as far as that is safe.`,
 		},
 	}
 	f.addToken(cmd)
-	cmd.Flags().Var(seconds{&over}, "over", "move them over this `TIME`, such as 10m, instead of drain.over")
+	cmd.Flags().Var(seconds{&over}, "over", "move the clients over this `TIME`, such as 10m, instead of drain.over")
 	cmd.Flags().BoolVar(&how.Local, "local", false, "rebalance this edge only, not all edges of the gossip cluster")
 	return cmd
 }
@@ -52,6 +52,6 @@ func explainReturn(ctx context.Context, c *admin.Client, upstreams ...string) {
 		return // the command has succeeded all the same
 	}
 	for _, name := range admin.Staying(s, upstreams...) {
-		fmt.Fprintf(os.Stderr, "Clients come back as they connect again.\nTo move connected ones: mqedge rebalance %s\n", name)
+		fmt.Fprintf(os.Stderr, "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance %s\n", name)
 	}
 }

@@ -17,10 +17,12 @@ func newRefused() *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "refused",
-		Short: "Show which clients could not connect, why, and what helps",
-		Long: `Show the clients that a running mqedge did not serve, the latest first, with the
-reason and what helps. The attempts of one client that failed for the same
-reason are one entry.`,
+		Short: "Show which clients could not connect, why, and how to fix it",
+		Long: `Show the clients that a running mqedge did not serve, latest first, with the reason
+and a remedy. Attempts of one client that failed for the same reason share one entry.
+
+A client that fails before its CONNECT packet is read, for example in the TLS
+handshake, has no known client id. Find it with --address.`,
 		Example: `  mqedge refused --address 203.0.113.7
   mqedge refused --address 10.0.0.0/24 --since 10m
   mqedge refused --client-id dev-7`,
@@ -47,8 +49,8 @@ reason are one entry.`,
 	f.add(cmd)
 	cmd.Flags().StringVar(&query.Address, "address", "", "show only clients with this `ADDRESS`, or in this network")
 	cmd.Flags().StringVar(&query.ClientID, "client-id", "", "show only the client with this MQTT client `ID`")
-	cmd.Flags().Var(seconds{&query.Since}, "since", "show only attempts within this `TIME`, such as 10m")
-	cmd.Flags().IntVar(&query.Limit, "limit", query.Limit, "show at most this `NUMBER`")
+	cmd.Flags().Var(seconds{&query.Since}, "since", "show only attempts within the last `TIME`, such as 10m")
+	cmd.Flags().IntVar(&query.Limit, "limit", query.Limit, "show at most this `NUMBER` of entries")
 	cmd.PreRunE = notEmpty("address", "client-id")
 	jsonFlag(cmd, &asJSON)
 	f.completeFlag(cmd, "client-id", refusedIDs)

@@ -22,9 +22,10 @@ func newRoute() *cobra.Command {
 connected to each upstream, and how many are left to move.
 
 With UPSTREAM and SHARE, such as 20%, it sets the share of the route to that
-upstream, on all edges of the gossip cluster. Clients whose place changes move
-over drain.over. The share lasts until the one in the file changes. The SHARE
-file is the one in the file.`,
+upstream, on all edges of the gossip cluster. Clients that now belong to another
+upstream are moved gradually, within the time drain.over. The share applies until
+you change that route's share in the configuration file. To return to the configured
+share, write the word "file" as SHARE.`,
 		Example: "  mqedge route front\n  mqedge route front emqx-new 20%\n  mqedge route front emqx-new file",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && len(args) != 3 {
@@ -32,7 +33,7 @@ file is the one in the file.`,
 			}
 			return nil
 		},
-		ValidArgsFunction: f.complete(listenerNames, routeNames, oneOf("file\tthe share in the file")),
+		ValidArgsFunction: f.complete(listenerNames, routeNames, oneOf("file\tthe share in the configuration file")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				if len(args) == 1 {
@@ -64,6 +65,6 @@ file is the one in the file.`,
 	}
 	f.addToken(cmd)
 	jsonFlag(cmd, &asJSON)
-	cmd.Flags().BoolVar(&local, "local", false, "set it on this edge only, not on all edges of the gossip cluster")
+	cmd.Flags().BoolVar(&local, "local", false, "set the share on this edge only, not on all edges of the gossip cluster")
 	return cmd
 }

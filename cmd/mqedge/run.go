@@ -43,7 +43,7 @@ Reloads and upgrades read the file that was chosen at the start.
                     and pass the connections to it; if that fails, continue
   SIGTERM, SIGINT   drain and exit; a second signal exits at once
 
-Exit codes: 0 ended by a signal, 1 could not start, 2 wrong usage or configuration.`,
+Exit codes: 0 ended by a signal, 1 could not start, 2 invalid command line or configuration.`,
 		Example: "  mqedge run /etc/mqedge/mqedge.yaml",
 		Args:    takes(0, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -88,7 +88,7 @@ func run(file string, isDefault bool) error {
 		return startFailure(err)
 	}
 	if noProgram != nil {
-		e.Log().Warn("USR2 will not upgrade: the path of the program is not known", "error", noProgram)
+		e.Log().Warn("upgrades are not possible, because the path of the program is unknown", "error", noProgram)
 	}
 	args := os.Args[1:]
 	if isDefault {

@@ -151,7 +151,7 @@ func (s *service) reload() {
 }
 
 var (
-	errUpgrading = errors.New("an upgrade is under way already")
+	errUpgrading = errors.New("an upgrade is already in progress")
 	errNoProgram = errors.New("the path of the running program is unknown")
 )
 
@@ -163,7 +163,7 @@ func (s *service) upgrade() error {
 		why  error
 	}{{s.upgrading, errUpgrading}, {s.program == "", errNoProgram}, {container != nil, container}} {
 		if refusal.when {
-			s.edge.Log().Error("no upgrade", "error", refusal.why)
+			s.edge.Log().Error("no upgrade", "error", refusal.why) // The packages' install script searches for this message.
 			if !s.upgrading {
 				s.edge.RefuseUpgrade(refusal.why)
 			}
@@ -194,7 +194,7 @@ func (s *service) notifySystemd(ctx context.Context) {
 	s.systemd.Ready(s.status())
 	timeout, err := systemd.Watchdog()
 	if err != nil {
-		s.edge.Log().Warn("no watchdog", "error", err)
+		s.edge.Log().Warn("cannot use the systemd watchdog", "error", err)
 	}
 	if timeout > 0 {
 		s.background.Go(func() { s.notifyWatchdog(timeout / 2) })
@@ -241,7 +241,7 @@ func (s *service) status() string {
 	listeners, connections := s.edge.Load()
 	status := fmt.Sprintf("%s, %s", count(listeners, "listener"), count(connections, "connection"))
 	if taken := s.edge.Awaited(); len(taken) > 0 {
-		status += "; another process has " + strings.Join(taken, ", ")
+		status += "; waiting for addresses that another process uses: " + strings.Join(taken, ", ")
 	}
 	if s.edge.ReloadFailed() {
 		status += "; the latest reload failed: see the log"

@@ -39,13 +39,13 @@ func newStop() *cobra.Command {
 		Use:        "stop",
 		Short:      "Drain a running mqedge and end it, as SIGTERM does",
 		SuggestFor: []string{"quit", "shutdown", "exit", "kill"},
-		Long: `Drain a running mqedge as the section drain of its configuration says, and wait
-until it has ended. Ctrl-C ends the waiting, not the drain.
+		Long: `Drain a running mqedge according to the drain section of its configuration, and wait
+until it has exited. Ctrl-C stops this command, but the drain continues.
 
-Under systemd, write systemctl stop mqedge instead, and in a container, stop that:
-they may start a process again that ends by itself.
+Under systemd, use systemctl stop mqedge instead. In a container, stop the container.
+Otherwise the supervisor may restart mqedge after it has exited.
 
-Exit codes: 0 ended, 1 no answer.`,
+Exit codes: 0 mqedge has exited, 1 mqedge did not respond.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.askOrSignal("TERM", func(ctx context.Context, c *admin.Client) error {

@@ -66,8 +66,11 @@ func newStatus() *cobra.Command {
 	var f adminFlags
 	var asJSON bool
 	cmd := &cobra.Command{
-		Use:        "status",
-		Short:      "Show the state of a running mqedge",
+		Use:   "status",
+		Short: "Show the state of a running mqedge",
+		Long: `Show the listeners, endpoints, gossip members and certificates of a running mqedge,
+and how many clients were refused and why. The first lines report a failed reload or
+upgrade, and other lasting problems such as a list file that cannot be used.`,
 		SuggestFor: []string{"show", "info", "ps"},
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -117,7 +120,7 @@ func newHealth() *cobra.Command {
 	}
 	f.add(cmd)
 	jsonFlag(cmd, &asJSON)
-	cmd.Flags().BoolVar(&live, "live", false, "also exit with 0 while it drains, has no endpoint or is short of memory: for liveness probes")
+	cmd.Flags().BoolVar(&live, "live", false, "check only that the process responds, even if it drains, has no endpoint or is short of memory (for liveness probes)")
 	return cmd
 }
 

@@ -27,15 +27,16 @@ func newTop() *cobra.Command {
 		Use:   "top",
 		Short: "Watch a running mqedge in the terminal",
 		Long: `Show rates, listeners, endpoints, hooks, gossip members, certificates and the
-latest events of a running mqedge, and update them.
+latest events of a running mqedge, and update them continuously.
 
   q          quit
-  s, r       sort endpoints by state, address, active, rate or failures; reverse
+  s          sort endpoints by state, address, active, rate or failures
+  r          reverse the order
   p          show only endpoints with problems
   ↑ ↓ j k    scroll; also space, PgUp, PgDn, g and G
 
-If the output is not a terminal, top prints one screen after one interval and
-exits, and with --json always. If the environment variable NO_COLOR is set, it uses no colours.`,
+With --json, or if the output is not a terminal, top prints once after one interval
+and exits. If the environment variable NO_COLOR is set, it uses no colours.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if interval < minInterval {

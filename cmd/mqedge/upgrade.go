@@ -17,10 +17,10 @@ func newUpgrade() *cobra.Command {
 		Short:      "Restart or replace the program without closing connections",
 		SuggestFor: []string{"restart", "update"},
 		Long: `Make a running mqedge start its program again, as SIGUSR2 does, and wait until
-the new process has taken over the connections. The file of the program may have
-been replaced.
+the new process has taken over the connections. To upgrade to another version,
+replace the program file first.
 
-Exit codes: 0 upgraded, 1 no answer, or the upgrade failed and the old process
+Exit codes: 0 upgraded, 1 mqedge did not respond, or the upgrade failed and the old process
 continues.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -23,9 +23,9 @@ func takes(least, most int) cobra.PositionalArgs {
 		case len(args) < least:
 			return fmt.Errorf("%s needs %s", cmd.Name(), wanted)
 		case len(args) > most && most == 0:
-			return fmt.Errorf("%s takes flags only, found %q", cmd.Name(), args[0])
+			return fmt.Errorf("%s takes no arguments, but %q was given", cmd.Name(), args[0])
 		case len(args) > most:
-			return fmt.Errorf("%s takes %s only, found also %q", cmd.Name(), wanted, args[most])
+			return fmt.Errorf("%s takes only %s, but %q was also given", cmd.Name(), wanted, args[most])
 		}
 		return nil
 	}

@@ -46,7 +46,7 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 			}
 			waitingFor = terminal.WaitingFor(p.Sum())
 		case errors.Is(err, admin.ErrUnknownPath):
-			return &failure{exitUnreported, errors.New("this edge is too old to report; the drain goes on")}
+			return &failure{exitUnreported, errors.New("this edge is too old to report; the drain continues")}
 		case ctx.Err() != nil || time.Since(responded) > waitSilence:
 			return err
 		default:
@@ -55,9 +55,9 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 		line.show(waitingFor)
 		select {
 		case <-ctx.Done():
-			return errors.New("interrupted; the drain goes on")
+			return errors.New("interrupted; the drain continues")
 		case <-timeout:
-			return &failure{exitTimeout, fmt.Errorf("not finished after %s: %s; the drain goes on", numtext.Duration(w.timeout), waitingFor)}
+			return &failure{exitTimeout, fmt.Errorf("not finished after %s: %s; the drain continues", numtext.Duration(w.timeout), waitingFor)}
 		case <-time.After(waitInterval):
 		}
 	}

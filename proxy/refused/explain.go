@@ -49,7 +49,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.Denied:
 		return explainDenied(f.InDeny)
 	case reason.Blocked:
-		return Explanation{"an operator keeps this client out", "mqedge kick --list shows until when, and --undo lets it in"}
+		return Explanation{"an operator has blocked this client id", "mqedge kick --list shows when the block ends, and mqedge kick --undo ends it now"}
 	case reason.NoIdentity:
 		return Explanation{text, "give the client a certificate with exactly one value for tls.identity, or choose another field"}
 	case reason.IdentityMismatch:
@@ -59,7 +59,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.MaxPerIP:
 		return Explanation{
 			fmt.Sprintf("the address has %d connections, as many as max_connections_per_ip allows", f.MaxConnectionsPerIP),
-			"raise it, or list the address in unlimited if many devices share it",
+			"raise max_connections_per_ip, or add the address to the listener's unlimited list if many devices share it",
 		}
 	case reason.MaxHalfOpen:
 		return Explanation{"too many clients were connecting, and this one was too slow", "check whether this is an attack, or raise max_half_open"}
@@ -72,9 +72,9 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.ProxyInvalid:
 		return Explanation{text, remedyProxyHeader}
 	case reason.ProxyUntrusted:
-		return Explanation{"the client sent a PROXY header, and " + text, "add the address if it is your load balancer"}
+		return Explanation{"the client sent a PROXY header, and " + text, "add the address to proxy_protocol.trust if it is your load balancer"}
 	case reason.TLSTimeout:
-		return Explanation{"the TLS handshake was not complete in time", "check the client's network, and whether it uses TLS; handshake_timeout can be longer"}
+		return Explanation{"the TLS handshake did not finish in time", "check the client's network and whether it uses TLS, or raise handshake_timeout"}
 	case reason.TLSFailed:
 		return explainTLS(err, f.TLSVersion)
 	case reason.Revoked:
@@ -84,7 +84,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.UnknownProtocol:
 		return Explanation{text, "check the client's protocol and port"}
 	case reason.ConnectTimeout:
-		return Explanation{"the client connected, but sent no complete CONNECT packet in time", "check the client's protocol and network; mqtt.connect_timeout can be longer"}
+		return Explanation{"the client connected, but sent no complete CONNECT packet in time", "check the client's protocol and network, or raise mqtt.connect_timeout"}
 	case reason.ConnectTooLarge:
 		return Explanation{"CONNECT is too large: " + text, "raise mqtt.max_connect_size"}
 	case reason.MalformedConnect:
@@ -96,11 +96,11 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.BadRequest:
 		return Explanation{text, remedyRequest}
 	case reason.ClientTimeout:
-		return Explanation{"the client connected, but sent no complete request in time", "check the client's protocol and network; handshake_timeout can be longer"}
+		return Explanation{"the client connected, but sent no complete request in time", "check the client's protocol and network, or raise handshake_timeout"}
 	case reason.ClientGone:
 		return explainGone(f.Progress, text)
 	case reason.NoRoute:
-		return Explanation{"the client meets the conditions of no route, or of one that refuses", remedyNoRoute}
+		return Explanation{"the client matches no route, or matches a route that refuses it", remedyNoRoute}
 	case reason.Shutdown:
 		return Explanation{"this mqedge was stopping", "the client can connect again"}
 	case reason.Kicked:
@@ -115,11 +115,11 @@ func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 	case r.Reason == reason.Denied, r.Reason == reason.NoIdentity, r.Reason == reason.MaxPerIP:
 		return Explain(r.Reason, err, f)
 	case r.Reason == reason.NoRoute:
-		x = Explanation{"no route is for this request, or one refuses it", remedyNoRoute}
+		x = Explanation{"the request matches no route, or matches a route that refuses it", remedyNoRoute}
 	case r.Reason == reason.ClientTimeout:
-		x = Explanation{"the client stopped sending its request or reading the response", "check the client's network; handshake_timeout and idle_timeout can be longer"}
+		x = Explanation{"the client stopped sending its request or reading the response", "check the client's network, or raise handshake_timeout and idle_timeout"}
 	case r.Reason == reason.ClientGone:
-		x = Explanation{"the client closed the connection before the answer", "see upstream_header_time in the access log if the endpoint may be slow"}
+		x = Explanation{"the client closed the connection before the response", "check upstream_header_time in the access log to see whether the endpoint is slow"}
 	case r.Reason == reason.BadRequest, err == nil:
 		x = Explain(r.Reason, err, f)
 	default:
@@ -150,9 +150,9 @@ const (
 
 func explainDenied(inDeny bool) Explanation {
 	if inDeny {
-		return Explanation{"the address is in deny", "take it out of the listener's deny or deny_file if the client may connect"}
+		return Explanation{"the address is in the deny list", "take it out of the listener's deny or deny_file if the client may connect"}
 	}
-	return Explanation{"the address is not in allow", "add it to the listener's allow or allow_file if the client may connect"}
+	return Explanation{"the address is not in the allow list", "add it to the listener's allow or allow_file if the client may connect"}
 }
 
 func explainMalformed(err error) Explanation {
@@ -173,7 +173,7 @@ func explainGone(p Progress, text string) Explanation {
 	case InHandshake:
 		return Explanation{"the client closed the connection during the TLS handshake", "check that it trusts the server's certificate, and that the certificate has the name it connects to"}
 	case SentNothing:
-		return Explanation{"the client closed the connection without sending anything", "nothing, if it is a port scan or the check of a load balancer"}
+		return Explanation{"the client closed the connection without sending anything", "no action is needed if this is a port scan or the health check of a load balancer"}
 	}
-	return Explanation{"the client closed the connection in the middle of its first packet", "check its network"}
+	return Explanation{"the client closed the connection in the middle of its first packet", "check the client's network"}
 }

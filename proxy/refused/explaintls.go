@@ -40,10 +40,10 @@ func explainTLS(err error, offered uint16) Explanation {
 	return Explanation{"the TLS handshake failed: " + strings.TrimPrefix(text, "tls: "), remedy}
 }
 
-const remedyUnknownCA = "add that CA, or give the client another certificate. If the CA is there, the certificate may have its name " +
-	"in another string type, which tls.legacy accepts"
+const remedyUnknownCA = "add that CA, or give the client another certificate. If the CA is already listed, the certificate may encode the CA's name " +
+	"with another ASN.1 string type, which tls.legacy accepts"
 
-var revoked = Explanation{"the client's certificate is revoked by tls.client_crl_file", "give the client a new one"}
+var revoked = Explanation{"the client's certificate is revoked by tls.client_crl_file", "give the client a new certificate"}
 
 var untrusted = Explanation{
 	"the client does not trust the server's certificate",
@@ -61,7 +61,7 @@ var handshakeErrors = []struct {
 	{"remote error: tls: expired certificate", Explanation{"the client says that the server's certificate has expired", "correct the client's clock, or renew the certificate"}},
 	{"first record does not look like a TLS handshake", Explanation{"the client does not use TLS, which this listener requires", "turn on TLS in the client, or let it connect to a port without TLS"}},
 	{"client didn't provide a certificate", Explanation{"the client has no certificate, which tls.client_auth requires", certs.RemedyNoCertificate}},
-	{"unsupported application protocols", Explanation{"the client offers only application protocols (ALPN) that the listener does not have", "add one to tls.alpn"}},
+	{"unsupported application protocols", Explanation{"the client offers only application protocols (ALPN) that the listener does not have", "add one of the client's protocols to tls.alpn"}},
 }
 
 // explainCertificate explains why a client's certificate was not accepted.
@@ -75,7 +75,7 @@ func explainCertificate(bad *tls.CertificateVerificationError, now time.Time) Ex
 		case now.After(cert.NotAfter):
 			return Explanation{whose + " expired on " + cert.NotAfter.UTC().Format(time.DateOnly), "renew it, or set tls.client_expiry_grace"}
 		case now.Before(cert.NotBefore):
-			return Explanation{whose + " is valid from " + cert.NotBefore.UTC().Format(time.DateOnly) + " on", "correct the clock of this host, or wait"}
+			return Explanation{whose + " is not valid before " + cert.NotBefore.UTC().Format(time.DateOnly), "correct the clock of this host, or wait"}
 		}
 	}
 	if unknown, ok := errors.AsType[x509.UnknownAuthorityError](bad.Err); ok && certs.Remedy(bad) == "" {
