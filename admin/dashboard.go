@@ -77,7 +77,7 @@ func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
 	st := Status{
 		Version: s.o.Version, Host: s.o.Host, Time: time.Now(), Limits: src.Limits(), Listeners: orEmpty(src.Listeners()), Upstreams: orEmpty(src.Upstreams()),
 		Members: orEmpty(src.Members()), Announced: src.Announcements(), Certificates: orEmpty(src.Certificates()), Drains: src.Drains(), Upgrade: src.LatestUpgrade(),
-		FailedReload: src.FailedReload(), Problems: src.Problems(),
+		FailedReload: src.FailedReload(), Problems: src.Problems(), Reconnecting: src.Reconnecting(),
 	}
 	st.Ready, st.Reason = src.Ready()
 	answer(w, http.StatusOK, st)

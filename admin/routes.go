@@ -31,6 +31,7 @@ GET  /api/v1/connections           ?client_id=X &client_id_prefix=X &username=NA
                                    &tls_version=1.0 (or none) &tls_cipher=CBC &mqtt_version=3.1.1 &protocol=mqtt
 DELETE /api/v1/connections         ?client_id=X
 GET  /api/v1/refused               clients that were not served, and why: ?address=ADDR_OR_NETWORK &client_id=X &since=10m &limit=N (1000)
+GET  /api/v1/reconnects            client ids that reconnect unusually often: ?client_id=X &limit=N (1000)
 GET  /api/v1/blocked               blocked clients
 POST /api/v1/blocked               ?client_id=X &for=1h &local=true
 DELETE /api/v1/blocked             ?client_id=X
@@ -102,6 +103,7 @@ func (s *Server) handler(loopback bool) http.Handler {
 	route("/api/v1/config", methods{http.MethodGet: s.config})
 	route("/api/v1/connections", methods{http.MethodGet: s.connections, http.MethodDelete: s.kick})
 	route("/api/v1/refused", methods{http.MethodGet: s.refused})
+	route("/api/v1/reconnects", methods{http.MethodGet: s.reconnects})
 	route("/api/v1/reload", methods{http.MethodPost: s.reload})
 	route("/api/v1/upgrade", methods{http.MethodPost: s.upgrade})
 	route("/api/v1/reopen", methods{http.MethodPost: s.reopen})

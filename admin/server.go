@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -37,11 +38,13 @@ type Source interface {
 	Limits() limits.Usage
 	// Connections returns how many match, and up to the filter's limit of them, each as it is when the iterator reaches it.
 	Connections(ConnectionFilter) (total int, some iter.Seq[proxy.Connection])
-	Refused(refused.Filter) []refused.Entry // clients that were not served, the latest first
-	Events(since uint64) journal.EventList  // those with a greater id; all when since is 0 or was never reached
-	History(since uint64) journal.History   // the samples after that number; likewise
-	Config() []byte                         // the configuration in effect, as YAML
-	Ready() (bool, string)                  // with the reason why not, or what is missing although it is ready
+	Refused(refused.Filter) []refused.Entry      // clients that were not served, the latest first
+	Reconnects(clientID string) reconnect.Report // client ids that reconnect unusually often; "" matches all
+	Reconnecting() int                           // how many of them still do
+	Events(since uint64) journal.EventList       // those with a greater id; all when since is 0 or was never reached
+	History(since uint64) journal.History        // the samples after that number; likewise
+	Config() []byte                              // the configuration in effect, as YAML
+	Ready() (bool, string)                       // with the reason why not, or what is missing although it is ready
 }
 
 // Control changes the running process. Its methods may be called concurrently.

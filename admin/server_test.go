@@ -29,6 +29,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -127,6 +128,10 @@ func (p *process) Limits() limits.Usage {
 }
 
 func (p *process) Refused(refused.Filter) []refused.Entry { return nil }
+
+func (p *process) Reconnects(string) reconnect.Report { return reconnect.Report{} }
+
+func (p *process) Reconnecting() int { return 0 }
 
 func (p *process) Config() []byte { return []byte(p.config) }
 

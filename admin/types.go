@@ -37,6 +37,7 @@ type Status struct {
 	Announced    announce.Status `json:"announced"`
 	Drains       Drains          `json:"drains"`
 	Certificates []Certificate   `json:"certificates"`
+	Reconnecting int             `json:"reconnecting_clients"`    // client ids that reconnect unusually often
 	FailedReload *FailedReload   `json:"failed_reload,omitempty"` // until a reload succeeds
 	Problems     []string        `json:"problems,omitempty"`      // other failures that last, such as a list file that cannot be used
 	Upgrade      *upgrade.Report `json:"upgrade,omitempty"`       // the latest one

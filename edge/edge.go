@@ -29,6 +29,7 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -86,6 +87,7 @@ type Edge struct {
 	answers      acme.Answers // to authorities that issue certificates
 	maintenance  *maintenance.Coordinator
 	hookGate     *hookgate.Gate
+	reconnects   reconnect.Tracker
 	path         datapath.Path // Only the coordinator uses it.
 	reloads      *prometheus.CounterVec
 	lastReload   prometheus.Gauge

@@ -34,6 +34,7 @@ func (e *Edge) useListener(plan *component.Plan, name string, g *generation) (*l
 	l.settings, s.Ready = s, e.takesClients
 	s.Blocked = func(clientID string) bool { return e.maintenance.Banned(clientID, time.Now()) }
 	s.Arrived = func(a served.Arrival) { e.maintenance.Arrived(a, time.Now()) }
+	s.Reconnects = &e.reconnects
 	if c.MaxHalfOpen == configs.Auto {
 		s.SlowClients = g.slowClients()
 	}

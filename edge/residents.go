@@ -20,6 +20,7 @@ func (e *Edge) residents() []component.Resident {
 		{Name: "maintenance", Value: e.maintenance, State: e.maintenanceState(), Resume: e.maintenance.Resume},
 		{Name: "hook gate", Value: e.hookGate, State: component.Keep(e.hookGate.Resolved, e.hookGate.Restore, "hook_gate").Optional()},
 		{Name: "readiness", Value: e.readiness, State: component.Keep(e.hasBeenReady, e.readiness.proven.Store, "ready").Optional()},
+		{Name: "reconnects", Value: &e.reconnects, State: e.reconnectsState(), Refresh: true},
 		{Name: "data path", Value: &e.path, Stateless: "it only joins the listeners and pools"},
 		{Name: "cluster", Value: e.cluster, Stateless: "what it shares is in the store of records"},
 		{Name: "relay", Value: e.relay, Stateless: "its connections move one by one, after the handover"},

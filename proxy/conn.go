@@ -233,6 +233,7 @@ func (c *conn) done(res relay.Result) {
 	c.releaseSource()
 	c.releaseLease(outcome)
 	why, status := c.countEnd(res)
+	c.trackReconnect(why)
 	c.finish(accesslog.Record{
 		Status: status, Reason: why, Error: c.rememberEnd(res),
 		BytesReceived: uint64(c.received) + res.FromClient, BytesSent: uint64(c.answered) + res.ToClient,

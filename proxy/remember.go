@@ -69,7 +69,7 @@ func (c *conn) rememberEnd(res relay.Result) string {
 	case c.protocol().opaque && res.FromUpstream == 0:
 		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that it expects what the client sends, and whether both sides use the PROXY protocol"}
 	case c.protocol().name == MQTT && time.Since(c.since()) < earlyEnd && !c.packets.ClientLeft():
-		x = refused.Explanation{What: endpoint + " closed the connection soon after it had accepted the client", Remedy: "see EMQX's log: another client may have the same client id"}
+		x = refused.Explanation{What: endpoint + " closed the connection soon after it had accepted the client", Remedy: "another client may have the same client id: see mqedge reconnects and EMQX's log"}
 	default:
 		return ""
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/web"
@@ -96,4 +97,6 @@ type Settings struct {
 	// Arrived is called when an endpoint has accepted an MQTT client or a TCP connection, when the upstream has refused one, and for each
 	// connection that is adopted from the previous process. It runs in the event loop and must not block. It may be nil.
 	Arrived func(served.Arrival)
+	// Reconnects is told about the MQTT connections that end. All listeners of a process share it. It may be nil.
+	Reconnects *reconnect.Tracker
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -28,6 +29,8 @@ type Scene struct {
 	Unsaved  string               // Why commands are not saved.
 	Emptied  []string             // The upstreams that any drain leaves without an endpoint.
 	Progress maintenance.Progress // Of any drain.
+
+	Reconnects reconnect.Tracker // It has its own locks.
 
 	mu    sync.Mutex
 	calls []string

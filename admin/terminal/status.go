@@ -61,6 +61,9 @@ func (p *page) heading(s admin.Status) {
 	for _, problem := range s.Problems {
 		p.hanging(problemLabel, problem)
 	}
+	if s.Reconnecting > 0 {
+		p.line(0, reconnectingText(s.Reconnecting))
+	}
 	if r := latestUpgrade(s); r != nil {
 		p.line(0, upgradeText(r, s.Time))
 		if why := r.Explanation(); why != "" {

@@ -115,6 +115,9 @@ func (t *top) head(l look, now time.Time) []string {
 		}
 		lines = append(lines, l.paint(styleWarn, keepStart(admin.Printable(text), l.width)))
 	}
+	if s.Reconnecting > 0 {
+		lines = append(lines, l.paint(styleWarn, keepStart(reconnectingText(s.Reconnecting), l.width)))
+	}
 	if r := latestUpgrade(s); r != nil {
 		style := ""
 		if r.State == upgrade.Failed {

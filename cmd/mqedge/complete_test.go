@@ -16,12 +16,13 @@ import (
 func TestNamesAreCompletedFromTheRunningProcess(t *testing.T) {
 	s := admintest.Busy()
 	s.NotServed[0].ClientID = "expired-1"
+	s.Fight("twin", time.Now(), "192.0.2.1")
 	dashboard := "http://" + s.Serve(t, admintest.Loopback, "") + "/" // --admin takes that, too
 	for line, want := range map[string]string{
 		"drain e": "emqx", "drain emqx node2": "node2", "drain hooks 10": "10.0.0.21:9000 10.0.0.22:9000",
 		"drain --host 10.0.0.2": "10.0.0.21 10.0.0.22", "enable --host node4": "node4",
 		"kick dev-799": "dev-799", "kick --undo ": "meter-113", "refused --client-id ": "expired-1",
-		"connections --mqtt-version 3": "3.1 3.1.1",
+		"connections --mqtt-version 3": "3.1 3.1.1", "reconnects --client-id ": "twin",
 	} {
 		words := strings.Split(line, " ")
 		got := awaitCompletion(t, slices.Concat(words[:1], []string{"--admin", dashboard}, words[1:])...)

@@ -20,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/edge/doctor"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/proxy/reconnect"
 )
 
 var update = flag.Bool("update", false, "write the fields that the commands print now into docs/json.md")
@@ -40,6 +41,7 @@ func printed() []struct {
 		{"events", journal.EventList{}},
 		{"connections", admin.ConnectionList{}},
 		{"refused", admin.RefusedList{}},
+		{"reconnects", reconnect.Report{}},
 		{"kick --list", []admin.Block{}},
 		{"drain --dry-run", maintenance.Forecast{}},
 		{"members", []gossip.Member{}},

@@ -93,7 +93,7 @@ address.`,
 	root.Flags().BoolVarP(&showVersion, "version", "v", false, "print the version")
 	root.AddCommand(
 		newRun(), newCheck(), newImport(), newDoctor(), newKeygen(), newDemo(),
-		newStatus(), newTop(), newEvents(), newMembers(), newConnections(), newRefused(), newKick(), newHealth(), newReload(), newReopen(), newUpgrade(), newStop(), newDrain(), newEnable(), newRebalance(), newRoute(),
+		newStatus(), newTop(), newEvents(), newMembers(), newConnections(), newRefused(), newReconnects(), newKick(), newHealth(), newReload(), newReopen(), newUpgrade(), newStop(), newDrain(), newEnable(), newRebalance(), newRoute(),
 		newExplain(), newSchema(), newVersion(), newCompletion(), newMan(),
 	)
 	root.SetFlagErrorFunc(flagError)

@@ -64,6 +64,9 @@ func (f *Follower) AtClientBoundary() bool { return f.client.atBoundary() }
 // ClientLeft reports whether the last packet from the client is DISCONNECT.
 func (f *Follower) ClientLeft() bool { return f.client.first&0xf0 == DisconnectType }
 
+// ServerLeft reports whether the last packet from the server is DISCONNECT.
+func (f *Follower) ServerLeft() bool { return f.server.first&0xf0 == DisconnectType }
+
 // QoS2Open reports whether a QoS 2 exchange in either direction is unfinished. It is true if a stream cannot be
 // followed any more.
 func (f *Follower) QoS2Open() bool {

@@ -16,6 +16,9 @@ type Follower struct {
 	packets        mqtt.Follower
 }
 
+// Packets returns the follower of the packets in the frames. The caller must not show it any bytes.
+func (f *Follower) Packets() *mqtt.Follower { return &f.packets }
+
 // FromClient is shown the next bytes from the client. It returns how many message headers end in them, and false if
 // that stream cannot be followed any more.
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) { return f.ObserveClient(p, nil) }

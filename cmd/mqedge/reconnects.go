@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/admin/terminal"
+)
+
+func newReconnects() *cobra.Command {
+	var f adminFlags
+	var clientID string
+	var limit int
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:        "reconnects",
+		SuggestFor: []string{"duplicates", "flapping"},
+		Short:      "Find devices that share a client id or reconnect in a loop",
+		Long: `Show the MQTT client ids that reconnect unusually often, with their addresses and
+the likely cause. Two devices with the same client id disconnect each other in a
+loop, and appear here as one id that alternates between two addresses.
+
+A client id is listed when 10 of its connections end within 5 minutes, and stays
+listed for an hour. Connections that were refused, or that mqedge closed itself,
+do not count. mqedge only reports these clients and does not block them.
+
+Each edge knows only its own connections. If the devices use different edges,
+run this command on each edge to see both addresses.`,
+		Example: `  mqedge reconnects
+  mqedge reconnects --client-id dev-7 --json`,
+		Args: takes(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if limit < 1 {
+				return errors.New("--limit must be at least 1")
+			}
+			return f.ask(func(ctx context.Context, c *admin.Client) error {
+				report, err := c.Reconnects(ctx, clientID, limit)
+				if err != nil {
+					return err
+				}
+				if asJSON {
+					return printJSON(cmd.OutOrStdout(), report)
+				}
+				return terminal.RenderReconnects(cmd.OutOrStdout(), report, time.Now(), terminalWidth())
+			})
+		},
+	}
+	f.add(cmd)
+	cmd.Flags().StringVar(&clientID, "client-id", "", "show only this MQTT client `ID`")
+	cmd.Flags().IntVar(&limit, "limit", 20, "show at most this `NUMBER` of client ids")
+	jsonFlag(cmd, &asJSON)
+	f.completeFlag(cmd, "client-id", reconnectingIDs)
+	return cmd
+}
+
+func reconnectingIDs(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
+	report, err := c.Reconnects(ctx, "", 0)
+	var ids []candidate
+	for _, client := range report.Clients {
+		ids = append(ids, candidate{client.ID(), string(client.Pattern)})
+	}
+	return ids, err
+}

@@ -1,0 +1,55 @@
+package edge
+
+import (
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/proxy/reconnect"
+)
+
+func TestReconnectsAreCountedAcrossAReloadAndSurviveAnUpgrade(t *testing.T) {
+	const connect = "\x10\x11\x00\x04MQTT\x04\x02\x00\x3c\x00\x05dev-7"
+	broker, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer broker.Close()
+	go func() {
+		for c, err := broker.Accept(); err == nil; c, err = broker.Accept() {
+			io.ReadFull(c, make([]byte, len(connect)))
+			c.Write([]byte{0x20, 2, 0, 0})
+			c.Close()
+		}
+	}()
+	config := `
+listeners: {plain: {bind: 127.0.0.1:0, protocol: mqtt, upstream: emqx, idle_timeout: 1m}}
+upstreams: {emqx: {endpoints: [{address: "` + broker.Addr().String() + `"}]}}
+admin: {bind: ""}
+access_log: {path: ""}
+`
+	previous := startEdge(t, config, Options{})
+	for i := range reconnect.Threshold {
+		if i == reconnect.Threshold/2 {
+			if err := previous.rewrite("idle_timeout: 1m", "idle_timeout: 2m"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c, err := net.Dial("tcp", previous.Addresses("plain")[0].String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.SetDeadline(time.Now().Add(time.Minute))
+		io.WriteString(c, connect)
+		io.Copy(io.Discard, c)
+		c.Close()
+	}
+	testwait.Until(t, "the client id is reported", func() bool { return source{previous.Edge}.Reconnecting() == 1 })
+	next := startEdge(t, config, Options{Predecessor: &upgrade.Predecessor{State: previous.handoverState()}})
+	if got := (source{next.Edge}).Reconnects("dev-7"); got.Total != 1 || got.Clients[0].Upstream != "emqx" {
+		t.Errorf("after the upgrade: %+v", got)
+	}
+}

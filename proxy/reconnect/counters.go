@@ -1,0 +1,49 @@
+package reconnect
+
+import "time"
+
+const (
+	// maxCount is how many connections of a client id are only counted. A device that connects once a minute stays below it, and so never
+	// causes an allocation.
+	maxCount = 6
+
+	countBits = 3
+	countMask = 1<<countBits - 1
+
+	bucketSize      = 8   // counters, which fill one cache line
+	bucketsPerShard = 512 // 2 MiB and 262,144 counters in all shards
+)
+
+// counter counts the connections of one client id in a [Window]. The zero value is unused.
+type counter struct {
+	tagAndCount uint32 // bits of the key, and the count in the lowest countBits
+	first       uint32 // when the first of the connections ended, in Unix seconds
+}
+
+// bucket has the most recently used counter first. The least recently used one is replaced whatever its count is, because otherwise a storm
+// in which every device connects twice would leave no place for a new client id.
+type bucket [bucketSize]counter
+
+// counters is the first stage of a shard.
+type counters [bucketsPerShard]bucket
+
+// add counts a connection. If the counter was full before, it returns true and when the first counted connection ended.
+func (cs *counters) add(key uint64, now time.Time) (first time.Time, full bool) {
+	b := &cs[key/shards%bucketsPerShard]
+	tag, seconds := uint32(key>>32)&^countMask, uint32(now.Unix())
+	at := 0
+	for at < bucketSize-1 && b[at].tagAndCount&^countMask != tag {
+		at++
+	}
+	c := b[at]
+	// The difference is signed, because event loops may report their connections slightly out of order.
+	if age := time.Duration(int32(seconds-c.first)) * time.Second; c.tagAndCount&^countMask != tag || age.Abs() >= Window {
+		c = counter{tag, seconds}
+	}
+	if full = c.tagAndCount&countMask == maxCount; !full {
+		c.tagAndCount++
+	}
+	copy(b[1:at+1], b[:at])
+	b[0] = c
+	return time.Unix(int64(c.first), 0), full
+}

@@ -1,0 +1,90 @@
+package reconnect
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	maxRecent = 16  // connections in a record; at least Threshold
+	maxID     = 256 // bytes of a client id that are kept
+	maxName   = 128 // bytes of a user name or common name that are kept
+)
+
+// Origin is what mqedge knows about the device behind a connection.
+type Origin struct {
+	Address    netip.Addr `json:"address"` // from a PROXY header or a forwarding header, if one was trusted
+	Listener   string     `json:"listener"`
+	Username   string     `json:"username"`
+	CommonName string     `json:"common_name"` // of the verified client certificate
+	Version    string     `json:"mqtt_version"`
+	KeepAlive  uint16     `json:"keepalive"` // in seconds, as the client asked for
+}
+
+// Connection is an MQTT connection that a broker had accepted, and that the client or the broker has ended.
+type Connection struct {
+	Origin
+	Start    time.Time `json:"start"` // when mqedge accepted it
+	End      time.Time `json:"end"`
+	ByBroker bool      `json:"by_broker"` // The broker ended it, not the client.
+}
+
+// Record has the latest connections of a client id in one upstream. Its JSON is part of the handover state, so fields keep their meaning.
+type Record struct {
+	Key      uint64       `json:"key"`
+	Upstream string       `json:"upstream"`
+	ID       []byte       `json:"id"`       // the first maxID bytes
+	First    time.Time    `json:"first"`    // when the first counted connection ended
+	Count    uint64       `json:"count"`    // connections since then
+	Recent   []Connection `json:"recent"`   // in the order of their ends; never empty
+	Reported time.Time    `json:"reported"` // when it was last at the Threshold; zero if it never was
+}
+
+func (r *Record) add(c Connection) {
+	c.Username, c.CommonName = ownCopy(c.Username), ownCopy(c.CommonName)
+	if len(r.Recent) == maxRecent {
+		r.Recent = slices.Delete(r.Recent, 0, 1)
+	}
+	r.Recent = append(r.Recent, c)
+	r.Count++
+	oldest := r.First // which includes the connections that only the first stage has seen
+	if len(r.Recent) >= Threshold {
+		oldest = r.Recent[len(r.Recent)-Threshold].End
+	}
+	if r.Count >= Threshold && c.End.Sub(oldest) < Window {
+		r.Reported = c.End
+	}
+}
+
+// ownCopy returns the beginning of a name. It is a copy, because the name may be a small part of a large string.
+func ownCopy(name string) string { return strings.Clone(name[:min(len(name), maxName)]) }
+
+func cutID(id string) string { return id[:min(len(id), maxID)] }
+
+func (r *Record) lastEnd() time.Time { return r.Recent[len(r.Recent)-1].End }
+
+// isActive reports whether the client id still reconnects unusually often.
+func (r *Record) isActive(now time.Time) bool { return now.Sub(r.Reported) < Window }
+
+// isListed reports whether the client id is part of a [Report].
+func (r *Record) isListed(now time.Time) bool { return now.Sub(r.Reported) < Retention }
+
+// isIdle reports whether the client id has had the time to reach the Threshold, and is not at it.
+func (r *Record) isIdle(now time.Time) bool { return !r.isActive(now) && now.Sub(r.First) >= Window }
+
+// isExpired reports whether the record has nothing that is still reported or counted.
+func (r *Record) isExpired(now time.Time) bool {
+	return !r.isListed(now) && now.Sub(r.lastEnd()) >= Window
+}
+
+func (r *Record) hasEndByBroker() bool {
+	return slices.ContainsFunc(r.Recent, func(c Connection) bool { return c.ByBroker })
+}
+
+func (r *Record) clone() Record {
+	c := *r
+	c.Recent = slices.Clone(r.Recent)
+	return c
+}

@@ -1,0 +1,100 @@
+package reconnect
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// Report lists the client ids that have reconnected unusually often within the [Retention].
+type Report struct {
+	Total      int      `json:"total"`      // client ids that match
+	Incomplete bool     `json:"incomplete"` // Within the Window, more client ids reconnected often than the tracker has records.
+	Clients    []Client `json:"clients"`    // active ones first, then by pattern and by count; never nil
+}
+
+// Client is a client id that has reconnected unusually often in one upstream.
+type Client struct {
+	ClientID    string    `json:"client_id"`                  // any bytes; the first 256 of a longer id
+	IDBytes     []byte    `json:"client_id_base64,omitempty"` // if ClientID is not UTF-8, which JSON cannot have
+	Upstream    string    `json:"upstream"`
+	Active      bool      `json:"active"`     // It was at the Threshold within the Window.
+	Count       uint64    `json:"count"`      // connections that have ended since First
+	First       time.Time `json:"first_time"` // when the first of them ended
+	Time        time.Time `json:"time"`       // when the latest one ended
+	Pattern     Pattern   `json:"pattern"`
+	Explanation string    `json:"explanation"` // the pattern and its remedy in plain words
+	Sources     []Source  `json:"sources"`     // of the latest connections, the most frequent first
+}
+
+// Source is an origin of the latest connections of a client id.
+type Source struct {
+	Origin
+	Connections int `json:"connections"` // among the latest 16
+}
+
+// ID returns the client id as the client sent it.
+func (c *Client) ID() string {
+	if c.IDBytes != nil {
+		return string(c.IDBytes)
+	}
+	return c.ClientID
+}
+
+// Report returns the clients with this id, or all if it is empty.
+func (t *Tracker) Report(clientID string, now time.Time) Report {
+	var found []Record
+	missed := t.each(func(r *Record) {
+		if r.isListed(now) && (clientID == "" || cutID(clientID) == string(r.ID)) {
+			found = append(found, r.clone()) // The analysis must not keep an event loop waiting for the lock.
+		}
+	})
+	report := Report{Total: len(found), Incomplete: now.Sub(missed) < Window, Clients: make([]Client, len(found))}
+	upstreams := make(map[string][]string) // by client id
+	for _, r := range found {
+		upstreams[string(r.ID)] = append(upstreams[string(r.ID)], r.Upstream)
+	}
+	for i, r := range found {
+		others := slices.DeleteFunc(slices.Sorted(slices.Values(upstreams[string(r.ID)])), func(name string) bool { return name == r.Upstream })
+		report.Clients[i] = r.describe(now, others)
+	}
+	slices.SortFunc(report.Clients, compareClients)
+	return report
+}
+
+// describe analyses a copy of a record, whose order it changes. The same client id is also reported for otherUpstreams.
+func (r *Record) describe(now time.Time, otherUpstreams []string) Client {
+	c := Client{ClientID: string(r.ID), Upstream: r.Upstream, Active: r.isActive(now), Count: r.Count, First: r.First, Time: r.lastEnd()}
+	if !utf8.Valid(r.ID) {
+		c.IDBytes = r.ID
+	}
+	slices.SortStableFunc(r.Recent, func(a, b Connection) int { return a.Start.Compare(b.Start) })
+	c.Pattern = patternOf(r.Recent)
+	c.Explanation, c.Sources = c.Pattern.explain(otherUpstreams), sourcesOf(r.Recent)
+	return c
+}
+
+func sourcesOf(connections []Connection) []Source {
+	var all []Source
+	for _, c := range connections {
+		at := slices.IndexFunc(all, func(s Source) bool { return s.Origin == c.Origin })
+		if at < 0 {
+			at, all = len(all), append(all, Source{Origin: c.Origin})
+		}
+		all[at].Connections++
+	}
+	slices.SortStableFunc(all, func(a, b Source) int { return cmp.Or(b.Connections-a.Connections, a.Address.Compare(b.Address)) })
+	return all
+}
+
+func compareClients(a, b Client) int {
+	if a.Active != b.Active {
+		if a.Active {
+			return -1
+		}
+		return 1
+	}
+	return cmp.Or(a.Pattern.rank()-b.Pattern.rank(), cmp.Compare(b.Count, a.Count), strings.Compare(a.ClientID, b.ClientID), strings.Compare(a.Upstream, b.Upstream))
+}

@@ -1,0 +1,165 @@
+package reconnect
+
+import (
+	"math/bits"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// A client id is reported when Threshold of its connections have ended within the Window. It stays in the report for the Retention.
+const (
+	Threshold = 10
+	Window    = 5 * time.Minute
+	Retention = time.Hour
+)
+
+const (
+	shards          = 64 // so that event loops rarely wait for each other
+	recordsPerShard = 16
+)
+
+// Tracker follows the client ids of a process. The zero value is empty and ready. Its methods may be called concurrently.
+type Tracker struct {
+	shards [shards]shard
+}
+
+type shard struct {
+	mu       sync.Mutex
+	counters *counters // nil until a connection ends
+	keys     [recordsPerShard]uint64
+	records  [recordsPerShard]*Record // with these keys; nil if unused
+	missed   time.Time                // when a client id last got no record, or lost one that was in use
+}
+
+// Ended counts a connection. The same client id in two upstreams is two clients, because they may be different clusters. Ended does not
+// block, keeps no reference to its arguments except for upstream, Listener and Version, and allocates only for ids that reconnect often.
+func (t *Tracker) Ended(upstream, clientID string, c Connection) {
+	if clientID == "" || c.End.Sub(c.Start) >= Window {
+		return
+	}
+	key := xxhash.Sum64String(clientID) ^ bits.RotateLeft64(xxhash.Sum64String(upstream), 1)
+	s := &t.shards[key%shards]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at := s.find(key); at >= 0 {
+		if r := s.records[at]; !r.isExpired(c.End) {
+			r.add(c)
+			return
+		}
+		s.records[at] = nil
+	}
+	if s.counters == nil {
+		s.counters = new(counters)
+	}
+	first, full := s.counters.add(key, c.End)
+	if !full {
+		return
+	}
+	at := s.place(c.End, c.ByBroker)
+	if at < 0 {
+		return
+	}
+	r := &Record{Key: key, Upstream: upstream, ID: []byte(cutID(clientID)), First: first, Count: maxCount}
+	r.add(c)
+	s.keys[at], s.records[at] = key, r
+}
+
+// Active returns how many client ids reconnect unusually often now.
+func (t *Tracker) Active(now time.Time) int {
+	n := 0
+	t.each(func(r *Record) {
+		if r.isActive(now) {
+			n++
+		}
+	})
+	return n
+}
+
+// Save returns the records for the next process. The counters are left out: a client that loops fills its counter again within seconds.
+func (t *Tracker) Save(now time.Time) []Record {
+	var all []Record
+	t.each(func(r *Record) {
+		if !r.isExpired(now) {
+			all = append(all, r.clone())
+		}
+	})
+	return all
+}
+
+// Restore adds the records of the previous process. It may be called again with newer ones; the record with more connections wins.
+func (t *Tracker) Restore(saved []Record, now time.Time) {
+	for _, r := range saved {
+		if len(r.Recent) == 0 {
+			continue
+		}
+		r.Recent = slices.Clone(r.Recent[max(len(r.Recent)-maxRecent, 0):])
+		t.shards[r.Key%shards].restore(&r, now)
+	}
+}
+
+// each calls f with every record, while its shard is locked. It returns when a client id was last missed.
+func (t *Tracker) each(f func(*Record)) (missed time.Time) {
+	for i := range t.shards {
+		s := &t.shards[i]
+		s.mu.Lock()
+		for _, r := range s.records {
+			if r != nil {
+				f(r)
+			}
+		}
+		if s.missed.After(missed) {
+			missed = s.missed
+		}
+		s.mu.Unlock()
+	}
+	return missed
+}
+
+func (s *shard) restore(r *Record, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	at := s.find(r.Key)
+	if at < 0 {
+		at = s.place(now, r.hasEndByBroker())
+	} else if s.records[at].Count > r.Count {
+		return
+	}
+	if at >= 0 {
+		s.keys[at], s.records[at] = r.Key, r
+	}
+}
+
+// find returns the index of a record, or -1.
+func (s *shard) find(key uint64) int {
+	for i := range s.keys {
+		if s.keys[i] == key && s.records[i] != nil {
+			return i
+		}
+	}
+	return -1
+}
+
+// place returns the index for a new record, or -1. Records that are in use stay, because if they displaced each other, none would reach
+// the Threshold. The exception is for a client that the broker has disconnected: a fleet in a crash loop must not hide a shared id.
+func (s *shard) place(now time.Time, byBroker bool) int {
+	idle := -1
+	for i, r := range s.records {
+		switch {
+		case r == nil || r.isExpired(now):
+			return i
+		case r.isIdle(now) && (idle < 0 || r.Reported.Before(s.records[idle].Reported)):
+			idle = i
+		}
+	}
+	if idle >= 0 {
+		return idle
+	}
+	s.missed = now
+	if !byBroker {
+		return -1
+	}
+	return slices.IndexFunc(s.records[:], func(r *Record) bool { return !r.hasEndByBroker() })
+}
