@@ -180,6 +180,7 @@ func (p *tab) picture(name string) {
 	if *screenshots == "" {
 		return
 	}
+	value[bool](p, "scrollTo(0, 0), true") // Otherwise the sticky header covers the middle of the page.
 	png, err := chromedp.Run(p.ctx, chromedp.FullScreenshot(100))
 	if err != nil {
 		p.t.Fatal(err)

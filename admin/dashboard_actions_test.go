@@ -22,12 +22,12 @@ func maintained(t *testing.T, b *browser) {
 	p, _ := watch(t, b, s)
 	p.says("30 topic_aliases")
 	p.says("35 ms")
-	p.says("node2 (10.0.0.12:1883) of emqx is absent")
+	p.says("node2 (10.0.0.12:1883) in upstream emqx is absent")
 	p.says("2 of 6 endpoints in use")
 	p.says("removed from the configuration")
 	p.says("the move from emqx 10.0.0.14:1883 is paused")
 	p.says("Clients being moved")
-	p.says("the drain applies again if it returns")
+	p.says("the drain applies again if the endpoint returns")
 	p.press("Enable 10.0.0.19:1883 of emqx")
 	p.says("Enable node9")
 }
@@ -42,7 +42,7 @@ func drains(t *testing.T, b *browser) {
 	p.until(`document.querySelector("[name=time]").placeholder === "30s"`)
 	p.until(`!document.querySelector("dialog .warn")`)
 	p.says("all edges: edge-1, edge-2")
-	p.says("To move connected ones back, press Rebalance.")
+	p.says("To move connected clients back, press Rebalance.")
 	p.do(chromedp.KeyEvent("\x1b"))
 	p.until(`!` + dialog + `.open`)
 
@@ -51,7 +51,7 @@ func drains(t *testing.T, b *browser) {
 	value[bool](p, `document.querySelector("[name=time]").focus(), true`)
 	p.do(chromedp.KeyEvent("soon"))
 	p.press("Drain and move clients")
-	p.says("is not a duration: write for example 30s")
+	p.says("is not a duration")
 	value[bool](p, `document.querySelector("[name=time]").select(), true`)
 	p.do(chromedp.KeyEvent("90"))
 	p.picture("drain")
@@ -135,7 +135,7 @@ func takesToken(t *testing.T, b *browser) {
 
 func isReadOnly(t *testing.T, b *browser) {
 	p := b.open(t, "http://"+admintest.Busy().Serve(t, admintest.Anywhere, "")+"/")
-	p.says("read-only: no admin.token_file")
+	p.says("read-only: admin.token_file is not set")
 	if n := value[int](p, `[...document.querySelectorAll("header button, button.changes")].filter((b) => b.checkVisibility()).length`); n != 0 {
 		t.Errorf("%d buttons", n)
 	}
@@ -148,9 +148,9 @@ func standsAlone(t *testing.T, b *browser) {
 	s.Now.Certificates[1].NotBefore, s.Now.Certificates[1].Error = time.Now(), "" // made for nine days, so that they are no problem
 	p, _ := watch(t, b, s)
 	p.until(`!document.querySelector("#problems").innerText.includes("old.pem")`)
-	p.says("connections of mqtts: 96% of the limit")
+	p.says("connections of listener mqtts: 96% of the limit")
 	p.press("Drain 10.0.0.11:1883 of emqx")
 	p.says("This affects this edge only.")
-	p.says("Clients return by themselves.")
+	p.says("Clients return to it automatically.")
 	p.clean()
 }

@@ -3,6 +3,7 @@ package admin_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/admin/admintest"
 )
@@ -18,6 +19,9 @@ func handlesClients(t *testing.T, b *browser) {
 	p.says("mqtt 3.1.1")
 
 	p.press("Clear")
+	p.enter("#client-search [name=address]", "198.51.100.0/30")
+	p.says("4 connections on this edge")
+	p.press("Clear")
 	p.enter("#client-id", "dev-7")
 	p.says("25 of 100 connections")
 	p.press("Disconnect dev-7") // although it is not among the first 25
@@ -27,16 +31,16 @@ func handlesClients(t *testing.T, b *browser) {
 	p.enter("#client-id", "a&b")
 	p.press(`Disconnect a&b \xff`)
 	p.enter("[name=time]", "2h")
-	p.says("is kept out until")
-	p.press(`Let in a&b \xff`)
-	p.press("Let in")
+	p.says("is blocked until")
+	p.press(`Unblock a&b \xff`)
+	p.press("Unblock")
 	p.until(`document.querySelectorAll("#blocked tbody tr").length === 1`)
 
 	p.enter("#client-id", "absent+1")
-	p.says("No such client is connected")
-	p.press("Keep out…")
+	p.says("No matching client is connected")
+	p.press("Block a client…")
 	p.click("[value=local]")
-	p.press("Keep out")
+	p.press("Block")
 	p.until(`document.querySelector("#blocked").innerText.match(/absent\+1.*on this edge/s)`)
 	want := []string{"kick dev-7", "block " + odd + " 2h0m0s", "unblock " + odd, "block local absent+1 1h0m0s"}
 	if got := s.Calls(); !slices.Equal(got, want) {
@@ -58,6 +62,20 @@ func explainsRefusals(t *testing.T, b *browser) {
 	p.enter("#refused [name=address]", "203.0.113.0/24")
 	p.until(`document.querySelectorAll("#refused li").length === 2`)
 	p.enter("#refused [name=client_id]", "nobody")
-	p.says("No refused client matches.")
+	p.says("No refused client matches. 2 refused clients failed before sending a client id.")
+	p.clean()
+}
+
+func showsReconnects(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	p, _ := watch(t, b, s)
+	p.until(`document.querySelector("#reconnects").hidden`)
+	s.Fight("<b>\x1b\xff", time.Now(), "192.0.2.1", "192.0.2.2")
+	s.Fight("earlier", time.Now().Add(-20*time.Minute), "192.0.2.3")
+	for _, text := range []string{
+		"1 client id reconnects unusually often", `<b>\x1b\xff`, "192.0.2.1\n192.0.2.2", "Give each device its own id", "replaces its open connection (stopped)",
+	} {
+		p.says(text)
+	}
 	p.clean()
 }

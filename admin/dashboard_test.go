@@ -31,6 +31,8 @@ func TestTheDashboard(t *testing.T) {
 		"says what is wrong with a file that cannot be loaded":       reloads,
 		"finds, disconnects and keeps out a client":                  handlesClients,
 		"says why clients were refused":                              explainsRefusals,
+		"shows routes with their connected clients":                  showsRoutes,
+		"shows client ids that reconnect often":                      showsReconnects,
 		"warns of limits, and knows when it is the only edge":        standsAlone,
 		"takes a token and forgets it":                               takesToken,
 		"is read-only where nobody may change things":                isReadOnly,
@@ -63,9 +65,9 @@ func showsAll(t *testing.T, b *browser) {
 	for _, text := range []string{
 		"ready", "1.2.3", "mqtts", "0.0.0.0:8884, [::]:8884", "48,210", "mqtt + TLS", "tls_failed 120",
 		"node1", "down since", "812 MiB", "100,000", "p99", "Hook latency", "Hooks in sync", "Expires in", "Since",
-		"10.0.0.11:1883", "17,002", "drained by hand", "3 failures in 10s", "answers after 610 ms", "3 of 6 endpoints in use",
-		"client.authenticate", "emqx@10.0.0.12", "message.dropped", "old.pem: expires in 9 days", "node-15", "silent",
-		"10.9.9.9 is not in proxy_protocol.trust", "×3", "1 gossip member silent",
+		"10.0.0.11:1883", "17,002", "drained by hand", "3 failures in 10s", "responds slowly, after 610 ms", "3 of 6 endpoints in use",
+		"client.authenticate", "emqx@10.0.0.12", "message.dropped", "old.pem: expires in 9 days", "node-15", "unreachable",
+		"10.9.9.9 is not in proxy_protocol.trust", "×3", "1 gossip member is unreachable",
 	} {
 		p.says(text)
 	}
@@ -94,12 +96,18 @@ func showsChanges(t *testing.T, b *browser) {
 	p, _ := watch(t, b, s)
 	p.says("10.0.0.11:1883")
 	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = false, "check failed: it went away" })
+	s.Locked(func() {
+		s.Now.Problems, s.Now.Listeners[1].Declined = []string{"deny.txt cannot be read"}, map[string]uint64{"Not authorized": 3}
+	})
+	p.says("deny.txt cannot be read")
+	p.says("CONNACK from the endpoints: Not authorized 3")
+	s.Locked(func() { s.Now.Problems = nil })
 	s.Happened("warn", "endpoint is out of use", "upstream", "emqx", "endpoint", "10.0.0.11:1883", "reason", "check failed: it went away")
 	const row = `[...document.querySelectorAll("tbody tr")].find((r) => r.children[0].textContent === "node1 10.0.0.11:1883")`
 	p.until(row + `.children[1].textContent === "✕downcheck failed: it went away"`)
 	p.until(`document.querySelector("#live").textContent === "warning: endpoint is out of use emqx 10.0.0.11:1883"`)
 	p.until(`document.querySelector("#event-list li").textContent.includes("it went away")`)
-	p.until(`document.querySelector("#problems").textContent.includes("node1 (10.0.0.11:1883) of emqx is down")`)
+	p.until(`document.querySelector("#problems").textContent.includes("node1 (10.0.0.11:1883) in upstream emqx is down")`)
 	s.Locked(func() { s.Now.Upstreams[0].Endpoints[0].ConnectsTotal += 50 }) // in the two seconds to the next answer
 	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = true, "" })
 	p.until(row + `.children[1].textContent === "●up"`)
@@ -199,7 +207,7 @@ func recovers(t *testing.T, b *browser) {
 	p := b.open(t, "http://"+addr+"/")
 	p.says("endpoint drained by hand")
 	stop()
-	p.says("No answer from mqedge for")
+	p.says("mqedge has not responded for")
 	p.until(`document.body.classList.contains("stale") && document.body.innerText.includes("10.0.0.11:1883")`)
 	p.until(`document.querySelector("td.action button").disabled`)
 	p.picture("away")
@@ -257,9 +265,9 @@ func saysWhoHasNoHooks(t *testing.T, b *browser) {
 	hooks.Nodes[0].Hooks, hooks.Nodes[0].Reason = "missing", "no provider answered"
 	hooks.Nodes[1].Hooks, hooks.Nodes[1].Reason = "partial", "it loaded them before they were known of 10.0.0.22:9000"
 	p, _ := watch(t, b, s)
-	p.says("emqx@10.0.0.11 runs without the hooks of hooks and may accept every client")
+	p.says("emqx@10.0.0.11 runs without the hooks of upstream hooks and may accept every client")
 	p.says("It may accept every client: no provider answered")
-	p.says("emqx@10.0.0.12 may not call all hooks of hooks")
+	p.says("emqx@10.0.0.12 may not call all hooks of upstream hooks")
 	s.Locked(func() {
 		for i := range hooks.Nodes {
 			hooks.Nodes[i].Hooks, hooks.Nodes[i].Reason = "loaded", ""
@@ -281,7 +289,7 @@ func saysNothingIsThere(t *testing.T, b *browser) {
 	s.Locked(func() {
 		s.Now.Upstreams = []admin.Upstream{{Name: "learns", Protocol: "mqtt", Endpoints: []admin.Endpoint{}}}
 	})
-	p.says("No endpoints yet")
+	p.says("No endpoints have been discovered")
 	s.Locked(func() {
 		s.Now.Upstreams = []admin.Upstream{{Name: "hooks", Protocol: "grpc", ExHook: &exhook.Status{
 			Nodes: []exhook.NodeStatus{}, Hooks: []exhook.HookStatus{}, Drift: []exhook.DriftStatus{},
@@ -293,7 +301,7 @@ func saysNothingIsThere(t *testing.T, b *browser) {
 }
 
 func fits(t *testing.T, b *browser) {
-	for name, s := range map[string]*admintest.Scene{"phone": admintest.Busy(), "phone-many": admintest.Many(60)} {
+	for name, s := range map[string]*admintest.Scene{"phone": withRoutesAndReconnects(), "phone-many": admintest.Many(60)} {
 		p, _ := watch(t, b, s, screen(360, 740, true))
 		p.until(`document.querySelectorAll("#pools tbody tr").length > 5`)
 		const wide = `[...document.querySelectorAll("body *")].filter((e) => e.getBoundingClientRect().right > 361 && !e.closest(".scroll") && !e.closest(".unseen") && !e.closest(".skip")).map((e) => e.outerHTML.slice(0, 80)).join("\n")`

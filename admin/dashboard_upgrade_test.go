@@ -14,7 +14,7 @@ func followsAnUpgrade(t *testing.T, b *browser) {
 	p, _ := watch(t, b, s, screen(1440, 900, false))
 	p.until(`document.querySelector("#upgrade").hidden`)
 	s.Upgraded(upgrade.Report{State: upgrade.Starting})
-	p.says("Upgrading: the new process starts")
+	p.says("Upgrading: the new process is starting")
 	s.Upgraded(upgrade.Report{State: upgrade.Moving, Connections: 9950, Moved: 4200})
 	p.says("Moving connections: 4,200 of 9,950")
 	s.Upgraded(upgrade.Report{State: upgrade.Failed, Error: "exit status 7"})

@@ -7,8 +7,6 @@ import (
 
 	"github.com/chromedp/cdproto/accessibility"
 	"github.com/chromedp/cdproto/cdp"
-
-	"github.com/mqedge/mqedge/admin/admintest"
 )
 
 // contrast lists all text that stands out less than 4.5:1 from what is behind it (WCAG 2.2, 1.4.3).
@@ -56,7 +54,7 @@ const badFocus = `[...document.querySelectorAll("button, a, input, select, [tabi
 func canBeRead(t *testing.T, b *browser) {
 	var backgrounds []string
 	for _, colours := range []string{"light", "dark"} {
-		s := admintest.Busy()
+		s := withRoutesAndReconnects()
 		s.NotServed[1].ClientID = "sensor-42" // these pictures are in the documentation
 		p, _ := watch(t, b, s, screen(1440, 900, false), scheme(colours))
 		p.press("▲ TLS 1.0: 1")
@@ -91,7 +89,7 @@ func canBeRead(t *testing.T, b *browser) {
 }
 
 func hasNames(t *testing.T, b *browser) {
-	p, _ := watch(t, b, admintest.Busy(), screen(1440, 900, false))
+	p, _ := watch(t, b, withRoutesAndReconnects(), screen(1440, 900, false))
 	p.says("10.0.0.11:1883")
 	roles := make(map[string]int)
 	check := func() {
@@ -118,7 +116,7 @@ func hasNames(t *testing.T, b *browser) {
 		}
 	}
 	p.press("▲ TLS 1.0: 1")
-	for _, dialog := range []string{"Drain 10.0.0.11:1883 of emqx", "Disconnect dev-7", "Keep out…"} {
+	for _, dialog := range []string{"Drain 10.0.0.11:1883 of emqx", "Disconnect dev-7", "Block a client…"} {
 		p.press(dialog)
 		check()
 		p.press("Cancel")

@@ -8,17 +8,17 @@ import { clock, endpointLabel, plural } from "./format.js";
 
 export function drain(drains, u, e, done) {
   const calls = u.protocol === "grpc", over = drainTime(), edges = edgeChoice(drains);
-  const clients = choice("Its clients", { move: ["move away over ", over.element], keep: ["stay until they disconnect"] });
+  const clients = choice("Connected clients", { move: ["move them to other endpoints over ", over.element], keep: ["keep them until they disconnect"] });
   const last = !u.removed && !u.endpoints.some((o) => o.address !== e.address && o.up && !o.draining && !o.absent);
   ask({
     title: `Drain ${endpointLabel(e)}?`,
     parts: [
-      calls ? `It gets no new calls of upstream ${u.name}. Open calls finish.`
-        : `It gets no new connections of upstream ${u.name}. It has ${plural(e.connections, "connection")} from this edge.`,
-      last && el("p", { class: "warn" }, `▲ No other endpoint of this upstream is in use: ${calls ? "calls" : "clients"} will find none.`),
+      calls ? `Upstream ${u.name} will send no new calls to this endpoint. Open calls will finish.`
+        : `Upstream ${u.name} will send no new connections to this endpoint, which has ${plural(e.connections, "connection")} from this edge.`,
+      last && el("p", { class: "warn" }, `▲ No other endpoint of this upstream is in use, so ${calls ? "no hook server will get the calls" : "clients will be refused"}.`),
       edges.element,
       !calls && clients.element,
-      "Afterwards, press Enable. " + howTheyReturn(u),
+      "To end the drain, press Enable. " + howTheyReturn(u),
     ],
     button: () => (calls || clients.is("keep") ? "Drain" : "Drain and move clients"),
     submit: () => change("POST", `${endpointPath(u.name, e.address, "drain")}?local=${edges.local()}&${clients.is("keep") ? "keep=true" : "over=" + over.read()}`),
@@ -30,7 +30,7 @@ export function enable(drains, u, e, done) {
   const edges = edgeChoice(drains);
   ask({
     title: `Enable ${endpointLabel(e)}?`,
-    parts: [`Upstream ${u.name} uses it again. ${howTheyReturn(u)}`, edges.element],
+    parts: [`Upstream ${u.name} will use this endpoint again. ${howTheyReturn(u)}`, edges.element],
     button: () => "Enable",
     submit: () => change("POST", `${endpointPath(u.name, e.address, "enable")}?local=${edges.local()}`),
     done,
@@ -38,15 +38,15 @@ export function enable(drains, u, e, done) {
 }
 
 function howTheyReturn(u) {
-  if (u.rebalances) return `${u.protocol === "grpc" ? "Calls" : "Clients"} return by themselves.`;
-  return "Clients return as they reconnect." + (u.endpoints.length > 1 ? " To move connected ones back, press Rebalance." : "");
+  if (u.rebalances) return `${u.protocol === "grpc" ? "Calls" : "Clients"} return to it automatically.`;
+  return "Clients return to it only when they reconnect." + (u.endpoints.length > 1 ? " To move connected clients back, press Rebalance." : "");
 }
 
 export function rebalance(drains, u, done) {
   const over = drainTime(), edges = edgeChoice(drains);
   ask({
     title: `Rebalance ${u.name}?`,
-    parts: ["Endpoints with more than their share lose clients, which reconnect to the others.", el("label", {}, "Move them over ", over.element), edges.element],
+    parts: ["Clients are moved from endpoints that have more than their share to the other endpoints.", el("label", {}, "Move them over ", over.element), edges.element],
     button: () => "Rebalance",
     submit: () => change("POST", `api/v1/upstreams/${encodeURIComponent(u.name)}/rebalance?local=${edges.local()}&over=${over.read()}`),
     done,
@@ -60,29 +60,29 @@ function drainTime() {
   return over;
 }
 
-// disconnect, keepOut and letIn give done a message, and in gone the idQuery of a client that was disconnected.
+// disconnect, blockByID and unblock give done a message, and in gone the idQuery of a client that was disconnected.
 export function disconnect(drains, c, done) {
   const time = timeField("1h"), edges = edgeChoice(drains);
-  const then = choice("Afterwards", { kick: ["it may connect again"], block: ["keep it out for ", time.element] });
+  const then = choice("Afterwards", { kick: ["let the client connect again"], block: ["block the client for ", time.element] });
   edges.element.hidden = true;
   then.element.oninput = () => (edges.element.hidden = then.is("kick"));
   ask({
     title: `Disconnect ${idOf(c)}?`,
     parts: ["This closes all connections with this client id on this edge.", then.element, edges.element],
-    button: () => (then.is("kick") ? "Disconnect" : "Disconnect and keep out"),
+    button: () => (then.is("kick") ? "Disconnect" : "Disconnect and block"),
     submit: () => (then.is("kick") ? kick(c) : block(c, time, edges)),
     done,
   });
 }
 
-// keepOut is for a client that need not be connected.
-export function keepOut(drains, typed, done) {
+// blockByID is for a client that need not be connected.
+export function blockByID(drains, typed, done) {
   const id = el("input", { type: "text", value: typed, required: true, autocomplete: "off", autocapitalize: "off", spellcheck: "false" });
   const time = timeField("1h"), edges = edgeChoice(drains);
   ask({
-    title: "Keep a client out?",
-    parts: ["It is disconnected, and refused until the time is over.", el("label", {}, "Client id ", id), el("label", {}, "Keep it out for ", time.element), edges.element],
-    button: () => "Keep out",
+    title: "Block a client?",
+    parts: ["The client is disconnected, and its connections are refused until the block expires.", el("label", {}, "Client id ", id), el("label", {}, "Block it for ", time.element), edges.element],
+    button: () => "Block",
     submit: () => block({ client_id: id.value }, time, edges),
     done,
   });
@@ -90,20 +90,20 @@ export function keepOut(drains, typed, done) {
 
 async function kick(c) {
   const { kicked } = await change("DELETE", "api/v1/connections?" + idQuery(c));
-  return { gone: idQuery(c), message: `${idOf(c)} ${kicked ? "was disconnected" : "was not connected any more"}.` };
+  return { gone: idQuery(c), message: `${idOf(c)} ${kicked ? "was disconnected" : "was no longer connected"}.` };
 }
 
 async function block(c, time, edges) {
   const result = await change("POST", `api/v1/blocked?${idQuery(c)}&for=${time.read()}&local=${edges.local()}`);
-  const warning = result.assigned ? " Its id came from EMQX, so it may return with another. To prevent that, add its address to deny." : "";
-  return { gone: idQuery(c), message: `${idOf(c)} is kept out until ${clock(new Date(result.block.until))}.${warning}` };
+  const warning = result.assigned ? " EMQX assigned this client id, so the client may return with a different one. To prevent that, add its address to the listener's deny list." : "";
+  return { gone: idQuery(c), message: `${idOf(c)} is blocked until ${clock(new Date(result.block.until))}.${warning}` };
 }
 
-export function letIn(b, done) {
+export function unblock(b, done) {
   ask({
-    title: `Let ${idOf(b)} in?`,
-    parts: ["It can connect again at once."],
-    button: () => "Let in",
+    title: `Unblock ${idOf(b)}?`,
+    parts: ["The client will be able to connect again immediately."],
+    button: () => "Unblock",
     submit: () => change("DELETE", "api/v1/blocked?" + idQuery(b)),
     done: () => done({ message: `${idOf(b)} can connect again.` }),
   });
@@ -112,7 +112,7 @@ export function letIn(b, done) {
 export function reload(done) {
   ask({
     title: "Reload the configuration?",
-    parts: ["The file is read and checked. If it has a mistake, nothing changes. Connections stay open."],
+    parts: ["mqedge reads and checks the configuration file. If the file has an error, nothing changes. Connections stay open."],
     button: () => "Reload",
     submit: () => change("POST", "api/v1/reload"),
     done,
@@ -124,13 +124,13 @@ export function askToken(done) {
   ask({
     title: "Allow changes",
     parts: [
-      "Changes need the token in admin.token_file. This tab keeps it until it is closed. This address has no TLS: over a network, use a tunnel.",
+      "Changes need the token in admin.token_file. The token is stored until you close this tab. The admin address has no TLS, so use a tunnel if you reach it over a network.",
       el("label", {}, "Token ", field),
     ],
     button: () => "Use token",
     submit: async () => {
       const t = field.value.trim();
-      if (!/^[\x21-\x7e]+$/.test(t)) throw new Error("This is no token: it has characters that cannot be sent.");
+      if (!/^[\x21-\x7e]+$/.test(t)) throw new Error("A token may only contain printable ASCII characters, and no spaces.");
       if (!(await access(t)).allowed) throw new Error("This is not the token in admin.token_file.");
       token.set(t);
       field.value = "";

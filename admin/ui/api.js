@@ -23,9 +23,9 @@ async function call(method, path, headers = {}) {
   try {
     body = await answer.json();
   } catch {
-    throw new Refused(answer.status, `the answer (${answer.status}) is not mqedge's`);
+    throw new Refused(answer.status, `the response with status ${answer.status} does not come from mqedge's API`);
   }
-  if (!answer.ok) throw new Refused(answer.status, body.error || `it answered ${answer.status}`, body.problems);
+  if (!answer.ok) throw new Refused(answer.status, body.error || `mqedge responded with status ${answer.status}`, body.problems);
   return { body, headers: answer.headers };
 }
 
@@ -34,7 +34,7 @@ export const get = async (path, headers) => (await call("GET", path, headers)).b
 // list is get for a list that may be incomplete.
 export async function list(path) {
   const { body, headers } = await call("GET", path);
-  return { items: body, total: Number(headers.get("X-Total-Count")) };
+  return { items: body, total: Number(headers.get("X-Total-Count")), unidentified: Number(headers.get("X-Unidentified-Count")) };
 }
 
 function authorization() {
@@ -52,7 +52,7 @@ export async function change(method, path) {
   } catch (err) {
     if (err.status !== 401) throw err;
     token.set("");
-    throw new Error("The token in admin.token_file has changed: close this and enter it again.");
+    throw new Error("The token in admin.token_file has changed. Close this dialog and enter the new token.");
   }
 }
 

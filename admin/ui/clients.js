@@ -1,4 +1,4 @@
-// Finding connected clients, and the list of those that are kept out.
+// Finding connected clients, and the list of blocked ones.
 
 import { get, list } from "./api.js";
 import { idOf, idQuery } from "./clientid.js";
@@ -34,7 +34,7 @@ export class Clients {
       this.searches++;
       this.show([], "");
     };
-    $("keep-out").onclick = () => actions.keepOut(page.drains, this.form.elements.client_id_prefix.value, (result) => this.changed(result));
+    $("keep-out").onclick = () => actions.blockByID(page.drains, this.form.elements.client_id_prefix.value, (result) => this.changed(result));
   }
 
   // version adds a choice to the form, and a button that counts and lists its clients.
@@ -65,11 +65,11 @@ export class Clients {
   }
 
   blockedTable() {
-    return new Table("Clients that are kept out", [
+    return new Table("Blocked clients", [
       { label: "Client id", kind: "name", value: idOf },
       { label: "Expires in", kind: "text", value: (b) => span((Date.parse(b.until) - this.page.now) / 1000) },
-      { label: "Where", kind: "state", value: (b) => state("plain", b.local || !b.by ? "on this edge" : "on all edges", b.by && `set on ${b.by}`) },
-      actionColumn((b) => this.page.allowed() && { verb: "Let in", object: idOf(b), run: () => actions.letIn(b, (result) => this.changed(result)) }),
+      { label: "Blocked", kind: "state", value: (b) => state("plain", b.local || !b.by ? "on this edge" : "on all edges", b.by && `set on ${b.by}`) },
+      actionColumn((b) => this.page.allowed() && { verb: "Unblock", object: idOf(b), run: () => actions.unblock(b, (result) => this.changed(result)) }),
     ], { stack: true });
   }
 
@@ -101,10 +101,11 @@ export class Clients {
     const mine = ++this.searches, query = new URLSearchParams(new FormData(this.form));
     let rows = [], result;
     try {
-      const { items, total } = await find(query);
+      const { items, total, unidentified } = await find(query);
       rows = items;
       result = total ? `${total > items.length ? `${items.length} of ` : ""}${plural(total, "connection")} on this edge.`
-        : "No such client is connected to this edge. See also the refused clients.";
+        : "No matching client is connected to this edge. See also the refused clients.";
+      if (!total && unidentified) result += ` The client id and user name of ${plural(unidentified, "connection")} are unknown; search by address instead.`;
     } catch (err) {
       result = "The search failed: " + err.message;
     }
@@ -129,8 +130,8 @@ export class Clients {
 // find makes sure that dev-7 is listed even if a thousand other ids begin with dev-7.
 async function find(query) {
   const path = `api/v1/connections?${query}&limit=${limit}`, typed = query.get("client_id_prefix");
-  const { items, total } = await list(path);
-  if (!typed || total <= items.length) return { items, total };
+  const found = await list(path), { items, total } = found;
+  if (!typed || total <= items.length) return found;
   const exact = await get(`${path}&${idQuery({ client_id: typed })}`);
   return { items: [...exact, ...items.filter((c) => c.client_id !== typed)].slice(0, limit), total };
 }

@@ -45,10 +45,10 @@ export function choice(legend, options) {
 
 // timeField reads a time. As on the command line, a number is seconds.
 export function timeField(value) {
-  const element = el("input", { type: "text", name: "time", value, size: 8, "aria-label": "Time, such as 30s, 5m or 1h", autocomplete: "off", spellcheck: "false" });
+  const element = el("input", { type: "text", name: "time", value, size: 8, "aria-label": "Duration, such as 30s, 5m or 1h", autocomplete: "off", spellcheck: "false" });
   const read = () => {
     const time = element.value.trim().replace(/^[\d.]+$/, "$&s");
-    if (!/^(\d+(\.\d+)?(ms|s|m|h))*$/.test(time)) throw new Error(`“${element.value}” is no time: write for example 30s, 5m or 1h`);
+    if (!/^(\d+(\.\d+)?(ms|s|m|h))*$/.test(time)) throw new Error(`“${element.value}” is not a duration. Enter a value such as 30s, 5m or 1h.`);
     return time;
   };
   return { element, read };

@@ -19,7 +19,7 @@ export class DrainTables {
       { label: "From", kind: "name", value: movingFrom },
       { label: "State", kind: "state", value: (m) => (m.paused ? state("warn", "paused", m.paused) : state("drain", "moving", m.live ? `${count(m.live)} moved live` : "")) },
       { label: "Reason", kind: "text", value: (m) => m.reason },
-      { label: "Left", kind: "number", value: (m) => count(m.left) },
+      { label: "Remaining", kind: "number", value: (m) => count(m.left) },
       { label: "Moved", kind: "number", value: (m) => count(m.moved) },
       { label: "Time left", kind: "number", value: (m) => span(m.remaining_seconds) },
     ]);
@@ -32,9 +32,9 @@ export class DrainTables {
       { label: "99th percentile", kind: "number", value: (l) => pause(l.pause_p99_seconds) },
       { label: "Longest", kind: "number", value: (l) => pause(l.pause_max_seconds) },
     ]);
-    this.gone = this.section("Drained endpoints that are gone", [
+    this.gone = this.section("Drained endpoints that no longer exist", [
       { label: "Endpoint", kind: "name", value: (d) => [d.name, d.address].filter(Boolean).join(" ") },
-      { label: "State", kind: "state", value: (d) => state("drain", "gone", `${d.reason}; the drain applies again if it returns`) },
+      { label: "State", kind: "state", value: (d) => state("drain", "gone", `${d.reason}; the drain applies again if the endpoint returns`) },
       { label: "Upstream", kind: "text", value: (d) => d.upstream },
       actionColumn((d) => page.allowed() && {
         verb: "Enable", object: `${d.address} of ${d.upstream}`, run: () => actions.enable(page.drains, { name: d.upstream, endpoints: [] }, d, page.changed),

@@ -1,10 +1,10 @@
-// How values are written.
+// Formatting of numbers, durations and dates.
 
 export function count(n) {
   return Number(n || 0).toLocaleString("en-US");
 }
 
-// rate is of something a second; null is not known.
+// rate formats a number per second. null means that it is unknown.
 export function rate(v) {
   if (v == null || !isFinite(v)) return "–";
   if (v === 0) return "0";
@@ -42,11 +42,21 @@ export function span(s) {
   return `${s} s`;
 }
 
-// clock is the time of day here, with the date unless it is today's.
-export function clock(date) {
-  const time = date.toTimeString().slice(0, 8);
-  if (date.toDateString() === new Date().toDateString()) return time;
-  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${time}`;
+// Dates are written year-month-day and times with 24 hours, whatever the browser's language is, because 03/04 means different days in
+// different countries. Both are in the browser's time zone, which the header of the page names.
+export const calendarDate = (date) => `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
+
+const timeOfDay = (date) => [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(":");
+
+export const dateTime = (date) => `${calendarDate(date)} ${timeOfDay(date)}`;
+
+// clock is dateTime, without the date if it is today's.
+export const clock = (date) => (calendarDate(date) === calendarDate(new Date()) ? timeOfDay(date) : dateTime(date));
+
+// zone returns the browser's offset from UTC, such as UTC+05:30.
+export function zone(date) {
+  const east = -date.getTimezoneOffset(), minutes = Math.abs(east);
+  return east ? `UTC${east > 0 ? "+" : "-"}${two(Math.floor(minutes / 60))}:${two(minutes % 60)}` : "UTC";
 }
 
 function two(n) {

@@ -16,7 +16,7 @@ function usage(s) {
     row("open files", s.limits.open_files, s.limits.open_files_limit, count),
   ];
   const listeners = s.listeners.filter((l) => l.max_connections)
-    .map((l) => row(`connections of ${l.name}`, l.active - l.waiting_max_connections, l.max_connections, count));
+    .map((l) => row(`connections of listener ${l.name}`, l.active - l.waiting_max_connections, l.max_connections, count));
   return [...process, ...listeners].filter(Boolean);
 }
 
@@ -31,7 +31,7 @@ export class Limits {
       { label: "Resource", kind: "name", value: (r) => r.key },
       { label: "In use", kind: "number", value: (r) => r.used },
       { label: "Limit", kind: "number", value: (r) => r.limit },
-      { label: "Share", kind: "state", value: (r) => (r.percent == null ? state("plain", "–") : state(r.percent >= nearly ? "warn" : "ok", r.percent + "%")) },
+      { label: "Used", kind: "state", value: (r) => (r.percent == null ? state("plain", "–") : state(r.percent >= nearly ? "warn" : "ok", r.percent + "%")) },
     ]);
     $("limits").append(this.table.element);
   }

@@ -1,7 +1,7 @@
 // The table of listeners.
 
 import { $, el, state } from "./dom.js";
-import { bytes, count, rate } from "./format.js";
+import { bytes, count, plural, rate } from "./format.js";
 import { Spark } from "./plot.js";
 import { Table } from "./table.js";
 
@@ -26,7 +26,7 @@ export class Listeners {
       { label: "Out/s", kind: "number", sort: (r) => now(r, "bytes_out") || 0, value: (r) => bytes(now(r, "bytes_out")) },
       { label: "", hidden: "Connections, last ten minutes", kind: "node", value: spark },
     ], { sortable: true, stack: true });
-    this.none = el("p", { class: "muted" }, "No listeners: this process takes no connections. An agent only announces its endpoints to others by gossip.");
+    this.none = el("p", { class: "muted" }, "This process has no listeners and accepts no connections. An agent only announces its endpoints to the edges by gossip.");
     $("listeners").append(this.table.element, this.none);
   }
 
@@ -46,28 +46,16 @@ export function refused(l) {
 // why describes what the numbers of a listener do not show.
 function why(l) {
   const parts = [];
-  if (l.accepts) parts.push("accepts " + l.accepts.join(", "));
+  if (l.accepts) parts.push("accepts insecure TLS: " + l.accepts.join(", "));
   if (l.active_grpc && l.protocol !== "grpc") parts.push(`${count(l.active_grpc)} of the connections are for hooks`);
-  if (l.waiting) parts.push(`${count(l.waiting)} wait for their turn`);
-  if (l.routes) parts.push("clients by route: " + l.routes.map((r) => `${r.name || "the rest"} ${count(r.clients_total)}`).join(", "));
-  parts.push(...shares(l));
-  const reasons = Object.entries(l.refused).filter(([, n]) => n).sort((a, b) => b[1] - a[1]);
-  if (reasons.length) parts.push("refused: " + reasons.map(([r, n]) => `${r} ${count(n)}`).join(", "));
-  return parts.join("; ");
+  if (l.waiting) parts.push(`${plural(l.waiting, "connection is", "connections are")} queued`);
+  parts.push(tally("refused", l.refused), tally("CONNACK from the endpoints", l.declined), tally("requests refused", l.refused_requests));
+  if (l.closed_early_total) parts.push(`closed early by the endpoint: ${count(l.closed_early_total)}`);
+  return parts.filter(Boolean).join("; ");
 }
 
-// shares describes the shares in force, where they come from, and how far the clients have moved.
-function shares(l) {
-  const byHand = l.shares?.by_hand || [];
-  const parts = (l.routes || []).flatMap((r) => {
-    const set = byHand.find((s) => s.route === r.name && s.upstream === r.upstream);
-    if (!set && r.share >= 100) return [];
-    const source = set ? `set ${set.by} on ${new Date(set.since).toLocaleString()}, ${set.share_in_file}% in the file` : "as in the file";
-    return [`${r.share}% of the clients go to ${r.upstream}, ${source} (${count(r.connections)} connected)`];
-  });
-  const move = l.shares?.move;
-  if (move && !move.ended) parts.push(`${count(move.moved)} of ${count(move.clients)} clients have moved to their new upstream, ${count(move.clients - move.moved)} left to move`);
-  if (move?.paused) parts.push("paused: " + move.paused);
-  else if (move?.waiting_for) parts.push("waiting for an endpoint of " + move.waiting_for.join(", "));
-  return parts;
+// tally lists counts by name, the highest first. It is empty if there are none.
+function tally(label, counts) {
+  const entries = Object.entries(counts || {}).filter(([, n]) => n).sort((a, b) => b[1] - a[1]);
+  return entries.length ? `${label}: ${entries.map(([name, n]) => `${name} ${count(n)}`).join(", ")}` : "";
 }

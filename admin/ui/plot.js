@@ -102,8 +102,8 @@ export class Plot {
   summary() {
     const parts = this.series.map((s, i) => {
       const known = this.values[i].filter((v) => v != null);
-      if (!known.length) return `${s.label}: not known`;
-      return `${s.label}: now ${s.format(known[known.length - 1])}, at the least ${s.format(Math.min(...known))}, at the most ${s.format(Math.max(...known))}`;
+      if (!known.length) return `${s.label}: unknown`;
+      return `${s.label}: now ${s.format(known[known.length - 1])}, minimum ${s.format(Math.min(...known))}, maximum ${s.format(Math.max(...known))}`;
     });
     return `${this.title}, last ten minutes. ${parts.join("; ")}`;
   }

@@ -3,7 +3,7 @@
 import { get } from "./api.js";
 import { idOf } from "./clientid.js";
 import { $, el, text } from "./dom.js";
-import { clock, count } from "./format.js";
+import { clock, count, plural } from "./format.js";
 
 const limit = 50;
 
@@ -24,15 +24,16 @@ export class RefusedClients {
     const query = this.query;
     let entries = [], result = "";
     try {
-      const { refused, total } = await get(`api/v1/refused?limit=${limit}&${query}`);
+      const { refused, total, unidentified } = await get(`api/v1/refused?limit=${limit}&${query}`);
       entries = refused;
       if (!total) result = query ? "No refused client matches." : "No client was refused.";
-      else if (total > refused.length) result = `The latest ${refused.length} of ${count(total)}.`;
+      else if (total > refused.length) result = `Showing the latest ${refused.length} of ${count(total)} refused clients.`;
+      if (unidentified) result += ` ${plural(unidentified, "refused client")} failed before sending a client id. Search by address to find those.`;
     } catch (err) {
       result = err.message;
     }
     if (query !== this.query) return;
-    text($("refused-result"), result);
+    text($("refused-result"), result.trim());
     $("refused-scroll").hidden = !entries.length;
     const key = JSON.stringify(entries);
     if (key !== this.shown) $("refused-list").replaceChildren(...entries.map(described));

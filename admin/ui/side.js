@@ -1,7 +1,7 @@
 // Events, certificates and gossip members.
 
 import { $, className, el, state, text } from "./dom.js";
-import { clock, count, span } from "./format.js";
+import { calendarDate, clock, count, span } from "./format.js";
 import { Table } from "./table.js";
 
 const maxEvents = 500, maxShown = 150;
@@ -85,8 +85,8 @@ const day = 86400, maxWarning = 21 * day;
 // expiry is a certificate's state.
 export function expiry(c, now) {
   const left = (Date.parse(c.not_after) - now) / 1000, known = Date.parse(c.not_after) > 0;
-  const date = known ? c.not_after.slice(0, 10) : "";
-  const why = [c.names.slice(0, 3).join(", ") + (c.names.length > 3 ? ` +${c.names.length - 3}` : ""), date && `until ${date}`, c.error].filter(Boolean).join("; ");
+  const date = known ? calendarDate(new Date(c.not_after)) : "";
+  const why = [date && `valid until ${date}`, c.names.slice(0, 3).join(", ") + (c.names.length > 3 ? ` and ${c.names.length - 3} more` : ""), c.error].filter(Boolean).join("; ");
   if (!known) return { ...state(c.error ? "bad" : "info", c.error ? "not usable" : "unknown", why), left: Infinity };
   if (left <= 0) return { ...state("bad", `expired ${span(-left)} ago`, why), left };
   const soon = Math.min(maxWarning, (Date.parse(c.not_after) - Date.parse(c.not_before)) / 1000 / 4); // some are made for a few days
@@ -115,10 +115,10 @@ export class Certificates {
 export class Members {
   constructor() {
     this.table = new Table("Gossip members", [
-      { label: "Member", kind: "name", value: (m) => m.host + (m.self ? " (this one)" : "") },
+      { label: "Member", kind: "name", value: (m) => m.host },
       { label: "Address", kind: "text", value: (m) => m.address },
-      { label: "State", kind: "state", value: (m) => (m.alive ? state("ok", "alive", "") : m.left ? state("info", "left", "") : state("warn", "silent", "")) },
-      { label: "Since", kind: "number", value: (m) => m.time },
+      { label: "State", kind: "state", value: (m) => (m.alive ? state("ok", "alive", m.self ? "this process" : "") : m.left ? state("info", "left", "") : state("warn", "unreachable", "")) },
+      { label: "Since", kind: "text", value: (m) => m.time },
     ], { stack: true });
     this.none = el("p", { class: "muted" }, "Gossip is not configured.");
     $("members").append(this.table.element, this.none);
@@ -127,7 +127,7 @@ export class Members {
   update(members) {
     this.none.hidden = members.length > 0;
     this.table.element.hidden = !members.length;
-    this.table.update(members.map((m) => ({ ...m, key: m.name, time: clock(new Date(m.since)).split(" ")[0] }))
+    this.table.update(members.map((m) => ({ ...m, key: m.name, time: clock(new Date(m.since)) }))
       .sort((a, b) => a.alive - b.alive || a.host.localeCompare(b.host)));
   }
 }

@@ -14,7 +14,7 @@ function latest(s, now) {
 }
 
 function described(r) {
-  if (r.state === "starting") return state("drain", "Upgrading: the new process starts");
+  if (r.state === "starting") return state("drain", "Upgrading: the new process is starting");
   if (r.state === "moving") return state("drain", `Moving connections: ${count(r.moved)} of ${count(r.connections)}`, r.explanation && `could not move: ${r.explanation}`);
   const parts = [];
   if (r.moved) parts.push(`${plural(r.moved, "connection")} moved in ${seconds(r.seconds)}`);

@@ -127,7 +127,7 @@ class View {
     this.endpoints.update(shown);
     this.endpoints.element.hidden = !shown.length;
     this.empty.hidden = shown.length > 0;
-    text(this.empty, u.endpoints.length ? "No endpoint matches the filter." : "No endpoints yet: the sources of this upstream have named none.");
+    text(this.empty, u.endpoints.length ? "No endpoint matches the filter." : "No endpoints have been discovered for this upstream yet.");
     text(this.summary, summary(u, this.all, shown));
     this.spark.update(this.page.history.of("upstream", u.name, this.calls ? "call_rate" : "connections"));
     this.hooks(u.exhook);
@@ -137,13 +137,13 @@ class View {
     if (!x) return;
     this.hookTable ||= this.addTable(new Table(`Hooks of ${this.name}`, [
       { label: "Hook", kind: "name", sort: (r) => r.name, value: (r) => r.name },
-      { label: "Providers", kind: "number", sort: (r) => r.providers, value: (r) => count(r.providers) },
+      { label: "Hook servers", kind: "number", sort: (r) => r.providers, value: (r) => count(r.providers) },
       { label: "Calls/s", kind: "number", sort: (r) => r.rate || 0, value: (r) => rate(r.rate) },
-      { label: "Mean", kind: "number", sort: (r) => r.mean || 0, value: (r) => seconds(r.mean) },
+      { label: "Mean latency", kind: "number", sort: (r) => r.mean || 0, value: (r) => seconds(r.mean) },
       { label: "Errors", kind: "number", sort: (r) => r.errors, value: (r) => count(r.errors) },
       { label: "Fallbacks", kind: "number", sort: (r) => r.fallbacks, value: (r) => count(r.fallbacks) },
       { label: "Dropped", kind: "number", sort: (r) => r.early_dropped, value: (r) => count(r.early_dropped) },
-    ], { sortable: true }), "Hooks", "No hook has been called, and no provider has registered one.");
+    ], { sortable: true }), "Hooks", "No hook has been called, and no hook server has registered one.");
     this.nodeTable ||= this.addTable(new Table(`EMQX nodes that call ${this.name}`, [
       { label: "EMQX node", kind: "name", sort: (r) => r.name, value: nodeName },
       { label: "Hooks in sync", kind: "state", value: hooksInSync },
@@ -175,14 +175,14 @@ class View {
 
 function why(e, drained) {
   const parts = e.reason ? [e.reason] : [];
-  for (const other of drained?.elsewhere || []) parts.push(`${count(other.connections)} left on ${other.edge}`);
+  for (const other of drained?.elsewhere || []) parts.push(`${plural(other.connections, "connection")} left on ${other.edge}`);
   const p = e.provider;
   if (p) {
     if (p.nodes?.length) parts.push("loaded for " + p.nodes.join(", "));
     if (p.hooks?.length) parts.push(plural(p.hooks.length, "hook"));
     if (p.last_error) parts.push("the last failed call: " + p.last_error);
   }
-  if (e.answer_seconds >= 0.5) parts.push(`answers after ${seconds(e.answer_seconds)}`);
+  if (e.answer_seconds >= 0.5) parts.push(`responds slowly, after ${seconds(e.answer_seconds)}`);
   return parts.join("; ");
 }
 
@@ -192,7 +192,7 @@ export const nodeName = (n) => n.name || "(unnamed)";
 // hooksInSync is whether an EMQX node has its hooks, and the right ones.
 function hooksInSync(n) {
   if (n.hooks === "missing") return state("bad", "no hooks", "It may accept every client: " + n.reason);
-  if (n.hooks === "partial") return state("warn", "not all", n.reason);
+  if (n.hooks === "partial") return state("warn", "some hooks missing", n.reason);
   if (n.drift) return state("warn", "no", n.drift);
   return n.hooks === "unconfirmed" ? state("info", "not called yet", "") : state("ok", "yes", "");
 }
@@ -200,8 +200,8 @@ function hooksInSync(n) {
 export function drift(d) {
   if (!d) return "";
   const parts = [];
-  if (d.unknown?.length) parts.push("EMQX does not call, until its exhook is disabled (which admits every client meanwhile) and enabled: " + d.unknown.join(", "));
-  if (d.unserved?.length) parts.push("EMQX calls what no provider wants: " + d.unserved.join(", "));
+  if (d.unknown?.length) parts.push(`EMQX does not call ${d.unknown.join(", ")} until you disable its ExHook server and enable it again (while it is disabled, EMQX admits every client)`);
+  if (d.unserved?.length) parts.push("EMQX calls hooks that no hook server has registered: " + d.unserved.join(", "));
   return parts.join("; ");
 }
 
@@ -209,8 +209,8 @@ function summary(u, all, shown) {
   const parts = [`${all.filter((e) => e.up && !e.draining && !e.absent).length} of ${plural(all.length, "endpoint")} in use`];
   if (u.removed) parts.unshift("removed from the configuration");
   const waiting = u.exhook?.waiting || 0, early = u.exhook?.early_waiting || 0;
-  if (waiting) parts.push(`${plural(waiting, "call")} wait for a provider`);
-  if (early) parts.push(`${plural(early, "notification")} to be delivered`);
+  if (waiting) parts.push(`${plural(waiting, "call is", "calls are")} waiting for a hook server`);
+  if (early) parts.push(`${plural(early, "notification is", "notifications are")} queued`);
   if (shown.length < all.length) parts.push(`${count(shown.length)} shown`);
   return (u.protocol ? u.protocol + " · " : "") + parts.join(" · ");
 }
