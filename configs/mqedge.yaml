@@ -283,10 +283,12 @@ upstreams:
     move: reconnect
     # The servers. Required unless gossip, dns or kubernetes discovers them.
     endpoints:
-      - address: 127.0.0.1:1883     # A host name is resolved again after a second, or when none of its addresses works.
+      - address: 127.0.0.1:1883     # The server's address. A host name is resolved again after a second, or if none of its addresses works.
         name: ""                    # A name such as node2. Commands and the API accept it instead of the address.
         weight: 1                   # An endpoint with weight 2 gets twice as many connections as one with weight 1.
-        max_connections: 0          # 0 means no limit. If all endpoints are full, clients are refused with the reason no_endpoint.
+        # The maximum number of connections to this endpoint. 0 means no limit. If all endpoints are full, clients are refused with the
+        # reason no_endpoint.
+        max_connections: 0
         backup: false               # A backup is used only if no other endpoint is available.
         check_port: 0               # Overrides health.active.port for this endpoint, for example for several nodes on one host.
     # Also uses the endpoints that are announced under this service name. This needs the top-level gossip section.
@@ -408,7 +410,7 @@ upstreams:
   # The endpoints on this host that are announced to the edges.
   #announce:
     #- service: emqx                # The service name, which edges refer to in upstreams.NAME.gossip.
-      #address: ":1883"             # Without a host, the address at which other members reach this host is used.
+      #address: ":1883"             # The endpoint's address. The host defaults to the address at which other members reach this host.
       #name: ""                     # The endpoint's name, such as node2.
       #weight: 1                    # The endpoint's weight.
       #tags: {}                     # Free-form labels for operators, such as zone: b.
