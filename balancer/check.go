@@ -165,7 +165,7 @@ func (c *checker) watch(ctx context.Context, n *node) {
 }
 
 // errBusy is the error of a probe whose answer may have arrived in time, but this process had no CPU time to read it.
-var errBusy = errors.New("this process had no CPU time to read the answer")
+var errBusy = errors.New("mqedge did not get enough CPU time to read the response")
 
 // ownDelay is how much longer than its timeout a probe may take before the delay is attributed to this process.
 const ownDelay = 250 * time.Millisecond
@@ -267,7 +267,7 @@ func (n *node) endCheck() {
 	changed := n.applyVerdict(before)
 	n.mu.Unlock()
 	if changed {
-		n.notifyCheck("", "it is not checked any more")
+		n.notifyCheck("", "the endpoint is no longer checked")
 	}
 }
 

@@ -232,7 +232,7 @@ func TestTheIntervalHoldsForThousandsOfEndpointsOfWhichManyHang(t *testing.T) {
 				t.Errorf("%d hang: %v between two probes", hung, asked.longest)
 			}
 			text := <-reason
-			if got := strings.Contains(text, "too many endpoints for the interval"); got != wantLate || (len(late) > 0) != wantLate || len(late) > 2 {
+			if got := strings.Contains(text, "there are too many endpoints for health.active.interval"); got != wantLate || (len(late) > 0) != wantLate || len(late) > 2 {
 				t.Errorf("%d hang: the status says %q, and it was said %d times", hung, text, len(late))
 			}
 		})
@@ -431,7 +431,7 @@ func TestOnChangeIsCalledForTheCheck(t *testing.T) {
 			"B false: check failed: connection refused (3 of 3)",
 			"B true: a connection succeeded",
 			"B false: check failed: connection refused (3 of 3)",
-			"B true: it is not checked any more",
+			"B true: the endpoint is no longer checked",
 		}
 		if !slices.Equal(heard, want) {
 			t.Errorf("heard\n%s\nwant\n%s", strings.Join(heard, "\n"), strings.Join(want, "\n"))

@@ -6,4 +6,4 @@ import "errors"
 var ErrNoEndpoint = errors.New("no endpoint available")
 
 // ErrSilent ends an attempt to connect that the endpoint has not answered, so that another endpoint can be tried. See [Watch].
-var ErrSilent = errors.New("no answer so far, so another endpoint was tried")
+var ErrSilent = errors.New("the endpoint had not responded yet, so another endpoint was tried")

@@ -10,11 +10,11 @@ func NewCollector(pools func() []*Pool) prometheus.Collector {
 	}
 	return &collector{
 		pools:    pools,
-		active:   desc("connections_active", "Connections to the endpoint, those being set up included."),
-		connects: desc("connects_total", "Connections to the endpoint that were attempted."),
-		failures: desc("connect_failures_total", "Connections to the endpoint that failed to be set up or were refused."),
-		retries:  desc("retries_total", "Connections attempted at the endpoint after another endpoint had failed."),
-		up:       desc("endpoint_up", "1 unless the endpoint is ejected for its failures or fails its check. Draining does not change it."),
+		active:   desc("connections_active", "Open connections to the endpoint, including those that are being set up."),
+		connects: desc("connects_total", "Attempts to connect to the endpoint."),
+		failures: desc("connect_failures_total", "Attempts to connect to the endpoint that failed or were refused."),
+		retries:  desc("retries_total", "Attempts to connect to the endpoint after another endpoint had failed."),
+		up:       desc("endpoint_up", "0 while the endpoint is ejected or fails its health check, otherwise 1. Draining does not change the value."),
 		states:   prometheus.NewDesc("mqedge_upstream_endpoints", "Endpoints by state: up, draining or down.", []string{"upstream", "state"}, nil),
 	}
 }

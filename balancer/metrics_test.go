@@ -23,19 +23,19 @@ func TestTheMetricsAreThoseOfTheContract(t *testing.T) {
 
 	c := balancer.NewCollector(func() []*balancer.Pool { return []*balancer.Pool{p, balancer.New("empty", balancer.Options{})} })
 	want := `
-# HELP mqedge_upstream_connect_failures_total Connections to the endpoint that failed to be set up or were refused.
+# HELP mqedge_upstream_connect_failures_total Attempts to connect to the endpoint that failed or were refused.
 # TYPE mqedge_upstream_connect_failures_total counter
 mqedge_upstream_connect_failures_total{endpoint="A",upstream="emqx"} 1
 mqedge_upstream_connect_failures_total{endpoint="B",upstream="emqx"} 0
-# HELP mqedge_upstream_connections_active Connections to the endpoint, those being set up included.
+# HELP mqedge_upstream_connections_active Open connections to the endpoint, including those that are being set up.
 # TYPE mqedge_upstream_connections_active gauge
 mqedge_upstream_connections_active{endpoint="A",upstream="emqx"} 0
 mqedge_upstream_connections_active{endpoint="B",upstream="emqx"} 1
-# HELP mqedge_upstream_connects_total Connections to the endpoint that were attempted.
+# HELP mqedge_upstream_connects_total Attempts to connect to the endpoint.
 # TYPE mqedge_upstream_connects_total counter
 mqedge_upstream_connects_total{endpoint="A",upstream="emqx"} 1
 mqedge_upstream_connects_total{endpoint="B",upstream="emqx"} 1
-# HELP mqedge_upstream_endpoint_up 1 unless the endpoint is ejected for its failures or fails its check. Draining does not change it.
+# HELP mqedge_upstream_endpoint_up 0 while the endpoint is ejected or fails its health check, otherwise 1. Draining does not change the value.
 # TYPE mqedge_upstream_endpoint_up gauge
 mqedge_upstream_endpoint_up{endpoint="A",upstream="emqx"} 0
 mqedge_upstream_endpoint_up{endpoint="B",upstream="emqx"} 1
@@ -47,7 +47,7 @@ mqedge_upstream_endpoints{state="up",upstream="empty"} 0
 mqedge_upstream_endpoints{state="down",upstream="emqx"} 1
 mqedge_upstream_endpoints{state="draining",upstream="emqx"} 0
 mqedge_upstream_endpoints{state="up",upstream="emqx"} 1
-# HELP mqedge_upstream_retries_total Connections attempted at the endpoint after another endpoint had failed.
+# HELP mqedge_upstream_retries_total Attempts to connect to the endpoint after another endpoint had failed.
 # TYPE mqedge_upstream_retries_total counter
 mqedge_upstream_retries_total{endpoint="A",upstream="emqx"} 0
 mqedge_upstream_retries_total{endpoint="B",upstream="emqx"} 1
@@ -74,7 +74,7 @@ func TestTheMetricFollowsTheCheckButNotDraining(t *testing.T) {
 		probes(asked, "A", 3)
 		c := balancer.NewCollector(func() []*balancer.Pool { return []*balancer.Pool{p} })
 		const want = `
-# HELP mqedge_upstream_endpoint_up 1 unless the endpoint is ejected for its failures or fails its check. Draining does not change it.
+# HELP mqedge_upstream_endpoint_up 0 while the endpoint is ejected or fails its health check, otherwise 1. Draining does not change the value.
 # TYPE mqedge_upstream_endpoint_up gauge
 mqedge_upstream_endpoint_up{endpoint="A",upstream="emqx"} 0
 mqedge_upstream_endpoint_up{endpoint="B",upstream="emqx"} 1

@@ -260,7 +260,7 @@ func (p *Pool) publish(o Options, members []member) []Change {
 	var reason string
 	switch {
 	case o.MaxFails == 0:
-		reason = "passive health was turned off"
+		reason = "passive health checking was turned off"
 	case s.single:
 		reason = "it is the only endpoint left"
 	default:

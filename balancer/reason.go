@@ -32,7 +32,7 @@ func (n *node) reason(s *snapshot, now time.Duration) string {
 	}
 	text := n.describeFailures(len(n.recent), s) + ", next try " + next
 	if !strings.Contains(n.cause, n.probe) {
-		text += ", the latest failed: " + n.probe
+		text += ", the last probe failed: " + n.probe
 	}
 	return text
 }

@@ -104,13 +104,13 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		reasons = append(reasons, probes.reason)
 	}
 	if between := time.Duration(n.between.Load()); between != 0 {
-		reasons = append(reasons, fmt.Sprintf("checked only every %v: too many endpoints for the interval", between.Round(time.Second)))
+		reasons = append(reasons, fmt.Sprintf("checked only every %v: there are too many endpoints for health.active.interval", between.Round(time.Second)))
 	}
 	if failures != "" {
 		reasons = append(reasons, failures)
 	}
 	if !ejected && time.Duration(n.silentUntil.Load()) > now {
-		reasons = append(reasons, "silent: it did not answer a connection, so other endpoints are preferred")
+		reasons = append(reasons, "silent: a connection attempt got no response, so other endpoints are preferred")
 	}
 	if rest := time.Duration(n.slowUntil.Load()) - now; rest > 0 && s.SlowStart.on() {
 		rest = max(rest.Round(time.Second), time.Second)

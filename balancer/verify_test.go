@@ -53,7 +53,7 @@ func TestTheReasonOfAnEjectedEndpointSaysWhatItsProbeFoundIfThatIsNew(t *testing
 		asked.answer("A", errors.New("no answer"))
 		asked.answer("B", errProbe)
 		for addr, want := range map[string]string{
-			"A": "connect failed: connection refused (3 of 3 within 10s), next try in 8s, the latest failed: no answer",
+			"A": "connect failed: connection refused (3 of 3 within 10s), next try in 8s, the last probe failed: no answer",
 			"B": "connect failed: connection refused (3 of 3 within 10s), next try in 8s",
 		} {
 			failAt(t, p, addr, 3, errProbe)
@@ -306,7 +306,7 @@ func TestOnChangeIsCalledOnceForEveryEjectionAndReturn(t *testing.T) {
 			"emqx A out: connect failed (2 of 2 within 10s), next try in 10s",
 			"emqx A back: a connection succeeded",
 			"emqx A out: connect failed (2 of 2 within 10s), next try in 10s",
-			"emqx A back: passive health was turned off",
+			"emqx A back: passive health checking was turned off",
 		}
 		if !slices.Equal(heard, want) {
 			t.Errorf("heard\n%q\nwant\n%q", heard, want)

@@ -28,7 +28,7 @@ func (e *EMQX) RunningNodes(ctx context.Context, addr string) (running int, err 
 				return err
 			}
 		}
-		return fmt.Errorf("answers GET %s without %s", path, runningMetric)
+		return fmt.Errorf("the response to GET %s does not contain the metric %s", path, runningMetric)
 	})
 	return running, err
 }

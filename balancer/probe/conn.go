@@ -117,7 +117,7 @@ func (c *conn) proxyHeader() ([]byte, error) {
 	h.Command = proxyproto.LOCAL
 	b, err := h.Format()
 	if err != nil {
-		return nil, fmt.Errorf("PROXY header of version %d: %w", version, err)
+		return nil, fmt.Errorf("cannot encode a PROXY v%d header: %w", version, err)
 	}
 	return b, nil
 }

@@ -92,7 +92,7 @@ func reasonCode(code byte) string {
 	case code == 0x00:
 		name = "normal disconnection" // in a CONNACK it is no failure
 	case code == 0x8e:
-		name += ", another edge probes with this client id"
+		name += ", because another edge probes with the same client id"
 	case strings.HasPrefix(name, "code "): // the specification has no name for it
 		return name
 	}

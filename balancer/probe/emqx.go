@@ -118,7 +118,7 @@ func judgeStatus(path string, r *http.Response) error {
 	case r.StatusCode != http.StatusOK:
 		return unexpected(path, r)
 	case !strings.Contains(text, "is running"): // EMQX 5.0.0 answers 200 in any state
-		return fmt.Errorf("answers GET %s without saying that it is running", path)
+		return fmt.Errorf("the response to GET %s does not say that EMQX is running", path)
 	}
 	return nil
 }

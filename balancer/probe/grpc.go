@@ -52,7 +52,7 @@ func (p GRPC) probe(ctx context.Context, addr string) error {
 		if serving == grpc_health_v1.HealthCheckResponse_SERVING || p.AnyStatus && serving != grpc_health_v1.HealthCheckResponse_NOT_SERVING {
 			return nil
 		}
-		return fmt.Errorf("grpc.health.v1 says %v", serving)
+		return fmt.Errorf("grpc.health.v1 reports %v", serving)
 	case codes.Unimplemented:
 		return nil
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:

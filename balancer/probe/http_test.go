@@ -208,7 +208,7 @@ func TestAStatusMustSayThatEMQXIsRunning(t *testing.T) {
 	addr := serve(t, node.ServeHTTP)
 	p := &probe.EMQX{Port: portOf(t, addr)}
 	node.set(noSuchAPI, says(200, "Node emqx@10.0.0.21 is stopped\nemqx is not_running"))
-	mustFail(t, p.Probe(within(t, patience), addr), "without saying that it is running")
+	mustFail(t, p.Probe(within(t, patience), addr), "does not say that EMQX is running")
 	node.set(noSuchAPI, noSuchAPI)
 	mustFail(t, p.Probe(within(t, patience), addr), "404 Not Found", "is this the port of EMQX's dashboard")
 }

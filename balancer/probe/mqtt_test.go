@@ -106,7 +106,7 @@ func TestCredentialsAreSent(t *testing.T) {
 		}
 	}
 	err := probe.MQTT{Password: strings.Repeat("x", 1<<16)}.Probe(within(t, patience), "127.0.0.1:1")
-	mustFail(t, err, "more than 65535 bytes")
+	mustFail(t, err, "exceeds the maximum of 65535 bytes")
 }
 
 func TestABrokerIsAliveWithAndWithoutProxyAndTLS(t *testing.T) {
@@ -203,9 +203,9 @@ func TestAFailureOfAnotherKindIsNoMismatch(t *testing.T) {
 		"garbage":         {func(c net.Conn) { readPacket(c); io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n"); silent(c) }, "looks like HTTP"},
 		"TLS":             {func(c net.Conn) { readPacket(c); c.Write([]byte{0x15, 3, 3, 0, 2, 2, 70}); silent(c) }, "looks like a TLS alert"},
 		"a long packet":   {answer(0x20, 0xff, 0xff, 0x7f), "larger than allowed: 2097155 bytes"},
-		"a wrong length":  {answer(0x20, 0xff, 0xff, 0xff, 0xff, 1), "more than four bytes"},
+		"a wrong length":  {answer(0x20, 0xff, 0xff, 0xff, 0xff, 1), "longer than four bytes"},
 		"cut short":       {func(c net.Conn) { readPacket(c); c.Write([]byte{0x20, 3, 0}) }, "no CONNACK: the endpoint closed the connection"},
-		"empty":           {answer(0x20, 0), "not a CONNACK: a length of 0 bytes"},
+		"empty":           {answer(0x20, 0), "not a CONNACK: its remaining length of 0 bytes is invalid"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -328,7 +328,7 @@ func TestWhatAConnackMeans(t *testing.T) {
 		{4, []byte{0x20, 2, 0, 3}, "answers CONNECT with 3 server unavailable", false},
 		{4, []byte{0x20, 2, 0, 4}, "", false},
 		{4, []byte{0x20, 2, 0, 5}, "", false},
-		{4, []byte{0x20, 3, 0, 0, 0}, "the endpoint's first packet is not a CONNACK: a length of 3 bytes", false},
+		{4, []byte{0x20, 3, 0, 0, 0}, "the endpoint's first packet is not a CONNACK: its remaining length of 3 bytes is invalid", false},
 	} {
 		err := probe.MQTT{Level: c.level}.Probe(within(t, patience), listen(t, answer(c.connack...)))
 		text := ""
@@ -361,7 +361,7 @@ func TestFailuresAfterCONNACK(t *testing.T) {
 		draining bool
 	}{
 		"evacuated":  {[]byte{0xe0, 2, 0x9c, 0}, true, "draining: ends the connection with DISCONNECT 0x9C use another server", true},
-		"taken over": {[]byte{0xe0, 2, 0x8e, 0}, true, "another edge probes with this client id", false},
+		"taken over": {[]byte{0xe0, 2, 0x8e, 0}, true, "another edge probes with the same client id", false},
 		"normal":     {[]byte{0xe0, 0}, true, "DISCONNECT 0x00", false},
 		"closed":     {nil, false, "no PINGRESP: the endpoint closed the connection", false},
 		"mute":       {nil, true, "no PINGRESP: i/o timeout", false},

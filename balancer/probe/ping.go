@@ -46,16 +46,16 @@ func (p Ping) probe(ctx context.Context, addr string) error {
 	defer c.hangUp()
 	c.allow(maxProbe)
 	if _, err := c.Write([]byte{mqtt.PingreqType, 0}); err != nil {
-		return missing("reaction to PINGREQ", err)
+		return missing("response to PINGREQ", err)
 	}
 	first := make([]byte, 1)
 	switch _, err := c.Read(first); {
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
 		return nil
 	case err != nil:
-		return missing("reaction to PINGREQ", err)
+		return missing("response to PINGREQ", err)
 	case first[0] != mqtt.PingrespType && first[0] != mqtt.DisconnectType:
-		return fmt.Errorf("answers PINGREQ with 0x%02X, is this an MQTT listener?", first[0])
+		return fmt.Errorf("answers PINGREQ with the unexpected byte 0x%02X: is this an MQTT listener?", first[0])
 	}
 	return nil
 }

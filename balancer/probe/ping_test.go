@@ -42,7 +42,7 @@ func TestANodeThatWaitsForItsClusterIsAliveAndAHungOneIsNot(t *testing.T) {
 			alive, hung := listen(t, waits), listen(t, hangs)
 			mustBeAlive(t, ping.Probe(within(t, patience), alive))
 			mustBeAlive(t, mqtt.Probe(within(t, patience), alive))
-			mustFail(t, ping.Probe(within(t, brief), hung), "no reaction to PINGREQ: i/o timeout")
+			mustFail(t, ping.Probe(within(t, brief), hung), "no response to PINGREQ: i/o timeout")
 			mustFail(t, mqtt.Probe(within(t, brief), hung), "no CONNACK: i/o timeout")
 		})
 	}
@@ -53,6 +53,6 @@ func TestAPingTellsABrokerFromWhatIsNone(t *testing.T) {
 	mustBeAlive(t, probe.Ping{}.Probe(within(t, patience), b.Addr()))
 	mustBeAlive(t, probe.Ping{}.Probe(within(t, patience), listen(t, func(c net.Conn) { readPacket(c); c.Write([]byte{0xd0, 0}) })))
 	web := listen(t, func(c net.Conn) { readPacket(c); io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n") })
-	mustFail(t, probe.Ping{}.Probe(within(t, patience), web), "answers PINGREQ with 0x48")
-	mustDetect(t, probe.Ping{}, listen(t, func(net.Conn) {}), "ends them at once")
+	mustFail(t, probe.Ping{}.Probe(within(t, patience), web), "answers PINGREQ with the unexpected byte 0x48")
+	mustDetect(t, probe.Ping{}, listen(t, func(net.Conn) {}), "closes them immediately")
 }

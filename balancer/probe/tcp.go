@@ -52,5 +52,5 @@ func (p TCP) prepare(c *conn) error {
 }
 
 func endsAtOnce(err error) error {
-	return fmt.Errorf("accepts connections and ends them at once, over its limits? %w", reason(err))
+	return fmt.Errorf("accepts connections but closes them immediately, possibly because it has reached a limit: %w", reason(err))
 }

@@ -42,7 +42,7 @@ func TestATCPProbeSendsNothingAndEndsWithFIN(t *testing.T) {
 }
 
 func TestATCPProbeFindsAnEndpointThatClosesAtOnce(t *testing.T) {
-	mustDetect(t, probe.TCP{}, listen(t, func(net.Conn) {}), "ends them at once", "the endpoint closed")
+	mustDetect(t, probe.TCP{}, listen(t, func(net.Conn) {}), "closes them immediately", "the endpoint closed")
 	mustDetect(t, probe.TCP{}, listen(t, reset), "reset by peer")
 	greets := listen(t, func(c net.Conn) { io.WriteString(c, "220 hello\r\n") })
 	mustBeAlive(t, probe.TCP{}.Probe(within(t, patience), greets))
