@@ -59,7 +59,7 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 			candidates = slices.DeleteFunc(slices.Clone(cas), func(ca *x509.Certificate) bool { return ca.Subject.String() != list.Issuer.String() })
 		}
 		if err := r.add(list, candidates); err != nil {
-			return nil, fmt.Errorf("%s %s, of %s: %w", f.name, list.at, list.Issuer, err)
+			return nil, fmt.Errorf("%s %s, issued by %s: %w", f.name, list.at, list.Issuer, err)
 		}
 	}
 	for _, s := range r.byIssuer {
@@ -106,7 +106,7 @@ func (f file) addCRLs(lists []*crl, der []byte, at string) ([]*crl, error) {
 	for len(der) > 0 {
 		list, rest, err := parseCRL(der)
 		if err != nil {
-			return nil, fmt.Errorf("%s %s cannot be parsed, %s: copy it again, or remove it", f.name, at, strings.TrimPrefix(err.Error(), "x509: "))
+			return nil, fmt.Errorf("%s %s cannot be parsed (%s): copy it again, or remove it", f.name, at, strings.TrimPrefix(err.Error(), "x509: "))
 		}
 		list.at = at
 		lists, der = append(lists, list), rest
@@ -236,7 +236,7 @@ func parseCRL(der []byte) (list *crl, rest []byte, err error) {
 
 // signer returns the CA that signed the list, among the CAs that have the name of its issuer.
 func (l *crl) signer(cas []*x509.Certificate) (*x509.Certificate, error) {
-	err := errors.New("the client CA file has no CA of this name: add that CA, or remove the list")
+	err := errors.New("the CRL's issuer is not in the client CA file: add that CA, or remove the CRL")
 	for _, ca := range cas {
 		if err = l.CheckSignatureFrom(ca); err == nil {
 			return ca, nil
@@ -244,7 +244,7 @@ func (l *crl) signer(cas []*x509.Certificate) (*x509.Certificate, error) {
 		if errors.As(err, &x509.ConstraintViolationError{}) {
 			err = errors.New("the CA's certificate does not allow it to sign CRLs (keyUsage lacks cRLSign)")
 		} else {
-			err = cmp.Or(CheckPublicKey(ca), fmt.Errorf("signature: %w", Explain(err)))
+			err = cmp.Or(CheckPublicKey(ca), fmt.Errorf("cannot verify the signature: %w", Explain(err)))
 		}
 	}
 	return nil, err
@@ -257,7 +257,7 @@ func (l *crl) checkExtensions() error {
 		switch id := extension.Id.String(); {
 		case !extension.Critical || id == "2.5.29.28":
 		case id == "2.5.29.27":
-			return errors.New("a delta CRL, which is not supported")
+			return errors.New("delta CRLs are not supported: use a complete CRL")
 		default:
 			return fmt.Errorf("critical extension %s is not supported", id)
 		}
@@ -283,7 +283,7 @@ func (l *crl) each(f func(serial []byte)) (int, error) {
 			return n, errMalformed
 		}
 		if extensions, _, ok := readTagged(after, tagSequence); ok && anyCritical(extensions.body) {
-			return n, errors.New("an entry with a critical extension (an indirect CRL?), which is not supported")
+			return n, errors.New("an entry has a critical extension, which is not supported (this may be an indirect CRL)")
 		}
 		f(decodeSerial(serial.body))
 	}

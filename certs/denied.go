@@ -26,10 +26,10 @@ type account struct{ uid, gid int }
 func denied(path string, info fs.FileInfo, process account) string {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return "let mqedge's user read it"
+		return "give mqedge's user permission to read it"
 	}
 	if info.Mode().Perm() == 0 && (path == "/root" || path == "/home") {
-		return "the unit's ProtectHome= hides " + path + ": move the file to /etc/mqedge"
+		return "ProtectHome= in the systemd unit hides " + path + ": move the file to /etc/mqedge"
 	}
 	owner := account{int(stat.Uid), int(stat.Gid)}
 	return fmt.Sprintf("%s belongs to %s:%s with mode %04o and mqedge runs as %s: %s",
@@ -59,7 +59,7 @@ func permit(path string, mode fs.FileMode, owner, process account) string {
 	case process.uid == imageUser && shared:
 		return fmt.Sprintf("start the container with --group-add %d", owner.gid)
 	case process.uid == imageUser:
-		return fmt.Sprintf("start the container with --user %d, or run on the host, with its path: %s", owner.uid, share(strconv.Itoa(process.gid)))
+		return fmt.Sprintf("start the container with --user %d, or run this on the host, using the host's path: %s", owner.uid, share(strconv.Itoa(process.gid)))
 	case dynamic && shared:
 		return join(groupName(owner.gid))
 	case dynamic:

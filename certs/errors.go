@@ -10,7 +10,7 @@ var ErrRevoked = errors.New("client certificate revoked")
 var ErrNoCertificate = errors.New("there is no certificate yet")
 
 // ErrNoAnswer is the handshake error for an authority that asks for a name without a challenge.
-var ErrNoAnswer = errors.New("an authority asks for the answer to a challenge, and there is none: another edge may have ordered the certificate without sharing it")
+var ErrNoAnswer = errors.New("a CA is validating a challenge that this edge does not know: another edge may have ordered the certificate without sharing the challenge")
 
 // ErrOrder is wrapped by the error of [KeyPair.Load] if the key belongs to a later certificate of the chain.
-var ErrOrder = errors.New("put the certificate of the key first, then those of its CAs")
+var ErrOrder = errors.New("put the server's or client's own certificate first, followed by the CA certificates")

@@ -73,16 +73,16 @@ func remedyForSuites(offered []string) string {
 	}
 	switch {
 	case among(tls.CipherSuites()):
-		return "it needs another certificate, RSA or ECDSA, or supports no signature newer than SHA-1 or no elliptic curve of Go: " +
-			"tls.legacy adds cipher suites that need neither, but an RSA certificate"
+		return "the client needs another type of certificate (RSA or ECDSA), supports only SHA-1 signatures, or supports none of Go's elliptic curves: " +
+			"tls.legacy adds cipher suites that need neither signatures nor curves, but they require an RSA certificate"
 	case among(tls.InsecureCipherSuites()):
-		return "tls.legacy adds older ones, most of which need an RSA certificate, and tls.cipher_suites any by its name"
+		return "the client offers only outdated cipher suites: enable tls.legacy, or list one of them in tls.cipher_suites; most of them need an RSA certificate"
 	case within(pskSuites):
 		return "the client uses a pre-shared key (TLS-PSK), which Go does not support: give it a certificate, or " + remedyPassThrough
 	case within(ccmSuites):
 		return "the client uses AES-CCM, which Go does not support: enable AES-GCM in it, or " + remedyPassThrough
 	}
-	return "Go supports none of these, such as those with DHE key exchange: keep nginx or HAProxy for this client"
+	return "Go supports none of the client's cipher suites (for example, none with DHE key exchange): keep nginx or HAProxy for this client"
 }
 
 // Ranges of cipher suites in IANA's registry.
@@ -95,8 +95,8 @@ var (
 )
 
 // RemedyNoCertificate lists why a client that has a certificate may not send it.
-const RemedyNoCertificate = "install a certificate in the client. If it has one, its TLS library has withheld it because Go does not support it: " +
-	"issue it again for an RSA key (not RSA-PSS or DSA) or a key on P-256, P-384 or P-521 (with a named curve and uncompressed points), and not with MD5"
+const RemedyNoCertificate = "install a certificate in the client. If it has one, its TLS library did not send it because Go does not support that type: " +
+	"issue it again for an RSA key (not RSA-PSS or DSA) or a key on P-256, P-384 or P-521 (with a named curve and uncompressed points), and do not sign it with MD5"
 
 const (
 	remedyPassThrough = "pass its TLS through to EMQX on a listener with protocol: tcp and without tls"
@@ -104,12 +104,12 @@ const (
 		"and issue the certificate again for it"
 	remedyHardwareName = "the critical subject alternative name has only a hardware name or another uncommon kind of name: tls.legacy accepts it"
 	remedySHA1         = "tls.legacy accepts SHA-1 if the CA is in the configured file"
-	remedySignature    = "the client may only support SHA-1: tls.legacy serves it by RSA key exchange, which needs an RSA certificate"
+	remedySignature    = "the client may only support SHA-1: tls.legacy serves such clients with RSA key exchange, which needs an RSA certificate"
 )
 
 var remedies = []struct{ part, remedy string }{
 	{"tls: error decoding message", // the alert that crypto/tls sends
-		"Go cannot read what the client sent. Usually its server name ends with a dot, or is empty, which Go does not support: configure it without the dot"},
+		"Go cannot parse the client's handshake message. Usually the server name (SNI) is empty or ends with a dot, which Go does not support: configure the name in the client without the dot"},
 	{"invalid PrintableString", "Go does not support a PrintableString with characters such as _ or @: issue the certificate again with UTF8String"},
 	{"invalid ECDSA parameters",
 		"Go does not support explicit curve parameters: convert the key with " + convertECKey("KEY") + ", and issue the certificate again for KEY.new, " +
@@ -118,15 +118,15 @@ var remedies = []struct{ part, remedy string }{
 		"Go does not support compressed points: convert the key with " + convertECKey("KEY") + ", and issue the certificate again for KEY.new"},
 	{errPSSKey.Error(), remedyPSSKey},
 	{"unsupported public key of type <nil>", "Go supports RSA, ECDSA and Ed25519 keys, but not RSA-PSS or Ed448: issue the certificate again for a supported key"},
-	{"algorithm unimplemented", "Go does not support the algorithm of the signature. For RSA-PSS, sign again with -sigopt rsa_pss_saltlen:-1, or without PSS"},
+	{"algorithm unimplemented", "Go does not support the signature algorithm. For RSA-PSS, sign again with -sigopt rsa_pss_saltlen:-1, or without PSS"},
 	{"local error: tls: missing extension", "the client may use only a pre-shared key (TLS-PSK), which Go does not support: give it a certificate, or " + remedyPassThrough},
 	{"unsupported elliptic curve", "Go supports P-256, P-384 and P-521: issue the certificate again with one of them"},
-	{"-bit keys are insecure", "Go supports RSA keys from 1024 bits: issue the certificate again with a longer one"},
+	{"-bit keys are insecure", "Go supports only RSA keys of at least 1024 bits: issue the certificate again with a longer key"},
 	{"insecure algorithm SHA1", remedySHA1},
 	{"insecure algorithm ECDSA-SHA1", remedySHA1},
 	{"insecure algorithm MD5", "Go does not support MD5: issue the certificate again"},
 	{"negative serial number", "tls.legacy accepts it"},
-	{"relies on legacy Common Name", "write the name in tls.server_name to accept it"},
+	{"relies on legacy Common Name", "set tls.server_name to the certificate's common name to accept it"},
 	{"missing signature_algorithms from TLS 1.2 peer", remedySignature},
 	{"peer doesn't support any of the certificate's signature algorithms", remedySignature},
 	{"client didn't provide a certificate", RemedyNoCertificate},

@@ -39,18 +39,18 @@ func (f file) certificates() ([]*x509.Certificate, error) {
 			cert, err := x509.ParseCertificate(b.Bytes)
 			if err != nil {
 				remedy := cmp.Or(Remedy(err), "copy it again, or remove it")
-				return nil, fmt.Errorf("%s %v cannot be parsed, %s: %s", f.name, b.at, strings.TrimPrefix(err.Error(), "x509: "), remedy)
+				return nil, fmt.Errorf("%s %v cannot be parsed (%s): %s", f.name, b.at, strings.TrimPrefix(err.Error(), "x509: "), remedy)
 			}
 			certs, places = append(certs, cert), append(places, b.at)
 		case "TRUSTED CERTIFICATE":
-			return nil, fmt.Errorf("%s %v is in a format of OpenSSL alone: openssl x509 -in %s makes a CERTIFICATE of it", f.name, b.at, f.name)
+			return nil, fmt.Errorf("%s %v is in a format that only OpenSSL reads: convert it to a CERTIFICATE block with openssl x509 -in %s", f.name, b.at, f.name)
 		}
 	}
 	if len(certs) == 0 {
 		return nil, f.without(certificate, blocks)
 	}
 	if i := damaged(certs); i >= 0 {
-		return nil, fmt.Errorf("%s %v or the one of its CA is damaged, the signature is wrong: copy both again", f.name, places[i])
+		return nil, fmt.Errorf("%s %v has an invalid signature, so it or its CA's certificate is damaged: copy both again", f.name, places[i])
 	}
 	return certs, nil
 }
@@ -77,7 +77,7 @@ func (f file) privateKey() (*pem.Block, error) {
 	for _, b := range blocks {
 		switch {
 		case b.Type == "ENCRYPTED PRIVATE KEY" || b.Headers["DEK-Info"] != "":
-			return nil, fmt.Errorf("%s is encrypted, and nobody is there to type its passphrase: openssl pkey -in %s -out %s.new",
+			return nil, fmt.Errorf("%s is encrypted, and mqedge cannot ask for a passphrase: decrypt it with openssl pkey -in %s -out %s.new",
 				f.name, f.name, f.name)
 		case strings.HasSuffix(b.Type, "PRIVATE KEY"):
 			return b.Block, f.checkKeyForm(b.Bytes)
@@ -91,10 +91,10 @@ func (p KeyPair) Load() (*tls.Certificate, error) {
 	cert, key := file{"the certificate in memory", p.CertPEM}, file{"the key in memory", p.KeyPEM}
 	if p.CertFile != "" || p.KeyFile != "" {
 		if p.CertFile == "" {
-			return nil, fmt.Errorf("key %s: no certificate file is given with it: add one", p.KeyFile)
+			return nil, fmt.Errorf("key %s has no certificate file: add one", p.KeyFile)
 		}
 		if p.KeyFile == "" {
-			return nil, fmt.Errorf("certificate %s: no key file is given with it: add one", p.CertFile)
+			return nil, fmt.Errorf("certificate %s has no key file: add one", p.CertFile)
 		}
 		var err error
 		if cert, err = readFile(p.CertFile); err != nil {
@@ -118,12 +118,12 @@ func (p KeyPair) Load() (*tls.Certificate, error) {
 	}
 	for i := range chain[1:] {
 		if _, err := joinPair(chain[i+1:], private); err == nil {
-			return nil, fmt.Errorf("%s begins with the certificate of %q, and %s is the key of number %d: %w",
+			return nil, fmt.Errorf("%s begins with the certificate of %q, but %s is the key of certificate number %d in that file: %w",
 				cert.name, chain[0].Subject, key.name, i+2, ErrOrder)
 		}
 	}
 	if strings.Contains(err.Error(), "does not match") {
-		return nil, fmt.Errorf("%s is not the key of %s: name the two files that belong together", key.name, cert.name)
+		return nil, fmt.Errorf("%s is not the key of %s: configure a certificate and a key that belong together", key.name, cert.name)
 	}
 	return nil, fmt.Errorf("%s cannot be used with %s: %s", key.name, cert.name, strings.TrimPrefix(err.Error(), "tls: "))
 }

@@ -27,7 +27,7 @@ func (k kind) String() string {
 func (f file) checkUTF16() error {
 	start := string(f.data[:min(len(f.data), 4)])
 	if strings.HasPrefix(start, "\xff\xfe") || strings.HasPrefix(start, "\xfe\xff") || start == "-\x00-\x00" || start == "\x00-\x00-" {
-		return fmt.Errorf("%s is UTF-16 text: iconv -f UTF-16 -t UTF-8 %s > %s.new", f.name, f.name, f.name)
+		return fmt.Errorf("%s is UTF-16 text: convert it with iconv -f UTF-16 -t UTF-8 %s > %s.new", f.name, f.name, f.name)
 	}
 	return nil
 }
@@ -42,22 +42,22 @@ func (f file) checkText() error {
 	case zero < 0:
 		return nil
 	case !bytes.Contains(f.data, []byte(pemBegin)):
-		return fmt.Errorf("%s is binary, and of no kind that mqedge knows: write the file in PEM", f.name)
+		return fmt.Errorf("%s is a binary file in an unknown format: convert it to PEM", f.name)
 	}
-	return fmt.Errorf("%s line %d: binary data, or UTF-16 text as PowerShell's >> appends it: write the file again, in PEM alone",
+	return fmt.Errorf("%s line %d contains binary data or UTF-16 text (which PowerShell's >> appends): recreate the file with only PEM text",
 		f.name, bytes.Count(f.data[:zero], []byte("\n"))+1)
 }
 
 // without returns the error for a file without a block of the required kind, though it may contain others.
 func (f file) without(want kind, others []block) error {
 	if len(bytes.TrimSpace(f.data)) == 0 {
-		return fmt.Errorf("%s is empty: it needs a %v in PEM", f.name, want)
+		return fmt.Errorf("%s is empty: it must contain a %v in PEM format", f.name, want)
 	}
 	if len(others) == 0 {
 		begin := [...]string{"-----BEGIN CERTIFICATE-----", "-----BEGIN PRIVATE KEY-----", "-----BEGIN X509 CRL-----, or DER"}[want]
-		return fmt.Errorf("%s holds no %v: it needs %s", f.name, want, begin)
+		return fmt.Errorf("%s contains no %v: expected %s", f.name, want, begin)
 	}
-	is, remedy := fmt.Sprintf("%q", others[0].Type), "name the file that holds one"
+	is, remedy := fmt.Sprintf("%q", others[0].Type), "configure a file that contains one"
 	switch label := others[0].Type; {
 	case label == "CERTIFICATE":
 		is = "a certificate"
@@ -66,11 +66,11 @@ func (f file) without(want kind, others []block) error {
 	case label == "X509 CRL":
 		is = "a CRL"
 	case label == "CERTIFICATE REQUEST":
-		is, remedy = "a certificate request", "send it to the CA, and name the file that comes back"
+		is, remedy = "a certificate request", "send it to the CA, and configure the certificate that the CA returns"
 	case (label == "PKCS7" || label == "CMS") && want != privateKey:
-		is, remedy = "PKCS#7", fmt.Sprintf("openssl pkcs7 -print_certs -in %s -out %s.pem", f.name, f.name)
+		is, remedy = "PKCS#7", fmt.Sprintf("convert it with openssl pkcs7 -print_certs -in %s -out %s.pem", f.name, f.name)
 	}
-	return fmt.Errorf("%s holds %s and no %v: %s", f.name, is, want, remedy)
+	return fmt.Errorf("%s contains %s but no %v: %s", f.name, is, want, remedy)
 }
 
 // binary returns an error for a file in a known binary format, with the command that converts it to PEM. Only a CRL may be DER.
@@ -81,7 +81,7 @@ func (f file) binary(want kind) error {
 	is, command, suffix := "", "", ".pem"
 	switch holds, known := kindOfDER(f.data); {
 	case known && holds != want:
-		return fmt.Errorf("%s is a %v in DER and no %v: name the file that holds one", f.name, holds, want)
+		return fmt.Errorf("%s is a %v in DER, not a %v: configure a file that contains one", f.name, holds, want)
 	case known && want == revocationList:
 		return nil // which may be DER
 	case known:
@@ -96,7 +96,7 @@ func (f file) binary(want kind) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%s is %s, and has to be PEM: openssl %s -in %s -out %s%s", f.name, is, command, f.name, f.name, suffix)
+	return fmt.Errorf("%s is %s, but must be PEM: convert it with openssl %s -in %s -out %s%s", f.name, is, command, f.name, f.name, suffix)
 }
 
 func kindOfDER(der []byte) (k kind, known bool) {

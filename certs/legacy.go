@@ -8,7 +8,7 @@ import (
 )
 
 // errFIPS is the reason why a store with exceptions does not open.
-var errFIPS = errors.New("FIPS mode excludes legacy algorithms and expired certificates: remove legacy and client_expiry_grace, or GODEBUG=fips140")
+var errFIPS = errors.New("FIPS mode does not allow legacy algorithms or expired certificates: remove legacy and client_expiry_grace, or remove fips140 from GODEBUG")
 
 const legacyException = "legacy algorithms and certificates"
 

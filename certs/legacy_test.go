@@ -353,8 +353,8 @@ func TestTheRemedyDependsOnTheCipherSuitesOfTheClient(t *testing.T) {
 	ecdsa := issue(t, testcert.NewCA(t), ca.Leaf{DNSNames: []string{"edge.example"}})
 	server := open(t, Options{Certificates: []KeyPair{ecdsa}}, nil)
 	for want, suite := range map[string]uint16{
-		"it needs another certificate": tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
-		"tls.legacy adds older ones":   tls.TLS_RSA_WITH_AES_128_CBC_SHA,
+		"the client needs another type of certificate": tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+		"outdated cipher suites: enable tls.legacy":    tls.TLS_RSA_WITH_AES_128_CBC_SHA,
 	} {
 		c := connect(t, server.ServerConfig(), &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{suite}})
 		if err := Explain(c.serverErr); err == nil || !strings.Contains(err.Error(), want) {
@@ -362,11 +362,11 @@ func TestTheRemedyDependsOnTheCipherSuitesOfTheClient(t *testing.T) {
 		}
 	}
 	tooNew := errors.New("tls: no cipher suite supported by both client and server; client offered: [1302 1303 1301 2f ff]") // with max_version 1.2
-	if err := Explain(tooNew); !strings.Contains(err.Error(), "tls.legacy adds older ones") {
+	if err := Explain(tooNew); !strings.Contains(err.Error(), "outdated cipher suites: enable tls.legacy") {
 		t.Error(err)
 	}
 	dhe := errors.New("tls: no cipher suite supported by both client and server; client offered: [33 ff]") // Go has no client for it
-	if err := Explain(dhe); !strings.Contains(err.Error(), "Go supports none of these") {
+	if err := Explain(dhe); !strings.Contains(err.Error(), "Go supports none of the client's cipher suites") {
 		t.Error(err)
 	}
 }

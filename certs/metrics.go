@@ -9,9 +9,9 @@ import (
 
 var (
 	expiryDesc = prometheus.NewDesc("mqedge_certificate_expiry_seconds",
-		"Time until a certificate in use expires; negative when it has.", []string{"certificate"}, nil)
+		"Time until a certificate in use expires. Negative once it has expired.", []string{"certificate"}, nil)
 	staleDesc = prometheus.NewDesc("mqedge_certificate_reload_failed",
-		"1 while changed TLS files of a listener or upstream cannot be used, so that the old ones are.", []string{"kind", "name"}, nil)
+		"1 while the changed TLS files of a listener or upstream cannot be loaded. The previous files stay in use.", []string{"kind", "name"}, nil)
 )
 
 type collector struct {

@@ -20,7 +20,7 @@ func TestACertificateOfSeveralListenersIsExportedOnce(t *testing.T) {
 		t.Errorf("%d certificates are exported, want the file and the one in memory", n)
 	}
 	want := `
-# HELP mqedge_certificate_reload_failed 1 while changed TLS files of a listener or upstream cannot be used, so that the old ones are.
+# HELP mqedge_certificate_reload_failed 1 while the changed TLS files of a listener or upstream cannot be loaded. The previous files stay in use.
 # TYPE mqedge_certificate_reload_failed gauge
 mqedge_certificate_reload_failed{kind="listener",name="a"} 0
 mqedge_certificate_reload_failed{kind="listener",name="b"} 1

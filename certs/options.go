@@ -91,14 +91,14 @@ func (o Options) check() error {
 		return fmt.Errorf("client authentication %d does not exist: use none, request or require", o.ClientAuth)
 	}
 	if o.ClientAuth != None && o.ClientCAFile == "" {
-		return fmt.Errorf("client certificates are asked for but no client CA file is given: add the file of CAs that issue them")
+		return fmt.Errorf("client certificates are requested, but no client CA file is configured: add a file with the CAs that issue them")
 	}
 	if o.ClientCRLFile != "" && o.ClientCAFile == "" {
-		return fmt.Errorf("client CRL %s: no client CA file is given to check its signature with: add one", o.ClientCRLFile)
+		return fmt.Errorf("client CRL %s: its signature cannot be verified without a client CA file: add one", o.ClientCRLFile)
 	}
 	lowest := cmp.Or(o.MinVersion, tls.VersionTLS12)
 	if o.MaxVersion != 0 && o.MaxVersion < lowest {
-		return fmt.Errorf("the highest version %s is below the lowest, %s: raise the one or lower the other",
+		return fmt.Errorf("the maximum version %s is below the minimum version %s: raise the maximum or lower the minimum",
 			tls.VersionName(o.MaxVersion), tls.VersionName(lowest))
 	}
 	return checkFIPS(o.Legacy || o.ExpiryGrace > 0)

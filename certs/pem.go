@@ -105,21 +105,21 @@ func (r *blockReader) block(at place) (block, error) {
 		case kind == brokenMarker:
 			return block{}, r.brokenMarker(at.number)
 		case kind == beginMarker:
-			return block{}, fmt.Errorf("%s %v has no -----END line before the next block begins in line %d: copy it again", r.name, at, r.line)
+			return block{}, fmt.Errorf("%s %v has no -----END line before the next block begins on line %d: copy it again", r.name, at, r.line)
 		case label != at.label:
-			return block{}, fmt.Errorf("%s %v ends as %s in line %d: copy it again", r.name, at, label, r.line)
+			return block{}, fmt.Errorf("%s %v ends with the wrong label %s on line %d: copy it again", r.name, at, label, r.line)
 		}
 		decoded, _ := pem.Decode(r.data[begin : r.start+len(r.text)])
 		switch {
 		case decoded == nil:
-			return block{}, fmt.Errorf("%s %v is damaged, it is not valid base64: copy it again", r.name, at)
+			return block{}, fmt.Errorf("%s %v is not valid base64: copy it again", r.name, at)
 		case len(decoded.Bytes) == 0:
 			return block{}, fmt.Errorf("%s %v is empty: copy it again, or remove it", r.name, at)
 		}
 		decoded.Type = usualLabel(decoded.Type)
 		return block{decoded, at}, nil
 	}
-	return block{}, fmt.Errorf("%s %v has no -----END line, the file was cut short: copy it again", r.name, at)
+	return block{}, fmt.Errorf("%s %v has no -----END line, so the file is truncated: copy it again", r.name, at)
 }
 
 // usualLabel replaces the labels that RFC 7468 calls historical.
@@ -180,13 +180,13 @@ func (r *blockReader) brokenMarker(number int) error {
 	case len(found) == 0:
 		return fmt.Errorf("%s: the -----BEGIN or -----END line of block %d is damaged: copy the file again", at, number)
 	case bytes.ContainsRune(r.text, '\r'):
-		return fmt.Errorf(`%s: its lines end with a carriage return alone: tr '\r' '\n' < %s > %s.new`, at, r.name, r.name)
+		return fmt.Errorf(`%s: the lines end with a carriage return instead of a line feed: convert the file with tr '\r' '\n' < %s > %s.new`, at, r.name, r.name)
 	case bytes.HasPrefix(r.text, []byte(byteOrderMark+pemDashes)):
-		return fmt.Errorf(`%s: a byte order mark stands before block %d: sed -i 's/^\xEF\xBB\xBF//' %s`, at, number, r.name)
+		return fmt.Errorf(`%s: there is a byte order mark before block %d: remove it with sed -i 's/^\xEF\xBB\xBF//' %s`, at, number, r.name)
 	case len(found) == 2 && bytes.Contains(r.text, slices.Concat(found[0], found[1])):
-		return fmt.Errorf("%s: blocks %d and %d are joined in one line: put a line break before %s", at, number, number+1, found[1])
+		return fmt.Errorf("%s: blocks %d and %d are joined on one line: put a line break before %s", at, number, number+1, found[1])
 	default:
-		return fmt.Errorf("%s: %s of block %d does not stand in a line of its own: put a line break before and after it", at, found[0], number)
+		return fmt.Errorf("%s: %s of block %d is not on a line of its own: put a line break before and after it", at, found[0], number)
 	}
 }
 

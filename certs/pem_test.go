@@ -133,24 +133,24 @@ func TestADamagedBlockIsNamedWithItsLineAndTheRemedy(t *testing.T) {
 	secondLine := strings.SplitAfter(two, "\n")[1]
 	swap := func(old, new string) string { return one + strings.Replace(two, old, new, 1) }
 	for name, test := range map[string]struct{ text, want string }{
-		"joined":              {strings.TrimSpace(one) + two, fmt.Sprintf("line %d: blocks 1 and 2 are joined in one line: put a line break before -----BEGIN CERTIFICATE-----", lines)},
-		"cut off":             {one + two[:200], "line %d: block 2 (CERTIFICATE) has no -----END line, the file was cut short: copy it again"},
+		"joined":              {strings.TrimSpace(one) + two, fmt.Sprintf("line %d: blocks 1 and 2 are joined on one line: put a line break before -----BEGIN CERTIFICATE-----", lines)},
+		"cut off":             {one + two[:200], "line %d: block 2 (CERTIFICATE) has no -----END line, so the file is truncated: copy it again"},
 		"cut in the marker":   {one + two[:20], "line %d: the -----BEGIN or -----END line of block 2 is damaged: copy the file again"},
-		"no end":              {swap("-----END CERTIFICATE-----\n", "") + one, "line %d: block 2 (CERTIFICATE) has no -----END line before the next block begins in line "},
-		"another end":         {swap("END CERTIFICATE", "END X509 CRL"), "line %d: block 2 (CERTIFICATE) ends as X509 CRL in line "},
+		"no end":              {swap("-----END CERTIFICATE-----\n", "") + one, "line %d: block 2 (CERTIFICATE) has no -----END line before the next block begins on line "},
+		"another end":         {swap("END CERTIFICATE", "END X509 CRL"), "line %d: block 2 (CERTIFICATE) ends with the wrong label X509 CRL on line "},
 		"no begin":            {swap("-----BEGIN CERTIFICATE-----\n", ""), "line %d: a block without its -----BEGIN line: copy the file again"},
 		"lower case":          {strings.ReplaceAll(one+two, "CERTIFICATE", "certificate"), "line %d: the -----BEGIN or -----END line of block 2 is damaged"},
 		"a space too many":    {strings.ReplaceAll(one+two, "CERTIFICATE", "CERTIFICATE "), "line %d: the -----BEGIN or -----END line of block 2 is damaged"},
 		"only an end":         {one + "-----END CERTIFICATE-----", "line %d: -----END CERTIFICATE----- without its -----BEGIN line: copy the file again"},
-		"not base64":          {swap(secondLine, "?"+secondLine), "line %d: block 2 (CERTIFICATE) is damaged, it is not valid base64: copy it again"},
+		"not base64":          {swap(secondLine, "?"+secondLine), "line %d: block 2 (CERTIFICATE) is not valid base64: copy it again"},
 		"empty":               {one + "-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n", "line %d: block 2 (CERTIFICATE) is empty: copy it again, or remove it"},
-		"indented":            {one + "  " + two, "line %d: -----BEGIN CERTIFICATE----- of block 2 does not stand in a line of its own"},
-		"without line breaks": {one + strings.ReplaceAll(two, "\n", " "), "line %d: -----BEGIN CERTIFICATE----- of block 2 does not stand in a line of its own"},
-		"byte order mark":     {one + byteOrderMark + two, `line %d: a byte order mark stands before block 2: sed -i 's/^\xEF\xBB\xBF//' f`},
-		"carriage returns":    {one + strings.ReplaceAll(two, "\n", "\r"), `line %d: its lines end with a carriage return alone: tr '\r' '\n' < f > f.new`},
+		"indented":            {one + "  " + two, "line %d: -----BEGIN CERTIFICATE----- of block 2 is not on a line of its own"},
+		"without line breaks": {one + strings.ReplaceAll(two, "\n", " "), "line %d: -----BEGIN CERTIFICATE----- of block 2 is not on a line of its own"},
+		"byte order mark":     {one + byteOrderMark + two, `line %d: there is a byte order mark before block 2: remove it with sed -i 's/^\xEF\xBB\xBF//' f`},
+		"carriage returns":    {one + strings.ReplaceAll(two, "\n", "\r"), `line %d: the lines end with a carriage return instead of a line feed: convert the file with tr '\r' '\n' < f > f.new`},
 		"word processor":      {one + strings.ReplaceAll(two, "--", "–"), ": a block without its -----BEGIN line: copy the file again"},
-		"appended as UTF-16":  {one + string(inUTF16(two)), "line %d: binary data, or UTF-16 text as PowerShell's >> appends it: write the file again, in PEM alone"},
-		"appended as DER":     {one + string(authority.Cert.Raw), ": binary data, or UTF-16 text as PowerShell's >> appends it: write the file again, in PEM alone"},
+		"appended as UTF-16":  {one + string(inUTF16(two)), "line %d contains binary data or UTF-16 text (which PowerShell's >> appends): recreate the file with only PEM text"},
+		"appended as DER":     {one + string(authority.Cert.Raw), " contains binary data or UTF-16 text (which PowerShell's >> appends): recreate the file with only PEM text"},
 	} {
 		_, err := file{"f", []byte(test.text)}.blocks()
 		if err == nil || !strings.Contains(err.Error(), strings.Replace(test.want, "%d", fmt.Sprint(lines+1), 1)) {
@@ -179,27 +179,27 @@ func TestAFileOfAnotherKindIsNamedWithTheCommandThatConvertsIt(t *testing.T) {
 		as   kind
 		want string
 	}{
-		{der(pair.CertPEM), certificate, "f is a certificate in DER, and has to be PEM: openssl x509 -inform DER -in f -out f.pem"},
-		{der(pair.KeyPEM), privateKey, "f is a private key in DER, and has to be PEM: openssl pkey -inform DER -in f -out f.pem"},
-		{der(pair.KeyPEM), certificate, "f is a private key in DER and no certificate: name the file that holds one"},
-		{der(crl), certificate, "f is a CRL in DER and no certificate: name the file that holds one"},
-		{der(pair.CertPEM), revocationList, "f is a certificate in DER and no CRL: name the file that holds one"},
-		{[]byte("\x30\x07\x02\x01\x03\x30\x02\x05\x00"), certificate, "f is a PKCS#12 file, and has to be PEM: openssl pkcs12 -nokeys -in f -out f.cert.pem"},
-		{[]byte("\x30\x07\x02\x01\x03\x30\x02\x05\x00"), privateKey, "f is a PKCS#12 file, and has to be PEM: openssl pkcs12 -nocerts -nodes -in f -out f.key.pem"},
-		{[]byte("\x30\x0d\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02\x05\x00"), certificate, "f is PKCS#7 in DER, and has to be PEM: openssl pkcs7 -inform DER -print_certs -in f -out f.pem"},
-		{block("PKCS7"), certificate, "f holds PKCS#7 and no certificate: openssl pkcs7 -print_certs -in f -out f.pem"},
-		{block("CERTIFICATE REQUEST"), certificate, "f holds a certificate request and no certificate: send it to the CA"},
-		{block("TRUSTED CERTIFICATE"), certificate, "f line 1: block 1 (TRUSTED CERTIFICATE) is in a format of OpenSSL alone: openssl x509 -in f"},
-		{pair.CertPEM, privateKey, "f holds a certificate and no private key: name the file that holds one"},
-		{pair.KeyPEM, certificate, "f holds a private key and no certificate: name the file that holds one"},
-		{pair.KeyPEM, revocationList, "f holds a private key and no CRL: name the file that holds one"},
-		{block("ENCRYPTED PRIVATE KEY"), privateKey, "f is encrypted, and nobody is there to type its passphrase: openssl pkey -in f -out f.new"},
-		{inUTF16(string(pair.CertPEM)), certificate, "f is UTF-16 text: iconv -f UTF-16 -t UTF-8 f > f.new"},
-		{inUTF16(string(pair.CertPEM))[2:], certificate, "f is UTF-16 text: iconv"},
-		{[]byte(" \n"), certificate, "f is empty: it needs a certificate in PEM"},
-		{nil, revocationList, "f is empty: it needs a CRL in PEM"},
-		{der(crl)[:100], revocationList, "f (DER) cannot be parsed, malformed: copy it again"},
-		{slices.Concat(der(crl), crl), revocationList, ": binary data"},
+		{der(pair.CertPEM), certificate, "f is a certificate in DER, but must be PEM: convert it with openssl x509 -inform DER -in f -out f.pem"},
+		{der(pair.KeyPEM), privateKey, "f is a private key in DER, but must be PEM: convert it with openssl pkey -inform DER -in f -out f.pem"},
+		{der(pair.KeyPEM), certificate, "f is a private key in DER, not a certificate: configure a file that contains one"},
+		{der(crl), certificate, "f is a CRL in DER, not a certificate: configure a file that contains one"},
+		{der(pair.CertPEM), revocationList, "f is a certificate in DER, not a CRL: configure a file that contains one"},
+		{[]byte("\x30\x07\x02\x01\x03\x30\x02\x05\x00"), certificate, "f is a PKCS#12 file, but must be PEM: convert it with openssl pkcs12 -nokeys -in f -out f.cert.pem"},
+		{[]byte("\x30\x07\x02\x01\x03\x30\x02\x05\x00"), privateKey, "f is a PKCS#12 file, but must be PEM: convert it with openssl pkcs12 -nocerts -nodes -in f -out f.key.pem"},
+		{[]byte("\x30\x0d\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02\x05\x00"), certificate, "f is PKCS#7 in DER, but must be PEM: convert it with openssl pkcs7 -inform DER -print_certs -in f -out f.pem"},
+		{block("PKCS7"), certificate, "f contains PKCS#7 but no certificate: convert it with openssl pkcs7 -print_certs -in f -out f.pem"},
+		{block("CERTIFICATE REQUEST"), certificate, "f contains a certificate request but no certificate: send it to the CA"},
+		{block("TRUSTED CERTIFICATE"), certificate, "f line 1: block 1 (TRUSTED CERTIFICATE) is in a format that only OpenSSL reads: convert it to a CERTIFICATE block with openssl x509 -in f"},
+		{pair.CertPEM, privateKey, "f contains a certificate but no private key: configure a file that contains one"},
+		{pair.KeyPEM, certificate, "f contains a private key but no certificate: configure a file that contains one"},
+		{pair.KeyPEM, revocationList, "f contains a private key but no CRL: configure a file that contains one"},
+		{block("ENCRYPTED PRIVATE KEY"), privateKey, "f is encrypted, and mqedge cannot ask for a passphrase: decrypt it with openssl pkey -in f -out f.new"},
+		{inUTF16(string(pair.CertPEM)), certificate, "f is UTF-16 text: convert it with iconv -f UTF-16 -t UTF-8 f > f.new"},
+		{inUTF16(string(pair.CertPEM))[2:], certificate, "f is UTF-16 text: convert it with iconv"},
+		{[]byte(" \n"), certificate, "f is empty: it must contain a certificate in PEM format"},
+		{nil, revocationList, "f is empty: it must contain a CRL in PEM format"},
+		{der(crl)[:100], revocationList, "f (DER) cannot be parsed (malformed): copy it again"},
+		{slices.Concat(der(crl), crl), revocationList, " contains binary data"},
 	} {
 		f := file{"f", test.text}
 		var err error
@@ -222,7 +222,7 @@ func TestAChainThatBeginsWithTheCAIsRefusedWithTheRightOrder(t *testing.T) {
 	pair := issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})
 	pair.CertPEM = slices.Concat(authority.PEM(), pair.CertPEM)
 	_, err := pair.Load()
-	want := fmt.Sprintf(`the certificate in memory begins with the certificate of "%s", and the key in memory is the key of number 2: put `, authority.Cert.Subject)
+	want := fmt.Sprintf(`the certificate in memory begins with the certificate of "%s", but the key in memory is the key of certificate number 2 in that file: put `, authority.Cert.Subject)
 	if err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got  %v\nwant %s", err, want)
 	}

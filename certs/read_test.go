@@ -36,7 +36,7 @@ func TestAMissingPermissionIsReportedWithTheOwnerAndARemedy(t *testing.T) {
 		{"/k", owned{mode: fs.ModeDir | 0o750}, me, ": chgrp 700001 /k && chmod g+x /k"},
 		{"/it's mine", owned{uid: me}, me, `: chmod u+r '/it'\''s mine'`},
 		{"/k", shared, me, ": usermod -aG 700002 700001, and restart"},
-		{"/k", private, imageUser, "--user 700002, or run on the host, with its path: chgrp 65532 /k && chmod g+r /k"},
+		{"/k", private, imageUser, "--user 700002, or run this on the host, using the host's path: chgrp 65532 /k && chmod g+r /k"},
 		{"/k", shared, imageUser, "--group-add 700002"},
 		{"/k", private, minDynamicUser, "chgrp ssl-cert /k && chmod g+r /k, then add SupplementaryGroups=ssl-cert to [Service] with systemctl edit mqedge, and restart"},
 		{"/k", shared, maxDynamicUser, ": add SupplementaryGroups=700002 to [Service] with systemctl edit mqedge, and restart"},

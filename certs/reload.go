@@ -62,7 +62,7 @@ func (r *reloader[M]) reload() error {
 		return err
 	}
 	if before != nil {
-		r.log.Info("TLS files are good again and in use", "name", r.name)
+		r.log.Info("TLS files are valid again and in use", "name", r.name)
 	} else {
 		r.log.Info("changed TLS files are in use", "name", r.name)
 	}
@@ -70,7 +70,7 @@ func (r *reloader[M]) reload() error {
 }
 
 func (r *reloader[M]) report(err error) {
-	r.log.Error("changed TLS files cannot be used, the old ones stay in use", "name", r.name, "error", err)
+	r.log.Error("changed TLS files cannot be used; the previous files stay in use", "name", r.name, "error", err)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.broken == nil {

@@ -120,7 +120,7 @@ func TestATornStateKeepsTheOldCertificateUntilTheKeyFollows(t *testing.T) {
 		if status.Certificates[0].Serial != serialOf(t, after) || status.Error != "" || !status.ErrorSince.IsZero() || status.LoadedAt.Equal(loadedAt) {
 			t.Errorf("whole: %+v", status)
 		}
-		if count(&log, "ERROR") != 1 || count(&log, "INFO") != 1 || !strings.Contains(log.String(), "good again") {
+		if count(&log, "ERROR") != 1 || count(&log, "INFO") != 1 || !strings.Contains(log.String(), "valid again") {
 			t.Errorf("log: %s", log.String())
 		}
 	})
@@ -231,7 +231,7 @@ func TestACRLFileThatLostTheListOfATrustedCAIsNotTakenByARunningStore(t *testing
 
 		m.put("crl.pem", first)
 		wait()
-		if status := store.Status(); len(status.CRLs) != 2 || !strings.Contains(status.Error, "has lost the CRL of "+second.Cert.Subject.String()) {
+		if status := store.Status(); len(status.CRLs) != 2 || !strings.Contains(status.Error, "no longer contains the CRL of "+second.Cert.Subject.String()) {
 			t.Errorf("the CA is still trusted: %+v", status)
 		}
 		m.put("ca.pem", m.authority.PEM())

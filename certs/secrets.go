@@ -19,7 +19,7 @@ import (
 const (
 	secretSize    = 32
 	maxSecrets    = 4 // each is four more keys to try a ticket with
-	secretsRemedy = "write one secret a line, at most 4, each the output of openssl rand -base64 32"
+	secretsRemedy = "write one secret per line, at most 4; generate each with openssl rand -base64 32"
 )
 
 // secrets are the content of a file of secrets. The first encrypts tickets, all decrypt them.
@@ -90,14 +90,14 @@ func parseSecrets(data []byte) (secrets, error) {
 		case err != nil:
 			return nil, fmt.Errorf("line %d is not base64", number)
 		case len(secret) != secretSize:
-			return nil, fmt.Errorf("line %d holds %d bytes instead of %d", number, len(secret), secretSize)
+			return nil, fmt.Errorf("line %d decodes to %d bytes instead of %d", number, len(secret), secretSize)
 		case len(s) == maxSecrets:
-			return nil, fmt.Errorf("line %d is one secret too many", number)
+			return nil, fmt.Errorf("line %d exceeds the maximum number of secrets", number)
 		}
 		s = append(s, secret)
 	}
 	if len(s) == 0 {
-		return nil, errors.New("holds no secret")
+		return nil, errors.New("contains no secret")
 	}
 	return s, nil
 }
@@ -108,7 +108,7 @@ func createSecrets(name string) error {
 		return nil // if it is invalid, loading it returns the reason
 	}
 	if err := publishSecret(name); err != nil && !errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("cannot create %s for ticket keys: %w: create a folder that mqedge's user may write in, or the file itself: openssl rand -base64 32",
+		return fmt.Errorf("cannot create %s for ticket keys: %w: create a directory that mqedge's user can write to, or create the file with openssl rand -base64 32",
 			name, cause(err))
 	}
 	return nil

@@ -243,14 +243,14 @@ func TestAnUnusableTicketKeysFileIsNamedWithLineAndRemedy(t *testing.T) {
 	if err := os.Symlink("nowhere", files.file("dangling")); err != nil {
 		t.Fatal(err)
 	}
-	const remedy = ": write one secret a line, at most 4, each the output of openssl rand -base64 32"
+	const remedy = ": write one secret per line, at most 4; generate each with openssl rand -base64 32"
 	for name, want := range map[string]string{
-		"\n \n":                                                       " holds no secret" + remedy,
+		"\n \n":                                                       " contains no secret" + remedy,
 		secretLine(1) + "\r\n" + "a secret\n":                         " line 3 is not base64" + remedy,
-		secretLine(1) + "AAAA":                                        " line 2 holds 3 bytes instead of 32" + remedy,
+		secretLine(1) + "AAAA":                                        " line 2 decodes to 3 bytes instead of 32" + remedy,
 		byteOrderMark + secretLine(1):                                 " line 1 begins with a byte order mark" + remedy,
 		strings.TrimSpace(secretLine(1)) + secretLine(1):              " line 1 is not base64" + remedy,
-		strings.Repeat(secretLine(1), maxSecrets) + secretLine(2):     " line 5 is one secret too many" + remedy,
+		strings.Repeat(secretLine(1), maxSecrets) + secretLine(2):     " line 5 exceeds the maximum number of secrets" + remedy,
 		strings.ReplaceAll(secretLine(255), "/", "_") + secretLine(1): " line 1 is not base64" + remedy,
 	} {
 		file := files.put("keys", []byte(name))
@@ -261,7 +261,7 @@ func TestAnUnusableTicketKeysFileIsNamedWithLineAndRemedy(t *testing.T) {
 	}
 	for file, want := range map[string]string{
 		files.path:             "cannot read %: it is not a regular file",
-		files.file("no/keys"):  "cannot create % for ticket keys: no such file or directory: create a folder",
+		files.file("no/keys"):  "cannot create % for ticket keys: no such file or directory: create a directory",
 		files.file("keys/x"):   "cannot read %: not a directory",
 		files.file("dangling"): "cannot read %: no such file or directory",
 	} {
@@ -276,7 +276,7 @@ func FuzzAFileOfSecretsIsReadAsItSaysOrRefusedWithoutShowingIt(f *testing.F) {
 	f.Add([]byte(secretLine(1) + "\r\n" + secretLine(2)))
 	f.Add([]byte(strings.Repeat(secretLine(3), maxSecrets+1)))
 	f.Add([]byte("AAAA\nnot base64\n"))
-	reasons := regexp.MustCompile(`^(line \d+ (is not base64|holds \d+ bytes instead of 32|is one secret too many|begins with a byte order mark)|holds no secret)$`)
+	reasons := regexp.MustCompile(`^(line \d+ (is not base64|decodes to \d+ bytes instead of 32|exceeds the maximum number of secrets|begins with a byte order mark)|contains no secret)$`)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		read, err := parseSecrets(data)
 		if err != nil {

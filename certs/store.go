@@ -94,7 +94,7 @@ func (s *Store) Replace(before *Store) {
 		return
 	}
 	if issuer, lost := s.current.Load().missingCRL(before.current.Load()); lost {
-		s.log.Warn("the client CRL of a CA is gone, and the certificates that it revoked are accepted: put it back if that is not meant",
+		s.log.Warn("the client CRL of a CA was removed, so the certificates that it revoked are now accepted; restore the CRL if this is not intended",
 			"name", s.name, "file", s.options.ClientCRLFile, "issuer", issuer)
 	}
 }
@@ -164,7 +164,7 @@ func (s *Store) load(log *slog.Logger) (*material, error) {
 	}
 	if s.reloader != nil { // nothing is in use yet while Open runs
 		if issuer, lost := m.missingCRL(s.current.Load()); lost {
-			return nil, fmt.Errorf("%s has lost the CRL of %s, and what it revoked would be accepted: put it back, or reload mqedge if that is meant",
+			return nil, fmt.Errorf("%s no longer contains the CRL of %s, so revoked certificates would be accepted: restore the CRL, or reload mqedge if this is intended",
 				o.ClientCRLFile, issuer)
 		}
 	}
@@ -218,7 +218,7 @@ func (m *material) loadClientRule(o Options) error {
 	}
 	if o.ClientAuth != None {
 		if fips140.Enabled() && cas.namesSize() > maxCANamesSizeInTLS {
-			return fmt.Errorf("%s has more CAs than a TLS handshake can name, which FIPS mode requires: use several listeners", o.ClientCAFile)
+			return fmt.Errorf("%s has too many CAs to list in a TLS handshake, and FIPS mode requires listing them: split the CAs over several listeners", o.ClientCAFile)
 		}
 		m.config.ClientCAs = cas.pool
 		m.rule = append(m.rule, cas.digest()...)

@@ -30,7 +30,7 @@ func (f file) checkKeyForm(der []byte) error {
 	case isPrivateKey(der):
 		return nil
 	case bytes.Contains(der, []byte(oidPrimeField)):
-		return fmt.Errorf("%s has explicit curve parameters, which Go does not support: %s, %s", f.name, convertECKey(f.name), remedyLibreSSL)
+		return fmt.Errorf("%s has explicit curve parameters, which Go does not support: convert it with %s, %s", f.name, convertECKey(f.name), remedyLibreSSL)
 	case bytes.Contains(der, []byte(oidRSAPSS)):
 		return fmt.Errorf("%s is %w: %s", f.name, errPSSKey, remedyPSSKey)
 	}

@@ -62,7 +62,7 @@ func (v *verifier) verify(presented []*x509.Certificate, name string, now time.T
 		return chains, err
 	}
 	if len(presented) > maxPresented {
-		return nil, fmt.Errorf("%w (no exceptions for more than %d certificates)", err, maxPresented)
+		return nil, fmt.Errorf("%w (legacy and client_expiry_grace do not apply to chains of more than %d certificates)", err, maxPresented)
 	}
 	normalized := normalize(presented)
 	issuers := slices.Concat(normalized[1:], v.list)

@@ -50,7 +50,7 @@ func (b *bundle) account() string {
 func (b *bundle) check(names []string, now time.Time) error {
 	for _, name := range names {
 		if !slices.Contains(b.leaf.DNSNames, name) {
-			return fmt.Errorf("the certificate is not for %s", name)
+			return fmt.Errorf("the certificate is not valid for %s", name)
 		}
 	}
 	if now.After(b.leaf.NotAfter) {

@@ -166,9 +166,9 @@ func (c *Certificate) schedule(ctx context.Context, current *bundle) time.Time {
 // renew orders a certificate and writes it. before is the one that it replaces, or nil.
 func (c *Certificate) renew(ctx context.Context, before *bundle) {
 	if interim := c.options.Interim(); interim != "" {
-		c.log.Info("an earlier certificate stays in use until the authority has issued the new one", "names", c.options.Names, "file", interim)
+		c.log.Info("an earlier certificate stays in use until the CA has issued the new one", "names", c.options.Names, "file", interim)
 	} else if before == nil {
-		c.log.Warn("there is no certificate yet, and clients cannot connect with TLS until the authority has issued it", "names", c.options.Names, "authority", c.options.Directory)
+		c.log.Warn("there is no certificate yet; clients cannot connect with TLS until the CA has issued it", "names", c.options.Names, "authority", c.options.Directory)
 	}
 	c.update(func(s *Status) { s.Ordering = true })
 	defer c.update(func(s *Status) { s.Ordering = false })
@@ -191,7 +191,7 @@ func (c *Certificate) renew(ctx context.Context, before *bundle) {
 	}
 	c.ordered.Failed = false
 	if err := c.saveSeries(c.ordered); err != nil {
-		c.log.Warn("successful certificate order not recorded", "names", c.options.Names, "error", err)
+		c.log.Warn("cannot record that the certificate order succeeded", "names", c.options.Names, "error", err)
 	}
 	c.update(func(s *Status) { s.Orders++ })
 	c.log.Info("certificate obtained", "names", c.options.Names, "expires", made.leaf.NotAfter, "file", c.options.File())
@@ -211,7 +211,7 @@ func (c *Certificate) failed(err error, wait time.Duration) {
 			s.ErrorSince = time.Now()
 		}
 	})
-	c.log.Error("certificate not obtained; mqedge reload repeats it sooner", "names", c.options.Names, "next_try", wait.Round(time.Second), "error", err)
+	c.log.Error("certificate not obtained; the order will be retried, and mqedge reload retries it sooner", "names", c.options.Names, "next_try", wait.Round(time.Second), "error", err)
 }
 
 // take writes a certificate to the file, from which the listeners read it.
@@ -262,7 +262,7 @@ func (c *Certificate) load() error {
 	}
 	b, err := parseBundle(data)
 	if err != nil {
-		c.log.Error("certificate cannot be used, a new one is ordered", "file", c.options.File(), "error", err)
+		c.log.Error("certificate cannot be used; ordering a new one", "file", c.options.File(), "error", err)
 	}
 	c.use(b)
 	return nil

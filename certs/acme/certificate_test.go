@@ -171,7 +171,7 @@ func TestAnExternalAccountIsBound(t *testing.T) {
 	o := options(t, a, "http-01", "mqtt.example.com")
 	without := run(t, o, &f.Answers)
 	s := without.await(t, "refused", func(s Status) bool { return s.Error != "" })
-	if !strings.Contains(s.Error, "the authority says") || !strings.Contains(s.Error, "externalAccountRequired") || s.NextTry.IsZero() {
+	if !strings.Contains(s.Error, "the CA reports") || !strings.Contains(s.Error, "externalAccountRequired") || s.NextTry.IsZero() {
 		t.Errorf("%+v", s)
 	}
 	o.KeyID, o.MACKey, o.StateDir = "customer", key+"==", t.TempDir() // some authorities show it with padding
@@ -185,7 +185,7 @@ func TestAnOrderIsRepeatedWhenTheAuthorityIsBack(t *testing.T) {
 	a.Stop()
 	c := run(t, options(t, a, "tls-alpn-01", "mqtt.example.com"), &f.Answers)
 	s := c.await(t, "failed", func(s Status) bool { return s.Error != "" })
-	if !strings.Contains(s.Error, "the authority cannot be reached at "+a.Directory) || s.State != Missing {
+	if !strings.Contains(s.Error, "cannot reach the CA at "+a.Directory) || s.State != Missing {
 		t.Errorf("%+v", s)
 	}
 	a.Run()

@@ -133,7 +133,7 @@ func (c *Certificate) askWhenToRenew(ctx context.Context, current *bundle) {
 	defer cancel()
 	info, err := client.GetRenewalInfo(ctx, current.leaf)
 	if err != nil {
-		c.log.Debug("the authority does not say when to renew", "certificate", c.id, "error", err)
+		c.log.Debug("cannot get renewal information from the CA", "certificate", c.id, "error", err)
 		return
 	}
 	c.advice.window = window{info.SuggestedWindow.Start, info.SuggestedWindow.End}
@@ -143,7 +143,7 @@ func (c *Certificate) askWhenToRenew(ctx context.Context, current *bundle) {
 	}
 	c.advice.next = now.Add(jittered(again))
 	if info.ExplanationURL != "" {
-		c.log.Info("the authority explains when to renew", "certificate", c.id, "url", info.ExplanationURL)
+		c.log.Info("the CA has published an explanation of its suggested renewal time", "certificate", c.id, "url", info.ExplanationURL)
 	}
 }
 
@@ -160,13 +160,13 @@ func explain(err error) error {
 		if authorization, ok := problem.Resource.(acme.Authorization); ok {
 			text = authorization.IdentifierValue() + ": " + text
 		}
-		return fmt.Errorf("the authority says: %s (%s)", text, strings.TrimPrefix(problem.Type, acme.ProblemTypeNamespace))
+		return fmt.Errorf("the CA reports: %s (%s)", text, strings.TrimPrefix(problem.Type, acme.ProblemTypeNamespace))
 	}
 	if errors.Is(err, errTooManyOrders) {
 		return errTooManyOrders
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
-		return fmt.Errorf("the authority cannot be reached at %s: %w", request.URL, request.Err)
+		return fmt.Errorf("cannot reach the CA at %s: %w", request.URL, request.Err)
 	}
 	return err
 }

@@ -42,7 +42,7 @@ func unwritable(dir string, err error) error {
 	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		err = path.Err
 	}
-	return fmt.Errorf("cannot write to the state folder %s: %w: let mqedge's user write there, or set state_dir", dir, err)
+	return fmt.Errorf("cannot write to the state directory %s: %w: give mqedge's user write permission, or set state_dir", dir, err)
 }
 
 // replace writes a file that only its owner can read, atomically.
@@ -67,7 +67,7 @@ func (c *Certificate) followAnswers(ctx context.Context) {
 	watcher := watch.New(file)
 	_ = watcher.Refresh(load) // Run repeats and reports a failure.
 	watcher.Run(ctx, watch.Options{Load: load, Atomic: true, Report: func(err error) {
-		c.log.Warn("a challenge of an authority cannot be answered", "certificate", c.id, "error", err)
+		c.log.Warn("cannot answer an ACME challenge", "certificate", c.id, "error", err)
 	}})
 }
 

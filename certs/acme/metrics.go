@@ -4,9 +4,9 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	ordersDesc = prometheus.NewDesc("mqedge_acme_orders_total",
-		"Orders of certificates by this edge.", []string{"certificate", "result"}, nil)
+		"Certificate orders that this edge has placed, by result.", []string{"certificate", "result"}, nil)
 	failedDesc = prometheus.NewDesc("mqedge_acme_failed",
-		"1 while the latest order of a certificate has failed, or there is no certificate.", []string{"certificate"}, nil)
+		"1 while an automatic certificate is missing, or its latest order has failed.", []string{"certificate"}, nil)
 )
 
 type collector struct{ all func() []Status }

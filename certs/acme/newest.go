@@ -34,7 +34,7 @@ func (c *Certificate) Accept(data []byte) error {
 		return err
 	}
 	if err := c.load(); err != nil { // An edge with the same state directory may just have written a newer one.
-		return fmt.Errorf("cannot compare it with the own certificate: %w", err)
+		return fmt.Errorf("cannot compare it with this edge's certificate: %w", err)
 	}
 	if !c.Wants(b.ordered) {
 		return nil

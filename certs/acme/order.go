@@ -81,7 +81,7 @@ func (o *order) obtain(ctx context.Context, before *bundle) (*bundle, error) {
 		return nil, err
 	}
 	if len(chains) == 0 {
-		return nil, errors.New("the authority has sent no certificate")
+		return nil, errors.New("the CA returned no certificate")
 	}
 	private, err := encodeKey(key)
 	if err != nil {
@@ -118,7 +118,7 @@ func (o *order) account(ctx context.Context) (acme.Account, error) {
 	if directory.Meta != nil {
 		terms = directory.Meta.TermsOfService
 	}
-	o.log.Info("new account with an authority", "authority", o.options.Directory, "email", o.options.Email, "agreed_to", terms)
+	o.log.Info("creating an ACME account with the CA", "authority", o.options.Directory, "email", o.options.Email, "agreed_to", terms)
 	return o.client.NewAccount(ctx, account)
 }
 
@@ -147,7 +147,7 @@ func (o *order) accountKey() (crypto.Signer, error) {
 			}
 		}
 	}
-	return nil, fmt.Errorf("%s has no key of an account: remove it, and a new account is made", file)
+	return nil, fmt.Errorf("%s contains no ACME account key: remove the file, and mqedge will create a new account", file)
 }
 
 // present makes the challenges those that are answered, here and by the other edges.

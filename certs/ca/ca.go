@@ -105,7 +105,7 @@ func (ca *CA) Issue(leaf Leaf) (certPEM, keyPEM []byte, err error) {
 	}
 	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("encode the key: %w", err)
+		return nil, nil, fmt.Errorf("cannot encode the key: %w", err)
 	}
 	return encode("CERTIFICATE", certDER), encode("PRIVATE KEY", keyDER), nil
 }

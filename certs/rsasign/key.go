@@ -30,7 +30,7 @@ func (k *key) Sign(rand io.Reader, digest []byte, opts crypto.SignerOpts) ([]byt
 	if err == nil {
 		return signature, nil
 	}
-	k.library.warn(k.log, "libcrypto failed to sign; Go computes the RSA signatures that it refuses, which is slower", err)
+	k.library.warn(k.log, "libcrypto failed to sign; Go computes the RSA signatures that libcrypto rejects, which is slower", err)
 	return k.private.Sign(rand, digest, opts)
 }
 
