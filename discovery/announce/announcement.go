@@ -51,7 +51,7 @@ type Config struct {
 // Validate returns an error for the first endpoint that the node would refuse, with its configuration key.
 func (c Config) Validate() error {
 	if n := len(c.Endpoints); n > gossip.MaxAnnouncements {
-		return fmt.Errorf("gossip.announce: %d endpoints: at most %d for one host", n, gossip.MaxAnnouncements)
+		return fmt.Errorf("gossip.announce: %d endpoints exceed the maximum of %d per host", n, gossip.MaxAnnouncements)
 	}
 	for i, a := range c.Endpoints {
 		if err := c.Node.Accepts(a.Announcement); err != nil {

@@ -84,9 +84,9 @@ func TestOneContainerThatCannotBeAnnouncedHarmsNoOther(t *testing.T) {
 		"10.0.0.5:1883 up",
 		"10.0.0.5:1884 up a",
 		"10.0.0.5:1885 up d known",
-		`192.168.0.1:1883 refused a address "192.168.0.1:1883": others would refuse it (gossip.allow: 127.0.0.0/8, 10.0.0.0/8)`,
-		"10.0.0.5:1884 refused b is announced already, by container a",
-		"10.0.0.5:1883 refused c is announced already, by gossip.announce of the file",
+		`192.168.0.1:1883 refused a address "192.168.0.1:1883": other members would refuse it (gossip.allow: 127.0.0.0/8, 10.0.0.0/8)`,
+		"10.0.0.5:1884 refused b the endpoint is already announced by container a",
+		"10.0.0.5:1883 refused c the endpoint is already announced by gossip.announce in the configuration file",
 	}
 	if got := summary(a); !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
@@ -130,7 +130,7 @@ func TestAContainerThatStartsAgainHasToProveItselfAgain(t *testing.T) {
 	}
 	l.Close()
 	a.setContainers(nil, []docker.Container{containerWith("a", "2", heavier)})
-	await(l.Addr().String() + " waiting a its check has not succeeded yet: ")
+	await(l.Addr().String() + " waiting a its health check has not succeeded yet: ")
 }
 
 func TestWhatIsAnnouncedStaysSoUnderAnotherNameOrWithACheck(t *testing.T) {
@@ -201,7 +201,7 @@ func TestAnAnnouncementThatTheNodeRefusesIsNamedByItsKey(t *testing.T) {
 	if err == nil || !strings.HasPrefix(err.Error(), "gossip.announce[1]: ") {
 		t.Errorf("%v", err)
 	}
-	if err := configOf(node, make([]Endpoint, 4097)...).Validate(); err == nil || !strings.Contains(err.Error(), "at most 4096") {
+	if err := configOf(node, make([]Endpoint, 4097)...).Validate(); err == nil || !strings.Contains(err.Error(), "the maximum of 4096") {
 		t.Errorf("%v", err)
 	}
 }

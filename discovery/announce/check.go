@@ -140,6 +140,6 @@ func (a *Announcer) checked(e *entry, err error) {
 		log.Log(context.Background(), level, "endpoint is announced as "+e.health.current.String(), "reason", reason)
 		a.announce()
 	case !e.health.announced && e.health.falls == failures:
-		log.Warn("not announced before its check succeeds", "error", err)
+		log.Warn("endpoint is not announced until its health check succeeds", "error", err)
 	}
 }

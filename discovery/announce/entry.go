@@ -38,7 +38,7 @@ func (e *entry) origin() string {
 	if e.container != "" {
 		return "container " + e.container
 	}
-	return "gossip.announce of the file"
+	return "gossip.announce in the configuration file"
 }
 
 // wanted returns new entries for everything that should be announced. a.mu is held.
@@ -73,10 +73,10 @@ func (a *Announcer) refuse(e *entry, takenBy string, accepted int) string {
 		return err.Error()
 	}
 	if takenBy != "" {
-		return "is announced already, by " + takenBy
+		return "the endpoint is already announced by " + takenBy
 	}
 	if accepted >= gossip.MaxAnnouncements {
-		return "there are too many"
+		return "this host already announces the maximum number of endpoints"
 	}
 	return ""
 }

@@ -6,7 +6,7 @@ var (
 	engineUpDesc = prometheus.NewDesc("mqedge_docker_up",
 		"1 while the Docker Engine answers.", nil, nil)
 	containersDesc = prometheus.NewDesc("mqedge_docker_containers",
-		"Containers with labels mqedge.*: announced, waiting for their check or to run, or wrong.", []string{"state"}, nil)
+		"Containers with mqedge.* labels by state: announced, waiting (not running, or not yet healthy), or wrong (cannot be announced).", []string{"state"}, nil)
 )
 
 type collector struct{ announcer func() *Announcer }

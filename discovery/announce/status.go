@@ -91,9 +91,9 @@ func (e *entry) state() (state, reason string) {
 	case e.refused != "":
 		return "refused", e.refused
 	case !e.health.announced && e.failure == "":
-		return "waiting", "its check has not been answered yet"
+		return "waiting", "its first health check has not finished yet"
 	case !e.health.announced:
-		return "waiting", "its check has not succeeded yet: " + e.failure
+		return "waiting", "its health check has not succeeded yet: " + e.failure
 	case e.health.current == gossip.Up:
 		return "up", cmp.Or(e.failure, e.note)
 	}

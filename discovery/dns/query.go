@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 )
 
-var errEmpty = errors.New("the answer has no usable address")
+var errEmpty = errors.New("the DNS response contains no usable address")
 
 // query returns the endpoints of one answer, ordered by address. With SRV it may return endpoints and an error, if some of the
 // targets cannot be resolved. targets keeps what they last resolved to.
@@ -33,7 +33,7 @@ func (s *Source) query(ctx context.Context, targets map[string][]string) (endpoi
 	endpoints = slices.CompactFunc(endpoints, func(a, b balancer.Endpoint) bool { return a.Addr == b.Addr })
 	if len(endpoints) > maxEndpoints {
 		endpoints = endpoints[:maxEndpoints]
-		err = fmt.Errorf("more than %d endpoints; the first are used", maxEndpoints)
+		err = fmt.Errorf("the DNS response has more than %d endpoints; the rest are ignored", maxEndpoints)
 	}
 	return endpoints, err
 }
@@ -112,9 +112,9 @@ func reason(err error) error {
 	case !ok:
 		return err
 	case dnsError.IsNotFound:
-		return errors.New("no such name, or it has no such records")
+		return errors.New("the name does not exist, or has no records of this type")
 	case dnsError.IsTimeout:
-		return errors.New("no answer in time")
+		return errors.New("the DNS query timed out")
 	}
 	text := dnsError.Err
 	if i := strings.LastIndex(text, ": "); i >= 0 {

@@ -68,11 +68,11 @@ func New(o Options) (*Source, error) {
 	case o.Name == "":
 		return nil, errors.New("dns.name: set it to the name to resolve")
 	case o.Type != A && o.Type != SRV:
-		return nil, fmt.Errorf("dns.type %q: want a or srv", o.Type)
+		return nil, fmt.Errorf("dns.type %q: must be a or srv", o.Type)
 	case o.Type == A && o.Port == 0:
-		return nil, errors.New("dns.port: set it: addresses come without a port (SRV records have one: dns.type: srv)")
+		return nil, errors.New("dns.port: required, because A and AAAA records contain no port; set it, or use SRV records with dns.type: srv")
 	case o.Interval < 0 || o.Timeout < 0:
-		return nil, errors.New("dns.interval: want a duration above 0")
+		return nil, errors.New("dns.interval: must be greater than 0")
 	}
 	if o.Interval == 0 {
 		o.Interval = defaultInterval

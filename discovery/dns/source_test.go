@@ -130,8 +130,8 @@ func TestTheLastGoodAnswerIsKept(t *testing.T) {
 		reason string
 	}{
 		{func() { s.fail(dnsmessage.RCodeServerFailure) }, "server misbehaving"},
-		{func() { s.fail(dnsmessage.RCodeNameError) }, "no such name"},
-		{func() { s.set("emqx.test.") }, "no such"},
+		{func() { s.fail(dnsmessage.RCodeNameError) }, "the name does not exist"},
+		{func() { s.set("emqx.test.") }, "has no records of this type"},
 		{func() { s.set("emqx.test.", a("0.0.0.0"), a("224.0.0.1")) }, "no usable address"},
 	} {
 		bad.do()

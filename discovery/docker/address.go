@@ -45,8 +45,8 @@ type location struct {
 }
 
 const (
-	noteLoopback = "it is there on loopback only: processes on other hosts refuse it"
-	noteInside   = "port %d is not published: its own address can be reached where its network %s can"
+	noteLoopback = "the address is a loopback address, so edges on other hosts ignore it"
+	noteInside   = "port %d is not published, so the container is reachable only from hosts that can reach its network %s"
 )
 
 // reach returns where others reach a server of the container.
@@ -54,7 +54,7 @@ func (k *inspected) reach(s server, network string, own hostAddress) (location, 
 	d := k.details
 	if _, joins := d.joins(); joins {
 		if k.target == nil {
-			return location{}, errors.New("the container whose network it uses is not there")
+			return location{}, errors.New("it uses the network of another container, which was not found")
 		}
 		d.HostConfig, d.NetworkSettings = k.target.HostConfig, k.target.NetworkSettings
 	}
@@ -64,7 +64,7 @@ func (k *inspected) reach(s server, network string, own hostAddress) (location, 
 	case d.HostConfig.NetworkMode == "none":
 		return location{}, errors.New("it has no network")
 	case s.ip.IsValid() && s.ip.IsLoopback():
-		return location{}, fmt.Errorf("%s makes it listen on %s, which is inside the container: write 0.0.0.0:%d there", s.from, s.ip, s.port)
+		return location{}, fmt.Errorf("%s makes it listen on %s, which is reachable only inside the container: change the value to 0.0.0.0:%d", s.from, s.ip, s.port)
 	case network == "":
 		if found, published, err := d.published(s.port, own); published || err != nil {
 			return found, err
@@ -118,7 +118,7 @@ func (d details) published(port int, own hostAddress) (found location, published
 	}
 	if len(all) == 0 {
 		if other {
-			return location{}, false, fmt.Errorf("port %d is not published for the family of %s, which others reach this host at: publish it for both, or set gossip.docker.host", port, family)
+			return location{}, false, fmt.Errorf("port %d is not published for the IP version of this host's address %s: publish it for both IPv4 and IPv6, or set gossip.docker.host", port, family)
 		}
 		return location{}, false, nil
 	}
@@ -133,7 +133,7 @@ func (d details) inside(port int, network string, own hostAddress) (location, er
 	networks := slices.Sorted(maps.Keys(d.NetworkSettings.Networks))
 	if network != "" {
 		if !slices.Contains(networks, network) {
-			return location{}, fmt.Errorf("it is not on the network %s: it is on %s", clean(network), cmp.Or(clean(strings.Join(networks, ", ")), "none"))
+			return location{}, fmt.Errorf("it is not attached to the network %s (its networks: %s)", clean(network), cmp.Or(clean(strings.Join(networks, ", ")), "none"))
 		}
 		networks = []string{network}
 	}
@@ -148,7 +148,7 @@ func (d details) inside(port int, network string, own hostAddress) (location, er
 		}
 		return p, nil
 	}
-	return location{}, fmt.Errorf("it has no address: publish port %d, or give it the host's network", port)
+	return location{}, fmt.Errorf("it has no IP address: publish port %d, or run it with --network host", port)
 }
 
 // address returns an address of the family, or else any.

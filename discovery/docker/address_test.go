@@ -42,7 +42,7 @@ func TestTheAddressIsWhereOthersReachTheContainer(t *testing.T) {
 		"published, before the host is known":    {inspected{details: container("default", on(mapping{"::", "32769"}), bridge)}, plain, "", hostAddress{}, ":32769", "", ""},
 		"published by Podman":                    {inspected{details: container("slirp4netns", on(mapping{"", "32768"}), nil)}, plain, "", own4, ":32768", "", ""},
 		"published with a host":                  {inspected{details: container("bridge", on(mapping{"0.0.0.0", "1"}), bridge)}, plain, "", hostAddress{override: netip.MustParseAddr("10.9.9.9"), own: six}, "10.9.9.9:1", "", ""},
-		"published for the other family":         {inspected{details: container("bridge", on(mapping{"0.0.0.0", "1"}), bridge)}, plain, "", own6, "", "", "port 1883 is not published for the family of 2001:db8::5"},
+		"published for the other family":         {inspected{details: container("bridge", on(mapping{"0.0.0.0", "1"}), bridge)}, plain, "", own6, "", "", "port 1883 is not published for the IP version of this host's address 2001:db8::5"},
 		"published at one address":               {inspected{details: container("bridge", on(mapping{"10.0.0.6", "1"}), bridge)}, plain, "", own4, "10.0.0.6:1", "", ""},
 		"published at one address and loopback":  {inspected{details: container("bridge", on(mapping{"127.0.0.1", "1"}, mapping{"10.0.0.6", "2"}), bridge)}, plain, "", own4, "10.0.0.6:2", "", ""},
 		"published on loopback":                  {inspected{details: container("bridge", on(mapping{"127.0.0.1", "1"}), bridge)}, plain, "", own4, "127.0.0.1:1", noteLoopback, ""},
@@ -52,13 +52,13 @@ func TestTheAddressIsWhereOthersReachTheContainer(t *testing.T) {
 		"on two networks":                        {inspected{details: container("a", nil, two)}, plain, "", own4, "172.19.0.2:1883", "its network a", ""},
 		"on a network that was named":            {inspected{details: container("a", on(mapping{"0.0.0.0", "1"}), two)}, plain, "b", own4, "172.18.0.2:1883", "", ""},
 		"on a network of the right family":       {inspected{details: container("a", nil, two)}, plain, "b", own6, "[fd00::2]:1883", "", ""},
-		"not on a network that was named":        {inspected{details: container("a", nil, two)}, plain, "c", own4, "", "", "it is not on the network c: it is on a, b"},
-		"on none that was named":                 {inspected{details: container("a", nil, nil)}, plain, "c", own4, "", "", "it is on none"},
+		"not on a network that was named":        {inspected{details: container("a", nil, two)}, plain, "c", own4, "", "", "it is not attached to the network c (its networks: a, b)"},
+		"on none that was named":                 {inspected{details: container("a", nil, nil)}, plain, "c", own4, "", "", "its networks: none"},
 		"no network":                             {inspected{details: container("none", nil, map[string]attachment{"none": {}})}, plain, "", own4, "", "", "it has no network"},
-		"no address":                             {inspected{details: container("bridge", nil, map[string]attachment{"bridge": {}})}, plain, "", own4, "", "", "publish port 1883, or give it the host's network"},
-		"loopback of its own":                    {inspected{details: container("bridge", on(mapping{"0.0.0.0", "1"}), bridge)}, bound("127.0.0.1"), "", own4, "", "", "VARIABLE makes it listen on 127.0.0.1, which is inside the container: write 0.0.0.0:1883 there"},
+		"no address":                             {inspected{details: container("bridge", nil, map[string]attachment{"bridge": {}})}, plain, "", own4, "", "", "publish port 1883, or run it with --network host"},
+		"loopback of its own":                    {inspected{details: container("bridge", on(mapping{"0.0.0.0", "1"}), bridge)}, bound("127.0.0.1"), "", own4, "", "", "VARIABLE makes it listen on 127.0.0.1, which is reachable only inside the container: change the value to 0.0.0.0:1883"},
 		"the network of one that has the host's": {inspected{details: container("container:x", nil, nil), target: &host}, plain, "", own4, ":1883", "", ""},
-		"the network of one that is not there":   {inspected{details: container("container:x", nil, nil)}, plain, "", own4, "", "", "the container whose network it uses is not there"},
+		"the network of one that is not there":   {inspected{details: container("container:x", nil, nil)}, plain, "", own4, "", "", "it uses the network of another container, which was not found"},
 	} {
 		p, err := c.k.reach(c.s, c.network, c.own)
 		if c.err != "" {

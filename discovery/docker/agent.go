@@ -290,7 +290,7 @@ func (a *Agent) list(ctx context.Context) (ids []string, err error) {
 		}
 	}
 	if over > 0 && !a.tooManyLogged {
-		a.log.Warn("too many containers with labels mqedge.*; the rest is ignored", "used", maxContainers, "rest", over)
+		a.log.Warn("too many containers have mqedge.* labels; some are ignored", "used", maxContainers, "rest", over)
 	}
 	a.tooManyLogged = over > 0
 	return ids, nil

@@ -22,7 +22,7 @@ func TestAContainerHasEndpointsFromItsStartToItsEnd(t *testing.T) {
 
 	f.has("b", labels, health("starting"))
 	f.event("start", "b", "")
-	w.sees("name-a"+announced, "name-b: its health check has not succeeded yet")
+	w.sees("name-a"+announced, "name-b: its Docker health check has not succeeded yet")
 	f.has("b", labels, health("healthy"))
 	f.event("health_status: healthy", "b", "")
 	w.sees("name-a"+announced, "name-b"+announced)
@@ -38,7 +38,7 @@ func TestAContainerHasEndpointsFromItsStartToItsEnd(t *testing.T) {
 
 	f.event("kill", "b", `,"signal":"1"`) // is no end
 	f.event("kill", "a", `,"signal":"15"`)
-	w.sees("name-a: it was told to stop", "name-b"+announced)
+	w.sees("name-a: it is being stopped", "name-b"+announced)
 	f.has("a", labels, ended)
 	f.event("die", "a", "")
 	w.sees("name-a: it has stopped", "name-b"+announced)
@@ -64,12 +64,12 @@ func TestTheStateOfAContainerDecidesWhetherItHasEndpoints(t *testing.T) {
 		"it is restarting": `{"Running":true,"Restarting":true}`,
 		"it has stopped":   `{"Running":false,"Status":"created"}`,
 
-		"it is restarting, since it ended with exit code 1": `{"Running":true,"Restarting":true,"ExitCode":1}`,
-		"the Engine could not start it: port is":            `{"Running":false,"Status":"created","ExitCode":128,"Error":"port is already allocated"}`,
+		"it is restarting after it exited with code 1":  `{"Running":true,"Restarting":true,"ExitCode":1}`,
+		"the Docker Engine could not start it: port is": `{"Running":false,"Status":"created","ExitCode":128,"Error":"port is already allocated"}`,
 
-		"it is unhealthy":      `{"Running":true,"Health":{"Status":"unhealthy"}}`,
-		"it is unhealthy: no":  `{"Running":true,"Health":{"Status":"unhealthy","Log":[{"Output":"yes"},{"Output":"no\n"}]}}`,
-		"its health check has": `{"Running":true,"Health":{"Status":"starting"}}`,
+		"it is unhealthy":         `{"Running":true,"Health":{"Status":"unhealthy"}}`,
+		"it is unhealthy: no":     `{"Running":true,"Health":{"Status":"unhealthy","Log":[{"Output":"yes"},{"Output":"no\n"}]}}`,
+		"its Docker health check": `{"Running":true,"Health":{"Status":"starting"}}`,
 	} {
 		var d details
 		if err := json.Unmarshal([]byte(`{"State":`+state+`}`), &d); err != nil {
@@ -141,7 +141,7 @@ func TestAnAgentContinuesWithTheResultOfThePreviousOne(t *testing.T) {
 	first.sees("name-a"+announced, "name-b"+announced, "name-c"+announced, "name-d"+announced)
 	f.event("kill", "b", `,"signal":"15"`)
 	f.event("kill", "c", `,"signal":"15"`)
-	first.sees("name-a"+announced, "name-b: it was told to stop", "name-c: it was told to stop", "name-d"+announced)
+	first.sees("name-a"+announced, "name-b: it is being stopped", "name-c: it is being stopped", "name-d"+announced)
 	first.mu.Lock()
 	handed, err := json.Marshal(first.last)
 	first.mu.Unlock()
@@ -156,9 +156,9 @@ func TestAnAgentContinuesWithTheResultOfThePreviousOne(t *testing.T) {
 	f.has("c", labels, func(s map[string]any) { s["StartedAt"] = "two" })
 	f.removed("d")
 	next := follow(t, f, 50*time.Millisecond, before...)
-	next.sees("name-a"+announced, "name-b: it was told to stop", "name-c"+announced)
+	next.sees("name-a"+announced, "name-b: it is being stopped", "name-c"+announced)
 	f.event("die", "a", "")
-	next.sees("name-a: it has stopped", "name-b: it was told to stop", "name-c"+announced)
+	next.sees("name-a: it has stopped", "name-b: it is being stopped", "name-c"+announced)
 }
 
 func TestAContainerThatTheEngineHangsOnHoldsUpNoOther(t *testing.T) {
@@ -230,7 +230,7 @@ func TestAnAnswerFromBeforeAnEventDoesNotCount(t *testing.T) {
 	f.has("b", labels) // seen after what a's old answer would make
 	f.event("start", "b", "")
 	w.sees("name-a: it has stopped", "name-b"+announced)
-	if n := w.logged("container has an endpoint"); n != 2 {
+	if n := w.logged("found an endpoint in a container"); n != 2 {
 		t.Errorf("it was announced %d times:\n%s", n, w.log)
 	}
 }
@@ -354,7 +354,7 @@ func TestAListThatIsNotUnderstoodChangesNothing(t *testing.T) {
 	w.sees("name-a" + announced)
 	f.answer("/containers/json", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"message":"?"}`) })
 	testwait.For(t, func() string {
-		if s := w.State(); s.Connected || !strings.Contains(s.Error, "not that of a Docker Engine") {
+		if s := w.State(); s.Connected || !strings.Contains(s.Error, "not a valid Docker Engine response") {
 			return fmt.Sprintf("%+v", s)
 		}
 		return ""
@@ -386,7 +386,7 @@ func TestAProxyThatRefusesIsRecognised(t *testing.T) {
 	f.start()
 	w := follow(t, f, time.Hour)
 	testwait.For(t, func() string {
-		if s := w.State(); !strings.Contains(s.Error, "GET /events is not allowed (403): let the proxy in front of the socket pass GET of /_ping, /containers and /events") {
+		if s := w.State(); !strings.Contains(s.Error, "GET /events is not allowed (403): configure the socket proxy to allow GET requests for /_ping, /containers and /events") {
 			return fmt.Sprintf("%+v", s)
 		}
 		return ""
@@ -407,7 +407,7 @@ func TestTheNetworkOfAnotherContainerIsFollowed(t *testing.T) {
 	w.sees("name-a: emqx :2883")
 	f.removed("b")
 	f.line(`{"Type":"container","Action":"destroy","Actor":{"ID":"b"}}`)
-	w.sees("name-a: mqedge.service: the container whose network it uses is not there")
+	w.sees("name-a: mqedge.service: it uses the network of another container, which was not found")
 }
 
 func TestASocketIsWhatDOCKER_HOSTMayHold(t *testing.T) {

@@ -146,17 +146,17 @@ func (d details) unavailable() string {
 	case s.Paused:
 		return "it is paused"
 	case s.Restarting && s.ExitCode != 0:
-		return fmt.Sprintf("it is restarting, since it ended with exit code %d: see its log, and whether mqedge doctor finds one of its ports taken", s.ExitCode)
+		return fmt.Sprintf("it is restarting after it exited with code %d: check its log, and run mqedge doctor to look for port conflicts", s.ExitCode)
 	case s.Restarting:
 		return "it is restarting"
 	case !s.Running && s.Error != "":
-		return "the Engine could not start it: " + clean(s.Error)
+		return "the Docker Engine could not start it: " + clean(s.Error)
 	case !s.Running:
 		return "it has stopped"
 	case s.Health == nil:
 		return ""
 	case s.Health.Status == "starting":
-		return "its health check has not succeeded yet"
+		return "its Docker health check has not succeeded yet"
 	case s.Health.Status == "unhealthy":
 		text := "it is unhealthy"
 		if n := len(s.Health.Log); n > 0 {
@@ -202,7 +202,7 @@ func (k *inspected) container(id string, own hostAddress) Container {
 	case k.unavailable != "":
 		c.Reason = k.unavailable
 	case !k.stopping.IsZero():
-		c.Reason = "it was told to stop"
+		c.Reason = "it is being stopped"
 	default:
 		c.Reason = d.unavailable()
 	}
@@ -224,7 +224,7 @@ func (k *inspected) fromPrevious() Container {
 	case k.unavailable != "":
 		c.Endpoints, c.Reason, c.Wrong = nil, k.unavailable, false
 	case !k.stopping.IsZero():
-		c.Endpoints, c.Reason, c.Wrong, c.Stopping = nil, "it was told to stop", false, k.stopping
+		c.Endpoints, c.Reason, c.Wrong, c.Stopping = nil, "it is being stopped", false, k.stopping
 	}
 	return c
 }
@@ -247,7 +247,7 @@ func (k *inspected) endpoints(specs []spec, own hostAddress) ([]Endpoint, error)
 			return nil, err
 		}
 		if slices.ContainsFunc(out, func(p Endpoint) bool { return p.Service == o.Service && p.Addr == o.Addr }) {
-			return nil, fmt.Errorf("label %s: %s at %s is there twice: remove one", s.label("service"), o.Service, o.Addr)
+			return nil, fmt.Errorf("label %s: service %s at %s is defined twice: remove one definition", s.label("service"), o.Service, o.Addr)
 		}
 		out = append(out, o)
 	}

@@ -33,7 +33,7 @@ const (
 func (d details) server(s spec) (server, error) {
 	if !d.isEMQX() {
 		if s.port == 0 {
-			return server{}, fmt.Errorf("label %s is missing: write the port that the server in the container listens on; only EMQX is asked for its own", s.label("port"))
+			return server{}, fmt.Errorf("label %s is missing: set it to the port that the server in the container listens on; mqedge detects the port only for EMQX", s.label("port"))
 		}
 		return server{port: s.port, check: "tcp"}, nil
 	}
@@ -52,7 +52,7 @@ func (d details) server(s spec) (server, error) {
 		switch {
 		case l.main && !l.off && (l.from != "" || unread == nil):
 			if l.err != nil {
-				return server{}, fmt.Errorf("%w: write the port at the label %s", l.err, s.label("port"))
+				return server{}, fmt.Errorf("%w: set the label %s to the port", l.err, s.label("port"))
 			}
 			return l.server, nil
 		case l.whole:
@@ -63,11 +63,11 @@ func (d details) server(s spec) (server, error) {
 	}
 	switch {
 	case unread != nil:
-		return server{}, fmt.Errorf("%w: write the port at the label %s", unread, s.label("port"))
+		return server{}, fmt.Errorf("%w: set the label %s to the port", unread, s.label("port"))
 	case len(others) == 1:
 		return others[0].server, nil
 	}
-	return server{}, fmt.Errorf("its default TCP listener is off and %d others are on: write the port at the label %s", len(others), s.label("port"))
+	return server{}, fmt.Errorf("its default TCP listener is disabled and %d other listeners are enabled: set the label %s to the port to use", len(others), s.label("port"))
 }
 
 var emqxImages = []string{"emqx", "emqx-ee", "emqx-enterprise", "emqx-edge"}
@@ -136,7 +136,7 @@ func (d details) listeners() []listener {
 	var out []listener
 	for _, whole := range []string{"EMQX_LISTENERS", "EMQX_LISTENERS__TCP"} {
 		if env[whole] != "" {
-			out = append(out, listener{whole: true, err: fmt.Errorf("%s sets whole sections, which are not read here", whole)})
+			out = append(out, listener{whole: true, err: fmt.Errorf("%s sets a whole configuration section, which mqedge does not parse", whole)})
 		}
 	}
 	for _, name := range env.ListenerNames("EMQX_LISTENERS__TCP") { // variables for several listeners come first
@@ -154,7 +154,7 @@ func newListener(from emqxenv.Listener, main bool) listener {
 	l.server = server{port: from.Port, ip: from.IP, from: from.From, sendProxy: from.ProxyProtocol, check: "mqtt"}
 	if from.Port == 0 {
 		bind := clean(from.Bind)
-		l.err = fmt.Errorf("%s=%s is not understood: %q is not a port from 1 to 65535", from.From, bind, bind[strings.LastIndexByte(bind, ':')+1:])
+		l.err = fmt.Errorf("cannot parse %s=%s: %q is not a port from 1 to 65535", from.From, bind, bind[strings.LastIndexByte(bind, ':')+1:])
 	}
 	return l
 }

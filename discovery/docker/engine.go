@@ -27,7 +27,7 @@ const (
 
 var (
 	errNotFound    = errors.New("there is no such container")
-	errStreamEnded = errors.New("the stream of events has ended")
+	errStreamEnded = errors.New("the Docker Engine closed the event stream")
 )
 
 // answerError is an error of one answer, while the Engine itself works.
@@ -61,11 +61,11 @@ func newEngine(socket string) (*engine, error) {
 	case scheme == "tcp":
 		rest = strings.TrimSuffix(rest, "/")
 		if host, port, err := net.SplitHostPort(rest); err != nil || host == "" || port == "" {
-			return nil, fmt.Errorf("gossip.docker.socket %q: want tcp://HOST:PORT", socket)
+			return nil, fmt.Errorf("gossip.docker.socket %q: expected tcp://HOST:PORT", socket)
 		}
 		e.network, e.address = "tcp", rest
 	default:
-		return nil, fmt.Errorf("gossip.docker.socket %q: want the path of a socket, unix://PATH or tcp://HOST:PORT", socket)
+		return nil, fmt.Errorf("gossip.docker.socket %q: expected the path of a socket, unix://PATH or tcp://HOST:PORT", socket)
 	}
 	e.http = &http.Client{
 		Transport: &http.Transport{ // ignores proxies in the environment
@@ -119,10 +119,10 @@ func (e *engine) inspect(ctx context.Context, id string) (details, error) {
 	defer cancel()
 	err := e.decode(limited, "/containers/"+url.PathEscape(id)+"/json", nil, maxDetails, &d)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		err = answerError{fmt.Errorf("the Engine cannot inspect it: no answer within %v", inspectTimeout)}
+		err = answerError{fmt.Errorf("cannot inspect the container: the Docker Engine did not respond within %v", inspectTimeout)}
 	}
 	if err == nil && d.ID == "" {
-		err = answerError{errors.New("the Engine's answer has no Id")}
+		err = answerError{errors.New("the Docker Engine's response has no Id field")}
 	}
 	return d, err
 }
@@ -141,10 +141,10 @@ func (e *engine) decode(ctx context.Context, path string, q url.Values, limit in
 	case err != nil:
 		return fmt.Errorf("GET %s: %w", path, err)
 	case int64(len(body)) > limit:
-		return answerError{fmt.Errorf("GET %s: the answer has more than %d MiB", path, limit>>20)}
+		return answerError{fmt.Errorf("GET %s: the response exceeds the maximum of %d MiB", path, limit>>20)}
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return answerError{fmt.Errorf("GET %s: the answer is not that of a Docker Engine: %w", path, err)}
+		return answerError{fmt.Errorf("GET %s: the response is not a valid Docker Engine response: %w", path, err)}
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func statusError(status int, path string, body []byte) error {
 	case status == http.StatusNotFound && strings.HasPrefix(path, "/containers/") && path != "/containers/json":
 		return errNotFound
 	case status == http.StatusForbidden || status == http.StatusUnauthorized:
-		return fmt.Errorf("GET %s is not allowed (%d): let the proxy in front of the socket pass GET of /_ping, /containers and /events", path, status)
+		return fmt.Errorf("GET %s is not allowed (%d): configure the socket proxy to allow GET requests for /_ping, /containers and /events", path, status)
 	}
 	return answerError{fmt.Errorf("GET %s: %d %s", path, status, clean(said.Message))}
 }
@@ -199,9 +199,9 @@ func (e *engine) explain(err error) error {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("there is no socket %s: is Docker installed and running here? gossip.docker.socket says where it listens", e.address)
+		return fmt.Errorf("there is no socket %s: check that Docker is installed and running, or set gossip.docker.socket to its socket", e.address)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("this user may not open %s: add it to the group that owns the socket, often docker, or set gossip.docker.socket to a proxy that only lets reads pass", e.address)
+		return fmt.Errorf("this user may not open %s: add the user to the group that owns the socket (usually docker), or set gossip.docker.socket to a read-only socket proxy", e.address)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("nothing listens on %s: is Docker running?", e.address)
 	}

@@ -134,7 +134,7 @@ func (s *stream) read(p *pending) error {
 			continue
 		}
 		if err := json.Unmarshal(lines.Bytes(), &ev); err != nil {
-			return fmt.Errorf("the Engine's events are not understood: %w", err)
+			return fmt.Errorf("cannot parse an event from the Docker Engine: %w", err)
 		}
 		p.add(ev)
 	}

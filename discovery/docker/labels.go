@@ -23,7 +23,7 @@ const (
 	maxName = 64 // of an endpoint, as in the configuration
 
 	maxServices = 64 // for one container
-	remedyName  = "write the name that edges have at upstreams.NAME.gossip"
+	remedyName  = "set it to the service name that the edges use in upstreams.NAME.gossip"
 )
 
 // spec is a service as defined by the labels of a container.
@@ -103,11 +103,11 @@ func (s *spec) setCheck(text string) error {
 	s.check.Type, s.check.Path = kind, path
 	switch {
 	case kind == "none" && (hasPort || path != ""):
-		return fmt.Errorf("%q: none has no port and no path: remove them", clean(text))
+		return fmt.Errorf("%q: the check type none takes no port or path: remove them", clean(text))
 	case path != "" && kind != "http" && kind != "emqx":
-		return fmt.Errorf("%q: %s has no path: remove it", clean(text), kind)
+		return fmt.Errorf("%q: the check type %s takes no path: remove it", clean(text), kind)
 	case strings.ContainsAny(path, " #") || printable(path+".", 1024) != nil:
-		return fmt.Errorf("%q is not the path of a URL: write a space as %%20 and # as %%23", clean(path))
+		return fmt.Errorf("%q is not a valid URL path: write a space as %%20 and # as %%23", clean(path))
 	case !hasPort:
 		return nil
 	}
@@ -128,7 +128,7 @@ func setDuration(d *time.Duration, text string) error {
 func setCount(n *int, text string) error {
 	v, err := strconv.ParseUint(text, 10, 16)
 	if err != nil || v == 0 {
-		return fmt.Errorf("%q is not a number from 1 on", clean(text))
+		return fmt.Errorf("%q is not a number from 1 to 65535", clean(text))
 	}
 	*n = int(v)
 	return nil
@@ -145,11 +145,11 @@ func oneOf(v string, words ...string) error {
 func printable(v string, limit int) error {
 	switch {
 	case v == "":
-		return fmt.Errorf("is empty")
+		return fmt.Errorf("the value is empty")
 	case len(v) > limit:
-		return fmt.Errorf("has %d bytes: at most %d", len(v), limit)
+		return fmt.Errorf("the value has %d bytes, which exceeds the maximum of %d", len(v), limit)
 	case !utf8.ValidString(v) || strings.ContainsFunc(v, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return fmt.Errorf("%q holds what does not print", clean(v))
+		return fmt.Errorf("%q contains unprintable characters", clean(v))
 	}
 	return nil
 }
@@ -170,13 +170,13 @@ func parseLabels(labels map[string]string) (specs []spec, warnings []string, err
 		set, known := setters[rest]
 		tag, isTag := strings.CutPrefix(rest, "tags.")
 		if !known && !isTag {
-			warnings = append(warnings, fmt.Sprintf("label %s means nothing: there are %s and tags.NAME", clean(name), strings.Join(slices.Sorted(maps.Keys(setters)), ", ")))
+			warnings = append(warnings, fmt.Sprintf("label %s is unknown and ignored: the known labels are %s and tags.NAME", clean(name), strings.Join(slices.Sorted(maps.Keys(setters)), ", ")))
 			continue
 		}
 		s := byIndex[index]
 		if s == nil {
 			if len(byIndex) == maxServices {
-				return nil, warnings, fmt.Errorf("labels %s*: more than %d services", prefix, maxServices)
+				return nil, warnings, fmt.Errorf("the labels %s* define more than the maximum of %d services", prefix, maxServices)
 			}
 			s = &spec{index: index}
 			byIndex[index] = s

@@ -35,19 +35,19 @@ func TestALabelThatIsWrongIsNamedWithWhatWouldBeRight(t *testing.T) {
 		"mqedge.port=1883/tcp":                       "is not a port",
 		"mqedge.port=":                               "is not a port",
 		"mqedge.weight=0":                            `label mqedge.weight: "0" is not a number from 1 to 65535`,
-		"mqedge.service=":                            "label mqedge.service: is empty",
-		"mqedge.service=a\x1b[1m":                    "holds what does not print",
-		"mqedge.3.port=1":                            "label mqedge.3.service is missing: write the name that edges have at upstreams.NAME.gossip",
+		"mqedge.service=":                            "label mqedge.service: the value is empty",
+		"mqedge.service=a\x1b[1m":                    "contains unprintable characters",
+		"mqedge.3.port=1":                            "label mqedge.3.service is missing: set it to the service name that the edges use in upstreams.NAME.gossip",
 		"mqedge.send_proxy=on":                       `label mqedge.send_proxy: "on" is not one of off, v1, v2`,
 		"mqedge.check=ping":                          `label mqedge.check: "ping" is not one of none, tcp, mqtt, http, emqx, grpc`,
-		"mqedge.check=mqtt/x":                        "mqtt has no path",
-		"mqedge.check=none:1":                        "none has no port",
+		"mqedge.check=mqtt/x":                        "mqtt takes no path",
+		"mqedge.check=none:1":                        "none takes no port",
 		"mqedge.check=http:99999/":                   "is not a port",
-		"mqedge.check=http:1/a b":                    "is not the path of a URL",
+		"mqedge.check=http:1/a b":                    "is not a valid URL path",
 		"mqedge.check.interval=5":                    "is not a duration from 100ms to 1h",
-		"mqedge.check.fall=0":                        "is not a number from 1 on",
-		"mqedge.tags.=x":                             "label mqedge.tags.: is empty",
-		"mqedge.service=" + strings.Repeat("x", 129): "has 129 bytes: at most 128",
+		"mqedge.check.fall=0":                        "is not a number from 1 to 65535",
+		"mqedge.tags.=x":                             "label mqedge.tags.: the value is empty",
+		"mqedge.service=" + strings.Repeat("x", 129): "the value has 129 bytes, which exceeds the maximum of 128",
 	} {
 		name, value, _ := strings.Cut(label, "=")
 		labels := map[string]string{"mqedge.service": "emqx"}
@@ -70,7 +70,7 @@ func TestALabelThatIsWrongIsNamedWithWhatWouldBeRight(t *testing.T) {
 
 func TestALabelOfALaterVersionIsNoReasonToWithdrawAContainer(t *testing.T) {
 	specs, warnings, err := parseLabels(map[string]string{"mqedge.service": "emqx", "mqedge.wieght": "3"})
-	if err != nil || len(specs) != 1 || len(warnings) != 1 || !strings.Contains(warnings[0], "label mqedge.wieght means nothing: there are check, ") {
+	if err != nil || len(specs) != 1 || len(warnings) != 1 || !strings.Contains(warnings[0], "label mqedge.wieght is unknown and ignored: the known labels are check, ") {
 		t.Errorf("%v %v %v", specs, warnings, err)
 	}
 }

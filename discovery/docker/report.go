@@ -37,10 +37,10 @@ func (a *Agent) report(c Container) {
 	case c.Wrong:
 		a.log.Warn("container cannot be announced", "container", c.Name, "reason", c.Reason)
 	case before.endpoints && !now.endpoints:
-		a.log.Info("container is not announced any more", "container", c.Name, "reason", c.Reason)
+		a.log.Info("container is no longer announced", "container", c.Name, "reason", c.Reason)
 	default:
 		for _, o := range c.Endpoints {
-			a.log.Info("container has an endpoint", "container", c.Name, "service", o.Service, "address", o.Addr, "check", o.Check.Type)
+			a.log.Info("found an endpoint in a container", "container", c.Name, "service", o.Service, "address", o.Addr, "check", o.Check.Type)
 		}
 	}
 	for _, w := range c.Warnings {

@@ -11,7 +11,7 @@ import (
 
 const (
 	rootlessHost   = "the Docker Engine is rootless, so --network host is not this host's network: publish the port instead, as with -p 1883:1883"
-	rootlessInside = "the Docker Engine is rootless, so only its own containers reach the networks of this one: publish the port, as with -p 1883:1883"
+	rootlessInside = "the Docker Engine is rootless, so this container's networks are reachable only from other containers: publish the port, as with -p 1883:1883"
 )
 
 // isRootless asks the Engine. If it does not answer, or a proxy refuses the request, the result is false. Podman's host network is always

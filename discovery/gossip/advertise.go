@@ -14,10 +14,10 @@ import (
 func parseBind(bind string) (netip.AddrPort, error) {
 	addr, err := netip.ParseAddrPort(bind)
 	if err != nil {
-		return netip.AddrPort{}, fmt.Errorf("gossip.bind %q: want IP:port, like 0.0.0.0:7946", bind)
+		return netip.AddrPort{}, fmt.Errorf("gossip.bind %q: expected IP:port, such as 0.0.0.0:7946", bind)
 	}
 	if addr.Addr().IsMulticast() || addr.Addr().Zone() != "" {
-		return netip.AddrPort{}, fmt.Errorf("gossip.bind %q: want an address of this host, or 0.0.0.0", bind)
+		return netip.AddrPort{}, fmt.Errorf("gossip.bind %q: expected an address of this host, or 0.0.0.0", bind)
 	}
 	return netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), nil
 }
@@ -26,11 +26,11 @@ func parseBind(bind string) (netip.AddrPort, error) {
 func bindError(bind netip.AddrPort, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("gossip.bind %s: the port is taken, for TCP or UDP; ss -lntup 'sport = :%d' shows by whom; choose another port or end that process", bind, bind.Port())
+		return fmt.Errorf("gossip.bind %s: the TCP or UDP port is in use; find the process with ss -lntup 'sport = :%d' and stop it, or choose another port", bind, bind.Port())
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return fmt.Errorf("gossip.bind %s: this host does not have the address; use one of it, or 0.0.0.0 together with gossip.advertise", bind)
+		return fmt.Errorf("gossip.bind %s: this host does not have the address; use one of its addresses, or 0.0.0.0 together with gossip.advertise", bind)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("gossip.bind %s: not permitted; choose a port above 1023", bind)
+		return fmt.Errorf("gossip.bind %s: permission denied; choose a port above 1023", bind)
 	}
 	return fmt.Errorf("gossip.bind %s: %w", bind, err)
 }
@@ -46,7 +46,7 @@ func splitAdvertise(advertise string) (host string, port uint16, err error) {
 	}
 	number, err := strconv.ParseUint(text, 10, 16)
 	if err != nil || host == "" {
-		return "", 0, fmt.Errorf("gossip.advertise %q: want host or host:port", advertise)
+		return "", 0, fmt.Errorf("gossip.advertise %q: expected host or host:port", advertise)
 	}
 	return host, uint16(number), nil
 }
@@ -62,7 +62,7 @@ func (o Options) advertised(ctx context.Context, bound netip.AddrPort) (netip.Ad
 		}
 		ips, err := o.resolve(ctx, host)
 		if err != nil || len(ips) == 0 {
-			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: cannot resolve the name: %v; use the IP address that others reach this host at", o.Advertise, err)
+			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: cannot resolve the name: %v; use the IP address at which other members reach this host", o.Advertise, err)
 		}
 		ip = preferred(ips, ip.Is4())
 		if number != 0 {
@@ -75,7 +75,7 @@ func (o Options) advertised(ctx context.Context, bound netip.AddrPort) (netip.Ad
 		}
 	}
 	if allowList(o.Allow).member(ip) != "" {
-		return netip.AddrPort{}, fmt.Errorf("gossip.advertise: others cannot or may not use %s (gossip.allow: %s); set it to the IP address that others reach this host at", ip, allowList(o.Allow))
+		return netip.AddrPort{}, fmt.Errorf("gossip.advertise: %s is not usable by other members, or is outside gossip.allow (%s); set it to the IP address at which they reach this host", ip, allowList(o.Allow))
 	}
 	return netip.AddrPortFrom(ip, port), nil
 }

@@ -78,18 +78,18 @@ func (o announcement) equal(other announcement) bool {
 // check returns an error if the announcement is invalid. Its address is checked by resolve.
 func (a Announcement) check() error {
 	if !isName(a.Service) {
-		return fmt.Errorf("service %q: want 1 to %d printable characters", a.Service, maxName)
+		return fmt.Errorf("service %q: the name must have 1 to %d printable characters", a.Service, maxName)
 	}
 	if a.Health > Down {
-		return fmt.Errorf("health %d: want up, draining or down", a.Health)
+		return fmt.Errorf("health %d: must be up, draining or down", a.Health)
 	}
 	for what, pairs := range map[string]map[string]string{"tags": a.Tags, "facts": a.Facts} {
 		if len(pairs) > maxPairs {
-			return fmt.Errorf("%d %s: at most %d", len(pairs), what, maxPairs)
+			return fmt.Errorf("%d %s exceed the maximum of %d", len(pairs), what, maxPairs)
 		}
 		for k, v := range pairs {
 			if !isName(k) || !isText(v, maxValue) {
-				return fmt.Errorf("%s: %q=%q: want a printable name up to %d and a value up to %d bytes", what, k, v, maxName, maxValue)
+				return fmt.Errorf("%s: %q=%q: expected a printable name of up to %d bytes and a printable value of up to %d bytes", what, k, v, maxName, maxValue)
 			}
 		}
 	}
@@ -100,16 +100,16 @@ func (a Announcement) check() error {
 func (a Announcement) resolve(own netip.Addr) (announcement, error) {
 	host, port, err := net.SplitHostPort(a.Addr)
 	if err != nil {
-		return announcement{}, fmt.Errorf("address %q: want IP:port, or :port for this host's own address", a.Addr)
+		return announcement{}, fmt.Errorf("address %q: expected IP:port, or :port for this host's own address", a.Addr)
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || number == 0 {
-		return announcement{}, fmt.Errorf("address %q: want a port from 1 to 65535", a.Addr)
+		return announcement{}, fmt.Errorf("address %q: the port must be from 1 to 65535", a.Addr)
 	}
 	addr := own
 	if host != "" {
 		if addr, err = netip.ParseAddr(host); err != nil || addr.Zone() != "" {
-			return announcement{}, fmt.Errorf("address %q: want an IP address, since others must be able to check it; leave the host empty for this host's own", a.Addr)
+			return announcement{}, fmt.Errorf("address %q: expected an IP address, because other members check it against gossip.allow; leave the host empty to use this host's address", a.Addr)
 		}
 	}
 	return announcement{

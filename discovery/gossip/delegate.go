@@ -41,7 +41,7 @@ func (d delegate) NotifyMsg(b []byte) {
 	case request:
 		n.answer(m)
 	default:
-		n.refusals.add(refusedMalformed, "a state outside an exchange")
+		n.refusals.add(refusedMalformed, "a state message outside a state exchange")
 	}
 }
 
@@ -56,7 +56,7 @@ func (d delegate) MergeRemoteState(b []byte, _ bool) {
 	message, err := decode(b)
 	s, ok := message.(state)
 	if err != nil || !ok {
-		n.refusals.add(refusedMalformed, fmt.Sprintf("a state of %d bytes", len(b)))
+		n.refusals.add(refusedMalformed, fmt.Sprintf("a state message of %d bytes", len(b)))
 		return
 	}
 	now := time.Now()

@@ -141,14 +141,14 @@ func TestAnnouncementsThatCannotBeUsedAreNamed(t *testing.T) {
 	n, err := New(Options{Bind: "127.0.0.1:0", Allow: prefixes("10.0.0.0/8", "127.0.0.0/8")})
 	must.Succeed(t, err)
 	for want, a := range map[string]Announcement{
-		`gossip.announce[1]: service ""`:                           {Addr: ":1"},
-		`gossip.announce[1]: address "x": want IP:port`:            {Service: "s", Addr: "x"},
-		`gossip.announce[1]: address "host:1": want an IP address`: {Service: "s", Addr: "host:1"},
-		`gossip.announce[1]: address ":0": want a port`:            {Service: "s", Addr: ":0"},
-		`gossip.announce[1]: address "11.0.0.1:1": others would`:   {Service: "s", Addr: "11.0.0.1:1"},
-		`gossip.announce[1]: address "[fe80::1%lo]:1": want an IP`: {Service: "s", Addr: "[fe80::1%lo]:1"},
-		`gossip.announce[1]: tags: "a\n"="b"`:                      {Service: "s", Addr: ":1", Tags: map[string]string{"a\n": "b"}},
-		`gossip.announce[1]: health 3`:                             {Service: "s", Addr: ":1", Health: 3},
+		`gossip.announce[1]: service ""`:                                {Addr: ":1"},
+		`gossip.announce[1]: address "x": expected IP:port`:             {Service: "s", Addr: "x"},
+		`gossip.announce[1]: address "host:1": expected an IP address`:  {Service: "s", Addr: "host:1"},
+		`gossip.announce[1]: address ":0": the port must be`:            {Service: "s", Addr: ":0"},
+		`gossip.announce[1]: address "11.0.0.1:1": other members would`: {Service: "s", Addr: "11.0.0.1:1"},
+		`gossip.announce[1]: address "[fe80::1%lo]:1": expected an IP`:  {Service: "s", Addr: "[fe80::1%lo]:1"},
+		`gossip.announce[1]: tags: "a\n"="b"`:                           {Service: "s", Addr: ":1", Tags: map[string]string{"a\n": "b"}},
+		`gossip.announce[1]: health 3`:                                  {Service: "s", Addr: ":1", Health: 3},
 	} {
 		err := n.Announce([]Announcement{{Service: "s", Addr: ":1"}, a})
 		if err == nil || !strings.HasPrefix(err.Error(), want) {

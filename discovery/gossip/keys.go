@@ -14,7 +14,7 @@ import (
 
 const (
 	maxKeys    = 8
-	keysRemedy = "write one key a line, each the output of `mqedge keygen`, the same on every host"
+	keysRemedy = "write one key per line, generate each with `mqedge keygen`, and use the same keys on every host"
 )
 
 func loadKeys(file string) ([][]byte, error) {
@@ -23,7 +23,7 @@ func loadKeys(file string) ([][]byte, error) {
 		if pathError, ok := errors.AsType[*fs.PathError](err); ok {
 			err = pathError.Err
 		}
-		return nil, fmt.Errorf("gossip.key_file %s: %w; make one with: mqedge keygen > %s", file, err, file)
+		return nil, fmt.Errorf("gossip.key_file %s: %w; create the file with: mqedge keygen > %s", file, err, file)
 	}
 	keys, err := parseKeys(data)
 	if err != nil {
@@ -47,14 +47,14 @@ func parseKeys(data []byte) ([][]byte, error) {
 		case err != nil:
 			return nil, fmt.Errorf("line %d: not base64", number)
 		case memberlist.ValidateKey(key) != nil:
-			return nil, fmt.Errorf("line %d: %d bytes instead of 32 (or 16 or 24)", number, len(key))
+			return nil, fmt.Errorf("line %d: the key has %d bytes instead of 32 (or 16 or 24)", number, len(key))
 		case len(keys) == maxKeys:
 			return nil, fmt.Errorf("line %d: more than %d keys", number, maxKeys)
 		}
 		keys = append(keys, key)
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("no key in it")
+		return nil, errors.New("the file contains no key")
 	}
 	return keys, nil
 }

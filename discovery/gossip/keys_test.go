@@ -165,9 +165,9 @@ func TestABadKeyFileIsNamedAndChangesNothing(t *testing.T) {
 	file := keyFile(t, key('a'))
 	n := start(t, Options{KeyFile: file})
 	for content, want := range map[string]string{
-		"":                               "no key in it",
+		"":                               "the file contains no key",
 		"***":                            "line 1: not base64",
-		"\n" + "c2hvcnQ=":                "line 2: 5 bytes instead of 32",
+		"\n" + "c2hvcnQ=":                "line 2: the key has 5 bytes instead of 32",
 		strings.Repeat(key('a')+"\n", 9): "line 9: more than 8 keys",
 	} {
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
@@ -179,7 +179,7 @@ func TestABadKeyFileIsNamedAndChangesNothing(t *testing.T) {
 		}
 	}
 	os.Remove(file)
-	if err := n.Reload(); err == nil || !strings.Contains(err.Error(), "no such file or directory; make one with: mqedge keygen > "+file) {
+	if err := n.Reload(); err == nil || !strings.Contains(err.Error(), "no such file or directory; create the file with: mqedge keygen > "+file) {
 		t.Error(err)
 	}
 	if keys := n.ring.GetKeys(); len(keys) != 1 || string(keys[0]) != strings.Repeat("a", 32) {
@@ -194,18 +194,18 @@ func TestOptionsThatCannotWorkAreNamedWithTheRemedy(t *testing.T) {
 		o    Options
 		want []string
 	}{
-		"no key beyond loopback": {Options{Bind: "0.0.0.0:0"}, []string{"gossip.key_file: needed because gossip.bind 0.0.0.0:0", "mqedge keygen"}},
-		"no key, advertised":     {Options{Bind: "127.0.0.1:0", Advertise: "10.0.0.1"}, []string{"gossip.key_file: needed because gossip.advertise is 10.0.0.1"}},
+		"no key beyond loopback": {Options{Bind: "0.0.0.0:0"}, []string{"gossip.key_file: required because gossip.bind 0.0.0.0:0", "mqedge keygen"}},
+		"no key, advertised":     {Options{Bind: "127.0.0.1:0", Advertise: "10.0.0.1"}, []string{"gossip.key_file: required because gossip.advertise is 10.0.0.1"}},
 		"missing key file":       {Options{Bind: "127.0.0.1:0", KeyFile: filepath.Join(t.TempDir(), "none")}, []string{"gossip.key_file", "no such file", "mqedge keygen >"}},
-		"taken port":             {Options{Bind: busy.Addr().String()}, []string{"gossip.bind " + busy.Addr().String() + ": the port is taken", "ss -lntup"}},
+		"taken port":             {Options{Bind: busy.Addr().String()}, []string{"gossip.bind " + busy.Addr().String() + ": the TCP or UDP port is in use", "ss -lntup"}},
 		"foreign address":        {Options{Bind: "203.0.113.1:0", KeyFile: keys}, []string{"gossip.bind 203.0.113.1:0: this host does not have the address", "0.0.0.0"}},
-		"bind without port":      {Options{Bind: "0.0.0.0"}, []string{`gossip.bind "0.0.0.0": want IP:port`}},
-		"advertise nothing":      {Options{Bind: "127.0.0.1:0", Advertise: "0.0.0.0", KeyFile: keys}, []string{"gossip.advertise: others cannot or may not use 0.0.0.0"}},
+		"bind without port":      {Options{Bind: "0.0.0.0"}, []string{`gossip.bind "0.0.0.0": expected IP:port`}},
+		"advertise nothing":      {Options{Bind: "127.0.0.1:0", Advertise: "0.0.0.0", KeyFile: keys}, []string{"gossip.advertise: 0.0.0.0 is not usable by other members"}},
 		"advertise multicast":    {Options{Bind: "127.0.0.1:0", Advertise: "224.0.0.1:7946", KeyFile: keys}, []string{"gossip.advertise", "224.0.0.1"}},
-		"advertise out of allow": {Options{Bind: "127.0.0.1:0", Advertise: "10.0.0.1", KeyFile: keys, Allow: prefixes("192.168.0.0/16")}, []string{"10.0.0.1", "gossip.allow: 192.168.0.0/16"}},
+		"advertise out of allow": {Options{Bind: "127.0.0.1:0", Advertise: "10.0.0.1", KeyFile: keys, Allow: prefixes("192.168.0.0/16")}, []string{"10.0.0.1", "gossip.allow (192.168.0.0/16)"}},
 		"advertise unresolvable": {Options{Bind: "127.0.0.1:0", Advertise: "nowhere.invalid", KeyFile: keys}, []string{`gossip.advertise "nowhere.invalid": cannot resolve`}},
-		"advertise port":         {Options{Bind: "127.0.0.1:0", Advertise: "host:port", KeyFile: keys}, []string{`gossip.advertise "host:port": want host or host:port`}},
-		"join":                   {Options{Bind: "127.0.0.1:0", Join: []string{"host"}}, []string{`gossip.join "host": want host:port`}},
+		"advertise port":         {Options{Bind: "127.0.0.1:0", Advertise: "host:port", KeyFile: keys}, []string{`gossip.advertise "host:port": expected host or host:port`}},
+		"join":                   {Options{Bind: "127.0.0.1:0", Join: []string{"host"}}, []string{`gossip.join "host": expected host:port`}},
 		"name":                   {Options{Bind: "127.0.0.1:0", Name: "a~b"}, []string{"gossip.name"}},
 		"label":                  {Options{Bind: "127.0.0.1:0", Label: strings.Repeat("x", 256)}, []string{"gossip.label: 256 bytes"}},
 	} {

@@ -8,17 +8,17 @@ import (
 
 var (
 	membersDesc = prometheus.NewDesc("mqedge_gossip_members",
-		"Members of the cluster that are alive, with this one.", nil, nil)
+		"Live gossip members, including this one.", nil, nil)
 	announcementsDesc = prometheus.NewDesc("mqedge_gossip_announcements",
-		"Endpoints that members announce, each announcer's counted.", []string{"service"}, nil)
+		"Announced endpoints, counted once for each member that announces them.", []string{"service"}, nil)
 	suspectedDesc = prometheus.NewDesc("mqedge_gossip_suspected",
-		"Endpoints of the services in use that nobody alive announces.", []string{"service"}, nil)
+		"Endpoints of the services in use that no live member announces.", []string{"service"}, nil)
 	factsDesc = prometheus.NewDesc("mqedge_gossip_facts",
-		"What members share beside endpoints.", []string{"kind"}, nil)
+		"Records that members share, such as drains and health reports, by kind.", []string{"kind"}, nil)
 	refusedDesc = prometheus.NewDesc("mqedge_gossip_refused_total",
-		"What was not accepted from the network.", []string{"reason"}, nil)
+		"Gossip data from other members that was refused, by reason.", []string{"reason"}, nil)
 	bytesDesc = prometheus.NewDesc("mqedge_gossip_bytes_total",
-		"Traffic with other members.", []string{"direction"}, nil)
+		"Bytes received from (in) and sent to (out) other members.", []string{"direction"}, nil)
 )
 
 type collector struct {

@@ -102,11 +102,11 @@ func New(o Options) (*Node, error) {
 	}
 	for _, join := range o.Join {
 		if host, port, err := net.SplitHostPort(join); err != nil || host == "" || port == "" {
-			return nil, fmt.Errorf("gossip.join %q: want host:port", join)
+			return nil, fmt.Errorf("gossip.join %q: expected host:port", join)
 		}
 	}
 	if len(o.Label) > memberlist.LabelMaxSize {
-		return nil, fmt.Errorf("gossip.label: %d bytes: at most %d", len(o.Label), memberlist.LabelMaxSize)
+		return nil, fmt.Errorf("gossip.label: %d bytes exceed the maximum of %d", len(o.Label), memberlist.LabelMaxSize)
 	}
 	if n.name, err = uniqueName(o.Name, n.started); err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func New(o Options) (*Node, error) {
 			return nil, fmt.Errorf("gossip.key_file %s: %w", o.KeyFile, err)
 		}
 	} else if !n.bind.Addr().IsLoopback() {
-		return nil, fmt.Errorf("gossip.key_file: needed because gossip.bind %s can be reached from other hosts; make a file with `mqedge keygen` and copy it to every host", o.Bind)
+		return nil, fmt.Errorf("gossip.key_file: required because gossip.bind %s can be reached from other hosts; create a file with `mqedge keygen` and copy it to every host", o.Bind)
 	}
 	n.catalog = newCatalog(n.name, o.Allow, o.SuspectLimit, n.refusals)
 	if o.Records == nil {
@@ -138,11 +138,11 @@ func uniqueName(host string, now time.Time) (string, error) {
 	if host == "" {
 		var err error
 		if host, err = os.Hostname(); err != nil {
-			return "", fmt.Errorf("gossip.name: cannot tell the host name: %w; set it", err)
+			return "", fmt.Errorf("gossip.name: cannot determine the host name: %w; set gossip.name", err)
 		}
 	}
 	if !isName(host) || len(host) > 64 || strings.ContainsAny(host, nameSeparator+"/") {
-		return "", fmt.Errorf("gossip.name %q: want up to 64 printable characters without %q and '/'", host, nameSeparator)
+		return "", fmt.Errorf("gossip.name %q: must have at most 64 printable characters, without %q and '/'", host, nameSeparator)
 	}
 	boot := strconv.FormatInt(now.UnixNano(), 36)
 	return host + nameSeparator + boot, nil
@@ -172,7 +172,7 @@ func (n *Node) Listen(ctx context.Context) error {
 	}
 	advertise, err := n.o.advertised(ctx, bound)
 	if err == nil && n.ring == nil && !advertise.Addr().IsLoopback() {
-		err = fmt.Errorf("gossip.key_file: needed because gossip.advertise is %s; make a file with `mqedge keygen` and copy it to every host", advertise)
+		err = fmt.Errorf("gossip.key_file: required because gossip.advertise is %s; create a file with `mqedge keygen` and copy it to every host", advertise)
 	}
 	if err != nil {
 		s.close()
@@ -205,7 +205,7 @@ func (n *Node) Addr() netip.AddrPort {
 // first invalid announcement, and then nothing has changed.
 func (n *Node) Announce(announcements []Announcement) error {
 	if len(announcements) > maxAnnouncements {
-		return fmt.Errorf("gossip.announce: %d endpoints: at most %d for one host", len(announcements), maxAnnouncements)
+		return fmt.Errorf("gossip.announce: %d endpoints exceed the maximum of %d per host", len(announcements), maxAnnouncements)
 	}
 	for i, a := range announcements {
 		if err := n.Accepts(a); err != nil {
@@ -229,7 +229,7 @@ func (n *Node) Accepts(a Announcement) error {
 		return err
 	}
 	if !o.addr.Addr().IsMulticast() && allowList(n.o.Allow).endpoint(o.addr, true) != "" {
-		return fmt.Errorf("address %q: others would refuse it (gossip.allow: %s)", a.Addr, allowList(n.o.Allow))
+		return fmt.Errorf("address %q: other members would refuse it (gossip.allow: %s)", a.Addr, allowList(n.o.Allow))
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (o Options) ownAddress(ctx context.Context, only4 bool) (netip.Addr, error)
 	}
 	all, err := interfaceAddresses()
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("gossip.advertise: cannot tell at which address others reach this host: %w; set it", err)
+		return netip.Addr{}, fmt.Errorf("gossip.advertise: cannot determine the address at which other members reach this host: %w; set gossip.advertise", err)
 	}
 	allowed := slices.DeleteFunc(slices.Clone(all), func(a interfaceAddress) bool { return allowList(o.Allow).member(a.ip) != "" })
 	ip, err := singleAddress(allowed, only4)
@@ -121,7 +121,7 @@ func interfaceAddresses() ([]interfaceAddress, error) {
 // localBridges matches the names of bridges that only lead to containers and virtual machines of this host.
 var localBridges = regexp.MustCompile(`^(docker|podman|cni-podman|virbr|lxcbr|lxdbr)[0-9]+$|^br-[0-9a-f]{12}$`)
 
-var errNoAddress = errors.New("gossip.advertise: this host has no address that other hosts reach: bring up its network, or set gossip.advertise")
+var errNoAddress = errors.New("gossip.advertise: this host has no address that other hosts can reach: bring up its network, or set gossip.advertise")
 
 // singleAddress returns the address of the only interface that leads to other hosts. If that has several, the first one counts, as in the
 // kernel; IPv4 is preferred to IPv6.
@@ -143,7 +143,7 @@ func singleAddress(all []interfaceAddress, only4 bool) (netip.Addr, error) {
 	switch {
 	case len(four) > 0:
 	case only4 && len(six) > 0:
-		return netip.Addr{}, errors.New("gossip.bind: this host has IPv6 alone: set it to an address of IPv6, like [::]:7946")
+		return netip.Addr{}, errors.New("gossip.bind: this host has only IPv6 addresses: set gossip.bind to an IPv6 address, such as [::]:7946")
 	case len(six) > 0:
 		candidates = six
 	default:
@@ -159,5 +159,5 @@ func singleAddress(all []interfaceAddress, only4 bool) (netip.Addr, error) {
 	for i, a := range candidates {
 		names[i] = a.String()
 	}
-	return netip.Addr{}, fmt.Errorf("gossip.advertise: this host has several addresses, and no route to other members that tells which of them to use: set gossip.advertise to one of %s", strings.Join(names, ", "))
+	return netip.Addr{}, fmt.Errorf("gossip.advertise: this host has several addresses, and its routes do not show which one other members can reach: set gossip.advertise to one of %s", strings.Join(names, ", "))
 }

@@ -22,7 +22,7 @@ func TestTheOnlyAddressThatOthersReachIsTakenAndAChoiceIsLeftToTheOperator(t *te
 		"a bridge of containers alone":           {"docker0 172.17.0.1", true, "172.17.0.1"},
 		"both families":                          {"eth0 2001:db8::5 eth0 10.0.0.5", false, "10.0.0.5"},
 		"IPv6 alone":                             {"eth0 2001:db8::5 eth0 2001:db8::6", false, "2001:db8::5"},
-		"IPv6 alone, and a bind address of IPv4": {"eth0 2001:db8::5", true, "gossip.bind: this host has IPv6 alone"},
+		"IPv6 alone, and a bind address of IPv4": {"eth0 2001:db8::5", true, "gossip.bind: this host has only IPv6 addresses"},
 		"none":                                   {"", true, "bring up its network, or set gossip.advertise"},
 	} {
 		var all []interfaceAddress

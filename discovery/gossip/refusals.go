@@ -77,7 +77,7 @@ func (r *refusals) count(reason, what string) {
 
 // report logs the refusals since the last line.
 func (r *refusals) report(reason string, recent *recentRefusals) {
-	r.log.LogAttrs(context.Background(), slog.LevelWarn, "gossip refused data of other members",
+	r.log.LogAttrs(context.Background(), slog.LevelWarn, "gossip refused data from other members",
 		slog.String("reason", reason), slog.Int("count", recent.count), slog.String("last", recent.last))
 	recent.count, recent.logged = 0, time.Now()
 }

@@ -174,14 +174,14 @@ func (n *Node) randomMember() []netip.AddrPort {
 // joinError adds the likely cause to an error.
 func joinError(target netip.AddrPort, err error) error {
 	text := err.Error()
-	remedy := "is it running, and are TCP and UDP of that port open between the hosts?"
+	remedy := "is that member running, and is the port open between the hosts for both TCP and UDP?"
 	switch {
 	case strings.Contains(text, "decrypt"), strings.Contains(text, "ncrypt"):
 		remedy = "is gossip.key_file the same on both hosts?"
 	case strings.Contains(text, "EOF"), strings.Contains(text, "reset"):
-		remedy = "it closed the connection: are gossip.label, gossip.key_file and gossip.allow the same on both hosts?"
+		remedy = "the member closed the connection: are gossip.label, gossip.key_file and gossip.allow the same on both hosts?"
 	case strings.Contains(text, "protocol version"):
-		remedy = "it is not mqedge, or of a version that this one cannot talk to"
+		remedy = "the other process is not mqedge, or runs an incompatible version"
 	}
 	if i := strings.LastIndex(text, target.String()+": "); i >= 0 {
 		text = text[i+len(target.String())+2:]

@@ -39,7 +39,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.list = list
 	n.schedule(time.Now(), 0)
 	n.mu.Unlock()
-	n.log.Info("gossip runs", "name", n.name, "bind", n.bind, "advertise", n.catalog.ownAddr, "encrypted", n.Encrypted())
+	n.log.Info("gossip started", "name", n.name, "bind", n.bind, "advertise", n.catalog.ownAddr, "encrypted", n.Encrypted())
 
 	var wg sync.WaitGroup
 	working, stop := context.WithCancel(ctx)
@@ -272,12 +272,12 @@ func (n *Node) Leave(ctx context.Context) error {
 	select {
 	case <-sent:
 	case <-ctx.Done():
-		return errors.New("gossip: left, but perhaps not all members were notified")
+		return errors.New("gossip: left the cluster, but some members may not have been notified")
 	}
 	select {
 	case err := <-gone:
 		return err
 	case <-ctx.Done():
-		return errors.New("gossip: left, but perhaps not all members were notified")
+		return errors.New("gossip: left the cluster, but some members may not have been notified")
 	}
 }

@@ -142,7 +142,7 @@ func readState(file string) (savedState, error) {
 		return saved, err
 	}
 	if info.Size() > maxStateFile {
-		return saved, fmt.Errorf("%d bytes: too large to be one", info.Size())
+		return saved, fmt.Errorf("the file has %d bytes, which is too large for a state file", info.Size())
 	}
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -157,7 +157,7 @@ func parseState(data []byte) (savedState, error) {
 		return saved, err
 	}
 	if saved.Format != format {
-		return saved, fmt.Errorf("format %d: want %d", saved.Format, format)
+		return saved, fmt.Errorf("the file has format %d, but this version reads format %d", saved.Format, format)
 	}
 	return saved, nil
 }

@@ -167,7 +167,7 @@ func (t *transport) track(conn net.Conn) *stream {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.accepted) >= maxStreams {
-		t.refusals.add(refusedTooMany, "streams, one from "+conn.RemoteAddr().String())
+		t.refusals.add(refusedTooMany, "a TCP connection from "+conn.RemoteAddr().String())
 		return nil
 	}
 	t.accepted[s] = true
