@@ -41,11 +41,11 @@ upstreams:
 	want := []string{
 		`8:44: upstreams."my hooks".exhook.hooks[0].topics[0]: "a/#/b": # can only be the last level`,
 		`8:60: upstreams."my hooks".exhook.hooks[0].topics[2]: "$SYS/#" matches nothing: EMQX never calls hooks for messages under $SYS/`,
-		`9:11: upstreams."my hooks".exhook.hooks[1]: topics are for the message hooks only: remove those of client.connected`,
-		`10:11: upstreams."my hooks".exhook.hooks[2]: message.publish is in the list twice: put all its topics into one entry`,
+		`9:11: upstreams."my hooks".exhook.hooks[1]: only message hooks take topics: remove the topics of client.connected`,
+		`10:11: upstreams."my hooks".exhook.hooks[2]: message.publish is listed twice: put all its topics into one entry`,
 		`11:18: upstreams."my hooks".exhook.hooks[3].name: "message.publis" is not a hook: did you mean "message.publish"?`,
 		`12:11: upstreams."my hooks".exhook.hooks[4].name: is missing: write the name of a hook, such as client.authenticate`,
-		`16:15: upstreams."my hooks".exhook.hooks[5].topics[1]: "$share/group/a" is for subscriptions: hooks are about topics, so write what follows the group`,
+		`16:15: upstreams."my hooks".exhook.hooks[5].topics[1]: "$share/group/a" is a shared subscription, but hooks match the topics of messages: remove the $share/GROUP/ or $queue/ prefix`,
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -75,7 +75,7 @@ func (h handler) Call(rpc *grpcrelay.Call) {
 		return
 	}
 	if rpc.Compressed() {
-		rpc.Fail(codes.Unimplemented, "calls of ExHook must not be compressed")
+		rpc.Fail(codes.Unimplemented, "ExHook calls must not be compressed")
 		return
 	}
 	fields, ok := hook.Scan(c.method, rpc.Message())
@@ -116,7 +116,7 @@ func (u *Upstream) refuse(c *call) {
 	why := c.rpc.Refused()
 	if now := time.Now(); now.Sub(u.refusalLogged) >= time.Minute {
 		u.refusalLogged = now
-		u.logEvent(slog.LevelWarn, "a call is over a limit and reaches no provider",
+		u.logEvent(slog.LevelWarn, "a call exceeds a limit and is not forwarded to a hook server",
 			"method", c.rpc.Method(), "reason", why, "max_message_size", u.maxMessage)
 	}
 	if u.rules.early[c.hook] {
@@ -138,7 +138,7 @@ func (u *Upstream) newCall(rpc *grpcrelay.Call) *call {
 	return c
 }
 
-const noProvider = "no provider is available for this call"
+const noProvider = "no server is available for this call"
 
 // send forwards the call, queues it, or responds.
 func (u *Upstream) send(c *call) {
@@ -151,7 +151,7 @@ func (u *Upstream) send(c *call) {
 			}
 		case state == busy:
 			if c.rechecking = u.recheckTried(c); !u.enqueue(c) {
-				u.fail(c, codes.Unavailable, "too many calls wait for a provider")
+				u.fail(c, codes.Unavailable, "too many calls are waiting for a server")
 			}
 			return
 		case state == notWanted:
@@ -291,7 +291,7 @@ func (h handler) TimerExpired(rpc *grpcrelay.Call) {
 	}
 	if t := u.rules.timeout; t > 0 && rpc.Took() >= t {
 		c.timedOut = true
-		u.expire(c, "no provider answered within the timeout of the upstream")
+		u.expire(c, "no server answered within the upstream's timeout")
 		return
 	}
 	if c.hedgeAfter > 0 && !c.hedged && rpc.InFlight() == 1 && !rpc.Answered() {
@@ -324,7 +324,7 @@ func (h handler) DeadlineExceeded(rpc *grpcrelay.Call) {
 		h.answerLoading(c, true)
 		return
 	}
-	h.expire(c, "no provider answered in time")
+	h.expire(c, "no server answered in time")
 }
 
 // expire fails a call whose time is up. If it has waited through an outage, the status names that instead.

@@ -11,27 +11,27 @@ const maxNodeLabels = 64
 
 var (
 	callsDesc = prometheus.NewDesc("mqedge_grpc_calls_total",
-		"Calls of clients by their status.", []string{"upstream", "method", "code"}, nil)
+		"Finished gRPC calls by method and status code.", []string{"upstream", "method", "code"}, nil)
 	callSecondsDesc = prometheus.NewDesc("mqedge_grpc_call_seconds",
-		"How long calls took until their answer was sent.", []string{"upstream", "method", "code"}, nil)
+		"Time from the request of a gRPC call until its response was sent.", []string{"upstream", "method", "code"}, nil)
 	loadedDesc = prometheus.NewDesc("mqedge_exhook_provider_loaded",
-		"1 while a provider is connected and has answered OnProviderLoaded of every EMQX node.", []string{"upstream", "endpoint"}, nil)
+		"1 while a hook server is connected and has answered OnProviderLoaded for every EMQX node.", []string{"upstream", "endpoint"}, nil)
 	fallbacksDesc = prometheus.NewDesc("mqedge_exhook_fallbacks_total",
-		"Calls that no provider answered in time, so that on_failure did.", []string{"upstream", "hook"}, nil)
+		"Calls that were answered according to on_failure, because no hook server answered them.", []string{"upstream", "hook"}, nil)
 	earlyQueuedDesc = prometheus.NewDesc("mqedge_exhook_early_ack_queued_total",
-		"Notifications that were answered before their delivery.", []string{"upstream", "hook"}, nil)
+		"Notifications that were acknowledged to EMQX before they were delivered to a hook server.", []string{"upstream", "hook"}, nil)
 	earlyDroppedDesc = prometheus.NewDesc("mqedge_exhook_early_ack_dropped_total",
-		"Notifications that were answered early and never delivered.", []string{"upstream", "hook"}, nil)
+		"Notifications that were acknowledged early but never delivered to a hook server.", []string{"upstream", "hook"}, nil)
 	driftDesc = prometheus.NewDesc("mqedge_exhook_drift",
-		"EMQX nodes that know of other hooks than providers register now.", []string{"upstream"}, nil)
+		"EMQX nodes whose loaded hooks differ from those that the hook servers register now.", []string{"upstream"}, nil)
 	waitingCallsDesc = prometheus.NewDesc("mqedge_grpc_calls_waiting",
-		"Calls that wait for a provider with room for them.", []string{"upstream"}, nil)
+		"Calls that are waiting because all hook servers have reached in_flight.", []string{"upstream"}, nil)
 	badCallsDesc = prometheus.NewDesc("mqedge_grpc_refused_total",
-		"Calls over a limit or not of gRPC, streams against the rules of HTTP/2, and connections closed for such errors.", []string{"upstream", "reason"}, nil)
+		"Errors of callers: calls that exceed a limit or are not gRPC, streams that violate HTTP/2, and connections that were closed for such errors.", []string{"upstream", "reason"}, nil)
 	nodesDesc = prometheus.NewDesc("mqedge_exhook_nodes",
-		"EMQX nodes by what is known of their hooks: loaded, unconfirmed, partial or missing.", []string{"upstream", "hooks"}, nil)
+		"EMQX nodes by the state of their hooks: loaded, unconfirmed, partial or missing.", []string{"upstream", "hooks"}, nil)
 	nodeCallsDesc = prometheus.NewDesc("mqedge_exhook_node_calls_total",
-		"Calls by the EMQX node that made them; the nodes beyond 64 are one.", []string{"upstream", "node"}, nil)
+		"Calls by the EMQX node that made them. Nodes beyond the first 64 are counted together as other.", []string{"upstream", "node"}, nil)
 )
 
 type collector struct{ upstreams func() []*Upstream }

@@ -119,7 +119,7 @@ func (u *Upstream) connected(p *provider) {
 	p.lease.Established(p.dialTime)
 	p.lease.Done(balancer.Broken) // ends the lease; Established has reported the success
 	if !p.renewing {              // nginx ends a connection every 1,000 calls, which is not worth a log line
-		u.logEvent(slog.LevelInfo, "connected to a provider", "endpoint", p.addr)
+		u.logEvent(slog.LevelInfo, "connected to a hook server", "endpoint", p.addr)
 	}
 	p.renewing = false
 	u.loadAll(p, p.since)
@@ -167,7 +167,7 @@ func (u *Upstream) logLost(p *provider, err error) {
 	u.logEvent(slog.LevelInfo, "lost the connection to a provider", "endpoint", p.addr, "reason", err.Error())
 }
 
-var errGoAway = errors.New("it ended the connection in good order")
+var errGoAway = errors.New("the hook server closed the connection gracefully (GOAWAY)")
 
 const (
 	// stableAfter is how long a connection must have lasted for the pauses between attempts to start again from the shortest.
@@ -192,6 +192,6 @@ func (u *Upstream) backOff(p *provider, err error) {
 	p.attempts++
 	p.dialAt = time.Now().Add(pause/2 + rand.N(pause/2))
 	if p.attempts == 4 {
-		u.logEvent(slog.LevelWarn, "cannot connect to a provider", "endpoint", p.addr, "reason", fmt.Sprint(err))
+		u.logEvent(slog.LevelWarn, "cannot connect to a hook server", "endpoint", p.addr, "reason", fmt.Sprint(err))
 	}
 }

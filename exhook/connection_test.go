@@ -88,7 +88,7 @@ func TestTheOnlyProviderLosesNoCallIfItLimitsTheCallsOfAConnection(t *testing.T)
 			t.Errorf("%d calls were handled, want %d", n, 4*calls)
 		}
 		synctest.Wait()
-		if log := r.log.String(); strings.Contains(log, "lost the connection") || strings.Count(log, "connected to a provider") != 1 {
+		if log := r.log.String(); strings.Contains(log, "lost the connection") || strings.Count(log, "connected to a hook server") != 1 {
 			t.Error("the new connections were logged")
 		}
 	})

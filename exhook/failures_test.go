@@ -83,7 +83,7 @@ func TestTheTimeoutOfAnUpstreamIsKept(t *testing.T) {
 	r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{Timeout: 2 * time.Second}}}, a)
 	r.mustLoad(node1)
 	_, err := r.call(hook.ClientConnected, "c", "")
-	if wantCode(t, err, codes.DeadlineExceeded); !strings.Contains(err.Error(), "timeout of the upstream") {
+	if wantCode(t, err, codes.DeadlineExceeded); !strings.Contains(err.Error(), "the upstream's timeout") {
 		t.Error(err)
 	}
 }

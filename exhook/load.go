@@ -50,7 +50,7 @@ func (u *Upstream) loadedCalled(c *call) {
 	request := slices.Clone(c.rpc.Message())
 	b, ok := hook.ParseLoaded(request)
 	if !ok {
-		c.rpc.Fail(codes.InvalidArgument, "the request is not an OnProviderLoaded of EMQX")
+		c.rpc.Fail(codes.InvalidArgument, "the request is not a valid OnProviderLoaded request")
 		return
 	}
 	for v := hook.V1; v <= hook.V3; v++ { // the node may have been upgraded
@@ -64,7 +64,7 @@ func (u *Upstream) loadedCalled(c *call) {
 	n := u.addNode(c.method.Version, b, request)
 	n.calls.Add(1)
 	n.lastCall, n.source = u.ticks, c.rpc.Source()
-	u.logEvent(slog.LevelInfo, "an EMQX node loads its hooks", "node", b.Node, "version", b.Version, "protocol", c.method.Version.String())
+	u.logEvent(slog.LevelInfo, "an EMQX node is loading its hooks", "node", b.Node, "version", b.Version, "protocol", c.method.Version.String())
 	c.loading = &loading{node: n}
 	n.asking = c
 	u.loading = append(u.loading, c)
@@ -154,7 +154,7 @@ func (u *Upstream) loadAnswered(p *provider, n *node, as hook.Version, r grpcrel
 		u.registered(p, as, n.broker.Complete(specs, p.specs[as]), true)
 	case codes.Unimplemented:
 		*s = load{state: answered, problem: "it does not serve " + as.String()}
-		u.logEvent(slog.LevelWarn, "a provider does not serve the protocol of an EMQX node", "endpoint", p.addr, "protocol", as.String(), "node", n.broker.Node)
+		u.logEvent(slog.LevelWarn, "a hook server does not support the ExHook protocol version of an EMQX node", "endpoint", p.addr, "protocol", as.String(), "node", n.broker.Node)
 		u.registered(p, as, nil, false)
 	default:
 		const first, longest = 500 * time.Millisecond, 30 * time.Second
@@ -162,7 +162,7 @@ func (u *Upstream) loadAnswered(p *provider, n *node, as hook.Version, r grpcrel
 		*s = load{state: failed, attempts: s.attempts + 1, retryAt: time.Now().Add(pause)}
 		s.problem = "OnProviderLoaded: " + failure{r.Code, r.Text}.Error()
 		if s.attempts == 1 {
-			u.logEvent(slog.LevelWarn, "a provider failed OnProviderLoaded",
+			u.logEvent(slog.LevelWarn, "OnProviderLoaded failed on a hook server",
 				"endpoint", p.addr, "node", n.broker.Node, "code", r.Code.String(), "reason", printable(r.Text))
 		}
 	}
@@ -179,7 +179,7 @@ func (u *Upstream) registered(p *provider, as hook.Version, specs []hook.Spec, s
 	p.interests[as], p.specs[as], p.serves[as] = hook.NewInterest(as, specs), specs, serves
 	_, warnings := hook.Merge(as, []hook.Answer{{Provider: p.addr, Specs: specs}})
 	for _, r := range warnings {
-		u.logEvent(slog.LevelWarn, "a provider registers a hook that EMQX would not take", "endpoint", r.Provider, "hook", r.Hook, "reason", r.Text)
+		u.logEvent(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", r.Provider, "hook", r.Hook, "reason", r.Text)
 	}
 	u.mergeRegistrations()
 }

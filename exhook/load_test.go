@@ -133,7 +133,7 @@ func TestOnProviderLoadedFailsInTimeIfNoHooksAreKnown(t *testing.T) {
 	began := time.Now()
 	_, err := r.invokeIn(3*time.Second, hook.Method{Version: hook.V2, Hook: hook.ProviderLoaded}.Path(), loadedRequest(node1))
 	wantCode(t, err, codes.Unavailable)
-	if !strings.Contains(err.Error(), "no provider answered OnProviderLoaded") || time.Since(began) < 2*time.Second {
+	if !strings.Contains(err.Error(), "no hook server answered OnProviderLoaded") || time.Since(began) < 2*time.Second {
 		t.Errorf("after %v: %v", time.Since(began), err)
 	}
 }

@@ -78,7 +78,7 @@ func (l *longCall) Close(_ string, within time.Duration) {
 func (u *Upstream) longTimerExpired(c *call) {
 	switch p := c.attempts[0].provider; {
 	case c.long != nil:
-		c.rpc.Abort(codes.Unavailable, "mqedge: the provider is being taken out of service; call again")
+		c.rpc.Abort(codes.Unavailable, "mqedge: the endpoint is being taken out of service; retry the call")
 	case p != nil:
 		c.long = &longCall{upstream: u, endpoint: p.addr, since: time.Now().Add(-c.rpc.Took()), call: c}
 		u.long.mu.Lock()

@@ -33,12 +33,12 @@ const (
 )
 
 const (
-	noAnswer       = "no provider answered OnProviderLoaded, and no hooks are remembered or configured: start a provider, or list the hooks under exhook.hooks"
+	noAnswer       = "no hook server answered OnProviderLoaded, and no hooks are remembered or configured: start a hook server, or list the hooks under exhook.hooks"
 	answeredLate   = "OnProviderLoaded was not answered in time"
 	connectionLost = "the connection was lost, or EMQX gave up, before OnProviderLoaded was answered"
 	answerLost     = "EMQX closed the connection right after the answer to OnProviderLoaded, and has called no hook since"
 	unloadedHooks  = "it has unloaded its hooks: its exhook is disabled, or it has stopped"
-	noHooks        = "no provider registers a hook that EMQX knows, and none are configured: list them under exhook.hooks"
+	noHooks        = "no hook server registers a hook that EMQX knows, and no hooks are configured: list them under exhook.hooks"
 )
 
 // loadEnded records the end of an OnProviderLoaded of EMQX. Only this tells whether EMQX can have received the response.
@@ -111,7 +111,7 @@ func (u *Upstream) confirmHooks(now time.Time) {
 		case n.client != nil && n.client.ClosedByPeer():
 			u.hooksMissing(n, answerLost)
 		case n.hooks == HooksMissing && now.Sub(n.since) > missingFor && now.Sub(n.ranAt) > missingFor && n.asking == nil:
-			u.logEvent(slog.LevelWarn, "an EMQX node without its hooks made no call for a day and is forgotten", "node", n.broker.Node)
+			u.logEvent(slog.LevelWarn, "forgetting an EMQX node that has no hooks and has made no call for a day", "node", n.broker.Node)
 			u.dropNode(n)
 			u.stateChanged = true
 		}
@@ -160,7 +160,7 @@ func (u *Upstream) hooksOf(n *node) (NodeHooks, string) {
 		as := u.loadedAs(n.version)
 		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.interests[as] != nil })
 		if len(silent) > 0 {
-			return HooksPartial, "it loaded them before they were known of " + addresses(silent)
+			return HooksPartial, "the node loaded its hooks before these hook servers had registered theirs: " + addresses(silent)
 		}
 	}
 	return n.hooks, n.problem

@@ -47,7 +47,7 @@ func TestANodeThatLoadsWhileNoProviderIsThereIsReportedUntilItHasItsHooks(t *tes
 		for range 2 { // EMQX asks again after auto_reconnect
 			_, err := r.load(hook.V2, node1)
 			wantCode(t, err, codes.Unavailable)
-			r.awaitHooks(node1, exhook.HooksMissing, "no provider answered")
+			r.awaitHooks(node1, exhook.HooksMissing, "no hook server answered")
 		}
 		synctest.Wait()
 		if log := r.log.String(); strings.Count(log, withoutHooks) != 1 || !strings.Contains(log, "level=ERROR") {
@@ -111,7 +111,7 @@ func TestANodeThatGetsNoHooksIsReported(t *testing.T) {
 	a := aProvider(t, "client.conected")
 	r := aRig(t, setup{}, a)
 	r.mustLoad(node1)
-	r.awaitHooks(node1, exhook.HooksMissing, "no provider registers a hook")
+	r.awaitHooks(node1, exhook.HooksMissing, "no hook server registers a hook")
 }
 
 func TestANodeWhoseVersionNoProviderServesIsReported(t *testing.T) {
@@ -131,7 +131,7 @@ func TestANodeThatLoadsBeforeAllProvidersHaveNamedTheirHooksIsReported(t *testin
 	r := aRig(t, setup{}, a, b)
 	r.mustLoad(node1)
 	r.awaitHooks(node1, exhook.HooksPartial, b.addr)
-	testwait.Until(t, "a warning", func() bool { return strings.Contains(r.log.String(), "before all providers have named theirs") })
+	testwait.Until(t, "a warning", func() bool { return strings.Contains(r.log.String(), "before all hook servers have registered theirs") })
 	b.start()
 	r.awaitHooks(node1, exhook.HooksUnconfirmed, "")
 }
@@ -144,7 +144,7 @@ func TestARestartDoesNotForgetWhichNodesRunWithoutHooks(t *testing.T) {
 	r.awaitHooks(node1, exhook.HooksMissing, "")
 	r.stop()
 	r = aRigAt(t, s, testport.Reserve(t))
-	r.awaitHooks(node1, exhook.HooksMissing, "no provider answered")
+	r.awaitHooks(node1, exhook.HooksMissing, "no hook server answered")
 }
 
 func TestANodeWithoutHooksThatIsSilentForADayIsForgotten(t *testing.T) {

@@ -77,7 +77,7 @@ func (u *Upstream) addCaller(m hook.Method, name, request []byte) *node {
 		b.Version, b.Description = unnamed.broker.Version, unnamed.broker.Description
 	}
 	n := u.addNode(m.Version, b, hook.AppendLoadedRequest(nil, b))
-	u.logEvent(slog.LevelInfo, "found an EMQX node by its calls", "node", b.Node, "version", b.Version, "protocol", m.Version.String())
+	u.logEvent(slog.LevelInfo, "discovered an EMQX node from its hook calls", "node", b.Node, "version", b.Version, "protocol", m.Version.String())
 	u.stateChanged = true
 	return n
 }

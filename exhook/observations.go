@@ -28,7 +28,7 @@ func (u *Upstream) Observations() []Observation { return u.status.Load().observa
 func (u *Upstream) NodeLoadedElsewhere(o Observation, at time.Time) {
 	u.revise(o, func(n *node) {
 		if at.After(n.since) && n.asking == nil {
-			u.logEvent(slog.LevelInfo, "an EMQX node has loaded its hooks elsewhere", "node", n.broker.Node)
+			u.logEvent(slog.LevelInfo, "an EMQX node has loaded its hooks through another mqedge process", "node", n.broker.Node)
 			u.dropNode(n)
 			u.stateChanged = true
 		}

@@ -89,7 +89,7 @@ func (u *Upstream) loadedResponse(v hook.Version) ([]hook.Spec, bool) {
 func (u *Upstream) nodeAnswered(n *node, specs []hook.Spec) {
 	n.answered, n.sent, n.unregistered = true, n.broker.Known(specs), u.unregistered(u.loadedAs(n.version))
 	if len(n.unregistered) > 0 {
-		u.logEvent(slog.LevelWarn, "an EMQX node loads its hooks before all providers have named theirs, and will not call what is missing",
+		u.logEvent(slog.LevelWarn, "an EMQX node is loading its hooks before all hook servers have registered theirs; it will not call the missing hooks",
 			"node", n.broker.Node, "endpoints", addresses(n.unregistered))
 	}
 	m := &u.registrations[n.version]
@@ -158,7 +158,7 @@ func names(specs []hook.Spec) string {
 	for _, s := range specs {
 		text := s.Name
 		if len(s.Topics) > 0 {
-			text = fmt.Sprintf("%s of %d topic filters", s.Name, len(s.Topics))
+			text = fmt.Sprintf("%s with %d topic filters", s.Name, len(s.Topics))
 		}
 		all = append(all, text)
 	}

@@ -44,12 +44,12 @@ func (u *Upstream) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 		// The hedge was faster.
 		v.failure = o.Took >= c.hedgeAfter
 		v.inconclusive = !v.failure
-		v.code, v.text = codes.DeadlineExceeded, "slower than another that was asked later"
+		v.code, v.text = codes.DeadlineExceeded, "a hedged call to another hook server was answered first"
 	case !o.FromProvider && (o.Code == codes.DeadlineExceeded || o.Cancelled && c.timedOut):
 		// Blame a provider for a timeout only if it had most of that time.
 		v.failure = o.Took >= minBlameTime && o.Took >= c.rpc.Took()/2
 		v.inconclusive = !v.failure
-		v.code, v.text = codes.DeadlineExceeded, "the provider did not answer in time"
+		v.code, v.text = codes.DeadlineExceeded, "the hook server did not answer in time"
 	case o.Cancelled, o.OverBudget:
 		v.inconclusive = true
 	case o.Code == codes.OK:
@@ -128,7 +128,7 @@ const minBlameTime = 500 * time.Millisecond
 // invalidResponse returns why EMQX must not get a response. EMQX takes a response without a value for IGNORE, so that is only logged.
 func (u *Upstream) invalidResponse(c *call, p *provider, o grpcrelay.Outcome) string {
 	if o.Compressed {
-		return "the provider's answer is compressed, which EMQX cannot read"
+		return "the hook server's response is compressed, which EMQX cannot read"
 	}
 	err := hook.CheckReply(c.method, o.Message)
 	switch {
@@ -138,7 +138,7 @@ func (u *Upstream) invalidResponse(c *call, p *provider, o grpcrelay.Outcome) st
 		return "the provider's answer is wrong: " + err.Error()
 	case !p.valueless[c.hook]:
 		p.valueless[c.hook] = true
-		u.logEvent(slog.LevelWarn, "a provider answers without a value, which EMQX takes for IGNORE", "endpoint", p.addr, "hook", c.hook.String())
+		u.logEvent(slog.LevelWarn, "a hook server responded without a value, which EMQX treats as IGNORE", "endpoint", p.addr, "hook", c.hook.String())
 	}
 	return ""
 }
@@ -259,7 +259,7 @@ func (u *Upstream) recordFailure(p *provider, method string, v result) {
 	f.method, f.failure = method, failure{v.code, v.text}
 	f.count++
 	if now := time.Now(); now.Sub(f.logged) >= time.Minute {
-		u.logEvent(slog.LevelWarn, "a provider failed a call", "endpoint", p.addr, "method", method, "reason", f.Error(), "failed", f.count)
+		u.logEvent(slog.LevelWarn, "a call to a hook server failed", "endpoint", p.addr, "method", method, "reason", f.Error(), "failed", f.count)
 		f.count, f.logged = 0, now
 	}
 }

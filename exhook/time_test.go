@@ -214,7 +214,7 @@ func TestAProviderThatIsAlwaysTooSlowIsEjectedThoughHedgesHideIt(t *testing.T) {
 		for range 30 {
 			r.mustCall(hook.ClientAuthorize, "c", "")
 		}
-		if e := r.pool.Status().Endpoints[0]; e.Up || !strings.Contains(e.Reason, "slower than another") {
+		if e := r.pool.Status().Endpoints[0]; e.Up || !strings.Contains(e.Reason, "a hedged call to another hook server") {
 			t.Errorf("%+v", e)
 		}
 		if n := len(a.got()); n > 6 {

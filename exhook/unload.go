@@ -39,7 +39,7 @@ func (u *Upstream) unloadedCalled(c *call, name []byte) {
 		return
 	}
 	now := time.Now()
-	u.logEvent(slog.LevelInfo, "an EMQX node unloads its hooks", "node", n.broker.Node)
+	u.logEvent(slog.LevelInfo, "an EMQX node is unloading its hooks", "node", n.broker.Node)
 	for _, p := range u.providers {
 		// A provider that is reconnecting may have got OnProviderLoaded on its previous connection.
 		knowsNode := p.loads[n.slot].state != notAsked || !p.ready && p.serves[u.loadedAs(n.version)]
@@ -69,7 +69,7 @@ func (u *Upstream) sendUnloads(p *provider, now time.Time) {
 		case o.inFlight:
 		case now.After(o.expires):
 			delete(p.unloads, name)
-			u.logEvent(slog.LevelWarn, "cannot deliver OnProviderUnloaded to a provider", "endpoint", p.addr, "node", name)
+			u.logEvent(slog.LevelWarn, "cannot deliver OnProviderUnloaded to a hook server", "endpoint", p.addr, "node", name)
 		case p.ready && !o.held:
 			u.sendUnload(p, name, o)
 		}

@@ -51,7 +51,7 @@ func (l *link) send(c *grpcrelay.Call) {
 	if !l.provider.Ready() && !l.spent {
 		l.waiting = append(l.waiting, c)
 	} else if c.Forward(l.provider, grpcrelay.ForwardOptions{}) != nil {
-		c.Fail(codes.Unavailable, "the upstream of this call takes no calls now")
+		c.Fail(codes.Unavailable, "the upstream of this call is not accepting calls")
 	}
 }
 

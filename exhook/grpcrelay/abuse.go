@@ -23,7 +23,7 @@ const (
 func (cl *Client) countUselessFrame() error {
 	a := &cl.abuse
 	if a.useless++; a.useless > maxUselessFrames+uselessPerUseful*a.useful {
-		return connError{codeEnhanceYourCalm, "too many useless frames"}
+		return connError{codeEnhanceYourCalm, "too many frames that carry no request data"}
 	}
 	return nil
 }

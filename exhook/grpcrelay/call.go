@@ -73,7 +73,7 @@ type trailers struct {
 // Errors of Forward.
 var (
 	ErrCallEnded       = errors.New("grpcrelay: the call was answered or has ended")
-	ErrNotReady        = errors.New("grpcrelay: the provider takes no calls now")
+	ErrNotReady        = errors.New("grpcrelay: the endpoint is not accepting calls")
 	ErrTooManyForwards = errors.New("grpcrelay: the call has too many forwards")
 	ErrRequestDropped  = errors.New("grpcrelay: the beginning of the request was not kept")
 )

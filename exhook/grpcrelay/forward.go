@@ -216,7 +216,7 @@ func (f *forward) finish(o Outcome, h *Header) {
 // passResponse sends the response of a buffered call to the client.
 func (c *Call) passResponse(f *forward, h *Header) {
 	c.answered = true
-	c.cancelForwards(status{codes.Canceled, "another provider was faster"})
+	c.cancelForwards(status{codes.Canceled, "another endpoint answered first"})
 	if c.client == nil {
 		c.endOwn(Response{Message: f.response[prefixSize:]})
 		return

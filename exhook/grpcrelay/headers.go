@@ -108,7 +108,7 @@ func (h *Header) add(f hpack.HeaderField) {
 		return
 	case "te":
 		if f.Value != "trailers" {
-			h.malformed = "te is not trailers"
+			h.malformed = "the te header field has a value other than trailers"
 		}
 		return // hop-by-hop: the encoder adds its own
 	case "host":
@@ -119,7 +119,7 @@ func (h *Header) add(f hpack.HeaderField) {
 	case "content-length":
 		n, err := strconv.ParseUint(f.Value, 10, 62)
 		if err != nil || h.contentLength >= 0 && h.contentLength != int64(n) {
-			h.malformed = "content-length is not one number"
+			h.malformed = "content-length is not a single number"
 			return
 		}
 		h.contentLength = int64(n)
@@ -189,7 +189,7 @@ func (h *Header) requestError() string {
 	case h.tooLarge:
 		return "" // the missing fields may have been truncated
 	case h.pseudo&^pseudoRequest != 0:
-		return "a request has a pseudo-header field of responses"
+		return "a request has a pseudo-header field that is valid only in responses"
 	case h.pseudo&pseudoNeeded != pseudoNeeded || h.path == "":
 		return "a request lacks :method, :scheme or :path"
 	}

@@ -269,7 +269,7 @@ func (p *Provider) handleGoAway(f frame) error {
 	for _, s := range p.openStreams() {
 		if s.id > last {
 			s.responseEnded, s.requestEnded = true, true
-			s.finish(Outcome{Code: codes.Unavailable, Text: "the provider is going away", Unprocessed: true}, nil)
+			s.finish(Outcome{Code: codes.Unavailable, Text: "the endpoint is closing the connection (GOAWAY)", Unprocessed: true}, nil)
 		}
 	}
 	p.closeIfIdle()
@@ -305,7 +305,7 @@ func (p *Provider) openStreams() []*forward {
 // streamFailed resets a stream after a protocol error of the provider.
 func (p *Provider) streamFailed(e streamError) {
 	if f := p.streams[e.id]; f != nil {
-		f.fail(status{codes.Internal, "the provider violated HTTP/2: " + e.why}, e.code)
+		f.fail(status{codes.Internal, "the endpoint violated HTTP/2: " + e.why}, e.code)
 	}
 }
 
@@ -313,7 +313,7 @@ func (p *Provider) lastStreamID() uint32 { return 0 }
 
 func (p *Provider) closeStreams() {
 	delete(p.group.providers, p)
-	text := "the connection to the provider was lost"
+	text := "the connection to the endpoint was lost"
 	for _, f := range p.openStreams() {
 		f.responseEnded, f.requestEnded = true, true
 		f.finish(Outcome{Code: codes.Unavailable, Text: text}, nil)
@@ -331,9 +331,9 @@ func (p *Provider) sweep() {
 	const third = int64(5*time.Minute + 10*time.Second)
 	switch {
 	case !p.gotSettings && now-p.opened > int64(settingsTimeout):
-		p.fail(connError{codeSettingsTimeout, "the provider sent no SETTINGS"})
+		p.fail(connError{codeSettingsTimeout, "the endpoint sent no SETTINGS"})
 	case p.pinged && now-p.pingAt > int64(p.group.o.PingTimeout):
-		p.fail(connError{codeNoError, "the provider did not acknowledge a PING"})
+		p.fail(connError{codeNoError, "the endpoint did not acknowledge a PING"})
 	case p.gotSettings && !p.pinged && len(p.streams) > 0 && now-p.lastReceived > quiet && (p.pings < 2 || now-p.pingAt > third):
 		p.pings++
 		p.pingAt = now

@@ -75,7 +75,7 @@ func TestCallsAProviderStillServesGoOnAfterGoaway(t *testing.T) {
 	client.send()
 	provider.fr.WriteGoAway(1, http2.ErrCodeNo, nil)
 	provider.send()
-	want(t, client.stream(3), "14", "going away")
+	want(t, client.stream(3), "14", "closing the connection (GOAWAY)")
 	if o := outcomes[codes.Unavailable]; !o.Unprocessed || p.Ready() || provider.m.closed {
 		t.Fatalf("outcome %+v, ready %v", o, p.Ready())
 	}
@@ -137,7 +137,7 @@ func TestADrainedProviderClosesWhenItsCallsHaveEnded(t *testing.T) {
 	p.Drain()
 	client.request(3, "q")
 	client.send()
-	want(t, client.stream(3), "14", "no calls now")
+	want(t, client.stream(3), "14", "not accepting calls")
 	provider.answer(1, "a")
 	provider.send()
 	wantAnswer(t, client.stream(1), "a")

@@ -82,7 +82,7 @@ func (c *Call) bufferRequest(b []byte, end bool) {
 		return
 	}
 	if len(c.body) < prefixSize || uint32(len(c.body)-prefixSize) != binary.BigEndian.Uint32(c.body[1:]) {
-		c.end(status{codes.Internal, "the request is not one message"}, nil)
+		c.end(status{codes.Internal, "the request does not consist of exactly one message"}, nil)
 		return
 	}
 	c.announced = true

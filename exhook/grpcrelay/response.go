@@ -9,12 +9,12 @@ import (
 // handleHeaders handles a header block of the response.
 func (f *forward) handleHeaders(h *Header, end bool) {
 	if f.responseEnded = end; h.malformed != "" || h.tooLarge {
-		f.fail(status{codes.Internal, "the provider's header is malformed or too large: " + h.malformed}, codeProtocol)
+		f.fail(status{codes.Internal, "the endpoint's response header is malformed or too large: " + h.malformed}, codeProtocol)
 		return
 	}
 	if f.header != nil {
 		if !end || h.pseudo != 0 {
-			f.fail(status{codes.Internal, "the provider's trailers are malformed"}, codeProtocol)
+			f.fail(status{codes.Internal, "the endpoint's trailers are malformed"}, codeProtocol)
 			return
 		}
 		f.handleTrailers(h)
@@ -22,19 +22,19 @@ func (f *forward) handleHeaders(h *Header, end bool) {
 	}
 	switch {
 	case h.pseudo != pseudoStatus:
-		f.fail(status{codes.Internal, "the provider's header is malformed"}, codeProtocol)
+		f.fail(status{codes.Internal, "the endpoint's response header is malformed"}, codeProtocol)
 	case h.status < 200:
 		if end {
-			f.fail(status{codes.Internal, "the provider ended with an interim status"}, codeProtocol)
+			f.fail(status{codes.Internal, "the endpoint ended the response with an interim (1xx) status"}, codeProtocol)
 		}
 	case end && h.grpcStatus >= 0 && (h.grpc || h.status == 200):
 		f.handleTrailers(h)
 	case h.status != 200:
 		f.fail(fromHTTP(h.status), codeCancel)
 	case !h.grpc:
-		f.fail(status{codes.Unknown, "the provider's answer is not gRPC: content-type " + h.Value("content-type")}, codeCancel)
+		f.fail(status{codes.Unknown, "the endpoint's response is not gRPC: content-type " + h.Value("content-type")}, codeCancel)
 	case end:
-		f.fail(status{codes.Unknown, "the provider's answer has no grpc-status"}, codeCancel)
+		f.fail(status{codes.Unknown, "the endpoint's response has no grpc-status"}, codeCancel)
 	default:
 		f.header = h
 		if c := f.call; !c.buffered {
@@ -49,16 +49,16 @@ func (f *forward) handleData(b []byte, size int, end bool) {
 	c := f.call
 	f.responseEnded = end
 	if f.recvWindow -= int64(size); f.recvWindow < 0 {
-		f.fail(status{codes.Internal, "the provider exceeded the flow-control window"}, codeFlowControl)
+		f.fail(status{codes.Internal, "the endpoint exceeded the flow-control window"}, codeFlowControl)
 		return
 	}
 	switch {
 	case f.header == nil:
-		f.fail(status{codes.Internal, "the provider sent a body before a header"}, codeProtocol)
+		f.fail(status{codes.Internal, "the endpoint sent a body before a header"}, codeProtocol)
 		return
 	case c.buffered:
 		if len(f.response)+len(b) > c.group.o.MaxResponse {
-			f.fail(status{codes.ResourceExhausted, "the answer is too large"}, codeCancel)
+			f.fail(status{codes.ResourceExhausted, "the response is too large"}, codeCancel)
 			return
 		}
 		// Hooks that change a message return it. If requests could take all the room for that, no call would succeed under load.
@@ -72,7 +72,7 @@ func (f *forward) handleData(b []byte, size int, end bool) {
 		c.passData(f, b)
 	}
 	if end && !f.ended {
-		f.fail(status{codes.Internal, "the provider's answer has no trailers"}, codeCancel)
+		f.fail(status{codes.Internal, "the endpoint's response has no trailers"}, codeCancel)
 	}
 }
 
@@ -106,7 +106,7 @@ func (c *Call) passData(f *forward, b []byte) {
 func (f *forward) handleTrailers(h *Header) {
 	c := f.call
 	if h.grpcStatus < 0 {
-		f.fail(status{codes.Unknown, "the provider's trailers have no grpc-status"}, codeCancel)
+		f.fail(status{codes.Unknown, "the endpoint's trailers have no grpc-status"}, codeCancel)
 		return
 	}
 	o := Outcome{Code: codes.Code(h.grpcStatus), FromProvider: true}
@@ -128,11 +128,11 @@ func (f *forward) responseError() string {
 	b := f.response
 	switch {
 	case len(b) < prefixSize:
-		return "the provider's answer has no message"
+		return "the endpoint's response has no message"
 	case uint32(len(b)-prefixSize) != binary.BigEndian.Uint32(b[1:]):
-		return "the provider's answer is not one message"
+		return "the endpoint's response does not consist of exactly one message"
 	case b[0] > 1 || b[0] == 1 && !f.call.header.compressed:
-		return "the provider's answer is compressed, but the client does not accept that"
+		return "the endpoint's response is compressed, but the client does not accept compression"
 	}
 	return ""
 }

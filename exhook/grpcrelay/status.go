@@ -26,7 +26,7 @@ func codeText(c codes.Code) string {
 
 // fromReset implements the table "Errors" of the gRPC specification's HTTP2 transport mapping.
 func fromReset(code errorCode) status {
-	s := status{codes.Internal, "the provider reset the stream, code " + strconv.Itoa(int(code))}
+	s := status{codes.Internal, "the endpoint reset the stream with error code " + strconv.Itoa(int(code))}
 	switch code {
 	case codeRefusedStream:
 		s.code = codes.Unavailable
@@ -42,7 +42,7 @@ func fromReset(code errorCode) status {
 
 // fromHTTP implements the gRPC specification's "HTTP to gRPC Status Code Mapping".
 func fromHTTP(code int) status {
-	s := status{codes.Unknown, "the provider answered with HTTP status " + strconv.Itoa(code)}
+	s := status{codes.Unknown, "the endpoint answered with HTTP status " + strconv.Itoa(code)}
 	switch code {
 	case 400:
 		s.code = codes.Internal

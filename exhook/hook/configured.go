@@ -25,11 +25,11 @@ func CheckSpecs(specs []Spec) []Problem {
 			continue
 		}
 		if seen[h] {
-			add(-1, fmt.Sprintf("%s is in the list twice: put all its topics into one entry", s.Name))
+			add(-1, fmt.Sprintf("%s is listed twice: put all its topics into one entry", s.Name))
 		}
 		seen[h] = true
 		if len(s.Topics) > 0 && !h.Topics() {
-			add(-1, fmt.Sprintf("topics are for the message hooks only: remove those of %s", s.Name))
+			add(-1, fmt.Sprintf("only message hooks take topics: remove the topics of %s", s.Name))
 			continue
 		}
 		for j, topic := range s.Topics {
@@ -71,7 +71,7 @@ func unknownHook(name string) string {
 	for h := ClientConnect; h < hookCount; h++ {
 		names = append(names, h.Name(V3))
 	}
-	return fmt.Sprintf("there is no hook %q: it is one of %s", shortened(name), strings.Join(names, ", "))
+	return fmt.Sprintf("there is no hook %q: use one of %s", shortened(name), strings.Join(names, ", "))
 }
 
 // filterProblem returns why a filter never matches a message, or "".
@@ -79,13 +79,13 @@ func filterProblem(filter string) string {
 	const longest = 65535 // MQTT 5.0, 4.7.3
 	switch {
 	case filter == "":
-		return "a topic filter cannot be empty: leave topics out for every topic"
+		return "a topic filter cannot be empty: omit topics to match every topic"
 	case len(filter) > longest:
-		return fmt.Sprintf("the topic filter has %d bytes: MQTT allows %d", len(filter), longest)
+		return fmt.Sprintf("the topic filter has %d bytes, which exceeds MQTT's maximum of %d", len(filter), longest)
 	case !utf8.ValidString(filter) || strings.ContainsRune(filter, 0):
-		return "the topic filter is not a text of MQTT: it has a NUL or is not UTF-8"
+		return "the topic filter contains a NUL character or is not valid UTF-8"
 	case strings.HasPrefix(filter, "$share/"), strings.HasPrefix(filter, "$queue/"):
-		return fmt.Sprintf("%q is for subscriptions: hooks are about topics, so write what follows the group", shortened(filter))
+		return fmt.Sprintf("%q is a shared subscription, but hooks match the topics of messages: remove the $share/GROUP/ or $queue/ prefix", shortened(filter))
 	case strings.HasPrefix(filter, "$SYS/"):
 		return fmt.Sprintf("%q matches nothing: EMQX never calls hooks for messages under $SYS/", shortened(filter))
 	}
@@ -95,7 +95,7 @@ func filterProblem(filter string) string {
 		case level == "#" && i < len(levels)-1:
 			return fmt.Sprintf("%q: # can only be the last level", shortened(filter))
 		case len(level) > 1 && strings.ContainsAny(level, "+#"):
-			return fmt.Sprintf("%q: + and # stand for whole levels: write them between slashes", shortened(filter))
+			return fmt.Sprintf("%q: + and # must each be a whole topic level: separate them with slashes", shortened(filter))
 		}
 	}
 	return ""

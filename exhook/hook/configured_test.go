@@ -20,16 +20,16 @@ func TestMistakesInConfiguredHooksAreNamed(t *testing.T) {
 		{Spec{Name: "OnClientAuthorize"}, -1, `there is no hook "OnClientAuthorize": did you mean "client.authorize"?`},
 		{Spec{Name: "OnSessionTakeovered"}, -1, `there is no hook "OnSessionTakeovered": did you mean "session.takeovered"?`},
 		{Spec{Name: "Message-Publish"}, -1, `there is no hook "Message-Publish": did you mean "message.publish"?`},
-		{Spec{Name: "client.acl"}, -1, `there is no hook "client.acl": it is one of client.connect, client.connack, `},
-		{Spec{Name: "provider.loaded"}, -1, `there is no hook "provider.loaded": it is one of`},
-		{Spec{"client.connect", []string{"a"}}, -1, "topics are for the message hooks only: remove those of client.connect"},
-		{Spec{"message.acked", []string{"a", ""}}, 1, "a topic filter cannot be empty: leave topics out for every topic"},
+		{Spec{Name: "client.acl"}, -1, `there is no hook "client.acl": use one of client.connect, client.connack, `},
+		{Spec{Name: "provider.loaded"}, -1, `there is no hook "provider.loaded": use one of`},
+		{Spec{"client.connect", []string{"a"}}, -1, "only message hooks take topics: remove the topics of client.connect"},
+		{Spec{"message.acked", []string{"a", ""}}, 1, "a topic filter cannot be empty: omit topics to match every topic"},
 		{Spec{"message.acked", []string{"a/#/b"}}, 0, `"a/#/b": # can only be the last level`},
-		{Spec{"message.acked", []string{"a/b#"}}, 0, `"a/b#": + and # stand for whole levels: write them between slashes`},
-		{Spec{"message.acked", []string{"$share/g/t"}}, 0, `"$share/g/t" is for subscriptions`},
+		{Spec{"message.acked", []string{"a/b#"}}, 0, `"a/b#": + and # must each be a whole topic level: separate them with slashes`},
+		{Spec{"message.acked", []string{"$share/g/t"}}, 0, `"$share/g/t" is a shared subscription`},
 		{Spec{"message.acked", []string{"$SYS/#"}}, 0, `"$SYS/#" matches nothing`},
-		{Spec{"message.acked", []string{"a\x00"}}, 0, "it has a NUL or is not UTF-8"},
-		{Spec{"message.acked", []string{strings.Repeat("a", 65536)}}, 0, "the topic filter has 65536 bytes: MQTT allows 65535"},
+		{Spec{"message.acked", []string{"a\x00"}}, 0, "contains a NUL character or is not valid UTF-8"},
+		{Spec{"message.acked", []string{strings.Repeat("a", 65536)}}, 0, "the topic filter has 65536 bytes, which exceeds MQTT's maximum of 65535"},
 	} {
 		got := CheckSpecs([]Spec{c.spec})
 		if c.want == "" {
@@ -43,7 +43,7 @@ func TestMistakesInConfiguredHooksAreNamed(t *testing.T) {
 		}
 	}
 	got := CheckSpecs(specs("client.connect", "client.authorize", "client.check_acl"))
-	if want := []Problem{{2, -1, "client.check_acl is in the list twice: put all its topics into one entry"}}; !reflect.DeepEqual(got, want) {
+	if want := []Problem{{2, -1, "client.check_acl is listed twice: put all its topics into one entry"}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}
 }

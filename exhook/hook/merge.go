@@ -55,15 +55,15 @@ func registrations(v Version, a Answer) (hooks [hookCount]registration, notes []
 		h, ok := Named(v, s.Name)
 		switch {
 		case !ok:
-			note(s.Name, unknownName(v, s.Name)+"; left out, or EMQX would refuse all hooks")
+			note(s.Name, unknownName(v, s.Name)+"; the hook is skipped, because EMQX would otherwise reject all hooks")
 		case hooks[h].registered:
-			note(s.Name, "registered twice: the first counts")
+			note(s.Name, "the hook is registered twice: only the first registration is used")
 		case h.Topics():
 			hooks[h] = registration{registered: true, allTopics: len(s.Topics) == 0, topics: s.Topics}
 		default:
 			hooks[h] = registration{registered: true, allTopics: true}
 			if len(s.Topics) > 0 {
-				note(s.Name, "topics are for message hooks only: ignored")
+				note(s.Name, "only message hooks take topics: the topics are ignored")
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func unknownName(v Version, name string) string {
 	text := fmt.Sprintf("%s has no such hook", v)
 	for other := V1; other <= V3; other++ {
 		if h, ok := Named(other, name); ok && h.existsIn(v) {
-			return fmt.Sprintf("%s: it is %q there", text, h.Name(v))
+			return fmt.Sprintf("%s: that version calls it %q", text, h.Name(v))
 		}
 	}
 	if like := suggest(name, []Version{v}); like != "" {

@@ -66,11 +66,11 @@ func TestOfOneAnswerTheFirstOfTwoSpecsCountsAndUnknownNamesAreLeftOut(t *testing
 		t.Errorf("got %v, want %v", got, want)
 	}
 	want := []Warning{
-		{"p", "message.publish", "registered twice: the first counts"},
-		{"p", "client.check_acl", `emqx.exhook.v2 has no such hook: it is "client.authorize" there; left out, or EMQX would refuse all hooks`},
-		{"p", "client.autenticate", `emqx.exhook.v2 has no such hook: did you mean "client.authenticate"?; left out, or EMQX would refuse all hooks`},
-		{"p", "nonsense", `emqx.exhook.v2 has no such hook; left out, or EMQX would refuse all hooks`},
-		{"p", "client.connect", "topics are for message hooks only: ignored"},
+		{"p", "message.publish", "the hook is registered twice: only the first registration is used"},
+		{"p", "client.check_acl", `emqx.exhook.v2 has no such hook: that version calls it "client.authorize"; the hook is skipped, because EMQX would otherwise reject all hooks`},
+		{"p", "client.autenticate", `emqx.exhook.v2 has no such hook: did you mean "client.authenticate"?; the hook is skipped, because EMQX would otherwise reject all hooks`},
+		{"p", "nonsense", `emqx.exhook.v2 has no such hook; the hook is skipped, because EMQX would otherwise reject all hooks`},
+		{"p", "client.connect", "only message hooks take topics: the topics are ignored"},
 	}
 	if !reflect.DeepEqual(notes, want) {
 		t.Errorf("notes:\n%q\nwant:\n%q", notes, want)

@@ -133,9 +133,9 @@ func eachOfMessage(request []byte, payload bool, visit func(raw []byte)) (found,
 
 // Errors of CheckReply.
 var (
-	ErrMalformed = errors.New("the answer is not the message that this call is answered with")
-	ErrNoValue   = errors.New("the answer says that its value counts and has none, or one of another type")
-	ErrType      = errors.New("the answer has an unknown type")
+	ErrMalformed = errors.New("the response is not the message type that this call expects")
+	ErrNoValue   = errors.New("the response tells EMQX to use its value, but the value is missing or has the wrong type")
+	ErrType      = errors.New("the response has an unknown type")
 )
 
 // CheckReply returns why EMQX will not act on a provider's response, or nil. After ErrNoValue EMQX logs a warning and

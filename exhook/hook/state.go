@@ -75,11 +75,11 @@ func LoadState(file string) (State, error) {
 		return State{}, nil
 	}
 	if err != nil {
-		return State{}, &StateError{file, withoutFileName(err), "let the user that mqedge runs as read it"}
+		return State{}, &StateError{file, withoutFileName(err), "give mqedge's user permission to read it"}
 	}
 	s, err := ParseState(data)
 	if err != nil {
-		return State{}, &StateError{file, err, "remove it; mqedge writes it anew when a provider answers OnProviderLoaded"}
+		return State{}, &StateError{file, err, "remove it; mqedge recreates it when a hook server answers OnProviderLoaded"}
 	}
 	return s, nil
 }
@@ -88,13 +88,13 @@ func LoadState(file string) (State, error) {
 func (s State) Save(file string) error {
 	data, err := s.Encode()
 	if err != nil {
-		return &StateError{file, err, "report this"}
+		return &StateError{file, err, "report this as a bug"}
 	}
 	if len(data) >= maxStateSize {
-		return &StateError{file, fmt.Errorf("%d bytes are more than its limit of %d", len(data), maxStateSize), "register fewer topic filters"}
+		return &StateError{file, fmt.Errorf("%d bytes exceed the maximum of %d", len(data), maxStateSize), "register fewer topic filters"}
 	}
 	if err := atomicfile.Write(file, append(data, '\n')); err != nil {
-		return &StateError{file, withoutFileName(err), "give it a folder of its own that the user mqedge runs as can write in; in a container mount the folder, not the file"}
+		return &StateError{file, withoutFileName(err), "put it in a directory that mqedge's user can write to; in a container, mount the directory, not the file"}
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func readState(file string) ([]byte, error) {
 // ParseState parses the result of Encode.
 func ParseState(data []byte) (State, error) {
 	if len(data) > maxStateSize {
-		return State{}, fmt.Errorf("larger than %d bytes", maxStateSize)
+		return State{}, fmt.Errorf("the file exceeds the maximum of %d bytes", maxStateSize)
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
 		return State{}, errors.New("empty")
@@ -141,13 +141,13 @@ func ParseState(data []byte) (State, error) {
 		return State{}, err
 	}
 	if f.Format != stateFormat {
-		return State{}, fmt.Errorf("format %d is not %d, the one this version writes", f.Format, stateFormat)
+		return State{}, fmt.Errorf("the file has format %d, but this version reads format %d", f.Format, stateFormat)
 	}
 	s := State{Versions: map[Version]Answers{}}
 	for name, a := range f.Versions {
 		v, ok := ParseVersion(name)
 		if !ok {
-			return State{}, fmt.Errorf("%q is no version of the protocol", name)
+			return State{}, fmt.Errorf("%q is not a version of the ExHook protocol", name)
 		}
 		if v == V3 {
 			a.Merged, a.Known = append(a.Merged, f.Ingress.Merged...), append(a.Known, f.Ingress.Known...)
@@ -165,7 +165,7 @@ func ParseState(data []byte) (State, error) {
 		v, known := ParseVersion(n.Version)
 		b, ok := ParseLoaded(n.Request)
 		if !known || !ok {
-			return State{}, fmt.Errorf("nodes[%d] is not an OnProviderLoaded", i)
+			return State{}, fmt.Errorf("nodes[%d] is not a valid OnProviderLoaded request", i)
 		}
 		s.Nodes.Put(Loaded{Version: v, Broker: b, Request: n.Request, Problem: n.Problem, Since: n.Since, Source: n.Source, Unloaded: i >= len(f.Nodes)})
 	}

@@ -60,15 +60,15 @@ func TestASpoiltStateFileIsNamedWithTheRemedyAndCountsAsNone(t *testing.T) {
 		"\x00\x00\x00\x00":          "invalid character",
 		`{"format": 1, "versions":`: "unexpected end",
 		`{"format": 1} trailing`:    "invalid character",
-		`{"format": 2}`:             "format 2 is not 1",
-		`{}`:                        "format 0 is not 1",
-		`{"format": 1, "versions": {"emqx.exhook.v9": {}}}`:                                                                            `"emqx.exhook.v9" is no version`,
-		`{"format": 1, "versions": {"emqx.exhook.v2": {"known": [{"name": "client.check_acl"}]}}}`:                                     `it is "client.authorize" there`,
+		`{"format": 2}`:             "format 2, but this version reads format 1",
+		`{}`:                        "format 0, but this version reads format 1",
+		`{"format": 1, "versions": {"emqx.exhook.v9": {}}}`:                                                                            `"emqx.exhook.v9" is not a version`,
+		`{"format": 1, "versions": {"emqx.exhook.v2": {"known": [{"name": "client.check_acl"}]}}}`:                                     `that version calls it "client.authorize"`,
 		`{"format": 1, "versions": {"emqx.exhook.v2": {"merged": [{"name": "client.connect"}, {"name": "client.connect"}]}}}`:          "registered twice",
 		`{"format": 1, "versions": {"emqx.exhook.v2": {"merged": "client.connect"}}}`:                                                  "cannot unmarshal",
 		`{"format": 1, "nodes": [{"version": "emqx.exhook.v2", "node": "a", "request": "Cg=="}]}`:                                      "nodes[0] is not",
 		`{"format": 1, "nodes": [{"version": "2", "node": "a", "request": ""}]}`:                                                       "nodes[0] is not",
-		`{"format": 1, "versions": {"emqx.exhook.v2": {"merged": [{"name": "message.publish"}]}}}` + strings.Repeat(" ", maxStateSize): "larger than",
+		`{"format": 1, "versions": {"emqx.exhook.v2": {"merged": [{"name": "message.publish"}]}}}` + strings.Repeat(" ", maxStateSize): "exceeds the maximum",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -90,7 +90,7 @@ func TestAStateFileThatCannotBeWrittenIsNamedWithTheRemedy(t *testing.T) {
 	}
 	for _, file := range []string{filepath.Join(dir, "missing", "state.json"), folder} {
 		err := exampleState().Save(file)
-		if err == nil || !strings.HasPrefix(err.Error(), "state file "+file+": ") || !strings.Contains(err.Error(), ": give it a folder of its own") {
+		if err == nil || !strings.HasPrefix(err.Error(), "state file "+file+": ") || !strings.Contains(err.Error(), ": put it in a directory") {
 			t.Errorf("%s: %v", file, err)
 		}
 	}
