@@ -46,7 +46,7 @@ func (l *Listener) Adopt(a Adoption) error {
 			Reason: reason.Shutdown, FromClient: m.Pair.FromClient, ToUpstream: m.Pair.ToUpstream,
 			FromUpstream: m.Pair.FromUpstream, ToClient: m.Pair.ToClient,
 		})
-		return fmt.Errorf("connection of %s to listener %s: %w", c.from(), l.name, err)
+		return fmt.Errorf("cannot take over the connection from %s to listener %s: %w", c.from(), l.name, err)
 	}
 	c.reportServed()
 	return nil

@@ -45,7 +45,7 @@ func (c *conn) exchangeAuth(upstream net.Conn, b []byte) error {
 			}
 		}
 		if size += len(b); size > s.settings.MaxConnectSize {
-			return fmt.Errorf("%w: an AUTH packet of the client", mqtt.ErrTooLarge)
+			return fmt.Errorf("%w: the client's AUTH packet exceeds max_connect_size", mqtt.ErrTooLarge)
 		}
 		s.client.SetReadDeadline(until)
 		n, err := s.client.Read(buf)

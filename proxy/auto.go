@@ -56,9 +56,9 @@ func (c *conn) detect() (Protocol, error) {
 	case err != nil:
 		return "", incomplete(first, err, reason.ConnectTimeout)
 	case found == sniff.TLS:
-		return "", &refusal{reason: reason.UnknownProtocol, status: 400, err: errors.New("it looks like TLS, which this listener does not have")}
+		return "", &refusal{reason: reason.UnknownProtocol, status: 400, err: errors.New("the client seems to use TLS, but this listener has no tls settings")}
 	case found == sniff.Unknown:
-		return "", &refusal{reason: reason.UnknownProtocol, status: 400, err: fmt.Errorf("neither MQTT nor HTTP begins with %#02x", first[0])}
+		return "", &refusal{reason: reason.UnknownProtocol, status: 400, err: fmt.Errorf("the first byte is %#02x, which is neither MQTT nor HTTP", first[0])}
 	case found == sniff.HTTP1:
 		c.setup.redirect = missing
 		return c.detectHTTP1()
@@ -131,7 +131,7 @@ func (c *conn) dropAck() error {
 	case err != nil:
 		return err
 	case start.Ack == 0:
-		return &refusal{reason: reason.BadRequest, status: 400, err: errors.New("the client does not acknowledge the settings of HTTP/2")}
+		return &refusal{reason: reason.BadRequest, status: 400, err: errors.New("the client did not acknowledge the HTTP/2 SETTINGS frame")}
 	}
 	client, taken := c.setup.client.(unreader), make([]byte, start.Ack+len(sniff.EmptySettings))
 	if _, err := io.ReadFull(client, taken); err != nil {

@@ -131,7 +131,7 @@ func TestOnePortChoosesAnUpstreamForEachRequest(t *testing.T) {
 		answers := bufio.NewReader(client)
 		for _, c := range []struct{ request, want string }{
 			{"POST /x HTTP/1.1\r\nHost: dash\r\nContent-Length: 4\r\n\r\nbody", "200 POST dash /x body"},
-			{"GET / HTTP/1.1\r\nHost: other\r\n\r\n", "404 404 Not Found: there is nothing here\n"},
+			{"GET / HTTP/1.1\r\nHost: other\r\n\r\n", "404 404 Not Found: no route serves this request\n"},
 			{"GET /y HTTP/1.1\r\nHost: dash\r\n\r\n", "200 GET dash /y "},
 		} {
 			sendEach(client, []byte(c.request))

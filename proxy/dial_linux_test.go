@@ -143,8 +143,8 @@ func TestASourceThatTheKernelRefusesIsSkipped(t *testing.T) {
 func TestWithoutAUsableSourceTheRefusalSaysWhy(t *testing.T) {
 	e := newEndpoint(t, nil)
 	for source, words := range map[string]string{
-		nowhere: "bind: cannot assign requested address (this host no longer has an address of source_addresses: see `ip address`)",
-		"::1":   "no source address is of this endpoint's family (give the upstream such an address in source_addresses)",
+		nowhere: "bind: cannot assign requested address (an address in source_addresses is no longer assigned to this host: see `ip address`)",
+		"::1":   "no source address is of this endpoint's family (add an address of the endpoint's IP version to the upstream's source_addresses)",
 	} {
 		set := sourcesOf(100, source)
 		r := newRig(t, fromSources(TCP, set), e.addr)

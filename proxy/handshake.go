@@ -102,7 +102,7 @@ func explainHandshake(err error) error {
 	text := err.Error()
 	switch {
 	case strings.Contains(text, "bad record MAC"):
-		return fmt.Errorf("%w (a client that does not trust the certificate, such as OpenSSL, causes this error)", err)
+		return fmt.Errorf("%w (OpenSSL and some other clients cause this error when they do not trust the server's certificate)", err)
 	case strings.Contains(text, "unsupported versions"):
 		named := strings.NewReplacer("300", "SSL 3.0", "301", "TLS 1.0", "302", "TLS 1.1", "303", "TLS 1.2", "304", "TLS 1.3").Replace(text)
 		return fmt.Errorf("%s: see tls.min_version", named)

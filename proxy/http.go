@@ -132,7 +132,7 @@ func (c *requests) Decide(r *http.Request) web.Verdict {
 	case s.RedirectHTTPS, d.Redirected():
 		v.Redirect = web.ToDefaultPort
 	case refused != nil, d.Upstream().Requests == nil:
-		v.Refusal = &web.Failure{Status: http.StatusNotFound, Reason: reason.NoRoute, Text: "there is nothing here"}
+		v.Refusal = &web.Failure{Status: http.StatusNotFound, Reason: reason.NoRoute, Text: "no route serves this request"}
 	default:
 		v.Upstream = d.Upstream().Requests
 	}

@@ -93,13 +93,13 @@ mqedge_bytes_total{direction="out",listener="test"} 10
 # HELP mqedge_connections_accepted_total Connections accepted from clients.
 # TYPE mqedge_connections_accepted_total counter
 mqedge_connections_accepted_total{listener="test"} 3
-# HELP mqedge_connections_active Connections of clients that are open.
+# HELP mqedge_connections_active Open client connections, including those that are being set up.
 # TYPE mqedge_connections_active gauge
 mqedge_connections_active{listener="test"} 0
 # HELP mqedge_connections_refused_total Connections that ended before they were served.
 # TYPE mqedge_connections_refused_total counter
 mqedge_connections_refused_total{listener="test",reason="tls_failed"} 1
-# HELP mqedge_mqtt_connacks_total CONNACK packets that clients got, from endpoints or in refusal, by decimal reason code.
+# HELP mqedge_mqtt_connacks_total CONNACK packets sent to clients, by endpoints or by mqedge itself, by decimal reason code.
 # TYPE mqedge_mqtt_connacks_total counter
 mqedge_mqtt_connacks_total{code="0",listener="test"} 1
 mqedge_mqtt_connacks_total{code="135",listener="test"} 1

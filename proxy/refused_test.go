@@ -84,7 +84,7 @@ func refusedClients(t *testing.T) []refusedClient {
 		{"a client that closes", nil, broker, func(t *testing.T, c *net.TCPConn) { c.Close() },
 			refused.Entry{Reason: "client_gone", Error: "the client closed the connection without sending anything"}},
 		{"no node", nil, nil, sends(connects("dev-7")["5"]),
-			refused.Entry{Reason: "upstream_failed", Error: "all 2 endpoints that were tried could not serve the client: connection refused", Remedy: "check that EMQX runs, and listens at this address", ClientID: "dev-7", Username: "ann"}},
+			refused.Entry{Reason: "upstream_failed", Error: "all 2 endpoints that were tried could not serve the client: connection refused", Remedy: "check that EMQX is running and listens on this address", ClientID: "dev-7", Username: "ann"}},
 		{"busy nodes", nil, answersOnce([]byte{0x20, 2, 0, 3}), sends(connects("dev-7")["3.1.1"]),
 			refused.Entry{Reason: "upstream_declined", Error: "all 2 endpoints that were tried refused with 'Server unavailable'", ClientID: "dev-7", Username: "ann"}},
 		{"a wrong password", nil, answersOnce([]byte{0x20, 3, 0, 0x87, 0}), sends(connects("dev-7")["5"]),

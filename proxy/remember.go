@@ -67,7 +67,7 @@ func (c *conn) rememberEnd(res relay.Result) string {
 	case res.Reason != relay.UpstreamClosed && res.Reason != relay.UpstreamReset:
 		return ""
 	case c.protocol().opaque && res.FromUpstream == 0:
-		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that it expects what the client sends, and whether both sides use the PROXY protocol"}
+		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that the endpoint speaks the client's protocol, and that it and send_proxy agree about the PROXY protocol"}
 	case c.protocol().name == MQTT && time.Since(c.since()) < earlyEnd && !c.packets.ClientLeft():
 		x = refused.Explanation{What: endpoint + " closed the connection soon after it had accepted the client", Remedy: "another client may have the same client id: see mqedge reconnects and EMQX's log"}
 	default:
@@ -97,7 +97,7 @@ func (c *conn) rememberRequest(r *accesslog.Record, err error) string {
 // explain explains a refusal. The setup has not ended.
 func (c *conn) explain(r *refusal) refused.Explanation {
 	if r.reason == reason.NoEndpoint {
-		return refused.Explanation{What: "upstream " + c.setup.route.Name + " has no endpoint that takes clients", Remedy: "see why in mqedge status"}
+		return refused.Explanation{What: "upstream " + c.setup.route.Name + " has no endpoint that accepts new clients", Remedy: "run mqedge status to see why"}
 	}
 	if e, tried := errors.AsType[*unservedError](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
 		return e.explain()

@@ -442,7 +442,7 @@ func TestRoutesRedirectAndRefuseRequests(t *testing.T) {
 	}
 	r := newWebRig(t, s, application(t, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.URL.Path) }))
 	for path, want := range map[string]string{
-		"/secure/a?b=c": "308 https://127.0.0.1/secure/a?b=c ", "/closed": "404  404 Not Found: there is nothing here\n", "/open": "200  /open",
+		"/secure/a?b=c": "308 https://127.0.0.1/secure/a?b=c ", "/closed": "404  404 Not Found: no route serves this request\n", "/open": "200  /open",
 	} {
 		answer, text := r.do(t, "GET", path, "")
 		if got := fmt.Sprint(answer.StatusCode, " ", answer.Header.Get("Location"), " ", text); got != want {

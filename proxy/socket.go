@@ -106,9 +106,9 @@ func bindError(addr string, err error) error {
 	remedy := ""
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		remedy = "another process has this port, or this one has it under another address: see `ss -ltnp`"
+		remedy = "another process uses this port, or mqedge itself uses it with another address: see `ss -ltnp`"
 	case errors.Is(err, syscall.EACCES):
-		remedy = "ports below 1024 need CAP_NET_BIND_SERVICE, or net.ipv4.ip_unprivileged_port_start lowered"
+		remedy = "ports below 1024 need CAP_NET_BIND_SERVICE, or a lower net.ipv4.ip_unprivileged_port_start"
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		remedy = "this host has no such address: see `ip address`"
 	}
@@ -194,7 +194,7 @@ func (s *Socket) accept() {
 			logged = time.Now()
 			remedy := ""
 			if isExhausted(err) {
-				remedy = "raise the limit of open files (LimitNOFILE, ulimit -n): two for each connection"
+				remedy = "raise the limit of open files (LimitNOFILE, ulimit -n): each connection needs two"
 			}
 			s.log.Error("cannot accept connections; they wait in the kernel's queue", "address", s.Addr(), "error", err, "remedy", remedy)
 		}

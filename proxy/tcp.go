@@ -34,11 +34,11 @@ func (tcpHandler) read(c *conn) error {
 	})
 	switch {
 	case isTimeout(err):
-		return &refusal{reason: reason.TLSTimeout, status: 400, err: errors.New("no complete ClientHello, which has the server name for the routes")}
+		return &refusal{reason: reason.TLSTimeout, status: 400, err: errors.New("the client did not send a complete TLS ClientHello in time; the routes need the server name in it")}
 	case err != nil:
 		return &refusal{reason: reason.ClientGone, status: 400, err: err}
 	case !complete:
-		return &refusal{reason: reason.TLSFailed, status: 400, err: fmt.Errorf("a ClientHello of more than %d bytes", maxClientHello)}
+		return &refusal{reason: reason.TLSFailed, status: 400, err: fmt.Errorf("the TLS ClientHello exceeds the maximum of %d bytes", maxClientHello)}
 	case hello.Message != nil:
 		c.setTLSVersion(unknownTLS) // the endpoint chooses it
 		s.peer.UseServerName(relay.ServerName(hello.Message))

@@ -50,11 +50,11 @@ func (e *unservedError) explain() refused.Explanation {
 func remedyForEndpoint(err error) string {
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "check that EMQX runs, and listens at this address"
+		return "check that EMQX is running and listens on this address"
 	case errors.Is(err, errSilent), errors.Is(err, errEjected):
-		return "see what EMQX waits for, such as a database or a hook server"
+		return "check whether EMQX is waiting for a database or a hook server"
 	case errors.Is(err, errNoConnack):
-		return "see EMQX's log, and whether both sides use the PROXY protocol"
+		return "check EMQX's log, and that EMQX and send_proxy agree about the PROXY protocol"
 	case isTimeout(err), errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		return "check the network and the firewalls between this host and EMQX"
 	}

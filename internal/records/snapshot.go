@@ -55,7 +55,7 @@ func encodable(t time.Time) time.Time {
 func (s *Store) Restore(data []byte, now time.Time) error {
 	var saved snapshot
 	if err := json.Unmarshal(data, &saved); err != nil {
-		return fmt.Errorf("not a snapshot of records: %w", err)
+		return fmt.Errorf("cannot decode the saved records: %w", err)
 	}
 	if saved.Format != snapshotFormat {
 		return fmt.Errorf("the snapshot has format %d, but this version reads format %d", saved.Format, snapshotFormat)
@@ -70,7 +70,7 @@ func (s *Store) Restore(data []byte, now time.Time) error {
 		}
 	}
 	if first != nil {
-		return fmt.Errorf("%d of %d records were refused, such as %w", refused, len(saved.Records), first)
+		return fmt.Errorf("%d of %d records were rejected, for example %w", refused, len(saved.Records), first)
 	}
 	return nil
 }

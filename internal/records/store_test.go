@@ -124,7 +124,7 @@ func TestRestoreReportsWhatItCannotUse(t *testing.T) {
 	future := New("a~1")
 	write(t, future, ban("x", noon.Add(72*time.Hour)), noon.Add(48*time.Hour))
 	for snapshot, want := range map[string]string{
-		"":                                  "not a snapshot",
+		"":                                  "cannot decode the saved records",
 		`{"format":2}`:                      "format 2",
 		string(future.Snapshot(noon, true)): "check the clocks",
 	} {

@@ -31,7 +31,7 @@ const (
 )
 
 // ErrUnfinished is returned by a load that suspects that a file is still being written. The load is repeated at each poll, and is not reported.
-var ErrUnfinished = errors.New("the file may still be being written")
+var ErrUnfinished = errors.New("another process may still be writing the file")
 
 // Options tell [Watcher.Run] what to do. Only Load is required.
 type Options struct {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-var errHost = fmt.Errorf("%w: its host is not one name or address with an optional port", ErrBadRequest)
+var errHost = fmt.Errorf("%w: its host is not a single name or address with an optional port", ErrBadRequest)
 
 // hostOf returns the host of a request without its port. It refuses whatever servers could take for different hosts, such as
 // a%2Eb, a@b, "a, b" or a:1:2.

@@ -25,7 +25,7 @@ func (c *Client) missingIdentity() error {
 	case c.peer.unidentified != nil:
 		return fmt.Errorf("%w: %w", ErrNoIdentity, c.peer.unidentified)
 	case c.forwarder || c.peer.offloaded:
-		return fmt.Errorf("%w: its load balancer has not named a verified certificate", ErrNoIdentity)
+		return fmt.Errorf("%w: its load balancer did not report a verified client certificate", ErrNoIdentity)
 	case c.peer.header.TLS.Verified:
 		return fmt.Errorf("%w: the certificate has no common name", ErrNoIdentity)
 	}

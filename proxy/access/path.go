@@ -11,7 +11,7 @@ import (
 const maxReadings = 32
 
 var (
-	errPath      = fmt.Errorf("%w: servers differ in how they read its path", ErrBadRequest)
+	errPath      = fmt.Errorf("%w: different servers would interpret its path differently", ErrBadRequest)
 	errAboveRoot = fmt.Errorf("%w: its path leads above the root", ErrBadRequest)
 )
 

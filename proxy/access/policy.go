@@ -16,7 +16,7 @@ var (
 	ErrBanned           = errors.New("this client id is banned")
 	ErrNoIdentity       = errors.New("the client has no identity")
 	ErrIdentityMismatch = errors.New("CONNECT does not match the certificate")
-	ErrNoRoute          = errors.New("no route is for this request, or one refuses it")
+	ErrNoRoute          = errors.New("no route matches this request, or the matching route refuses it")
 	ErrBadRequest       = errors.New("the request is ambiguous") // about its client, its host or its path
 )
 

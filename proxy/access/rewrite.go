@@ -11,7 +11,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-var errMount = fmt.Errorf("%w: its route changes the path, which must begin as in the route and have no dot segments", ErrBadRequest)
+var errMount = fmt.Errorf("%w: its route rewrites the path, so the path must begin exactly with the route's prefix and contain no . or .. segments", ErrBadRequest)
 
 // Rewrite is how a route changes its requests.
 type Rewrite struct {

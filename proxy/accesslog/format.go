@@ -51,7 +51,7 @@ func Compile(format string) (*Format, error) {
 		rest = template
 	}
 	if i := strings.IndexFunc(rest, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }); i >= 0 {
-		return nil, fmt.Errorf("control character %q in the format: a record is one line (in YAML, fold several lines with >-)", rest[i])
+		return nil, fmt.Errorf("the format contains the control character %q, but a record must be one line (in YAML, fold several lines with >-)", rest[i])
 	}
 	for {
 		literal, after, found := strings.Cut(rest, "$")
@@ -140,7 +140,7 @@ func cutName(s string) (name, rest string, err error) {
 		n++
 	}
 	if n == 0 {
-		return "", "", errors.New("a dollar sign without the name of a variable: write $name or ${name}")
+		return "", "", errors.New("a dollar sign is not followed by a variable name: write $name or ${name}")
 	}
 	return s[:n], s[n:], nil
 }
@@ -156,7 +156,7 @@ func unknownVariable(name string) error {
 		}
 	}
 	if best == "" {
-		return fmt.Errorf("unknown variable $%.40s: there are $%s", name, strings.Join(Variables(), " $"))
+		return fmt.Errorf("unknown variable $%.40s: the variables are $%s", name, strings.Join(Variables(), " $"))
 	}
 	return fmt.Errorf("unknown variable $%s: did you mean $%s?", name, best)
 }

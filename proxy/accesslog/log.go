@@ -148,7 +148,7 @@ func (l *Log) Reopen() error {
 	}
 	f, err := openFile(l.path)
 	if l.reopened.Set(err) != nil {
-		return fmt.Errorf("reopen the access log: %w; lines still go to the file that was open before", err)
+		return fmt.Errorf("cannot reopen the access log: %w; lines still go to the previously opened file", err)
 	}
 	l.mu.Lock()
 	superseded := l.next
@@ -216,7 +216,7 @@ func duplicateStdout() (*os.File, error) {
 	}
 	syscall.ForkLock.RUnlock()
 	if err != nil {
-		return nil, fmt.Errorf("standard output: %w: start mqedge with it open, or set a path", err)
+		return nil, fmt.Errorf("cannot use standard output: %w: start mqedge with standard output open, or set access_log.path to a file", err)
 	}
 	return os.NewFile(uintptr(fd), "standard output"), nil
 }
@@ -224,15 +224,15 @@ func duplicateStdout() (*os.File, error) {
 func openRemedy(path string, err error) string {
 	switch {
 	case errors.Is(err, syscall.ENOENT), errors.Is(err, syscall.ENOTDIR):
-		return "create the folder " + filepath.Dir(path)
+		return "create the directory " + filepath.Dir(path)
 	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
-		return fmt.Sprintf("let the user with id %d, which mqedge runs as, write there", os.Getuid())
+		return fmt.Sprintf("give write permission to mqedge's user (uid %d)", os.Getuid())
 	case errors.Is(err, syscall.EISDIR):
-		return "name a file in that folder"
+		return "the path must name a file, not a directory"
 	case errors.Is(err, syscall.ENXIO):
-		return "start what reads from that pipe first"
+		return "start the program that reads from the pipe first"
 	case errors.Is(err, syscall.EROFS):
-		return "the file system is mounted read-only: choose another place"
+		return "the file system is mounted read-only: choose another path"
 	}
 	return "the path must be a file that mqedge can create or append to"
 }

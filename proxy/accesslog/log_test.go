@@ -103,9 +103,9 @@ func TestAPathThatCannotBeOpenedIsNamedWithItsRemedy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		filepath.Join(dir, "no", "access.log"): "no such file or directory: create the folder " + filepath.Join(dir, "no"),
-		dir:                                    "is a directory: name a file in that folder",
-		pipe:                                   "start what reads from that pipe first",
+		filepath.Join(dir, "no", "access.log"): "no such file or directory: create the directory " + filepath.Join(dir, "no"),
+		dir:                                    "is a directory: the path must name a file, not a directory",
+		pipe:                                   "start the program that reads from the pipe first",
 	} {
 		_, err := Open(path, Options{})
 		if err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), want) {
@@ -197,7 +197,7 @@ func TestAFailedReopenKeepsTheOldFileAndSaysSo(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := l.Reopen()
-	if err == nil || !strings.Contains(err.Error(), "create the folder") || !strings.Contains(err.Error(), "still go to the file") {
+	if err == nil || !strings.Contains(err.Error(), "create the directory") || !strings.Contains(err.Error(), "still go to the previously opened file") {
 		t.Errorf("got %v", err)
 	}
 	l.Log(&Record{Status: 1})

@@ -3,7 +3,7 @@ package accesslog
 import "github.com/prometheus/client_golang/prometheus"
 
 var linesDesc = prometheus.NewDesc("mqedge_access_log_lines_total",
-	"Lines of the access log: written, or lost because the file did not take them fast enough.", []string{"result"}, nil)
+	"Access log lines by result: written, or lost because they could not be written in time.", []string{"result"}, nil)
 
 type collector struct{ log func() *Log }
 

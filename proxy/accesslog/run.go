@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-var errSlow = errors.New("lines come faster than they can be written")
+var errSlow = errors.New("lines are produced faster than they can be written")
 
 // Run writes lines until ctx ends. Then it writes the rest within two seconds, closes the file and returns. It is
 // called once. Only a write that cannot be interrupted (standard output is a pipe whose reader is stuck) may outlive
@@ -59,7 +59,7 @@ func (l *Log) report(before uint64) uint64 {
 	if cause == nil {
 		cause = l.keptUp.Set(errSlow)
 	}
-	l.logger.Warn("access log: lines are lost or wait; traffic is not affected",
+	l.logger.Warn("access log lines are being lost or delayed; traffic is not affected",
 		"path", l.path, "lost", lost-before, "lost_total", lost, "cause", cause)
 	return lost
 }

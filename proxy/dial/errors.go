@@ -17,9 +17,9 @@ import (
 const (
 	remedyPorts    = "widen net.ipv4.ip_local_port_range, or give the upstream more source_addresses or endpoints"
 	remedyNoSource = "no source port is left for this endpoint: set the upstream's source_addresses, or widen net.ipv4.ip_local_port_range; " +
-		"to an IPv6 address it may be that this host has none itself"
-	remedyAddress = "this host no longer has an address of source_addresses: see `ip address`"
-	remedyFamily  = "give the upstream such an address in source_addresses"
+		"if the endpoint has an IPv6 address, also check that this host has one"
+	remedyAddress = "an address in source_addresses is no longer assigned to this host: see `ip address`"
+	remedyFamily  = "add an address of the endpoint's IP version to the upstream's source_addresses"
 )
 
 // HandshakeError is the failure of a TLS handshake with an endpoint.

@@ -11,8 +11,8 @@ import (
 
 // Errors of [Fields.Chain]. With both, the client may have written the fields itself.
 var (
-	errMalformed     = errors.New("the field Forwarded is malformed")
-	errContradictory = errors.New("X-Forwarded-For and Forwarded name different clients: let the load balancer remove the one that it does not write")
+	errMalformed     = errors.New("the Forwarded header is malformed")
+	errContradictory = errors.New("X-Forwarded-For and Forwarded name different clients: configure the load balancer to remove the header that it does not set")
 )
 
 // Chain is the client of a request, followed by the trusted proxies that the request has passed. A port is 0 if it is unknown.

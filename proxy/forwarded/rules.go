@@ -55,11 +55,11 @@ type part struct {
 func ParseRule(name, value string) (Rule, error) {
 	switch {
 	case !httpguts.ValidHeaderFieldName(name):
-		return Rule{}, errors.New("this is not the name of a header: write one such as X-Real-IP")
+		return Rule{}, errors.New("this is not a valid header name: write a name such as X-Real-IP")
 	case belongsToProtocol(name):
 		return Rule{}, errors.New("this header belongs to the protocol, and mqedge handles it itself: remove it")
 	case value == "" && strings.EqualFold(name, "Host"):
-		return Rule{}, errors.New("every request needs a Host: write a value, or remove this to pass on the client's")
+		return Rule{}, errors.New("every request needs a Host header: set a value, or remove this entry to forward the client's Host")
 	case !httpguts.ValidHeaderFieldValue(value):
 		return Rule{}, errors.New("the value contains a control character: remove it")
 	}

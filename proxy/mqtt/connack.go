@@ -55,11 +55,11 @@ func ParseConnack(b []byte, level byte, max int) (Connack, int, error) {
 	case err == ErrIncomplete:
 		return c, 0, err
 	case err != nil:
-		return c, 0, fmt.Errorf("%w: a length of more than four bytes", ErrNotConnack)
+		return c, 0, fmt.Errorf("%w: its length field is longer than four bytes", ErrNotConnack)
 	case length < 2 || length > 2 && level != Level5:
-		return c, 0, fmt.Errorf("%w: a length of %d bytes", ErrNotConnack, length)
+		return c, 0, fmt.Errorf("%w: its remaining length of %d bytes is invalid", ErrNotConnack, length)
 	case size > max:
-		return c, 0, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, size, max)
+		return c, 0, fmt.Errorf("%w: %d bytes exceed the maximum of %d", ErrTooLarge, size, max)
 	case len(b) < size:
 		return c, 0, ErrIncomplete
 	}
@@ -90,7 +90,7 @@ func ReadConnack(r io.Reader, buf []byte, level byte, max int) (Connack, []byte,
 func (r *reader) connackProperties(c *Connack) error {
 	length, n, err := varint(r.b)
 	if err != nil || length != len(r.b)-n {
-		return errors.New("its properties do not end with the packet")
+		return errors.New("the length of its properties does not match the length of the packet")
 	}
 	r.b = r.b[n:]
 	for len(r.b) > 0 {
@@ -102,7 +102,7 @@ func (r *reader) connackProperties(c *Connack) error {
 	return nil
 }
 
-var errTwice = errors.New("it comes twice")
+var errTwice = errors.New("the property appears twice")
 
 func (r *reader) connackProperty(id byte, c *Connack) (err error) {
 	switch id {
@@ -132,7 +132,7 @@ func (r *reader) connackProperty(id byte, c *Connack) (err error) {
 		c.HasServerKeepAlive = true
 		c.ServerKeepAlive, err = r.uint16()
 	default:
-		return errors.New("a CONNACK has no such property")
+		return errors.New("the property is not allowed in a CONNACK")
 	}
 	return err
 }
@@ -150,7 +150,7 @@ func (r *reader) stringOnce(s *string) error {
 func guessServer(b []byte) string {
 	switch {
 	case b[0] == 0x15:
-		return "it looks like a TLS alert; does the endpoint want tls?"
+		return "it looks like a TLS alert; does the upstream need tls settings?"
 	case strings.HasPrefix("HTTP/", string(b[:min(len(b), 5)])):
 		return "it looks like HTTP"
 	}

@@ -101,7 +101,7 @@ func ParseConnect(b []byte, max int) (Connect, int, error) {
 	}
 	size := 1 + n + length
 	if size > max {
-		return c, 0, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, size, max)
+		return c, 0, fmt.Errorf("%w: %d bytes exceed the maximum of %d", ErrTooLarge, size, max)
 	}
 	r := reader{b: b[1+n : min(len(b), size)]}
 	whole := len(b) >= size

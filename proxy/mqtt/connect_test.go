@@ -109,7 +109,7 @@ func TestWhatIsNoConnectIsRefusedWithAReason(t *testing.T) {
 		{"a will that may be the user name", string(packet(0x10, str("MQTT"), "\x04\x86\x00\x00", str("d"), str("admin"))), ErrMalformed, "longer"},
 		{"a length of five bytes", "\x10\xff\xff\xff\xff\x01", ErrMalformed, "four"},
 		{"a property length of five bytes", string(packet(0x10, str("MQTT"), "\x05\x02\x00\x00\xff\xff\xff\xff\x01")), ErrMalformed, "four"},
-		{"more than allowed", "\x10\xff\x7f", ErrTooLarge, "at most 1000"},
+		{"more than allowed", "\x10\xff\x7f", ErrTooLarge, "the maximum of 1000"},
 		{"nothing in it", "\x10\x00", ErrMalformed, "longer"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

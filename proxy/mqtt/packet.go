@@ -43,7 +43,7 @@ func AppendConnect(dst []byte, c Connect, password string) ([]byte, error) {
 	}
 	for _, s := range payload {
 		if len(s) > math.MaxUint16 {
-			return dst, errors.New("CONNECT: a client id, user name or password of more than 65535 bytes")
+			return dst, errors.New("cannot encode CONNECT: the client id, user name or password exceeds the maximum of 65535 bytes")
 		}
 		body = append(binary.BigEndian.AppendUint16(body, uint16(len(s))), s...)
 	}
@@ -65,7 +65,7 @@ func ReadPacket(r *bufio.Reader, max int) (packet, body []byte, err error) {
 		case err != nil:
 			return nil, nil, err
 		case 1+n+length > max:
-			return nil, nil, fmt.Errorf("%w: %d bytes, at most %d", ErrTooLarge, 1+n+length, max)
+			return nil, nil, fmt.Errorf("%w: %d bytes exceed the maximum of %d", ErrTooLarge, 1+n+length, max)
 		}
 		packet = make([]byte, 1+n+length)
 		_, err = io.ReadFull(r, packet)

@@ -34,7 +34,7 @@ func readFirst(r io.Reader, buf []byte, parse func([]byte) error) ([]byte, error
 }
 
 // errShort is returned if a field reaches beyond the bytes at hand.
-var errShort = errors.New("it ends too early")
+var errShort = errors.New("the data is truncated")
 
 // reader parses fields from the front of b.
 type reader struct{ b []byte }
@@ -109,5 +109,5 @@ func varint(b []byte) (value, n int, err error) {
 			return value, i + 1, nil
 		}
 	}
-	return 0, 0, fmt.Errorf("%w: a length of more than four bytes", ErrMalformed)
+	return 0, 0, fmt.Errorf("%w: a length field is longer than four bytes", ErrMalformed)
 }

@@ -4,9 +4,9 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	usedDesc = prometheus.NewDesc("mqedge_upstream_source_ports_used",
-		"Connections to an address of an endpoint from one of source_addresses.", []string{"upstream", "source", "endpoint"}, nil)
+		"Source ports in use from one of source_addresses to one address of an endpoint.", []string{"upstream", "source", "endpoint"}, nil)
 	portsDesc = prometheus.NewDesc("mqedge_upstream_source_ports",
-		"How many source ports each of source_addresses has for each address of an endpoint.", []string{"upstream"}, nil)
+		"Source ports available for each pair of a source address and an endpoint address.", []string{"upstream"}, nil)
 )
 
 type collector struct{ sets func() map[string]*Set }

@@ -18,7 +18,7 @@ const (
 	maxHeaderV2 = 4096 // the length field permits 64 KiB; addresses and known TLVs need much less
 )
 
-var errNotProxyHeader = errors.New("the peer is in proxy_protocol.trust but does not begin with a PROXY header")
+var errNotProxyHeader = errors.New("the peer is in proxy_protocol.trust, but its connection does not begin with a PROXY header")
 
 // Read reads a header, which may come in pieces, and returns the bytes after it.
 func Read(r io.Reader) (Header, []byte, error) {
@@ -28,7 +28,7 @@ func Read(r io.Reader) (Header, []byte, error) {
 	}
 	source, destination, ok := raw.TCPAddrs()
 	if !ok {
-		return Header{}, rest, errors.New("the PROXY header names no TCP addresses")
+		return Header{}, rest, errors.New("the PROXY header contains no TCP addresses")
 	}
 	h := Header{Source: unmap(source.AddrPort()), Destination: unmap(destination.AddrPort())}
 	if tlvs, err := raw.TLVs(); err == nil {
@@ -78,7 +78,7 @@ func headerSize(b []byte) (int, error) {
 			return end + 2, nil
 		}
 		if len(b) >= maxHeaderV1 {
-			return 0, fmt.Errorf("a PROXY v1 header of more than %d bytes", maxHeaderV1)
+			return 0, fmt.Errorf("the PROXY v1 header exceeds the maximum of %d bytes", maxHeaderV1)
 		}
 		return 0, nil
 	case bytes.HasPrefix(b, []byte(signatureV2)):
@@ -87,7 +87,7 @@ func headerSize(b []byte) (int, error) {
 		}
 		n := int(binary.BigEndian.Uint16(b[14:]))
 		if n > maxHeaderV2 {
-			return 0, fmt.Errorf("a PROXY v2 header of %d bytes, at most %d", n, maxHeaderV2)
+			return 0, fmt.Errorf("the PROXY v2 header has %d bytes, which exceeds the maximum of %d", n, maxHeaderV2)
 		}
 		return 16 + n, nil
 	case strings.HasPrefix(signatureV1, string(b)), strings.HasPrefix(signatureV2, string(b)):

@@ -64,7 +64,7 @@ const (
 	closeNotifyTimeout = time.Second
 )
 
-var errBacklog = errors.New("the peer requests replies of TLS and does not read them")
+var errBacklog = errors.New("the peer keeps requesting TLS responses without reading them")
 
 // independentTLS is a TLS connection whose reads and writes may overlap. Only one goroutine may read at a time.
 type independentTLS struct {

@@ -10,7 +10,7 @@ import (
 func NewCollector(r *Relay) prometheus.Collector {
 	return &collector{
 		relay: r,
-		pairs: prometheus.NewDesc("mqedge_relay_connections", "Connections of MQTT and TCP clients that an event loop carries.", []string{"loop"}, nil),
+		pairs: prometheus.NewDesc("mqedge_relay_connections", "MQTT and TCP client connections that an event loop relays.", []string{"loop"}, nil),
 		busy:  prometheus.NewDesc("mqedge_relay_busy_seconds_total", "Time that an event loop has spent working instead of waiting.", []string{"loop"}, nil),
 	}
 }

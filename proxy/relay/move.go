@@ -124,8 +124,8 @@ func (r *Relay) Adopt(s Saved, client, upstream int, o Options, done func(Result
 }
 
 var (
-	errNoLoops = errors.New("relay: only event loops can carry a pair of another process")
-	errSaved   = errors.New("relay: the saved pair is invalid, or of a version that is not supported")
+	errNoLoops = errors.New("relay: taking over a connection from another process requires event loops")
+	errSaved   = errors.New("relay: the saved connection state is invalid, or has an unsupported version")
 )
 
 // span converts ticks to the form in which they travel.

@@ -50,7 +50,7 @@ func (d *DetachedStream) Release() { d.end(ErrMoved) }
 // Close ends the stream without sending anything, since another process may have continued it.
 func (d *DetachedStream) Close() { d.end(errAbandoned) }
 
-var errAbandoned = errors.New("the next process failed while the connection moved to it")
+var errAbandoned = errors.New("the new process failed while the connection was moving to it")
 
 // DetachStream stops carrying a stream, or returns why it stays. It is called within an event of the stream's group. resumed
 // is the first event after [DetachedStream.Resume].

@@ -141,7 +141,7 @@ func TestMetricsShowTheConnectionsAndTheWorkOfEachLoop(t *testing.T) {
 		m.Relay.loops[0].busy = 50 * time.Millisecond
 		m.Pass(tick)
 		must.Succeed(t, testutil.CollectAndCompare(NewCollector(m.Relay), strings.NewReader(`
-# HELP mqedge_relay_connections Connections of MQTT and TCP clients that an event loop carries.
+# HELP mqedge_relay_connections MQTT and TCP client connections that an event loop relays.
 # TYPE mqedge_relay_connections gauge
 mqedge_relay_connections{loop="0"} 0
 mqedge_relay_connections{loop="1"} 1

@@ -15,7 +15,7 @@ import (
 // statusClientGone is how nginx logs requests whose client did not wait for the answer.
 const statusClientGone = 499
 
-var errNotRead = errors.New("it read nothing of the request's body for idle_timeout")
+var errNotRead = errors.New("the endpoint did not read from the request body within idle_timeout")
 
 // dialError is an error before anything was sent to the endpoint.
 type dialError struct{ err error }
@@ -39,15 +39,15 @@ func (x *exchange) failureOf(err error) Failure {
 	case stalled == reason.UpstreamTimeout:
 		return Failure{http.StatusGatewayTimeout, stalled, "the server did not read the request in time", errNotRead}
 	case stalled == reason.ClientTimeout:
-		return Failure{http.StatusRequestTimeout, reason.ClientTimeout, "the rest of the request did not come", err}
+		return Failure{http.StatusRequestTimeout, reason.ClientTimeout, "the rest of the request did not arrive in time", err}
 	case x.request.Context().Err() != nil:
 		return Failure{statusClientGone, reason.ClientGone, "", err}
 	case unread != nil:
-		return Failure{http.StatusBadRequest, reason.BadRequest, "the request has no valid end", err}
+		return Failure{http.StatusBadRequest, reason.BadRequest, "the request body is incomplete or malformed", err}
 	case errors.Is(err, balancer.ErrNoEndpoint):
 		return Failure{http.StatusServiceUnavailable, reason.NoEndpoint, "no server is available", err}
 	case dialled && dial.IsLimit(err):
-		return Failure{http.StatusInternalServerError, reason.LocalLimit, "a limit was reached", err}
+		return Failure{http.StatusInternalServerError, reason.LocalLimit, "the proxy has reached a resource limit", err}
 	case dialled:
 		return Failure{http.StatusBadGateway, reason.UpstreamFailed, "no server could be reached", err}
 	case isTimeout(err):

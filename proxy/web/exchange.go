@@ -118,7 +118,7 @@ func (x *exchange) answer() {
 	case v.Refusal != nil:
 		x.refuse(*v.Refusal)
 	case r.Method == http.MethodConnect:
-		x.refuse(Failure{http.StatusMethodNotAllowed, reason.BadRequest, "this is not a proxy for other sites", nil})
+		x.refuse(Failure{http.StatusMethodNotAllowed, reason.BadRequest, "the CONNECT method is not supported", nil})
 	case !strings.HasPrefix(target, "/") && (target != "*" || r.Method != http.MethodOptions):
 		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, errTarget.Error(), errTarget})
 	case v.Take != nil:
@@ -149,7 +149,7 @@ func withoutPort(host string) string {
 // redirect sends the client to the same URL with https and this host. Status 308 keeps the method and the body.
 func (x *exchange) redirect(host string) {
 	if host == "" {
-		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, "the request names no host", nil})
+		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, "the request has no Host header", nil})
 		return
 	}
 	x.sendTo("https://"+host+strings.TrimPrefix(Target(x.request), "*"), http.StatusPermanentRedirect)

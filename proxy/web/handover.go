@@ -26,7 +26,7 @@ type Successor interface {
 func (x *exchange) handOver(take Take) {
 	_, buffered, err := http.NewResponseController(x.ResponseWriter).Hijack()
 	if err != nil { // HTTP/2
-		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, "this needs HTTP/1.1", err})
+		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, "this request requires HTTP/1.1", err})
 		return
 	}
 	after, _ := buffered.Reader.Peek(buffered.Reader.Buffered())

@@ -22,9 +22,9 @@ func (e *StatusError) Error() string {
 	text := fmt.Sprintf("the endpoint answered the WebSocket upgrade with %d %s", e.Status, http.StatusText(e.Status))
 	switch e.Status {
 	case http.StatusBadRequest:
-		return text + ": see the sub-protocols of its WebSocket listener"
+		return text + ": check the subprotocols that its WebSocket listener supports"
 	case http.StatusNotFound:
-		return text + ": the client's path is not that of its WebSocket listener"
+		return text + ": the client's path does not match the path of the endpoint's WebSocket listener"
 	}
 	return text
 }
@@ -77,13 +77,13 @@ func ReadAccepted(r io.Reader, key string) ([]byte, error) {
 		return nil, err
 	}
 	if !h.lists("Upgrade", "websocket") || !h.lists("Connection", "upgrade") {
-		return nil, wrong("it upgrades to something else")
+		return nil, wrong("it does not upgrade the connection to WebSocket")
 	}
 	if a, ok := h.only("Sec-WebSocket-Accept"); !ok || a != accept(key) {
-		return nil, wrong("Sec-WebSocket-Accept does not fit the key")
+		return nil, wrong("Sec-WebSocket-Accept does not match the key")
 	}
 	if h.has("Sec-WebSocket-Extensions") {
-		return nil, wrong("it agrees to extensions that were not offered")
+		return nil, wrong("it selects extensions that were not offered")
 	}
 	if p, ok := h.only("Sec-WebSocket-Protocol"); !ok || p != protocol { // MQTT-6.0.0-4
 		return nil, wrong("the sub-protocol is not %s", protocol)
@@ -115,7 +115,7 @@ func checkStatusLine(line []byte, whole bool) error {
 }
 
 func wrong(format string, args ...any) error {
-	return fmt.Errorf("the endpoint's answer to the WebSocket upgrade: "+format, args...)
+	return fmt.Errorf("invalid response from the endpoint to the WebSocket upgrade: "+format, args...)
 }
 
 // accept returns the value of Sec-WebSocket-Accept for a key (RFC 6455 section 4.2.2, item 5.4).

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrClosed is returned if a close frame came before the packet was complete.
-var ErrClosed = errors.New("the WebSocket was closed before the first packet was whole")
+var ErrClosed = errors.New("the WebSocket was closed before the first packet was complete")
 
 // overhead is how many bytes, in addition to the first packet, may be frame headers and pings. A client that sends
 // each byte in a frame of its own needs six times the size of the packet.

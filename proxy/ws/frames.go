@@ -8,9 +8,9 @@ import (
 
 var (
 	// ErrProtocol is returned if frames break the rules of WebSocket or of MQTT over it.
-	ErrProtocol = errors.New("broken WebSocket framing")
+	ErrProtocol = errors.New("invalid WebSocket frame")
 	// ErrText is returned for a text message; MQTT must be binary (MQTT-6.0.0-1).
-	ErrText = errors.New("a WebSocket message of text: MQTT is binary")
+	ErrText = errors.New("received a WebSocket text message, but MQTT requires binary messages")
 )
 
 // Opcodes (RFC 6455 section 5.2).
@@ -70,20 +70,20 @@ func (f *frames) err() error {
 	case brokenText:
 		return ErrText
 	case brokenOpcode:
-		rule = "an unknown opcode"
+		rule = "the opcode is unknown"
 	case brokenReserved:
-		rule = "a reserved bit is set, though no extension was agreed on"
+		rule = "a reserved bit is set, but no extension was negotiated"
 	case brokenSequence:
-		rule = "a fragment out of order"
+		rule = "a fragment is out of order"
 	case brokenControl:
-		rule = "a control frame in fragments or of more than 125 bytes"
+		rule = "a control frame is fragmented or longer than 125 bytes"
 	case brokenMask:
-		rule = "a frame of a server with a mask"
+		rule = "a frame from the server is masked"
 		if f.flags&masked != 0 {
-			rule = "a frame of a client without a mask"
+			rule = "a frame from the client is not masked"
 		}
 	case brokenLength:
-		rule = "a length that is not in its shortest form"
+		rule = "the length is not encoded in its shortest form"
 	default:
 		return nil
 	}

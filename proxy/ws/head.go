@@ -61,7 +61,7 @@ func readHead(r io.Reader, limit int, start func(line []byte, whole bool) error)
 			return head{}, nil, err
 		}
 		if len(buf) == limit {
-			return head{}, nil, errLimit(fmt.Sprintf("more than %d bytes of HTTP header", limit))
+			return head{}, nil, errLimit(fmt.Sprintf("the HTTP header exceeds the maximum of %d bytes", limit))
 		}
 		if len(buf) == cap(buf) {
 			grown := make([]byte, len(buf), min(2*len(buf), limit))
@@ -78,7 +78,7 @@ func firstLine(b []byte) (line []byte, whole bool, err error) {
 	}
 	line, ok := bytes.CutSuffix(line, []byte("\r"))
 	if !ok {
-		return nil, false, errHead("a line that does not end in CR LF")
+		return nil, false, errHead("a line of the HTTP header does not end in CR LF")
 	}
 	return line, true, nil
 }
@@ -91,7 +91,7 @@ func parseHead(s string) (head, error) {
 		line, rest, _ := strings.Cut(s, "\r\n")
 		s = rest
 		if !isText(line) {
-			return head{}, errHead("a control character in the HTTP header")
+			return head{}, errHead("the HTTP header contains a control character")
 		}
 		if h.start == "" {
 			h.start = line
@@ -99,10 +99,10 @@ func parseHead(s string) (head, error) {
 		}
 		name, value, found := strings.Cut(line, ":")
 		if !found || !isToken(name) {
-			return head{}, errHead("a line of the HTTP header that is no field")
+			return head{}, errHead("a line of the HTTP header is not a valid field")
 		}
 		if len(h.fields) == maxFields {
-			return head{}, errLimit(fmt.Sprintf("more than %d HTTP header fields", maxFields))
+			return head{}, errLimit(fmt.Sprintf("the HTTP header has more than %d fields", maxFields))
 		}
 		h.fields = append(h.fields, field{name, strings.Trim(value, " \t")})
 	}

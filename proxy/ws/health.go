@@ -8,7 +8,7 @@ import (
 )
 
 // ErrHealthCheck is returned for the health check of a load balancer. Answer it with [AppendHealth].
-var ErrHealthCheck = errors.New("a health check")
+var ErrHealthCheck = errors.New("the request is a load balancer's health check")
 
 // isHealthCheck reports whether a request line asks for the health at path. HAProxy does so with OPTIONS and HTTP/1.0 by
 // default.

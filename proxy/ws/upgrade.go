@@ -99,9 +99,9 @@ func checkRequestLine(line []byte, whole bool) error {
 	case parts[0] == "", parts[0] == "PROXY":
 		return refused(http.StatusBadRequest, "not an HTTP request: %s", proxyHeader)
 	case len(parts) != 3 || parts[2] != "HTTP/1.1":
-		return refused(http.StatusBadRequest, "WebSocket needs a request of HTTP/1.1")
+		return refused(http.StatusBadRequest, "WebSocket requires an HTTP/1.1 request")
 	case parts[0] != http.MethodGet:
-		return refused(http.StatusMethodNotAllowed, "WebSocket needs the method GET")
+		return refused(http.StatusMethodNotAllowed, "WebSocket requires the GET method")
 	}
 	if _, _, ok := splitTarget(parts[1]); !ok {
 		return refused(http.StatusBadRequest, "the target of the request is neither a path nor a URL")
@@ -114,7 +114,7 @@ func (h *head) upgrade() (Upgrade, error) {
 	const bad, upgradeRequired = http.StatusBadRequest, http.StatusUpgradeRequired
 	length, once := h.only("Content-Length")
 	if h.has("Transfer-Encoding") || h.has("Content-Length") && (!once || length != "0") {
-		return u, refused(bad, "a WebSocket upgrade has no body")
+		return u, refused(bad, "a WebSocket upgrade request must not have a body")
 	}
 	var ok bool
 	u.Host, ok = h.only("Host")
@@ -123,11 +123,11 @@ func (h *head) upgrade() (Upgrade, error) {
 		u.Host, ok = host, ok || !h.has("Host")
 	}
 	if !ok {
-		return u, refused(bad, "a request needs one Host")
+		return u, refused(bad, "the request must have exactly one Host header")
 	}
 	u.Target = path
 	if !h.lists("Upgrade", "websocket") || !h.lists("Connection", "upgrade") {
-		return u, refused(upgradeRequired, "this is for MQTT over WebSocket: Upgrade: websocket and Connection: Upgrade are needed")
+		return u, refused(upgradeRequired, "this listener serves MQTT over WebSocket: the request must have the headers Upgrade: websocket and Connection: Upgrade")
 	}
 	if v, ok := h.only("Sec-WebSocket-Version"); !ok || v != "13" {
 		return u, refused(upgradeRequired, "Sec-WebSocket-Version must be 13")
