@@ -16,15 +16,15 @@ func addresses(s subject) []Finding {
 		}
 		if b.freebind && b.host.IsValid() && !b.host.IsUnspecified() && !s.host.has(b.host) {
 			out = append(out, Finding{
-				Severity: Note, What: fmt.Sprintf("%s: this host does not have %s now", b.key, b.host),
-				Why: "That is normal on a standby. With freebind, mqedge listens anyway, and serves clients as soon as the host has the address.",
+				Severity: Note, What: fmt.Sprintf("%s: this host does not currently have the address %s", b.key, b.host),
+				Why: "This is normal on a standby host. With freebind, mqedge listens anyway, and serves clients as soon as the host has the address.",
 			})
 		}
 		ipv6Off, _ := s.host.number("net.ipv6.conf.all.disable_ipv6")
 		if ipv6Off == 1 && b.host == netip.IPv6Unspecified() && b.address[0] == '[' {
 			out = append(out, Finding{
-				Severity: Warning, What: fmt.Sprintf("%s: %s has IPv4 only, as IPv6 is disabled", b.key, b.address),
-				Why:     fmt.Sprintf("Write 0.0.0.0:%d if that is meant.", b.port),
+				Severity: Warning, What: fmt.Sprintf("%s: %s accepts only IPv4 clients, because IPv6 is disabled", b.key, b.address),
+				Why:     fmt.Sprintf("Enable IPv6, or bind to 0.0.0.0:%d if you need only IPv4.", b.port),
 				Sysctls: []Setting{{"net.ipv6.conf.all.disable_ipv6", "0"}},
 			})
 		}
@@ -35,7 +35,7 @@ func addresses(s subject) []Finding {
 			if err == nil && !s.host.has(a) {
 				out = append(out, Finding{
 					Severity: Error, What: fmt.Sprintf("upstreams.%s.source_addresses[%d]: this host has no address %s", u.name, i, a),
-					Why: "mqedge does not start with it.", Commands: []string{fmt.Sprintf("ip address add %s/%d dev eth0", a, a.BitLen())},
+					Why: "mqedge will not start. Add the address to the host, or remove it from source_addresses.", Commands: []string{fmt.Sprintf("ip address add %s/%d dev eth0", a, a.BitLen())},
 				})
 			}
 		}
@@ -53,21 +53,21 @@ func refused(b bind, h *Host) (Finding, bool) {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return taken(b, h), true
 	case errors.Is(err, syscall.EACCES):
-		f.What += ", a port that needs a privilege"
-		f.Why = "Ports below net.ipv4.ip_unprivileged_port_start are for root and who has CAP_NET_BIND_SERVICE. Give mqedge that, or lower the border."
+		f.What += ", which is a privileged port"
+		f.Why = "Ports below net.ipv4.ip_unprivileged_port_start require root or CAP_NET_BIND_SERVICE. Give mqedge that capability, or lower the setting."
 		f.Commands = append(dropIn("ports", "AmbientCapabilities=CAP_NET_BIND_SERVICE"), fmt.Sprintf("sysctl -w net.ipv4.ip_unprivileged_port_start=%d", b.port))
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		f.What += ", which is no address of this host"
-		f.Why = "See which it has, or add it."
+		f.What += ", which is not an address of this host"
+		f.Why = "Use one of the host's addresses, or add this address to the host."
 		if b.listener != "" {
-			f.Why += fmt.Sprintf(" If it gets the address later, as with keepalived, set listeners.%s.freebind: true.", b.listener)
+			f.Why += fmt.Sprintf(" If the host gets the address later, as with keepalived, set listeners.%s.freebind: true.", b.listener)
 		}
 		f.Commands = []string{"ip address"}
 	case errors.Is(err, syscall.EAFNOSUPPORT):
-		f.What += ", as this host has no IPv6"
-		f.Why = fmt.Sprintf("Write 0.0.0.0:%d, or start the kernel without ipv6.disable.", b.port)
+		f.What += ", because this host has no IPv6"
+		f.Why = fmt.Sprintf("Bind to 0.0.0.0:%d, or boot the kernel without ipv6.disable.", b.port)
 	default:
-		f.Why = fmt.Sprintf("The kernel says: %v.", err)
+		f.Why = fmt.Sprintf("The kernel reports: %v.", err)
 	}
 	return f, true
 }
@@ -79,8 +79,8 @@ func privileged(b bind, h *Host) (Finding, bool) {
 		return Finding{}, false
 	}
 	return Finding{
-		Severity: Note, What: fmt.Sprintf("%s: port %d is for root and who has CAP_NET_BIND_SERVICE", b.key, b.port),
-		Why: "You are root, and mqedge may not be.", Commands: dropIn("ports", "AmbientCapabilities=CAP_NET_BIND_SERVICE"),
+		Severity: Note, What: fmt.Sprintf("%s: port %d requires root or CAP_NET_BIND_SERVICE", b.key, b.port),
+		Why: "This check ran as root, but mqedge may run as another user.", Commands: dropIn("ports", "AmbientCapabilities=CAP_NET_BIND_SERVICE"),
 	}, true
 }
 
@@ -99,13 +99,13 @@ func taken(b bind, h *Host) Finding {
 	p, known := h.process(holder.PID)
 	switch {
 	case !found:
-		f.Why = "Another process has it; see which, and stop it or choose another port."
+		f.Why = "Another process is using the port. Find and stop that process, or choose another port."
 	case known && p.Name == mqedgeName:
-		return Finding{Severity: Note, What: fmt.Sprintf("%s: mqedge runs already (pid %d) and has port %d", b.key, p.PID, b.port)}
+		return Finding{Severity: Note, What: fmt.Sprintf("%s: mqedge is already running (pid %d) and uses port %d", b.key, p.PID, b.port)}
 	case !holder.Listen:
-		f.Why = fmt.Sprintf("A connection from %s has it, of %s. It will be free when that ends; %s keeps others from taking it.", holder.Local, h.holder(holder), reservedKey)
+		f.Why = fmt.Sprintf("The port is used by a connection from %s, which belongs to %s. It becomes free when that connection ends. Add the port to %s to keep outgoing connections from using it.", holder.Local, h.holder(holder), reservedKey)
 	default:
-		f.Why = fmt.Sprintf("%s is where %s listens. Stop that, or choose another port.", holder.Local, h.holder(holder))
+		f.Why = fmt.Sprintf("%s is in use by %s. Stop that process, or choose another port.", holder.Local, h.holder(holder))
 	}
 	return f
 }

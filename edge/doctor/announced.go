@@ -15,8 +15,8 @@ import (
 // announcedPorts checks which programs listen at the announced endpoints: it may be another one than intended.
 func announcedPorts(s subject) []Finding {
 	var out []Finding
-	unasked := Finding{Severity: Note, What: "other programs than EMQX listen where endpoints are announced, and were not asked"}
-	nobody := Finding{Severity: Note, What: "nobody listens yet where endpoints are announced", Why: "They are announced once their check succeeds."}
+	unasked := Finding{Severity: Note, What: "programs other than EMQX listen on announced ports, and were not checked"}
+	nobody := Finding{Severity: Note, What: "nothing listens on some announced ports yet", Why: "These endpoints are announced once their health check succeeds."}
 	for i, e := range s.needs.announced {
 		if !e.isLocal(s.host) {
 			continue
@@ -33,7 +33,7 @@ func announcedPorts(s subject) []Finding {
 			out = append(out, s.host.unreachable(e, holder))
 		case asked && answers(err):
 			if other, found := s.host.dashboard(s.config.Gossip.Announce[i].Check, ip); found && !sameServer(holder, other) {
-				f := s.host.wrongProgram(e, holder, fmt.Sprintf("the check asks %s, on port %d", s.host.holder(other), other.Local.Port()))
+				f := s.host.wrongProgram(e, holder, fmt.Sprintf("the health check goes to %s, on port %d", s.host.holder(other), other.Local.Port()))
 				f.Severity = Warning // it may be a proxy in front of that one
 				out = append(out, f)
 			}
@@ -54,8 +54,8 @@ func announcedPorts(s subject) []Finding {
 // wrongProgram is the finding that the program with the port does not pass the check.
 func (h *Host) wrongProgram(e endpoint, holder Socket, why string) Finding {
 	return Finding{
-		Severity: Error, What: fmt.Sprintf("%s: %s has port %d, and does not pass the check", e.key, h.holder(holder), e.port),
-		Why: fmt.Sprintf("It listens on %s: %s. If another program is meant, stop this one, or choose another port for the endpoint. Otherwise see whether check and send_proxy suit it.",
+		Severity: Error, What: fmt.Sprintf("%s: %s uses port %d, and does not pass the health check", e.key, h.holder(holder), e.port),
+		Why: fmt.Sprintf("It listens on %s: %s. If the endpoint should be another program, stop this one or choose another port for the endpoint. Otherwise correct the endpoint's check and send_proxy settings.",
 			holder.Local, why),
 		Commands: []string{fmt.Sprintf("ss -tlnp 'sport = :%d'", e.port)},
 	}
@@ -64,8 +64,8 @@ func (h *Host) wrongProgram(e endpoint, holder Socket, why string) Finding {
 // unreachable is the finding that an endpoint does not listen on the announced address.
 func (h *Host) unreachable(e endpoint, holder Socket) Finding {
 	return Finding{
-		Severity: Error, What: fmt.Sprintf("%s: other hosts do not reach port %d", e.key, e.port),
-		Why: fmt.Sprintf("%s listens on %s only, and another address of this host is announced. Let it listen on 0.0.0.0:%d.", h.holder(holder), holder.Local, e.port),
+		Severity: Error, What: fmt.Sprintf("%s: other hosts cannot reach port %d", e.key, e.port),
+		Why: fmt.Sprintf("%s listens only on %s, but another address of this host is announced. Configure it to listen on 0.0.0.0:%d.", h.holder(holder), holder.Local, e.port),
 	}
 }
 

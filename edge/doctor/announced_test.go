@@ -15,19 +15,19 @@ func TestAnAnnouncedEndpointHasToListenOnTheAnnouncedAddress(t *testing.T) {
 	if err := os.WriteFile(keys, []byte(strings.Repeat("A", 43)+"=\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	const reached, hidden = "", "other hosts do not reach port 1883 EMQX emqx1@h (pid 7) listens on "
+	const reached, hidden = "", "other hosts cannot reach port 1883 EMQX emqx1@h (pid 7) listens only on "
 	for name, c := range map[string]struct {
 		gossip, address string
 		listens         string
 		want            string
-		asked           string // where the check asks
+		asked           string // where the health check goes to
 	}{
 		"everywhere":                           {`bind: "0.0.0.0:7946"`, ":1883", "0.0.0.0:1883", reached, "127.0.0.1:1883"},
 		"everywhere, with IPv6":                {`bind: "0.0.0.0:7946"`, ":1883", "[::]:1883", reached, "127.0.0.1:1883"},
 		"an address of the host":               {`bind: "0.0.0.0:7946"`, ":1883", "10.0.0.5:1883", reached, "10.0.0.5:1883"},
-		"loopback":                             {`bind: "0.0.0.0:7946"`, ":1883", "127.0.0.1:1883", hidden + "127.0.0.1:1883 only", "127.0.0.1:1883"},
+		"loopback":                             {`bind: "0.0.0.0:7946"`, ":1883", "127.0.0.1:1883", hidden + "127.0.0.1:1883, but", "127.0.0.1:1883"},
 		"loopback, as the member":              {`bind: "127.0.0.1:7946"`, ":1883", "127.0.0.1:1883", reached, "127.0.0.1:1883"},
-		"another address than the member":      {`bind: "10.0.0.5:7946"`, ":1883", "10.1.0.5:1883", hidden + "10.1.0.5:1883 only", "10.0.0.5:1883"},
+		"another address than the member":      {`bind: "10.0.0.5:7946"`, ":1883", "10.1.0.5:1883", hidden + "10.1.0.5:1883, but", "10.0.0.5:1883"},
 		"another address than is advertised":   {`bind: "0.0.0.0:7946", advertise: "10.0.0.5:7946"`, ":1883", "127.0.0.1:1883", hidden, "10.0.0.5:1883"},
 		"another address than is announced":    {`bind: "0.0.0.0:7946"`, "10.0.0.5:1883", "127.0.0.1:1883", hidden, "10.0.0.5:1883"},
 		"the address that is announced":        {`bind: "0.0.0.0:7946"`, "10.0.0.5:1883", "10.0.0.5:1883", reached, "10.0.0.5:1883"},
@@ -69,10 +69,10 @@ func TestACheckOfTheDashboardIsAboutTheProgramWithThePort(t *testing.T) {
 	}
 	other := emqxHost("0.0.0.0:18083")
 	other.Sockets = append(other.Sockets, listens("0.0.0.0:1883", 812, ""))
-	if text := report(other, nil); !strings.Contains(text, "nginx (pid 812) has port 1883") || !strings.Contains(text, "the check asks EMQX emqx1@h (pid 7), on port 18083") {
+	if text := report(other, nil); !strings.Contains(text, "nginx (pid 812) uses port 1883") || !strings.Contains(text, "the health check goes to EMQX emqx1@h (pid 7), on port 18083") {
 		t.Errorf("two programs: %s", text)
 	}
-	if text := report(emqxHost(), syscall.ECONNREFUSED); !strings.Contains(text, "nobody listens yet") {
+	if text := report(emqxHost(), syscall.ECONNREFUSED); !strings.Contains(text, "nothing listens on some announced ports yet") {
 		t.Errorf("none: %s", text)
 	}
 }

@@ -54,8 +54,8 @@ func automatic(s subject) []Finding {
 		dir := filepath.Dir(a.path)
 		if err := s.host.Folders[a.path].Err; err != nil {
 			out = append(out, Finding{
-				Severity: Error, What: fmt.Sprintf("%s: the state folder %s cannot be written: %v", a.key, dir, err),
-				Why: "No certificate can be obtained. mqedge's user needs the folder.", Commands: []string{"install -d -o mqedge -m 700 " + quoted(dir)},
+				Severity: Error, What: fmt.Sprintf("%s: the state directory %s cannot be written: %v", a.key, dir, err),
+				Why: "No certificate can be obtained until mqedge's user can write to this directory.", Commands: []string{"install -d -o mqedge -m 700 " + quoted(dir)},
 			})
 			continue
 		}
@@ -65,7 +65,7 @@ func automatic(s subject) []Finding {
 		case !known:
 			out = append(out, Finding{
 				Severity: Note, What: fmt.Sprintf("%s: there is no certificate for %s yet", a.key, a.host),
-				Why: "mqedge orders it when it runs. Until it has it, clients cannot connect with TLS. The status says why if that takes longer than a minute.", Commands: []string{"mqedge status"},
+				Why: "mqedge orders the certificate when it starts. Until it is issued, clients cannot connect with TLS. If that takes longer than a minute, mqedge status shows the reason.", Commands: []string{"mqedge status"},
 			})
 		case left < life/6: // it should have been renewed when a third was left
 			severity, what := Warning, "expires on "
@@ -74,7 +74,7 @@ func automatic(s subject) []Finding {
 			}
 			out = append(out, Finding{
 				Severity: severity, What: fmt.Sprintf("%s: the certificate for %s %s%s, and was not renewed", a.key, a.host, what, f.Expires.UTC().Format(time.DateOnly)),
-				Why: "The status says why, if mqedge runs.", Commands: []string{"mqedge status"},
+				Why: "If mqedge is running, mqedge status shows the reason.", Commands: []string{"mqedge status"},
 			})
 		}
 	}

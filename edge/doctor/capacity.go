@@ -18,9 +18,9 @@ func memory(s subject) []Finding {
 		each = ownTLS + twoSockets
 	}
 	m := s.host.Memory
-	limit, of := m.Limit, "the limit of the control group, "+m.LimitFile
+	limit, of := m.Limit, "the control group's limit in "+m.LimitFile
 	if limit == 0 || m.Total != 0 && m.Total < limit {
-		limit, of = m.Total, "what this host has"
+		limit, of = m.Total, "the total memory of this host"
 	}
 	if limit == 0 || s.config == nil {
 		return nil
@@ -32,8 +32,8 @@ func memory(s subject) []Finding {
 		want := (uint64(s.needs.maxConnections)*each+baseMemory)/acceptPercent*100>>20 + 1
 		f := Finding{
 			Severity: Warning,
-			What:     fmt.Sprintf("%s of memory are too little for %s connections", mebibytes(limit), grouped(s.needs.maxConnections)),
-			Why: fmt.Sprintf("It is %s. An idle connection takes about %d KiB, the kernel's part included, and at %d %% mqedge stops accepting: there is room for about %s.",
+			What:     fmt.Sprintf("%s of memory is not enough for %s connections", mebibytes(limit), grouped(s.needs.maxConnections)),
+			Why: fmt.Sprintf("This is %s. An idle connection takes about %d KiB, including the kernel's sockets, and mqedge stops accepting connections at %d %% of the limit. That allows about %s connections.",
 				of, each>>10, acceptPercent, grouped(room)),
 		}
 		if limit == m.Limit {
@@ -44,8 +44,8 @@ func memory(s subject) []Finding {
 		return []Finding{f}
 	case s.needs.maxConnections == 0 && limit == m.Limit:
 		return []Finding{{
-			Severity: Note, What: fmt.Sprintf("%s of memory are room for about %s connections", mebibytes(limit), grouped(room)),
-			Why: fmt.Sprintf("It is %s.", of),
+			Severity: Note, What: fmt.Sprintf("%s of memory is enough for about %s connections", mebibytes(limit), grouped(room)),
+			Why: fmt.Sprintf("This is %s.", of),
 		}}
 	}
 	return nil
@@ -58,8 +58,8 @@ func processors(s subject) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Severity: Warning, What: fmt.Sprintf("mqedge may use %.2g of a processor", p.Quota),
-		Why: fmt.Sprintf("When it has used that up in a tenth of a second, all its clients wait for the rest of it (%s). A storm of TLS handshakes needs whole ones.",
+		Severity: Warning, What: fmt.Sprintf("the CPU quota limits mqedge to %.2g of a processor", p.Quota),
+		Why: fmt.Sprintf("Whenever mqedge uses up its quota (%s), all clients wait until the next period begins, usually within 100 ms. A burst of TLS handshakes needs at least one whole processor.",
 			p.File),
 		Commands: append(dropIn("processors", "CPUQuota=200%%"), "docker run --cpus 2 …"),
 	}}

@@ -46,19 +46,19 @@ func (h *Host) conflictFinding(c docker.Surveyed, taken []docker.Port, given map
 	if len(numbers) > 1 {
 		what = "ports " + strings.Join(numbers, ", ") + " are taken"
 	}
-	severity, state := Error, "runs without all its ports"
-	why := "Stop who listens there, or make the container anew with other ports."
+	severity, state := Error, "is running without some of its ports"
+	why := "Stop the processes that use these ports, or recreate the container with other ports."
 	switch {
 	case c.Failing && c.Running:
-		state = "is restarted again and again"
+		state = "keeps restarting"
 	case c.Failing:
-		severity, state = Warning, "has ended with an error"
-		why += " If it is not needed any more, remove it."
+		severity, state = Warning, "has exited with an error"
+		why += " If the container is no longer needed, remove it."
 	case !c.Running:
-		severity, state = Note, "is stopped, and could not start"
+		severity, state = Note, "is stopped, and would fail to start"
 	}
 	if slices.ContainsFunc(taken, func(p docker.Port) bool { return p.From == rpcDiscovery }) {
-		why += " All nodes of a cluster must agree about " + rpcDiscovery + "."
+		why += " All nodes of a cluster must use the same value of " + rpcDiscovery + "."
 	}
 	f := Finding{Severity: severity, What: fmt.Sprintf("container %s %s: %s", c.Name, state, what), Why: why}
 	if options := h.otherPorts(c, taken, given); len(options) > 0 {
@@ -95,7 +95,7 @@ func (h *Host) conflict(c docker.Surveyed, p docker.Port) string {
 	case holder == nil, unknown && c.Running && !c.Failing: // probably its own; this user cannot see it
 		return ""
 	case !holder.Listen:
-		return fmt.Sprintf("a connection from %s has it, of %s", holder.Local, h.holder(*holder))
+		return fmt.Sprintf("used by a connection from %s, which belongs to %s", holder.Local, h.holder(*holder))
 	}
 	return fmt.Sprintf("%s listens on %s", h.holder(*holder), holder.Local)
 }

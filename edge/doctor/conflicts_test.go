@@ -44,10 +44,10 @@ func TestAPortOfAContainerThatAnotherProgramHasIsNamedWithTheProgramAndTheRemedy
 		want      string
 	}{
 		"a program, while the container is restarted": {restarts(needs), []Socket{listens("0.0.0.0:21871", 812, "")}, false,
-			"error container emqx2 is restarted again and again: port 21871 is taken Stop who listens there, or make the container anew with other ports. " +
+			"error container emqx2 keeps restarting: port 21871 is taken Stop the processes that use these ports, or recreate the container with other ports. " +
 				"21871 nginx (pid 812) listens on 0.0.0.0:21871 $ docker run -e EMQX_LISTENERS__TCP__DEFAULT__BIND=21872 …"},
-		"a program in another container": {restarts(needs), []Socket{listens("0.0.0.0:21871", 812, "web")}, false, "21871 nginx (pid 812) of container web listens on 0.0.0.0:21871"},
-		"while the container runs":       {needs, []Socket{listens("0.0.0.0:21871", 812, "")}, false, "error container emqx2 runs without all its ports: port 21871 is taken"},
+		"a program in another container": {restarts(needs), []Socket{listens("0.0.0.0:21871", 812, "web")}, false, "21871 nginx (pid 812) in container web listens on 0.0.0.0:21871"},
+		"while the container runs":       {needs, []Socket{listens("0.0.0.0:21871", 812, "")}, false, "error container emqx2 is running without some of its ports: port 21871 is taken"},
 		"on loopback alone":              {restarts(needs), []Socket{listens("127.0.0.1:21871", 812, "")}, false, "nginx (pid 812) listens on 127.0.0.1:21871"},
 		"on IPv6 and IPv4":               {restarts(needs), []Socket{listens("[::]:21871", 812, "")}, false, "nginx (pid 812) listens on [::]:21871"},
 		"on IPv6 alone":                  {restarts(needs), []Socket{listens("[::]:21871", 812, "")}, true, ""},
@@ -55,20 +55,20 @@ func TestAPortOfAContainerThatAnotherProgramHasIsNamedWithTheProgramAndTheRemedy
 		"on another address":             {restarts(onHost("emqx2", port("10.0.0.5:21871", tcpBind))), []Socket{listens("127.0.0.1:21871", 812, "")}, false, ""},
 		"one address with its quotes": {restarts(onHost("emqx2", port("127.0.0.1:21871", tcpBind))), []Socket{listens("127.0.0.1:21871", 812, "")}, false,
 			`$ docker run -e EMQX_LISTENERS__TCP__DEFAULT__BIND='"127.0.0.1:21872"' …`},
-		"a program that this user cannot see": {restarts(needs), []Socket{listens("0.0.0.0:21871", 0, "")}, false, "21871 a process of another user (ask as root) listens on 0.0.0.0:21871"},
+		"a program that this user cannot see": {restarts(needs), []Socket{listens("0.0.0.0:21871", 0, "")}, false, "21871 another user's process (run doctor as root to see which) listens on 0.0.0.0:21871"},
 		"perhaps itself":                      {needs, []Socket{listens("0.0.0.0:21871", 0, "")}, false, ""},
 		"itself":                              {restarts(needs), []Socket{listens("0.0.0.0:21871", 812, "emqx2")}, false, ""},
 		"the container whose network it uses": {joined, []Socket{listens("0.0.0.0:21871", 812, "pod")}, false, ""},
-		"an outgoing connection":              {restarts(needs), []Socket{connection}, false, "21871 a connection from 10.0.0.5:21871 has it, of nginx (pid 812)"},
-		"a port to be published": {restarts(published), []Socket{listens("0.0.0.0:21871", 812, "")}, false, "warning container emqx2 has ended with an error: port 21871 is taken Stop who listens there, or make the container anew with other ports. " +
-			"If it is not needed any more, remove it. 21871 nginx (pid 812) listens on 0.0.0.0:21871 $ docker run -p 21872:1883 …"},
+		"an outgoing connection":              {restarts(needs), []Socket{connection}, false, "21871 used by a connection from 10.0.0.5:21871, which belongs to nginx (pid 812)"},
+		"a port to be published": {restarts(published), []Socket{listens("0.0.0.0:21871", 812, "")}, false, "warning container emqx2 has exited with an error: port 21871 is taken Stop the processes that use these ports, or recreate the container with other ports. " +
+			"If the container is no longer needed, remove it. 21871 nginx (pid 812) listens on 0.0.0.0:21871 $ docker run -p 21872:1883 …"},
 		"a container that nobody waits for":         {abandoned, []Socket{listens("0.0.0.0:21871", 812, "")}, false, ""},
-		"a container that was stopped":              {stopped, []Socket{listens("0.0.0.0:21871", 812, "")}, false, "note container emqx2 is stopped, and could not start: port 21871 is taken"},
+		"a container that was stopped":              {stopped, []Socket{listens("0.0.0.0:21871", 812, "")}, false, "note container emqx2 is stopped, and would fail to start: port 21871 is taken"},
 		"a default port that a file may have moved": {onHost("emqx2", byDefault), []Socket{listens("0.0.0.0:8883", 812, "")}, false, ""},
 		"a default port of one that is restarted":   {restarts(onHost("emqx2", byDefault)), []Socket{listens("0.0.0.0:8883", 812, "")}, false, "$ docker run -e EMQX_LISTENERS__SSL__DEFAULT__ENABLE=false …"},
 		"ports of the cluster": {restarts(cluster), []Socket{listens("0.0.0.0:4371", 812, "emqx1"), listens("0.0.0.0:5369", 812, "emqx1"), listens("0.0.0.0:4372", 9, "")}, false,
-			"ports 4371, 5369 are taken Stop who listens there, or make the container anew with other ports. All nodes of a cluster must agree about EMQX_RPC__PORT_DISCOVERY. " +
-				"4371 nginx (pid 812) of container emqx1 listens on 0.0.0.0:4371 5369 nginx (pid 812) of container emqx1 listens on 0.0.0.0:5369 " +
+			"ports 4371, 5369 are taken Stop the processes that use these ports, or recreate the container with other ports. All nodes of a cluster must use the same value of EMQX_RPC__PORT_DISCOVERY. " +
+				"4371 nginx (pid 812) in container emqx1 listens on 0.0.0.0:4371 5369 nginx (pid 812) in container emqx1 listens on 0.0.0.0:5369 " +
 				"$ docker run -e EMQX_NODE_NAME=emqx3@10.0.0.5 -e EMQX_RPC__PORT_DISCOVERY=stateless …"},
 	} {
 		config, h := withContainers(engine(c.container))

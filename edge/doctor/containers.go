@@ -57,12 +57,12 @@ func needsOneOf(c docker.Surveyed, endpoints []endpoint) bool {
 func containers(s subject) []Finding {
 	if err := s.host.Engine.Err; err != nil {
 		return []Finding{{
-			Severity: Error, What: "no container is announced, since the Docker Engine cannot be asked",
+			Severity: Error, What: "no container can be announced, because the Docker Engine cannot be queried",
 			Why: fmt.Sprintf("gossip.docker.socket: %v.", err),
 		}}
 	}
-	f := Finding{Severity: Warning, What: "containers have labels, and cannot be announced", Why: "A label can only be changed by making the container anew."}
-	meaningless := Finding{Severity: Note, What: "containers have labels that mean nothing"}
+	f := Finding{Severity: Warning, What: "some containers have mqedge labels, but cannot be announced", Why: "To change a label, recreate the container."}
+	meaningless := Finding{Severity: Note, What: "some containers have mqedge labels that have no effect"}
 	for _, c := range s.host.Engine.Containers {
 		if c.Wrong {
 			f.Details = append(f.Details, c.Name+": "+c.Reason)
@@ -84,7 +84,7 @@ func containers(s subject) []Finding {
 func rootlessHostNetwork(e docker.Survey) Finding {
 	f := Finding{
 		Severity: Error, What: "the Docker Engine is rootless, and --network host is not this host's network",
-		Why:      "Nobody outside of the Engine's own network reaches these containers. Publish their ports instead.",
+		Why:      "These containers are not reachable from outside the Engine's own network. Publish their ports instead.",
 		Commands: []string{"docker run -p 1883:1883 …"},
 	}
 	for _, c := range e.Containers {

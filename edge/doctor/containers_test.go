@@ -26,7 +26,7 @@ func TestAContainerThatCannotBeAnnouncedIsFound(t *testing.T) {
 		docker.Surveyed{Container: docker.Container{Name: "stopped", Reason: "it has stopped"}},
 		docker.Surveyed{Container: docker.Container{Name: "odd", Warnings: []string{"label mqedge.wieght means nothing"}}},
 	))).Text(0)
-	for _, want := range []string{"warning  containers have labels, and cannot be announced", "bad: label mqedge.port is missing", "note     containers have labels that mean nothing", "odd: label mqedge.wieght"} {
+	for _, want := range []string{"warning  some containers have mqedge labels, but cannot be announced", "bad: label mqedge.port is missing", "note     some containers have mqedge labels that have no effect", "odd: label mqedge.wieght"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
@@ -38,7 +38,7 @@ func TestAContainerThatCannotBeAnnouncedIsFound(t *testing.T) {
 
 func TestAnEngineThatCannotBeAskedIsFound(t *testing.T) {
 	text := Examine(withContainers(Engine{Err: errors.New("this user may not open /var/run/docker.sock")})).Text(0)
-	if !strings.Contains(text, "error    no container is announced") || !strings.Contains(text, "gossip.docker.socket: this user may not open") {
+	if !strings.Contains(text, "error    no container can be announced") || !strings.Contains(text, "gossip.docker.socket: this user may not open") {
 		t.Error(text)
 	}
 }

@@ -197,8 +197,8 @@ func TestFilesThatOthersMayReadOrWriteAndCertificatesThatEndAreFound(t *testing.
 		want      []string
 	}{
 		{File{Mode: 0o644, Expires: now.Add(15 * 24 * time.Hour)}, File{Mode: 0o640}, "", nil},
-		{File{Mode: 0o644}, File{Mode: 0o644}, Warning, []string{"certificates[0].key_file", "everybody may read", "0644", "chmod o-rwx '"}},
-		{File{Mode: 0o666}, File{Mode: 0o600}, Warning, []string{"certificates[0].cert_file", "everybody may write"}},
+		{File{Mode: 0o644}, File{Mode: 0o644}, Warning, []string{"certificates[0].key_file", "is readable by all users", "0644", "chmod o-rwx '"}},
+		{File{Mode: 0o666}, File{Mode: 0o600}, Warning, []string{"certificates[0].cert_file", "is writable by all users"}},
 		{File{Mode: 0o644, Expires: now.Add(13 * 24 * time.Hour)}, File{Mode: 0o600}, Warning, []string{"expires on 2026-03-14"}},
 		{File{Mode: 0o644, Expires: now}, File{Mode: 0o600}, Error, []string{"expired on 2026-03-01"}},
 	} {
@@ -232,7 +232,7 @@ func TestAnAccessLogThatCannotBeWrittenIsFound(t *testing.T) {
 	}
 	h.Folders[config.AccessLog.Path] = Folder{Free: 500 << 20, Size: 100 << 30}
 	found = Examine(config, h).Findings
-	if len(found) != 1 || found[0].Severity != Warning || !strings.Contains(found[0].What, "500 MiB are left") {
+	if len(found) != 1 || found[0].Severity != Warning || !strings.Contains(found[0].What, "500 MiB is free") {
 		t.Errorf("%+v", found)
 	}
 	h.Folders[config.AccessLog.Path] = Folder{Free: 50 << 30, Size: 100 << 30}
@@ -252,7 +252,7 @@ func TestMemoryDependsOnTheProtocolOfTheListeners(t *testing.T) {
 	}
 	config.Listeners["a"].TLS = new(configs.TLS)
 	found := findings("memory", config, h)
-	if len(found) != 1 || found[0].Severity != Warning || !strings.Contains(found[0].Why, "what this host has") || len(found[0].Commands) != 0 {
+	if len(found) != 1 || found[0].Severity != Warning || !strings.Contains(found[0].Why, "the total memory of this host") || len(found[0].Commands) != 0 {
 		t.Errorf("80,000 connections with TLS in 1 GiB: %+v", found)
 	}
 }
@@ -271,7 +271,7 @@ func TestAListenerWithRoutesHasItsClientsOnce(t *testing.T) {
 		t.Errorf("80,000 connections to three upstreams in 1 GiB: %+v", found)
 	}
 	found := findings("files", config, h)
-	if len(found) != 1 || !strings.Contains(found[0].What, "listeners.a.routes[0].client_id_file: everybody may write") {
+	if len(found) != 1 || !strings.HasPrefix(found[0].What, "listeners.a.routes[0].client_id_file: ") || !strings.Contains(found[0].What, "is writable by all users") {
 		t.Errorf("a list that everybody may write: %+v", found)
 	}
 }

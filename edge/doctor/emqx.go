@@ -41,8 +41,8 @@ func emqx(s subject) []Finding {
 		case len(nodes) < 2:
 		case network == "":
 			out = append(out, Finding{
-				Severity: Note, What: fmt.Sprintf("%d EMQX nodes run here, and this user cannot see whether they share ports", len(nodes)),
-				Why: "Ask as root.", Commands: []string{"sudo mqedge doctor"},
+				Severity: Note, What: fmt.Sprintf("%d EMQX nodes run on this host, but this user cannot see whether their ports conflict", len(nodes)),
+				Why: "Run doctor as root.", Commands: []string{"sudo mqedge doctor"},
 			})
 		default:
 			out = append(out, collisions(nodes)...)
@@ -69,17 +69,17 @@ func collisions(nodes []Process) []Finding {
 			continue
 		}
 		out = append(out, Finding{
-			Severity: Error, What: fmt.Sprintf("%d EMQX nodes on one network want port %d for rpc", len(manual[port]), port),
-			Why: fmt.Sprintf("Their rpc.port_discovery is manual, as the Docker image sets it: one port for all nodes of a cluster. "+
-				"With stateless each has its own, %d and the number in its name; all members of the cluster must agree.", emqxenv.RPCPort),
+			Severity: Error, What: fmt.Sprintf("%d EMQX nodes on one network need the same RPC port, %d", len(manual[port]), port),
+			Why: fmt.Sprintf("Their rpc.port_discovery is manual (the default of the Docker image), so all nodes of a cluster use one port. "+
+				"With stateless, each node uses %d plus the number in its name. All nodes of the cluster must use the same setting.", emqxenv.RPCPort),
 			Details:  manual[port],
 			Commands: []string{"docker run -e EMQX_RPC__PORT_DISCOVERY=stateless …"},
 		})
 	}
 	if len(manual) > 1 {
 		out = append(out, Finding{
-			Severity: Note, What: "EMQX nodes on one network have set different ports for rpc by hand",
-			Why: "Within a cluster that does not work, since each node asks the others at its own port. Set EMQX_RPC__PORT_DISCOVERY=stateless for all of them.",
+			Severity: Note, What: "EMQX nodes on one network are manually configured with different RPC ports",
+			Why: "This does not work within one cluster, because each node expects the others on its own RPC port. Set EMQX_RPC__PORT_DISCOVERY=stateless on all of them.",
 		})
 	}
 	return out
@@ -94,14 +94,14 @@ func pair(a, b Process) []Finding {
 	case first == second:
 		out = append(out, Finding{
 			Severity: Error, What: fmt.Sprintf("two EMQX nodes on one network have the name %s (pids %d and %d)", first, a.PID, b.PID),
-			Why:      "They want the same ports, and a cluster takes one of them only. Number them.",
+			Why:      "They need the same ports, and only one of them can join a cluster. Give each name a different number.",
 			Commands: []string{"docker run -e EMQX_NODE_NAME=" + numbered(first) + " …"},
 		})
 	case emqxenv.NodeNumber(first) == emqxenv.NodeNumber(second):
 		n := emqxenv.NodeNumber(first)
 		out = append(out, Finding{
-			Severity: Error, What: fmt.Sprintf("%s and %s want the same port for the cluster, %d", a, b, emqxenv.ClusterPort+n),
-			Why:      fmt.Sprintf("It is %d and the number before the @ in the name; that of rpc is %d and the number. Give them different numbers.", emqxenv.ClusterPort, emqxenv.RPCPort),
+			Severity: Error, What: fmt.Sprintf("%s and %s need the same cluster port, %d", a, b, emqxenv.ClusterPort+n),
+			Why:      fmt.Sprintf("The cluster port is %d plus the number before the @ in the node's name, and the RPC port is %d plus that number. Give the nodes different numbers.", emqxenv.ClusterPort, emqxenv.RPCPort),
 			Commands: []string{"docker run -e EMQX_NODE_NAME=" + numbered(second) + " …"},
 		})
 	}
@@ -111,7 +111,7 @@ func pair(a, b Process) []Finding {
 		if name, both := theirs[port]; both {
 			out = append(out, Finding{
 				Severity: Error, What: fmt.Sprintf("%s and %s both listen on port %d", a, b, port),
-				Why: "On one network each needs its own.", Commands: []string{fmt.Sprintf("docker run -e %s=%d …", name, port+1)},
+				Why: "Nodes that share a network need different ports.", Commands: []string{fmt.Sprintf("docker run -e %s=%d …", name, port+1)},
 			})
 		}
 	}

@@ -39,7 +39,7 @@ func endpoints(s subject) []Finding {
 		if failed != nil {
 			f := Finding{
 				Severity: Warning, What: fmt.Sprintf("upstream %s: %d of %s cannot be used", u.name, len(failed), plural(len(u.endpoints), "endpoint")),
-				Why: "mqedge tries the others, and asks again.", Details: failed,
+				Why: "mqedge uses the other endpoints, and retries these.", Details: failed,
 			}
 			if len(failed) == len(u.endpoints) {
 				f.Severity = Error
@@ -53,7 +53,7 @@ func endpoints(s subject) []Finding {
 		}
 		if drain != nil {
 			out = append(out, Finding{
-				Severity: Note, What: fmt.Sprintf("upstream %s: %d of %s want no new clients", u.name, len(drain), plural(len(u.endpoints), "endpoint")), Details: drain,
+				Severity: Note, What: fmt.Sprintf("upstream %s: %d of %s reported that no new clients should be sent", u.name, len(drain), plural(len(u.endpoints), "endpoint")), Details: drain,
 			})
 		}
 	}
@@ -88,7 +88,7 @@ func (h *Host) instead(e endpoint) string {
 func mismatched(u upstream, addresses []string, reason *probe.ProxyMismatch) Finding {
 	f := Finding{
 		Severity: Error, What: fmt.Sprintf("upstream %s: %s", u.name, reason.What()),
-		Why: "No client would get a CONNACK. To mend it, " + reason.Remedy() + ".", Details: addresses,
+		Why: "No client would get a CONNACK. To fix this, " + reason.Remedy() + ".", Details: addresses,
 	}
 	if !reason.Expects {
 		f.Commands = []string{"docker run -e EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true …"}
@@ -108,9 +108,9 @@ func cause(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused: nothing listens there"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return "there is no route to it"
+		return "there is no route to the host"
 	case errors.Is(err, context.DeadlineExceeded), inOperation && op.Timeout():
-		return fmt.Sprintf("no answer within %v: it hangs, or a firewall drops the packets", askTimeout)
+		return fmt.Sprintf("no answer within %v: the endpoint hangs, or a firewall drops the packets", askTimeout)
 	case inOperation:
 		return op.Err.Error()
 	}

@@ -31,13 +31,13 @@ func (h *Host) holder(s Socket) string {
 	p, known := h.process(s.PID)
 	switch {
 	case known && s.Container != "":
-		return fmt.Sprintf("%s of container %s", p, s.Container)
+		return fmt.Sprintf("%s in container %s", p, s.Container)
 	case known:
 		return p.String()
 	case s.Container != "":
 		return "container " + s.Container
 	}
-	return "a process of another user (ask as root)"
+	return "another user's process (run doctor as root to see which)"
 }
 
 // collide reports whether a port can only be used at one of both addresses. [::] includes IPv4, as by default.

@@ -14,7 +14,7 @@ func kernel(s subject) []Finding {
 	}
 	return []Finding{{
 		Severity: Warning, What: fmt.Sprintf("Linux %s is older than 5.4, and mqedge is not tested with it", s.host.Release),
-		Why: "Its defaults are smaller and faults of its TCP stack were mended later. Use a newer one.",
+		Why: "Older kernels have smaller default limits, and TCP bugs that were fixed later. Upgrade the kernel.",
 	}}
 }
 

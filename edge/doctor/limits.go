@@ -20,24 +20,24 @@ func openFiles(s subject) []Finding {
 	if hard == 0 {
 		return nil
 	}
-	whose := "the hard limit here"
+	whose := "the hard limit of this shell"
 	if pid := s.host.OpenFiles.PID; pid != 0 {
-		whose = fmt.Sprintf("the limit of the running mqedge (pid %d)", pid)
+		whose = fmt.Sprintf("the limit of the running mqedge, pid %d", pid)
 	}
 	room := (hard - min(hard, filesSpare)) / filesEach
 	needed := uint64(fewFiles)
-	why := fmt.Sprintf("Each connection takes two, so that there is room for %s.", grouped(room))
+	why := fmt.Sprintf("Each connection needs two open files, so the limit allows %s connections.", grouped(room))
 	if s.needs.maxConnections > 0 {
 		needed = uint64(s.needs.maxConnections)*filesEach + filesSpare
-		why = fmt.Sprintf("The configuration lets in %s connections, and each takes two. When they run out, clients wait in the kernel's queue.", grouped(s.needs.maxConnections))
+		why = fmt.Sprintf("The configuration allows %s connections, and each needs two open files. When none are left, clients wait in the kernel's queue.", grouped(s.needs.maxConnections))
 	}
 	var out []Finding
 	want := max(goodFiles, uint64(1)<<bits.Len64(needed-1))
 	switch {
 	case hard < needed:
 		f := Finding{
-			Severity: Warning, What: fmt.Sprintf("%s open files are too few: %s, where %s are needed", grouped(hard), whose, grouped(needed)),
-			Why:      why + " A service has the limit of its unit or container, not the one of this shell.",
+			Severity: Warning, What: fmt.Sprintf("only %s open files are allowed (%s), but %s are needed", grouped(hard), whose, grouped(needed)),
+			Why:      why + " A service gets its limit from its systemd unit or container, not from this shell.",
 			Commands: append(dropIn("files", fmt.Sprintf("LimitNOFILE=%d", want)), fmt.Sprintf("docker run --ulimit nofile=%d:%[1]d …", want)),
 		}
 		if most, ok := s.host.number("fs.nr_open"); ok && uint64(most) < want {
@@ -46,12 +46,12 @@ func openFiles(s subject) []Finding {
 		out = append(out, f)
 	case s.config != nil && s.needs.maxConnections == 0 && hard < goodFiles:
 		out = append(out, Finding{
-			Severity: Note, What: fmt.Sprintf("%s open files, %s, are room for %s connections", grouped(hard), whose, grouped(room)),
+			Severity: Note, What: fmt.Sprintf("%s open files (%s) are enough for %s connections", grouped(hard), whose, grouped(room)),
 		})
 	}
 	if most, ok := s.host.number("fs.file-max"); ok && most > 0 && uint64(most) < needed {
 		out = append(out, Finding{
-			Severity: Warning, What: fmt.Sprintf("the whole host may open %s files only", grouped(most)), Why: why,
+			Severity: Warning, What: fmt.Sprintf("the whole host can open only %s files (fs.file-max)", grouped(most)), Why: why,
 			Sysctls: []Setting{{"fs.file-max", strconv.FormatUint(2*want, 10)}},
 		})
 	}
@@ -73,8 +73,8 @@ func queues(s subject) []Finding {
 	var out []Finding
 	if n, ok := s.host.number("net.core.somaxconn"); ok && n < want {
 		f := Finding{
-			Severity: Warning, What: fmt.Sprintf("the accept queue holds %s connections only (net.core.somaxconn)", grouped(n)),
-			Why:     "When everybody reconnects at once, those that find it full try again after a second, and the storm lasts longer. Restart mqedge after the change.",
+			Severity: Warning, What: fmt.Sprintf("the accept queue holds only %s connections (net.core.somaxconn)", grouped(n)),
+			Why:     "When many clients reconnect at once, those that find the queue full retry after a second, which prolongs the reconnect storm. Restart mqedge after the change.",
 			Sysctls: []Setting{{"net.core.somaxconn", strconv.Itoa(want)}},
 		}
 		if n >= minQueue {
@@ -85,11 +85,11 @@ func queues(s subject) []Finding {
 	if n, ok := s.host.number("net.ipv4.tcp_syncookies"); ok && n == 0 {
 		f := Finding{
 			Severity: Warning, What: "SYN cookies are off (net.ipv4.tcp_syncookies)",
-			Why:     "A flood of SYN packets, or of clients that come back, then keeps others out.",
+			Why:     "Without them, a SYN flood or a reconnect storm can keep other clients from connecting.",
 			Sysctls: []Setting{{"net.ipv4.tcp_syncookies", "1"}},
 		}
 		if n, ok := s.host.number("net.ipv4.tcp_max_syn_backlog"); ok && n < want {
-			f.Why += fmt.Sprintf(" Without them net.ipv4.tcp_max_syn_backlog, %s, is the limit; with them it is not.", grouped(n))
+			f.Why += fmt.Sprintf(" Half-open connections are then limited by net.ipv4.tcp_max_syn_backlog, which is %s.", grouped(n))
 		}
 		out = append(out, f)
 	}
@@ -103,18 +103,18 @@ func tracking(s subject) []Finding {
 	if !ok || !ok2 || most == 0 || now == 0 {
 		return nil
 	}
-	const why = "The firewall of this host tracks connections, two for each client. When its table is full the kernel drops packets of new ones, and says \"table full\" in its log."
+	const why = "The firewall of this host tracks two connections for each client. When its table is full, the kernel drops the packets of new connections and logs \"table full\"."
 	needed := 2 * s.needs.maxConnections
 	switch {
 	case now > most/5*4:
 		needed = max(needed, 2*now)
 		return []Finding{{
-			Severity: Warning, What: fmt.Sprintf("connection tracking is nearly full: %s of %s", grouped(now), grouped(most)),
+			Severity: Warning, What: fmt.Sprintf("the connection tracking table is nearly full: %s of %s entries are in use", grouped(now), grouped(most)),
 			Why: why, Sysctls: []Setting{{"net.netfilter.nf_conntrack_max", strconv.Itoa(roundUp(needed))}},
 		}}
 	case most < needed:
 		return []Finding{{
-			Severity: Warning, What: fmt.Sprintf("connection tracking has room for %s, and %s are needed", grouped(most), grouped(needed)),
+			Severity: Warning, What: fmt.Sprintf("the connection tracking table holds %s entries, but %s are needed", grouped(most), grouped(needed)),
 			Why: why, Sysctls: []Setting{{"net.netfilter.nf_conntrack_max", strconv.Itoa(roundUp(needed))}},
 		}}
 	}

@@ -55,7 +55,7 @@ func TestTheHolderOfATakenPortIsFoundOnARealHost(t *testing.T) {
 		}
 		found := findings("addresses", c, h)
 		// The test itself has the port, and a process does not look at itself.
-		if len(found) != 1 || found[0].Severity != Error || !strings.Contains(found[0].Why, "is where") {
+		if len(found) != 1 || found[0].Severity != Error || !strings.Contains(found[0].Why, "is in use by") {
 			t.Errorf("%s beside %s: %+v", wants, ln.Addr(), found)
 		}
 		ln.Close()
@@ -208,10 +208,10 @@ func TestAnAnnouncedPortThatAnotherProgramHasIsFound(t *testing.T) {
 		return strings.Join(strings.Fields(Report{Findings: findings("ports", c, h)}.Text(0)), " ")
 	}
 	for name, c := range map[string]struct{ got, want string }{
-		"a check that it fails": {check("mqtt", false), "has port " + port + ", and does not pass the check It listens on 127.0.0.1:" + port},
+		"a check that it fails": {check("mqtt", false), "uses port " + port + ", and does not pass the health check It listens on 127.0.0.1:" + port},
 		"a check that any pass": {check("tcp", false), "clean"},
-		"no check":              {check("none", false), "note other programs than EMQX listen where endpoints are announced, and were not asked " + port},
-		"offline":               {check("mqtt", true), "and were not asked " + port},
+		"no check":              {check("none", false), "note programs other than EMQX listen on announced ports, and were not checked " + port},
+		"offline":               {check("mqtt", true), "and were not checked " + port},
 	} {
 		if !strings.Contains(c.got, c.want) {
 			t.Errorf("%s:\ngot  %s\nwant %s", name, c.got, c.want)
@@ -219,7 +219,7 @@ func TestAnAnnouncedPortThatAnotherProgramHasIsFound(t *testing.T) {
 	}
 	program.Close()
 	<-ended
-	if got := check("mqtt", false); !strings.Contains(got, "note nobody listens yet where endpoints are announced") {
+	if got := check("mqtt", false); !strings.Contains(got, "note nothing listens on some announced ports yet") {
 		t.Errorf("a port that is free: %s", got)
 	}
 }

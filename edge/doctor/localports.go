@@ -56,8 +56,8 @@ func heldPorts(s subject) []Finding {
 		named[e.port] = true
 		holder := s.host.Sockets[i]
 		out = append(out, Finding{
-			Severity: Error, What: fmt.Sprintf("%s: nobody listens on port %d, and a connection has it", e.key, e.port),
-			Why: fmt.Sprintf("It is one from %s, of %s: whoever is to listen there cannot until it ends. %s keeps the kernel from giving the port away again.",
+			Severity: Error, What: fmt.Sprintf("%s: nothing listens on port %d, and a connection is using it", e.key, e.port),
+			Why: fmt.Sprintf("The connection is from %s and belongs to %s. No server can listen on the port until it ends. Add the port to %s to keep outgoing connections from using it.",
 				holder.Local, s.host.holder(holder), reservedKey),
 			Commands: []string{fmt.Sprintf("ss -tanp 'sport = :%d'", e.port)},
 		})
@@ -87,7 +87,7 @@ func localPorts(s subject) []Finding {
 	if len(found) == 0 {
 		return nil
 	}
-	const which = "The kernel gives ports of net.ipv4.ip_local_port_range, %s, to outgoing connections. A server that starts, or restarts, while one has its port cannot listen."
+	const which = "The kernel assigns the ports in net.ipv4.ip_local_port_range (%s) to outgoing connections. A server cannot start or restart while such a connection uses its port."
 	f := Finding{
 		Severity: Warning,
 		What:     "outgoing connections may take ports that servers of this host listen on",

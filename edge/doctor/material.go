@@ -24,13 +24,13 @@ func files(s subject) []Finding {
 		switch {
 		case f.Mode&writtenByAll != 0:
 			out = append(out, Finding{
-				Severity: Warning, What: fmt.Sprintf("%s: everybody may write %s (mode %04o)", n.key, n.path, f.Mode),
-				Why: "Who writes it decides whom mqedge trusts.", Commands: []string{"chmod o-rwx " + quoted(n.path)},
+				Severity: Warning, What: fmt.Sprintf("%s: %s is writable by all users (mode %04o)", n.key, n.path, f.Mode),
+				Why: "Anyone who can change this file controls whom mqedge trusts.", Commands: []string{"chmod o-rwx " + quoted(n.path)},
 			})
 		case n.secret && f.Mode&readByAll != 0:
 			out = append(out, Finding{
-				Severity: Warning, What: fmt.Sprintf("%s: everybody may read %s (mode %04o)", n.key, n.path, f.Mode),
-				Why: "It is a secret, for mqedge's user or group alone.", Commands: []string{"chmod o-rwx " + quoted(n.path)},
+				Severity: Warning, What: fmt.Sprintf("%s: %s is readable by all users (mode %04o)", n.key, n.path, f.Mode),
+				Why: "The file contains a secret. Only mqedge's user or group should be able to read it.", Commands: []string{"chmod o-rwx " + quoted(n.path)},
 			})
 		}
 		if f.Expires.IsZero() || s.host.Now.Add(expiryWarning).Before(f.Expires) {
@@ -38,13 +38,13 @@ func files(s subject) []Finding {
 		}
 		e := Finding{
 			Severity: Warning, What: fmt.Sprintf("%s: %s expires on %s", n.key, n.path, f.Expires.UTC().Format(time.DateOnly)),
-			Why:      "Clients refuse it from then on. Renew it; mqedge notices the new file by itself.",
+			Why:      "After that date, clients will reject the certificate. Renew it; mqedge loads the new file automatically.",
 			Commands: []string{"openssl x509 -noout -subject -enddate -in " + quoted(n.path)},
 		}
 		if !s.host.Now.Before(f.Expires) {
 			e.Severity = Error
 			e.What = fmt.Sprintf("%s: %s expired on %s", n.key, n.path, f.Expires.UTC().Format(time.DateOnly))
-			e.Why = "Clients refuse it. Renew it; mqedge notices the new file by itself."
+			e.Why = "Clients reject the certificate. Renew it; mqedge loads the new file automatically."
 		}
 		out = append(out, e)
 	}
@@ -64,12 +64,12 @@ func accessLog(s subject) []Finding {
 	case f.Err != nil:
 		return []Finding{{
 			Severity: Error, What: fmt.Sprintf("access_log.path: %s cannot be written: %v", path, f.Err),
-			Why: "mqedge does not start without its log. Its user needs the folder, and to be allowed to write there.", Commands: []string{"ls -ld " + quoted(path) + " " + quoted(filepath.Dir(path)), "install -d -o mqedge " + quoted(filepath.Dir(path))},
+			Why: "mqedge will not start without its access log. The directory must exist, and mqedge's user must be able to write to it.", Commands: []string{"ls -ld " + quoted(path) + " " + quoted(filepath.Dir(path)), "install -d -o mqedge " + quoted(filepath.Dir(path))},
 		}}
 	case f.Size > 0 && (f.Free < minFree || f.Free < f.Size/20):
 		return []Finding{{
-			Severity: Warning, What: fmt.Sprintf("access_log.path: %s are left on the disk of %s", mebibytes(f.Free), path),
-			Why:      "When it is full, lines are lost and counted in mqedge_access_log_lines_total. A connection is a line of some 500 bytes.",
+			Severity: Warning, What: fmt.Sprintf("access_log.path: only %s is free on the disk that holds %s", mebibytes(f.Free), path),
+			Why:      "When the disk is full, lines are lost and counted in mqedge_access_log_lines_total. Each connection adds a line of about 500 bytes.",
 			Commands: []string{"df -h " + quoted(filepath.Dir(path))},
 		}}
 	}

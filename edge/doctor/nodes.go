@@ -26,7 +26,7 @@ func unmatchedNodes(s subject) []Finding {
 			continue
 		}
 		f := Finding{
-			Severity: Warning, What: fmt.Sprintf("upstream %s: it is not certain which endpoint is which EMQX node", u.name),
+			Severity: Warning, What: fmt.Sprintf("upstream %s: some EMQX nodes cannot be matched to endpoints", u.name),
 			Why: "A node that loses its hooks would still get new clients, and accept every password. " +
 				"Give each endpoint the name of its node, such as emqx1@10.0.0.5.",
 			Details: s.host.Unmatched[u.name],
@@ -70,7 +70,7 @@ func splitClusters(s subject) []Finding {
 		}
 		if details != nil {
 			out = append(out, Finding{
-				Severity: Warning, What: fmt.Sprintf("upstream %s: its %d EMQX nodes are not one cluster", name, len(running)),
+				Severity: Warning, What: fmt.Sprintf("upstream %s: its %d EMQX nodes do not form one cluster", name, len(running)),
 				Why: "Each side passes its health checks and acknowledges messages, but subscribers on the other side do not get them. " +
 					"Repair the network between the nodes, or drain the smaller side.",
 				Details: details, Commands: []string{"emqx ctl cluster status"},

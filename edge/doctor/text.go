@@ -44,7 +44,7 @@ func (r Report) Text(width int) string {
 		b.WriteByte('\n')
 	}
 	if keep != nil {
-		fmt.Fprintln(&b, wordwrap.Indented("Kernel settings last until the next boot. To keep them, write into "+persistent+":", width, ""))
+		fmt.Fprintln(&b, wordwrap.Indented("Kernel settings are lost at the next boot. To keep them, add these lines to "+persistent+":", width, ""))
 		for _, s := range keep {
 			fmt.Fprintf(&b, "  %s = %s\n", s.Key, s.Value)
 		}
@@ -57,7 +57,7 @@ func (r Report) Text(width int) string {
 	if n := r.count(Note); n > 0 {
 		verdict += ", " + plural(n, "note")
 	}
-	fmt.Fprintln(&b, wordwrap.Indented(verdict+": looked at "+strings.Join(r.Checked, ", "), width, ""))
+	fmt.Fprintln(&b, wordwrap.Indented(verdict+": checked "+strings.Join(r.Checked, ", "), width, ""))
 	if r.RSASigner != "" {
 		fmt.Fprintln(&b, "RSA signer:", r.RSASigner)
 	}
