@@ -263,7 +263,7 @@ func saysWhoHasNoHooks(t *testing.T, b *browser) {
 	hooks := s.Now.Upstreams[1].ExHook
 	hooks.Drift = []exhook.DriftStatus{}
 	hooks.Nodes[0].Hooks, hooks.Nodes[0].Reason = "missing", "no provider answered"
-	hooks.Nodes[1].Hooks, hooks.Nodes[1].Reason = "partial", "it loaded them before they were known of 10.0.0.22:9000"
+	hooks.Nodes[1].Hooks, hooks.Nodes[1].Reason = "partial", "the node loaded its hooks before these hook servers had registered theirs: 10.0.0.22:9000"
 	p, _ := watch(t, b, s)
 	p.says("emqx@10.0.0.11 runs without the hooks of upstream hooks and may accept every client")
 	p.says("It may accept every client: no provider answered")

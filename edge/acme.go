@@ -78,7 +78,7 @@ func (e *Edge) describeACME(all []admin.Certificate) []admin.Certificate {
 			i = len(all)
 			all = append(all, admin.Certificate{
 				CertificateStatus: certs.CertificateStatus{CertFile: s.File, Names: s.Names}, Listeners: e.listenersWith(s.File),
-				Error: "there is no certificate yet: " + cmp.Or(s.Error, "the authority has not issued it"),
+				Error: "there is no certificate yet: " + cmp.Or(s.Error, "the CA has not issued it"),
 			})
 		} else if s.Error != "" {
 			all[i].Error = "not renewed: " + s.Error

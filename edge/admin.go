@@ -90,7 +90,7 @@ func (e *Edge) serveAdmin(ctx context.Context, a *adminServer) {
 		Version: admin.Version{Version: e.options.Version, Commit: commit(), Go: runtime.Version(), Started: e.started}, TokenFile: a.config.TokenFile, Logger: e.log,
 	})
 	if err := s.Serve(ctx, a.listener); err != nil {
-		e.log.Error("admin address", "error", err)
+		e.log.Error("the admin server stopped with an error", "error", err)
 	}
 }
 

@@ -220,7 +220,7 @@ func (c control) Reload(context.Context) (admin.Reload, error) { return c.e.relo
 
 func (c control) Upgrade(ctx context.Context) error {
 	if c.e.options.Upgrade == nil {
-		return errors.New("this process cannot be upgraded: it is not mqedge run")
+		return errors.New("this process cannot be upgraded, because it was not started with mqedge run")
 	}
 	return c.e.options.Upgrade(ctx)
 }
@@ -229,7 +229,7 @@ func (c control) Reopen(context.Context) error { return c.e.ReopenLogs() }
 
 func (c control) Stop(context.Context) error {
 	if c.e.options.Stop == nil {
-		return errors.New("this process cannot be stopped: it is not mqedge run")
+		return errors.New("this process cannot be stopped through the API, because it was not started with mqedge run")
 	}
 	c.e.options.Stop()
 	return nil

@@ -57,7 +57,7 @@ func (e *Edge) awaitStart(c *configs.Config) []sockets.Awaited {
 		}
 		if serves(c, taken) && (drains || !sockets.Awaits(taken, sockets.Admin, "")) {
 			for _, a := range taken {
-				e.log.Warn("another process has an address; it is taken over as soon as it is free", "key", a.Key, "address", a.Addr, "draining", drains, "holder", e.holder(a.Addr, drains))
+				e.log.Warn("address is in use by another process; mqedge will listen on it as soon as it is free", "key", a.Key, "address", a.Addr, "draining", drains, "holder", e.holder(a.Addr, drains))
 			}
 			return taken
 		}
@@ -66,7 +66,7 @@ func (e *Edge) awaitStart(c *configs.Config) []sockets.Awaited {
 		}
 		if !logged {
 			logged = true
-			e.log.Warn("other processes have addresses that are needed to begin", "addresses", addressesOf(taken), "draining", drains)
+			e.log.Warn("cannot start yet: required addresses are in use by other processes", "addresses", addressesOf(taken), "draining", drains)
 		}
 	}
 }
@@ -75,7 +75,7 @@ func (e *Edge) awaitStart(c *configs.Config) []sockets.Awaited {
 func (e *Edge) holder(addr string, drains bool) string {
 	switch {
 	case drains:
-		return "the mqedge that drains"
+		return "another mqedge process that is draining"
 	case e.options.Holder == nil:
 		return ""
 	}
@@ -146,11 +146,11 @@ func (e *Edge) claim() {
 		case !more:
 			return
 		case err != nil:
-			e.log.Error("addresses that are free now cannot be used yet", "error", err)
+			e.log.Error("cannot listen yet on addresses that have become free; retrying", "error", err)
 			wait(e.living, listenAgain)
 		case time.Since(reminded) > remindEvery:
 			reminded = time.Now()
-			e.log.Warn("other processes still have addresses of this one: see `ss -ltnp`", "addresses", e.Awaited())
+			e.log.Warn("configured addresses are still in use by other processes; find them with `ss -ltnp`", "addresses", e.Awaited())
 		}
 		select {
 		case <-t.C:
@@ -190,7 +190,7 @@ func (e *Edge) claimFree() (more bool, err error) {
 	e.commit(g, old, plan)
 	e.inheritedSockets.Settle(g.inUse(), e.log)
 	for _, a := range free {
-		e.log.Info("the address is free, and this process has it now", "key", a.Key, "address", a.Addr)
+		e.log.Info("address has become free; now listening on it", "key", a.Key, "address", a.Addr)
 	}
 	if old.admin == nil {
 		e.logAdminAddress()

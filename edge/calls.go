@@ -99,7 +99,7 @@ func (e *Edge) finishCalls(ctx context.Context, c *calls) {
 	ctx, cancel := context.WithTimeout(ctx, e.current.Load().config.Drain.Deadline)
 	defer cancel()
 	if c.carrier.Shutdown(ctx) != nil {
-		e.log.Warn("calls or notifications of a removed upstream did not end in time")
+		e.log.Warn("calls or notifications of a removed upstream did not finish within drain.deadline")
 	}
 }
 

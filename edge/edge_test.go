@@ -396,7 +396,7 @@ func TestAPortThatAnotherListenerGotForZeroIsRefused(t *testing.T) {
 	h := startEdge(t, oneListener, Options{})
 	addr := h.Addresses("front")[0].String()
 	err := h.rewrite("upstreams:", fmt.Sprintf("  second: {bind: %q, protocol: tcp, upstream: back}\nupstreams:", addr))
-	if err == nil || !strings.Contains(err.Error(), "listeners.second.bind: "+addr+" is what listeners.front got for port 0") {
+	if err == nil || !strings.Contains(err.Error(), "listeners.second.bind: "+addr+" is already in use by listeners.front, which was assigned this port because it binds port 0") {
 		t.Errorf("reload: %v", err)
 	}
 }

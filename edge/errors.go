@@ -8,7 +8,7 @@ import (
 
 var (
 	errDraining  = errors.New("mqedge is shutting down")
-	errUpgrading = errors.New("mqedge is being upgraded: the new process reads the file")
+	errUpgrading = errors.New("mqedge is being upgraded: the new process will read the configuration file")
 )
 
 // ConfigError is a configuration that cannot be used. It says all that is wrong

@@ -114,7 +114,7 @@ func (e *Edge) useNode(plan *component.Plan, c *configs.Gossip) (*gossip.Node, e
 		Configure: func(n *gossip.Node) {
 			if runs {
 				if err := n.Reload(); err != nil {
-					e.log.Error("gossip keys not reloaded; the old ones stay in use", "error", err)
+					e.log.Error("cannot reload the gossip keys; the previous keys stay in use", "error", err)
 				}
 			}
 			e.cluster.Join(cluster.Member{Node: n, Share: c.Share})
@@ -174,7 +174,7 @@ func (e *Edge) runNode(ctx context.Context, node *gossip.Node) {
 		if err == nil {
 			break
 		}
-		e.log.Error("gossip cannot listen yet", "error", err)
+		e.log.Error("cannot listen on the gossip address; retrying", "error", err)
 		wait(ctx, listenAgain)
 	}
 	if err := node.Run(ctx); err != nil && ctx.Err() == nil {

@@ -57,7 +57,7 @@ upstreams:
 	for _, e := range h.journal.Events(0).Events {
 		texts = append(texts, e.Level+" "+e.Text)
 	}
-	for _, want := range []string{"error reload failed, the configuration before it stays in force", "info reloaded"} {
+	for _, want := range []string{"error reload failed; the previous configuration stays in use", "info reloaded"} {
 		if !slices.Contains(texts, want) {
 			t.Errorf("%q is missing in %q", want, texts)
 		}

@@ -125,7 +125,7 @@ func (e *Edge) useSocket(plan *component.Plan, listener string, i int, addr stri
 	name := "listeners.bind." + key
 	if s := old.socket(key, addr); s != nil {
 		if owner := g.owners[s]; owner != "" {
-			return fmt.Errorf("%s is what listeners.%s got for port 0", addr, owner)
+			return fmt.Errorf("%s is already in use by listeners.%s, which was assigned this port because it binds port 0", addr, owner)
 		}
 		name = s.component
 	}
@@ -137,7 +137,7 @@ func (e *Edge) useSocket(plan *component.Plan, listener string, i int, addr stri
 			from := e.inheritedSockets.Find(sockets.Listener, listener, key, addr, slices.Concat(g.inUse(), old.inUse()))
 			bound, err := e.bind(addr, from, g.config.Listeners[listener])
 			if errors.Is(err, syscall.EADDRNOTAVAIL) {
-				return nil, fmt.Errorf("%w; if it gets the address later, as with keepalived, set listeners.%s.freebind: true", err, listener)
+				return nil, fmt.Errorf("%w; if the host gets the address later, as with keepalived, set listeners.%s.freebind: true", err, listener)
 			}
 			if err != nil {
 				return nil, err

@@ -69,7 +69,7 @@ func TestAListThatIsBeingRewrittenSurvivesAnUpgrade(t *testing.T) {
 	writeList(t, file, "")
 	next := startWithList(t, file, Options{Predecessor: &upgrade.Predecessor{State: state}})
 	next.expectRefused("a")
-	if !strings.Contains(next.log.String(), "zero bytes") {
+	if !strings.Contains(next.log.String(), "the file is empty") {
 		t.Errorf("the log does not mention the list:\n%s", next.log.String())
 	}
 }

@@ -17,7 +17,7 @@ func (e *Edge) ReopenLogs() error {
 		return nil
 	}
 	if err := g.accessLog.Reopen(); err != nil {
-		e.log.Error("reopen", "error", err)
+		e.log.Error("cannot reopen the log files", "error", err)
 		return err
 	}
 	e.log.Info("log files reopened")

@@ -31,7 +31,7 @@ func (e *Edge) process() maintenance.Process {
 	return maintenance.Process{Upgrading: e.upgrades.Running(), Predecessor: e.upgrades.PreviousHasClients(), Shortage: shortage}
 }
 
-var errNoStateFile = errors.New("this edge forgets the command in a restart; set state_file in its configuration to keep it")
+var errNoStateFile = errors.New("this edge will forget the command when it restarts; set state_file in its configuration to keep it")
 
 // saveCommand writes the state file. Its error is for the operator who has given a command.
 func (e *Edge) saveCommand() error {
@@ -39,7 +39,7 @@ func (e *Edge) saveCommand() error {
 	case errors.Is(err, statefile.ErrNoFile):
 		return errNoStateFile
 	case err != nil:
-		return fmt.Errorf("this edge forgets the command in a restart, because it cannot be saved: %w", err)
+		return fmt.Errorf("this edge will forget the command when it restarts, because the command cannot be saved: %w", err)
 	}
 	return nil
 }

@@ -28,11 +28,11 @@ func (e *Edge) registerMetrics() {
 	e.reloads.WithLabelValues("ok")
 	e.reloads.WithLabelValues("failed")
 	e.lastReload = prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "mqedge_last_reload_success_timestamp_seconds", Help: "When the configuration in force was loaded.",
+		Name: "mqedge_last_reload_success_timestamp_seconds", Help: "Unix time at which the current configuration was loaded.",
 	})
 	e.lastReload.SetToCurrentTime()
 	e.stalls = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "mqedge_relay_stalls_total", Help: "Times that an event loop was at one turn for over a second.",
+		Name: "mqedge_relay_stalls_total", Help: "Times that one iteration of an event loop took more than a second.",
 	})
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "mqedge_build_info", Help: "Always 1; the version is a label.", ConstLabels: prometheus.Labels{"version": e.options.Version},

@@ -49,7 +49,7 @@ func (g *generation) missing() string {
 	var all []string
 	for _, a := range g.awaited {
 		if a.Role == sockets.Listener {
-			all = append(all, fmt.Sprintf("another process has %s (%s)", a.Addr, a.Key))
+			all = append(all, fmt.Sprintf("another process is using %s (%s)", a.Addr, a.Key))
 		}
 	}
 	return strings.Join(all, "; ")
@@ -105,7 +105,7 @@ func (r reach) problem() string {
 	case r.doubted:
 		return "has no endpoint that has worked yet"
 	case r.usable == 0 && r.excluded:
-		return "has no endpoint that can be reached and has its hooks"
+		return "has no reachable endpoint whose EMQX node has loaded its hooks"
 	case r.usable == 0:
 		return "has no endpoint that can be reached"
 	}

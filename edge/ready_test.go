@@ -33,7 +33,7 @@ func TestAnEdgeIsReadyOnceAnyUpstreamHasWorked(t *testing.T) {
 		"another did not get any":      {all: []reach{empty, works}, up: time.Hour, ready: true},
 		"none has endpoints":           {all: []reach{empty}, up: time.Hour, why: "upstream empty has no endpoints yet"},
 		"hooks without a provider":     {all: []reach{broken, hooks}, ready: true},
-		"nodes lack their hooks":       {all: []reach{lacking}, why: "upstream open has no endpoint that can be reached and has its hooks"},
+		"nodes lack their hooks":       {all: []reach{lacking}, why: "upstream open has no reachable endpoint whose EMQX node has loaded its hooks"},
 		"EMQX went down":               {all: []reach{down}, ready: true, why: "upstream down has no endpoint that can be reached"},
 		"EMQX left the pool":           {all: []reach{gone}, ready: true, why: "upstream gone has no endpoints left"},
 		"a reload adds an upstream":    {all: []reach{empty, works}, proven: true, ready: true},

@@ -79,7 +79,7 @@ func (e *Edge) reload(by trigger) (result admin.Reload, err error) {
 
 func (e *Edge) reportReloadFailure(by trigger, err error) {
 	e.reloads.WithLabelValues("failed").Inc()
-	e.log.Error("reload failed, the configuration before it stays in force", "error", err, "trigger", string(by))
+	e.log.Error("reload failed; the previous configuration stays in use", "error", err, "trigger", string(by))
 }
 
 // useAutoReload watches the configuration file while auto_reload is on.

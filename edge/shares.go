@@ -49,12 +49,12 @@ func (c control) SetShare(ctx context.Context, listener, upstream string, how ad
 	result := admin.Rerouting{Listener: listener, Upstream: upstream, Over: g.config.Drain.Over.Seconds()}
 	l := g.config.Listeners[listener]
 	if l == nil {
-		return result, fmt.Errorf("there is no listener %.80q: there are %s", listener, listed(slices.Sorted(maps.Keys(g.config.Listeners))))
+		return result, fmt.Errorf("there is no listener %.80q (listeners: %s)", listener, listed(slices.Sorted(maps.Keys(g.config.Listeners))))
 	}
 	routes := settable(l)
 	at, known := routes[upstream]
 	if !known {
-		return result, fmt.Errorf("listener %s has no route to %.80q whose share can be set, or several; there are %s: "+
+		return result, fmt.Errorf("listener %s does not have exactly one route to %.80q whose share can be set (upstreams with such a route: %s): "+
 			"add `{share: 0%%, upstream: %s}` to its routes", listener, upstream, listed(slices.Sorted(maps.Keys(routes))), upstream)
 	}
 	inFile := int(l.Routes[at].Share)
@@ -74,7 +74,7 @@ func (c control) SetShare(ctx context.Context, listener, upstream string, how ad
 		}
 	}
 	if size < int(route.All) && total > int(route.All) {
-		return result, fmt.Errorf("with the other shares of listener %s that would be %g%%: make it at most %g%%", listener, float64(total)/1000, float64(int(route.All)-total+size)/1000)
+		return result, fmt.Errorf("the shares of listener %s would add up to %g%%: set this share to at most %g%%", listener, float64(total)/1000, float64(int(route.All)-total+size)/1000)
 	}
 	r := intent.Route{Listener: listener, Upstream: upstream}
 	clients, outcome, err := c.e.maintenance.SetShare(r, size, inFile, how.Local, time.Now())

@@ -103,7 +103,7 @@ func (s *shutdown) drainClients(ctx context.Context) {
 	proxy.AwaitClients(paced, s.all)
 	proxy.FinishDrain(s.all)
 	if !proxy.AwaitClients(ctx, s.all) && s.stop.Err() == nil {
-		s.e.log.Warn("drain.deadline reached", "connections", proxy.CloseClients(s.all))
+		s.e.log.Warn("drain.deadline reached; closing the remaining connections", "connections", proxy.CloseClients(s.all))
 	}
 }
 
@@ -116,7 +116,7 @@ func (s *shutdown) leaveGossip(servesCalls bool) {
 		s.e.components.Stop("upstreams." + name + ".gossip") // Calls still need the endpoints that this process announces itself.
 	}
 	if err := s.g.gossip.node.Leave(s.stop); err != nil {
-		s.e.log.Warn("other gossip members may not know that this process leaves", "error", err)
+		s.e.log.Warn("cannot notify all gossip members that this process is leaving", "error", err)
 	}
 	s.e.stopGossip()
 	if servesCalls {
@@ -152,7 +152,7 @@ func (s *shutdown) deliverNotifications(ctx context.Context) {
 func (s *shutdown) drainCalls(ctx context.Context) {
 	if !s.waitForConnections(ctx) {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // Otherwise the operator has stopped the process at once.
-			s.e.log.Warn("drain.deadline reached with gRPC calls under way", "connections", active(s.all))
+			s.e.log.Warn("drain.deadline reached while gRPC calls were still in progress", "connections", active(s.all))
 		}
 		return
 	}

@@ -45,14 +45,14 @@ func newTakeover(e *Edge, previous *upgrade.Predecessor) (*takeover, error) {
 		return nil, err
 	}
 	e.upgrades.Inherit(time.Now(), h.Version)
-	e.log.Info("taking the place of the process before", "its_version", h.Version, "sockets", len(h.Sockets))
+	e.log.Info("taking over from the previous process", "its_version", h.Version, "sockets", len(h.Sockets))
 	return t, nil
 }
 
 func (t *takeover) openChannel(f *os.File) error {
 	c, err := upgrade.NewChannel(f)
 	if err != nil {
-		return fmt.Errorf("cannot open the channel for connections: %w", err)
+		return fmt.Errorf("cannot open the channel that moves connections between processes: %w", err)
 	}
 	t.receiver = move.NewReceiver(move.ReceiverOptions{
 		Channel: c, Receiver: t.accepts, Adopt: t.adopt, Complete: t.complete, Draining: t.e.upgrades.SetPreviousClients, Logger: t.e.log,
@@ -121,7 +121,7 @@ func (t *takeover) complete(f move.Final) {
 	if f.State != nil {
 		var err error
 		if latest, err = handover.Decode(f.State, nil); err != nil {
-			e.log.Warn("this process keeps the state from the start of the upgrade", "error", err)
+			e.log.Warn("cannot read the previous process's latest state; using its state from the start of the upgrade", "error", err)
 		}
 	}
 	e.components.Arrived(latest)

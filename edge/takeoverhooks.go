@@ -51,7 +51,7 @@ func (t *takeover) prepare(ctx context.Context, p move.Preparation) {
 	t.restoreHooks(p.Hooks)
 	for name, up := range t.e.current.Load().upstreams {
 		if up.calls != nil && !up.calls.carrier.AwaitProviders(ctx, p.Providers[name]) {
-			t.e.log.Warn("gRPC connections move although this process cannot use all providers of the previous one yet", "upstream", name)
+			t.e.log.Warn("moving gRPC connections, although some hook servers that the previous process used are not ready in this process yet", "upstream", name)
 		}
 	}
 }

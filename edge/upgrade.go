@@ -117,7 +117,7 @@ func (u *upgrader) save() error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("cannot open the channel for connections: %w", err)
+		return fmt.Errorf("cannot open the channel that moves connections between processes: %w", err)
 	}
 	u.channel = channel
 	u.state.AddSocket(handover.Socket{Role: string(sockets.Connections), File: other}) // Older versions close a socket whose role they do not know.
@@ -157,7 +157,7 @@ func (u *upgrader) moveConnections() (err error) {
 		e.upgrades.Publish(report)
 	}})
 	if err != nil {
-		e.log.Info("connections cannot move to the new process, so they drain", "reason", err)
+		e.log.Info("connections cannot move to the new process; draining them instead", "reason", err)
 		report.Reasons, report.Draining = map[string]int{"version": report.Connections}, report.Connections
 		e.upgrades.Publish(report)
 		return nil
@@ -200,7 +200,7 @@ func (u *upgrader) saveAgain() (state []byte) {
 		state, _, err = h.Encode()
 	}
 	if err != nil {
-		u.e.log.Warn("the new process keeps the state from the start of the upgrade", "error", err)
+		u.e.log.Warn("cannot save the latest state; the new process uses the state from the start of the upgrade", "error", err)
 	}
 	return state
 }
@@ -232,7 +232,7 @@ func (u *upgrader) watchSuccessor() {
 	s := u.successor
 	select {
 	case <-s.Ended():
-		u.e.log.Error("the new process has ended, and this one does not accept connections any more: start mqedge", "pid", s.Pid(), "how", s.End())
+		u.e.log.Error("the new process has exited, and this process no longer accepts connections; start mqedge again", "pid", s.Pid(), "how", s.End())
 	case <-u.e.living.Done():
 	}
 }

@@ -83,7 +83,7 @@ func TestANewProcessThatEndsBeforeTheOldOneIsToldOf(t *testing.T) {
 		t.Fatal(err)
 	}
 	testwait.Until(t, "the end of the new process is logged", func() bool {
-		return strings.Contains(h.log.String(), "the new process has ended") && strings.Contains(h.log.String(), "exit status 9")
+		return strings.Contains(h.log.String(), "the new process has exited") && strings.Contains(h.log.String(), "exit status 9")
 	})
 }
 

@@ -107,7 +107,7 @@ func BusyAt(now time.Time) *Scene {
 	s.Happened("info", "serving", "listener", "mqtts", "addresses", "0.0.0.0:8884, [::]:8884", "protocol", "mqtt", "tls", "true", "upstream", "emqx")
 	s.Happened("info", "reloaded")
 	s.Happened("info", "gossip member joined", "name", "node-11-a")
-	s.Happened("error", "changed TLS files cannot be used, the old ones stay in use", "name", "mqtts", "error", "key.pem: permission denied")
+	s.Happened("error", "changed TLS files cannot be used; the previous files stay in use", "name", "mqtts", "error", "key.pem: permission denied")
 	s.Happened("warn", "connections were refused", "listener", "mqtts", "refused", "proxy_header_untrusted", "reason", "10.9.9.9 is not in proxy_protocol.trust")
 	s.Happened("warn", "gossip member is silent, its endpoints are suspected", "name", "node-15-a", "address", "10.0.0.15:7946")
 	s.Happened("warn", "endpoint is out of use", "upstream", "emqx", "endpoint", "10.0.0.15:1883", "reason", "3 failures in 10s, the last one while dialling: connection refused")

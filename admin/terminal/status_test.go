@@ -93,7 +93,7 @@ func agentStatus() admin.Status {
 			Announcements: []announce.EndpointStatus{
 				{Service: "emqx", Address: "10.0.0.5:1883", Weight: 2, State: "up"},
 				{Service: "emqx", Address: "10.0.0.5:21871", Weight: 1, State: "up", Container: "emqx-1"},
-				{Service: "emqx", Address: "172.17.0.3:1883", Weight: 1, State: "waiting", Container: "emqx-2", Reason: "its check has not succeeded yet: connection refused"},
+				{Service: "emqx", Address: "172.17.0.3:1883", Weight: 1, State: "waiting", Container: "emqx-2", Reason: "its health check has not succeeded yet: connection refused"},
 			},
 			Docker: &announce.EngineStatus{Socket: "/var/run/docker.sock", Connected: true, Containers: []announce.ContainerStatus{
 				{Name: "emqx-1", Announced: 1, Warnings: []string{"label mqedge.wieght means nothing"}},

@@ -85,7 +85,7 @@ func (s *State) announceCertificates(node *gossip.Node) {
 			continue
 		}
 		_, err := writeSecret(store, KindHolder, key, value, holderTTL)
-		s.complain("certificate not shared with other edges", c, err)
+		s.complain("cannot share the certificate with other edges", c, err)
 	}
 	for _, r := range applying(store, KindHolder) {
 		if r.Owner == node.Name() && !held[r.Key] {
@@ -127,7 +127,7 @@ func (s *State) awaitCertificate(ctx context.Context, node *gossip.Node, id stri
 // accept offers the certificate of another edge to those with its ID.
 func (s *State) accept(id string, data []byte) {
 	for _, c := range s.servedAs(id) {
-		s.complain("certificate of another edge not used", c, c.Accept(data))
+		s.complain("cannot use the certificate received from another edge", c, c.Accept(data))
 	}
 }
 

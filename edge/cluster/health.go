@@ -91,7 +91,7 @@ func (h *health) report(upstream string, value []byte, now time.Time) {
 		_, err = h.node.Records().Write(records.Record{Kind: KindHealth, Key: key, Value: value, Until: now.Add(reportTTL)}, now)
 	}
 	if err != nil { // other edges then find out for themselves
-		h.log.Debug("health report not shared", "upstream", upstream, "error", err)
+		h.log.Debug("cannot share a health report with other edges", "upstream", upstream, "error", err)
 	}
 }
 

@@ -45,7 +45,7 @@ func (s *State) Claim(ctx context.Context, id string) (release func(), ok bool) 
 	}
 	claim, err := writeSecret(node.Records(), KindClaim, key, []byte{1}, claimTTL)
 	if err != nil {
-		s.options.Log.Warn("other edges may order the same certificate", "certificate", id, "error", err)
+		s.options.Log.Warn("cannot announce the certificate order; other edges may order the same certificate", "certificate", id, "error", err)
 		return release, true
 	}
 	wait(ctx, claimSettles)
@@ -94,7 +94,7 @@ func (s *State) ShareSeries(id string, series acme.Series) {
 		_, err = writeSecret(node.Records(), KindOrders, id, value, ordersTTL)
 	}
 	if err != nil {
-		s.options.Log.Warn("other edges may order the same certificate without a pause", "certificate", id, "error", err)
+		s.options.Log.Warn("cannot share the history of certificate orders; other edges may order the same certificate too soon", "certificate", id, "error", err)
 	}
 }
 
@@ -116,7 +116,7 @@ func (s *State) Answer(id string, challenges []acme.Challenge) error {
 			_, err = writeSecret(node.Records(), KindAnswer, key, value, answerTTL)
 		}
 		if err != nil {
-			return fmt.Errorf("other edges cannot answer the authority: %w", err)
+			return fmt.Errorf("cannot share the ACME challenge with other edges: %w", err)
 		}
 	}
 	for _, r := range applying(node.Records(), KindAnswer) {
@@ -138,7 +138,7 @@ func (s *State) followAnswers(ctx context.Context, node *gossip.Node) {
 			}
 		}
 		if err := s.options.Answers.SetPeerAnswers(challenges); err != nil {
-			s.options.Log.Warn("a challenge of an authority cannot be answered", "error", err)
+			s.options.Log.Warn("cannot answer an ACME challenge", "error", err)
 		}
 	})
 }

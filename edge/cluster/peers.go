@@ -33,7 +33,7 @@ func (s *State) Send(member string, message []byte) {
 	s.sending[member]++
 	go func() {
 		if err := node.Send(member, message); err != nil {
-			s.options.Log.Debug("message to another edge not sent", "member", member, "error", err)
+			s.options.Log.Debug("cannot send a message to another edge", "member", member, "error", err)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()

@@ -43,7 +43,7 @@ func (s *State) shareTickets(ctx context.Context, node *gossip.Node, needed bool
 	for ctx.Err() == nil {
 		for _, period := range missingSecrets(applying(node.Records(), KindTickets), time.Now()) {
 			if err := makeSecret(node, period, time.Now()); err != nil {
-				s.options.Log.Warn("session ticket secret not shared", "error", err)
+				s.options.Log.Warn("cannot share the session ticket secret with other edges", "error", err)
 			}
 		}
 		wait(ctx, secretInterval/2+mathrand.N(secretInterval)) // edges that start together do not look at the same time

@@ -107,7 +107,7 @@ func TestAMismatchOfPROXYProtocolIsLoggedOncePerChange(t *testing.T) {
 		if err := c.Probe(t.Context(), "10.0.0.1:1883"); err != step.err {
 			t.Errorf("step %d: %v", i, err)
 		}
-		warned, agreed := log.count("PROXY protocol on one side only"), log.count("agree about PROXY protocol")
+		warned, agreed := log.count("PROXY protocol on one side only"), log.count("agree about the PROXY protocol")
 		if got := c.mismatches.has("10.0.0.1:1883"); got != step.mismatches || warned != step.warned || agreed != step.agreed {
 			t.Errorf("step %d: %v, logged %d and %d times", i, got, warned, agreed)
 		}

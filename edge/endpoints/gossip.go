@@ -169,7 +169,7 @@ func (g *Gossip) Absence(addr string) string {
 	case ep.Health == gossip.Down:
 		return "its agent reports that it is down"
 	}
-	return "held back, because it comes and goes"
+	return "held back, because it was announced and withdrawn too often"
 }
 
 func (g *Gossip) announcement(addr string) (gossip.Endpoint, bool) {
@@ -193,7 +193,7 @@ func (g *Gossip) compareProxy(endpoints []gossip.Endpoint) {
 		}
 		g.differ[ep.Addr] = true
 		if !before[ep.Addr] {
-			o.Log.Warn("endpoint is announced with another send_proxy than the upstream's", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name),
+			o.Log.Warn("the endpoint's announced send_proxy differs from the upstream's send_proxy", "upstream", o.Upstream, "endpoint", ep.Addr, "name", balancer.LogName(ep.Name),
 				"announced", expects, "send_proxy", o.SendProxy)
 		}
 	}

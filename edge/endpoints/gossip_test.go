@@ -103,7 +103,7 @@ func TestAnEndpointThatExpectsAnotherPROXYHeaderIsLoggedOnce(t *testing.T) {
 		for range 3 {
 			g.update([]gossip.Endpoint{ep})
 		}
-		if got := log.count("another send_proxy"); got != want {
+		if got := log.count("announced send_proxy differs"); got != want {
 			t.Errorf("%q: logged %d times, want %d", expects, got, want)
 		}
 	}

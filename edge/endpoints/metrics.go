@@ -3,7 +3,7 @@ package endpoints
 import "github.com/prometheus/client_golang/prometheus"
 
 var mismatchDesc = prometheus.NewDesc("mqedge_upstream_proxy_mismatch",
-	"1 while the mqtt check finds that the endpoint and send_proxy do not agree about PROXY protocol.", []string{"upstream", "endpoint"}, nil)
+	"1 while the mqtt health check finds that the endpoint and send_proxy disagree about the PROXY protocol.", []string{"upstream", "endpoint"}, nil)
 
 type collector struct{ checks func() []*Check }
 

@@ -91,6 +91,6 @@ func (m *Mismatches) learn(addr string, err error) {
 	case disagrees && before == nil:
 		m.log.Warn("PROXY protocol on one side only", "upstream", m.upstream, "endpoint", addr, "error", mismatch)
 	case before != nil && !disagrees:
-		m.log.Info("endpoint and send_proxy agree about PROXY protocol", "upstream", m.upstream, "endpoint", addr)
+		m.log.Info("endpoint and send_proxy now agree about the PROXY protocol", "upstream", m.upstream, "endpoint", addr)
 	}
 }

@@ -45,7 +45,7 @@ func TestTheCheckAndPassiveHealthLogAMismatchOnce(t *testing.T) {
 			}
 		}
 	}
-	if n := log.count("write send_proxy: v2"); n != 1 {
+	if n := log.count("set send_proxy: v2"); n != 1 {
 		t.Errorf("it was logged %d times:\n%s", n, &log.all)
 	}
 }

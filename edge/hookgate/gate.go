@@ -162,7 +162,7 @@ func (g *Gate) matchAll() map[subject][]place {
 		nowhere := len(places[s]) == 0 && len(doubts) == 0
 		for name, u := range g.config.Upstreams {
 			if s.Checks && !r.Stopped && u.Policy != Use && (nowhere || doubts[name] != "") {
-				g.unmatched[name] = append(g.unmatched[name], Unmatched{s.Node, cmp.Or(doubts[name], "no endpoint has its name or its address")})
+				g.unmatched[name] = append(g.unmatched[name], Unmatched{s.Node, cmp.Or(doubts[name], "no endpoint matches the node's name or address")})
 			}
 		}
 	}

@@ -84,7 +84,7 @@ func (m matcher) find(r report, x index) match {
 		named := slices.DeleteFunc(slices.Clone(there), func(e balancer.EndpointStatus) bool { return e.Name != short })
 		switch {
 		case len(caller) > 0 && caller[0].Address != there[0].Address:
-			return match{doubt: fmt.Sprintf("its name points to %s, but it calls from the host of %s", there[0].Address, caller[0].Address)}
+			return match{doubt: fmt.Sprintf("the node's name points to %s, but its calls come from the host of %s", there[0].Address, caller[0].Address)}
 		case len(named) == 1 && len(there) > 1:
 			return match{address: named[0].Address}
 		case hasOther(m.onHost[host], r.Node):

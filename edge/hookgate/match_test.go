@@ -27,7 +27,7 @@ func TestANodeIsMatchedOnlyWhereThatIsCertain(t *testing.T) {
 		"source of several nodes":     {"a@x 10.0.0.2, b@y 10.0.0.2", "10.0.0.2:1", "", ""},
 		"source is another's host":    {"a@x 10.0.0.2, b@10.0.0.2", "10.0.0.2:1", "", ""},
 		"source is loopback":          {"e@x 127.0.0.1", "127.0.0.1:1", "", ""},
-		"source contradicts the name": {"e@10.0.0.1 10.0.0.2", "10.0.0.1:1, 10.0.0.2:1", "", "calls from"},
+		"source contradicts the name": {"e@10.0.0.1 10.0.0.2", "10.0.0.1:1, 10.0.0.2:1", "", "calls come from"},
 		"all call through one host":   {"a@10.0.0.1 10.0.0.2, b@10.0.0.2 10.0.0.2", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.1:1", ""},
 	} {
 		reports := make(map[subject]report)

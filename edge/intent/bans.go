@@ -87,9 +87,9 @@ func (b *Book) Ban(clientID string, lasts time.Duration, local bool) error {
 	case clientID == "":
 		return errors.New("the client id is empty")
 	case len(clientID) > maxBannedID:
-		return fmt.Errorf("the client id has %d bytes: one of at most %d can be blocked", len(clientID), maxBannedID)
+		return fmt.Errorf("the client id has %d bytes, but only ids of up to %d bytes can be blocked", len(clientID), maxBannedID)
 	case lasts < time.Second || lasts > maxBanTime:
-		return fmt.Errorf("a client can be blocked for 1s to %dh", int(maxBanTime.Hours()))
+		return fmt.Errorf("the duration of a block must be from 1s to %dh", int(maxBanTime.Hours()))
 	case !known && len(bans) >= maxBans:
 		return fmt.Errorf("%d clients are blocked, which is the maximum: end a block with `mqedge kick --undo`, or ban clients in EMQX", maxBans)
 	}

@@ -140,11 +140,11 @@ func TestATargetThatIsUnknownOrAmbiguousListsTheAlternatives(t *testing.T) {
 	e.View.Upstreams = append(e.View.Upstreams, upstream("partner", "a:2"))
 	s := e.state()
 	for target, want := range map[Target]string{
-		{Endpoint: "node-a"}:               "write emqx a:1 or partner a:2",
-		{Endpoint: "x"}:                    "there are node-a a:1, node-b b:1",
-		{Upstream: "x", Endpoint: "a:1"}:   "there are emqx, new, partner",
-		{Upstream: "new", Endpoint: "a:1"}: "there are node-n n:1",
-		{Host: "x"}:                        "there are a, b, n",
+		{Endpoint: "node-a"}:               "specify emqx a:1 or partner a:2",
+		{Endpoint: "x"}:                    "endpoints: node-a a:1, node-b b:1",
+		{Upstream: "x", Endpoint: "a:1"}:   "upstreams: emqx, new, partner",
+		{Upstream: "new", Endpoint: "a:1"}: "endpoints: node-n n:1",
+		{Host: "x"}:                        "hosts: a, b, n",
 	} {
 		_, err := s.Find(target)
 		if missing, ok := errors.AsType[NotFoundError](err); !ok || !strings.Contains(string(missing), want) {

@@ -59,7 +59,7 @@ type endedShare struct {
 // SetShare sets the share of a route by hand. To set the share of the file ends the one that was set before.
 func (b *Book) SetShare(route Route, size, inFile int, local bool) error {
 	if size < 0 || size > AllClients {
-		return errors.New("a share is from 0% to 100%")
+		return errors.New("a share must be from 0% to 100%")
 	}
 	local = b.isLocal(local)
 	keys := []string{route.Key()}

@@ -37,20 +37,20 @@ func (s *State) Find(t Target) (Target, error) {
 	}
 	candidates := slices.DeleteFunc(slices.Clone(s.Endpoints), func(e EndpointState) bool { return t.Upstream != "" && e.Upstream != t.Upstream })
 	if t.Upstream != "" && len(candidates) == 0 && !slices.Contains(s.upstreams, t.Upstream) {
-		return t, notFound("there is no upstream %.80q: there are %s", t.Upstream, listOf(s.upstreams))
+		return t, notFound("there is no upstream %.80q (upstreams: %s)", t.Upstream, listOf(s.upstreams))
 	}
 	switch found := match(candidates, t.Endpoint); {
 	case len(found) == 1:
 		return Target{Upstream: found[0].Upstream, Endpoint: found[0].Address}, nil
 	case len(found) == 0 && t.Upstream == "":
-		return t, notFound("there is no endpoint %.80q: there are %s", t.Endpoint, listOf(describe(candidates, EndpointState.label)))
+		return t, notFound("there is no endpoint %.80q (endpoints: %s)", t.Endpoint, listOf(describe(candidates, EndpointState.label)))
 	case len(found) == 0:
-		return t, notFound("upstream %s has no endpoint %.80q: there are %s", t.Upstream, t.Endpoint, listOf(describe(candidates, EndpointState.label)))
+		return t, notFound("upstream %s has no endpoint %.80q (endpoints: %s)", t.Upstream, t.Endpoint, listOf(describe(candidates, EndpointState.label)))
 	case t.Upstream == "":
-		return t, notFound("%.80q means %d endpoints: write %s, or use --host for all endpoints of a host", t.Endpoint, len(found),
+		return t, notFound("%.80q matches %d endpoints: specify %s, or use --host for all endpoints of a host", t.Endpoint, len(found),
 			strings.Join(describe(found, EndpointState.Key), " or "))
 	default:
-		return t, notFound("%d endpoints of upstream %s have the name %.80q: write an address, %s, or `--host %s` for all", len(found), t.Upstream, t.Endpoint,
+		return t, notFound("%d endpoints of upstream %s have the name %.80q: specify an address (%s), or use `--host %s` for all of them", len(found), t.Upstream, t.Endpoint,
 			strings.Join(describe(found, func(e EndpointState) string { return e.Address }), " or "), t.Endpoint)
 	}
 }
@@ -80,7 +80,7 @@ func (s *State) findHost(host string) (Target, error) {
 	}
 	if host == "" || len(s.Of(t)) == 0 {
 		hosts := describe(s.Endpoints, func(e EndpointState) string { return e.Address[:max(strings.LastIndexByte(e.Address, ':'), 0)] })
-		return t, notFound("no endpoint is on host %.80q: there are %s", host, listOf(hosts))
+		return t, notFound("no endpoint is on host %.80q (hosts: %s)", host, listOf(hosts))
 	}
 	return t, nil
 }

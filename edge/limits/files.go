@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-const remedyFiles = "raise the limit (LimitNOFILE, ulimit -n): two for each connection"
+const remedyFiles = "raise the limit of open files (LimitNOFILE, ulimit -n): each connection needs two"
 
 // files are the file descriptors of this process, of which each connection needs
 // two.

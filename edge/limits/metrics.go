@@ -10,9 +10,9 @@ var (
 	shortDesc = prometheus.NewDesc("mqedge_memory_pressure",
 		"1 while no connections are accepted because memory is short.", nil, nil)
 	limitDesc = prometheus.NewDesc("mqedge_memory_limit_bytes",
-		"The closest limit on memory: GOMEMLIMIT or a control group's.", nil, nil)
+		"The memory limit that is closest to being reached: GOMEMLIMIT or a control group's limit.", nil, nil)
 	usedDesc = prometheus.NewDesc("mqedge_memory_used_bytes",
-		"What is in use of that limit, without what could be given back.", nil, nil)
+		"Memory in use under that limit, excluding memory that can be reclaimed.", nil, nil)
 	heldDesc = prometheus.NewDesc("mqedge_budget_held_bytes",
 		"Memory that is charged to the budget.", []string{"use"}, nil)
 	refusedDesc = prometheus.NewDesc("mqedge_budget_refused_total",

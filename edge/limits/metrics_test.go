@@ -17,13 +17,13 @@ func TestTheClosestMemoryLimitIsExported(t *testing.T) {
 	}
 	l.latest.Store(&state{memory: memory{limit: 1000, used: 990, garbage: 10}, memoryShort: true})
 	want := `
-# HELP mqedge_memory_limit_bytes The closest limit on memory: GOMEMLIMIT or a control group's.
+# HELP mqedge_memory_limit_bytes The memory limit that is closest to being reached: GOMEMLIMIT or a control group's limit.
 # TYPE mqedge_memory_limit_bytes gauge
 mqedge_memory_limit_bytes 1000
 # HELP mqedge_memory_pressure 1 while no connections are accepted because memory is short.
 # TYPE mqedge_memory_pressure gauge
 mqedge_memory_pressure 1
-# HELP mqedge_memory_used_bytes What is in use of that limit, without what could be given back.
+# HELP mqedge_memory_used_bytes Memory in use under that limit, excluding memory that can be reclaimed.
 # TYPE mqedge_memory_used_bytes gauge
 mqedge_memory_used_bytes 980
 `

@@ -23,7 +23,7 @@ func effectOn(u budget.Use) string {
 	case budget.Request:
 		return "HTTP requests are refused with status 503"
 	case budget.Backlog:
-		return "data for slow peers is left with its sender until they take it"
+		return "reading from senders is paused until slow receivers catch up"
 	case budget.Notification:
 		return "early-acknowledged notifications are dropped"
 	}

@@ -26,7 +26,7 @@ func (s *state) resumeAt() uint64 {
 func (s *state) reason() string {
 	switch {
 	case s.memoryShort:
-		return fmt.Sprintf("memory is short, so no more connections are accepted: %v in use and %d connections starting, to be at most %s",
+		return fmt.Sprintf("memory is short, so no more connections are accepted: %v in use and %d connections being set up; accepting resumes at %s",
 			s.memory, s.starting, mebibytes(s.resumeAt()))
 	case s.filesShort:
 		return fmt.Sprintf("open files are short, so no more connections are accepted: %d of %d are open, and %d are reserved; %s",

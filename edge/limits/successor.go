@@ -67,7 +67,7 @@ func (s successor) fits(m memory, share uint64) error {
 	if total <= percentOf(m.limit, share) {
 		return nil
 	}
-	return fmt.Errorf("no memory for two processes: %s of %s (%s) are in use, and the next process needs %s, and %s more while connections move; "+
+	return fmt.Errorf("not enough memory for two processes: %s of %s (%s) are in use, and the new process needs %s, plus %s while connections move; "+
 		"provide at least %s, or restart mqedge, which disconnects its clients",
 		mebibytes(m.used), mebibytes(m.limit), m.source, mebibytes(s.fresh), mebibytes(s.moving), mebibytes(total/share*100))
 }

@@ -117,7 +117,7 @@ func (l *List[T]) load(announce bool) error {
 	if sign := unfinished(o.File, l.inUse, next); sign != "" {
 		if l.hold.until.IsZero() {
 			l.stale = true
-			o.Log.Warn("list may still be being written; the previous one stays in use for now", "key", l.key, "file", o.File, "reason", sign, "for", holdTime.String())
+			o.Log.Warn("list file may be incomplete; the previous list stays in use for now", "key", l.key, "file", o.File, "reason", sign, "for", holdTime.String())
 		}
 		if l.hold.continues(time.Now(), len(data)) {
 			return watch.ErrUnfinished
@@ -131,7 +131,7 @@ func (l *List[T]) load(announce bool) error {
 	l.use(next, content)
 	if announce {
 		for _, warning := range content.Warnings {
-			o.Log.Warn("line of a list may not match what it is meant to", "key", l.key, "problem", warning)
+			o.Log.Warn("a line in a list file may not match what was intended", "key", l.key, "problem", warning)
 		}
 		o.Log.Info("changed list is in use", "key", l.key, "file", o.File)
 	}
@@ -148,6 +148,6 @@ func (l *List[T]) report(err error) {
 	defer l.mu.Unlock()
 	l.stale, l.failure = true, err
 	for mistake := range strings.SplitSeq(err.Error(), "\n") {
-		l.options.Log.Error("changed list cannot be used, the one before stays in use", "key", l.key, "error", mistake)
+		l.options.Log.Error("changed list cannot be used; the previous list stays in use", "key", l.key, "error", mistake)
 	}
 }

@@ -131,11 +131,11 @@ func TestAFileOfZeroBytesAppliesAfterTheHoldTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startList(t, "a\n", "")
 		r.write("")
-		r.expectAfter(holdTime, "a", "zero bytes")
+		r.expectAfter(holdTime, "a", "is empty")
 		r.write("a\nb\n")
 		r.expectAfter(noticed, "ab", "changed list is in use")
 		r.write("")
-		r.expectAfter(holdTime, "ab", "zero bytes")
+		r.expectAfter(holdTime, "ab", "is empty")
 		r.expectAfter(noticed, "", "changed list is in use")
 	})
 }
@@ -195,7 +195,7 @@ func TestAnInheritedListIsOnlyUsedWhileTheFileIsRewritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		startList(t, "b\n", "a\n").expectAfter(0, "b")
 		r := startList(t, "", "a\n")
-		r.expectAfter(holdTime-time.Second, "a", "zero bytes")
+		r.expectAfter(holdTime-time.Second, "a", "is empty")
 		r.expectAfter(time.Second+noticed, "", "changed list is in use")
 	})
 }

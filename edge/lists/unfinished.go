@@ -22,9 +22,9 @@ func unfinished(file string, inUse, next version) string {
 	case inUse.empty || bytes.HasPrefix(next.data, inUse.data): // No value can be lost.
 		return ""
 	case len(next.data) == 0:
-		return "it has zero bytes"
+		return "the file is empty"
 	case next.empty && !bytes.ContainsAny(next.data, "#;["): // A failed export can leave a line end or a byte order mark.
-		return "it is blank"
+		return "the file is blank"
 	case isOpenForWriting(file):
 		return "a process has it open for writing"
 	case next.empty: // Comments alone are the way to empty a list at once.

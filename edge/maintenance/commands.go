@@ -215,7 +215,7 @@ func encodeCommand(c intent.Command) string {
 func decodeCommand(text string) (c intent.Command, err error) {
 	data, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || json.Unmarshal(data, &c) != nil || c.Stamp == 0 {
-		return c, fmt.Errorf("%.80q is not the command of a drain: use the one in the response to the drain", text)
+		return c, fmt.Errorf("%.80q does not identify a drain command: use the value of command from the response to the drain request", text)
 	}
 	return c, nil
 }

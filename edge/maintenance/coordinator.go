@@ -275,6 +275,6 @@ func (c *Coordinator) finishMoves(b *intent.Book, s *snapshot) {
 func (c *Coordinator) complain(err error) {
 	if err != nil && err.Error() != c.complaint {
 		c.complaint = err.Error()
-		c.o.Log.Error("cannot record the state of maintenance", "error", err)
+		c.o.Log.Error("cannot store the state of maintenance commands", "error", err)
 	}
 }

@@ -73,7 +73,7 @@ func newExchange() exchange {
 func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
 	var m message
 	if err := json.Unmarshal(data, &m); err != nil {
-		c.o.Log.Warn("message of another edge ignored", "member", from, "error", err)
+		c.o.Log.Warn("ignoring an invalid message from another edge", "member", from, "error", err)
 		return
 	}
 	if m.Fetch != nil {

@@ -65,7 +65,7 @@ func (c *Coordinator) logBans(before, next map[string]intent.Ban) {
 	}
 	for id := range before {
 		if _, banned := next[id]; !banned {
-			c.o.Log.Info("client may connect again", "client_id", id)
+			c.o.Log.Info("client is no longer blocked", "client_id", id)
 		}
 	}
 }

@@ -8,11 +8,11 @@ import (
 )
 
 var (
-	shareDesc = prometheus.NewDesc("mqedge_route_share_ratio", "Part of the clients of a listener that go to an upstream by a share, and where that was set: file or hand.",
+	shareDesc = prometheus.NewDesc("mqedge_route_share_ratio", "Share of a listener's clients that is routed to an upstream, from 0 to 1. The source label is file or hand (set with mqedge route).",
 		[]string{"listener", "upstream", "source"}, nil)
-	leftDesc = prometheus.NewDesc("mqedge_connections_to_move", "Connections that are yet to be closed, because a share changed and their clients belong to another upstream.",
+	leftDesc = prometheus.NewDesc("mqedge_connections_to_move", "Connections that still have to be closed because a share changed and their clients now belong to another upstream.",
 		[]string{"listener"}, nil)
-	pausedDesc = prometheus.NewDesc("mqedge_moves_paused", "Moves of clients that wait, because the clients would have nowhere to go.", nil, nil)
+	pausedDesc = prometheus.NewDesc("mqedge_moves_paused", "Moves of clients that are paused, for example because no endpoint can accept the clients.", nil, nil)
 
 	liveDesc     = prometheus.NewDesc("mqedge_live_moves_total", "Clients that moved to another endpoint and stayed connected.", []string{"upstream"}, nil)
 	fallbackDesc = prometheus.NewDesc("mqedge_live_move_fallbacks_total", "Clients that could not move live, and have to reconnect.", []string{"upstream", "reason"}, nil)

@@ -54,7 +54,7 @@ func (r *Receiver) Run(ctx context.Context) {
 	}
 	r.takeOver(held)
 	if !errors.Is(err, io.EOF) {
-		r.options.Logger.Error("no more connections of the old process can be taken over", "error", err)
+		r.options.Logger.Error("cannot take over any more connections from the previous process", "error", err)
 	}
 	r.options.Draining(0)
 }
@@ -123,7 +123,7 @@ func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error)
 			refused = true
 			continue
 		case err == nil && len(a.files) != a.wantedFiles():
-			err = fmt.Errorf("a connection came with %d files instead of %d", len(a.files), a.wantedFiles())
+			err = fmt.Errorf("a connection arrived with %d file descriptors instead of %d", len(a.files), a.wantedFiles())
 		}
 		held = append(held, a)
 		if err != nil {
@@ -142,7 +142,7 @@ func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error)
 func (r *Receiver) takeOver(held []arrival) {
 	for _, a := range held {
 		if err := r.options.Adopt(a.Moved, a.files); err != nil {
-			r.options.Logger.Error("a connection of the old process is lost", "error", err)
+			r.options.Logger.Error("cannot take over a connection from the previous process; the connection is lost", "error", err)
 		}
 	}
 }

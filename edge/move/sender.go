@@ -42,7 +42,7 @@ func Connect(o SenderOptions) (*Sender, error) {
 	case errors.Is(err, io.EOF):
 		return nil, ErrCannotReceive
 	case err != nil:
-		return nil, fmt.Errorf("the new process does not say which connections it can take over: %w", err)
+		return nil, fmt.Errorf("the new process did not report which connections it can take over: %w", err)
 	case m.Version != protocolVersion:
 		return nil, ErrCannotReceive
 	}
@@ -182,9 +182,9 @@ func (s *Sender) request(m message) (message, error) {
 // failed explains an error after which the new process is dead.
 func (s *Sender) failed(err error) error {
 	if errors.Is(err, io.EOF) {
-		err = errors.New("it ended: see the log")
+		err = errors.New("the process exited: see the log")
 	}
-	return fmt.Errorf("the new process failed while connections moved to it, and the %d that it had are lost: %w", s.moved, err)
+	return fmt.Errorf("the new process failed while connections were moving to it, and the %d connections that had already moved are lost: %w", s.moved, err)
 }
 
 // Draining tells the new process how many connections are left here. An error means that it has ended.

@@ -44,7 +44,7 @@ func (s *Inherited) Held() bool { return s != nil && s.Role == Systemd }
 func (s *Inherited) Listen() (*net.TCPListener, error) {
 	l, err := net.FileListener(s.File)
 	if err != nil {
-		return nil, fmt.Errorf("the inherited socket %s for %s: %w", s.Addr, s.Key, err)
+		return nil, fmt.Errorf("cannot use the inherited socket %s for %s: %w", s.Addr, s.Key, err)
 	}
 	return l.(*net.TCPListener), nil
 }
@@ -129,7 +129,7 @@ func (s *Set) Release() {
 func (s *Set) Settle(used []*Inherited, log *slog.Logger) {
 	for _, one := range s.all {
 		if one.Role == Listener && !slices.Contains(used, one) {
-			log.Info("the address of the process before is not listened on any more", "address", one.Addr)
+			log.Info("no longer listening on an address that the previous process used", "address", one.Addr)
 		}
 	}
 	s.Release()
@@ -137,9 +137,9 @@ func (s *Set) Settle(used []*Inherited, log *slog.Logger) {
 		switch {
 		case slices.Contains(used, one):
 		case one.Addr == "":
-			log.Warn("a socket that systemd passed cannot be used: only TCP sockets can, of ListenStream=ADDRESS:PORT", "name", one.Key)
+			log.Warn("a socket that systemd passed cannot be used: only TCP sockets (ListenStream=ADDRESS:PORT) are supported", "name", one.Key)
 		default:
-			log.Warn("a socket that systemd passed is not used, and its clients get no answer: name it after a listener in the socket unit (FileDescriptorName=), give a listener its address, or take it out of the unit",
+			log.Warn("a socket that systemd passed is not used, so its clients get no response: set FileDescriptorName= in the socket unit to a listener's name, bind a listener to its address, or remove it from the unit",
 				"name", one.Key, "address", one.Addr)
 		}
 	}

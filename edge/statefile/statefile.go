@@ -33,7 +33,7 @@ var (
 	// ErrNoFile means that no state file is configured, so a restart forgets the records.
 	ErrNoFile = errors.New("no state_file is configured")
 
-	errNotOwner = errors.New("another process writes it during an upgrade or a shutdown; repeat the command")
+	errNotOwner = errors.New("another process owns the file during an upgrade or a shutdown; repeat the command")
 )
 
 // Options are the settings of a File. All are required.

@@ -52,7 +52,7 @@ func NewChannel(f *os.File) (*Channel, error) {
 	socket, ok := conn.(*net.UnixConn)
 	if !ok {
 		conn.Close()
-		return nil, fmt.Errorf("%s is a socket for %s, not for a channel", f.Name(), conn.LocalAddr().Network())
+		return nil, fmt.Errorf("%s is a %s socket, not a Unix socket", f.Name(), conn.LocalAddr().Network())
 	}
 	c := &Channel{conn: socket, rights: make([]byte, unix.CmsgSpace(4*(filesPerMessage+3)))}
 	c.encoder, c.decoder = gob.NewEncoder(&c.out), gob.NewDecoder(&c.in)
@@ -85,7 +85,7 @@ func (c *Channel) Send(v any, files []int) error {
 
 func (c *Channel) send(v any, files []int) error {
 	if len(files) > maxFiles {
-		return fmt.Errorf("%d files are too many for a value, the maximum is %d", len(files), maxFiles)
+		return fmt.Errorf("cannot send %d file descriptors in one message: the maximum is %d", len(files), maxFiles)
 	}
 	c.out.Reset()
 	c.out.Write(make([]byte, headerSize))
@@ -109,7 +109,7 @@ func (c *Channel) send(v any, files []int) error {
 		}
 		n, _, err := c.conn.WriteMsgUnix(part, rights, nil) // the first byte carries the files
 		if errors.Is(err, unix.ETOOMANYREFS) {
-			return fmt.Errorf("more files are on their way between processes than the limit of open files allows: %w", err)
+			return fmt.Errorf("the file descriptors in transit between the processes exceed the limit of open files: %w", err)
 		}
 		if err != nil {
 			return err
@@ -153,7 +153,7 @@ func (c *Channel) Receive(v any) (files []int, err error) {
 // receive reads what follows a header.
 func (c *Channel) receive(v any, size, files int) error {
 	if size > maxValue || files > maxFiles {
-		return fmt.Errorf("the other process announces %d bytes and %d files, the maximum is %d and %d", size, files, maxValue, maxFiles)
+		return fmt.Errorf("the other process announced %d bytes and %d file descriptors, but the maximums are %d and %d", size, files, maxValue, maxFiles)
 	}
 	c.in.Reset()
 	c.in.Grow(size)
@@ -171,15 +171,15 @@ func (c *Channel) receive(v any, size, files int) error {
 	}
 	switch {
 	case err == io.EOF:
-		return errors.New("the other process sent no value")
+		return errors.New("the other process sent an empty message")
 	case err != nil:
 		return err
 	case rest > 0:
-		return fmt.Errorf("%d bytes follow a %T", rest, v)
+		return fmt.Errorf("%d unexpected bytes follow a message of type %T", rest, v)
 	case c.lost:
 		return fmt.Errorf("%d of %d %w", files-len(c.files), files, ErrFilesLost)
 	case len(c.files) != files:
-		return fmt.Errorf("%d files arrived with a %T that has %d", len(c.files), v, files)
+		return fmt.Errorf("%d file descriptors arrived with a message of type %T that declares %d", len(c.files), v, files)
 	}
 	return nil
 }

@@ -149,7 +149,7 @@ func TestWhatAChannelCannotPassIsAnError(t *testing.T) {
 		want  string
 	}{
 		"a large value":  {make([]byte, maxValue), nil, "too large to send"},
-		"too many files": {1, make([]int, maxFiles+1), "1001 files are too many"},
+		"too many files": {1, make([]int, maxFiles+1), "cannot send 1001 file descriptors"},
 		"a closed file":  {1, []int{f, 1 << 20}, "bad file descriptor"},
 		"a function":     {func() {}, nil, "gob"},
 	} {
@@ -172,17 +172,17 @@ func TestAnInvalidMessageIsAnErrorAndLeavesNoFileOpen(t *testing.T) {
 		return string(binary.BigEndian.AppendUint32(header, uint32(files))) + value
 	}
 	for name, c := range map[string]struct{ message, want string }{
-		"no file announced":  {message(value.Len(), 0, value.String()), "2 files arrived with a *string that has 0"},
-		"a file is missing":  {message(value.Len(), 3, value.String()), "2 files arrived with a *string that has 3"},
-		"too large":          {message(maxValue+1, 2, ""), "announces 67108865 bytes"},
-		"too many files":     {message(1, maxFiles+1, ""), "and 1001 files"},
-		"no value":           {message(0, 2, ""), "no value"},
+		"no file announced":  {message(value.Len(), 0, value.String()), "2 file descriptors arrived with a message of type *string that declares 0"},
+		"a file is missing":  {message(value.Len(), 3, value.String()), "2 file descriptors arrived with a message of type *string that declares 3"},
+		"too large":          {message(maxValue+1, 2, ""), "announced 67108865 bytes"},
+		"too many files":     {message(1, maxFiles+1, ""), "and 1001 file descriptors"},
+		"no value":           {message(0, 2, ""), "an empty message"},
 		"two values":         {message(2*value.Len(), 2, value.String()+value.String()), "bytes follow"},
 		"not gob":            {message(4, 2, "\x03abc"), "gob"},
 		"cut in the header":  {message(1, 2, "")[:5], io.ErrUnexpectedEOF.Error()},
 		"cut after it":       {message(value.Len(), 2, ""), io.ErrUnexpectedEOF.Error()},
 		"cut in the value":   {message(value.Len(), 2, value.String()[:2]), io.ErrUnexpectedEOF.Error()},
-		"of another program": {"GET / HTTP/1.1\r\n\r\n", "announces"},
+		"of another program": {"GET / HTTP/1.1\r\n\r\n", "announced"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			channel, raw := newRawPair(t)

@@ -25,7 +25,7 @@ func (c *Counters) Restore(before Counts) {
 }
 
 var upgradesDesc = prometheus.NewDesc("mqedge_upgrades_total",
-	"Upgrades of the binary while it runs, since the first process of the line began.", []string{"result"}, nil)
+	"Upgrades by result, counted since the last start that was not an upgrade.", []string{"result"}, nil)
 
 // Describe implements [prometheus.Collector].
 func (c *Counters) Describe(out chan<- *prometheus.Desc) { out <- upgradesDesc }

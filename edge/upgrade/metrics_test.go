@@ -13,7 +13,7 @@ func TestUpgradesAreCountedAcrossProcesses(t *testing.T) {
 	next.Restore(before.Counts())
 	next.Failed.Add(1)
 	want := `
-# HELP mqedge_upgrades_total Upgrades of the binary while it runs, since the first process of the line began.
+# HELP mqedge_upgrades_total Upgrades by result, counted since the last start that was not an upgrade.
 # TYPE mqedge_upgrades_total counter
 mqedge_upgrades_total{result="failed"} 1
 mqedge_upgrades_total{result="ok"} 3

@@ -42,15 +42,15 @@ func (p parentage) check(successor bool) error {
 	const instead = "start a new container instead"
 	switch {
 	case p.pid == 1:
-		return fmt.Errorf("this is process 1 of a container, and all others end with it: %s", instead)
+		return fmt.Errorf("mqedge is process 1 of a container, so the container would stop when this process exits: %s", instead)
 	case successor:
 		return nil
 	case p.parent == 0:
-		return fmt.Errorf("this process was started from outside of its container, which may end with it: %s", instead)
+		return fmt.Errorf("this process was started from outside its container, which may stop when this process exits: %s", instead)
 	case slices.Contains(engines, p.parentName):
-		return fmt.Errorf("this is the first process of a container, which ends with it: %s", instead)
+		return fmt.Errorf("mqedge is the main process of a container, so the container would stop when this process exits: %s", instead)
 	case p.parent == 1 && p.contained && !slices.Contains(managers, p.parentName) && !(p.parentName == "" && p.notified):
-		return fmt.Errorf("its parent is process 1 of a container (%q) and may wait for it to end, and the container ends with that: %s", p.parentName, instead)
+		return fmt.Errorf("mqedge's parent is process 1 of a container (%q), which may exit together with this process and stop the container: %s", p.parentName, instead)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func Inherit() (*Predecessor, error) {
 	os.Unsetenv(variable)
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 0 || n > maxSockets {
-		return nil, fmt.Errorf("the variable %s is %q: it is for upgrades alone, do not set it", variable, text)
+		return nil, fmt.Errorf("the environment variable %s has the invalid value %q: mqedge sets it during upgrades, so do not set it yourself", variable, text)
 	}
 	state := os.NewFile(stateFD, "state")
 	p := &Predecessor{parent: os.Getppid(), answer: os.NewFile(answerFD, "answer"), released: make(chan struct{})}
@@ -52,7 +52,7 @@ func Inherit() (*Predecessor, error) {
 	}
 	in := bufio.NewReader(state)
 	if p.State, err = readState(in); err != nil {
-		return p, fmt.Errorf("read the state of the old process: %w", err)
+		return p, fmt.Errorf("cannot read the state of the previous process: %w", err)
 	}
 	go func() {
 		defer close(p.released)
@@ -69,7 +69,7 @@ func readState(in *bufio.Reader) ([]byte, error) {
 	}
 	size, err := strconv.Atoi(strings.TrimSpace(line))
 	if err != nil || size < 0 || size > maxState {
-		return nil, fmt.Errorf("its length is %q", line)
+		return nil, fmt.Errorf("invalid length %q", line)
 	}
 	state, err := io.ReadAll(io.LimitReader(in, int64(size)))
 	if err == nil && len(state) < size {

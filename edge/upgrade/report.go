@@ -60,7 +60,7 @@ func explain(reason string) string {
 	case "connecting":
 		return "still connecting"
 	case "calls":
-		return "of EMQX's hooks or other gRPC clients, which connect again in a pause between calls"
+		return "of EMQX's hooks or other gRPC clients, which reconnect between two calls"
 	case "requests":
 		return "of HTTP clients, whose next request goes to the new process"
 	case "removed":
@@ -70,7 +70,7 @@ func explain(reason string) string {
 	case "files":
 		return "because the new process cannot open more files (raise the limit of open files: LimitNOFILE, ulimit -n)"
 	case "version":
-		return "because the new program's version cannot take connections"
+		return "because the new version cannot take over connections"
 	}
 	return reason
 }
@@ -109,8 +109,8 @@ type ReportCollector func() *Report
 
 var (
 	connectionsDesc = prometheus.NewDesc("mqedge_upgrade_connections",
-		"Connections at the latest upgrade: moved to the new process, or why they could not move.", []string{"result"}, nil)
-	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that the process before the latest upgrade still has.", nil, nil)
+		"Connections at the latest upgrade, by result: moved, or the reason why they could not move.", []string{"result"}, nil)
+	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that are still open in the previous process after the latest upgrade.", nil, nil)
 	progressDesc = prometheus.NewDesc("mqedge_upgrade_in_progress", "1 from the start of an upgrade until the old process has no connections.", nil, nil)
 )
 

@@ -47,11 +47,11 @@ func TestTheLatestReportIsExported(t *testing.T) {
 	}
 	latest = &Report{Moved: 9950, Draining: 12, Reasons: map[string]int{"tls": 15}}
 	want := `
-# HELP mqedge_upgrade_connections Connections at the latest upgrade: moved to the new process, or why they could not move.
+# HELP mqedge_upgrade_connections Connections at the latest upgrade, by result: moved, or the reason why they could not move.
 # TYPE mqedge_upgrade_connections gauge
 mqedge_upgrade_connections{result="moved"} 9950
 mqedge_upgrade_connections{result="tls"} 15
-# HELP mqedge_upgrade_connections_draining Connections that the process before the latest upgrade still has.
+# HELP mqedge_upgrade_connections_draining Connections that are still open in the previous process after the latest upgrade.
 # TYPE mqedge_upgrade_connections_draining gauge
 mqedge_upgrade_connections_draining 12
 `

@@ -125,7 +125,7 @@ func (s *Successor) Serves(ctx context.Context) error {
 		}
 		return errors.New(why)
 	}
-	return fmt.Errorf("the new process ended before it served (%s): see the log", s.End())
+	return fmt.Errorf("the new process exited before it was ready (%s): see the log", s.End())
 }
 
 // Abandon kills the new process and waits for its end.
