@@ -221,7 +221,7 @@ func checkTrafficWithBlockedLog(t *testing.T, path string) {
 	if code := e.exit(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	e.awaitLog("access log: lines are lost", "traffic is not affected", path)
+	e.awaitLog("access log lines are being lost", "traffic is not affected", path)
 }
 
 func TestABlockedStandardOutputDoesNotBlockTraffic(t *testing.T) {

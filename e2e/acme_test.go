@@ -161,13 +161,13 @@ listeners:
 upstreams:
   emqx: {endpoints: %s}
 `, hostOfEdges, a.Directory, a.CAFile, dir, endpoints(startFake(t, acknowledge).address())))
-	e.awaitLog("certificate not obtained", "cannot be reached", a.Directory)
+	e.awaitLog("certificate not obtained", "cannot reach the CA", a.Directory)
 	if _, err := tls.Dial("tcp", e.addr("mqtts"), &tls.Config{ServerName: hostOfEdges}); err == nil || !strings.Contains(err.Error(), "internal error") {
 		t.Errorf("a client gets %v", err)
 	}
 	testwait.For(t, func() string {
 		out, _, _ := run(t, "status", "--admin", e.admin)
-		for _, want := range []string{"there is no certificate yet", "cannot be reached"} {
+		for _, want := range []string{"there is no certificate yet", "cannot reach the CA"} {
 			if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 				return fmt.Sprintf("no %q in\n%s", want, out)
 			}

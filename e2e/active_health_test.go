@@ -245,7 +245,7 @@ upstreams:
 	}
 	apis[0].respond(http.NotFound)
 	e.reload(config("", "1"))
-	e.awaitLog("endpoint is back", sick, "it is not checked any more")
+	e.awaitLog("endpoint is back", sick, "the endpoint is no longer checked")
 	e.awaitState(sick, false, "with 404", "(1 of 1)")
 	e.reload(strings.Replace(config("", "1"), "type: emqx", "type: none", 1))
 	e.awaitState(sick, true)

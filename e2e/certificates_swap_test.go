@@ -74,7 +74,7 @@ func TestABrokenCertificateFileIsReportedAndTheOldOneStaysInUse(t *testing.T) {
 
 	mustWrite(t, pair.cert, []byte("half a certifi"))
 	e.awaitMetric(failed, 1)
-	e.awaitLog("changed TLS files cannot be used, the old ones stay in use", pair.cert)
+	e.awaitLog("changed TLS files cannot be used; the previous files stay in use", pair.cert)
 	if got := serial(t, e); got.Cmp(before) != 0 {
 		t.Errorf("new clients get certificate %x, want %x as before", got, before)
 	}
@@ -92,7 +92,7 @@ func TestABrokenCertificateFileIsReportedAndTheOldOneStaysInUse(t *testing.T) {
 
 	pki.reissue(pair, issued("edge.example"))
 	e.awaitMetric(failed, 0)
-	e.awaitLog("TLS files are good again and in use")
+	e.awaitLog("TLS files are valid again and in use")
 	if got := serial(t, e); got.Cmp(before) == 0 {
 		t.Error("the repaired files are not in use")
 	}

@@ -37,7 +37,7 @@ func TestADamagedPEMFilePreventsTheStart(t *testing.T) {
 		first := map[string]string{"certificates[0].cert_file": server.cert, "client_ca_file": pki.file(), "client_crl_file": crl}[key]
 		mustWrite(t, twice, joined(t, first, first))
 		says, code := failedStart(t, config)
-		if code != 2 || !containsAll(says, []string{key + ": " + twice + " line ", "blocks 1 and 2 are joined in one line: put a line break before -----BEGIN "}) {
+		if code != 2 || !containsAll(says, []string{key + ": " + twice + " line ", "blocks 1 and 2 are joined on one line: put a line break before -----BEGIN "}) {
 			t.Errorf("exit code %d: %s", code, says)
 		}
 	}
@@ -54,14 +54,14 @@ func TestADamagedCRLKeepsTheOldRevocations(t *testing.T) {
 
 	text := joined(t, empty, crl)
 	mustWrite(t, crl, text)
-	e.awaitLog("changed TLS files cannot be used, the old ones stay in use", crl+" line ", "blocks 1 and 2 are joined")
+	e.awaitLog("changed TLS files cannot be used; the previous files stay in use", crl+" line ", "blocks 1 and 2 are joined")
 	if d, err := connect(e.addr("mqtts"), pki.trusting(revoked), "revoked"); err == nil {
 		d.Close()
 		t.Error("the revoked device was accepted")
 	}
 
 	mustWrite(t, crl, bytes.Replace(text, []byte("----------BEGIN"), []byte("-----\n-----BEGIN"), 1))
-	e.awaitLog("TLS files are good again and in use")
+	e.awaitLog("TLS files are valid again and in use")
 	if d, err := connect(e.addr("mqtts"), pki.trusting(revoked), "revoked"); err == nil {
 		d.Close()
 		t.Error("the revoked device was accepted with the repaired file")
@@ -83,7 +83,7 @@ func TestAReloadReportsARemovedRevocationList(t *testing.T) {
 	if !e.hup() {
 		t.Fatal("the reload failed")
 	}
-	e.awaitLog("the client CRL of a CA is gone", "name=mqtts", crl)
+	e.awaitLog("the client CRL of a CA was removed", "name=mqtts", crl)
 }
 
 func TestAnUnreadableKeyIsReportedWithItsOwner(t *testing.T) {

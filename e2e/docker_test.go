@@ -99,7 +99,7 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 	e.awaitReady()
 	t.Logf("served %v after docker run", time.Since(began).Round(time.Millisecond))
 	e.awaitEndpoints("emqx", host+port)
-	if strings.Contains(e.stderr.text(), "another send_proxy") {
+	if strings.Contains(e.stderr.text(), "announced send_proxy differs") {
 		t.Error("want PROXY protocol v2")
 	}
 
@@ -192,13 +192,13 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 
 	c.docker("exec", c.name, "/broker", "sick")
 	e.awaitEndpoints("emqx", all[0])
-	agent.awaitLog("container is not announced any more", c.name, "unhealthy")
+	agent.awaitLog("container is no longer announced", c.name, "unhealthy")
 	c.docker("exec", c.name, "/broker", "well")
 	e.awaitEndpoints("emqx", all...)
 
 	c.docker("pause", c.name)
 	e.awaitEndpoints("emqx", all[0])
-	agent.awaitLog("container is not announced any more", c.name, "paused")
+	agent.awaitLog("container is no longer announced", c.name, "paused")
 	c.docker("unpause", c.name)
 	e.awaitEndpoints("emqx", all...)
 
@@ -323,10 +323,10 @@ func (h *dockerHost) taken(t *testing.T) {
 	for _, section := range []string{"docker: {socket: " + ownEngine(t) + "}", `announce: [{service: emqx, address: "127.0.0.1:1"}]`} {
 		out, code := doctorOf(t, `{gossip: {bind: "127.0.0.1:0", `+section+`}, admin: {bind: ""}}`)
 		if code != 1 || !containsAll(strings.Join(strings.Fields(out), " "), []string{
-			fmt.Sprintf("error container %s is restarted again and again: port", labelled.name), // containers of other tests can add further lines
+			fmt.Sprintf("error container %s keeps restarting: port", labelled.name), // containers of other tests can add further lines
 			fmt.Sprintf("(pid %d) listens on 127.0.0.1:%d", os.Getpid(), port),
-			fmt.Sprintf("error container %s is restarted again and again: port", ofEMQX.name),
-			fmt.Sprintf("of container %s listens on 127.0.0.1:%d", holder.name, other),
+			fmt.Sprintf("error container %s keeps restarting: port", ofEMQX.name),
+			fmt.Sprintf("in container %s listens on 127.0.0.1:%d", holder.name, other),
 			"docker run -e EMQX_LISTENERS__TCP__DEFAULT__BIND=",
 		}) {
 			t.Errorf("%s: exit code %d:\n%s", section, code, out)

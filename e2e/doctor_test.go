@@ -65,7 +65,7 @@ func TestDoctorFindsNothingOnASuitableHost(t *testing.T) {
 	n := startBrokerWith(t, broker.Options{})
 	root := fitHost(t, nil)
 	out, code := doctorOf(t, fitting(n.Addr(), ""), "--root", root)
-	if code != 0 || !strings.HasPrefix(out, "clean: looked at addresses, ports, endpoints, ") {
+	if code != 0 || !strings.HasPrefix(out, "clean: checked addresses, ports, endpoints, ") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	if n.total() != 1 {
@@ -126,7 +126,7 @@ func TestDoctorReportsAnnouncedPortsInTheEphemeralRange(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	out, code = doctorOf(t, agent, "--offline") // the real host
-	if code != 1 || !containsAll(out, []string{fmt.Sprintf("gossip.announce[0].address: nobody listens on port %d, and a connection has it", port), "ss -tanp"}) {
+	if code != 1 || !containsAll(out, []string{fmt.Sprintf("gossip.announce[0].address: nothing listens on port %d, and a connection is using it", port), "ss -tanp"}) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
@@ -140,7 +140,7 @@ func TestDoctorNamesTheProcessThatHasAPort(t *testing.T) {
 	out, code := doctorOf(t, config, "--offline")
 	words := strings.Join(strings.Fields(out), " ")
 	_, port, _ := net.SplitHostPort(taken.Addr().String())
-	if code != 1 || !containsAll(words, []string{"error listeners.mqtt.bind: port " + port + " is taken", fmt.Sprintf("(pid %d) listens", os.Getpid()), "ss -tanp"}) {
+	if code != 1 || !containsAll(words, []string{"error listeners.mqtt.bind: port " + port + " is taken", fmt.Sprintf("(pid %d). Stop that process", os.Getpid()), "ss -tanp"}) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }
@@ -160,7 +160,7 @@ func TestDoctorAcceptsThePortsOfARunningMqedge(t *testing.T) {
 			t.Errorf("%+v", f)
 		}
 	}
-	if !strings.Contains(out, fmt.Sprintf("mqedge runs already (pid %d)", e.cmd.Process.Pid)) {
+	if !strings.Contains(out, fmt.Sprintf("mqedge is already running (pid %d)", e.cmd.Process.Pid)) {
 		t.Error(out)
 	}
 }

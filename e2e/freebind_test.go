@@ -66,7 +66,7 @@ func TestAStandbyWaitsForTheAddressOfAnEdgeThatDrains(t *testing.T) {
 	old.signal(syscall.SIGTERM)
 	old.awaitLog("msg=draining")
 	next.launch()
-	next.awaitLog("other processes have addresses", "192.0.2.10:1883")
+	next.awaitLog("required addresses are in use", "192.0.2.10:1883")
 	old.signal(syscall.SIGKILL)
 	old.exit()
 	next.awaitReady()
@@ -82,7 +82,7 @@ func TestRunAndDoctorNameFreebindForAMissingAddress(t *testing.T) {
 		if code := e.exit(); code != 1 || !containsAll(e.stderr.text(), []string{"cannot assign requested address", "listeners.mqtt.freebind: true"}) {
 			t.Errorf("%s: exit code %d: %s", bind, code, e.stderr.text())
 		}
-		for freebind, want := range map[bool]string{false: "listeners.mqtt.freebind: true", true: "this host does not have"} {
+		for freebind, want := range map[bool]string{false: "listeners.mqtt.freebind: true", true: "this host does not currently have"} {
 			e.configure(config(bind, freebind))
 			out, _ := h.command(mqedge, "doctor", "--offline", "--json", e.path("mqedge.yaml")).CombinedOutput() // Other findings set the exit code, too.
 			if !strings.Contains(string(out), want) || strings.Contains(string(out), "cannot listen on") == freebind {

@@ -21,11 +21,11 @@ func TestWithoutADefaultRouteTheGossipAddressMustBeUnambiguous(t *testing.T) {
 	}
 	decided := h.prepare(c, config(", allow: [10.78.0.0/24]"))
 	decided.launch()
-	decided.awaitLog("gossip runs", "advertise=10.78.0.1:7946")
+	decided.awaitLog("gossip started", "advertise=10.78.0.1:7946")
 	decided.end()
 
 	n.ip("-n", h.namespace, "link", "set", "data", "down")
 	alone := h.prepare(c, config(""))
 	alone.launch()
-	alone.awaitLog("gossip runs", "advertise=10.77.0.1:7946")
+	alone.awaitLog("gossip started", "advertise=10.77.0.1:7946")
 }

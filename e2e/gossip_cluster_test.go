@@ -60,7 +60,7 @@ func TestMembersOutsideOfAllowAreRefusedAndCounted(t *testing.T) {
 	e.awaitReady()
 	e.awaitEndpoints("emqx", node.address())
 	e.awaitMetric(`mqedge_gossip_refused_total{reason="address"}`, 1)
-	e.awaitLog("gossip refused data of other members", "reason=address", outside.address())
+	e.awaitLog("gossip refused data from other members", "reason=address", outside.address())
 
 	c.next = 4
 	c.agentWith(announced(node.address())) // a member that is not allowed
@@ -159,7 +159,7 @@ upstreams:
   emqx: {gossip: emqx}
 gossip: {bind: '[::1]:0', key_file: keys}
 `)
-	at := regexp.MustCompile(`advertise=(\S+)`).FindStringSubmatch(e.awaitLog("gossip runs"))[1]
+	at := regexp.MustCompile(`advertise=(\S+)`).FindStringSubmatch(e.awaitLog("gossip started"))[1]
 	node := startFakeAt(t, "[::1]:0", acknowledge)
 	_, port, err := net.SplitHostPort(node.address())
 	must.Succeed(t, err)

@@ -225,8 +225,8 @@ upstreams:
 	c.agent(there, mqttCheck)
 	checked := c.agentWith(fmt.Sprintf(`{service: emqx, address: %s, check: {type: tcp, interval: 200ms, timeout: 20s}}`, address))
 	e.awaitReady()
-	e.awaitLog("another send_proxy", "announced=v2", "send_proxy=v1")
-	checked.awaitLog("not announced before its check succeeds", address)
+	e.awaitLog("announced send_proxy differs", "announced=v2", "send_proxy=v1")
+	checked.awaitLog("endpoint is not announced until its health check succeeds", address)
 	e.awaitEndpoints("emqx", there.Addr())
 	node := startFakeAt(t, address, acknowledge)
 	e.awaitEndpoints("emqx", there.Addr(), address)
@@ -281,7 +281,7 @@ gossip: {bind: '%s1:7946', key_file: keys%s}
 	if e.hup() {
 		t.Error("a reload with a taken port succeeded")
 	}
-	e.awaitLog("reload failed", "gossip.bind", "the port is taken")
+	e.awaitLog("reload failed", "gossip.bind", "the TCP or UDP port is in use")
 	e.awaitMetric("mqedge_gossip_members", 2)
 
 	// New keys in the same file.

@@ -246,7 +246,7 @@ func TestDoctorReportsASplitCluster(t *testing.T) {
 			t.Cleanup(api.Close)
 		}
 		out, _ := doctorOf(t, "admin: {bind: '127.0.0.1:0'}"+g.config(fmt.Sprintf("active: {type: emqx, port: %d}", port)), "--json", "--root", fitHost(t, nil))
-		if strings.Contains(out, "are not one cluster") != split {
+		if strings.Contains(out, "do not form one cluster") != split {
 			t.Errorf("each node sees %d:\n%s", running, out)
 		}
 	}
@@ -271,7 +271,7 @@ listeners:
 upstreams:
   emqx: {endpoints: [%s], health: {active: {type: emqx, authorization: Basic key}}}
 `, strings.Join(nodes, ", ")), "--json", "--root", fitHost(t, nil))
-	if !strings.Contains(out, "are not one cluster") {
+	if !strings.Contains(out, "do not form one cluster") {
 		t.Errorf("each node sees only itself:\n%s", out)
 	}
 }

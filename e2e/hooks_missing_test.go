@@ -34,7 +34,7 @@ func TestAnEMQXNodeWithoutLoadedHooksIsReported(t *testing.T) {
 			return ""
 		})
 	}
-	status("RUNS WITHOUT HOOKS and may accept every client: no provider answered OnProviderLoaded")
+	status("RUNS WITHOUT HOOKS and may accept every client: no hook server answered OnProviderLoaded")
 	e.awaitLog("level=ERROR", "may accept every client")
 
 	startProvider(t, p.addr, "client.authenticate")

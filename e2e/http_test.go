@@ -68,7 +68,7 @@ upstreams:
 	}{
 		{"dash.example", "/api/v5", 200, "dashboard content"},
 		{"other.example", "/api/v5", 200, "api content"},
-		{"other.example", "/", 404, "404 Not Found: there is nothing here\n"},
+		{"other.example", "/", 404, "404 Not Found: no route serves this request\n"},
 	} {
 		if status, got := browse(t, client, "POST", "http://"+e.addr("web")+c.path, c.host, "content"); status != c.status || got != c.want {
 			t.Errorf("%s%s: %d %q", c.host, c.path, status, got)

@@ -56,7 +56,7 @@ func TestLegacyServesOldDevicesAndShowsThatInStatus(t *testing.T) {
 	}{
 		"sha1":     {pki.withOpenSSL("sha1", "-sha1", "-set_serial", "5"), "--ciphers DEFAULT@SECLEVEL=0", "tls.legacy accepts SHA-1"},
 		"negative": {pki.withOpenSSL("negative", "-set_serial", "-5"), "", "negative serial number (tls.legacy accepts it)"},
-		"rsa":      {pki.withOpenSSL("rsa", "-set_serial", "6"), "--ciphers AES128-SHA", "tls.legacy adds older ones"},
+		"rsa":      {pki.withOpenSSL("rsa", "-set_serial", "6"), "--ciphers AES128-SHA", "outdated cipher suites: enable tls.legacy"},
 		"expired":  {expired, "", "expired"},
 	}
 	publish := func(name string) error {
@@ -94,7 +94,7 @@ func TestAServerNameWithADotAtItsEndIsExplained(t *testing.T) {
 	if exec.Command(openssl, "s_client", "-connect", e.addr("mqtts"), "-servername", "edge.example.").Run() == nil {
 		t.Error("crypto/tls accepts such a name now: remove the explanation")
 	}
-	e.awaitLog("msg=refused", "server name ends with a dot")
+	e.awaitLog("msg=refused", "is empty or ends with a dot")
 }
 
 func TestAnEndpointsCommonNameIsEnoughWithServerName(t *testing.T) {

@@ -77,7 +77,7 @@ upstreams: {emqx: {endpoints: %s}}
 	e.awaitLog("changed list is in use", "blocked.txt")
 	want("127.0.0.17")
 	mustWrite(t, e.path("blocked.txt"), []byte("127.0.0.17\n127.0.0.300\n"))
-	e.awaitLog("changed list cannot be used, the one before stays in use", "listeners.mqtt.deny_file", "blocked.txt line 2", "or a CIDR range")
+	e.awaitLog("changed list cannot be used; the previous list stays in use", "listeners.mqtt.deny_file", "blocked.txt line 2", "or a CIDR range")
 	want("127.0.0.17")
 }
 

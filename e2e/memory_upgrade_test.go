@@ -99,7 +99,7 @@ upstreams:
 	install()
 	_, complaint, code := run(t, "upgrade", "--admin", e.admin)
 	t.Log(complaint)
-	remedy := regexp.MustCompile(`no memory for two processes: .* of 88.0 MiB .* provide at least (\d+)`).FindStringSubmatch(complaint)
+	remedy := regexp.MustCompile(`not enough memory for two processes: .* of 88.0 MiB .* provide at least (\d+)`).FindStringSubmatch(complaint)
 	if code == 0 || remedy == nil {
 		t.Fatalf("exit code %d", code)
 	}

@@ -238,7 +238,7 @@ func TestAShareSetByHandLastsUntilTheFileChanges(t *testing.T) {
 	a.awaitShare("emqx-new", 50)
 	a.setShare("emqx-new", "file", "5% of the clients go to emqx-new, instead of 50%")
 	b.awaitShare("emqx-new", 5)
-	if out, errs, code := run(t, "route", "--admin", a.admin, "mqtt", "emqx", "5%"); code != 1 || !strings.Contains(errs, "no route to") {
+	if out, errs, code := run(t, "route", "--admin", a.admin, "mqtt", "emqx", "5%"); code != 1 || !strings.Contains(errs, "does not have exactly one route to") {
 		t.Errorf("an upstream without a route: %d %s%s", code, out, errs)
 	}
 }

@@ -173,7 +173,7 @@ func TestAReloadWithAnInvalidFileChangesNothing(t *testing.T) {
 	if e.hup() {
 		t.Error("SIGHUP accepted an invalid file")
 	}
-	e.awaitLog("reload failed", "stays in force", "mqedge.yaml:4:39")
+	e.awaitLog("reload failed", "previous configuration stays in use", "mqedge.yaml:4:39")
 
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)

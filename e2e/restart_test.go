@@ -107,8 +107,8 @@ func TestARestartDuringALongDrainKeepsServingHooks(t *testing.T) {
 	old.awaitLog("msg=draining")
 	next := newEdge(t, config)
 	next.launch()
-	next.awaitLog("another process has an address", "listeners.hooks.bind", calls, "draining=true")
-	next.awaitLog("another process has an address", "admin.bind")
+	next.awaitLog("address is in use by another process", "listeners.hooks.bind", calls, "draining=true")
+	next.awaitLog("address is in use by another process", "admin.bind")
 	next.awaitLog("msg=serving", "listener=mqtt")
 	mustConnect(t, mqtt, nil, "new") // accepted by the new process, since the old one only drains
 	if old.hasEnded() {
@@ -122,7 +122,7 @@ func TestARestartDuringALongDrainKeepsServingHooks(t *testing.T) {
 	if code := old.exit(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	next.awaitLog("this process has it now", "listeners.hooks.bind")
+	next.awaitLog("now listening on it", "listeners.hooks.bind")
 	next.awaitReady()
 	caller.recovers(t)
 	t.Logf("%d calls were answered, %d failed", caller.good.Load(), caller.failed.Load())
@@ -190,7 +190,7 @@ func TestSIGTERMEndsAProcessThatWaitsForAnother(t *testing.T) {
 	old.awaitLog("msg=draining")
 	next := newEdge(t, config)
 	next.launch()
-	next.awaitLog("other processes have addresses", "draining=true")
+	next.awaitLog("required addresses are in use", "draining=true")
 	next.signal(syscall.SIGTERM)
 	if code := next.exit(); code != 0 {
 		t.Errorf("exit code %d", code)
@@ -210,18 +210,18 @@ func TestAnAddressOfAnotherProcessIsReportedAndTakenOverLater(t *testing.T) {
 	e := newUpgradable(t, config)
 	e.underSystemd(m, nil)
 	e.launch()
-	e.awaitLog("another process has an address", "listeners.b.bind", address, fmt.Sprintf("process %d", os.Getpid()))
+	e.awaitLog("address is in use by another process", "listeners.b.bind", address, fmt.Sprintf("process %d", os.Getpid()))
 	m.awaitMessages("READY=1\nSTATUS=2 listeners, 0 connections; waiting for addresses that another process uses: " + regexp.QuoteMeta(address))
 	e.admin = adminURL.FindStringSubmatch(e.awaitLog("admin address"))[1]
 	mustConnect(t, e.addr("a"), nil, "client")
-	if status, body, err := e.request("GET", "/readyz", ""); status != 200 || !strings.Contains(body, "ready, but another process has "+address) {
+	if status, body, err := e.request("GET", "/readyz", ""); status != 200 || !strings.Contains(body, "ready, but another process is using "+address) {
 		t.Errorf("/readyz: %d %s %v", status, body, err)
 	}
 	if e.hup() {
 		t.Error("a reload succeeded with a taken address")
 	}
 	taken.Close()
-	e.awaitLog("this process has it now", "listeners.b.bind")
+	e.awaitLog("now listening on it", "listeners.b.bind")
 	e.awaitReady()
 	mustConnect(t, address, nil, "client")
 }
@@ -278,7 +278,7 @@ func TestADrainingEdgeKeepsTheProvidersThatItAnnounces(t *testing.T) {
 	}
 	next.awaitReady()
 	caller.recovers(t)
-	if failed := caller.last.Load(); failed != nil && strings.Contains((*failed).Error(), "no provider") {
+	if failed := caller.last.Load(); failed != nil && strings.Contains((*failed).Error(), "no server") {
 		t.Errorf("a process without providers answered: %v", *failed)
 	}
 	t.Logf("%d calls were answered, %d failed", caller.good.Load(), caller.failed.Load())

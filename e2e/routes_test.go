@@ -221,7 +221,7 @@ func TestAListOfClientsInAFileIsWatchedAndABadOneIsNotUsed(t *testing.T) {
 	want("gw-1", "rest")
 
 	mustWrite(t, e.path("gateways.txt"), []byte("gw-*\nbad\x01name\n"))
-	e.awaitLog("changed list cannot be used, the one before stays in use", "listeners.mqtt.routes[0].client_id_file", "gateways.txt line 2", "remove it")
+	e.awaitLog("changed list cannot be used; the previous list stays in use", "listeners.mqtt.routes[0].client_id_file", "gateways.txt line 2", "remove it")
 	want("gate-3", "gateways")
 	want("gw-2", "rest")
 	if e.hup() {

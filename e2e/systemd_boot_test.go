@@ -195,7 +195,7 @@ func TestABootedSystemdSupervisesTheServiceAcrossUpgrades(t *testing.T) {
 	main := b.served()
 	must.Succeed(t, os.Rename(program, program+".good"))
 	writeProgram(t, program, []byte("#!/bin/sh\nexit 7\n"))
-	if out, ok := b.exec(installed+".good", "upgrade"); ok || !strings.Contains(out, "ended before it served") {
+	if out, ok := b.exec(installed+".good", "upgrade"); ok || !strings.Contains(out, "exited before it was ready") {
 		t.Errorf("an upgrade to a program that ends: %s", out)
 	}
 	must.Succeed(t, os.Rename(program+".good", program))

@@ -90,7 +90,7 @@ func TestAReloadReplacesTicketKeys(t *testing.T) {
 	const failed = `mqedge_certificate_reload_failed{kind="listener",name="mqtts"}`
 	mustWrite(t, file, []byte(ticketSecret(4)+"broken\n"))
 	e.awaitMetric(failed, 1)
-	e.awaitLog("changed TLS files cannot be used, the old ones stay in use", file, "line 2")
+	e.awaitLog("changed TLS files cannot be used; the previous files stay in use", file, "line 2")
 	if e.hup() {
 		t.Error("a reload accepted an invalid file")
 	}

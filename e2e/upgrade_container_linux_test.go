@@ -15,7 +15,7 @@ const childOfInit = `"$0" "$@" & trap 'kill -USR2 $!' USR2; trap 'kill $!' TERM;
 
 func TestAnUpgradeIsRefusedWhereItWouldEndTheContainer(t *testing.T) {
 	t.Parallel()
-	for want, init := range map[string]string{"this is process 1 of a container": "", "its parent is process 1 of a container": childOfInit} {
+	for want, init := range map[string]string{"mqedge is process 1 of a container": "", "parent is process 1 of a container": childOfInit} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			node := startFake(t, acknowledge)

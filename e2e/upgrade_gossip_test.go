@@ -55,7 +55,7 @@ upstreams:
 	members(edge, edge, agent)
 	for range 2 {
 		agent.upgrade()
-		agent.awaitLog("gossip runs")
+		agent.awaitLog("gossip started")
 		members(edge, edge, agent)
 		must.Succeed(t, d.ping())
 	}
@@ -93,7 +93,7 @@ func TestSharedDrainsSurviveAnUpgrade(t *testing.T) {
 		if a.came() != came {
 			t.Error("the drained endpoint got a client")
 		}
-		l.awaitLog("gossip runs")
+		l.awaitLog("gossip started")
 		l.awaitDrain("emqx", a.address(), "drained by hand on host-1")
 	}
 	other.awaitMetric("mqedge_gossip_members", 2)
