@@ -92,7 +92,7 @@ tests:
           - exp_labels: {severity: critical, job: mqedge, instance: edge-1, upstream: emqx, endpoint: a, source: 10.0.0.1}
             exp_annotations:
               summary: "edge-1: 99.18% of the source ports of 10.0.0.1 to a are in use"
-              description: Without a free port the endpoint cannot be connected to from that address.
+              description: When no port is left, this edge cannot open more connections from that address to the endpoint.
               runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgesourceportslow
 
   - name: nothing is broken

@@ -14,7 +14,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: "{{ $labels.instance }}: not ready for five minutes"
-            description: Load balancers send no clients here. `mqedge health` prints the reason.
+            description: Load balancers send no clients to this edge. `mqedge health` prints the reason.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgenotready
 
         - alert: MqedgeNoEndpointUp
@@ -23,7 +23,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: "{{ $labels.instance }}: no endpoint of {{ $labels.upstream }} is up"
-            description: Clients and calls of this upstream are not served by this edge.
+            description: This edge cannot serve the clients or calls of this upstream.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgenoendpointup
 
         # If all endpoints are down, only MqedgeNoEndpointUp fires.
@@ -35,7 +35,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: "{{ $labels.instance }}: {{ $labels.upstream }} has no endpoint for new clients"
-            description: None was discovered, or all that work are draining.
+            description: No endpoint was discovered, or all working endpoints are draining.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeupstreamempty
 
         - alert: MqedgeClientsNotServed
@@ -46,8 +46,8 @@ spec:
           for: 2m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $labels.listener }} finds no endpoint for {{ $value | humanize }} clients a second"
-            description: Clients that did nothing wrong are refused, since no endpoint took them or this host is at a limit.
+            summary: "{{ $labels.instance }}: {{ $labels.listener }} cannot serve {{ $value | humanize }} clients per second"
+            description: Valid clients are refused, because no endpoint accepts them or this host has reached a limit.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeclientsnotserved
 
         - alert: MqedgeManyRefused
@@ -61,7 +61,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: {{ $labels.listener }} refuses {{ $value | humanizePercentage }} of its connections"
-            description: Limits, failed TLS handshakes, or what is no MQTT.
+            description: Typical causes are configured limits, failed TLS handshakes, and clients that do not speak MQTT.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgemanyrefused
 
         - alert: MqedgeStorm
@@ -72,8 +72,8 @@ spec:
           for: 5m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: more clients come to {{ $labels.listener }} than its queues hold"
-            description: They try again, so this ends by itself when the queues are long enough for the storm.
+            summary: "{{ $labels.instance }}: clients connect to {{ $labels.listener }} faster than its limits allow"
+            description: Refused clients retry, so a reconnect storm usually ends by itself. If it does not, raise the rates or queue sizes.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgestorm
 
         - alert: MqedgeConnackFailures
@@ -85,7 +85,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: EMQX refuses {{ $value | humanizePercentage }} of the clients of {{ $labels.listener }}"
-            description: CONNACK with another code than 0.
+            description: Clients receive a CONNACK with a code other than 0. The code label of mqedge_mqtt_connacks_total shows why.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeconnackfailures
 
         # Slow networks of clients cause no alert.
@@ -95,7 +95,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: 1 % of the clients of {{ $labels.listener }} wait over {{ $value | humanizeDuration }} for {{ $labels.part }}"
-            description: The label part tells whether the edge or EMQX delays the CONNACK.
+            description: The part label shows whether the edge or EMQX delays the CONNACK.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeconnackslow
 
     - name: mqedge-endpoints
@@ -106,7 +106,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: endpoint {{ $labels.endpoint }} of {{ $labels.upstream }} is down"
-            description: It gets no connections from this edge; the others carry its share.
+            description: This edge sends no connections to the endpoint. The other endpoints take over its share.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeendpointdown
 
         - alert: MqedgeEndpointFlapping
@@ -114,7 +114,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: endpoint {{ $labels.endpoint }} of {{ $labels.upstream }} went up or down {{ $value }} times in 15 minutes"
-            description: Each time its clients may come back through the others.
+            description: Each time the endpoint fails, its clients may have to reconnect to other endpoints.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeendpointflapping
 
         - alert: MqedgeProxyProtocolMismatch
@@ -122,7 +122,7 @@ spec:
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }}: PROXY protocol is on at one side only towards {{ $labels.endpoint }}"
+            summary: "{{ $labels.instance }}: send_proxy and endpoint {{ $labels.endpoint }} disagree about the PROXY protocol"
             description: No client of this endpoint gets a CONNACK.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeproxyprotocolmismatch
 
@@ -132,7 +132,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the source ports of {{ $labels.source }} to {{ $labels.endpoint }} are in use"
-            description: Without a free port the endpoint cannot be connected to from that address.
+            description: When no port is left, this edge cannot open more connections from that address to the endpoint.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgesourceportslow
 
     - name: mqedge-hooks
@@ -142,7 +142,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: "{{ $labels.instance }}: {{ $value }} EMQX nodes run without the hooks of {{ $labels.upstream }}"
-            description: They may accept every client, unchecked, until they have loaded their hooks.
+            description: These nodes may accept every client without checks until they have loaded their hooks.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgenodewithouthooks
 
         - alert: MqedgeNoProvider
@@ -150,8 +150,8 @@ spec:
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }}: no provider of {{ $labels.upstream }} is there"
-            description: EMQX keeps its hooks, and every call is answered by on_failure.
+            summary: "{{ $labels.instance }}: no hook server of {{ $labels.upstream }} is available"
+            description: EMQX keeps its hooks, but every call is answered according to on_failure.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgenoprovider
 
         - alert: MqedgeProviderDown
@@ -159,8 +159,8 @@ spec:
           for: 5m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: provider {{ $labels.endpoint }} of {{ $labels.upstream }} gets no calls"
-            description: It is gone, hangs at OnProviderLoaded, or does not know EMQX's version of the protocol.
+            summary: "{{ $labels.instance }}: hook server {{ $labels.endpoint }} of {{ $labels.upstream }} gets no calls"
+            description: The hook server is disconnected, has not answered OnProviderLoaded, or does not support EMQX's version of the ExHook protocol.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeproviderdown
 
         - alert: MqedgeHookFallbacks
@@ -168,8 +168,8 @@ spec:
           for: 2m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $value | humanize }} {{ $labels.hook }} a second are answered by on_failure"
-            description: Clients are refused, or let in unasked, because no provider answers in time.
+            summary: "{{ $labels.instance }}: {{ $value | humanize }} {{ $labels.hook }} calls per second are answered according to on_failure"
+            description: Clients are refused or accepted without checks, because no hook server answers in time.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgehookfallbacks
 
         - alert: MqedgeHooksSlow
@@ -178,8 +178,8 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: 1 % of {{ $labels.method }} take longer than {{ $value | humanizeDuration }}"
-            description: A client of EMQX waits for each of these calls.
+            summary: "{{ $labels.instance }}: 1 % of the {{ $labels.method }} calls take longer than {{ $value | humanizeDuration }}"
+            description: An MQTT client waits for each of these calls.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgehooksslow
 
         - alert: MqedgeHooksWait
@@ -187,8 +187,8 @@ spec:
           for: 1m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $value }} hooks of {{ $labels.upstream }} wait for a provider with room"
-            description: All providers have as many calls as in_flight allows.
+            summary: "{{ $labels.instance }}: {{ $value }} calls of {{ $labels.upstream }} are waiting for a hook server"
+            description: Every hook server already has as many calls as in_flight allows.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgehookswait
 
         - alert: MqedgeEarlyAckDropped
@@ -197,7 +197,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: {{ $labels.hook }} notifications are lost"
-            description: EMQX was answered early, and no provider got them. They are too slow, or were away for too long.
+            description: The notifications were acknowledged to EMQX but never delivered. The hook servers are too slow, or were unavailable for too long.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeearlyackdropped
 
         - alert: MqedgeHookDrift
@@ -205,8 +205,8 @@ spec:
           for: 1h
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $value }} EMQX nodes know of other hooks than the providers of {{ $labels.upstream }}"
-            description: EMQX asks for the hooks only when it begins, so it does not call the new ones.
+            summary: "{{ $labels.instance }}: the hooks of {{ $value }} EMQX nodes differ from those that the hook servers of {{ $labels.upstream }} register"
+            description: EMQX asks for the list of hooks only when it loads the exhook, so it does not call hooks that were added later.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgehookdrift
 
     - name: mqedge-discovery
@@ -216,8 +216,8 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $value }} members of gossip are left, fewer than an hour ago"
-            description: Hosts that died, or were taken away. What they announced stays in use while it works.
+            summary: "{{ $labels.instance }}: the number of gossip members has dropped to {{ $value }} within the last hour"
+            description: Hosts have failed or were removed. The endpoints of unreachable members stay in use while they work.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgegossipmemberslost
 
         - alert: MqedgeGossipSplit
@@ -225,8 +225,8 @@ spec:
           for: 15m
           labels: {severity: warning}
           annotations:
-            summary: "the edges of {{ $labels.job }} do not see the same members of gossip"
-            description: The network between them is cut, or a port of gossip is blocked in one direction.
+            summary: "the edges of {{ $labels.job }} see different numbers of gossip members"
+            description: The network between the edges is partitioned, or the gossip port is blocked in one direction.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgegossipsplit
 
         - alert: MqedgeEndpointsSuspected
@@ -234,8 +234,8 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $value }} endpoints of {{ $labels.service }} are announced by nobody alive"
-            description: They are in use for as long as they work.
+            summary: "{{ $labels.instance }}: {{ $value }} endpoints of {{ $labels.service }} are not announced by any live member"
+            description: The endpoints stay in use while they work. Their agents may have died.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeendpointssuspected
 
         - alert: MqedgeGossipRefused
@@ -243,8 +243,8 @@ spec:
           for: 10m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: gossip is refused, {{ $labels.reason }}"
-            description: Another key, another cluster, an address outside of gossip.allow.
+            summary: "{{ $labels.instance }}: gossip from other hosts is refused with the reason {{ $labels.reason }}"
+            description: Another host may use a different key, belong to another cluster, or have an address outside gossip.allow.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgegossiprefused
 
     - name: mqedge-configuration
@@ -255,15 +255,15 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: {{ $labels.certificate }} expires in {{ $value | humanizeDuration }}"
-            description: A renewed file would have been noticed within seconds, so the renewal did not happen.
+            description: mqedge loads renewed files within seconds, so the certificate in this file has not been renewed.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgecertificateexpires
 
         - alert: MqedgeCertificateExpiresSoon
           expr: mqedge_certificate_expiry_seconds < 2 * 86400
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $labels.certificate }} expires in {{ $value | humanizeDuration }}, or has"
-            description: With an expired certificate no device connects.
+            summary: "{{ $labels.instance }}: {{ $labels.certificate }} has expired or expires within two days (time left {{ $value | humanizeDuration }})"
+            description: Devices that verify the certificate cannot connect once it has expired.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgecertificateexpiressoon
 
         - alert: MqedgeCertificateReloadFailed
@@ -272,7 +272,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: the changed TLS files of {{ $labels.kind }} {{ $labels.name }} cannot be used"
-            description: The old ones are in use, until they expire.
+            description: The previous files stay in use. The log shows the error.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgecertificatereloadfailed
 
         - alert: MqedgeCertificateNotObtained
@@ -281,7 +281,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: the automatic certificate {{ $labels.certificate }} cannot be obtained"
-            description: It is missing, or is not renewed. `mqedge status` shows the reason.
+            description: The certificate is missing, or could not be renewed. `mqedge status` shows the reason.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgecertificatenotobtained
 
         - alert: MqedgeReloadFailed
@@ -289,7 +289,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: a reload failed"
-            description: The file on disk is not what is running, and the next start will fail.
+            description: The running configuration differs from the file on disk, and a restart would probably fail.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgereloadfailed
 
         - alert: MqedgeUpgradeFailed
@@ -316,8 +316,8 @@ spec:
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }}: no clients are accepted, for want of memory"
-            description: Those that are connected stay. New ones wait, or go to other edges.
+            summary: "{{ $labels.instance }}: no new clients are accepted, because memory is short"
+            description: Connected clients are not affected. New clients wait, or go to other edges.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgememoryshort
 
         - alert: MqedgeMemoryLow
@@ -325,8 +325,8 @@ spec:
           for: 15m
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the memory is in use"
-            description: At 90 % no more clients are accepted.
+            summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the memory limit is in use"
+            description: At 90 % of the limit, no new clients are accepted.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgememorylow
 
         - alert: MqedgeOpenFilesLow
@@ -334,8 +334,8 @@ spec:
           for: 5m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the open files are in use"
-            description: Each connection takes two.
+            summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the limit of open files is in use"
+            description: Each connection needs two open files. Raise the limit.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeopenfileslow
 
         - alert: MqedgeCannotAccept
@@ -343,16 +343,16 @@ spec:
           for: 1m
           labels: {severity: critical}
           annotations:
-            summary: "{{ $labels.instance }}: {{ $labels.listener }} cannot accept, for want of open files"
-            description: Clients wait in the kernel's queue.
+            summary: "{{ $labels.instance }}: {{ $labels.listener }} cannot accept connections"
+            description: The limit of open files has probably been reached. Clients wait in the kernel's queue.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgecannotaccept
 
         - alert: MqedgeRelayStalled
           expr: increase(mqedge_relay_stalls_total[15m]) > 0
           labels: {severity: warning}
           annotations:
-            summary: "{{ $labels.instance }}: an event loop was at one turn for over a second"
-            description: Its connections stood still meanwhile.
+            summary: "{{ $labels.instance }}: an event loop was blocked for more than a second"
+            description: The connections of that loop relayed no data during that time.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgerelaystalled
 
         - alert: MqedgeLogLost
@@ -362,7 +362,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "{{ $labels.instance }}: log lines are lost"
-            description: The disk or the reader of the pipe is too slow.
+            description: The disk, the syslog server or the program that reads the log is too slow.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeloglost
 
         # An upgrade starts a process too. A start without an upgrade resets the number of upgrades.
@@ -383,6 +383,6 @@ spec:
           for: 5m
           labels: {severity: critical}
           annotations:
-            summary: "Prometheus sees no mqedge at all"
-            description: All edges are gone, or their admin addresses cannot be scraped.
+            summary: "Prometheus has no metrics from any mqedge"
+            description: All edges are down, or their admin addresses cannot be scraped.
             runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeabsent
