@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -17,7 +18,7 @@ func (c *conn) countDeclined() (status int) {
 	l, d := c.listener, declined{level: c.connect.level, code: byte(c.connackCode)}
 	text := reason.UpstreamDeclined + ": " + c.lease.Addr() + ": " + d.Error()
 	l.lastRefusal.Store(&text)
-	l.declined.add(d.name())
+	l.countCode(&d)
 	if mqtt.Retryable(d.level, d.code) {
 		l.refused.add(reason.UpstreamDeclined)
 		return http.StatusBadGateway
@@ -25,6 +26,9 @@ func (c *conn) countDeclined() (status int) {
 	l.closed.add(reason.UpstreamDeclined)
 	return http.StatusForbidden
 }
+
+// countCode counts a refusal by the name of its code. That is in lower case, because MQTT 3.1.1 and MQTT 5 capitalise the same names differently.
+func (l *Listener) countCode(d *declined) { l.declined.add(strings.ToLower(d.name())) }
 
 // name returns the name of the CONNACK's code.
 func (d *declined) name() string { return refused.ConnackName(d.level, d.code) }

@@ -28,7 +28,7 @@ func TestEveryRefusingConnackIsReportedAlikeEverywhere(t *testing.T) {
 					}
 					r.wantRefused(t, "upstream_declined", status)
 					name := mqtt.CodeName(level, code)
-					if s := r.Stats(); s.Declined[name] != 1 || !strings.HasSuffix(s.LastRefusal, name) {
+					if s := r.Stats(); s.Declined[strings.ToLower(name)] != 1 || !strings.HasSuffix(s.LastRefusal, name) {
 						t.Errorf("the counters do not name %q: %+v", name, s)
 					}
 					if all := r.Refused(refused.Filter{}); len(all) != 1 || all[0].Reason != "upstream_declined" || !strings.Contains(all[0].Error, name) {

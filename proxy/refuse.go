@@ -69,7 +69,7 @@ func (c *conn) refuse(err error) {
 		l.lastRefusal.Store(&text)
 	}
 	if d, ok := errors.AsType[*declined](r.err); ok {
-		l.declined.add(d.name())
+		l.countCode(d)
 	}
 	l.log.Debug("refused", "client", c.from(), "peer", c.peer(), "reason", r.reason, "error", r.err)
 	c.finish(accesslog.Record{

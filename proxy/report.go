@@ -44,7 +44,7 @@ type Stats struct {
 	Protocols    map[string]int    `json:"protocols"`        // the same by protocol
 	Routes       []RouteStats      `json:"routes,omitempty"` // in the order of the file, the listener's own upstream last; nil without routes
 
-	// Declined splits the refusals with the reason upstream_declined by the name of the code in the endpoint's CONNACK.
+	// Declined splits the refusals with the reason upstream_declined by the lower-case name of the code in the endpoint's CONNACK.
 	Declined map[string]uint64 `json:"declined,omitempty"`
 	// RefusedRequests counts, by reason, the HTTP requests that were not served and the gRPC calls that the listener refused.
 	RefusedRequests map[string]uint64 `json:"refused_requests,omitempty"`

@@ -237,7 +237,7 @@ func TestStatusDoesNotShortenTheNameOfAnEndpoint(t *testing.T) {
 
 func TestTheStatusShowsProblemsAndEveryKindOfRefusal(t *testing.T) {
 	s := admin.Status{Problems: []string{"the access log cannot be written"}, Listeners: []admin.Listener{{Name: "front", Stats: proxy.Stats{
-		Refused: map[string]uint64{"upstream_declined": 20}, Declined: map[string]uint64{"Not authorized": 20},
+		Refused: map[string]uint64{"upstream_declined": 20}, Declined: map[string]uint64{"not authorized": 20},
 		RefusedRequests: map[string]uint64{"no_route": 3}, Requests: map[string]uint64{"5xx": 4}, ClosedEarly: 5,
 	}}}}
 	var got strings.Builder
@@ -245,7 +245,7 @@ func TestTheStatusShowsProblemsAndEveryKindOfRefusal(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"PROBLEM: the access log cannot be written", "refused: upstream_declined 20", "Not authorized 20", "requests refused: no_route 3",
+		"PROBLEM: the access log cannot be written", "refused: upstream_declined 20", "not authorized 20", "requests refused: no_route 3",
 		"5xx status: 4", "closed early by the endpoint: 5",
 	} {
 		if !strings.Contains(got.String(), want) {
