@@ -39,14 +39,14 @@ func TestTheTableShowsEndpointsHookServersDevicesAndMessages(t *testing.T) {
   broker 1    127.0.0.11:40211   ● up   gossip           24        31         0
   broker 2    127.0.0.12:46855   ○ out  gossip            0        19         3
               connect failed: connection refused
-              HOOK SERVER        STATE        CALLS  A SECOND   DEVICES
+              HOOK SERVER        STATE        CALLS   CALLS/S   DEVICES
   hooks 1     127.0.0.21:41413   ● up         1,209       147        48
   hooks 2     127.0.0.22:45955   ○ out          575         0         0
               not connected: connection refused
   hook calls  1,784 answered, 2 lost; p50 0.5ms, p99 12ms, broker → edge → hook server and back
   gossip      edge at 127.0.0.1:35001; agent, silent
   devices     2 of 3 connected: TLS 1.3 1, 1.2 1; MQTT 5 1, 3.1.1 1
-  messages    192 a second, 12,345 delivered, 1 lost
+  messages    192 per second, 12,345 delivered, 1 lost
   latency     p50 0.3ms, p99 12ms, device → edge → broker → edge → device
   PROXY       brokers see 127.0.1.1:35549, 127.0.1.3:58343
   edge's log  level=WARN msg="endpoint is out of use"`
