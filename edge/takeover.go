@@ -126,5 +126,5 @@ func (t *takeover) complete(f move.Final) {
 	}
 	e.components.Arrived(latest)
 	report := e.upgrades.Arrive(time.Now(), f.Moved, f.Took, f.Staying)
-	e.log.Info("upgraded", "connections", f.Moved, "took", f.Took.String(), "draining", report.Draining, "could_not_move", report.Explanation())
+	e.log.Info("upgraded", "connections", f.Moved, "took", f.Took.Round(time.Millisecond).String(), "draining", report.Draining, "could_not_move", report.Explanation())
 }

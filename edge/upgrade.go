@@ -187,7 +187,7 @@ func (u *upgrader) moveConnections() (err error) {
 	if err = u.sender.Complete(final); err != nil {
 		return err
 	}
-	e.log.Info("connections moved to the new process", "connections", final.Moved, "took", final.Took.String(), "staying", final.Staying)
+	e.log.Info("connections moved to the new process", "connections", final.Moved, "took", final.Took.Round(time.Millisecond).String(), "staying", final.Staying)
 	return nil
 }
 
