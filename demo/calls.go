@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/demo/hooks"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // calls counts the hook calls of all brokers.
@@ -94,7 +95,7 @@ func (c *calls) pending() int {
 
 // String describes the account.
 func (a account) String() string {
-	text := fmt.Sprintf("%s calls, %d lost, the slowest took %s", count(a.answered+a.lost), a.lost, brief(a.slowest))
+	text := fmt.Sprintf("%s calls, %d lost, the slowest took %s", numtext.Grouped(a.answered+a.lost), a.lost, brief(a.slowest))
 	if a.inPlace > 0 {
 		text += fmt.Sprintf(", %d answered by the edge in place of a hook server", a.inPlace)
 	}

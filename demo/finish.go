@@ -6,6 +6,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // finish counts the messages and the hook calls, and drains the edge. After Ctrl-C it does so too, but faster.
@@ -33,7 +35,7 @@ func (d *demo) countMessages(limit time.Duration) {
 	}
 	d.promises.messages.record(t.lost == 0,
 		"%s published, %s acknowledged, %s delivered, %d interrupted by the end of a connection, %d lost; recent latency p50 %s, p99 %s",
-		count(t.published), count(t.acknowledged), count(t.delivered), t.cutOff, t.lost, brief(p50), brief(p99))
+		numtext.Grouped(t.published), numtext.Grouped(t.acknowledged), numtext.Grouped(t.delivered), t.cutOff, t.lost, brief(p50), brief(p99))
 }
 
 func (d *demo) drain() {

@@ -108,17 +108,12 @@ func TestTextIsBrokenBetweenWordsAndIndented(t *testing.T) {
 	}
 }
 
-func TestNumbersAreReadable(t *testing.T) {
+func TestDurationsAreReadable(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		340 * time.Microsecond: "0.3ms", 9*time.Millisecond + 940*time.Microsecond: "9.9ms", 12 * time.Millisecond: "12ms", 1520 * time.Millisecond: "1.5s",
 	} {
 		if got := brief(d); got != want {
 			t.Errorf("%v: %s, want %s", d, got, want)
-		}
-	}
-	for n, want := range map[int]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567"} {
-		if got := count(n); got != want {
-			t.Errorf("%d: %s, want %s", n, got, want)
 		}
 	}
 }

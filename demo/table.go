@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // view is the content of the table.
@@ -56,7 +57,7 @@ func (v view) lines() []string {
 	}
 	lines = append(lines,
 		fmt.Sprintf("  devices     %d of %d connected: %s", connected(v.devices), len(v.devices), kinds(v.devices)),
-		fmt.Sprintf("  messages    %.0f per second, %s delivered, %s lost", v.perSecond, count(v.messages.delivered), count(v.messages.lost)),
+		fmt.Sprintf("  messages    %.0f per second, %s delivered, %s lost", v.perSecond, numtext.Grouped(v.messages.delivered), numtext.Grouped(v.messages.lost)),
 		fmt.Sprintf("  latency     p50 %s, p99 %s, device → edge → broker → edge → device", brief(v.p50), brief(v.p99)),
 	)
 	if len(v.seen) > 0 {
@@ -75,13 +76,13 @@ func (v view) hooks() []string {
 	lines := []string{"              HOOK SERVER        STATE        CALLS   CALLS/S   DEVICES"}
 	for i, h := range v.hookLoad {
 		e := v.providers[i]
-		lines = append(lines, fmt.Sprintf("  hooks %d     %-17s  %s  %11s  %8.0f  %8d", i+1, e.Address, condition(e), count(h.calls), h.perSecond, h.clients))
+		lines = append(lines, fmt.Sprintf("  hooks %d     %-17s  %s  %11s  %8.0f  %8d", i+1, e.Address, condition(e), numtext.Grouped(h.calls), h.perSecond, h.clients))
 		if e.Reason != "" {
 			lines = append(lines, "              "+e.Reason)
 		}
 	}
 	return append(lines, fmt.Sprintf("  hook calls  %s answered, %s lost; p50 %s, p99 %s, broker → edge → hook server and back",
-		count(v.calls.answered), count(v.calls.lost), brief(v.callP50), brief(v.callP99)))
+		numtext.Grouped(v.calls.answered), numtext.Grouped(v.calls.lost), brief(v.callP50), brief(v.callP99)))
 }
 
 // hosts lists the members of gossip.

@@ -6,7 +6,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/wordwrap"
 )
 
@@ -28,5 +27,3 @@ func brief(d time.Duration) string {
 	}
 	return fmt.Sprintf("%.1fms", float64(d.Microseconds())/1000)
 }
-
-func count(n int) string { return numtext.Grouped(n) }

@@ -91,13 +91,13 @@ func count(list admin.ConnectionList) string {
 	shown := len(list.Connections)
 	switch {
 	case shown < list.Total:
-		return fmt.Sprintf("showing %s of %s connections", grouped(shown), grouped(list.Total))
+		return fmt.Sprintf("showing %s of %s connections", numtext.Grouped(shown), numtext.Grouped(list.Total))
 	case shown == 1:
 		return "1 connection"
 	case shown == 0:
 		return "no connections"
 	}
-	return grouped(shown) + " connections"
+	return numtext.Grouped(shown) + " connections"
 }
 
 // keepalive is in seconds.
@@ -151,5 +151,3 @@ func size(n uint64) string {
 	}
 	return strconv.FormatUint(n, 10) + units[i:i+1] + "iB"
 }
-
-func grouped(n int) string { return numtext.Grouped(n) }

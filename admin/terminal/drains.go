@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // WaitingFor says what keeps a drain from being finished.
@@ -104,7 +105,7 @@ func withSessions(n int) string {
 	if n == 1 {
 		return "1 client with a persistent session is"
 	}
-	return grouped(n) + " clients with persistent sessions are"
+	return numtext.Grouped(n) + " clients with persistent sessions are"
 }
 
 func paused(why string) string {
@@ -122,9 +123,9 @@ func (p *page) drains(d admin.Drains) {
 		if m.Listener != "" {
 			from = "listener " + m.Listener
 		}
-		r := row{cells: []string{cmp.Or(from, "-"), m.Reason, grouped(m.Left), grouped(m.Moved), timeLeft(m)}}
+		r := row{cells: []string{cmp.Or(from, "-"), m.Reason, numtext.Grouped(m.Left), numtext.Grouped(m.Moved), timeLeft(m)}}
 		if m.Live > 0 {
-			r.note = grouped(m.Live) + " moved live"
+			r.note = numtext.Grouped(m.Live) + " moved live"
 		}
 		if m.Paused != "" {
 			r.note, r.style = paused(m.Paused), styleWarn

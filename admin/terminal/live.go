@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/takeover"
 )
@@ -21,7 +22,7 @@ func DryRun(f maintenance.Forecast, keep bool) string {
 	case keep:
 		lines[0] = clients(f.Live+f.Reconnect) + " will stay connected"
 	case gain > 0:
-		lines = append(lines, fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", grouped(gain)))
+		lines = append(lines, fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", numtext.Grouped(gain)))
 	}
 	if len(f.Edges) > 1 && Unasked(f) == "" {
 		lines = append(lines, fmt.Sprintf("these are the clients of %d edges", len(f.Edges)))
@@ -43,7 +44,7 @@ func Unasked(f maintenance.Forecast) string {
 
 // howClientsLeave describes both kinds of clients, each with its verb.
 func howClientsLeave(c maintenance.Clients, live, reconnect string) string {
-	text := fmt.Sprintf("%s %s; %s %s", clients(c.Live), live, grouped(c.Reconnect), reconnect)
+	text := fmt.Sprintf("%s %s; %s %s", clients(c.Live), live, numtext.Grouped(c.Reconnect), reconnect)
 	if c.Reconnect > 0 {
 		text += " (" + byReason(c.Reasons, obstacleText) + ")"
 	}
@@ -54,7 +55,7 @@ func howClientsLeave(c maintenance.Clients, live, reconnect string) string {
 func byReason(counts map[string]int, text func(string) string) string {
 	reasons := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], strings.Compare(a, b)) })
 	for i, why := range reasons {
-		reasons[i] = grouped(counts[why]) + " " + text(why)
+		reasons[i] = numtext.Grouped(counts[why]) + " " + text(why)
 	}
 	return strings.Join(reasons, ", ")
 }
@@ -88,7 +89,7 @@ func liveRows(all []maintenance.LiveMoves) []row {
 			fallbacks += n
 		}
 		r := row{
-			cells: []string{l.Upstream, grouped(l.Moved), grouped(fallbacks), pause(l.PauseP50), pause(l.PauseP99), pause(l.PauseMax)},
+			cells: []string{l.Upstream, numtext.Grouped(l.Moved), numtext.Grouped(fallbacks), pause(l.PauseP50), pause(l.PauseP99), pause(l.PauseMax)},
 			note:  byReason(l.Fallbacks, func(why string) string { return why }),
 		}
 		if l.Suspended {

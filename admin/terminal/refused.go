@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -65,14 +66,14 @@ func refusedWithoutID(list admin.RefusedList) string {
 	case *n == 1:
 		return "1 refusal without a client id may belong to this client. " + advice
 	default:
-		return grouped(*n) + " refusals without a client id may belong to this client. " + advice
+		return numtext.Grouped(*n) + " refusals without a client id may belong to this client. " + advice
 	}
 }
 
 func countRefused(query admin.RefusedQuery, list admin.RefusedList) string {
 	switch shown := len(list.Refused); {
 	case shown < list.Total:
-		return fmt.Sprintf("showing the latest %s of %s clients that were not served", grouped(shown), grouped(list.Total))
+		return fmt.Sprintf("showing the latest %s of %s clients that were not served", numtext.Grouped(shown), numtext.Grouped(list.Total))
 	case shown == 1:
 		return "1 client was not served"
 	case shown == 0 && query != admin.RefusedQuery{Limit: query.Limit}:
@@ -80,6 +81,6 @@ func countRefused(query admin.RefusedQuery, list admin.RefusedList) string {
 	case shown == 0:
 		return "no clients were refused"
 	default:
-		return grouped(shown) + " clients were not served"
+		return numtext.Grouped(shown) + " clients were not served"
 	}
 }

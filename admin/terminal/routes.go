@@ -54,7 +54,7 @@ func clients(n int) string {
 	if n == 1 {
 		return "1 client"
 	}
-	return grouped(n) + " clients"
+	return numtext.Grouped(n) + " clients"
 }
 
 func moving(n int) string {
@@ -107,7 +107,7 @@ func migration(l admin.Listener, moves []maintenance.Move) string {
 		return ""
 	}
 	m := l.Shares.Move
-	text := fmt.Sprintf("%s of %s have moved to their new upstream, %s left to move", grouped(m.Moved), clients(m.Clients), grouped(m.Clients-m.Moved))
+	text := fmt.Sprintf("%s of %s have moved to their new upstream, %s left to move", numtext.Grouped(m.Moved), clients(m.Clients), numtext.Grouped(m.Clients-m.Moved))
 	switch {
 	case m.Paused != "":
 		return sentence(text, paused(m.Paused))

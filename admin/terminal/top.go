@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // historySamples is how many samples are kept; the server keeps as many.
@@ -285,7 +286,7 @@ func perSecond(v float64) string {
 	case v < 10:
 		return fmt.Sprintf("%.1f", v)
 	}
-	return grouped(int(math.Round(v)))
+	return numtext.Grouped(int(math.Round(v)))
 }
 
 func duration(v float64) string {

@@ -151,10 +151,10 @@ func (t *top) plots(l look) []string {
 	active = merge([]journal.Series{active, hooks}, subtract)
 	open := "-"
 	if n := latest(active); n == n {
-		open = grouped(int(n))
+		open = numtext.Grouped(int(n))
 	}
 	if n := latest(hooks); n > 0 {
-		open = fmt.Sprintf("clients %s  hooks %s", open, grouped(int(n)))
+		open = fmt.Sprintf("clients %s  hooks %s", open, numtext.Grouped(int(n)))
 	}
 	all := []figure{
 		{"connections", active, open},
@@ -254,7 +254,7 @@ func (p *page) topListeners(t *top) {
 		requests, _ := tally(l.RefusedRequests)
 		rows = append(rows, row{
 			cells: []string{
-				l.Name, protocol, grouped(l.Active), perSecond(latest(h.Accepted)), strconv.FormatUint(refused+requests, 10),
+				l.Name, protocol, numtext.Grouped(l.Active), perSecond(latest(h.Accepted)), strconv.FormatUint(refused+requests, 10),
 				perSecond(latest(h.MessagesIn)), perSecond(latest(h.MessagesOut)), volume(latest(h.BytesIn)), volume(latest(h.BytesOut)),
 			},
 			note: waiting(l.Waiting),
@@ -275,7 +275,7 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 			continue
 		}
 		rows = append(rows, row{
-			cells: []string{e.Label(), word, grouped(int(load(e))), perSecond(t.rate(endpointKey(u, e))), strconv.FormatUint(failures(e), 10), duration(answerTime(e))},
+			cells: []string{e.Label(), word, numtext.Grouped(int(load(e))), perSecond(t.rate(endpointKey(u, e))), strconv.FormatUint(failures(e), 10), duration(answerTime(e))},
 			note:  sentence(downFor(e, t.status.Time), e.Reason),
 			style: map[string]string{"down": styleBad, "ejected": styleWarn, "draining": styleDrain, "absent": styleDrain}[word],
 		})

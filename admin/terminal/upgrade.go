@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 const (
@@ -79,7 +80,7 @@ func upgradeText(r *upgrade.Report, now time.Time) string {
 	case upgrade.Starting:
 		return "upgrading: the new process is starting"
 	case upgrade.Moving:
-		return fmt.Sprintf("moving connections: %s of %s", grouped(r.Moved), grouped(r.Connections))
+		return fmt.Sprintf("moving connections: %s of %s", numtext.Grouped(r.Moved), numtext.Grouped(r.Connections))
 	case upgrade.Failed:
 		return fmt.Sprintf("upgrade failed %s ago: %s", age(now.Sub(r.At)), r.Error)
 	}
@@ -96,7 +97,7 @@ func moved(r *upgrade.Report) string {
 		if text == "" {
 			return fmt.Sprintf(": %s draining", connections(r.Draining))
 		}
-		text += fmt.Sprintf(", %s draining", grouped(r.Draining))
+		text += fmt.Sprintf(", %s draining", numtext.Grouped(r.Draining))
 	}
 	return text
 }
@@ -105,5 +106,5 @@ func connections(n int) string {
 	if n == 1 {
 		return "1 connection"
 	}
-	return grouped(n) + " connections"
+	return numtext.Grouped(n) + " connections"
 }

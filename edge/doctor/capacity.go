@@ -1,6 +1,10 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/mqedge/mqedge/internal/numtext"
+)
 
 // Memory of an idle connection in bytes: that of mqedge, and that of the kernel for two sockets. See docs/limits.md.
 const (
@@ -32,9 +36,9 @@ func memory(s subject) []Finding {
 		want := (uint64(s.needs.maxConnections)*each+baseMemory)/acceptPercent*100>>20 + 1
 		f := Finding{
 			Severity: Warning,
-			What:     fmt.Sprintf("%s of memory is not enough for %s connections", mebibytes(limit), grouped(s.needs.maxConnections)),
+			What:     fmt.Sprintf("%s of memory is not enough for %s connections", mebibytes(limit), numtext.Grouped(s.needs.maxConnections)),
 			Why: fmt.Sprintf("This is %s. An idle connection takes about %d KiB, including the kernel's sockets, and mqedge stops accepting connections at %d %% of the limit. That allows about %s connections.",
-				of, each>>10, acceptPercent, grouped(room)),
+				of, each>>10, acceptPercent, numtext.Grouped(room)),
 		}
 		if limit == m.Limit {
 			f.Commands = append(dropIn("memory", fmt.Sprintf("MemoryMax=%dM", want)), fmt.Sprintf("docker run --memory %dm …", want))
@@ -44,7 +48,7 @@ func memory(s subject) []Finding {
 		return []Finding{f}
 	case s.needs.maxConnections == 0 && limit == m.Limit:
 		return []Finding{{
-			Severity: Note, What: fmt.Sprintf("%s of memory is enough for about %s connections", mebibytes(limit), grouped(room)),
+			Severity: Note, What: fmt.Sprintf("%s of memory is enough for about %s connections", mebibytes(limit), numtext.Grouped(room)),
 			Why: fmt.Sprintf("This is %s.", of),
 		}}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
@@ -38,7 +39,7 @@ func endpoints(s subject) []Finding {
 		}
 		if failed != nil {
 			f := Finding{
-				Severity: Warning, What: fmt.Sprintf("upstream %s: %d of %s cannot be used", u.name, len(failed), plural(len(u.endpoints), "endpoint")),
+				Severity: Warning, What: fmt.Sprintf("upstream %s: %d of %s cannot be used", u.name, len(failed), numtext.Count(len(u.endpoints), "endpoint")),
 				Why: "mqedge uses the other endpoints, and retries these.", Details: failed,
 			}
 			if len(failed) == len(u.endpoints) {
@@ -53,7 +54,7 @@ func endpoints(s subject) []Finding {
 		}
 		if drain != nil {
 			out = append(out, Finding{
-				Severity: Note, What: fmt.Sprintf("upstream %s: %d of %s reported that no new clients should be sent", u.name, len(drain), plural(len(u.endpoints), "endpoint")), Details: drain,
+				Severity: Note, What: fmt.Sprintf("upstream %s: %d of %s reported that no new clients should be sent", u.name, len(drain), numtext.Count(len(u.endpoints), "endpoint")), Details: drain,
 			})
 		}
 	}

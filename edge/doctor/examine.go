@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // subject is the input of a check.
@@ -76,8 +75,6 @@ func orEmpty[T any](list []T) []T {
 	return list
 }
 
-func grouped[N int | uint64](n N) string { return numtext.Grouped(n) }
-
 // mebibytes writes a number of bytes in MiB or GiB.
 func mebibytes(n uint64) string {
 	if n >= 10<<30 {
@@ -85,8 +82,6 @@ func mebibytes(n uint64) string {
 	}
 	return fmt.Sprintf("%d MiB", n>>20)
 }
-
-func plural(n int, word string) string { return numtext.Count(n, word) }
 
 // dropIn returns commands that add a line to the [Service] section of mqedge's unit.
 func dropIn(name, line string) []string {

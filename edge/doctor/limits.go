@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/bits"
 	"strconv"
+
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 const (
@@ -26,17 +28,17 @@ func openFiles(s subject) []Finding {
 	}
 	room := (hard - min(hard, filesSpare)) / filesEach
 	needed := uint64(fewFiles)
-	why := fmt.Sprintf("Each connection needs two open files, so the limit allows %s connections.", grouped(room))
+	why := fmt.Sprintf("Each connection needs two open files, so the limit allows %s connections.", numtext.Grouped(room))
 	if s.needs.maxConnections > 0 {
 		needed = uint64(s.needs.maxConnections)*filesEach + filesSpare
-		why = fmt.Sprintf("The configuration allows %s connections, and each needs two open files. When none are left, clients wait in the kernel's queue.", grouped(s.needs.maxConnections))
+		why = fmt.Sprintf("The configuration allows %s connections, and each needs two open files. When none are left, clients wait in the kernel's queue.", numtext.Grouped(s.needs.maxConnections))
 	}
 	var out []Finding
 	want := max(goodFiles, uint64(1)<<bits.Len64(needed-1))
 	switch {
 	case hard < needed:
 		f := Finding{
-			Severity: Warning, What: fmt.Sprintf("only %s open files are allowed (%s), but %s are needed", grouped(hard), whose, grouped(needed)),
+			Severity: Warning, What: fmt.Sprintf("only %s open files are allowed (%s), but %s are needed", numtext.Grouped(hard), whose, numtext.Grouped(needed)),
 			Why:      why + " A service gets its limit from its systemd unit or container, not from this shell.",
 			Commands: append(dropIn("files", fmt.Sprintf("LimitNOFILE=%d", want)), fmt.Sprintf("docker run --ulimit nofile=%d:%[1]d …", want)),
 		}
@@ -46,12 +48,12 @@ func openFiles(s subject) []Finding {
 		out = append(out, f)
 	case s.config != nil && s.needs.maxConnections == 0 && hard < goodFiles:
 		out = append(out, Finding{
-			Severity: Note, What: fmt.Sprintf("%s open files (%s) are enough for %s connections", grouped(hard), whose, grouped(room)),
+			Severity: Note, What: fmt.Sprintf("%s open files (%s) are enough for %s connections", numtext.Grouped(hard), whose, numtext.Grouped(room)),
 		})
 	}
 	if most, ok := s.host.number("fs.file-max"); ok && most > 0 && uint64(most) < needed {
 		out = append(out, Finding{
-			Severity: Warning, What: fmt.Sprintf("the whole host can open only %s files (fs.file-max)", grouped(most)), Why: why,
+			Severity: Warning, What: fmt.Sprintf("the whole host can open only %s files (fs.file-max)", numtext.Grouped(most)), Why: why,
 			Sysctls: []Setting{{"fs.file-max", strconv.FormatUint(2*want, 10)}},
 		})
 	}
@@ -73,7 +75,7 @@ func queues(s subject) []Finding {
 	var out []Finding
 	if n, ok := s.host.number("net.core.somaxconn"); ok && n < want {
 		f := Finding{
-			Severity: Warning, What: fmt.Sprintf("the accept queue holds only %s connections (net.core.somaxconn)", grouped(n)),
+			Severity: Warning, What: fmt.Sprintf("the accept queue holds only %s connections (net.core.somaxconn)", numtext.Grouped(n)),
 			Why:     "When many clients reconnect at once, those that find the queue full retry after a second, which prolongs the reconnect storm. Restart mqedge after the change.",
 			Sysctls: []Setting{{"net.core.somaxconn", strconv.Itoa(want)}},
 		}
@@ -89,7 +91,7 @@ func queues(s subject) []Finding {
 			Sysctls: []Setting{{"net.ipv4.tcp_syncookies", "1"}},
 		}
 		if n, ok := s.host.number("net.ipv4.tcp_max_syn_backlog"); ok && n < want {
-			f.Why += fmt.Sprintf(" Half-open connections are then limited by net.ipv4.tcp_max_syn_backlog, which is %s.", grouped(n))
+			f.Why += fmt.Sprintf(" Half-open connections are then limited by net.ipv4.tcp_max_syn_backlog, which is %s.", numtext.Grouped(n))
 		}
 		out = append(out, f)
 	}
@@ -109,12 +111,12 @@ func tracking(s subject) []Finding {
 	case now > most/5*4:
 		needed = max(needed, 2*now)
 		return []Finding{{
-			Severity: Warning, What: fmt.Sprintf("the connection tracking table is nearly full: %s of %s entries are in use", grouped(now), grouped(most)),
+			Severity: Warning, What: fmt.Sprintf("the connection tracking table is nearly full: %s of %s entries are in use", numtext.Grouped(now), numtext.Grouped(most)),
 			Why: why, Sysctls: []Setting{{"net.netfilter.nf_conntrack_max", strconv.Itoa(roundUp(needed))}},
 		}}
 	case most < needed:
 		return []Finding{{
-			Severity: Warning, What: fmt.Sprintf("the connection tracking table holds %s entries, but %s are needed", grouped(most), grouped(needed)),
+			Severity: Warning, What: fmt.Sprintf("the connection tracking table holds %s entries, but %s are needed", numtext.Grouped(most), numtext.Grouped(needed)),
 			Why: why, Sysctls: []Setting{{"net.netfilter.nf_conntrack_max", strconv.Itoa(roundUp(needed))}},
 		}}
 	}

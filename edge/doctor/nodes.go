@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // LearnsOfHooks reports whether an edge can know which EMQX nodes lack their hooks: from their calls, or from other members.
@@ -65,7 +66,7 @@ func splitClusters(s subject) []Finding {
 		var details []string
 		for _, host := range slices.Sorted(maps.Keys(running)) {
 			if running[host] < len(running) {
-				details = append(details, fmt.Sprintf("%s  is in a cluster of %s", host, plural(running[host], "running node")))
+				details = append(details, fmt.Sprintf("%s  is in a cluster of %s", host, numtext.Count(running[host], "running node")))
 			}
 		}
 		if details != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/kubernetes"
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // Service is what the Kubernetes API has answered about the Service of an upstream.
@@ -39,7 +40,7 @@ func services(s subject) (out []Finding) {
 		case !slices.ContainsFunc(service.Pods, func(p kubernetes.Pod) bool { return p.Serving }):
 			out = append(out, Finding{
 				Severity: Warning, What: fmt.Sprintf("upstream %s: no pod of Service %s is serving", u.name, u.config.Kubernetes.Service),
-				Why: fmt.Sprintf("The Service selects %s. Check its selector, and the readiness of the pods.", plural(len(service.Pods), "pod")),
+				Why: fmt.Sprintf("The Service selects %s. Check its selector, and the readiness of the pods.", numtext.Count(len(service.Pods), "pod")),
 			})
 		}
 	}

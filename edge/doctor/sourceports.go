@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 const (
@@ -78,7 +80,7 @@ func sourcePorts(s subject) []Finding {
 		if enough {
 			if u.maxConnections == 0 {
 				out = append(out, Finding{Severity: Note, What: fmt.Sprintf("upstream %s: the source ports allow at most %s connections, %s to each endpoint",
-					u.name, grouped(room), grouped(each))})
+					u.name, numtext.Grouped(room), numtext.Grouped(each))})
 			}
 		} else {
 			out = append(out, u.short(s.host, now, better))
@@ -99,20 +101,20 @@ func (u upstream) short(h *Host, now, better span) Finding {
 	f := Finding{
 		Severity: Warning,
 		What:     fmt.Sprintf("upstream %s can run out of source ports", u.name),
-		Why:      fmt.Sprintf("Each connection to an endpoint needs a source port, and each source address has %s of them (%s, %s). ", grouped(h.ports(now)), rangeKey, now),
+		Why:      fmt.Sprintf("Each connection to an endpoint needs a source port, and each source address has %s of them (%s, %s). ", numtext.Grouped(h.ports(now)), rangeKey, now),
 	}
 	if u.maxConnections > room {
-		f.Why += fmt.Sprintf("That is enough for %s connections, but the configuration allows %s. ", grouped(room), grouped(u.maxConnections))
+		f.Why += fmt.Sprintf("That is enough for %s connections, but the configuration allows %s. ", numtext.Grouped(room), numtext.Grouped(u.maxConnections))
 	}
 	for _, e := range u.endpoints {
 		if each := u.sources(e, h) * h.ports(now); e.maxConnections > each {
-			f.Details = append(f.Details, fmt.Sprintf("%s: %s has max_connections %s, but source ports for only %s", e.key, e.address, grouped(e.maxConnections), grouped(each)))
+			f.Details = append(f.Details, fmt.Sprintf("%s: %s has max_connections %s, but source ports for only %s", e.key, e.address, numtext.Grouped(e.maxConnections), numtext.Grouped(each)))
 		}
 	}
 	if better != now {
 		f.Sysctls = []Setting{{rangeKey, fmt.Sprintf("%d %d", better.low, better.high)}}
 		if room, enough := u.capacity(h, better); !enough {
-			f.Why += fmt.Sprintf("A wider range is enough for %s connections; for more, ", grouped(room))
+			f.Why += fmt.Sprintf("A wider range is enough for %s connections; for more, ", numtext.Grouped(room))
 		} else {
 			return f
 		}
@@ -138,7 +140,7 @@ func slowSearch(u upstream, h *Host, r span) (Finding, bool) {
 		Severity: Warning, What: fmt.Sprintf("upstream %s: with Linux %s, connecting is slow once half of the source ports are in use", u.name, h.Release),
 		Why: fmt.Sprintf("Kernels before 6.8 try all even ports before an odd one. Beyond %s connections to an endpoint, each new connection blocks an event loop for over a millisecond. "+
 			"Use a newer kernel, or provide twice as many ports as connections, for example with upstreams.%s.source_addresses.",
-			grouped(u.sources(u.endpoints[0], h)*h.ports(r)/2), u.name),
+			numtext.Grouped(u.sources(u.endpoints[0], h)*h.ports(r)/2), u.name),
 	}, true
 }
 
@@ -156,16 +158,16 @@ func waiting(u upstream, h *Host, room int) (Finding, bool) {
 		return Finding{}, false
 	}
 	kept := h.TimeWait
-	why := fmt.Sprintf("Closed connections currently occupy %s ports", grouped(kept))
+	why := fmt.Sprintf("Closed connections currently occupy %s ports", numtext.Grouped(kept))
 	if n := u.rate * timeWait; n > kept {
-		kept, why = n, fmt.Sprintf("At %s new connections per second, closed connections may occupy %s ports", grouped(u.rate), grouped(n))
+		kept, why = n, fmt.Sprintf("At %s new connections per second, closed connections may occupy %s ports", numtext.Grouped(u.rate), numtext.Grouped(n))
 	}
 	if kept <= room/2 {
 		return Finding{}, false
 	}
 	return Finding{
 		Severity: Warning, What: fmt.Sprintf("upstream %s: closed connections may use up the source ports", u.name),
-		Why:     fmt.Sprintf("A closed connection keeps its source port for a minute (TIME_WAIT). %s, out of %s. With tcp_tw_reuse, the kernel reuses such ports after a second.", why, grouped(room)),
+		Why:     fmt.Sprintf("A closed connection keeps its source port for a minute (TIME_WAIT). %s, out of %s. With tcp_tw_reuse, the kernel reuses such ports after a second.", why, numtext.Grouped(room)),
 		Sysctls: []Setting{{"net.ipv4.tcp_tw_reuse", "1"}},
 	}, true
 }

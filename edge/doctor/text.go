@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/wordwrap"
 )
 
@@ -52,10 +53,10 @@ func (r Report) Text(width int) string {
 	}
 	verdict := "clean"
 	if !r.Clean() {
-		verdict = plural(r.count(Error), "error") + ", " + plural(r.count(Warning), "warning")
+		verdict = numtext.Count(r.count(Error), "error") + ", " + numtext.Count(r.count(Warning), "warning")
 	}
 	if n := r.count(Note); n > 0 {
-		verdict += ", " + plural(n, "note")
+		verdict += ", " + numtext.Count(n, "note")
 	}
 	fmt.Fprintln(&b, wordwrap.Indented(verdict+": checked "+strings.Join(r.Checked, ", "), width, ""))
 	if r.RSASigner != "" {
