@@ -42,7 +42,7 @@ var allowed = map[string][]string{
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
-	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/emqxenv", "internal/freebind", "internal/numtext", "internal/wordwrap", "proxy/dial", "proxy/ports"},
+	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "internal/emqxenv", "internal/freebind", "internal/numtext", "internal/portset", "internal/wordwrap", "proxy/dial", "proxy/ports"},
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "internal/numtext"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused"},
 	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "internal/numtext", "internal/wordwrap", "proxy", "proxy/reconnect", "proxy/refused", "proxy/served", "proxy/takeover"},
@@ -66,7 +66,7 @@ var allowed = map[string][]string{
 	"proxy/relay":          {"proxy/budget", "proxy/relay/record"},
 	"proxy/relay/record":   {},
 	"proxy/route":          {"balancer"},
-	"proxy/ports":          {},
+	"proxy/ports":          {"internal/portset"},
 	"proxy/reason":         {},
 	"proxy/reconnect":      {},
 	"proxy/refused":        {"balancer", "certs", "internal/safetext", "proxy/accesslog", "proxy/mqtt", "proxy/reason"},
@@ -107,6 +107,7 @@ var allowed = map[string][]string{
 	"internal/freebind":     {},
 	"internal/must":         {}, // for tests
 	"internal/numtext":      {},
+	"internal/portset":      {},
 	"internal/records":      {},
 	"internal/safetext":     {},
 	"internal/testcert":     {"certs/ca", "internal/must"}, // for tests

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/docker"
 	"github.com/mqedge/mqedge/internal/emqxenv"
+	"github.com/mqedge/mqedge/internal/portset"
 )
 
 // portConflicts finds containers that need a port which another program uses. This is the usual reason for a container that keeps
@@ -164,10 +165,10 @@ func address(p docker.Port, port int) string {
 
 // free returns the next unused port, preferably one that the kernel does not use for outgoing connections.
 func (h *Host) free(p docker.Port, given map[int]bool) int {
-	local, _ := parseRange(h.Sysctls[rangeKey])
-	for _, avoid := range []span{local, {}} {
+	local, _ := portset.ParseRange(h.Sysctls[rangeKey])
+	for _, avoid := range []portset.Range{local, {}} {
 		for port := int(p.At.Port()) + 1; port <= 65535; port++ {
-			if !given[port] && !avoid.has(port) && !h.used(port) {
+			if !given[port] && !avoid.Has(port) && !h.used(port) {
 				given[port] = true
 				return port
 			}

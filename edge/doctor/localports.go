@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"slices"
+
+	"github.com/mqedge/mqedge/internal/portset"
 )
 
 // server is a port on which a program on this host listens, or will listen.
@@ -71,11 +73,11 @@ func localPorts(s subject) []Finding {
 	if !ok {
 		return nil
 	}
-	reserved := parsePorts(s.host.Sysctls[reservedKey])
+	reserved := portset.Parse(s.host.Sysctls[reservedKey])
 	var found []int
 	var details []string
 	for _, v := range servers(s) {
-		if v.port == 0 || reserved.has(v.port) || !now.has(v.port) && !better.has(v.port) {
+		if v.port == 0 || reserved.Has(v.port) || !now.Has(v.port) && !better.Has(v.port) {
 			continue
 		}
 		if v.running && slices.Contains(found, v.port) {
@@ -93,9 +95,9 @@ func localPorts(s subject) []Finding {
 		What:     "outgoing connections may take ports that servers of this host listen on",
 		Why:      fmt.Sprintf(which, now),
 		Details:  details,
-		Sysctls:  []Setting{{reservedKey, reserved.with(found...).String()}},
+		Sysctls:  []Setting{{reservedKey, reserved.With(found...).String()}},
 	}
-	if !slices.ContainsFunc(found, now.has) {
+	if !slices.ContainsFunc(found, now.Has) {
 		f.What = "with the wider range of source ports, " + f.What
 		f.Why = fmt.Sprintf(which, better)
 		f.Severity = Note

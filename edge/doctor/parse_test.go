@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/portset"
 )
 
 const header = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
@@ -45,41 +47,6 @@ func FuzzSockets(f *testing.F) {
 	})
 }
 
-func TestReservedPortsAreMergedInOrder(t *testing.T) {
-	for _, c := range []struct {
-		have string
-		add  []int
-		want string
-	}{
-		{"", []int{8884}, "8884"},
-		{"8080,9100-9110\n", []int{9111, 1883, 8081}, "1883,8080-8081,9100-9111"},
-		{"5-10,7-20,30", []int{20, 65535}, "5-20,30,65535"},
-		{"garbage,,-,70000,9-8,5", nil, "5"},
-	} {
-		if got := parsePorts(c.have).with(c.add...).String(); got != c.want {
-			t.Errorf("%q and %v: %s, want %s", c.have, c.add, got, c.want)
-		}
-	}
-}
-
-func FuzzPorts(f *testing.F) {
-	f.Add("8080,9100-9110", 9111)
-	f.Fuzz(func(t *testing.T, text string, port int) {
-		port &= 0xffff
-		s := parsePorts(text)
-		with := s.with(port)
-		if !with.has(port) {
-			t.Errorf("%s lacks %d", with, port)
-		}
-		if again := parsePorts(with.String()); again.String() != with.String() {
-			t.Errorf("%s is read as %s", with, again)
-		}
-		if all := (span{0, 65535}); with.within(all) < s.within(all) || with.within(all) > s.within(all)+1 {
-			t.Errorf("%s with %d: %s", s, port, with)
-		}
-	})
-}
-
 func FuzzWhatTheKernelWrites(f *testing.F) {
 	f.Add("32768\t60999\n")
 	f.Add("Max open files            1024                 4096                 files     \n")
@@ -87,7 +54,7 @@ func FuzzWhatTheKernelWrites(f *testing.F) {
 	f.Add("socket:[12345]")
 	f.Add("6.1.0-18-amd64")
 	f.Fuzz(func(t *testing.T, text string) {
-		if r, ok := parseRange(text); ok && (r.low < 0 || r.high > 65535 || r.size() < 1) {
+		if r, ok := portset.ParseRange(text); ok && (r.Low < 0 || r.High > 65535 || r.Size() < 1) {
 			t.Errorf("range %v", r)
 		}
 		parseOpenFiles(text)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/internal/numtext"
+	"github.com/mqedge/mqedge/internal/portset"
 )
 
 const (
@@ -15,11 +16,11 @@ const (
 )
 
 // wideRange is recommended if there are too few source ports. It leaves the ports below to servers.
-func wideRange() span { return span{10240, 65535} }
+func wideRange() portset.Range { return portset.Range{Low: 10240, High: 65535} }
 
 // ports returns how many ports the kernel can use for connections from one address to one endpoint.
-func (h *Host) ports(r span) int {
-	return max(r.size()-parsePorts(h.Sysctls[reservedKey]).within(r), 0)
+func (h *Host) ports(r portset.Range) int {
+	return r.Free(portset.Parse(h.Sysctls[reservedKey]))
 }
 
 // sources returns the number of source addresses for connections to e.
@@ -40,7 +41,7 @@ func (u upstream) sources(e endpoint, h *Host) int {
 }
 
 // capacity returns how many connections to the upstream have source ports in that range, and whether that is enough for the configuration.
-func (u upstream) capacity(h *Host, r span) (n int, enough bool) {
+func (u upstream) capacity(h *Host, r portset.Range) (n int, enough bool) {
 	enough = true
 	for _, e := range u.endpoints {
 		each := u.sources(e, h) * h.ports(r)
@@ -53,11 +54,11 @@ func (u upstream) capacity(h *Host, r span) (n int, enough bool) {
 }
 
 // rangeOf returns the current range of source ports and a sufficient one, which may be the same.
-func rangeOf(s subject) (now, better span, ok bool) {
-	now, ok = parseRange(s.host.Sysctls[rangeKey])
+func rangeOf(s subject) (now, better portset.Range, ok bool) {
+	now, ok = portset.ParseRange(s.host.Sysctls[rangeKey])
 	better = now
 	for _, u := range s.needs.upstreams {
-		if _, enough := u.capacity(s.host, now); !enough && wideRange().size() > now.size() {
+		if _, enough := u.capacity(s.host, now); !enough && wideRange().Size() > now.Size() {
 			better = wideRange()
 		}
 	}
@@ -96,7 +97,7 @@ func sourcePorts(s subject) []Finding {
 }
 
 // short is the finding that an upstream has too few source ports for its connections.
-func (u upstream) short(h *Host, now, better span) Finding {
+func (u upstream) short(h *Host, now, better portset.Range) Finding {
 	room, _ := u.capacity(h, now)
 	f := Finding{
 		Severity: Warning,
@@ -112,7 +113,7 @@ func (u upstream) short(h *Host, now, better span) Finding {
 		}
 	}
 	if better != now {
-		f.Sysctls = []Setting{{rangeKey, fmt.Sprintf("%d %d", better.low, better.high)}}
+		f.Sysctls = []Setting{{rangeKey, fmt.Sprintf("%d %d", better.Low, better.High)}}
 		if room, enough := u.capacity(h, better); !enough {
 			f.Why += fmt.Sprintf("A wider range is enough for %s connections; for more, ", numtext.Grouped(room))
 		} else {
@@ -126,7 +127,7 @@ func (u upstream) short(h *Host, now, better span) Finding {
 
 // slowSearch checks whether the configuration admits connections for more than half of the source ports, on a kernel that
 // searches long for the second half. The dialler avoids that with IP_LOCAL_PORT_RANGE, which has this effect from Linux 6.8 on.
-func slowSearch(u upstream, h *Host, r span) (Finding, bool) {
+func slowSearch(u upstream, h *Host, r portset.Range) (Finding, bool) {
 	major, minor, ok := parseRelease(h.Release)
 	if !ok || major > 6 || major == 6 && minor >= 8 {
 		return Finding{}, false

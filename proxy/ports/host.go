@@ -5,8 +5,8 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"strconv"
-	"strings"
+
+	"github.com/mqedge/mqedge/internal/portset"
 )
 
 // defaultPorts is the size of Linux's default range, 32768 to 60999.
@@ -29,34 +29,11 @@ func Available() int {
 // countPorts counts the ports of a range, "32768	60999", that are not among the
 // reserved, "8080,9100-9110".
 func countPorts(bounds, reserved string) int {
-	words := strings.Fields(bounds)
-	if len(words) != 2 {
+	r, ok := portset.ParseRange(bounds)
+	if !ok {
 		return defaultPorts
 	}
-	low, err := port(words[0])
-	high, err2 := port(words[1])
-	if err != nil || err2 != nil || low > high {
-		return defaultPorts
-	}
-	n := high - low + 1
-	for part := range strings.SplitSeq(strings.TrimSpace(reserved), ",") {
-		first, last, isRange := strings.Cut(part, "-")
-		if !isRange {
-			last = first
-		}
-		from, err := port(first)
-		to, err2 := port(last)
-		if err != nil || err2 != nil {
-			continue // an empty list
-		}
-		n -= max(min(to, high)-max(from, low)+1, 0)
-	}
-	return max(n, 0)
-}
-
-func port(text string) (int, error) {
-	n, err := strconv.ParseUint(text, 10, 16)
-	return int(n), err
+	return r.Free(portset.Parse(reserved))
 }
 
 // Check returns an error if this host does not have the address, so that no connection can come from it.

@@ -1,0 +1,104 @@
+// Package portset handles the kernel's range of source ports and its list of reserved ports.
+package portset
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Range is a range of ports, including both ends.
+type Range struct{ Low, High int }
+
+// Has reports whether the port is in the range.
+func (s Range) Has(port int) bool { return s.Low <= port && port <= s.High }
+
+// Size returns the number of ports.
+func (s Range) Size() int { return s.High - s.Low + 1 }
+
+// Free returns the number of ports that are not reserved.
+func (s Range) Free(reserved Set) int { return s.Size() - reserved.Within(s) }
+
+func (s Range) String() string { return fmt.Sprintf("%d to %d", s.Low, s.High) }
+
+// ParseRange parses net.ipv4.ip_local_port_range.
+func ParseRange(text string) (Range, bool) {
+	words := strings.Fields(text)
+	if len(words) != 2 {
+		return Range{}, false
+	}
+	low, err := strconv.ParseUint(words[0], 10, 16)
+	high, err2 := strconv.ParseUint(words[1], 10, 16)
+	if err != nil || err2 != nil || low > high {
+		return Range{}, false
+	}
+	return Range{int(low), int(high)}, true
+}
+
+// Set is a set of ports in the form of net.ipv4.ip_local_reserved_ports: ordered, without overlaps.
+type Set []Range
+
+// Parse parses "8080,9100-9110". Invalid parts are ignored.
+func Parse(text string) Set {
+	var s Set
+	for part := range strings.SplitSeq(strings.TrimSpace(text), ",") {
+		first, last, isRange := strings.Cut(part, "-")
+		if !isRange {
+			last = first
+		}
+		low, err := strconv.ParseUint(first, 10, 16)
+		high, err2 := strconv.ParseUint(last, 10, 16)
+		if err == nil && err2 == nil && low <= high {
+			s = append(s, Range{int(low), int(high)})
+		}
+	}
+	return s.normal()
+}
+
+func (s Set) normal() Set {
+	slices.SortFunc(s, func(a, b Range) int { return a.Low - b.Low })
+	var out Set
+	for _, r := range s {
+		if n := len(out); n > 0 && r.Low <= out[n-1].High+1 {
+			out[n-1].High = max(out[n-1].High, r.High)
+			continue
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+// Has reports whether the port is in the set.
+func (s Set) Has(port int) bool {
+	return slices.ContainsFunc(s, func(r Range) bool { return r.Has(port) })
+}
+
+// With returns the set with additional ports.
+func (s Set) With(ports ...int) Set {
+	out := slices.Clone(s)
+	for _, p := range ports {
+		out = append(out, Range{p, p})
+	}
+	return out.normal()
+}
+
+// Within returns how many ports of the set are in r.
+func (s Set) Within(r Range) int {
+	n := 0
+	for _, part := range s {
+		n += max(min(part.High, r.High)-max(part.Low, r.Low)+1, 0)
+	}
+	return n
+}
+
+func (s Set) String() string {
+	words := make([]string, len(s))
+	for i, r := range s {
+		words[i] = strconv.Itoa(r.Low)
+		if r.High > r.Low {
+			words[i] += "-" + strconv.Itoa(r.High)
+		}
+	}
+	return strings.Join(words, ",")
+}
