@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 // maxFile is well above the size of a CRL with a million entries (about 40 MiB). It prevents that a wrong path exhausts the memory.
@@ -40,18 +42,7 @@ func unreadable(name string, err error) error {
 			return fmt.Errorf("cannot read %s: permission denied: %s", name, denied(path, info, account{os.Geteuid(), os.Getegid()}))
 		}
 	}
-	return fmt.Errorf("cannot read %s: %w", name, cause(err))
-}
-
-// cause returns the error without file names, which the caller adds.
-func cause(err error) error {
-	if path, ok := errors.AsType[*fs.PathError](err); ok {
-		return path.Err
-	}
-	if link, ok := errors.AsType[*os.LinkError](err); ok {
-		return link.Err
-	}
-	return err
+	return fmt.Errorf("cannot read %s: %w", name, fileerror.Cause(err))
 }
 
 // obstacle returns the file or folder that this process has no permission for. It follows links, because the folder may be on the path of

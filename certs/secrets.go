@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 const (
@@ -109,7 +110,7 @@ func createSecrets(name string) error {
 	}
 	if err := publishSecret(name); err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("cannot create %s for ticket keys: %w: create a directory that mqedge's user can write to, or create the file with openssl rand -base64 32",
-			name, cause(err))
+			name, fileerror.Cause(err))
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 const (
@@ -87,19 +89,19 @@ func (d *decoder) valueFile(file string) (string, error) {
 func readRegular(file string, limit int64) ([]byte, error) {
 	info, err := os.Stat(file)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %s", file, cause(err))
+		return nil, fmt.Errorf("cannot read %s: %s", file, fileerror.Cause(err))
 	}
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("cannot read %s: it is not a regular file", file)
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %s", file, cause(err))
+		return nil, fmt.Errorf("cannot read %s: %s", file, fileerror.Cause(err))
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))
 	if err != nil {
-		return nil, fmt.Errorf("cannot read %s: %s", file, cause(err))
+		return nil, fmt.Errorf("cannot read %s: %s", file, fileerror.Cause(err))
 	}
 	if int64(len(data)) > limit {
 		return nil, fmt.Errorf("cannot read %s: it is larger than %s", file, formatSize(limit))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -13,6 +12,8 @@ import (
 	"time"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 const maxFileSize = 4 << 20
@@ -88,7 +89,7 @@ func parse(r *report, name string, data []byte) *Config {
 func readConfig(file string) ([]byte, error) {
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the file: %s", cause(err))
+		return nil, fmt.Errorf("cannot read the file: %s", fileerror.Cause(err))
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err == nil && info.IsDir() {
@@ -96,17 +97,9 @@ func readConfig(file string) ([]byte, error) {
 	}
 	data, err := io.ReadAll(io.LimitReader(f, maxFileSize+1))
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the file: %s", cause(err))
+		return nil, fmt.Errorf("cannot read the file: %s", fileerror.Cause(err))
 	}
 	return data, nil
-}
-
-// cause returns the system's error without the path, which messages already contain.
-func cause(err error) string {
-	if pathError, ok := errors.AsType[*fs.PathError](err); ok {
-		return pathError.Err.Error()
-	}
-	return err.Error()
 }
 
 // document parses the single YAML document of a file, and returns its root, or nil after an error.

@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
 
 	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/fileerror"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -39,10 +39,7 @@ func lock(dir string) (release func(), ok bool, err error) {
 }
 
 func unwritable(dir string, err error) error {
-	if path, ok := errors.AsType[*fs.PathError](err); ok {
-		err = path.Err
-	}
-	return fmt.Errorf("cannot write to the state directory %s: %w: give mqedge's user write permission, or set state_dir", dir, err)
+	return fmt.Errorf("cannot write to the state directory %s: %w: give mqedge's user write permission, or set state_dir", dir, fileerror.Cause(err))
 }
 
 // replace writes a file that only its owner can read, atomically.

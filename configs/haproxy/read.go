@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 const maxSize = 16 << 20
@@ -76,10 +76,7 @@ func contents(file string) ([]byte, error) {
 			return configs.Text(data), nil
 		}
 	}
-	if p, ok := errors.AsType[*fs.PathError](err); ok {
-		err = p.Err
-	}
-	return nil, fmt.Errorf("%s: cannot read the file: %w", file, err)
+	return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))
 }
 
 type reader struct {

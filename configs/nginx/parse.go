@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 const (
@@ -126,7 +126,7 @@ func (d *directive) findMissingDirectories(base string) {
 			dir = filepath.Join(base, dir)
 		}
 		if _, err := os.ReadDir(dir); err != nil {
-			child.unread = fmt.Sprintf("%s: cannot read the directory: %v", convert.Shown(dir), cause(err))
+			child.unread = fmt.Sprintf("%s: cannot read the directory: %v", convert.Shown(dir), fileerror.Cause(err))
 		}
 	}
 }
@@ -274,25 +274,17 @@ func (r *reader) read(file string) ([]byte, error) {
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, fmt.Errorf("%s: cannot read the file: %w", file, cause(err))
+		return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, maxSize+1-r.size))
 	if err != nil {
-		return nil, fmt.Errorf("%s: cannot read the file: %w", file, cause(err))
+		return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))
 	}
 	if r.size += int64(len(data)); r.size > maxSize {
 		return nil, fmt.Errorf("%s: with this file the configuration exceeds the maximum of %d MiB", file, maxSize>>20)
 	}
 	return configs.Text(data), nil
-}
-
-// cause returns the system's error without the path.
-func cause(err error) error {
-	if p, ok := errors.AsType[*fs.PathError](err); ok {
-		return p.Err
-	}
-	return err
 }
 
 // wellFormed finds text that is not a tree of directives. The parser misinterprets some of it.

@@ -5,11 +5,12 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 const (
@@ -20,10 +21,7 @@ const (
 func loadKeys(file string) ([][]byte, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
-		if pathError, ok := errors.AsType[*fs.PathError](err); ok {
-			err = pathError.Err
-		}
-		return nil, fmt.Errorf("gossip.key_file %s: %w; create the file with: mqedge keygen > %s", file, err, file)
+		return nil, fmt.Errorf("gossip.key_file %s: %w; create the file with: mqedge keygen > %s", file, fileerror.Cause(err), file)
 	}
 	keys, err := parseKeys(data)
 	if err != nil {

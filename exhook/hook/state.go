@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/atomicfile"
+	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 const (
@@ -75,7 +76,7 @@ func LoadState(file string) (State, error) {
 		return State{}, nil
 	}
 	if err != nil {
-		return State{}, &StateError{file, withoutFileName(err), "give mqedge's user permission to read it"}
+		return State{}, &StateError{file, fileerror.Cause(err), "give mqedge's user permission to read it"}
 	}
 	s, err := ParseState(data)
 	if err != nil {
@@ -94,7 +95,7 @@ func (s State) Save(file string) error {
 		return &StateError{file, fmt.Errorf("%d bytes exceed the maximum of %d", len(data), maxStateSize), "register fewer topic filters"}
 	}
 	if err := atomicfile.Write(file, append(data, '\n')); err != nil {
-		return &StateError{file, withoutFileName(err), "put it in a directory that mqedge's user can write to; in a container, mount the directory, not the file"}
+		return &StateError{file, fileerror.Cause(err), "put it in a directory that mqedge's user can write to; in a container, mount the directory, not the file"}
 	}
 	return nil
 }
@@ -179,15 +180,4 @@ func canonical(v Version, specs []Spec) ([]Spec, error) {
 		return nil, fmt.Errorf("%q: %s", notes[0].Hook, notes[0].Text)
 	}
 	return specs, nil
-}
-
-// withoutFileName unwraps an error of the file system, as StateError names the file.
-func withoutFileName(err error) error {
-	if e, ok := errors.AsType[*fs.PathError](err); ok {
-		return e.Err
-	}
-	if e, ok := errors.AsType[*os.LinkError](err); ok {
-		return e.Err
-	}
-	return err
 }

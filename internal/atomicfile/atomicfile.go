@@ -3,10 +3,10 @@
 package atomicfile
 
 import (
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/mqedge/mqedge/internal/fileerror"
 )
 
 // Write replaces the file at path, or creates it. If the data cannot be written, the previous file is unchanged.
@@ -19,15 +19,15 @@ func publish(path string, data []byte, install func(temp, path string) error) er
 	dir := filepath.Dir(path)
 	temp, err := os.CreateTemp(dir, ".mqedge-*") // with mode 0600
 	if err != nil {
-		return cause(err)
+		return fileerror.Cause(err)
 	}
 	defer os.Remove(temp.Name())
 	_, err = temp.Write(data)
 	if err = syncAndClose(temp, err); err != nil {
-		return cause(err)
+		return fileerror.Cause(err)
 	}
 	if err := install(temp.Name(), path); err != nil {
-		return cause(err)
+		return fileerror.Cause(err)
 	}
 	// Syncing the directory makes the new name survive a power failure. Some file systems and permissions do not allow that, and the
 	// file is in place anyway.
@@ -44,16 +44,6 @@ func syncAndClose(f *os.File, err error) error {
 	}
 	if closing := f.Close(); err == nil {
 		err = closing
-	}
-	return err
-}
-
-func cause(err error) error {
-	if e, ok := errors.AsType[*fs.PathError](err); ok {
-		return e.Err
-	}
-	if e, ok := errors.AsType[*os.LinkError](err); ok {
-		return e.Err
 	}
 	return err
 }
