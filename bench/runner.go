@@ -61,7 +61,7 @@ func (r *runner) present(ctx context.Context, result *report.Report) (present []
 	result.Peers = make(map[string]string)
 	leaveOut := func(err error) {
 		result.Missing = append(result.Missing, err.Error())
-		fmt.Fprintln(r.progress, "left out:", err)
+		fmt.Fprintln(r.progress, "skipped:", err)
 	}
 	binary := r.mqedge
 	if binary == "" && (wanted(r.peers, "mqedge") || wanted(r.peers, "mqedge-live")) {
@@ -80,10 +80,11 @@ func (r *runner) present(ctx context.Context, result *report.Report) (present []
 			all = append(all, peers.MqedgeLibcrypto(binary))
 		}
 	}
+	all = slices.DeleteFunc(all, func(p peers.Peer) bool { return !wanted(r.peers, p.Name) })
+	for _, other := range r.compare {
+		all = append(all, peers.OtherBuild(other))
+	}
 	for _, p := range all {
-		if !wanted(r.peers, p.Name) {
-			continue
-		}
 		version, err := p.Version(ctx)
 		if err != nil {
 			leaveOut(err)

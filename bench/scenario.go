@@ -142,7 +142,7 @@ func (s scenario) takes(p peers.Peer, set settings) bool {
 		return false
 	case len(set.peers) > 0:
 		return true
-	case set.quick || p.Family == "mqedge":
+	case set.quick || p.IsMqedge():
 		return p.Variant() == ""
 	}
 	return slices.Contains(s.against, p.Variant())

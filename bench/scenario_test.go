@@ -43,6 +43,14 @@ func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 	}
 }
 
+func TestAnotherBuildTakesPartInEveryScenario(t *testing.T) {
+	for _, sc := range scenarios() {
+		if !sc.takes(peers.OtherBuild("old/155e789"), settings{}) {
+			t.Errorf("%s skips it", sc.name)
+		}
+	}
+}
+
 func TestTheLibcryptoBuildTakesPartOnlyWithRSA(t *testing.T) {
 	for _, sc := range scenarios() {
 		if got := sc.takes(peers.MqedgeLibcrypto("mqedge"), settings{}); got != (sc.name == "setup-rsa") {

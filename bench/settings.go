@@ -19,7 +19,8 @@ type settings struct {
 	out    string // folder for the files; "" for a temporary folder
 	mqedge string // path of the binary; "" to build it
 
-	libcrypto string // path of the binary with the tag libcrypto; "" to build it
+	libcrypto string   // path of the binary with the tag libcrypto; "" to build it
+	compare   []string // paths of other builds of mqedge
 
 	idleConns int
 	settle    time.Duration // between the last message and the measurement of memory
@@ -48,12 +49,13 @@ func parse(args []string) (settings, error) {
 		flags.PrintDefaults()
 	}
 	isQuick := flags.Bool("quick", false, "under three minutes: fewer rounds and scenarios, shorter windows, only default configurations")
-	only := flags.String("only", "", "scenarios, by comma: "+strings.Join(names(), ", "))
-	chosen := flags.String("peers", "", "peers, by comma: nginx, nginx-4k, nginx-64k, nginx-grpc, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, each also with -w1, mqedge, mqedge-live, mqedge-libcrypto")
+	only := flags.String("only", "", "scenarios, separated by commas: "+strings.Join(names(), ", "))
+	chosen := flags.String("peers", "", "proxies, separated by commas: nginx, nginx-4k, nginx-64k, nginx-grpc, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, each also with -w1, mqedge, mqedge-live, mqedge-libcrypto")
 	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 3, or 2 with --quick")
-	out := flags.String("out", "", "folder for bench.json and bench.svg")
+	out := flags.String("out", "", "directory for bench.json and bench.svg")
 	binary := flags.String("mqedge", "", "mqedge binary; built from ./cmd/mqedge when empty")
 	libcrypto := flags.String("mqedge-libcrypto", "", "mqedge binary with the tag libcrypto, for setup-rsa; built when empty")
+	compare := flags.String("compare", "", "other mqedge binaries to measure in the same rounds, separated by commas")
 	if err := flags.Parse(args); err != nil {
 		return settings{}, err
 	}
@@ -68,6 +70,7 @@ func parse(args []string) (settings, error) {
 		s.rounds = *rounds
 	}
 	s.only, s.peers, s.out, s.mqedge, s.libcrypto = list(*only), list(*chosen), *out, *binary, *libcrypto
+	s.compare = list(*compare)
 	for _, name := range s.only {
 		if !slices.Contains(names(), name) {
 			return settings{}, fmt.Errorf("no scenario %q; there are %s", name, strings.Join(names(), ", "))

@@ -79,6 +79,17 @@ func MqedgeLibcrypto(binary string) Peer {
 	return p
 }
 
+// OtherBuild returns the peer for another binary of mqedge, such as that of an earlier commit. It is named after the file.
+func OtherBuild(binary string) Peer {
+	p := Mqedge(binary)
+	p.Name = "mqedge@" + filepath.Base(binary)
+	p.Family, p.remedy = p.Name, "check the path in --compare"
+	return p
+}
+
+// IsMqedge reports whether the peer is a build of mqedge.
+func (p Peer) IsMqedge() bool { return p.template == "mqedge.yaml" }
+
 func (p Peer) tuned(what string) Peer {
 	p.Tuned = what
 	p.Name += "-" + what

@@ -67,7 +67,7 @@ func (p Peer) Start(ctx context.Context, opts Options) (*Process, error) {
 		_ = cmd.Wait()
 		close(process.ended)
 	}()
-	if p.template == "mqedge.yaml" { // it opens and closes its addresses once as a check, so a connection proves nothing yet
+	if p.IsMqedge() { // it opens and closes its addresses once as a check, so a connection proves nothing yet
 		err = process.await(ctx, admin, isLive)
 	}
 	for i := 0; err == nil && i < len(addrs); i++ {

@@ -22,7 +22,7 @@ func (r Report) Markdown(w io.Writer) error {
 		fmt.Fprintf(&b, "- %s: %s\n", name, r.Peers[name])
 	}
 	for _, m := range r.Missing {
-		fmt.Fprintf(&b, "- left out: %s\n", m)
+		fmt.Fprintf(&b, "- skipped: %s\n", m)
 	}
 	r.summary(&b)
 	for _, s := range r.Scenarios {

@@ -59,7 +59,7 @@ func TestATableShowsSpreadRatiosAndRemarks(t *testing.T) {
 		"a CPU, 2 cores, 1.5 GiB, Linux 6.1, go1.26, governor performance\n",
 		"- mqedge, round 2, marked: lost 3 of 1000 messages",
 		"- haproxy, round 3, failed: it ended at once",
-		"- left out: haproxy does not run",
+		"- skipped: haproxy does not run",
 		"generator late by 40 µs (p99); of one core the generator used 40 %, the sink 20 %, a proxy 30 %",
 	} {
 		if !strings.Contains(b.String(), want) {
