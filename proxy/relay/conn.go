@@ -144,7 +144,7 @@ func (c *Conn) receive(p []byte) (int, error) {
 		return c.socket.read(p)
 	}
 	defer c.waitedSince(time.Now())
-	return c.tcp.Read(p)
+	return c.readPolled(p)
 }
 
 func (c *Conn) Write(p []byte) (int, error) {
@@ -168,7 +168,7 @@ func (c *Conn) write(p []byte) (int, error) {
 	case c.tcp == nil:
 		return c.socket.write(c.ticket.pass(p))
 	}
-	return c.tcp.Write(p)
+	return c.writePolled(p)
 }
 
 func (c *Conn) Close() error {

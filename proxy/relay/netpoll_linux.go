@@ -1,0 +1,65 @@
+package relay
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// Reads and writes of a connection that waits in Go's netpoller, as those of HTTP do. They behave like the methods of net.TCPConn, but use
+// the system calls of raw_linux.go, which do not wake the scheduler's monitor thread.
+
+func (c *Conn) readPolled(p []byte) (int, error) {
+	if len(p) == 0 {
+		return 0, nil
+	}
+	var got struct { // one allocation for both results
+		n   int
+		err error
+	}
+	err := c.raw.Read(func(fd uintptr) bool {
+		for got.err = unix.EINTR; got.err == unix.EINTR; {
+			got.n, got.err = rawRead(int(fd), p)
+		}
+		return got.err != unix.EAGAIN
+	})
+	if err = c.polledError("read", err, got.err); err == nil && got.n == 0 {
+		return 0, io.EOF
+	}
+	return got.n, err
+}
+
+func (c *Conn) writePolled(p []byte) (int, error) {
+	var sent struct {
+		n   int
+		err error
+	}
+	err := c.raw.Write(func(fd uintptr) bool {
+		for sent.n < len(p) && (sent.err == nil || sent.err == unix.EINTR) {
+			var n int
+			n, sent.err = rawWrite(int(fd), p[sent.n:])
+			sent.n += n
+		}
+		if sent.err == unix.EAGAIN {
+			sent.err = nil
+			return false
+		}
+		return true
+	})
+	return sent.n, c.polledError("write", err, sent.err)
+}
+
+// polledError returns the error of the wait or else that of the system call, in the form that package net gives it. net/http
+// recognizes the errors of a closed connection by their Op.
+func (c *Conn) polledError(op string, waitErr, callErr error) error {
+	if failed, ok := errors.AsType[*net.OpError](waitErr); ok {
+		failed.Op = op
+	}
+	if waitErr != nil || callErr == nil {
+		return waitErr
+	}
+	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, callErr)}
+}
