@@ -9,6 +9,7 @@ import (
 	"os"
 	"runtime"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,6 +73,36 @@ func TestAnIndependentConnectionReadsAndWritesAtTheSameTime(t *testing.T) {
 			t.Errorf("after the end: %d bytes, %v", n, err)
 		}
 	})
+}
+
+// net/http decides by these errors whether to repeat a request, and whether to answer one that it could not read.
+func TestAnIndependentConnectionFailsWithTheErrorsOfPackageNet(t *testing.T) {
+	outer, inner := independent(t, variant{})
+	expect := func(err error, op string, cause error) {
+		t.Helper()
+		if failed, ok := errors.AsType[*net.OpError](err); !ok || failed.Op != op || !errors.Is(err, cause) {
+			t.Errorf("got %v, want %s: %v", err, op, cause)
+		}
+	}
+	buf := make([]byte, 1)
+	inner.SetReadDeadline(time.Now())
+	_, err := inner.Read(buf)
+	expect(err, "read", os.ErrDeadlineExceeded)
+
+	inner.SetDeadline(time.Now().Add(patience))
+	outer.(*net.TCPConn).SetLinger(0)
+	outer.Close()
+	_, err = inner.Read(buf)
+	expect(err, "read", syscall.ECONNRESET)
+	if _, err = inner.Read(buf); err != io.EOF {
+		t.Errorf("a read after the end: %v", err)
+	}
+	_, err = inner.Write(buf)
+	expect(err, "write", syscall.EPIPE)
+
+	inner.Close()
+	_, err = inner.Write(buf)
+	expect(err, "write", net.ErrClosed)
 }
 
 func TestKeyUpdatesOfAPeerThatDoesNotReadCostOneGoroutineAndEndTheConnection(t *testing.T) {
