@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unsafe"
 
@@ -83,4 +84,22 @@ func TestALoopIsStuckWhenItIsAtOneTurnForOverASecond(t *testing.T) {
 			t.Errorf("at a turn that began after %v of a minute: stuck for %v", since, got)
 		}
 	}
+}
+
+func TestAStallIsReportedOnceAsSoonAsItHasLastedASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var stalls []time.Duration
+		r, err := New(RelayOptions{Loops: 2, OnStall: func(_ int, since time.Duration) { stalls = append(stalls, since) }})
+		must.Succeed(t, err)
+		defer r.Close()
+		w := watchdog{relay: r}
+		r.began = time.Now().Add(-time.Minute)
+		r.loops[1].workingSince.Store(int64(time.Minute - 300*time.Millisecond))
+		for range 4 {
+			<-time.After(w.check())
+		}
+		if len(stalls) != 1 || stalls[0] != time.Second {
+			t.Errorf("stalls were reported after %v, want one after 1s", stalls)
+		}
+	})
 }

@@ -93,4 +93,4 @@ func (*Relay) stuck(*loop) time.Duration { return 0 }
 
 type watchdog struct{ relay *Relay }
 
-func (*watchdog) check() {}
+func (*watchdog) check() time.Duration { return tick }

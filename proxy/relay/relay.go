@@ -150,7 +150,7 @@ func (r *Relay) Run(ctx context.Context) error {
 		select {
 		case <-t.C:
 			if len(r.loops) > 0 {
-				watch.check()
+				t.Reset(watch.check())
 				continue
 			}
 			now := r.tick(time.Now())

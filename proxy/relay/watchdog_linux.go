@@ -12,22 +12,29 @@ type watchdog struct {
 	reported []int64 // by loop: the last turn that was reported
 }
 
-func (w *watchdog) check() {
+// check reports the loops that have got stuck. It returns the time after which the next one can be stuck. Checking more often would cost an
+// idle edge CPU time.
+func (w *watchdog) check() (again time.Duration) {
 	if w.reported == nil {
 		w.reported = make([]int64, len(w.relay.loops))
 	}
+	again = stallAfter
 	for i, l := range w.relay.loops {
 		since := l.workingSince.Load()
 		if since == 0 || since == w.reported[i] {
 			continue
 		}
-		if d := w.relay.stuck(l); d > 0 {
-			w.reported[i] = since
-			if f := w.relay.options.OnStall; f != nil {
-				f(i, d)
-			}
+		d := time.Since(w.relay.began) - time.Duration(since)
+		if d < stallAfter {
+			again = min(again, stallAfter-d)
+			continue
+		}
+		w.reported[i] = since
+		if f := w.relay.options.OnStall; f != nil {
+			f(i, d)
 		}
 	}
+	return again
 }
 
 // stuck returns how long a loop has been in its turn if that is too long, else zero.
