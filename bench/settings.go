@@ -52,6 +52,7 @@ func parse(args []string) (settings, error) {
 	only := flags.String("only", "", "scenarios, separated by commas: "+strings.Join(names(), ", "))
 	chosen := flags.String("peers", "", "proxies, separated by commas: nginx, nginx-4k, nginx-64k, nginx-grpc, haproxy, haproxy-4k, haproxy-64k, haproxy-grpc, each also with -w1, mqedge, mqedge-live, mqedge-libcrypto")
 	rounds := flags.Int("rounds", 0, "rounds of each scenario; 0 is 3, or 2 with --quick")
+	conns := flags.Int("conns", 0, "clients in idle-* and broadcast; 0 is 4,000, or 2,000 with --quick")
 	out := flags.String("out", "", "directory for bench.json and bench.svg")
 	binary := flags.String("mqedge", "", "mqedge binary; built from ./cmd/mqedge when empty")
 	libcrypto := flags.String("mqedge-libcrypto", "", "mqedge binary with the tag libcrypto, for setup-rsa; built when empty")
@@ -68,6 +69,9 @@ func parse(args []string) (settings, error) {
 	}
 	if *rounds > 0 {
 		s.rounds = *rounds
+	}
+	if *conns > 0 {
+		s.idleConns = *conns
 	}
 	s.only, s.peers, s.out, s.mqedge, s.libcrypto = list(*only), list(*chosen), *out, *binary, *libcrypto
 	s.compare = list(*compare)
