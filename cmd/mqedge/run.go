@@ -60,8 +60,8 @@ Exit codes: 0 ended by a signal, 1 could not start, 2 invalid command line or co
 
 func run(file string, isDefault bool) error {
 	signals := make(chan os.Signal, 8)
+	// The signals stay caught until the process ends. Otherwise one that comes during the exit would replace the exit code.
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2)
-	defer signal.Stop(signals)
 	signal.Ignore(syscall.SIGPIPE) // keep serving if the reader of the log ends
 
 	sockets := systemd.Sockets()
