@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=mqedge.schema.json
 
 # This file lists every key of mqedge with its default. Only listeners and upstreams are required.
-# Keys that are commented out (#key) are optional: remove the # to use one.
+# A key that is commented out (#key) is off unless you write it. Its value here is its default, or an example if it has none.
 #
 # ${VAR}, ${VAR:-default} and ${file:/path} are expanded in every value except access_log.format. Write $${ for a literal ${.
 # Relative paths are relative to the directory of this file. Write durations as 5s or 1m30s, and sizes as 64KiB or 1MiB.
@@ -303,8 +303,8 @@ upstreams:
       #type: a
       #interval: 10s                # The time between lookups, with some jitter. While no endpoint works, it is one second.
       #resolver: ""                 # The DNS server to query. "" uses the system's resolver.
-    # Also uses the pods of a Kubernetes Service as endpoints. A terminating pod is drained within drain.over. mqedge must run in a pod
-    # whose service account may list and watch EndpointSlices.
+    # Also uses the pods of a Kubernetes Service as endpoints. The clients of a terminating pod are moved gradually, over drain.over.
+    # mqedge must run in a pod whose service account may list and watch EndpointSlices.
     #kubernetes:
       #service: emqx-headless       # The name of the Service. "" turns Kubernetes discovery off.
       #port: mqtt                   # The name of a port of the Service, or the pods' port number. "" uses the Service's only port.
@@ -320,8 +320,8 @@ upstreams:
         timeout: 2s                 # The timeout for one check.
         rise: 2                     # After this many successes in a row an endpoint is up.
         fall: 3                     # After this many failures in a row an endpoint is down.
-        # The port to check on the endpoint's host. 0 uses the endpoint's own port, or 18083 with type emqx. On another port, the types tcp
-        # and mqtt still use the upstream's PROXY header and TLS, while http and emqx use plain HTTP.
+        # The port to check on the endpoint's host. 0 uses the endpoint's own port, or 18083 with type emqx. On another port, mqtt still
+        # uses the upstream's PROXY header and TLS, tcp only the header, and grpc only TLS. http and emqx use plain HTTP there.
         port: 0
         path: ""                    # The path to request. "" is / for type http, and EMQX's availability_check for type emqx.
         # The user name for type mqtt. It is optional, because an endpoint that refuses the check's login still counts as healthy.
