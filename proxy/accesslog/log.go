@@ -49,13 +49,14 @@ type Log struct {
 	halfFull      chan struct{} // signals that the buffer is half full
 	rotated       chan struct{} // signals that next is set
 
-	mu       sync.Mutex // never held during a system call
-	waiting  []byte     // complete lines that the writer has not taken yet
-	out      io.WriteCloser
-	next     io.WriteCloser // from Reopen; replaces out after the first upTo bytes of waiting
-	upTo     int
-	writeErr error // error of the last write
-	closed   bool
+	mu        sync.Mutex // never held during a system call
+	waiting   []byte     // complete lines that the writer has not taken yet
+	out       io.WriteCloser
+	next      io.WriteCloser // from Reopen; replaces out after the first upTo bytes of waiting
+	upTo      int
+	writeErr  error // error of the last write
+	recentErr error // of any write since the last report
+	closed    bool
 }
 
 // Open opens path for appending: a file or a named pipe, "-" for standard output, "" for none, which returns a nil

@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -50,14 +51,17 @@ func (l *Log) Run(ctx context.Context) {
 func (l *Log) report(before uint64) uint64 {
 	lost := l.lost.Load()
 	l.mu.Lock()
-	cause := l.writeErr
+	failing, cause := l.writeErr != nil, cmp.Or(l.writeErr, l.recentErr) // The disk may have been full until a moment ago.
+	l.recentErr = nil
 	l.mu.Unlock()
-	if lost == before && cause == nil {
+	if lost == before && !failing {
 		l.keptUp.Set(nil)
 		return before
 	}
 	if cause == nil {
 		cause = l.keptUp.Set(errSlow)
+	} else {
+		l.keptUp.Set(nil)
 	}
 	l.logger.Warn("access log lines are being lost or delayed; traffic is not affected",
 		"path", l.path, "lost", lost-before, "lost_total", lost, "cause", cause)

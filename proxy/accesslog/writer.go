@@ -100,6 +100,9 @@ func (w *writer) put() {
 
 	l.mu.Lock()
 	l.writeErr = err
+	if err != nil {
+		l.recentErr = err
+	}
 	l.mu.Unlock()
 }
 

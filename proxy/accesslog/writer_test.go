@@ -2,6 +2,7 @@ package accesslog
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -92,6 +93,26 @@ func TestAFullDiskLosesWholeLinesOnlyAndWritingResumesByItself(t *testing.T) {
 		}
 		if !strings.HasSuffix(d.content(), "line 201 - end\n") {
 			t.Error("the last line is missing")
+		}
+	})
+}
+
+func TestAFullDiskIsAProblemOnlyWhileItIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := new(disk)
+		l := openOn(t, d, Options{Buffer: 1000})
+		defer run(t, l)()
+		for range 1000 {
+			l.Log(&Record{Status: 200})
+		}
+		synctest.Wait()
+		if err := l.Problem(); !errors.Is(err, syscall.ENOSPC) || l.Lost() == 0 {
+			t.Errorf("the problem is %v after %d lost lines", err, l.Lost())
+		}
+		d.makeRoom(1 << 20)
+		<-time.After(l.reportEvery + time.Second) // The report of the lost lines must not blame the speed.
+		if err := l.Problem(); err != nil {
+			t.Errorf("the problem remains: %v", err)
 		}
 	})
 }
