@@ -73,14 +73,19 @@ func (n *Names) Known() map[string][]netip.Addr {
 	return known
 }
 
-// Stale returns the error of the latest query for a host whose previous addresses are still in use, or nil.
+// Stale returns the error of the latest query for a host whose previous addresses are still in use, or nil. It repeats a failed query in the
+// background, because without new connections nothing else would notice that the resolver works again.
 func (n *Names) Stale(host string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if e := n.known[host]; e != nil && len(e.addresses) > 0 {
-		return e.err
+	e := n.known[host]
+	if e == nil || len(e.addresses) == 0 {
+		return nil
 	}
-	return nil
+	if e.err != nil && time.Since(e.queried) >= nameFresh && n.ctx.Err() == nil {
+		n.beginQuery(host, e)
+	}
+	return e.err
 }
 
 // Restore takes over the addresses that the previous process knew. They count as outdated, so they are only used if the resolver fails
@@ -110,10 +115,7 @@ func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) (
 	case n.ctx.Err() != nil:
 		return nil, net.ErrClosed
 	}
-	if e.pending == nil {
-		e.pending, e.began = make(chan struct{}), time.Now()
-		n.queries.Go(func() { n.query(host, e) })
-	}
+	n.beginQuery(host, e)
 	pending := e.pending
 	if len(e.addresses) > 0 {
 		if e.err != nil {
@@ -136,6 +138,14 @@ func (n *Names) lookup(ctx context.Context, host string, maxAge time.Duration) (
 		return nil, e.err
 	}
 	return nil, &net.DNSError{Name: host, Err: ctx.Err().Error(), UnwrapErr: ctx.Err(), IsTimeout: true}
+}
+
+// beginQuery starts a query unless one is pending. n.mu is held.
+func (n *Names) beginQuery(host string, e *name) {
+	if e.pending == nil {
+		e.pending, e.began = make(chan struct{}), time.Now()
+		n.queries.Go(func() { n.query(host, e) })
+	}
 }
 
 // query resolves host and stores the answer in e.

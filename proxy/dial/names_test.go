@@ -181,3 +181,26 @@ func TestRestoredAddressesAreOnlyUsedIfTheResolverFails(t *testing.T) {
 		})
 	}
 }
+
+func TestANameStopsBeingStaleWithoutANewConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, outage := new(dnsServer), errors.New("server misbehaving")
+		n := d.names()
+		defer n.Close()
+		d.set(false, nil, "10.0.0.1")
+		n.lookup(t.Context(), "emqx", nameFresh)
+		d.set(false, outage)
+		time.Sleep(nameFresh)
+		n.lookup(t.Context(), "emqx", nameFresh)
+		if err := n.Stale("emqx"); !errors.Is(err, outage) {
+			t.Errorf("during the outage: %v", err)
+		}
+		d.set(false, nil, "10.0.0.1")
+		time.Sleep(nameFresh)
+		n.Stale("emqx")
+		synctest.Wait()
+		if err := n.Stale("emqx"); err != nil {
+			t.Errorf("after the outage: %v", err)
+		}
+	})
+}
