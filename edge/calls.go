@@ -40,6 +40,9 @@ func (c *calls) Adopt(s relay.SavedStream, fd int, gate grpcrelay.Gate, counters
 // Carrier implements [carrier.Destination].
 func (c *calls) Carrier() *carrier.Carrier { return c.carrier }
 
+// Problem implements [fallible].
+func (c *calls) Problem() error { return c.carrier.Problem() }
+
 // state returns what is known of the hooks, for the next process; nil without any. c may be nil.
 func (c *calls) state() json.RawMessage {
 	if c == nil {

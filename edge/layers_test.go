@@ -46,7 +46,7 @@ var allowed = map[string][]string{
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "internal/numtext"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused"},
 	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "internal/numtext", "internal/wordwrap", "proxy", "proxy/reconnect", "proxy/refused", "proxy/served", "proxy/takeover"},
-	"exhook":               {"balancer", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/served"},
+	"exhook":               {"balancer", "exhook/grpcrelay", "exhook/hook", "internal/problem", "proxy/budget", "proxy/dial", "proxy/served"},
 	"exhook/carrier":       {"exhook", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/ports", "proxy/relay"},
 	"exhook/hook":          {"internal/atomicfile", "internal/editdistance", "internal/fileerror"},
 	"proxy":                {"balancer", "certs", "exhook/grpcrelay", "internal/freebind", "proxy/access", "proxy/accesslog", "proxy/admit", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/mqtt", "proxy/ports", "proxy/proxyheader", "proxy/reason", "proxy/reconnect", "proxy/refused", "proxy/relay", "proxy/route", "proxy/served", "proxy/sniff", "proxy/takeover", "proxy/web", "proxy/ws"},

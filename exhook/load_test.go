@@ -3,6 +3,7 @@ package exhook_test
 import (
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
@@ -218,6 +220,25 @@ func TestABrokenStateFileIsNamedAndCountsAsNone(t *testing.T) {
 	if !strings.Contains(r.log.String(), file) {
 		t.Errorf("the log does not name it:\n%s", r.log)
 	}
+}
+
+func TestAStateFileThatCannotBeWrittenIsAProblemUntilItIsWrittenOrTurnedOff(t *testing.T) {
+	in := func(dir string) exhook.Settings {
+		return exhook.Settings{Hooks: &exhook.Hooks{StateFile: filepath.Join(dir, "exhook.json")}}
+	}
+	dir := filepath.Join(t.TempDir(), "missing")
+	r := aRig(t, setup{settings: in(dir)}, aProvider(t, "client.connected"))
+	fails, works := func() bool { return r.u.Problem() != nil }, func() bool { return r.u.Problem() == nil }
+	r.mustLoad(node1)
+	testwait.Until(t, "the write has failed", fails)
+	must.Succeed(t, os.Mkdir(dir, 0o700))
+	testwait.Until(t, "the write was repeated", works)
+	must.Value(os.Stat(in(dir).Hooks.StateFile))(t)
+
+	r.configure(in(filepath.Join(dir, "missing")))
+	testwait.Until(t, "the write of the other file has failed", fails)
+	r.configure(exhook.Settings{Hooks: &exhook.Hooks{}})
+	testwait.Until(t, "the file is no longer written", works)
 }
 
 func TestOnProviderUnloadedGoesToThoseThatSawLoaded(t *testing.T) {

@@ -28,7 +28,7 @@ type logLine struct {
 
 // unsavedState is to be written to the state file.
 type unsavedState struct {
-	file  string
+	file  string // "" ends the attempts to write a file that is no longer configured
 	state hook.State
 }
 
@@ -132,6 +132,11 @@ func (u *Upstream) Deliver(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// Problem returns why the state file cannot be written, or nil.
+func (u *Upstream) Problem() error {
+	return u.stateSaved.Err("upstreams." + u.name + ".exhook.state_file cannot be written, so a restart will forget the hooks and the EMQX nodes")
+}
+
 // writeFiles writes the log and the state file, which may block.
 func (u *Upstream) writeFiles(finished <-chan struct{}) {
 	const pause = time.Second // between writes of the state file
@@ -143,8 +148,13 @@ func (u *Upstream) writeFiles(finished <-chan struct{}) {
 			return
 		}
 		wait = time.After(pause)
+		var err error
+		if s.file != "" {
+			err = s.state.Save(s.file)
+		}
 		text := ""
-		if err := s.state.Save(s.file); err != nil {
+		if u.stateSaved.Set(err) != nil {
+			u.unsavedState.CompareAndSwap(nil, s) // The state may not change again for months, so try again after the pause.
 			if text = err.Error(); text != failed {
 				u.log.Error(text, "upstream", u.name)
 			}

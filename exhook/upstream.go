@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -66,6 +67,7 @@ type Upstream struct {
 	logLines     chan logLine
 	droppedLines atomic.Uint64 // because logLines was full
 	unsavedState atomic.Pointer[unsavedState]
+	stateSaved   problem.Latest
 	save         chan struct{}
 }
 
@@ -125,6 +127,9 @@ func (u *Upstream) Configure(s Settings) {
 		u.rules = r
 		u.assumeInterests()
 		u.stateChanged = u.stateChanged || r.stateFile != old.stateFile
+		if r.stateFile == "" && old.stateFile != "" {
+			u.unsavedState.Store(new(unsavedState))
+		}
 		if r.callAs != old.callAs {
 			u.reloadAll()
 		}
