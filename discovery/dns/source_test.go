@@ -15,25 +15,28 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/dns"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // running is a source that runs, with the sets of endpoints that it found and the lines that it logged.
 type running struct {
+	*dns.Source
 	sets chan []balancer.Endpoint
 	log  chan string
 }
 
 func run(t *testing.T, o dns.Options) *running {
 	t.Helper()
-	r := &running{make(chan []balancer.Endpoint, 100), make(chan string, 100)}
+	r := &running{sets: make(chan []balancer.Endpoint, 100), log: make(chan string, 100)}
 	o.Interval, o.Timeout = cmp.Or(o.Interval, 20*time.Millisecond), 10*time.Second
 	o.Log = slog.New(slog.NewTextHandler(lines(r.log), nil))
 	s, err := dns.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
+	r.Source = s
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() {
@@ -136,9 +139,11 @@ func TestTheLastGoodAnswerIsKept(t *testing.T) {
 	} {
 		bad.do()
 		r.logs(t, "the last good answer stays in use", "endpoints=1", bad.reason)
+		testwait.Until(t, "the failure is a problem", func() bool { return strings.Contains(fmt.Sprint(r.Problem()), bad.reason) })
 		s.fail(dnsmessage.RCodeSuccess)
 		s.set("emqx.test.", a("10.0.0.1"))
 		r.logs(t, "succeed again")
+		testwait.Until(t, "the problem has ended", func() bool { return r.Problem() == nil })
 	}
 	select {
 	case set := <-r.sets:

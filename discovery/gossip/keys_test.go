@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -34,6 +35,17 @@ func TestANodeWithAnotherKeyIsRefusedAndCounted(t *testing.T) {
 	if got := edge.Stats().Members; got != 1 {
 		t.Errorf("%d members", got)
 	}
+}
+
+func TestANodeThatCannotJoinHasAProblemUntilItHasJoined(t *testing.T) {
+	file := keyFile(t, key('b'))
+	edge := start(t, Options{Name: "edge", KeyFile: keyFile(t, key('a'))})
+	n := start(t, Options{Name: "other", KeyFile: file, Join: join(edge), rejoin: 20 * time.Millisecond})
+	hasProblem(t, n, "is gossip.key_file the same on both hosts?")
+	hasProblem(t, edge, "") // It has nobody to join.
+	writeKeys(t, file, key('a'))
+	must.Succeed(t, n.Reload())
+	hasProblem(t, n, "")
 }
 
 func TestPlainAndEncryptedNodesDoNotMix(t *testing.T) {
@@ -185,6 +197,10 @@ func TestABadKeyFileIsNamedAndChangesNothing(t *testing.T) {
 	if keys := n.ring.GetKeys(); len(keys) != 1 || string(keys[0]) != strings.Repeat("a", 32) {
 		t.Error("the key is gone")
 	}
+	hasProblem(t, n, "the previous keys stay in use")
+	writeKeys(t, file, key('a'))
+	must.Succeed(t, n.Reload())
+	hasProblem(t, n, "")
 }
 
 func TestOptionsThatCannotWorkAreNamedWithTheRemedy(t *testing.T) {

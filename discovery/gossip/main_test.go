@@ -271,3 +271,14 @@ func holds(t testing.TB, n *running, kind string, want ...string) {
 		return ""
 	})
 }
+
+// hasProblem waits until the problem of a node contains a text, or with "" until it has none.
+func hasProblem(t testing.TB, n *running, want string) {
+	t.Helper()
+	testwait.For(t, func() string {
+		if err := n.Problem(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			return fmt.Sprintf("the problem is %v, want %q", err, want)
+		}
+		return ""
+	})
+}

@@ -30,7 +30,7 @@ type Node struct {
 	refusals *refusals
 	ring     *memberlist.Keyring // nil: not encrypted
 
-	keysLoaded, stateSaved problem.Latest
+	keysLoaded, stateSaved, joinTried problem.Latest
 
 	broadcasts *memberlist.TransmitLimitedQueue
 	aliveCount atomic.Int64 // other members
@@ -249,9 +249,14 @@ func (n *Node) Reload() error {
 	return n.keysLoaded.Set(useKeys(n.ring, keys))
 }
 
-// Problem returns why the key file cannot be used or the state file cannot be written, or nil.
+// Problem returns why the node cannot join, cannot use its key file, or cannot write its state file, or nil.
 func (n *Node) Problem() error {
+	var alone error
+	if n.aliveCount.Load() == 0 { // Any one member is enough to learn of all others.
+		alone = n.joinTried.Err("no other gossip member can be reached, so endpoints and commands such as drain are not shared")
+	}
 	return errors.Join(
+		alone,
 		n.keysLoaded.Err("gossip.key_file could not be reloaded, so the previous keys stay in use"),
 		n.stateSaved.Err("gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
 	)

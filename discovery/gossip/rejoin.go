@@ -39,6 +39,7 @@ func (n *Node) rejoin(ctx context.Context) {
 	joined, began := false, time.Now()
 	for {
 		tried, err := n.joinMissing(ctx, settle > settleFirst && settle < settleFor)
+		n.joinTried.Set(err)
 		if !joined {
 			joined = true
 			close(n.joined)

@@ -119,3 +119,12 @@ func TestRestoredMembersAreUnconfirmedUntilSeenOrGivenUp(t *testing.T) {
 		expect(n, "restarted~1 replaced")
 	})
 }
+
+func TestAStateFileThatCannotBeWrittenIsAProblemUntilItIsWritten(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "missing")
+	n := start(t, Options{StateFile: filepath.Join(dir, "state")})
+	announce(t, start(t, Options{Name: "agent", Join: join(n)}), at("emqx", "10.0.0.1:1883")...)
+	hasProblem(t, n, "gossip.state_file cannot be written")
+	must.Succeed(t, os.Mkdir(dir, 0o700))
+	hasProblem(t, n, "")
+}
