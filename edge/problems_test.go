@@ -1,16 +1,32 @@
 package edge
 
 import (
+	"crypto/x509"
 	"fmt"
+	"math/big"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
+
+// awaitProblems waits until each problem in the status contains one of these texts.
+func (h *harness) awaitProblems(want ...string) {
+	h.t.Helper()
+	testwait.For(h.t, func() string {
+		if got := (source{h.Edge}).Problems(); !slices.EqualFunc(got, want, strings.Contains) {
+			return fmt.Sprintf("the problems are %q, want %q", got, want)
+		}
+		return ""
+	})
+}
 
 func TestTheStatusShowsAProblemWhileItLasts(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "files")
@@ -30,22 +46,43 @@ access_log: {path: %[1]s/access.log}
 listeners: {a: {bind: 127.0.0.1:0, protocol: tcp, upstream: echo, deny_file: %[1]s/deny.txt}}
 upstreams: {echo: {endpoints: [{address: ECHO}]}}
 `, dir)+syslog, Options{})
-	await := func(want ...string) {
-		t.Helper()
-		testwait.Until(t, fmt.Sprintf("the problems are %q", want), func() bool { return slices.EqualFunc(source{h.Edge}.Problems(), want, strings.Contains) })
-	}
-	await("log.syslog")
+	h.awaitProblems("log.syslog")
 	if err := h.rewrite(syslog, ""); err != nil {
 		t.Fatal(err)
 	}
-	await()
+	h.awaitProblems()
 
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
 	h.ReopenLogs()
-	await("listeners.a.deny_file: the list file cannot be used", "the access log could not be reopened")
+	h.awaitProblems("listeners.a.deny_file: the list file cannot be used", "the access log could not be reopened")
 	create()
 	h.ReopenLogs()
-	await()
+	h.awaitProblems()
+}
+
+func TestTheStatusShowsAnExpiredCRLUntilItIsReplaced(t *testing.T) {
+	dir, root := t.TempDir(), testcert.NewCA(t)
+	cert, key := testcert.PEM(t, root, testcert.Loopback())
+	expired := testcert.SignCRL(t, root, x509.RevocationList{ThisUpdate: time.Now().Add(-2 * time.Minute), NextUpdate: time.Now().Add(-time.Minute)})
+	for name, content := range map[string][]byte{"cert": cert, "key": key, "ca": root.PEM(), "crl": expired} {
+		must.Succeed(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	}
+	tls := fmt.Sprintf("tls: {certificates: [{cert_file: %[1]s/cert, key_file: %[1]s/key}], client_auth: require, client_ca_file: %[1]s/ca, client_crl_file: %[1]s/crl}", dir)
+	h := startEdge(t, strings.Replace(oneListener, "protocol: tcp", "protocol: tcp, "+tls, 1), Options{})
+	h.awaitProblems("listeners.front.tls.client_crl_file: the revocation list of")
+	must.Succeed(t, os.WriteFile(filepath.Join(dir, "crl"), testcert.SignCRL(t, root, x509.RevocationList{Number: big.NewInt(2)}), 0o600))
+	h.awaitProblems()
+}
+
+func TestTheStatusShowsAStateFileThatCannotBeWrittenUntilItIsWritten(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "state")
+	must.Succeed(t, os.Mkdir(dir, 0o700))
+	h := startEdge(t, oneListener+"state_file: "+dir+"/state.json", Options{})
+	must.Succeed(t, os.Rename(dir, dir+".away"))
+	must.Value(control{h.Edge}.Block("dev-1", time.Hour, false))(t)
+	h.awaitProblems("state.json cannot be written")
+	must.Succeed(t, os.Rename(dir+".away", dir))
+	h.awaitProblems()
 }

@@ -47,8 +47,8 @@ type Options struct {
 
 // File is the state file. It is safe for concurrent use.
 type File struct {
-	o       Options
-	written problem.Latest
+	o                 Options
+	written, restored problem.Latest
 
 	mu       sync.Mutex // held during a write
 	current  bool       // The file holds the store's records as of revision.
@@ -71,6 +71,7 @@ func (f *File) Load() {
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.unusable = true
+		f.restored.Set(err)
 		f.o.Log.Error("state file cannot be restored; check `mqedge status` and repeat the commands that are missing",
 			"file", f.o.Path, "kept_as", f.o.Path+unusableSuffix, "error", err)
 	}
@@ -132,9 +133,20 @@ func (f *File) Run(ctx context.Context) {
 	}
 }
 
-// Problem returns why the file cannot be written, or nil.
+// Problem returns why the file cannot be written or could not be restored, or nil. The operator ends the latter by removing the kept file.
 func (f *File) Problem() error {
-	return f.written.Err("the state file " + f.o.Path + " cannot be written, so a restart will forget commands such as drain")
+	if err := f.written.Err("the state file " + f.o.Path + " cannot be written, so a restart will forget commands such as drain"); err != nil {
+		return err
+	}
+	kept := f.o.Path + unusableSuffix
+	err := f.restored.Err("the state file could not be restored, so commands such as drain may be missing; repeat them, then remove " + kept)
+	if err == nil {
+		return nil
+	}
+	if _, missing := os.Lstat(kept); missing != nil {
+		return nil
+	}
+	return err
 }
 
 // stop writes what is still missing, unless the previous process never released the file.

@@ -137,6 +137,11 @@ func TestACorruptFileIsReportedAndKept(t *testing.T) {
 			t.Errorf("log: %s", log)
 		}
 		wantSaved(t, path)
+		if err := p.Problem(); err == nil || !strings.Contains(err.Error(), "remove "+path+unusableSuffix) {
+			t.Errorf("the problem is %v", err)
+		}
+		must.Succeed(t, os.Remove(path+unusableSuffix))
+		must.Succeed(t, p.Problem())
 	})
 }
 
