@@ -81,6 +81,9 @@ func syntaxMessage(data []byte, line int, err error) string {
 		return "the line is indented with a tab, which YAML does not allow: use spaces"
 	}
 	message := errorLine.ReplaceAllString(err.Error(), "")
+	if strings.Contains(message, "unknown anchor") { // The parser's message has the name, which may be a password that begins with *.
+		return "not valid YAML: a value that begins with * refers to an unknown anchor: quote the value, or define the anchor with &name above it"
+	}
 	for _, hint := range [][2]string{
 		{"mapping values are not allowed", "quote a value that contains \": \", and indent all keys of a section equally"},
 		{"cannot start any token", "a value that begins with @, ` or % needs quotes"},
@@ -91,7 +94,6 @@ func syntaxMessage(data []byte, line int, err error) string {
 		{"did not find expected ',' or '}'", "the section is missing a comma or its closing }, or a ${…} inside it needs quotes"},
 		{"could not find expected ':'", `a key needs ": " after it`},
 		{"unexpected end of stream", "a quote that is opened here is not closed"},
-		{"unknown anchor", "define the anchor with &name above its first use"},
 	} {
 		if strings.Contains(message, hint[0]) {
 			return "not valid YAML: " + message + ": " + hint[1]
