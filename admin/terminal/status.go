@@ -156,7 +156,7 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 	}
 	rows[0].note = sentence(removed(u), discoveryError(u), listed("accepts ", u.Accepts))
 	if len(u.Endpoints) == 0 {
-		rows[0].note = sentence("no endpoints yet", rows[0].note)
+		rows[0].note = sentence("no endpoints", rows[0].note)
 	}
 	p.table(rows)
 	if len(u.UnmatchedNodes) > 0 {

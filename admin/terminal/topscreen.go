@@ -281,7 +281,7 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 		})
 	}
 	if len(u.Endpoints) == 0 {
-		rows[0].note = "no endpoints yet"
+		rows[0].note = "no endpoints"
 	} else if hidden := len(u.Endpoints) - (len(rows) - 1); hidden > 0 {
 		rows[0].note = fmt.Sprintf("%d without problems", hidden)
 	}
