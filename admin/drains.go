@@ -20,14 +20,6 @@ type Change struct {
 	maintenance.Change
 }
 
-// Upstreams returns the names of the endpoints' upstreams.
-func (c Change) Upstreams() (names []string) {
-	for _, e := range c.Endpoints {
-		names = append(names, e.Upstream)
-	}
-	return names
-}
-
 func (s *Server) drain(w http.ResponseWriter, r *http.Request) {
 	changeTarget(w, r, true, s.o.Control.Drain)
 }

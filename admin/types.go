@@ -78,6 +78,18 @@ func (s Status) Listener(name string) (Listener, error) {
 	return Listener{}, fmt.Errorf("there is no listener %.80q: there are %s", name, known(names))
 }
 
+// Endpoint returns the endpoint of an upstream that has this address.
+func (s Status) Endpoint(upstream, address string) (Endpoint, bool) {
+	for _, u := range s.Upstreams {
+		for _, e := range u.Endpoints {
+			if u.Name == upstream && e.Address == address {
+				return e, true
+			}
+		}
+	}
+	return Endpoint{}, false
+}
+
 // HasEndpoint reports whether an endpoint has this address, name or host.
 func (s Status) HasEndpoint(which string) bool {
 	return slices.ContainsFunc(s.Upstreams, func(u Upstream) bool {

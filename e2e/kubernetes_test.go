@@ -60,6 +60,9 @@ func TestATerminatingPodIsDrainedWithoutACommand(t *testing.T) {
 	e.awaitLog("pod is terminating", "emqx-0")
 	e.awaitPause("no endpoint of emqx")
 	connectWithSession(t, e.edge, "late")
+	if _, note, _ := run(t, "enable", "emqx-0", "--admin", e.admin); !strings.Contains(note, "is still draining: pod is terminating") {
+		t.Errorf("enable does not say that the drain continues: %q", note)
+	}
 
 	// A reload and an upgrade keep the pods, even while the API server is away.
 	api.Refuse(http.StatusServiceUnavailable, "list")

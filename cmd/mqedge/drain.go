@@ -192,7 +192,7 @@ func newEnable() *cobra.Command {
 				}
 				printChange(cmd.OutOrStdout(), t, change, "enabled")
 				warnUnsaved(cmd.ErrOrStderr(), change.Unsaved)
-				explainReturn(ctx, c, change.Upstreams()...)
+				explainReturn(ctx, c, change, cmd.ErrOrStderr())
 				return nil
 			})
 		},

@@ -8,7 +8,9 @@ import (
 
 	"github.com/creack/pty"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
@@ -26,12 +28,32 @@ func TestAUniqueEndpointNeedsNoUpstream(t *testing.T) {
 	s := admintest.Busy()
 	var out strings.Builder
 	for _, line := range []string{"drain node2", "enable node2"} {
-		if code := command(t, s, line, nil, &out, &out); code != 0 {
+		if code := command(t, s, line, nil, &out, io.Discard); code != 0 {
 			t.Errorf("%s: exit code %d", line, code)
 		}
 	}
 	if out.String() != "emqx node2: draining\nemqx node2: enabled\n" || !slices.Equal(s.Calls(), []string{"drain emqx 10.0.0.12:1883", "enable emqx 10.0.0.12:1883"}) {
 		t.Errorf("calls %q, output:\n%s", s.Calls(), &out)
+	}
+}
+
+func TestEnableSaysWhenTheEndpointStaysOutOfUse(t *testing.T) {
+	const terminating = "pod is terminating"
+	pod := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.1:1883", Name: "emqx-0", Up: true, Draining: true, Reason: terminating}}
+	other := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.2:1883", Up: true}}
+	s := new(admintest.Scene)
+	s.Now.Upstreams = []admin.Upstream{{Name: "emqx", Endpoints: []admin.Endpoint{pod, other}}}
+	c := admin.NewClient(s.Serve(t, admintest.Loopback, ""))
+	for address, want := range map[string]string{
+		pod.Address:   "note: emqx emqx-0 10.0.0.1:1883 is still draining: " + terminating + "\n",
+		other.Address: "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance emqx\n",
+	} {
+		var enabled admin.Change
+		enabled.Endpoints = []maintenance.Endpoint{{Upstream: "emqx", Endpoint: address}}
+		var errs strings.Builder
+		if explainReturn(t.Context(), c, enabled, &errs); errs.String() != want {
+			t.Errorf("%s: %q", address, &errs)
+		}
 	}
 }
 

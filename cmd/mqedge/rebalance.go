@@ -3,7 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -45,13 +45,21 @@ automatically. With move: live, clients stay connected as far as that is safe.`,
 	return cmd
 }
 
-// explainReturn says how the clients of these upstreams return to endpoints that are enabled again, unless they do by themselves.
-func explainReturn(ctx context.Context, c *admin.Client, upstreams ...string) {
+// explainReturn says which of the enabled endpoints are still out of use, and how clients return to the others unless they do by themselves.
+func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, errs io.Writer) {
 	s, err := c.Status(ctx)
 	if err != nil {
 		return // the command has succeeded all the same
 	}
-	for _, name := range admin.Staying(s, upstreams...) {
-		fmt.Fprintf(os.Stderr, "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance %s\n", name)
+	var returning []string
+	for _, one := range enabled.Endpoints {
+		if e, found := s.Endpoint(one.Upstream, one.Endpoint); found && e.State() != "up" {
+			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s is still %s: %s", one.Upstream, e.Label(), e.State(), e.Reason)))
+		} else {
+			returning = append(returning, one.Upstream)
+		}
+	}
+	for _, name := range admin.Staying(s, returning...) {
+		fmt.Fprintf(errs, "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance %s\n", name)
 	}
 }

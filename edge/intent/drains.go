@@ -127,6 +127,7 @@ func (d *Drains) Of(p Place, name string) (Drain, bool) {
 	if r == nil || !r.live {
 		return Drain{}, false
 	}
+	// The text is part of the API: the dashboard offers Enable for it, and the handover state of earlier versions is parsed by it.
 	drain := Drain{Reason: "drained by hand" + d.book.origin(r.Record, r.Pinned), Over: d.book.View.Over, Keep: r.Keep, Stamp: r.Stamp, record: r}
 	if over, err := time.ParseDuration(r.Over); err == nil && over >= 0 {
 		drain.Over = over
