@@ -24,7 +24,7 @@ Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors
 		SuggestFor: []string{"hup", "refresh"},
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.askOrSignal("HUP", func(ctx context.Context, c *admin.Client) error {
+			return f.askOrSignal(cmd, "HUP", func(ctx context.Context, c *admin.Client) error {
 				result, err := c.Reload(ctx)
 				if err != nil {
 					return err

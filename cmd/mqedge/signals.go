@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/edge/doctor"
 )
 
 func newReopen() *cobra.Command {
@@ -20,7 +17,7 @@ func newReopen() *cobra.Command {
 		SuggestFor: []string{"rotate", "logrotate"},
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.askOrSignal("USR1", func(ctx context.Context, c *admin.Client) error {
+			return f.askOrSignal(cmd, "USR1", func(ctx context.Context, c *admin.Client) error {
 				if err := c.Reopen(ctx); err != nil {
 					return err
 				}
@@ -48,7 +45,7 @@ Otherwise the supervisor may restart mqedge after it has exited.
 Exit codes: 0 mqedge has exited, 1 mqedge did not respond.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.askOrSignal("TERM", func(ctx context.Context, c *admin.Client) error {
+			return f.askOrSignal(cmd, "TERM", func(ctx context.Context, c *admin.Client) error {
 				err := c.Stop(ctx, func(n int) { fmt.Fprintln(cmd.ErrOrStderr(), "draining:", count(n, "connection")) })
 				if err != nil {
 					return err
@@ -60,30 +57,4 @@ Exit codes: 0 mqedge has exited, 1 mqedge did not respond.`,
 	}
 	f.addToken(cmd)
 	return cmd
-}
-
-// askOrSignal is ask for what a signal does as well. If the admin address does not answer, the error says how to send the signal.
-func (f *adminFlags) askOrSignal(signal string, request func(context.Context, *admin.Client) error) error {
-	return f.ask(func(ctx context.Context, c *admin.Client) error {
-		err := request(ctx, c)
-		if _, unanswered := errors.AsType[*admin.UnansweredError](err); !unanswered {
-			return err
-		}
-		h := doctor.Read(ctx, doctor.Options{Offline: true})
-		return fmt.Errorf("%w\n%s", err, signalHint(signal, h.Processes))
-	})
-}
-
-// signalHint names the processes that may be meant, if this user can see them.
-func signalHint(signal string, processes []doctor.Process) string {
-	var lines []string
-	for _, p := range processes {
-		if p.Serves() {
-			lines = append(lines, fmt.Sprintf("  kill -%s %d   # %s", signal, p.PID, p.Command()))
-		}
-	}
-	if lines == nil {
-		return fmt.Sprintf("If admin.bind is off, send the process the signal %s.", signal)
-	}
-	return "If admin.bind is off, send the signal:\n" + strings.Join(lines, "\n")
 }

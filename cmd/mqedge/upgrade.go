@@ -24,7 +24,7 @@ Exit codes: 0 upgraded, 1 mqedge did not respond, or the upgrade failed and the 
 continues.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return f.askOrSignal("USR2", func(ctx context.Context, c *admin.Client) error {
+			return f.askOrSignal(cmd, "USR2", func(ctx context.Context, c *admin.Client) error {
 				result, err := terminal.Upgrade(ctx, c, func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), text) })
 				if err != nil {
 					return err
