@@ -41,7 +41,7 @@ it prints one JSON object per line for each event.`,
 	}
 	f.add(cmd)
 	cmd.Flags().BoolVarP(&e.follow, "follow", "f", false, "keep printing new events")
-	cmd.Flags().Var(moment{&e.since}, "since", "show only events since this `TIME`: a duration such as 10m, or a date with an optional time of day")
+	cmd.Flags().Var(moment{&e.since}, "since", "show only events since this `TIME`: a duration such as 10m, a time of day, or a date with an optional time")
 	jsonFlag(cmd, &e.asJSON)
 	return cmd
 }

@@ -34,6 +34,25 @@ func TestSinceLeavesOutEarlierEvents(t *testing.T) {
 	}
 }
 
+func TestATimeOfDayMeansItsLatestOccurrence(t *testing.T) {
+	for _, text := range []string{"0:00", "23:59", "23:59:59"} {
+		var since time.Time
+		err := moment{&since}.Set(text)
+		if ago := time.Since(since); err != nil || ago < 0 || ago > 26*time.Hour || !strings.Contains(since.Format(time.TimeOnly), text) {
+			t.Errorf("%s is %v, %v", text, since, err)
+		}
+	}
+}
+
+func TestRefusedTakesTheSameTimesAsEvents(t *testing.T) {
+	for _, text := range []string{"2h", time.Now().Add(-2 * time.Hour).Format(time.RFC3339)} {
+		since := newRefused().Flags().Lookup("since").Value
+		if err := since.Set(text); err != nil || !strings.HasPrefix(since.String(), "2h") {
+			t.Errorf("%s is %v ago, %v", text, since, err)
+		}
+	}
+}
+
 func TestFollowWaitsForARestartAndPrintsALineOfJSONForEachEvent(t *testing.T) {
 	addr := testport.Reserve(t)
 	serve := func(event string) (stop func()) {

@@ -49,7 +49,7 @@ handshake, has no known client id. Find it with --address.`,
 	f.add(cmd)
 	cmd.Flags().StringVar(&query.Address, "address", "", "show only clients with this `ADDRESS`, or in this network")
 	cmd.Flags().StringVar(&query.ClientID, "client-id", "", "show only the client with this MQTT client `ID`")
-	cmd.Flags().Var(seconds{&query.Since}, "since", "show only attempts within the last `TIME`, such as 10m")
+	cmd.Flags().Var(momentAgo{seconds{&query.Since}}, "since", "show only attempts since this `TIME`: a duration such as 10m, a time of day, or a date")
 	cmd.Flags().IntVar(&query.Limit, "limit", query.Limit, "show at most this `NUMBER` of entries")
 	cmd.PreRunE = notEmpty("address", "client-id")
 	jsonFlag(cmd, &asJSON)
