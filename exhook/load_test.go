@@ -230,13 +230,15 @@ func TestAStateFileThatCannotBeWrittenIsAProblemUntilItIsWrittenOrTurnedOff(t *t
 	r := aRig(t, setup{settings: in(dir)}, aProvider(t, "client.connected"))
 	fails, works := func() bool { return r.u.Problem() != nil }, func() bool { return r.u.Problem() == nil }
 	r.mustLoad(node1)
-	testwait.Until(t, "the write has failed", fails)
-	must.Succeed(t, os.Mkdir(dir, 0o700))
-	testwait.Until(t, "the write was repeated", works)
-	must.Value(os.Stat(in(dir).Hooks.StateFile))(t)
-
-	r.configure(in(filepath.Join(dir, "missing")))
-	testwait.Until(t, "the write of the other file has failed", fails)
+	for range 2 { // In the second round the state no longer changes, so only a retry can write it.
+		testwait.Until(t, "the write has failed", fails)
+		must.Succeed(t, os.Mkdir(dir, 0o700))
+		testwait.Until(t, "the write was repeated", works)
+		must.Value(os.Stat(in(dir).Hooks.StateFile))(t)
+		dir = filepath.Join(dir, "missing")
+		r.configure(in(dir))
+	}
+	testwait.Until(t, "the write of the last file has failed", fails)
 	r.configure(exhook.Settings{Hooks: &exhook.Hooks{}})
 	testwait.Until(t, "the file is no longer written", works)
 }
