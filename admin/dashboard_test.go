@@ -5,8 +5,10 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,6 +41,7 @@ func TestTheDashboard(t *testing.T) {
 		"shows hostile text as text":                                 showsText,
 		"cannot be used by pages of others":                          resistsOthers,
 		"says when mqedge is away, and recovers":                     recovers,
+		"claims nothing before the first status":                     claimsNothingBeforeTheFirstStatus,
 		"says how an upgrade goes":                                   followsAnUpgrade,
 		"stays usable with 500 endpoints":                            filters,
 		"says which EMQX nodes run without hooks":                    saysWhoHasNoHooks,
@@ -194,6 +197,26 @@ func resistsOthers(t *testing.T, b *browser) {
 	if got := s.Calls(); len(got) > 0 {
 		t.Errorf("done: %q", got)
 	}
+}
+
+func claimsNothingBeforeTheFirstStatus(t *testing.T, b *browser) {
+	var responds atomic.Bool
+	scene := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: admintest.Busy().Serve(t, admintest.Loopback, "")})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api/v1/status" && !responds.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		scene.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	p := b.open(t, server.URL)
+	p.until(`!document.querySelector("#away").hidden`)
+	if text := value[string](p, "document.body.innerText"); strings.Contains(text, "No upstreams are configured") {
+		t.Errorf("the page says:\n%s", text)
+	}
+	responds.Store(true)
+	p.says("10.0.0.11:1883")
 }
 
 func recovers(t *testing.T, b *browser) {

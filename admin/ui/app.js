@@ -102,6 +102,7 @@ async function poll() {
 
 function show(s, h, e, blocked, reconnecting) {
   const now = Date.parse(s.time);
+  $("main").hidden = false; // Until now its empty tables would have claimed that nothing is configured.
   history.add(h);
   rates.begin(now);
   Object.assign(page, { polled: true, now, drains: s.drains });
