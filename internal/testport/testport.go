@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 	"testing"
 )
@@ -27,10 +28,18 @@ func ReserveAt(t testing.TB, ip string) netip.AddrPort {
 		t.Fatal(err)
 	}
 	port, err := hold(t, addr)
+	for err == nil && suggestsProtocol(port) {
+		port, err = hold(t, addr)
+	}
 	if err != nil {
 		t.Fatalf("reserve a port of %s: %v", ip, err)
 	}
 	return netip.AddrPortFrom(addr, port)
+}
+
+// suggestsProtocol reports whether a port ends like one of EMQX's. The importers would then guess a protocol from it.
+func suggestsProtocol(port uint16) bool {
+	return slices.Contains([]uint16{1883, 8883, 8083, 8084}, port%10000)
 }
 
 // Listen listens on an address from Reserve, which stays reserved after the listener is closed. The end of the test closes the listener.
