@@ -62,9 +62,11 @@ upstreams:
 	_, err = emqx.call("OnClientConnected", field(1, field(1, emqx.node), field(2, "stays"))+field(2, field(1, emqx.node)))
 	must.Succeed(t, err)
 	e.awaitActive("mqtts", 1)
-	request := dial(t, e.addr("web"))
-	request.Write([]byte("GET / HTTP/1.0\r\nHost: localhost\r\n\r\n"))
-	awaitClosed(t, request)
+	for _, host := range []string{"Host: localhost\r\n", ""} { // The first request is redirected, and the second is refused.
+		request := dial(t, e.addr("web"))
+		request.Write([]byte("GET / HTTP/1.0\r\n" + host + "\r\n"))
+		awaitClosed(t, request)
+	}
 
 	rows := regexp.MustCompile("(?m)^\\| `(mqedge_\\w+)` \\| \\w+ \\| ([^|]*)\\|").FindAllStringSubmatch(string(page), -1)
 	if len(rows) < 40 {
