@@ -20,11 +20,10 @@ func (w *watchdog) check() (again time.Duration) {
 	}
 	again = stallAfter
 	for i, l := range w.relay.loops {
-		since := l.workingSince.Load()
+		since, d := l.currentTurn()
 		if since == 0 || since == w.reported[i] {
 			continue
 		}
-		d := time.Since(w.relay.began) - time.Duration(since)
 		if d < stallAfter {
 			again = min(again, stallAfter-d)
 			continue
@@ -38,13 +37,17 @@ func (w *watchdog) check() (again time.Duration) {
 }
 
 // stuck returns how long a loop has been in its turn if that is too long, else zero.
-func (r *Relay) stuck(l *loop) time.Duration {
-	since := l.workingSince.Load()
-	if since == 0 {
-		return 0
-	}
-	if d := time.Since(r.began) - time.Duration(since); d >= stallAfter {
+func (*Relay) stuck(l *loop) time.Duration {
+	if _, d := l.currentTurn(); d >= stallAfter {
 		return d
 	}
 	return 0
+}
+
+// currentTurn returns when the loop's turn began, as in workingSince, and how long it has lasted. Both are zero while the loop waits.
+func (l *loop) currentTurn() (since int64, lasted time.Duration) {
+	if since = l.workingSince.Load(); since == 0 {
+		return 0, 0
+	}
+	return since, time.Since(l.relay.began) - time.Duration(since)
 }
