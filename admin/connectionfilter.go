@@ -26,8 +26,8 @@ type ConnectionFilter struct {
 	Protocol       string
 	TLSVersion     string // such as 1.2, or none or unknown
 	TLSCipher      string // a part of its name
-	Version        string // of MQTT
-	Limit          int    // of the list; 0 in a client leaves it to the server
+	Version        string // The MQTT version.
+	Limit          int    // The maximum length of the list. In a client, 0 leaves it to the server.
 
 	// Unidentified selects connections that may carry MQTT, but whose CONNECT packet was not read. Only the server sets it.
 	Unidentified bool
@@ -132,7 +132,7 @@ func (f ConnectionFilter) check() error {
 // ParseNetwork reads a network, an address, or an address with a port, which it ignores.
 func ParseNetwork(text string) (netip.Prefix, error) {
 	if network, err := netip.ParsePrefix(text); err == nil {
-		const mappedBits = 96 // of an IPv6 address that contains an IPv4 address
+		const mappedBits = 96 // The length of the prefix of an IPv4-mapped IPv6 address.
 		if network.Addr().Is4In6() && network.Bits() >= mappedBits {
 			network = netip.PrefixFrom(network.Addr().Unmap(), network.Bits()-mappedBits)
 		}

@@ -44,7 +44,7 @@ func (c *Client) Events(ctx context.Context, since uint64) (journal.EventList, e
 type EventFollower struct {
 	client *Client
 	latest journal.Event
-	counts map[eventKey]uint64 // of the events that were returned
+	counts map[eventKey]uint64 // The count with which each event was last returned.
 }
 
 // eventKey stays the same when an event is repeated.

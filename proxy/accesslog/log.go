@@ -55,7 +55,7 @@ type Log struct {
 	next      io.WriteCloser // from Reopen; replaces out after the first upTo bytes of waiting
 	upTo      int
 	writeErr  error // error of the last write
-	recentErr error // of any write since the last report
+	recentErr error // The latest write error since the last report.
 	closed    bool
 }
 

@@ -18,7 +18,7 @@ type Origin struct {
 	Address    netip.Addr `json:"address"` // from a PROXY header or a forwarding header, if one was trusted
 	Listener   string     `json:"listener"`
 	Username   string     `json:"username"`
-	CommonName string     `json:"common_name"` // of the verified client certificate
+	CommonName string     `json:"common_name"` // The name in the verified client certificate.
 	Version    string     `json:"mqtt_version"`
 	KeepAlive  uint16     `json:"keepalive"` // in seconds, as the client asked for
 }

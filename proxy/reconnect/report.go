@@ -26,7 +26,7 @@ type Client struct {
 	Time        time.Time `json:"time"`       // when the latest one ended
 	Pattern     Pattern   `json:"pattern"`
 	Explanation string    `json:"explanation"` // the pattern and its remedy in plain words
-	Sources     []Source  `json:"sources"`     // of the latest connections, the most frequent first
+	Sources     []Source  `json:"sources"`     // The origins of the latest connections, the most frequent first.
 }
 
 // Source is an origin of the latest connections of a client id.

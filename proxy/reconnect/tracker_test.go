@@ -19,7 +19,7 @@ func from(address string) Origin { return Origin{Address: netip.MustParseAddr(ad
 type loop struct {
 	origins  []Origin // in turn
 	every    time.Duration
-	overlap  time.Duration // of a connection and the next; negative for a pause between them
+	overlap  time.Duration // How long a connection overlaps the next; negative for a pause between them.
 	byBroker bool
 }
 
