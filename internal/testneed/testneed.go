@@ -1,10 +1,11 @@
 // Package testneed decides what happens to a test when the host lacks something that the test needs. It is the only place that skips
-// tests, so that no test is skipped unnoticed. Three environment variables control it:
+// tests, so that no test is skipped unnoticed. These environment variables control it:
 //
 //   - CI=true makes such a test fail. Without it the test is skipped.
 //   - MQEDGE_TEST_WITHOUT lists, separated by commas, what the host is known to lack, such as "docker". Tests that need one of these are
 //     skipped even with CI=true.
 //   - MQEDGE_TEST_REPORT is the absolute path of a file that gets a line for each skipped test, since go test shows them only with -v.
+//   - MQEDGE_TEST_LONG=1 makes soaks and simulations run at their full size; see [Long].
 package testneed
 
 import (
@@ -52,6 +53,10 @@ func Skip(t testing.TB, why string) {
 	}
 	t.Skip("NOT TESTED: " + why)
 }
+
+// Long reports whether soaks and simulations run at their full size. Otherwise they run a sample, so that `make test` stays quick. Such a
+// test has Soak or Simulat in its name, by which `make test-long` selects it.
+func Long() bool { return os.Getenv("MQEDGE_TEST_LONG") != "" }
 
 // report appends a line in a single write, because the tests of several packages share the file.
 func report(test, why string) error {
