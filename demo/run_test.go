@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"net"
@@ -10,12 +9,14 @@ import (
 	"os"
 	"regexp"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/internal/testlog"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // goValue matches what fmt makes of a struct, a map, a pointer, a wrong verb and a duration that is not rounded.
@@ -30,7 +31,7 @@ func TestThePlanHasRoundDurations(t *testing.T) {
 func TestEverythingPromisedComesTrueAndNothingIsLeft(t *testing.T) {
 	folder := t.TempDir()
 	t.Setenv("TMPDIR", folder)
-	out := newOutput()
+	out := new(testlog.Buffer)
 	if err := Run(context.Background(), Options{Out: out, Duration: minDuration, Version: "1.2.3", Loops: 1}); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
@@ -61,16 +62,12 @@ func TestEverythingPromisedComesTrueAndNothingIsLeft(t *testing.T) {
 func TestTheTableAppearsAndCtrlCLeavesNothing(t *testing.T) {
 	folder := t.TempDir()
 	t.Setenv("TMPDIR", folder)
-	out := newOutput()
+	out := new(testlog.Buffer)
 	ctx, interrupt := context.WithCancel(context.Background())
 	defer interrupt()
 	ended := make(chan error, 1)
 	go func() { ended <- Run(ctx, Options{Out: out, Loops: 1}) }()
-	select {
-	case <-out.table:
-	case <-time.After(2 * timeout):
-		t.Error("no table appears")
-	}
+	testwait.Until(t, "the first table appears", func() bool { return out.Count("ENDPOINT") > 0 })
 	dashboard := regexp.MustCompile(`Dashboard: (http://\S+)`).FindStringSubmatch(out.String())
 	if dashboard == nil {
 		t.Fatalf("no address of the dashboard:\n%s", out)
@@ -161,29 +158,3 @@ func boundAddresses() map[string]bool {
 
 // unwrapped takes back what wrap did.
 func unwrapped(text string) string { return strings.Join(strings.Fields(text), " ") }
-
-// output is a place to write that tells of the first table.
-type output struct {
-	table chan struct{}
-
-	mu   sync.Mutex
-	text bytes.Buffer
-	once sync.Once
-}
-
-func newOutput() *output { return &output{table: make(chan struct{})} }
-
-func (o *output) Write(p []byte) (int, error) {
-	if bytes.Contains(p, []byte("ENDPOINT")) {
-		o.once.Do(func() { close(o.table) })
-	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
@@ -39,7 +40,7 @@ upstreams:
 	must.Succeed(t, d.leave())
 
 	line := e.awaitAccess("mqtt_client_id", id)
-	connect := float64(len(connectPacket(id, 0)))
+	connect := float64(len(testmqtt.Connect(id, 0)))
 	for field, want := range map[string]any{
 		"remote_addr": "127.0.0.1", "remote_port": float64(portOf(t, d.LocalAddr().String())), "protocol": "TCP", "status": 200.0,
 		"bytes_received": connect + 2 + 2, "bytes_sent": 4.0 + 2, "listener": "mqtts", "upstream_addr": node.address(),
@@ -139,7 +140,7 @@ func TestARotationNeitherLosesNorRepeatsLines(t *testing.T) {
 		must.Succeed(t, os.Rename(e.path("access.log"), e.path(fmt.Sprintf("access.log.%d", n))))
 		e.signal(syscall.SIGUSR1)
 		testwait.For(t, func() string {
-			if got := strings.Count(e.stderr.text(), "log files reopened"); got != n+1 {
+			if got := strings.Count(e.stderr.String(), "log files reopened"); got != n+1 {
 				return fmt.Sprintf("reopened %d times, want %d", got, n+1)
 			}
 			return ""
@@ -254,7 +255,7 @@ func TestWithoutAPathConnectionsAreNotLogged(t *testing.T) {
 	e.awaitActive("mqtt", 0)
 	e.signal(syscall.SIGUSR1)
 	e.signal(syscall.SIGTERM)
-	if code := e.exit(); code != 0 || e.stdout.text() != "" {
-		t.Errorf("exit code %d, standard output %q", code, e.stdout.text())
+	if code := e.exit(); code != 0 || e.stdout.String() != "" {
+		t.Errorf("exit code %d, standard output %q", code, e.stdout.String())
 	}
 }

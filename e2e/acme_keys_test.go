@@ -107,7 +107,7 @@ func TestAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *testing.T)
 	current.terminate()
 	old.terminate()
 	testwait.For(t, func() string {
-		if log := c.agent.stderr.text(); strings.Count(log, "gossip member left") < 2 {
+		if log := c.agent.stderr.String(); strings.Count(log, "gossip member left") < 2 {
 			return "the agent has not seen both edges leave:\n" + log
 		}
 		return ""

@@ -108,7 +108,7 @@ upstreams:
 			}
 			for _, e := range edges { // the authority has asked them in turn
 				testwait.For(t, func() string {
-					if !strings.Contains(e.stdout.text(), "acme_challenge") {
+					if !strings.Contains(e.stdout.String(), "acme_challenge") {
 						return "the authority has not asked " + e.bind
 					}
 					return ""

@@ -157,8 +157,8 @@ upstreams:
 			}
 			return ""
 		})
-		if n := strings.Count(e.stderr.text(), "PROXY protocol on one side only"); n != 2 {
-			t.Errorf("%d log lines for two endpoints:\n%s", n, e.stderr.text())
+		if n := strings.Count(e.stderr.String(), "PROXY protocol on one side only"); n != 2 {
+			t.Errorf("%d log lines for two endpoints:\n%s", n, e.stderr.String())
 		}
 		e.reload(fmt.Sprintf(config, right, addresses))
 		e.awaitState(one.Addr(), true)

@@ -213,7 +213,7 @@ func (e *edge) awaitAccess(field string, value any) record {
 	e.t.Helper()
 	var found record
 	testwait.For(e.t, func() string {
-		for _, r := range records(e.t, e.stdout.text()) {
+		for _, r := range records(e.t, e.stdout.String()) {
 			if r[field] == value {
 				found = r
 				return ""

@@ -68,7 +68,7 @@ func TestAutoReloadFollowsAConfigMapAcrossAnUpgrade(t *testing.T) {
 	e.upgrade()
 	e.mountConfigMap(reloading(true, "third", node))
 	e.awaitListener("third")
-	if log := e.stderr.text(); strings.Contains(log, "changed=false") || strings.Contains(log, "reload failed") {
+	if log := e.stderr.String(); strings.Contains(log, "changed=false") || strings.Contains(log, "reload failed") {
 		t.Error("the start or the upgrade has caused a reload")
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
@@ -107,7 +108,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 		browser := exec.Command(testneed.Program(t, "chromium"), "--headless", "--no-sandbox", "--disable-gpu", "--user-data-dir="+t.TempDir(), "--ignore-certificate-errors",
 			"--host-resolver-rules=MAP * 127.0.0.1", "--remote-debugging-port=0", "https://dash.example.com:"+port+"/page")
 		browser.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		log := new(output) // Wait then also waits for the child processes, which write to the temporary folder.
+		log := new(testlog.Buffer) // Wait then also waits for the child processes, which write to the temporary folder.
 		browser.Stderr, browser.WaitDelay = log, patience()
 		must.Succeed(t, browser.Start())
 		defer browser.Wait()
@@ -118,7 +119,7 @@ func TestMQTTWebSocketDashboardAndHooksShareThePortAsDocumented(t *testing.T) {
 				t.Errorf("the page got %s", got)
 			}
 		case <-time.After(6 * patience()): // the browser starts slowly on a busy host
-			t.Errorf("the page has sent nothing:\n%s", log.text())
+			t.Errorf("the page has sent nothing:\n%s", log.String())
 		}
 	})
 	t.Run("HTTP/2", func(t *testing.T) {

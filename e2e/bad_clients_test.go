@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 func TestBadClientsReachNoEndpointAndAreCountedByReason(t *testing.T) {
@@ -21,7 +22,7 @@ upstreams:
   emqx: {endpoints: %s}
 `, pki.server().yaml(), endpoints(sink.address())))
 
-	whole, clients := connectPacket("slow", 60), 0
+	whole, clients := testmqtt.Connect("slow", 60), 0
 	type sent struct {
 		listener, reason string
 		bytes            []byte
@@ -34,7 +35,7 @@ upstreams:
 		"a wrong protocol name":    {"mqtt", "not_mqtt", []byte("\x10\x0c\x00\x04MQXX\x04\x02\x00\x3c\x00\x00")},
 		"a truncated client id":    {"mqtt", "malformed_connect", []byte("\x10\x0c\x00\x04MQTT\x04\x02\x00\x3c\x00\x09")},
 		"a length without end":     {"mqtt", "malformed_connect", []byte("\x10\xff\xff\xff\xff\xff\xff")},
-		"a CONNECT over the limit": {"mqtt", "connect_too_large", connectPacket(string(bytes.Repeat([]byte("x"), 2000)), 60)},
+		"a CONNECT over the limit": {"mqtt", "connect_too_large", testmqtt.Connect(string(bytes.Repeat([]byte("x"), 2000)), 60)},
 		"256 MB announced":         {"mqtt", "connect_too_large", []byte("\x10\xff\xff\xff\x7f\x00\x04MQTT")},
 		"half a CONNECT":           {"hasty", "connect_timeout", whole[:len(whole)-1]},
 		"nothing at all":           {"hasty", "connect_timeout", nil},

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
@@ -63,7 +64,7 @@ func TestARefusalByTheEndpointReachesTheClientAndIsCounted(t *testing.T) {
 	})
 	e := balanced(t, fmt.Sprintf(`{endpoints: %s}`, endpoints(node.address())))
 	c := dial(t, e.addr("mqtt"))
-	_, err := c.Write(connectPacket("stranger", 0))
+	_, err := c.Write(testmqtt.Connect("stranger", 0))
 	must.Succeed(t, err)
 	kind, body, err := readPacket(bufio.NewReader(c))
 	if err != nil || kind != packetConnack || body[1] != 5 {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // First bytes of MQTT packets.
@@ -31,15 +32,6 @@ const (
 type device struct {
 	net.Conn
 	r *bufio.Reader
-}
-
-// connectPacket returns a CONNECT with a clean session.
-func connectPacket(id string, keepalive uint16) []byte {
-	body := []byte("\x00\x04MQTT\x04\x02")
-	body = binary.BigEndian.AppendUint16(body, keepalive)
-	body = binary.BigEndian.AppendUint16(body, uint16(len(id)))
-	body = append(body, id...)
-	return append(binary.AppendUvarint([]byte{packetConnect}, uint64(len(body))), body...)
 }
 
 // readPacket reads one packet. kind is its first byte.
@@ -63,7 +55,7 @@ func readPacket(r *bufio.Reader) (kind byte, body []byte, err error) {
 func introduce(conn net.Conn, id string, keepalive uint16) (*device, error) {
 	d := &device{Conn: conn, r: bufio.NewReader(conn)}
 	conn.SetDeadline(time.Now().Add(patience()))
-	if _, err := conn.Write(connectPacket(id, keepalive)); err != nil {
+	if _, err := conn.Write(testmqtt.Connect(id, keepalive)); err != nil {
 		return nil, err
 	}
 	kind, body, err := readPacket(d.r)

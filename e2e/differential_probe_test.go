@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // The protocols of probes.
@@ -161,7 +162,7 @@ func (s *prober) exchange(p probe, id string) error {
 	}
 	switch p.protocol {
 	case overMQTT:
-		return writeAndAwaitResponse(conn, conn, connectPacket(p.clientID+id, 0))
+		return writeAndAwaitResponse(conn, conn, testmqtt.Connect(p.clientID+id, 0))
 	case overGRPC:
 		return p.call(conn, id)
 	default:
@@ -196,7 +197,7 @@ func (p probe) request(conn net.Conn, id string) error {
 		return err
 	}
 	const masked = 0x80 // A masking key of zeros leaves the payload as it is.
-	connect := connectPacket(id, 0)
+	connect := testmqtt.Connect(id, 0)
 	return writeAndAwaitResponse(conn, r, append([]byte{finalBinaryFrame, masked | byte(len(connect)), 0, 0, 0, 0}, connect...))
 }
 

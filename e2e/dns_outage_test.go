@@ -30,7 +30,7 @@ upstreams:
 			if by := at.serves(e, 1); by["emqx.test:1883"] != 1 {
 				t.Fatalf("a client was served by %v", by)
 			}
-			if !strings.Contains(e.stderr.text(), log) {
+			if !strings.Contains(e.stderr.String(), log) {
 				return fmt.Sprintf("the log lacks %q", log)
 			}
 			return ""
@@ -42,7 +42,7 @@ upstreams:
 	for range 20 {
 		serveUntil("")
 	}
-	if n := strings.Count(e.stderr.text(), "cannot be resolved"); n != 1 {
+	if n := strings.Count(e.stderr.String(), "cannot be resolved"); n != 1 {
 		t.Errorf("%d lines in the log, want one for the outage", n)
 	}
 	at.resolve(hosts)

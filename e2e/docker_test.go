@@ -46,7 +46,7 @@ func (e *edge) launchWithoutEndpoints() {
 	e.t.Helper()
 	e.launch()
 	testwait.For(e.t, func() string {
-		if found := adminURL.FindStringSubmatch(e.stderr.text()); found != nil {
+		if found := adminURL.FindStringSubmatch(e.stderr.String()); found != nil {
 			e.admin = found[1]
 			return ""
 		}
@@ -99,7 +99,7 @@ func (h *dockerHost) startToEnd(t *testing.T) {
 	e.awaitReady()
 	t.Logf("served %v after docker run", time.Since(began).Round(time.Millisecond))
 	e.awaitEndpoints("emqx", host+port)
-	if strings.Contains(e.stderr.text(), "announced send_proxy differs") {
+	if strings.Contains(e.stderr.String(), "announced send_proxy differs") {
 		t.Error("want PROXY protocol v2")
 	}
 
@@ -248,8 +248,8 @@ func (h *dockerHost) engineAway(t *testing.T) {
 	w.start()
 	agent.awaitMetric("mqedge_docker_up", 1)
 	e.awaitEndpoints("emqx", host+first.published(1883), host+third.published(1883))
-	if n := strings.Count(agent.stderr.text(), "the Docker Engine does not answer"); n != 2 {
-		t.Errorf("two outages were reported %d times:\n%s", n, agent.stderr.text())
+	if n := strings.Count(agent.stderr.String(), "the Docker Engine does not answer"); n != 2 {
+		t.Errorf("two outages were reported %d times:\n%s", n, agent.stderr.String())
 	}
 	if wrote := w.wrote(); len(wrote) > 0 {
 		t.Errorf("requests to the Engine that are not reads: %v", wrote)
@@ -277,7 +277,7 @@ func (h *dockerHost) reloaded(t *testing.T) {
 	agent.awaitLog("there is no socket /nowhere.sock")
 	e.awaitEndpoints("emqx", all)
 	must.Succeed(t, d.ping())
-	if log := e.stderr.text(); strings.Contains(log, "endpoint was withdrawn") {
+	if log := e.stderr.String(); strings.Contains(log, "endpoint was withdrawn") {
 		t.Errorf("a reload withdrew a container:\n%s", log)
 	}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
@@ -83,7 +84,7 @@ func TestSIGTERMDrains(t *testing.T) {
 		t.Errorf("access log: %v", line)
 	}
 	served := 0
-	for _, line := range records(t, e.stdout.text()) {
+	for _, line := range records(t, e.stdout.String()) {
 		if line["mqtt_client_id"] != nil {
 			served++
 		}
@@ -102,7 +103,7 @@ func TestStuckConnectionsAreClosedAtTheDeadline(t *testing.T) {
 	})
 	e := start(t, fmt.Sprintf(draining, "{over: 100ms, deadline: 300ms}", endpoints(flood.address())))
 	deaf := dial(t, e.addr("mqtt"))
-	_, err := deaf.Write(connectPacket("deaf", 0))
+	_, err := deaf.Write(testmqtt.Connect("deaf", 0))
 	must.Succeed(t, err)
 	bytes, since := 0, time.Now()
 	testwait.For(t, func() string { // until the edge is blocked in a write
@@ -130,7 +131,7 @@ func TestADialInProgressDoesNotDelayTheExit(t *testing.T) {
 	t.Parallel()
 	e := start(t, fmt.Sprintf(draining, "{over: 100ms, deadline: 1s}", endpoints(testport.BlackHole(t))))
 	c := dial(t, e.addr("mqtt"))
-	_, err := c.Write(connectPacket("waits", 0)) // the edge now dials for up to a minute
+	_, err := c.Write(testmqtt.Connect("waits", 0)) // the edge now dials for up to a minute
 	must.Succeed(t, err)
 	testwait.For(t, func() string {
 		if len(fetch[[]connectionState](e, "/api/v1/connections?client_id=waits")) == 0 {

@@ -12,12 +12,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -27,8 +27,8 @@ type edge struct {
 	dir    string // has the configuration; also the working directory
 	temp   string // the process's $TMPDIR
 	cmd    *exec.Cmd
-	stdout *output
-	stderr *output
+	stdout *testlog.Buffer
+	stderr *testlog.Buffer
 	ended  chan struct{} // closed when the process has ended
 	admin  string        // host:port, known once ready
 	client *http.Client  // for the admin address; nil for the default
@@ -52,7 +52,7 @@ func start(t testing.TB, config string) *edge {
 // newEdge prepares a process without starting it. A test can change e.cmd, then call launch and awaitReady.
 func newEdge(t testing.TB, config string) *edge {
 	t.Helper()
-	e := &edge{t: t, dir: t.TempDir(), temp: t.TempDir(), ended: make(chan struct{}), stdout: new(output), stderr: new(output)}
+	e := &edge{t: t, dir: t.TempDir(), temp: t.TempDir(), ended: make(chan struct{}), stdout: new(testlog.Buffer), stderr: new(testlog.Buffer)}
 	e.configure(config)
 	e.cmd = exec.Command(mqedge, "run", "-c", e.path("mqedge.yaml"))
 	e.cmd.Dir = e.dir
@@ -113,10 +113,10 @@ func onlyDeadEndpoints(reason string) bool {
 func (e *edge) awaitReady() {
 	e.t.Helper()
 	testwait.For(e.t, func() string {
-		if e.hasEnded() && !upgradedTo.MatchString(e.stderr.text()) {
-			e.t.Fatalf("mqedge ended with exit code %d:\n%s", e.cmd.ProcessState.ExitCode(), e.stderr.text())
+		if e.hasEnded() && !upgradedTo.MatchString(e.stderr.String()) {
+			e.t.Fatalf("mqedge ended with exit code %d:\n%s", e.cmd.ProcessState.ExitCode(), e.stderr.String())
 		}
-		found := adminURL.FindStringSubmatch(e.stderr.text())
+		found := adminURL.FindStringSubmatch(e.stderr.String())
 		if found == nil {
 			return "no admin address in the log"
 		}
@@ -177,7 +177,7 @@ func (e *edge) reload(config string) {
 	e.t.Helper()
 	e.configure(config)
 	if !e.hup() {
-		e.t.Fatalf("the reload failed:\n%s", e.stderr.text())
+		e.t.Fatalf("the reload failed:\n%s", e.stderr.String())
 	}
 }
 
@@ -223,7 +223,7 @@ func (e *edge) end() {
 	if left, err := os.ReadDir(e.temp); err != nil || len(left) > 0 {
 		e.t.Errorf("mqedge left %v in $TMPDIR (%v)", left, err)
 	}
-	log := e.stderr.text()
+	log := e.stderr.String()
 	for _, bad := range []string{"DATA RACE", "panic:", "fatal error:", "goroutine 1 ["} {
 		if strings.Contains(log, bad) {
 			e.t.Errorf("%q on standard error", bad)
@@ -239,7 +239,7 @@ func (e *edge) awaitLog(words ...string) string {
 	e.t.Helper()
 	var found string
 	testwait.For(e.t, func() string {
-		for line := range strings.Lines(e.stderr.text()) {
+		for line := range strings.Lines(e.stderr.String()) {
 			if containsAll(line, words) {
 				found = line
 				return ""
@@ -281,22 +281,4 @@ func runVersion(t testing.TB, program string, args ...string) (stdout, stderr st
 		t.Fatalf("mqedge %q did not end:\n%s%s", args, &out, &errs)
 	}
 	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
-}
-
-// output collects the output of a process.
-type output struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.Write(p)
-}
-
-func (o *output) text() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.String()
 }

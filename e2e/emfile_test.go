@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
@@ -31,7 +32,7 @@ upstreams:
 	var open []net.Conn
 	for i := range 100 {
 		c := dial(t, addr) // the kernel accepts them
-		_, err := c.Write(connectPacket(fmt.Sprintf("client-%d", i), 0))
+		_, err := c.Write(testmqtt.Connect(fmt.Sprintf("client-%d", i), 0))
 		must.Succeed(t, err)
 		open = append(open, c)
 	}

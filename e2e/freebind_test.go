@@ -79,8 +79,8 @@ func TestRunAndDoctorNameFreebindForAMissingAddress(t *testing.T) {
 		e := newEdge(t, config(bind, false))
 		h.adopt(e)
 		e.launch()
-		if code := e.exit(); code != 1 || !containsAll(e.stderr.text(), []string{"cannot assign requested address", "listeners.mqtt.freebind: true"}) {
-			t.Errorf("%s: exit code %d: %s", bind, code, e.stderr.text())
+		if code := e.exit(); code != 1 || !containsAll(e.stderr.String(), []string{"cannot assign requested address", "listeners.mqtt.freebind: true"}) {
+			t.Errorf("%s: exit code %d: %s", bind, code, e.stderr.String())
 		}
 		for freebind, want := range map[bool]string{false: "listeners.mqtt.freebind: true", true: "this host does not currently have"} {
 			e.configure(config(bind, freebind))

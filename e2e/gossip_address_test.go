@@ -16,7 +16,7 @@ func TestWithoutADefaultRouteTheGossipAddressMustBeUnambiguous(t *testing.T) {
 
 	undecided := h.prepare(c, config(""))
 	undecided.launch()
-	if code, says := undecided.exit(), undecided.stderr.text(); code != 1 || !strings.Contains(says, "set gossip.advertise to one of ") || !containsAll(says, []string{"10.77.0.1 (gossip)", "10.78.0.1 (data)"}) {
+	if code, says := undecided.exit(), undecided.stderr.String(); code != 1 || !strings.Contains(says, "set gossip.advertise to one of ") || !containsAll(says, []string{"10.77.0.1 (gossip)", "10.78.0.1 (data)"}) {
 		t.Errorf("two addresses: exit code %d: %s", code, says)
 	}
 	decided := h.prepare(c, config(", allow: [10.78.0.0/24]"))

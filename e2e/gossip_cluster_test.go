@@ -86,7 +86,7 @@ func TestTheGossipKeyCanBeReplacedWithoutARestart(t *testing.T) {
 		for _, p := range []*edge{e, agent} {
 			mustWrite(t, p.path("keys"), []byte(keys))
 			if !p.hup() {
-				t.Fatalf("the reload failed:\n%s", p.stderr.text())
+				t.Fatalf("the reload failed:\n%s", p.stderr.String())
 			}
 		}
 		e.awaitMetric("mqedge_gossip_members", 2)

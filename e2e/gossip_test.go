@@ -127,7 +127,7 @@ upstreams:
 ` + c.section(""))
 	e.launch()
 	testwait.For(t, func() string {
-		if found := adminURL.FindStringSubmatch(e.stderr.text()); found != nil {
+		if found := adminURL.FindStringSubmatch(e.stderr.String()); found != nil {
 			e.admin = found[1]
 		}
 		if status, body, err := e.request("GET", "/readyz", ""); status != 503 || !strings.Contains(body, "no endpoints yet") {

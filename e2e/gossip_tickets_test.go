@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
@@ -160,7 +161,7 @@ func TestOpenSSLResumesOnAnotherEdgeOfTheCluster(t *testing.T) {
 func handshake(t *testing.T, openssl string, e *edge, file string, options ...string) string {
 	t.Helper()
 	client := exec.Command(openssl, append([]string{"s_client", "-connect", e.addr("mqtts"), "-servername", "edge.example"}, options...)...)
-	var out output
+	var out testlog.Buffer
 	client.Stdout = &out
 	in, err := client.StdinPipe()
 	must.Succeed(t, err)
@@ -171,12 +172,12 @@ func handshake(t *testing.T, openssl string, e *edge, file string, options ...st
 				return "no session yet"
 			}
 		}
-		if !strings.Contains(out.text(), "Cipher is") {
-			return "no handshake yet: " + out.text()
+		if !strings.Contains(out.String(), "Cipher is") {
+			return "no handshake yet: " + out.String()
 		}
 		return ""
 	})
 	in.Close()
 	client.Wait() // the exit code depends on how the edge closes a connection without CONNECT
-	return out.text()
+	return out.String()
 }

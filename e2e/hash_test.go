@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"crypto/tls"
-	"encoding/binary"
 	"fmt"
 	"net"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // hashing returns a configuration that selects endpoints by this key.
@@ -138,12 +138,8 @@ func TestClientsWithTheSameHashKeyShareAnEndpoint(t *testing.T) {
 // named connects a client with a user name.
 func named(t testing.TB, c net.Conn, id, username string) net.Conn {
 	t.Helper()
-	body := []byte("\x00\x04MQTT\x04\x82\x00\x00")
-	for _, s := range []string{id, username} {
-		body = append(binary.BigEndian.AppendUint16(body, uint16(len(s))), s...)
-	}
 	c.SetDeadline(time.Now().Add(patience()))
-	_, err := c.Write(append(binary.AppendUvarint([]byte{packetConnect}, uint64(len(body))), body...))
+	_, err := c.Write(testmqtt.Login{Level: 4, ClientID: id, Username: username}.Packet())
 	must.Succeed(t, err)
 	answer := make([]byte, 4)
 	if _, err := c.Read(answer); err != nil || answer[0] != packetConnack || answer[3] != 0 {

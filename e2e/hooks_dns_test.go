@@ -24,7 +24,7 @@ func TestHookServersAreReachedDuringADNSOutage(t *testing.T) {
 	}
 	reconnect()
 	at.resolve("")
-	for !strings.Contains(e.stderr.text(), "endpoint's name cannot be resolved") {
+	for !strings.Contains(e.stderr.String(), "endpoint's name cannot be resolved") {
 		reconnect()
 	}
 	reconnect()

@@ -237,7 +237,7 @@ func TestEMQXGetsTheHooksOfAllProvidersAndEachClientUsesOne(t *testing.T) {
 	})
 	e.awaitMetric(`mqedge_grpc_calls_total{code="OK",method="OnClientAuthenticate",upstream="hooks"}`, 60)
 	e.awaitMetric(fmt.Sprintf(`mqedge_exhook_provider_loaded{endpoint=%q,upstream="hooks"}`, a.addr), 1)
-	if strings.Contains(e.stderr.text(), "device-") {
+	if strings.Contains(e.stderr.String(), "device-") {
 		t.Error("a client id is in the log")
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -75,7 +76,7 @@ func TestAClientThatClaimsAnotherNameIsRefused(t *testing.T) {
 
 	conn := dialTLS(t, e.addr("mqtts"), pki.trusting(pair))
 	defer conn.Close()
-	conn.Write(connectPacket("meter", 0))
+	conn.Write(testmqtt.Connect("meter", 0))
 	must.Succeed(t, expectBytes(conn, "\x20\x02\x00\x05")) // not authorized
 	if line := e.awaitAccess("reason", "identity_mismatch"); line["ssl_client_s_dn_cn"] != serial || !strings.Contains(fmt.Sprint(line["error"]), serial) {
 		t.Errorf("access log: %v", line)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
@@ -168,7 +169,7 @@ func TestImportedNginxRulesAcceptTheSameClients(t *testing.T) {
 // runOther starts a program that writes a file when it is ready, and returns a function that stops it.
 func runOther(t testing.TB, cmd *exec.Cmd, ready string) (stop func()) {
 	t.Helper()
-	log := new(output)
+	log := new(testlog.Buffer)
 	cmd.Stderr = log
 	must.Succeed(t, cmd.Start())
 	stopped := false
@@ -184,7 +185,7 @@ func runOther(t testing.TB, cmd *exec.Cmd, ready string) (stop func()) {
 	t.Cleanup(stop)
 	testwait.For(t, func() string {
 		if _, err := os.Stat(ready); err != nil {
-			return "not started: " + log.text()
+			return "not started: " + log.String()
 		}
 		return ""
 	})

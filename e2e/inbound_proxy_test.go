@@ -10,6 +10,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 var (
@@ -101,7 +102,7 @@ upstreams:
 			attacker := dial(t, e.addr(listener))
 			header, err := proxyproto.HeaderProxyFromAddrs(version, farClient, dialledLB).Format()
 			must.Succeed(t, err)
-			_, err = attacker.Write(append(header, connectPacket("attacker", 0)...))
+			_, err = attacker.Write(append(header, testmqtt.Connect("attacker", 0)...))
 			must.Succeed(t, err)
 			awaitClosed(t, attacker)
 		}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
@@ -106,7 +107,7 @@ func (p *edgePair) startKeepalived(h *host, conf string) {
 	writeProgram(t, filepath.Join(etc, "mqedge"), mustRead(t, mqedge)) // The check runs as nobody, who cannot read the test's directories.
 	cmd := h.command(testneed.Program(t, "keepalived"), "--dont-fork", "--vrrp", "--log-console", "--no-syslog",
 		"--pid", filepath.Join(dir, "pid"), "--vrrp_pid", filepath.Join(dir, "vrrp-pid"))
-	log := new(output)
+	log := new(testlog.Buffer)
 	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = checkEnvironment("/etc/keepalived"), log, log, patience()
 	must.Succeed(t, cmd.Start())
 	t.Cleanup(func() {
@@ -115,11 +116,11 @@ func (p *edgePair) startKeepalived(h *host, conf string) {
 			cmd.Process.Kill()
 		}
 		if t.Failed() {
-			t.Logf("keepalived with %s:\n%s", conf, log.text())
+			t.Logf("keepalived with %s:\n%s", conf, log.String())
 		}
 	})
 	testwait.For(t, func() string {
-		if !strings.Contains(log.text(), "Entering BACKUP STATE") {
+		if !strings.Contains(log.String(), "Entering BACKUP STATE") {
 			return "keepalived has not found mqedge in order"
 		}
 		return ""

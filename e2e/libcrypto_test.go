@@ -105,7 +105,7 @@ func TestLibcryptoServesEveryRSAHandshakeAndARenewedKey(t *testing.T) {
 		pki.reissue(pair, rsaLeaf())
 		e.reload(config)
 	}
-	if log := e.stderr.text(); !hasLoadedLibcrypto(t, e.cmd.Process.Pid) || strings.Contains(log, "Go computes") {
+	if log := e.stderr.String(); !hasLoadedLibcrypto(t, e.cmd.Process.Pid) || strings.Contains(log, "Go computes") {
 		t.Errorf("libcrypto did not sign:\n%s", log)
 	}
 }
@@ -134,7 +134,7 @@ func TestGoSignsWithoutAUsableLibcrypto(t *testing.T) {
 			e.awaitReady()
 			e.reload(config)
 			must.Succeed(t, mustConnect(t, e.addr("mqtts"), pki.trusting(), "device").ping())
-			if log := e.stderr.text(); strings.Count(log, "libcrypto cannot be used") != c.warnings {
+			if log := e.stderr.String(); strings.Count(log, "libcrypto cannot be used") != c.warnings {
 				t.Errorf("want %d warnings:\n%s", c.warnings, log)
 			}
 			if c.warnings == 0 && hasLoadedLibcrypto(t, e.cmd.Process.Pid) {

@@ -114,10 +114,10 @@ func TestLiveMovesLeaveOneAccessLogLineAndNoPassword(t *testing.T) {
 	if got, want := r.awaitAccess("mqtt_client_id", d.name)["upstream_addr"], r.a.tcp+", "+r.b.tcp; got != want {
 		t.Errorf("upstream_addr is %q, want %q", got, want)
 	}
-	if lines := records(t, r.stdout.text()); len(lines) != 1 {
+	if lines := records(t, r.stdout.String()); len(lines) != 1 {
 		t.Errorf("the access log has %d lines: %v", len(lines), lines)
 	}
-	if all := shown.String() + r.stdout.text() + r.stderr.text(); strings.Contains(all, livePassword) {
+	if all := shown.String() + r.stdout.String() + r.stderr.String(); strings.Contains(all, livePassword) {
 		t.Errorf("the password is shown:\n%s", all)
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -47,7 +48,7 @@ func mqttTo(upstream, settings string) string {
 func connectWithSession(t *testing.T, e *edge, id string) net.Conn {
 	t.Helper()
 	const flags = 9 // The position of the connect flags.
-	c, packet := dial(t, e.addr("mqtt")), connectPacket(id, 0)
+	c, packet := dial(t, e.addr("mqtt")), testmqtt.Connect(id, 0)
 	packet[flags] = 0
 	_, err := c.Write(packet)
 	must.Succeed(t, err)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // action is what a client asks of the application. It is the topic of a message, or the last part of a path.
@@ -48,7 +50,7 @@ func (p *peer) Close() error { return p.NetConn().Close() }
 func talkMQTT(p *peer) error { return talkMQTTOver(p, p.Conn) }
 
 func talkMQTTOver(p *peer, c net.Conn) error {
-	if _, err := c.Write(connectPacket("device", 0)); err != nil {
+	if _, err := c.Write(testmqtt.Connect("device", 0)); err != nil {
 		return err
 	}
 	if err := expectBytes(c, "\x20\x02\x00\x00"); err != nil {

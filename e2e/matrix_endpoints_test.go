@@ -55,7 +55,7 @@ func dnsOutage(r *rig) {
 	testwait.For(r.t, func() string {
 		r.app.disconnect() // so that each client needs a new connection to the endpoint
 		r.awaitServed(alice, reply).Close()
-		if !strings.Contains(r.stderr.text(), "cannot be resolved") {
+		if !strings.Contains(r.stderr.String(), "cannot be resolved") {
 			return "the log does not report the outage"
 		}
 		return ""

@@ -106,7 +106,7 @@ func openFilesLimit(r *rig) {
 		}
 		return ""
 	})
-	if strings.Contains(r.stderr.text()+r.stdout.text(), "too many open files") {
+	if strings.Contains(r.stderr.String()+r.stdout.String(), "too many open files") {
 		r.t.Error("mqedge ran out of open files")
 	}
 	leave()

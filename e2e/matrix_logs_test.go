@@ -12,7 +12,7 @@ import (
 type recordCounter func(client, reason string) int
 
 func (r *rig) accessLogged(client, reason string) (n int) {
-	for _, line := range records(r.t, r.stdout.text()) {
+	for _, line := range records(r.t, r.stdout.String()) {
 		if line["error"] != nil && (client == "" || clientIn(line) == client) && (reason == "" || line["reason"] == reason) {
 			n++
 		}
@@ -41,7 +41,7 @@ func (r *rig) awaitRecord(count recordCounter, client, reason string, want int) 
 	r.t.Helper()
 	testwait.For(r.t, func() string {
 		if got := count(client, reason); got != want {
-			return fmt.Sprintf("%d records of client %q with reason %q, want %d; the access log:\n%s", got, client, reason, want, r.stdout.text())
+			return fmt.Sprintf("%d records of client %q with reason %q, want %d; the access log:\n%s", got, client, reason, want, r.stdout.String())
 		}
 		return ""
 	})
@@ -72,13 +72,13 @@ func accessLogLines(r *rig) {
 	}
 	testwait.For(r.t, func() string {
 		n := 0
-		for _, line := range records(r.t, r.stdout.text()) {
+		for _, line := range records(r.t, r.stdout.String()) {
 			if line["listener"] == "front" && clientIn(line) == client && line["status"] == 200.0 {
 				n++
 			}
 		}
 		if n != want {
-			return fmt.Sprintf("%d lines with status 200 for %s, want %d:\n%s", n, client, want, r.stdout.text())
+			return fmt.Sprintf("%d lines with status 200 for %s, want %d:\n%s", n, client, want, r.stdout.String())
 		}
 		return ""
 	})

@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // protocol is what the tests of the matrix need to know about a protocol.
@@ -50,7 +52,7 @@ func protocols() []protocol {
 	}
 	return []protocol{{
 		name: "mqtt", key: "mqtt", talk: talkMQTT, serve: (*application).serveMQTT,
-		halfOpen: []string{"", string(connectPacket("slow", 0)[:9])},
+		halfOpen: []string{"", string(testmqtt.Connect("slow", 0)[:9])},
 		mistakes: []mistake{{"a truncated CONNECT", "\x10\x07\x00\x04MQTT\x04", "malformed_connect"}},
 	}, {
 		name: "mqtt_ws", key: "mqtt_ws", fields: true, talk: talkWebSocket, serve: (*application).serveWebSocket,

@@ -39,7 +39,7 @@ func handshakeTimeout(r *rig) {
 		testwait.For(r.t, func() string {
 			n := count("", "tls_timeout") + count("", "connect_timeout") + count("", "client_timeout")
 			if n < len(slow) {
-				return fmt.Sprintf("%s has %d of %d timeouts; the access log:\n%s", name, n, len(slow), r.stdout.text())
+				return fmt.Sprintf("%s has %d of %d timeouts; the access log:\n%s", name, n, len(slow), r.stdout.String())
 			}
 			return ""
 		})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -90,7 +91,7 @@ func TestUnderMemoryPressureOnlyExistingConnectionsAreServed(t *testing.T) {
 	var waiting []net.Conn
 	for i, addr := range addrs {
 		c := dial(t, addr) // the kernel accepts it
-		_, err := c.Write(connectPacket(fmt.Sprintf("waiting-%d", i), 0))
+		_, err := c.Write(testmqtt.Connect(fmt.Sprintf("waiting-%d", i), 0))
 		must.Succeed(t, err)
 		waiting = append(waiting, c)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
@@ -74,7 +75,7 @@ upstreams:
 			defer raw.Close()
 			raw.SetDeadline(time.Now().Add(2 * patience()))
 			c := tls.Client(&paused{Conn: raw, goOn: goOn}, pki.trusting())
-			if _, err := c.Write(connectPacket(fmt.Sprintf("device-%d", i), 0)); err != nil {
+			if _, err := c.Write(testmqtt.Connect(fmt.Sprintf("device-%d", i), 0)); err != nil {
 				t.Error(err)
 				return closed, nil
 			}

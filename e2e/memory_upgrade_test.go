@@ -47,7 +47,7 @@ func inGroup(t *testing.T, docker *dockerHost, limit string, pki *authority, con
 		c.docker("kill", c.name)
 		finishes(t, "docker exec", func() { <-e.ended })
 		if t.Failed() {
-			t.Logf("standard error of mqedge:\n%s", e.stderr.text())
+			t.Logf("standard error of mqedge:\n%s", e.stderr.String())
 		}
 	})
 	e.awaitReady()

@@ -78,12 +78,12 @@ func TestTheNginxReplacementExampleServesFifteenBrokers(t *testing.T) {
 
 	must.Succeed(t, clients[0].leave())
 	testwait.For(t, func() string {
-		for line := range strings.Lines(e.stdout.text()) {
+		for line := range strings.Lines(e.stdout.String()) {
 			if basicLine.MatchString(line) {
 				return ""
 			}
 		}
-		return "no line in the format of nginx in " + e.stdout.text()
+		return "no line in the format of nginx in " + e.stdout.String()
 	})
 }
 

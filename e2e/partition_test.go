@@ -195,7 +195,7 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 	second := edgeHost.prepare(c, fmt.Sprintf(config, moved))
 	second.launch()
 	took := testwait.Within(t, rejoinTime, func() string {
-		found := adminURL.FindStringSubmatch(second.stderr.text())
+		found := adminURL.FindStringSubmatch(second.stderr.String())
 		if found == nil {
 			return "no admin address in the log"
 		}

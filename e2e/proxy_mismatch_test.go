@@ -51,7 +51,7 @@ upstreams: {emqx: {send_proxy: %s, connack_timeout: 4s, endpoints: %s}}
 				return ""
 			})
 			e.awaitLog("PROXY protocol on one side only", c.says, "proxy_protocol = ")
-			if n := strings.Count(e.stderr.text(), "PROXY protocol on one side only"); n != 1 {
+			if n := strings.Count(e.stderr.String(), "PROXY protocol on one side only"); n != 1 {
 				t.Errorf("it was logged %d times", n)
 			}
 		})

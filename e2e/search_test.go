@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 func TestSearchesFindClientsAndAdmitWhatTheyCannotKnow(t *testing.T) {
@@ -21,7 +23,7 @@ upstreams: {emqx: {endpoints: %s}}
 	for _, client := range []struct {
 		listener string
 		connect  []byte
-	}{{"mqtt", withUser}, {"mqtt", connectPacket("gateway", 0)}, {"opaque", connectPacket("hidden", 0)}} {
+	}{{"mqtt", withUser}, {"mqtt", testmqtt.Connect("gateway", 0)}, {"opaque", testmqtt.Connect("hidden", 0)}} {
 		c := dial(t, e.addr(client.listener))
 		c.Write(client.connect)
 		if _, _, err := readPacket(bufio.NewReader(c)); err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // With the default limits, clients that stall in any phase of their setup do not keep others from being served. Here they never time out.
@@ -41,7 +42,7 @@ upstreams:
 		func() { dial(t, addr) },
 		func() { dial(t, addr).Write([]byte("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03")) },
 		func() { dialTLS(t, addr, config) },
-		func() { dialTLS(t, addr, config).Write(connectPacket("stalled", 60)[:9]) },
+		func() { dialTLS(t, addr, config).Write(testmqtt.Connect("stalled", 60)[:9]) },
 	}
 	for i := range stalled {
 		phases[i%len(phases)]()

@@ -22,10 +22,10 @@ func failedStart(t testing.TB, config string, prepare ...func(*edge)) (stderr st
 	}
 	e.launch()
 	code = e.exit()
-	if out := e.stdout.text(); out != "" {
+	if out := e.stdout.String(); out != "" {
 		t.Errorf("on standard output: %s", out)
 	}
-	return e.stderr.text(), code
+	return e.stderr.String(), code
 }
 
 func simple(bind string) string {

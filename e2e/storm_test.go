@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -82,7 +83,7 @@ const (
 
 // fateOf sends a CONNECT with this protocol level and waits for the result.
 func fateOf(c net.Conn, level byte, id string) fate {
-	packet := connectPacket(id, 0)
+	packet := testmqtt.Connect(id, 0)
 	if level == 5 { // add an empty list of properties
 		packet[1]++
 		packet[8] = 5

@@ -94,7 +94,7 @@ func TestRsyslogUnderstandsBothLogsOverEveryTransport(t *testing.T) {
 	e.configure("wrong: file")
 	e.hup()
 	server.await(t, "|daemon.err|", "reload failed")
-	if text := e.stdout.text(); text != "" {
+	if text := e.stdout.String(); text != "" {
 		t.Errorf("the access log is on stdout, too: %s", text)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -24,12 +25,12 @@ type screen struct {
 	pty    *os.File
 	tty    *os.File
 	before *term.State
-	out    *output
+	out    *testlog.Buffer
 }
 
 func startTop(t testing.TB, e *edge, environment ...string) *screen {
 	t.Helper()
-	s := &screen{t: t, out: &output{}}
+	s := &screen{t: t, out: &testlog.Buffer{}}
 	var err error
 	s.pty, s.tty, err = pty.Open()
 	must.Succeed(t, err)
@@ -63,7 +64,7 @@ func (s *screen) resize(columns uint16) {
 func (s *screen) shows(text string) {
 	s.t.Helper()
 	testwait.For(s.t, func() string {
-		if got := s.out.text(); !strings.Contains(got, text) {
+		if got := s.out.String(); !strings.Contains(got, text) {
 			return fmt.Sprintf("%q is not in %q", text, got[max(0, len(got)-2000):])
 		}
 		return ""
@@ -106,7 +107,7 @@ func TestTopShowsAnEdgeAndRestoresTheTerminal(t *testing.T) {
 
 	killed := startTop(t, e, "NO_COLOR=1")
 	killed.shows(b.address())
-	if strings.Contains(killed.out.text(), "\x1b[1m") {
+	if strings.Contains(killed.out.String(), "\x1b[1m") {
 		t.Error("colours in spite of NO_COLOR")
 	}
 	must.Succeed(t, killed.cmd.Process.Signal(syscall.SIGTERM))

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -56,7 +57,7 @@ func (l *upgradable) launch() {
 			l.t.Logf("processes: %d, %v", l.cmd.Process.Pid, l.pids)
 		}
 	})
-	pipe := func(to *output) *os.File {
+	pipe := func(to *testlog.Buffer) *os.File {
 		out, in, err := os.Pipe()
 		must.Succeed(l.t, err)
 		copying.Go(func() {
@@ -96,7 +97,7 @@ var upgradedTo = regexp.MustCompile(`msg="upgraded: .*pid=(\d+)`)
 func (l *upgradable) upgraded() {
 	l.t.Helper()
 	testwait.For(l.t, func() string {
-		found := upgradedTo.FindAllStringSubmatch(l.stderr.text(), -1)
+		found := upgradedTo.FindAllStringSubmatch(l.stderr.String(), -1)
 		if len(found) <= len(l.pids) {
 			return "not upgraded"
 		}

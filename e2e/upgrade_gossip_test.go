@@ -59,13 +59,13 @@ upstreams:
 		members(edge, edge, agent)
 		must.Succeed(t, d.ping())
 	}
-	if text := edge.stderr.text(); strings.Contains(text, "was withdrawn") || strings.Contains(text, "out of use") {
+	if text := edge.stderr.String(); strings.Contains(text, "was withdrawn") || strings.Contains(text, "out of use") {
 		t.Error("the edge drained the endpoint of an agent that was upgraded")
 	}
 
 	edge.upgrade()
 	mustConnect(t, edge.addr("mqtt"), nil, "at once") // the new process knows the endpoints at once
-	if n := strings.Count(edge.stderr.text(), "upstream emqx has no endpoints"); n > 0 {
+	if n := strings.Count(edge.stderr.String(), "upstream emqx has no endpoints"); n > 0 {
 		t.Error("the edge lost its endpoints")
 	}
 	members(agent, edge, agent)

@@ -159,14 +159,14 @@ func TestAFailedUpgradeChangesNothing(t *testing.T) {
 	failures := 0.0
 	fails := func(words ...string) {
 		t.Helper()
-		seen := len(l.stderr.text())
+		seen := len(l.stderr.String())
 		l.kill(syscall.SIGUSR2)
 		failures++
 		testwait.For(t, func() string {
 			if n := l.metrics()[`mqedge_upgrades_total{result="failed"}`]; n != failures {
 				return fmt.Sprintf("%v failed upgrades are counted, want %v", n, failures)
 			}
-			if text := l.stderr.text()[seen:]; !containsAll(text, append(words, "upgrade failed, this process goes on")) {
+			if text := l.stderr.String()[seen:]; !containsAll(text, append(words, "upgrade failed, this process goes on")) {
 				return fmt.Sprintf("the log lacks %q: %s", words, text)
 			}
 			return ""

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // vanish makes the kernel drop all packets for c, as if its host had lost power.
@@ -89,7 +90,7 @@ upstreams:
 	clients := map[string]*net.TCPConn{"full": full, "shrunk": shrunk}
 	for id, c := range clients {
 		must.Succeed(t, c.SetDeadline(time.Time{}))
-		_, err := c.Write(connectPacket(id, 600))
+		_, err := c.Write(testmqtt.Connect(id, 600))
 		must.Succeed(t, err)
 	}
 	for began, ticks := time.Now(), time.Tick(time.Second); time.Since(began) < userTimeout+4*time.Second; <-ticks {

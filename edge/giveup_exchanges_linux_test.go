@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // step is one message of a client and the response to it.
@@ -146,9 +148,7 @@ func (s speaker) http2(path, contentType string, message func(string) string) []
 }
 
 // mqttConnect returns a CONNECT of MQTT 3.1.1 without a keepalive, so that idle_timeout applies.
-func mqttConnect(clientID string) string {
-	return mqttPacket(0x10, "\x00\x04MQTT\x04\x02\x00\x00\x00"+string([]byte{byte(len(clientID))})+clientID)
-}
+func mqttConnect(clientID string) string { return string(testmqtt.Connect(clientID, 0)) }
 
 func mqttPublish(payload string) string { return mqttPacket(0x30, "\x00\x01t"+payload) }
 

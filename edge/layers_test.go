@@ -93,8 +93,8 @@ var allowed = map[string][]string{
 	"deploy":               {}, // tests only
 	"deploy/release":       {}, // a module of its own
 	"deploy/standin":       {"demo/broker"},
-	"deploy/validate":      {},                            // tests only, and a module of its own
-	"certs/acme/pebble":    {"certs/ca", "internal/must"}, // for tests
+	"deploy/validate":      {},                                                // tests only, and a module of its own
+	"certs/acme/pebble":    {"certs/ca", "internal/must", "internal/testlog"}, // for tests
 
 	"discovery/kubernetes/kubetest": {}, // for tests
 
@@ -112,6 +112,8 @@ var allowed = map[string][]string{
 	"internal/records":      {},
 	"internal/safetext":     {},
 	"internal/testcert":     {"certs/ca", "internal/must"}, // for tests
+	"internal/testlog":      {},                            // for tests
+	"internal/testmqtt":     {},                            // for tests
 	"internal/testneed":     {},                            // for tests
 	"internal/testport":     {},                            // for tests
 	"internal/testwait":     {},                            // for tests

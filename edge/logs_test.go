@@ -2,7 +2,6 @@ package edge
 
 import (
 	"bufio"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // syslogServer returns the address of a TCP server, and a function that returns its next message.
@@ -56,13 +57,12 @@ upstreams: {echo: {endpoints: [{address: ECHO}]}}
 	name := strings.Repeat("\x01\u009b\u202e", 5000)
 	h.Log().With("username", name).Info("marked", "error", fmt.Errorf("%s", name), "reason", "no_route")
 
-	body := append(binary.BigEndian.AppendUint16([]byte("\x00\x04MQTT\x04\x82\x00\x00\x00\x06marked"), uint16(len(name))), name...)
 	c, err := net.Dial("tcp", h.Addresses("a")[0].String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.SetDeadline(time.Now().Add(20 * time.Second))
-	c.Write(append(binary.AppendUvarint([]byte{0x10}, uint64(len(body))), body...))
+	c.Write(testmqtt.Login{Level: 4, ClientID: "marked", Username: name}.Packet())
 	c.Read(make([]byte, 4))
 	c.Close()
 

@@ -23,6 +23,7 @@ import (
 	"github.com/mqedge/mqedge/exhook/carrier"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -197,28 +198,11 @@ type rig struct {
 	net  network
 	addr string
 	conn *grpc.ClientConn
-	log  *logged
+	log  *testlog.Buffer
 	stop func() // ends run
 
 	run          func(context.Context)
 	dialProvider func(ctx context.Context, addr string) (net.Conn, error)
-}
-
-type logged struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *logged) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(b)
-}
-
-func (l *logged) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
 }
 
 type setup struct {
@@ -244,7 +228,7 @@ func aRigAt(t testing.TB, s setup, addrs ...string) *rig {
 		s.pool.Policy = balancer.Hash
 	}
 	s.pool.Trials = !s.general
-	r := &rig{t: t, pool: balancer.New("hooks", s.pool), log: &logged{}}
+	r := &rig{t: t, pool: balancer.New("hooks", s.pool), log: &testlog.Buffer{}}
 	r.endpoints(addrs...)
 	if s.settings.Hooks == nil && !s.general {
 		s.settings.Hooks = &exhook.Hooks{}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 func TestAConnectIsForwardedUnchangedAndWhatFollowsAfterItsConnack(t *testing.T) {
@@ -63,7 +64,7 @@ func TestAConnectInSingleBytesArrivesWhole(t *testing.T) {
 
 func TestGarbageNeverReachesAnEndpoint(t *testing.T) {
 	tooLarge := []byte{0x10, 0xff, 0xff, 0x7f} // announces 2 MiB and sends nothing of it
-	malformed := connect("x", 0)
+	malformed := testmqtt.Connect("x", 0)
 	malformed[13]++ // the length of the client id
 	cases := []struct {
 		name   string
@@ -74,7 +75,7 @@ func TestGarbageNeverReachesAnEndpoint(t *testing.T) {
 		{"HTTP", []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), "not_mqtt"},
 		{"TLS on a plain listener", []byte("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"), "not_mqtt"},
 		{"another packet", []byte("\xc0\x00"), "not_mqtt"},
-		{"another protocol name", packet(body("HTTP", 4, 2, 0, nil), text("x")), "not_mqtt"},
+		{"another protocol name", bytes.Replace(testmqtt.Connect("x", 0), []byte("MQTT"), []byte("HTTP"), 1), "not_mqtt"},
 		{"too large by its announcement", tooLarge, "connect_too_large"},
 		{"a client id beyond the packet", malformed, "malformed_connect"},
 		{"an endless length", []byte("\x10\xff\xff\xff\xff\x01"), "malformed_connect"},
@@ -111,7 +112,7 @@ func TestASlowConnectEndsAtTheConnectTimeout(t *testing.T) {
 			defer close(ended)
 			tick := time.NewTicker(timeout / 2)
 			defer tick.Stop()
-			for _, b := range connect("a client id that is long enough for all of this time", 0) {
+			for _, b := range testmqtt.Connect("a client id that is long enough for all of this time", 0) {
 				<-tick.C
 				if _, err := client.Write([]byte{b}); err != nil {
 					return
@@ -163,7 +164,7 @@ func TestAClientThatClosesWithinItsConnectIsGone(t *testing.T) {
 		secure(s)
 		r := newRig(t, s, e.addr)
 		client := enter(r.dial(t))
-		send(t, client, connect("half", 0)[:9])
+		send(t, client, testmqtt.Connect("half", 0)[:9])
 		client.Close()
 		r.wantRefused(t, "client_gone", 400)
 		e.wantNoDials(t)
@@ -197,7 +198,7 @@ func TestWhatIsNotTLSFailsTheHandshake(t *testing.T) {
 	s.TLS = serverTLS(t)
 	r := newRig(t, s, e.addr)
 	client := r.dial(t)
-	send(t, client, connect("plain", 0))
+	send(t, client, testmqtt.Connect("plain", 0))
 	receiveEnd(t, client)
 	r.wantRefused(t, "tls_failed", 400)
 	e.wantNoDials(t)
@@ -216,7 +217,7 @@ func TestNoDeadlineOfTheSetupOutlivesIt(t *testing.T) {
 		secure(s)
 		r := newRig(t, s, e.addr)
 		client := enter(r.dial(t))
-		send(t, client, connect("long-lived", 0))
+		send(t, client, testmqtt.Connect("long-lived", 0))
 		receive(t, client, len(connack))
 		tick := time.NewTicker(timeout / 5)
 		defer tick.Stop()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -106,19 +107,19 @@ func TestAConnectionIsDescribedInEachState(t *testing.T) {
 }
 
 func TestASessionIsPersistentAsClientAndEndpointAgree(t *testing.T) {
-	expiry := []byte{15, 0x21, 0, 9, 0x26, 0, 1, 0x11, 0, 1, 'v', 0x11, 0, 0, 0, 60} // after two other properties
+	expiry := []byte{0x21, 0, 9, 0x26, 0, 1, 0x11, 0, 1, 'v', 0x11, 0, 0, 0, 60} // after two other properties
 	withExpiry := func(seconds byte) []byte { return []byte{0x20, 8, 0, 0, 5, 0x11, 0, 0, 0, seconds} }
 	for name, c := range map[string]struct {
 		connect, connack []byte
 		want             bool
 	}{
-		"3.1.1 with a clean session":    {connect("d", 0), connack, false},
-		"3.1.1 without a clean session": {packet(body("MQTT", 4, 0, 0, nil), text("d")), connack, true},
-		"5 without an expiry":           {packet(body("MQTT", 5, 0, 0, []byte{0}), text("d")), connackOf(5, 0), false},
-		"5 with an expiry":              {packet(body("MQTT", 5, 2, 0, expiry), text("d")), connackOf(5, 0), true},
-		"5 with an expiry denied":       {packet(body("MQTT", 5, 2, 0, expiry), text("d")), withExpiry(0), false},
-		"5 with an expiry granted":      {packet(body("MQTT", 5, 2, 0, []byte{0}), text("d")), withExpiry(9), true},
-		"5 with an assigned id":         {packet(body("MQTT", 5, 2, 0, expiry), text("")), []byte{0x20, 7, 0, 0, 4, 0x12, 0, 1, 'a'}, false},
+		"3.1.1 with a clean session":    {testmqtt.Connect("d", 0), connack, false},
+		"3.1.1 without a clean session": {testmqtt.Login{Level: 4, Persistent: true, ClientID: "d"}.Packet(), connack, true},
+		"5 without an expiry":           {testmqtt.Login{Level: 5, Persistent: true, ClientID: "d"}.Packet(), connackOf(5, 0), false},
+		"5 with an expiry":              {testmqtt.Login{Level: 5, Properties: expiry, ClientID: "d"}.Packet(), connackOf(5, 0), true},
+		"5 with an expiry denied":       {testmqtt.Login{Level: 5, Properties: expiry, ClientID: "d"}.Packet(), withExpiry(0), false},
+		"5 with an expiry granted":      {testmqtt.Login{Level: 5, ClientID: "d"}.Packet(), withExpiry(9), true},
+		"5 with an assigned id":         {testmqtt.Login{Level: 5, Properties: expiry}.Packet(), []byte{0x20, 7, 0, 0, 4, 0x12, 0, 1, 'a'}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, settings(MQTT), newEndpoint(t, answers(c.connack)).addr)
@@ -228,7 +229,7 @@ func TestABannedClientIsNoArrival(t *testing.T) {
 	s.Blocked = func(string) bool { return true }
 	reported := arrivals(s)
 	r := newRig(t, s)
-	send(t, r.dial(t), connect("device", 0))
+	send(t, r.dial(t), testmqtt.Connect("device", 0))
 	r.wantRefused(t, reason.Blocked, 403)
 	if len(reported) > 0 {
 		t.Errorf("got %+v", <-reported)

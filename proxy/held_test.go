@@ -13,14 +13,13 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
 // publication is a PUBLISH with that many bytes of payload, followed by DISCONNECT.
 func publication(payload int) []byte {
-	p := packet(text("t"), bytes.Repeat([]byte("m"), payload))
-	p[0] = 0x30
-	return append(p, 0xe0, 0)
+	return append(testmqtt.Packet(0x30, testmqtt.String("t"), bytes.Repeat([]byte("m"), payload)), 0xe0, 0)
 }
 
 func TestADeviceNeedNotWaitForItsConnack(t *testing.T) {
@@ -31,7 +30,7 @@ func TestADeviceNeedNotWaitForItsConnack(t *testing.T) {
 			secure(s)
 			r := newRig(t, s, e.addr)
 			device := enter(r.dial(t))
-			hello, message := connect("device", 60), publication(payload)
+			hello, message := testmqtt.Connect("device", 60), publication(payload)
 			begin := message[:min(len(message), 60_000)] // what the kernel takes while nobody reads it
 			send(t, device, hello)
 			server := e.next(t)
@@ -87,7 +86,7 @@ func TestWhatFollowsIsDroppedIfTheClientIsRefused(t *testing.T) {
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(MQTT), e.addr)
 	client := r.dial(t)
-	hello := connect("device", 60)
+	hello := testmqtt.Connect("device", 60)
 	send(t, client, append(bytes.Clone(hello), publication(4)...))
 	server := e.next(t)
 	receive(t, server, len(hello))
@@ -118,7 +117,7 @@ func TestAClientThatClosedIsServedOnlyIfItLeftAMessage(t *testing.T) {
 			secure(s)
 			r := newRig(t, s)
 			client := enter(r.dial(t))
-			send(t, client, append(connect("device", 60), tt.after...))
+			send(t, client, append(testmqtt.Connect("device", 60), tt.after...))
 			client.Close()
 			close(closed)
 			if got := r.lines(t, 1)[0]; (got.Status == 200) != tt.served {
@@ -129,7 +128,7 @@ func TestAClientThatClosedIsServedOnlyIfItLeftAMessage(t *testing.T) {
 }
 
 func TestADeviceNeedNotWaitForItsConnackOverWebSocket(t *testing.T) {
-	hello, message := connect("device", 60), publication(100_000)
+	hello, message := testmqtt.Connect("device", 60), publication(100_000)
 	for name, messages := range map[string][][]byte{
 		"a message each":        {hello, message},
 		"one message":           {append(bytes.Clone(hello), message...)},
@@ -208,7 +207,7 @@ func TestADeviceThatReadsNothingAfterItsHandshakeDeliversItsMessage(t *testing.T
 		config := clientTLS(t)
 		config.ClientSessionCache = tls.NewLRUClientSessionCache(1) // asks for a ticket
 		device := tlsClient(t, &recordReader{TCPConn: r.dial(t)}, config)
-		hello, message := connect("device", 60), publication(3<<20)
+		hello, message := testmqtt.Connect("device", 60), publication(3<<20)
 		send(t, device, hello)
 		server := e.next(t)
 		receive(t, server, len(hello))
@@ -236,7 +235,7 @@ func TestASessionWithADelayedTicketResumes(t *testing.T) {
 		if client.ConnectionState().DidResume != (i > 0) {
 			t.Errorf("handshake %d: resumed %v", i, i == 0)
 		}
-		send(t, client, connect("device", 60))
+		send(t, client, testmqtt.Connect("device", 60))
 		receiveText(t, client, string(connack))
 		client.Close()
 	}

@@ -4,6 +4,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 // chatter accepts a client and sends it a byte now and then until the connection ends.
@@ -37,7 +39,7 @@ func TestAClientThatMissesItsKeepAliveIsClosed(t *testing.T) {
 		r := newRig(t, s, e.addr)
 		client := enter(r.dial(t))
 		start := time.Now()
-		send(t, client, connect("sleepy", 1))
+		send(t, client, testmqtt.Connect("sleepy", 1))
 		receiveEnd(t, client)
 		wantTook(t, start, 1500*time.Millisecond)
 		client.Close()
@@ -50,7 +52,7 @@ func TestAClientWithinItsKeepAliveStays(t *testing.T) {
 	e := newEndpoint(t, broker)
 	r := newRig(t, settings(MQTT), e.addr)
 	client := r.dial(t)
-	send(t, client, connect("awake", 1))
+	send(t, client, testmqtt.Connect("awake", 1))
 	receiveText(t, client, string(connack))
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -69,7 +71,7 @@ func TestWithoutAKeepAliveTheIdleTimeoutHolds(t *testing.T) {
 	r := newRig(t, s, e.addr)
 	client := r.dial(t)
 	start := time.Now()
-	send(t, client, connect("no-keep-alive", 0))
+	send(t, client, testmqtt.Connect("no-keep-alive", 0))
 	receiveEnd(t, client)
 	wantTook(t, start, 300*time.Millisecond)
 	r.wantClosed(t, "idle_timeout")
@@ -107,7 +109,7 @@ func TestTheKeepAliveIsMultipliedAsConfigured(t *testing.T) {
 	r := newRig(t, s, e.addr)
 	client := r.dial(t)
 	start := time.Now()
-	send(t, client, connect("patient", 1))
+	send(t, client, testmqtt.Connect("patient", 1))
 	receiveEnd(t, client)
 	wantTook(t, start, 2500*time.Millisecond)
 	r.wantClosed(t, "keepalive_timeout")
@@ -135,7 +137,7 @@ func TestByDefaultASilentClientHasTheIdleTimeout(t *testing.T) {
 	r := newRig(t, s, newEndpoint(t, broker).addr)
 	client := r.dial(t)
 	start := time.Now()
-	send(t, client, connect("parked", 1))
+	send(t, client, testmqtt.Connect("parked", 1))
 	receiveEnd(t, client)
 	if took := time.Since(start); took < s.IdleTimeout {
 		t.Errorf("closed after %v", took)
@@ -155,7 +157,7 @@ func TestTheBrokersCloseOfASilentClientIsAKeepAliveTimeout(t *testing.T) {
 		})
 		r := newRig(t, settings(MQTT), e.addr)
 		client := r.dial(t)
-		send(t, client, connect("silent", keepAlive))
+		send(t, client, testmqtt.Connect("silent", keepAlive))
 		receiveEnd(t, client)
 		client.Close()
 		r.wantClosed(t, want)

@@ -8,11 +8,12 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
 func connectOfLevel(level byte) []byte {
-	return packet(body("MQTT", level, 2, 60, nil), text("device"))
+	return testmqtt.Login{Level: level, KeepAlive: 60, ClientID: "device"}.Packet()
 }
 
 func TestAClientOfAnUnknownLevelGetsAConnack(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -57,7 +58,7 @@ func TestKickClosesTheConnectionsOfAClientID(t *testing.T) {
 		r := newRig(t, s, e.addr)
 		open := func(id string) stream {
 			client := enter(r.dial(t))
-			send(t, client, connect(id, 0))
+			send(t, client, testmqtt.Connect(id, 0))
 			receive(t, client, len(connack))
 			return client
 		}

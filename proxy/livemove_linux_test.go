@@ -21,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -168,10 +169,9 @@ func TestAClientThatNeverCompletesItsPacketStays(t *testing.T) {
 }
 
 func TestTheOldNodeGetsTheWillIfTheNewOneDies(t *testing.T) {
-	const hasWill = 0x04
 	// Over WebSocket the client must ask for the will delay itself.
-	for tr, willProperties := range map[liveTransport][]byte{{}: {0}, {tls.VersionTLS13, true}: {5, 0x18, 0, 0, 0, 1}} {
-		connect := packet(body("MQTT", 5, 0x02|hasWill, 60, []byte{0}), text("device"), willProperties, text("status"), text("offline"))
+	for tr, willProperties := range map[liveTransport][]byte{{}: nil, {tls.VersionTLS13, true}: {0x18, 0, 0, 0, 1}} {
+		connect := testmqtt.Login{Level: 5, KeepAlive: 60, ClientID: "device", Will: true, WillProperties: willProperties}.Packet()
 		l := newLiveRig(t, tr)
 		l.connect(connect)
 		if want := takeover.Prepare(connect); !bytes.Equal(l.old.connect, want) || !bytes.Contains(want, []byte{0x18, 0, 0, 0, 1}) {

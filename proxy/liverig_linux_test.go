@@ -16,6 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -34,9 +35,7 @@ var (
 
 // message returns a PUBLISH of MQTT 5 with QoS 0.
 func message(payload string) []byte {
-	p := packet(text("t"), []byte{0}, []byte(payload))
-	p[0] = 0x30
-	return p
+	return testmqtt.Packet(0x30, testmqtt.String("t"), []byte{0}, []byte(payload))
 }
 
 // liveTransport is how both the client and the nodes are connected.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -207,7 +208,7 @@ func TestASilentClientIsClosedOnTimeAfterAMove(t *testing.T) {
 	before, after := newRig(t, s, e.addr), newProcess(t, next, e.addr)
 	client := before.dial(t)
 	began := time.Now()
-	send(t, client, connect("device", 5))
+	send(t, client, testmqtt.Connect("device", 5))
 	broker := e.next(t)
 	send(t, broker, connack)
 	receive(t, client, len(connack))

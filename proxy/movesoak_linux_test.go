@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -84,7 +85,7 @@ func callOn(addr string, secure bool, config *tls.Config) error {
 	if secure {
 		c = tls.Client(c, config)
 	}
-	if _, err := c.Write(connect("visitor", 10)); err != nil {
+	if _, err := c.Write(testmqtt.Connect("visitor", 10)); err != nil {
 		return err
 	}
 	if _, err := io.ReadFull(c, make([]byte, len(connack))); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -143,7 +144,7 @@ func TestAClientThatClosesReleasesItsPlaceInTheQueue(t *testing.T) {
 	r := newPacedRig(t, settings(MQTT), limit(10, 0), e.addr)
 	for i, end := range []func(*net.TCPConn){
 		func(c *net.TCPConn) { c.Close() },
-		func(c *net.TCPConn) { c.Write(connect("a", 0)); c.Close() },
+		func(c *net.TCPConn) { c.Write(testmqtt.Connect("a", 0)); c.Close() },
 		func(c *net.TCPConn) { c.SetLinger(0); c.Close() },
 	} {
 		c := r.dial(t)
@@ -319,7 +320,7 @@ func TestMaxHalfOpenCountsThoseThatAreNotServedYet(t *testing.T) {
 	r := newRig(t, s, e.addr)
 	for range 2 * limit { // served ones do not count
 		c := r.dial(t)
-		send(t, c, connect("a", 0))
+		send(t, c, testmqtt.Connect("a", 0))
 		receive(t, c, len(connack))
 	}
 	testwait.Until(t, "none is half open", func() bool { return r.Stats().HalfOpen == 0 })
@@ -335,7 +336,7 @@ func TestMaxHalfOpenCountsThoseThatAreNotServedYet(t *testing.T) {
 	silent[0].Close()
 	testwait.Until(t, "its place is free", func() bool { return r.Stats().HalfOpen == limit-1 })
 	c := r.dial(t)
-	send(t, c, connect("a", 0))
+	send(t, c, testmqtt.Connect("a", 0))
 	if got, err := c.Read(make([]byte, 1)); got != 1 || err == io.EOF {
 		t.Errorf("%d, %v", got, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/admit"
 )
@@ -66,7 +67,7 @@ func TestAClientThatWaitsTooLongForAPlaceIsRefusedAsWithoutAQueue(t *testing.T) 
 	e := newEndpoint(t, broker)
 	r := newRig(t, s, e.addr)
 	served := r.dial(t)
-	send(t, served, connect("served", 0))
+	send(t, served, testmqtt.Connect("served", 0))
 	receive(t, served, len(connack))
 	client := r.dial(t)
 	send(t, client, connects("waits")["5"])

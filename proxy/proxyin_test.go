@@ -14,6 +14,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 const (
@@ -56,7 +57,7 @@ func TestATrustedHeaderIsUsedWithWhatFollowsInItsSegment(t *testing.T) {
 			secure(s)
 			r := newRig(t, s, e.addr)
 			tcp := r.dial(t)
-			packet := connect("behind-a-balancer", 0)
+			packet := testmqtt.Connect("behind-a-balancer", 0)
 			var client net.Conn = tcp
 			if s.TLS == nil {
 				send(t, tcp, append(bytes.Clone(header), packet...))
@@ -105,7 +106,7 @@ func TestATrustedHeaderMayBeCutAtEveryByte(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			e := newEndpoint(t, nil)
 			r := newRig(t, trusting(MQTT), e.addr)
-			packet := connect("cut", 0)
+			packet := testmqtt.Connect("cut", 0)
 			whole := append(bytes.Clone(header), packet...)
 			for cut := 1; cut < len(whole); cut++ {
 				client := r.dial(t)
@@ -139,7 +140,7 @@ func TestALocalHeaderMeansTheRealAddresses(t *testing.T) {
 			e := newEndpoint(t, nil)
 			r := newRig(t, trusting(MQTT), e.addr)
 			client := r.dial(t)
-			packet := connect("health-check", 0)
+			packet := testmqtt.Connect("health-check", 0)
 			send(t, client, append(bytes.Clone(header), packet...))
 			h, rest := receiveHeader(t, e.next(t))
 			wantAddresses(t, h, 2, client.LocalAddr().String(), r.addr)
@@ -152,7 +153,7 @@ func TestATrustedPeerWithoutAValidHeaderIsRefused(t *testing.T) {
 	address := make([]byte, 216)
 	for name, sent := range map[string][]byte{
 		"garbage":                  []byte("\xde\xad\xbe\xef"),
-		"a CONNECT":                connect("no header", 0),
+		"a CONNECT":                testmqtt.Connect("no header", 0),
 		"almost a signature":       []byte("PROXIED"),
 		"over-long v1":             append([]byte("PROXY TCP4 "), bytes.Repeat([]byte{'1'}, 200)...),
 		"v1 with a host name":      []byte("PROXY TCP4 localhost 198.51.100.1 4000 8883\r\n"),
@@ -253,7 +254,7 @@ func TestAnUntrustedHeaderIsNeitherUsedNorForwarded(t *testing.T) {
 					}
 					r := newRig(t, s, e.addr)
 					client := r.dialFrom(t, stranger)
-					sent := append(headerOf(t, version), connect("forged", 0)...)
+					sent := append(headerOf(t, version), testmqtt.Connect("forged", 0)...)
 					if each {
 						sendEach(client, sent)
 					} else {
@@ -279,7 +280,7 @@ func TestAnUntrustedPeerWithoutAHeaderIsServedUnderItsRealAddress(t *testing.T) 
 			secure(s)
 			r := newRig(t, s, e.addr)
 			client := enter(r.dialFrom(t, stranger))
-			sent := string(connect("honest", 0))
+			sent := string(testmqtt.Connect("honest", 0))
 			if p == TCP {
 				sent = "PRO and \r\n\r\n are no headers"
 			}

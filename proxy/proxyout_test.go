@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -102,7 +103,7 @@ func told(t *testing.T, mode tls.ClientAuthType, resume bool, certificates ...tl
 	enter := func() (*tls.Conn, *proxyproto.Header) {
 		client := tls.Client(r.dial(t), config)
 		must.Succeed(t, client.Handshake())
-		send(t, client, connect("x", 0))
+		send(t, client, testmqtt.Connect("x", 0))
 		server := e.next(t)
 		h, _ := receiveHeader(t, server)
 		send(t, server, connack) // makes the client read the session ticket

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -30,7 +31,7 @@ func TestAConnectFailureMovesOnToAnotherEndpoint(t *testing.T) {
 	const clients = 6
 	for range clients {
 		client := r.dial(t)
-		send(t, client, connect("moves-on", 0))
+		send(t, client, testmqtt.Connect("moves-on", 0))
 		receiveText(t, client, string(connack))
 		client.Close()
 	}
@@ -65,7 +66,7 @@ func TestTriesBoundTheEndpointsTried(t *testing.T) {
 			s.Route.Tries = tries
 			r := newRig(t, s, dead...)
 			client := r.dial(t)
-			send(t, client, connect("nobody-there", 0))
+			send(t, client, testmqtt.Connect("nobody-there", 0))
 			receiveEnd(t, client)
 			r.wantRefused(t, "upstream_failed", 502)
 			l := r.lines(t, 1)[0]
@@ -86,7 +87,7 @@ func TestTriesBoundTheEndpointsTried(t *testing.T) {
 func TestWithoutAnEndpointAClientIsRefused(t *testing.T) {
 	r := newRig(t, settings(MQTT))
 	client := r.dial(t)
-	send(t, client, connect("lonely", 0))
+	send(t, client, testmqtt.Connect("lonely", 0))
 	receiveEnd(t, client)
 	r.wantRefused(t, "no_endpoint", 502)
 	l := r.lines(t, 1)[0]
@@ -118,7 +119,7 @@ func TestTheHeaderGoesInClearBeforeTLSToAnEndpoint(t *testing.T) {
 			s.Route.Dialer.Proxy, s.Route.Dialer.TLS = version, upstreamTLS(t)
 			r := newRig(t, s, e.addr)
 			client := r.dial(t)
-			packet := connect("secret-both-ways", 0)
+			packet := testmqtt.Connect("secret-both-ways", 0)
 			send(t, client, packet)
 
 			raw := e.next(t)
@@ -165,7 +166,7 @@ func TestAnEndpointWithAnotherNameOrAuthorityGetsNothing(t *testing.T) {
 	s.Route.Upstream = first
 	alone := newRig(t, s)
 	client := alone.dial(t)
-	send(t, client, connect("alone", 0))
+	send(t, client, testmqtt.Connect("alone", 0))
 	receiveEnd(t, client)
 	alone.wantRefused(t, "upstream_failed", 502)
 	for range 2 {
@@ -184,9 +185,9 @@ func TestAnEndpointWithAnotherNameOrAuthorityGetsNothing(t *testing.T) {
 	r := newRig(t, s2, other.addr, good.addr)
 	for range 2 { // in turns: one of them meets the wrong one first
 		client = r.dial(t)
-		send(t, client, connect("moves-on", 0))
+		send(t, client, testmqtt.Connect("moves-on", 0))
 		receiveText(t, client, string(connack))
-		if b := <-right; string(b) != string(connect("moves-on", 0)) {
+		if b := <-right; string(b) != string(testmqtt.Connect("moves-on", 0)) {
 			t.Errorf("the right endpoint got %q", b)
 		}
 	}
@@ -200,7 +201,7 @@ func TestAnEndpointThatNeverAnswersFailsAtTheConnectTimeout(t *testing.T) {
 	r := newRig(t, s, silent.addr)
 	client := r.dial(t)
 	start := time.Now()
-	send(t, client, connect("waits", 0))
+	send(t, client, testmqtt.Connect("waits", 0))
 	receiveEnd(t, client)
 	wantTook(t, start, s.Route.Dialer.Timeout)
 	r.wantRefused(t, "upstream_failed", 502)
@@ -214,7 +215,7 @@ func TestAConnectionThatIsToEndTriesNoFurtherEndpoint(t *testing.T) {
 	s.Route.Dialer.TLS, s.Route.Dialer.Timeout = upstreamTLS(t), 2*testTimeout // the dial under way is given up too
 	r := newRig(t, s, a.addr, b.addr)
 	client := r.dial(t)
-	send(t, client, connect("unwanted", 0))
+	send(t, client, testmqtt.Connect("unwanted", 0))
 	testwait.Until(t, "a dial", func() bool { return a.dials.Load()+b.dials.Load() == 1 })
 	if n := r.Kick("unwanted"); n != 1 {
 		t.Errorf("kicked %d", n)

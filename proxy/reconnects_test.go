@@ -11,6 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/reconnect"
@@ -55,7 +56,7 @@ func TestTwoDevicesBehindALoadBalancerAreReportedWithTheirOwnAddresses(t *testin
 	var previous net.Conn
 	got := connectRepeatedly(t, s, e.addr, func(r *rig, i int) {
 		client := r.dial(t)
-		send(t, client, append([]byte("PROXY TCP4 192.0.2."+strconv.Itoa(1+i%2)+" 192.0.2.9 4000 1883\r\n"), connect("dev-7", 60)...))
+		send(t, client, append([]byte("PROXY TCP4 192.0.2."+strconv.Itoa(1+i%2)+" 192.0.2.9 4000 1883\r\n"), testmqtt.Connect("dev-7", 60)...))
 		receive(t, client, len(connack))
 		if previous != nil {
 			receiveEnd(t, previous)
@@ -78,7 +79,7 @@ func TestAClientThatSendsDisconnectIsNotReportedAsClosedByTheBroker(t *testing.T
 	})
 	wantPattern(t, connectRepeatedly(t, settings(MQTT), e.addr, func(r *rig, _ int) {
 		client := r.dial(t)
-		send(t, client, connect("dev-7", 60))
+		send(t, client, testmqtt.Connect("dev-7", 60))
 		receive(t, client, len(connack))
 		send(t, client, []byte{mqtt.DisconnectType, 0})
 		receiveEnd(t, client)
@@ -104,7 +105,7 @@ func TestAWebSocketClientThatClosesAfterTheBrokersDisconnectIsReportedAsClosedBy
 func TestConnectionsThatMqedgeClosesAreNoReconnects(t *testing.T) {
 	got := connectRepeatedly(t, settings(MQTT), newEndpoint(t, broker).addr, func(r *rig, _ int) {
 		client := r.dial(t)
-		send(t, client, connect("dev-7", 60))
+		send(t, client, testmqtt.Connect("dev-7", 60))
 		receive(t, client, len(connack))
 		CloseAll([]*Listener{r.Listener}, reason.EndpointDrained)
 		io.Copy(io.Discard, client)
@@ -123,7 +124,7 @@ func TestRefusedConnectionsAreNoReconnects(t *testing.T) {
 	})
 	got := connectRepeatedly(t, settings(MQTT), e.addr, func(r *rig, _ int) {
 		client := r.dial(t)
-		send(t, client, connect("dev-7", 60))
+		send(t, client, testmqtt.Connect("dev-7", 60))
 		receiveEnd(t, client)
 		client.Close()
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
@@ -204,7 +205,7 @@ func TestTheSameClientGoesToTheSameEndpoint(t *testing.T) {
 		before := []int32{a.dials.Load(), b.dials.Load(), c.dials.Load()}
 		for range 4 {
 			client := r.dial(t)
-			send(t, client, connect(id, 0))
+			send(t, client, testmqtt.Connect(id, 0))
 			receive(t, client, len(connack))
 			client.Close()
 		}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
@@ -21,7 +22,7 @@ func sniRule(pattern string) route.Rule {
 
 // connectAs is a CONNECT with a user name.
 func connectAs(id, username string) []byte {
-	return packet(body("MQTT", 4, 0x82, 0, nil), text(id), text(username))
+	return testmqtt.Login{Level: 4, ClientID: id, Username: username}.Packet()
 }
 
 // routesTo returns routes with the times of s. Other clients take the route of s.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -32,7 +33,7 @@ func TestADrainEndsConnectionsInEveryStage(t *testing.T) {
 		send(t, inHeader, header[:10])
 		send(t, inHandshake, header)
 		client := tlsClient(t, &withPrefix{inConnect, header}, clientTLS(t))
-		send(t, client, connect("half", 0)[:5])
+		send(t, client, testmqtt.Connect("half", 0)[:5])
 		testwait.Until(t, "three connections", func() bool { return r.Stats().Active == 3 })
 
 		if closedBefore {

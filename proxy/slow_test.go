@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/admit"
 )
@@ -27,7 +28,7 @@ func TestSlowClientsAreClosedWhileTooManyAreAwaited(t *testing.T) {
 			stalled = append(stalled, r.dial(t))
 		}
 		served := enter(r.dial(t))
-		send(t, served, connect("quick", 60))
+		send(t, served, testmqtt.Connect("quick", 60))
 		receiveText(t, served, string(connack))
 
 		testwait.Until(t, "a slow client is closed", func() bool { return r.Stats().Refused["max_half_open"] == 1 })
@@ -41,7 +42,7 @@ func TestSlowClientsAreClosedWhileTooManyAreAwaited(t *testing.T) {
 		}
 		for _, c := range stalled[1:] {
 			client := enter(c.(*net.TCPConn))
-			send(t, client, connect("slow", 60))
+			send(t, client, testmqtt.Connect("slow", 60))
 			receiveText(t, client, string(connack))
 		}
 	})
@@ -59,7 +60,7 @@ func TestClientsThatWaitForTheirTurnAreNotSlow(t *testing.T) {
 		c := r.dial(t)
 		clients.Go(func() {
 			client := tls.Client(c, clientTLS(t))
-			client.Write(connect("queued", 60))
+			client.Write(testmqtt.Connect("queued", 60))
 			if got, err := io.ReadAll(io.LimitReader(client, int64(len(connack)))); string(got) != string(connack) {
 				t.Errorf("a client got %x, %v", got, err)
 			}

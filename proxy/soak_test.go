@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -20,19 +21,19 @@ import (
 // connection c is TLS over tcp where the listener has it; tcp is closed afterwards.
 var behaviours = []func(c net.Conn, tcp *net.TCPConn){
 	func(c net.Conn, _ *net.TCPConn) { // served, and disconnects
-		packet := connect("good", 10)
+		packet := testmqtt.Connect("good", 10)
 		c.Write(packet)
 		io.ReadFull(c, packet)
 		c.Close()
 	},
 	func(c net.Conn, tcp *net.TCPConn) { // served, then reset
-		packet := connect("reset", 0)
+		packet := testmqtt.Connect("reset", 0)
 		c.Write(packet)
 		io.ReadFull(c, packet)
 		tcp.SetLinger(0)
 	},
 	func(c net.Conn, _ *net.TCPConn) { // half a CONNECT
-		c.Write(connect("half", 0)[:6])
+		c.Write(testmqtt.Connect("half", 0)[:6])
 	},
 	func(_ net.Conn, tcp *net.TCPConn) { // reset at once
 		tcp.SetLinger(0)
@@ -48,7 +49,7 @@ var behaviours = []func(c net.Conn, tcp *net.TCPConn){
 		io.Copy(io.Discard, tcp)
 	},
 	func(c net.Conn, _ *net.TCPConn) { // stays until it is kicked
-		c.Write(connect("kicked", 0))
+		c.Write(testmqtt.Connect("kicked", 0))
 		io.Copy(io.Discard, c)
 	},
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -45,7 +46,7 @@ func tellsOn(t *testing.T, s *Settings, header []byte, enter func(net.Conn) net.
 	e := newEndpoint(t, nil)
 	r := newRig(t, s, e.addr)
 	client := enter(&withPrefix{r.dial(t), header})
-	send(t, client, connect("device", 0))
+	send(t, client, testmqtt.Connect("device", 0))
 	server := e.next(t)
 	h, _ := receiveHeader(t, server)
 	wantAddresses(t, h, 2, theClient, theDialed)
@@ -133,7 +134,7 @@ func TestClientsStayTogetherByTheServerNameInATrustedHeader(t *testing.T) {
 			e := newEndpoint(t, nil)
 			r := newRig(t, s, e.addr)
 			client := &withPrefix{r.dial(t), header}
-			send(t, client, connect("device", 0))
+			send(t, client, testmqtt.Connect("device", 0))
 			server := e.next(t)
 			h, _ := receiveHeader(t, server)
 			tlvs, err := h.TLVs()

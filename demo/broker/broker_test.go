@@ -17,6 +17,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -241,16 +242,10 @@ func wait(t *testing.T, token paho.Token) {
 	}
 }
 
-// connectPacket is a CONNECT of MQTT 3.1.1 with clean session, keepalive 60 and a client id.
-func connectPacket(id string) []byte {
-	body := append([]byte{0, 4, 'M', 'Q', 'T', 'T', 4, 2, 0, 60, 0, byte(len(id))}, id...)
-	return append([]byte{0x10, byte(len(body))}, body...)
-}
-
 // mqttConn is a bare connection that has got its CONNACK.
 func mqttConn(t *testing.T, b *broker.Broker, id string) net.Conn {
 	t.Helper()
-	c := dial(t, b.Addr(), connectPacket(id))
+	c := dial(t, b.Addr(), testmqtt.Connect(id, 60))
 	expectConnack(t, c)
 	return c
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/pires/go-proxyproto/tlvparse"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
 const v1 = "PROXY TCP4 203.0.113.7 198.51.100.1 50123 8883\r\n"
@@ -54,7 +55,7 @@ func TestAHeaderMayComeByteByByteTogetherWithTheCONNECT(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := start(t, broker.Options{ProxyProtocol: true})
 			c := dial(t, b.Addr(), nil)
-			for _, each := range append(header, connectPacket("device")...) {
+			for _, each := range append(header, testmqtt.Connect("device", 60)...) {
 				if _, err := c.Write([]byte{each}); err != nil {
 					t.Fatal(err)
 				}
@@ -72,7 +73,7 @@ func TestAHeaderWithoutAddressesLeavesThePeersAddress(t *testing.T) {
 	for name, header := range map[string][]byte{"v1 UNKNOWN": []byte("PROXY UNKNOWN\r\n"), "v2 LOCAL": local} {
 		t.Run(name, func(t *testing.T) {
 			b := start(t, broker.Options{ProxyProtocol: true})
-			c := dial(t, b.Addr(), append(header, connectPacket("device")...))
+			c := dial(t, b.Addr(), append(header, testmqtt.Connect("device", 60)...))
 			expectConnack(t, c)
 			got := b.Clients()[0]
 			if got.Addr.Port() != port(t, c.LocalAddr()) || got.ProxySource.IsValid() || got.ProxyVersion == 0 {
@@ -83,7 +84,7 @@ func TestAHeaderWithoutAddressesLeavesThePeersAddress(t *testing.T) {
 }
 
 func TestAConnectionWithoutAHeaderIsClosedAfterTheTimeout(t *testing.T) {
-	for name, first := range map[string][]byte{"silence": nil, "a CONNECT": connectPacket("device"), "half a header": []byte(v1[:20])} {
+	for name, first := range map[string][]byte{"silence": nil, "a CONNECT": testmqtt.Connect("device", 60), "half a header": []byte(v1[:20])} {
 		t.Run(name, func(t *testing.T) {
 			const timeout = 100 * time.Millisecond
 			refused := make(chan broker.Event, 1)
@@ -124,7 +125,7 @@ func TestWhatEMQXRefusesIsRefusedAtOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := start(t, broker.Options{ProxyProtocol: true, ProxyTimeout: time.Minute})
-			expectClosed(t, dial(t, b.Addr(), append(first, connectPacket("device")...)))
+			expectClosed(t, dial(t, b.Addr(), append(first, testmqtt.Connect("device", 60)...)))
 		})
 	}
 }
@@ -132,7 +133,7 @@ func TestWhatEMQXRefusesIsRefusedAtOnce(t *testing.T) {
 func TestAHeaderThatIsNotExpectedIsGarbage(t *testing.T) {
 	refused := make(chan broker.Event, 1)
 	b := start(t, broker.Options{OnEvent: func(e broker.Event) { refused <- e }})
-	expectClosed(t, dial(t, b.Addr(), append([]byte("PROXY TCP4 203.0.113.7 198.51.100.1 50123 8883\r\n"), append(connectPacket("device"), make([]byte, 64)...)...)))
+	expectClosed(t, dial(t, b.Addr(), append([]byte("PROXY TCP4 203.0.113.7 198.51.100.1 50123 8883\r\n"), append(testmqtt.Connect("device", 60), make([]byte, 64)...)...)))
 	if e := <-refused; e.Kind != broker.Refused {
 		t.Errorf("event %v, want refused", e.Kind)
 	}

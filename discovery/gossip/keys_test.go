@@ -12,13 +12,14 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestANodeWithAnotherKeyIsRefusedAndCounted(t *testing.T) {
-	log := &testLog{t: t}
+	log := &testlog.Buffer{}
 	edge := start(t, Options{Name: "edge", KeyFile: keyFile(t, key('a')), Log: slog.New(slog.NewTextHandler(log, nil))})
-	strangerLog := &testLog{t: t}
+	strangerLog := &testlog.Buffer{}
 	stranger := start(t, Options{Name: "stranger", KeyFile: keyFile(t, key('b')), Join: join(edge), rejoin: 20 * time.Millisecond,
 		Log: slog.New(slog.NewTextHandler(strangerLog, nil))})
 	announce(t, stranger, at("emqx", "10.0.0.1:1883")...)
@@ -70,7 +71,7 @@ func TestAnotherProductIsRefusedAndCounted(t *testing.T) {
 	edge := start(t, Options{Name: "edge"})
 	c := memberlist.DefaultLANConfig()
 	fast(c)
-	c.BindAddr, c.BindPort, c.Name, c.LogOutput = "127.0.0.1", 0, "serf", &testLog{t: t}
+	c.BindAddr, c.BindPort, c.Name, c.LogOutput = "127.0.0.1", 0, "serf", &testlog.Buffer{}
 	other, err := memberlist.Create(c)
 	if err != nil {
 		t.Fatal(err)

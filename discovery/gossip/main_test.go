@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -99,7 +99,7 @@ func start(t testing.TB, o Options) *running {
 		o.rejoin = 500 * time.Millisecond
 	}
 	if o.Log == nil {
-		o.Log = slog.New(slog.NewTextHandler(&testLog{t: t}, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		o.Log = slog.New(slog.NewTextHandler(&testlog.Buffer{}, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	}
 	n, err := New(o)
 	if err != nil {
@@ -119,25 +119,6 @@ func run(t testing.TB, n *Node) *running {
 	go func() { r.done <- n.Run(ctx) }()
 	t.Cleanup(r.kill)
 	return r
-}
-
-// testLog shows the log of a test, and nothing after it.
-type testLog struct {
-	t    testing.TB
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *testLog) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(b)
-}
-
-func (l *testLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
 }
 
 // sees waits until a node knows exactly these endpoints of a service. Each is its address, with the state if it is not present.

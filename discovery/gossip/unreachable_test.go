@@ -7,10 +7,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testlog"
 )
 
 func TestManyMembersThatDieTogetherCauseOneOrTwoLogLines(t *testing.T) {
-	out := &testLog{t: t}
+	out := &testlog.Buffer{}
 	log := slog.New(slog.NewTextHandler(out, nil))
 	var s unreachable
 	now := noon

@@ -14,14 +14,15 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/ports"
 )
 
-func newCheck(log *logBuffer, s CheckSettings) *Check {
+func newCheck(log *testlog.Buffer, s CheckSettings) *Check {
 	c := NewCheck(CheckOptions{
 		CheckSettings: s, Upstream: "emqx", Pool: balancer.New("emqx", balancer.Options{}), ClientID: "probe",
-		Mismatches: NewMismatches("emqx", log.logger()), Log: log.logger(),
+		Mismatches: NewMismatches("emqx", log.Logger()), Log: log.Logger(),
 	})
 	c.Configure(dial.Dialer{Proxy: s.SendProxy}, nil)
 	return c
@@ -39,7 +40,7 @@ func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
 		{CheckSettings{Type: "grpc", Port: 9}, probe.AtPort{Port: 9, Prober: probe.GRPC{}}},
 		{CheckSettings{Type: "emqx", Path: "/x"}, &probe.EMQX{Path: "/x"}},
 	} {
-		if got := newCheck(&logBuffer{}, c.settings).probers[c.settings.Port]; !reflect.DeepEqual(got, c.want) {
+		if got := newCheck(&testlog.Buffer{}, c.settings).probers[c.settings.Port]; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%+v: %+v, want %+v", c.settings, got, c.want)
 		}
 	}
@@ -58,7 +59,7 @@ func TestChecksUseTheCurrentSourceAddressesAndTLSWhereTheEndpointHasIt(t *testin
 		{CheckSettings{Type: "grpc"}, true},
 		{CheckSettings{Type: "tcp"}, false},
 	} {
-		check := newCheck(&logBuffer{}, c.settings)
+		check := newCheck(&testlog.Buffer{}, c.settings)
 		for _, name := range []string{"old", "new"} { // a reload goes on with the same check
 			sources := ports.New()
 			check.Configure(dial.Dialer{Sources: sources, TLS: func(string) *tls.Config { return &tls.Config{ServerName: name} }}, nil)
@@ -81,7 +82,7 @@ func dialerOf(p balancer.Prober) dial.Dialer {
 }
 
 func TestAMismatchOfPROXYProtocolIsLoggedOncePerChange(t *testing.T) {
-	var log logBuffer
+	var log testlog.Buffer
 	c := newCheck(&log, CheckSettings{Type: "mqtt"})
 	p := &answering{}
 	c.probers[c.options.Port] = p
@@ -107,7 +108,7 @@ func TestAMismatchOfPROXYProtocolIsLoggedOncePerChange(t *testing.T) {
 		if err := c.Probe(t.Context(), "10.0.0.1:1883"); err != step.err {
 			t.Errorf("step %d: %v", i, err)
 		}
-		warned, agreed := log.count("PROXY protocol on one side only"), log.count("agree about the PROXY protocol")
+		warned, agreed := log.Count("PROXY protocol on one side only"), log.Count("agree about the PROXY protocol")
 		if got := c.mismatches.has("10.0.0.1:1883"); got != step.mismatches || warned != step.warned || agreed != step.agreed {
 			t.Errorf("step %d: %v, logged %d and %d times", i, got, warned, agreed)
 		}
@@ -131,15 +132,15 @@ func TestAMismatchAtAnotherPortIsNotOneOfTheUpstream(t *testing.T) {
 }
 
 func TestLateChecksAreLogged(t *testing.T) {
-	var log logBuffer
+	var log testlog.Buffer
 	c := newCheck(&log, CheckSettings{Type: "tcp", Interval: 5 * time.Second, Timeout: 2 * time.Second, Rise: 2, Fall: 3})
 	o := c.poolOptions()
 	if o.Prober != c || o.Interval != 5*time.Second || o.Timeout != 2*time.Second || o.Rise != 2 || o.Fall != 3 {
 		t.Errorf("%+v", o)
 	}
 	o.OnLate(time.Minute)
-	if log.count("health checks are late") != 1 {
-		t.Errorf("log:\n%s", &log.all)
+	if log.Count("health checks are late") != 1 {
+		t.Errorf("log:\n%s", &log)
 	}
 }
 
@@ -159,7 +160,7 @@ func TestEachEndpointIsCheckedAtItsOwnPortWithTheAuthorization(t *testing.T) {
 		c := NewCheck(CheckOptions{
 			CheckSettings: CheckSettings{Type: kind, Port: api(http.StatusOK), Authorization: "Basic abc"},
 			Ports:         map[string]int{"127.0.0.1:2": api(http.StatusServiceUnavailable)},
-			Log:           (&logBuffer{}).logger(),
+			Log:           (&testlog.Buffer{}).Logger(),
 		})
 		c.Configure(dial.Dialer{}, nil)
 		if err := c.Probe(t.Context(), "127.0.0.1:1"); err != nil {

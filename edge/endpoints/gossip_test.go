@@ -11,15 +11,16 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/testlog"
 )
 
 // newGossip returns one with a pool that has these endpoints from the file.
-func newGossip(log *logBuffer, addrs ...string) (*Gossip, *balancer.Pool) {
+func newGossip(log *testlog.Buffer, addrs ...string) (*Gossip, *balancer.Pool) {
 	pool := balancer.New("emqx", balancer.Options{})
 	m := NewMerger(pool, Handover{})
 	m.Configure(set(addrs...), FromGossip)
 	g := NewGossip(GossipOptions{
-		GossipSettings: GossipSettings{SendProxy: "v1"}, Upstream: "emqx", Merger: m, Changed: func() {}, Log: log.logger(),
+		GossipSettings: GossipSettings{SendProxy: "v1"}, Upstream: "emqx", Merger: m, Changed: func() {}, Log: log.Logger(),
 	})
 	return g, pool
 }
@@ -30,7 +31,7 @@ func announced(addr string, state gossip.State) gossip.Endpoint {
 
 func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, pool := newGossip(&logBuffer{})
+		g, pool := newGossip(&testlog.Buffer{})
 		g.options.Merger.Update(FromGossip, set("a:1", "b:1", "c:1"))
 		g.keepKnown()
 		ctx, cancel := context.WithCancel(t.Context())
@@ -52,7 +53,7 @@ func TestANewNodeRemovesNoEndpointBeforeItHadTimeToLearnOfIt(t *testing.T) {
 }
 
 func TestAWithdrawalAndItsEndAreKnownAndLoggedOnce(t *testing.T) {
-	var log logBuffer
+	var log testlog.Buffer
 	g, pool := newGossip(&log, "a:1")
 	if _, known := g.Withdrawn("b:1"); known {
 		t.Error("an endpoint is known before it was announced")
@@ -66,44 +67,44 @@ func TestAWithdrawalAndItsEndAreKnownAndLoggedOnce(t *testing.T) {
 			wantPool(t, pool, "one was withdrawn", "a:1")
 		}
 	}
-	if log.count("endpoint was withdrawn") != 1 || log.count("endpoint is announced again") != 1 {
-		t.Errorf("log:\n%s", &log.all)
+	if log.Count("endpoint was withdrawn") != 1 || log.Count("endpoint is announced again") != 1 {
+		t.Errorf("log:\n%s", &log)
 	}
 }
 
 func TestAWithdrawnEndpointThatAnotherSourceHasStays(t *testing.T) {
-	var log logBuffer
+	var log testlog.Buffer
 	g, pool := newGossip(&log, "a:1", "b:1")
 	g.update([]gossip.Endpoint{announced("b:1", gossip.Present)})
 	g.update([]gossip.Endpoint{announced("b:1", gossip.Left)})
 	wantPool(t, pool, "the file has it", "a:1", "b:1")
-	if log.count("withdrawn") != 0 {
-		t.Errorf("log:\n%s", &log.all)
+	if log.Count("withdrawn") != 0 {
+		t.Errorf("log:\n%s", &log)
 	}
 }
 
 func TestTheWithdrawalOfTheLastEndpointIsAWarning(t *testing.T) {
-	var log logBuffer
+	var log testlog.Buffer
 	g, _ := newGossip(&log)
 	g.update([]gossip.Endpoint{announced("a:1", gossip.Present)})
 	for range 3 {
 		g.update([]gossip.Endpoint{announced("a:1", gossip.Left)})
 	}
-	if log.count("level=WARN") != 1 {
-		t.Errorf("log:\n%s", &log.all)
+	if log.Count("level=WARN") != 1 {
+		t.Errorf("log:\n%s", &log)
 	}
 }
 
 func TestAnEndpointThatExpectsAnotherPROXYHeaderIsLoggedOnce(t *testing.T) {
 	for expects, want := range map[string]int{"": 0, "v1": 0, announce.AnyProxy: 0, "v2": 1, "off": 1} {
-		var log logBuffer
+		var log testlog.Buffer
 		g, _ := newGossip(&log)
 		ep := announced("a:1", gossip.Present)
 		ep.Facts = map[string]string{announce.FactSendProxy: expects}
 		for range 3 {
 			g.update([]gossip.Endpoint{ep})
 		}
-		if got := log.count("announced send_proxy differs"); got != want {
+		if got := log.Count("announced send_proxy differs"); got != want {
 			t.Errorf("%q: logged %d times, want %d", expects, got, want)
 		}
 	}
@@ -114,7 +115,7 @@ func TestEndpointsFollowTheAnnouncementsOfANode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g, pool := newGossip(&logBuffer{})
+	g, pool := newGossip(&testlog.Buffer{})
 	g.options.Node, g.options.Service = node, "mqtt"
 	arrived := make(chan struct{}, 1)
 	g.options.Changed = func() {
@@ -148,7 +149,7 @@ func TestEndpointsFollowTheAnnouncementsOfANode(t *testing.T) {
 }
 
 func TestAnnouncedEndpointsHaveTheNameOfTheAnnouncementOrOfTheirContainer(t *testing.T) {
-	g, pool := newGossip(&logBuffer{}, "a:1")
+	g, pool := newGossip(&testlog.Buffer{}, "a:1")
 	a, b, c := announced("a:1", gossip.Present), announced("b:1", gossip.Present), announced("c:1", gossip.Present)
 	a.Facts = map[string]string{announce.FactContainer: "emqx-1"}
 	b.Facts = map[string]string{announce.FactContainer: "emqx-2", announce.FactName: "node2"}

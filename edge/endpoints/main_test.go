@@ -1,12 +1,8 @@
 package endpoints
 
 import (
-	"bytes"
 	"context"
-	"log/slog"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -15,26 +11,6 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// logBuffer collects the lines of a logger.
-type logBuffer struct {
-	mu  sync.Mutex
-	all bytes.Buffer
-}
-
-func (l *logBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.all.Write(p)
-}
-
-func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
-
-func (l *logBuffer) count(text string) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return strings.Count(l.all.String(), text)
-}
 
 // answering is a prober with a fixed answer.
 type answering struct{ err error }

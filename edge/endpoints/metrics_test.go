@@ -7,12 +7,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/internal/testlog"
 )
 
 func TestOnlyMQTTChecksExportMismatches(t *testing.T) {
 	var checks []*Check
 	for _, kind := range []string{"mqtt", "http"} {
-		c := newCheck(&logBuffer{}, CheckSettings{Type: kind})
+		c := newCheck(&testlog.Buffer{}, CheckSettings{Type: kind})
 		c.options.Pool.Update(set("a:1", "b:1"))
 		c.probers[0] = &answering{err: &probe.ProxyMismatch{Expects: true}}
 		c.Probe(t.Context(), "a:1")

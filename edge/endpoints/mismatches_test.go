@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/internal/testlog"
 )
 
 func TestAMismatchIsShownWhileItIsRecentAndOnlyOnce(t *testing.T) {
-	m := NewMismatches("emqx", (&logBuffer{}).logger())
+	m := NewMismatches("emqx", (&testlog.Buffer{}).Logger())
 	mismatch := &probe.ProxyMismatch{Expects: true}
 	m.watch(&answering{err: mismatch}).Probe(t.Context(), "a:1")
 	now := time.Now()
@@ -33,7 +34,7 @@ func TestAMismatchIsShownWhileItIsRecentAndOnlyOnce(t *testing.T) {
 
 // Passive health and the check of health.active both find it.
 func TestTheCheckAndPassiveHealthLogAMismatchOnce(t *testing.T) {
-	var log logBuffer
+	var log testlog.Buffer
 	c := newCheck(&log, CheckSettings{Type: "mqtt"})
 	p := &answering{err: &probe.ProxyMismatch{Expects: true}}
 	c.probers[0] = p
@@ -45,7 +46,7 @@ func TestTheCheckAndPassiveHealthLogAMismatchOnce(t *testing.T) {
 			}
 		}
 	}
-	if n := log.count("set send_proxy: v2"); n != 1 {
-		t.Errorf("it was logged %d times:\n%s", n, &log.all)
+	if n := log.Count("set send_proxy: v2"); n != 1 {
+		t.Errorf("it was logged %d times:\n%s", n, &log)
 	}
 }

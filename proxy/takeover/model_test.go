@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -36,22 +37,10 @@ var (
 )
 
 func (k kind) connect() []byte {
-	flags := byte(0xc0)
-	var props, will []byte
-	if k.clean {
-		flags |= mqtt.CleanStartFlag
-	}
-	if k.level == mqtt.Level5 {
-		props = properties(k.props)
-	}
-	if k.will {
-		flags |= mqtt.WillFlag
-		if k.level == mqtt.Level5 {
-			will = properties(k.willing)
-		}
-		will = slices.Concat(will, str("status"), str("offline"))
-	}
-	return packet(0x10, str("MQTT"), []byte{k.level, flags, 0, 60}, props, str(k.id), will, str("user"), str("secret"))
+	return testmqtt.Login{
+		Level: k.level, KeepAlive: 60, Persistent: !k.clean, Properties: k.props,
+		ClientID: k.id, Will: k.will, WillProperties: k.willing, Username: "user", Password: "secret",
+	}.Packet()
 }
 
 // fault is a bug that is injected to show that the model notices it.

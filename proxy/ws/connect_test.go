@@ -9,18 +9,15 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
 func str(s string) string { return string([]byte{byte(len(s) >> 8), byte(len(s))}) + s }
 
-// connect is a CONNECT packet of 3.1.1 with a user name of n bytes, n < 16000.
+// connect is a CONNECT packet of 3.1.1 with a user name of n bytes.
 func connect(n int) string {
-	body := str("MQTT") + "\x04\x82\x00\x3c" + str("dev") + str(strings.Repeat("u", n))
-	if len(body) < 0x80 {
-		return "\x10" + string(rune(len(body))) + body
-	}
-	return "\x10" + string([]byte{byte(len(body)) | 0x80, byte(len(body) >> 7)}) + body
+	return string(testmqtt.Login{Level: 4, KeepAlive: 60, ClientID: "dev", Username: strings.Repeat("u", n)}.Packet())
 }
 
 // each makes a frame of a client of every byte of s, all in one message.

@@ -24,6 +24,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testlog"
 )
 
 const patience = time.Minute // the host may be busy
@@ -47,7 +48,7 @@ type Authority struct {
 	management string
 
 	process *exec.Cmd
-	output  *output
+	output  *testlog.Buffer
 	ended   chan struct{}
 }
 
@@ -104,7 +105,7 @@ func Start(t testing.TB, o Options) *Authority {
 	t.Cleanup(func() {
 		a.Stop()
 		if t.Failed() {
-			t.Logf("output of Pebble:\n%s", a.output.text())
+			t.Logf("output of Pebble:\n%s", a.output.String())
 		}
 	})
 	return a
@@ -115,7 +116,7 @@ func (a *Authority) Run() {
 	a.t.Helper()
 	a.process = exec.Command(must.Value(program())(a.t), "-config", a.config, "-dnsserver", a.names.Addr().String())
 	a.process.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", "PEBBLE_VA_ALWAYS_VALID=0")
-	a.output, a.ended = new(output), make(chan struct{})
+	a.output, a.ended = new(testlog.Buffer), make(chan struct{})
 	a.process.Stdout, a.process.Stderr = a.output, a.output
 	must.Succeed(a.t, a.process.Start())
 	process, ended := a.process, a.ended
@@ -132,11 +133,11 @@ func (a *Authority) Run() {
 		}
 		select {
 		case <-a.ended:
-			a.t.Fatalf("Pebble has ended:\n%s", a.output.text())
+			a.t.Fatalf("Pebble has ended:\n%s", a.output.String())
 		case <-time.After(20 * time.Millisecond):
 		}
 		if time.Now().After(until) {
-			a.t.Fatalf("Pebble does not answer: %v\n%s", err, a.output.text())
+			a.t.Fatalf("Pebble does not answer: %v\n%s", err, a.output.String())
 		}
 	}
 }
@@ -173,7 +174,7 @@ func (a *Authority) WantsRenewal(cert *x509.Certificate) {
 }
 
 // Log returns what the authority has printed since its last start.
-func (a *Authority) Log() string { return a.output.text() }
+func (a *Authority) Log() string { return a.output.String() }
 
 func (a *Authority) get(path string) ([]byte, error) { return a.fetch(a.management + path) }
 
@@ -196,22 +197,4 @@ func freeAddresses(t testing.TB, host net.IP) (first, second string) {
 	b := must.Value(net.ListenTCP("tcp", &net.TCPAddr{IP: host}))(t)
 	defer b.Close()
 	return a.Addr().String(), b.Addr().String()
-}
-
-// output collects what a process prints.
-type output struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.Write(p)
-}
-
-func (o *output) text() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.buf.String()
 }
