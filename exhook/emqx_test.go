@@ -104,11 +104,15 @@ func (s *stream) add(frame string, end bool) {
 
 // send makes a call without waiting for the response.
 func (e *emqx) send(h hook.Hook, client string) *stream {
+	return e.sendTo(hook.Method{Version: hook.V2, Hook: h}.Path(), request(h, client, "t", node1))
+}
+
+func (e *emqx) sendTo(path string, message []byte) *stream {
 	e.mu.Lock()
 	s := &stream{}
 	e.streams[e.next] = s
 	e.mu.Unlock()
-	e.w.request(e.next, hook.Method{Version: hook.V2, Hook: h}.Path(), request(h, client, "t", node1))
+	e.w.request(e.next, path, message)
 	e.nc.Write(e.w.take())
 	e.next += 2
 	return s
@@ -125,7 +129,7 @@ func (e *emqx) answer(s *stream) string {
 	return s.status + ": " + strings.Join(s.frames, ", ")
 }
 
-func TestEMQXGetsWholeAnswersOrASingleFrameOfFailure(t *testing.T) {
+func TestEMQXGetsAWholeResponseOrAHeaderAndAFailure(t *testing.T) {
 	hooks := []string{"client.authenticate", "client.connected", "client.connect", "message.publish", "message.delivered"}
 	a := aProvider(t, hooks...)
 	a.answers(func(ctx context.Context, h received, q []byte) ([]byte, error) {
@@ -145,11 +149,36 @@ func TestEMQXGetsWholeAnswersOrASingleFrameOfFailure(t *testing.T) {
 		hook.ClientConnected:    "0: HEADERS, DATA 5, HEADERS END",
 		hook.MessageDelivered:   "0: HEADERS, DATA 5, HEADERS END", // early
 		hook.SessionCreated:     "0: HEADERS, DATA 5, HEADERS END", // not registered
-		hook.ClientConnect:      "14: HEADERS END",
-		hook.MessagePublish:     "14: HEADERS END",
+		hook.ClientConnect:      "14: HEADERS, HEADERS END",
+		hook.MessagePublish:     "14: HEADERS, HEADERS END",
 	} {
 		if got := e.answer(e.send(h, "c")); got != want {
 			t.Errorf("%v: %s, want %s", h, got, want)
+		}
+	}
+}
+
+// An upstream that does not handle hooks gets them too, if it carries the connection or has no exhook section.
+func TestOnlyOtherServicesFailWithTrailersOnly(t *testing.T) {
+	for _, general := range []bool{false, true} {
+		a := aProvider(t, "client.connected")
+		a.answers(func(_ context.Context, h received, _ []byte) ([]byte, error) {
+			if h.hook == hook.ProviderLoaded {
+				return nil, nil
+			}
+			return nil, grpcstatus.Error(codes.PermissionDenied, "no")
+		})
+		r := aRig(t, setup{general: general}, a)
+		testwait.Until(t, "the provider is connected", func() bool { return r.status(a.addr).Connected })
+		e := anEMQX(t, r.addr)
+		for path, want := range map[string]string{
+			"/emqx.exhook.v1.HookProvider/OnClientConnected": "7: HEADERS, HEADERS END",
+			"/emqx.exhook.v2.HookProvider/OnSomethingNew":    "7: HEADERS, HEADERS END",
+			"/a.Service/Method":                              "7: HEADERS END",
+		} {
+			if got := e.answer(e.sendTo(path, request(hook.ClientConnected, "c", "", node1))); got != want {
+				t.Errorf("general: %v, %s: %s, want %s", general, path, got, want)
+			}
 		}
 	}
 }
@@ -194,7 +223,7 @@ func TestEMQXSeesNoResetAndNoCloseWhateverProvidersDo(t *testing.T) {
 		switch got := e.answer(s); {
 		case strings.HasPrefix(got, "0: HEADERS, DATA"):
 			good++
-		case got == "14: HEADERS END":
+		case got == "14: HEADERS, HEADERS END":
 			failed++
 		default:
 			t.Errorf("an answer: %s", got)

@@ -96,7 +96,8 @@ func New(o Options, loop Loop) *Upstream {
 
 // Relay returns the options for the group of this upstream. Unset options may be added.
 func (u *Upstream) Relay() grpcrelay.Options {
-	o := grpcrelay.Options{Handler: handler{u}, Margin: margin, Budget: u.budget, Essential: isEssential}
+	// EMQX 4.3 to 5.0 overlook a trailers-only response, and wait for their whole timeout. Their calls can reach any upstream.
+	o := grpcrelay.Options{Handler: handler{u}, Margin: margin, Budget: u.budget, Essential: isEssential, NeedsHeader: hook.InService}
 	if u.hooksAware {
 		o.Buffered = func(path string) bool {
 			_, known := hook.ParseMethod(path)

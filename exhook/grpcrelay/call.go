@@ -50,6 +50,7 @@ type Call struct {
 	sendWindow   int64
 	trailers     trailers
 	answered     bool // it is decided what the client gets
+	needsHeader  bool // see Options.NeedsHeader
 	headersSent  bool
 	ended        bool
 	expired      bool
@@ -196,14 +197,17 @@ var (
 	okTrailers     = &Header{fields: []hpack.HeaderField{{Name: "grpc-status", Value: "0"}}, shared: true}
 )
 
-// end ends the call with a status: trailers-only if no header was sent, trailers otherwise.
-// The status is that of header, if not nil.
+// end ends the call with a status, which is that of header if that is not nil. Every failure comes here, whether it is our own or
+// a provider's. The response is trailers-only unless a header was sent or is needed.
 func (c *Call) end(s status, header *Header) {
 	c.answered = true
 	c.cancelForwards(status{codes.Canceled, "the call was answered"})
 	if c.client == nil {
 		c.endOwn(Response{Code: s.code, Text: s.text, Unprocessed: c.unprocessed})
 		return
+	}
+	if c.needsHeader && !c.headersSent {
+		c.sendHeaders(responseHeader)
 	}
 	c.trailers = trailers{ready: true, header: header, status: s}
 	c.pump(false)

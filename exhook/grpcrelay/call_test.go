@@ -61,7 +61,6 @@ func TestAUnaryCallGoesToTheProviderAndItsAnswerBack(t *testing.T) {
 	}
 }
 
-// Every fault of a provider must be a trailers-only status for EMQX.
 func TestWhateverAProviderDoesWrongIsATrailersOnlyStatus(t *testing.T) {
 	head := []string{":status", "200", "content-type", "application/grpc"}
 	for name, c := range map[string]struct {

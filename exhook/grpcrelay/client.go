@@ -163,6 +163,7 @@ func (cl *Client) begin(id uint32, h *Header, end bool) {
 	c.group, c.client, c.id, c.header, c.startedAt = g, cl, id, h, g.now()
 	c.missingBytes, c.recvWindow, c.sendWindow = h.contentLength, int64(g.o.StreamWindow), cl.initialWindow
 	c.requestEnded, c.replayable = end, true
+	c.needsHeader = g.o.NeedsHeader != nil && g.o.NeedsHeader(h.path)
 	cl.streams[id] = c
 	cl.calls++
 	fits := c.take(c.size())

@@ -10,8 +10,8 @@
 // A [Handler] decides where calls go. It gets each [Call] and forwards it to a provider, to another one if that fails, or
 // to two at a time; or it responds itself. There are two kinds of calls. For methods that Options.Buffered selects,
 // request and response are buffered: the handler can read them, and the client gets either a complete valid response or a
-// status in a single HEADERS frame, before its deadline. All other calls, including streams of every kind, are forwarded
-// as data arrives, and flow control works end to end.
+// status without a message, before its deadline. All other calls, including streams of every kind, are forwarded as data
+// arrives, and flow control works end to end.
 //
 // EMQX waits for its whole timeout, or loses other calls, if it gets RST_STREAM, GOAWAY or a close while a call is open, a
 // response without a message, or a body that is not gRPC. So failures of providers always become a status. RST_STREAM goes

@@ -97,8 +97,10 @@ func (e *encoder) block(b []byte, key blockKey) []byte {
 		}
 	}
 	for i := range h.fields {
-		f := &h.fields[i]
-		b = e.field(b, f.Name, f.Value, f.Sensitive)
+		// A provider's trailers-only response has a content-type, which does not belong into trailers that follow a header.
+		if f := &h.fields[i]; key.form != formTrailers || f.Name != "content-type" {
+			b = e.field(b, f.Name, f.Value, f.Sensitive)
+		}
 	}
 	if cacheable && e.first+uint64(len(e.table)) == known && len(b)-start <= blockKeptSize {
 		if e.blocks == nil || len(e.blocks) >= blocksKept {

@@ -19,7 +19,7 @@ type Gate interface {
 
 // Admission is the decision of a gate. Its zero value admits a call.
 type Admission struct {
-	// Code, unless it is OK, refuses the call with a trailers-only status and Text.
+	// Code, unless it is OK, refuses the call with that status and Text.
 	Code codes.Code
 	Text string
 	// ForwardedFor is what the provider gets as x-forwarded-for if a trusted load balancer has sent the call. If it is "", the

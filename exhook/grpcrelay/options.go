@@ -16,6 +16,9 @@ type Options struct {
 	Budget *budget.Budget
 	// Essential tells which methods may use the budget's reserve for hooks when there is no other room. Nil: none.
 	Essential func(path string) bool
+	// NeedsHeader tells which methods get a response header even if they fail. It is asked with the path that the client sent. Other
+	// methods get a trailers-only response, without which gRPC clients do not retry. Nil: none.
+	NeedsHeader func(path string) bool
 
 	// Buffered tells for which methods the group buffers requests and responses. The handler gets such a call when its
 	// request is complete, and the client gets either a complete valid response or a status. The methods must be unary.

@@ -32,6 +32,9 @@ func ParseMethod(path string) (Method, bool) {
 	return m, m.Hook != None
 }
 
+// InService reports whether a path belongs to ExHook, even if its version or its RPC is unknown.
+func InService(path string) bool { return strings.HasPrefix(path, pathPrefix) }
+
 // Path returns the path of a gRPC request, or "" for an unknown method.
 func (m Method) Path() string {
 	if m.Version > V3 || m.Hook >= hookCount {
