@@ -74,6 +74,7 @@ func unansweredWebSocket(t *testing.T, s *Settings) (*rig, net.Conn, net.Conn) {
 }
 
 func TestAnAbandonedCONNECTIsReset(t *testing.T) {
+	t.Parallel()
 	for way, begin := range map[string]unansweredClient{"TCP": unansweredMQTT(false), "TLS": unansweredMQTT(true), "WebSocket": unansweredWebSocket} {
 		for why, end := range map[string]func(*rig, net.Conn){
 			"timeout":     nil,
@@ -98,6 +99,7 @@ func TestAnAbandonedCONNECTIsReset(t *testing.T) {
 }
 
 func TestAnEndpointThatDeclinesIsNotReset(t *testing.T) {
+	t.Parallel()
 	_, _, node := unansweredMQTT(false)(t, settings(MQTT))
 	_, err := node.Write(connackOf(5, 0x88))
 	must.Succeed(t, err)
@@ -105,6 +107,7 @@ func TestAnEndpointThatDeclinesIsNotReset(t *testing.T) {
 }
 
 func TestARequestThatTimesOutIsReset(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(HTTP)
 	r := newWebRig(t, s, e.addr)
@@ -118,6 +121,7 @@ func TestARequestThatTimesOutIsReset(t *testing.T) {
 }
 
 func TestAnAnsweredRequestIsNotReset(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	client := newWebRig(t, settings(HTTP), e.addr).dial(t)
 	send(t, client, []byte("GET / HTTP/1.1\r\nHost: site\r\n\r\n"))
@@ -128,8 +132,9 @@ func TestAnAnsweredRequestIsNotReset(t *testing.T) {
 }
 
 func TestAFailingWebSocketPortDoesNotCountAgainstTheMQTTPort(t *testing.T) {
+	t.Parallel()
 	notFound := httptest.NewServer(http.NotFoundHandler())
-	defer notFound.Close()
+	t.Cleanup(notFound.Close)
 	for name, c := range map[string]struct {
 		addr string
 		tls  bool
@@ -142,6 +147,7 @@ func TestAFailingWebSocketPortDoesNotCountAgainstTheMQTTPort(t *testing.T) {
 		"unavailable": {addr: webSocketEndpoint(t, connackOf(5, 0x88))},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			s := settings(MQTTOverWebSocket)
 			var err error
 			s.Route.WebSocketPort, err = strconv.Atoi(c.addr[strings.LastIndexByte(c.addr, ':')+1:])

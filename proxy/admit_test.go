@@ -11,6 +11,7 @@ import (
 )
 
 func TestAllowAndDenyDecideByTheClientsAddress(t *testing.T) {
+	t.Parallel()
 	cases := []struct {
 		name        string
 		allow, deny []string
@@ -43,6 +44,7 @@ func TestAllowAndDenyDecideByTheClientsAddress(t *testing.T) {
 }
 
 func TestAllowAndDenyGoByTheAddressInTheHeader(t *testing.T) {
+	t.Parallel()
 	v1 := func(source string) []byte {
 		return fmt.Appendf(nil, "PROXY TCP4 %s 198.51.100.1 4000 8883\r\n", source)
 	}
@@ -107,6 +109,7 @@ func burst(t *testing.T, n int, open func() *net.TCPConn) []*net.TCPConn {
 }
 
 func TestMaxConnectionsHoldsInABurstAndPlacesAreReleased(t *testing.T) {
+	t.Parallel()
 	const limit, clients = 7, 50
 	e := newEndpoint(t, echo)
 	s := settings(TCP)
@@ -135,6 +138,7 @@ func TestMaxConnectionsHoldsInABurstAndPlacesAreReleased(t *testing.T) {
 }
 
 func TestMaxConnectionsPerIPGoesByTheAddressInTheHeader(t *testing.T) {
+	t.Parallel()
 	const limit = 3
 	e := newEndpoint(t, func(c *net.TCPConn) {
 		_, rest := receiveHeader(t, c)
@@ -179,6 +183,7 @@ func TestMaxConnectionsPerIPGoesByTheAddressInTheHeader(t *testing.T) {
 }
 
 func TestALimitThatComesWithAReloadHoldsForNewConnections(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	before := settings(TCP)
 	r := newRig(t, before, e.addr)

@@ -62,6 +62,7 @@ func TestTheServersKeepAliveAppliesAfterAnAuthExchange(t *testing.T) {
 }
 
 func TestAfterAnAuthExchangeNoOtherEndpointIsTried(t *testing.T) {
+	t.Parallel()
 	a, b := newEndpoint(t, challenging(t, connackOf(5, mqtt.ServerUnavailable))), newEndpoint(t, answers(connackOf(5, 0)))
 	r := newRig(t, inOrder(settings(MQTT), a.addr, b.addr))
 	client := r.dial(t)
@@ -75,6 +76,7 @@ func TestAfterAnAuthExchangeNoOtherEndpointIsTried(t *testing.T) {
 }
 
 func TestAClientThatLeavesAnAuthExchangeIsGone(t *testing.T) {
+	t.Parallel()
 	a, b := newEndpoint(t, answers(authPacket)), newEndpoint(t, answers(connackOf(5, 0)))
 	r := newRig(t, inOrder(settings(MQTT), a.addr, b.addr))
 	client := r.dial(t)
@@ -99,6 +101,7 @@ func TestAClientThatIsSilentInAnAuthExchangeIsRefused(t *testing.T) {
 }
 
 func TestAnAuthExchangeWorksOverWebSocket(t *testing.T) {
+	t.Parallel()
 	upgraded := webSocketEndpoint(t, authPacket) // sends back what it gets from then on
 	r := newRig(t, settings(MQTTOverWebSocket), upgraded)
 	client := webSocketClient(t, r.dial(t))

@@ -93,6 +93,7 @@ func eachAuto(t *testing.T, test func(t *testing.T, a *autoRig, enter func(c *ne
 }
 
 func TestOnePortServesMQTTInAnyPieces(t *testing.T) {
+	t.Parallel()
 	eachAuto(t, func(t *testing.T, a *autoRig, enter func(*net.TCPConn, ...string) stream) {
 		connect := connects("device")["5"]
 		client := enter(a.dial(t))
@@ -108,6 +109,7 @@ func TestOnePortServesMQTTInAnyPieces(t *testing.T) {
 }
 
 func TestOnePortServesWebSocketsOfMQTTAndOfApplications(t *testing.T) {
+	t.Parallel()
 	eachAuto(t, func(t *testing.T, a *autoRig, enter func(*net.TCPConn, ...string) stream) {
 		device := webSocketClient(t, enter(a.dial(t), "http/1.1"))
 		must.Succeed(t, device.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
@@ -126,6 +128,7 @@ func TestOnePortServesWebSocketsOfMQTTAndOfApplications(t *testing.T) {
 }
 
 func TestOnePortChoosesAnUpstreamForEachRequest(t *testing.T) {
+	t.Parallel()
 	eachAuto(t, func(t *testing.T, a *autoRig, enter func(*net.TCPConn, ...string) stream) {
 		client := enter(a.dial(t), "h2", "http/1.1")
 		answers := bufio.NewReader(client)
@@ -161,6 +164,7 @@ func ask(t *testing.T, c net.Conn, fields string) string {
 }
 
 func TestAConnectionCarriesMQTTAfterRequests(t *testing.T) {
+	t.Parallel()
 	eachAuto(t, func(t *testing.T, a *autoRig, enter func(*net.TCPConn, ...string) stream) {
 		c := enter(a.dial(t), "http/1.1")
 		for range 2 {
@@ -189,6 +193,7 @@ func TestAConnectionCarriesMQTTAfterRequests(t *testing.T) {
 }
 
 func TestABalancerNamesTheClientAfterRequestsOfOthers(t *testing.T) {
+	t.Parallel()
 	broker, told := webSocketBroker(t)
 	a := newAutoRig(t, func(s *Settings) {
 		s.TrustForwarded, s.MaxConnectionsPerIP, s.Route.Dialer.Proxy = prefixes("127.0.0.1/32"), 1, 2
@@ -217,6 +222,7 @@ func TestABalancerNamesTheClientAfterRequestsOfOthers(t *testing.T) {
 }
 
 func TestAClosedConnectionEndsItsSuccessor(t *testing.T) {
+	t.Parallel()
 	for name, end := range map[string]func(*conn){
 		"at once":    func(c *conn) { c.close("test_over") },
 		"gracefully": func(c *conn) { c.closeGracefully(shuttingDown, 0) },
@@ -238,6 +244,7 @@ func TestAClosedConnectionEndsItsSuccessor(t *testing.T) {
 }
 
 func TestOnePortServesHTTP2AndCalls(t *testing.T) {
+	t.Parallel()
 	eachAuto(t, func(t *testing.T, a *autoRig, enter func(*net.TCPConn, ...string) stream) {
 		send(t, enter(a.dialFrom(t, "127.0.0.2"), "h2"), []byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"))
 		select {
@@ -267,6 +274,7 @@ func TestOnePortServesHTTP2AndCalls(t *testing.T) {
 }
 
 func TestClientsWithoutTheRequiredTLSLearnWhy(t *testing.T) {
+	t.Parallel()
 	secure := func(s *Settings) { s.TLS = serverTLS(t) }
 	for begin, reason := range map[string]string{
 		string(connects("device")["5"]): "tls_required", "PRI * HTTP/2.0\r\n\r\n": "tls_required", "\x00\x01\x02\x03\x04": "tls_failed", "": "client_gone",
@@ -290,6 +298,7 @@ func TestClientsWithoutTheRequiredTLSLearnWhy(t *testing.T) {
 }
 
 func TestClientsOfNoKnownProtocolAreRefusedInTime(t *testing.T) {
+	t.Parallel()
 	for begin, reason := range map[string]string{"\x16\x03\x01": "unknown_protocol", "ssh": "unknown_protocol", "P": "connect_timeout"} {
 		a := newAutoRig(t, func(s *Settings) {
 			if reason == "connect_timeout" {
@@ -306,12 +315,15 @@ func TestClientsOfNoKnownProtocolAreRefusedInTime(t *testing.T) {
 func TestAnUnfinishedRequestOnOnePortEndsAsOnAListenerForHTTP(t *testing.T) {
 	t.Parallel()
 	for _, begin := range []string{"GET / HT", "POST / HTTP/1.1\r\nHo", "PRINT / HT"} {
-		a := newAutoRig(t, func(s *Settings) { s.HandshakeTimeout = brief })
-		client := a.dial(t)
-		send(t, client, []byte(begin))
-		if got := string(receiveEnd(t, client)); !strings.HasPrefix(got, "HTTP/1.1 408 ") {
-			t.Errorf("%q got %q", begin, got)
-		}
-		a.wantRefused(t, "client_timeout", 408)
+		t.Run(strings.Fields(begin)[0], func(t *testing.T) {
+			t.Parallel()
+			a := newAutoRig(t, func(s *Settings) { s.HandshakeTimeout = brief })
+			client := a.dial(t)
+			send(t, client, []byte(begin))
+			if got := string(receiveEnd(t, client)); !strings.HasPrefix(got, "HTTP/1.1 408 ") {
+				t.Errorf("%q got %q", begin, got)
+			}
+			a.wantRefused(t, "client_timeout", 408)
+		})
 	}
 }

@@ -66,6 +66,7 @@ func visit(t *testing.T, r *rig, packet []byte) []byte {
 }
 
 func TestAClientThatEveryEndpointRefusesEjectsNone(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		version string
 		refuse  []byte
@@ -98,6 +99,7 @@ func TestAClientThatEveryEndpointRefusesEjectsNone(t *testing.T) {
 
 // Only the node that a client has just disconnected from refuses it.
 func TestSeveralRefusedClientsEjectAnEndpointButOneDoesNot(t *testing.T) {
+	t.Parallel()
 	bad, good := newEndpoint(t, answers(connackOf(4, 3))), newEndpoint(t, answers(connack))
 	s := settings(MQTT)
 	p, _ := judging(t, s, 3, bad, good)
@@ -118,6 +120,7 @@ func TestSeveralRefusedClientsEjectAnEndpointButOneDoesNot(t *testing.T) {
 }
 
 func TestAnEndpointThatIsNoBrokerIsEjected(t *testing.T) {
+	t.Parallel()
 	web := newEndpoint(t, answers([]byte("HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n")))
 	good := newEndpoint(t, answers(connack))
 	s := settings(MQTT)
@@ -137,6 +140,7 @@ func TestAnEndpointThatIsNoBrokerIsEjected(t *testing.T) {
 }
 
 func TestAfterAWebServerWithoutMQTTAnotherEndpointIsTried(t *testing.T) {
+	t.Parallel()
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
 	r := newRig(t, inOrder(settings(MQTTOverWebSocket), web.Listener.Addr().String(), webSocketEndpoint(t, connackOf(5, 0))))
@@ -152,6 +156,7 @@ func TestAfterAWebServerWithoutMQTTAnotherEndpointIsTried(t *testing.T) {
 
 // AUTH packets may come before CONNACK, MQTT 5.0 section 4.12.
 func TestEnhancedAuthenticationIsNoFailure(t *testing.T) {
+	t.Parallel()
 	auth := []byte{0xf0, 2, 0x18, 0}
 	asks, other := newEndpoint(t, answers(auth)), newEndpoint(t, answers(connackOf(5, 0)))
 	r := newRig(t, inOrder(settings(MQTT), asks.addr, other.addr))
@@ -162,6 +167,7 @@ func TestEnhancedAuthenticationIsNoFailure(t *testing.T) {
 }
 
 func TestAProbeDecidesIfNoOtherEndpointIsTried(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		change func(*Settings)
 		answer []byte
@@ -219,6 +225,7 @@ func TestAfterAnEjectionDuringConnectAnotherEndpointIsTried(t *testing.T) {
 }
 
 func TestALateConnackCountsAndAClosedClientEndsTheWait(t *testing.T) {
+	t.Parallel()
 	leaf := certificate(t, ca.Leaf{IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	for name, secure := range map[string]bool{"plain": false, "TLS": true} {
 		t.Run(name, func(t *testing.T) {
@@ -263,6 +270,7 @@ func TestALateConnackCountsAndAClosedClientEndsTheWait(t *testing.T) {
 
 // One hung node keeps a whole EMQX cluster from answering CONNECT until it runs again.
 func TestASilentEndpointIsNotBlamedIfTheOthersAreSilentToo(t *testing.T) {
+	t.Parallel()
 	for name, busy := range map[string]bool{"the others were silent": false, "the others served": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

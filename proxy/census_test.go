@@ -15,6 +15,7 @@ import (
 )
 
 func TestOperatorsSeeWhatClientsUse(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, broker)
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)
@@ -57,6 +58,7 @@ func TestOperatorsSeeWhatClientsUse(t *testing.T) {
 }
 
 func TestTheTLSVersionOfAClientMayComeFromALoadBalancer(t *testing.T) {
+	t.Parallel()
 	for name, want := range map[string]string{"TLSv1": "1.0", "TLSv1.1": "1.1", "TLSv1.3": "1.3", "": "unknown"} {
 		e := newEndpoint(t, broker)
 		s := settings(MQTT)

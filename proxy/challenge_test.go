@@ -15,6 +15,7 @@ import (
 )
 
 func TestAnAuthorityThatAsksOverTLSIsNotARefusedClient(t *testing.T) {
+	t.Parallel()
 	a, err := authority()
 	must.Succeed(t, err)
 	cert, key := testcert.PEM(t, a, ca.Leaf{CommonName: "edge", DNSNames: []string{"edge.test"}})
@@ -61,6 +62,7 @@ func TestAnAuthorityThatAsksOverTLSIsNotARefusedClient(t *testing.T) {
 }
 
 func TestAnAuthorityThatAsksOverHTTPIsNotRedirected(t *testing.T) {
+	t.Parallel()
 	s := settings(HTTP)
 	s.RedirectHTTPS = true
 	s.Challenge = func(token string) (string, bool) { return "answer", token == "known" }
@@ -78,6 +80,7 @@ func TestAnAuthorityThatAsksOverHTTPIsNotRedirected(t *testing.T) {
 }
 
 func TestAnAuthorityIsAnsweredWhereTLSIsRequired(t *testing.T) {
+	t.Parallel()
 	a := newAutoRig(t, func(s *Settings) {
 		s.TLS = serverTLS(t)
 		s.Challenge = func(token string) (string, bool) { return "answer", token == "known" }

@@ -123,6 +123,7 @@ func FuzzClientHello(f *testing.F) {
 }
 
 func TestTLSThatIsPassedThroughGoesByItsServerName(t *testing.T) {
+	t.Parallel()
 	for name, hello := range map[string][]byte{
 		"in one record":    helloOf(t, &tls.Config{ServerName: "A.example.com"}),
 		"in many":          fragmented(helloOf(t, &tls.Config{ServerName: "a.example.com"}), 100),
@@ -158,6 +159,7 @@ func TestTLSThatIsPassedThroughGoesByItsServerName(t *testing.T) {
 }
 
 func TestAConnectionWithoutTLSTakesTheDefault(t *testing.T) {
+	t.Parallel()
 	a, rest := newEndpoint(t, nil), newEndpoint(t, nil)
 	s := settings(TCP)
 	s.Routes = routesTo(s, true, choice{"a", sniRule("*"), a.addr})
@@ -168,6 +170,7 @@ func TestAConnectionWithoutTLSTakesTheDefault(t *testing.T) {
 }
 
 func TestAClientHelloMustBeCompleteInTimeAndNotTooLarge(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		sent   []byte
 		reason string
@@ -192,6 +195,7 @@ func TestAClientHelloMustBeCompleteInTimeAndNotTooLarge(t *testing.T) {
 }
 
 func TestAClientHelloAndEarlyDataMayComeWithThePROXYHeader(t *testing.T) {
+	t.Parallel()
 	a, rest := newEndpoint(t, nil), newEndpoint(t, nil)
 	s := settings(TCP)
 	s.Trust = prefixes("127.0.0.0/8")

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAConnectIsForwardedUnchangedAndWhatFollowsAfterItsConnack(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		for version, packet := range connects("device-7") {
 			e := newEndpoint(t, nil)
@@ -52,6 +53,7 @@ func TestAConnectIsForwardedUnchangedAndWhatFollowsAfterItsConnack(t *testing.T)
 }
 
 func TestAConnectInSingleBytesArrivesWhole(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(MQTT), e.addr)
 	client := r.dial(t)
@@ -63,6 +65,7 @@ func TestAConnectInSingleBytesArrivesWhole(t *testing.T) {
 }
 
 func TestGarbageNeverReachesAnEndpoint(t *testing.T) {
+	t.Parallel()
 	tooLarge := []byte{0x10, 0xff, 0xff, 0x7f} // announces 2 MiB and sends nothing of it
 	malformed := testmqtt.Connect("x", 0)
 	malformed[13]++ // the length of the client id
@@ -129,6 +132,7 @@ func TestASlowConnectEndsAtTheConnectTimeout(t *testing.T) {
 }
 
 func TestAClientThatResetsAtOnceIsGone(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), _ func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
 		s := settings(MQTT)
@@ -143,6 +147,7 @@ func TestAClientThatResetsAtOnceIsGone(t *testing.T) {
 }
 
 func TestAClientThatClosesAtOnceIsGone(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), _ func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
 		s := settings(MQTT)
@@ -158,6 +163,7 @@ func TestAClientThatClosesAtOnceIsGone(t *testing.T) {
 }
 
 func TestAClientThatClosesWithinItsConnectIsGone(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
 		s := settings(MQTT)
@@ -193,6 +199,7 @@ func TestAStuckHandshakeEndsAtTheHandshakeTimeout(t *testing.T) {
 }
 
 func TestWhatIsNotTLSFailsTheHandshake(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)

@@ -81,6 +81,7 @@ func nextArrival(t *testing.T, reported <-chan served.Arrival) served.Arrival {
 }
 
 func TestAConnectionIsDescribedInEachState(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(MQTT), e.addr)
 	client := r.dial(t)
@@ -107,6 +108,7 @@ func TestAConnectionIsDescribedInEachState(t *testing.T) {
 }
 
 func TestASessionIsPersistentAsClientAndEndpointAgree(t *testing.T) {
+	t.Parallel()
 	expiry := []byte{0x21, 0, 9, 0x26, 0, 1, 0x11, 0, 1, 'v', 0x11, 0, 0, 0, 60} // after two other properties
 	withExpiry := func(seconds byte) []byte { return []byte{0x20, 8, 0, 0, 5, 0x11, 0, 0, 0, seconds} }
 	for name, c := range map[string]struct {
@@ -146,6 +148,7 @@ func TestListingConnectionsAllocatesNothingForEach(t *testing.T) {
 }
 
 func TestTheDestinationFollowsTheCurrentSettings(t *testing.T) {
+	t.Parallel()
 	old, latest := poolOf("old", newEndpoint(t, broker).addr), poolOf("new", newEndpoint(t, broker).addr)
 	plain := settings(MQTT)
 	plain.Route.Name, plain.Route.Upstream = "old", old
@@ -183,6 +186,7 @@ func TestTheDestinationFollowsTheCurrentSettings(t *testing.T) {
 }
 
 func TestAClientIsMisplacedOnlyIfItsKeyBelongsToAnotherEndpoint(t *testing.T) {
+	t.Parallel()
 	a, b := newEndpoint(t, broker), newEndpoint(t, broker)
 	pool, s := newHashPool(a.addr), settings(MQTT)
 	s.Route.Name, s.Route.Upstream, s.Route.HashKey = "test", pool, "client_id"
@@ -199,6 +203,7 @@ func TestAClientIsMisplacedOnlyIfItsKeyBelongsToAnotherEndpoint(t *testing.T) {
 }
 
 func TestArrivalsSayWhetherTheUpstreamAcceptedTheClient(t *testing.T) {
+	t.Parallel()
 	accepts := newEndpoint(t, answers(connackOf(5, 0))).addr
 	for name, c := range map[string]struct {
 		endpoints []string
@@ -225,6 +230,7 @@ func TestArrivalsSayWhetherTheUpstreamAcceptedTheClient(t *testing.T) {
 }
 
 func TestABannedClientIsNoArrival(t *testing.T) {
+	t.Parallel()
 	s := settings(MQTT)
 	s.Blocked = func(string) bool { return true }
 	reported := arrivals(s)
@@ -237,6 +243,7 @@ func TestABannedClientIsNoArrival(t *testing.T) {
 }
 
 func TestATCPClientIsRecognisedByItsAddress(t *testing.T) {
+	t.Parallel()
 	s := settings(TCP)
 	reported := arrivals(s)
 	r := newRig(t, s, newEndpoint(t, echo).addr)

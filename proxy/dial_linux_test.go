@@ -67,6 +67,7 @@ func dialThrough(t testing.TB, r *rig, e *endpoint) (conn *net.TCPConn, source s
 }
 
 func TestConnectionsAreSpreadOverTheSourceAddresses(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	_, port, err := net.SplitHostPort(e.addr)
 	must.Succeed(t, err)
@@ -93,6 +94,7 @@ func TestConnectionsAreSpreadOverTheSourceAddresses(t *testing.T) {
 }
 
 func TestWhenASourceIsFullTheNextServesAndThenTheNextEndpoint(t *testing.T) {
+	t.Parallel()
 	a, b := newEndpoint(t, nil), newEndpoint(t, nil)
 	set := sourcesOf(1, here, alsoHere)
 	s := fromSources(TCP, set)
@@ -129,6 +131,7 @@ func TestWhenASourceIsFullTheNextServesAndThenTheNextEndpoint(t *testing.T) {
 }
 
 func TestASourceThatTheKernelRefusesIsSkipped(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	set := sourcesOf(100, nowhere, here)
 	r := newRig(t, fromSources(TCP, set), e.addr)
@@ -141,6 +144,7 @@ func TestASourceThatTheKernelRefusesIsSkipped(t *testing.T) {
 }
 
 func TestWithoutAUsableSourceTheRefusalSaysWhy(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	for source, words := range map[string]string{
 		nowhere: "bind: cannot assign requested address (an address in source_addresses is no longer assigned to this host: see `ip address`)",
@@ -162,6 +166,7 @@ func TestWithoutAUsableSourceTheRefusalSaysWhy(t *testing.T) {
 }
 
 func TestTheRefusalOfANameIsThatOfAnAddressOfTheRightFamily(t *testing.T) {
+	t.Parallel()
 	_, port, err := net.SplitHostPort(testport.Reserve(t))
 	must.Succeed(t, err)
 	r := newRig(t, fromSources(TCP, sourcesOf(100, here)), "localhost:"+port)
@@ -170,6 +175,7 @@ func TestTheRefusalOfANameIsThatOfAnAddressOfTheRightFamily(t *testing.T) {
 }
 
 func TestEveryFailureReleasesThePort(t *testing.T) {
+	t.Parallel()
 	refused := testport.Reserve(t)
 	for name, c := range map[string]struct {
 		handle func(*net.TCPConn)
@@ -208,6 +214,7 @@ func TestEveryFailureReleasesThePort(t *testing.T) {
 }
 
 func TestAConnectionThatWaitedWhileTheSourcesWereTakenAwayIsServed(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	set := sourcesOf(100, here)
 	s := fromSources(TCP, set)
@@ -224,6 +231,7 @@ func TestAConnectionThatWaitedWhileTheSourcesWereTakenAwayIsServed(t *testing.T)
 }
 
 func TestARequestWithoutASourcePortIsALocalLimit(t *testing.T) {
+	t.Parallel()
 	s := settings(HTTP)
 	r := newWebRig(t, s, newEndpoint(t, nil).addr)
 	u := upstreamSettings()

@@ -62,6 +62,7 @@ func (c *caller) Close(why relay.Reason) {
 func (c *caller) CloseGracefully(why relay.Reason, _ []byte, _ time.Duration) { c.Close(why) }
 
 func TestADrainOfCallsServesTheLatestConnections(t *testing.T) {
+	t.Parallel()
 	s, calls := settings(GRPC), newCallers()
 	s.Route.Calls = calls
 	s.Trust = prefixes("127.0.0.1/32") // so that a connection waits for a header
@@ -94,6 +95,7 @@ func TestADrainOfCallsServesTheLatestConnections(t *testing.T) {
 }
 
 func TestADrainOfCallsDoesNotWaitForeverForASilentClient(t *testing.T) {
+	t.Parallel()
 	s := settings(GRPC)
 	s.Route.Calls = newCallers()
 	s.Trust = prefixes("127.0.0.1/32")

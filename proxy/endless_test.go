@@ -51,6 +51,7 @@ func (r *rig) at(endpoint string) []served.Conn {
 }
 
 func TestEventStreamsEndCleanlyWhileOtherResponsesFinish(t *testing.T) {
+	t.Parallel()
 	eachWebTransport(t, func(t *testing.T, s *Settings) {
 		finish := make(chan struct{})
 		addr := slowApplication(t, finish)
@@ -90,8 +91,8 @@ func TestEventStreamsEndCleanlyWhileOtherResponsesFinish(t *testing.T) {
 }
 
 func TestAClientCanTellThatAnEndlessResponseWasCut(t *testing.T) {
+	t.Parallel()
 	eachWebTransport(t, func(t *testing.T, s *Settings) {
-		t.Parallel()
 		addr := slowApplication(t, nil)
 		r := newWebRig(t, s, addr)
 		body := r.begin(t, "/chunked")
@@ -107,6 +108,7 @@ func TestAClientCanTellThatAnEndlessResponseWasCut(t *testing.T) {
 }
 
 func TestAWebSocketOfAnApplicationBelongsToItsEndpoint(t *testing.T) {
+	t.Parallel()
 	addr := application(t, func(w http.ResponseWriter, r *http.Request) {
 		if c, err := new(websocket.Upgrader).Upgrade(w, r, nil); err == nil {
 			c.ReadMessage()
@@ -127,6 +129,7 @@ func TestAWebSocketOfAnApplicationBelongsToItsEndpoint(t *testing.T) {
 }
 
 func TestAnEventStreamDoesNotDelayAShutdown(t *testing.T) {
+	t.Parallel()
 	eachWebTransport(t, func(t *testing.T, s *Settings) {
 		r := newWebRig(t, s, slowApplication(t, nil))
 		body := r.begin(t, "/events")

@@ -12,8 +12,7 @@ import (
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
-// inChild runs the test by itself in a process whose limits it may change, and
-// reports whether this is that process.
+// inChild runs the test by itself in a process whose limits and resolver it may change, and reports whether this is that process.
 func inChild(t *testing.T) bool {
 	t.Helper()
 	const mark = "MQEDGE_TEST_CHILD"

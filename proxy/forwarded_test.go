@@ -69,6 +69,7 @@ func introduce(t *testing.T, c *websocket.Conn, id string) byte {
 }
 
 func TestTheClientIsTheOneThatATrustedBalancerNames(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		for fields, want := range map[string]string{
 			"X-Forwarded-For: 1.2.3.4, 203.0.113.9, 10.0.0.7": "203.0.113.9:0",
@@ -100,6 +101,7 @@ func TestTheClientIsTheOneThatATrustedBalancerNames(t *testing.T) {
 }
 
 func TestTheBalancerMayItselfBeNamedByAProxyHeader(t *testing.T) {
+	t.Parallel()
 	s := behindBalancer()
 	s.Trust = prefixes("127.0.0.1/32")
 	s.TrustForwarded = prefixes("192.0.2.7/32") // theClient
@@ -117,6 +119,7 @@ func TestTheBalancerMayItselfBeNamedByAProxyHeader(t *testing.T) {
 }
 
 func TestNobodyElseIsBelievedAboutTheClient(t *testing.T) {
+	t.Parallel()
 	broker, told := webSocketBroker(t)
 	s := behindBalancer()
 	s.Deny = networks("203.0.113.0/24")
@@ -140,6 +143,7 @@ func upgradeWith(field string) []byte {
 }
 
 func TestAllowAndDenyAreForTheClientOfABalancer(t *testing.T) {
+	t.Parallel()
 	for name, rule := range map[string]func(*Settings){
 		"deny":  func(s *Settings) { s.Deny = networks("203.0.113.9/32") },
 		"allow": func(s *Settings) { s.Allow = networks("203.0.113.10/32") }, // not the balancer either
@@ -165,6 +169,7 @@ func TestAllowAndDenyAreForTheClientOfABalancer(t *testing.T) {
 }
 
 func TestARequestThatMayHideItsClientIsRefused(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, behindBalancer(), testport.Reserve(t))
 	client := r.dial(t)
 	send(t, client, upgradeWith("X-Forwarded-For: 203.0.113.9\r\nForwarded: for=1.2.3.4"))
@@ -175,6 +180,7 @@ func TestARequestThatMayHideItsClientIsRefused(t *testing.T) {
 }
 
 func TestTheLimitByAddressIsForTheClientsOfABalancer(t *testing.T) {
+	t.Parallel()
 	broker, _ := webSocketBroker(t)
 	s := behindBalancer()
 	s.MaxConnectionsPerIP = 1
@@ -193,6 +199,7 @@ func TestTheLimitByAddressIsForTheClientsOfABalancer(t *testing.T) {
 }
 
 func TestTheConnectRateAppliesBehindABalancer(t *testing.T) {
+	t.Parallel()
 	broker, _ := webSocketBroker(t)
 	s := behindBalancer()
 	s.ConnectRate = admit.Limit{PerSecond: 1, Burst: 1}
@@ -206,6 +213,7 @@ func TestTheConnectRateAppliesBehindABalancer(t *testing.T) {
 }
 
 func TestTheCertificateOfAnHTTPBalancerIsNotTheClients(t *testing.T) {
+	t.Parallel()
 	broker, _ := webSocketBroker(t)
 	s := behindBalancer()
 	s.TLS = serverTLS(t)
@@ -223,6 +231,7 @@ func TestTheCertificateOfAnHTTPBalancerIsNotTheClients(t *testing.T) {
 }
 
 func TestAHealthCheckIsAnsweredWhileTheListenerIsFull(t *testing.T) {
+	t.Parallel()
 	broker, _ := webSocketBroker(t)
 	s := behindBalancer()
 	s.MaxConnections, s.HealthPath, s.Ready = 1, "/health", func() bool { return true }
@@ -236,6 +245,7 @@ func TestAHealthCheckIsAnsweredWhileTheListenerIsFull(t *testing.T) {
 }
 
 func TestAHealthCheckOfABalancerIsAnswered(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		for ready, status := range map[bool]int{true: 200, false: 503} {
 			for _, request := range []string{

@@ -37,6 +37,7 @@ func attend(t *testing.T, r *rig, e *endpoint, enter func(*net.TCPConn) stream, 
 }
 
 func TestAClientIsClosedBetweenTwoPackets(t *testing.T) {
+	t.Parallel()
 	for version, words := range map[string][]byte{"5": {0xe0, 2, 0x8b, 0}, "3.1.1": nil} {
 		t.Run(version, func(t *testing.T) {
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
@@ -62,6 +63,7 @@ func TestAClientIsClosedBetweenTwoPackets(t *testing.T) {
 }
 
 func TestByDefaultOnlyAKickSendsADisconnect(t *testing.T) {
+	t.Parallel()
 	for why, final := range map[string][]byte{
 		reason.Shutdown: nil, reason.EndpointDrained: nil, reason.EndpointDown: nil, reason.Rebalanced: nil, reason.Rerouted: nil,
 		reason.Kicked: {0xe0, 2, 0x98, 0},
@@ -89,6 +91,7 @@ func TestByDefaultOnlyAKickSendsADisconnect(t *testing.T) {
 }
 
 func TestByDefaultAMovedWebSocketGetsOnlyACloseFrame(t *testing.T) {
+	t.Parallel()
 	s := settings(MQTTOverWebSocket)
 	s.SendDisconnect = false
 	r := newRig(t, s, webSocketEndpoint(t, connackOf(5, 0)))
@@ -103,6 +106,7 @@ func TestByDefaultAMovedWebSocketGetsOnlyACloseFrame(t *testing.T) {
 }
 
 func TestAnOpenExchangeIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(MQTT), e.addr)
 	client, broker := attend(t, r, e, func(c *net.TCPConn) stream { return c }, "5")
@@ -129,6 +133,7 @@ func TestAnOpenExchangeIsWaitedFor(t *testing.T) {
 }
 
 func TestEachMoveHasItsReasonInTheAccessLog(t *testing.T) {
+	t.Parallel()
 	for _, why := range []string{reason.EndpointDrained, reason.EndpointDown, reason.Rebalanced, reason.Rerouted} {
 		r := newRig(t, settings(MQTT), newEndpoint(t, answers(connackOf(5, 0))).addr)
 		client := r.dial(t)
@@ -144,6 +149,7 @@ func TestEachMoveHasItsReasonInTheAccessLog(t *testing.T) {
 }
 
 func TestAKickNamesItsReason(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(MQTT), e.addr)
 	client, _ := attend(t, r, e, func(c *net.TCPConn) stream { return c }, "5")
@@ -157,6 +163,7 @@ func TestAKickNamesItsReason(t *testing.T) {
 }
 
 func TestAKickDoesNotWaitForTheEndOfADrain(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(MQTT), e.addr)
 	client, broker := attend(t, r, e, func(c *net.TCPConn) stream { return c }, "5")
@@ -173,6 +180,7 @@ func TestAKickDoesNotWaitForTheEndOfADrain(t *testing.T) {
 }
 
 func TestOverWebSocketTheFinalPacketIsInFrames(t *testing.T) {
+	t.Parallel()
 	s := settings(MQTTOverWebSocket)
 	r := newRig(t, s, webSocketEndpoint(t, connackOf(5, 0)))
 	client := webSocketClient(t, r.dial(t))
@@ -191,6 +199,7 @@ func TestOverWebSocketTheFinalPacketIsInFrames(t *testing.T) {
 }
 
 func TestAClientThatIsNotServedYetIsRefusedDuringADrain(t *testing.T) {
+	t.Parallel()
 	for version, words := range map[string][]byte{"5": {0x20, 3, 0, 0x89, 0}, "3.1.1": {0x20, 2, 0, 3}} {
 		e := newEndpoint(t, answers(connackOf(5, 0)))
 		r := newRig(t, settings(MQTT), e.addr)
@@ -208,7 +217,7 @@ func TestAClientThatIsNotServedYetIsRefusedDuringADrain(t *testing.T) {
 	}
 }
 
-// Its value is what the race detector says.
+// Its value is what the race detector says. It does not run in parallel, because it keeps a core busy.
 func TestConnectionsCanBeExaminedDuringTheirSetup(t *testing.T) {
 	e := newEndpoint(t, answers(connackOf(5, 0)))
 	r := newRig(t, settings(MQTT), e.addr)

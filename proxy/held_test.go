@@ -23,6 +23,7 @@ func publication(payload int) []byte {
 }
 
 func TestADeviceNeedNotWaitForItsConnack(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		for name, payload := range map[string]int{"small": 4, "large": 3 << 20} {
 			e := newEndpoint(t, nil)
@@ -57,6 +58,7 @@ func TestADeviceNeedNotWaitForItsConnack(t *testing.T) {
 }
 
 func TestAMessageReachesOnlyTheEndpointThatAccepts(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		got := make(chan []byte, 2)
 		answering := func(code byte) func(*net.TCPConn) {
@@ -83,6 +85,7 @@ func TestAMessageReachesOnlyTheEndpointThatAccepts(t *testing.T) {
 }
 
 func TestWhatFollowsIsDroppedIfTheClientIsRefused(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(MQTT), e.addr)
 	client := r.dial(t)
@@ -128,6 +131,7 @@ func TestAClientThatClosedIsServedOnlyIfItLeftAMessage(t *testing.T) {
 }
 
 func TestADeviceNeedNotWaitForItsConnackOverWebSocket(t *testing.T) {
+	t.Parallel()
 	hello, message := testmqtt.Connect("device", 60), publication(100_000)
 	for name, messages := range map[string][][]byte{
 		"a message each":        {hello, message},
@@ -198,6 +202,7 @@ func (r *recordReader) Read(p []byte) (int, error) {
 
 // If the session ticket were in the device's socket when it closes, its kernel would discard the rest of the message.
 func TestADeviceThatReadsNothingAfterItsHandshakeDeliversItsMessage(t *testing.T) {
+	t.Parallel()
 	for _, auth := range []tls.ClientAuthType{tls.NoClientCert, tls.RequestClientCert} {
 		e := newEndpoint(t, nil)
 		s := settings(MQTT)
@@ -223,6 +228,7 @@ func TestADeviceThatReadsNothingAfterItsHandshakeDeliversItsMessage(t *testing.T
 }
 
 func TestASessionWithADelayedTicketResumes(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, broker)
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)

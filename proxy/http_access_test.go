@@ -29,6 +29,7 @@ func exchangeRaw(t *testing.T, c net.Conn, request string) (int, string) {
 }
 
 func TestTheApplicationGetsTheTargetAsTheClientEncodedIt(t *testing.T) {
+	t.Parallel()
 	r := newWebRig(t, settings(HTTP), application(t, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Host, " ", r.RequestURI) }))
 	for target, want := range map[string]string{
 		"/a%2fb|c/{d}/%7Ee?f=%zz;g|": "", "/ü%2F\"^`": "", "/a?": "", "//a%2Fb/../c": "", "/a#b": "",
@@ -49,6 +50,7 @@ func TestTheApplicationGetsTheTargetAsTheClientEncodedIt(t *testing.T) {
 }
 
 func TestForwardedFieldsReachTheApplicationOnlyFromATrustedBalancer(t *testing.T) {
+	t.Parallel()
 	s := settings(HTTP)
 	s.TrustForwarded = prefixes("127.0.0.1/32")
 	r := newWebRig(t, s, application(t, func(w http.ResponseWriter, r *http.Request) {
@@ -69,6 +71,7 @@ func TestForwardedFieldsReachTheApplicationOnlyFromATrustedBalancer(t *testing.T
 }
 
 func TestANewDenyAppliesToOpenConnections(t *testing.T) {
+	t.Parallel()
 	a := newAutoRig(t, func(*Settings) {})
 	requests, upgrading, connecting := a.dial(t), a.dial(t), a.dial(t)
 	ask(t, requests, "Host: dash")
@@ -94,6 +97,7 @@ func TestANewDenyAppliesToOpenConnections(t *testing.T) {
 }
 
 func TestRequestsBehindABalancerCountTowardsTheLimitOfTheirClient(t *testing.T) {
+	t.Parallel()
 	s := settings(HTTP)
 	s.TrustForwarded, s.MaxConnectionsPerIP = prefixes("127.0.0.1/32"), 1
 	arrived, finish := make(chan struct{}), make(chan struct{})
@@ -120,6 +124,7 @@ func TestRequestsBehindABalancerCountTowardsTheLimitOfTheirClient(t *testing.T) 
 }
 
 func TestNothingAfterABrokenBodyIsTakenForARequest(t *testing.T) {
+	t.Parallel()
 	r := newWebRig(t, settings(HTTP), application(t, func(_ http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/early" {
 			return

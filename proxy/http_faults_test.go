@@ -63,6 +63,7 @@ func (r *rig) wantRejected(t *testing.T, n, status int, reason string) {
 }
 
 func TestRequestsThatNetHTTPRejectsAreReported(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		request string
 		status  int
@@ -96,6 +97,7 @@ func TestRequestsThatNetHTTPRejectsAreReported(t *testing.T) {
 }
 
 func TestHTTP2RequestsThatNetHTTPRejectsAreReported(t *testing.T) {
+	t.Parallel()
 	large := strings.Repeat("a", 4000) // once in the table of HPACK, it takes one byte each time
 	var many []string
 	for range 20 {
@@ -157,6 +159,7 @@ type zeros struct{}
 func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 
 func TestABodyThatStallsEndsAfterTheIdleTimeout(t *testing.T) {
+	t.Parallel()
 	const head = "HTTP/1.1 200 OK\r\nContent-Length: 1000000000000\r\n\r\n"
 	for name, c := range map[string]struct {
 		upload   io.Reader
@@ -201,6 +204,7 @@ func TestABodyThatStallsEndsAfterTheIdleTimeout(t *testing.T) {
 }
 
 func TestAConnectionIsHalfOpenUntilItsFirstRequest(t *testing.T) {
+	t.Parallel()
 	for p, first := range map[Protocol]string{HTTP: "GET / HTTP/1.1\r\nHost: a\r\n\r\n", GRPC: http2Preface} {
 		s := settings(p)
 		s.MaxHalfOpen, s.Route.Calls = 1, newCallers()

@@ -148,18 +148,21 @@ func TestByDefaultASilentClientHasTheIdleTimeout(t *testing.T) {
 func TestTheBrokersCloseOfASilentClientIsAKeepAliveTimeout(t *testing.T) {
 	t.Parallel()
 	for keepAlive, want := range map[uint16]string{1: "keepalive_timeout", 600: "upstream_closed"} {
-		e := newEndpoint(t, func(c *net.TCPConn) {
-			c.Read(make([]byte, 100))
-			c.Write(connack)
-			c.SetReadDeadline(time.Now().Add(3 * time.Second))
-			c.Read(make([]byte, 1))
-			c.Close()
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			e := newEndpoint(t, func(c *net.TCPConn) {
+				c.Read(make([]byte, 100))
+				c.Write(connack)
+				c.SetReadDeadline(time.Now().Add(3 * time.Second))
+				c.Read(make([]byte, 1))
+				c.Close()
+			})
+			r := newRig(t, settings(MQTT), e.addr)
+			client := r.dial(t)
+			send(t, client, testmqtt.Connect("silent", keepAlive))
+			receiveEnd(t, client)
+			client.Close()
+			r.wantClosed(t, want)
 		})
-		r := newRig(t, settings(MQTT), e.addr)
-		client := r.dial(t)
-		send(t, client, testmqtt.Connect("silent", keepAlive))
-		receiveEnd(t, client)
-		client.Close()
-		r.wantClosed(t, want)
 	}
 }

@@ -7,6 +7,7 @@ import (
 )
 
 func TestABlockedClientIsRefusedBeforeAnEndpointIsTried(t *testing.T) {
+	t.Parallel()
 	for version, want := range map[string][]byte{"3.1.1": {0x20, 2, 0, 5}, "5": {0x20, 3, 0, 0x8a, 0}} {
 		t.Run(version, func(t *testing.T) {
 			e := newEndpoint(t, broker)
@@ -27,6 +28,7 @@ func TestABlockedClientIsRefusedBeforeAnEndpointIsTried(t *testing.T) {
 }
 
 func TestAClientIsRefusedIfTheEndpointAssignsABlockedID(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, func(c *net.TCPConn) {
 		c.Read(make([]byte, 512))
 		c.Write(append([]byte{0x20, 12, 0, 0, 9, 0x12, 0, 6}, "emqx-7"...))

@@ -17,6 +17,7 @@ func connectOfLevel(level byte) []byte {
 }
 
 func TestAClientOfAnUnknownLevelGetsAConnack(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		for level, want := range map[byte]string{2: "\x20\x02\x00\x01", 6: "\x20\x03\x00\x84\x00"} {
 			e := newEndpoint(t, nil)
@@ -39,6 +40,7 @@ func TestAClientOfAnUnknownLevelGetsAConnack(t *testing.T) {
 }
 
 func TestAWebSocketClientOfAnUnknownLevelGetsAConnack(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, settings(MQTTOverWebSocket), testport.Reserve(t))
 	client := webSocketClient(t, r.dial(t))
 	must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connectOfLevel(6)))

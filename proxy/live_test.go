@@ -9,6 +9,7 @@ import (
 )
 
 func TestLiveConnectionsAreListed(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, broker)
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)
@@ -51,6 +52,7 @@ func TestLiveConnectionsAreListed(t *testing.T) {
 }
 
 func TestKickClosesTheConnectionsOfAClientID(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, broker)
 		s := settings(MQTT)
@@ -85,6 +87,7 @@ func TestKickClosesTheConnectionsOfAClientID(t *testing.T) {
 }
 
 func TestAClientIsKnownByTheIDThatTheEndpointAssigned(t *testing.T) {
+	t.Parallel()
 	answer := append([]byte{0x20, 12, 0, 0, 9, 0x12, 0, 6}, "emqx-7"...)
 	for name, c := range map[string]struct {
 		chosen, known, logged string

@@ -43,6 +43,7 @@ func plainLiveRig(t *testing.T) *liveRig {
 }
 
 func TestAClientMovesLiveOverEveryTransport(t *testing.T) {
+	t.Parallel()
 	eachLiveTransport(t, func(t *testing.T, l *liveRig) {
 		if l.version != 0 && !strings.Contains(l.old.opening, "device-1") {
 			t.Errorf("no identity in %q", l.old.opening)
@@ -74,6 +75,7 @@ func TestAClientMovesLiveOverEveryTransport(t *testing.T) {
 }
 
 func TestTheAccessLogCountsTheBytesOfAllEndpoints(t *testing.T) {
+	t.Parallel()
 	l := plainLiveRig(t)
 	first := l.old
 	next := l.beginMove()
@@ -101,6 +103,7 @@ func TestTheAccessLogCountsTheBytesOfAllEndpoints(t *testing.T) {
 }
 
 func TestALiveMoveBeginsAndEndsInsidePackets(t *testing.T) {
+	t.Parallel()
 	eachLiveTransport(t, func(t *testing.T, l *liveRig) {
 		large := message(strings.Repeat("x", 20000))
 		for _, way := range [][2]io.ReadWriter{{l.client, l.old}, {l.old, l.client}} {
@@ -128,6 +131,7 @@ func TestALiveMoveBeginsAndEndsInsidePackets(t *testing.T) {
 }
 
 func TestARefusedClientStaysWithItsNode(t *testing.T) {
+	t.Parallel()
 	eachLiveTransport(t, func(t *testing.T, l *liveRig) {
 		next := l.beginMove()
 		send(t, l.client, message("held"))
@@ -142,6 +146,7 @@ func TestARefusedClientStaysWithItsNode(t *testing.T) {
 }
 
 func TestAClientStaysIfNoOtherNodeCanBeReached(t *testing.T) {
+	t.Parallel()
 	l := plainLiveRig(t)
 	for why, others := range map[string][]balancer.Endpoint{
 		served.NoEndpoint: nil, takeover.Unreachable.String(): {{Addr: testport.Reserve(t)}},
@@ -154,6 +159,7 @@ func TestAClientStaysIfNoOtherNodeCanBeReached(t *testing.T) {
 }
 
 func TestAClientThatNeverCompletesItsPacketStays(t *testing.T) {
+	t.Parallel()
 	l := plainLiveRig(t)
 	l.cutoverTimeout = time.Millisecond
 	send(t, l.client, message("slow")[:3])
@@ -169,6 +175,7 @@ func TestAClientThatNeverCompletesItsPacketStays(t *testing.T) {
 }
 
 func TestTheOldNodeGetsTheWillIfTheNewOneDies(t *testing.T) {
+	t.Parallel()
 	// Over WebSocket the client must ask for the will delay itself.
 	for tr, willProperties := range map[liveTransport][]byte{{}: nil, {tls.VersionTLS13, true}: {0x18, 0, 0, 0, 1}} {
 		connect := testmqtt.Login{Level: 5, KeepAlive: 60, ClientID: "device", Will: true, WillProperties: willProperties}.Packet()
@@ -200,6 +207,7 @@ func TestTheOldNodeGetsTheWillIfTheNewOneDies(t *testing.T) {
 }
 
 func TestConnectionsEndDuringALiveMove(t *testing.T) {
+	t.Parallel()
 	for why, end := range map[string]func(l *liveRig){
 		"client_closed": func(l *liveRig) { l.client.Close() },
 		reason.Kicked:   func(l *liveRig) { l.Kick("device") },
@@ -224,6 +232,7 @@ func TestConnectionsEndDuringALiveMove(t *testing.T) {
 }
 
 func TestAnUpgradeWaitsForALiveMoveAndPassesConnectOn(t *testing.T) {
+	t.Parallel()
 	for _, tr := range []liveTransport{{}, {tls.VersionTLS13, true}} {
 		l := newLiveRig(t, tr)
 		l.connect(connects("device")["5"])
@@ -254,6 +263,7 @@ func TestAnUpgradeWaitsForALiveMoveAndPassesConnectOn(t *testing.T) {
 }
 
 func TestConnectionsSayWhyAClientCannotMove(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		version            string
 		wasLive, isLive    bool
@@ -295,6 +305,7 @@ func TestConnectionsSayWhyAClientCannotMove(t *testing.T) {
 }
 
 func TestThePasswordIsNeitherListedNorLogged(t *testing.T) {
+	t.Parallel()
 	l := plainLiveRig(t)
 	l.completeMove(l.beginMove())
 	listed, err := json.Marshal([]any{l.list("", 0), l.Stats()})
@@ -309,6 +320,7 @@ func TestThePasswordIsNeitherListedNorLogged(t *testing.T) {
 }
 
 func TestLiveMovesCostAnIdleConnectionLittleBesidesItsConnect(t *testing.T) {
+	t.Parallel()
 	if n := unsafe.Sizeof(movable{}); n > 80 {
 		t.Errorf("%d bytes", n)
 	}
@@ -322,6 +334,7 @@ func TestLiveMovesCostAnIdleConnectionLittleBesidesItsConnect(t *testing.T) {
 }
 
 func TestWebSocketControlFramesAreHandledDuringALiveMove(t *testing.T) {
+	t.Parallel()
 	l := newLiveRig(t, liveTransport{webSocket: true})
 	l.connect(connects("device")["5"])
 	client, next := l.client.(*messageConn).ws, l.beginMove()
@@ -345,6 +358,7 @@ func TestWebSocketControlFramesAreHandledDuringALiveMove(t *testing.T) {
 }
 
 func TestAWebSocketFrameMayBeIncompleteAtTheEndOfALiveMove(t *testing.T) {
+	t.Parallel()
 	l := newLiveRig(t, liveTransport{webSocket: true})
 	l.connect(connects("device")["5"])
 	next, payload := l.beginMove(), message("in two parts")

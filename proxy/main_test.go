@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"net"
 	"os"
@@ -15,7 +16,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(relayed{m}) }
+// Tests with sockets run in parallel, unless they count what belongs to the whole process, such as allocations, goroutines or files.
+func TestMain(m *testing.M) {
+	flag.Set("test.parallel", "32") // The tests mostly wait, so one for each core is too few. The command line overrides this.
+	goleak.VerifyTestMain(relayed{m})
+}
 
 // carrier relays for all tests, as one does for all listeners of a process.
 var carrier, carrierErr = relay.New(relay.RelayOptions{Loops: 1})

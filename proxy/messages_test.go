@@ -27,6 +27,7 @@ func (r *rig) wantMessages(t *testing.T, in, out uint64) {
 }
 
 func TestMessagesCountFromTheFirstBytesToTheLast(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
 		s := settings(MQTT)
@@ -53,6 +54,7 @@ func TestMessagesCountFromTheFirstBytesToTheLast(t *testing.T) {
 }
 
 func TestMessagesInFramesCountToo(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, settings(MQTTOverWebSocket), webSocketEndpoint(t, connackOf(5, 0)))
 	client := webSocketClient(t, r.dial(t))
 	for i, b := range [][]byte{connects("browser")["5"], published, published} {
@@ -65,6 +67,7 @@ func TestMessagesInFramesCountToo(t *testing.T) {
 }
 
 func TestOnlyListenersOfMQTTHaveASeriesOfMessages(t *testing.T) {
+	t.Parallel()
 	for protocol, want := range map[Protocol]string{
 		TCP: "",
 		MQTT: `

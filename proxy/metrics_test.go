@@ -16,6 +16,7 @@ import (
 )
 
 func TestTheMetricsAreTheReleasedOnes(t *testing.T) {
+	t.Parallel()
 	const id = "must-not-be-a-label"
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
@@ -125,38 +126,41 @@ func TestTheTimeToConnackShowsWhoNeededIt(t *testing.T) {
 	t.Parallel()
 	const slow = brief // mqedge may begin to wait later than the test
 	for _, who := range []string{"client", "emqx"} {
-		e := newEndpoint(t, nil)
-		r := newRig(t, settings(MQTT), e.addr)
-		client := r.dial(t)
-		testwait.Until(t, "the connection", func() bool { return r.Stats().Active == 1 })
-		if who == "client" {
-			<-time.After(slow)
-		}
-		send(t, client, connects("dev-7")["5"])
-		server := e.next(t)
-		receive(t, server, len(connects("dev-7")["5"]))
-		if who == "emqx" {
-			<-time.After(slow)
-		}
-		send(t, server, connack)
-		receive(t, client, len(connack))
-		registry := prometheus.NewRegistry()
-		registry.MustRegister(r.metrics)
-		families, err := registry.Gather()
-		must.Succeed(t, err)
-		sums := make(map[string]float64)
-		for _, f := range families {
-			for _, m := range f.GetMetric() {
-				switch f.GetName() {
-				case "mqedge_connack_seconds":
-					sums["total"] = m.GetHistogram().GetSampleSum()
-				case "mqedge_connack_part_seconds":
-					sums[m.GetLabel()[1].GetValue()] = m.GetHistogram().GetSampleSum()
+		t.Run(who, func(t *testing.T) {
+			t.Parallel()
+			e := newEndpoint(t, nil)
+			r := newRig(t, settings(MQTT), e.addr)
+			client := r.dial(t)
+			testwait.Until(t, "the connection", func() bool { return r.Stats().Active == 1 })
+			if who == "client" {
+				<-time.After(slow)
+			}
+			send(t, client, connects("dev-7")["5"])
+			server := e.next(t)
+			receive(t, server, len(connects("dev-7")["5"]))
+			if who == "emqx" {
+				<-time.After(slow)
+			}
+			send(t, server, connack)
+			receive(t, client, len(connack))
+			registry := prometheus.NewRegistry()
+			registry.MustRegister(r.metrics)
+			families, err := registry.Gather()
+			must.Succeed(t, err)
+			sums := make(map[string]float64)
+			for _, f := range families {
+				for _, m := range f.GetMetric() {
+					switch f.GetName() {
+					case "mqedge_connack_seconds":
+						sums["total"] = m.GetHistogram().GetSampleSum()
+					case "mqedge_connack_part_seconds":
+						sums[m.GetLabel()[1].GetValue()] = m.GetHistogram().GetSampleSum()
+					}
 				}
 			}
-		}
-		if rest := sums["total"] - sums["client"] - sums["emqx"] - sums["edge"]; len(sums) != 4 || sums[who] < slow.Seconds()/2 || rest > 1e-6 || rest < -1e-6 {
-			t.Errorf("a slow %s: %v", who, sums)
-		}
+			if rest := sums["total"] - sums["client"] - sums["emqx"] - sums["edge"]; len(sums) != 4 || sums[who] < slow.Seconds()/2 || rest > 1e-6 || rest < -1e-6 {
+				t.Errorf("a slow %s: %v", who, sums)
+			}
+		})
 	}
 }

@@ -21,6 +21,7 @@ import (
 
 // The same session is served by one process and by three in a row.
 func TestTheAccessLogDoesNotShowThatAConnectionHasMoved(t *testing.T) {
+	t.Parallel()
 	for _, version := range []string{"3.1.1", "5"} {
 		t.Run(version, func(t *testing.T) {
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
@@ -70,6 +71,7 @@ func TestTheAccessLogDoesNotShowThatAConnectionHasMoved(t *testing.T) {
 }
 
 func TestAMovedConnectionIsListedAsBefore(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)
@@ -100,6 +102,7 @@ func TestAMovedConnectionIsListedAsBefore(t *testing.T) {
 
 // There and back again, with bytes on their way in both directions.
 func TestNoByteIsLostWhileAConnectionMoves(t *testing.T) {
+	t.Parallel()
 	leaf := certificate(t, ca.Leaf{CommonName: "emqx", DNSNames: []string{"localhost"}, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	for name, toTLS := range map[string]bool{"to plain endpoints": false, "to TLS endpoints": true} {
 		t.Run(name, func(t *testing.T) {
@@ -154,6 +157,7 @@ func TestNoByteIsLostWhileAConnectionMoves(t *testing.T) {
 }
 
 func TestAWebSocketMovesWithinAFrame(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		s := settings(MQTTOverWebSocket)
 		secure(s)

@@ -20,6 +20,7 @@ import (
 func onTCP(c *net.TCPConn) stream { return c }
 
 func TestAMovedClientIsToldOfADrainBetweenTwoPackets(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
 		s := settings(MQTT)
@@ -41,6 +42,7 @@ func TestAMovedClientIsToldOfADrainBetweenTwoPackets(t *testing.T) {
 }
 
 func TestAMovedClientLeavesADrainedEndpoint(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
 	client, broker := attend(t, before, e, onTCP, "5")
@@ -54,6 +56,7 @@ func TestAMovedClientLeavesADrainedEndpoint(t *testing.T) {
 }
 
 func TestAnExchangeThatBeganBeforeAMoveIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
 	client, broker := attend(t, before, e, onTCP, "5")
@@ -81,6 +84,7 @@ func TestAnExchangeThatBeganBeforeAMoveIsWaitedFor(t *testing.T) {
 }
 
 func TestADrainThatHasBegunGoesOnAfterAMove(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
 		s := settings(MQTT)
@@ -101,6 +105,7 @@ func TestADrainThatHasBegunGoesOnAfterAMove(t *testing.T) {
 }
 
 func TestAHalfClosedConnectionMoves(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
 		s := settings(TCP)
@@ -126,6 +131,7 @@ func TestAHalfClosedConnectionMoves(t *testing.T) {
 }
 
 func TestMessagesOfAMovedConnectionAreCounted(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
 	client, broker := attend(t, before, e, onTCP, "5")
@@ -144,6 +150,7 @@ func TestMessagesOfAMovedConnectionAreCounted(t *testing.T) {
 }
 
 func TestAMovedConnectionKeepsItsPlaceAmongTheLimits(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
 	s.MaxConnections, s.MaxConnectionsPerIP = 2, 1
@@ -171,6 +178,7 @@ func TestAMovedConnectionKeepsItsPlaceAmongTheLimits(t *testing.T) {
 }
 
 func TestAMovedConnectionKeepsItsSourcePort(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	before := newRig(t, fromSources(TCP, sourcesOf(100, here)), e.addr)
 	set := sourcesOf(100, here, alsoHere)
@@ -186,6 +194,7 @@ func TestAMovedConnectionKeepsItsSourcePort(t *testing.T) {
 }
 
 func TestAMovedClientCanBeRebalanced(t *testing.T) {
+	t.Parallel()
 	a, b := newEndpoint(t, nil), newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), a.addr), newProcess(t, settings(MQTT), a.addr)
 	for range 2 {
@@ -220,6 +229,7 @@ func TestASilentClientIsClosedOnTimeAfterAMove(t *testing.T) {
 }
 
 func TestAConnectionGoesOnIfItsMoveFails(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
 		s := settings(MQTT)
@@ -249,6 +259,7 @@ func TestAConnectionGoesOnIfItsMoveFails(t *testing.T) {
 }
 
 func TestAConnectionCanBeClosedWhileItMoves(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(MQTT), e.addr)
 	client, broker := attend(t, r, e, onTCP, "5")
@@ -261,6 +272,7 @@ func TestAConnectionCanBeClosedWhileItMoves(t *testing.T) {
 }
 
 func TestAConnectionThatCannotBeServedAfterAMoveIsClosedAndLogged(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
 	client, broker := attend(t, before, e, onTCP, "5")
@@ -280,6 +292,7 @@ func TestAConnectionThatCannotBeServedAfterAMoveIsClosedAndLogged(t *testing.T) 
 }
 
 func TestConnectionsThatCannotMoveAreCountedByReason(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)
@@ -332,6 +345,7 @@ func TestConnectionsThatCannotMoveAreCountedByReason(t *testing.T) {
 }
 
 func TestAConnectionMovesOnceItIsServed(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
 	client := before.dial(t)
@@ -356,6 +370,7 @@ func TestAConnectionMovesOnceItIsServed(t *testing.T) {
 }
 
 func TestAnAdoptedConnectionArrivesWithItsOriginalTime(t *testing.T) {
+	t.Parallel()
 	e, s := newEndpoint(t, answers(connackOf(5, 0))), settings(MQTT)
 	reported := arrivals(s)
 	before, after := newProcess(t, s, e.addr), newProcess(t, s, e.addr)

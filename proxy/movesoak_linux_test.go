@@ -16,6 +16,7 @@ import (
 
 // Connections are moved at any moment of their lives, from a process that still accepts to another one and back.
 func TestClientsComeAndGoWhileConnectionsMove(t *testing.T) {
+	t.Parallel()
 	const connections, atOnce = 100, 10
 	e := newEndpoint(t, broker)
 	plain, secure := settings(MQTT), settings(MQTT)

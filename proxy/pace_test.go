@@ -48,6 +48,7 @@ func (r *rig) awaitWaiting(t *testing.T, n int) {
 }
 
 func TestConnectionsBeyondTheRateWaitAndAreServedInTheEnd(t *testing.T) {
+	t.Parallel()
 	const clients = 60
 	e := newEndpoint(t, echo)
 	s := settings(TCP)
@@ -64,6 +65,7 @@ func TestConnectionsBeyondTheRateWaitAndAreServedInTheEnd(t *testing.T) {
 }
 
 func TestAReloadThatTurnsTheRateOffLetsAllIn(t *testing.T) {
+	t.Parallel()
 	const clients = 20
 	e := newEndpoint(t, echo)
 	s := settings(TCP)
@@ -84,6 +86,7 @@ func TestAReloadThatTurnsTheRateOffLetsAllIn(t *testing.T) {
 }
 
 func TestAfterAReloadWaitingClientsUseTheNewSettings(t *testing.T) {
+	t.Parallel()
 	before, after := newEndpoint(t, echo), newEndpoint(t, echo)
 	s := settings(TCP)
 	r := newPacedRig(t, s, limit(1, 0), before.addr)
@@ -98,6 +101,7 @@ func TestAfterAReloadWaitingClientsUseTheNewSettings(t *testing.T) {
 }
 
 func TestAClientGetsAReasonIfTheQueueIsFull(t *testing.T) {
+	t.Parallel()
 	answers := map[string][]byte{"3.1": {0x20, 2, 0, 3}, "3.1.1": {0x20, 2, 0, 3}, "5": {0x20, 3, 0, 0x9f, 0}}
 	for version, packet := range connects("a") {
 		t.Run(version, func(t *testing.T) {
@@ -114,6 +118,7 @@ func TestAClientGetsAReasonIfTheQueueIsFull(t *testing.T) {
 }
 
 func TestBeforeTLSAndInTCPARefusalIsAPlainClose(t *testing.T) {
+	t.Parallel()
 	for _, p := range []Protocol{MQTT, TCP} {
 		e := newEndpoint(t, echo)
 		s := settings(p)
@@ -129,6 +134,7 @@ func TestBeforeTLSAndInTCPARefusalIsAPlainClose(t *testing.T) {
 }
 
 func TestAClientThatWaitsTooLongIsRefused(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	r := newPacedRig(t, settings(TCP), limit(10, 50*time.Millisecond), e.addr)
 	clients := []*net.TCPConn{r.dial(t), r.dial(t), r.dial(t)}
@@ -140,6 +146,7 @@ func TestAClientThatWaitsTooLongIsRefused(t *testing.T) {
 }
 
 func TestAClientThatClosesReleasesItsPlaceInTheQueue(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	r := newPacedRig(t, settings(MQTT), limit(10, 0), e.addr)
 	for i, end := range []func(*net.TCPConn){
@@ -156,6 +163,7 @@ func TestAClientThatClosesReleasesItsPlaceInTheQueue(t *testing.T) {
 }
 
 func TestATCPClientThatShutsDownItsSideWhileItWaitsIsServed(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	s := settings(TCP)
 	r := newPacedRig(t, s, limit(10, 0), e.addr)
@@ -172,6 +180,7 @@ func TestATCPClientThatShutsDownItsSideWhileItWaitsIsServed(t *testing.T) {
 }
 
 func TestWaitingConnectionsAreClosedWithTheOthers(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	r := newPacedRig(t, settings(TCP), limit(10, 0), e.addr)
 	c := r.dial(t)
@@ -185,6 +194,7 @@ func TestWaitingConnectionsAreClosedWithTheOthers(t *testing.T) {
 }
 
 func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
+	t.Parallel()
 	const flood, queue = 40, 20
 	came := make(chan string, queue)
 	e := newEndpoint(t, func(c *net.TCPConn) {
@@ -222,8 +232,10 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 }
 
 func TestFullHandshakesWaitAndResumedOnesDoNot(t *testing.T) {
+	t.Parallel()
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		t.Run(tls.VersionName(version), func(t *testing.T) {
+			t.Parallel()
 			e := newEndpoint(t, echo)
 			s := settings(TCP)
 			s.TLS = serverTLS(t)
@@ -281,6 +293,7 @@ func TestFullHandshakesWaitAndResumedOnesDoNot(t *testing.T) {
 }
 
 func TestAFullHandshakeWithoutAPlaceIsClosedWithoutAnAlert(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)
@@ -299,6 +312,7 @@ func TestAFullHandshakeWithoutAPlaceIsClosedWithoutAnAlert(t *testing.T) {
 }
 
 func TestARefusedClientDoesNotUseUpTheHandshakeRate(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)
@@ -313,6 +327,7 @@ func TestARefusedClientDoesNotUseUpTheHandshakeRate(t *testing.T) {
 }
 
 func TestMaxHalfOpenCountsThoseThatAreNotServedYet(t *testing.T) {
+	t.Parallel()
 	const limit = 3
 	e := newEndpoint(t, broker)
 	s := settings(MQTT)

@@ -31,6 +31,7 @@ func (r *rig) awaitPlaces(t *testing.T, n int) {
 }
 
 func TestClientsBeyondMaxConnectionsWaitInTheOrderOfArrival(t *testing.T) {
+	t.Parallel()
 	r, last := newFullRig(t, settings(TCP), 10, time.Hour)
 	var waiting []*net.TCPConn
 	for i := range 5 {
@@ -50,6 +51,7 @@ func TestClientsBeyondMaxConnectionsWaitInTheOrderOfArrival(t *testing.T) {
 }
 
 func TestNoMoreClientsWaitForAPlaceThanAllowed(t *testing.T) {
+	t.Parallel()
 	r, served := newFullRig(t, settings(TCP), 2, time.Hour)
 	first, second := r.dial(t), r.dial(t)
 	r.awaitPlaces(t, 2)
@@ -62,6 +64,7 @@ func TestNoMoreClientsWaitForAPlaceThanAllowed(t *testing.T) {
 }
 
 func TestAClientThatWaitsTooLongForAPlaceIsRefusedAsWithoutAQueue(t *testing.T) {
+	t.Parallel()
 	s := settings(MQTT)
 	s.MaxConnections, s.MaxWaiting, s.MaxWait = 1, 10, 50*time.Millisecond
 	e := newEndpoint(t, broker)
@@ -78,6 +81,7 @@ func TestAClientThatWaitsTooLongForAPlaceIsRefusedAsWithoutAQueue(t *testing.T) 
 }
 
 func TestAClientThatLeavesFreesItsPlaceInTheQueue(t *testing.T) {
+	t.Parallel()
 	s := settings(MQTT)
 	s.TLS = serverTLS(t)
 	r, _ := newFullRig(t, s, 1, time.Hour)
@@ -89,6 +93,7 @@ func TestAClientThatLeavesFreesItsPlaceInTheQueue(t *testing.T) {
 }
 
 func TestADeniedClientDoesNotWaitForAPlace(t *testing.T) {
+	t.Parallel()
 	s := settings(TCP)
 	s.Deny = networks("127.0.0.9/32")
 	r, _ := newFullRig(t, s, 1, time.Hour)
@@ -97,6 +102,7 @@ func TestADeniedClientDoesNotWaitForAPlace(t *testing.T) {
 }
 
 func TestAReloadWithAHigherLimitAdmitsThoseThatWait(t *testing.T) {
+	t.Parallel()
 	s := settings(TCP)
 	r, _ := newFullRig(t, s, 10, time.Hour)
 	clients := []*net.TCPConn{r.dial(t), r.dial(t), r.dial(t)}
@@ -111,6 +117,7 @@ func TestAReloadWithAHigherLimitAdmitsThoseThatWait(t *testing.T) {
 }
 
 func TestADrainEndsClientsThatWaitForAPlace(t *testing.T) {
+	t.Parallel()
 	r, served := newFullRig(t, settings(TCP), 10, time.Hour)
 	client := r.dial(t)
 	r.awaitPlaces(t, 1)
@@ -121,6 +128,7 @@ func TestADrainEndsClientsThatWaitForAPlace(t *testing.T) {
 }
 
 func TestTheLimitsForAddressesAndRatesDoNotApplyToUnlimitedNetworks(t *testing.T) {
+	t.Parallel()
 	s := settings(TCP)
 	s.Unlimited, s.MaxConnectionsPerIP = networks("127.0.0.8/30"), 1
 	r := newPacedRig(t, s, admit.Limit{PerSecond: 1, Burst: 1}, newEndpoint(t, echo).addr)

@@ -48,6 +48,7 @@ func trusting(p Protocol) *Settings {
 }
 
 func TestATrustedHeaderIsUsedWithWhatFollowsInItsSegment(t *testing.T) {
+	t.Parallel()
 	tlv := proxyproto.TLV{Type: proxyproto.PP2_TYPE_UNIQUE_ID, Value: bytes.Repeat([]byte{7}, 900)}
 	headers := map[string][]byte{"v1": headerOf(t, 1), "v2": headerOf(t, 2), "v2 with TLVs": headerOf(t, 2, tlv)}
 	eachTransport(t, func(t *testing.T, secure func(*Settings), _ func(*net.TCPConn) stream) {
@@ -102,6 +103,7 @@ func (c *withPrefix) Write(p []byte) (int, error) {
 }
 
 func TestATrustedHeaderMayBeCutAtEveryByte(t *testing.T) {
+	t.Parallel()
 	for name, header := range map[string][]byte{"v1": headerOf(t, 1), "v2": headerOf(t, 2)} {
 		t.Run(name, func(t *testing.T) {
 			e := newEndpoint(t, nil)
@@ -129,6 +131,7 @@ func TestATrustedHeaderMayBeCutAtEveryByte(t *testing.T) {
 }
 
 func TestALocalHeaderMeansTheRealAddresses(t *testing.T) {
+	t.Parallel()
 	address := make([]byte, 12)
 	for name, header := range map[string][]byte{
 		"v1 UNKNOWN":                []byte("PROXY UNKNOWN\r\n"),
@@ -150,6 +153,7 @@ func TestALocalHeaderMeansTheRealAddresses(t *testing.T) {
 }
 
 func TestATrustedPeerWithoutAValidHeaderIsRefused(t *testing.T) {
+	t.Parallel()
 	address := make([]byte, 216)
 	for name, sent := range map[string][]byte{
 		"garbage":                  []byte("\xde\xad\xbe\xef"),
@@ -211,6 +215,7 @@ func TestATrustedPeerThatSendsNoWholeHeaderInTimeIsClosed(t *testing.T) {
 }
 
 func TestATrustedPeerThatClosesWithinItsHeaderIsGone(t *testing.T) {
+	t.Parallel()
 	for _, sent := range []string{"", "PROXY TCP4"} {
 		for _, reset := range []bool{false, true} { // some load balancers end their checks so
 			e := newEndpoint(t, nil)
@@ -231,6 +236,7 @@ func TestATrustedPeerThatClosesWithinItsHeaderIsGone(t *testing.T) {
 const stranger = "127.0.0.2"
 
 func TestAnUntrustedHeaderIsNeitherUsedNorForwarded(t *testing.T) {
+	t.Parallel()
 	cases := []struct {
 		name     string
 		protocol Protocol
@@ -273,6 +279,7 @@ func TestAnUntrustedHeaderIsNeitherUsedNorForwarded(t *testing.T) {
 }
 
 func TestAnUntrustedPeerWithoutAHeaderIsServedUnderItsRealAddress(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		for _, p := range []Protocol{TCP, MQTT} {
 			e := newEndpoint(t, nil)
@@ -304,6 +311,7 @@ func TestASilentUntrustedPeerEndsAtTheIdleTimeout(t *testing.T) {
 }
 
 func TestASilentUntrustedPeerOfAWebSocketListenerHasNoMoreTimeThanOthers(t *testing.T) {
+	t.Parallel()
 	s := settings(MQTTOverWebSocket)
 	s.Trust = prefixes("192.0.2.0/24")
 	s.ConnectTimeout, s.MaxHalfOpen = 200*time.Millisecond, 1
@@ -313,6 +321,7 @@ func TestASilentUntrustedPeerOfAWebSocketListenerHasNoMoreTimeThanOthers(t *test
 }
 
 func TestADeniedUntrustedPeerIsRefusedBeforeItSends(t *testing.T) {
+	t.Parallel()
 	for reason, rule := range map[string]func(*Settings){
 		"denied":                 func(s *Settings) { s.Deny = networks(stranger + "/32") },
 		"max_connections_per_ip": func(s *Settings) { s.MaxConnectionsPerIP = 1 },
@@ -333,6 +342,7 @@ func TestADeniedUntrustedPeerIsRefusedBeforeItSends(t *testing.T) {
 }
 
 func TestAnIPv4PrefixTrustsAPeerOfADualStackSocket(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := prepareRig(t, "[::]:0", trusting(TCP), e.addr)
 	r.serve()

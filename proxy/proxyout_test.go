@@ -21,6 +21,7 @@ import (
 )
 
 func TestTheHeaderAndTheConnectAreOneWrite(t *testing.T) {
+	t.Parallel()
 	for version := byte(0); version <= 2; version++ {
 		t.Run(fmt.Sprintf("v%d", version), func(t *testing.T) {
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
@@ -140,6 +141,7 @@ func told(t *testing.T, mode tls.ClientAuthType, resume bool, certificates ...tl
 }
 
 func TestV2HasTheServerNameAndTheALPN(t *testing.T) {
+	t.Parallel()
 	texts, _ := told(t, tls.NoClientCert, false)
 	if texts[proxyproto.PP2_TYPE_AUTHORITY] != "edge.test" || texts[proxyproto.PP2_TYPE_ALPN] != "mqtt" {
 		t.Errorf("TLVs %q", texts)
@@ -150,6 +152,7 @@ func TestV2HasTheServerNameAndTheALPN(t *testing.T) {
 }
 
 func TestV2HasTheCommonNameOfAVerifiedCertificate(t *testing.T) {
+	t.Parallel()
 	for _, resume := range []bool{false, true} {
 		for given, want := range map[string]string{
 			"device-7":               "device-7",
@@ -169,6 +172,7 @@ func TestV2HasTheCommonNameOfAVerifiedCertificate(t *testing.T) {
 }
 
 func TestV2HasNoCommonNameOfAnUnverifiedCertificate(t *testing.T) {
+	t.Parallel()
 	leaf := certificate(t, ca.Leaf{CommonName: "admin", Client: true})
 	stranger := testcert.TLS(t, testcert.NewCA(t), ca.Leaf{CommonName: "admin", Client: true})
 	cases := []struct {
@@ -193,6 +197,7 @@ func TestV2HasNoCommonNameOfAnUnverifiedCertificate(t *testing.T) {
 }
 
 func TestV2OfAPlainConnectionHasNoTLVs(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(TCP)
 	s.Route.Dialer.Proxy = 2
@@ -205,6 +210,7 @@ func TestV2OfAPlainConnectionHasNoTLVs(t *testing.T) {
 }
 
 func TestTheHeaderHasIPv6Addresses(t *testing.T) {
+	t.Parallel()
 	for version := byte(1); version <= 2; version++ {
 		e := newEndpoint(t, nil)
 		s := settings(TCP)
@@ -221,6 +227,7 @@ func TestTheHeaderHasIPv6Addresses(t *testing.T) {
 }
 
 func TestAnIPv4ClientOfADualStackSocketHasAnIPv4Header(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(TCP)
 	s.Route.Dialer.Proxy = 2
@@ -236,6 +243,7 @@ func TestAnIPv4ClientOfADualStackSocketHasAnIPv4Header(t *testing.T) {
 }
 
 func TestAHeaderOfBothFamiliesIsIPv6(t *testing.T) {
+	t.Parallel()
 	for _, in := range []string{
 		"PROXY TCP6 ::ffff:192.0.2.7 2001:db8::1 4000 8883\r\n",
 		"PROXY TCP6 2001:db8::1 ::ffff:192.0.2.7 8883 4000\r\n",

@@ -25,6 +25,7 @@ import (
 )
 
 func TestAConnectFailureMovesOnToAnotherEndpoint(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, broker)
 	dead := testport.Reserve(t)
 	r := newRig(t, settings(MQTT), dead, e.addr)
@@ -59,6 +60,7 @@ func TestAConnectFailureMovesOnToAnotherEndpoint(t *testing.T) {
 }
 
 func TestTriesBoundTheEndpointsTried(t *testing.T) {
+	t.Parallel()
 	dead := []string{testport.Reserve(t), testport.Reserve(t), testport.Reserve(t)}
 	for tries, want := range map[int]int{1: 1, 2: 2, 3: 3, 9: 3, 0: 3} {
 		t.Run(fmt.Sprint(tries), func(t *testing.T) {
@@ -85,6 +87,7 @@ func TestTriesBoundTheEndpointsTried(t *testing.T) {
 }
 
 func TestWithoutAnEndpointAClientIsRefused(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, settings(MQTT))
 	client := r.dial(t)
 	send(t, client, testmqtt.Connect("lonely", 0))
@@ -111,6 +114,7 @@ type buffered struct {
 func (b buffered) Read(p []byte) (int, error) { return b.r.Read(p) }
 
 func TestTheHeaderGoesInClearBeforeTLSToAnEndpoint(t *testing.T) {
+	t.Parallel()
 	leaf := certificate(t, ca.Leaf{IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	for version := byte(0); version <= 2; version++ {
 		for _, p := range []Protocol{MQTT, TCP} {
@@ -145,6 +149,7 @@ func TestTheHeaderGoesInClearBeforeTLSToAnEndpoint(t *testing.T) {
 }
 
 func TestAnEndpointWithAnotherNameOrAuthorityGetsNothing(t *testing.T) {
+	t.Parallel()
 	foreign := testcert.Untrusted(t)
 	serve := func(leaf tls.Certificate, got chan<- []byte) func(*net.TCPConn) {
 		return func(c *net.TCPConn) {

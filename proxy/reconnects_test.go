@@ -38,6 +38,7 @@ func wantPattern(t *testing.T, got []reconnect.Client, want reconnect.Pattern) {
 }
 
 func TestTwoDevicesBehindALoadBalancerAreReportedWithTheirOwnAddresses(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	var session *net.TCPConn
 	e := newEndpoint(t, func(c *net.TCPConn) {
@@ -71,6 +72,7 @@ func TestTwoDevicesBehindALoadBalancerAreReportedWithTheirOwnAddresses(t *testin
 }
 
 func TestAClientThatSendsDisconnectIsNotReportedAsClosedByTheBroker(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, func(c *net.TCPConn) {
 		mqtt.ReadConnect(c, nil, 1<<16)
 		c.Write(connack)
@@ -88,6 +90,7 @@ func TestAClientThatSendsDisconnectIsNotReportedAsClosedByTheBroker(t *testing.T
 }
 
 func TestAWebSocketClientThatClosesAfterTheBrokersDisconnectIsReportedAsClosedByTheBroker(t *testing.T) {
+	t.Parallel()
 	want := reconnect.ClosedByBroker
 	if !carrier.HasLoops() { // The portable relay does not expose its followers.
 		want = reconnect.ClosedByClient
@@ -103,6 +106,7 @@ func TestAWebSocketClientThatClosesAfterTheBrokersDisconnectIsReportedAsClosedBy
 }
 
 func TestConnectionsThatMqedgeClosesAreNoReconnects(t *testing.T) {
+	t.Parallel()
 	got := connectRepeatedly(t, settings(MQTT), newEndpoint(t, broker).addr, func(r *rig, _ int) {
 		client := r.dial(t)
 		send(t, client, testmqtt.Connect("dev-7", 60))
@@ -117,6 +121,7 @@ func TestConnectionsThatMqedgeClosesAreNoReconnects(t *testing.T) {
 }
 
 func TestRefusedConnectionsAreNoReconnects(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, func(c *net.TCPConn) {
 		mqtt.ReadConnect(c, nil, 1<<16)
 		c.Write([]byte{0x20, 2, 0, 4}) // bad user name or password

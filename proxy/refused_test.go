@@ -99,6 +99,7 @@ func refusedClients(t *testing.T) []refusedClient {
 func receiveSomeOf(c *net.TCPConn) { receiveSome(c) }
 
 func TestOperatorsLearnWhyAClientWasNotServed(t *testing.T) {
+	t.Parallel()
 	for _, c := range refusedClients(t) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -139,6 +140,7 @@ func TestOperatorsLearnWhyAClientWasNotServed(t *testing.T) {
 }
 
 func TestAServedClientIsNotAmongTheRefused(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, answersOnce(connack)) // as EMQX, which closes after DISCONNECT
 	r := newRig(t, settings(MQTT), e.addr)
 	c := r.dial(t)
@@ -150,6 +152,7 @@ func TestAServedClientIsNotAmongTheRefused(t *testing.T) {
 }
 
 func TestOperatorsLearnWhyARequestWasNotServed(t *testing.T) {
+	t.Parallel()
 	down := testport.Reserve(t)
 	r := newWebRig(t, settings(HTTP), down)
 	r.do(t, "GET", "/api?token=secret", "")

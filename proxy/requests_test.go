@@ -81,10 +81,14 @@ func (r *webRig) do(t *testing.T, method, path, body string, fields ...string) (
 
 // eachWebTransport runs f with plain TCP, and with the versions of TLS and HTTP.
 func eachWebTransport(t *testing.T, f func(t *testing.T, s *Settings)) {
-	t.Run("plain", func(t *testing.T) { f(t, settings(HTTP)) })
+	t.Run("plain", func(t *testing.T) {
+		t.Parallel()
+		f(t, settings(HTTP))
+	})
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		for _, protocol := range []string{"http/1.1", "h2"} {
 			t.Run(tls.VersionName(version)+" "+protocol, func(t *testing.T) {
+				t.Parallel()
 				s := settings(HTTP)
 				s.TLS = serverTLS(t)
 				s.TLS.MaxVersion, s.TLS.NextProtos = version, []string{protocol}
@@ -95,6 +99,7 @@ func eachWebTransport(t *testing.T, f func(t *testing.T, s *Settings)) {
 }
 
 func TestARequestReachesAnEndpointThatLearnsWhoTheClientIs(t *testing.T) {
+	t.Parallel()
 	eachWebTransport(t, func(t *testing.T, s *Settings) {
 		r := newWebRig(t, s, application(t, func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
@@ -119,6 +124,7 @@ func TestARequestReachesAnEndpointThatLearnsWhoTheClientIs(t *testing.T) {
 }
 
 func TestBodiesMoveInBothDirectionsAtOnce(t *testing.T) {
+	t.Parallel()
 	eachWebTransport(t, func(t *testing.T, s *Settings) {
 		r := newWebRig(t, s, application(t, func(w http.ResponseWriter, r *http.Request) {
 			http.NewResponseController(w).EnableFullDuplex()
@@ -152,6 +158,7 @@ func TestBodiesMoveInBothDirectionsAtOnce(t *testing.T) {
 }
 
 func TestAnEventArrivesBeforeTheStreamEnds(t *testing.T) {
+	t.Parallel()
 	eachWebTransport(t, func(t *testing.T, s *Settings) {
 		seen := make(chan struct{})
 		r := newWebRig(t, s, application(t, func(w http.ResponseWriter, r *http.Request) {
@@ -205,6 +212,7 @@ func (r *webRig) webSocket(t *testing.T) *websocket.Conn {
 }
 
 func TestAWebSocketOfAnApplicationIsForwarded(t *testing.T) {
+	t.Parallel()
 	eachWebTransport(t, func(t *testing.T, s *Settings) {
 		if s.TLS != nil && s.TLS.NextProtos[0] == "h2" {
 			s.TLS.NextProtos = []string{"h2", "http/1.1"} // as browsers choose for WebSocket
@@ -222,6 +230,7 @@ func TestAWebSocketOfAnApplicationIsForwarded(t *testing.T) {
 }
 
 func TestADrainedEndpointLosesItsWebSocketsButNotItsRequests(t *testing.T) {
+	t.Parallel()
 	r := newWebRig(t, settings(HTTP), webSocketApplication(t))
 	c := r.webSocket(t)
 	addr := r.pool.Status().Endpoints[0].Address
@@ -245,6 +254,7 @@ func hangingUp(t *testing.T) (addr string, requests *atomic.Int32) {
 }
 
 func TestOnlyRequestsThatCanBeRepeatedGoToAnotherEndpoint(t *testing.T) {
+	t.Parallel()
 	works := application(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, "%s %s", r.Method, body)
@@ -277,6 +287,7 @@ func TestOnlyRequestsThatCanBeRepeatedGoToAnotherEndpoint(t *testing.T) {
 }
 
 func TestARequestThatCannotBeForwardedGetsAShortAnswer(t *testing.T) {
+	t.Parallel()
 	slow := application(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	closing, _ := hangingUp(t)
 	for _, c := range []struct {
@@ -307,6 +318,7 @@ func TestARequestThatCannotBeForwardedGetsAShortAnswer(t *testing.T) {
 }
 
 func TestATrustedBalancerNamesTheClientOfARequest(t *testing.T) {
+	t.Parallel()
 	s := settings(HTTP)
 	s.TrustForwarded, s.Deny = prefixes("127.0.0.0/8"), networks("198.51.100.0/24")
 	s.HealthPath, s.Ready = "/health", func() bool { return true }
@@ -329,6 +341,7 @@ func TestATrustedBalancerNamesTheClientOfARequest(t *testing.T) {
 }
 
 func TestAListenerCanRedirectToHTTPS(t *testing.T) {
+	t.Parallel()
 	s := settings(HTTP)
 	s.RedirectHTTPS = true
 	r := newWebRig(t, s)
@@ -339,6 +352,7 @@ func TestAListenerCanRedirectToHTTPS(t *testing.T) {
 }
 
 func TestAProxyHeaderTellsTheEndpointWhoseRequestItIs(t *testing.T) {
+	t.Parallel()
 	app := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.RemoteAddr) }))
 	app.Listener = &proxyproto.Listener{Listener: app.Listener, ReadHeaderTimeout: testTimeout}
 	app.Start()
@@ -357,6 +371,7 @@ func TestAProxyHeaderTellsTheEndpointWhoseRequestItIs(t *testing.T) {
 }
 
 func TestADrainEndsIdleConnectionsAtOnceAndFinishesRequests(t *testing.T) {
+	t.Parallel()
 	eachWebTransport(t, func(t *testing.T, s *Settings) {
 		began, finish := make(chan struct{}), make(chan struct{})
 		r := newWebRig(t, s, application(t, func(w http.ResponseWriter, r *http.Request) {
@@ -393,6 +408,7 @@ func TestADrainEndsIdleConnectionsAtOnceAndFinishesRequests(t *testing.T) {
 }
 
 func TestDuringAnUpgradeAnIdleConnectionIsAnsweredOnceMore(t *testing.T) {
+	t.Parallel()
 	r := newWebRig(t, settings(HTTP), application(t, func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "done") }))
 	r.do(t, "GET", "/", "")
 	r.closeEach("shutdown", time.Hour)
@@ -421,6 +437,7 @@ func TestAnUploadThatStopsIsATimeout(t *testing.T) {
 }
 
 func TestARefusedConnectionHasALineWithoutARequest(t *testing.T) {
+	t.Parallel()
 	s := settings(HTTP)
 	s.Deny = networks("127.0.0.1/32")
 	r := newWebRig(t, s)
@@ -431,6 +448,7 @@ func TestARefusedConnectionHasALineWithoutARequest(t *testing.T) {
 var _ relay.Pair = (*web.Conn)(nil)
 
 func TestRoutesRedirectAndRefuseRequests(t *testing.T) {
+	t.Parallel()
 	s := settings(HTTP)
 	s.Routes = &Routes{
 		Table: route.NewTable([]route.Rule{

@@ -26,6 +26,9 @@ func resolvesBy(t *testing.T, dial func(context.Context) error) {
 }
 
 func TestAnEndpointIsNotBlamedForTheResolver(t *testing.T) {
+	if !inChild(t) {
+		return
+	}
 	over := make(chan struct{})
 	t.Cleanup(func() { close(over) })
 	for name, dial := range map[string]func(context.Context) error{

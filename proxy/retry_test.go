@@ -40,6 +40,7 @@ func inOrder(s *Settings, first, second string) *Settings {
 }
 
 func TestAnotherEndpointAnswersIfOneRefuses(t *testing.T) {
+	t.Parallel()
 	versions := map[byte]string{mqtt.Level311: "3.1.1", mqtt.Level5: "5"}
 	for name, c := range map[string]struct {
 		level  byte
@@ -88,6 +89,7 @@ func TestAnotherEndpointAnswersIfOneRefuses(t *testing.T) {
 }
 
 func TestARefusalThatIsTheClientsFaultIsForwarded(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		version     string
 		level, code byte
@@ -112,6 +114,7 @@ func TestARefusalThatIsTheClientsFaultIsForwarded(t *testing.T) {
 }
 
 func TestTheClientGetsTheRefusalOfTheLastEndpoint(t *testing.T) {
+	t.Parallel()
 	a, b := newEndpoint(t, answers(connackOf(5, 0x88))), newEndpoint(t, answers(connackOf(5, 0x97)))
 	r := newRig(t, inOrder(settings(MQTT), a.addr, b.addr))
 	client := r.dial(t)
@@ -126,6 +129,7 @@ func TestTheClientGetsTheRefusalOfTheLastEndpoint(t *testing.T) {
 }
 
 func TestWithOneEndpointOnlyItsAnswerIsForwarded(t *testing.T) {
+	t.Parallel()
 	a, b := newEndpoint(t, answers(connackOf(5, 0x88))), newEndpoint(t, answers(connackOf(5, 0)))
 	s := inOrder(settings(MQTT), a.addr, b.addr)
 	s.OneEndpoint = true
@@ -137,6 +141,7 @@ func TestWithOneEndpointOnlyItsAnswerIsForwarded(t *testing.T) {
 }
 
 func TestARefusedClientGetsAConnackOfItsVersion(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		for version, want := range map[string][]byte{"5": connackOf(5, 0x88), "3.1.1": connackOf(4, 3), "3.1": connackOf(3, 3)} {
 			s := settings(MQTT)
@@ -155,6 +160,7 @@ func TestARefusedClientGetsAConnackOfItsVersion(t *testing.T) {
 }
 
 func TestAClientOverTheLimitGetsAConnack(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, answers(connackOf(5, 0)))
 		s := settings(MQTT)
@@ -196,6 +202,7 @@ func TestTheServersKeepAliveApplies(t *testing.T) {
 }
 
 func TestTheSameClientGoesToTheSameEndpoint(t *testing.T) {
+	t.Parallel()
 	a, b, c := newEndpoint(t, answers(connack)), newEndpoint(t, answers(connack)), newEndpoint(t, answers(connack))
 	s := settings(MQTT)
 	s.Route.HashKey = "client_id"
@@ -218,6 +225,7 @@ func TestTheSameClientGoesToTheSameEndpoint(t *testing.T) {
 }
 
 func TestAClientOverTheLimitGetsAConnackAfterAProxyHeaderToo(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, answers(connackOf(5, 0)))
 	s := trusting(MQTT)
 	s.Route.Dialer.Proxy, s.MaxConnections = 0, 1

@@ -41,6 +41,7 @@ func routesTo(s *Settings, passedThrough bool, list ...choice) *Routes {
 }
 
 func TestAClientTakesTheFirstRouteWhoseConditionsItMeets(t *testing.T) {
+	t.Parallel()
 	var nodes []*endpoint
 	for range 4 {
 		nodes = append(nodes, newEndpoint(t, nil))
@@ -70,6 +71,7 @@ func TestAClientTakesTheFirstRouteWhoseConditionsItMeets(t *testing.T) {
 }
 
 func TestClientsWithoutARouteAreRefusedForTheirOwnReason(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
 	s.Routes = routesTo(s, false, choice{"gateways", route.Rule{ClientID: route.NewPatterns([]string{"gw-*"})}, e.addr})
@@ -83,6 +85,7 @@ func TestClientsWithoutARouteAreRefusedForTheirOwnReason(t *testing.T) {
 }
 
 func TestNewRoutesApplyToNewConnectionsAndKeepTheNumbersOfOthers(t *testing.T) {
+	t.Parallel()
 	old, latest := newEndpoint(t, nil), newEndpoint(t, nil)
 	s := settings(TCP)
 	all := route.Rule{Source: route.NewNetworks([]netip.Prefix{netip.MustParsePrefix("0.0.0.0/0")})}

@@ -23,6 +23,7 @@ func park(t *testing.T, r *rig, n int) []*net.TCPConn {
 }
 
 func TestADrainEndsConnectionsInEveryStage(t *testing.T) {
+	t.Parallel()
 	for _, closedBefore := range []bool{false, true} {
 		e := newEndpoint(t, echo)
 		s := trusting(MQTT)
@@ -53,6 +54,7 @@ func TestADrainEndsConnectionsInEveryStage(t *testing.T) {
 }
 
 func TestCloseAllEndsAllAtOnce(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	r := newRig(t, settings(TCP), e.addr)
 	conns := park(t, r, 20)

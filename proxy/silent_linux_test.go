@@ -8,6 +8,7 @@ import (
 )
 
 func TestALiveMoveLeavesASilentEndpoint(t *testing.T) {
+	t.Parallel()
 	l := newLiveRig(t, liveTransport{})
 	l.connect(connects("device")["5"])
 	silent := balancer.Endpoint{Addr: testport.Silent(t, "127.0.0.1:0"), Weight: 100}

@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 func TestOneListenerServesTwoSockets(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	r := newRig(t, settings(TCP), e.addr)
 	second, err := Bind("[::1]:0", carrier, relay.TCP{}, quiet)
@@ -39,6 +41,7 @@ func TestOneListenerServesTwoSockets(t *testing.T) {
 }
 
 func TestASocketGetsAnotherListenerWithoutLosingAConnection(t *testing.T) {
+	t.Parallel()
 	const clients, each = 8, 40
 	e := newEndpoint(t, echo)
 	a := newRig(t, settings(TCP), e.addr)
@@ -82,8 +85,9 @@ func TestASocketGetsAnotherListenerWithoutLosingAConnection(t *testing.T) {
 	}
 }
 
+// The test does not run in parallel, because a child process that another test starts holds all sockets until its exec.
 func TestAClosedSocketAcceptsNothingAndItsPortIsFree(t *testing.T) {
-	s, err := Bind("127.0.0.1:0", carrier, relay.TCP{}, quiet)
+	s, err := Bind(testport.Reserve(t), carrier, relay.TCP{}, quiet)
 	must.Succeed(t, err)
 	served := make(chan struct{})
 	go func() { defer close(served); s.Serve() }()
@@ -99,6 +103,7 @@ func TestAClosedSocketAcceptsNothingAndItsPortIsFree(t *testing.T) {
 }
 
 func TestConnectionsOfAClosedSocketLiveOn(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	r := newRig(t, settings(TCP), e.addr)
 	second, err := Bind("127.0.0.1:0", carrier, relay.TCP{}, quiet)
@@ -118,6 +123,7 @@ func TestConnectionsOfAClosedSocketLiveOn(t *testing.T) {
 }
 
 func TestABindErrorNamesTheAddressAndTheRemedy(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
 	defer taken.Close()
@@ -156,6 +162,7 @@ func TestABindErrorNamesTheAddressAndTheRemedy(t *testing.T) {
 }
 
 func TestASocketThatWasHandedOverServesAfterItsFirstOwnerHasClosed(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	r := newRig(t, settings(TCP), e.addr)
 	first, err := Bind("127.0.0.1:0", carrier, relay.TCP{}, quiet)
@@ -187,6 +194,7 @@ func TestASocketThatWasHandedOverServesAfterItsFirstOwnerHasClosed(t *testing.T)
 }
 
 func TestClientsOfAPausedSocketWaitInItsQueue(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, echo)
 	r := newRig(t, settings(TCP), e.addr)
 	before := r.dial(t)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestTCPHalfClosesBothWays(t *testing.T) {
+	t.Parallel()
 	for _, clientFirst := range []bool{true, false} {
 		eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 			e := newEndpoint(t, nil)
@@ -45,6 +46,7 @@ func TestTCPHalfClosesBothWays(t *testing.T) {
 }
 
 func TestAnEndpointMaySendFirst(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, func(c *net.TCPConn) { c.Write([]byte("220 welcome")) })
 		s := settings(TCP)
@@ -56,6 +58,7 @@ func TestAnEndpointMaySendFirst(t *testing.T) {
 }
 
 func TestAResetOfTheEndpointHasItsOwnReason(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(TCP), e.addr)
 	client := r.dial(t)

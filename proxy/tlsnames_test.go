@@ -71,6 +71,7 @@ func tellsOn(t *testing.T, s *Settings, header []byte, enter func(net.Conn) net.
 }
 
 func TestTheCommonNameInATrustedHeaderIsPassedOn(t *testing.T) {
+	t.Parallel()
 	plain := func(c net.Conn) net.Conn { return c }
 	for name, tt := range map[string]struct {
 		client uint8
@@ -104,6 +105,7 @@ func TestTheCommonNameInATrustedHeaderIsPassedOn(t *testing.T) {
 
 // A load balancer may use a certificate of its own to connect to mqedge. It is not the client's.
 func TestTheBalancersOwnCertificateIsNotTheClients(t *testing.T) {
+	t.Parallel()
 	balancer := func(c net.Conn) net.Conn {
 		config := clientTLS(t)
 		config.Certificates = []tls.Certificate{certificate(t, ca.Leaf{CommonName: "balancer", Client: true})}
@@ -126,6 +128,7 @@ func TestTheBalancersOwnCertificateIsNotTheClients(t *testing.T) {
 
 // A load balancer may send the server name with the rest about TLS, or alone.
 func TestClientsStayTogetherByTheServerNameInATrustedHeader(t *testing.T) {
+	t.Parallel()
 	alone := headerOf(t, 2, proxyproto.TLV{Type: proxyproto.PP2_TYPE_AUTHORITY, Value: []byte("devices.test")})
 	for name, header := range map[string][]byte{"with TLS": offloads(t, withCertificate, 0, "device-7"), "alone": alone} {
 		t.Run(name, func(t *testing.T) {

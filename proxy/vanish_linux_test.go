@@ -25,6 +25,7 @@ func vanish(t testing.TB, c *net.TCPConn) {
 }
 
 func TestAPeerThatVanishesIsDetected(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		client, upstream relay.TCP
 		reason           string
@@ -82,6 +83,7 @@ func flood(c net.Conn) {
 }
 
 func TestConnectionsThatWaitForTheirListenerHaveItsOptionsToo(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(TCP), e.addr)
 	second, err := Bind("127.0.0.1:0", carrier, relay.TCP{UserTimeout: time.Second}, quiet)
@@ -101,6 +103,7 @@ func TestConnectionsThatWaitForTheirListenerHaveItsOptionsToo(t *testing.T) {
 }
 
 func TestAnotherListenersOptionsReachTheBoundSocket(t *testing.T) {
+	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(TCP), e.addr)
 	before := r.dial(t)

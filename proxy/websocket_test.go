@@ -58,6 +58,7 @@ func forwardedClient(t *testing.T, conn net.Conn, fields http.Header) *websocket
 }
 
 func TestMQTTOverWebSocketIsReadLikeMQTT(t *testing.T) {
+	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		s := settings(MQTTOverWebSocket)
 		secure(s)
@@ -84,6 +85,7 @@ func TestMQTTOverWebSocketIsReadLikeMQTT(t *testing.T) {
 }
 
 func TestARefusalOverWebSocketIsAConnackInAFrame(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, settings(MQTTOverWebSocket), testport.Reserve(t))
 	client := webSocketClient(t, r.dial(t))
 	must.Succeed(t, client.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
@@ -97,6 +99,7 @@ func TestARefusalOverWebSocketIsAConnackInAFrame(t *testing.T) {
 }
 
 func TestAnInvalidUpgradeGetsAnHTTPError(t *testing.T) {
+	t.Parallel()
 	for request, status := range map[string]string{
 		"GET / HTTP/1.1\r\nHost: x\r\n\r\n":         "426",
 		"DELETE / HTTP/1.1\r\nHost: x\r\n\r\n":      "405",
