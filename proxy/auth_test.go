@@ -52,7 +52,7 @@ func TestTheServersKeepAliveAppliesAfterAnAuthExchange(t *testing.T) {
 		}
 		receiveText(t, client, string(connackWithKeepAlive))
 		receiveEnd(t, client)
-		wantTook(t, start, 1500*time.Millisecond)
+		wantNotBefore(t, start, 1500*time.Millisecond)
 		client.Close()
 		got := r.wantClosed(t, "keepalive_timeout")
 		if got.Connack == nil || *got.Connack != 0 || got.BytesSent != 2*len(authPacket)+len(connackWithKeepAlive) {

@@ -123,7 +123,7 @@ func TestASlowConnectEndsAtTheConnectTimeout(t *testing.T) {
 			}
 		}()
 		receiveEnd(t, client)
-		wantTook(t, start, timeout)
+		wantNotBefore(t, start, timeout)
 		client.Close()
 		<-ended
 		r.wantRefused(t, "connect_timeout", 400)
@@ -191,7 +191,7 @@ func TestAStuckHandshakeEndsAtTheHandshakeTimeout(t *testing.T) {
 			client := r.dial(t)
 			send(t, client, []byte(hello))
 			receiveEnd(t, client)
-			wantTook(t, start, timeout)
+			wantNotBefore(t, start, timeout)
 			r.wantRefused(t, "tls_timeout", 400)
 			e.wantNoDials(t)
 		})

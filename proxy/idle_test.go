@@ -20,12 +20,12 @@ func chatter(c *net.TCPConn) {
 	}
 }
 
-// wantTook checks that a timeout has not expired early. start must be a time before the timeout began. The upper bound allows for a busy
-// host, and is below all other timeouts of a test.
-func wantTook(t testing.TB, start time.Time, want time.Duration) {
+// wantNotBefore checks that a timeout has not expired early. start must be a time before the timeout began. An upper bound is not needed:
+// the other timeouts of [settings] are longer than a client waits for the end of its connection.
+func wantNotBefore(t testing.TB, start time.Time, timeout time.Duration) {
 	t.Helper()
-	if took := time.Since(start); took < want-50*time.Millisecond || took > want+10*time.Second {
-		t.Errorf("closed after %v, want %v", took, want)
+	if took := time.Since(start); took < timeout-50*time.Millisecond {
+		t.Errorf("closed after %v, want at least %v", took, timeout)
 	}
 }
 
@@ -41,7 +41,7 @@ func TestAClientThatMissesItsKeepAliveIsClosed(t *testing.T) {
 		start := time.Now()
 		send(t, client, testmqtt.Connect("sleepy", 1))
 		receiveEnd(t, client)
-		wantTook(t, start, 1500*time.Millisecond)
+		wantNotBefore(t, start, 1500*time.Millisecond)
 		client.Close()
 		r.wantClosed(t, "keepalive_timeout")
 	})
@@ -50,13 +50,15 @@ func TestAClientThatMissesItsKeepAliveIsClosed(t *testing.T) {
 func TestAClientWithinItsKeepAliveStays(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, broker)
-	r := newRig(t, settings(MQTT), e.addr)
+	s := settings(MQTT)
+	s.KeepAliveMultiplier = brief.Seconds() // Otherwise the longer idle timeout would apply.
+	r := newRig(t, s, e.addr)
 	client := r.dial(t)
 	send(t, client, testmqtt.Connect("awake", 1))
 	receiveText(t, client, string(connack))
-	tick := time.NewTicker(time.Second)
+	tick := time.NewTicker(brief / 10)
 	defer tick.Stop()
-	for range 3 {
+	for range 12 {
 		<-tick.C
 		send(t, client, []byte("\xc0\x00"))
 		receiveText(t, client, "\xc0\x00")
@@ -73,7 +75,7 @@ func TestWithoutAKeepAliveTheIdleTimeoutHolds(t *testing.T) {
 	start := time.Now()
 	send(t, client, testmqtt.Connect("no-keep-alive", 0))
 	receiveEnd(t, client)
-	wantTook(t, start, 300*time.Millisecond)
+	wantNotBefore(t, start, 300*time.Millisecond)
 	r.wantClosed(t, "idle_timeout")
 }
 
@@ -97,7 +99,7 @@ func TestTheIdleTimeoutOfTCPCountsBothDirections(t *testing.T) {
 	if got := receiveEnd(t, r.dial(t)); len(got) != 35 {
 		t.Errorf("got %d bytes", len(got))
 	}
-	wantTook(t, start, 3500*time.Millisecond+brief)
+	wantNotBefore(t, start, 3500*time.Millisecond+brief)
 	r.wantClosed(t, "idle_timeout")
 }
 
@@ -111,7 +113,7 @@ func TestTheKeepAliveIsMultipliedAsConfigured(t *testing.T) {
 	start := time.Now()
 	send(t, client, testmqtt.Connect("patient", 1))
 	receiveEnd(t, client)
-	wantTook(t, start, 2500*time.Millisecond)
+	wantNotBefore(t, start, 2500*time.Millisecond)
 	r.wantClosed(t, "keepalive_timeout")
 }
 

@@ -81,13 +81,13 @@ func TestAMovedConnectionIsListedAsBefore(t *testing.T) {
 	testwait.Until(t, "the message is counted", func() bool { // That happens after it has been written.
 		return int(before.list("device", 0)[0].BytesOut) > len(published)
 	})
-	was := before.list("device", 0)[0]
+	was, began := before.list("device", 0)[0], time.Now()
 	before.moveTo(t, after)
 	if n := len(before.list("", 0)); n != 0 {
 		t.Errorf("%d are listed where it was", n)
 	}
 	is := after.list("device", 0)[0]
-	if d := is.Since.Sub(was.Since).Abs(); d > time.Second {
+	if d := is.Since.Sub(was.Since).Abs(); d > time.Since(began) { // The clock is read twice during the move.
 		t.Errorf("since %v, before the move %v", is.Since, was.Since)
 	}
 	if is.Since = was.Since; is != was {

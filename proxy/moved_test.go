@@ -53,6 +53,7 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 		}
 	}
 
+	began := time.Now()
 	var wire bytes.Buffer
 	must.Succeed(t, gob.NewEncoder(&wire).Encode(c.save(&relay.Detached{Follow: new(mqtt.Follower)})))
 	var m Moved
@@ -65,7 +66,7 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 	if !reflect.DeepEqual(got.extra, c.extra) {
 		t.Errorf("got %+v, want %+v", got.extra, c.extra)
 	}
-	if d := (got.accepted - c.accepted).Abs(); d > testTimeout {
+	if d := (got.accepted - c.accepted).Abs(); d > time.Since(began) { // The clock is read twice during the move.
 		t.Errorf("it is %v older or younger", d)
 	}
 	type fixed struct {

@@ -207,7 +207,7 @@ func TestATrustedPeerThatSendsNoWholeHeaderInTimeIsClosed(t *testing.T) {
 			client := r.dial(t)
 			send(t, client, sent)
 			receiveEnd(t, client)
-			wantTook(t, start, timeout)
+			wantNotBefore(t, start, timeout)
 			r.wantRefused(t, "proxy_header_timeout", 400)
 			e.wantNoDials(t)
 		})

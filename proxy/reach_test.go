@@ -208,7 +208,7 @@ func TestAnEndpointThatNeverAnswersFailsAtTheConnectTimeout(t *testing.T) {
 	start := time.Now()
 	send(t, client, testmqtt.Connect("waits", 0))
 	receiveEnd(t, client)
-	wantTook(t, start, s.Route.Dialer.Timeout)
+	wantNotBefore(t, start, s.Route.Dialer.Timeout)
 	r.wantRefused(t, "upstream_failed", 502)
 }
 

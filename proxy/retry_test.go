@@ -197,7 +197,7 @@ func TestTheServersKeepAliveApplies(t *testing.T) {
 	send(t, client, connects("device")["5"]) // which promises a packet a minute
 	receive(t, client, len(answer))
 	receiveEnd(t, client)
-	wantTook(t, start, 1500*time.Millisecond)
+	wantNotBefore(t, start, 1500*time.Millisecond)
 	r.wantClosed(t, "keepalive_timeout")
 }
 
