@@ -148,9 +148,7 @@ func TestTLSThatIsPassedThroughGoesByItsServerName(t *testing.T) {
 			}
 			send(t, server, []byte("answer"))
 			receiveText(t, client, "answer")
-			client.Close()
-			receiveEnd(t, server)
-			server.Close()
+			hangUp(t, client, server)
 			if line := r.wantClosed(t, "client_closed"); !strings.EqualFold(line.ServerName, "a.example.com") {
 				t.Errorf("the access log has the name %q", line.ServerName)
 			}

@@ -30,9 +30,7 @@ func TestAConnectIsForwardedUnchangedAndWhatFollowsAfterItsConnack(t *testing.T)
 			receiveText(t, client, string(connack))
 			send(t, client, []byte("more"))
 			receiveText(t, server, "more")
-			client.Close()
-			receiveEnd(t, server)
-			server.Close()
+			hangUp(t, client, server)
 
 			got := r.wantClosed(t, "client_closed")
 			if got.ClientID != "device-7" || got.Username != "ann" || got.Version != version || got.KeepAlive != 60 {

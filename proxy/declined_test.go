@@ -18,6 +18,7 @@ func TestEveryRefusingConnackIsReportedAlikeEverywhere(t *testing.T) {
 		for _, code := range codes {
 			for _, oneEndpoint := range []bool{false, true} {
 				t.Run(fmt.Sprintf("MQTT %s, code %#x, one endpoint %t", version, code, oneEndpoint), func(t *testing.T) {
+					t.Parallel()
 					level, s := map[string]byte{"3.1.1": 4, "5": 5}[version], settings(MQTT)
 					s.OneEndpoint = oneEndpoint
 					r := newRig(t, s, newEndpoint(t, answersOnce(connackOf(level, code))).addr)

@@ -40,6 +40,7 @@ func TestAClientIsClosedBetweenTwoPackets(t *testing.T) {
 	t.Parallel()
 	for version, words := range map[string][]byte{"5": {0xe0, 2, 0x8b, 0}, "3.1.1": nil} {
 		t.Run(version, func(t *testing.T) {
+			t.Parallel()
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 				e := newEndpoint(t, nil)
 				s := settings(MQTT)
@@ -69,6 +70,7 @@ func TestByDefaultOnlyAKickSendsADisconnect(t *testing.T) {
 		reason.Kicked: {0xe0, 2, 0x98, 0},
 	} {
 		t.Run(why, func(t *testing.T) {
+			t.Parallel()
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 				e, s := newEndpoint(t, nil), settings(MQTT)
 				s.SendDisconnect = false

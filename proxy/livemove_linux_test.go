@@ -62,9 +62,7 @@ func TestAClientMovesLiveOverEveryTransport(t *testing.T) {
 			}
 			addrs = append(addrs, next.addr)
 		}
-		l.client.Close()
-		receiveEnd(t, l.old)
-		l.old.Close()
+		hangUp(t, l.client, l.old)
 		if got := l.wantClosed(t, "client_closed"); got.UpstreamAddr != strings.Join(addrs, ", ") {
 			t.Errorf("the access log has the endpoints %s, want %v", got.UpstreamAddr, addrs)
 		}
@@ -196,9 +194,7 @@ func TestTheOldNodeGetsTheWillIfTheNewOneDies(t *testing.T) {
 		if rest := receiveEnd(t, again); len(rest) > 0 {
 			t.Errorf("the node got %x before the end", rest)
 		}
-		again.Close()
-		receiveEnd(t, l.client)
-		l.client.Close()
+		hangUp(t, again, l.client)
 		l.wantResult(served.Ended, takeover.NewNodeClosed.String())
 		if got := l.wantClosed(t, reason.EndpointDrained).Error; got != "the live move failed: closed by the new node" {
 			t.Errorf("the access log has the error %q", got)

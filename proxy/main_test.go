@@ -90,6 +90,14 @@ func receiveEnd(t testing.TB, c net.Conn) []byte {
 	return b
 }
 
+// hangUp closes a client, and its endpoint once that has seen the end. Otherwise the listener would wait for the endpoint.
+func hangUp(t testing.TB, client, endpoint net.Conn) {
+	t.Helper()
+	client.Close()
+	receiveEnd(t, endpoint)
+	endpoint.Close()
+}
+
 // broker answers CONNECT and is an echo from then on.
 func broker(c *net.TCPConn) {
 	if _, _, err := mqtt.ReadConnect(c, nil, 1<<16); err == nil {

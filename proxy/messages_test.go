@@ -47,7 +47,7 @@ func TestMessagesCountFromTheFirstBytesToTheLast(t *testing.T) {
 		send(t, server, published)
 		receive(t, client, len(published))
 		r.wantMessages(t, 6, 6)
-		client.Close()
+		hangUp(t, client, server)
 		r.wantClosed(t, "client_closed")
 		r.wantMessages(t, 6, 6)
 	})

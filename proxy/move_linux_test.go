@@ -24,6 +24,7 @@ func TestTheAccessLogDoesNotShowThatAConnectionHasMoved(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"3.1.1", "5"} {
 		t.Run(version, func(t *testing.T) {
+			t.Parallel()
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 				e, dead := newEndpoint(t, nil), testport.Reserve(t)
 				s := settings(MQTT)
@@ -43,9 +44,7 @@ func TestTheAccessLogDoesNotShowThatAConnectionHasMoved(t *testing.T) {
 						exchange(t, client, broker)
 					}
 					lasted := time.Since(began)
-					client.Close()
-					receiveEnd(t, broker)
-					broker.Close()
+					hangUp(t, client, broker)
 					l := r.wantClosed(t, "client_closed")
 					if l.SessionTime < (lasted - time.Millisecond).Seconds() {
 						t.Errorf("session_time is %v s, after %v", l.SessionTime, lasted)
@@ -106,6 +105,7 @@ func TestNoByteIsLostWhileAConnectionMoves(t *testing.T) {
 	leaf := certificate(t, ca.Leaf{CommonName: "emqx", DNSNames: []string{"localhost"}, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	for name, toTLS := range map[string]bool{"to plain endpoints": false, "to TLS endpoints": true} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 				s := settings(TCP)
 				secure(s)

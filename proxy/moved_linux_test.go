@@ -143,7 +143,7 @@ func TestMessagesOfAMovedConnectionAreCounted(t *testing.T) {
 	send(t, client, message[1:])
 	receive(t, broker, len(message)-1)
 	exchange(t, client, broker)
-	client.Close()
+	hangUp(t, client, broker)
 	after.wantClosed(t, "client_closed")
 	before.wantMessages(t, 3, 3)
 	after.wantMessages(t, 4, 3) // the one that began before the move has its header's end after it
@@ -170,8 +170,8 @@ func TestAMovedConnectionKeepsItsPlaceAmongTheLimits(t *testing.T) {
 	exchange(t, again, broker2)
 	before.moveTo(t, after) // above the limit by address
 	refused("max_connections")
-	client.Close()
-	again.Close()
+	hangUp(t, client, broker)
+	hangUp(t, again, broker2)
 	after.lines(t, 4)
 	last, _ := attend(t, after, e, onTCP, "5")
 	last.Close()
@@ -253,7 +253,7 @@ func TestAConnectionGoesOnIfItsMoveFails(t *testing.T) {
 				t.Fatalf("%d are moving, though all were tried", len(rest))
 			}
 		}
-		client.Close()
+		hangUp(t, client, broker)
 		r.wantClosed(t, "client_closed")
 	})
 }

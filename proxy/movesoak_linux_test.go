@@ -24,6 +24,7 @@ func TestClientsComeAndGoWhileConnectionsMove(t *testing.T) {
 	config := clientTLS(t)
 	for name, s := range map[string]*Settings{"plain": plain, "TLS": secure} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			rigs := []*rig{newProcess(t, s, e.addr), newProcess(t, s, e.addr)}
 			next := make(chan int)
 			var clients sync.WaitGroup

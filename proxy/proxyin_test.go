@@ -76,9 +76,7 @@ func TestATrustedHeaderIsUsedWithWhatFollowsInItsSegment(t *testing.T) {
 			}
 			send(t, server, connack)
 			receiveText(t, client, string(connack)) // unread bytes would make the close a reset
-			client.Close()
-			receiveEnd(t, server)
-			server.Close()
+			hangUp(t, client, server)
 			if got := r.wantClosed(t, "client_closed"); got.ProxyProtocolAddr != "192.0.2.7" || got.RemoteAddr != "127.0.0.1" {
 				t.Errorf("%s: access log %+v", name, got)
 			}
@@ -106,6 +104,7 @@ func TestATrustedHeaderMayBeCutAtEveryByte(t *testing.T) {
 	t.Parallel()
 	for name, header := range map[string][]byte{"v1": headerOf(t, 1), "v2": headerOf(t, 2)} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			e := newEndpoint(t, nil)
 			r := newRig(t, trusting(MQTT), e.addr)
 			packet := testmqtt.Connect("cut", 0)

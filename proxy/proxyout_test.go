@@ -24,6 +24,7 @@ func TestTheHeaderAndTheConnectAreOneWrite(t *testing.T) {
 	t.Parallel()
 	for version := byte(0); version <= 2; version++ {
 		t.Run(fmt.Sprintf("v%d", version), func(t *testing.T) {
+			t.Parallel()
 			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 				e := newEndpoint(t, nil)
 				s := settings(MQTT)
@@ -58,9 +59,7 @@ func TestTheHeaderAndTheConnectAreOneWrite(t *testing.T) {
 					got := r.list("", 0)
 					return len(got) == 1 && got[0].BytesIn == uint64(len(packet))
 				})
-				client.Close()
-				receiveEnd(t, server)
-				server.Close()
+				hangUp(t, client, server)
 				if got := r.wantClosed(t, "client_closed"); got.UpstreamSent != n || got.BytesReceived != len(packet) {
 					t.Errorf("access log: %d bytes up, %d from the client; want %d, %d", got.UpstreamSent, got.BytesReceived, n, len(packet))
 				}

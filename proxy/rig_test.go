@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"math"
 	"net"
@@ -142,11 +143,14 @@ func (r *rig) checkNothingIsLeft(t testing.TB) {
 			}
 		}
 	}
-	for _, e := range r.pool.Status().Endpoints {
-		if e.Connections != 0 {
-			t.Errorf("%d leases on %s were not given back", e.Connections, e.Address)
+	testwait.For(t, func() string { // ReverseProxy closes an upgraded connection in a goroutine of its own.
+		for _, e := range r.pool.Status().Endpoints {
+			if e.Connections != 0 {
+				return fmt.Sprintf("%d leases on %s were not given back", e.Connections, e.Address)
+			}
 		}
-	}
+		return ""
+	})
 }
 
 // dial connects to the listener. Writes leave at once, each in a segment.

@@ -66,8 +66,6 @@ func TestAResetOfTheEndpointHasItsOwnReason(t *testing.T) {
 	send(t, client, []byte("hello"))
 	receiveText(t, server, "hello") // nothing is under way when the reset comes
 	must.Succeed(t, server.SetLinger(0))
-	server.Close()
-	receiveEnd(t, client)
-	client.Close()
+	hangUp(t, server, client)
 	r.wantClosed(t, "upstream_reset")
 }

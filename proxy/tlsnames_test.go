@@ -53,9 +53,7 @@ func tellsOn(t *testing.T, s *Settings, header []byte, enter func(net.Conn) net.
 	send(t, server, connack)
 	receiveText(t, client, string(connack))
 	listed := r.relayed(t, "device")
-	client.Close()
-	receiveEnd(t, server)
-	server.Close()
+	hangUp(t, client, server)
 	l := r.wantClosed(t, "client_closed")
 	if l.ClientCN != listed.CommonName {
 		t.Errorf("the log has the common name %q, the API %q", l.ClientCN, listed.CommonName)
@@ -156,9 +154,7 @@ func TestClientsStayTogetherByTheServerNameInATrustedHeader(t *testing.T) {
 				}
 				return true
 			})
-			client.Close()
-			receiveEnd(t, server)
-			server.Close()
+			hangUp(t, client, server)
 			if l := r.wantClosed(t, "client_closed"); l.ServerName != "devices.test" {
 				t.Errorf("the log has the server name %q", l.ServerName)
 			}
