@@ -11,13 +11,18 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // Connections are moved at any moment of their lives, from a process that still accepts to another one and back.
-func TestClientsComeAndGoWhileConnectionsMove(t *testing.T) {
+func TestClientsComeAndGoInASoakOfHandovers(t *testing.T) {
 	t.Parallel()
-	const connections, atOnce = 100, 10
+	const atOnce = 10
+	connections := 30
+	if testneed.Long() {
+		connections = 100
+	}
 	e := newEndpoint(t, broker)
 	plain, secure := settings(MQTT), settings(MQTT)
 	secure.TLS = serverTLS(t)
@@ -62,7 +67,7 @@ func TestClientsComeAndGoWhileConnectionsMove(t *testing.T) {
 				t.Error("none has moved")
 			}
 			testwait.Until(t, "a line in an access log for each connection", func() bool {
-				return rigs[0].Stats().Closed["client_closed"]+rigs[1].Stats().Closed["client_closed"] == connections
+				return rigs[0].Stats().Closed["client_closed"]+rigs[1].Stats().Closed["client_closed"] == uint64(connections)
 			})
 		})
 	}

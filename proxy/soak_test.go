@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -21,15 +22,13 @@ import (
 // connection c is TLS over tcp where the listener has it; tcp is closed afterwards.
 var behaviours = []func(c net.Conn, tcp *net.TCPConn){
 	func(c net.Conn, _ *net.TCPConn) { // served, and disconnects
-		packet := testmqtt.Connect("good", 10)
-		c.Write(packet)
-		io.ReadFull(c, packet)
+		c.Write(testmqtt.Connect("good", 10))
+		io.ReadFull(c, make([]byte, len(connack)))
 		c.Close()
 	},
 	func(c net.Conn, tcp *net.TCPConn) { // served, then reset
-		packet := testmqtt.Connect("reset", 0)
-		c.Write(packet)
-		io.ReadFull(c, packet)
+		c.Write(testmqtt.Connect("reset", 0))
+		io.ReadFull(c, make([]byte, len(connack)))
 		tcp.SetLinger(0)
 	},
 	func(c net.Conn, _ *net.TCPConn) { // half a CONNECT
@@ -61,9 +60,16 @@ func openFiles(t testing.TB) int {
 	return len(entries)
 }
 
-func TestFiveHundredMixedConnectionsLeaveNothingBehind(t *testing.T) {
-	const connections, atOnce = 500, 25
-	e := newEndpoint(t, echo)
+func TestASoakOfMixedConnectionsLeavesNothingBehind(t *testing.T) {
+	const atOnce = 25
+	connections := 100
+	if testneed.Long() {
+		connections = 500
+	}
+	e := newEndpoint(t, func(c *net.TCPConn) { // It need not read first, so it serves MQTT with and without a PROXY header, and TCP.
+		c.Write(connack)
+		io.Copy(io.Discard, c)
+	})
 	dead := testport.Reserve(t)
 	plain, secure, opaque := settings(MQTT), settings(MQTT), settings(TCP)
 	plain.MaxConnections, plain.MaxConnectionsPerIP = 8, 6
@@ -129,11 +135,13 @@ func TestFiveHundredMixedConnectionsLeaveNothingBehind(t *testing.T) {
 		for _, r := range rigs {
 			n += r.Stats().Accepted
 		}
-		return n == connections+uint64(len(rigs))
+		return n == uint64(connections+len(rigs))
 	})
 	for _, r := range rigs {
 		r.Wait()
-		t.Logf("%+v", r.Stats())
+		if s := r.Stats(); len(s.Closed) == 0 {
+			t.Errorf("no client was served: %+v", s)
+		}
 	}
 	close(stop)
 	kicker.Wait()
