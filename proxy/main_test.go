@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 // Tests with sockets run in parallel, unless they count what belongs to the whole process, such as allocations, goroutines or files.
 func TestMain(m *testing.M) {
 	flag.Set("test.parallel", "32") // The tests mostly wait, so one for each core is too few. The command line overrides this.
+	runtime.GOMAXPROCS(16)          // An event loop keeps its processor while it waits, and many tests have their own loops.
 	goleak.VerifyTestMain(relayed{m})
 }
 
