@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/handover"
-	"github.com/mqedge/mqedge/edge/move"
+	"github.com/mqedge/mqedge/edge/handover/conns"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
@@ -58,7 +58,7 @@ type upgrader struct {
 	state     *handover.State
 	channel   *upgrade.Channel // for connections; nil if this system does not support it
 	successor *upgrade.Successor
-	sender    *move.Sender // nil if no connection can move
+	sender    *conns.Sender // nil if no connection can move
 }
 
 func (u *upgrader) run(ctx context.Context) (err error) {
@@ -152,7 +152,7 @@ func (u *upgrader) moveConnections() (err error) {
 	_, clients := proxy.Split(e.all()) // Listeners for gRPC only take part if the new process can adopt their connections.
 	report := upgrade.Report{State: upgrade.Moving, At: time.Now(), Connections: active(clients)}
 	var took time.Duration
-	u.sender, err = move.Connect(move.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Moved: func(total int) {
+	u.sender, err = conns.Connect(conns.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Moved: func(total int) {
 		took, report.Moved = time.Since(report.At), total
 		e.upgrades.Publish(report)
 	}})

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/edge/handover"
-	"github.com/mqedge/mqedge/edge/move"
+	"github.com/mqedge/mqedge/edge/handover/conns"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
@@ -20,7 +20,7 @@ import (
 // takeover is the part of an upgrade that runs in the new process. Its counterpart in the old one is [upgrader].
 type takeover struct {
 	e        *Edge
-	receiver *move.Receiver // nil if no connections can move
+	receiver *conns.Receiver // nil if no connections can move
 
 	destinations destinations      // set by the first plan, and then only used by the receiver
 	holding      map[string]*calls // the upstreams that wait for notifications of the previous process; used like destinations
@@ -54,7 +54,7 @@ func (t *takeover) openChannel(f *os.File) error {
 	if err != nil {
 		return fmt.Errorf("cannot open the channel that moves connections between processes: %w", err)
 	}
-	t.receiver = move.NewReceiver(move.ReceiverOptions{
+	t.receiver = conns.NewReceiver(conns.ReceiverOptions{
 		Channel: c, Receiver: t.accepts, Adopt: t.adopt, Complete: t.complete, Draining: t.e.upgrades.SetPreviousClients, Logger: t.e.log,
 		Hooks: func() []string { return slices.Collect(maps.Keys(t.holding)) }, Prepare: t.prepare, Notifications: t.addNotifications,
 	})
@@ -112,7 +112,7 @@ func (t *takeover) adopt(m proxy.Moved, files []int) error {
 }
 
 // complete is called when the connections have moved, before the previous process releases what only one process can have.
-func (t *takeover) complete(f move.Final) {
+func (t *takeover) complete(f conns.Final) {
 	e := t.e
 	t.destinations = destinations{} // It must not keep what a reload removes.
 	t.restoreHooks(f.Hooks)

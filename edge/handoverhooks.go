@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/mqedge/mqedge/edge/move"
+	"github.com/mqedge/mqedge/edge/handover/conns"
 	"github.com/mqedge/mqedge/exhook"
 )
 
 // preparation returns what the next process needs before it gets gRPC connections.
-func (g *generation) preparation() move.Preparation {
+func (g *generation) preparation() conns.Preparation {
 	unloading, cancel := context.WithTimeout(context.Background(), settleWithin)
 	defer cancel()
 	ctx, cancel := context.WithTimeout(context.Background(), settleWithin+stateTimeout)
@@ -22,12 +22,12 @@ func (g *generation) preparation() move.Preparation {
 			providers[name] = up.calls.carrier.WorkingProviders(ctx)
 		}
 	}
-	return move.Preparation{Hooks: g.hookStates(), Providers: providers}
+	return conns.Preparation{Hooks: g.hookStates(), Providers: providers}
 }
 
 // notifiers returns the upstreams that may have early-acknowledged notifications, by name.
-func (g *generation) notifiers() map[string]move.Notifier {
-	all := make(map[string]move.Notifier)
+func (g *generation) notifiers() map[string]conns.Notifier {
+	all := make(map[string]conns.Notifier)
 	for name, up := range g.upstreams {
 		if up.calls != nil && up.calls.aware {
 			all[name] = up.calls.carrier
@@ -47,7 +47,7 @@ func (t *takeover) holdNotifications(name string, c *calls, inherited json.RawMe
 }
 
 // prepare returns when the providers that work for the previous process also take calls here, or when ctx ends.
-func (t *takeover) prepare(ctx context.Context, p move.Preparation) {
+func (t *takeover) prepare(ctx context.Context, p conns.Preparation) {
 	t.restoreHooks(p.Hooks)
 	for name, up := range t.e.current.Load().upstreams {
 		if up.calls != nil && !up.calls.carrier.AwaitProviders(ctx, p.Providers[name]) {

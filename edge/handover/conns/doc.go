@@ -1,4 +1,4 @@
-// Package move passes client connections from a process to the one that an upgrade has started, while they are in use.
+// Package conns passes client connections from a process to the one that an upgrade has started, while they are in use.
 //
 // Both ends of a connection, with everything that is known of it, travel over an [upgrade.Channel] in batches. A batch is first
 // received and then taken over, so that no connection is ever served by both processes or by none:
@@ -20,4 +20,4 @@
 //
 // If anything fails, the old process kills the new one and continues with the connections that it still has. If the old one
 // ends after a batch was received, the new one serves it.
-package move
+package conns
