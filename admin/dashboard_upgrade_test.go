@@ -15,7 +15,7 @@ func followsAnUpgrade(t *testing.T, b *browser) {
 	p.until(`document.querySelector("#upgrade").hidden`)
 	s.Upgraded(upgrade.Report{State: upgrade.Starting})
 	p.says("Upgrading: the new process is starting")
-	s.Upgraded(upgrade.Report{State: upgrade.Moving, Connections: 9950, Moved: 4200})
+	s.Upgraded(upgrade.Report{State: upgrade.HandingOver, Connections: 9950, Moved: 4200})
 	p.says("Moving connections: 4,200 of 9,950")
 	s.Upgraded(upgrade.Report{State: upgrade.Failed, Error: "exit status 7"})
 	p.until(`document.querySelector("#upgrade").hidden && document.querySelector("#problems").textContent.match(/the upgrade failed \d+ s ago/)`)

@@ -82,7 +82,7 @@ func (up *upstreamPlan) useCalls() (err error) {
 			}
 			c.carrier = carrier.New(e.relay, e.nextLoop(), exhook.Options{
 				Name: up.name, Pool: up.pool, Logger: e.log, State: before, Settings: s, Observed: e.hookGate.Wake,
-				HoldNotifications: e.takeover.holdNotifications(up.name, c, before),
+				HoldNotifications: e.incoming.holdNotifications(up.name, c, before),
 			})
 		},
 		Run:    func(ctx context.Context, c *calls) { c.carrier.Run(ctx) },

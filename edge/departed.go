@@ -21,10 +21,10 @@ type destination struct {
 }
 
 // useDestinations completes the first plan after an upgrade. It adds the listeners and upstreams that only the previous process has, as
-// if a reload had removed them, so that their connections can move too. t may be nil.
-func (t *takeover) useDestinations(plan *component.Plan, g *generation) error {
+// if a reload had removed them, so that their connections can be handed over too. in may be nil.
+func (in *incomingHandover) useDestinations(plan *component.Plan, g *generation) error {
 	h := plan.Inherited()
-	if h == nil || t == nil || t.receiver == nil {
+	if h == nil || in == nil || in.receiver == nil {
 		return nil
 	}
 	d := destinations{make(map[string]*proxy.Listener), make(map[string]destination)}
@@ -40,25 +40,25 @@ func (t *takeover) useDestinations(plan *component.Plan, g *generation) error {
 	var err error
 	for _, name := range upstreams {
 		if g.upstreams[name] == nil {
-			if d.upstreams[name], err = t.useDepartedUpstream(plan, name); err != nil {
+			if d.upstreams[name], err = in.useDepartedUpstream(plan, name); err != nil {
 				return err
 			}
 		}
 	}
 	for _, name := range listeners {
 		if g.listeners[name] == nil {
-			if d.listeners[name], err = t.useDepartedListener(plan, name); err != nil {
+			if d.listeners[name], err = in.useDepartedListener(plan, name); err != nil {
 				return err
 			}
 		}
 	}
-	t.destinations = d
+	in.destinations = d
 	return nil
 }
 
 // useDepartedUpstream adds a pool without endpoints. Those of the connections that arrive are listed by [balancer.Pool.Absent].
-func (t *takeover) useDepartedUpstream(plan *component.Plan, name string) (d destination, err error) {
-	upgrades := t.e.upgrades
+func (in *incomingHandover) useDepartedUpstream(plan *component.Plan, name string) (d destination, err error) {
+	upgrades := in.e.upgrades
 	inUse := func() bool { return !upgrades.Released() || isConnected(d.pool) }
 	d.pool, err = component.Use(plan, component.Spec[*balancer.Pool]{
 		Name: "upstreams." + name + ".pool", Departed: true,
@@ -71,7 +71,7 @@ func (t *takeover) useDepartedUpstream(plan *component.Plan, name string) (d des
 	}
 	d.sources, err = component.Use(plan, component.Spec[*ports.Set]{
 		Name: "upstreams." + name + ".source_addresses", Departed: true,
-		Stateless: "each connection that moves brings its source port",
+		Stateless: "each connection that is handed over brings its source port",
 		Open:      func(*ports.Set) (*ports.Set, error) { return ports.New(), nil },
 		InUse:     func(*ports.Set) bool { return inUse() },
 	})
@@ -79,8 +79,8 @@ func (t *takeover) useDepartedUpstream(plan *component.Plan, name string) (d des
 }
 
 // useDepartedListener adds a listener without sockets. Its settings do not matter, since they only apply to new connections.
-func (t *takeover) useDepartedListener(plan *component.Plan, name string) (*proxy.Listener, error) {
-	e := t.e
+func (in *incomingHandover) useDepartedListener(plan *component.Plan, name string) (*proxy.Listener, error) {
+	e := in.e
 	var before []refused.Entry
 	return component.Use(plan, component.Spec[*proxy.Listener]{
 		Name: "listeners." + name, Departed: true,

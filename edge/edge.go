@@ -98,7 +98,7 @@ type Edge struct {
 	limits       *limits.Limits
 	readiness    *readiness
 	upgrades     *upgrade.Tracker
-	takeover     *takeover // nil unless an upgrade has started this process
+	incoming     *incomingHandover // nil unless an upgrade has started this process
 
 	mu               sync.Mutex // one start, reload or end at a time; guards what follows
 	reads            int        // of the configuration
@@ -175,7 +175,7 @@ func (e *Edge) inherit() error {
 	}
 	err := e.components.Add(e.residents()...)
 	if previous := e.options.Predecessor; err == nil && previous != nil {
-		e.takeover, err = newTakeover(e, previous)
+		e.incoming, err = newIncomingHandover(e, previous)
 	}
 	return err
 }
@@ -289,8 +289,8 @@ func (e *Edge) Run(drain, stop context.Context) {
 	defer start(e.sample)()
 	defer start(e.maintenance.Run)()
 	defer start(e.hookGate.Run)()
-	if e.takeover != nil {
-		defer start(e.takeover.run)()
+	if e.incoming != nil {
+		defer start(e.incoming.run)()
 	}
 	s := &shutdown{e: e, stop: stop}
 	select {

@@ -130,7 +130,7 @@ func (e *Edge) prepare(c *configs.Config, old *generation, without []sockets.Awa
 			return nil, nil, fmt.Errorf("admin.bind: %w", err)
 		}
 	}
-	if err = e.takeover.useDestinations(plan, g); err != nil {
+	if err = e.incoming.useDestinations(plan, g); err != nil {
 		return nil, nil, err
 	}
 	if err = e.useAutoReload(plan, g); err != nil {

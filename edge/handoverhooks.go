@@ -37,28 +37,28 @@ func (g *generation) notifiers() map[string]conns.Notifier {
 }
 
 // holdNotifications reports whether an upstream with the state of the previous process must wait for that one's notifications.
-// If so, the upstream is offered to it. t may be nil.
-func (t *takeover) holdNotifications(name string, c *calls, inherited json.RawMessage) bool {
-	if t == nil || t.receiver == nil || inherited == nil || !c.aware {
+// If so, the upstream is offered to it. in may be nil.
+func (in *incomingHandover) holdNotifications(name string, c *calls, inherited json.RawMessage) bool {
+	if in == nil || in.receiver == nil || inherited == nil || !c.aware {
 		return false
 	}
-	t.holding[name] = c
+	in.holding[name] = c
 	return true
 }
 
 // prepare returns when the providers that work for the previous process also take calls here, or when ctx ends.
-func (t *takeover) prepare(ctx context.Context, p conns.Preparation) {
-	t.restoreHooks(p.Hooks)
-	for name, up := range t.e.current.Load().upstreams {
+func (in *incomingHandover) prepare(ctx context.Context, p conns.Preparation) {
+	in.restoreHooks(p.Hooks)
+	for name, up := range in.e.current.Load().upstreams {
 		if up.calls != nil && !up.calls.carrier.AwaitProviders(ctx, p.Providers[name]) {
-			t.e.log.Warn("moving gRPC connections, although some hook servers that the previous process used are not ready in this process yet", "upstream", name)
+			in.e.log.Warn("moving gRPC connections, although some hook servers that the previous process used are not ready in this process yet", "upstream", name)
 		}
 	}
 }
 
 // restoreHooks adds what the previous process has learned about hooks since this one started.
-func (t *takeover) restoreHooks(states map[string]json.RawMessage) {
-	for name, up := range t.e.current.Load().upstreams {
+func (in *incomingHandover) restoreHooks(states map[string]json.RawMessage) {
+	for name, up := range in.e.current.Load().upstreams {
 		if state := states[name]; up.calls != nil && state != nil {
 			up.calls.carrier.Restore(state)
 		}
@@ -66,12 +66,12 @@ func (t *takeover) restoreHooks(states map[string]json.RawMessage) {
 }
 
 // addNotifications returns false if a reload has removed or replaced the upstream.
-func (t *takeover) addNotifications(name string, batch exhook.PassedNotifications) bool {
-	c := t.holding[name]
+func (in *incomingHandover) addNotifications(name string, batch exhook.PassedNotifications) bool {
+	c := in.holding[name]
 	if c == nil {
 		return false
 	}
-	if up := t.e.current.Load().upstreams[name]; up == nil || up.calls != c {
+	if up := in.e.current.Load().upstreams[name]; up == nil || up.calls != c {
 		c.carrier.AddNotifications(exhook.PassedNotifications{})
 		return false
 	}
@@ -80,11 +80,11 @@ func (t *takeover) addNotifications(name string, batch exhook.PassedNotification
 }
 
 // releaseNotifications ends the wait for the previous process, except in the upstreams whose notifications it will pass on.
-func (t *takeover) releaseNotifications(except []string) {
-	for name, c := range t.holding {
+func (in *incomingHandover) releaseNotifications(except []string) {
+	for name, c := range in.holding {
 		if !slices.Contains(except, name) {
 			c.carrier.AddNotifications(exhook.PassedNotifications{})
-			delete(t.holding, name)
+			delete(in.holding, name)
 		}
 	}
 }

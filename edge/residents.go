@@ -23,7 +23,7 @@ func (e *Edge) residents() []component.Resident {
 		{Name: "reconnects", Value: &e.reconnects, State: e.reconnectsState(), Refresh: true},
 		{Name: "data path", Value: &e.path, Stateless: "it only joins the listeners and pools"},
 		{Name: "cluster", Value: e.cluster, Stateless: "what it shares is in the store of records"},
-		{Name: "relay", Value: e.relay, Stateless: "its connections move one by one, after the handover"},
+		{Name: "relay", Value: e.relay, Stateless: "its connections are handed over one by one, after the state"},
 		{Name: "limits", Value: e.limits, Stateless: "each process measures its own memory and files"},
 		{Name: "acme answers", Value: &e.answers, Stateless: "an order that is in progress starts again, with new challenges"},
 		{Name: "proxy metrics", Value: e.proxyMetrics, Stateless: "Prometheus expects the counters of a new process to start at zero"},

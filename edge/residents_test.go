@@ -15,7 +15,7 @@ import (
 )
 
 func TestEveryPartOfTheProcessDeclaresItsUpgradeState(t *testing.T) {
-	wiring := []string{"options", "components", "takeover"}
+	wiring := []string{"options", "components", "incoming"}
 	h := startEdge(t, plainListener, Options{})
 	for field := range reflect.TypeFor[Edge]().Fields() {
 		typ := field.Type

@@ -59,7 +59,7 @@ func (s *shutdown) drain() {
 	ctx, cancel := context.WithTimeout(s.stop, d.Deadline)
 	defer cancel()
 	drain(ctx)
-	e.takeover.awaitPrevious(ctx)
+	e.incoming.awaitPrevious(ctx)
 }
 
 // drainReplaced drains a process whose addresses the next process already serves.

@@ -50,7 +50,7 @@ func (e *Edge) RefuseUpgrade(why error) {
 // Replaced reports whether a new process has replaced this one.
 func (e *Edge) Replaced() bool { return e.upgrades.Replaced() }
 
-// upgrader is one attempt of the old process to pass its work to a new one. Its counterpart there is [takeover].
+// upgrader is one attempt of the old process to pass its work to a new one. Its counterpart there is [incomingHandover].
 type upgrader struct {
 	e       *Edge
 	options UpgradeOptions
@@ -58,7 +58,7 @@ type upgrader struct {
 	state     *handover.State
 	channel   *upgrade.Channel // for connections; nil if this system does not support it
 	successor *upgrade.Successor
-	sender    *conns.Sender // nil if no connection can move
+	sender    *conns.Sender // nil if no connection can be handed over
 }
 
 func (u *upgrader) run(ctx context.Context) (err error) {
@@ -78,13 +78,13 @@ func (u *upgrader) run(ctx context.Context) (err error) {
 	if err := u.startSuccessor(ctx); err != nil {
 		return err
 	}
-	e.ending.Lock() // A shutdown begins either before connections move, or when this process has been replaced.
+	e.ending.Lock() // A shutdown begins either before connections are handed over, or when this process has been replaced.
 	defer e.ending.Unlock()
 	if e.draining.Load() {
 		u.successor.Abandon()
 		return errDraining
 	}
-	if err := u.moveConnections(); err != nil {
+	if err := u.handOverConnections(); err != nil {
 		return err
 	}
 	u.release()
@@ -142,17 +142,17 @@ func (u *upgrader) startSuccessor(ctx context.Context) error {
 	return u.successor.Serves(ctx)
 }
 
-// moveConnections moves the connections to the new process, which accepts clients already. Those that cannot move stay here.
+// handOverConnections passes the connections to the new process, which accepts clients already. Those that cannot be handed over stay here.
 // After an error the new process is dead, and this one continues.
-func (u *upgrader) moveConnections() (err error) {
+func (u *upgrader) handOverConnections() (err error) {
 	if u.channel == nil {
 		return nil
 	}
 	e := u.e
 	_, clients := proxy.Split(e.all()) // Listeners for gRPC only take part if the new process can adopt their connections.
-	report := upgrade.Report{State: upgrade.Moving, At: time.Now(), Connections: active(clients)}
+	report := upgrade.Report{State: upgrade.HandingOver, At: time.Now(), Connections: active(clients)}
 	var took time.Duration
-	u.sender, err = conns.Connect(conns.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Moved: func(total int) {
+	u.sender, err = conns.Connect(conns.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Sent: func(total int) {
 		took, report.Moved = time.Since(report.At), total
 		e.upgrades.Publish(report)
 	}})
@@ -178,7 +178,7 @@ func (u *upgrader) moveConnections() (err error) {
 			}
 		}()
 	}
-	final, err := u.sender.MoveAll(e.living, clients, settleWithin)
+	final, err := u.sender.SendAll(e.living, clients, settleWithin)
 	if err != nil {
 		return err
 	}

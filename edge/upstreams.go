@@ -100,7 +100,7 @@ func (up *upstreamPlan) useSourceAddresses() (err error) {
 	}
 	up.sources, err = component.Use(up.plan, component.Spec[*ports.Set]{
 		Name:      up.component("source_addresses"),
-		Stateless: "each connection that moves brings its source port",
+		Stateless: "each connection that is handed over brings its source port",
 		Open:      func(*ports.Set) (*ports.Set, error) { return ports.New(), nil },
 		Configure: func(s *ports.Set) { s.Configure(up.addresses, up.g.localPorts()) },
 		InUse:     whileConnected[*ports.Set](up.pool),

@@ -56,7 +56,7 @@ func TestTopShowsWhatThereIs(t *testing.T) {
 	hostile.status.Upstreams[0].Endpoints[0].Reason = "\x1b[2J\x1b]0;owned\x07"
 	hostile.events = []journal.Event{{Time: noon, Text: "\x1b[2J", Attributes: []journal.Attribute{{Name: "a\r", Value: "\n\x9b31m"}}}}
 	upgrading := watched()
-	upgrading.status.Upgrade = &upgrade.Report{State: upgrade.Moving, At: noon, Connections: 9950, Moved: 4200}
+	upgrading.status.Upgrade = &upgrade.Report{State: upgrade.HandingOver, At: noon, Connections: 9950, Moved: 4200}
 	for _, test := range []struct {
 		name string
 		top  *top

@@ -57,7 +57,7 @@ func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, pro
 		case r.State == upgrade.Failed:
 			return "", errors.New("the upgrade failed: " + admin.PrintableLines(r.Error))
 		case r.State == upgrade.Done:
-			return "upgraded" + moved(r), nil
+			return "upgraded" + handedOver(r), nil
 		}
 		if text := upgradeText(r, s.Time); text != latest {
 			latest = text
@@ -79,16 +79,16 @@ func upgradeText(r *upgrade.Report, now time.Time) string {
 	switch r.State {
 	case upgrade.Starting:
 		return "upgrading: the new process is starting"
-	case upgrade.Moving:
+	case upgrade.HandingOver:
 		return fmt.Sprintf("moving connections: %s of %s", numtext.Grouped(r.Moved), numtext.Grouped(r.Connections))
 	case upgrade.Failed:
 		return fmt.Sprintf("upgrade failed %s ago: %s", age(now.Sub(r.At)), r.Error)
 	}
-	return fmt.Sprintf("upgraded %s ago%s", age(now.Sub(r.At)), moved(r))
+	return fmt.Sprintf("upgraded %s ago%s", age(now.Sub(r.At)), handedOver(r))
 }
 
-// moved describes what became of the connections, or returns "" if there were none.
-func moved(r *upgrade.Report) string {
+// handedOver describes what became of the connections, or returns "" if there were none.
+func handedOver(r *upgrade.Report) string {
 	text := ""
 	if r.Moved > 0 {
 		text = fmt.Sprintf(": %s moved in %s", connections(r.Moved), duration(r.Took.Seconds()))

@@ -27,7 +27,7 @@ func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {
 	result, err := Upgrade(t.Context(), admin.NewClient(addr), func(text string) {
 		texts = append(texts, text)
 		if len(texts) == 1 {
-			before.Upgraded(upgrade.Report{State: upgrade.Moving, Connections: 9950, Moved: 4200})
+			before.Upgraded(upgrade.Report{State: upgrade.HandingOver, Connections: 9950, Moved: 4200})
 			return
 		}
 		stop()

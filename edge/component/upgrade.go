@@ -16,7 +16,7 @@ type Resident struct {
 	State     State[any]
 	Stateless string
 	// Refresh is for state that goes on changing during an upgrade. It is saved and restored a second time when the connections
-	// have moved, if both versions and the system support that.
+	// have been handed over, if both versions and the system support that.
 	Refresh bool
 
 	// Resume is called in the old process after an upgrade has failed, whether or not the state had been saved. It may be nil.
@@ -91,7 +91,7 @@ func (s *Set) Resume() {
 	}
 }
 
-// Arrived refreshes the residents once the connections of the previous process have moved to this one. h is the result of
+// Arrived refreshes the residents once the connections of the previous process have been handed over to this one. h is the result of
 // [Set.SaveAgain], or nil if the previous process has sent none. It is too late for the upgrade to fail, so errors are only logged.
 func (s *Set) Arrived(h *handover.State) {
 	for _, r := range s.residents {

@@ -22,7 +22,7 @@ type Options struct {
 	// SetMemoryLimit sets the Go memory limit by those of the control groups, if
 	// BoundConnections is on and GOMEMLIMIT is not set.
 	SetMemoryLimit bool
-	// Successor says that another process moves its connections to this one.
+	// Successor says that another process hands its connections over to this one.
 	Successor bool
 	// PaceGC sets GOGC.
 	PaceGC bool

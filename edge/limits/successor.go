@@ -10,17 +10,17 @@ import (
 	"github.com/mqedge/mqedge/edge/cgroup"
 )
 
-// During an upgrade two processes share the limits, and connections move from one to the other. Each sets its Go memory
+// During an upgrade two processes share the limits, and connections pass from one to the other. Each sets its Go memory
 // limit by what the other uses (see goLimitFor), so what the old one has freed is returned before the new one needs it.
 const (
-	// sharedFor is how long two processes may take to move their connections, with checks every checkShared.
+	// sharedFor is how long two processes may take for the handover, with checks every checkShared.
 	sharedFor   = 5 * time.Minute
 	checkShared = 50 * time.Millisecond
 
-	// movingShare is the share of this process's memory that connections take up in both processes, because a page is only
-	// free when the last connection in it has moved. With few connections it is garbage, of which there is always some.
-	movingShare = 25 // percent
-	minMoving   = 8 << 20
+	// overlapShare is the share of this process's memory that connections take up in both processes, because a page is only
+	// free when the last connection in it has left. With few connections it is garbage, of which there is always some.
+	overlapShare = 25 // percent
+	minOverlap   = 8 << 20
 )
 
 // FitsSuccessor returns why there is no memory for the next process while this one still runs, or nil. Without that memory
@@ -29,9 +29,9 @@ const (
 func (l *Limits) FitsSuccessor() error {
 	debug.FreeOSMemory()
 	goUsed, _ := goMemory()
-	s := successor{fresh: l.fresh.Load(), moving: max(percentOf(goUsed, movingShare), minMoving)}
+	s := successor{fresh: l.fresh.Load(), overlap: max(percentOf(goUsed, overlapShare), minOverlap)}
 	if !l.options.SetMemoryLimit { // else it is not the operator's
-		inGo := successor{fresh: l.freshGo.Load(), moving: s.moving}
+		inGo := successor{fresh: l.freshGo.Load(), overlap: s.overlap}
 		if err := inGo.fits(memory{source: "GOMEMLIMIT", limit: uint64(debug.SetMemoryLimit(-1)), used: goUsed}, maxShare); err != nil {
 			return err
 		}
@@ -57,19 +57,19 @@ func (l *Limits) shared() bool { return time.Now().UnixNano() < l.sharedUntil.Lo
 
 // successor is what the next process needs in addition to this one, in bytes.
 type successor struct {
-	fresh  uint64 // before it has connections
-	moving uint64 // for connections
+	fresh   uint64 // before it has connections
+	overlap uint64 // for connections, while they are handed over
 }
 
 // fits returns an error if more than a share of m would be in use, in percent.
 func (s successor) fits(m memory, share uint64) error {
-	total := m.used + s.fresh + s.moving
+	total := m.used + s.fresh + s.overlap
 	if total <= percentOf(m.limit, share) {
 		return nil
 	}
 	return fmt.Errorf("not enough memory for two processes: %s of %s (%s) are in use, and the new process needs %s, plus %s while connections move; "+
 		"provide at least %s, or restart mqedge, which disconnects its clients",
-		mebibytes(m.used), mebibytes(m.limit), m.source, mebibytes(s.fresh), mebibytes(s.moving), mebibytes(total/share*100))
+		mebibytes(m.used), mebibytes(m.limit), m.source, mebibytes(s.fresh), mebibytes(s.overlap), mebibytes(total/share*100))
 }
 
 // residentMemory returns the memory of this process in bytes, with the text of the program, or 0 where it is not known.

@@ -11,7 +11,7 @@ import (
 
 func TestASuccessorFitsIfThereIsMemoryForBothProcesses(t *testing.T) {
 	const mib = 1 << 20
-	next := successor{fresh: 24 * mib, moving: 8 * mib}
+	next := successor{fresh: 24 * mib, overlap: 8 * mib}
 	for _, test := range []struct {
 		limit, used uint64
 		fits        bool
@@ -38,7 +38,7 @@ func TestBothProcessesTogetherStayBelowGOMEMLIMIT(t *testing.T) {
 		t.Errorf("without a limit: %v, shared %v", err, l.shared())
 	}
 	used, _ := goMemory()
-	debug.SetMemoryLimit(int64(used + minMoving/2))
+	debug.SetMemoryLimit(int64(used + minOverlap/2))
 	if err := l.FitsSuccessor(); err == nil || !strings.Contains(err.Error(), "GOMEMLIMIT") {
 		t.Errorf("got %v", err)
 	}

@@ -21,7 +21,7 @@ const (
 	Admin         Role = "admin"
 	GossipStreams Role = "gossip tcp"
 	GossipPackets Role = "gossip udp"
-	Connections   Role = "connections" // the channel on which connections move; it does not listen
+	Connections   Role = "connections" // the channel on which connections are handed over; it does not listen
 	Systemd       Role = "systemd"     // a listener or the admin address: whichever it fits
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Channel passes values and open files between two processes. It needs Linux, like the connections that move.
+// Channel passes values and open files between two processes. It needs Linux, like the handover of connections.
 type Channel struct{}
 
 // NewChannel closes f and fails.

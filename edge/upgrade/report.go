@@ -16,10 +16,10 @@ import (
 type State string
 
 const (
-	Starting State = "starting" // the new process does not serve yet
-	Moving   State = "moving"   // connections move to the new process
-	Done     State = "done"     // the new process serves
-	Failed   State = "failed"   // the old process continues
+	Starting    State = "starting" // the new process does not serve yet
+	HandingOver State = "moving"   // connections are handed over to the new process
+	Done        State = "done"     // the new process serves
+	Failed      State = "failed"   // the old process continues
 )
 
 // Report describes the latest upgrade. The old process has it until the new one has taken its place. Fields that are not known yet
@@ -29,14 +29,14 @@ type Report struct {
 	At          time.Time      `json:"at"`              // when this state began
 	Version     string         `json:"from_version"`    // of the old process
 	Error       string         `json:"error,omitempty"` // why it failed
-	Connections int            `json:"connections"`     // of clients, when the move began
+	Connections int            `json:"connections"`     // of clients, when their handover began
 	Moved       int            `json:"moved"`           // those that the new process has
-	Took        time.Duration  `json:"-"`               // from the first connection that moved to the last; in JSON seconds
-	Draining    int            `json:"draining"`        // those that the old process still has after the move
-	Reasons     map[string]int `json:"staying"`         // why connections could not move: see Explanation
+	Took        time.Duration  `json:"-"`               // from the first connection that was handed over to the last; in JSON seconds
+	Draining    int            `json:"draining"`        // those that the old process still has after the handover
+	Reasons     map[string]int `json:"staying"`         // why connections could not be handed over: see Explanation
 }
 
-// Explanation says why connections could not move, the most frequent reason first. It is "" if all did.
+// Explanation says why connections could not be handed over, the most frequent reason first. It is "" if all were.
 func (r Report) Explanation() string {
 	reasons := slices.SortedFunc(maps.Keys(r.Reasons), func(a, b string) int {
 		return cmp.Or(cmp.Compare(r.Reasons[b], r.Reasons[a]), cmp.Compare(a, b))
@@ -136,7 +136,7 @@ func (latest ReportCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	gauge(drainingDesc, r.Draining)
 	inProgress := 0
-	if r.State == Starting || r.State == Moving || r.Draining > 0 {
+	if r.State == Starting || r.State == HandingOver || r.Draining > 0 {
 		inProgress = 1
 	}
 	gauge(progressDesc, inProgress)

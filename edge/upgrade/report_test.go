@@ -66,7 +66,7 @@ func TestAnUpgradeIsInProgressUntilTheOldProcessIsEmpty(t *testing.T) {
 # TYPE mqedge_upgrade_in_progress gauge
 mqedge_upgrade_in_progress `
 	for r, want := range map[*Report]string{
-		nil: "0", {State: Starting}: "1", {State: Moving}: "1", {State: Done, Draining: 1}: "1", {State: Done}: "0", {State: Failed}: "0",
+		nil: "0", {State: Starting}: "1", {State: HandingOver}: "1", {State: Done, Draining: 1}: "1", {State: Done}: "0", {State: Failed}: "0",
 	} {
 		c := ReportCollector(func() *Report { return r })
 		if err := testutil.CollectAndCompare(c, strings.NewReader(head+want+"\n"), "mqedge_upgrade_in_progress"); err != nil {

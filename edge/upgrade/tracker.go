@@ -130,7 +130,7 @@ func (t *Tracker) Inherit(now time.Time, version string) {
 	t.report.Store(&Report{State: Done, At: now, Version: version})
 }
 
-// Arrive records how many connections have moved to this process, and why others have not. It returns the new report.
+// Arrive records how many connections have been handed over to this process, and why others have not. It returns the new report.
 func (t *Tracker) Arrive(now time.Time, moved int, took time.Duration, staying map[string]int) Report {
 	r := Report{State: Done, At: now, Version: t.Report().Version, Connections: moved, Moved: moved, Took: took, Reasons: staying}
 	for _, n := range staying {

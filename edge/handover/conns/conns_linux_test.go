@@ -123,7 +123,7 @@ type events struct {
 	draining  chan int
 }
 
-// receiver takes over connections for p.
+// receiver adopts connections for p.
 func (p *process) receiver(c *upgrade.Channel) (*Receiver, events) {
 	e := events{make(chan Final, 1), make(chan int, 10)}
 	return NewReceiver(ReceiverOptions{
@@ -156,9 +156,9 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 	r, seen := after.receiver(next)
 	run(t, r)
 	var progress []int
-	s, err := Connect(SenderOptions{Channel: old, Kill: func() { t.Error("killed") }, Moved: func(n int) { progress = append(progress, n) }})
+	s, err := Connect(SenderOptions{Channel: old, Kill: func() { t.Error("killed") }, Sent: func(n int) { progress = append(progress, n) }})
 	must.Succeed(t, err)
-	if full, err := s.Move(proxy.NewMover([]*proxy.Listener{before.listener}, s.Receiver())); full || err != nil {
+	if full, err := s.Send(proxy.NewMover([]*proxy.Listener{before.listener}, s.Receiver())); full || err != nil {
 		t.Fatal(full, err)
 	}
 	if want := []int{batchSize, batchSize + 10}; !slices.Equal(progress, want) {
@@ -168,7 +168,7 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 	if a, b := before.listener.Stats(), after.listener.Stats(); a.Active != 0 || b.Active != len(clients) {
 		t.Errorf("%d connections are in the old process, %d in the new one", a.Active, b.Active)
 	}
-	must.Succeed(t, s.Complete(Final{Moved: s.Moved(), Staying: map[string]int{"tls": 3}}))
+	must.Succeed(t, s.Complete(Final{Moved: s.Sent(), Staying: map[string]int{"tls": 3}}))
 	if f := <-seen.completed; f.Moved != len(clients) || f.Staying["tls"] != 3 {
 		t.Errorf("%+v", f)
 	}
@@ -182,18 +182,18 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 // The other side of a sender in the following tests is the test itself.
 
 // greet says hello, and returns what the sender does after that with all connections of p.
-func (p *process) greet(t *testing.T, old, next *upgrade.Channel, kill func()) (moved chan error, full *bool) {
+func (p *process) greet(t *testing.T, old, next *upgrade.Channel, kill func()) (sent chan error, full *bool) {
 	t.Helper()
 	must.Succeed(t, next.Send(message{Kind: hello, Version: protocolVersion, Receiver: proxy.Receiver{Listeners: []string{"in"}, Upstreams: []string{"up"}}}, nil))
-	s, err := Connect(SenderOptions{Channel: old, Kill: kill, Moved: func(int) {}})
+	s, err := Connect(SenderOptions{Channel: old, Kill: kill, Sent: func(int) {}})
 	must.Succeed(t, err)
-	moved, full = make(chan error, 1), new(bool)
+	sent, full = make(chan error, 1), new(bool)
 	go func() {
 		var err error
-		*full, err = s.Move(proxy.NewMover([]*proxy.Listener{p.listener}, s.Receiver()))
-		moved <- err
+		*full, err = s.Send(proxy.NewMover([]*proxy.Listener{p.listener}, s.Receiver()))
+		sent <- err
 	}()
-	return moved, full
+	return sent, full
 }
 
 // takeBatch receives a batch and closes its files.
@@ -209,15 +209,15 @@ func takeBatch(t *testing.T, c *upgrade.Channel) {
 	}
 }
 
-func TestTheOldProcessGoesOnIfTheNewOneEndsBeforeItTakesOver(t *testing.T) {
+func TestTheOldProcessGoesOnIfTheNewOneEndsBeforeItAdoptsABatch(t *testing.T) {
 	p := newProcess(t, startEcho(t))
 	clients := p.connect(t, 3)
 	old, next := channels(t)
 	killed := false
-	moved, _ := p.greet(t, old, next, func() { killed = true })
+	sent, _ := p.greet(t, old, next, func() { killed = true })
 	takeBatch(t, next)
 	next.Close()
-	if err := <-moved; err == nil || !killed {
+	if err := <-sent; err == nil || !killed {
 		t.Errorf("%v; killed: %t", err, killed)
 	}
 	expectEcho(t, clients)
@@ -227,27 +227,27 @@ func TestConnectionsStayIfTheNewProcessCannotOpenMoreFiles(t *testing.T) {
 	p := newProcess(t, startEcho(t))
 	clients := p.connect(t, 3)
 	old, next := channels(t)
-	moved, full := p.greet(t, old, next, func() { t.Error("killed") })
+	sent, full := p.greet(t, old, next, func() { t.Error("killed") })
 	takeBatch(t, next)
 	must.Succeed(t, next.Send(message{Kind: received, Refused: true}, nil))
-	if err := <-moved; err != nil || !*full {
+	if err := <-sent; err != nil || !*full {
 		t.Errorf("%v; full: %t", err, *full)
 	}
 	expectEcho(t, clients)
 }
 
 // Nobody knows whether the new process had forwarded a part of a packet.
-func TestConnectionsEndIfTheNewProcessEndsWhileItTakesOver(t *testing.T) {
+func TestConnectionsEndIfTheNewProcessEndsWhileItAdoptsThem(t *testing.T) {
 	p := newProcess(t, startEcho(t))
 	clients := p.connect(t, 3)
 	old, next := channels(t)
-	moved, _ := p.greet(t, old, next, func() {})
+	sent, _ := p.greet(t, old, next, func() {})
 	takeBatch(t, next)
 	must.Succeed(t, next.Send(message{Kind: received}, nil))
-	_, err := expect(next, takeOver)
+	_, err := expect(next, adopt)
 	must.Succeed(t, err)
 	next.Close()
-	if err := <-moved; err == nil {
+	if err := <-sent; err == nil {
 		t.Error("no error")
 	}
 	for _, c := range clients {
@@ -262,7 +262,7 @@ func isTimeout(err error) bool {
 	return errors.As(err, &e) && e.Timeout()
 }
 
-func TestTheNewProcessTakesOverIfTheOldOneEndsAfterItHasSentABatch(t *testing.T) {
+func TestTheNewProcessAdoptsABatchIfTheOldOneEndsAfterSendingIt(t *testing.T) {
 	echo := startEcho(t)
 	before, after := newProcess(t, echo), newProcess(t, echo)
 	clients := before.connect(t, 3)
@@ -272,7 +272,7 @@ func TestTheNewProcessTakesOverIfTheOldOneEndsAfterItHasSentABatch(t *testing.T)
 	_, err := expect(old, hello)
 	must.Succeed(t, err)
 	all := proxy.NewMover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)
-	must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).send(all))
+	must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).offer(all))
 	for _, c := range all {
 		c.Release() // as the end of a process does
 	}
@@ -281,7 +281,7 @@ func TestTheNewProcessTakesOverIfTheOldOneEndsAfterItHasSentABatch(t *testing.T)
 	expectEcho(t, clients)
 }
 
-func TestAVersionThatCannotTakeOverIsRecognised(t *testing.T) {
+func TestAVersionThatCannotAdoptConnectionsIsRecognised(t *testing.T) {
 	old, next := channels(t)
 	next.Close()
 	if _, err := Connect(SenderOptions{Channel: old}); err != ErrCannotReceive {

@@ -1,17 +1,17 @@
-// Package conns passes client connections from a process to the one that an upgrade has started, while they are in use.
+// Package conns hands client connections over from a process to the one that an upgrade has started, while they are in use.
 //
 // Both ends of a connection, with everything that is known of it, travel over an [upgrade.Channel] in batches. A batch is first
-// received and then taken over, so that no connection is ever served by both processes or by none:
+// received and then adopted, so that no connection is ever served by both processes or by none:
 //
 //	old process                                   new process
-//	                                              hello: the listeners that can take over connections
+//	                                              hello: the listeners that can adopt connections
 //	prepare: the state of the hooks
 //	                                              connect to the providers, received
 //	stop serving a batch, send it
 //	                                              received
 //	take over
 //	                                              serve the batch, taken over
-//	… until no connection is left that can move
+//	… until no connection is left that can be handed over
 //	complete: what the next process must know at the end
 //	                                              received
 //	draining: how many connections are left, until there is none

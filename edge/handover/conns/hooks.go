@@ -29,7 +29,7 @@ const (
 	passInterval = 20 * time.Millisecond
 )
 
-// TakesCalls reports whether the new process can take over gRPC connections.
+// TakesCalls reports whether the new process can adopt gRPC connections.
 func (s *Sender) TakesCalls() bool { return len(s.receiver.CallListeners) > 0 }
 
 // Prepare returns when the new process, which must take calls, is ready for them. After an error it is dead.
@@ -41,11 +41,11 @@ func (s *Sender) Prepare(p Preparation) error {
 	return nil
 }
 
-// moveCalls moves each gRPC connection as soon as its open calls have ended, which may take up to within. Its results are those of
-// [Sender.Move].
-func (s *Sender) moveCalls(m *proxy.Mover, within time.Duration) (full bool, err error) {
+// sendCalls hands each gRPC connection over as soon as its open calls have ended, which may take up to within. Its results are those of
+// [Sender.Send].
+func (s *Sender) sendCalls(m *proxy.Mover, within time.Duration) (full bool, err error) {
 	m.DetachCalls(within)
-	full, err = s.moveBatches(m.NextCalls)
+	full, err = s.sendBatches(m.NextCalls)
 	for b := m.NextCalls(batchSize); len(b) > 0; b = m.NextCalls(batchSize) { // these are left after a failure
 		resume(b)
 	}

@@ -17,14 +17,14 @@ const protocolVersion = 1
 type kind string
 
 const (
-	hello     kind = "hello"
-	prepare   kind = "prepare" // only to a process that takes calls
-	batch     kind = "batch"   // Count connections follow: each a [proxy.Moved], with its descriptors
-	received  kind = "received"
-	takeOver  kind = "take over"
-	takenOver kind = "taken over"
-	complete  kind = "complete"
-	draining  kind = "draining"
+	hello    kind = "hello"
+	prepare  kind = "prepare" // only to a process that takes calls
+	batch    kind = "batch"   // Count connections follow: each a [proxy.Moved], with its descriptors
+	received kind = "received"
+	adopt    kind = "take over"
+	adopted  kind = "taken over"
+	complete kind = "complete"
+	draining kind = "draining"
 
 	notifications kind = "notifications" // only for the upstreams that hello names
 )
@@ -44,11 +44,11 @@ type message struct {
 	Notifications exhook.PassedNotifications // notifications
 }
 
-// Final is what the new process is told when all connections that can move have moved.
+// Final is what the new process is told when it has all connections that can be handed over.
 type Final struct {
 	Moved   int
 	Took    time.Duration
-	Staying map[string]int             // connections that cannot move, by reason
+	Staying map[string]int             // connections that cannot be handed over, by reason
 	Hooks   map[string]json.RawMessage // the state of upstreams of hooks, which may have changed during the upgrade
 	State   []byte                     // the handover state of other components that change during an upgrade; nil from older versions
 
@@ -56,9 +56,9 @@ type Final struct {
 }
 
 const (
-	// batchSize is how many connections pause together. With more, each waits longer for the others; with fewer, the move takes longer.
+	// batchSize is how many connections pause together. With more, each waits longer for the others; with fewer, the handover takes longer.
 	batchSize = 64
-	// retryInterval is the time between two attempts to move connections that were still being set up.
+	// retryInterval is the time between two attempts to hand over connections that were still being set up.
 	retryInterval = 100 * time.Millisecond
 	// drainingInterval is the time between two reports of how many connections the old process has left.
 	drainingInterval = time.Second

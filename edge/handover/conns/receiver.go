@@ -17,7 +17,7 @@ import (
 // ReceiverOptions configure a [Receiver]. The functions are called by Run.
 type ReceiverOptions struct {
 	Channel  *upgrade.Channel
-	Receiver func() proxy.Receiver                  // what this process can take over
+	Receiver func() proxy.Receiver                  // what this process can adopt
 	Hooks    func() []string                        // the upstreams that take notifications; may be nil
 	Adopt    func(m proxy.Moved, files []int) error // serves a connection from now on; it owns the descriptors
 	Complete func(Final)                            // no more connections come
@@ -29,7 +29,7 @@ type ReceiverOptions struct {
 	Notifications func(upstream string, batch exhook.PassedNotifications) bool // false: the old process keeps the batch
 }
 
-// Receiver takes over the connections of the old process.
+// Receiver adopts the connections of the old process.
 type Receiver struct {
 	options ReceiverOptions
 	ended   chan struct{}
@@ -41,7 +41,7 @@ func NewReceiver(o ReceiverOptions) *Receiver { return &Receiver{o, make(chan st
 // Ended is closed when Run has returned.
 func (r *Receiver) Ended() <-chan struct{} { return r.ended }
 
-// Run takes over connections until the old process or ctx ends.
+// Run adopts connections until the old process or ctx ends.
 func (r *Receiver) Run(ctx context.Context) {
 	defer close(r.ended)
 	c := r.options.Channel
@@ -52,7 +52,7 @@ func (r *Receiver) Run(ctx context.Context) {
 		discard(held) // the old process serves them again
 		return
 	}
-	r.takeOver(held)
+	r.adopt(held)
 	if !errors.Is(err, io.EOF) {
 		r.options.Logger.Error("cannot take over any more connections from the previous process", "error", err)
 	}
@@ -73,7 +73,7 @@ func (a *arrival) wantedFiles() int {
 	return 2
 }
 
-// receive handles messages until an error. It returns the connections that it has received and not taken over.
+// receive handles messages until an error. It returns the connections that it has received and not adopted.
 func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 	c := r.options.Channel
 	greeting := message{Kind: hello, Version: protocolVersion, Receiver: r.options.Receiver()}
@@ -99,10 +99,10 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 			if held, refused, err = r.receiveBatch(m.Count); err == nil {
 				err = c.Send(message{Kind: received, Refused: refused}, nil)
 			}
-		case takeOver:
-			r.takeOver(held)
+		case adopt:
+			r.adopt(held)
 			held = nil
-			err = c.Send(message{Kind: takenOver}, nil)
+			err = c.Send(message{Kind: adopted}, nil)
 		case complete:
 			r.options.Complete(m.Final)
 			err = c.Send(message{Kind: received}, nil)
@@ -138,8 +138,8 @@ func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error)
 	return held, refused, nil
 }
 
-// takeOver serves the connections.
-func (r *Receiver) takeOver(held []arrival) {
+// adopt serves the connections.
+func (r *Receiver) adopt(held []arrival) {
 	for _, a := range held {
 		if err := r.options.Adopt(a.Moved, a.files); err != nil {
 			r.options.Logger.Error("cannot take over a connection from the previous process; the connection is lost", "error", err)

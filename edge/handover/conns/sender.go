@@ -12,7 +12,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// ErrCannotReceive is returned by [Connect] if the new process is of a version that cannot take over connections.
+// ErrCannotReceive is returned by [Connect] if the new process is of a version that cannot adopt connections.
 var ErrCannotReceive = errors.New("the new version cannot take over connections")
 
 // errRefused means that the new process cannot have more connections, but works otherwise.
@@ -22,18 +22,18 @@ var errRefused = errors.New("the new process cannot open more files")
 type SenderOptions struct {
 	Channel *upgrade.Channel
 	Kill    func()          // ends the new process and waits for that; called if something fails
-	Moved   func(total int) // called after each batch
+	Sent    func(total int) // called after each batch
 }
 
-// Sender moves the connections of this process to the new one. Its methods must not be called concurrently.
+// Sender hands the connections of this process over to the new one. Its methods must not be called concurrently.
 type Sender struct {
 	options  SenderOptions
 	receiver proxy.Receiver
 	hooks    []string // the upstreams that take notifications
-	moved    int
+	sent     int
 }
 
-// Connect waits until the new process is ready to take over connections. It does not kill it.
+// Connect waits until the new process is ready to adopt connections. It does not kill it.
 func Connect(o SenderOptions) (*Sender, error) {
 	c := o.Channel
 	c.SetDeadline(time.Now().Add(answerTimeout))
@@ -49,24 +49,24 @@ func Connect(o SenderOptions) (*Sender, error) {
 	return &Sender{options: o, receiver: m.Receiver, hooks: m.Hooks}, nil
 }
 
-// Receiver returns what the new process can take over.
+// Receiver returns what the new process can adopt.
 func (s *Sender) Receiver() proxy.Receiver { return s.receiver }
 
-// Moved returns how many connections have moved.
-func (s *Sender) Moved() int { return s.moved }
+// Sent returns how many connections the new process has adopted.
+func (s *Sender) Sent() int { return s.sent }
 
-// MoveAll moves the connections of the listeners that can move now, and for the time of settle those that are still being set up.
-// gRPC connections move last, and may wait as long again for their open calls. Errors are those of [Sender.Move].
-func (s *Sender) MoveAll(ctx context.Context, listeners []*proxy.Listener, settle time.Duration) (Final, error) {
+// SendAll hands over the connections of the listeners that are ready now, and for the time of settle those that are still being set up.
+// gRPC connections come last, and may wait as long again for their open calls. Errors are those of [Sender.Send].
+func (s *Sender) SendAll(ctx context.Context, listeners []*proxy.Listener, settle time.Duration) (Final, error) {
 	m := proxy.NewMover(listeners, s.receiver)
-	full, err := s.moveSettling(ctx, m, settle)
+	full, err := s.sendSettling(ctx, m, settle)
 	if err == nil && !full {
-		full, err = s.moveCalls(m, settle)
+		full, err = s.sendCalls(m, settle)
 	}
 	if err != nil {
 		return Final{}, err
 	}
-	final := Final{Moved: s.moved, Staying: m.Staying()}
+	final := Final{Moved: s.sent, Staying: m.Staying()}
 	if full {
 		final.Staying = map[string]int{"files": 0}
 		for _, l := range listeners {
@@ -76,12 +76,12 @@ func (s *Sender) MoveAll(ctx context.Context, listeners []*proxy.Listener, settl
 	return final, nil
 }
 
-// moveSettling repeats [Sender.Move] while connections are being set up, for at most settle.
-func (s *Sender) moveSettling(ctx context.Context, m *proxy.Mover, settle time.Duration) (full bool, err error) {
+// sendSettling repeats [Sender.Send] while connections are being set up, for at most settle.
+func (s *Sender) sendSettling(ctx context.Context, m *proxy.Mover, settle time.Duration) (full bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, settle)
 	defer cancel()
 	for {
-		if full, err = s.Move(m); full || err != nil || m.Staying()["connecting"] == 0 || ctx.Err() != nil {
+		if full, err = s.Send(m); full || err != nil || m.Staying()["connecting"] == 0 || ctx.Err() != nil {
 			return full, err
 		}
 		select {
@@ -91,30 +91,30 @@ func (s *Sender) moveSettling(ctx context.Context, m *proxy.Mover, settle time.D
 	}
 }
 
-// Move moves the connections that m returns. full reports that the new process cannot open more files, so that the others stay.
-// After an error the new process is dead: connections that have moved are lost, and this process serves the others.
-func (s *Sender) Move(m *proxy.Mover) (full bool, err error) { return s.moveBatches(m.Next) }
+// Send hands over the connections that m returns. full reports that the new process cannot open more files, so that the others stay.
+// After an error the new process is dead: connections that it has adopted are lost, and this process serves the others.
+func (s *Sender) Send(m *proxy.Mover) (full bool, err error) { return s.sendBatches(m.Next) }
 
-func (s *Sender) moveBatches(next func(n int) []*proxy.Moving) (full bool, err error) {
+func (s *Sender) sendBatches(next func(n int) []*proxy.Moving) (full bool, err error) {
 	for b := next(batchSize); len(b) > 0; b = next(batchSize) {
-		err := s.move(b)
+		err := s.sendBatch(b)
 		if err == errRefused {
 			return true, nil
 		}
 		if err != nil {
 			return false, s.failed(err)
 		}
-		s.moved += len(b)
-		s.options.Moved(s.moved)
+		s.sent += len(b)
+		s.options.Sent(s.sent)
 	}
 	return false, nil
 }
 
-func (s *Sender) move(b []*proxy.Moving) error {
+func (s *Sender) sendBatch(b []*proxy.Moving) error {
 	s.options.Channel.SetDeadline(time.Now().Add(answerTimeout))
-	err := s.send(b)
+	err := s.offer(b)
 	if err == nil {
-		err = s.options.Channel.Send(message{Kind: takeOver}, nil)
+		err = s.options.Channel.Send(message{Kind: adopt}, nil)
 	}
 	if err != nil {
 		if err != errRefused {
@@ -123,7 +123,7 @@ func (s *Sender) move(b []*proxy.Moving) error {
 		resume(b)
 		return err
 	}
-	if _, err := expect(s.options.Channel, takenOver); err != nil {
+	if _, err := expect(s.options.Channel, adopted); err != nil {
 		s.options.Kill()
 		for _, c := range b { // it may have received or sent a part of a packet
 			c.Close(reason.Shutdown)
@@ -142,8 +142,8 @@ func resume(b []*proxy.Moving) {
 	}
 }
 
-// send returns when the new process has received the batch.
-func (s *Sender) send(b []*proxy.Moving) error {
+// offer returns when the new process has received the batch.
+func (s *Sender) offer(b []*proxy.Moving) error {
 	if err := s.options.Channel.Send(message{Kind: batch, Count: len(b)}, nil); err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func (s *Sender) send(b []*proxy.Moving) error {
 	return err
 }
 
-// Complete tells the new process that no more connections will move. It returns when the new process knows f. After an error the new
+// Complete tells the new process that no more connections will come. It returns when the new process knows f. After an error the new
 // process is dead.
 func (s *Sender) Complete(f Final) error {
 	if _, err := s.request(message{Kind: complete, Final: f}); err != nil {
@@ -184,7 +184,7 @@ func (s *Sender) failed(err error) error {
 	if errors.Is(err, io.EOF) {
 		err = errors.New("the process exited: see the log")
 	}
-	return fmt.Errorf("the new process failed while connections were moving to it, and the %d connections that had already moved are lost: %w", s.moved, err)
+	return fmt.Errorf("the new process failed while connections were moving to it, and the %d connections that had already moved are lost: %w", s.sent, err)
 }
 
 // Draining tells the new process how many connections are left here. An error means that it has ended.
