@@ -10,6 +10,7 @@ import (
 )
 
 func TestFinishAcceptsTheQueueAsFarAsAllowed(t *testing.T) {
+	t.Parallel()
 	const waiting, allowed = 3 * acceptBatch, 2*acceptBatch + 7
 	a := newCounting(t, 1)
 	allow(a.relay, 0)
@@ -34,6 +35,7 @@ func TestFinishAcceptsTheQueueAsFarAsAllowed(t *testing.T) {
 }
 
 func TestAnAcceptorFinishesThoughClientsComeAllTheTime(t *testing.T) {
+	t.Parallel()
 	const queue = 10
 	a := newCounting(t, 1)
 	must.Succeed(t, unix.Listen(a.acceptor.listen.socket.fd, queue))

@@ -95,6 +95,7 @@ func wanted(t *testing.T, r *Relay) {
 }
 
 func TestAcceptorsAcceptNoMoreThanAllowedAndOthersStayConnected(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1, 2} {
 		a := newCounting(t, loops)
 		a.run()
@@ -126,6 +127,7 @@ func TestAcceptorsAcceptNoMoreThanAllowedAndOthersStayConnected(t *testing.T) {
 }
 
 func TestStartingCountsConnectionsUntilTheyAreRelayed(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		a := newCounting(t, loops)
 		a.run()
@@ -151,6 +153,7 @@ func TestStartingCountsConnectionsUntilTheyAreRelayed(t *testing.T) {
 }
 
 func TestAnAcceptorThatMayAcceptNothingEndsWhenItIsClosed(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		a := newCounting(t, loops)
 		allow(a.relay, 0)
@@ -168,6 +171,7 @@ func TestAnAcceptorThatMayAcceptNothingEndsWhenItIsClosed(t *testing.T) {
 }
 
 func TestASuspendedAcceptorLeavesConnectionsInTheQueue(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		a := newCounting(t, loops)
 		a.run()
@@ -203,6 +207,7 @@ func TestASuspendedAcceptorLeavesConnectionsInTheQueue(t *testing.T) {
 }
 
 func TestAnAcceptorThatWaitsUsesTheReserveOnceItExpectsHooks(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		a := newCounting(t, loops)
 		defer a.relay.Budget().ReserveForHooks()()

@@ -53,6 +53,7 @@ func turn(l *loop, wait time.Duration) int {
 }
 
 func TestAPairToWhichNothingHappensGivesItsLoopNothingToDo(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	l := r.loops[0]
@@ -66,6 +67,7 @@ func TestAPairToWhichNothingHappensGivesItsLoopNothingToDo(t *testing.T) {
 }
 
 func TestWhatWasSentBeforeThePairCameIsRelayed(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	l := r.loops[0]
@@ -81,6 +83,7 @@ func TestWhatWasSentBeforeThePairCameIsRelayed(t *testing.T) {
 }
 
 func TestAFullSocketIsWrittenToWhenItAcceptsMore(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	l := r.loops[0]
@@ -111,6 +114,7 @@ func TestAFullSocketIsWrittenToWhenItAcceptsMore(t *testing.T) {
 }
 
 func TestAPairAddedByACoroutineIsCarriedInTheSameTurn(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	stopped := running(t, r)
 	far, err := net.Listen("tcp", "127.0.0.1:0")

@@ -52,6 +52,7 @@ func dialBy(c *Conn, outside bool, to netip.AddrPort, o DialOptions) (*Conn, err
 }
 
 func TestACoroutineReadsWritesAndDialsAsBlockingCodeDoes(t *testing.T) {
+	t.Parallel()
 	for _, outside := range []bool{false, true} {
 		for _, loops := range []int{0, 1} {
 			r := newRelay(t, loops)
@@ -105,6 +106,7 @@ func TestACoroutineReadsWritesAndDialsAsBlockingCodeDoes(t *testing.T) {
 }
 
 func TestADeadlineEndsTheWaitOfACoroutine(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	stopped := running(t, r)
 	result := make(chan error, 1)
@@ -123,6 +125,7 @@ func TestADeadlineEndsTheWaitOfACoroutine(t *testing.T) {
 }
 
 func TestAbortEndsEveryWaitOfACoroutine(t *testing.T) {
+	t.Parallel()
 	hole := netip.MustParseAddrPort(testport.BlackHole(t))
 	waits := map[string]func(c *Conn) error{
 		"a read": func(c *Conn) error { _, err := c.Read(make([]byte, 1)); return err },
@@ -203,6 +206,7 @@ func TestCoroutinesAreReusedAndLeaveNoGoroutinesBehind(t *testing.T) {
 }
 
 func TestAConnectionKnowsItsAddresses(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	stopped := running(t, r)
 	type ends struct{ peer, local netip.AddrPort }
@@ -220,6 +224,7 @@ func TestAConnectionKnowsItsAddresses(t *testing.T) {
 }
 
 func TestAbortAtTheEndOfRunOutsideDoesNotWaitAgain(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	l := r.loops[0]

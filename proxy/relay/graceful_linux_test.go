@@ -14,8 +14,10 @@ import (
 )
 
 func TestLargePacketsAreSplicedAndSmallOnesSeen(t *testing.T) {
+	t.Parallel()
 	for _, direction := range []string{"to the client", "to the endpoint"} {
 		t.Run(direction, func(t *testing.T) {
+			t.Parallel()
 			const packets = 30
 			w := &watched{}
 			g := newRig(t, variant{loops: 1}, Options{Follow: w})
@@ -64,6 +66,7 @@ func TestLargePacketsAreSplicedAndSmallOnesSeen(t *testing.T) {
 }
 
 func TestTheFinalPacketFollowsWhatIsInThePipe(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, variant{loops: 1}, Options{Follow: new(mqtt.Follower)})
 	large := publish(0, string(stream(1, 0, 4<<20)))
 	go func() {
@@ -101,6 +104,7 @@ func TestTheFinalPacketFollowsWhatIsInThePipe(t *testing.T) {
 }
 
 func TestAnEmptyPipeDoesNotDelayTheFinalPacket(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, variant{loops: 1}, Options{Follow: anywhere{}})
 	p, final := g.pair.(*loopPair), stream(1, 0, 900<<10)
 	ready := make(chan struct{})
@@ -135,6 +139,7 @@ func (g *rig) stopInSplice(t *testing.T, to int, read func()) {
 }
 
 func TestNothingFollowsWhatIsInThePipeForTheEndpoint(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, variant{loops: 1}, Options{Follow: anywhere{}})
 	go io.Copy(g.client, neverEnding{})
 	got, buf := uint64(0), make([]byte, 4<<20)
@@ -166,6 +171,7 @@ func (anywhere) AtServerBoundary() bool        { return true }
 func (anywhere) QoS2Open() bool                { return false }
 
 func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		if v.loops == 0 {
 			continue
@@ -212,6 +218,7 @@ func (l *loop) runIn(f func()) {
 }
 
 func TestAGracefulCloseSurvivesAMoveToAnotherLoop(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, variant{loops: 2}, Options{Follow: new(mqtt.Follower)})
 	g.pass(t, g.server, g.client, publish(2, "exactly once"))
 	g.pair.CloseGracefully("drained", []byte(bye), 2*time.Second)

@@ -20,6 +20,7 @@ import (
 // final one, and exchanges that were begun are finished if there was enough time.
 
 func TestClientsReadWholePacketsAndThenTheFinalOneWhateverHappens(t *testing.T) {
+	t.Parallel()
 	const pairs = 40
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {

@@ -115,6 +115,7 @@ func (g *rig) leave(t *testing.T, why Reason, final string) {
 }
 
 func TestAnIdlePairIsClosedAtOnce(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.server, g.client, publish(0, "hello"))
 		g.pass(t, g.client, g.server, publish(1, "hi"))
@@ -126,6 +127,7 @@ func TestAnIdlePairIsClosedAtOnce(t *testing.T) {
 }
 
 func TestAGracefulCloseWithoutAFinalPacketEndsBetweenPackets(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		p := publish(0, "in two pieces")
 		g.pass(t, g.server, g.client, p[:4])
@@ -139,6 +141,7 @@ func TestAGracefulCloseWithoutAFinalPacketEndsBetweenPackets(t *testing.T) {
 }
 
 func TestTheFinalPacketWaitsForTheOneBeforeAndNothingFollowsIt(t *testing.T) {
+	t.Parallel()
 	for cut := 1; cut < 9; cut += 2 {
 		forEach(t, func(t *testing.T, g *rig) {
 			p := publish(0, "a packet")
@@ -155,6 +158,7 @@ func TestTheFinalPacketWaitsForTheOneBeforeAndNothingFollowsIt(t *testing.T) {
 }
 
 func TestAnOpenExchangeIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.server, g.client, publish(2, "exactly once"))
 		g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
@@ -169,6 +173,7 @@ func TestAnOpenExchangeIsWaitedFor(t *testing.T) {
 }
 
 func TestTheFinalPacketFollowsAnExchangeThatEndsWithinARead(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.client, g.server, publish(2, "exactly once"))
 		g.pass(t, g.server, g.client, pubrec)
@@ -183,6 +188,7 @@ func TestTheFinalPacketFollowsAnExchangeThatEndsWithinARead(t *testing.T) {
 }
 
 func TestAfterTheWaitThePairIsClosedAtTheNextPacketBoundary(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.server, g.client, publish(2, "exactly once"))
 		g.pair.CloseGracefully("drained", []byte(bye), 200*time.Millisecond)
@@ -193,6 +199,7 @@ func TestAfterTheWaitThePairIsClosedAtTheNextPacketBoundary(t *testing.T) {
 }
 
 func TestWithinAPacketThatNeverEndsThereIsNoFinalPacket(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		p := publish(0, "never ends")
 		g.pass(t, g.server, g.client, p[:5])
@@ -203,6 +210,7 @@ func TestWithinAPacketThatNeverEndsThereIsNoFinalPacket(t *testing.T) {
 }
 
 func TestAfterAnInvalidServerStreamThereIsNoFinalPacket(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.server, g.client, "\x30\xff\xff\xff\xff\xff")
 		g.pass(t, g.server, g.client, publish(0, "goes on all the same"))
@@ -213,6 +221,7 @@ func TestAfterAnInvalidServerStreamThereIsNoFinalPacket(t *testing.T) {
 }
 
 func TestAfterAnInvalidClientStreamTheFinalPacketComesWhenTheWaitIsOver(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.client, g.server, "\x30\xff\xff\xff\xff\xff")
 		g.pair.CloseGracefully("drained", []byte(bye), 100*time.Millisecond)
@@ -222,6 +231,7 @@ func TestAfterAnInvalidClientStreamTheFinalPacketComesWhenTheWaitIsOver(t *testi
 }
 
 func TestCloseEndsAGracefulClose(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.server, g.client, publish(2, "exactly once"))
 		g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
@@ -234,6 +244,7 @@ func TestCloseEndsAGracefulClose(t *testing.T) {
 }
 
 func TestTheShortestWaitCounts(t *testing.T) {
+	t.Parallel()
 	for _, maxWait := range []time.Duration{0, 200 * time.Millisecond} {
 		forEach(t, func(t *testing.T, g *rig) {
 			g.pass(t, g.server, g.client, publish(2, "exactly once"))
@@ -248,6 +259,7 @@ func TestTheShortestWaitCounts(t *testing.T) {
 }
 
 func TestAShorterWaitCountsWithinAPacketThatNeverEnds(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		p := publish(0, "never ends")
 		g.pass(t, g.server, g.client, p[:5])
@@ -259,6 +271,7 @@ func TestAShorterWaitCountsWithinAPacketThatNeverEnds(t *testing.T) {
 }
 
 func TestAGracefulCloseAfterCloseSendsNothing(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pair.Close("kicked")
 		g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
@@ -269,6 +282,7 @@ func TestAGracefulCloseAfterCloseSendsNothing(t *testing.T) {
 }
 
 func TestWithoutFollowAGracefulCloseIsClose(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -282,6 +296,7 @@ func TestWithoutFollowAGracefulCloseIsClose(t *testing.T) {
 }
 
 func TestTheFinalPacketFollowsWhenTheEndpointCloses(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.server, g.client, publish(2, "exactly once"))
 		g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
@@ -294,6 +309,7 @@ func TestTheFinalPacketFollowsWhenTheEndpointCloses(t *testing.T) {
 }
 
 func TestThereIsNoFinalPacketWhenTheEndpointDiesWithinAPacket(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.server, g.client, publish(0, "cut off")[:4])
 		g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
@@ -306,6 +322,7 @@ func TestThereIsNoFinalPacketWhenTheEndpointDiesWithinAPacket(t *testing.T) {
 }
 
 func TestAGracefulCloseAfterTheEndpointClosedIsClose(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.server.Close()
 		expectLast(t, g.client, "")
@@ -317,6 +334,7 @@ func TestAGracefulCloseAfterTheEndpointClosedIsClose(t *testing.T) {
 }
 
 func TestAClientThatClosesEndsAGracefulClose(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		g.pass(t, g.server, g.client, publish(2, "exactly once"))
 		g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
@@ -330,6 +348,7 @@ func TestAClientThatClosesEndsAGracefulClose(t *testing.T) {
 }
 
 func TestTheIdleTimeCountsDuringAGracefulClose(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -343,6 +362,7 @@ func TestTheIdleTimeCountsDuringAGracefulClose(t *testing.T) {
 }
 
 func TestAClientThatReadsNothingIsClosedInTheEnd(t *testing.T) {
+	t.Parallel()
 	forEach(t, func(t *testing.T, g *rig) {
 		go func() {
 			p := []byte(publish(0, string(make([]byte, 1000))))
@@ -361,10 +381,12 @@ func TestAClientThatReadsNothingIsClosedInTheEnd(t *testing.T) {
 }
 
 func TestTheFinalPacketReachesAClientThatKeepsSending(t *testing.T) {
+	t.Parallel()
 	// To close a socket with bytes unread destroys what it has not sent yet
 	// (RFC 2525 section 2.17), and much is left: the client reads late.
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
+			t.Parallel()
 			for range 10 {
 				if finalPacketReachesTheSender(t, newRig(t, v, Options{Follow: new(mqtt.Follower)})) {
 					return
@@ -426,6 +448,7 @@ func (w *watched) FromClient(p []byte) (int, bool) {
 }
 
 func TestTheFollowerIsShownNothingAfterAnInvalidStream(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()

@@ -86,6 +86,7 @@ func (c *tap) largest() (size int) {
 
 // A device that has a buffer of 4 KiB, and asks for nothing, must understand every record.
 func TestRecordsToClientsFitInto4KiBHoweverMuchIsSent(t *testing.T) {
+	t.Parallel()
 	const early, bulk = 10_000, 4 << 20
 	for _, loops := range []int{0, 1} {
 		for _, suite := range []uint16{

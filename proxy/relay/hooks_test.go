@@ -40,6 +40,7 @@ func shake(t *testing.T, r *Relay, server, client *tls.Config, answer error) (ca
 }
 
 func TestFullIsCalledOnceByHandshakesThatResumeNothing(t *testing.T) {
+	t.Parallel()
 	ecdsa, withRSA := testcert.Untrusted(t), testcert.TLS(t, testcert.NewCA(t), ca.Leaf{RSA: true})
 	for _, c := range []struct {
 		name    string
@@ -93,6 +94,7 @@ func TestFullIsCalledOnceByHandshakesThatResumeNothing(t *testing.T) {
 }
 
 func TestAnErrorOfFullEndsTheHandshake(t *testing.T) {
+	t.Parallel()
 	refused := errors.New("refused")
 	cert := testcert.Untrusted(t)
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {

@@ -12,6 +12,7 @@ import (
 )
 
 func TestADependentConnectionContinuesWithWhatWasUnread(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		if v.dials {
 			return // only connections of clients become independent for a while
@@ -65,6 +66,7 @@ func TestADependentConnectionContinuesWithWhatWasUnread(t *testing.T) {
 }
 
 func TestAConnectionThatWasResetBeforeItBecameIndependentKnowsItsPeer(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer running(t, r)()
 	peers := make(chan net.Addr, 1)
@@ -89,6 +91,7 @@ func TestAConnectionThatWasResetBeforeItBecameIndependentKnowsItsPeer(t *testing
 }
 
 func TestTheKernelKeepsLittleUnsentDataOfAnIndependentConnection(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer running(t, r)()
 	limits := make(chan int, 1)

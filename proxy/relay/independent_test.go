@@ -45,6 +45,7 @@ func independent(t *testing.T, v variant) (outer, inner net.Conn) {
 }
 
 func TestAnIndependentConnectionReadsAndWritesAtTheSameTime(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		outer, inner := independent(t, v)
 		const size = 4 << 20
@@ -77,6 +78,7 @@ func TestAnIndependentConnectionReadsAndWritesAtTheSameTime(t *testing.T) {
 
 // net/http decides by these errors whether to repeat a request, and whether to answer one that it could not read.
 func TestAnIndependentConnectionFailsWithTheErrorsOfPackageNet(t *testing.T) {
+	t.Parallel()
 	outer, inner := independent(t, variant{})
 	expect := func(err error, op string, cause error) {
 		t.Helper()

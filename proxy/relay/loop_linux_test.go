@@ -21,6 +21,7 @@ func TestAPairInALoopStaysSmall(t *testing.T) {
 }
 
 func TestAnUrgentByteDoesNotHoldUpTheBytesBehindIt(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, variant{loops: 1}, Options{})
 	buf := make([]byte, 20)
 	g.client.Write([]byte("aaaaaaaaaa"))
@@ -49,6 +50,7 @@ func TestAnUrgentByteDoesNotHoldUpTheBytesBehindIt(t *testing.T) {
 }
 
 func TestRepliesOfTLSDoNotPileUpForAPeerThatReadsNothing(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK, 0)
@@ -74,6 +76,7 @@ func TestRepliesOfTLSDoNotPileUpForAPeerThatReadsNothing(t *testing.T) {
 }
 
 func TestALoopIsStuckWhenItIsAtOneTurnForOverASecond(t *testing.T) {
+	t.Parallel()
 	r, err := New(RelayOptions{Loops: 2})
 	must.Succeed(t, err)
 	defer r.Close()
@@ -87,6 +90,7 @@ func TestALoopIsStuckWhenItIsAtOneTurnForOverASecond(t *testing.T) {
 }
 
 func TestAStallIsReportedOnceAsSoonAsItHasLastedASecond(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var stalls []time.Duration
 		r, err := New(RelayOptions{Loops: 2, OnStall: func(_ int, since time.Duration) { stalls = append(stalls, since) }})

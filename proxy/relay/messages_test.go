@@ -50,6 +50,7 @@ func mqttPacket(first byte, n int) string {
 }
 
 func TestMessagesOfAllPairsAddUpExactly(t *testing.T) {
+	t.Parallel()
 	const pairs = 24
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
@@ -114,6 +115,7 @@ func playTalk(t *testing.T, r *Relay, v variant, seed uint64, fromClient, fromSe
 }
 
 func TestAMessageIsCountedWhileThePairLivesAndOnceWhereverItIsCut(t *testing.T) {
+	t.Parallel()
 	messages := mqttPacket(0x32, 3) + mqttPacket(0xc0, 0) + mqttPacket(0x3d, 200) + mqttPacket(0x62, 2) + mqttPacket(0x30, 2)
 	var cuts []int
 	for cut := range messages {
@@ -153,6 +155,7 @@ func TestAMessageIsCountedWhileThePairLivesAndOnceWhereverItIsCut(t *testing.T) 
 }
 
 func TestAMessageThatIsSplicedCountsOnce(t *testing.T) {
+	t.Parallel()
 	var counters Counters
 	g := newRig(t, variant{loops: 1}, Options{Follow: new(mqtt.Follower), Counters: &counters})
 	for n := range uint64(3) {

@@ -109,6 +109,7 @@ func (p *player) play(t *testing.T, rng *rand.Rand) (received int, clean bool) {
 }
 
 func TestWhatArrivesIsWhatWasSentWhateverHappens(t *testing.T) {
+	t.Parallel()
 	const pairs = 40
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {

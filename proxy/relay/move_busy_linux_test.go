@@ -13,6 +13,7 @@ import (
 
 // The same as TestWhateverHappensAMoveChangesNothing, but everything happens at once, which is for the race detector.
 func TestPairsMoveWhileEverythingIsBusy(t *testing.T) {
+	t.Parallel()
 	const pairs = 4
 	for _, v := range movable() {
 		t.Run(v.name, func(t *testing.T) {

@@ -89,6 +89,7 @@ func twoRelays(t *testing.T, o Options, f func(t *testing.T, g *rig, move func()
 }
 
 func TestAnIdlePairMovesBackAndForth(t *testing.T) {
+	t.Parallel()
 	twoRelays(t, Options{}, func(t *testing.T, g *rig, move func()) {
 		before, _ := g.pair.Bytes()
 		for range 4 {
@@ -110,6 +111,7 @@ func TestAnIdlePairMovesBackAndForth(t *testing.T) {
 }
 
 func TestABusyPairMovesWithoutLosingAByte(t *testing.T) {
+	t.Parallel()
 	twoRelays(t, Options{}, func(t *testing.T, g *rig, move func()) {
 		const size = 8 << 20
 		before, _ := g.pair.Bytes()
@@ -158,6 +160,7 @@ func detached(t *testing.T, g *rig) *Detached {
 }
 
 func TestAResumedPairGoesOn(t *testing.T) {
+	t.Parallel()
 	for _, v := range movable() {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -175,6 +178,7 @@ func TestAResumedPairGoesOn(t *testing.T) {
 }
 
 func TestAPairThatIsClosedWhileDetachedEndsWhenItIsResumed(t *testing.T) {
+	t.Parallel()
 	for _, v := range movable() {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -201,6 +205,7 @@ func TestAPairThatIsClosedWhileDetachedEndsWhenItIsResumed(t *testing.T) {
 }
 
 func TestAPairWhoseCloseIsOnItsWayStays(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, variant{loops: 1}, Options{})
 	g.pass(t, g.client, g.server, "before")
 	g.pair.(*loopPair).setReason("kicked", nil) // which Close does before it tells the loop
@@ -215,6 +220,7 @@ func TestAPairWhoseCloseIsOnItsWayStays(t *testing.T) {
 }
 
 func TestPairsWithoutEventLoopStay(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, variant{}, Options{})
 	if res := g.relay.Detach([]Pair{g.pair})[0]; res.Stays != StaysSystem {
 		t.Errorf("%+v", res)
@@ -225,6 +231,7 @@ func TestPairsWithoutEventLoopStay(t *testing.T) {
 }
 
 func TestADetachedPairCanBeClosedWithoutServingItAgain(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, variant{loops: 1}, Options{})
 	g.pass(t, g.client, g.server, "before")
 	detached(t, g).Close("upgrade_failed")

@@ -33,6 +33,7 @@ func (c *coverage) add(state string) {
 
 // The test decides when each loop has a turn and how time passes, so a seed does the same each time.
 func TestWhateverHappensAMoveChangesNothing(t *testing.T) {
+	t.Parallel()
 	seen := &coverage{count: make(map[string]int)}
 	t.Run("seeds", func(t *testing.T) { // returns when all have ended
 		for seed := *firstMove; seed < *firstMove+*moveSeeds; seed++ {

@@ -43,6 +43,7 @@ func firstFormat() Saved {
 }
 
 func TestPairsOfTheFirstFormatAreUnderstood(t *testing.T) {
+	t.Parallel()
 	sample, err := os.ReadFile("testdata/saved-1.gob")
 	must.Succeed(t, err)
 	var s Saved

@@ -7,6 +7,7 @@ import (
 )
 
 func TestAMoveNeitherShortensNorProlongsATime(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		options Options

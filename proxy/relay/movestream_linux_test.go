@@ -11,6 +11,7 @@ import (
 )
 
 func TestAMovedStreamKeepsItsBacklogAndItsInput(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		old, next := newStreamRig(t, v, GroupOptions{}), newStreamRig(t, v, GroupOptions{})
 		old.narrow = true

@@ -49,6 +49,7 @@ func optionsOf(t *testing.T, c *Conn) (o tcpOptions) {
 }
 
 func TestAcceptedConnectionsHaveTheOptionsOfTheListeningSocket(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		r := newRelay(t, loops)
 		stopped := running(t, r)
@@ -122,6 +123,7 @@ func dialledWith(t *testing.T, loops int, addr string, o DialOptions, f func(*Co
 }
 
 func TestDialledConnectionsHaveTheirOptionsAndSource(t *testing.T) {
+	t.Parallel()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
 	defer ln.Close()
@@ -156,6 +158,7 @@ func TestDialledConnectionsHaveTheirOptionsAndSource(t *testing.T) {
 }
 
 func TestTheSourcePortIsChosenWithTheEndpointInMind(t *testing.T) {
+	t.Parallel()
 	first, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
 	defer first.Close()
@@ -175,6 +178,7 @@ func TestTheSourcePortIsChosenWithTheEndpointInMind(t *testing.T) {
 }
 
 func TestDialledSocketsMayUseEveryPortOfTheHost(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ listen, source string }{
 		{"127.0.0.1:0", ""}, {"127.0.0.1:0", "127.0.0.14"}, {"[::1]:0", ""}, {"[::1]:0", "::1"},
 	} {
@@ -209,6 +213,7 @@ func socketOption(c *Conn, level, option int) (v int, err error) {
 }
 
 func TestADialFromAnAddressThatTheHostDoesNotHaveFails(t *testing.T) {
+	t.Parallel()
 	for _, source := range []string{"192.0.2.1", "2001:db8::1"} { // for documentation only
 		from := netip.MustParseAddr(source)
 		to := "127.0.0.1:1"
@@ -226,6 +231,7 @@ func TestADialFromAnAddressThatTheHostDoesNotHaveFails(t *testing.T) {
 }
 
 func TestARefusedDialReturnsTheError(t *testing.T) {
+	t.Parallel()
 	addr := testport.Reserve(t)
 	for _, loops := range []int{0, 1} {
 		dialledWith(t, loops, addr, DialOptions{}, func(_ *Conn, err error) {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestParkWaitsForWakeForTheSocketOrForAbort(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		r := newRelay(t, loops)
 		stopped := running(t, r)
@@ -72,6 +73,7 @@ func TestParkWaitsForWakeForTheSocketOrForAbort(t *testing.T) {
 }
 
 func TestWhatComesWhileItIsParkedIsReadAfterwards(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		r := newRelay(t, loops)
 		stopped := running(t, r)
@@ -96,6 +98,7 @@ func TestWhatComesWhileItIsParkedIsReadAfterwards(t *testing.T) {
 }
 
 func TestAFullHandshakeMayWaitBeyondItsDeadlineIfItSetsAnother(t *testing.T) {
+	t.Parallel()
 	config := &tls.Config{Certificates: []tls.Certificate{testcert.Untrusted(t)}}
 	for _, loops := range []int{0, 1} {
 		for _, extend := range []bool{true, false} {

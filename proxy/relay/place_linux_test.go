@@ -59,6 +59,7 @@ func (m *rigged) expectSpread(want ...int) {
 }
 
 func TestIdleConnectionsFillOneLoopAfterTheOtherAndThenAllEvenly(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 3, func(t *testing.T, m *rigged) {
 		m.trickle(2000)
 		m.expectSpread(2000, 0, 0)
@@ -72,6 +73,7 @@ func TestIdleConnectionsFillOneLoopAfterTheOtherAndThenAllEvenly(t *testing.T) {
 }
 
 func TestASmallEdgeKeepsOneLoopEvenIfItsClientsComeAtOnce(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 4, func(t *testing.T, m *rigged) {
 		m.Connect(500, m.adopt)
 		m.Pass(time.Second)
@@ -80,6 +82,7 @@ func TestASmallEdgeKeepsOneLoopEvenIfItsClientsComeAtOnce(t *testing.T) {
 }
 
 func TestAReconnectStormSpreadsAtOnce(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 32, func(t *testing.T, m *rigged) {
 		m.Connect(9000, m.adopt)
 		m.Finish()
@@ -90,6 +93,7 @@ func TestAReconnectStormSpreadsAtOnce(t *testing.T) {
 }
 
 func TestAdoptedPairsKeepTheirLoopUpToTheBound(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 4, func(t *testing.T, m *rigged) {
 		for range 100 {
 			m.adopt(3)
@@ -102,6 +106,7 @@ func TestAdoptedPairsKeepTheirLoopUpToTheBound(t *testing.T) {
 }
 
 func TestALoopShedsWhatExceedsTheBoundWhenOthersHaveLostTheirPairs(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 2, func(t *testing.T, m *rigged) {
 		for i := range 12_000 {
 			m.adopt(i % 2)
@@ -119,6 +124,7 @@ func TestALoopShedsWhatExceedsTheBoundWhenOthersHaveLostTheirPairs(t *testing.T)
 }
 
 func TestAFullLoopShedsAnEighthInATickAndGetsItBackWhenAllIsCalm(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 3, func(t *testing.T, m *rigged) {
 		m.trickle(1600)
 		m.Pass(tick)
@@ -136,6 +142,7 @@ func TestAFullLoopShedsAnEighthInATickAndGetsItBackWhenAllIsCalm(t *testing.T) {
 }
 
 func TestMetricsShowTheConnectionsAndTheWorkOfEachLoop(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 2, func(t *testing.T, m *rigged) {
 		m.adopt(1)
 		m.Relay.loops[0].busy = 50 * time.Millisecond
@@ -153,6 +160,7 @@ mqedge_relay_connections{loop="1"} 1
 }
 
 func TestClosingAllPairsTakesManyShortTurns(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 1, func(t *testing.T, m *rigged) {
 		m.trickle(4000)
 		for _, p := range m.pairs {
@@ -166,6 +174,7 @@ func TestClosingAllPairsTakesManyShortTurns(t *testing.T) {
 }
 
 func TestAPairThatGetsBytesWhileItWaitsForItsTimeoutLivesOn(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 1, func(t *testing.T, m *rigged) {
 		m.idle = time.Second
 		for range 4 * perTurn {
@@ -185,6 +194,7 @@ func TestAPairThatGetsBytesWhileItWaitsForItsTimeoutLivesOn(t *testing.T) {
 }
 
 func TestTheSweepAsksTheKernelOnceAfterASend(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 1, func(t *testing.T, m *rigged) {
 		m.trickle(100)
 		m.Pass(time.Minute)
@@ -197,6 +207,7 @@ func TestTheSweepAsksTheKernelOnceAfterASend(t *testing.T) {
 }
 
 func TestLoopsShareNoCacheLineOfACounter(t *testing.T) {
+	t.Parallel()
 	onMachine(t, 2, func(t *testing.T, m *rigged) {
 		m.adopt(0)
 		m.adopt(1)

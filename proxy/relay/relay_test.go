@@ -5,9 +5,11 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"errors"
+	"flag"
 	"io"
 	mrand "math/rand/v2"
 	"net"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -18,9 +20,15 @@ import (
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// Tests run in parallel, unless they count what belongs to the whole process, such as goroutines or files.
+func TestMain(m *testing.M) {
+	flag.Set("test.parallel", "32") // The tests mostly wait, so one for each core is too few. The command line overrides this.
+	runtime.GOMAXPROCS(64)          // An event loop keeps its processor while it waits, and each test has its own loops.
+	goleak.VerifyTestMain(m)
+}
 
 func TestNothingIsLostEitherWayWithHalfClose(t *testing.T) {
+	t.Parallel()
 	const size = 64 << 20
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
@@ -81,6 +89,7 @@ func TestNothingIsLostEitherWayWithHalfClose(t *testing.T) {
 }
 
 func TestTheOtherDirectionOutlivesAHalfClose(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			g := newRig(t, v, Options{})
@@ -104,6 +113,7 @@ func TestTheOtherDirectionOutlivesAHalfClose(t *testing.T) {
 }
 
 func TestBytesThatCameWithTheHandshakeGoFirst(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		r := newRelay(t, loops)
 		ctx, cancel := context.WithCancel(context.Background())
@@ -134,6 +144,7 @@ func TestBytesThatCameWithTheHandshakeGoFirst(t *testing.T) {
 }
 
 func TestAPeerThatNeverReadsEndsAtTheIdleTime(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -159,6 +170,7 @@ type neverEnding struct{}
 func (neverEnding) Read(p []byte) (int, error) { return len(p), nil }
 
 func TestOnlyTheClientsBytesCountForAClientIdleTime(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -184,6 +196,7 @@ func TestOnlyTheClientsBytesCountForAClientIdleTime(t *testing.T) {
 }
 
 func TestAnActivePairOutlivesItsIdleTime(t *testing.T) {
+	t.Parallel()
 	const idle = 400 * time.Millisecond
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
@@ -228,6 +241,7 @@ func (g *rig) stayActive(t *testing.T, began time.Time, during, interval time.Du
 }
 
 func TestAResetReachesTheOtherEndAsAClose(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -255,6 +269,7 @@ func TestAResetReachesTheOtherEndAsAClose(t *testing.T) {
 }
 
 func TestWhatAnEndpointSentBeforeItDiedStillArrives(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -278,6 +293,7 @@ func TestWhatAnEndpointSentBeforeItDiedStillArrives(t *testing.T) {
 }
 
 func TestLingerBoundsAClientThatDoesNotCloseAfterItsEndpointDid(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -294,6 +310,7 @@ func TestLingerBoundsAClientThatDoesNotCloseAfterItsEndpointDid(t *testing.T) {
 }
 
 func TestCloseNamesTheReasonAndSendsCloseNotify(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			g := newRig(t, v, Options{})
@@ -310,6 +327,7 @@ func TestCloseNamesTheReasonAndSendsCloseNotify(t *testing.T) {
 }
 
 func TestCloseEndsAPairWhoseClientReadsNothing(t *testing.T) {
+	t.Parallel()
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -325,6 +343,7 @@ func TestCloseEndsAPairWhoseClientReadsNothing(t *testing.T) {
 }
 
 func TestAddRefusesAForeignConnectionAndTakesNothing(t *testing.T) {
+	t.Parallel()
 	a, b := net.Pipe()
 	defer a.Close()
 	defer b.Close()

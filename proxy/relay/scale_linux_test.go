@@ -59,6 +59,7 @@ func BenchmarkScale(b *testing.B) {
 }
 
 func TestALargeEdgeStaysSpreadAndItsTurnsStayShort(t *testing.T) {
+	t.Parallel()
 	const clients, loops = 12_000, 4
 	synctest.Test(t, func(t *testing.T) {
 		// Without CPU time a turn is the sum of its system calls, whatever the host does.

@@ -91,6 +91,7 @@ func awaitEvent(t *testing.T, c *Conn) {
 }
 
 func TestASocketIsRegisteredOnceForItsSetupAndItsPair(t *testing.T) {
+	t.Parallel()
 	g := newSetupRig(t, func(c, u *Conn) {
 		for _, side := range []*Conn{c, u} {
 			awaitEvent(t, side)
@@ -108,6 +109,7 @@ func TestASocketIsRegisteredOnceForItsSetupAndItsPair(t *testing.T) {
 }
 
 func TestAReadAfterItsDeadlineDoesNotRegisterTheSocket(t *testing.T) {
+	t.Parallel()
 	g := newSetupRig(t, func(c, u *Conn) {
 		for _, side := range []*Conn{u, c} { // The first read may have to wait for the loop's first tick.
 			side.SetReadDeadline(time.Unix(1, 0))
@@ -126,6 +128,7 @@ func TestAReadAfterItsDeadlineDoesNotRegisterTheSocket(t *testing.T) {
 }
 
 func TestBytesThatTheSetupLeftUnreadAreRelayed(t *testing.T) {
+	t.Parallel()
 	g := newSetupRig(t, func(c, _ *Conn) {
 		awaitEvent(t, c)
 		c.Read(make([]byte, len("first")))
@@ -138,6 +141,7 @@ func TestBytesThatTheSetupLeftUnreadAreRelayed(t *testing.T) {
 }
 
 func TestAnEndThatCameWithTheLastBytesOfTheSetupIsRelayed(t *testing.T) {
+	t.Parallel()
 	g := newSetupRig(t, func(c, _ *Conn) {
 		for !c.socket.readFully {
 			awaitEvent(t, c)
@@ -153,6 +157,7 @@ func TestAnEndThatCameWithTheLastBytesOfTheSetupIsRelayed(t *testing.T) {
 }
 
 func TestAPairDoesNotTakeTheEventsOfAnotherSocketOfItsCoroutine(t *testing.T) {
+	t.Parallel()
 	other, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
 	defer other.Close()
@@ -179,6 +184,7 @@ func TestAPairDoesNotTakeTheEventsOfAnotherSocketOfItsCoroutine(t *testing.T) {
 }
 
 func TestTheLocalAddressIsKnownUnlessTheListenerHasAWildcard(t *testing.T) {
+	t.Parallel()
 	for bind, known := range map[string]bool{"127.0.0.1:0": true, "0.0.0.0:0": false} {
 		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 		must.Succeed(t, err)

@@ -60,6 +60,7 @@ func splitAndJoin(t *testing.T, g *rig) {
 }
 
 func TestAPairIsSplitAndJoinedWithoutLosingAByte(t *testing.T) {
+	t.Parallel()
 	for _, v := range movable() {
 		t.Run(v.name, func(t *testing.T) {
 			g := newRig(t, v, Options{})
@@ -102,6 +103,7 @@ func TestAPairIsSplitAndJoinedWithoutLosingAByte(t *testing.T) {
 }
 
 func TestAPairThatIsEndingCannotBeSplit(t *testing.T) {
+	t.Parallel()
 	g := newRig(t, movable()[0], Options{})
 	must.Succeed(t, g.client.(interface{ CloseWrite() error }).CloseWrite())
 	expectLast(t, g.server, "")

@@ -31,6 +31,7 @@ func segments(t *testing.T, c *net.TCPConn) (n uint32) {
 }
 
 func TestWhatATurnQueuesLeavesInOneWrite(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		h := newHands()
 		last := false
@@ -104,6 +105,7 @@ func TestStreamsLeaveNoDescriptorsAndNoBuffersBehind(t *testing.T) {
 }
 
 func TestAnIdleStreamDerivesItsKeysAgain(t *testing.T) {
+	t.Parallel()
 	g := newStreamRig(t, variant{loops: 1, tls: tls.VersionTLS13}, GroupOptions{})
 	h := echo()
 	outer, _ := g.add(t, h.begin)
@@ -123,6 +125,7 @@ func TestAnIdleStreamDerivesItsKeysAgain(t *testing.T) {
 }
 
 func TestRepliesOfTLSDoNotPileUpInAStream(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK, 0)
@@ -141,6 +144,7 @@ func TestRepliesOfTLSDoNotPileUpInAStream(t *testing.T) {
 }
 
 func TestAQueueIsFirstInFirstOutAndReturnsItsBuffer(t *testing.T) {
+	t.Parallel()
 	l := &loop{}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
@@ -171,6 +175,7 @@ func TestAQueueIsFirstInFirstOutAndReturnsItsBuffer(t *testing.T) {
 }
 
 func TestALoopDoesNotWaitWhileAStreamHasMoreToRead(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	l := r.loops[0]
@@ -190,6 +195,7 @@ func TestALoopDoesNotWaitWhileAStreamHasMoreToRead(t *testing.T) {
 }
 
 func TestCallsThatWereTakenBeforeTheEndStillHaveTheirTurn(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	did, turns := 0, 0
 	group := r.NewGroup(GroupOptions{Turn: func() { turns++ }})
@@ -202,6 +208,7 @@ func TestCallsThatWereTakenBeforeTheEndStillHaveTheirTurn(t *testing.T) {
 }
 
 func TestACoroutineHandsItsConnectionOverToAGroupInAnyLoop(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1, 2} {
 		for _, secure := range []uint16{0, tls.VersionTLS12, tls.VersionTLS13} {
 			r := newRelay(t, loops)

@@ -145,6 +145,7 @@ func eachVariant(t *testing.T, f func(t *testing.T, v variant)) {
 }
 
 func TestAStreamEchoesAllThatIsSentHoweverItIsCut(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		g := newStreamRig(t, v, GroupOptions{})
 		var all sync.WaitGroup
@@ -177,6 +178,7 @@ func TestAStreamEchoesAllThatIsSentHoweverItIsCut(t *testing.T) {
 }
 
 func TestAPeerThatChangesItsKeysGetsItsAnswers(t *testing.T) {
+	t.Parallel()
 	for _, std := range []bool{false, true} {
 		v := variant{loops: 1, tls: tls.VersionTLS13, std: std}
 		g := newStreamRig(t, v, GroupOptions{})
@@ -211,6 +213,7 @@ func TestAPeerThatChangesItsKeysGetsItsAnswers(t *testing.T) {
 }
 
 func TestTurnIsCalledAfterWhatHappenedAndWhatItWritesGoesOut(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		var got []byte
 		h := newHands()
@@ -238,6 +241,7 @@ func TestTurnIsCalledAfterWhatHappenedAndWhatItWritesGoesOut(t *testing.T) {
 }
 
 func TestWhatASocketDoesNotTakeIsABacklogUntilItIsDrained(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		const size = 3 << 20
 		g := newStreamRig(t, v, GroupOptions{})
@@ -278,6 +282,7 @@ func TestWhatASocketDoesNotTakeIsABacklogUntilItIsDrained(t *testing.T) {
 }
 
 func TestNothingIsReceivedInAPauseAndAllOfItAfterwards(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		ticks := make(chan struct{}, 1000)
 		g := newStreamRig(t, v, GroupOptions{Tick: func() {
@@ -318,6 +323,7 @@ func TestNothingIsReceivedInAPauseAndAllOfItAfterwards(t *testing.T) {
 }
 
 func TestTheEventsOfAGroupNeverOverlap(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		const streams, callers, calls = 8, 8, 200
 		// None of these has a lock: the race detector looks at them, too.
@@ -375,6 +381,7 @@ func TestTheEventsOfAGroupNeverOverlap(t *testing.T) {
 }
 
 func TestAConnectionThatWasDialledElsewhereJoinsAGroup(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 			g := newStreamRig(t, variant{loops: loops}, GroupOptions{})
@@ -417,6 +424,7 @@ func TestAConnectionThatWasDialledElsewhereJoinsAGroup(t *testing.T) {
 }
 
 func TestWhatWasReadBeforeAddIsReceivedFirst(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
 		g := newStreamRig(t, variant{loops: loops}, GroupOptions{})
 		outer, inner := tcpPair(t)
@@ -434,6 +442,7 @@ func TestWhatWasReadBeforeAddIsReceivedFirst(t *testing.T) {
 }
 
 func TestAGroupRefusesAForeignConnection(t *testing.T) {
+	t.Parallel()
 	a, b := net.Pipe()
 	defer a.Close()
 	defer b.Close()
@@ -448,6 +457,7 @@ func TestAGroupRefusesAForeignConnection(t *testing.T) {
 }
 
 func TestAReleasedGroupServesItsStreamsToTheirEnd(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		ticks := make(chan struct{})
 		g := newStreamRig(t, v, GroupOptions{Tick: func() {

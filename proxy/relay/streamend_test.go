@@ -13,6 +13,7 @@ import (
 )
 
 func TestCloseSendsWhatIsQueuedAndTheEndOfTheStream(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		const size = 1 << 20
 		g := newStreamRig(t, v, GroupOptions{})
@@ -48,6 +49,7 @@ func TestCloseSendsWhatIsQueuedAndTheEndOfTheStream(t *testing.T) {
 }
 
 func TestCloseSendsOneCloseNotify(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		g := newStreamRig(t, v, GroupOptions{})
 		h := newHands()
@@ -75,6 +77,7 @@ func TestCloseSendsOneCloseNotify(t *testing.T) {
 }
 
 func TestCloseInAPauseLetsAPeerFinishWhatItSends(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		ticks := make(chan struct{}, 1000)
 		g := newStreamRig(t, v, GroupOptions{Tick: func() {
@@ -113,6 +116,7 @@ func TestCloseInAPauseLetsAPeerFinishWhatItSends(t *testing.T) {
 }
 
 func TestCloseWaitsABoundedTimeForAPeerThatNeverEnds(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		g := newStreamRig(t, v, GroupOptions{})
 		g.narrow = true
@@ -130,6 +134,7 @@ func TestCloseWaitsABoundedTimeForAPeerThatNeverEnds(t *testing.T) {
 }
 
 func TestAPeerThatEndedStillGetsWhatIsQueued(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		const size = 1 << 20
 		g := newStreamRig(t, v, GroupOptions{})
@@ -149,6 +154,7 @@ func TestAPeerThatEndedStillGetsWhatIsQueued(t *testing.T) {
 }
 
 func TestAResetEndsAStream(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		g := newStreamRig(t, v, GroupOptions{})
 		h := echo()
@@ -163,6 +169,7 @@ func TestAResetEndsAStream(t *testing.T) {
 }
 
 func TestWritingToAPeerThatBrokeEndsTheStream(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		g := newStreamRig(t, v, GroupOptions{})
 		h := newHands()
@@ -179,6 +186,7 @@ func TestWritingToAPeerThatBrokeEndsTheStream(t *testing.T) {
 }
 
 func TestAbortClosesAtOnce(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		g := newStreamRig(t, v, GroupOptions{})
 		h := newHands()
@@ -199,6 +207,7 @@ func TestAbortClosesAtOnce(t *testing.T) {
 }
 
 func TestATickCanEndAPeerThatVanished(t *testing.T) {
+	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		silence := 0
 		h := newHands()
@@ -217,6 +226,7 @@ func TestATickCanEndAPeerThatVanished(t *testing.T) {
 }
 
 func TestARelayEndsAfterItsStreamsAndTakesNoMoreCalls(t *testing.T) {
+	t.Parallel()
 	for _, loops := range []int{0, 2} {
 		r := newRelay(t, loops)
 		stop := running(t, r)

@@ -58,6 +58,7 @@ func meet(t *testing.T, r *Relay, server, client *tls.Config, relayIsClient bool
 func asItIs(c net.Conn) net.Conn { return c }
 
 func TestTheRelayTakesOverTLS12AlsoInResumedSessions(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	for _, relayIsClient := range []bool{false, true} {
@@ -83,6 +84,7 @@ func TestTheRelayTakesOverTLS12AlsoInResumedSessions(t *testing.T) {
 }
 
 func TestALoopTakesOverFromAnEndpointOfTLS13(t *testing.T) {
+	t.Parallel()
 	server, client := configs12(t)
 	server.MaxVersion = tls.VersionTLS13
 	g := newStreamRig(t, variant{loops: 1}, GroupOptions{})
@@ -126,6 +128,7 @@ func TestALoopTakesOverFromAnEndpointOfTLS13(t *testing.T) {
 }
 
 func TestAnEndpointOfTLS13ThatHasAnsweredTheSetupNeedsNoCryptoTLS(t *testing.T) {
+	t.Parallel()
 	server, clientConfig := configs12(t)
 	server.MaxVersion = tls.VersionTLS13
 	r := newRelay(t, 1)
@@ -173,6 +176,7 @@ func TestAnEndpointOfTLS13ThatHasAnsweredTheSetupNeedsNoCryptoTLS(t *testing.T) 
 
 // Earlier versions used the tickets of crypto/tls as they are.
 func TestSessionsResumeAcrossVersions(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	earlier := newRelay(t, 0)
@@ -224,6 +228,7 @@ func (f *fragmenter) Write(p []byte) (int, error) {
 }
 
 func TestAHandshakeInSmallRecordsIsTakenOver(t *testing.T) {
+	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
 	for _, relayIsClient := range []bool{false, true} {

@@ -96,6 +96,7 @@ func randomBytes(n int) []byte {
 }
 
 func TestBacklogsStayWithinTheBudgetAndLoseNothing(t *testing.T) {
+	t.Parallel()
 	const pairs, share = 24, 128 << 10
 	sent := randomBytes(1 << 20)
 	for _, v := range []variant{{name: "plain"}, {name: "TLS", tls: tls.VersionTLS13}, {name: "crypto/tls", tls: tls.VersionTLS12, std: true}} {
@@ -144,6 +145,7 @@ func TestBacklogsStayWithinTheBudgetAndLoseNothing(t *testing.T) {
 }
 
 func TestThrottlingLimitsUnsentBytesInTheKernelUntilMemoryIsFree(t *testing.T) {
+	t.Parallel()
 	r := runningLoop(t)
 	c := carryPair(t, r, variant{})
 	for _, step := range []struct {
@@ -177,6 +179,7 @@ func (h *heldBack) Write(b []byte) (int, error) {
 }
 
 func TestAnIncompleteTLSRecordIsChargedOrStaysInTheKernel(t *testing.T) {
+	t.Parallel()
 	for _, free := range []int64{0, 1 << 30} {
 		r, v := runningLoop(t), variant{tls: tls.VersionTLS13, loops: 1}
 		outer, near := tcpPair(t)
@@ -222,6 +225,7 @@ func TestAnIncompleteTLSRecordIsChargedOrStaysInTheKernel(t *testing.T) {
 }
 
 func TestNoPipeIsBorrowedWithoutRoomForIt(t *testing.T) {
+	t.Parallel()
 	r := runningLoop(t)
 	leave(t, r, 8*pipeSize)
 	inFirstLoop(r, func() {
@@ -236,6 +240,7 @@ func TestNoPipeIsBorrowedWithoutRoomForIt(t *testing.T) {
 }
 
 func TestALargeFirstMessageIsChargedUntilTheSetupEnds(t *testing.T) {
+	t.Parallel()
 	for free, want := range map[int64]error{1 << 20: nil, 100 << 10: budget.ErrUsedUp} {
 		r := runningLoop(t)
 		leave(t, r, free)

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"fmt"
 	"net"
 	"net/netip"
 	"testing"
@@ -14,7 +15,7 @@ func TestASetupKnowsForWhomItHasWaited(t *testing.T) {
 	const byClient, byEndpoint = 3 * time.Second, time.Second
 	endpoint, err := net.Listen("tcp", "127.0.0.1:0")
 	must.Succeed(t, err)
-	defer endpoint.Close()
+	t.Cleanup(func() { endpoint.Close() })
 	go func() {
 		for {
 			c, err := endpoint.Accept()
@@ -25,29 +26,32 @@ func TestASetupKnowsForWhomItHasWaited(t *testing.T) {
 		}
 	}()
 	for _, loops := range []int{0, 1} {
-		r := newRelay(t, loops)
-		stopped := running(t, r)
-		waited, total := make(chan Waits, 1), make(chan time.Duration, 1)
-		addr, stop := serveInCoroutines(t, r, func(c *Conn) {
-			defer c.Close()
-			began := time.Now()
-			buf := make([]byte, 8)
-			c.Read(buf)
-			d, err := c.Dial(netip.MustParseAddrPort(endpoint.Addr().String()), DialOptions{})
-			if err == nil {
-				d.Read(buf)
-				d.Close()
+		t.Run(fmt.Sprint(loops, " loops"), func(t *testing.T) {
+			t.Parallel()
+			r := newRelay(t, loops)
+			stopped := running(t, r)
+			waited, total := make(chan Waits, 1), make(chan time.Duration, 1)
+			addr, stop := serveInCoroutines(t, r, func(c *Conn) {
+				defer c.Close()
+				began := time.Now()
+				buf := make([]byte, 8)
+				c.Read(buf)
+				d, err := c.Dial(netip.MustParseAddrPort(endpoint.Addr().String()), DialOptions{})
+				if err == nil {
+					d.Read(buf)
+					d.Close()
+				}
+				waited <- c.Waited()
+				total <- time.Since(began)
+			})
+			client := dialled(t, addr)
+			time.AfterFunc(byClient, func() { client.Write([]byte("x")) })
+			// The client's time may have begun before the coroutine did.
+			if w, all := <-waited, <-total; w.Peer < byClient/2 || w.Dialled < byEndpoint/2 || w.Peer+w.Dialled > all {
+				t.Errorf("%+v of %v", w, all)
 			}
-			waited <- c.Waited()
-			total <- time.Since(began)
+			stop()
+			stopped()
 		})
-		client := dialled(t, addr)
-		time.AfterFunc(byClient, func() { client.Write([]byte("x")) })
-		// The client's time may have begun before the coroutine did.
-		if w, all := <-waited, <-total; w.Peer < byClient/2 || w.Dialled < byEndpoint/2 || w.Peer+w.Dialled > all {
-			t.Errorf("%d loops: %+v of %v", loops, w, all)
-		}
-		stop()
-		stopped()
 	}
 }
