@@ -29,7 +29,7 @@ func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) 
 	if begun && u.conn.tcp == nil {
 		m.settled = l.inheritSlot(p, [2]*socket{&c.conn.socket, &u.conn.socket})
 	}
-	for i, e := range [...]end{c.takeOver(), u.takeOver()} {
+	for i, e := range [...]end{c.switchRecords(), u.switchRecords()} {
 		p.sides[i].tls = e.tlsSide()
 		if rest := e.leftOver(); e.ours != nil || e.tls != nil || len(rest.bytes) > 0 {
 			if m.rest == nil {

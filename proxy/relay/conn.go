@@ -26,12 +26,12 @@ func (noDataError) Temporary() bool { return true }
 // ordinary blocking [net.Conn] for the function given to [Relay.Go]. Afterwards only the relay may use it.
 type Conn struct {
 	unread    []byte      // received but not yet consumed
-	handshake *transcript // during a handshake, and until a loop takes over from crypto/tls
+	handshake *transcript // during a handshake, and until the record switch
 
 	socket socket         // with loops
 	ticket *delayedTicket // nil = not delayed
 
-	// For a connection of Go's netpoller, which loops can take over:
+	// For a connection of Go's netpoller, which may be passed to a loop:
 	tcp     *net.TCPConn // nil if socket is used
 	raw     syscall.RawConn
 	ctx     context.Context // ends what is dialled through it

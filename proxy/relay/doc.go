@@ -2,7 +2,7 @@
 //
 // A connection comes from [Acceptor.Accept] and is given to [Relay.Go] with the caller's code for its setup: PROXY
 // header, [Relay.Handshake], first packet, [Conn.Dial], and [Conn.Park] to wait for others. That code may block, and
-// reads from top to bottom. Then [Relay.Add] takes over both connections. The relay copies in both directions, passes
+// reads from top to bottom. Then [Relay.Add] gets both connections. The relay copies in both directions, passes
 // half-closes on, enforces the idle time, closes both ends, and reports once through the done callback.
 //
 // With Options.Follow, [Pair.CloseGracefully] can end the client's stream between two packets. The [Follower] knows
@@ -19,8 +19,8 @@
 // goroutine for each setup and for each direction of a pair (portablePair), which borrows a buffer only while there are
 // bytes to carry, and a reader and a writer for each stream (portableStream).
 //
-// crypto/tls performs the handshakes. In an event loop, package record takes over the records afterwards, except with
-// CBC and before TLS 1.2. Otherwise crypto/tls reads from the bytes at hand, and stops within a record when they are used up.
+// crypto/tls performs the handshakes. In an event loop, package record replaces it afterwards (the record switch), except
+// with CBC and before TLS 1.2. Otherwise crypto/tls reads from the bytes at hand, and stops within a record when they are used up.
 //
 // The package knows TCP and TLS. It knows nothing of MQTT, pools or configuration.
 package relay

@@ -62,7 +62,7 @@ func (g *gracefulClose) stopWaiting(now int64) {
 	g.deadline = now + ticks(abortGrace)
 }
 
-// shorten takes over the deadline of a later graceful close if it is earlier.
+// shorten uses the deadline of a later graceful close if it is earlier.
 func (g *gracefulClose) shorten(later *gracefulClose) {
 	if later.boundaryOnly && !g.boundaryOnly || later.deadline < g.deadline {
 		g.boundaryOnly, g.deadline = g.boundaryOnly || later.boundaryOnly, later.deadline

@@ -60,7 +60,7 @@ func (g *loopGroup) Add(c net.Conn, begin func(Stream) Handler) error {
 	if err != nil {
 		return err
 	}
-	e = e.takeOver()
+	e = e.switchRecords()
 	s := &loopStream{group: g, fd: int32(fd), tls: e.tlsSide()}
 	rest := e.leftOver()
 	registered := e.conn.release(g.loop)

@@ -48,8 +48,8 @@ func (s *secrets) ofHandshake(suite uint16) *record.State {
 	return rec
 }
 
-// takeOver returns the record layer of a connection after its handshake, or nil if crypto/tls has to keep the records.
-func (s *secrets) takeOver(state tls.ConnectionState, t *transcript, client bool) *record.State {
+// switchRecords returns the record layer of a connection after its handshake, or nil if crypto/tls has to keep the records.
+func (s *secrets) switchRecords(state tls.ConnectionState, t *transcript, client bool) *record.State {
 	if state.Version == tls.VersionTLS13 {
 		rec, err := record.New(record.Secrets{Suite: state.CipherSuite, Read: s.client, Write: s.server})
 		if err != nil {
@@ -83,9 +83,9 @@ type transcript struct {
 	left   int     // bytes of the record that were not
 
 	sent, received hello
-	written        []byte         // last
-	protected      int            // records received since change_cipher_spec, or since the handshake if later is set
-	later          *laterTakeover // nil during the handshake
+	written        []byte       // last
+	protected      int          // records received since change_cipher_spec, or since the handshake if later is set
+	later          *laterSwitch // nil during the handshake
 
 	secrets *secrets // nil if they are not collected
 	divider divider

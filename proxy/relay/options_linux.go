@@ -11,7 +11,7 @@ import (
 )
 
 // everyPort is a value for IP_LOCAL_PORT_RANGE that leaves the host's range as it is: no upper bound, and a lower bound of 1.
-// Without that option, connect tries all even ports before the first odd one, which takes over a millisecond once they are in use.
+// Without that option, connect tries all even ports before the first odd one, which takes more than a millisecond once they are in use.
 // With it, Linux 6.8 and later try all ports alike (__inet_hash_connect). It also applies to IPv6.
 const everyPort = 1
 

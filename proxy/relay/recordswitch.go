@@ -7,27 +7,27 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// laterTakeover is for a TLS 1.3 connection to an endpoint. Session tickets follow the handshake, and only crypto/tls can
+// laterSwitch is for a TLS 1.3 connection to an endpoint. Session tickets follow the handshake, and only crypto/tls can
 // store them. So it handles the records until the first payload, such as the endpoint's CONNACK.
-type laterTakeover struct {
+type laterSwitch struct {
 	secrets record.Secrets
 	sent    uint64 // records since the handshake
 	last    []byte // the record that was received last
 	tries   int
 }
 
-// maxTries limits the attempts to take over. None can succeed if the endpoint has changed its keys.
+// maxTries limits the attempts to switch. None can succeed if the endpoint has changed its keys.
 const maxTries = 8
 
-// takeOverLater returns what the connection needs for that.
-func (s *secrets) takeOverLater(state tls.ConnectionState) *transcript {
-	return &transcript{later: &laterTakeover{
+// switchLater returns what the connection needs for a later switch.
+func (s *secrets) switchLater(state tls.ConnectionState) *transcript {
+	return &transcript{later: &laterSwitch{
 		secrets: record.Secrets{Suite: state.CipherSuite, Read: s.server, Write: s.client},
 	}}
 }
 
 // received stores bytes of a record. first is set for those that begin it.
-func (l *laterTakeover) received(b []byte, first bool) {
+func (l *laterSwitch) received(b []byte, first bool) {
 	if l == nil {
 		return
 	}
@@ -37,9 +37,9 @@ func (l *laterTakeover) received(b []byte, first bool) {
 	l.last = append(l.last, b...)
 }
 
-// takeOver returns the record layer that replaces c's tls.Conn, or nil. If it does, the tls.Conn must not be used any more,
+// switchRecords returns the record layer that replaces c's tls.Conn, or nil. If it does, the tls.Conn must not be used any more,
 // except to read the payload that it has decrypted already.
-func (c *Conn) takeOver() *record.State {
+func (c *Conn) switchRecords() *record.State {
 	t := c.handshake
 	if t == nil || t.have > 0 || t.left > 0 || t.protected == 0 { // inside a record, or before the first
 		return nil
@@ -55,14 +55,14 @@ func (c *Conn) takeOver() *record.State {
 	return nil
 }
 
-// takeOver returns e with the record layer that replaces its tls.Conn, if that has received payload. c belongs to a relay
+// switchRecords returns e with the record layer that replaces its tls.Conn, if that has received payload. c belongs to a relay
 // from then on.
-func (e end) takeOver() end {
+func (e end) switchRecords() end {
 	if e.tls == nil {
 		return e
 	}
 	c := e.conn
-	rec := c.takeOver()
+	rec := c.switchRecords()
 	if rec == nil {
 		return e
 	}

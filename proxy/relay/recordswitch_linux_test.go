@@ -57,7 +57,7 @@ func meet(t *testing.T, r *Relay, server, client *tls.Config, relayIsClient bool
 
 func asItIs(c net.Conn) net.Conn { return c }
 
-func TestTheRelayTakesOverTLS12AlsoInResumedSessions(t *testing.T) {
+func TestTLS12RecordsAreSwitchedAlsoInResumedSessions(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()
@@ -83,7 +83,7 @@ func TestTheRelayTakesOverTLS12AlsoInResumedSessions(t *testing.T) {
 	}
 }
 
-func TestALoopTakesOverFromAnEndpointOfTLS13(t *testing.T) {
+func TestALoopSwitchesTheRecordsOfATLS13Endpoint(t *testing.T) {
 	t.Parallel()
 	server, client := configs12(t)
 	server.MaxVersion = tls.VersionTLS13
@@ -118,7 +118,7 @@ func TestALoopTakesOverFromAnEndpointOfTLS13(t *testing.T) {
 			}
 			g.do(t, func() {
 				if ours := h.Stream.(*loopStream).tls.own != nil; ours != (i > 0) {
-					t.Errorf("round %d, after %q: taken over: %v", round, text, ours)
+					t.Errorf("round %d, after %q: switched: %v", round, text, ours)
 				}
 			})
 		}
@@ -227,7 +227,7 @@ func (f *fragmenter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestAHandshakeInSmallRecordsIsTakenOver(t *testing.T) {
+func TestRecordsAreSwitchedAfterAHandshakeInSmallRecords(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t, 1)
 	defer r.Close()

@@ -210,7 +210,7 @@ func (s *loopStream) openStd(b []byte, end error) error {
 		switch {
 		case err == errNoData:
 			t.under.unread = nil // it is a slice of the loop's buffer
-			t.takeOver()
+			t.switchRecords()
 			return nil
 		case err != nil:
 			return streamEnd(err)

@@ -44,7 +44,7 @@ func (r *Relay) Handshake(c *Conn, config *tls.Config, full func() error) (net.C
 	}
 	limit := t.received.maxPayload(state.Version)
 	if h.secrets != nil {
-		if rec := h.secrets.takeOver(state, t, false); rec != nil {
+		if rec := h.secrets.switchRecords(state, t, false); rec != nil {
 			rec.LimitPayload(limit)
 			return &TLS{Conn: c, rec: rec}, state, nil
 		}
@@ -72,10 +72,10 @@ func (r *Relay) ClientHandshake(c *Conn, config *tls.Config) (net.Conn, error) {
 	}
 	state := std.ConnectionState()
 	if state.Version == tls.VersionTLS13 {
-		c.handshake = s.takeOverLater(state)
+		c.handshake = s.switchLater(state)
 		return std, nil
 	}
-	if rec := s.takeOver(state, t, true); rec != nil {
+	if rec := s.switchRecords(state, t, true); rec != nil {
 		return &TLS{Conn: c, rec: rec}, nil
 	}
 	return std, nil

@@ -91,7 +91,7 @@ func (p *loopPair) openStd(src *side, i int, b []byte, end error) error {
 		switch {
 		case err == errNoData:
 			t.under.unread = nil // it is a slice of the loop's buffer
-			t.takeOver()
+			t.switchRecords()
 			return nil
 		case err != nil:
 			return streamEnd(err)
@@ -99,9 +99,9 @@ func (p *loopPair) openStd(src *side, i int, b []byte, end error) error {
 	}
 }
 
-// takeOver replaces crypto/tls if possible.
-func (t *tlsSide) takeOver() {
-	if rec := t.under.takeOver(); rec != nil {
+// switchRecords replaces crypto/tls if possible.
+func (t *tlsSide) switchRecords() {
+	if rec := t.under.switchRecords(); rec != nil {
 		*t = tlsSide{own: rec}
 	}
 }
@@ -122,7 +122,7 @@ func (t *tlsSide) closeNotify(l *loop) {
 		l.staged = t.own.CloseNotify(l.staged)
 		return
 	}
-	t.under.handshake = nil // a takeover could send more
+	t.under.handshake = nil // a record switch could send more
 	t.std.CloseWrite()
 }
 

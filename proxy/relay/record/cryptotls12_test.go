@@ -21,7 +21,7 @@ func newConfigs12(t testing.TB, suite uint16) (server, client *tls.Config) {
 	return server, client
 }
 
-func TestAStateTakesOverEitherEndOfTLS12(t *testing.T) {
+func TestAStateReplacesCryptoTLSAtEitherEndOfTLS12(t *testing.T) {
 	for _, id := range ecdsaSuites12 {
 		plain, client := newConfigs12(t, id)
 		client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
@@ -35,7 +35,7 @@ func TestAStateTakesOverEitherEndOfTLS12(t *testing.T) {
 				if isClient {
 					own, peer = c, s
 				}
-				end := own.takenOver(t, isClient, peer, 1)
+				end := own.switchRecords(t, isClient, peer, 1)
 				for _, n := range []int{1, 200, MaxPayload, 300_000} {
 					end.exchange(payload(n))
 					end.DropKeys()

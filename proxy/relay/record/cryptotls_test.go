@@ -120,7 +120,7 @@ func handshake(t testing.TB, serverConfig, clientConfig *tls.Config) (server, cl
 	return server, client
 }
 
-// state takes over from crypto/tls.
+// state returns a State with the secrets of the handshake.
 func (s shaken) state(t testing.TB, client bool) *State {
 	t.Helper()
 	id := s.tls.ConnectionState().CipherSuite
@@ -147,8 +147,8 @@ func (s shaken) state(t testing.TB, client bool) *State {
 	return state
 }
 
-// taken is a connection of which a State has taken over one end.
-type taken struct {
+// switched is a connection at one end of which a State has replaced crypto/tls.
+type switched struct {
 	*State
 	t      testing.TB
 	conn   net.Conn
@@ -158,25 +158,25 @@ type taken struct {
 	peer   *tls.Conn
 }
 
-// takeOver has crypto/tls do the handshake on both ends, and takes over from
+// switchServer has crypto/tls do the handshake on both ends, and replaces it at
 // the server, which must have written that many records.
-func takeOver(t testing.TB, serverConfig, clientConfig *tls.Config, written int) *taken {
+func switchServer(t testing.TB, serverConfig, clientConfig *tls.Config, written int) *switched {
 	t.Helper()
 	server, client := handshake(t, serverConfig, clientConfig)
-	return server.takenOver(t, false, client, written)
+	return server.switchRecords(t, false, client, written)
 }
 
-func (s shaken) takenOver(t testing.TB, isClient bool, peer shaken, written int) *taken {
+func (s shaken) switchRecords(t testing.TB, isClient bool, peer shaken, written int) *switched {
 	t.Helper()
 	state := s.state(t, isClient)
 	if n := state.SkipWritten(s.conn.sent); n != written {
 		t.Fatalf("%d records written, want %d", n, written)
 	}
-	return &taken{State: state, t: t, conn: s.conn.Conn, log: s.log, buffer: make([]byte, 64<<10), peer: peer.tls}
+	return &switched{State: state, t: t, conn: s.conn.Conn, log: s.log, buffer: make([]byte, 64<<10), peer: peer.tls}
 }
 
 // receive returns the next n bytes of payload, and replies on the way.
-func (c *taken) receive(n int) (text []byte) {
+func (c *switched) receive(n int) (text []byte) {
 	c.t.Helper()
 	for len(text) < n {
 		got, err := c.conn.Read(c.buffer)
@@ -193,7 +193,7 @@ func (c *taken) receive(n int) (text []byte) {
 }
 
 // end reads until Open returns an error.
-func (c *taken) end() error {
+func (c *switched) end() error {
 	for {
 		n, err := c.conn.Read(c.buffer)
 		if err != nil {
@@ -205,7 +205,7 @@ func (c *taken) end() error {
 	}
 }
 
-func (c *taken) write(b []byte) {
+func (c *switched) write(b []byte) {
 	c.t.Helper()
 	if _, err := c.conn.Write(b); err != nil {
 		c.t.Fatal(err)
@@ -213,7 +213,7 @@ func (c *taken) write(b []byte) {
 }
 
 // exchange has the client send text, and the State send it back.
-func (c *taken) exchange(text []byte) {
+func (c *switched) exchange(text []byte) {
 	c.t.Helper()
 	sent := make(chan error, 1)
 	go func() { _, err := c.peer.Write(text); sent <- err }()
@@ -245,7 +245,7 @@ func newConfigs(t testing.TB) (server, client *tls.Config) {
 	return server, client
 }
 
-func TestAStateTakesOverFromCryptoTLS(t *testing.T) {
+func TestAStateReplacesCryptoTLS(t *testing.T) {
 	plain, client := newConfigs(t)
 	tickets := plain.Clone()
 	tickets.SessionTicketsDisabled = false
@@ -267,7 +267,7 @@ func TestAStateTakesOverFromCryptoTLS(t *testing.T) {
 			if !test.resumed {
 				client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 			}
-			c := takeOver(t, test.server, client, test.written)
+			c := switchServer(t, test.server, client, test.written)
 			if resumed := c.peer.ConnectionState().DidResume; resumed != test.resumed {
 				t.Fatalf("resumed: %t", resumed)
 			}
@@ -295,7 +295,7 @@ func TestAStateTakesOverFromCryptoTLS(t *testing.T) {
 
 func TestCryptoTLSUnderstandsOurAlert(t *testing.T) {
 	server, client := newConfigs(t)
-	c := takeOver(t, server, client, 0)
+	c := switchServer(t, server, client, 0)
 	forged := append([]byte{typeApplicationData, 3, 3, 0, 40}, make([]byte, 40)...)
 	if _, err := c.peer.NetConn().Write(forged); err != nil {
 		t.Fatal(err)
@@ -312,7 +312,7 @@ func TestCryptoTLSUnderstandsOurAlert(t *testing.T) {
 
 func TestAnAlertOfCryptoTLSIsUnderstood(t *testing.T) {
 	server, client := newConfigs(t)
-	c := takeOver(t, server, client, 0)
+	c := switchServer(t, server, client, 0)
 	c.write(forge(c.State, 'x', 99))
 	if _, err := c.peer.Read(make([]byte, 1)); err == nil {
 		t.Fatal("the client accepts an unknown content type")
@@ -323,13 +323,13 @@ func TestAnAlertOfCryptoTLSIsUnderstood(t *testing.T) {
 }
 
 // What a server relies on who takes the secrets from a KeyLogWriter. When a Go
-// release changes it, this fails, and the takeover needs another look.
+// release changes it, this fails, and the record switch needs another look.
 func TestKeyLogWriterGetsTheSecretsAsExpected(t *testing.T) {
 	server, client := newConfigs(t)
 	server.SessionTicketsDisabled = false
 	client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 	for _, resumed := range []bool{false, true} {
-		c := takeOver(t, server, client, 1)
+		c := switchServer(t, server, client, 1)
 		if c.peer.ConnectionState().DidResume != resumed {
 			t.Fatalf("resumed: %t", !resumed)
 		}
