@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How the sockets of a new pair are handed over to a loop.
+// How the sockets of a new pair are given to a loop.
 
 func (r *Relay) addToLoop(c, u end, o Options, done func(Result)) (Pair, error) {
 	l := r.chooseAfterSetup(c.conn.socket.loop)

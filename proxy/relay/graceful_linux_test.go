@@ -217,7 +217,7 @@ func (l *loop) runIn(f func()) {
 	l.post(message{conn: &Conn{socket: socket{fd: -1, slot: -1, loop: l}}, run: f})
 }
 
-func TestAGracefulCloseSurvivesAMoveToAnotherLoop(t *testing.T) {
+func TestAGracefulCloseSurvivesATransferToAnotherLoop(t *testing.T) {
 	t.Parallel()
 	g := newRig(t, variant{loops: 2}, Options{Follow: new(mqtt.Follower)})
 	g.pass(t, g.server, g.client, publish(2, "exactly once"))
@@ -228,7 +228,7 @@ func TestAGracefulCloseSurvivesAMoveToAnotherLoop(t *testing.T) {
 		if p.closing == nil {
 			t.Error("no graceful close waits")
 		}
-		from.handOver(p, to)
+		from.transfer(p, to)
 	})
 	g.pass(t, g.client, g.server, publish(0, "the client goes on"))
 	expectLast(t, g.client, bye)

@@ -148,7 +148,7 @@ func (p *loopPair) saveSide(i int) SavedSide {
 	return v
 }
 
-func (p *loopPair) resume() { p.loop.Load().post(message{pair: p, moved: true}) }
+func (p *loopPair) resume() { p.loop.Load().post(message{pair: p, carried: true}) }
 
 func (p *loopPair) release() {
 	l := p.loop.Load()
@@ -191,7 +191,7 @@ func (r *Relay) carryRestored(p *loopPair, loop int) {
 	l := r.prefer(r.loops[uint(loop)%uint(len(r.loops))])
 	l.countPairs(1)
 	r.pairs.Add(1)
-	l.post(message{pair: p, moved: true})
+	l.post(message{pair: p, carried: true})
 }
 
 // restore returns a pair without descriptors.

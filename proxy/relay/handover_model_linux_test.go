@@ -191,7 +191,7 @@ func (w *moveWorld) act() {
 	case n < 80:
 		w.step(w.relays[w.at].loops[w.rng.IntN(2)], 0)
 	case n < 82:
-		w.share()
+		w.transfer()
 	case n < 92:
 		w.move()
 	case n < 94:
@@ -220,8 +220,8 @@ func (w *moveWorld) tell(graceful bool) {
 	w.pair.Close("told")
 }
 
-// share hands the pair to the other loop of its relay, as shed does.
-func (w *moveWorld) share() {
+// transfer gives the pair to the other loop of its relay, as shed does.
+func (w *moveWorld) transfer() {
 	p := w.current()
 	from := p.loop.Load()
 	if p.queued || !from.carries(p) {
@@ -229,7 +229,7 @@ func (w *moveWorld) share() {
 	}
 	for _, to := range from.relay.loops {
 		if to != from {
-			from.handOver(p, to)
+			from.transfer(p, to)
 			return
 		}
 	}

@@ -15,7 +15,7 @@ type message struct {
 	rest       *[2]leftOver   // bytes that were received already; nil for none
 	registered [2]bool        // sides whose sockets the loop watches already
 	settled    [2]bool        // sides for which epoll needs no change; see inheritSlot
-	moved      bool           // it was carried before
+	carried    bool           // a loop has carried the pair before, in this process or the previous one
 	close      bool           // close the pair
 	graceful   *gracefulClose // nil closes it at once
 	detach     *detaching     // nil unless the pair is to be detached

@@ -44,7 +44,7 @@ type loop struct {
 	wheelBehind bool  // the wheel has more pairs to check
 	swept       int   // slot that was checked last
 	unswept     int   // slots that are left to check in this tick
-	lastShed    int   // slot that handOverSome looked at last
+	lastShed    int   // slot that transferSome looked at last
 	calmTicks   int   // in a row; see regather
 
 	in     []byte // buffer for reads
@@ -323,11 +323,11 @@ func (l *loop) carry(m *message) {
 		if m.registered[i] {
 			op = unix.EPOLL_CTL_MOD
 		}
-		if !m.moved {
+		if !m.carried {
 			s.last = int32(l.now)
 		}
 		if s.tls != nil {
-			s.tls.moveTo(l)
+			s.tls.useBuffersOf(l)
 		}
 		// Both operations report the current state of the socket, so earlier bytes cause an event as well. Reading
 		// now would usually return nothing.

@@ -45,7 +45,7 @@ func (l *loop) countPairs(n int32) {
 	l.relay.live.Add(int64(n))
 }
 
-// bound returns how many pairs a loop may have: a quarter more than the average, so that ordinary turnover moves none.
+// bound returns how many pairs a loop may have: a quarter more than the average, so that ordinary turnover transfers none.
 func (r *Relay) bound() int32 {
 	return max(gatherPairs, int32(r.live.Load()*5/4/int64(len(r.loops))))
 }
@@ -112,7 +112,7 @@ func (r *Relay) prefer(l *loop) *loop {
 	return r.choose()
 }
 
-// shed hands a share of the pairs over to a loop with spare capacity, if this one is close to its limit or beyond the bound. It is
+// shed transfers a share of the pairs to a loop with spare capacity, if this one is close to its limit or beyond the bound. It is
 // called once a tick.
 func (l *loop) shed() {
 	r, pairs := l.relay, l.assigned.Load()
@@ -125,7 +125,7 @@ func (l *loop) shed() {
 	}
 	to := r.chooseBelow(spareLoad)
 	if to != nil && to != l {
-		l.handOverSome(min(n, r.bound()-to.assigned.Load()), to)
+		l.transferSome(min(n, r.bound()-to.assigned.Load()), to)
 	}
 }
 
@@ -138,7 +138,7 @@ func (l *loop) regather() {
 		return
 	}
 	if l.calmTicks++; l.calmTicks >= regatherTicks {
-		l.handOverSome(maxShed, r.loops[0])
+		l.transferSome(maxShed, r.loops[0])
 	}
 }
 
@@ -149,23 +149,23 @@ func (r *Relay) totalLoad() (sum int32) {
 	return sum
 }
 
-// handOverSome hands up to n pairs over. It continues where it has stopped the last time.
-func (l *loop) handOverSome(n int32, to *loop) {
+// transferSome transfers up to n pairs to another loop. It continues where it has stopped the last time.
+func (l *loop) transferSome(n int32, to *loop) {
 	n = min(n, maxShed)
 	for left := min(len(l.pairs), cheapPerTurn); left > 0 && n > 0; left-- {
 		l.lastShed = (l.lastShed + 1) % len(l.pairs)
 		if p := l.pairs[l.lastShed]; p != nil && !p.queued {
-			l.handOver(p, to)
+			l.transfer(p, to)
 			n--
 		}
 	}
 }
 
-func (l *loop) handOver(p *loopPair, to *loop) {
+func (l *loop) transfer(p *loopPair, to *loop) {
 	l.remove(p)
 	l.assigned.Add(-1)
 	to.assigned.Add(1)
-	to.post(message{pair: p, moved: true})
+	to.post(message{pair: p, carried: true})
 }
 
 func (l *loop) stats() LoopStats {

@@ -195,7 +195,7 @@ func peerClosed(fd int) bool {
 	return err == nil && info.State != established
 }
 
-// dialOutside runs dial in a goroutine, because it would block the loop, and moves its connection into the loop.
+// dialOutside runs dial in a goroutine, because it would block the loop, and brings its connection into the loop.
 func (s *socket) dialOutside(dial func(context.Context) (*Conn, error)) (*Conn, error) {
 	var d *Conn
 	var err error

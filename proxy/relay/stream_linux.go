@@ -57,7 +57,7 @@ func (s *loopStream) begin(begin func(Stream) Handler, rest leftOver, registered
 		set.bySlot = append(set.bySlot, s)
 	}
 	if s.tls != nil {
-		s.tls.moveTo(l)
+		s.tls.useBuffersOf(l)
 	}
 	s.last = l.now
 	s.handler = begin(s)

@@ -207,7 +207,7 @@ func TestCallsThatWereTakenBeforeTheEndStillHaveTheirTurn(t *testing.T) {
 	}
 }
 
-func TestACoroutineHandsItsConnectionOverToAGroupInAnyLoop(t *testing.T) {
+func TestACoroutineGivesItsConnectionToAGroupInAnyLoop(t *testing.T) {
 	t.Parallel()
 	for _, loops := range []int{0, 1, 2} {
 		for _, secure := range []uint16{0, tls.VersionTLS12, tls.VersionTLS13} {

@@ -46,8 +46,8 @@ func (e end) leftOver() leftOver {
 	return rest
 }
 
-// moveTo makes the side use the buffers of l.
-func (t *tlsSide) moveTo(l *loop) {
+// useBuffersOf makes the side use the buffers of l.
+func (t *tlsSide) useBuffersOf(l *loop) {
 	if t.under != nil {
 		t.under.staged = &l.staged
 	}
