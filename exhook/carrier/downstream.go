@@ -70,7 +70,7 @@ func (d *downstream) Drained() { d.client.Resume() }
 
 // Ended implements [relay.Handler].
 func (d *downstream) Ended(err error) {
-	moved := errors.Is(err, relay.ErrMoved)
+	moved := errors.Is(err, relay.ErrReleased)
 	if moved {
 		d.client.Moved()
 	} else {

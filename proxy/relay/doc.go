@@ -11,7 +11,7 @@
 // A connection without a counterpart goes to a [Group], where a handler receives its bytes: a [Stream]. What handlers
 // write in a turn of the loop is sent in one write for each stream.
 //
-// [Relay.Detach] and [Relay.Adopt] move pairs to the relay of another process.
+// In a handover, [Relay.Detach] and [Relay.Adopt] pass pairs to the relay of the next process. A live move uses [Detached.Split] and [Relay.Join].
 //
 // There are two implementations. On Linux a few event loops carry all connections, each with its own epoll instance
 // and one set of buffers. The setup of a connection is a coroutine that the loop resumes when its socket is ready. An

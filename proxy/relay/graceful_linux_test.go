@@ -120,7 +120,7 @@ func TestAnEmptyPipeDoesNotDelayTheFinalPacket(t *testing.T) {
 	g.leave(t, "drained", string(final))
 }
 
-// stopInSplice reads until nothing moves while there are bytes for a side in its
+// stopInSplice reads until nothing is relayed while there are bytes for a side in its
 // pipe.
 func (g *rig) stopInSplice(t *testing.T, to int, read func()) {
 	t.Helper()

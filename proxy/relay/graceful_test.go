@@ -87,7 +87,7 @@ func nothing(t *testing.T, c net.Conn) {
 	}
 }
 
-// stuck waits until nothing has moved for a while, and returns what did.
+// stuck waits until nothing has been relayed for a while, and returns the counts.
 func (g *rig) stuck(t *testing.T) (fromClient, toClient uint64) {
 	t.Helper()
 	still := 0

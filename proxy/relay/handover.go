@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// How a pair moves to the relay of another process. Only event loops can do that.
+// How a pair is handed over to the relay of the next process. Only event loops can do that.
 
 // Saved is a pair on its way to another process, without what the callers of [Relay.Add] know themselves. It contains
 // secrets. Fields are only ever added, because the other process may be another version.
@@ -52,12 +52,12 @@ type SavedGraceful struct {
 	BoundaryOnly bool // QoS 2 exchanges are no longer waited for
 }
 
-// Stay says why a pair cannot move.
+// Stay says why a pair cannot be detached.
 type Stay string
 
 const (
 	StaysTLS    Stay = "tls"    // crypto/tls handles its records
-	StaysEnding Stay = "ending" // it ends soon; one that has just begun a graceful close can move a moment later
+	StaysEnding Stay = "ending" // it ends soon; one that has just begun a graceful close can be detached a moment later
 	StaysSystem Stay = "system" // its relay has no event loops, which only Linux has
 )
 
@@ -124,7 +124,7 @@ func (r *Relay) Adopt(s Saved, client, upstream int, o Options, done func(Result
 }
 
 var (
-	errNoLoops = errors.New("relay: taking over a connection from another process requires event loops")
+	errNoLoops = errors.New("relay: adopting a connection from another process requires event loops")
 	errSaved   = errors.New("relay: the saved connection state is invalid, or has an unsupported version")
 )
 

@@ -11,11 +11,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// The same as TestWhateverHappensAMoveChangesNothing, but everything happens at once, which is for the race detector.
-func TestPairsMoveWhileEverythingIsBusy(t *testing.T) {
+// The same as TestSimulatedHandoversChangeNothing, but everything happens at once, which is for the race detector.
+func TestPairsAreHandedOverWhileEverythingIsBusy(t *testing.T) {
 	t.Parallel()
 	const pairs = 4
-	for _, v := range movable() {
+	for _, v := range detachable() {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
 			n := &nomads{t: t, relays: [2]*Relay{newRelay(t, 2), newRelay(t, 2)}}
@@ -29,19 +29,19 @@ func TestPairsMoveWhileEverythingIsBusy(t *testing.T) {
 			n.wandering.Wait()
 			stop()
 			stop2()
-			if n.moves.Load() < pairs {
-				t.Errorf("only %d moves", n.moves.Load())
+			if n.handovers.Load() < pairs {
+				t.Errorf("only %d handovers", n.handovers.Load())
 			}
 		})
 	}
 }
 
-// nomads are pairs that move between two relays until they end.
+// nomads are pairs that two relays hand over to each other until they end.
 type nomads struct {
 	t         *testing.T
 	relays    [2]*Relay
 	wandering sync.WaitGroup
-	moves     atomic.Int32
+	handovers atomic.Int32
 }
 
 // nomad is a pair that is somewhere.
@@ -87,11 +87,11 @@ func (all *nomads) add(client, upstream net.Conn, o Options, done func(Result)) 
 				}
 				continue
 			}
-			moved, ended := all.move(n, at, o, done)
+			adopted, ended := all.handOver(n, at, o, done)
 			if ended {
 				return
 			}
-			if moved {
+			if adopted {
 				at = 1 - at
 			}
 		}
@@ -99,7 +99,7 @@ func (all *nomads) add(client, upstream net.Conn, o Options, done func(Result)) 
 	return n, nil
 }
 
-func (all *nomads) move(n *nomad, at int, o Options, done func(Result)) (moved, ended bool) {
+func (all *nomads) handOver(n *nomad, at int, o Options, done func(Result)) (adopted, ended bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	res := all.relays[at].Detach([]Pair{n.pair})[0]
@@ -117,6 +117,6 @@ func (all *nomads) move(n *nomad, at int, o Options, done func(Result)) (moved, 
 		all.t.Error(err)
 		return false, true
 	}
-	all.moves.Add(1)
+	all.handovers.Add(1)
 	return true, false
 }

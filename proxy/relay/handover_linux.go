@@ -46,7 +46,7 @@ func (l *loop) detach(m *message) {
 	}})
 }
 
-// stays returns why the pair cannot move, or "".
+// stays returns why the pair cannot be detached, or "".
 func (p *loopPair) stays() Stay {
 	for i := range p.sides {
 		p.emptyPipe(i)
@@ -232,7 +232,7 @@ func (r *Relay) restore(s Saved, o Options, done func(Result)) (*loopPair, error
 
 func (p *loopPair) restoreSide(i int, v *SavedSide, now int64) error {
 	silence := fromSpan(v.Silence)
-	if idle := int64(p.options.idle); idle != 0 { // a time that is over while the pair moves ends after that
+	if idle := int64(p.options.idle); idle != 0 { // a time that is over during the handover ends after that
 		silence = min(silence, max(idle, -idle)-1)
 	}
 	p.sides[i] = side{last: int32(now - silence), over: v.Ended, notified: v.CloseNotify, shut: v.Finished}

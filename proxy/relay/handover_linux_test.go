@@ -15,8 +15,8 @@ import (
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// movable are the variants whose pairs can move.
-func movable() (some []variant) {
+// detachable are the variants whose pairs can be detached.
+func detachable() (some []variant) {
 	for _, v := range variants {
 		if v.loops > 0 && !v.std {
 			some = append(some, v)
@@ -25,8 +25,8 @@ func movable() (some []variant) {
 	return some
 }
 
-// move takes pair to another relay, as if that were in another process.
-func move(t testing.TB, from, to *Relay, pair Pair, o Options, done func(Result)) (Pair, Stay) {
+// handOver takes pair to another relay, as if that were in another process.
+func handOver(t testing.TB, from, to *Relay, pair Pair, o Options, done func(Result)) (Pair, Stay) {
 	t.Helper()
 	res := from.Detach([]Pair{pair})[0]
 	if res.Detached == nil {
@@ -34,9 +34,9 @@ func move(t testing.TB, from, to *Relay, pair Pair, o Options, done func(Result)
 	}
 	s, fds := travelled(t, res.Detached)
 	res.Detached.Release()
-	moved, err := to.Adopt(s, fds[client], fds[upstream], o, done)
+	adopted, err := to.Adopt(s, fds[client], fds[upstream], o, done)
 	must.Succeed(t, err)
-	return moved, ""
+	return adopted, ""
 }
 
 // travelled returns what another process receives: a decoded copy, and duplicates of the descriptors.
@@ -59,10 +59,10 @@ func recoded[T any](t testing.TB, s T) (other T) {
 	return other
 }
 
-// twoRelays runs f for each movable variant with a pair in one relay, and a function that moves it between this relay and
-// another.
-func twoRelays(t *testing.T, o Options, f func(t *testing.T, g *rig, move func())) {
-	for _, v := range movable() {
+// twoRelays runs f for each detachable variant with a pair in one relay, and a function that hands it over to
+// another relay, and back again.
+func twoRelays(t *testing.T, o Options, f func(t *testing.T, g *rig, handOver func())) {
+	for _, v := range detachable() {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
 			other := newRelay(t, 2)
@@ -75,7 +75,7 @@ func twoRelays(t *testing.T, o Options, f func(t *testing.T, g *rig, move func()
 			f(t, g, func() {
 				t.Helper()
 				var why Stay
-				g.pair, why = move(t, here, there, g.pair, o, func(res Result) {
+				g.pair, why = handOver(t, here, there, g.pair, o, func(res Result) {
 					g.dones.Add(1)
 					g.result <- res
 				})
@@ -88,14 +88,14 @@ func twoRelays(t *testing.T, o Options, f func(t *testing.T, g *rig, move func()
 	}
 }
 
-func TestAnIdlePairMovesBackAndForth(t *testing.T) {
+func TestAnIdlePairIsHandedOverBackAndForth(t *testing.T) {
 	t.Parallel()
-	twoRelays(t, Options{}, func(t *testing.T, g *rig, move func()) {
+	twoRelays(t, Options{}, func(t *testing.T, g *rig, handOver func()) {
 		before, _ := g.pair.Bytes()
 		for range 4 {
 			g.pass(t, g.client, g.server, "up")
 			g.pass(t, g.server, g.client, "down")
-			move()
+			handOver()
 		}
 		if up, down := g.pair.Bytes(); up != before+8 || down != 16 {
 			t.Errorf("%d and %d bytes were counted", up-before, down)
@@ -110,9 +110,9 @@ func TestAnIdlePairMovesBackAndForth(t *testing.T) {
 	})
 }
 
-func TestABusyPairMovesWithoutLosingAByte(t *testing.T) {
+func TestABusyPairIsHandedOverWithoutLosingAByte(t *testing.T) {
 	t.Parallel()
-	twoRelays(t, Options{}, func(t *testing.T, g *rig, move func()) {
+	twoRelays(t, Options{}, func(t *testing.T, g *rig, handOver func()) {
 		const size = 8 << 20
 		before, _ := g.pair.Bytes()
 		var all sync.WaitGroup
@@ -134,7 +134,7 @@ func TestABusyPairMovesWithoutLosingAByte(t *testing.T) {
 			})
 		}
 		for range 20 {
-			move()
+			handOver()
 			up, down := g.pair.Bytes()
 			testwait.Until(t, "the transfer makes progress", func() bool {
 				nowUp, nowDown := g.pair.Bytes()
@@ -161,7 +161,7 @@ func detached(t *testing.T, g *rig) *Detached {
 
 func TestAResumedPairGoesOn(t *testing.T) {
 	t.Parallel()
-	for _, v := range movable() {
+	for _, v := range detachable() {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
 			g := newRig(t, v, Options{})
@@ -179,7 +179,7 @@ func TestAResumedPairGoesOn(t *testing.T) {
 
 func TestAPairThatIsClosedWhileDetachedEndsWhenItIsResumed(t *testing.T) {
 	t.Parallel()
-	for _, v := range movable() {
+	for _, v := range detachable() {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
 			g := newRig(t, v, Options{Follow: new(mqtt.Follower)})

@@ -15,11 +15,11 @@ import (
 )
 
 var (
-	firstMove = flag.Uint64("moves.seed", 0, "the first seed of TestWhateverHappensAMoveChangesNothing")
-	moveSeeds = flag.Uint64("moves.seeds", 300, "the number of its seeds")
+	firstSeed = flag.Uint64("handovers.seed", 0, "the first seed of TestSimulatedHandoversChangeNothing")
+	seeds     = flag.Uint64("handovers.seeds", 300, "the number of its seeds")
 )
 
-// coverage counts in which states pairs were moved.
+// coverage counts in which states pairs were detached.
 type coverage struct {
 	mu    sync.Mutex
 	count map[string]int
@@ -32,15 +32,15 @@ func (c *coverage) add(state string) {
 }
 
 // The test decides when each loop has a turn and how time passes, so a seed does the same each time.
-func TestWhateverHappensAMoveChangesNothing(t *testing.T) {
+func TestSimulatedHandoversChangeNothing(t *testing.T) {
 	t.Parallel()
 	seen := &coverage{count: make(map[string]int)}
 	t.Run("seeds", func(t *testing.T) { // returns when all have ended
-		for seed := *firstMove; seed < *firstMove+*moveSeeds; seed++ {
+		for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel() // mostly it waits for the kernel, which tries again after 200 ms if a small buffer was full
 				synctest.Test(t, func(t *testing.T) {
-					w := newMoveWorld(t, seed, seen, Options{Idle: time.Hour})
+					w := newHandoverWorld(t, seed, seen, Options{Idle: time.Hour})
 					defer w.close()
 					for range 50 + w.rng.IntN(400) {
 						w.act()
@@ -51,20 +51,20 @@ func TestWhateverHappensAMoveChangesNothing(t *testing.T) {
 		}
 	})
 	t.Log(seen.count)
-	if *moveSeeds < 300 {
+	if *seeds < 300 {
 		return
 	}
 	for _, state := range []string{
 		"partial record", "unsent bytes", "half-closed", "half-closed by the relay", "graceful close", "bytes in a pipe", "reads to do", "resumed", "closed while detached", "stays: ending",
 	} {
 		if seen.count[state] == 0 {
-			t.Errorf("no pair was moved in the state %q", state)
+			t.Errorf("no pair was detached in the state %q", state)
 		}
 	}
 }
 
-// moveWorld is a pair with its peers, and two relays that carry it by turns.
-type moveWorld struct {
+// handoverWorld is a pair with its peers, and two relays that carry it by turns.
+type handoverWorld struct {
 	t        *testing.T
 	rng      *rand.Rand
 	seen     *coverage
@@ -72,7 +72,7 @@ type moveWorld struct {
 	at       int // the relay that has the pair
 	pair     Pair
 	follow   *mqtt.Follower
-	peers    [2]*movingPeer
+	peers    [2]*modelPeer
 	counters Counters
 	result   *Result
 	reason   Reason // the first that was set
@@ -80,8 +80,8 @@ type moveWorld struct {
 	graceful bool   // the client has to get the final packet
 }
 
-func newMoveWorld(t *testing.T, seed uint64, seen *coverage, o Options) *moveWorld {
-	w := &moveWorld{t: t, rng: rand.New(rand.NewPCG(seed, 16)), seen: seen, follow: new(mqtt.Follower)}
+func newHandoverWorld(t *testing.T, seed uint64, seen *coverage, o Options) *handoverWorld {
+	w := &handoverWorld{t: t, rng: rand.New(rand.NewPCG(seed, 16)), seen: seen, follow: new(mqtt.Follower)}
 	for i := range w.relays {
 		w.relays[i] = newRelay(t, 2)
 		time.Sleep(time.Duration(w.rng.IntN(100)) * time.Second) // they are of different age
@@ -99,7 +99,7 @@ func newMoveWorld(t *testing.T, seed uint64, seen *coverage, o Options) *moveWor
 		}
 		raw, err := outer.SyscallConn()
 		must.Succeed(t, err)
-		p := &movingPeer{t: t, seed: 3*seed + uint64(i), in: make([]byte, 1<<20)}
+		p := &modelPeer{t: t, seed: 3*seed + uint64(i), in: make([]byte, 1<<20)}
 		p.fd, err = duplicate(raw)
 		must.Succeed(t, err)
 		must.Succeed(t, outer.Close())
@@ -135,14 +135,14 @@ func asConn(c *TLS) net.Conn {
 	return c
 }
 
-func (w *moveWorld) done(res Result) {
+func (w *handoverWorld) done(res Result) {
 	if w.result != nil {
 		w.t.Error("done was called twice")
 	}
 	w.result = &res
 }
 
-func (w *moveWorld) close() {
+func (w *handoverWorld) close() {
 	for _, p := range w.peers {
 		p.close()
 	}
@@ -152,7 +152,7 @@ func (w *moveWorld) close() {
 }
 
 // step is one turn of a loop that does not run. It returns whether anything happened.
-func (w *moveWorld) step(l *loop, wait time.Duration) bool {
+func (w *handoverWorld) step(l *loop, wait time.Duration) bool {
 	l.now = l.relay.tick(time.Now())
 	n := turn(l, wait)
 	l.mu.Lock()
@@ -168,16 +168,16 @@ func (w *moveWorld) step(l *loop, wait time.Duration) bool {
 	return n > 0
 }
 
-func (w *moveWorld) noteReason() {
+func (w *handoverWorld) noteReason() {
 	if e := w.current().ending.Load(); e != nil && w.reason == "" {
 		w.reason = e.reason
 	}
 }
 
-func (w *moveWorld) current() *loopPair { return w.pair.(*loopPair) }
+func (w *handoverWorld) current() *loopPair { return w.pair.(*loopPair) }
 
 // act does something at random.
-func (w *moveWorld) act() {
+func (w *handoverWorld) act() {
 	p := w.peers[w.rng.IntN(2)]
 	switch n := w.rng.IntN(100); {
 	case n < 20:
@@ -193,7 +193,7 @@ func (w *moveWorld) act() {
 	case n < 82:
 		w.transfer()
 	case n < 92:
-		w.move()
+		w.handOver()
 	case n < 94:
 		if w.current().ending.Load() == nil {
 			time.Sleep(time.Duration(w.rng.IntN(10_000)) * time.Millisecond)
@@ -210,7 +210,7 @@ func (w *moveWorld) act() {
 }
 
 // tell closes the pair.
-func (w *moveWorld) tell(graceful bool) {
+func (w *handoverWorld) tell(graceful bool) {
 	w.graceful = graceful && (w.graceful || !w.told && !w.peers[upstream].finished)
 	w.told = true
 	if graceful {
@@ -221,7 +221,7 @@ func (w *moveWorld) tell(graceful bool) {
 }
 
 // transfer gives the pair to the other loop of its relay, as shed does.
-func (w *moveWorld) transfer() {
+func (w *handoverWorld) transfer() {
 	p := w.current()
 	from := p.loop.Load()
 	if p.queued || !from.carries(p) {
@@ -236,7 +236,7 @@ func (w *moveWorld) transfer() {
 }
 
 // detach asks for the pair, and lets the loops work until there is an answer.
-func (w *moveWorld) detach() DetachResult {
+func (w *handoverWorld) detach() DetachResult {
 	var res DetachResult
 	var answers sync.WaitGroup
 	answers.Add(1)
@@ -261,7 +261,7 @@ func (w *moveWorld) detach() DetachResult {
 }
 
 // states describes the pair for the coverage.
-func (w *moveWorld) states(p *loopPair) (all []string) {
+func (w *handoverWorld) states(p *loopPair) (all []string) {
 	add := func(state string, is bool) {
 		if is {
 			all = append(all, state)
@@ -280,8 +280,8 @@ func (w *moveWorld) states(p *loopPair) (all []string) {
 	return all
 }
 
-// move takes the pair to the other relay, or begins to.
-func (w *moveWorld) move() {
+// handOver takes the pair to the other relay, or begins to.
+func (w *handoverWorld) handOver() {
 	d := w.detach().Detached
 	if d == nil {
 		return
@@ -302,7 +302,7 @@ func (w *moveWorld) move() {
 }
 
 // release lets the other relay have the pair.
-func (w *moveWorld) release(d *Detached) {
+func (w *handoverWorld) release(d *Detached) {
 	w.follow = mqtt.RestoreFollower(recoded(w.t, d.Follow.(*mqtt.Follower).Save()))
 	s, fds := travelled(w.t, d)
 	d.Release()
@@ -313,7 +313,7 @@ func (w *moveWorld) release(d *Detached) {
 }
 
 // end lets both peers finish their packets and their streams, and checks the result.
-func (w *moveWorld) end() {
+func (w *handoverWorld) end() {
 	for idle := 0; w.result == nil; idle++ {
 		for _, p := range w.peers {
 			if rest := p.sent % p.size; rest > 0 {
@@ -337,7 +337,7 @@ func (w *moveWorld) end() {
 			}
 		}
 		if w.rng.IntN(8) == 0 {
-			w.move()
+			w.handOver()
 		}
 		if idle > 20 && !w.graceful {
 			time.Sleep(tick) // the rest ends with a deadline
@@ -349,7 +349,7 @@ func (w *moveWorld) end() {
 	w.check()
 }
 
-func (w *moveWorld) check() {
+func (w *handoverWorld) check() {
 	c, u, res := w.peers[client], w.peers[upstream], *w.result
 	for _, p := range w.peers {
 		p.readAll()

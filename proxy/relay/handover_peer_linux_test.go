@@ -14,10 +14,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// movingPeer is an outer end of a pair. Its stream is MQTT packets of one size, whose bytes are a function of the offset.
-type movingPeer struct {
+// modelPeer is an outer end of a pair. Its stream is MQTT packets of one size, whose bytes are a function of the offset.
+type modelPeer struct {
 	t     *testing.T
-	other *movingPeer
+	other *modelPeer
 	fd    int
 	rec   *record.State // nil for plain TCP
 	work  record.Work
@@ -39,7 +39,7 @@ type movingPeer struct {
 }
 
 // at returns n bytes of the stream.
-func (p *movingPeer) at(offset, n int) []byte {
+func (p *modelPeer) at(offset, n int) []byte {
 	b := stream(p.seed, offset, n)
 	for packet := offset - offset%p.size; packet < offset+n; packet += p.size {
 		for i := range len(p.header) {
@@ -52,7 +52,7 @@ func (p *movingPeer) at(offset, n int) []byte {
 }
 
 // write adds payload to the stream.
-func (p *movingPeer) write(n int) {
+func (p *modelPeer) write(n int) {
 	if p.finished || len(p.out) > 4<<20 {
 		return
 	}
@@ -66,7 +66,7 @@ func (p *movingPeer) write(n int) {
 }
 
 // changeKey changes the key of the stream, and asks for a change of the other's.
-func (p *movingPeer) changeKey(ask bool) {
+func (p *modelPeer) changeKey(ask bool) {
 	if p.rec != nil && !p.finished && p.changes < maxAsks {
 		p.changes++
 		p.out = p.rec.KeyUpdate(p.out, ask)
@@ -74,7 +74,7 @@ func (p *movingPeer) changeKey(ask bool) {
 }
 
 // flush sends at most n bytes, so records come in pieces.
-func (p *movingPeer) flush(n int) (progress bool) {
+func (p *modelPeer) flush(n int) (progress bool) {
 	if p.gone || p.shut {
 		return false
 	}
@@ -91,7 +91,7 @@ func (p *movingPeer) flush(n int) (progress bool) {
 }
 
 // finish ends the stream.
-func (p *movingPeer) finish() {
+func (p *modelPeer) finish() {
 	if p.finished {
 		return
 	}
@@ -102,7 +102,7 @@ func (p *movingPeer) finish() {
 }
 
 // read receives at most n bytes.
-func (p *movingPeer) read(n int) (progress bool) {
+func (p *modelPeer) read(n int) (progress bool) {
 	if p.over || p.gone {
 		return false
 	}
@@ -131,7 +131,7 @@ func (p *movingPeer) read(n int) (progress bool) {
 }
 
 // readAll receives what is on its way after the relay has closed the connection.
-func (p *movingPeer) readAll() {
+func (p *modelPeer) readAll() {
 	for !p.over && !p.gone {
 		if !p.read(1 << 20) {
 			unix.Poll([]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLIN}}, int(patience/time.Millisecond))
@@ -140,9 +140,9 @@ func (p *movingPeer) readAll() {
 }
 
 // messages returns how many headers of packets were sent.
-func (p *movingPeer) messages() uint64 { return uint64((p.sent + p.size - len(p.header)) / p.size) }
+func (p *modelPeer) messages() uint64 { return uint64((p.sent + p.size - len(p.header)) / p.size) }
 
-func (p *movingPeer) take(b []byte) {
+func (p *modelPeer) take(b []byte) {
 	if len(p.extra) == 0 {
 		want, same := p.other.at(p.received, len(b)), 0
 		for same < len(b) && b[same] == want[same] {
@@ -157,13 +157,13 @@ func (p *movingPeer) take(b []byte) {
 	}
 }
 
-func (p *movingPeer) reset() {
+func (p *modelPeer) reset() {
 	p.gone, p.finished = true, true
 	unix.SetsockoptLinger(p.fd, unix.SOL_SOCKET, unix.SO_LINGER, &unix.Linger{Onoff: 1})
 	p.close()
 }
 
-func (p *movingPeer) close() {
+func (p *modelPeer) close() {
 	if p.fd >= 0 {
 		unix.Close(p.fd)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// firstFormat is in testdata/saved-1.gob, as the first version with moves sends it. Never change the file: other versions
+// firstFormat is in testdata/saved-1.gob, as the first version with handovers sends it. Never change the file: other versions
 // exist.
 func firstFormat() Saved {
 	key := func(b byte, secret int, seq uint64) record.SavedKey {

@@ -7,7 +7,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
-// How a stream moves to the relay of another process. Only event loops can do that.
+// How a stream is handed over to the relay of the next process. Only event loops can do that.
 
 // SavedStream is a stream on its way to another process. It contains secrets. Fields are only ever added, because the other
 // process may be another version.
@@ -17,7 +17,7 @@ type SavedStream struct {
 	Handler []byte        // the state of the handler, in a format of its own
 }
 
-// StreamPair is a [Pair] that is the handler of a stream, and can move to another process.
+// StreamPair is a [Pair] that is the handler of a stream, and can be handed over to the next process.
 type StreamPair interface {
 	Pair
 	// Detach waits up to within for a moment at which the handler can be saved, and then calls done once, with the detached stream
@@ -28,8 +28,8 @@ type StreamPair interface {
 // StaysBusy means that the handler of a stream had no moment at which it could be saved. Only gRPC calls cause that.
 const StaysBusy Stay = "calls"
 
-// ErrMoved is given to [Handler].Ended after [DetachedStream.Release].
-var ErrMoved = errors.New("relay: the stream has moved to another process")
+// ErrReleased is given to [Handler].Ended after [DetachedStream.Release] and [Relay.Join]. The connection stays open.
+var ErrReleased = errors.New("relay: the socket of the stream has another owner")
 
 // DetachedStream is a stream of which nothing is read or written. Exactly one of Resume, Release and Close must be called, once.
 // They may be called from any goroutine.
@@ -45,23 +45,23 @@ type DetachedStream struct {
 func (d *DetachedStream) Resume() { d.resume() }
 
 // Release forgets the stream, which another process has. It closes the descriptor without ending the connection.
-func (d *DetachedStream) Release() { d.end(ErrMoved) }
+func (d *DetachedStream) Release() { d.end(ErrReleased) }
 
 // Close ends the stream without sending anything, since another process may have continued it.
 func (d *DetachedStream) Close() { d.end(errAbandoned) }
 
-var errAbandoned = errors.New("the new process failed while the connection was moving to it")
+var errAbandoned = errors.New("the new process failed during the handover of the connection")
 
 // DetachStream stops carrying a stream, or returns why it stays. It is called within an event of the stream's group. resumed
 // is the first event after [DetachedStream.Resume].
 func DetachStream(s Stream, resumed func()) (*DetachedStream, Stay) {
-	movable, ok := s.(interface {
+	detachable, ok := s.(interface {
 		detach(resumed func()) (*DetachedStream, Stay)
 	})
 	if !ok {
 		return nil, StaysSystem
 	}
-	return movable.detach(resumed)
+	return detachable.detach(resumed)
 }
 
 // AdoptStream adds a stream to g that another process has detached and releases. begin is called as by [Group].Add. It takes

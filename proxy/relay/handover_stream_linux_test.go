@@ -10,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 )
 
-func TestAMovedStreamKeepsItsBacklogAndItsInput(t *testing.T) {
+func TestAnAdoptedStreamKeepsItsBacklogAndItsInput(t *testing.T) {
 	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		old, next := newStreamRig(t, v, GroupOptions{}), newStreamRig(t, v, GroupOptions{})
@@ -39,7 +39,7 @@ func TestAMovedStreamKeepsItsBacklogAndItsInput(t *testing.T) {
 		must.Succeed(t, err)
 		must.Succeed(t, AdoptStream(next.group, detached.Saved, fd, after.begin))
 		detached.Release()
-		wantEnd(t, before, ErrMoved)
+		wantEnd(t, before, ErrReleased)
 
 		want = append(want, "meanwhile"...)
 		got := make([]byte, len(want))

@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-func TestAMoveNeitherShortensNorProlongsATime(t *testing.T) {
+func TestAHandoverNeitherShortensNorProlongsATime(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		options Options
-		begin   func(w *moveWorld) // what ends 10 s later
+		begin   func(w *handoverWorld) // what ends 10 s later
 		want    Reason
 		final   string
 	}{
-		{"idle", Options{Idle: 10 * time.Second}, func(*moveWorld) {}, IdleTimeout, ""},
-		{"linger", Options{Linger: 10 * time.Second}, func(w *moveWorld) {
+		{"idle", Options{Idle: 10 * time.Second}, func(*handoverWorld) {}, IdleTimeout, ""},
+		{"linger", Options{Linger: 10 * time.Second}, func(w *handoverWorld) {
 			w.peers[upstream].finish()
 		}, UpstreamClosed, ""},
-		{"graceful close", Options{}, func(w *moveWorld) {
+		{"graceful close", Options{}, func(w *handoverWorld) {
 			w.peers[upstream].header = publish(2, "")[:1] + w.peers[upstream].header[1:]
 			w.peers[upstream].write(w.peers[upstream].size) // an exchange that nobody finishes
 			for len(w.peers[upstream].out) > 0 || w.peers[client].received < w.peers[upstream].sent {
@@ -33,7 +33,7 @@ func TestAMoveNeitherShortensNorProlongsATime(t *testing.T) {
 	} {
 		for seed := range uint64(10) {
 			synctest.Test(t, func(t *testing.T) {
-				w := newMoveWorld(t, seed, &coverage{count: make(map[string]int)}, c.options)
+				w := newHandoverWorld(t, seed, &coverage{count: make(map[string]int)}, c.options)
 				defer w.close()
 				w.pass(0)
 				c.begin(w)
@@ -60,7 +60,7 @@ func TestAMoveNeitherShortensNorProlongsATime(t *testing.T) {
 }
 
 // pass lets time go by, and the loops do what is due.
-func (w *moveWorld) pass(d time.Duration) {
+func (w *handoverWorld) pass(d time.Duration) {
 	for end := time.Now().Add(d); ; time.Sleep(tick) {
 		for _, r := range w.relays {
 			for _, l := range r.loops {

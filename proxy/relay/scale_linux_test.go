@@ -248,7 +248,7 @@ func (e *edge) rebalance() string {
 	return fmt.Sprintf("; the reconciler's longest step %v", longest.Round(time.Millisecond))
 }
 
-// upgrade moves all connections to the next process and returns it. Nothing overlaps, although in reality the next process decodes a
+// upgrade hands all connections over to the next process and returns it. Nothing overlaps, although in reality the next process decodes a
 // batch while this one encodes it.
 func (e *edge) upgrade(next *edge, cpu func() time.Duration) (*edge, string) {
 	next.Reserve(e.Relay.Live())

@@ -23,7 +23,7 @@ func (d *Detached) Split(g Group, beginClient, beginUpstream func(Stream) Handle
 }
 
 // Join makes a pair of two streams of one group. It is called from the group's Turn function. s has the counts and limits of the pair, as
-// [Detached.Split] returns them; o and done are as for [Relay.Adopt]. The handlers of the streams get Ended with [ErrMoved].
+// [Detached.Split] returns them; o and done are as for [Relay.Adopt]. The handlers of the streams get Ended with [ErrReleased].
 //
 // If a stream is ending, or crypto/tls still handles its records, Join returns nil and changes nothing.
 func (r *Relay) Join(client, upstream Stream, s Saved, o Options, done func(Result)) Pair {

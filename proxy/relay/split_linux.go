@@ -45,7 +45,7 @@ func (r *Relay) join(streams [2]Stream, saved Saved, o Options, done func(Result
 			l.charge(&s.tls.charged, 0)
 		}
 		side.fd, side.tls, s.fd, s.tls = s.fd, s.tls, -1, nil
-		s.group.Do(func() { s.forget(ErrMoved) })
+		s.group.Do(func() { s.forget(ErrReleased) })
 	}
 	r.carryRestored(p, saved.Loop)
 	return p

@@ -55,13 +55,13 @@ func splitAndJoin(t *testing.T, g *rig) {
 		t.Fatal("the streams were not joined")
 	}
 	g.pair = pair
-	wantEnd(t, sides[client], ErrMoved)
-	wantEnd(t, sides[upstream], ErrMoved)
+	wantEnd(t, sides[client], ErrReleased)
+	wantEnd(t, sides[upstream], ErrReleased)
 }
 
 func TestAPairIsSplitAndJoinedWithoutLosingAByte(t *testing.T) {
 	t.Parallel()
-	for _, v := range movable() {
+	for _, v := range detachable() {
 		t.Run(v.name, func(t *testing.T) {
 			g := newRig(t, v, Options{})
 			g.pass(t, g.client, g.server, "1") // An endpoint's TLS 1.3 can only be detached after its first payload.
@@ -104,7 +104,7 @@ func TestAPairIsSplitAndJoinedWithoutLosingAByte(t *testing.T) {
 
 func TestAPairThatIsEndingCannotBeSplit(t *testing.T) {
 	t.Parallel()
-	g := newRig(t, movable()[0], Options{})
+	g := newRig(t, detachable()[0], Options{})
 	must.Succeed(t, g.client.(interface{ CloseWrite() error }).CloseWrite())
 	expectLast(t, g.server, "")
 	d := detached(t, g)

@@ -38,7 +38,7 @@ type loopStream struct {
 	notified  bool // close_notify was sent
 	shut      bool // FIN was sent
 	hangUp    bool // close the socket at the end of the turn
-	detached  bool // it is moving to another process: nothing is read or written
+	detached  bool // it is being handed over or joined: nothing is read or written
 	gone      bool // closed, and Ended was called
 }
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// moved returns s as another process gets it.
-func moved(t testing.TB, s *State) *State {
+// handedOver returns s as another process gets it.
+func handedOver(t testing.TB, s *State) *State {
 	t.Helper()
 	var wire bytes.Buffer
 	var v Saved
@@ -41,7 +41,7 @@ func TestAConnectionContinuesInAnotherProcessAfterEveryByte(t *testing.T) {
 			if plain, err = server.Open(plain, stream[i:i+1], &work); err != nil && i < len(stream)-1 {
 				t.Fatal(err)
 			}
-			server, client = moved(t, server), moved(t, client)
+			server, client = handedOver(t, server), handedOver(t, client)
 		}
 		if string(plain) != "onetwo" || err != io.EOF {
 			t.Errorf("suite %x: got %q, %v", id, plain, err)
@@ -50,7 +50,7 @@ func TestAConnectionContinuesInAnotherProcessAfterEveryByte(t *testing.T) {
 		if string(plain) != "three" || err != io.EOF {
 			t.Errorf("suite %x: got %q, %v", id, plain, err)
 		}
-		if got := moved(t, client).Seal(nil, []byte("too late")); len(got) > 0 {
+		if got := handedOver(t, client).Seal(nil, []byte("too late")); len(got) > 0 {
 			t.Errorf("suite %x: %d bytes follow close_notify", id, len(got))
 		}
 	}
