@@ -108,7 +108,7 @@ func (u *Upstream) takeAny() (*provider, balancer.Lease, availability) {
 			}
 		}
 		if chosen == nil {
-			return nil, balancer.Lease{}, unavailable // the others are drained by hand, or at their limit
+			return nil, balancer.Lease{}, unavailable // the others are drained manually, or at their limit
 		}
 		if lease, err := u.pool.Take(chosen.id); err == nil {
 			return chosen, lease, available

@@ -26,10 +26,10 @@ type Carrier struct {
 	budget    *budget.Budget
 	calls     *grpcrelay.Group
 	streams   relay.Group
-	clients   map[*downstream]bool        // belongs to the loop
-	moving    map[*downstream]pendingMove // belongs to the loop
-	shutdowns []chan struct{}             // closed when no client is left; not nil: draining. Belongs to the loop
-	busy      atomic.Bool                 // calls were in progress at the last tick
+	clients   map[*downstream]bool            // belongs to the loop
+	handovers map[*downstream]pendingHandover // belongs to the loop
+	shutdowns []chan struct{}                 // closed when no client is left; not nil: draining. Belongs to the loop
+	busy      atomic.Bool                     // calls were in progress at the last tick
 }
 
 // tickEvery is the interval for deadlines while there are calls. The loop's own ticks are too coarse: EMQX would miss
@@ -38,7 +38,7 @@ const tickEvery = 20 * time.Millisecond
 
 // New makes a carrier in the loop with this index. Its calls are charged to the budget of r. It starts nothing; call Run.
 func New(r *relay.Relay, loop int, o exhook.Options) *Carrier {
-	c := &Carrier{budget: r.Budget(), clients: make(map[*downstream]bool), moving: make(map[*downstream]pendingMove)}
+	c := &Carrier{budget: r.Budget(), clients: make(map[*downstream]bool), handovers: make(map[*downstream]pendingHandover)}
 	o.Budget = c.budget
 	c.Upstream = exhook.New(o, events{c})
 	options := c.Upstream.Relay()
@@ -122,7 +122,7 @@ func (c *Carrier) clientsLeft() {
 
 // Add takes ownership of a client's connection, as [relay.Group].Add does, and serves its calls. gate may be nil. If it names a
 // destination, that must be a [Destination]. Transferred bytes are added to counters. done is called once, when the connection is
-// closed, unless it moves to another process; it must not block. The pair is a [relay.StreamPair].
+// closed, unless it is handed over to the next process; it must not block. The pair is a [relay.StreamPair].
 func (c *Carrier) Add(client net.Conn, gate grpcrelay.Gate, counters *relay.Counters, done func(relay.Result)) (relay.Pair, error) {
 	d := &downstream{carrier: c, gate: gate, counters: counters, done: done}
 	if err := c.streams.Add(client, func(s relay.Stream) relay.Handler { return d.begin(s) }); err != nil {

@@ -70,9 +70,9 @@ func (d *downstream) Drained() { d.client.Resume() }
 
 // Ended implements [relay.Handler].
 func (d *downstream) Ended(err error) {
-	moved := errors.Is(err, relay.ErrReleased)
-	if moved {
-		d.client.Moved()
+	handedOver := errors.Is(err, relay.ErrReleased)
+	if handedOver {
+		d.client.HandedOver()
 	} else {
 		d.client.Ended(err)
 	}
@@ -85,7 +85,7 @@ func (d *downstream) Ended(err error) {
 	d.ended = true
 	result := relay.Result{Reason: d.reason, FromClient: d.fromClient.Load(), ToClient: d.toClient.Load()}
 	d.mu.Unlock()
-	if moved { // the next process reports the end
+	if handedOver { // the next process reports the end
 		return
 	}
 	if result.Reason == "" {

@@ -26,7 +26,7 @@ type Client struct {
 	recentAt        int
 
 	held      heldFrames
-	streaming bool          // a call that may never end prevents a move
+	streaming bool          // a call that may never end prevents a handover
 	late      time.Duration // how long the frame that is being handled was held back
 }
 

@@ -25,7 +25,7 @@ type conn struct {
 	dec    decoder
 
 	partial   []byte           // an incomplete frame
-	intercept func(frame) bool // gets each frame first, and reports whether it has taken it; nil unless the connection is about to move
+	intercept func(frame) bool // gets each frame first, and reports whether it has taken it; nil except before a handover
 
 	out            []byte // frames for the next flush
 	flushed        uint64 // bytes given to writer

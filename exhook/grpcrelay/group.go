@@ -15,7 +15,7 @@ type Group struct {
 	known     intern
 	clients   map[*Client]struct{}
 	draining  map[*Client]struct{} // those that wait for a pause before they close
-	moving    map[*Client]struct{} // those that prepare a move to another process
+	handovers map[*Client]struct{} // those that prepare their handover to the next process
 	providers map[*Provider]struct{}
 
 	buffers      [][]byte
@@ -41,7 +41,7 @@ func NewGroup(o Options) *Group {
 	return &Group{
 		o: o, start: time.Now(), meters: newMeters(o.Budget),
 		known: make(intern), clients: make(map[*Client]struct{}), draining: make(map[*Client]struct{}), providers: make(map[*Provider]struct{}),
-		moving: make(map[*Client]struct{}),
+		handovers: make(map[*Client]struct{}),
 	}
 }
 
@@ -87,8 +87,8 @@ func (g *Group) Tick(now time.Time) {
 	for c := range g.draining {
 		c.drainStep()
 	}
-	for c := range g.moving {
-		c.moveStep()
+	for c := range g.handovers {
+		c.handoverStep()
 	}
 	const each = int64(time.Second)
 	if g.now()-g.lastSweep < each {
@@ -106,7 +106,7 @@ func (g *Group) Tick(now time.Time) {
 }
 
 // Busy reports whether anything depends on precise ticks.
-func (g *Group) Busy() bool { return len(g.draining) > 0 || len(g.moving) > 0 || g.Calls() > 0 }
+func (g *Group) Busy() bool { return len(g.draining) > 0 || len(g.handovers) > 0 || g.Calls() > 0 }
 
 // Calls returns the number of calls in progress, including those of Group.Call.
 func (g *Group) Calls() int {

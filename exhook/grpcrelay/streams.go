@@ -86,7 +86,7 @@ func (cl *Client) closeStreams() {
 	}
 	delete(cl.group.clients, cl)
 	delete(cl.group.draining, cl)
-	delete(cl.group.moving, cl)
+	delete(cl.group.handovers, cl)
 	cl.held = heldFrames{}
 	for _, c := range cl.openStreams() {
 		cl.removeStream(c, closedByPeer)

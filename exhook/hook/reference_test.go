@@ -93,7 +93,7 @@ func bytesOf(m protoreflect.Message, path ...protoreflect.Name) string {
 	return string(m.Get(m.Descriptor().Fields().ByName(path[0])).Bytes())
 }
 
-// Messages made by hand, as bytes.
+// Messages encoded manually, as bytes.
 
 func text(num protowire.Number, value string) []byte {
 	return protowire.AppendString(protowire.AppendTag(nil, num, protowire.BytesType), value)

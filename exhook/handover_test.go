@@ -50,7 +50,7 @@ func TestPassedNotificationsKeepTheirOrder(t *testing.T) {
 	old := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, p)
 	next := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, p)
 	next.u.AddNotifications(exhook.PassedNotifications{AllPending: true})
-	for i, r := range []*rig{old, old, next, old, next} { // as when only one of two connections has moved
+	for i, r := range []*rig{old, old, next, old, next} { // as when only one of two connections has been handed over
 		r.mustCall(hook.MessageDelivered, "slow", fmt.Sprint(i))
 	}
 	next.mustCall(hook.MessageDelivered, "other", "0")

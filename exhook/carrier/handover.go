@@ -20,8 +20,8 @@ type saved struct {
 	FromClient, ToClient uint64
 }
 
-// pendingMove is a call of Detach that waits for the open calls.
-type pendingMove struct {
+// pendingHandover is a call of Detach that waits for the open calls.
+type pendingHandover struct {
 	until time.Time
 	done  func(*relay.DetachedStream, relay.Stay)
 }
@@ -30,38 +30,38 @@ type pendingMove struct {
 func (d *downstream) Detach(within time.Duration, done func(*relay.DetachedStream, relay.Stay)) {
 	c := d.carrier
 	if !c.streams.Do(func() {
-		c.moving[d] = pendingMove{time.Now().Add(within), done}
-		d.client.PrepareMove()
+		c.handovers[d] = pendingHandover{time.Now().Add(within), done}
+		d.client.PrepareHandover()
 		c.busy.Store(true)
 	}) {
 		done(nil, "")
 	}
 }
 
-// endTurn sends what the turn has produced, and then detaches the connections that can move.
+// endTurn sends what the turn has produced, and then detaches the connections that can be handed over.
 func (c *Carrier) endTurn() {
 	c.calls.Flush()
-	if len(c.moving) == 0 {
+	if len(c.handovers) == 0 {
 		return
 	}
-	for d, m := range c.moving {
+	for d, m := range c.handovers {
 		var detached *relay.DetachedStream
 		stays := relay.StaysBusy
-		switch d.client.MoveState() {
-		case grpcrelay.MoveReady:
+		switch d.client.HandoverState() {
+		case grpcrelay.HandoverReady:
 			detached, stays = d.detach()
-		case grpcrelay.MoveClosing:
+		case grpcrelay.HandoverClosing:
 			stays = relay.StaysEnding
-		case grpcrelay.MoveWaiting:
+		case grpcrelay.HandoverWaiting:
 			if time.Now().Before(m.until) {
 				continue
 			}
-		case grpcrelay.MoveStreaming:
+		case grpcrelay.HandoverStreaming:
 		}
 		if detached == nil {
-			d.client.CancelMove()
+			d.client.CancelHandover()
 		}
-		delete(c.moving, d)
+		delete(c.handovers, d)
 		m.done(detached, stays)
 	}
 	c.calls.Flush() // for the calls that were held back in vain
@@ -76,7 +76,7 @@ func (d *downstream) detach() (*relay.DetachedStream, relay.Stay) {
 	if err != nil {
 		return nil, relay.StaysBusy
 	}
-	detached, stays := relay.DetachStream(d.stream.(relay.Stream), d.client.CancelMove) // only links have no stream, and they never move
+	detached, stays := relay.DetachStream(d.stream.(relay.Stream), d.client.CancelHandover) // only links have no stream, and they are never handed over
 	if detached != nil {
 		detached.Saved.Handler = state.Bytes()
 	}

@@ -32,15 +32,15 @@ type SavedNotification struct {
 
 // hold says which notifications must not be sent, because of an upgrade.
 type hold struct {
-	all     bool                  // the previous process has not said yet which clients it has notifications of
-	clients map[balancer.Key]bool // it has notifications of these
-	passing bool                  // the next process sends them all
+	all        bool                  // the previous process has not said yet which clients it has notifications of
+	clients    map[balancer.Key]bool // it has notifications of these
+	handedOver bool                  // the next process sends them all
 }
 
-func (h *hold) applies(client balancer.Key) bool { return h.all || h.passing || h.clients[client] }
+func (h *hold) applies(client balancer.Key) bool { return h.all || h.handedOver || h.clients[client] }
 
-// maxPassedBytes is the size at which a batch is complete.
-const maxPassedBytes = 4 << 20
+// maxBatchBytes is the size at which a batch is complete.
+const maxBatchBytes = 4 << 20
 
 // TakeNotifications removes a batch of notifications for the next process. From now on the upstream sends none itself.
 func (u *Upstream) TakeNotifications() PassedNotifications {
@@ -51,7 +51,7 @@ func (u *Upstream) TakeNotifications() PassedNotifications {
 // KeepNotifications takes back a batch that the next process has not received. The upstream sends its notifications itself again.
 func (u *Upstream) KeepNotifications(batch PassedNotifications) {
 	u.do(func() {
-		u.notifications.hold.passing = false
+		u.notifications.hold.handedOver = false
 		u.mergeNotifications(batch)
 	})
 }
@@ -70,13 +70,13 @@ func (u *Upstream) AddNotifications(batch PassedNotifications) {
 
 func (u *Upstream) takeNotifications() PassedNotifications {
 	ns := &u.notifications
-	ns.hold.passing = true
+	ns.hold.handedOver = true
 	batch := PassedNotifications{AllPending: ns.hold.all}
 	headers := make(map[*grpcrelay.Header]int)
 	size := 0
 	for _, q := range ns.byClient {
 		next := q.firstWaiting()
-		for *next != nil && size < maxPassedBytes {
+		for *next != nil && size < maxBatchBytes {
 			n := *next
 			if _, known := headers[n.header]; !known {
 				headers[n.header] = len(batch.Headers)

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// A client's connection moves to another process at a moment without open calls. A busy connection has no such moment, so
+// A client's connection is handed over to the next process at a moment without open calls. A busy connection has no such moment, so
 // the frames of new calls are held back, undecoded, while the open calls finish. The other process handles them first.
 
 // SavedClient is the HTTP/2 state of a connection without open calls. Fields are only ever added, because the other process
@@ -27,7 +27,7 @@ type SavedClient struct {
 
 	// DecoderTable is the dynamic table for the client's header blocks, newest entry first.
 	DecoderTable []hpack.HeaderField
-	// The encoder's entries need not move. Indexes count from the newest entry, and the client evicts the oldest first, so an
+	// The encoder's entries need not be saved. Indexes count from the newest entry, and the client evicts the oldest first, so an
 	// encoder can continue with an empty table of the same size.
 	EncoderSize   uint32
 	EncoderResize bool   // the next block must announce EncoderSize
@@ -43,14 +43,14 @@ type SavedStream struct {
 	Reason uint8
 }
 
-// MoveState is how far a connection is from being able to move.
-type MoveState uint8
+// HandoverState is how far a connection is from its handover.
+type HandoverState uint8
 
 const (
-	MoveWaiting   MoveState = iota // calls are open
-	MoveReady                      // [Client.Save] may be called
-	MoveStreaming                  // a call is open that may never end
-	MoveClosing                    // the connection is closed, or is being drained
+	HandoverWaiting   HandoverState = iota // calls are open
+	HandoverReady                          // [Client.Save] may be called
+	HandoverStreaming                      // a call is open that may never end
+	HandoverClosing                        // the connection is closed, or is being drained
 )
 
 const (
@@ -64,50 +64,50 @@ const (
 	maxHeldBytes = 4 << 20
 )
 
-// heldFrames are the frames of new calls that wait for a move.
+// heldFrames are the frames of new calls that wait for a handover.
 type heldFrames struct {
 	frames []byte
 	since  int64 // when the first one came
 }
 
-// PrepareMove holds back new calls, so that the open ones finish and [Client.MoveState] becomes MoveReady. It lasts until
-// CancelMove or Moved. While an open call is slow, new calls are served as usual, because they would miss their deadlines.
-func (cl *Client) PrepareMove() {
+// PrepareHandover holds back new calls, so that the open ones finish and [Client.HandoverState] becomes HandoverReady. It lasts until
+// CancelHandover or HandedOver. While an open call is slow, new calls are served as usual, because they would miss their deadlines.
+func (cl *Client) PrepareHandover() {
 	if !cl.closed {
-		cl.group.moving[cl] = struct{}{}
-		cl.moveStep()
+		cl.group.handovers[cl] = struct{}{}
+		cl.handoverStep()
 	}
 }
 
-// CancelMove serves the calls that were held back, and all later ones.
-func (cl *Client) CancelMove() {
-	delete(cl.group.moving, cl)
+// CancelHandover serves the calls that were held back, and all later ones.
+func (cl *Client) CancelHandover() {
+	delete(cl.group.handovers, cl)
 	cl.stopHolding()
 }
 
-// Moved forgets a connection that another process serves from now on. Nothing is sent.
-func (cl *Client) Moved() {
+// HandedOver forgets a connection that another process serves from now on. Nothing is sent.
+func (cl *Client) HandedOver() {
 	cl.drain = drainClosing // the client has not closed it
-	cl.Ended(errMoved)
+	cl.Ended(errHandedOver)
 }
 
-var errMoved = errors.New("grpcrelay: the connection has moved to another process")
+var errHandedOver = errors.New("grpcrelay: the connection was handed over to another process")
 
-// MoveState is called after [Group.Flush].
-func (cl *Client) MoveState() MoveState {
+// HandoverState is called after [Group.Flush].
+func (cl *Client) HandoverState() HandoverState {
 	switch {
 	case cl.closed || cl.drain != notDraining:
-		return MoveClosing
+		return HandoverClosing
 	case len(cl.streams) == 0 && cl.blockID == 0 && len(cl.out) == 0:
-		return MoveReady
+		return HandoverReady
 	case cl.streaming:
-		return MoveStreaming
+		return HandoverStreaming
 	}
-	return MoveWaiting
+	return HandoverWaiting
 }
 
-// moveStep holds back new calls as long as no open call is slow.
-func (cl *Client) moveStep() {
+// handoverStep holds back new calls as long as no open call is slow.
+func (cl *Client) handoverStep() {
 	slow := false
 	cl.streaming = false
 	for _, c := range cl.streams {
@@ -168,7 +168,7 @@ func (cl *Client) heldFor() time.Duration {
 	return time.Duration(cl.group.now() - cl.held.since)
 }
 
-// Save returns the state of a connection that is MoveReady. The connection must not receive anything until CancelMove or Moved.
+// Save returns the state of a connection that is HandoverReady. The connection must not receive anything until CancelHandover or HandedOver.
 func (cl *Client) Save() SavedClient {
 	s := SavedClient{
 		Preface: cl.prefaceReceived, GotSettings: cl.gotSettings, LastStreamID: cl.lastID,

@@ -12,12 +12,12 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// moveTo passes a client's connection to a new group, whose handler is h.
-func moveTo(t *testing.T, client *end, cl *Client, h *handler) *Client {
+// handOver passes a client's connection to a new group, whose handler is h.
+func handOver(t *testing.T, client *end, cl *Client, h *handler) *Client {
 	t.Helper()
 	client.g.Flush()
-	if state := cl.MoveState(); state != MoveReady {
-		t.Fatalf("the connection cannot move: state %d", state)
+	if state := cl.HandoverState(); state != HandoverReady {
+		t.Fatalf("the connection cannot be handed over: state %d", state)
 	}
 	var encoded bytes.Buffer
 	var saved SavedClient
@@ -28,7 +28,7 @@ func moveTo(t *testing.T, client *end, cl *Client, h *handler) *Client {
 		t.Fatal(err)
 	}
 	written := len(client.m.b)
-	cl.Moved()
+	cl.HandedOver()
 	client.g.Flush()
 	if len(client.m.b) != written || client.m.closed || cl.ClosedByPeer() {
 		t.Fatal("the old process wrote to the connection, or took it for closed")
@@ -52,7 +52,7 @@ func wantReply(t *testing.T, s *got, want string) {
 	}
 }
 
-func TestHeaderTablesSurviveMoves(t *testing.T) {
+func TestHeaderTablesSurviveHandovers(t *testing.T) {
 	for _, size := range []uint32{0, 100, tableSize} {
 		t.Run(fmt.Sprint("table of ", size), func(t *testing.T) {
 			client, cl := aClient(t, NewGroup(Options{Handler: echo(), Buffered: func(string) bool { return true }}))
@@ -62,10 +62,10 @@ func TestHeaderTablesSurviveMoves(t *testing.T) {
 			client.send()
 			for i := range uint32(300) {
 				if i%7 == 0 {
-					cl.PrepareMove()
-					cl = moveTo(t, client, cl, echo())
+					cl.PrepareHandover()
+					cl = handOver(t, client, cl, echo())
 				}
-				// Each tag is indexed, used again after a move, and evicted later.
+				// Each tag is indexed, used again after a handover, and evicted later.
 				id, tag := 2*i+1, fmt.Sprint(i/10, strings.Repeat("x", 300))
 				client.request(id, "!", "x-tag", tag)
 				client.send()
@@ -80,20 +80,20 @@ func TestSavingDoesNotDisturbTheHeaderTable(t *testing.T) {
 	client, cl := aClient(t, NewGroup(Options{Handler: echo(), Buffered: func(string) bool { return true }}))
 	client.request(1, "", "x-tag", "a")
 	client.send()
-	cl.PrepareMove()
+	cl.PrepareHandover()
 	cl.Save()
-	cl.CancelMove()
+	cl.CancelHandover()
 	client.enc.SetMaxDynamicTableSize(1000) // which is only valid at the beginning of a block
 	client.request(3, "", "x-tag", "a")
 	client.send()
 	wantReply(t, client.stream(3), "a")
 }
 
-func TestNewCallsWaitForAMoveWhileOpenOnesFinish(t *testing.T) {
+func TestNewCallsWaitForAHandoverWhileOpenOnesFinish(t *testing.T) {
 	h, client, provider, cl, _ := rig(t, Options{})
 	client.open(1)
 	client.send()
-	cl.PrepareMove()
+	cl.PrepareHandover()
 	client.request(3, "held", "x-tag", "3")
 	client.fr.WriteData(1, true, framed("open")) // behind the frames that are held back
 	client.fr.WritePing(false, [8]byte{})
@@ -101,14 +101,14 @@ func TestNewCallsWaitForAMoveWhileOpenOnesFinish(t *testing.T) {
 	whole := bytes.Clone(client.out.Bytes())
 	client.out.Truncate(len(whole) - 2)
 	client.send()
-	if acks := client.stream(0).acks; h.calls != 1 || acks != 1 || cl.MoveState() != MoveWaiting {
-		t.Fatalf("%d calls, %d acknowledgements, state %d", h.calls, acks, cl.MoveState())
+	if acks := client.stream(0).acks; h.calls != 1 || acks != 1 || cl.HandoverState() != HandoverWaiting {
+		t.Fatalf("%d calls, %d acknowledgements, state %d", h.calls, acks, cl.HandoverState())
 	}
 	provider.answer(1, "old")
 	provider.send()
 	wantReply(t, client.stream(1), "old")
 
-	moveTo(t, client, cl, echo())
+	handOver(t, client, cl, echo())
 	client.out.Write(whole[len(whole)-2:])
 	client.send()
 	all := client.read()
@@ -116,15 +116,15 @@ func TestNewCallsWaitForAMoveWhileOpenOnesFinish(t *testing.T) {
 	wantReply(t, all[5], "5cut")
 }
 
-func TestWindowsAndStreamIDsSurviveAMove(t *testing.T) {
+func TestWindowsAndStreamIDsSurviveAHandover(t *testing.T) {
 	client, cl := aClient(t, NewGroup(Options{Handler: echo(), Buffered: func(string) bool { return true }}))
 	client.fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 100})
 	client.request(7, "12345")
 	client.send()
 	wantReply(t, client.stream(7), "12345")
-	cl.PrepareMove()
+	cl.PrepareHandover()
 	const large = 2 * initialWindow
-	moveTo(t, client, cl, &handler{call: func(c *Call) { c.Reply(make([]byte, large)) }})
+	handOver(t, client, cl, &handler{call: func(c *Call) { c.Reply(make([]byte, large)) }})
 
 	client.request(9, "")
 	client.send()
@@ -143,9 +143,9 @@ func TestWindowsAndStreamIDsSurviveAMove(t *testing.T) {
 	}
 }
 
-func TestHeldCallsAreServedWhenTheMoveDoesNotHappenInTime(t *testing.T) {
+func TestHeldCallsAreServedWhenTheHandoverDoesNotHappenInTime(t *testing.T) {
 	for name, event := range map[string]func(*end, *Client){
-		"cancelled":         func(_ *end, cl *Client) { cl.CancelMove() },
+		"cancelled":         func(_ *end, cl *Client) { cl.CancelHandover() },
 		"an open call lags": func(client *end, _ *Client) { client.pass(maxHold + time.Second) },
 		"trailers":          func(client *end, _ *Client) { client.headers(1, true, "x-late", "1") },
 		"too much": func(client *end, _ *Client) {
@@ -158,7 +158,7 @@ func TestHeldCallsAreServedWhenTheMoveDoesNotHappenInTime(t *testing.T) {
 			_, client, provider, cl, _ := rig(t, Options{})
 			client.open(1, "grpc-timeout", "60S")
 			client.send()
-			cl.PrepareMove()
+			cl.PrepareHandover()
 			client.request(3, "held")
 			client.send()
 			if provider.stream(1).ended {
@@ -173,24 +173,24 @@ func TestHeldCallsAreServedWhenTheMoveDoesNotHappenInTime(t *testing.T) {
 	}
 }
 
-func TestAStreamPreventsAMove(t *testing.T) {
+func TestAStreamPreventsAHandover(t *testing.T) {
 	_, client, _, cl, _ := rig(t, Options{Buffered: func(string) bool { return false }})
 	client.open(1)
 	client.send()
-	cl.PrepareMove()
+	cl.PrepareHandover()
 	client.pass(2 * streamAfter)
-	if state := cl.MoveState(); state != MoveStreaming {
+	if state := cl.HandoverState(); state != HandoverStreaming {
 		t.Errorf("state %d", state)
 	}
 }
 
-func TestTheWaitForAMoveCountsTowardsTheDeadline(t *testing.T) {
+func TestTheWaitForAHandoverCountsTowardsTheDeadline(t *testing.T) {
 	_, client, _, cl, _ := rig(t, Options{})
-	cl.PrepareMove()
+	cl.PrepareHandover()
 	client.request(1, "", "grpc-timeout", "60S")
 	client.send()
 	client.pass(40 * time.Second)
-	moveTo(t, client, cl, &handler{})
+	handOver(t, client, cl, &handler{})
 	client.pass(21 * time.Second)
 	if got := client.stream(1).status(); got != codeText(codes.DeadlineExceeded) {
 		t.Errorf("status %q", got)

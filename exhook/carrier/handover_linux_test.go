@@ -34,7 +34,7 @@ func (r *rig) wantSameConnection(t *testing.T) {
 	}
 }
 
-func TestAConnectionContinuesIfItsMoveFails(t *testing.T) {
+func TestAConnectionContinuesIfItsHandoverFails(t *testing.T) {
 	r := newRig(t, 1, nil)
 	detached, _ := r.detach(t)
 	detached.Resume()

@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// What an upstream needs to take over connections from the previous process. Its notifications are in passing.go.
+// What an upstream needs for the handover of its connections to the next process. Its notifications are in batch.go.
 
 // NodesOf returns the nodes that got the response to their OnProviderLoaded on a connection, and have not called a hook since. If
 // such a node closes the connection, it has not received the response. NodesOf is called within the group.
