@@ -127,7 +127,7 @@ func namesBroker(name string) bool {
 }
 
 func namesWebSocket(name string) bool {
-	return slices.ContainsFunc(words(name), func(w string) bool { return w == "ws" || w == "wss" || w == "websocket" })
+	return slices.ContainsFunc(words(name), func(w string) bool { return w == "ws" || w == "wss" || strings.Contains(w, "websocket") })
 }
 
 func namesTLS(name string) bool {

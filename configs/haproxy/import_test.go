@@ -73,6 +73,34 @@ func TestTheProtocolCanBeSetForAll(t *testing.T) {
 	})
 }
 
+func TestOnlyTestsOfClientsAreEvidenceOfWebSocket(t *testing.T) {
+	t.Chdir(folder(t))
+	must.Succeed(t, os.Rename("certs", "mqtt.websocket"))
+	must.Succeed(t, os.WriteFile("mqtt.websocket/allowed-websocket", []byte("10.0.0.0/8\n"), 0o600))
+	for _, c := range []struct{ frontend, backend, want string }{
+		{"bind :8884 ssl crt ./mqtt.websocket/both.pem", "", "mqtt"},
+		{"bind unix@/run/mqtt.sock", "", "mqtt"},
+		{"acl known src -f ./mqtt.websocket/allowed-websocket", "", "mqtt"},
+		{"acl known src,map_ip(./mqtt.websocket/allowed-websocket) -m found", "", "mqtt"},
+		{"tcp-request connection reject unless { src -f ./mqtt.websocket/allowed-websocket }", "", "mqtt"},
+		{"description for tcp/mqtt and not for WebSocket # see /mqtt", "", "mqtt"},
+		{"log /var/run/mqtt/log local0", "", "mqtt"},
+		{"", "server b 10.0.0.2:7000 ssl ca-file ./mqtt.websocket/cert.pem", "mqtt"},
+		{"", "option httpchk GET /mqtt/status", "mqtt"},
+		{"acl upgrade hdr(Upgrade) -i WebSocket", "", "mqtt_ws"},
+		{"acl broker path_reg ^/mqtt$", "", "mqtt_ws"},
+		{"use_backend emqx if { src 10.0.0.0/8 } { path_beg /mqtt }", "", "mqtt_ws"},
+	} {
+		text := "frontend a\n bind :1883\n default_backend emqx\n " + c.frontend + "\nbackend emqx\n server a 10.0.0.1:7000\n " + c.backend
+		must.Succeed(t, os.WriteFile("haproxy.cfg", []byte(text), 0o600))
+		for _, l := range must.Value(Import("haproxy.cfg", acceptingAll()))(t).Config.Listeners {
+			if l.Protocol != c.want {
+				t.Errorf("%s%s: the protocol is %s, want %s", c.frontend, c.backend, l.Protocol, c.want)
+			}
+		}
+	}
+}
+
 func TestAnInvalidConfigurationIsReportedWithItsPlace(t *testing.T) {
 	for text, want := range map[string]string{
 		"stream {\n}\n":                       "haproxy.cfg:1: this is not an HAProxy configuration: stream is not in a section such as frontend or backend",

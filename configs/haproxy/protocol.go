@@ -69,9 +69,23 @@ func (im *importer) evidenceOf(b *section) convert.Stream {
 func rulesOf(s *section) convert.Stream {
 	return convert.Stream{
 		Passed:    s.mentions("req.ssl_") || s.mentions("req_ssl_") || s.mentions("ssl_hello"),
-		WebSocket: s.mentions("websocket") || s.mentions("WebSocket") || s.mentions("/mqtt"),
+		WebSocket: slices.ContainsFunc(s.lines, testsForWebSocket),
 		MQTT:      s.mentions("mqtt_is_valid") || s.mentions("mqtt_field_value"),
 	}
+}
+
+// testsForWebSocket reports whether a line compares what clients send with the word WebSocket or the path /mqtt. Only the patterns of
+// tests count, because names of files, descriptions and health checks say nothing about clients.
+func testsForWebSocket(l *line) bool {
+	inTest := l.begins("acl")
+	for i := 3; i < len(l.words); i++ { // A pattern follows at least "acl NAME SAMPLE".
+		inTest = (inTest || l.words[i-2] == "{") && l.words[i-1] != "}"
+		word := strings.ToLower(l.words[i])
+		if inTest && l.words[i-1] != "-f" && (strings.Contains(word, "/mqtt") || strings.HasSuffix(word, "websocket")) {
+			return true
+		}
+	}
+	return false
 }
 
 func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKind, comments map[string]string) {

@@ -82,7 +82,7 @@ listeners:
 
   tcp_11883: # listens.cfg:13
     bind: [0.0.0.0:11883, 0.0.0.0:11884, 0.0.0.0:11885]
-    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features
+    protocol: tcp # if this is MQTT, write mqtt to enable the MQTT features
     upstream: ranges
     idle_timeout: 60s # listens.cfg:8
     max_connections: 500
@@ -91,7 +91,7 @@ listeners:
 
   tcp_2883: # listens.cfg:12
     bind: ['[::]:2883', '[::]:3883', 10.0.0.1:1883, 10.0.0.2:1883]
-    protocol: tcp # if this is MQTT over WebSocket, write mqtt_ws to enable the MQTT features
+    protocol: tcp # if this is MQTT, write mqtt to enable the MQTT features
     upstream: ranges
     idle_timeout: 60s # listens.cfg:8
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
