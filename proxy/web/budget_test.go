@@ -53,8 +53,10 @@ func newBudgetRig(t *testing.T, free budget.Amount) *budgetRig {
 		case "/echo":
 			c, _, _ := http.NewResponseController(w).Hijack()
 			defer c.Close()
-			io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n")
+			io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
 			io.Copy(c, c)
+		case "/header":
+			r.Header.Write(w)
 		default:
 			io.Copy(io.Discard, r.Body)
 		}

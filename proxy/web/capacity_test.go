@@ -60,7 +60,9 @@ func (r *budgetRig) stream(t *testing.T, path string, header http.Header) *http.
 	return response
 }
 
-func upgradeToEcho() http.Header { return http.Header{"Connection": {"Upgrade"}, "Upgrade": {"echo"}} }
+func upgradeToEcho() http.Header {
+	return http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}}
+}
 
 func TestIdleStreamsHaveNoLargeBuffers(t *testing.T) {
 	for path, header := range map[string]http.Header{"/echo": upgradeToEcho(), "/events": {}} {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/net/http/httpguts"
+
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -101,6 +103,7 @@ func (x *exchange) boundRest() {
 // answer forwards the request, unless it has to be answered here.
 func (x *exchange) answer() {
 	r := x.request
+	dropUpgradeOffers(r.Header)
 	if x.serving.isHealthCheck(r) {
 		x.answerHealthCheck()
 		return
@@ -131,6 +134,17 @@ func (x *exchange) answer() {
 		x.addSlash()
 	default:
 		x.forward(v.Upstream)
+	}
+}
+
+// dropUpgradeOffers removes the offers of all protocols but WebSocket. After an upgrade to h2c or TLS, further requests would reach the
+// endpoint without an access decision. ReverseProxy removes the tokens in Connection.
+func dropUpgradeOffers(h http.Header) {
+	delete(h, "Http2-Settings")
+	if httpguts.HeaderValuesContainsToken(h["Upgrade"], "websocket") {
+		h.Set("Upgrade", "websocket")
+	} else {
+		delete(h, "Upgrade")
 	}
 }
 
@@ -254,7 +268,7 @@ func (x *exchange) FlushError() error {
 // Unwrap is for http.ResponseController.
 func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 
-// Hijack is called when the endpoint has agreed to speak another protocol, such as WebSocket.
+// Hijack is called when the endpoint has agreed to speak WebSocket.
 func (x *exchange) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	conn, buffered, err := http.NewResponseController(x.ResponseWriter).Hijack()
 	if err == nil {
