@@ -55,6 +55,12 @@ func newBudgetRig(t *testing.T, free budget.Amount) *budgetRig {
 			defer c.Close()
 			io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
 			io.Copy(c, c)
+		case "/typed": // The query has the Content-Type, if any, and asks for an informational response first.
+			if r.URL.Query().Has("hints") {
+				w.WriteHeader(http.StatusEarlyHints)
+			}
+			w.Header()["Content-Type"] = r.URL.Query()["type"]
+			io.WriteString(w, "<html>")
 		case "/header":
 			r.Header.Write(w)
 		default:

@@ -228,6 +228,9 @@ func (x *exchange) cutOff() {
 func (x *exchange) WriteHeader(status int) {
 	if status >= 200 && x.status == 0 {
 		x.status = status
+		if h := x.Header(); h["Content-Type"] == nil {
+			h["Content-Type"] = nil // Without the key, net/http guesses a type from the body.
+		}
 		x.stall.responding()
 		x.conn.frames.expect(status)
 		if !x.conn.client.HTTP2 && x.duplex && x.body.unfinished() {

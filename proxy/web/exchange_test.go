@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +50,19 @@ func TestARequestThatOffersH2CIsAnsweredLikeAnyOther(t *testing.T) {
 	for path, want := range map[string]int{"/health": http.StatusServiceUnavailable, "/app": http.StatusMovedPermanently} {
 		if status, _ := r.get(t, path, h2cOffer); status != want {
 			t.Errorf("%s: the status is %d, want %d", path, status, want)
+		}
+	}
+}
+
+func TestAResponseHasOnlyTheContentTypeThatTheEndpointSent(t *testing.T) {
+	r := newBudgetRig(t, budget.Amount{Memory: 1 << 30, Files: 100})
+	for _, http2 := range []bool{false, true} {
+		for query, want := range map[string][]string{"": nil, "hints": nil, "type=text/csv": {"text/csv"}, "hints&type=text/csv": {"text/csv"}} {
+			response := must.Value(r.client(t, http2).Get("http://app/typed?" + query))(t)
+			response.Body.Close()
+			if got := response.Header["Content-Type"]; !slices.Equal(got, want) {
+				t.Errorf("%s, query %q: the Content-Type is %q, want %q", response.Proto, query, got, want)
+			}
 		}
 	}
 }
