@@ -118,10 +118,17 @@ func TestATerminatingPodsClientsMoveLive(t *testing.T) {
 	r.launch()
 	r.awaitReady()
 	r.awaitEndpoints("emqx", a.tcp)
-	r.movableDevices()
-	old.Terminating = true
-	api.Put(kubetest.Pod{Name: "emqx-1", Address: b.tcp}, old)
-	r.awaitLog("live move of clients ended", "endpoint="+a.tcp) // How many stay connected depends on the load of the host.
+	var devices []*liveDevice
+	for _, kind := range append(movableKinds(), willKind) { // Only the upstream without WebSocket follows the pods.
+		devices = append(devices, r.device("tcp", kind), r.device("tls", kind))
+	}
+	underTraffic(devices, func() {
+		old.Terminating = true
+		api.Put(kubetest.Pod{Name: "emqx-1", Address: b.tcp}, old)
+		r.awaitLog("live move of clients ended", "endpoint="+a.tcp)
+	})
+	r.awaitConnections(b.tcp, len(devices))
+	r.awaitMetric(`mqedge_live_moves_total{upstream="emqx"}`, float64(len(devices)))
 }
 
 func TestADrainByHandEndsWithItsPod(t *testing.T) {

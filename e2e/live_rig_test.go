@@ -259,13 +259,18 @@ func (r *liveRig) devicesWithWills() []*liveDevice {
 // movableDevices connects every kind of device that can move, over each transport.
 func (r *liveRig) movableDevices() []*liveDevice {
 	r.t.Helper()
-	return append(r.devicesWithWills(), r.devices(
+	return append(r.devicesWithWills(), r.devices(movableKinds()...)...)
+}
+
+// movableKinds returns the kinds of clients that can move over every transport.
+func movableKinds() []clientKind {
+	return []clientKind{
 		plainKind,
 		delayedWillKind,
-		clientKind{name: "5-persistent", version: 5, persistent: true, expiry: 60},
-		clientKind{name: "5-assigned-id", version: 5, anonymous: true},
-		clientKind{name: "311-persistent", version: 4, persistent: true},
-	)...)
+		{name: "5-persistent", version: 5, persistent: true, expiry: 60},
+		{name: "5-assigned-id", version: 5, anonymous: true},
+		{name: "311-persistent", version: 4, persistent: true},
+	}
 }
 
 // underTraffic runs action while the devices and their backends publish to each other at every QoS. Afterwards all must be connected and
