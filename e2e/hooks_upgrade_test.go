@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -66,8 +67,13 @@ func keepBusy(t testing.TB, wires ...*wire) (check func()) {
 
 func TestBusyHookConnectionsSurviveTwentyUpgrades(t *testing.T) {
 	t.Parallel()
+	busyHookConnectionsSurvive(t, mqedge, slices.Repeat([]string{mqedge}, 20)...)
+}
+
+// busyHookConnectionsSurvive starts the first program, and upgrades to each of the others.
+func busyHookConnectionsSurvive(t *testing.T, first string, others ...string) {
 	pki, p := newAuthority(t), startSlowProvider(t)
-	l := startUpgradable(t, fmt.Sprintf(`
+	l := startUpgradableWith(t, first, fmt.Sprintf(`
 listeners:
   hooks: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks}
   secure: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks, tls: {certificates: [%[1]s]}}
@@ -99,7 +105,8 @@ upstreams:
 		w.awaitAnswers(1)
 	}
 	check := keepBusy(t, wires...)
-	for range 20 {
+	for _, program := range others {
+		l.install(program)
 		l.upgrade()
 	}
 	check()
@@ -139,30 +146,33 @@ func TestAConnectionWithAStreamStaysInTheOldProcess(t *testing.T) {
 
 func TestNotificationsStayInOrderAcrossUpgrades(t *testing.T) {
 	t.Parallel()
-	const clients, upgrades = 5, 3
+	notificationsStayInOrder(t, mqedge, mqedge, mqedge, mqedge)
+}
+
+// notificationsStayInOrder starts the first program, and upgrades to each of the others.
+func notificationsStayInOrder(t *testing.T, first string, others ...string) {
+	const clients = 5
 	p := startGate(t, strings.Split(earlyHooks, ", ")...)
-	l := startUpgradable(t, hooking("exhook: {early_ack: ["+earlyHooks+"]}", p.provider))
+	l := startUpgradableWith(t, first, hooking("exhook: {early_ack: ["+earlyHooks+"]}", p.provider))
 	node := startEMQX(t, l.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	_, err := node.load()
 	must.Succeed(t, err)
 	node.notifyAll(clients, 1) // the first of each client stays in flight in the first process
-	for range upgrades {
+	for _, program := range others {
+		l.install(program)
 		l.upgrade()
 		node.notifyAll(clients, 1)
 	}
 	close(p.open)
-	p.awaitCalls(t, clients*(1+upgrades)*len(lifecycle))
-	checkOrder(t, clients, 1+upgrades, p.provider)
+	p.awaitCalls(t, clients*(1+len(others))*len(lifecycle))
+	checkOrder(t, clients, 1+len(others), p.provider)
 }
 
-func TestHooksFallBackToReconnectingWithTheReleasedVersions(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+func TestHooksFallBackToReconnectingWithEarlyReleases(t *testing.T) {
+	eachEarlyRelease(t, func(t *testing.T, r release) {
 		p := startGate(t, strings.Split(earlyHooks, ", ")...)
 		close(p.open)
-		l := newUpgradable(t, hooking("exhook: {early_ack: ["+earlyHooks+"]}", p.provider))
-		l.install(r.program(t))
-		l.launch()
-		l.awaitReady()
+		l := startUpgradableWith(t, r.program(t), hooking("exhook: {early_ack: ["+earlyHooks+"]}", p.provider))
 		for i, program := range []string{mqedge, r.program(t)} {
 			w := dialWire(t, l.addr("hooks"))
 			w.authenticate("device")

@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 		fmt.Println("e2e: NOT TESTED: the tests need Linux, for /proc and for all of 127.0.0.0/8")
 		return
 	}
-	dir, err := os.MkdirTemp("", "mqedge-e2e-")
+	dir, err := os.MkdirTemp(os.Getenv("GOTMPDIR"), "mqedge-e2e-") // beside the directories of tests, which link to its programs
 	if err == nil {
 		mqedge = filepath.Join(dir, "mqedge")
 		err = build()

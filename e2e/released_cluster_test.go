@@ -29,6 +29,10 @@ func newSite(t *testing.T, r release) *site {
 
 // config returns the configuration of a new member.
 func (s *site) config() string {
+	return s.upstreamsAndListeners() + strings.TrimSuffix(s.section(""), "}\n") + ", state_file: gossip.state}\n"
+}
+
+func (s *site) upstreamsAndListeners() string {
 	routes := ""
 	if s.release.hasShares {
 		routes = ", routes: [{share: 0%, upstream: next}]"
@@ -40,8 +44,7 @@ listeners:
 upstreams:
   emqx: {balance: round_robin, endpoints: %s}
   next: {endpoints: %s}
-%s, state_file: gossip.state}
-`, routes, endpoints(s.plain, s.spare, s.onHost), endpoints(s.nextPlain, s.nextOnHost), strings.TrimSuffix(s.section(""), "}\n"))
+`, routes, endpoints(s.plain, s.spare, s.onHost), endpoints(s.nextPlain, s.nextOnHost))
 }
 
 // edge starts a member with a program.
@@ -140,7 +143,7 @@ func TestADrainMovesTheClientsOfReleasedAndCurrentEdges(t *testing.T) {
 }
 
 func TestADryRunNamesAReleasedEdgeThatItCannotAsk(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachEarlyRelease(t, func(t *testing.T, r release) {
 		s := newSite(t, r)
 		old, current := s.mixedEdges()
 		crowd(t, current, 6)
@@ -186,8 +189,11 @@ func TestAReleasedEdgeObeysAndEndsTheDrainOfAHost(t *testing.T) {
 }
 
 func TestHostDrainsSharesAndBansReachReleasedAndCurrentEdges(t *testing.T) {
-	t.Parallel()
-	inBothDirections(t, secondRelease, func(t *testing.T, s *site, from, to *edge, reason string) {
+	withReleases(t, commandsReachBothVersions, secondRelease, thirdRelease)
+}
+
+func commandsReachBothVersions(t *testing.T, r release) {
+	inBothDirections(t, r, func(t *testing.T, s *site, from, to *edge, reason string) {
 		from.ownCommand("drain", "--host", siteHost)
 		s.awaitHost(to, reason)
 		to.ownCommand("enable", "--host", siteHost)
@@ -210,8 +216,11 @@ func TestHostDrainsSharesAndBansReachReleasedAndCurrentEdges(t *testing.T) {
 }
 
 func TestAShortenedBanEndsOnReleasedAndCurrentEdges(t *testing.T) {
-	t.Parallel()
-	old, current := newSite(t, secondRelease).mixedEdges()
+	withReleases(t, shortenedBlockEnds, secondRelease, thirdRelease)
+}
+
+func shortenedBlockEnds(t *testing.T, r release) {
+	old, current := newSite(t, r).mixedEdges()
 	current.ownCommand("kick", "banned", "--for", "1h")
 	old.awaitBan("banned", true)
 	current.ownCommand("kick", "banned", "--for", "1s")

@@ -120,7 +120,7 @@ func TestCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 						l.awaitBan("banned", true)
 					}
 				}
-				if r.movesConnections {
+				if r.handsOverClients {
 					l.awaitConnections(s.plain, 0)
 					l.awaitConnections(s.spare, 10)
 					l.awaitConnections(s.onHost, 10)

@@ -22,14 +22,15 @@ type release struct {
 	commit string
 	// hasShares is set if the version has shares, bans, host drains and drain --wait.
 	hasShares bool
-	// movesConnections is set if its upgrades pass on open connections.
-	movesConnections bool
+	// handsOverClients is set if its upgrades pass on open MQTT connections.
+	handsOverClients bool
 	build            func() (dir string, err error)
 }
 
 var (
 	firstRelease  = release{commit: "85c2d3c"}.builtOnce()
-	secondRelease = release{commit: "155e789", hasShares: true, movesConnections: true}.builtOnce()
+	secondRelease = release{commit: "155e789", hasShares: true, handsOverClients: true}.builtOnce()
+	thirdRelease  = release{commit: "14d0f7ea", hasShares: true, handsOverClients: true}.builtOnce()
 )
 
 // builtOnce returns the release with a function that builds it once for all tests.
@@ -40,9 +41,17 @@ func (r release) builtOnce() release {
 
 // eachRelease runs a test with every released version, in parallel.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	t.Helper()
+	withReleases(t, test, firstRelease, secondRelease, thirdRelease)
+}
+
+// eachEarlyRelease is eachRelease with the versions that neither report to other edges nor hand over hook connections.
+func eachEarlyRelease(t *testing.T, test func(*testing.T, release)) {
+	withReleases(t, test, firstRelease, secondRelease)
+}
+
+func withReleases(t *testing.T, test func(*testing.T, release), releases ...release) {
 	t.Parallel()
-	for _, r := range []release{firstRelease, secondRelease} {
+	for _, r := range releases {
 		t.Run(r.commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, r)

@@ -1,13 +1,16 @@
 package e2e
 
 import (
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAWaitNamesAReleasedEdgeUntilItHasLeft(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachEarlyRelease(t, func(t *testing.T, r release) {
 		s := newSite(t, r)
 		old, current := s.mixedEdges()
 		out, errs, code := run(t, "drain", "--admin", current.admin, "emqx", s.plain, "--wait")
@@ -22,7 +25,7 @@ func TestAWaitNamesAReleasedEdgeUntilItHasLeft(t *testing.T) {
 }
 
 func TestAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachEarlyRelease(t, func(t *testing.T, r release) {
 		s := newSite(t, r)
 		agent := s.prepare(s.section(announced(s.plain) + ", " + announced(s.spare))).withProgram(r.program(t))
 		agent.launch()
@@ -36,6 +39,24 @@ func TestAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
 			t.Errorf("mqedge drain: %d %s%s", code, out, errs)
 		}
 		if ep := e.endpoint("emqx", s.plain); ep.Connections != 0 {
+			t.Errorf("after the wait: %+v", ep)
+		}
+	})
+}
+
+func TestWaitsAndDryRunsCountTheClientsOfBothVersions(t *testing.T) {
+	t.Parallel()
+	inBothDirections(t, thirdRelease, func(t *testing.T, s *site, from, to *edge, _ string) {
+		crowd(t, to, 6)
+		testwait.For(t, func() string { // An edge is known to report only some time after it has joined.
+			out, errs, code := runVersion(t, from.cmd.Path, "drain", "--admin", from.admin, "--dry-run", "emqx", s.plain)
+			if code != 0 || !strings.Contains(out, "; 2 will reconnect") {
+				return fmt.Sprintf("the dry run exits with %d: %s%s", code, out, errs)
+			}
+			return ""
+		})
+		from.ownCommand("drain", "emqx", s.plain, "--wait")
+		if ep := to.endpoint("emqx", s.plain); ep.Connections != 0 {
 			t.Errorf("after the wait: %+v", ep)
 		}
 	})

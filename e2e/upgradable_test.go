@@ -30,7 +30,14 @@ type upgradable struct {
 // startUpgradable is start with a copy of the program that a test can replace.
 func startUpgradable(t testing.TB, config string) *upgradable {
 	t.Helper()
+	return startUpgradableWith(t, mqedge, config)
+}
+
+// startUpgradableWith is startUpgradable with another build of mqedge.
+func startUpgradableWith(t testing.TB, program, config string) *upgradable {
+	t.Helper()
 	l := newUpgradable(t, config)
+	l.install(program)
 	l.launch()
 	l.awaitReady()
 	return l
@@ -75,12 +82,12 @@ func (l *upgradable) launch() {
 	l.t.Cleanup(l.endLast) // runs before the cleanup of the first process
 }
 
-// install replaces the program with a copy of another one.
+// install replaces the program atomically with another one. A hard link is much cheaper than a copy, and all processes share its pages.
 func (l *upgradable) install(program string) {
 	l.t.Helper()
-	data, err := os.ReadFile(program)
-	must.Succeed(l.t, err)
-	writeProgram(l.t, l.binary, data)
+	next := filepath.Join(l.t.TempDir(), "mqedge")
+	must.Succeed(l.t, os.Link(program, next))
+	must.Succeed(l.t, os.Rename(next, l.binary))
 }
 
 // current returns the id of the process that serves.

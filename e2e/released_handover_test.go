@@ -1,0 +1,89 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+)
+
+// These tests cover the formats that the third release has added. Each format is written by either version and read by the other.
+
+// inBothOrders runs a test that begins with the third release, and one that begins with the current version.
+func inBothOrders(t *testing.T, test func(t *testing.T, first, second string)) {
+	t.Parallel()
+	t.Run("upgrade", func(t *testing.T) {
+		t.Parallel()
+		test(t, thirdRelease.program(t), mqedge)
+	})
+	t.Run("downgrade", func(t *testing.T) {
+		t.Parallel()
+		test(t, mqedge, thirdRelease.program(t))
+	})
+}
+
+func TestBusyHookConnectionsAreHandedOverBetweenReleasedAndCurrentVersions(t *testing.T) {
+	inBothOrders(t, func(t *testing.T, first, second string) { busyHookConnectionsSurvive(t, first, second, first) })
+}
+
+func TestNotificationsStayInOrderBetweenReleasedAndCurrentVersions(t *testing.T) {
+	inBothOrders(t, func(t *testing.T, first, second string) { notificationsStayInOrder(t, first, second, first) })
+}
+
+func TestClientsMoveLiveAfterAHandoverBetweenReleasedAndCurrentVersions(t *testing.T) {
+	inBothOrders(t, func(t *testing.T, first, second string) {
+		a, b := liveNodes(t)
+		r := newLiveRig(t, a, b)
+		r.install(first)
+		devices := r.start().movableDevices()
+		underTraffic(devices, func() {
+			r.upgradeTo(second)
+			r.drainTo(b, a, "--wait")
+			r.awaitOn(b, len(devices))
+			r.upgradeTo(first) // These connections have moved live before.
+			r.drainTo(a, b, "--wait")
+			r.awaitOn(a, len(devices))
+		})
+		for _, upstream := range []string{"emqx", "emqx-ws"} { // Each has half of the devices, which moved twice.
+			r.awaitMetric(fmt.Sprintf("mqedge_live_moves_total{upstream=%q}", upstream), float64(len(devices)))
+		}
+		for _, d := range devices { // The saved CONNECT still had the will.
+			if d.kind.will {
+				d.stream.Close()
+			}
+		}
+		for _, d := range devices {
+			if d.kind.will {
+				d.awaitWills(1)
+			}
+		}
+	})
+}
+
+func TestTheStateFileWorksInReleasedAndCurrentVersions(t *testing.T) {
+	inBothOrders(t, func(t *testing.T, first, second string) {
+		const reason = "drained by hand"
+		s := newSite(t, thirdRelease)
+		e := newEdge(t, s.upstreamsAndListeners()+"state_file: records\n").withProgram(first) // Without gossip nothing else has the records.
+		e.launch()
+		e.awaitReady()
+		e.ownCommand("drain", "emqx", s.plain)
+		e.ownCommand("drain", "--host", siteHost)
+		e.ownCommand("route", "mqtt", "next", "30%")
+		e.ownCommand("kick", "first", "--for", "1h")
+
+		e = e.restart(second)
+		e.awaitDrain("emqx", s.plain, reason)
+		s.awaitHost(e, reason)
+		e.awaitShare("next", 30)
+		e.awaitBan("first", true)
+		e.ownCommand("enable", "--host", siteHost)
+		e.ownCommand("kick", "--undo", "first")
+		e.ownCommand("kick", "second", "--for", "1h")
+
+		e = e.restart(first)
+		e.awaitDrain("emqx", s.plain, reason)
+		s.awaitHost(e, "")
+		e.awaitShare("next", 30)
+		e.awaitBan("first", false)
+		e.awaitBan("second", true)
+	})
+}
