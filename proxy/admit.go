@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/proxyheader"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -71,7 +72,7 @@ func (c *conn) readProxyHeader() error {
 	h, rest, err := proxyheader.Read(s.stream)
 	s.stream.Unread(rest)
 	switch {
-	case isTimeout(err):
+	case dial.IsTimeout(err):
 		return &refusal{reason: reason.ProxyTimeout, status: 400}
 	case isGone(err):
 		return &refusal{reason: reason.ClientGone, status: 400}

@@ -1,22 +1,20 @@
 package proxy
 
 import (
-	"errors"
 	"fmt"
-	"net"
+	"io"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reach"
 )
 
-var errSilentClient = errors.New("the client did not answer the endpoint's AUTH packet in time")
-
-// exchangeAuth gives the client an AUTH packet of the endpoint, which begins with b, and the endpoint the client's answer
+// Authenticate gives the client an AUTH packet of the endpoint, which begins with b, and the endpoint the client's answer
 // (MQTT 5.0 section 4.12). From then on no other endpoint can serve the client.
-func (c *conn) exchangeAuth(upstream net.Conn, b []byte) error {
+func (c loginClient) Authenticate(upstream io.ReadWriter, b []byte) error {
 	s := c.setup
-	s.authenticating = true
-	f := c.framing().newFollower(c)
+	f := c.framing().newFollower(c.conn)
 	buf := s.scratch.opening[:]
 	for {
 		_, ok := f.FromServer(b)
@@ -25,7 +23,7 @@ func (c *conn) exchangeAuth(upstream net.Conn, b []byte) error {
 		c.answered += uint32(n)
 		c.listener.bytes.ToClient.Add(uint64(n))
 		if err != nil {
-			return errClientLeft
+			return reach.ErrClientLeft
 		}
 		if f.AtServerBoundary() || !ok {
 			break
@@ -40,7 +38,7 @@ func (c *conn) exchangeAuth(upstream net.Conn, b []byte) error {
 	for {
 		if len(b) > 0 {
 			_, ok := f.FromClient(b)
-			if err := c.send(upstream, b); err != nil || !ok || f.AtClientBoundary() {
+			if _, err := upstream.Write(b); err != nil || !ok || f.AtClientBoundary() {
 				return err
 			}
 		}
@@ -50,10 +48,10 @@ func (c *conn) exchangeAuth(upstream net.Conn, b []byte) error {
 		s.client.SetReadDeadline(until)
 		n, err := s.client.Read(buf)
 		switch {
-		case n == 0 && isTimeout(err):
-			return errSilentClient
+		case n == 0 && dial.IsTimeout(err):
+			return reach.ErrClientSilent
 		case n == 0:
-			return errClientLeft
+			return reach.ErrClientLeft
 		}
 		c.countReceived(n)
 		b = buf[:n]

@@ -308,29 +308,6 @@ func TestASilentEndpointIsNotBlamedIfTheOthersAreSilentToo(t *testing.T) {
 	}
 }
 
-// A node whose cluster waits for a hung one refuses clients after 15 s.
-func TestALateRefusalCountsOnlyIfOthersServedMeanwhile(t *testing.T) {
-	p := newPool("refuses", "accepts")
-	next, err := p.Take(p.Members()[1].ID)
-	must.Succeed(t, err)
-	defer next.Done(balancer.Served)
-	refused := &declined{level: mqtt.Level311, code: 3}
-	for _, c := range []struct {
-		waited  time.Duration
-		stalled bool
-	}{{15 * time.Second, true}, {time.Millisecond, false}} {
-		a := attempt{err: refused, waited: c.waited}
-		if a.compare(&next); a.stalled != c.stalled {
-			t.Errorf("after %v: stalled %v, want %v", c.waited, a.stalled, c.stalled)
-		}
-	}
-	next.Answered(time.Millisecond)
-	a := attempt{err: refused, waited: 15 * time.Second}
-	if a.compare(&next); a.stalled {
-		t.Error("not blamed though another endpoint served meanwhile")
-	}
-}
-
 // drainOf drains one endpoint by hand.
 func drainOf(drained string) balancer.DrainRule {
 	return func(addr, _ string) (string, bool) { return "drained by hand", addr == drained }

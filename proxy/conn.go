@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/takeover"
@@ -62,6 +63,7 @@ type setupState struct {
 	peer     access.Peer
 	decision access.Decision[Route]
 	route    *Route // the upstream of the decision
+	login    reach.Login
 
 	resumed    bool // it has carried requests, and was admitted before them
 	headerRead bool // the PROXY header was read, if there is one
@@ -77,13 +79,10 @@ type setupState struct {
 	connackSent  bool          // the client got the endpoint's CONNACK
 
 	// Of MQTT:
-	first          []byte         // CONNECT, as it came
-	kept           []byte         // the CONNECT packet that the endpoint gets; nil unless the client may move live
-	held           []byte         // what the client sent after it; see forwardHeld
-	pending        pendingConnack // reads the endpoint's answer
-	authenticating bool           // the client got an AUTH packet of an endpoint
-	upgrade        *ws.Upgrade    // the request for a WebSocket
-	rest           []byte         // bytes from the endpoint after its answer to that
+	first   []byte      // CONNECT, as it came
+	kept    []byte      // the CONNECT packet that the endpoint gets; nil unless the client may move live
+	held    []byte      // what the client sent after it; see forwardHeld
+	upgrade *ws.Upgrade // the request for a WebSocket
 
 	// Of HTTP:
 	http1    bool // the head of a request has come
@@ -182,7 +181,7 @@ func (c *conn) peek(timeout time.Duration, enough func([]byte) bool) ([]byte, er
 // incomplete returns the refusal after peek has failed. timeout is the reason if the time was up.
 func incomplete(received []byte, err error, timeout string) *refusal {
 	r := &refusal{reason: reason.ClientGone, status: 400, err: err}
-	if isTimeout(err) {
+	if dial.IsTimeout(err) {
 		r.reason = timeout
 	}
 	if len(received) == 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/takeover"
@@ -47,7 +48,7 @@ type moveError takeover.Reason
 func (e moveError) Error() string { return "the live move failed: " + takeover.Reason(e).Text() }
 
 // startCutover takes over a detached pair and next. If it returns false, it has taken neither.
-func startCutover(m *liveMove, d *relay.Detached, next *endpointConn) bool {
+func startCutover(m *liveMove, d *relay.Detached, next *reach.Endpoint) bool {
 	if !d.CanSplit() {
 		return false
 	}
@@ -159,11 +160,11 @@ func (h *cutover) redial() {
 	l := h.newLeg(takeover.New)
 	h.legs[takeover.New] = l
 	go func() {
-		next, err := h.connect(&h.route.Dialer, h.conn.addrOf(h.route, &h.from))
+		next, err := h.login.Redial(h.from)
 		if err == nil {
-			if err = l.add(h.group, next); err != nil {
-				next.conn.Close()
-				next.release()
+			if err = l.add(h.group, &next); err != nil {
+				next.Conn.Close()
+				next.Release()
 			}
 		}
 		h.group.Do(func() {
@@ -185,8 +186,8 @@ func (h *cutover) conclude(r takeover.Result) {
 		previous := h.conn.replaceEndpoint(next.endpoint, h.saved.ToUpstream+old.sent, h.saved.FromUpstream+old.read)
 		h.saved.ToUpstream += old.sent
 		h.saved.FromUpstream += old.read
-		h.result.Outcome, h.result.Endpoint = served.Moved, next.endpoint.lease.Addr()
-		h.server, old.endpoint, next.endpoint = next, previous, endpointConn{}
+		h.result.Outcome, h.result.Endpoint = served.Moved, next.endpoint.Lease.Addr()
+		h.server, old.endpoint, next.endpoint = next, previous, reach.Endpoint{}
 		old.close()
 	case takeover.Stayed:
 		next.close()

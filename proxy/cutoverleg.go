@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/takeover"
 	"github.com/mqedge/mqedge/proxy/ws"
@@ -16,9 +17,9 @@ const maxLegBacklog = 256 << 10
 type leg struct {
 	cutover  *cutover
 	peer     takeover.Peer
-	stream   relay.Stream // nil while it is being dialled
-	frames   *ws.Decoder  // nil without WebSocket
-	endpoint endpointConn // what to release when the stream has ended; zero if that belongs to the client's connection
+	stream   relay.Stream   // nil while it is being dialled
+	frames   *ws.Decoder    // nil without WebSocket
+	endpoint reach.Endpoint // what to release when the stream has ended; zero if that belongs to the client's connection
 
 	received   []byte // and not used yet
 	read, sent uint64
@@ -31,17 +32,17 @@ type leg struct {
 
 func (h *cutover) newLeg(peer takeover.Peer) *leg {
 	l := &leg{cutover: h, peer: peer}
-	if h.webSocket != (ws.Request{}) {
+	if h.login.Upgrade != nil {
 		l.frames = ws.NewDecoder(peer == takeover.Client)
 	}
 	return l
 }
 
 // add gives a dialled connection to the group. It is called from outside the group.
-func (l *leg) add(g relay.Group, e *endpointConn) error {
-	return g.Add(e.conn, func(s relay.Stream) relay.Handler {
-		l.endpoint, l.sent = *e, uint64(e.sent)
-		l.Receive(e.rest)
+func (l *leg) add(g relay.Group, e *reach.Endpoint) error {
+	return g.Add(e.Conn, func(s relay.Stream) relay.Handler {
+		l.endpoint, l.sent = *e, uint64(e.Sent)
+		l.Receive(e.Unread)
 		return l.begin(s)
 	})
 }
@@ -70,7 +71,7 @@ func (l *leg) Ended(err error) {
 		l.err = err
 	}
 	l.closed, l.gone = true, true
-	l.endpoint.release()
+	l.endpoint.Release()
 }
 
 func (l *leg) counters() *relay.Counters { return &l.cutover.conn.listener.bytes }
@@ -82,7 +83,7 @@ func (l *leg) close() {
 	l.closed = true
 	switch {
 	case l.gone:
-		l.endpoint.release() // It may have been given the old endpoint after its end.
+		l.endpoint.Release() // It may have been given the old endpoint after its end.
 	case l.stream != nil:
 		l.stream.Close()
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -15,11 +16,11 @@ import (
 // upstream_declined in mqedge_connections_refused_total for an outage, and one misconfigured device must not page anybody.
 // [Listener.Stats] reports both kinds as refused.
 func (c *conn) countDeclined() (status int) {
-	l, d := c.listener, declined{level: c.connect.level, code: byte(c.connackCode)}
+	l, d := c.listener, reach.Declined{Level: c.connect.level, Code: byte(c.connackCode)}
 	text := reason.UpstreamDeclined + ": " + c.lease.Addr() + ": " + d.Error()
 	l.lastRefusal.Store(&text)
 	l.countCode(&d)
-	if mqtt.Retryable(d.level, d.code) {
+	if mqtt.Retryable(d.Level, d.Code) {
 		l.refused.add(reason.UpstreamDeclined)
 		return http.StatusBadGateway
 	}
@@ -28,7 +29,6 @@ func (c *conn) countDeclined() (status int) {
 }
 
 // countCode counts a refusal by the name of its code. That is in lower case, because MQTT 3.1.1 and MQTT 5 capitalise the same names differently.
-func (l *Listener) countCode(d *declined) { l.declined.add(strings.ToLower(d.name())) }
-
-// name returns the name of the CONNACK's code.
-func (d *declined) name() string { return refused.ConnackName(d.level, d.code) }
+func (l *Listener) countCode(d *reach.Declined) {
+	l.declined.add(strings.ToLower(refused.ConnackName(d.Level, d.Code)))
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -112,7 +113,7 @@ func TestADrainOfCallsDoesNotWaitForeverForASilentClient(t *testing.T) {
 // wantEnd waits for the end of a connection.
 func wantEnd(t *testing.T, c net.Conn) {
 	t.Helper()
-	if n, err := c.Read(make([]byte, 1)); n > 0 || isTimeout(err) {
+	if n, err := c.Read(make([]byte, 1)); n > 0 || dial.IsTimeout(err) {
 		t.Errorf("the connection goes on: %d bytes, %v", n, err)
 	}
 }

@@ -3,8 +3,6 @@ package proxy
 import (
 	"errors"
 	"io"
-	"net"
-	"os"
 	"syscall"
 
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -28,16 +26,6 @@ func (r *refusal) Error() string {
 }
 
 func (r *refusal) Unwrap() error { return r.err }
-
-// isExhausted reports whether the process can open no more files, so that no other endpoint could be reached either.
-func isExhausted(err error) bool {
-	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
-}
-
-func isTimeout(err error) bool {
-	var ne net.Error
-	return errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &ne) && ne.Timeout()
-}
 
 // isGone reports whether the peer closed or reset its connection.
 func isGone(err error) bool {

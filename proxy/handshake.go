@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/proxyheader"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -54,7 +55,7 @@ func (c *conn) handshake() error {
 		c.listener.countHandshake(handshakeFailed, took)
 		why := reason.TLSFailed
 		switch {
-		case isTimeout(err):
+		case dial.IsTimeout(err):
 			why = reason.TLSTimeout
 		case isGone(err):
 			why = reason.ClientGone

@@ -4,6 +4,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -90,7 +91,7 @@ func (c *conn) forwardHeld(client, upstream net.Conn, f follower) (any bool) {
 		client.SetReadDeadline(wait)
 		n, err := client.Read(buf)
 		if n == 0 {
-			if messages > 0 && c.setup.upgrade != nil && !isTimeout(err) {
+			if messages > 0 && c.setup.upgrade != nil && !dial.IsTimeout(err) {
 				awaitClose(upstream)
 			}
 			return total > 0

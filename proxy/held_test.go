@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reach"
 )
 
 // publication is a PUBLISH with that many bytes of payload, followed by DISCONNECT.
@@ -113,7 +114,7 @@ func TestAClientThatClosedIsServedOnlyIfItLeftAMessage(t *testing.T) {
 			slow := newEndpoint(t, func(c *net.TCPConn) {
 				mqtt.ReadConnect(c, nil, 1<<16)
 				<-closed
-				<-time.After(2 * staleAfter)
+				<-time.After(2 * reach.StaleAfter)
 			})
 			e := newEndpoint(t, answers(connack))
 			s := inOrder(settings(MQTT), slow.addr, e.addr)

@@ -2,8 +2,7 @@ package proxy
 
 import (
 	"context"
-	"net"
-	"net/netip"
+	"errors"
 	"sync"
 	"time"
 
@@ -11,7 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/dial"
-	"github.com/mqedge/mqedge/proxy/ports"
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/takeover"
@@ -31,15 +30,12 @@ func moveCost() budget.Amount { return budget.Amount{Memory: 64 << 10, Files: 3}
 type liveMove struct {
 	conn    *conn
 	movable *movable
-	route   *Route
 	reason  string // for the access log, if the attempt ends the connection
 	report  func(served.MoveResult)
 
-	from      balancer.Lease // a copy, only to be read
-	key       balancer.Key
-	client    netip.AddrPort
-	header    []byte // the PROXY header
-	webSocket ws.Request
+	from  balancer.Lease // a copy, only to be read
+	login reach.Login
+	local bool // A dial has failed for lack of a resource of this host.
 
 	ctx    context.Context // for dials
 	cancel context.CancelFunc
@@ -49,16 +45,6 @@ type liveMove struct {
 	pending              []func(relay.Pair) // closes for the next pair
 	aborted              relay.Reason       // The reason of the first call of Close while there is no pair.
 	fromClient, toClient uint64             // when the pair was taken apart
-}
-
-// endpointConn is a connection to an endpoint that awaits CONNECT.
-type endpointConn struct {
-	conn   net.Conn
-	source ports.Use
-	lease  balancer.Lease // zero for a second connection to the old endpoint
-	took   time.Duration
-	sent   int    // bytes so far
-	rest   []byte // what followed the answer to the WebSocket upgrade
 }
 
 func (c servedConn) Move(why string, done func(served.MoveResult)) {
@@ -95,8 +81,11 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*liveMove, s
 		return nil, served.LocalLimit
 	}
 	m := &liveMove{
-		conn: c, movable: kept, route: route, reason: why, report: done, pair: c.pair,
-		from: c.lease, key: c.key(route.HashKey), client: c.from(), header: header, webSocket: o.WebSocket,
+		conn: c, movable: kept, reason: why, report: done, pair: c.pair, from: c.lease, login: c.login(route),
+	}
+	m.login.Caller, m.login.Header, m.login.From, m.login.Search.Unfit = m, header, c.from(), []balancer.NodeID{c.lease.ID()}
+	if o.WebSocket != (ws.Request{}) {
+		m.login.Upgrade = o.WebSocket
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	c.pair = m
@@ -109,82 +98,42 @@ func (o *Opening) AppendProxyHeader(dst []byte, version byte) ([]byte, error) {
 }
 
 func (m *liveMove) run() {
-	next, failure := m.reach()
-	if next != nil {
-		failure = m.split(next)
+	var failure string
+	switch next, _, err := m.login.Run(); {
+	case err == nil:
+		failure = m.split(&next)
+	case m.ctx.Err() != nil:
+		failure = served.Busy
+	case m.local:
+		failure = served.LocalLimit
+	case errors.Is(err, balancer.ErrNoEndpoint):
+		failure = served.NoEndpoint
+	default:
+		failure = takeover.Unreachable.String()
 	}
 	if failure != "" {
 		m.finish(served.MoveResult{Reason: failure}, m.pair)
 	}
 }
 
-// reach tries the other endpoints until one accepts a connection. Otherwise it returns nil and the reason.
-func (m *liveMove) reach() (*endpointConn, string) {
-	search := balancer.Search{Key: m.key, Unfit: []balancer.NodeID{m.from.ID()}, Tries: m.route.Tries}
-	failure := served.NoEndpoint
-	for began := time.Now(); ; {
-		lease, err := search.Next(m.route.Upstream)
-		if err != nil {
-			return nil, failure
-		}
-		next, err := m.connect(m.conn.dialerFor(m.route, &search, &lease))
-		switch {
-		case err == nil:
-			lease.Established(next.took)
-			next.lease = lease
-			return next, ""
-		case m.ctx.Err() != nil:
-			lease.Done(balancer.Broken)
-			return nil, served.Busy
-		}
-		failure = takeover.Unreachable.String()
-		search.Failed(&lease, err)
-		lease.DoneError(outcomeOf(err), err)
-		if dial.IsLocal(err) {
-			return nil, served.LocalLimit
-		}
-		if time.Since(began) > moreTries {
-			return nil, failure
-		}
-	}
-}
-
-// connect sends an endpoint what the first one got before CONNECT.
-func (m *liveMove) connect(d *dial.Dialer, addr string) (*endpointConn, error) {
-	ctx, cancel := context.WithTimeout(m.ctx, moveDialTimeout)
+// Open implements [reach.Caller].
+func (m *liveMove) Open(d *dial.Dialer, addr string, header []byte) (dial.Conn, []byte, error) {
+	deadline := time.Now().Add(moveDialTimeout)
+	ctx, cancel := context.WithDeadline(m.ctx, deadline)
 	defer cancel()
-	began := time.Now()
-	upstream, err := d.DialFor(ctx, m.conn.listener.relay, addr, m.header)
-	if err != nil {
-		return nil, err
+	c, err := d.DialFor(ctx, m.conn.listener.relay, addr, header)
+	if m.local = dial.IsLocal(err); err != nil {
+		return dial.Conn{}, nil, err
 	}
-	e := &endpointConn{sent: len(m.header)}
-	if m.webSocket != (ws.Request{}) {
-		upstream.SetDeadline(began.Add(moveDialTimeout))
-		key := ws.NewKey()
-		request := m.webSocket.AppendRequest(nil, key, m.client)
-		if _, err = upstream.Write(request); err == nil {
-			e.rest, err = ws.ReadAccepted(upstream, key)
-		}
-		if err != nil {
-			abandon(upstream, err)
-			return nil, err
-		}
-		e.sent += len(request)
-	}
-	e.took = time.Since(began)
-	e.conn, e.source = upstream.Commit()
-	return e, nil
+	c.SetDeadline(deadline)
+	return *c, nil, nil
 }
 
-// release returns the source port and the lease of a connection that is closed. A move says nothing about the health of an endpoint.
-func (e *endpointConn) release() {
-	e.source.Release()
-	e.lease.Done(balancer.Broken)
-}
+// Canceled implements [reach.Caller].
+func (m *liveMove) Canceled() bool { return m.local || m.ctx.Err() != nil }
 
 // split takes the pair apart and starts the cutover. If it cannot, it closes next and returns the reason.
-func (m *liveMove) split(next *endpointConn) (failure string) {
+func (m *liveMove) split(next *reach.Endpoint) (failure string) {
 	pair := m.takePair()
 	res := m.conn.listener.relay.Detach([]relay.Pair{pair})[0]
 	if d := res.Detached; d != nil {
@@ -194,8 +143,8 @@ func (m *liveMove) split(next *endpointConn) (failure string) {
 		d.Resume()
 	}
 	m.setPair(pair)
-	next.conn.Close()
-	next.release()
+	next.Conn.Close()
+	next.Release()
 	if res.Stays == relay.StaysTLS {
 		return served.Unsupported
 	}
@@ -237,7 +186,7 @@ func (m *liveMove) finish(result served.MoveResult, pair relay.Pair) {
 
 // replaceEndpoint makes next the endpoint of the connection, and returns what belongs to the previous one. sent and received are the bytes
 // of all endpoints before next.
-func (c *conn) replaceEndpoint(next endpointConn, sent, received uint64) (previous endpointConn) {
+func (c *conn) replaceEndpoint(next reach.Endpoint, sent, received uint64) (previous reach.Endpoint) {
 	x := c.ensureExtra()
 	a := accesslog.Attempt{
 		Addr: c.lease.Addr(), Name: c.lease.Name(), ConnectTime: c.connectTime.duration(),
@@ -250,8 +199,8 @@ func (c *conn) replaceEndpoint(next endpointConn, sent, received uint64) (previo
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	x.addFailed(a)
-	previous = endpointConn{lease: c.lease, source: x.source}
-	c.lease, x.source, c.connectTime = next.lease, next.source, microsOf(next.took)
+	previous = reach.Endpoint{Lease: c.lease, Source: x.source}
+	c.lease, x.source, c.connectTime = next.Lease, next.Source, microsOf(next.ConnectTime)
 	return previous
 }
 

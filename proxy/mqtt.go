@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/access"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/ws"
@@ -90,9 +92,9 @@ func (h mqttHandler) answer(c *conn, r *refusal) (packet []byte) {
 		return nil
 	}
 	defer c.countConnack() // before it is sent, because a client that has it may read the counters at once
-	if d, ok := errors.AsType[*declined](r.err); ok {
-		c.connackCode = int16(d.code)
-		return d.answer
+	if d, ok := errors.AsType[*reach.Declined](r.err); ok {
+		c.connackCode = int16(d.Code)
+		return d.Response
 	}
 	closeCode := uint16(ws.CloseTryAgainLater)
 	code, known := connackFor(r.reason)
@@ -182,7 +184,7 @@ func connectRefusal(err error) *refusal {
 		r.reason = reason.NotMQTT
 	case errors.Is(err, mqtt.ErrMalformed):
 		r.reason = reason.MalformedConnect
-	case isTimeout(err):
+	case dial.IsTimeout(err):
 		r.reason = reason.ConnectTimeout
 	case err == io.EOF:
 		r.err = nil // a port scan, or the health check of a load balancer

@@ -242,24 +242,24 @@ func TestErrorsOfThisHostAreNotBlamedOnTheEndpoint(t *testing.T) {
 		return fmt.Errorf("10.0.0.1:1883: %w", &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", errno)})
 	}
 	for _, errno := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM} {
-		if err := dialError(errno); !dial.IsLocal(err) || unreachable(err).reason != "local_limit" || unreachable(err).status != 500 {
-			t.Errorf("%v: %+v", err, unreachable(err))
+		if err := dialError(errno); !dial.IsLocal(err) || notReached(err).reason != "local_limit" || notReached(err).status != 500 {
+			t.Errorf("%v: %+v", err, notReached(err))
 		}
 	}
 	for _, errno := range []syscall.Errno{syscall.ECONNREFUSED, syscall.ETIMEDOUT, syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.ECONNRESET} {
-		if err := dialError(errno); dial.IsLocal(err) || unreachable(err).reason != "upstream_failed" || unreachable(err).status != 502 {
-			t.Errorf("%v: %+v", err, unreachable(err))
+		if err := dialError(errno); dial.IsLocal(err) || notReached(err).reason != "upstream_failed" || notReached(err).status != 502 {
+			t.Errorf("%v: %+v", err, notReached(err))
 		}
 	}
 	if dial.IsLocal(errors.New("no idea")) || dial.IsLocal(nil) {
 		t.Error("an unknown error is taken for a fault of this host")
 	}
 	for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENFILE} {
-		if !isExhausted(dialError(errno)) {
+		if !dial.IsExhausted(dialError(errno)) {
 			t.Errorf("%v is not final", errno)
 		}
 	}
-	if isExhausted(dialError(syscall.EADDRNOTAVAIL)) {
+	if dial.IsExhausted(dialError(syscall.EADDRNOTAVAIL)) {
 		t.Error("without a free port to one endpoint no other is tried")
 	}
 }

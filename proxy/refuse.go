@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -68,7 +69,7 @@ func (c *conn) refuse(err error) {
 		l.refused.add(r.reason)
 		l.lastRefusal.Store(&text)
 	}
-	if d, ok := errors.AsType[*declined](r.err); ok {
+	if d, ok := errors.AsType[*reach.Declined](r.err); ok {
 		l.countCode(d)
 	}
 	l.log.Debug("refused", "client", c.from(), "peer", c.peer(), "reason", r.reason, "error", r.err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -99,8 +100,8 @@ func (c *conn) explain(r *refusal) refused.Explanation {
 	if r.reason == reason.NoEndpoint {
 		return refused.Explanation{What: "upstream " + c.setup.route.Name + " has no endpoint that accepts new clients", Remedy: "run mqedge status to see why"}
 	}
-	if e, tried := errors.AsType[*unservedError](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
-		return e.explain()
+	if e, tried := errors.AsType[*reach.Error](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
+		return e.Explain()
 	}
 	s, t := c.setup.settings, c.tls()
 	f := s.facts(c.from().Addr())
@@ -108,7 +109,7 @@ func (c *conn) explain(r *refusal) refused.Explanation {
 		f.TLSVersion = t.version
 	}
 	switch {
-	case errors.Is(r.err, errClientLeft), errors.Is(r.err, errSilentClient), errors.Is(r.err, errLeftQueue):
+	case errors.Is(r.err, reach.ErrClientLeft), errors.Is(r.err, reach.ErrClientSilent), errors.Is(r.err, errLeftQueue):
 		f.Progress = refused.Waiting
 	case c.connect.level != 0:
 		f.Progress = refused.SentConnect

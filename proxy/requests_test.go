@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/web"
@@ -235,7 +236,7 @@ func TestADrainedEndpointLosesItsWebSocketsButNotItsRequests(t *testing.T) {
 	c := r.webSocket(t)
 	addr := r.pool.Status().Endpoints[0].Address
 	r.at(addr)[0].Close("endpoint_drained", 0)
-	if _, _, err := c.ReadMessage(); err == nil || isTimeout(err) {
+	if _, _, err := c.ReadMessage(); err == nil || dial.IsTimeout(err) {
 		t.Errorf("the WebSocket is still open: %v", err)
 	}
 	if l := r.lines(t, 1)[0]; l.Reason != "endpoint_drained" {

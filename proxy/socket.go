@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/freebind"
 	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -193,7 +194,7 @@ func (s *Socket) accept() {
 		if time.Since(logged) >= logEvery {
 			logged = time.Now()
 			remedy := ""
-			if isExhausted(err) {
+			if dial.IsExhausted(err) {
 				remedy = "raise the limit of open files (LimitNOFILE, ulimit -n): each connection needs two"
 			}
 			s.log.Error("cannot accept connections; they wait in the kernel's queue", "address", s.Addr(), "error", err, "remedy", remedy)

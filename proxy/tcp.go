@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/access"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/sniff"
@@ -33,7 +34,7 @@ func (tcpHandler) read(c *conn) error {
 		return complete || len(b) >= maxClientHello
 	})
 	switch {
-	case isTimeout(err):
+	case dial.IsTimeout(err):
 		return &refusal{reason: reason.TLSTimeout, status: 400, err: errors.New("the client did not send a complete TLS ClientHello in time; the routes need the server name in it")}
 	case err != nil:
 		return &refusal{reason: reason.ClientGone, status: 400, err: err}

@@ -9,5 +9,6 @@
 // endpoint that hung finds the old request on a live socket when it runs again. EMQX then takes the session over, and
 // disconnects the client from the node that serves it by now.
 //
-// The package does not pick endpoints and does not retry: what may be repeated depends on the protocol.
+// The package does not pick endpoints and does not retry: what may be repeated depends on the protocol. Package reach does
+// that for MQTT and TCP.
 package dial

@@ -60,6 +60,17 @@ func IsLimit(err error) bool {
 	return !lookup && IsLocal(err)
 }
 
+// IsExhausted reports whether the process can open no more files, so that no other endpoint could be reached either.
+func IsExhausted(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)
+}
+
+// IsTimeout reports whether a deadline has passed.
+func IsTimeout(err error) bool {
+	ne, ok := errors.AsType[net.Error](err)
+	return ok && ne.Timeout() || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
 func isAborted(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed)
 }

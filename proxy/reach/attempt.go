@@ -1,0 +1,126 @@
+package reach
+
+import (
+	"errors"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/ws"
+)
+
+// probeAfter is how long an endpoint may take to answer CONNECT before it is probed. It may only be waiting for a
+// database or a hook server.
+const probeAfter = 3 * time.Second
+
+// Response is what an endpoint has sent after CONNECT.
+type Response struct {
+	mqtt.Connack
+	Complete bool   // Connack is valid. A packet that exceeds the maximum is passed on without being parsed.
+	Bytes    []byte // All that was read, for the client.
+}
+
+// attempt is the connection to the endpoint that is being tried.
+type attempt struct {
+	conn   dial.Conn
+	lease  balancer.Lease
+	client Client
+	took   time.Duration // Until CONNECT was sent, or that failed.
+	sent   int
+	unread []byte    // as in [Endpoint]
+	until  time.Time // When Read gives up.
+}
+
+// awaitConnack reads the endpoint's response to CONNECT. The client does not get it while another endpoint may accept.
+func (l *Login) awaitConnack() (Response, error) {
+	if len(l.Connect) == 0 {
+		return Response{}, nil
+	}
+	a, asked := &l.current, time.Now()
+	r, err := l.readConnack()
+	for errors.Is(err, mqtt.ErrAuthFirst) {
+		a.lease.Answered(time.Since(asked))
+		l.authenticating = true
+		if err = l.Client.Authenticate(a, r.Bytes); err != nil {
+			break
+		}
+		asked = time.Now()
+		r, err = l.readConnack()
+	}
+	switch {
+	case errors.Is(err, mqtt.ErrTooLarge): // The client and the endpoint continue.
+	case errors.Is(err, mqtt.ErrNotConnack), err == errSilent, err == errEjected, err == ErrClientLeft, err == ErrClientSilent:
+		return Response{}, err
+	case err != nil:
+		return Response{}, closedEarly(err)
+	case mqtt.Retryable(l.Level, r.ReasonCode):
+		d := &Declined{l.Level, r.ReasonCode, r.Bytes}
+		if !l.OneEndpoint && !l.authenticating {
+			return Response{}, d
+		}
+		if mayBeClientFault(d) {
+			a.lease.Suspect()
+		}
+		return r, nil
+	}
+	a.lease.Answered(time.Since(asked))
+	return r, nil
+}
+
+// readConnack reads the next packet of the endpoint, which should be CONNACK.
+func (l *Login) readConnack() (r Response, err error) {
+	a := &l.current
+	a.until = time.Now().Add(l.Timeout)
+	if l.Upgrade == nil {
+		r.Connack, r.Bytes, err = mqtt.ReadConnack(a, l.Buffer, l.Level, l.MaxResponse)
+	} else {
+		r.Connack, r.Bytes, err = ws.ReadConnack(a, a.unread, l.Level, l.MaxResponse)
+	}
+	a.unread, r.Complete = nil, err == nil
+	return r, err
+}
+
+// Read waits for the response to CONNECT. While there is none, the endpoint is probed. The wait ends early if the probes eject the endpoint,
+// or if the client leaves.
+func (a *attempt) Read(b []byte) (int, error) {
+	for {
+		a.conn.SetReadDeadline(time.Now().Add(min(probeAfter, time.Until(a.until))))
+		n, err := a.conn.Read(b)
+		if n > 0 || !dial.IsTimeout(err) {
+			return n, err
+		}
+		a.lease.Suspect()
+		switch {
+		case a.client.Left():
+			return 0, ErrClientLeft
+		case !time.Now().Before(a.until):
+			return 0, errSilent
+		case a.lease.Ejected():
+			return 0, errEjected
+		}
+	}
+}
+
+func (a *attempt) Write(b []byte) (int, error) {
+	if len(b) == 0 {
+		return 0, nil
+	}
+	n, err := a.conn.Write(b)
+	a.sent += n
+	return n, err
+}
+
+// abandon ends an attempt that failed. No message is lost by a reset, because those after CONNECT are still held.
+func (a *attempt) abandon(err error) {
+	if hasAnswered(err) {
+		a.conn.Close() // EMQX logs a warning for a reset.
+		return
+	}
+	a.conn.Reset()
+}
+
+func (a *attempt) commit() Endpoint {
+	conn, source := a.conn.Commit()
+	return Endpoint{Conn: conn, Lease: a.lease, Source: source, ConnectTime: a.took, Sent: a.sent, Unread: a.unread}
+}

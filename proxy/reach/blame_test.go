@@ -1,0 +1,34 @@
+package reach
+
+import (
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+)
+
+// A node whose cluster waits for a hung one refuses clients after 15 s.
+func TestALateRefusalCountsOnlyIfOthersServedMeanwhile(t *testing.T) {
+	p := balancer.New("test", balancer.Options{Policy: balancer.RoundRobin})
+	p.Update([]balancer.Endpoint{{Addr: "refuses"}, {Addr: "accepts"}})
+	next, err := p.Take(p.Members()[1].ID)
+	must.Succeed(t, err)
+	defer next.Done(balancer.Served)
+	refused := &Declined{Level: mqtt.Level311, Code: 3}
+	for _, c := range []struct {
+		waited  time.Duration
+		stalled bool
+	}{{15 * time.Second, true}, {time.Millisecond, false}} {
+		a := suspect{err: refused, waited: c.waited}
+		if a.compare(&next); a.stalled != c.stalled {
+			t.Errorf("after %v: stalled %v, want %v", c.waited, a.stalled, c.stalled)
+		}
+	}
+	next.Answered(time.Millisecond)
+	a := suspect{err: refused, waited: 15 * time.Second}
+	if a.compare(&next); a.stalled {
+		t.Error("not blamed though another endpoint served meanwhile")
+	}
+}

@@ -1,0 +1,84 @@
+package reach
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/refused"
+)
+
+// Errors of [Login.Run] for which no endpoint is to blame.
+var (
+	ErrCanceled     = errors.New("the search for an endpoint was canceled")
+	ErrClientLeft   = errors.New("the client closed the connection while it waited for an endpoint")
+	ErrClientSilent = errors.New("the client did not answer the endpoint's AUTH packet in time")
+)
+
+var (
+	errNoConnack = errors.New("no CONNACK")
+	errSilent    = fmt.Errorf("%w in time", errNoConnack)
+	errEjected   = errors.New("ejected before it answered CONNECT")
+)
+
+// Declined is the error of an endpoint whose CONNACK refuses the client in a way that another endpoint may not.
+type Declined struct {
+	Level, Code byte
+	Response    []byte
+}
+
+func (d *Declined) Error() string {
+	return "answered CONNECT with " + refused.ConnackName(d.Level, d.Code)
+}
+
+// Error says why no endpoint served a client. It wraps the error of the last one that was tried.
+type Error struct {
+	upstream, addr string
+	err            error
+	tried          int
+	alike          bool // All failed in the same way.
+}
+
+func (e *Error) Error() string { return e.addr + ": " + e.err.Error() }
+func (e *Error) Unwrap() error { return e.err }
+
+// Explain describes the failure for operators.
+func (e *Error) Explain() refused.Explanation {
+	who := e.addr
+	switch {
+	case e.tried > 1 && e.alike:
+		who = fmt.Sprintf("all %d endpoints that were tried", e.tried)
+	case e.tried > 1:
+		who = fmt.Sprintf("%d endpoints failed, and the last one, %s,", e.tried, e.addr)
+	}
+	who = "upstream " + e.upstream + ": " + who
+	if d, ok := errors.AsType[*Declined](e.err); ok {
+		return refused.ExplainConnack(who, d.Level, d.Code)
+	}
+	return refused.Explanation{What: who + " could not serve the client: " + balancer.Describe(e.err), Remedy: remedyFor(e.err)}
+}
+
+// next returns the error after one more endpoint has failed. e is nil for the first one.
+func (e *Error) next(l *balancer.Lease, err error) *Error {
+	n := &Error{upstream: l.Upstream(), addr: l.Addr(), err: err, tried: 1, alike: true}
+	if e != nil {
+		n.tried, n.alike = e.tried+1, e.alike && balancer.Describe(e.err) == balancer.Describe(err)
+	}
+	return n
+}
+
+func remedyFor(err error) string {
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "check that EMQX is running and listens on this address"
+	case errors.Is(err, errSilent), errors.Is(err, errEjected):
+		return "check whether EMQX is waiting for a database or a hook server"
+	case errors.Is(err, errNoConnack):
+		return "check EMQX's log, and that EMQX and send_proxy agree about the PROXY protocol"
+	case dial.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+		return "check the network and the firewalls between this host and EMQX"
+	}
+	return "see mqedge status"
+}

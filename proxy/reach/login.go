@@ -1,0 +1,216 @@
+// Package reach finds an endpoint that accepts a client. It searches, dials, sends the PROXY header and CONNECT, waits for CONNACK, and
+// decides which of the endpoints that failed are to blame. It knows the client's connection only as a [Caller] and a [Client].
+package reach
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/ports"
+	"github.com/mqedge/mqedge/proxy/ws"
+)
+
+const (
+	// StaleAfter is the time after which to check whether an MQTT client still waits. It may have given up and
+	// connected again, and its old CONNECT would close the new connection (MQTT-3.1.4-3).
+	StaleAfter = 100 * time.Millisecond
+	// moreTries is how long, in addition to [Login].Timeout, other endpoints are tried.
+	moreTries = 5 * time.Second
+)
+
+// Caller runs a login, in a coroutine of an event loop or in a goroutine.
+type Caller interface {
+	// Open connects to an address, as [dial.Dialer.Open] does.
+	Open(d *dial.Dialer, addr string, header []byte) (c dial.Conn, unsent []byte, err error)
+	// Canceled reports whether no further endpoint is to be tried.
+	Canceled() bool
+}
+
+// Client is an MQTT client that waits for its CONNACK.
+type Client interface {
+	// Left reports whether the client has given up.
+	Left() bool
+	// Authenticate gives the client the endpoint's AUTH packet, which begins with b, and gives the endpoint the client's response (MQTT 5.0
+	// section 4.12). If the client fails, the error is [ErrClientLeft] or [ErrClientSilent].
+	Authenticate(endpoint io.ReadWriter, b []byte) error
+}
+
+// Upgrade writes the request for a WebSocket. [ws.Upgrade] and [ws.Request] implement it.
+type Upgrade interface {
+	AppendRequest(dst []byte, key string, client netip.AddrPort) []byte
+}
+
+// Login is the search for one client's endpoint. Set the exported fields, and call [Login.Run] once.
+type Login struct {
+	Caller   Caller
+	Upstream balancer.Picker
+	Search   balancer.Search
+	Dialer   *dial.Dialer
+	Header   []byte // The PROXY header, if any. Its spare capacity is used for what is sent with it.
+
+	Upgrade       Upgrade        // nil without WebSocket
+	From          netip.AddrPort // The client's address, for Upgrade.
+	WebSocketPort int            // 0 means the port in the endpoint's address.
+
+	// Without Connect, an endpoint is reached as soon as it has accepted the connection, and the other fields are not used.
+	Connect     []byte // The CONNECT packet, in frames if there is an Upgrade.
+	Level       byte   // The protocol level in Connect.
+	Client      Client
+	ClientKey   balancer.Key  // Identifies a client that chose its own id, and is 0 for others.
+	Timeout     time.Duration // How long each endpoint may take to respond.
+	MaxResponse int           // The maximum size of CONNACK in bytes.
+	Buffer      []byte        // Receives the response if it is large enough. It may be nil.
+	OneEndpoint bool          // No other endpoint is tried after one that may have received CONNECT.
+
+	current        attempt
+	suspects       []suspect
+	failed         []accesslog.Attempt
+	authenticating bool // The client has got an AUTH packet, so no other endpoint can serve it.
+}
+
+// Endpoint is a connection to an endpoint that has accepted a client. Its owner ends the lease and releases the source port.
+type Endpoint struct {
+	Conn        net.Conn
+	Lease       balancer.Lease // zero after [Login.Redial]
+	Source      ports.Use
+	ConnectTime time.Duration
+	Sent        int    // The number of bytes that the endpoint has been sent.
+	Unread      []byte // What has followed the response to the Upgrade. It is empty if there was a CONNECT.
+}
+
+// Release returns the source port and the lease of a closed connection, without a verdict on the endpoint's health.
+func (e *Endpoint) Release() {
+	e.Source.Release()
+	e.Lease.Done(balancer.Broken)
+}
+
+// Run tries endpoints until one accepts the connection, and has responded if there is a CONNECT. The error is an [*Error] if all that were
+// tried have failed. Otherwise it is [balancer.ErrNoEndpoint], [ErrCanceled], [ErrClientLeft] or [ErrClientSilent].
+func (l *Login) Run() (Endpoint, Response, error) {
+	e, r, err := l.tryEach()
+	accepted := err == nil && r.Complete && r.ReasonCode == 0
+	for i := range l.suspects {
+		l.suspects[i].settle(accepted, l.ClientKey)
+	}
+	return e, r, err
+}
+
+// Failed returns the attempts of Run that have failed.
+func (l *Login) Failed() []accesslog.Attempt { return l.failed }
+
+// Redial connects to the endpoint of a lease that the caller holds already. It does not send CONNECT, and does not judge the endpoint.
+func (l Login) Redial(held balancer.Lease) (Endpoint, error) {
+	l.Connect, l.current = nil, attempt{lease: held}
+	if err := l.connect(l.Dialer, l.address(), time.Now()); err != nil {
+		return Endpoint{}, err
+	}
+	l.current.lease = balancer.Lease{}
+	return l.current.commit(), nil
+}
+
+func (l *Login) tryEach() (Endpoint, Response, error) {
+	a, began := &l.current, time.Now()
+	var last *Error
+	for !l.Caller.Canceled() {
+		lease, err := l.Search.Next(l.Upstream)
+		switch {
+		case err != nil && last != nil:
+			return Endpoint{}, Response{}, last
+		case err != nil:
+			return Endpoint{}, Response{}, err
+		}
+		for i := range l.suspects {
+			l.suspects[i].compare(&lease)
+		}
+		*a = attempt{lease: lease, client: l.Client}
+		start, addr := time.Now(), l.address()
+		if err = l.connect(l.Dialer.Watched(l.Search.Watch(&a.lease)), addr, began); err == nil {
+			a.lease.Established(a.took)
+			var r Response
+			if r, err = l.awaitConnack(); err == nil {
+				return a.commit(), r, nil
+			}
+			a.abandon(err)
+		}
+		l.failed = append(l.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: a.took, Failed: true})
+		if err == ErrClientLeft || err == ErrClientSilent {
+			a.lease.Done(balancer.Broken)
+			return Endpoint{}, Response{}, err
+		}
+		last = last.next(&lease, err)
+		l.Search.Failed(&lease, err)
+		if len(l.Connect) > 0 && mayBeClientFault(err) {
+			l.suspects = append(l.suspects, suspect{lease: a.lease, err: err, waited: time.Since(start) - a.took})
+		} else {
+			a.lease.DoneError(outcomeOf(err), err)
+		}
+		final := l.authenticating || l.OneEndpoint && a.sent > 0 // The endpoint may have received CONNECT.
+		if final || time.Since(began) > l.Timeout+moreTries || dial.IsExhausted(err) {
+			return Endpoint{}, Response{}, last
+		}
+	}
+	return Endpoint{}, Response{}, ErrCanceled
+}
+
+// address returns where to connect in the current attempt. What happens at an endpoint's WebSocket port says nothing about its MQTT port, so
+// address marks the lease then.
+func (l *Login) address() string {
+	lease := &l.current.lease
+	if l.Upgrade == nil {
+		return lease.Addr()
+	}
+	addr, err := dial.AtPort(lease.Addr(), l.WebSocketPort)
+	if err != nil || addr == lease.Addr() {
+		return lease.Addr()
+	}
+	lease.UseOtherPort()
+	return addr
+}
+
+// connect dials addr, and sends the PROXY header, the request for a WebSocket and CONNECT. The client has waited since began.
+func (l *Login) connect(d *dial.Dialer, addr string, began time.Time) (err error) {
+	a, start := &l.current, time.Now()
+	defer func() { a.took = time.Since(start) }()
+	var unsent []byte
+	if a.conn, unsent, err = l.Caller.Open(d, addr, l.Header); err != nil {
+		return err
+	}
+	a.sent = len(l.Header) - len(unsent)
+	if l.Upgrade != nil {
+		err, unsent = l.upgrade(unsent), nil
+	}
+	if err == nil && len(l.Connect) > 0 && time.Since(began) > StaleAfter && l.Client.Left() {
+		a.conn.Close() // The endpoint has nothing to act on.
+		return ErrClientLeft
+	}
+	if err == nil {
+		if _, err = a.Write(append(unsent, l.Connect...)); err != nil && len(l.Connect) > 0 { // CONNECT may be the cause.
+			err = closedEarly(err)
+		}
+	}
+	if err != nil {
+		a.abandon(err)
+		return certs.Explain(err)
+	}
+	return nil
+}
+
+// upgrade requests a WebSocket from the endpoint.
+func (l *Login) upgrade(header []byte) (err error) {
+	a, key := &l.current, ws.NewKey()
+	if _, err = a.Write(l.Upgrade.AppendRequest(header, key, l.From)); err == nil {
+		a.unread, err = ws.ReadAccepted(a.conn.Conn, key)
+	}
+	return err
+}
+
+func closedEarly(err error) error {
+	return fmt.Errorf("%w, it closed the connection: %w", errNoConnack, err)
+}
