@@ -60,7 +60,11 @@ func (c *conn) carry(m *Moved, files []int) (err error) {
 	if m.Calls != nil {
 		c.pair, err = c.adoptCalls(m.Calls, files[0])
 	} else {
-		o := relay.Options{Counters: &c.listener.bytes, Follow: m.Live.restore(c, m.follower(c))}
+		packets := m.follower(c)
+		if m.Live != nil && packets != nil && c.liveRoute() != nil { // Otherwise CONNECT is forgotten.
+			packets = m.Live.Restore(packets)
+		}
+		o := relay.Options{Counters: &c.listener.bytes, Follow: packets}
 		c.pair, err = c.listener.relay.Adopt(m.Pair, files[0], files[1], o, c.done)
 	}
 	if err != nil {

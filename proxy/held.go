@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
-	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 // A client need not wait for its CONNACK (MQTT 3.1.1 section 3.1.4): a device may connect, publish, disconnect and
@@ -47,12 +47,6 @@ func (c *conn) clientLeft() bool {
 		next, ok = c.framing().nextByte(s.held)
 	}
 	return !ok || next == mqtt.DisconnectType
-}
-
-// follower also finds the packet boundaries of the client.
-type follower interface {
-	relay.Follower
-	AtClientBoundary() bool
 }
 
 // forwardHeld sends the endpoint what the client has sent after CONNECT, up to the end of a packet. It reports whether
@@ -123,3 +117,6 @@ func (c *conn) countReceived(n int) {
 	c.received += uint32(n)
 	c.listener.bytes.FromClient.Add(uint64(n))
 }
+
+// follower also finds the packet boundaries of the client.
+type follower = livemove.Packets

@@ -66,14 +66,13 @@ type Listener struct {
 	unserved       refused.History
 	census         census
 
-	cutoverTimeout time.Duration // Tests change it.
+	stageTimeout time.Duration // Of live moves; 0 means the default. Tests change it.
 }
 
 // NewListener returns a listener with the settings s. The relay must run while it serves.
 func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *Settings) *Listener {
 	l := &Listener{name: name, began: time.Now(), relay: r, metrics: m, log: log.With("listener", name), perIP: make(map[netip.Addr]int)}
 	l.web = web.NewServer(l.log, r.Budget())
-	l.cutoverTimeout = cutoverTimeout
 	l.use(s)
 	l.lastID.Store(uint64(l.began.UnixMicro())) // so that ids stay unique when connections of another process come
 	l.setupPool.New = func() any { return new(setupState) }

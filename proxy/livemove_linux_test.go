@@ -24,6 +24,7 @@ import (
 	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -159,7 +160,7 @@ func TestAClientStaysIfNoOtherNodeCanBeReached(t *testing.T) {
 func TestAClientThatNeverCompletesItsPacketStays(t *testing.T) {
 	t.Parallel()
 	l := plainLiveRig(t)
-	l.cutoverTimeout = time.Millisecond
+	l.stageTimeout = time.Millisecond
 	send(t, l.client, message("slow")[:3])
 	l.expect(l.old, message("slow")[:3])
 	l.startMove()
@@ -317,15 +318,16 @@ func TestThePasswordIsNeitherListedNorLogged(t *testing.T) {
 
 func TestLiveMovesCostAnIdleConnectionLittleBesidesItsConnect(t *testing.T) {
 	t.Parallel()
-	if n := unsafe.Sizeof(movable{}); n > 80 {
+	if n := unsafe.Sizeof(livemove.Follower{}); n > 80 {
 		t.Errorf("%d bytes", n)
 	}
 	l := newLiveRig(t, liveTransport{tls.VersionTLS13, true})
 	l.connect(connects("one")["5"])
 	l.connect(connects("two")["5"])
 	both := l.open(t, 2)
-	if a, b := relay.FollowerOf(both[0].(servedConn).pair).(*movable), relay.FollowerOf(both[1].(servedConn).pair).(*movable); a.opening != b.opening {
-		t.Errorf("two clients do not share %+v and %+v", a.opening.Value(), b.opening.Value())
+	a, b := relay.FollowerOf(both[0].(servedConn).pair).(*livemove.Follower), relay.FollowerOf(both[1].(servedConn).pair).(*livemove.Follower)
+	if a.Save().Opening != b.Save().Opening { // Equal openings are stored once.
+		t.Errorf("two clients do not share %+v and %+v", a.Save().Opening, b.Save().Opening)
 	}
 }
 

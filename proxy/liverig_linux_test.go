@@ -102,7 +102,7 @@ func newLiveRig(t *testing.T, tr liveTransport) *liveRig {
 
 func (l *liveRig) use(r *rig) {
 	l.rig = r
-	r.cutoverTimeout = testTimeout
+	r.stageTimeout = testTimeout
 }
 
 // connect connects the client, which the first node accepts.

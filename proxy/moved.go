@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/ws"
@@ -43,7 +44,7 @@ type Moved struct {
 	ReceivedBefore uint32 // the same, from the client
 	AnsweredBefore uint32 // the same, from the endpoint
 
-	Live *SavedLive // nil unless the client may move to another endpoint, or from an older version
+	Live *livemove.Saved // nil unless the client may move to another endpoint, or from an older version
 
 	Pair      relay.Saved
 	Calls     *SavedCalls         // with protocol grpc, which has no Pair, Upstream and Endpoint
@@ -115,9 +116,9 @@ func (c *conn) save(d *relay.Detached) Moved {
 			Persistent: c.connect.persistent, Transient: !c.connect.persistent, Obstacle: c.kind.String(),
 		}
 	}
-	follow := d.Follow
-	if live, ok := follow.(*movable); ok {
-		m.Live, follow = live.save(), live.packets
+	follow, live := livemove.Unwrap(d.Follow)
+	if live != nil {
+		m.Live = live.Save()
 	}
 	switch f := follow.(type) {
 	case *mqtt.Follower:

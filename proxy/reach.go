@@ -14,6 +14,7 @@ import (
 func (c *conn) login(r *Route) reach.Login {
 	return reach.Login{
 		Upstream: r.Upstream, Search: balancer.Search{Key: c.key(r.HashKey), Tries: r.Tries}, Dialer: &r.Dialer, WebSocketPort: r.WebSocketPort,
+		From: c.from(),
 	}
 }
 

@@ -3,6 +3,7 @@ package proxy
 import (
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/reconnect"
@@ -47,10 +48,7 @@ func (c *conn) followedPackets() *mqtt.Follower {
 		return nil
 	}
 	defer c.mu.Unlock()
-	f := relay.FollowerOf(c.pair)
-	if m, ok := f.(*movable); ok {
-		f = m.packets
-	}
+	f, _ := livemove.Unwrap(relay.FollowerOf(c.pair))
 	if frames, ok := f.(*ws.Follower); ok {
 		return frames.Packets()
 	}

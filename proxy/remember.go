@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -56,7 +57,7 @@ func (c *conn) rememberRefusal(r *refusal) string {
 
 // rememberEnd keeps why a client was not served although its connection has reached an endpoint. It returns that as text, or "".
 func (c *conn) rememberEnd(res relay.Result) string {
-	if failure, ok := errors.AsType[moveError](res.Err); ok {
+	if failure, ok := errors.AsType[livemove.Error](res.Err); ok {
 		return failure.Error()
 	}
 	endpoint := "upstream " + c.lease.Upstream() + ": " + c.lease.Addr()

@@ -1,4 +1,4 @@
-package proxy
+package livemove
 
 import (
 	"errors"
@@ -13,9 +13,9 @@ import (
 // maxLegBacklog leaves room for what a node sends between its last response and its end, so that a slow client does not delay the move.
 const maxLegBacklog = 256 << 10
 
-// leg is one stream of a cutover. It implements [relay.Handler].
+// leg is one stream of a driver. It implements [relay.Handler].
 type leg struct {
-	cutover  *cutover
+	driver   *driver
 	peer     takeover.Peer
 	stream   relay.Stream   // nil while it is being dialled
 	frames   *ws.Decoder    // nil without WebSocket
@@ -30,9 +30,9 @@ type leg struct {
 	err    error // why, as in Ended
 }
 
-func (h *cutover) newLeg(peer takeover.Peer) *leg {
-	l := &leg{cutover: h, peer: peer}
-	if h.login.Upgrade != nil {
+func (d *driver) newLeg(peer takeover.Peer) *leg {
+	l := &leg{driver: d, peer: peer}
+	if d.options.Login.Upgrade != nil {
 		l.frames = ws.NewDecoder(peer == takeover.Client)
 	}
 	return l
@@ -74,7 +74,7 @@ func (l *leg) Ended(err error) {
 	l.endpoint.Release()
 }
 
-func (l *leg) counters() *relay.Counters { return &l.cutover.conn.listener.bytes }
+func (l *leg) counters() *relay.Counters { return l.driver.options.Counters }
 
 // isFull reports whether so much waits for the peer that nothing more may be read for it.
 func (l *leg) isFull() bool { return l.stream != nil && l.stream.Backlog() > maxLegBacklog }
@@ -109,7 +109,7 @@ func (l *leg) write(b []byte) {
 }
 
 // show passes bytes of the client, or else bytes for it, to a follower, and counts their messages.
-func (l *leg) show(f follower, ofClient bool, b []byte) {
+func (l *leg) show(f Packets, ofClient bool, b []byte) {
 	if ofClient {
 		messages, _ := f.FromClient(b)
 		l.counters().MessagesFromClient.Add(uint64(messages))
@@ -121,7 +121,7 @@ func (l *leg) show(f follower, ofClient bool, b []byte) {
 
 // forward relays the first n bytes of what was received.
 func (l *leg) forward(to *leg, n int) {
-	l.show(l.cutover.movable, l.peer == takeover.Client, l.received[:n])
+	l.show(l.driver.follower, l.peer == takeover.Client, l.received[:n])
 	to.write(l.received[:n])
 	l.received = l.received[n:]
 }
@@ -136,10 +136,10 @@ func (l *leg) forwardUntil(to *leg, atBoundary func() bool, skippable func() int
 
 // feed passes what was received to the state machine, which shows it to the session.
 func (l *leg) feed() {
-	h, packets := l.cutover, l.received
+	d, packets := l.driver, l.received
 	l.received = nil
 	if l.peer == takeover.Client {
-		l.show(h.movable.packets, true, packets)
+		l.show(d.follower.packets, true, packets)
 	}
 	if l.frames != nil {
 		var pongs []byte
@@ -151,11 +151,11 @@ func (l *leg) feed() {
 		}
 	}
 	if len(packets) > 0 {
-		h.machine.Receive(l.peer, packets)
+		d.machine.Receive(l.peer, packets)
 	}
 	if l.closed && !l.told {
 		l.told = true
-		h.machine.Closed(l.peer)
+		d.machine.Closed(l.peer)
 	}
 }
 
@@ -170,7 +170,7 @@ func (l *leg) writePackets(b []byte) {
 		b = ws.AppendClientFrame(nil, b)
 	}
 	if l.peer == takeover.Client {
-		l.show(l.cutover.movable.packets, false, b)
+		l.show(l.driver.follower.packets, false, b)
 	}
 	l.write(b)
 }
@@ -182,7 +182,7 @@ func (l *leg) stopDecoding(to *leg) {
 	}
 	b := l.frames.Remainder()
 	if to.peer == takeover.Client {
-		l.show(l.cutover.movable.packets, false, b)
+		l.show(l.driver.follower.packets, false, b)
 	}
 	to.write(b)
 }

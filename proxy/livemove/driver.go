@@ -1,0 +1,273 @@
+package livemove
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/reach"
+	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/served"
+	"github.com/mqedge/mqedge/proxy/takeover"
+)
+
+// stage is the progress of a driver.
+type stage uint8
+
+const (
+	starting  stage = iota // The streams are being added.
+	aligning               // Each direction is relayed up to its next packet boundary.
+	moving                 // The state machine decides where bytes go.
+	rejoining              // The client and one endpoint are relayed until they can be a pair again.
+	ending                 // The streams are being closed.
+	over
+)
+
+// driver runs a [takeover.Move] on three streams. All its methods are events of one group of the relay. Streams only collect what they
+// receive; step does the rest at the end of each turn.
+type driver struct {
+	*Move
+	group    relay.Group
+	saved    relay.Saved // the counts and limits of the pair
+	machine  *takeover.Move
+	stage    stage
+	began    time.Time
+	deadline time.Time // When the current stage times out.
+
+	legs   [3]*leg // by takeover.Peer
+	server *leg    // the endpoint that serves the client
+	result served.MoveResult
+	end    relay.Result // why the connection ends
+}
+
+// Error says in the access log why a live move has ended a connection.
+type Error takeover.Reason
+
+func (e Error) Error() string { return "the live move failed: " + takeover.Reason(e).Text() }
+
+// startDriver takes over a detached pair and next. If it returns false, it has taken neither.
+func startDriver(m *Move, detached *relay.Detached, next *reach.Endpoint) bool {
+	if !detached.CanSplit() {
+		return false
+	}
+	d := &driver{Move: m, began: time.Now()}
+	for peer := range d.legs {
+		d.legs[peer] = d.newLeg(takeover.Peer(peer))
+	}
+	d.server = d.legs[takeover.Old]
+	d.group = m.options.Relay.NewGroup(relay.GroupOptions{Loop: detached.Saved.Loop, Turn: d.step, Tick: func() {}})
+	if err := d.legs[takeover.New].add(d.group, next); err != nil {
+		d.group.Release()
+		return false
+	}
+	d.saved = detached.Split(d.group, d.legs[takeover.Client].begin, d.server.begin)
+	d.group.Do(func() { d.enter(aligning) })
+	return true
+}
+
+func (d *driver) enter(s stage) {
+	d.stage, d.deadline = s, time.Now().Add(d.options.StageTimeout)
+}
+
+func (d *driver) overdue() bool { return time.Now().After(d.deadline) }
+
+func (d *driver) step() {
+	if d.stage == starting || d.stage == over {
+		return
+	}
+	if client, why := d.legs[takeover.Client], d.abortReason(); why != "" && !client.closed {
+		d.end.Reason = why
+		client.received = nil
+		client.close()
+	}
+	if d.stage == aligning {
+		d.align()
+	}
+	if d.stage == moving {
+		d.move()
+	}
+	if d.stage == rejoining {
+		d.rejoin()
+	}
+	if d.stage == ending {
+		d.awaitEnd()
+	}
+}
+
+// align starts the state machine when both directions are between two packets, and with WebSocket between two messages.
+func (d *driver) align() {
+	client, f := d.legs[takeover.Client], d.follower
+	client.forwardUntil(d.server, f.AtClientBoundary, f.ClientSkippable)
+	d.server.forwardUntil(client, f.AtServerBoundary, f.ServerSkippable)
+	switch {
+	case client.closed || d.server.closed:
+		d.stay(takeover.Closing)
+	case d.legs[takeover.New].closed:
+		d.stay(takeover.Unreachable)
+	case f.AtClientBoundary() && f.AtServerBoundary():
+		d.machine = f.session.Begin()
+		d.enter(moving)
+	case d.overdue():
+		d.stay(takeover.TimedOut)
+	default:
+		client.stream.Pause(f.AtClientBoundary() || d.server.isFull())
+		d.server.stream.Pause(f.AtServerBoundary() || client.isFull())
+	}
+}
+
+// stay gives up before the state machine has started.
+func (d *driver) stay(why takeover.Reason) {
+	d.result.Reason = why.String()
+	d.legs[takeover.New].close()
+	d.enter(rejoining)
+}
+
+// move feeds the state machine and does what it asks for.
+func (d *driver) move() {
+	for _, l := range d.legs {
+		if _, done := d.machine.Result(); !done {
+			l.feed()
+		}
+	}
+	if _, done := d.machine.Result(); !done && d.overdue() {
+		d.machine.Timeout()
+		d.enter(moving)
+	}
+	full := false
+	for _, l := range d.legs {
+		l.writePackets(d.machine.Output(l.peer))
+		full = full || l.isFull()
+	}
+	if result, done := d.machine.Result(); done {
+		d.conclude(result)
+		return
+	}
+	if d.machine.WantsRedial() {
+		d.redial()
+	}
+	for _, l := range d.legs {
+		if l.stream != nil {
+			l.stream.Pause(full || !d.machine.Reads(l.peer))
+		}
+	}
+}
+
+// redial connects to the old endpoint again, in the place of the new one.
+func (d *driver) redial() {
+	d.legs[takeover.New].close()
+	l := d.newLeg(takeover.New)
+	d.legs[takeover.New] = l
+	go func() {
+		next, err := d.options.Login.Redial(d.options.From)
+		if err == nil {
+			if err = l.add(d.group, &next); err != nil {
+				next.Conn.Close()
+				next.Release()
+			}
+		}
+		d.group.Do(func() {
+			if d.stage != moving {
+				l.close()
+				return
+			}
+			d.machine.Redialed(err == nil)
+		})
+	}()
+}
+
+// conclude acts on the result of the state machine.
+func (d *driver) conclude(r takeover.Result) {
+	client, old, next := d.legs[takeover.Client], d.legs[takeover.Old], d.legs[takeover.New]
+	d.result.Reason = r.Reason.String()
+	switch r.Outcome {
+	case takeover.Moved:
+		previous := d.options.Replace(next.endpoint, d.saved.ToUpstream+old.sent, d.saved.FromUpstream+old.read)
+		d.saved.ToUpstream += old.sent
+		d.saved.FromUpstream += old.read
+		d.result.Outcome, d.result.Endpoint = served.Moved, next.endpoint.Lease.Addr()
+		d.server, old.endpoint, next.endpoint = next, previous, reach.Endpoint{}
+		old.close()
+	case takeover.Stayed:
+		next.close()
+	default:
+		if !client.closed {
+			d.end = relay.Result{Reason: d.options.Reason, Err: Error(r.Reason)}
+			if d.machine.MayDisconnect() {
+				client.write(d.options.FinalPacket)
+			}
+		}
+		d.closeAll()
+		return
+	}
+	client.stopDecoding(d.server)
+	d.server.stopDecoding(client)
+	d.enter(rejoining)
+}
+
+// rejoin gives the client and its endpoint back to the relay. With TLS 1.3 that must wait until the new endpoint is between two records.
+func (d *driver) rejoin() {
+	client := d.legs[takeover.Client]
+	client.forwardAll(d.server)
+	d.server.forwardAll(client)
+	if client.closed || d.server.closed {
+		d.closeAll()
+		return
+	}
+	o := relay.Options{Counters: d.options.Counters, Follow: d.follower}
+	switch pair := d.options.Relay.Join(client.stream, d.server.stream, d.counts(), o, d.options.Done); {
+	case pair != nil:
+		d.result.Pause = time.Since(d.began)
+		d.leave(pair)
+	case d.overdue():
+		d.closeAll()
+	default:
+		client.stream.Pause(d.server.isFull())
+		d.server.stream.Pause(client.isFull())
+	}
+}
+
+// counts returns the state of the pair with what has passed during the move.
+func (d *driver) counts() relay.Saved {
+	s, client := d.saved, d.legs[takeover.Client]
+	s.FromClient, s.ToClient = s.FromClient+client.read, s.ToClient+client.sent
+	s.FromUpstream, s.ToUpstream = s.FromUpstream+d.server.read, s.ToUpstream+d.server.sent
+	if client.read > 0 {
+		s.Client.Silence = 0
+	}
+	return s
+}
+
+// closeAll ends the connection. The endpoints get no DISCONNECT, so that they publish the will.
+func (d *driver) closeAll() {
+	switch client := d.legs[takeover.Client]; {
+	case d.end.Reason != "":
+	case client.closed:
+		d.end = client.ending(relay.ClientClosed, relay.ClientReset)
+	case d.server.closed:
+		d.end = d.server.ending(relay.UpstreamClosed, relay.UpstreamReset)
+	default:
+		d.end.Reason = d.options.Reason
+	}
+	d.result = served.MoveResult{Outcome: served.Ended, Reason: cmp.Or(d.result.Reason, takeover.Closing.String())}
+	d.cancel()
+	for _, l := range d.legs {
+		l.close()
+	}
+	d.enter(ending)
+}
+
+// awaitEnd calls Done when the relay has closed the client and its endpoint, which takes a limited time.
+func (d *driver) awaitEnd() {
+	if !d.legs[takeover.Client].gone || !d.server.gone {
+		return
+	}
+	s := d.counts()
+	d.end.FromClient, d.end.ToClient, d.end.FromUpstream, d.end.ToUpstream = s.FromClient, s.ToClient, s.FromUpstream, s.ToUpstream
+	d.options.Done(d.end)
+	d.leave(nil)
+}
+
+func (d *driver) leave(pair relay.Pair) {
+	d.stage = over
+	d.group.Release()
+	d.finish(d.result, pair)
+}
