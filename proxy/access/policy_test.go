@@ -112,6 +112,9 @@ func TestTheCertificateOfABalancerNeverStandsForAClient(t *testing.T) {
 			if !errors.Is(err, ErrNoRoute) || bytes.Contains(header, []byte("balancer")) {
 				t.Errorf("%+v: %v, PROXY header %q", fields, err, header)
 			}
+			if told := d.Client.ProxyHeader().TLS; told.Verified {
+				t.Errorf("%+v: the endpoint is told that the client has a verified certificate: %+v", fields, told)
+			}
 		}
 	}
 }

@@ -168,6 +168,32 @@ func TestOnlySoManyRequestsWaitAndNotForEver(t *testing.T) {
 	})
 }
 
+// lateContext runs a measurement that finds capacity just before its waiter looks at it.
+type lateContext struct {
+	context.Context
+	budget *Budget
+}
+
+func (c lateContext) Done() <-chan struct{} {
+	measure(c.budget, Amount{100 * mib, 100})
+	return c.Context.Done()
+}
+
+func TestAGrantThatCoincidesWithTheCancellationIsReported(t *testing.T) {
+	b, cost := limited(Amount{100 * mib, 100}), Amount{mib, 1}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 100 { // Both channels are ready, and select chooses at random.
+		if !b.Await(lateContext{ctx, b}, cost) {
+			t.Fatalf("the caller will not release what it was granted: %+v", b.Stats()[Request])
+		}
+		b.Release(Request, cost)
+	}
+	if held := b.Stats()[Request].Held; held != (Amount{}) {
+		t.Errorf("%+v are still held", held)
+	}
+}
+
 func TestWhatIsReleasedCanBeTakenAgain(t *testing.T) {
 	b, cost := limited(Amount{100 * mib, 100}), Amount{mib, 1}
 	n := flood(b, Request, cost)

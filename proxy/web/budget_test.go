@@ -56,6 +56,7 @@ func newBudgetRig(t *testing.T, free budget.Amount) *budgetRig {
 			io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
 			io.Copy(c, c)
 		case "/typed": // The query has the Content-Type, if any, and asks for an informational response first.
+			io.Copy(io.Discard, r.Body)
 			if r.URL.Query().Has("hints") {
 				w.WriteHeader(http.StatusEarlyHints)
 			}

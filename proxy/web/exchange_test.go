@@ -58,7 +58,8 @@ func TestAResponseHasOnlyTheContentTypeThatTheEndpointSent(t *testing.T) {
 	r := newBudgetRig(t, budget.Amount{Memory: 1 << 30, Files: 100})
 	for _, http2 := range []bool{false, true} {
 		for query, want := range map[string][]string{"": nil, "hints": nil, "type=text/csv": {"text/csv"}, "hints&type=text/csv": {"text/csv"}} {
-			response := must.Value(r.client(t, http2).Get("http://app/typed?" + query))(t)
+			// After a complete upload the head leaves together with the body, which is when net/http guesses.
+			response := must.Value(r.client(t, http2).Post("http://app/typed?"+query, "text/plain", strings.NewReader("x")))(t)
 			response.Body.Close()
 			if got := response.Header["Content-Type"]; !slices.Equal(got, want) {
 				t.Errorf("%s, query %q: the Content-Type is %q, want %q", response.Proto, query, got, want)
