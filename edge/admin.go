@@ -3,9 +3,10 @@ package edge
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"net"
 	"os"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -27,17 +28,33 @@ type adminServer struct {
 	ended    chan struct{}      // closed when it has stopped answering
 }
 
-func (e *Edge) useAdmin(plan *component.Plan, g, old *generation) (*adminServer, error) {
-	return component.Use(plan, component.Spec[*adminServer]{
-		Name: "admin", Settings: g.config.Admin,
+func (p *planner) useAdmin() (err error) {
+	c, o, upgrades := p.g.config.Admin, p.admin, p.upgrades
+	if c.Bind == "" || p.g.awaits(sockets.Admin, "") {
+		return nil
+	}
+	p.g.admin, err = component.Use(p.plan, component.Spec[*adminServer]{
+		Name: "admin", Settings: c,
 		State: component.State[*adminServer]{Save: (*adminServer).save},
-		Open: func(replaced *adminServer) (*adminServer, error) {
-			return e.openAdmin(g.config.Admin, replaced, slices.Concat(g.inUse(), old.inUse()))
+		Open:  p.openAdmin,
+		Run: func(ctx context.Context, a *adminServer) {
+			upgrades.AwaitRelease(ctx) // During an upgrade the old process responds until it has released the address.
+			a.serve(ctx, o)
 		},
-		Run:    e.serveAdmin,
 		Close:  func(a *adminServer) { a.listener.Close() },
 		Linger: forOverlap[*adminServer], // it may have the request that caused the reload
 	})
+	if err != nil {
+		return fmt.Errorf("admin.bind: %w", err)
+	}
+	return nil
+}
+
+// logAddress does nothing if a is nil.
+func (a *adminServer) logAddress(log *slog.Logger) {
+	if a != nil {
+		log.Info("admin address", "url", "http://"+a.listener.Addr().String()+"/")
+	}
 }
 
 // save passes the socket on to the next process.
@@ -49,14 +66,15 @@ func (a *adminServer) save(h *handover.State) error {
 }
 
 // openAdmin uses the socket of the replaced server, an inherited one, or opens one.
-func (e *Edge) openAdmin(c configs.Admin, replaced *adminServer, taken []*sockets.Inherited) (*adminServer, error) {
+func (p *planner) openAdmin(replaced *adminServer) (*adminServer, error) {
+	c := p.g.config.Admin
 	a := &adminServer{config: c, ended: make(chan struct{})}
 	var l *net.TCPListener
 	var err error
 	if replaced != nil && replaced.config.Bind == c.Bind { // only the token file changed
 		a.from = replaced.from
 		l, err = duplicate(replaced.listener.TCPListener)
-	} else if a.from = e.inheritedSockets.Find(sockets.Admin, sockets.AdminName, c.Bind, c.Bind, taken); a.from != nil {
+	} else if a.from = p.inheritedSockets.Find(sockets.Admin, sockets.AdminName, c.Bind, c.Bind, p.taken()); a.from != nil {
 		l, err = a.from.Listen()
 	} else {
 		l, err = proxy.Listen(c.Bind)
@@ -68,11 +86,9 @@ func (e *Edge) openAdmin(c configs.Admin, replaced *adminServer, taken []*socket
 	return a, nil
 }
 
-// serveAdmin answers requests until ctx ends, or until a moment after the listener was muted. During an upgrade the old process answers
-// until it has released the address.
-func (e *Edge) serveAdmin(ctx context.Context, a *adminServer) {
+// serve responds to requests until ctx ends, or until a moment after the listener was muted.
+func (a *adminServer) serve(ctx context.Context, o admin.Options) {
 	defer close(a.ended)
-	e.upgrades.AwaitRelease(ctx)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go func() {
@@ -83,14 +99,10 @@ func (e *Edge) serveAdmin(ctx context.Context, a *adminServer) {
 		case <-ctx.Done():
 		}
 	}()
-	host, _ := os.Hostname()
-	s := admin.New(admin.Options{
-		Host:   host,
-		Source: source{e}, Control: control{e}, Gatherer: e.registry, TryEndpoints: e.readiness.await,
-		Version: admin.Version{Version: e.options.Version, Commit: commit(), Go: runtime.Version(), Started: e.started}, TokenFile: a.config.TokenFile, Logger: e.log,
-	})
-	if err := s.Serve(ctx, a.listener); err != nil {
-		e.log.Error("the admin server stopped with an error", "error", err)
+	o.Host, _ = os.Hostname()
+	o.TokenFile = a.config.TokenFile
+	if err := admin.New(o).Serve(ctx, a.listener); err != nil {
+		o.Logger.Error("the admin server stopped with an error", "error", err)
 	}
 }
 

@@ -2,10 +2,10 @@ package edge
 
 import (
 	"cmp"
-	"context"
-	"errors"
+	"fmt"
 	"iter"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -16,23 +16,38 @@ import (
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/datapath"
+	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
+	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// source gives the admin server the state of the generation in force.
-type source struct{ e *Edge }
+// status assembles what the admin server shows, from snapshots of the parts that own the state. It implements [admin.Source].
+type status struct {
+	current     *inForce
+	journal     *journal.Journal
+	maintenance *maintenance.Coordinator
+	hookGate    *hookgate.Gate
+	limits      *limits.Limits
+	names       *dial.Names
+	reconnects  *reconnect.Tracker
+	upgrades    *upgrade.Tracker
+	readiness   *readiness
+	reloader    *reloader
+}
 
-func (s source) Listeners() []admin.Listener {
-	g := s.e.current.Load()
+func (s *status) Listeners() []admin.Listener {
+	g := s.current.Load()
 	var out []admin.Listener
 	for _, name := range slices.Sorted(maps.Keys(g.listeners)) {
 		l, c := g.listeners[name], g.config.Listeners[name]
-		a := admin.Listener{Name: name, Addresses: []string{}, Protocol: c.Protocol, TLS: l.certs != nil, Upstream: c.Upstream, MaxConnections: c.MaxConnections, Stats: l.proxy.Stats(), Shares: s.e.maintenance.Shares(name)}
+		a := admin.Listener{Name: name, Addresses: []string{}, Protocol: c.Protocol, TLS: l.certs != nil, Upstream: c.Upstream, MaxConnections: c.MaxConnections, Stats: l.proxy.Stats(), Shares: s.maintenance.Shares(name)}
 		if l.certs != nil {
 			a.Accepts = l.certs.Status().Exceptions
 		}
@@ -44,12 +59,12 @@ func (s source) Listeners() []admin.Listener {
 	return out
 }
 
-func (s source) Upstreams() []admin.Upstream {
-	g := s.e.current.Load()
+func (s *status) Upstreams() []admin.Upstream {
+	g := s.current.Load()
 	var out []admin.Upstream
 	for _, name := range slices.Sorted(maps.Keys(g.upstreams)) {
 		up := g.upstreams[name]
-		u := admin.Upstream{Name: name, Protocol: g.protocols[name], Endpoints: []admin.Endpoint{}, UnmatchedNodes: s.e.hookGate.Unmatched(name)}
+		u := admin.Upstream{Name: name, Protocol: g.protocols[name], Endpoints: []admin.Endpoint{}, UnmatchedNodes: s.hookGate.Unmatched(name)}
 		u.Rebalances = g.config.Upstreams[name].Rebalance.DisconnectsPerSecond > 0 || g.protocols[name] == string(proxy.GRPC) || g.protocols[name] == string(proxy.HTTP)
 		if up.certs != nil {
 			u.Accepts = up.certs.Status().Exceptions
@@ -87,9 +102,9 @@ func absentEndpoint(ep balancer.EndpointStatus, why string) admin.Endpoint {
 	return admin.Endpoint{EndpointStatus: ep, Absent: why}
 }
 
-func (s source) Blocked() []admin.Block { return s.e.maintenance.Bans(time.Now()) }
+func (s *status) Blocked() []admin.Block { return s.maintenance.Bans(time.Now()) }
 
-func (s source) Drains() admin.Drains { return s.e.maintenance.Drains(time.Now()) }
+func (s *status) Drains() admin.Drains { return s.maintenance.Drains(time.Now()) }
 
 // describe adds what is known of providers and EMQX nodes.
 func (c *calls) describe(u *admin.Upstream) {
@@ -114,24 +129,23 @@ func (c *calls) describe(u *admin.Upstream) {
 	}
 }
 
-func (s source) Limits() limits.Usage { return s.e.limits.Usage() }
+func (s *status) Limits() limits.Usage { return s.limits.Usage() }
 
-func (s source) Members() []gossip.Member {
-	m := s.e.current.Load().gossip
-	if m == nil {
-		return nil
+func (s *status) Members() []gossip.Member {
+	if node := s.current.node(); node != nil {
+		return node.Members()
 	}
-	return m.node.Members()
+	return nil
 }
 
-func (s source) Announcements() announce.Status {
-	if m := s.e.current.Load().gossip; m != nil {
-		return m.announcer.Status()
+func (s *status) Announcements() announce.Status {
+	if a := s.current.announcer(); a != nil {
+		return a.Status()
 	}
 	return announce.Status{}
 }
 
-func (s source) Certificates() []admin.Certificate {
+func (s *status) Certificates() []admin.Certificate {
 	var broken, out []admin.Certificate
 	at := make(map[string]int) // in out, by file
 	add := func(owner string, st certs.Status) {
@@ -155,18 +169,39 @@ func (s source) Certificates() []admin.Certificate {
 			}
 		}
 	}
-	listeners, upstreams := s.e.certificates()
+	listeners, upstreams := s.current.certificates()
 	for _, st := range listeners {
 		add(st.Name, st)
 	}
 	for _, st := range upstreams {
 		add("upstream "+st.Name, st)
 	}
-	return s.e.describeACME(append(broken, out...))
+	return s.describeACME(append(broken, out...))
 }
 
-func (s source) Connections(f admin.ConnectionFilter) (total int, some iter.Seq[proxy.Connection]) {
-	all := s.e.all()
+// describeACME adds what is known of the orders of certificates, also of those that do not exist yet.
+func (s *status) describeACME(all []admin.Certificate) []admin.Certificate {
+	for _, order := range s.current.automatic() {
+		i := slices.IndexFunc(all, func(c admin.Certificate) bool { return c.CertFile == order.File })
+		if i < 0 {
+			i = len(all)
+			all = append(all, admin.Certificate{
+				CertificateStatus: certs.CertificateStatus{CertFile: order.File, Names: order.Names}, Listeners: s.current.Load().listenersWith(order.File),
+				Error: "there is no certificate yet: " + cmp.Or(order.Error, "the CA has not issued it"),
+			})
+		} else if order.Error != "" {
+			all[i].Error = "not renewed: " + order.Error
+		}
+		if wait := time.Until(order.NextTry); order.Error != "" && wait > 0 {
+			all[i].Error += "; next attempt in " + wait.Round(time.Second).String()
+		}
+		all[i].ACME = &order
+	}
+	return all
+}
+
+func (s *status) Connections(f admin.ConnectionFilter) (total int, some iter.Seq[proxy.Connection]) {
+	all := s.current.all()
 	slices.SortFunc(all, func(a, b *proxy.Listener) int { return strings.Compare(a.Name(), b.Name()) })
 	var parts []iter.Seq[proxy.Connection]
 	left := f.Limit
@@ -194,51 +229,91 @@ func (s source) Connections(f admin.ConnectionFilter) (total int, some iter.Seq[
 	}
 }
 
-func (s source) Refused(f refused.Filter) []refused.Entry {
+func (s *status) Refused(f refused.Filter) []refused.Entry {
 	var all []refused.Entry
-	for _, l := range s.e.all() {
+	for _, l := range s.current.all() {
 		all = append(all, l.Refused(f)...)
 	}
 	refused.Sort(all)
 	return all
 }
 
-func (s source) Events(since uint64) journal.EventList { return s.e.journal.Events(since) }
+func (s *status) Events(since uint64) journal.EventList { return s.journal.Events(since) }
 
-func (s source) History(since uint64) journal.History { return s.e.journal.History(since) }
+func (s *status) History(since uint64) journal.History { return s.journal.History(since) }
 
-func (s source) Config() []byte { return s.e.current.Load().config.Public() }
+func (s *status) Config() []byte { return s.current.Load().config.Public() }
 
-func (s source) FailedReload() *admin.FailedReload { return s.e.failedReload.Load() }
+func (s *status) FailedReload() *admin.FailedReload { return s.reloader.failure() }
 
-func (s source) LatestUpgrade() *upgrade.Report { return s.e.upgrades.Report() }
+func (s *status) LatestUpgrade() *upgrade.Report { return s.upgrades.Report() }
 
-// control executes commands of the admin server.
-type control struct{ e *Edge }
+func (s *status) Ready() (bool, string) { return s.readiness.ready() }
 
-func (c control) Reload(context.Context) (admin.Reload, error) { return c.e.reload(requested) }
-
-func (c control) Upgrade(ctx context.Context) error {
-	if c.e.options.Upgrade == nil {
-		return errors.New("this process cannot be upgraded, because it was not started with mqedge run")
-	}
-	return c.e.options.Upgrade(ctx)
+func (s *status) Reconnects(clientID string) reconnect.Report {
+	return s.reconnects.Report(clientID, time.Now())
 }
 
-func (c control) Reopen(context.Context) error { return c.e.ReopenLogs() }
+func (s *status) Reconnecting() int { return s.reconnects.Active(time.Now()) }
 
-func (c control) Stop(context.Context) error {
-	if c.e.options.Stop == nil {
-		return errors.New("this process cannot be stopped through the API, because it was not started with mqedge run")
-	}
-	c.e.options.Stop()
-	return nil
+// maxProblemLines limits how many lines of one problem the status shows. A list file can have a mistake in every line.
+const maxProblemLines = 5
+
+// fallible is a component that continues after a failure, for example with the previous content of a file. The status shows the problem of
+// every component that has this method.
+type fallible interface {
+	// Problem returns what fails and its effect, or nil. It must be safe for concurrent use.
+	Problem() error
 }
 
-func (c control) Kick(clientID string) int {
-	n := 0
-	for _, l := range c.e.all() {
-		n += l.Kick(clientID)
+// Problems returns the failures that last, and that no listener, endpoint or certificate in the status shows.
+func (s *status) Problems() []string {
+	g := s.current.Load()
+	var all []string
+	for _, c := range append([]fallible{s.journal}, g.fallible...) {
+		if err := c.Problem(); err != nil {
+			all = append(all, oneLine(err))
+		}
 	}
-	return n
+	all = slices.Concat(all, s.staleNames(g), s.expiredCRLs())
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func oneLine(err error) string {
+	return strings.Join(firstOf(strings.Split(err.Error(), "\n"), maxProblemLines), "; ")
+}
+
+// firstOf returns the first n texts, followed by the number of the others if there are any.
+func firstOf(texts []string, n int) []string {
+	if len(texts) <= n {
+		return texts
+	}
+	return append(texts[:n:n], fmt.Sprintf("and %d more", len(texts)-n))
+}
+
+// staleNames describes the host names of endpoints that can no longer be resolved.
+func (s *status) staleNames(g *generation) (problems []string) {
+	for _, up := range g.upstreams {
+		for _, endpoint := range up.pool.Status().Endpoints {
+			host, _, _ := net.SplitHostPort(endpoint.Address)
+			if err := s.names.Stale(host); err != nil {
+				problems = append(problems, fmt.Sprintf("the name %s cannot be resolved, so its last known addresses stay in use: %v", host, err))
+			}
+		}
+	}
+	return problems
+}
+
+func (s *status) expiredCRLs() (problems []string) {
+	listeners, _ := s.current.certificates()
+	for _, l := range listeners {
+		for _, crl := range l.CRLs {
+			if crl.Expired {
+				problems = append(problems, fmt.Sprintf("listeners.%s.tls.client_crl_file: the revocation list of %s expired on %s and stays in use; replace it with a current one",
+					l.Name, crl.Issuer, crl.NextUpdate.UTC().Format(time.DateOnly)))
+			}
+		}
+	}
+	return problems
 }

@@ -65,7 +65,7 @@ func TestAReplacedMemberKeepsItsAnnouncements(t *testing.T) {
   label: one
   announce: [{service: back, address: "ECHO", check: {type: tcp, interval: 1h}}]
 `, Options{})
-	state := func() string { return source{h.Edge}.Announcements().Announcements[0].State }
+	state := func() string { return h.status().Announcements().Announcements[0].State }
 	testwait.Until(t, "the announcement is up", func() bool { return state() == "up" })
 	before := h.current.Load().gossip.node
 	if err := h.rewrite("label: one", "label: two"); err != nil {

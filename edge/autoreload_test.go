@@ -23,11 +23,11 @@ func TestAnAutomaticReloadReportsEachFailureOnce(t *testing.T) {
 		{"the same mistake later", good + "\nworse: 1", automatic, 1, 4},
 	} {
 		h.text = step.text
-		_, err := h.reload(step.by)
-		if shown := (source{h.Edge}).FailedReload(); (shown != nil) != (step.text != good) || (shown != nil) != (err != nil) {
+		_, err := h.reloader.reload(step.by)
+		if shown := h.status().FailedReload(); (shown != nil) != (step.text != good) || (shown != nil) != (err != nil) {
 			t.Errorf("%s: the status has %v after the error %v", step.name, shown, err)
 		}
-		ok, failed := testutil.ToFloat64(h.reloads.WithLabelValues("ok")), testutil.ToFloat64(h.reloads.WithLabelValues("failed"))
+		ok, failed := testutil.ToFloat64(h.reloader.metrics.results.WithLabelValues("ok")), testutil.ToFloat64(h.reloader.metrics.results.WithLabelValues("failed"))
 		if ok != step.ok || failed != step.failed {
 			t.Errorf("%s: %v reloads and %v failures, want %v and %v", step.name, ok, failed, step.ok, step.failed)
 		}

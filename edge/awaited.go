@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/sockets"
 )
 
@@ -26,13 +28,15 @@ const (
 	remindEvery = time.Minute
 )
 
-// Awaited returns the configured addresses that another process had at the start and still has.
-func (e *Edge) Awaited() []string {
-	var out []string
-	for _, a := range e.current.Load().awaited {
-		out = append(out, a.Addr)
-	}
-	return out
+// addressWaiter waits for configured addresses that another process still has: at the start until this one can serve somebody, and then
+// in the background for the others.
+type addressWaiter struct {
+	life       *lifecycle
+	current    *inForce
+	inherited  *sockets.Set
+	findHolder func(addr string) string // It may be nil.
+	install    func(*component.Set, *generation) error
+	log        *slog.Logger
 }
 
 func (g *generation) awaits(r sockets.Role, addr string) bool {
@@ -44,10 +48,10 @@ func (g *generation) awaits(r sockets.Role, addr string) bool {
 //
 // For a second instance that was started by mistake no address is free, and the process at the admin address does not drain. Then awaitStart returns nothing, and
 // opening the addresses fails with an error that explains it.
-func (e *Edge) awaitStart(c *configs.Config) []sockets.Awaited {
+func (w *addressWaiter) awaitStart(c *configs.Config) []sockets.Awaited {
 	logged := false
-	for alone := time.Now(); ; wait(e.living, claimEvery) {
-		taken := slices.DeleteFunc(e.own(c), sockets.Awaited.Free)
+	for alone := time.Now(); ; time.Sleep(claimEvery) {
+		taken := slices.DeleteFunc(w.own(c), sockets.Awaited.Free)
 		if len(taken) == 0 {
 			return nil
 		}
@@ -57,7 +61,7 @@ func (e *Edge) awaitStart(c *configs.Config) []sockets.Awaited {
 		}
 		if serves(c, taken) && (drains || !sockets.Awaits(taken, sockets.Admin, "")) {
 			for _, a := range taken {
-				e.log.Warn("address is in use by another process; mqedge will listen on it as soon as it is free", "key", a.Key, "address", a.Addr, "draining", drains, "holder", e.holder(a.Addr, drains))
+				w.log.Warn("address is in use by another process; mqedge will listen on it as soon as it is free", "key", a.Key, "address", a.Addr, "draining", drains, "holder", w.holder(a.Addr, drains))
 			}
 			return taken
 		}
@@ -66,28 +70,28 @@ func (e *Edge) awaitStart(c *configs.Config) []sockets.Awaited {
 		}
 		if !logged {
 			logged = true
-			e.log.Warn("cannot start yet: required addresses are in use by other processes", "addresses", addressesOf(taken), "draining", drains)
+			w.log.Warn("cannot start yet: required addresses are in use by other processes", "addresses", addressesOf(taken), "draining", drains)
 		}
 	}
 }
 
 // holder names the process that has an address. It does not search for a draining one: that could take a second, as it may have a million files.
-func (e *Edge) holder(addr string, drains bool) string {
+func (w *addressWaiter) holder(addr string, drains bool) string {
 	switch {
 	case drains:
 		return "another mqedge process that is draining"
-	case e.options.Holder == nil:
+	case w.findHolder == nil:
 		return ""
 	}
-	return e.options.Holder(addr)
+	return w.findHolder(addr)
 }
 
 // own returns the addresses that this process has to open itself: not those from systemd, and not port 0.
-func (e *Edge) own(c *configs.Config) []sockets.Awaited {
+func (w *addressWaiter) own(c *configs.Config) []sockets.Awaited {
 	var out []sockets.Awaited
 	var used []*sockets.Inherited
 	add := func(owner string, a sockets.Awaited) {
-		if p := e.inheritedSockets.Find(a.Role, owner, a.Addr, a.Addr, used); p != nil {
+		if p := w.inherited.Find(a.Role, owner, a.Addr, a.Addr, used); p != nil {
 			used = append(used, p)
 		} else if !strings.HasSuffix(a.Addr, ":0") {
 			out = append(out, a)
@@ -135,67 +139,51 @@ func answersDraining(addr string) bool {
 	return errors.As(admin.NewClient(addr).Health(ctx), &not) && not.Reason == reasonDraining
 }
 
-// claim takes over awaited addresses as they become free.
-func (e *Edge) claim() {
-	t := time.NewTicker(claimEvery)
-	defer t.Stop()
-	reminded := time.Now()
-	for {
-		more, err := e.claimFree()
+// claim listens on the awaited addresses as they become free, until it has all of them or the process drains.
+func (w *addressWaiter) claim(ctx context.Context) {
+	for reminded := time.Now(); ; wait(ctx, claimEvery) {
+		err := w.life.configure(w.claimFree)
+		awaited := w.current.Load().awaited
 		switch {
-		case !more:
+		case len(awaited) == 0, errors.Is(err, errDraining):
 			return
-		case err != nil:
-			e.log.Error("cannot listen yet on addresses that have become free; retrying", "error", err)
-			wait(e.living, listenAgain)
+		case err != nil && !errors.Is(err, errUpgrading):
+			w.log.Error("cannot listen yet on addresses that have become free; retrying", "error", err)
+			wait(ctx, listenAgain)
 		case time.Since(reminded) > remindEvery:
 			reminded = time.Now()
-			e.log.Warn("configured addresses are still in use by other processes; find them with `ss -ltnp`", "addresses", e.Awaited())
-		}
-		select {
-		case <-t.C:
-		case <-e.living.Done():
-			return
+			w.log.Warn("configured addresses are still in use by other processes; find them with `ss -ltnp`", "addresses", addressesOf(awaited))
 		}
 	}
 }
 
-// claimFree applies the configuration again with the addresses that are free now. It returns false if it awaits no more.
-func (e *Edge) claimFree() (more bool, err error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	old := e.current.Load()
-	if e.draining.Load() || len(old.awaited) == 0 {
-		return false, nil
-	}
-	if e.upgrades.Frozen() {
-		return true, nil
-	}
+// claimFree applies the configuration again with the addresses that are free now.
+func (w *addressWaiter) claimFree(components *component.Set) error {
+	old := w.current.Load()
 	var free, taken []sockets.Awaited
 	for _, a := range old.awaited {
-		if e.inheritedSockets.Claim(a) {
+		if w.inherited.Claim(a) {
 			free = append(free, a)
 		} else {
 			taken = append(taken, a)
 		}
 	}
 	if len(free) == 0 {
-		return true, nil
+		return nil
 	}
-	g, plan, err := e.prepare(old.config, old, taken)
-	if err != nil {
-		e.inheritedSockets.Release()
-		return true, err
+	g := old.next(old.config)
+	g.awaited = taken
+	if err := w.install(components, g); err != nil {
+		w.inherited.Release()
+		return err
 	}
-	e.commit(g, old, plan)
-	e.inheritedSockets.Settle(g.inUse(), e.log)
 	for _, a := range free {
-		e.log.Info("address has become free; now listening on it", "key", a.Key, "address", a.Addr)
+		w.log.Info("address has become free; now listening on it", "key", a.Key, "address", a.Addr)
 	}
 	if old.admin == nil {
-		e.logAdminAddress()
+		g.admin.logAddress(w.log)
 	}
-	return len(taken) > 0, nil
+	return nil
 }
 
 func addressesOf(of []sockets.Awaited) []string {

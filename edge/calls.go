@@ -68,42 +68,28 @@ func (up *upstreamPlan) useCalls() (err error) {
 	if up.g.protocols[up.name] != string(proxy.GRPC) {
 		return nil
 	}
-	e, u := up.e, up.config
+	u := up.config
 	var before json.RawMessage
 	up.calls, err = component.Use(up.plan, component.Spec[*calls]{
 		Name: up.component("calls"), Settings: u.ExHook != nil,
 		State: component.Carry(&before, (*calls).state, "upstreams", up.name, "hooks"),
 		Open:  func(*calls) (*calls, error) { return &calls{aware: u.ExHook != nil}, nil },
 		Configure: func(c *calls) {
-			s := callSettings(u, e.relay, up.dialer)
+			s := callSettings(u, up.relay, up.dialer)
 			if c.carrier != nil {
 				c.carrier.Configure(s)
 				return
 			}
-			c.carrier = carrier.New(e.relay, e.nextLoop(), exhook.Options{
-				Name: up.name, Pool: up.pool, Logger: e.log, State: before, Settings: s, Observed: e.hookGate.Wake,
-				HoldNotifications: e.incoming.holdNotifications(up.name, c, before),
+			c.carrier = carrier.New(up.relay, up.g.callLoops, exhook.Options{
+				Name: up.name, Pool: up.pool, Logger: up.log, State: before, Settings: s, Observed: up.hookGate.Wake,
+				HoldNotifications: up.incoming.holdNotifications(up.name, c, before),
 			})
+			up.g.callLoops++
 		},
 		Run:    func(ctx context.Context, c *calls) { c.carrier.Run(ctx) },
-		Linger: e.finishCalls,
+		Linger: up.finishCalls,
 	})
 	return err
-}
-
-// nextLoop distributes upstreams over the event loops.
-func (e *Edge) nextLoop() int {
-	e.callLoops++
-	return e.callLoops - 1
-}
-
-// finishCalls waits for calls in progress and early-acknowledged notifications, but not longer than a drain.
-func (e *Edge) finishCalls(ctx context.Context, c *calls) {
-	ctx, cancel := context.WithTimeout(ctx, e.current.Load().config.Drain.Deadline)
-	defer cancel()
-	if c.carrier.Shutdown(ctx) != nil {
-		e.log.Warn("calls or notifications of a removed upstream did not finish within drain.deadline")
-	}
 }
 
 // callSettings translates the configuration of an upstream.

@@ -1,9 +1,12 @@
 package edge
 
 import (
+	"runtime"
 	"time"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/proxy"
 )
@@ -12,45 +15,61 @@ import (
 // request that caused the reload.
 const overlap = time.Second
 
-// commit replaces old by g. It cannot fail.
-func (e *Edge) commit(g, old *generation, plan *component.Plan) {
+// apply puts a configuration that has just been read in force, unless it has errors.
+func (e *Edge) apply(components *component.Set, c *configs.Config, problems configs.Problems) error {
+	if problems.Err() != nil {
+		return &ConfigError{problems}
+	}
+	old := e.current.Load()
+	g := old.next(c)
+	g.reads++ // Certificate files are read again, too.
+	if old.config == nil && e.options.Predecessor == nil {
+		g.awaited = e.addresses.awaitStart(c)
+	}
+	if err := e.install(components, g); err != nil {
+		return err
+	}
+	for _, p := range problems {
+		e.log.Warn("configuration: " + p.String())
+	}
+	return nil
+}
+
+// install gives a new generation its components and puts it in force. An error leaves nothing open, and the previous one continues unchanged.
+func (e *Edge) install(components *component.Set, g *generation) error {
+	p := &planner{
+		residents: e.residents, plan: components.Plan(), g: g, old: e.current.Load(), options: e.options, reloader: e.reloader, incoming: e.incoming,
+		admin: admin.Options{
+			Source: e.status(), Control: e.control(), Gatherer: e.registry, TryEndpoints: e.readiness.await, Logger: e.log,
+			Version: admin.Version{Version: e.options.Version, Commit: commit(), Go: runtime.Version(), Started: e.started},
+		},
+	}
+	if err := p.prepare(); err != nil {
+		p.plan.Abort()
+		return err
+	}
+	e.commit(components, p.plan, g)
+	e.inheritedSockets.Settle(g.inUse(), e.log)
+	return nil
+}
+
+// commit replaces the generation in force by g. It cannot fail.
+func (e *Edge) commit(components *component.Set, plan *component.Plan, g *generation) {
 	e.journal.Configure(g.config.Log.Level, g.config.Log.Format)
 	e.journal.Forward(syslogOptions(g.config.Log.Syslog, "process"))
 	plan.Commit()
-	g.fallible = component.Current[fallible](e.components)
-	g.departed = component.Departed[*proxy.Listener](e.components)
+	g.fallible = component.Current[fallible](components)
+	g.departed = component.Departed[*proxy.Listener](components)
 	for _, l := range g.departed {
 		l.LogTo(g.accessLog)
 	}
-	for name := range old.listeners {
+	for name := range e.current.Load().listeners {
 		if g.listeners[name] == nil {
 			e.proxyMetrics.Forget(name)
 		}
 	}
-	g.departedPools = component.Departed[*balancer.Pool](e.components)
+	g.departedPools = component.Departed[*balancer.Pool](components)
 	e.maintenance.Configure(func() { e.path.SetRemoved(g.departedPools, g.departed) }, time.Now())
 	e.current.Store(g)
 	close(g.inForce)
-}
-
-func (e *Edge) loopStalled(loop int, since time.Duration) {
-	e.stalls.Inc()
-	e.log.Error("an event loop is stuck, and its connections with it", "loop", loop, "since", since.String())
-}
-
-// nameResolved is called with an error when the name of an endpoint cannot be resolved any more, and without one when it can be again.
-func (e *Edge) nameResolved(name string, err error) {
-	if err != nil {
-		e.log.Warn("endpoint's name cannot be resolved; its last known addresses stay in use", "name", name, "error", err)
-		return
-	}
-	e.log.Info("endpoint's name can be resolved again", "name", name)
-}
-
-func (e *Edge) endpointChanged(c balancer.Change) {
-	if c.Up {
-		e.log.Info("endpoint is back", "upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "reason", c.Reason)
-		return
-	}
-	e.log.Warn("endpoint is out of use", "upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "reason", c.Reason)
 }

@@ -4,32 +4,26 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"os"
-	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs"
-	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/datapath"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/sampler"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/records"
-	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
-	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -73,44 +67,18 @@ type Options struct {
 	Stop func()
 }
 
-// Edge is a running mqedge.
+// Edge is a running mqedge. It makes the parts of the process and connects them.
 type Edge struct {
-	options      Options
-	log          *slog.Logger
-	journal      *journal.Journal
-	relay        *relay.Relay
-	names        *dial.Names // of endpoints
-	registry     *prometheus.Registry
-	proxyMetrics *proxy.Metrics
-	records      *records.Store // for the whole life of the process
-	cluster      *cluster.State
-	answers      acme.Answers // to authorities that issue certificates
-	maintenance  *maintenance.Coordinator
-	hookGate     *hookgate.Gate
-	reconnects   reconnect.Tracker
-	path         datapath.Path // Only the coordinator uses it.
-	reloads      *prometheus.CounterVec
-	lastReload   prometheus.Gauge
-	failedReload atomic.Pointer[admin.FailedReload] // nil unless the latest reload has failed
-	stalls       prometheus.Counter
-	started      time.Time
-	probeName    string // what the client ids of probes begin with
-	limits       *limits.Limits
-	readiness    *readiness
-	upgrades     *upgrade.Tracker
-	incoming     *incomingHandover // nil unless an upgrade has started this process
-
-	mu               sync.Mutex // one start, reload or end at a time; guards what follows
-	reads            int        // of the configuration
-	components       *component.Set
-	callLoops        int // upstreams of gRPC calls since the start
-	current          atomic.Pointer[generation]
-	draining         atomic.Bool
-	ending           sync.Mutex // taken before mu: when a drain begins, and when an upgrade releases what only one process can have
-	lingering        sync.WaitGroup
-	inheritedSockets sockets.Set
-	living           context.Context // ends when everything is closed
-	end              context.CancelFunc
+	*residents
+	options    Options
+	started    time.Time
+	registry   *prometheus.Registry
+	stalls     prometheus.Counter
+	components *component.Set // Only its methods for residents may be called directly. The others need a turn from life.
+	life       *lifecycle
+	reloader   *reloader
+	addresses  *addressWaiter
+	incoming   *incomingHandover // nil unless an upgrade has started this process
 }
 
 // New returns an edge that has opened nothing yet.
@@ -118,17 +86,22 @@ func New(o Options) *Edge {
 	if o.LogOutput == nil {
 		o.LogOutput = os.Stderr
 	}
-	e := &Edge{options: o, started: time.Now(), probeName: probeName(), upgrades: upgrade.NewTracker(o.Version, o.Predecessor)}
-	e.living, e.end = context.WithCancel(context.Background())
-	e.readiness = newReadiness(o.Predecessor != nil)
+	e := &Edge{options: o, started: time.Now(), residents: &residents{probeName: probeName(), upgrades: upgrade.NewTracker(o.Version, o.Predecessor)}}
+	e.current.Store(&generation{})
+	e.readiness = newReadiness(&e.current, e.accepting, o.Predecessor != nil)
 	e.journal = journal.New(o.LogOutput)
 	e.log = e.journal.Logger()
 	e.records = records.New(ownerWithoutGossip())
-	e.components = component.NewSet(e.log)
 	e.cluster = cluster.New(cluster.Options{Log: e.log, Answers: &e.answers})
-	e.maintenance = e.newMaintenance()
-	e.hookGate = e.newHookGate()
-	e.current.Store(&generation{})
+	e.maintenance = maintenance.New(maintenance.Options{
+		Store: e.records, Path: &e.path, Peers: e.cluster, Save: e.current.saveCommand, Process: e.process, Log: e.log,
+		Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+	})
+	e.hookGate = hookgate.New(hookgate.Options{Store: e.records, Resolve: lookUp, Log: e.log})
+	e.components = component.NewSet(e.log)
+	e.life = newLifecycle(e.components, e.upgrades)
+	e.reloader = &reloader{life: e.life, current: &e.current, upgrades: e.upgrades, read: o.Load, apply: e.apply, log: e.log, metrics: newReloadMetrics()}
+	e.addresses = &addressWaiter{life: e.life, current: &e.current, inherited: &e.inheritedSockets, findHolder: o.Holder, install: e.install, log: e.log}
 	e.registerMetrics()
 	return e
 }
@@ -139,108 +112,53 @@ func (e *Edge) Log() *slog.Logger { return e.log }
 // Start loads the configuration and opens everything. If it returns nil, clients are served, and the caller must call Run. An error leaves nothing open; for a
 // file that cannot be used it is a [*ConfigError].
 //
-// If another mqedge drains and has the same addresses, Start waits until some of the listeners' are free. The edge takes over the others later.
+// If another mqedge drains and has the same addresses, Start waits until some of the listeners' are free. The edge claims the others later.
 func (e *Edge) Start() error {
 	var err error
 	if e.relay, err = relay.New(relay.RelayOptions{Loops: e.options.Loops, OnStall: e.loopStalled}); err != nil {
 		return err
 	}
-	e.registry.MustRegister(relay.NewCollector(e.relay))
 	e.names = dial.NewNames(e.nameResolved)
-	e.openLimits()
+	e.limits = limits.New(limits.Options{
+		Budget: e.relay.Budget(), Connections: e.current.countConnections, Logger: e.log,
+		BoundConnections: e.options.WatchMemory, SetMemoryLimit: e.options.LimitMemory, PaceGC: e.options.PaceGC,
+		Successor: e.options.Predecessor != nil,
+	})
+	e.registry.MustRegister(relay.NewCollector(e.relay), e.limits)
 	if err = e.inherit(); err == nil {
-		err = e.load()
+		err = e.life.configure(func(components *component.Set) error {
+			c, problems := e.options.Load()
+			return e.apply(components, c, problems)
+		})
 	}
 	if err != nil {
 		e.relay.Close()
 		return err
 	}
-	for _, l := range (source{e}).Listeners() {
+	for _, l := range e.status().Listeners() {
 		if len(l.Addresses) == 0 {
 			continue // another process has them
 		}
 		e.log.Info("serving", "listener", l.Name, "addresses", l.Addresses, "protocol", l.Protocol, "tls", l.TLS, "upstream", l.Upstream)
 	}
-	e.logAdminAddress()
+	e.current.Load().admin.logAddress(e.log)
 	if len(e.Awaited()) > 0 {
-		e.lingering.Go(e.claim)
+		e.life.linger(e.addresses.claim)
 	}
 	return nil
 }
 
-// inherit declares the residents, and takes over the sockets and the state that this process was started with.
+// inherit declares the residents, and restores the sockets and the state that this process was started with.
 func (e *Edge) inherit() error {
 	for _, f := range e.options.Sockets {
 		e.inheritedSockets.Add(sockets.Systemd, f.Name(), f)
 	}
-	err := e.components.Add(e.residents()...)
+	err := e.components.Add(e.declare()...)
 	if previous := e.options.Predecessor; err == nil && previous != nil {
-		e.incoming, err = newIncomingHandover(e, previous)
+		e.incoming = &incomingHandover{previous: previous, current: &e.current, upgrades: e.upgrades, log: e.log}
+		err = e.incoming.restore(e.components, &e.inheritedSockets)
 	}
 	return err
-}
-
-func (e *Edge) logAdminAddress() {
-	if a := e.AdminAddress(); a != nil {
-		e.log.Info("admin address", "url", "http://"+a.String()+"/")
-	}
-}
-
-// lockUnlessDraining locks e.mu and returns true, unless a shutdown has begun. It does not wait for the end of the shutdown, which holds the lock.
-func (e *Edge) lockUnlessDraining() bool {
-	if e.draining.Load() {
-		return false
-	}
-	e.mu.Lock()
-	if e.draining.Load() {
-		e.mu.Unlock()
-		return false
-	}
-	return true
-}
-
-// lockForLoad locks e.mu, or returns why the configuration must not change now.
-func (e *Edge) lockForLoad() error {
-	if !e.lockUnlessDraining() {
-		return errDraining
-	}
-	if e.upgrades.Frozen() {
-		e.mu.Unlock()
-		return errUpgrading
-	}
-	return nil
-}
-
-// load reads and applies the first configuration.
-func (e *Edge) load() error {
-	if err := e.lockForLoad(); err != nil {
-		return err
-	}
-	defer e.mu.Unlock()
-	return e.apply(e.options.Load())
-}
-
-// apply puts a configuration in force, unless it has errors. The caller holds e.mu.
-func (e *Edge) apply(c *configs.Config, problems configs.Problems) error {
-	if problems.Err() != nil {
-		return &ConfigError{problems}
-	}
-	old := e.current.Load()
-	var without []sockets.Awaited
-	if old.config == nil && e.options.Predecessor == nil {
-		without = e.awaitStart(c)
-	}
-	e.reads++ // certificate files are read again, too
-	g, plan, err := e.prepare(c, old, without)
-	if err != nil {
-		return err
-	}
-	e.commit(g, old, plan)
-	e.inheritedSockets.Settle(g.inUse(), e.log)
-	for _, p := range problems {
-		e.log.Warn("configuration: " + p.String())
-	}
-	return nil
 }
 
 // Addresses returns the addresses on which a listener accepts, with the ports
@@ -270,13 +188,36 @@ func (e *Edge) Stuck() time.Duration { return e.relay.Stuck() }
 
 // Load counts listeners, and connections including those of removed listeners.
 func (e *Edge) Load() (listeners, connections int) {
-	return len(e.current.Load().listeners), active(e.all())
+	return len(e.current.Load().listeners), active(e.current.all())
 }
 
 // LeaveWithin returns the maximum time that the end of the process takes, by the drain section in force.
-func (e *Edge) LeaveWithin() time.Duration {
-	d := e.current.Load().config.Drain
-	return d.Delay + d.Deadline + lastCloses + gossipLeaveTimeout
+func (e *Edge) LeaveWithin() time.Duration { return e.current.leaveWithin() }
+
+// Awaited returns the configured addresses that another process had at the start and still has.
+func (e *Edge) Awaited() []string { return addressesOf(e.current.Load().awaited) }
+
+// Reload loads and applies the configuration again. On error the previous one stays in force. For a file that cannot be used the error is a [*ConfigError].
+func (e *Edge) Reload() error {
+	_, err := e.reloader.reload(requested)
+	return err
+}
+
+// ReloadFailed reports whether the latest reload failed, so that the file differs from the configuration in force.
+func (e *Edge) ReloadFailed() bool { return e.reloader.failure() != nil }
+
+// ReopenLogs opens log files again after a rotation. It logs an error, too.
+func (e *Edge) ReopenLogs() error {
+	g := e.current.Load()
+	if g.accessLog == nil {
+		return nil
+	}
+	if err := g.accessLog.Reopen(); err != nil {
+		e.log.Error("cannot reopen the log files", "error", err)
+		return err
+	}
+	e.log.Info("log files reopened")
+	return nil
 }
 
 // Run serves until drain ends, drains, and returns when everything has ended. If stop ends, it closes the remaining connections at once.
@@ -286,47 +227,49 @@ func (e *Edge) Run(drain, stop context.Context) {
 	defer start(e.limits.Run)()
 	<-e.limits.Applied() // clients that already wait in the kernel's queue could otherwise take every file
 	endRelay := start(func(ctx context.Context) { e.relay.Run(ctx) })
-	defer start(e.sample)()
+	defer start(sampler.New(e.journal, e.current.snapshot).Run)()
 	defer start(e.maintenance.Run)()
 	defer start(e.hookGate.Run)()
 	if e.incoming != nil {
 		defer start(e.incoming.run)()
 	}
-	s := &shutdown{e: e, stop: stop}
+	s := &shutdown{stop: stop, current: &e.current, upgrades: e.upgrades, maintenance: e.maintenance, incoming: e.incoming, log: e.log}
 	select {
 	case <-drain.Done():
-		s.drain()
+		e.upgrades.AwaitRelease(stop) // The connections of the previous process are still arriving.
+		e.life.drain(s.drain)
 	case <-stop.Done():
 	}
-	s.close()
-	e.lingering.Wait() // removed upstreams may still pass connections to the relay
+	e.life.close(s.close) // Until it returns, removed upstreams may still pass connections to the relay.
+	e.log.Info("stopped")
 	endRelay()
 }
 
-// listeners returns the listeners of the current generation.
-func (e *Edge) listeners() []*proxy.Listener {
-	var out []*proxy.Listener
-	for _, l := range e.current.Load().listeners {
-		out = append(out, l.proxy)
+// accepting reports whether the process takes new connections, and why not.
+func (e *Edge) accepting() (bool, string) {
+	if e.life.draining.Load() {
+		return false, reasonDraining
 	}
-	return out
+	return e.limits.Accepting() // Connections would wait here, and another edge may have capacity.
 }
 
-// all returns the listeners of the current generation and removed ones that may still have connections.
-func (e *Edge) all() []*proxy.Listener {
-	g := e.current.Load()
-	out := slices.Clone(g.departed)
-	for _, l := range g.listeners {
-		out = append(out, l.proxy)
-	}
-	return out
+func (e *Edge) process() maintenance.Process {
+	_, shortage := e.limits.Accepting()
+	return maintenance.Process{Upgrading: e.upgrades.Running(), Predecessor: e.upgrades.PreviousHasClients(), Shortage: shortage}
 }
 
-// active counts the connections of the listeners.
-func active(listeners []*proxy.Listener) int {
-	n := 0
-	for _, l := range listeners {
-		n += l.Stats().Active
+func (e *Edge) loopStalled(loop int, since time.Duration) {
+	e.stalls.Inc()
+	e.log.Error("an event loop is stuck, and its connections with it", "loop", loop, "since", since.String())
+}
+
+func (e *Edge) status() *status {
+	return &status{
+		current: &e.current, journal: e.journal, maintenance: e.maintenance, hookGate: e.hookGate, limits: e.limits, names: e.names,
+		reconnects: &e.reconnects, upgrades: e.upgrades, readiness: e.readiness, reloader: e.reloader,
 	}
-	return n
+}
+
+func (e *Edge) control() *control {
+	return &control{current: &e.current, maintenance: e.maintenance, reloader: e.reloader, reopen: e.ReopenLogs, upgrade: e.options.Upgrade, stop: e.options.Stop}
 }

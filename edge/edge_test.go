@@ -367,7 +367,7 @@ func TestCertificatesInMemoryServeAListenerWithoutFiles(t *testing.T) {
 	if err := e.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if got := (source{e}).Certificates(); len(got) != 1 || got[0].CertFile != "front" || got[0].Names[0] != "localhost" {
+	if got := e.status().Certificates(); len(got) != 1 || got[0].CertFile != "front" || got[0].Names[0] != "localhost" {
 		t.Errorf("certificates: %+v", got)
 	}
 	stop, stopNow := context.WithCancel(context.Background())
@@ -390,7 +390,7 @@ func TestConnectionsOfAListenerThatIsGoneAreListedAndComeBackWithItsName(t *test
 	if err := h.rewrite("front:", "another:"); err != nil {
 		t.Fatal(err)
 	}
-	if total, _ := (source{h.Edge}).Connections(admin.ConnectionFilter{Listener: "front"}); total != 1 {
+	if total, _ := h.status().Connections(admin.ConnectionFilter{Listener: "front"}); total != 1 {
 		t.Errorf("connections of the listener that is gone: %d", total)
 	}
 	if err := h.rewrite("another:", "front:"); err != nil {
@@ -410,7 +410,7 @@ func TestAnUpstreamThatComesBackKnowsItsConnections(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if ep := (source{h.Edge}).Upstreams()[0].Endpoints[0]; ep.Connections != 1 {
+	if ep := h.status().Upstreams()[0].Endpoints[0]; ep.Connections != 1 {
 		t.Errorf("the endpoint: %+v", ep)
 	}
 }
@@ -426,7 +426,7 @@ func TestABrokenCAOfAnUpstreamIsShown(t *testing.T) {
 		t.Fatal(err)
 	}
 	testwait.Until(t, "the error of the CA file is shown", func() bool {
-		got := (source{h.Edge}).Certificates()
+		got := h.status().Certificates()
 		return len(got) == 1 && got[0].Listeners[0] == "upstream back" && strings.Contains(got[0].Error, file)
 	})
 }

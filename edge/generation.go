@@ -1,7 +1,6 @@
 package edge
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -10,7 +9,6 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/statefile"
@@ -38,6 +36,8 @@ type generation struct {
 	awaited       []sockets.Awaited            // configured addresses that another process still has
 	fallible      []fallible                   // the components whose problems the status shows
 	inForce       chan struct{}                // closed when the generation is
+	reads         int                          // How often the configuration has been read and applied. Components that read files are replaced when it changes.
+	callLoops     int                          // The number of upstreams of gRPC calls since the start, which take the event loops in turn.
 
 	// These read files of the host, for all listeners and upstreams together.
 	slowClients, localPorts func() int
@@ -57,18 +57,9 @@ type socket struct {
 	from      *sockets.Inherited // nil: it was opened by this process
 }
 
-// prepare returns the generation for c without the awaited addresses, and the plan that starts its components. An error leaves nothing open, and old continues
-// unchanged.
-//
-// Components start in the order in which they are used here, and stop in the reverse order.
-func (e *Edge) prepare(c *configs.Config, old *generation, without []sockets.Awaited) (_ *generation, _ *component.Plan, err error) {
-	plan := e.components.Plan()
-	defer func() {
-		if err != nil {
-			plan.Abort()
-		}
-	}()
-	g := &generation{
+// next returns the generation for c that follows g. It has no components yet.
+func (g *generation) next(c *configs.Config) *generation {
+	next := &generation{
 		config:    c,
 		upstreams: make(map[string]*upstream),
 		listeners: make(map[string]*listener),
@@ -77,66 +68,17 @@ func (e *Edge) prepare(c *configs.Config, old *generation, without []sockets.Awa
 		protocols: make(map[string]string),
 		forHTTP:   make(map[string]bool),
 		automatic: make(map[string]*acme.Certificate),
-		awaited:   without,
 		inForce:   make(chan struct{}),
 
-		slowClients: sync.OnceValue(limits.SlowClients), localPorts: sync.OnceValue(ports.Available),
+		reads: g.reads, callLoops: g.callLoops, slowClients: sync.OnceValue(limits.SlowClients), localPorts: sync.OnceValue(ports.Available),
 	}
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.Listeners))) {
 		for upstream, protocol := range c.Listeners[name].Protocols() {
-			g.protocols[upstream] = protocol
-			g.forHTTP[upstream] = g.forHTTP[upstream] || protocol == string(proxy.HTTP)
+			next.protocols[upstream] = protocol
+			next.forHTTP[upstream] = next.forHTTP[upstream] || protocol == string(proxy.HTTP)
 		}
 	}
-	if g.accessLog, err = e.useAccessLog(plan, c.AccessLog); err != nil {
-		return nil, nil, err
-	}
-	if err = e.useStateFile(plan, g, old.config == nil); err != nil {
-		return nil, nil, err
-	}
-	if err = e.useGossip(plan, g, old.config == nil); err != nil {
-		return nil, nil, err
-	}
-	if err = e.useACME(plan, g); err != nil {
-		return nil, nil, err
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.Upstreams)) {
-		if g.upstreams[name], err = e.useUpstream(plan, name, g); err != nil {
-			return nil, nil, err
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.Listeners)) {
-		if g.listeners[name], err = e.useListener(plan, name, g); err != nil {
-			return nil, nil, err
-		}
-	}
-	if err = e.useReadiness(plan, g); err != nil {
-		return nil, nil, err
-	}
-	e.useHookGate(plan, g)
-	e.useMaintenance(plan, g)
-	for _, name := range slices.Sorted(maps.Keys(c.Listeners)) {
-		for i, addr := range c.Listeners[name].Bind {
-			if g.awaits(sockets.Listener, addr) {
-				continue
-			}
-			if err = e.useSocket(plan, name, i, addr, g, old); err != nil {
-				return nil, nil, fmt.Errorf("listeners.%s.bind: %w", name, err)
-			}
-		}
-	}
-	if !g.awaits(sockets.Admin, "") && c.Admin.Bind != "" {
-		if g.admin, err = e.useAdmin(plan, g, old); err != nil {
-			return nil, nil, fmt.Errorf("admin.bind: %w", err)
-		}
-	}
-	if err = e.incoming.useDestinations(plan, g); err != nil {
-		return nil, nil, err
-	}
-	if err = e.useAutoReload(plan, g); err != nil {
-		return nil, nil, err
-	}
-	return g, plan, nil
+	return next
 }
 
 // inUse returns the inherited sockets that the generation has.
@@ -151,4 +93,18 @@ func (g *generation) inUse() []*sockets.Inherited {
 		out = append(out, g.admin.from)
 	}
 	return out
+}
+
+func (g *generation) proxies() []*proxy.Listener {
+	return partsOf(g.listeners, func(l *listener) *proxy.Listener { return l.proxy })
+}
+
+// partsOf returns one part of each listener or upstream that has it.
+func partsOf[T, P any](all map[string]T, part func(T) *P) (parts []*P) {
+	for _, one := range all {
+		if p := part(one); p != nil {
+			parts = append(parts, p)
+		}
+	}
+	return parts
 }

@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net"
 	"net/netip"
@@ -10,12 +11,14 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/docker"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/sockets"
 )
 
@@ -24,6 +27,7 @@ const (
 	listenTimeout      = 5 * time.Second // names may have to be resolved first
 	listenAgain        = 2 * time.Second
 	joinTimeout        = 2 * time.Second
+	probeTimeout       = 2 * time.Second // for upstreams without health.active
 )
 
 // The components of gossip.
@@ -41,16 +45,17 @@ type member struct {
 }
 
 // useGossip adds the member, if one is configured, and the state that it shares with other edges.
-func (e *Edge) useGossip(plan *component.Plan, g *generation, first bool) (err error) {
-	_, err = component.Use(plan, component.Spec[*cluster.State]{
-		Name: gossipShare, Settings: g.inForce, // it runs anew for each generation
+func (p *planner) useGossip() (err error) {
+	inForce := p.g.inForce
+	_, err = component.Use(p.plan, component.Spec[*cluster.State]{
+		Name: gossipShare, Settings: inForce, // it runs anew for each generation
 		Stateless: "it only runs the cluster state, which is a resident",
-		Open:      func(*cluster.State) (*cluster.State, error) { return e.cluster, nil },
+		Open:      func(*cluster.State) (*cluster.State, error) { return p.cluster, nil },
 		// The first records arrive before the generation is in force, and the certificates decide which of them are kept.
-		Configure: func(s *cluster.State) { s.Serve(slices.Collect(maps.Values(g.automatic))) },
+		Configure: func(s *cluster.State) { s.Serve(slices.Collect(maps.Values(p.g.automatic))) },
 		Run: func(ctx context.Context, s *cluster.State) {
 			select {
-			case <-g.inForce:
+			case <-inForce:
 				s.Run(ctx)
 			case <-ctx.Done():
 			}
@@ -59,31 +64,31 @@ func (e *Edge) useGossip(plan *component.Plan, g *generation, first bool) (err e
 	if err != nil {
 		return err
 	}
-	if c := g.config.Gossip; c == nil || g.awaits(sockets.GossipStreams, "") {
-		plan.Then(func() { e.cluster.Join(cluster.Member{}) })
-	} else if g.gossip, err = e.useMember(plan, c); err != nil {
+	if c := p.g.config.Gossip; c == nil || p.g.awaits(sockets.GossipStreams, "") {
+		p.plan.Then(func() { p.cluster.Join(cluster.Member{}) })
+	} else if p.g.gossip, err = p.useMember(c); err != nil {
 		return err
 	}
-	upgraded := plan.Inherited() != nil
-	plan.Then(func() {
-		if m := g.gossip; m != nil && first && len(m.config.Join) > 0 && !upgraded { // after an upgrade the process knows the drains already
+	upgraded := p.plan.Inherited() != nil
+	p.plan.Then(func() {
+		if m := p.g.gossip; m != nil && p.first() && len(m.config.Join) > 0 && !upgraded { // after an upgrade the process knows the drains already
 			m.waitForOthers()
 		}
-		e.cluster.Configure(clusterConfig(g))
+		p.cluster.Configure(clusterConfig(p.g))
 	})
 	return nil
 }
 
-func (e *Edge) useMember(plan *component.Plan, c *configs.Gossip) (*member, error) {
+func (p *planner) useMember(c *configs.Gossip) (*member, error) {
 	m := &member{config: c}
 	var announced announce.Config
 	var before announce.Handover
 	var err error
-	m.announcer, err = component.Use(plan, component.Spec[*announce.Announcer]{
+	m.announcer, err = component.Use(p.plan, component.Spec[*announce.Announcer]{
 		Name:  gossipAnnounce,
 		State: component.Carry(&before, (*announce.Announcer).Handover, "gossip"),
 		Open: func(*announce.Announcer) (*announce.Announcer, error) {
-			return announce.New(announce.Options{Log: e.log, ClientID: e.probeName + "/announced", Before: before}), nil
+			return announce.New(announce.Options{Log: p.log, ClientID: p.probeName + "/announced", Before: before}), nil
 		},
 		Configure: func(a *announce.Announcer) { a.Configure(announced) },
 		Run:       func(ctx context.Context, a *announce.Announcer) { a.Run(ctx) },
@@ -91,61 +96,61 @@ func (e *Edge) useMember(plan *component.Plan, c *configs.Gossip) (*member, erro
 	if err != nil {
 		return nil, err
 	}
-	if m.node, err = e.useNode(plan, c); err != nil {
+	if m.node, err = p.useNode(c); err != nil {
 		return nil, err
 	}
-	announced, err = e.announcements(plan, c, m.node)
+	announced, err = p.announcements(c, m.node)
 	return m, err
 }
 
 // useNode adds the node. One that is replaced does not leave the cluster: the new one announces the same endpoints, and they must stay in use in between.
-func (e *Edge) useNode(plan *component.Plan, c *configs.Gossip) (*gossip.Node, error) {
+func (p *planner) useNode(c *configs.Gossip) (*gossip.Node, error) {
 	settings := *c
 	settings.Announce, settings.Share, settings.Docker = nil, nil, nil // they change while it runs
 	runs := true
 	var known json.RawMessage
-	return component.Use(plan, component.Spec[*gossip.Node]{
+	return component.Use(p.plan, component.Spec[*gossip.Node]{
 		Name: gossipNode, Settings: settings,
 		State: nodeState(&known, c.Bind),
 		Open: func(replaced *gossip.Node) (*gossip.Node, error) {
 			runs = false
-			return e.openNode(c, replaced, known)
+			return p.openNode(c, replaced, known)
 		},
 		Configure: func(n *gossip.Node) {
 			if runs {
 				if err := n.Reload(); err != nil {
-					e.log.Error("cannot reload the gossip keys; the previous keys stay in use", "error", err)
+					p.log.Error("cannot reload the gossip keys; the previous keys stay in use", "error", err)
 				}
 			}
-			e.cluster.Join(cluster.Member{Node: n, Share: c.Share})
-			e.useLabel(c.Label)
-			e.records.SetOwner(n.Name())
+			p.cluster.Join(cluster.Member{Node: n, Share: c.Share})
+			useLabel(p.records, c.Label, p.log)
+			p.records.SetOwner(n.Name())
 			n.Restore() // Clients are served before the node runs, so its records are needed now.
 		},
-		Run:   e.runNode,
+		Run:   p.runNode,
 		Close: (*gossip.Node).Close,
 		Leave: func(ctx context.Context, n *gossip.Node) { n.Leave(ctx) },
 	})
 }
 
 // openNode returns a node with open sockets, unless it takes those of the replaced one.
-func (e *Edge) openNode(c *configs.Gossip, replaced *gossip.Node, known []byte) (*gossip.Node, error) {
+func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byte) (*gossip.Node, error) {
 	var before gossip.Predecessor
 	if known != nil {
 		var err error
-		if before, err = inheritedNode(&e.inheritedSockets, c.Bind, known); err != nil {
+		if before, err = inheritedNode(&p.inheritedSockets, c.Bind, known); err != nil {
 			return nil, err
 		}
 	}
 	node, err := gossip.New(gossip.Options{
 		Predecessor: before,
 		Name:        c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, KeyFile: c.KeyFile, Label: c.Label,
-		Allow: c.Allow, StateFile: c.StateFile, Records: e.records, Admit: e.cluster.Admit, Receive: e.receive, Log: e.log,
+		Allow: c.Allow, StateFile: c.StateFile, Records: p.records, Admit: p.cluster.Admit, Receive: p.receive, Log: p.log,
 	})
 	if err != nil {
 		return nil, err
 	}
-	if replaced != nil && e.current.Load().config.Gossip.Bind == c.Bind {
+	if replaced != nil && p.old.config.Gossip.Bind == c.Bind {
 		return node, nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), listenTimeout)
@@ -154,32 +159,6 @@ func (e *Edge) openNode(c *configs.Gossip, replaced *gossip.Node, known []byte) 
 		return nil, err
 	}
 	return node, nil
-}
-
-// receive passes a direct message of another member to its owner.
-func (e *Edge) receive(from string, message []byte) {
-	if !e.cluster.Receive(from, message) {
-		e.maintenance.Receive(from, message, time.Now())
-	}
-}
-
-// runNode runs a node until ctx ends. Its address can only be in use if it was taken over from another node.
-func (e *Edge) runNode(ctx context.Context, node *gossip.Node) {
-	e.upgrades.AwaitRelease(ctx)
-	for {
-		if ctx.Err() != nil {
-			return
-		}
-		err := node.Listen(ctx)
-		if err == nil {
-			break
-		}
-		e.log.Error("cannot listen on the gossip address; retrying", "error", err)
-		wait(ctx, listenAgain)
-	}
-	if err := node.Run(ctx); err != nil && ctx.Err() == nil {
-		e.log.Error("gossip stopped", "error", err)
-	}
 }
 
 // waitForOthers waits for what other members know, such as drains, before the first client is served. They may be down, so it
@@ -192,10 +171,10 @@ func (m *member) waitForOthers() {
 }
 
 // stopGossip frees the address without leaving the cluster.
-func (e *Edge) stopGossip() { e.components.Stop(gossipShare, gossipAnnounce, gossipNode) }
+func stopGossip(components *component.Set) { components.Stop(gossipShare, gossipAnnounce, gossipNode) }
 
 // announcements returns what to announce through node.
-func (e *Edge) announcements(plan *component.Plan, c *configs.Gossip, node *gossip.Node) (announce.Config, error) {
+func (p *planner) announcements(c *configs.Gossip, node *gossip.Node) (announce.Config, error) {
 	a := announce.Config{Node: node, Defaults: announcedEndpoint(configs.DefaultAnnouncement())}
 	for _, one := range c.Announce {
 		a.Endpoints = append(a.Endpoints, announcedEndpoint(one))
@@ -208,13 +187,13 @@ func (e *Edge) announcements(plan *component.Plan, c *configs.Gossip, node *goss
 		member string // its address is that of containers on the host's network
 	}
 	var err error
-	a.Docker, err = component.Use(plan, component.Spec[*docker.Agent]{
+	a.Docker, err = component.Use(p.plan, component.Spec[*docker.Agent]{
 		Name: "gossip.docker", Settings: settings{*c.Docker, node.Name()},
 		Stateless: "the announcer passes on the containers",
 		Open: func(*docker.Agent) (*docker.Agent, error) {
 			host, _ := netip.ParseAddr(c.Docker.Host) // if it is empty, the address of the node is used
 			return docker.New(docker.Options{
-				Socket: c.Docker.Socket, Host: host, Log: e.log,
+				Socket: c.Docker.Socket, Host: host, Log: p.log,
 				Own: func() netip.Addr { return node.Addr().Addr() },
 			})
 		},
@@ -244,4 +223,75 @@ func announcedEndpoint(c configs.Announcement) announce.Endpoint {
 		ep.Check.Addr = net.JoinHostPort(host, strconv.Itoa(c.Check.Port))
 	}
 	return ep
+}
+
+func clusterConfig(g *generation) cluster.Config {
+	c := cluster.Config{Upstreams: make(map[string]cluster.Upstream)}
+	for name, up := range g.upstreams {
+		c.Upstreams[name] = cluster.Upstream{Pool: up.pool, Probe: up.prober(g.config.Upstreams[name].Health.Active.Timeout)}
+	}
+	for _, l := range g.config.Listeners {
+		c.Tickets = c.Tickets || l.TLS != nil && l.TLS.TicketKeysFile == ""
+	}
+	return c
+}
+
+// prober checks endpoints as health.active does, or else as after failed connections.
+func (up *upstream) prober(timeout time.Duration) func(ctx context.Context, addr string) error {
+	prober := balancer.Prober(up.check)
+	if up.check == nil {
+		prober, timeout = up.verifier, probeTimeout
+	}
+	return func(ctx context.Context, addr string) error {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return prober.Probe(ctx, addr)
+	}
+}
+
+// nodeState declares the state of the gossip node at bind: its sockets, and what it knows, which is restored into known.
+func nodeState(known *json.RawMessage, bind string) component.State[*gossip.Node] {
+	return component.State[*gossip.Node]{
+		Save: func(n *gossip.Node, h *handover.State) error {
+			tcp, udp := n.Sockets()
+			if tcp == nil {
+				return nil // The node has not started yet.
+			}
+			if err := sockets.Pass(h, sockets.GossipStreams, bind, tcp); err != nil {
+				return err
+			}
+			if err := sockets.Pass(h, sockets.GossipPackets, bind, udp); err != nil {
+				return err
+			}
+			state, err := n.Known()
+			if err != nil {
+				return err
+			}
+			return h.Put(json.RawMessage(state), "gossip", "known")
+		},
+		Restore: func(h *handover.State) error {
+			_, err := h.Get(known, "gossip", "known")
+			return err
+		},
+	}
+}
+
+// inheritedNode returns the gossip node of the previous process, with its sockets if it had the address bind.
+func inheritedNode(inherited *sockets.Set, bind string, known []byte) (gossip.Predecessor, error) {
+	p := gossip.Predecessor{Known: known}
+	streams, packets := inherited.File(sockets.GossipStreams, bind), inherited.File(sockets.GossipPackets, bind)
+	if streams == nil || packets == nil {
+		return p, nil
+	}
+	l, err := net.FileListener(streams)
+	if err != nil {
+		return p, fmt.Errorf("gossip.bind: cannot use the socket of the previous process: %w", err)
+	}
+	c, err := net.FilePacketConn(packets)
+	if err != nil {
+		l.Close()
+		return p, fmt.Errorf("gossip.bind: cannot use the socket of the previous process: %w", err)
+	}
+	p.Streams, p.Packets = l.(*net.TCPListener), c.(*net.UDPConn)
+	return p, nil
 }

@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"slices"
@@ -10,43 +11,51 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/handover/conns"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/ports"
 )
 
 // incomingHandover is the part of an upgrade that runs in the new process. Its counterpart in the old one is [upgrader].
 type incomingHandover struct {
-	e        *Edge
-	receiver *conns.Receiver // nil if no connections can be handed over
+	previous *upgrade.Predecessor
+	current  *inForce
+	upgrades *upgrade.Tracker
+	log      *slog.Logger
+
+	refresh  func(*handover.State) // restores the state that has changed during the upgrade
+	receiver *conns.Receiver       // nil if no connections can be handed over
 
 	destinations destinations      // set by the first plan, and then only used by the receiver
 	holding      map[string]*calls // the upstreams that wait for notifications of the previous process; used like destinations
 }
 
-// newIncomingHandover restores the sockets and the state of the previous process.
-func newIncomingHandover(e *Edge, previous *upgrade.Predecessor) (*incomingHandover, error) {
-	h, err := handover.Decode(previous.State, previous.Sockets)
-	previous.State = nil // It contains keys.
+// restore takes in the sockets and the state of the previous process.
+func (in *incomingHandover) restore(components *component.Set, inherited *sockets.Set) error {
+	h, err := handover.Decode(in.previous.State, in.previous.Sockets)
+	in.previous.State = nil // It contains keys.
 	if err != nil {
-		return nil, err
+		return err
 	}
-	in := &incomingHandover{e: e, holding: make(map[string]*calls)}
+	in.refresh, in.holding = components.Arrived, make(map[string]*calls)
 	for _, s := range h.Sockets {
 		if role := sockets.Role(s.Role); role != sockets.Connections {
-			e.inheritedSockets.Add(role, s.Key, s.File)
+			inherited.Add(role, s.Key, s.File)
 		} else if err := in.openChannel(s.File); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	if err := e.components.Inherit(h); err != nil {
-		return nil, err
+	if err := components.Inherit(h); err != nil {
+		return err
 	}
-	e.upgrades.Inherit(time.Now(), h.Version)
-	e.log.Info("taking over from the previous process", "its_version", h.Version, "sockets", len(h.Sockets))
-	return in, nil
+	in.upgrades.Inherit(time.Now(), h.Version)
+	in.log.Info("taking over from the previous process", "its_version", h.Version, "sockets", len(h.Sockets))
+	return nil
 }
 
 func (in *incomingHandover) openChannel(f *os.File) error {
@@ -55,33 +64,36 @@ func (in *incomingHandover) openChannel(f *os.File) error {
 		return fmt.Errorf("cannot open the channel that moves connections between processes: %w", err)
 	}
 	in.receiver = conns.NewReceiver(conns.ReceiverOptions{
-		Channel: c, Receiver: in.accepts, Adopt: in.adopt, Complete: in.complete, Draining: in.e.upgrades.SetPreviousClients, Logger: in.e.log,
+		Channel: c, Receiver: in.accepts, Adopt: in.adopt, Complete: in.complete, Draining: in.upgrades.SetPreviousClients, Logger: in.log,
 		Hooks: func() []string { return slices.Collect(maps.Keys(in.holding)) }, Prepare: in.prepare, Notifications: in.addNotifications,
 	})
 	return nil
 }
 
+// awaitsConnections reports whether the previous process can hand connections over. in may be nil.
+func (in *incomingHandover) awaitsConnections() bool { return in != nil && in.receiver != nil }
+
 // run adopts connections, and follows the previous process until it or ctx ends.
 func (in *incomingHandover) run(ctx context.Context) {
-	if in.receiver != nil {
+	if in.awaitsConnections() {
 		in.receiver.Run(ctx)
 		in.releaseNotifications(nil)
 		return
 	}
 	// Without a channel the previous process reports nothing. Its end cannot always be observed, but its drain has a deadline.
-	in.e.upgrades.AwaitRelease(ctx)
-	drained, cancel := context.WithTimeout(ctx, in.e.LeaveWithin())
+	in.upgrades.AwaitRelease(ctx)
+	drained, cancel := context.WithTimeout(ctx, in.current.leaveWithin())
 	defer cancel()
-	in.e.options.Predecessor.AwaitEnd(drained)
+	in.previous.AwaitEnd(drained)
 	if ctx.Err() == nil {
-		in.e.upgrades.SetPreviousClients(0)
+		in.upgrades.SetPreviousClients(0)
 	}
 }
 
 // awaitPrevious returns when the previous process has ended, which may still drain connections that it has kept. systemd would kill it
 // with this one. in may be nil.
 func (in *incomingHandover) awaitPrevious(ctx context.Context) {
-	if in == nil || in.receiver == nil {
+	if !in.awaitsConnections() {
 		return
 	}
 	select {
@@ -113,7 +125,6 @@ func (in *incomingHandover) adopt(m proxy.Moved, files []int) error {
 
 // complete is called when the connections have been handed over, before the previous process releases what only one process can have.
 func (in *incomingHandover) complete(f conns.Final) {
-	e := in.e
 	in.destinations = destinations{} // It must not keep what a reload removes.
 	in.restoreHooks(f.Hooks)
 	in.releaseNotifications(f.Notifying)
@@ -121,10 +132,88 @@ func (in *incomingHandover) complete(f conns.Final) {
 	if f.State != nil {
 		var err error
 		if latest, err = handover.Decode(f.State, nil); err != nil {
-			e.log.Warn("cannot read the previous process's latest state; using its state from the start of the upgrade", "error", err)
+			in.log.Warn("cannot read the previous process's latest state; using its state from the start of the upgrade", "error", err)
 		}
 	}
-	e.components.Arrived(latest)
-	report := e.upgrades.Arrive(time.Now(), f.Moved, f.Took, f.Staying)
-	e.log.Info("upgraded", "connections", f.Moved, "took", f.Took.Round(time.Millisecond).String(), "draining", report.Draining, "could_not_move", report.Explanation())
+	in.refresh(latest)
+	report := in.upgrades.Arrive(time.Now(), f.Moved, f.Took, f.Staying)
+	in.log.Info("upgraded", "connections", f.Moved, "took", f.Took.Round(time.Millisecond).String(), "draining", report.Draining, "could_not_move", report.Explanation())
+}
+
+// destinations are the listeners and upstreams that adopt the connections of the previous process, by name.
+type destinations struct {
+	listeners map[string]*proxy.Listener
+	upstreams map[string]destination
+}
+
+// destination is the part of an upstream that a connection refers to.
+type destination struct {
+	pool    *balancer.Pool
+	sources *ports.Set
+}
+
+// useDestinations completes the first plan after an upgrade. It adds the listeners and upstreams that only the previous process has, as
+// if a reload had removed them, so that their connections can be handed over too.
+func (p *planner) useDestinations() error {
+	h, g := p.plan.Inherited(), p.g
+	if h == nil || !p.incoming.awaitsConnections() {
+		return nil
+	}
+	d := destinations{make(map[string]*proxy.Listener), make(map[string]destination)}
+	for name, l := range g.listeners {
+		d.listeners[name] = l.proxy
+	}
+	for name, up := range g.upstreams {
+		d.upstreams[name] = destination{up.pool, up.sources}
+	}
+	// Every listener and every pool has an entry under these keys. If one cannot be read, the connections drain in the previous process.
+	listeners, _ := h.Keys("refused")
+	upstreams, _ := h.Keys("upstreams")
+	var err error
+	for _, name := range upstreams {
+		if g.upstreams[name] == nil {
+			if d.upstreams[name], err = p.useDepartedUpstream(name); err != nil {
+				return err
+			}
+		}
+	}
+	for _, name := range listeners {
+		if g.listeners[name] == nil {
+			if d.listeners[name], err = p.useDepartedListener(name); err != nil {
+				return err
+			}
+		}
+	}
+	p.incoming.destinations = d
+	return nil
+}
+
+// useDepartedUpstream adds a pool without endpoints. Those of the connections that arrive are listed by [balancer.Pool.Absent].
+func (p *planner) useDepartedUpstream(name string) (d destination, err error) {
+	upgrades := p.upgrades
+	inUse := func() bool { return !upgrades.Released() || isConnected(d.pool) }
+	d.pool, err = component.Use(p.plan, component.Spec[*balancer.Pool]{
+		Name: "upstreams." + name + ".pool", Departed: true,
+		State: component.Carry(new([]balancer.HealthState), (*balancer.Pool).HealthStates, "upstreams", name, "standings").Optional(),
+		Open:  func(*balancer.Pool) (*balancer.Pool, error) { return balancer.New(name, balancer.Options{}), nil },
+		InUse: func(*balancer.Pool) bool { return inUse() },
+	})
+	if err != nil {
+		return d, err
+	}
+	d.sources, err = component.Use(p.plan, component.Spec[*ports.Set]{
+		Name: "upstreams." + name + ".source_addresses", Departed: true,
+		Stateless: "each connection that is handed over brings its source port",
+		Open:      func(*ports.Set) (*ports.Set, error) { return ports.New(), nil },
+		InUse:     func(*ports.Set) bool { return inUse() },
+	})
+	return d, err
+}
+
+// useDepartedListener adds a listener without sockets. Its settings do not matter, since they only apply to new connections.
+func (p *planner) useDepartedListener(name string) (*proxy.Listener, error) {
+	spec, upgrades := p.listenerSpec(name, &proxy.Settings{Protocol: proxy.TCP}), p.upgrades
+	spec.Departed = true
+	spec.InUse = func(l *proxy.Listener) bool { return !upgrades.Released() || l.Stats().Active > 0 }
+	return component.Use(p.plan, spec)
 }

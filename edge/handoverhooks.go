@@ -39,7 +39,7 @@ func (g *generation) notifiers() map[string]conns.Notifier {
 // holdNotifications reports whether an upstream with the state of the previous process must wait for that one's notifications.
 // If so, the upstream is offered to it. in may be nil.
 func (in *incomingHandover) holdNotifications(name string, c *calls, inherited json.RawMessage) bool {
-	if in == nil || in.receiver == nil || inherited == nil || !c.aware {
+	if !in.awaitsConnections() || inherited == nil || !c.aware {
 		return false
 	}
 	in.holding[name] = c
@@ -49,16 +49,16 @@ func (in *incomingHandover) holdNotifications(name string, c *calls, inherited j
 // prepare returns when the providers that work for the previous process also take calls here, or when ctx ends.
 func (in *incomingHandover) prepare(ctx context.Context, p conns.Preparation) {
 	in.restoreHooks(p.Hooks)
-	for name, up := range in.e.current.Load().upstreams {
+	for name, up := range in.current.Load().upstreams {
 		if up.calls != nil && !up.calls.carrier.AwaitProviders(ctx, p.Providers[name]) {
-			in.e.log.Warn("moving gRPC connections, although some hook servers that the previous process used are not ready in this process yet", "upstream", name)
+			in.log.Warn("moving gRPC connections, although some hook servers that the previous process used are not ready in this process yet", "upstream", name)
 		}
 	}
 }
 
 // restoreHooks adds what the previous process has learned about hooks since this one started.
 func (in *incomingHandover) restoreHooks(states map[string]json.RawMessage) {
-	for name, up := range in.e.current.Load().upstreams {
+	for name, up := range in.current.Load().upstreams {
 		if state := states[name]; up.calls != nil && state != nil {
 			up.calls.carrier.Restore(state)
 		}
@@ -71,7 +71,7 @@ func (in *incomingHandover) addNotifications(name string, batch exhook.PassedNot
 	if c == nil {
 		return false
 	}
-	if up := in.e.current.Load().upstreams[name]; up == nil || up.calls != c {
+	if up := in.current.Load().upstreams[name]; up == nil || up.calls != c {
 		c.carrier.AddNotifications(exhook.PassedNotifications{})
 		return false
 	}

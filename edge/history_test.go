@@ -29,10 +29,10 @@ upstreams:
 		c.Read(make([]byte, 1))
 	}
 	testwait.Until(t, "three connections are counted as refused", func() bool {
-		in := h.snapshot().Listeners["in"]
+		in := h.current.snapshot().Listeners["in"]
 		return in.Accepted == 3 && in.Refused["proxy_header_invalid"] == 3
 	})
-	if s := h.snapshot(); len(s.Upstreams["u"].Endpoints) != 1 || s.Upstreams["u"].Calls != nil || s.Members != nil {
+	if s := h.current.snapshot(); len(s.Upstreams["u"].Endpoints) != 1 || s.Upstreams["u"].Calls != nil || s.Members != nil {
 		t.Errorf("got %+v", s)
 	}
 	testwait.Until(t, "the history has the listener", func() bool { return len(h.journal.History(0).Listeners) == 1 })

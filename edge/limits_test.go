@@ -27,13 +27,13 @@ func TestWithoutRoomForConnectionsTheEdgeIsNotReadyAndPausesMoves(t *testing.T) 
 		e.limits = limits.New(limits.Options{
 			Budget: busy, Connections: func() (uint64, int) { return 0, 0 }, Logger: e.log, BoundConnections: true,
 		})
-		if ok, why := (source{e}).Ready(); !ok || e.process().Shortage != "" {
+		if ok, why := e.status().Ready(); !ok || e.process().Shortage != "" {
 			t.Errorf("at first: %q, moves pause for %q", why, e.process().Shortage)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		e.limits.Run(ctx)
-		if ok, why := (source{e}).Ready(); ok || why == "" || e.process().Shortage != why {
+		if ok, why := e.status().Ready(); ok || why == "" || e.process().Shortage != why {
 			t.Errorf("afterwards: ready %v, %q, moves pause for %q", ok, why, e.process().Shortage)
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -24,65 +26,80 @@ import (
 // forOverlap lets a replaced component continue for a moment.
 func forOverlap[T any](ctx context.Context, _ T) { wait(ctx, overlap) }
 
-func (e *Edge) useListener(plan *component.Plan, name string, g *generation) (*listener, error) {
-	c, l := g.config.Listeners[name], &listener{}
-	s := settings(c)
-	s.SendDisconnect = g.config.Drain.SendDisconnect
-	if len(g.automatic) > 0 {
-		s.Challenge = e.answers.HTTP
+func (p *planner) useListeners() (err error) {
+	for _, name := range slices.Sorted(maps.Keys(p.g.config.Listeners)) {
+		if p.g.listeners[name], err = p.useListener(name); err != nil {
+			return err
+		}
 	}
-	l.settings, s.Ready = s, e.takesClients
-	s.Blocked = func(clientID string) bool { return e.maintenance.Banned(clientID, time.Now()) }
-	s.Arrived = func(a served.Arrival) { e.maintenance.Arrived(a, time.Now()) }
-	s.Reconnects = &e.reconnects
+	return nil
+}
+
+func (p *planner) useListener(name string) (*listener, error) {
+	c, l, coordinator := p.g.config.Listeners[name], &listener{}, p.maintenance
+	s := settings(c)
+	s.SendDisconnect = p.g.config.Drain.SendDisconnect
+	if len(p.g.automatic) > 0 {
+		s.Challenge = p.answers.HTTP
+	}
+	l.settings, s.Ready = s, p.takesClients
+	s.Blocked = func(clientID string) bool { return coordinator.Banned(clientID, time.Now()) }
+	s.Arrived = func(a served.Arrival) { coordinator.Arrived(a, time.Now()) }
+	s.Reconnects = &p.reconnects
 	if c.MaxHalfOpen == configs.Auto {
-		s.SlowClients = g.slowClients()
+		s.SlowClients = p.g.slowClients()
 	}
 	protocols := c.Protocols()
 	if c.Upstream != "" {
-		s.Route = *g.way(c, c.Upstream, protocols[c.Upstream])
+		s.Route = *p.g.way(c, c.Upstream, protocols[c.Upstream])
 	}
-	err := e.useAddresses(plan, "listeners."+name+".", c, s)
+	err := p.useAddresses("listeners."+name+".", c, s)
 	if err != nil {
 		return nil, err
 	}
 	if s.Headers, err = forwarded.ParseRules(c.RequestHeaders); err != nil {
 		return nil, fmt.Errorf("listeners.%s.request_headers: %w", name, err)
 	}
-	if s.Routes, err = e.useRoutes(plan, name, g, protocols, &s.Route); err != nil {
+	if s.Routes, err = p.useRoutes(name, protocols, &s.Route); err != nil {
 		return nil, err
 	}
 	if c.TLS != nil {
-		if err = e.useCertificates(plan, name, g, l); err != nil {
+		if err = p.useCertificates(name, l); err != nil {
 			return nil, err
 		}
 		s.TLS, s.Certificates, s.ClientsVerified = l.certs.ServerConfig(), l.certs, true
 	}
+	spec := p.listenerSpec(name, s)
+	spec.Configure = func(l *proxy.Listener) { l.LogTo(p.g.accessLog) } // Its settings follow in useMaintenance.
+	spec.InUse = func(l *proxy.Listener) bool { return l.Stats().Active > 0 }
+	l.proxy, err = component.Use(p.plan, spec)
+	return l, err
+}
+
+// listenerSpec returns what configured and departed listeners have in common.
+func (p *planner) listenerSpec(name string, s *proxy.Settings) component.Spec[*proxy.Listener] {
 	var before []refused.Entry
-	l.proxy, err = component.Use(plan, component.Spec[*proxy.Listener]{
+	return component.Spec[*proxy.Listener]{
 		Name:  "listeners." + name,
 		State: component.Carry(&before, latestRefusals, "refused", name).Optional(),
 		Open: func(*proxy.Listener) (*proxy.Listener, error) {
-			l := proxy.NewListener(name, e.relay, e.proxyMetrics, e.log, s)
+			l := proxy.NewListener(name, p.relay, p.proxyMetrics, p.log, s)
 			l.RestoreRefused(before)
 			return l, nil
 		},
-		Configure: func(p *proxy.Listener) { p.LogTo(g.accessLog) }, // Its settings follow in useMaintenance.
-		InUse:     func(p *proxy.Listener) bool { return p.Stats().Active > 0 },
-	})
-	return l, err
+	}
 }
 
 func latestRefusals(l *proxy.Listener) []refused.Entry { return l.Refused(refused.Filter{}) }
 
-func (e *Edge) useCertificates(plan *component.Plan, name string, g *generation, l *listener) (err error) {
-	c := g.config.Listeners[name]
+func (p *planner) useCertificates(name string, l *listener) (err error) {
+	c := p.g.config.Listeners[name]
 	var keys certs.TicketKeys
-	l.tickets, err = component.Use(plan, component.Spec[*certs.Tickets]{
+	l.tickets, err = component.Use(p.plan, component.Spec[*certs.Tickets]{
 		Name:  "listeners." + name + ".tickets",
 		State: component.Carry(&keys, (*certs.Tickets).Keys, "tickets", name),
 		Open: func(*certs.Tickets) (*certs.Tickets, error) {
-			t := certs.NewSharedTickets(name, e.cluster.TicketSecrets())
+			t := certs.NewSharedTickets(name, p.cluster.TicketSecrets())
 			t.Restore(keys)
 			return t, nil
 		},
@@ -92,19 +109,19 @@ func (e *Edge) useCertificates(plan *component.Plan, name string, g *generation,
 		return err
 	}
 	var before *certs.Store
-	l.certs, err = component.Use(plan, component.Spec[*certs.Store]{
-		Name: "listeners." + name + ".tls", Settings: e.reads,
+	l.certs, err = component.Use(p.plan, component.Spec[*certs.Store]{
+		Name: "listeners." + name + ".tls", Settings: p.g.reads,
 		Stateless: "it is read from files",
 		Open: func(replaced *certs.Store) (*certs.Store, error) {
 			before = replaced
 			o := certOptions(c.Protocol, c.TLS)
-			if pairs := e.options.Certificates[name]; pairs != nil {
+			if pairs := p.options.Certificates[name]; pairs != nil {
 				o.Certificates = pairs
 			}
-			if len(g.automatic) > 0 {
-				o.Challenge = e.answers.Certificate
+			if len(p.g.automatic) > 0 {
+				o.Challenge = p.answers.Certificate
 			}
-			store, err := certs.Open(name, o, l.tickets, e.log)
+			store, err := certs.Open(name, o, l.tickets, p.log)
 			if err != nil {
 				return nil, fmt.Errorf("listeners.%s.tls: %w", name, err)
 			}
@@ -119,23 +136,37 @@ func (e *Edge) useCertificates(plan *component.Plan, name string, g *generation,
 	return err
 }
 
+func (p *planner) useSockets() error {
+	for _, name := range slices.Sorted(maps.Keys(p.g.config.Listeners)) {
+		for i, addr := range p.g.config.Listeners[name].Bind {
+			if p.g.awaits(sockets.Listener, addr) {
+				continue
+			}
+			if err := p.useSocket(name, i, addr); err != nil {
+				return fmt.Errorf("listeners.%s.bind: %w", name, err)
+			}
+		}
+	}
+	return nil
+}
+
 // useSocket adds an address to the listener.
-func (e *Edge) useSocket(plan *component.Plan, listener string, i int, addr string, g, old *generation) error {
+func (p *planner) useSocket(listener string, i int, addr string) error {
 	key := socketKey(listener, i, addr)
 	name := "listeners.bind." + key
-	if s := old.socket(key, addr); s != nil {
-		if owner := g.owners[s]; owner != "" {
+	if s := p.old.socket(key, addr); s != nil {
+		if owner := p.g.owners[s]; owner != "" {
 			return fmt.Errorf("%s is already in use by listeners.%s, which was assigned this port because it binds port 0", addr, owner)
 		}
 		name = s.component
 	}
-	l, grpc := g.listeners[listener], g.config.Listeners[listener].Protocol == string(proxy.GRPC)
-	s, err := component.Use(plan, component.Spec[*socket]{
+	l, upgrades, grpc := p.g.listeners[listener], p.upgrades, p.g.config.Listeners[listener].Protocol == string(proxy.GRPC)
+	s, err := component.Use(p.plan, component.Spec[*socket]{
 		Name:  name,
 		State: component.State[*socket]{Save: func(s *socket, h *handover.State) error { return s.save(h, key) }},
 		Open: func(*socket) (*socket, error) {
-			from := e.inheritedSockets.Find(sockets.Listener, listener, key, addr, slices.Concat(g.inUse(), old.inUse()))
-			bound, err := e.bind(addr, from, g.config.Listeners[listener])
+			from := p.inheritedSockets.Find(sockets.Listener, listener, key, addr, p.taken())
+			bound, err := p.bind(addr, from, p.g.config.Listeners[listener])
 			if errors.Is(err, syscall.EADDRNOTAVAIL) {
 				return nil, fmt.Errorf("%w; if the host gets the address later, as with keepalived, set listeners.%s.freebind: true", err, listener)
 			}
@@ -146,12 +177,12 @@ func (e *Edge) useSocket(plan *component.Plan, listener string, i int, addr stri
 		},
 		Configure: func(s *socket) {
 			s.Assign(l.proxy)
-			s.Expect(clientsOf(g.config, listener))
+			s.Expect(clientsOf(p.g.config, listener))
 		},
 		Run: func(ctx context.Context, s *socket) {
 			defer context.AfterFunc(ctx, s.finish)()
 			if grpc {
-				e.upgrades.AwaitRelease(ctx) // the process before answers EMQX until it has passed on the state of the hooks
+				upgrades.AwaitRelease(ctx) // the process before answers EMQX until it has passed on the state of the hooks
 			}
 			s.Serve()
 		},
@@ -160,7 +191,7 @@ func (e *Edge) useSocket(plan *component.Plan, listener string, i int, addr stri
 	if err != nil {
 		return err
 	}
-	g.sockets[key], g.owners[s] = s, listener
+	p.g.sockets[key], p.g.owners[s] = s, listener
 	l.sockets = append(l.sockets, s)
 	return nil
 }
@@ -188,7 +219,7 @@ func (s *socket) finish() {
 }
 
 // bind opens an address, or uses the inherited socket.
-func (e *Edge) bind(addr string, from *sockets.Inherited, l *configs.Listener) (_ *proxy.Socket, err error) {
+func (p *planner) bind(addr string, from *sockets.Inherited, l *configs.Listener) (_ *proxy.Socket, err error) {
 	var ln *net.TCPListener
 	switch {
 	case from != nil:
@@ -196,12 +227,12 @@ func (e *Edge) bind(addr string, from *sockets.Inherited, l *configs.Listener) (
 	case l.Freebind:
 		ln, err = proxy.ListenFreebind(addr)
 	default:
-		return proxy.Bind(addr, e.relay, tcpOptions(l.TCP), e.log)
+		return proxy.Bind(addr, p.relay, tcpOptions(l.TCP), p.log)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return proxy.Adopt(ln, e.relay, tcpOptions(l.TCP), e.log)
+	return proxy.Adopt(ln, p.relay, tcpOptions(l.TCP), p.log)
 }
 
 // socketKey identifies a socket across generations: by its address, or with port 0, which several listeners may have, by its place in the file.
@@ -234,4 +265,24 @@ func (g *generation) socketsOf(of []*proxy.Listener) []*socket {
 		}
 	}
 	return out
+}
+
+// clientsOf tells the budget whether the connections of a listener may be for hooks.
+func clientsOf(c *configs.Config, listener string) budget.Clients {
+	l := c.Listeners[listener]
+	calls, hooks := false, false
+	for upstream, protocol := range l.Protocols() {
+		if protocol == string(proxy.GRPC) {
+			calls, hooks = true, hooks || c.Upstreams[upstream].ExHook != nil
+		}
+	}
+	switch {
+	case calls && l.Protocol == string(proxy.Auto):
+		return budget.SomeHooks
+	case hooks:
+		return budget.OnlyHooks
+	case calls:
+		return budget.Calls
+	}
+	return budget.NoHooks
 }

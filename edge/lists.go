@@ -8,6 +8,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/lists"
+	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
@@ -59,7 +60,7 @@ func useList[V, T any](u *ruleUser, key string, values []V, file string, format 
 			State: component.Carry(&before, listData[T], "lists", file),
 			Open: func(*lists.List[T]) (*lists.List[T], error) {
 				return lists.Open(lists.Options[T]{
-					Key: key, File: file, Read: configs.ReadList, Parse: format.parser(file), Inherited: before, Log: u.e.log,
+					Key: key, File: file, Read: configs.ReadList, Parse: format.parser(file), Inherited: before, Log: u.log,
 				})
 			},
 			Configure: func(l *lists.List[T]) { l.Reload(key) },
@@ -95,4 +96,13 @@ func lower(list []string) []string {
 		out[i] = route.HostName(s)
 	}
 	return out
+}
+
+// useAddresses sets who may connect to a listener, and to whom its limits do not apply. Files of addresses become components.
+func (p *planner) useAddresses(at string, l *configs.Listener, s *proxy.Settings) error {
+	u := &ruleUser{plan: p.plan, log: p.log, at: at}
+	s.Allow = useList(u, "allow_file", l.Allow, l.AllowFile, allowList())
+	s.Deny = useList(u, "deny_file", l.Deny, l.DenyFile, addressList())
+	s.Unlimited = useList(u, "", l.Unlimited, "", addressList())
+	return u.err
 }

@@ -10,22 +10,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/accesslog"
 )
 
-// ReopenLogs opens log files again after a rotation. It logs an error, too.
-func (e *Edge) ReopenLogs() error {
-	g := e.current.Load()
-	if g.accessLog == nil {
-		return nil
-	}
-	if err := g.accessLog.Reopen(); err != nil {
-		e.log.Error("cannot reopen the log files", "error", err)
-		return err
-	}
-	e.log.Info("log files reopened")
-	return nil
-}
-
-func (e *Edge) useAccessLog(plan *component.Plan, c configs.AccessLog) (*accesslog.Log, error) {
-	return component.Use(plan, component.Spec[*accesslog.Log]{
+func (p *planner) useAccessLog() (err error) {
+	c := p.g.config.AccessLog
+	p.g.accessLog, err = component.Use(p.plan, component.Spec[*accesslog.Log]{
 		Name: "access_log", Settings: c,
 		Stateless: "the old process writes the lines that it has queued",
 		Open: func(*accesslog.Log) (*accesslog.Log, error) {
@@ -33,7 +20,7 @@ func (e *Edge) useAccessLog(plan *component.Plan, c configs.AccessLog) (*accessl
 			if err != nil {
 				return nil, fmt.Errorf("access_log.format: %w", err)
 			}
-			o := accesslog.Options{Format: format, Logger: e.log}
+			o := accesslog.Options{Format: format, Logger: p.log}
 			if c.Syslog != nil {
 				o.MaxLine = syslog.MaxText
 				return accesslog.New(c.Syslog.Address, syslog.New(*syslogOptions(c.Syslog, "access")), o), nil
@@ -48,6 +35,7 @@ func (e *Edge) useAccessLog(plan *component.Plan, c configs.AccessLog) (*accessl
 		Close:  (*accesslog.Log).Close,
 		Linger: forOverlap[*accesslog.Log], // for connections that are just ending
 	})
+	return err
 }
 
 // syslogOptions returns nil for nil.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -15,27 +14,15 @@ import (
 	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/statefile"
+	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy/served"
 )
-
-func (e *Edge) newMaintenance() *maintenance.Coordinator {
-	return maintenance.New(maintenance.Options{
-		Store: e.records, Path: &e.path, Peers: e.cluster, Save: e.saveCommand, Log: e.log,
-		Random:  rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		Process: e.process,
-	})
-}
-
-func (e *Edge) process() maintenance.Process {
-	_, shortage := e.limits.Accepting()
-	return maintenance.Process{Upgrading: e.upgrades.Running(), Predecessor: e.upgrades.PreviousHasClients(), Shortage: shortage}
-}
 
 var errNoStateFile = errors.New("this edge will forget the command when it restarts; set state_file in its configuration to keep it")
 
 // saveCommand writes the state file. Its error is for the operator who has given a command.
-func (e *Edge) saveCommand() error {
-	switch err := e.saveRecords(); {
+func (f *inForce) saveCommand() error {
+	switch err := f.Load().stateFile.Save(); {
 	case errors.Is(err, statefile.ErrNoFile):
 		return errNoStateFile
 	case err != nil:
@@ -44,11 +31,11 @@ func (e *Edge) saveCommand() error {
 	return nil
 }
 
-// maintenanceState passes on the progress of moves. For released versions it also has the intents, which later ones take from the store.
-func (e *Edge) maintenanceState() component.State[any] {
+// maintenanceState passes on the progress of evictions. For released versions it also has the intents, which later ones take from the store.
+func maintenanceState(c *maintenance.Coordinator, store *records.Store) component.State[any] {
 	return component.State[any]{
 		Save: func(_ any, h *handover.State) error {
-			progress, intents := e.maintenance.HandOver(time.Now())
+			progress, intents := c.HandOver(time.Now())
 			if err := h.Put(intents, "drains"); err != nil {
 				return err
 			}
@@ -57,27 +44,28 @@ func (e *Edge) maintenanceState() component.State[any] {
 		Restore: func(h *handover.State) error {
 			var progress maintenance.Handover
 			if found, err := h.Get(&progress, "maintenance"); found || err != nil {
-				e.maintenance.Restore(progress, time.Now())
+				c.Restore(progress, time.Now())
 				return err
 			}
 			var intents intent.Handover
 			if _, err := h.Get(&intents, "drains"); err != nil {
 				return err
 			}
-			return intents.Restore(e.records, time.Now())
+			return intents.Restore(store, time.Now())
 		},
 	}
 }
 
 // useMaintenance adds the step that gives the listeners their settings, after the pools have got their drains. It comes before the sockets accept clients.
-func (e *Edge) useMaintenance(plan *component.Plan, g *generation) {
-	plan.Then(func() { e.maintenance.Configure(func() { e.path.Configure(pathConfig(g)) }, time.Now()) })
+func (p *planner) useMaintenance() error {
+	p.plan.Then(func() { p.maintenance.Configure(func() { p.path.Configure(pathConfig(p.g)) }, time.Now()) })
+	return nil
 }
 
 func pathConfig(g *generation) datapath.Config {
-	gossip := g.config.Gossip
+	member := g.config.Gossip
 	c := datapath.Config{
-		Member: gossip != nil, Shared: gossip != nil && slices.Contains(gossip.Share, "drains"), Over: g.config.Drain.Over,
+		Member: member != nil, Shared: member != nil && slices.Contains(member.Share, "drains"), Over: g.config.Drain.Over,
 		Upstreams: make(map[string]datapath.Upstream), Listeners: make(map[string]datapath.Listener),
 	}
 	for name, up := range g.upstreams {

@@ -21,7 +21,7 @@ import (
 func (h *harness) awaitProblems(want ...string) {
 	h.t.Helper()
 	testwait.For(h.t, func() string {
-		if got := (source{h.Edge}).Problems(); !slices.EqualFunc(got, want, strings.Contains) {
+		if got := h.status().Problems(); !slices.EqualFunc(got, want, strings.Contains) {
 			return fmt.Sprintf("the problems are %q, want %q", got, want)
 		}
 		return ""
@@ -81,7 +81,7 @@ func TestTheStatusShowsAStateFileThatCannotBeWrittenUntilItIsWritten(t *testing.
 	must.Succeed(t, os.Mkdir(dir, 0o700))
 	h := startEdge(t, oneListener+"state_file: "+dir+"/state.json", Options{})
 	must.Succeed(t, os.Rename(dir, dir+".away"))
-	must.Value(control{h.Edge}.Block("dev-1", time.Hour, false))(t)
+	must.Value(h.control().Block("dev-1", time.Hour, false))(t)
 	h.awaitProblems("state.json cannot be written")
 	must.Succeed(t, os.Rename(dir+".away", dir))
 	h.awaitProblems()

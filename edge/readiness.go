@@ -2,6 +2,10 @@ package edge
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/sockets"
 )
 
 const (
@@ -16,6 +21,9 @@ const (
 	firstAnswer = 500 * time.Millisecond
 	// minReachTimeout is the time that mqedge's own connection has even if connect_timeout is shorter, because it also has to stay open.
 	minReachTimeout = 2 * time.Second
+	// firstEndpoints is how long after its start an edge is not ready if an upstream has no endpoints. After that, a service that nobody announces does not prevent it
+	// from serving the others.
+	firstEndpoints = 30 * time.Second
 )
 
 // readiness finds out whether an endpoint works, and remembers that the edge has been ready.
@@ -23,7 +31,10 @@ const (
 // An edge that is not ready gets no clients, so it has to try the endpoints itself. It begins with that when the readiness is first asked for.
 // Where nobody asks, endpoints get no connections besides those of clients and checks.
 type readiness struct {
-	proven atomic.Bool // the edge has been ready with an upstream that worked
+	current   *inForce
+	accepting func() (bool, string) // whether the process takes connections at all, and why not
+	started   time.Time
+	proven    atomic.Bool // the edge has been ready with an upstream that worked
 
 	asked, found  chan struct{} // closed when the readiness is first asked for, and when an upstream is first known to work
 	ask, announce func()        // close them
@@ -33,8 +44,8 @@ type readiness struct {
 }
 
 // newReadiness returns the readiness of a new process. After an upgrade it begins as proven, because older versions do not pass on this state.
-func newReadiness(upgraded bool) *readiness {
-	r := &readiness{asked: make(chan struct{}), found: make(chan struct{})}
+func newReadiness(current *inForce, accepting func() (bool, string), upgraded bool) *readiness {
+	r := &readiness{current: current, accepting: accepting, started: time.Now(), asked: make(chan struct{}), found: make(chan struct{})}
 	r.proven.Store(upgraded)
 	r.announce = sync.OnceFunc(func() { close(r.found) })
 	r.ask = sync.OnceFunc(func() {
@@ -71,10 +82,10 @@ func (r *readiness) failureOf(upstream string) string {
 }
 
 // useReadiness adds the attempts to reach the endpoints of g.
-func (e *Edge) useReadiness(plan *component.Plan, g *generation) error {
-	r := e.readiness
-	_, err := component.Use(plan, component.Spec[*readiness]{
-		Name: "readiness.attempts", Settings: e.reads,
+func (p *planner) useReadiness() error {
+	r, g := p.readiness, p.g
+	_, err := component.Use(p.plan, component.Spec[*readiness]{
+		Name: "readiness.attempts", Settings: g.reads,
 		Stateless: "the readiness passes on their result",
 		Open:      func(*readiness) (*readiness, error) { return r, nil },
 		Configure: func(r *readiness) {
@@ -118,4 +129,117 @@ func (r *readiness) run(ctx context.Context, g *generation) {
 		})
 	}
 	attempts.Wait()
+}
+
+// ready reports whether load balancers should send clients here, and why not. If it is ready, the text names what is wrong all the same. An upstream that fails
+// while others work is shown in the status, not here.
+func (r *readiness) ready() (bool, string) {
+	if ok, why := r.accepting(); !ok {
+		return false, why
+	}
+	g := r.current.Load()
+	ok, why := r.judge(r.reaches(g), time.Since(r.started))
+	if ok {
+		why = strings.Trim(why+"; "+g.missing(), "; ")
+	}
+	return ok, why
+}
+
+// hasBeenReady is the state of the readiness for the next process.
+func (r *readiness) hasBeenReady() bool {
+	r.judge(r.reaches(r.current.Load()), time.Since(r.started))
+	return r.proven.Load()
+}
+
+func (r *readiness) restore(hasBeenReady bool) { r.proven.Store(hasBeenReady) }
+
+// missing names the addresses of listeners that another process still has, or returns "". The edge is ready, as its other listeners serve.
+func (g *generation) missing() string {
+	var all []string
+	for _, a := range g.awaited {
+		if a.Role == sockets.Listener {
+			all = append(all, fmt.Sprintf("another process is using %s (%s)", a.Addr, a.Key))
+		}
+	}
+	return strings.Join(all, "; ")
+}
+
+// reach is what an upstream adds to the readiness.
+type reach struct {
+	upstream          string
+	endpoints, usable int    // usable ones get connections
+	excluded          bool   // some lack their hooks
+	hooks             bool   // it has exhook, so EMQX must reach it whether or not a provider works
+	worked            bool   // an endpoint has worked
+	doubted           bool   // none has, although they have been tried or are being tried
+	failure           string // Why mqedge's own latest attempt failed. It may be empty.
+}
+
+// used returns the names of the upstreams that listeners use.
+func (g *generation) used() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.upstreams)), func(name string) bool { return g.protocols[name] == "" })
+}
+
+// reaches describes the upstreams that listeners use.
+func (r *readiness) reaches(g *generation) []reach {
+	var all []reach
+	for _, name := range g.used() {
+		up := g.upstreams[name]
+		one := reach{upstream: name, hooks: g.config.Upstreams[name].ExHook != nil, worked: up.pool.HasWorked(), failure: r.failureOf(name)}
+		one.doubted = !one.worked && (r.isAsked() && !r.proven.Load() || up.pool.NeverWorked())
+		for _, ep := range up.pool.Status().Endpoints {
+			one.endpoints++
+			one.excluded = one.excluded || ep.Excluded
+			// If all checks fail, all endpoints are still tried, as the check may be wrong. So is an ejected endpoint for calls.
+			if !ep.Ejected && !ep.Excluded || up.calls != nil {
+				one.usable++
+			}
+		}
+		all = append(all, one)
+	}
+	return all
+}
+
+// problem returns why the upstream cannot serve clients, or "".
+func (r reach) problem() string {
+	switch {
+	case r.hooks:
+		return ""
+	case r.endpoints == 0 && r.worked:
+		return "has no endpoints left"
+	case r.endpoints == 0:
+		return "has no endpoints yet"
+	case r.doubted && r.failure != "":
+		return fmt.Sprintf("has no endpoint that has worked yet (%s)", r.failure)
+	case r.doubted:
+		return "has no endpoint that has worked yet"
+	case r.usable == 0 && r.excluded:
+		return "has no reachable endpoint whose EMQX node has loaded its hooks"
+	case r.usable == 0:
+		return "has no endpoint that can be reached"
+	}
+	return ""
+}
+
+// judge decides for an edge that started this long ago. Once an edge has been ready with an upstream that worked, its endpoints no longer matter: if they fail
+// later, they probably fail for all edges, and moving the clients to another edge would not help them.
+func (r *readiness) judge(all []reach, up time.Duration) (ready bool, why string) {
+	var wrong []string
+	awaited, worked := false, false
+	for _, one := range all {
+		if problem := one.problem(); problem != "" {
+			wrong = append(wrong, "upstream "+one.upstream+" "+problem)
+		}
+		works := one.worked || one.hooks
+		worked = worked || works
+		awaited = awaited || !works && one.endpoints == 0 && up < firstEndpoints
+	}
+	if worked && !awaited {
+		r.proven.Store(true)
+	}
+	proven := r.proven.Load()
+	if none := len(all) > 0 && len(wrong) == len(all); none || awaited && !proven {
+		return proven, strings.Join(wrong, "; ")
+	}
+	return true, ""
 }

@@ -40,7 +40,7 @@ func TestAnEdgeIsReadyOnceAnyUpstreamHasWorked(t *testing.T) {
 		"a reload replaces them all":   {all: []reach{empty}, proven: true, ready: true, why: "upstream empty has no endpoints yet"},
 		"an agent gets a bad upstream": {all: []reach{broken}, why: "upstream broken has no endpoint that has worked yet (a:1: refused)"},
 	} {
-		r := newReadiness(test.proven)
+		r := newReadiness(nil, nil, test.proven)
 		r.judge(nil, 0) // being ready without upstreams proves nothing
 		if ready, why := r.judge(test.all, test.up); ready != test.ready || why != test.why {
 			t.Errorf("%s: got %v, %q; want %v, %q", name, ready, why, test.ready, test.why)
@@ -62,7 +62,7 @@ func TestAnUpgradeKeepsTheReadiness(t *testing.T) {
 	} {
 		next := startEdge(t, unreachable, Options{Predecessor: &upgrade.Predecessor{State: test.state}})
 		next.readiness.ask()
-		if ready, why := (source{next.Edge}).Ready(); ready != test.ready {
+		if ready, why := next.status().Ready(); ready != test.ready {
 			t.Errorf("%s: the next process is ready: %v, %q", name, ready, why)
 		}
 	}

@@ -47,9 +47,9 @@ access_log: {path: ""}
 		io.Copy(io.Discard, c)
 		c.Close()
 	}
-	testwait.Until(t, "the client id is reported", func() bool { return source{previous.Edge}.Reconnecting() == 1 })
+	testwait.Until(t, "the client id is reported", func() bool { return previous.status().Reconnecting() == 1 })
 	next := startEdge(t, config, Options{Predecessor: &upgrade.Predecessor{State: previous.handoverState()}})
-	if got := (source{next.Edge}).Reconnects("dev-7"); got.Total != 1 || got.Clients[0].Upstream != "emqx" {
+	if got := next.status().Reconnects("dev-7"); got.Total != 1 || got.Clients[0].Upstream != "emqx" {
 		t.Errorf("after the upgrade: %+v", got)
 	}
 }

@@ -3,6 +3,7 @@ package edge
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"os"
 	"strconv"
 	"time"
@@ -37,16 +38,16 @@ func ownerWithoutGossip() string {
 
 // useStateFile adds the state file, if there is a place for one. Only a start reads it: after a reload or an upgrade the process has
 // the current records, and the file may be outdated.
-func (e *Edge) useStateFile(plan *component.Plan, g *generation, first bool) (err error) {
-	path := g.config.StatePath(e.options.ConfigFile)
+func (p *planner) useStateFile() (err error) {
+	path := p.g.config.StatePath(p.options.ConfigFile)
 	if path == "" {
 		return nil
 	}
-	load := first && e.options.Predecessor == nil
-	g.stateFile, err = component.Use(plan, component.Spec[*statefile.File]{
+	load := p.first() && p.options.Predecessor == nil
+	p.g.stateFile, err = component.Use(p.plan, component.Spec[*statefile.File]{
 		Name: stateFileComponent, Settings: path, Stateless: "the store passes on its records itself",
 		Open: func(*statefile.File) (*statefile.File, error) {
-			f := statefile.New(statefile.Options{Path: path, Store: e.records, Released: e.options.Predecessor.Released(), Log: e.log})
+			f := statefile.New(statefile.Options{Path: path, Store: p.records, Released: p.options.Predecessor.Released(), Log: p.log})
 			if load {
 				f.Load()
 			}
@@ -57,39 +58,36 @@ func (e *Edge) useStateFile(plan *component.Plan, g *generation, first bool) (er
 	return err
 }
 
-// saveRecords returns when the state file holds all changes so far. The error is [statefile.ErrNoFile] if none is configured.
-func (e *Edge) saveRecords() error { return e.current.Load().stateFile.Save() }
-
 // recordsState passes the store's snapshot, with its secrets, to the next process.
-func (e *Edge) recordsState() component.State[any] {
+func recordsState(store *records.Store) component.State[any] {
 	const key = "records"
 	return component.State[any]{
 		Save: func(_ any, h *handover.State) error {
-			return h.Put(json.RawMessage(e.records.Snapshot(time.Now(), true)), key)
+			return h.Put(json.RawMessage(store.Snapshot(time.Now(), true)), key)
 		},
 		Restore: func(h *handover.State) error {
 			var snapshot json.RawMessage
 			if found, err := h.Get(&snapshot, key); !found || err != nil {
 				return err
 			}
-			return e.records.Restore(snapshot, time.Now())
+			return store.Restore(snapshot, time.Now())
 		},
 	}
 }
 
 // useLabel forgets the shared records if they belong to a cluster with another label. The label is itself a record, so a change is also
 // noticed across an upgrade or a restart.
-func (e *Edge) useLabel(label string) {
+func useLabel(store *records.Store, label string, log *slog.Logger) {
 	now := time.Now()
-	if before, known := e.records.Get(kindCluster, keyLabel, true, now); known {
+	if before, known := store.Get(kindCluster, keyLabel, true, now); known {
 		if string(before.Value) == label {
 			return
 		}
-		intent.KeepShared(e.records, now)
-		e.records.ForgetShared()
+		intent.KeepShared(store, now)
+		store.ForgetShared()
 	}
 	r := records.Record{Kind: kindCluster, Key: keyLabel, Local: true, Value: []byte(label), Until: now.Add(labelLifetime)}
-	if _, err := e.records.Write(r, now); err != nil {
-		e.log.Error("the gossip label cannot be stored", "error", err)
+	if _, err := store.Write(r, now); err != nil {
+		log.Error("the gossip label cannot be stored", "error", err)
 	}
 }

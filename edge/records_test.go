@@ -46,7 +46,7 @@ func TestSavedRecordsAreThereAfterARestart(t *testing.T) {
 	t.Setenv("STATE_DIRECTORY", t.TempDir())
 	h := startEdge(t, recordsConfig, Options{ConfigFile: "edge.yaml"})
 	writeExamples(t, h.Edge)
-	if err := h.saveRecords(); err != nil {
+	if err := h.current.Load().stateFile.Save(); err != nil {
 		t.Fatal(err)
 	}
 	wantExamples(t, startEdge(t, recordsConfig, Options{ConfigFile: "edge.yaml"}).Edge, "local", "shared")
@@ -57,13 +57,13 @@ func TestAReloadCanAddTheStateFile(t *testing.T) {
 	t.Setenv("STATE_DIRECTORY", "")
 	h := startEdge(t, recordsConfig+"#more", Options{})
 	writeExamples(t, h.Edge)
-	if err := h.saveRecords(); !errors.Is(err, statefile.ErrNoFile) {
+	if err := h.current.Load().stateFile.Save(); !errors.Is(err, statefile.ErrNoFile) {
 		t.Errorf("saving without a file returned %v", err)
 	}
 	if err := h.rewrite("#more", fmt.Sprintf("state_file: %q", filepath.Join(t.TempDir(), "state"))); err != nil {
 		t.Fatal(err)
 	}
-	if err := h.saveRecords(); err != nil {
+	if err := h.current.Load().stateFile.Save(); err != nil {
 		t.Fatal(err)
 	}
 	wantExamples(t, startEdge(t, h.text, Options{}).Edge, "local", "shared")
@@ -86,10 +86,10 @@ func TestAnUpgradePassesAllRecords(t *testing.T) {
 	previous, next := New(Options{}), New(Options{})
 	writeExamples(t, previous)
 	state := handover.New("test")
-	if err := previous.recordsState().Save(nil, state); err != nil {
+	if err := recordsState(previous.records).Save(nil, state); err != nil {
 		t.Fatal(err)
 	}
-	if err := next.recordsState().Restore(state); err != nil {
+	if err := recordsState(next.records).Restore(state); err != nil {
 		t.Fatal(err)
 	}
 	wantExamples(t, next, "local", "secret", "shared")

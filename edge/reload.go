@@ -2,14 +2,18 @@ package edge
 
 import (
 	"context"
+	"errors"
+	"log/slog"
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -29,42 +33,53 @@ const (
 	automatic trigger = "auto_reload"
 )
 
-// Reload loads and applies the configuration again. On error the previous one stays in force. For a file that cannot be used the error is a [*ConfigError].
-func (e *Edge) Reload() error {
-	_, err := e.reload(requested)
-	return err
+// reloader reads the configuration again when it is told to or when the file changes, and reports the result.
+type reloader struct {
+	life     *lifecycle
+	current  *inForce
+	upgrades *upgrade.Tracker
+	read     func() (*configs.Config, configs.Problems)
+	apply    func(*component.Set, *configs.Config, configs.Problems) error
+	log      *slog.Logger
+
+	metrics reloadMetrics
+	failed  atomic.Pointer[admin.FailedReload]
 }
 
-// ReloadFailed reports whether the latest reload failed, so that the file differs from the configuration in force.
-func (e *Edge) ReloadFailed() bool { return e.failedReload.Load() != nil }
+// failure returns nil unless the latest reload has failed.
+func (r *reloader) failure() *admin.FailedReload { return r.failed.Load() }
 
 // reload returns how the configuration in the file differs from the one that was in force.
-func (e *Edge) reload(by trigger) (result admin.Reload, err error) {
-	if err = e.lockForLoad(); err != nil {
-		if by == requested {
-			e.reportReloadFailure(by, err)
-		}
-		return result, err
+func (r *reloader) reload(by trigger) (result admin.Reload, err error) {
+	err = r.life.configure(func(components *component.Set) (err error) {
+		result, err = r.load(components, by)
+		return err
+	})
+	if by == requested && (errors.Is(err, errDraining) || errors.Is(err, errUpgrading)) {
+		r.reportFailure(by, err)
 	}
-	defer e.mu.Unlock()
-	c, problems := e.options.Load()
-	before := e.current.Load().config
+	return result, err
+}
+
+func (r *reloader) load(components *component.Set, by trigger) (result admin.Reload, err error) {
+	c, problems := r.read()
+	before := r.current.Load().config
 	changed := !reflect.DeepEqual(c, before)
-	previous := e.failedReload.Load()
+	previous := r.failed.Load()
 	if by == automatic && !changed && previous == nil {
 		return result, nil
 	}
-	if err = e.apply(c, problems); err != nil {
+	if err = r.apply(components, c, problems); err != nil {
 		failure := &admin.FailedReload{At: time.Now(), Problems: strings.Split(strings.TrimSpace(err.Error()), "\n")}
 		if by == requested || previous == nil || !slices.Equal(previous.Problems, failure.Problems) {
-			e.failedReload.Store(failure)
-			e.reportReloadFailure(by, err)
+			r.failed.Store(failure)
+			r.reportFailure(by, err)
 		}
 		return result, err
 	}
-	e.failedReload.Store(nil)
-	e.reloads.WithLabelValues("ok").Inc()
-	e.lastReload.SetToCurrentTime()
+	r.failed.Store(nil)
+	r.metrics.results.WithLabelValues("ok").Inc()
+	r.metrics.lastSuccess.SetToCurrentTime()
 	result = admin.Reload{Reloaded: true, Unchanged: !changed, Changes: configs.Changes(before, c)}
 	for _, p := range problems {
 		result.Warnings = append(result.Warnings, p.String())
@@ -73,40 +88,42 @@ func (e *Edge) reload(by trigger) (result admin.Reload, err error) {
 	if len(result.Changes) > 0 {
 		details = append(details, "changes", strings.Join(firstOf(result.Changes, maxLoggedChanges), "; "))
 	}
-	e.log.Info("reloaded", details...)
+	r.log.Info("reloaded", details...)
 	return result, nil
 }
 
-func (e *Edge) reportReloadFailure(by trigger, err error) {
-	e.reloads.WithLabelValues("failed").Inc()
-	e.log.Error("reload failed; the previous configuration stays in use", "error", err, "trigger", string(by))
+func (r *reloader) reportFailure(by trigger, err error) {
+	r.metrics.results.WithLabelValues("failed").Inc()
+	r.log.Error("reload failed; the previous configuration stays in use", "error", err, "trigger", string(by))
 }
 
 // useAutoReload watches the configuration file while auto_reload is on.
-func (e *Edge) useAutoReload(plan *component.Plan, g *generation) error {
-	if !g.config.AutoReload || e.options.ConfigFile == "" {
+func (p *planner) useAutoReload() error {
+	if !p.g.config.AutoReload || p.options.ConfigFile == "" {
 		return nil
 	}
-	_, err := component.Use(plan, component.Spec[*watch.Watcher]{
+	_, err := component.Use(p.plan, component.Spec[*watch.Watcher]{
 		Name:      "auto_reload",
 		Stateless: "a new watcher compares the file with the configuration in force",
-		Open:      func(*watch.Watcher) (*watch.Watcher, error) { return watch.New(e.options.ConfigFile), nil },
-		Run: func(ctx context.Context, w *watch.Watcher) {
-			w.Run(ctx, watch.Options{Stable: stableFor, Load: func() error { return e.autoReload(ctx) }})
-		},
+		Open:      func(*watch.Watcher) (*watch.Watcher, error) { return watch.New(p.options.ConfigFile), nil },
+		Run:       p.reloader.watch,
 	})
 	return err
 }
 
+func (r *reloader) watch(ctx context.Context, w *watch.Watcher) {
+	w.Run(ctx, watch.Options{Stable: stableFor, Load: func() error { return r.autoReload(ctx) }})
+}
+
 // autoReload reloads for the watcher, which tries again after an error.
-func (e *Edge) autoReload(ctx context.Context) error {
-	if e.upgrades.Running() {
+func (r *reloader) autoReload(ctx context.Context) error {
+	if r.upgrades.Running() {
 		return errUpgrading
 	}
 	// A reload that turns auto_reload off waits until the watcher has ended, so it cannot run in the watcher's goroutine.
 	result := make(chan error, 1)
-	e.lingering.Go(func() {
-		_, err := e.reload(automatic)
+	r.life.linger(func(context.Context) {
+		_, err := r.reload(automatic)
 		result <- err
 	})
 	select {

@@ -1,31 +1,133 @@
 package edge
 
 import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/certs/acme"
+	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/datapath"
 	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
+	"github.com/mqedge/mqedge/edge/limits"
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/sockets"
+	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/reconnect"
+	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// residents declares the components that live as long as the process. A test fails if a field of [Edge] is missing here.
-func (e *Edge) residents() []component.Resident {
-	events := func() journal.EventList { return e.journal.Events(0) }
-	history := func() journal.History { return e.journal.History(0) }
+// residents are the components that live as long as the process. The components of each generation are connected to them.
+type residents struct {
+	current          inForce
+	log              *slog.Logger
+	journal          *journal.Journal
+	relay            *relay.Relay
+	names            *dial.Names // of endpoints
+	proxyMetrics     *proxy.Metrics
+	records          *records.Store
+	cluster          *cluster.State
+	answers          acme.Answers // to the CAs that issue certificates
+	maintenance      *maintenance.Coordinator
+	hookGate         *hookgate.Gate
+	reconnects       reconnect.Tracker
+	path             datapath.Path // Only the coordinator uses it.
+	limits           *limits.Limits
+	readiness        *readiness
+	upgrades         *upgrade.Tracker
+	inheritedSockets sockets.Set // See [lifecycle].
+	probeName        string      // what the client ids of probes begin with
+}
+
+// declare says what each resident passes on in an upgrade. A test fails if one is missing here.
+func (r *residents) declare() []component.Resident {
+	events := func() journal.EventList { return r.journal.Events(0) }
+	history := func() journal.History { return r.journal.History(0) }
+	reconnects := func() []reconnect.Record { return r.reconnects.Save(time.Now()) }
+	restoreReconnects := func(saved []reconnect.Record) { r.reconnects.Restore(saved, time.Now()) }
 	return []component.Resident{
-		{Name: "events", Value: e.journal, State: component.Keep(events, e.journal.RestoreEvents, "events").Optional(), Refresh: true},
-		{Name: "history", Value: e.journal, State: component.Keep(history, e.journal.RestoreHistory, "history").Optional(), Refresh: true},
-		{Name: "names", Value: e.names, State: component.Keep(e.names.Known, e.names.Restore, "names").Optional()},
-		{Name: "upgrades", Value: e.upgrades, State: component.Keep(e.upgrades.Counts, e.upgrades.Restore, "upgrades")},
-		{Name: "inherited sockets", Value: &e.inheritedSockets, State: component.State[any]{Save: func(_ any, h *handover.State) error { return e.inheritedSockets.Save(h) }}},
-		{Name: "records", Value: e.records, State: e.recordsState()},
-		{Name: "maintenance", Value: e.maintenance, State: e.maintenanceState(), Resume: e.maintenance.Resume},
-		{Name: "hook gate", Value: e.hookGate, State: component.Keep(e.hookGate.Resolved, e.hookGate.Restore, "hook_gate").Optional()},
-		{Name: "readiness", Value: e.readiness, State: component.Keep(e.hasBeenReady, e.readiness.proven.Store, "ready").Optional()},
-		{Name: "reconnects", Value: &e.reconnects, State: e.reconnectsState(), Refresh: true},
-		{Name: "data path", Value: &e.path, Stateless: "it only joins the listeners and pools"},
-		{Name: "cluster", Value: e.cluster, Stateless: "what it shares is in the store of records"},
-		{Name: "relay", Value: e.relay, Stateless: "its connections are handed over one by one, after the state"},
-		{Name: "limits", Value: e.limits, Stateless: "each process measures its own memory and files"},
-		{Name: "acme answers", Value: &e.answers, Stateless: "an order that is in progress starts again, with new challenges"},
-		{Name: "proxy metrics", Value: e.proxyMetrics, Stateless: "Prometheus expects the counters of a new process to start at zero"},
+		{Name: "events", Value: r.journal, State: component.Keep(events, r.journal.RestoreEvents, "events").Optional(), Refresh: true},
+		{Name: "history", Value: r.journal, State: component.Keep(history, r.journal.RestoreHistory, "history").Optional(), Refresh: true},
+		{Name: "names", Value: r.names, State: component.Keep(r.names.Known, r.names.Restore, "names").Optional()},
+		{Name: "upgrades", Value: r.upgrades, State: component.Keep(r.upgrades.Counts, r.upgrades.Restore, "upgrades")},
+		{Name: "inherited sockets", Value: &r.inheritedSockets, State: component.State[any]{Save: func(_ any, h *handover.State) error { return r.inheritedSockets.Save(h) }}},
+		{Name: "records", Value: r.records, State: recordsState(r.records)},
+		{Name: "maintenance", Value: r.maintenance, State: maintenanceState(r.maintenance, r.records), Resume: r.maintenance.Resume},
+		{Name: "hook gate", Value: r.hookGate, State: component.Keep(r.hookGate.Resolved, r.hookGate.Restore, "hook_gate").Optional()},
+		{Name: "readiness", Value: r.readiness, State: component.Keep(r.readiness.hasBeenReady, r.readiness.restore, "ready").Optional()},
+		{Name: "reconnects", Value: &r.reconnects, State: component.Keep(reconnects, restoreReconnects, "reconnects").Optional(), Refresh: true},
+		{Name: "generation", Value: &r.current, Stateless: "the next process reads the configuration itself"},
+		{Name: "data path", Value: &r.path, Stateless: "it only joins the listeners and pools"},
+		{Name: "cluster", Value: r.cluster, Stateless: "what it shares is in the store of records"},
+		{Name: "relay", Value: r.relay, Stateless: "its connections are handed over one by one, after the state"},
+		{Name: "limits", Value: r.limits, Stateless: "each process measures its own memory and files"},
+		{Name: "acme answers", Value: &r.answers, Stateless: "an order that is in progress starts again, with new challenges"},
+		{Name: "proxy metrics", Value: r.proxyMetrics, Stateless: "Prometheus expects the counters of a new process to start at zero"},
 	}
+}
+
+// takesClients is the response to load balancers that ask a listener. After an upgrade the next process has the address.
+func (r *residents) takesClients() bool {
+	ok, _ := r.readiness.ready()
+	return ok || r.upgrades.Replaced()
+}
+
+// receive passes a direct message of another member to its owner.
+func (r *residents) receive(from string, message []byte) {
+	if !r.cluster.Receive(from, message) {
+		r.maintenance.Receive(from, message, time.Now())
+	}
+}
+
+// runNode runs a node until ctx ends. Its address can only be in use if it is inherited from another node.
+func (r *residents) runNode(ctx context.Context, node *gossip.Node) {
+	r.upgrades.AwaitRelease(ctx)
+	for {
+		if ctx.Err() != nil {
+			return
+		}
+		err := node.Listen(ctx)
+		if err == nil {
+			break
+		}
+		r.log.Error("cannot listen on the gossip address; retrying", "error", err)
+		wait(ctx, listenAgain)
+	}
+	if err := node.Run(ctx); err != nil && ctx.Err() == nil {
+		r.log.Error("gossip stopped", "error", err)
+	}
+}
+
+// finishCalls waits for calls in progress and early-acknowledged notifications, but not longer than a drain.
+func (r *residents) finishCalls(ctx context.Context, c *calls) {
+	ctx, cancel := context.WithTimeout(ctx, r.current.Load().config.Drain.Deadline)
+	defer cancel()
+	if c.carrier.Shutdown(ctx) != nil {
+		r.log.Warn("calls or notifications of a removed upstream did not finish within drain.deadline")
+	}
+}
+
+// nameResolved is called with an error when the name of an endpoint cannot be resolved any more, and without one when it can be again.
+func (r *residents) nameResolved(name string, err error) {
+	if err != nil {
+		r.log.Warn("endpoint's name cannot be resolved; its last known addresses stay in use", "name", name, "error", err)
+		return
+	}
+	r.log.Info("endpoint's name can be resolved again", "name", name)
+}
+
+func (r *residents) endpointChanged(c balancer.Change) {
+	if c.Up {
+		r.log.Info("endpoint is back", "upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "reason", c.Reason)
+		return
+	}
+	r.log.Warn("endpoint is out of use", "upstream", c.Upstream, "endpoint", c.Address, "name", balancer.LogName(c.Name), "reason", c.Reason)
 }

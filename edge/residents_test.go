@@ -15,9 +15,9 @@ import (
 )
 
 func TestEveryPartOfTheProcessDeclaresItsUpgradeState(t *testing.T) {
-	wiring := []string{"options", "components", "incoming"}
+	wiring := []string{"options", "residents", "components", "life", "reloader", "addresses", "incoming"}
 	h := startEdge(t, plainListener, Options{})
-	for field := range reflect.TypeFor[Edge]().Fields() {
+	for _, field := range slices.AppendSeq(slices.Collect(reflect.TypeFor[Edge]().Fields()), reflect.TypeFor[residents]().Fields()) {
 		typ := field.Type
 		if typ.Kind() == reflect.Pointer {
 			typ = typ.Elem()
@@ -27,7 +27,7 @@ func TestEveryPartOfTheProcessDeclaresItsUpgradeState(t *testing.T) {
 		}
 		declares := func(r component.Resident) bool { return reflect.TypeOf(r.Value) == reflect.PointerTo(typ) }
 		if !slices.ContainsFunc(h.components.Residents(), declares) {
-			t.Errorf("Edge.%s does not declare its upgrade state: add it to residents.go", field.Name)
+			t.Errorf("%s does not declare its upgrade state: add it to residents.go", field.Name)
 		}
 	}
 }

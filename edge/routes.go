@@ -3,6 +3,7 @@ package edge
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,8 +17,8 @@ import (
 )
 
 // useRoutes returns the routes of a listener, whose own route is rest, or nil without any. The files of their conditions become components.
-func (e *Edge) useRoutes(plan *component.Plan, name string, g *generation, protocols map[string]string, rest *proxy.Route) (*proxy.Routes, error) {
-	l := g.config.Listeners[name]
+func (p *planner) useRoutes(name string, protocols map[string]string, rest *proxy.Route) (*proxy.Routes, error) {
+	l := p.g.config.Listeners[name]
 	if len(l.Routes) == 0 {
 		return nil, nil
 	}
@@ -25,7 +26,7 @@ func (e *Edge) useRoutes(plan *component.Plan, name string, g *generation, proto
 	rules, names := make([]route.Rule, len(l.Routes)), make(map[string]int)
 	for i := range l.Routes {
 		c := &l.Routes[i]
-		u := ruleUser{e: e, plan: plan, at: fmt.Sprintf("listeners.%s.routes[%d].", name, i)}
+		u := ruleUser{plan: p.plan, log: p.log, at: fmt.Sprintf("listeners.%s.routes[%d].", name, i)}
 		rules[i] = u.rule(c)
 		if u.err != nil {
 			return nil, u.err
@@ -45,7 +46,7 @@ func (e *Edge) useRoutes(plan *component.Plan, name string, g *generation, proto
 		}
 		way := &proxy.Route{} // refuses or redirects
 		if c.Upstream != "" {
-			way = g.way(l, c.Upstream, protocols[c.Upstream])
+			way = p.g.way(l, c.Upstream, protocols[c.Upstream])
 		}
 		rewrite, err := rewriteOf(l, c)
 		if err != nil {
@@ -117,8 +118,8 @@ func clientsFor(named, endpoints string) []string {
 
 // ruleUser makes a rule of a route. It keeps the first error.
 type ruleUser struct {
-	e    *Edge
 	plan *component.Plan
+	log  *slog.Logger
 	at   string // the route in the configuration
 	err  error
 }

@@ -3,8 +3,12 @@ package edge
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
+	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -23,43 +27,34 @@ const (
 
 // shutdown ends a process: drain closes its connections over time, and close stops what is left.
 type shutdown struct {
-	e    *Edge
-	stop context.Context // ends when the operator does not want to wait any longer
+	stop        context.Context // ends when the operator does not want to wait any longer
+	current     *inForce
+	upgrades    *upgrade.Tracker
+	maintenance *maintenance.Coordinator
+	incoming    *incomingHandover // nil unless an upgrade has started this process
+	log         *slog.Logger
 
-	// These are set by begin. No reload changes them afterwards.
-	g   *generation
-	all []*proxy.Listener
-}
-
-// begin ends reloads and upgrades, and returns with e.mu held.
-func (s *shutdown) begin() {
-	e := s.e
-	e.draining.Store(true)
-	e.mu.Lock() // This waits for a reload in progress.
-	s.g, s.all = e.current.Load(), e.all()
+	// These are set when drain or close begins. No reload changes them afterwards.
+	components *component.Set
+	g          *generation
+	all        []*proxy.Listener
 }
 
 // drain closes the connections as configured. It returns when none is left, at the deadline, or when s.stop ends.
-func (s *shutdown) drain() {
-	e := s.e
-	e.upgrades.AwaitRelease(s.stop) // The connections of the previous process are still arriving.
-	e.ending.Lock()                 // An upgrade has either replaced this process already, or it fails.
-	e.draining.Store(true)
-	e.ending.Unlock()
-	s.begin()
-	defer e.mu.Unlock()
+func (s *shutdown) drain(components *component.Set) {
+	s.components, s.g, s.all = components, s.current.Load(), s.current.all()
 	d := s.g.config.Drain
-	e.maintenance.BeginStop(time.Now())
-	e.log.Info("draining", "connections", active(s.all), "delay", d.Delay.String(), "over", d.Over.String(), "deadline", d.Deadline.String())
+	s.maintenance.BeginStop(time.Now())
+	s.log.Info("draining", "connections", active(s.all), "delay", d.Delay.String(), "over", d.Over.String(), "deadline", d.Deadline.String())
 	drain := s.drainReplaced
-	if !e.Replaced() {
+	if !s.upgrades.Replaced() {
 		drain = s.drainLast
 		wait(s.stop, d.Delay) // Load balancers must notice first, since no other process takes new connections.
 	}
 	ctx, cancel := context.WithTimeout(s.stop, d.Deadline)
 	defer cancel()
 	drain(ctx)
-	e.incoming.awaitPrevious(ctx)
+	s.incoming.awaitPrevious(ctx)
 }
 
 // drainReplaced drains a process whose addresses the next process already serves.
@@ -97,13 +92,13 @@ func (s *shutdown) drainLast(ctx context.Context) {
 // drainClients closes the connections that are not for gRPC over time, and the remaining ones when ctx ends.
 func (s *shutdown) drainClients(ctx context.Context) {
 	over := s.g.config.Drain.Over
-	s.e.maintenance.CloseClients(over, time.Now())
+	s.maintenance.CloseClients(over, time.Now())
 	paced, cancel := context.WithTimeout(ctx, over)
 	defer cancel()
 	proxy.AwaitClients(paced, s.all)
 	proxy.FinishDrain(s.all)
 	if !proxy.AwaitClients(ctx, s.all) && s.stop.Err() == nil {
-		s.e.log.Warn("drain.deadline reached; closing the remaining connections", "connections", proxy.CloseClients(s.all))
+		s.log.Warn("drain.deadline reached; closing the remaining connections", "connections", proxy.CloseClients(s.all))
 	}
 }
 
@@ -113,12 +108,12 @@ func (s *shutdown) leaveGossip(servesCalls bool) {
 		return
 	}
 	for name := range s.g.upstreams {
-		s.e.components.Stop("upstreams." + name + ".gossip") // Calls still need the endpoints that this process announces itself.
+		s.components.Stop("upstreams." + name + ".gossip") // Calls still need the endpoints that this process announces itself.
 	}
 	if err := s.g.gossip.node.Leave(s.stop); err != nil {
-		s.e.log.Warn("cannot notify all gossip members that this process is leaving", "error", err)
+		s.log.Warn("cannot notify all gossip members that this process is leaving", "error", err)
 	}
-	s.e.stopGossip()
+	stopGossip(s.components)
 	if servesCalls {
 		wait(s.stop, overlap) // The next process can learn the endpoints before it has to answer calls.
 	}
@@ -152,13 +147,13 @@ func (s *shutdown) deliverNotifications(ctx context.Context) {
 func (s *shutdown) drainCalls(ctx context.Context) {
 	if !s.waitForConnections(ctx) {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) { // Otherwise the operator has stopped the process at once.
-			s.e.log.Warn("drain.deadline reached while gRPC calls were still in progress", "connections", active(s.all))
+			s.log.Warn("drain.deadline reached while gRPC calls were still in progress", "connections", active(s.all))
 		}
 		return
 	}
 	for name, up := range s.g.upstreams {
 		if up.calls != nil && up.calls.carrier.Drain(ctx) != nil {
-			s.e.log.Warn("drain.deadline reached before all early-acknowledged notifications were delivered", "upstream", name)
+			s.log.Warn("drain.deadline reached before all early-acknowledged notifications were delivered", "upstream", name)
 		}
 	}
 }
@@ -184,30 +179,25 @@ func (s *shutdown) waitForConnections(ctx context.Context) bool {
 func (s *shutdown) closeSockets(of []*proxy.Listener) {
 	var closed []string
 	for _, socket := range s.g.socketsOf(of) {
-		if s.e.Replaced() {
+		if s.upgrades.Replaced() {
 			socket.Close() // The next process has the same queue.
 		} else {
 			socket.finish()
 		}
 		closed = append(closed, socket.component)
 	}
-	s.e.components.Stop(closed...)
+	s.components.Stop(closed...)
 }
 
-// close closes all connections and stops all components.
-func (s *shutdown) close() {
-	e := s.e
-	s.begin()
-	defer e.mu.Unlock()
+// close closes all sockets and connections.
+func (s *shutdown) close(components *component.Set) {
+	s.components, s.g, s.all = components, s.current.Load(), s.current.all()
 	s.closeSockets(s.all)
 	proxy.CloseAll(s.all, reason.Shutdown)
 	ctx, cancel := context.WithTimeout(context.Background(), lastCloses)
 	defer cancel()
 	s.waitForConnections(ctx)
-	if s.g.admin != nil && e.Replaced() {
+	if s.g.admin != nil && s.upgrades.Replaced() {
 		<-s.g.admin.ended // It may have requests to answer.
 	}
-	e.end()
-	e.components.Close()
-	e.log.Info("stopped")
 }

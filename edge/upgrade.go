@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/handover/conns"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 // UpgradeOptions describe the next process.
@@ -29,7 +32,10 @@ type UpgradeOptions struct {
 // or if ctx ends before the new process serves, this process continues unchanged. Reloads fail meanwhile. Only one call at a time is allowed.
 func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
 	e.upgrades.Begin(time.Now())
-	u := &upgrader{e: e, options: o, state: handover.New(e.options.Version)}
+	u := &upgrader{
+		options: o, state: handover.New(e.options.Version), life: e.life, current: &e.current, upgrades: e.upgrades, relay: e.relay,
+		fits: e.limits.FitsSuccessor, saveLatest: e.components.SaveAgain, log: e.log,
+	}
 	if err := u.run(ctx); err != nil {
 		e.components.Resume()
 		e.upgrades.Fail(time.Now(), err)
@@ -52,8 +58,14 @@ func (e *Edge) Replaced() bool { return e.upgrades.Replaced() }
 
 // upgrader is one attempt of the old process to pass its work to a new one. Its counterpart there is [incomingHandover].
 type upgrader struct {
-	e       *Edge
-	options UpgradeOptions
+	options    UpgradeOptions
+	life       *lifecycle
+	current    *inForce
+	upgrades   *upgrade.Tracker
+	relay      *relay.Relay
+	fits       func() error // says why the host has no capacity for a second process
+	saveLatest func(*handover.State) error
+	log        *slog.Logger
 
 	state     *handover.State
 	channel   *upgrade.Channel // for connections; nil if this system does not support it
@@ -62,54 +74,50 @@ type upgrader struct {
 }
 
 func (u *upgrader) run(ctx context.Context) (err error) {
-	e := u.e
 	defer func() {
 		u.state.Close()
 		if u.channel != nil && (err != nil || u.sender == nil) { // Otherwise the sender goes on using it.
 			u.channel.Close()
 		}
 	}()
-	if err := e.limits.FitsSuccessor(); err != nil {
+	if err := u.fits(); err != nil {
 		return err
 	}
-	if err := u.save(); err != nil {
+	if err := u.life.unlessDraining(u.save); err != nil {
 		return err
 	}
 	if err := u.startSuccessor(ctx); err != nil {
 		return err
 	}
-	e.ending.Lock() // A shutdown begins either before connections are handed over, or when this process has been replaced.
-	defer e.ending.Unlock()
-	if e.draining.Load() {
+	if err = u.life.handOver(u.handOver); errors.Is(err, errDraining) {
 		u.successor.Abandon()
-		return errDraining
 	}
-	if err := u.handOverConnections(); err != nil {
+	return err
+}
+
+// handOver passes the connections and the remaining work to the new process, which serves already.
+func (u *upgrader) handOver(living context.Context) error {
+	if err := u.handOverConnections(living); err != nil {
 		return err
 	}
-	u.release()
+	u.life.exclusively(u.release)
 	if u.options.Serving != nil {
 		u.options.Serving(u.successor.Pid())
 	}
 	u.successor.Release()
 	if u.sender != nil {
-		e.lingering.Go(func() {
-			u.sender.Linger(e.living, func() int { return active(e.all()) + e.upgrades.PreviousClients() }, e.current.Load().notifiers())
+		u.life.linger(func(ctx context.Context) {
+			u.sender.Linger(ctx, func() int { return active(u.current.all()) + u.upgrades.PreviousClients() }, u.current.Load().notifiers())
 		})
 	}
-	go u.watchSuccessor()
+	go u.watchSuccessor(living)
 	return nil
 }
 
 // save collects the state of all components, and prevents reloads from changing it.
-func (u *upgrader) save() error {
-	e := u.e
-	if !e.lockUnlessDraining() {
-		return errDraining
-	}
-	defer e.mu.Unlock()
-	e.upgrades.Freeze()
-	if err := e.components.Save(u.state); err != nil {
+func (u *upgrader) save(components *component.Set) error {
+	u.upgrades.Freeze()
+	if err := components.Save(u.state); err != nil {
 		return err
 	}
 	channel, other, err := upgrade.NewChannelPair()
@@ -127,7 +135,7 @@ func (u *upgrader) save() error {
 // startSuccessor returns when the new process serves.
 func (u *upgrader) startSuccessor(ctx context.Context) error {
 	o := u.options
-	u.e.log.Info("upgrading", "program", o.Program)
+	u.log.Info("upgrading", "program", o.Program)
 	state, files, err := u.state.Encode()
 	if err != nil {
 		return fmt.Errorf("cannot encode the handover state: %w", err)
@@ -144,33 +152,32 @@ func (u *upgrader) startSuccessor(ctx context.Context) error {
 
 // handOverConnections passes the connections to the new process, which accepts clients already. Those that cannot be handed over stay here.
 // After an error the new process is dead, and this one continues.
-func (u *upgrader) handOverConnections() (err error) {
+func (u *upgrader) handOverConnections(ctx context.Context) (err error) {
 	if u.channel == nil {
 		return nil
 	}
-	e := u.e
-	_, clients := proxy.Split(e.all()) // Listeners for gRPC only take part if the new process can adopt their connections.
+	_, clients := proxy.Split(u.current.all()) // Listeners for gRPC only take part if the new process can adopt their connections.
 	report := upgrade.Report{State: upgrade.HandingOver, At: time.Now(), Connections: active(clients)}
 	var took time.Duration
 	u.sender, err = conns.Connect(conns.SenderOptions{Channel: u.channel, Kill: u.successor.Abandon, Sent: func(total int) {
 		took, report.Moved = time.Since(report.At), total
-		e.upgrades.Publish(report)
+		u.upgrades.Publish(report)
 	}})
 	if err != nil {
-		e.log.Info("connections cannot move to the new process; draining them instead", "reason", err)
+		u.log.Info("connections cannot move to the new process; draining them instead", "reason", err)
 		report.Reasons, report.Draining = map[string]int{"version": report.Connections}, report.Connections
-		e.upgrades.Publish(report)
+		u.upgrades.Publish(report)
 		return nil
 	}
 	if u.sender.TakesCalls() {
-		if err = u.sender.Prepare(e.current.Load().preparation()); err != nil {
+		if err = u.sender.Prepare(u.current.Load().preparation()); err != nil {
 			return err
 		}
-		clients = e.all()
+		clients = u.current.all()
 		report.At, report.Connections = time.Now(), active(clients)
 	}
-	e.upgrades.Publish(report)
-	for _, s := range e.current.Load().socketsOf(clients) {
+	u.upgrades.Publish(report)
+	for _, s := range u.current.Load().socketsOf(clients) {
 		s.Pause()
 		defer func() {
 			if err != nil {
@@ -178,48 +185,45 @@ func (u *upgrader) handOverConnections() (err error) {
 			}
 		}()
 	}
-	final, err := u.sender.SendAll(e.living, clients, settleWithin)
+	final, err := u.sender.SendAll(ctx, clients, settleWithin)
 	if err != nil {
 		return err
 	}
-	final.Took, final.Hooks, final.State = took, e.current.Load().hookStates(), u.saveAgain()
-	final.Notifying = slices.Collect(maps.Keys(e.current.Load().notifiers()))
+	final.Took, final.Hooks, final.State = took, u.current.Load().hookStates(), u.saveAgain()
+	final.Notifying = slices.Collect(maps.Keys(u.current.Load().notifiers()))
 	if err = u.sender.Complete(final); err != nil {
 		return err
 	}
-	e.log.Info("connections moved to the new process", "connections", final.Moved, "took", final.Took.Round(time.Millisecond).String(), "staying", final.Staying)
+	u.log.Info("connections moved to the new process", "connections", final.Moved, "took", final.Took.Round(time.Millisecond).String(), "staying", final.Staying)
 	return nil
 }
 
 // saveAgain returns the state that has changed during the upgrade. The new process has the connections by now, so an error must not
 // make the upgrade fail.
 func (u *upgrader) saveAgain() (state []byte) {
-	h := handover.New(u.e.options.Version)
-	err := u.e.components.SaveAgain(h)
+	h := handover.New(u.state.Version)
+	err := u.saveLatest(h)
 	if err == nil {
 		state, _, err = h.Encode()
 	}
 	if err != nil {
-		u.e.log.Warn("cannot save the latest state; the new process uses the state from the start of the upgrade", "error", err)
+		u.log.Warn("cannot save the latest state; the new process uses the state from the start of the upgrade", "error", err)
 	}
 	return state
 }
 
 // release gives up what only one process can have: the member of gossip, which does not leave, as the next one announces the same endpoints; the state files; and
 // the admin address.
-func (u *upgrader) release() {
-	e := u.e
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.upgrades.Replace()
-	g := e.current.Load()
-	e.stopGossip()
-	e.components.Stop(stateFileComponent)
+func (u *upgrader) release(components *component.Set) {
+	u.upgrades.Replace()
+	g := u.current.Load()
+	stopGossip(components)
+	components.Stop(stateFileComponent)
 	for name, up := range g.upstreams {
 		if c := g.config.Upstreams[name]; up.calls != nil && c.ExHook != nil {
-			stateless, hooks := *c, *c.ExHook
-			hooks.StateFile, stateless.ExHook = "", &hooks
-			up.calls.carrier.Configure(callSettings(&stateless, e.relay, up.dialer))
+			s := callSettings(c, u.relay, up.dialer)
+			s.Hooks.StateFile = ""
+			up.calls.carrier.Configure(s)
 		}
 	}
 	if g.admin != nil {
@@ -228,11 +232,11 @@ func (u *upgrader) release() {
 }
 
 // watchSuccessor logs if the new process ends while this one still drains: nobody accepts connections then.
-func (u *upgrader) watchSuccessor() {
+func (u *upgrader) watchSuccessor(ctx context.Context) {
 	s := u.successor
 	select {
 	case <-s.Ended():
-		u.e.log.Error("the new process has exited, and this process no longer accepts connections; start mqedge again", "pid", s.Pid(), "how", s.End())
-	case <-u.e.living.Done():
+		u.log.Error("the new process has exited, and this process no longer accepts connections; start mqedge again", "pid", s.Pid(), "how", s.End())
+	case <-ctx.Done():
 	}
 }

@@ -35,8 +35,8 @@ func (h *harness) handoverState() []byte {
 	h.t.Helper()
 	state := handover.New("test")
 	defer state.Close()
-	h.mu.Lock()
-	defer h.mu.Unlock()
+	h.life.mu.Lock()
+	defer h.life.mu.Unlock()
 	if err := h.components.Save(state); err != nil {
 		h.t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func TestAProcessThatBeginsToDrainBeforeTheNewOneServesIsNotReplaced(t *testing.
 	go func() { upgraded <- h.Upgrade(t.Context(), o) }()
 	testwait.Until(t, "the edge is frozen for the upgrade", func() bool { return h.upgrades.Frozen() })
 	h.drain()
-	testwait.Until(t, "the edge drains", func() bool { return h.draining.Load() })
+	testwait.Until(t, "the edge drains", func() bool { return h.life.draining.Load() })
 	if _, err := say.WriteString("now\n"); err != nil {
 		t.Fatal(err)
 	}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -42,26 +44,32 @@ type upstream struct {
 
 // upstreamPlan adds the components of one upstream to a plan.
 type upstreamPlan struct {
+	*planner
 	*upstream
-	e      *Edge
-	plan   *component.Plan
 	name   string
-	g      *generation
 	config *configs.Upstream
 
 	inheritedHealth []balancer.HealthState // from the previous process; applied once the pool has endpoints
 }
 
-// useUpstream adds an upstream. What fills the pool comes before what watches over its endpoints.
-func (e *Edge) useUpstream(plan *component.Plan, name string, g *generation) (*upstream, error) {
-	up := &upstreamPlan{upstream: &upstream{}, e: e, plan: plan, name: name, g: g, config: g.config.Upstreams[name]}
-	for _, use := range []func() error{
-		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useMerger, up.useDNS, up.useKubernetes, up.useGossip,
-		up.useVerifier, up.useCheck, up.useCalls, up.useRequests,
-	} {
-		if err := use(); err != nil {
-			return nil, err
+func (p *planner) useUpstreams() (err error) {
+	for _, name := range slices.Sorted(maps.Keys(p.g.config.Upstreams)) {
+		if p.g.upstreams[name], err = p.useUpstream(name); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// useUpstream adds an upstream. What fills the pool comes before what watches over its endpoints.
+func (p *planner) useUpstream(name string) (*upstream, error) {
+	up := &upstreamPlan{planner: p, upstream: &upstream{}, name: name, config: p.g.config.Upstreams[name]}
+	err := untilError(
+		up.usePool, up.useSourceAddresses, up.useTLS, up.useDialer, up.useMerger, up.useDNS, up.useKubernetes, up.useAnnouncements,
+		up.useVerifier, up.useCheck, up.useCalls, up.useRequests,
+	)
+	if err != nil {
+		return nil, err
 	}
 	up.route = routeTo(up.config)
 	up.route.Name, up.route.Upstream, up.route.Dialer = up.name, up.pool, up.dialer
@@ -75,7 +83,7 @@ func (e *Edge) useUpstream(plan *component.Plan, name string, g *generation) (*u
 func (up *upstreamPlan) component(part string) string { return "upstreams." + up.name + "." + part }
 
 func (up *upstreamPlan) usePool() (err error) {
-	o := poolOptions(up.config, up.e.endpointChanged)
+	o := poolOptions(up.config, up.endpointChanged)
 	up.pool, err = component.Use(up.plan, component.Spec[*balancer.Pool]{
 		Name:      up.component("pool"),
 		State:     component.Carry(&up.inheritedHealth, (*balancer.Pool).HealthStates, "upstreams", up.name, "standings"),
@@ -114,10 +122,10 @@ func (up *upstreamPlan) useTLS() (err error) {
 		return nil
 	}
 	up.certs, err = component.Use(up.plan, component.Spec[*certs.ClientStore]{
-		Name: up.component("tls"), Settings: up.e.reads,
+		Name: up.component("tls"), Settings: up.g.reads,
 		Stateless: "it is read from files",
 		Open: func(*certs.ClientStore) (*certs.ClientStore, error) {
-			s, err := certs.OpenClient(up.name, clientOptions(c), up.e.log)
+			s, err := certs.OpenClient(up.name, clientOptions(c), up.log)
 			if err != nil {
 				return nil, fmt.Errorf("upstreams.%s.tls: %w", up.name, err)
 			}
@@ -130,7 +138,7 @@ func (up *upstreamPlan) useTLS() (err error) {
 
 func (up *upstreamPlan) useDialer() error {
 	c := up.config
-	up.dialer = dial.Dialer{Names: up.e.names, TCP: tcpOptions(c.TCP), Proxy: sendProxy(c.SendProxy), Timeout: c.ConnectTimeout, Authority: c.Authority}
+	up.dialer = dial.Dialer{Names: up.names, TCP: tcpOptions(c.TCP), Proxy: sendProxy(c.SendProxy), Timeout: c.ConnectTimeout, Authority: c.Authority}
 	if len(up.addresses) > 0 {
 		up.dialer.Sources = up.sources
 	}
@@ -181,7 +189,7 @@ func (up *upstreamPlan) useDNS() error {
 		Open: func(*dns.Source) (*dns.Source, error) {
 			source, err := dns.New(dns.Options{
 				Name: c.Name, Port: uint16(c.Port), Type: dns.Type(c.Type), Interval: c.Interval, Resolver: c.Resolver,
-				Pool: up.pool, Log: up.e.log.With("upstream", up.name),
+				Pool: up.pool, Log: up.log.With("upstream", up.name),
 			})
 			if err != nil {
 				return nil, fmt.Errorf("upstreams.%s.dns: %w", up.name, err)
@@ -196,11 +204,11 @@ func (up *upstreamPlan) useDNS() error {
 }
 
 func (up *upstreamPlan) useKubernetes() (err error) {
-	c, merger, maintenance := up.config.Kubernetes, up.merger, up.e.maintenance
+	c, merger, coordinator := up.config.Kubernetes, up.merger, up.maintenance
 	if c == nil {
 		return nil
 	}
-	log := up.e.log.With("upstream", up.name)
+	log := up.log.With("upstream", up.name)
 	up.kubernetes, err = component.Use(up.plan, component.Spec[*kubernetes.Source]{
 		Name: up.component("kubernetes"), Settings: *c,
 		Stateless: "the merger passes on the pods",
@@ -214,14 +222,14 @@ func (up *upstreamPlan) useKubernetes() (err error) {
 		Run: func(ctx context.Context, source *kubernetes.Source) {
 			source.Run(ctx, func(pods []kubernetes.Pod) {
 				merger.UpdatePods(pods, log)
-				maintenance.Wake()
+				coordinator.Wake()
 			})
 		},
 	})
 	return err
 }
 
-func (up *upstreamPlan) useGossip() (err error) {
+func (up *upstreamPlan) useAnnouncements() (err error) {
 	if up.config.Gossip == "" {
 		return nil
 	}
@@ -237,8 +245,8 @@ func (up *upstreamPlan) useGossip() (err error) {
 				newNode = newNode || was.Service == settings.Service && was.Member != settings.Member
 			}
 			return endpoints.NewGossip(endpoints.GossipOptions{
-				GossipSettings: settings, Node: node, Upstream: up.name, Merger: up.merger, Changed: up.e.maintenance.Wake,
-				KeepKnown: newNode, Log: up.e.log,
+				GossipSettings: settings, Node: node, Upstream: up.name, Merger: up.merger, Changed: up.maintenance.Wake,
+				KeepKnown: newNode, Log: up.log,
 			}), nil
 		},
 		Run: func(ctx context.Context, s *endpoints.Gossip) { s.Run(ctx) },
@@ -251,7 +259,7 @@ func (up *upstreamPlan) useVerifier() (err error) {
 		Name: up.component("send_proxy"), Settings: up.dialer.Proxy,
 		Stateless: "the next failed probe finds a mismatch again",
 		Open: func(*endpoints.Mismatches) (*endpoints.Mismatches, error) {
-			return endpoints.NewMismatches(up.name, up.e.log), nil
+			return endpoints.NewMismatches(up.name, up.log), nil
 		},
 	})
 	if err != nil {
@@ -281,7 +289,7 @@ func (up *upstreamPlan) useCheck() (err error) {
 		Stateless: "the pool passes on the health states",
 		Open: func(*endpoints.Check) (*endpoints.Check, error) {
 			return endpoints.NewCheck(endpoints.CheckOptions{
-				CheckSettings: settings, Ports: ports, Upstream: up.name, Pool: up.pool, ClientID: up.e.probeName + "-" + up.name, Mismatches: up.mismatches, Log: up.e.log,
+				CheckSettings: settings, Ports: ports, Upstream: up.name, Pool: up.pool, ClientID: up.probeName + "-" + up.name, Mismatches: up.mismatches, Log: up.log,
 			}), nil
 		},
 		Configure: func(c *endpoints.Check) { c.Configure(up.dialer, up.gossip) },
@@ -298,4 +306,24 @@ func probeName() string {
 		host = "unknown"
 	}
 	return "mqedge-probe-" + host + "-" + strings.ToLower(rand.Text()[:6])
+}
+
+// useRequests adds what forwards HTTP requests to the endpoints, if a listener has any.
+func (up *upstreamPlan) useRequests() (err error) {
+	if !up.g.forHTTP[up.name] {
+		return nil
+	}
+	up.requests, err = component.Use(up.plan, component.Spec[*web.Upstream]{
+		Name:      up.component("requests"),
+		Stateless: "the old process finishes its requests",
+		Open:      func(*web.Upstream) (*web.Upstream, error) { return web.NewUpstream(up.pool), nil },
+		Configure: func(u *web.Upstream) {
+			u.Configure(web.UpstreamSettings{
+				Dialer: up.dialer, AnswerTimeout: up.config.ResponseTimeout, Tries: up.config.Tries, HashKey: hashKey(up.config),
+			})
+		},
+		InUse: whileConnected[*web.Upstream](up.pool),
+		Close: (*web.Upstream).Close,
+	})
+	return err
 }
