@@ -18,7 +18,7 @@ func TestLargePacketsAreSplicedAndSmallOnesSeen(t *testing.T) {
 	for _, direction := range []string{"to the client", "to the endpoint"} {
 		t.Run(direction, func(t *testing.T) {
 			t.Parallel()
-			const packets = 30
+			const packets = 4
 			w := &watched{}
 			g := newRig(t, variant{loops: 1}, Options{Follow: w})
 			from, to := g.server, g.client

@@ -19,9 +19,9 @@ import (
 // The model of a graceful close: the client reads whole packets and then exactly the
 // final one, and exchanges that were begun are finished if there was enough time.
 
-func TestClientsReadWholePacketsAndThenTheFinalOneWhateverHappens(t *testing.T) {
+func TestSimulatedClientsReadWholePacketsAndThenTheFinalOne(t *testing.T) {
 	t.Parallel()
-	const pairs = 40
+	pairs := sized(4, 40)
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -38,7 +38,7 @@ func TestClientsReadWholePacketsAndThenTheFinalOneWhateverHappens(t *testing.T) 
 			}
 			all.Wait()
 			stopped()
-			if n := complete.Load(); n < pairs/2 { // closed at once, or too slow for what was on its way
+			if n := int(complete.Load()); n < pairs/2 { // closed at once, or too slow for what was on its way
 				t.Errorf("%d of %d clients got the final packet", n, pairs)
 			}
 		})

@@ -12,9 +12,9 @@ import (
 )
 
 // The same as TestSimulatedHandoversChangeNothing, but everything happens at once, which is for the race detector.
-func TestPairsAreHandedOverWhileEverythingIsBusy(t *testing.T) {
+func TestSimulatedPairsAreHandedOverWhileEverythingIsBusy(t *testing.T) {
 	t.Parallel()
-	const pairs = 4
+	pairs := sized(1, 4)
 	for _, v := range detachable() {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -29,7 +29,7 @@ func TestPairsAreHandedOverWhileEverythingIsBusy(t *testing.T) {
 			n.wandering.Wait()
 			stop()
 			stop2()
-			if n.handovers.Load() < pairs {
+			if int(n.handovers.Load()) < pairs {
 				t.Errorf("only %d handovers", n.handovers.Load())
 			}
 		})

@@ -49,9 +49,9 @@ func mqttPacket(first byte, n int) string {
 	}
 }
 
-func TestMessagesOfAllPairsAddUpExactly(t *testing.T) {
+func TestMessagesOfSimulatedPairsAddUpExactly(t *testing.T) {
 	t.Parallel()
-	const pairs = 24
+	pairs := sized(2, 24)
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()

@@ -108,17 +108,17 @@ func (p *player) play(t *testing.T, rng *rand.Rand) (received int, clean bool) {
 	}
 }
 
-func TestWhatArrivesIsWhatWasSentWhateverHappens(t *testing.T) {
+func TestSimulatedPeersGetWhatWasSentWhateverHappens(t *testing.T) {
 	t.Parallel()
-	const pairs = 40
-	for _, v := range variants {
+	pairs := sized(4, 40)
+	for n, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
 			r := newRelay(t, v.loops)
 			stopped := running(t, r)
 			var all sync.WaitGroup
 			for i := range pairs {
-				all.Go(func() { playPair(t, r, r.Add, v, uint64(i)) })
+				all.Go(func() { playPair(t, r, r.Add, v, uint64(n*pairs+i)) })
 			}
 			all.Wait()
 			stopped()

@@ -27,9 +27,9 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-func TestNothingIsLostEitherWayWithHalfClose(t *testing.T) {
+func TestASoakWithHalfCloseLosesNothingEitherWay(t *testing.T) {
 	t.Parallel()
-	const size = 64 << 20
+	size := uint64(sized(2<<20, 64<<20))
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
@@ -43,7 +43,7 @@ func TestNothingIsLostEitherWayWithHalfClose(t *testing.T) {
 					rng := mrand.New(mrand.NewPCG(seed, 1))
 					random := make([]byte, 300<<10)
 					mrand.NewChaCha8([32]byte{byte(seed)}).Read(random)
-					for left := size; left > 0; {
+					for left := int(size); left > 0; {
 						n := min(left, 1+rng.IntN(100<<10))
 						chunk := random[rng.IntN(200<<10):]
 						h.Write(chunk[:n])

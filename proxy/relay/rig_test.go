@@ -11,10 +11,19 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // patience is how long something may take that normally takes a moment. Hosts are busy when they run tests.
 const patience = time.Minute
+
+// sized returns the size of a soak or a simulation.
+func sized(sample, full int) int {
+	if testneed.Long() {
+		return full
+	}
+	return sample
+}
 
 // rig is a relay between two peers that the test plays: client and server are
 // the outer ends of the pair.
