@@ -5,12 +5,12 @@ import (
 	"io"
 	"net"
 	"os"
-	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -60,7 +60,7 @@ func (a *counting) close(t *testing.T) {
 	a.acceptor.Close()
 	select {
 	case <-a.ended:
-	case <-time.After(20 * time.Second):
+	case <-time.After(patience):
 		t.Fatal("the acceptor did not end")
 	}
 }
@@ -89,7 +89,7 @@ func wanted(t *testing.T, r *Relay) {
 	t.Helper()
 	select {
 	case <-r.Budget().Wanted():
-	case <-time.After(20 * time.Second):
+	case <-time.After(patience):
 		t.Fatal("no acceptor wants to take more")
 	}
 }
@@ -144,11 +144,7 @@ func TestStartingCountsConnectionsUntilTheyAreRelayed(t *testing.T) {
 		for _, c := range clients {
 			c.Close()
 		}
-		for began := time.Now(); a.relay.Budget().Starting() != 0; runtime.Gosched() {
-			if time.Since(began) > patience {
-				t.Fatalf("%d loops: %d are starting, and nobody is there", loops, a.relay.Budget().Starting())
-			}
-		}
+		testwait.Until(t, "no connection is starting", func() bool { return a.relay.Budget().Starting() == 0 })
 	}
 }
 

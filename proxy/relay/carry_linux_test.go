@@ -90,7 +90,7 @@ func TestAFullSocketIsWrittenToWhenItAcceptsMore(t *testing.T) {
 	p, client, server := carried(t, l, func(_, _ *net.TCPConn) {})
 	sent := 0
 	for !p.sides[upstream].blocked() {
-		client.SetWriteDeadline(time.Now().Add(5 * time.Second))
+		client.SetWriteDeadline(time.Now().Add(patience))
 		n, err := client.Write(make([]byte, 256<<10))
 		must.Succeed(t, err)
 		sent += n

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // serveInCoroutines has each connection to the address served by f.
@@ -170,7 +171,7 @@ func TestAbortEndsEveryWaitOfACoroutine(t *testing.T) {
 }
 
 func TestCoroutinesAreReusedAndLeaveNoGoroutinesBehind(t *testing.T) {
-	r := newRelay(t, 1) // on two cores a second one would leave the test none while it waits
+	r := newRelay(t, 1)
 	stopped := running(t, r)
 	before := runtime.NumGoroutine() + 2 // the loops may not have begun
 	var served atomic.Int32
@@ -193,12 +194,7 @@ func TestCoroutinesAreReusedAndLeaveNoGoroutinesBehind(t *testing.T) {
 		}
 	}
 	stop()
-	for deadline := time.Now().Add(20 * time.Second); runtime.NumGoroutine() > before; {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d goroutines before, %d after", before, runtime.NumGoroutine())
-		}
-		<-time.After(20 * time.Millisecond)
-	}
+	testwait.Until(t, "as many goroutines as before", func() bool { return runtime.NumGoroutine() <= before })
 	if n := served.Load(); n != 1000 {
 		t.Errorf("%d of 1000 were served", n)
 	}
@@ -239,15 +235,11 @@ func TestAbortAtTheEndOfRunOutsideDoesNotWaitAgain(t *testing.T) {
 	})
 	l.runCoroutines() // it waits for its helper
 	close(proceed)
-	for deadline := time.Now().Add(patience); ; { // both messages are read before it is continued
+	testwait.Until(t, "the helper has ended", func() bool { // Both messages are read before the coroutine is continued.
 		l.mu.Lock()
-		n := len(l.inbox)
-		l.mu.Unlock()
-		if n > 0 || time.Now().After(deadline) {
-			break
-		}
-		<-time.After(time.Millisecond)
-	}
+		defer l.mu.Unlock()
+		return len(l.inbox) > 0
+	})
 	c.Abort()
 	l.readInbox()
 	l.runCoroutines()

@@ -51,12 +51,12 @@ func TestAPeerThatMissesBytesIsReset(t *testing.T) {
 	var tests subtests
 	for _, v := range variants {
 		if v.tls == tls.VersionTLS12 || v.dials || v.std {
-			continue // each case fills megabytes of socket buffers, and these are closed by the same code
+			continue // these are closed by the same code
 		}
 		for how, end := range closes {
 			for _, stalled := range []string{"endpoint", "client"} {
 				tests.run(t, v.name+"/"+how+"/"+stalled, func(t *testing.T) {
-					g := newRig(t, v, Options{Follow: new(mqtt.Follower)})
+					g := newRig(t, v.narrowed(), Options{Follow: new(mqtt.Follower)})
 					from, to := g.client, g.server
 					if stalled == "client" {
 						from, to = to, from
@@ -84,7 +84,7 @@ func TestWhatWasQueuedForTheEndpointIsSentBeforeItsClose(t *testing.T) {
 	for _, v := range variants {
 		tests.run(t, v.name, func(t *testing.T) {
 			for range 10 {
-				if backlogReachesALateEndpoint(t, newRig(t, v, Options{Follow: new(mqtt.Follower)})) {
+				if backlogReachesALateEndpoint(t, newRig(t, v.narrowed(), Options{Follow: new(mqtt.Follower)})) {
 					return
 				}
 			}

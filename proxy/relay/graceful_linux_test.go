@@ -179,7 +179,7 @@ func TestTheEndFollowsTheFinalPacketAsSoonAsTheClientAcceptsIt(t *testing.T) {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
 			v.loops = 1
-			g := newRig(t, v, Options{Follow: anywhere{}})
+			g := newRig(t, v.narrowed(), Options{Follow: anywhere{}})
 			go io.Copy(g.server, neverEnding{})
 			p := g.pair.(*loopPair)
 			testwait.Until(t, "the client is blocked and the close has begun", func() bool {

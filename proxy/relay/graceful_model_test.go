@@ -50,7 +50,7 @@ func TestSimulatedClientsReadWholePacketsAndThenTheFinalOne(t *testing.T) {
 type speaker struct {
 	conn  net.Conn
 	seed  uint64
-	bulk  bool
+	bulk  int // the maximum size of its large packets; 0 for none
 	other *speaker
 
 	mu      sync.Mutex
@@ -67,8 +67,8 @@ type speaker struct {
 func (s *speaker) body(number int) string {
 	rng := rand.New(rand.NewPCG(s.seed, uint64(number)))
 	n := rng.IntN(3000)
-	if s.bulk && rng.IntN(3) > 0 {
-		n = rng.IntN(2 << 20)
+	if s.bulk > 0 && rng.IntN(3) > 0 {
+		n = rng.IntN(s.bulk)
 	}
 	return string(binary.BigEndian.AppendUint32(nil, uint32(number))) + string(stream(s.seed, number, n))
 }
@@ -178,10 +178,7 @@ func playGracefulClose(t *testing.T, r *Relay, add adder, v variant, seed uint64
 	co, ci := tcpPair(t)
 	so, si := tcpPair(t)
 	if rng.IntN(2) == 0 {
-		for _, c := range []*net.TCPConn{co, ci, so, si} {
-			c.SetReadBuffer(64 << 10)
-			c.SetWriteBuffer(64 << 10)
-		}
+		narrow(t, co, ci, so, si)
 	}
 	near, err := NewConn(ci, nil)
 	must.Succeed(t, err)
@@ -191,8 +188,10 @@ func playGracefulClose(t *testing.T, r *Relay, add adder, v variant, seed uint64
 	c := &speaker{seed: 2*seed + 2, own: rng.IntN(300), other: s}
 	s.other = c
 	if seed%4 == 0 {
-		s.bulk, s.own = true, rng.IntN(20)
-		c.bulk, c.own = seed%8 == 0, rng.IntN(20)
+		s.bulk, s.own = v.bulk(2<<20), rng.IntN(20)
+		if c.own = rng.IntN(20); seed%8 == 0 {
+			c.bulk = s.bulk
+		}
 	}
 	c.changed.L, s.changed.L = &c.mu, &s.mu
 	var inner net.Conn
@@ -205,7 +204,7 @@ func playGracefulClose(t *testing.T, r *Relay, add adder, v variant, seed uint64
 	closes := rng.IntN(8) == 0
 	done := make(chan Result, 2)
 	var counters Counters
-	pair, err := add(inner, far, Options{Idle: time.Minute, Follow: new(mqtt.Follower), Counters: &counters}, func(res Result) { done <- res })
+	pair, err := add(inner, far, Options{Idle: time.Hour, Follow: new(mqtt.Follower), Counters: &counters}, func(res Result) { done <- res })
 	must.Succeed(t, err)
 
 	var all sync.WaitGroup
@@ -235,7 +234,7 @@ func playGracefulClose(t *testing.T, r *Relay, add adder, v variant, seed uint64
 	var res Result
 	select {
 	case res = <-done:
-	case <-time.After(30 * time.Second):
+	case <-time.After(patience):
 		t.Errorf("pair %d did not end", seed)
 		return false
 	}

@@ -363,16 +363,9 @@ func TestTheIdleTimeCountsDuringAGracefulClose(t *testing.T) {
 
 func TestAClientThatReadsNothingIsClosedInTheEnd(t *testing.T) {
 	t.Parallel()
-	forEach(t, func(t *testing.T, g *rig) {
-		go func() {
-			p := []byte(publish(0, string(make([]byte, 1000))))
-			for {
-				if _, err := g.server.Write(p); err != nil {
-					return
-				}
-			}
-		}()
-		g.stuck(t)
+	eachVariant(t, func(t *testing.T, v variant) {
+		g := newRig(t, v.narrowed(), Options{Follow: new(mqtt.Follower)})
+		g.flood(t, g.server)
 		g.pair.CloseGracefully("drained", []byte(bye), 200*time.Millisecond)
 		if res := g.wait(t); res.Reason != "drained" || res.ToClient >= res.FromUpstream {
 			t.Errorf("result %+v", res)
@@ -421,10 +414,10 @@ func finalPacketReachesTheSender(t *testing.T, g *rig) (inTime bool) {
 	<-time.After(50 * time.Millisecond) // so that a close would have come
 	g.client.SetReadDeadline(time.Now().Add(patience))
 	got, err := io.ReadAll(g.client)
-	if time.Since(began) >= abortGrace {
-		return false
-	}
 	if err != nil || string(got) != all+bye {
+		if time.Since(began) >= abortGrace {
+			return false
+		}
 		t.Errorf("the client got %d bytes of %d, %v", len(got), len(all)+len(bye), err)
 	}
 	g.leave(t, "drained", bye)

@@ -92,10 +92,7 @@ func newHandoverWorld(t *testing.T, seed uint64, seen *coverage, o Options) *han
 	for i := range w.peers {
 		outer, near := tcpPair(t)
 		if small {
-			must.Succeed(t, outer.SetReadBuffer(64<<10))
-			must.Succeed(t, outer.SetWriteBuffer(64<<10))
-			must.Succeed(t, near.SetReadBuffer(64<<10))
-			must.Succeed(t, near.SetWriteBuffer(64<<10))
+			narrow(t, outer, near)
 		}
 		raw, err := outer.SyscallConn()
 		must.Succeed(t, err)

@@ -40,7 +40,7 @@ type modelPeer struct {
 
 // at returns n bytes of the stream.
 func (p *modelPeer) at(offset, n int) []byte {
-	b := stream(p.seed, offset, n)
+	b := bytes.Clone(stream(p.seed, offset, n))
 	for packet := offset - offset%p.size; packet < offset+n; packet += p.size {
 		for i := range len(p.header) {
 			if at := packet + i - offset; at >= 0 && at < n {

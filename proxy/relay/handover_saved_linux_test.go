@@ -6,6 +6,7 @@ import (
 	"os"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -44,22 +45,24 @@ func firstFormat() Saved {
 
 func TestPairsOfTheFirstFormatAreUnderstood(t *testing.T) {
 	t.Parallel()
-	sample, err := os.ReadFile("testdata/saved-1.gob")
-	must.Succeed(t, err)
-	var s Saved
-	must.Succeed(t, gob.NewDecoder(bytes.NewReader(sample)).Decode(&s))
-	if want := firstFormat(); !reflect.DeepEqual(s, want) {
-		t.Errorf("got %+v, want %+v", s, want)
-	}
-	r := newRelay(t, 2)
-	defer r.Close()
-	p, err := r.restore(s, Options{Follow: new(mqtt.Follower)}, func(Result) {})
-	must.Succeed(t, err)
-	p.loop.Store(r.loops[1])
-	r.loops[1].now = r.tick(time.Now())
-	if again := recoded(t, p.save()); !reflect.DeepEqual(again, s) {
-		t.Errorf("restored and saved: %+v, want %+v", again, s)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		sample, err := os.ReadFile("testdata/saved-1.gob")
+		must.Succeed(t, err)
+		var s Saved
+		must.Succeed(t, gob.NewDecoder(bytes.NewReader(sample)).Decode(&s))
+		if want := firstFormat(); !reflect.DeepEqual(s, want) {
+			t.Errorf("got %+v, want %+v", s, want)
+		}
+		r := newRelay(t, 2)
+		defer r.Close()
+		p, err := r.restore(s, Options{Follow: new(mqtt.Follower)}, func(Result) {})
+		must.Succeed(t, err)
+		p.loop.Store(r.loops[1])
+		r.loops[1].now = r.tick(time.Now())
+		if again := recoded(t, p.save()); !reflect.DeepEqual(again, s) {
+			t.Errorf("restored and saved: %+v, want %+v", again, s)
+		}
+	})
 }
 
 // FuzzAdopt gives a relay what a broken or newer version might send.

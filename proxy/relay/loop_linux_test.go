@@ -77,16 +77,18 @@ func TestRepliesOfTLSDoNotPileUpForAPeerThatReadsNothing(t *testing.T) {
 
 func TestALoopIsStuckWhenItIsAtOneTurnForOverASecond(t *testing.T) {
 	t.Parallel()
-	r, err := New(RelayOptions{Loops: 2})
-	must.Succeed(t, err)
-	defer r.Close()
-	r.began = time.Now().Add(-time.Minute)
-	for since, want := range map[time.Duration]bool{0: false, 59*time.Second + 500*time.Millisecond: false, 50 * time.Second: true} {
-		r.loops[1].workingSince.Store(int64(since))
-		if got := r.Stuck(); (got > 0) != want || want && got < 9*time.Second {
-			t.Errorf("at a turn that began after %v of a minute: stuck for %v", since, got)
+	synctest.Test(t, func(t *testing.T) {
+		r, err := New(RelayOptions{Loops: 2})
+		must.Succeed(t, err)
+		defer r.Close()
+		r.began = time.Now().Add(-time.Minute)
+		for since, want := range map[time.Duration]bool{0: false, 59*time.Second + 500*time.Millisecond: false, 50 * time.Second: true} {
+			r.loops[1].workingSince.Store(int64(since))
+			if got := r.Stuck(); (got > 0) != want || want && got < 9*time.Second {
+				t.Errorf("at a turn that began after %v of a minute: stuck for %v", since, got)
+			}
 		}
-	}
+	})
 }
 
 func TestAStallIsReportedOnceAsSoonAsItHasLastedASecond(t *testing.T) {

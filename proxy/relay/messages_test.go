@@ -63,7 +63,7 @@ func TestMessagesOfSimulatedPairsAddUpExactly(t *testing.T) {
 			for i := range pairs {
 				rng := rand.New(rand.NewPCG(uint64(i), 9))
 				fromClient, n := talk(rng, 20<<10)
-				fromServer, m := talk(rng, 6<<20) // some of it is spliced
+				fromServer, m := talk(rng, v.bulk(6<<20)) // some of it is spliced
 				want[client] += n
 				want[upstream] += m
 				all.Go(func() { playTalk(t, r, v, uint64(i), fromClient, fromServer, &counters) })
@@ -86,7 +86,7 @@ func playTalk(t *testing.T, r *Relay, v variant, seed uint64, fromClient, fromSe
 	must.Succeed(t, err)
 	outer, inner := modelClient(t, r, v, seed, co, near)
 	done := make(chan Result, 1)
-	_, err = r.Add(inner, far, Options{Idle: time.Minute, Follow: new(mqtt.Follower), Counters: counters}, func(res Result) { done <- res })
+	_, err = r.Add(inner, far, Options{Idle: time.Hour, Follow: new(mqtt.Follower), Counters: counters}, func(res Result) { done <- res })
 	must.Succeed(t, err)
 	var all sync.WaitGroup
 	for _, end := range []struct {
@@ -109,7 +109,7 @@ func playTalk(t *testing.T, r *Relay, v variant, seed uint64, fromClient, fromSe
 	so.Close()
 	select {
 	case <-done:
-	case <-time.After(30 * time.Second):
+	case <-time.After(patience):
 		t.Errorf("pair %d did not end", seed)
 	}
 }
@@ -160,7 +160,7 @@ func TestAMessageThatIsSplicedCountsOnce(t *testing.T) {
 	g := newRig(t, variant{loops: 1}, Options{Follow: new(mqtt.Follower), Counters: &counters})
 	for n := range uint64(3) {
 		for _, way := range [][2]net.Conn{{g.client, g.server}, {g.server, g.client}} {
-			packet := mqttPacket(0x30, 20<<20)
+			packet := mqttPacket(0x30, 6<<20)
 			go io.WriteString(way[0], packet)
 			expect(t, way[1], packet)
 		}

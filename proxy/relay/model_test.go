@@ -18,14 +18,20 @@ import (
 // The model of a relay is simple: what arrives is a prefix of what was sent,
 // and all of it where nobody broke off.
 
-// stream is the bytes that one end sends: a function of the offset, so that any
-// piece can be checked by itself.
+// noisePeriod is a prime, so that a piece that is lost or repeated is unlikely to be a multiple of it.
+const noisePeriod = 1_000_003
+
+// noise is random bytes that repeat after noisePeriod. All tests share them, because new memory for each piece costs more than the relay.
+var noise = bytes.Repeat(randomBytes(noisePeriod), 10)
+
+// stream is the bytes that one end sends: a function of the offset, so that any piece can be checked by itself. They are read-only.
 func stream(seed uint64, offset, n int) []byte {
+	return noise[(seed+uint64(offset))%noisePeriod:][:n:n]
+}
+
+func randomBytes(n int) []byte {
 	b := make([]byte, n)
-	for i := range b {
-		x := (uint64(offset+i) + seed) * 0x9E3779B97F4A7C15
-		b[i] = byte(x >> 56)
-	}
+	rand.NewChaCha8([32]byte{}).Read(b)
 	return b
 }
 
@@ -235,10 +241,7 @@ func playPair(t *testing.T, r *Relay, add adder, v variant, seed uint64) {
 	co, ci := tcpPair(t)
 	so, si := tcpPair(t)
 	if rng.IntN(2) == 0 { // small buffers: writes are often not taken
-		for _, c := range []*net.TCPConn{co, ci, so, si} {
-			c.SetReadBuffer(64 << 10)
-			c.SetWriteBuffer(64 << 10)
-		}
+		narrow(t, co, ci, so, si)
 	}
 	near, err := NewConn(ci, nil)
 	must.Succeed(t, err)
@@ -256,7 +259,7 @@ func playPair(t *testing.T, r *Relay, add adder, v variant, seed uint64) {
 	var client net.Conn
 	c.conn, client = modelClient(t, r, v, seed, co, near)
 	done := make(chan Result, 2)
-	_, err = add(client, far, Options{Idle: time.Minute}, func(res Result) { done <- res })
+	_, err = add(client, far, Options{Idle: time.Hour}, func(res Result) { done <- res })
 	must.Succeed(t, err)
 
 	var both sync.WaitGroup
@@ -270,7 +273,7 @@ func playPair(t *testing.T, r *Relay, add adder, v variant, seed uint64) {
 	var res Result
 	select {
 	case res = <-done:
-	case <-time.After(30 * time.Second):
+	case <-time.After(patience):
 		t.Errorf("pair %d did not end", seed)
 		return
 	}

@@ -34,7 +34,7 @@ func TestASoakWithHalfCloseLosesNothingEitherWay(t *testing.T) {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
 			var c Counters
-			g := newRig(t, v, Options{Idle: time.Minute, Counters: &c})
+			g := newRig(t, v, Options{Idle: time.Hour, Counters: &c})
 			type sum = [sha256.Size]byte
 			send := func(w net.Conn, seed uint64) <-chan sum {
 				out := make(chan sum, 1)
@@ -148,7 +148,7 @@ func TestAPeerThatNeverReadsEndsAtTheIdleTime(t *testing.T) {
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			g := newRig(t, v, Options{Idle: 300 * time.Millisecond})
+			g := newRig(t, v.narrowed(), Options{Idle: 300 * time.Millisecond})
 			written := make(chan int64, 1)
 			go func() {
 				n, _ := io.Copy(g.server, neverEnding{})
@@ -331,9 +331,8 @@ func TestCloseEndsAPairWhoseClientReadsNothing(t *testing.T) {
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			g := newRig(t, v, Options{})
-			go io.Copy(g.server, neverEnding{})
-			g.stuck(t)
+			g := newRig(t, v.narrowed(), Options{})
+			g.flood(t, g.server)
 			g.pair.Close("kicked")
 			if res := g.wait(t); res.Reason != "kicked" || res.ToClient >= res.FromUpstream {
 				t.Errorf("result %+v", res)

@@ -45,6 +45,9 @@ func newRig(t *testing.T, v variant, o Options) *rig {
 
 	clientOuter, clientInner := tcpPair(t)
 	serverOuter, serverInner := tcpPair(t)
+	if v.narrow {
+		narrow(t, clientOuter, clientInner, serverOuter, serverInner)
+	}
 	c, err := NewConn(clientInner, nil)
 	must.Succeed(t, err)
 	u, err := NewConn(serverInner, nil)
@@ -126,6 +129,15 @@ func tcpPair(t testing.TB) (dialled, accepted *net.TCPConn) {
 	return d.(*net.TCPConn), a.(*net.TCPConn)
 }
 
+// narrow gives sockets small buffers. Otherwise Linux lets them grow to megabytes.
+func narrow(t testing.TB, conns ...*net.TCPConn) {
+	t.Helper()
+	for _, c := range conns {
+		must.Succeed(t, c.SetReadBuffer(64<<10))
+		must.Succeed(t, c.SetWriteBuffer(64<<10))
+	}
+}
+
 func newRelay(t testing.TB, loops int) *Relay {
 	t.Helper()
 	r, err := New(RelayOptions{Loops: loops})
@@ -142,6 +154,24 @@ type variant struct {
 	loops int
 	std   bool // crypto/tls keeps the records
 	dials bool // the relay is the TLS client
+
+	// narrow gives sockets small buffers, which a flood soon fills. Do not jam both directions at once then: Linux drops a window
+	// update whose sequence number is beyond a window that has shrunk.
+	narrow bool
+}
+
+// narrowed returns v with small socket buffers.
+func (v variant) narrowed() variant {
+	v.narrow = true
+	return v
+}
+
+// bulk returns the size of a simulation's largest packets. A sample needs the full size only where they are spliced.
+func (v variant) bulk(full int) int {
+	if v.loops > 0 && v.tls == 0 {
+		return full
+	}
+	return sized(full/8, full)
 }
 
 // peer is the other end of a TLS connection.

@@ -63,6 +63,7 @@ func TestAPairIsSplitAndJoinedWithoutLosingAByte(t *testing.T) {
 	t.Parallel()
 	for _, v := range detachable() {
 		t.Run(v.name, func(t *testing.T) {
+			t.Parallel()
 			g := newRig(t, v, Options{})
 			g.pass(t, g.client, g.server, "1") // An endpoint's TLS 1.3 can only be detached after its first payload.
 			const size = 6 << 20

@@ -21,10 +21,6 @@ type streamRig struct {
 	variant
 	relay *Relay
 	group Group
-	// narrow makes sockets take little. Where both directions are jammed at once it
-	// is of no use: Linux drops the news of a window that opens when they come with
-	// a sequence number beyond a window that has shrunk.
-	narrow bool
 }
 
 func newStreamRig(t *testing.T, v variant, o GroupOptions) *streamRig {
@@ -42,12 +38,9 @@ func (g *streamRig) add(t *testing.T, begin func(Stream) Handler) (outer net.Con
 	raw, inner := tcpPair(t)
 	t.Cleanup(func() { raw.Close() })
 	if g.narrow {
-		for _, c := range []*net.TCPConn{raw, inner} {
-			c.SetReadBuffer(64 << 10)
-			c.SetWriteBuffer(64 << 10)
-		}
+		narrow(t, raw, inner)
 	}
-	raw.SetDeadline(time.Now().Add(60 * time.Second))
+	raw.SetDeadline(time.Now().Add(patience))
 	c, err := NewConn(inner, nil)
 	must.Succeed(t, err)
 	outer = raw
@@ -79,7 +72,7 @@ func within[T any](t *testing.T, c <-chan T, otherwise string) (v T) {
 	t.Helper()
 	select {
 	case v = <-c:
-	case <-time.After(30 * time.Second):
+	case <-time.After(patience):
 		t.Fatal(otherwise)
 	}
 	return v
@@ -132,8 +125,7 @@ func wantEnd(t *testing.T, h *hands, want error) {
 	}
 }
 
-// eachVariant runs f with every implementation and transport. A group is in one
-// loop; another one would only take the test's processor while it waits.
+// eachVariant runs f with every implementation and transport. One loop is enough for a group or a pair.
 func eachVariant(t *testing.T, f func(t *testing.T, v variant)) {
 	for _, v := range variants {
 		v.loops = min(v.loops, 1)

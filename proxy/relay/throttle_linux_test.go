@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/tls"
 	"io"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -34,11 +34,10 @@ func inFirstLoop(r *Relay, f func()) {
 // untilInLoop waits for a condition that is checked in the first loop.
 func untilInLoop(t *testing.T, r *Relay, what string, holds func() bool) {
 	t.Helper()
-	for ok, end := false, time.Now().Add(patience); !ok; {
-		if inFirstLoop(r, func() { ok = holds() }); time.Now().After(end) {
-			t.Fatalf("waited in vain until %s", what)
-		}
-	}
+	testwait.Until(t, what, func() (ok bool) {
+		inFirstLoop(r, func() { ok = holds() })
+		return ok
+	})
 }
 
 // testPair is a pair with its outer ends.
@@ -89,20 +88,15 @@ func runningLoop(t *testing.T) *Relay {
 	return r
 }
 
-func randomBytes(n int) []byte {
-	b := make([]byte, n)
-	rand.NewChaCha8([32]byte{}).Read(b)
-	return b
-}
-
 func TestBacklogsStayWithinTheBudgetAndLoseNothing(t *testing.T) {
 	t.Parallel()
 	const pairs, share = 24, 128 << 10
-	sent := randomBytes(1 << 20)
+	sent := stream(0, 0, 1<<20)
 	for _, v := range []variant{{name: "plain"}, {name: "TLS", tls: tls.VersionTLS13}, {name: "crypto/tls", tls: tls.VersionTLS12, std: true}} {
+		v.loops = 1
 		for from, direction := range []string{" uploads", " downloads"} {
 			t.Run(v.name+direction, func(t *testing.T) {
-				v.loops = 1
+				t.Parallel()
 				r := runningLoop(t)
 				leave(t, r, 5*share)
 				var writing sync.WaitGroup
@@ -200,7 +194,7 @@ func TestAnIncompleteTLSRecordIsChargedOrStaysInTheKernel(t *testing.T) {
 		must.Succeed(t, err)
 		leave(t, r, free)
 
-		sent := randomBytes(16 << 10)
+		sent := stream(0, 0, 16<<10)
 		wire.kept = new(bytes.Buffer)
 		peer.Write([]byte("x"))
 		peer.Write(sent)
