@@ -56,6 +56,7 @@ func TestLargePacketsAreSplicedAndSmallOnesSeen(t *testing.T) {
 			io.WriteString(g.server, small[:1])
 			expect(t, g.client, small[:1])
 			g.pair.CloseGracefully("drained", []byte(bye), time.Hour)
+			inFirstLoop(g.relay, func() {}) // After this the loop has seen the request.
 			nothing(t, g.client)
 			io.WriteString(g.server, small[1:]+small)
 			expectLast(t, g.client, small[1:]+bye)
