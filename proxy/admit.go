@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/proxyheader"
@@ -12,65 +13,64 @@ import (
 )
 
 // admit applies what can be decided before TLS: the limits, and allow and deny unless requests will name the client.
-func (c *conn) admit() error {
-	if c.setup.resumed {
-		return c.takeHalfOpen()
+func (s *setup) admit() error {
+	if s.resumed {
+		return s.takeHalfOpen()
 	}
-	if err := c.takePlace(); err != nil {
+	if err := s.takePlace(); err != nil {
 		return err
 	}
-	if err := c.readProxyHeader(); err != nil {
+	if err := s.readProxyHeader(); err != nil {
 		return err
 	}
-	if c.setup.forwards = c.isForwarder(); !c.setup.forwards {
-		if err := c.identify(nil); err != nil {
+	if s.forwards = s.isForwarder(); !s.forwards {
+		if err := s.identify(nil); err != nil {
 			return err
 		}
-		if err := c.takePlaceByIP(); err != nil {
+		if err := s.takePlaceByIP(); err != nil {
 			return err
 		}
 	}
-	if err := c.takeHalfOpen(); err != nil {
+	if err := s.takeHalfOpen(); err != nil {
 		return err
 	}
-	if err := c.refuseProxyHeader(); err != nil || c.setup.forwards {
+	if err := s.refuseProxyHeader(); err != nil || s.forwards {
 		return err
 	}
-	return c.waitTurn()
+	return s.waitTurn()
 }
 
 // admitForwarded catches up on what admit has left out for a load balancer, once the fields of its request have come.
-func (c *conn) admitForwarded(fields *forwarded.Fields) error {
-	if !c.setup.forwards {
+func (s *setup) admitForwarded(fields *forwarded.Fields) error {
+	if !s.forwards {
 		return nil
 	}
-	if err := c.identify(fields); err != nil {
+	if err := s.identify(fields); err != nil {
 		return err
 	}
-	if err := c.takePlaceByIP(); err != nil {
+	if err := s.takePlaceByIP(); err != nil {
 		return err
 	}
-	return c.waitTurn()
+	return s.waitTurn()
 }
 
 // isForwarder reports whether the peer, or the client in its PROXY header, is a load balancer whose requests name the client.
-func (c *conn) isForwarder() bool {
-	return c.protocol().forwardable && c.setup.settings.Forwards(&c.setup.peer)
+func (s *setup) isForwarder() bool {
+	return s.client.protocol().forwardable && s.settings.Forwards(&s.peer)
 }
 
 // readProxyHeader reads the header of a peer that must send one, unless that has been done.
-func (c *conn) readProxyHeader() error {
-	s := c.setup
+func (s *setup) readProxyHeader() error {
 	if s.headerRead {
 		return nil
 	}
-	if s.headerRead = true; !s.settings.SendsHeader(c.peer().Addr()) {
+	if s.headerRead = true; !s.settings.SendsHeader(s.client.peer().Addr()) {
 		return nil
 	}
-	s.stream.SetReadDeadline(time.Now().Add(s.settings.ProxyTimeout))
-	defer s.stream.SetReadDeadline(time.Time{})
-	h, rest, err := proxyheader.Read(s.stream)
-	s.stream.Unread(rest)
+	s.stream.tcp.SetReadDeadline(time.Now().Add(s.settings.ProxyTimeout))
+	defer s.stream.tcp.SetReadDeadline(time.Time{})
+	h, rest, err := proxyheader.Read(s.stream.tcp)
+	s.stream.tcp.Unread(rest)
 	switch {
 	case dial.IsTimeout(err):
 		return &refusal{reason: reason.ProxyTimeout, status: 400}
@@ -82,30 +82,29 @@ func (c *conn) readProxyHeader() error {
 		return nil
 	}
 	s.peer.UseHeader(h, s.settings.TLS != nil)
-	x := c.ensureExtra()
-	c.mu.Lock() // Connections may read it
-	x.client = h.Source
-	c.mu.Unlock()
+	x := s.client.edit()
+	x.proxied = h.Source
 	if s.peer.Offloaded() {
-		c.setTLSVersion(tlsVersionNamed(h.TLS.Version))
-		c.report(&reported{commonName: h.TLS.CommonName, serverName: h.TLS.ServerName})
+		s.client.tlsVersion = tlsVersionNamed(h.TLS.Version)
+		x.reported = &reported{commonName: h.TLS.CommonName, serverName: h.TLS.ServerName}
 	}
+	s.publish()
 	return nil
 }
 
 // refuseProxyHeader makes sure that a header from an untrusted peer does not reach an endpoint. TLS and MQTT reject it themselves.
 // With other protocols the first bytes are checked, so the peer has to send first.
-func (c *conn) refuseProxyHeader() error {
-	s, p := c.setup.settings, c.protocol()
-	if s.Trust == nil || s.SendsHeader(c.peer().Addr()) || s.TLS != nil || p.mqtt && !p.forwardable {
+func (s *setup) refuseProxyHeader() error {
+	settings, p := s.settings, s.client.protocol()
+	if settings.Trust == nil || settings.SendsHeader(s.client.peer().Addr()) || settings.TLS != nil || p.mqtt() && !p.forwardable {
 		return nil
 	}
-	timeout, why := s.ConnectTimeout, reason.ConnectTimeout
+	timeout, why := settings.ConnectTimeout, reason.ConnectTimeout
 	if p.opaque {
-		timeout, why = s.IdleTimeout, string(relay.IdleTimeout)
+		timeout, why = settings.IdleTimeout, string(relay.IdleTimeout)
 	}
 	var begins bool
-	first, err := c.peek(timeout, func(b []byte) (known bool) {
+	first, err := s.stream.peek(timeout, func(b []byte) (known bool) {
 		begins, known = proxyheader.Begins(b)
 		return known
 	})
@@ -113,36 +112,84 @@ func (c *conn) refuseProxyHeader() error {
 	case err != nil:
 		return incomplete(first, err, why)
 	case begins:
-		return &refusal{reason: reason.ProxyUntrusted, status: 400, err: fmt.Errorf("%s is not in proxy_protocol.trust", c.peer().Addr())}
+		return &refusal{reason: reason.ProxyUntrusted, status: 400, err: fmt.Errorf("%s is not in proxy_protocol.trust", s.client.peer().Addr())}
 	}
+	return nil
+}
+
+// takePlace counts the connection towards MaxConnections. If all places are taken, it waits for one.
+func (s *setup) takePlace() error {
+	if s.listener.places.take() {
+		s.places |= placed
+		return nil
+	}
+	if s.settings.MaxWaiting > 0 && !s.settings.SendsHeader(s.client.peer().Addr()) && !s.isForwarder() {
+		if err := s.identify(nil); err != nil { // it would only keep others from waiting
+			return err
+		}
+	}
+	if err := s.listener.places.await(s.stream.tcp, s.settings.MaxWaiting, s.settings.MaxWait, s.mayHalfClose()); err != nil {
+		r := notPassed(err, reason.MaxConnections)
+		r.limit = err == errTooMany
+		return r
+	}
+	s.places |= placed
+	s.renewSettings()
 	return nil
 }
 
 // takePlaceByIP counts the connection towards the limit for the client's address.
-func (c *conn) takePlaceByIP() error {
-	s, client := c.setup.settings, c.from().Addr()
-	if s.MaxConnectionsPerIP == 0 || !s.Limits(client) || c.places&placedByIP != 0 {
+func (s *setup) takePlaceByIP() error {
+	limit, client := s.settings.MaxConnectionsPerIP, s.client.from().Addr()
+	if limit == 0 || !s.settings.Limits(client) || s.places&placedByIP != 0 {
 		return nil
 	}
-	if !c.listener.takePlaceOf(client, s.MaxConnectionsPerIP) {
+	if !s.listener.perIP.take(client, limit) {
 		return &refusal{reason: reason.MaxPerIP, status: 503, limit: true}
 	}
-	c.places |= placedByIP
+	s.places |= placedByIP
 	return nil
 }
 
 // takeHalfOpen counts the connection towards MaxHalfOpen.
-func (c *conn) takeHalfOpen() error {
-	if c.setup.halfOpen = take(&c.listener.halfOpen, c.setup.settings.MaxHalfOpen); !c.setup.halfOpen {
+func (s *setup) takeHalfOpen() error {
+	if s.halfOpen = take(&s.listener.halfOpen, s.settings.MaxHalfOpen); !s.halfOpen {
 		return &refusal{reason: reason.MaxHalfOpen, status: 503}
 	}
 	return nil
 }
 
 // releaseHalfOpen stops counting the connection as half open.
-func (c *conn) releaseHalfOpen() {
-	if c.setup.halfOpen {
-		c.setup.halfOpen = false
-		c.listener.halfOpen.Add(-1)
+func (s *setup) releaseHalfOpen() {
+	if s.halfOpen {
+		s.halfOpen = false
+		s.listener.halfOpen.Add(-1)
 	}
+}
+
+// waitTurn waits until connect_rate admits the connection.
+func (s *setup) waitTurn() error {
+	if s.settings.ConnectRate.PerSecond == 0 || !s.settings.Limits(s.client.from().Addr()) {
+		return nil
+	}
+	if err := s.listener.connectPacer.pass(s.stream.tcp, s.client.from().Addr(), s.mayHalfClose()); err != nil {
+		r := notPassed(err, reason.ConnectRate)
+		r.limit = err == errTooMany && s.settings.TLS == nil // the limit protects against handshakes, so do not make one only to say so
+		return r
+	}
+	s.renewSettings()
+	return nil
+}
+
+// mayHalfClose reports whether the client may have closed its side after its request, before anything was read.
+func (s *setup) mayHalfClose() bool { return s.client.protocol().opaque && s.settings.TLS == nil }
+
+// checkReserve refuses a client that was accepted from the reserve for hooks and has turned out not to make calls.
+func (s *setup) checkReserve() error {
+	b := s.listener.relay.Budget()
+	if !s.stream.tcp.OnlyIfHook() || s.client.protocol().calls || !b.Full() {
+		return nil
+	}
+	b.CountRefusal(budget.Connection)
+	return budget.ErrUsedUp
 }

@@ -1,8 +1,10 @@
 package proxy
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"syscall"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/ports"
@@ -22,23 +24,25 @@ type Adoption struct {
 // towards the limits, but they never refuse it. After an error it is closed, and has its line in the access log.
 func (l *Listener) Adopt(a Adoption) error {
 	m := &a.Moved
-	c := m.restore(l)
+	var lease balancer.Lease
+	var source ports.Use
 	if m.Calls == nil {
-		c.lease = a.Pool.AdoptConnection(m.Endpoint, m.EndpointName)
+		lease = a.Pool.AdoptConnection(m.Endpoint, m.EndpointName)
 	}
 	if a.Sources != nil && m.Source.IsValid() {
-		c.ensureExtra().source = a.Sources.Adopt(m.Source, m.SourceEndpoint)
+		source = a.Sources.Adopt(m.Source, m.SourceEndpoint)
 	}
-	if c.keepAlive > 0 { // The previous process may be a version that closes every client after 1.5 keep alives.
-		m.Pair.Idle = l.settings.Load().keepAliveTimeout(c.keepAlive)
+	c := m.restore(l, lease, source)
+	if c.client.keepAlive > 0 { // The previous process may be a version that closes every client after 1.5 keep alives.
+		m.Pair.Idle = l.settings.Load().keepAliveTimeout(c.client.keepAlive)
 	}
-	l.places.Add(1)
+	l.places.taken.Add(1)
 	c.places = placed
 	if l.settings.Load().MaxConnectionsPerIP > 0 {
-		l.takePlaceOf(c.from().Addr(), math.MaxInt)
+		l.perIP.take(c.client.from().Addr(), math.MaxInt)
 		c.places |= placedByIP
 	}
-	c.count()
+	c.count(1)
 	l.adopted.Add(1)
 	l.serving.Add(1)
 	if err := c.carry(m, a.Files); err != nil {
@@ -46,19 +50,19 @@ func (l *Listener) Adopt(a Adoption) error {
 			Reason: reason.Shutdown, FromClient: m.Pair.FromClient, ToUpstream: m.Pair.ToUpstream,
 			FromUpstream: m.Pair.FromUpstream, ToClient: m.Pair.ToClient,
 		})
-		return fmt.Errorf("cannot take over the connection from %s to listener %s: %w", c.from(), l.name, err)
+		return fmt.Errorf("cannot adopt the connection from %s to listener %s: %w", c.client.from(), l.name, err)
 	}
-	c.reportServed()
+	c.reportArrival(lease.Upstream(), lease.Addr())
 	return nil
 }
 
-// carry hands an adopted connection to the relay, or to the upstream of its calls.
+// carry passes an adopted connection to the relay, or to the upstream of its calls.
 func (c *conn) carry(m *Moved, files []int) (err error) {
-	c.mu.Lock() // others find it in the table before it has a pair
+	c.mu.Lock() // Others find it in the table before it has its pair.
 	defer c.mu.Unlock()
 	c.listener.conns.add(c)
 	if m.Calls != nil {
-		c.pair, err = c.adoptCalls(m.Calls, files[0])
+		c.pair, err = adoptCalls(c, m.Calls, files[0])
 	} else {
 		packets := m.follower(c)
 		if m.Live != nil && packets != nil && c.liveRoute() != nil { // Otherwise CONNECT is forgotten.
@@ -68,7 +72,26 @@ func (c *conn) carry(m *Moved, files []int) (err error) {
 		c.pair, err = c.listener.relay.Adopt(m.Pair, files[0], files[1], o, c.done)
 	}
 	if err != nil {
-		c.pair, c.setup = nil, &setupState{closing: reason.Shutdown, aborted: true} // for those that have found it meanwhile
+		c.pair = noPair
+		return err
 	}
-	return err
+	c.phase = phaseServed
+	return nil
+}
+
+// adoptCalls passes a gRPC connection of another process to the upstream that a new connection of the same peer would get.
+func adoptCalls(c *conn, saved *SavedCalls, fd int) (relay.Pair, error) {
+	s, peer := c.listener.settings.Load(), saved.Peer.Restore()
+	home, varies := s.callsOf(&peer, s.Forwards(&peer))
+	if home == nil { // as after a reload, the connection stays open and the gate refuses its calls
+		home = s.anyCalls()
+	}
+	if home == nil {
+		syscall.Close(fd)
+		return nil, errors.New("the listener does not serve gRPC")
+	}
+	gate := &callGate{conn: c, peer: peer, home: home, counted: !varies}
+	return gate.serve(func(done func(relay.Result)) (relay.Pair, error) {
+		return home.Adopt(saved.Stream, fd, gate, &c.listener.bytes, done)
+	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/web"
 )
@@ -224,8 +225,8 @@ func TestABalancerNamesTheClientAfterRequestsOfOthers(t *testing.T) {
 func TestAClosedConnectionEndsItsSuccessor(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*conn){
-		"at once":    func(c *conn) { c.close("test_over") },
-		"gracefully": func(c *conn) { c.closeGracefully(shuttingDown, 0) },
+		"at once":    func(c *conn) { c.closeNow("test_over") },
+		"gracefully": func(c *conn) { c.closeGracefully(reason.Shutdown, 0) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := newAutoRig(t, func(*Settings) {})

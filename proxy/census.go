@@ -21,30 +21,8 @@ type usage struct {
 	upstream   string // "" if each request or call has its own
 }
 
-// count adds the connection to the census. Its usage must not change until uncount.
-func (c *conn) count() {
-	c.places |= counted
-	c.listener.census.add(c.usage(), 1)
-}
-
-// uncount may be called without count.
-func (c *conn) uncount() {
-	if c.places&counted != 0 {
-		c.places &^= counted
-		c.listener.census.add(c.usage(), -1)
-	}
-}
-
-func (c *conn) usage() usage {
-	u := usage{tlsVersion: c.tlsVersion, mqttLevel: min(c.connect.level, mqtt.Level5), protocol: c.protocol().name, upstream: c.lease.Upstream()}
-	if x := c.readExtra(); x.reported == nil { // otherwise it is the cipher of a load balancer
-		u.cipher = x.tls.cipher
-	}
-	return u
-}
-
-func (u usage) cipherName() string {
-	return (&tlsInfo{cipher: u.cipher}).cipherName()
+func usageOf(c *client, upstream string) usage {
+	return usage{c.cipher(), c.tlsVersion, min(c.connect.level, mqtt.Level5), c.protocol().name, upstream}
 }
 
 func (s *census) add(u usage, n int) {
@@ -74,7 +52,7 @@ func (s *census) addTo(stats *Stats) {
 			}
 		}
 		if u.cipher != 0 {
-			stats.TLSCiphers[u.cipherName()] += n
+			stats.TLSCiphers[cipherName(u.cipher)] += n
 		}
 		if u.mqttLevel != 0 {
 			stats.MQTTVersions[(&mqtt.Connect{Level: u.mqttLevel}).Version()] += n

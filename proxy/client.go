@@ -2,51 +2,146 @@ package proxy
 
 import (
 	"net/netip"
+	"sync"
+	"time"
 
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reach"
+	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// reported is what trusted load balancers say about the client, in addition to its address in a PROXY header. It does
-// not change.
+// client is what is known about a client. It is compact, because there may be a million. It is a value without a lock: the setup changes
+// its own copy, and publishes that.
+type client struct {
+	connect       packedConnect
+	extra         *extra // Never nil. Copies and other clients share it, so it must only be changed through edit.
+	peerIP        [16]byte
+	peerPort      uint16
+	keepAlive     uint16 // seconds, as agreed with the endpoint; 0 for none
+	connackCode   int16  // sent to the client; -1 for none
+	protocolIndex byte   // index into protocols
+	tlsVersion    tlsVersion
+}
+
+// extra is what only clients with TLS and a few others need.
+type extra struct {
+	proxied  netip.AddrPort // the client according to the PROXY header; zero without one
+	reported *reported      // nil for most
+	zone     *string        // of the peer's address; nil for most
+	tls      tlsInfo
+	chains   *certs.Chains // nil unless the listener had a CRL when the client presented its certificate
+	request  *request      // nil unless a route depends on it
+}
+
+// noExtra is shared by all clients that need nothing of it.
+var noExtra = new(extra)
+
+// reported is what trusted load balancers say about the client, in addition to its address in a PROXY header.
 type reported struct {
 	client     netip.AddrPort // according to X-Forwarded-For or Forwarded; zero without them
 	commonName string         // of the client's verified certificate; "" if it has none, whatever the peer's is
 	serverName string         // that the client asked for, in the TLS connection to the first of them
 }
 
-func (c *conn) report(r *reported) {
-	x := c.ensureExtra()
-	c.mu.Lock() // Connections may read it
-	x.reported = r
-	c.mu.Unlock()
+// request is what routes have compared of the HTTP request with which a connection began.
+type request struct{ host, path string }
+
+func newClient(peer netip.AddrPort) client {
+	c := client{extra: noExtra, peerIP: peer.Addr().As16(), peerPort: peer.Port(), connackCode: -1}
+	if zone := peer.Addr().Zone(); zone != "" {
+		c.edit().zone = new(zone)
+	}
+	return c
+}
+
+// edit replaces extra with a copy, and returns that for changing.
+func (c *client) edit() *extra {
+	c.extra = new(*c.extra)
+	return c.extra
+}
+
+// setTLS stores what is known of the client's handshake.
+func (c *client) setTLS(t tlsInfo, shared *tlsExtras) {
+	if c.tlsVersion == withoutTLS { // else a load balancer has named that of the client
+		c.tlsVersion = tlsVersionOf(t.version)
+	}
+	if c.extra != noExtra || t.clientCN != "" {
+		c.edit().tls = t
+		return
+	}
+	c.extra = shared.of(t)
+}
+
+// applyConnack stores what an endpoint's response changes of the values in CONNECT.
+func (c *client) applyConnack(r *reach.Response) {
+	g := &c.connect
+	if c.keepAlive = g.keepAlive; !r.Complete {
+		return
+	}
+	c.connackCode = int16(r.ReasonCode)
+	if id := r.AssignedClientID; g.idSize == 0 && id != "" {
+		g.names, g.idSize, g.assigned = id+g.names, uint16(len(id)), true
+	}
+	if r.HasSessionExpiry { // MQTT 5.0 section 3.2.2.3.2
+		g.persistent = r.SessionExpiry > 0
+	}
+	if r.HasServerKeepAlive { // MQTT-3.2.2-21
+		c.keepAlive = r.ServerKeepAlive
+	}
+}
+
+func (c *client) protocol() *protocol { return &protocols[c.protocolIndex] }
+
+// tls returns nil without TLS.
+func (c *client) tls() *tlsInfo {
+	if t := &c.extra.tls; t.version != 0 {
+		return t
+	}
+	return nil
+}
+
+// cipher returns the cipher suite of the client's own TLS connection, or 0 if that does not end here.
+func (c *client) cipher() uint16 {
+	if c.extra.reported != nil { // It is the cipher of a load balancer.
+		return 0
+	}
+	return c.extra.tls.cipher
+}
+
+// peer returns the peer of the TCP connection.
+func (c *client) peer() netip.AddrPort {
+	addr := netip.AddrFrom16(c.peerIP).Unmap()
+	if zone := c.extra.zone; zone != nil {
+		addr = addr.WithZone(*zone)
+	}
+	return netip.AddrPortFrom(addr, c.peerPort)
 }
 
 // from returns the address of the client: according to its request, its PROXY header, or that of the peer.
-func (c *conn) from() netip.AddrPort {
-	x := c.readExtra()
-	switch {
+func (c *client) from() netip.AddrPort {
+	switch x := c.extra; {
 	case x.reported != nil && x.reported.client.IsValid():
 		return x.reported.client
-	case x.client.IsValid():
-		return x.client
+	case x.proxied.IsValid():
+		return x.proxied
 	}
 	return c.peer()
 }
 
 // commonName returns the common name of the client's verified certificate.
-func (c *conn) commonName() string {
-	if r := c.readExtra().reported; r != nil {
+func (c *client) commonName() string {
+	if r := c.extra.reported; r != nil {
 		return r.commonName
 	}
-	if t := c.tls(); t != nil {
-		return t.clientCN
-	}
-	return ""
+	return c.extra.tls.clientCN
 }
 
 // serverName returns the name that the client asked for in TLS, wherever that ends.
-func (c *conn) serverName() string {
-	if r := c.readExtra().reported; r != nil {
+func (c *client) serverName() string {
+	if r := c.extra.reported; r != nil {
 		return r.serverName
 	}
 	if t := c.tls(); t != nil {
@@ -55,17 +150,121 @@ func (c *conn) serverName() string {
 	return ""
 }
 
-// request is what routes have compared of the HTTP request with which a connection began.
-type request struct{ host, path string }
+// isPersistent reports whether the client can return to its MQTT session.
+func (c *client) isPersistent() bool { return c.connect.persistent && c.connect.chosenID() != "" }
 
-// client returns what routes know of a client that is served.
-func (c *conn) client() route.Client {
+// key identifies a client that chose its own id; it is 0 for others.
+func (c *client) key() balancer.Key { return balancer.KeyOf(c.connect.chosenID()) }
+
+// identity returns the Key of [served.Info].
+func (c *client) identity() uint64 {
+	if key := c.key(); key != 0 {
+		return uint64(key)
+	}
+	ip := c.from().Addr().As16()
+	return uint64(balancer.KeyOfBytes(ip[:]))
+}
+
+// hashKey returns the key by which the pool keeps clients together; see [Route].HashKey.
+func (c *client) hashKey(by string) balancer.Key {
+	var key string
+	switch by {
+	case "":
+		return 0
+	case "client_id":
+		key = c.connect.chosenID()
+	case "username":
+		key = c.connect.unpack().Username
+	case "sni":
+		key = c.serverName()
+	}
+	if key == "" {
+		key = c.from().Addr().String()
+	}
+	return balancer.KeyOf(key)
+}
+
+// forRoutes returns what routes know of the client.
+func (c *client) forRoutes() route.Client {
 	client := route.Client{
 		Protocol: string(c.protocol().name), Source: c.from().Addr(), ServerName: c.serverName(), CommonName: c.commonName(),
 		ClientID: c.connect.chosenID(), Username: c.connect.unpack().Username,
 	}
-	if r := c.readExtra().request; r != nil {
+	if r := c.extra.request; r != nil {
 		client.Host, client.Path = r.host, r.path
 	}
 	return client
+}
+
+// refusedEntry describes the client, which was not served.
+func (c *client) refusedEntry(listener, why string, x refused.Explanation) refused.Entry {
+	e := refused.Entry{
+		Time: time.Now(), Listener: listener, Protocol: string(c.protocol().name), Address: c.from().Addr().WithZone(""),
+		CommonName: c.commonName(), ServerName: c.serverName(), TLSVersion: c.tlsVersion.String(),
+		Reason: why, Error: x.What, Remedy: x.Remedy,
+	}
+	if e.Protocol == string(Auto) {
+		e.Protocol = ""
+	}
+	e.ClientID, e.Username = c.connect.chosenID(), c.connect.unpack().Username
+	return e
+}
+
+// packedConnect is the content of a CONNECT packet.
+type packedConnect struct {
+	names      string // client id and user name, 65,535 bytes each at most
+	idSize     uint16
+	keepAlive  uint16
+	level      byte // 0 without CONNECT
+	cleanStart bool
+	assigned   bool // the endpoint chose the client id in its CONNACK
+	persistent bool // the session outlives the connection, as the client asked for or the CONNACK says
+}
+
+// chosenID returns the client id if the client chose it, and otherwise "".
+func (g *packedConnect) chosenID() string {
+	if g.assigned {
+		return ""
+	}
+	return g.names[:g.idSize]
+}
+
+func packConnect(c mqtt.Connect) packedConnect {
+	return packedConnect{
+		names: c.ClientID + c.Username, idSize: uint16(len(c.ClientID)),
+		keepAlive: c.KeepAlive, level: c.Level, cleanStart: c.CleanStart, persistent: c.Persistent(),
+	}
+}
+
+func (g *packedConnect) unpack() mqtt.Connect {
+	return mqtt.Connect{
+		ClientID: g.names[:g.idSize], Username: g.names[g.idSize:],
+		KeepAlive: g.keepAlive, Level: g.level, CleanStart: g.cleanStart,
+	}
+}
+
+// tlsExtras hold the extra of connections that have nothing in it but TLS. Most clients of a listener use the same
+// server name, version and cipher suite, so they share one, which saves 200 bytes for each.
+type tlsExtras struct {
+	mu sync.Mutex
+	by map[tlsInfo]*extra
+}
+
+// maxTLSExtras limits the map, because clients choose the server names. Connections keep what they have when it is
+// emptied.
+const maxTLSExtras = 256
+
+// of returns the extra to share for t.
+func (e *tlsExtras) of(t tlsInfo) *extra {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	x := e.by[t]
+	if x == nil {
+		if e.by == nil || len(e.by) >= maxTLSExtras {
+			e.by = make(map[tlsInfo]*extra)
+		}
+		x = &extra{tls: t}
+		e.by[t] = x
+	}
+	return x
 }

@@ -1,13 +1,11 @@
 package proxy
 
 import (
+	"cmp"
 	"iter"
-	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
-	"github.com/mqedge/mqedge/proxy/web"
 )
 
 // Conns returns the live connections, and the HTTP responses that may never end. Those that begin during the iteration may be missed, and
@@ -20,114 +18,132 @@ func (l *Listener) Conns() iter.Seq[served.Conn] {
 					return false
 				}
 			}
-			return yield(servedConn{c})
+			return yield(c)
 		})
 	}
 }
 
-// servedConn implements [served.Conn]. It has only one pointer, so that it becomes an interface value without an allocation.
-type servedConn struct{ *conn }
+// traffic says where the traffic of a connection goes. A pair implements it if its protocol picks an endpoint for each request. The methods
+// are called with the connection's lock held.
+type traffic interface {
+	// lease returns the lease of the latest endpoint. own means that the whole connection is served by it.
+	lease() (l balancer.Lease, own bool)
+	// destination implements [served.Conn].Destination for a connection with an endpoint of its own, under the given settings.
+	destination(s *Settings) (upstream string, byShare bool)
+	// responses returns the responses in progress that may never end.
+	responses() []served.Conn
+	// closeIfIdle closes the connection if the client would lose nothing but the connection.
+	closeIfIdle(why string)
+}
 
-func (c servedConn) Info() served.Info {
+// traffic must be called with c.mu held.
+func (c *conn) traffic() traffic {
+	if t, ok := c.pair.(traffic); ok {
+		return t
+	}
+	return oneEndpoint{c}
+}
+
+func (c *conn) endlessResponses() []served.Conn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.traffic().responses()
+}
+
+// Info implements [served.Conn].
+func (c *conn) Info() served.Info {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p, connect := c.client.protocol(), &c.client.connect
 	info := served.Info{
-		Listener: c.listener.name, Since: c.since(), Calls: c.mayCall(), Opaque: c.protocol().opaque,
-		ClientID: c.connect.unpack().ClientID, Assigned: c.connect.assigned, Persistent: c.isPersistent(), Key: c.identity(),
+		Listener: c.listener.name, Since: c.since(), Calls: c.mayCall(), Opaque: p.opaque,
+		ClientID: connect.unpack().ClientID, Assigned: connect.assigned, Persistent: c.client.isPersistent(), Key: c.client.identity(),
 	}
-	if c.pair != nil {
-		info.State, info.Upstream, info.Endpoint = served.Open, c.lease.Upstream(), c.lease.Addr()
-	}
-	if w, ok := c.pair.(*web.Conn); ok {
-		if lease, upgraded := w.Lease(); upgraded {
-			info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), true
-		}
+	if lease, own := c.traffic().lease(); own {
+		info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), !p.mqtt()
 	}
 	if c.closing.Load() {
 		info.State = served.Closing
+	} else if c.phase >= phaseServed {
+		info.State = served.Open
 	}
 	return info
 }
 
-func (c servedConn) Destination() (upstream string, byShare bool) {
-	s, present := c.listener.nextSettings(), c.Info().Upstream
-	if present == "" || s == nil {
+// Destination implements [served.Conn].
+func (c *conn) Destination() (upstream string, byShare bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s, t := c.listener.nextSettings(), c.traffic()
+	if _, own := t.lease(); !own || s == nil {
 		return "", false
 	}
-	if w := c.webConn(); w != nil {
-		return destinationOf(w, w.Upgrade()), false
+	return t.destination(s)
+}
+
+// Misplaced implements [served.Conn].
+func (c *conn) Misplaced() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	lease := &c.endpoint.lease
+	if c.phase < phaseServed || lease.Upstream() == "" {
+		return false
 	}
-	c.mu.Lock() // A live move may replace c.extra.
-	client, request := c.client(), c.readExtra().request
+	var by string
+	if r := c.listener.settings.Load().routeTo(lease.Upstream()); r != nil {
+		by = r.HashKey
+	}
+	return lease.Misplaced(c.client.hashKey(by))
+}
+
+// Revoked implements [served.Conn].
+func (c *conn) Revoked() bool {
+	c.mu.Lock()
+	chains := c.client.extra.chains
 	c.mu.Unlock()
+	if chains == nil {
+		return false
+	}
+	s := cmp.Or(c.listener.nextSettings(), c.listener.settings.Load())
+	return s.Certificates != nil && s.Certificates.Revoked(chains)
+}
+
+// reportArrival calls [Settings].Arrived. The endpoint is empty if the upstream has not accepted the client. A CONNACK with an error is
+// relayed, and counts as that too.
+func (c *conn) reportArrival(upstream, endpoint string) {
+	if c.client.connackCode > 0 {
+		endpoint = ""
+	}
+	if arrived := c.listener.settings.Load().Arrived; arrived != nil {
+		arrived(served.Arrival{Key: c.client.identity(), Persistent: c.client.isPersistent(), At: c.since(), Upstream: upstream, Endpoint: endpoint})
+	}
+}
+
+// oneEndpoint is the [traffic] of a connection that has at most one endpoint at a time.
+type oneEndpoint struct{ conn *conn }
+
+func (t oneEndpoint) lease() (balancer.Lease, bool) {
+	l := t.conn.endpoint.lease
+	return l, t.conn.phase >= phaseServed && l.Upstream() != ""
+}
+
+func (t oneEndpoint) destination(s *Settings) (upstream string, byShare bool) {
+	c, client := t.conn, t.conn.client.forRoutes()
 	switch {
 	case !s.Allows(client.Source) || s.Bans(client.ClientID):
 		return "", false
 	case s.Routes == nil:
-		return s.Route.Name, c.noteShare(false)
-	case c.protocol().forwardable && request == nil && s.Routes.Table.ReadsRequests():
-		return present, false // no route compared its request when it connected
+		return s.Route.Name, c.byShare
+	case c.client.protocol().forwardable && c.client.extra.request == nil && s.Routes.Table.ReadsRequests():
+		return c.endpoint.lease.Upstream(), false // no route compared its request when it connected
 	}
 	if choice := s.Routes.ChoiceOf(&client); choice.Upstream != "" && choice.Route.Upstream != nil {
 		upstream = choice.Upstream
 	}
-	return upstream, c.noteShare(s.Routes.Table.Splits(&client))
+	// Removing a route with a share is a change of that share too, and afterwards the routes cannot tell which clients it applied to.
+	c.byShare = c.byShare || s.Routes.Table.Splits(&client)
+	return upstream, c.byShare
 }
 
-func (c servedConn) Misplaced() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.pair == nil || c.lease.Upstream() == "" {
-		return false
-	}
-	var by string
-	if r := c.listener.settings.Load().routeTo(c.lease.Upstream()); r != nil {
-		by = r.HashKey
-	}
-	return c.lease.Misplaced(c.key(by))
-}
-
-func (c servedConn) Close(why string, within time.Duration) {
-	if why == reason.Revoked { // A graceful close would wait for requests and calls, which the client can keep open.
-		c.close(why)
-		return
-	}
-	c.closeGracefully(gracefulCloseFor(why), within)
-}
-
-// noteShare records whether a share decides where the client belongs, and reports whether one ever has. Removing a route with a share is a
-// change of that share too, and afterwards the routes cannot tell which clients it applied to.
-func (c *conn) noteShare(decides bool) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.byShare = c.byShare || decides
-	return c.byShare
-}
-
-// routeTo returns how MQTT and TCP connections reach an upstream, or nil if no route leads there.
-func (s *Settings) routeTo(upstream string) *Route {
-	if s.Routes == nil {
-		if s.Route.Name == upstream {
-			return &s.Route
-		}
-		return nil
-	}
-	for i := range s.Routes.Choices {
-		if c := &s.Routes.Choices[i]; c.Upstream == upstream && c.Route != nil {
-			return c.Route
-		}
-	}
-	return nil
-}
-
-// isPersistent reports whether the client can return to its MQTT session.
-func (c *conn) isPersistent() bool { return c.connect.persistent && c.connect.chosenID() != "" }
-
-// identity returns the Key of [served.Info].
-func (c *conn) identity() uint64 {
-	if key := c.clientKey(); key != 0 {
-		return uint64(key)
-	}
-	ip := c.from().Addr().As16()
-	return uint64(balancer.KeyOfBytes(ip[:]))
-}
+func (oneEndpoint) responses() []served.Conn { return nil }
+func (oneEndpoint) closeIfIdle(string)       {}

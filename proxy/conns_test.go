@@ -3,6 +3,7 @@ package proxy
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"slices"
 	"testing"
 	"time"
@@ -136,7 +137,7 @@ func TestASessionIsPersistentAsClientAndEndpointAgree(t *testing.T) {
 func TestListingConnectionsAllocatesNothingForEach(t *testing.T) {
 	l := NewListener("test", carrier, nil, quiet, settings(TCP))
 	for id := range uint64(1000) {
-		l.conns.add(&conn{listener: l, id: id, setup: new(setupState)})
+		l.conns.add(&conn{listener: l, id: id, pair: noPair, client: newClient(netip.AddrPort{})})
 	}
 	if n := testing.AllocsPerRun(5, func() {
 		for c := range l.Conns() {

@@ -9,14 +9,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// decide gets the access decision for a connection that has one upstream for all its life, by the current configuration.
-func (c *conn) decide(r *access.Request) error {
-	c.renewSettings()
-	s := c.setup
-	r.Protocol = string(c.protocol().name)
+// decide gets the access decision for a connection that has one upstream for all its life, by the current configuration. It prepares
+// the login.
+func (s *setup) decide(r *access.Request) error {
+	s.renewSettings()
+	r.Protocol = string(s.client.protocol().name)
 	d, err := s.settings.Decide(&s.peer, r)
-	c.setClient(&d.Client)
-	c.listener.taken.add(d.Choice)
+	s.setClient(&d.Client)
+	s.listener.taken.add(d.Choice)
 	if err == nil && (d.Upstream() == nil || d.Upstream().Upstream == nil) {
 		err = access.ErrNoRoute // the route is only for requests or calls
 	}
@@ -24,20 +24,21 @@ func (c *conn) decide(r *access.Request) error {
 		return refusalOf(err)
 	}
 	if d.Host != "" || d.Path != "" {
-		c.ensureExtra().request = &request{d.Host, d.Path}
+		s.client.edit().request = &request{d.Host, d.Path}
 	}
-	s.decision, s.route = d, d.Upstream()
+	s.decision, s.login = d, d.Upstream().login(&s.client)
+	s.login.Caller = &s.pending
 	if routes := s.settings.Routes; routes != nil {
-		client := c.client()
-		c.noteShare(routes.Table.Splits(&client))
+		client := s.client.forRoutes()
+		s.byShare = routes.Table.Splits(&client)
 	}
 	return nil
 }
 
 // identify finds out who the client is before its request is complete, and applies allow and deny.
-func (c *conn) identify(fields *forwarded.Fields) error {
-	client, err := c.setup.settings.Identify(&c.setup.peer, fields)
-	c.setClient(&client)
+func (s *setup) identify(fields *forwarded.Fields) error {
+	client, err := s.settings.Identify(&s.peer, fields)
+	s.setClient(&client)
 	if err != nil {
 		return refusalOf(err)
 	}
@@ -45,24 +46,35 @@ func (c *conn) identify(fields *forwarded.Fields) error {
 }
 
 // setClient keeps what the access log and the list of connections need of a client, where that differs from its peer.
-func (c *conn) setClient(client *access.Client) {
-	if !client.Forwarded() && client.ServerName() == c.serverName() && client.Addr() == c.from() {
+func (s *setup) setClient(client *access.Client) {
+	if !client.Forwarded() && client.ServerName() == s.client.serverName() && client.Addr() == s.client.from() {
 		return
 	}
-	if client.Forwarded() && !c.setup.peer.Offloaded() {
-		c.setTLSVersion(unknownTLS) // only the load balancer's own is known
+	if client.Forwarded() && !s.peer.Offloaded() {
+		s.client.tlsVersion = unknownTLS // only the load balancer's own is known
 	}
-	before := c.from().Addr()
-	c.report(&reported{client: client.Named(), commonName: client.CommonName(), serverName: client.ServerName()})
-	if now := c.from().Addr(); c.places&placedByIP != 0 && now != before { // a reload has changed trust_forwarded
-		c.listener.releasePlaceOf(before)
-		c.listener.takePlaceOf(now, math.MaxInt)
+	before := s.client.from().Addr()
+	s.client.edit().reported = &reported{client: client.Named(), commonName: client.CommonName(), serverName: client.ServerName()}
+	s.publish()
+	if now := s.client.from().Addr(); s.places&placedByIP != 0 && now != before { // a reload has changed trust_forwarded
+		s.listener.perIP.release(before)
+		s.listener.perIP.take(now, math.MaxInt)
 	}
+}
+
+// detachPeer returns the peer of a connection with many requests or calls. A load balancer's certificate is no longer shown.
+func (s *setup) detachPeer() access.Peer {
+	if s.isForwarder() {
+		client, _ := s.settings.Identify(&s.peer, new(forwarded.Fields)) // each request is decided by itself
+		s.setClient(&client)
+	}
+	s.peer.Detach()
+	return s.peer
 }
 
 // decideRequest gets the access decision for one HTTP request or gRPC call. Behind a load balancer the request counts as a
 // connection of its client until release is called. release is nil if there is nothing to release.
-func (c *conn) decideRequest(s *Settings, peer *access.Peer, r *access.Request) (d access.Decision[Route], release func(), _ *refusal) {
+func (l *Listener) decideRequest(s *Settings, peer *access.Peer, r *access.Request) (d access.Decision[Route], release func(), _ *refusal) {
 	d, err := s.Decide(peer, r)
 	if err != nil {
 		return d, nil, refusalOf(err)
@@ -71,10 +83,10 @@ func (c *conn) decideRequest(s *Settings, peer *access.Peer, r *access.Request) 
 	if !d.Client.Named().IsValid() || s.MaxConnectionsPerIP == 0 || !s.Limits(client) {
 		return d, nil, nil
 	}
-	if !c.listener.takePlaceOf(client, s.MaxConnectionsPerIP) {
+	if !l.perIP.take(client, s.MaxConnectionsPerIP) {
 		return d, nil, &refusal{reason: reason.MaxPerIP, status: 503}
 	}
-	return d, func() { c.listener.releasePlaceOf(client) }, nil
+	return d, func() { l.perIP.release(client) }, nil
 }
 
 // refusalOf translates an error of package access.

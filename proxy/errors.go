@@ -5,6 +5,8 @@ import (
 	"io"
 	"syscall"
 
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -34,3 +36,11 @@ func isGone(err error) bool {
 
 // text returns the details.
 func (r *refusal) text() string { return refused.Text(r.reason, r.err) }
+
+// notTaken returns the refusal for a connection that the relay or a server has not taken.
+func notTaken(err error) *refusal {
+	if dial.IsLocal(err) {
+		return &refusal{reason: reason.LocalLimit, status: 500, err: err}
+	}
+	return &refusal{reason: reason.ClientGone, status: 400, err: err}
+}

@@ -173,8 +173,8 @@ func TestAKickDoesNotWaitForTheEndOfADrain(t *testing.T) {
 	send(t, client, publish)
 	receive(t, broker, len(publish))
 	c := r.conns.all()[0]
-	testwait.Until(t, "the relay has the connection", func() bool { return !isSettingUp(c) })
-	c.closeGracefully(endpointDrained, time.Hour)
+	testwait.Until(t, "the relay has the connection", func() bool { return c.isServed() })
+	c.closeGracefully(reason.EndpointDrained, time.Hour)
 	r.Kick("device")
 	if got, want := receiveEnd(t, client), []byte{0xe0, 2, 0x9c, 0}; !bytes.Equal(got, want) {
 		t.Errorf("got %x, want %x", got, want)
@@ -247,10 +247,4 @@ func TestConnectionsCanBeExaminedDuringTheirSetup(t *testing.T) {
 	}
 	close(over)
 	<-looked
-}
-
-func isSettingUp(c *conn) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.setup != nil
 }

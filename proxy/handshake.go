@@ -13,37 +13,25 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// tlsInfo is what is known of the client's TLS handshake.
-type tlsInfo struct {
-	version, cipher uint16
-	verified        bool // the client sent a certificate, and it was verified
-	serverName      string
-	alpn            string
-	clientCN        string // the identity in a verified certificate
-}
-
-// complete reports whether the handshake has ended without an error.
-func (t *tlsInfo) complete() bool { return t.cipher != 0 }
-
 // handshake terminates TLS if the listener has it.
-func (c *conn) handshake() error {
-	s, stream, p := c.setup.settings, c.setup.stream, c.protocol()
-	if s.TLS == nil || c.setup.resumed || p.name == Auto && c.beginsWithoutTLS() {
+func (s *setup) handshake() error {
+	settings, stream, p := s.settings, s.stream.tcp, s.client.protocol()
+	if settings.TLS == nil || s.resumed || p.name == Auto && beginsWithoutTLS(s) {
 		return nil
 	}
 	start := time.Now()
-	t := handshakeGate{conn: c, stream: stream, expires: start.Add(s.HandshakeTimeout)}
+	t := handshakeGate{setup: s, expires: start.Add(settings.HandshakeTimeout)}
 	stream.SetDeadline(t.expires)
 	var full func() error
-	if s.FullHandshakes.PerSecond > 0 {
+	if settings.FullHandshakes.PerSecond > 0 {
 		full = t.pass
 	}
-	if p.mqtt || p.name == Auto { // the CONNACK, at least, will be written
+	if p.mqtt() || p.name == Auto { // the CONNACK, at least, will be written
 		stream.DelayTicket()
 	}
-	c.awaitClient()
-	secure, state, err := c.listener.relay.Handshake(stream, s.TLS, full)
-	c.clientCame()
+	s.stream.awaited.begin()
+	secure, state, err := s.listener.relay.Handshake(stream, settings.TLS, full)
+	s.stream.awaited.end()
 	if t.refused != nil {
 		return t.refused
 	}
@@ -52,7 +40,7 @@ func (c *conn) handshake() error {
 	}
 	took := time.Since(start) - t.waited
 	if err != nil {
-		c.listener.countHandshake(handshakeFailed, took)
+		s.listener.countHandshake(handshakeFailed, took)
 		why := reason.TLSFailed
 		switch {
 		case dial.IsTimeout(err):
@@ -60,30 +48,47 @@ func (c *conn) handshake() error {
 		case isGone(err):
 			why = reason.ClientGone
 		}
-		c.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}) // as far as they are known
+		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, &s.listener.tlsExtras) // as far as they are known
 		return &refusal{reason: why, status: 400, err: explainHandshake(err), commonName: rejectedName(state, err)}
 	}
 	result := handshakeFull
 	if state.DidResume {
 		result = handshakeResumed
 	}
-	c.listener.countHandshake(result, took)
+	s.listener.countHandshake(result, took)
 	if state.NegotiatedProtocol == certs.ChallengeProtocol {
 		return &refusal{reason: reason.Challenge, status: 200} // the handshake was the answer
 	}
 	info := tlsInfo{version: state.Version, cipher: state.CipherSuite, serverName: state.ServerName, alpn: state.NegotiatedProtocol}
 	var unidentified error
-	if len(state.VerifiedChains) > 0 || s.ClientsVerified && len(state.PeerCertificates) > 0 {
+	if len(state.VerifiedChains) > 0 || settings.ClientsVerified && len(state.PeerCertificates) > 0 {
 		info.verified = true
-		info.clientCN, unidentified = s.Identity.Of(state.PeerCertificates[0])
+		info.clientCN, unidentified = settings.Identity.Of(state.PeerCertificates[0])
 	}
-	c.setTLS(info)
-	c.setup.client = secure
-	c.setup.peer.UseTLS(proxyheader.TLS{
-		ALPN: info.alpn, ServerName: info.serverName, Version: info.versionName(), Cipher: info.cipherName(),
+	s.client.setTLS(info, &s.listener.tlsExtras)
+	s.stream.conn = secure
+	s.peer.UseTLS(proxyheader.TLS{
+		ALPN: info.alpn, ServerName: info.serverName, Version: info.versionName(), Cipher: cipherName(info.cipher),
 		CommonName: info.clientCN, Verified: info.verified,
 	}, unidentified)
-	return c.keepChains(state)
+	defer s.publish()
+	return s.keepChains(state)
+}
+
+// keepChains stores what later CRLs need to know of the client's certificate, if the listener has a CRL.
+func (s *setup) keepChains(state tls.ConnectionState) error {
+	store := s.settings.Certificates
+	if store == nil {
+		return nil
+	}
+	chains, err := store.Chains(state)
+	if err != nil {
+		return &refusal{reason: reason.TLSFailed, status: 400, err: err}
+	}
+	if chains != nil {
+		s.client.edit().chains = chains
+	}
+	return nil
 }
 
 // rejectedName returns the common name in the certificate of a client whose handshake failed, or "".
@@ -109,4 +114,31 @@ func explainHandshake(err error) error {
 		return fmt.Errorf("%s: see tls.min_version", named)
 	}
 	return certs.Explain(err)
+}
+
+// handshakeGate makes a full handshake wait for its turn.
+type handshakeGate struct {
+	setup   *setup
+	expires time.Time     // deadline of the handshake, without waited
+	waited  time.Duration // time spent waiting, which extends the deadline
+	refused *refusal      // if set, replaces the error of the handshake
+}
+
+// pass is called by [relay.Relay.Handshake] before a full handshake. On error it has closed the stream, because no
+// TLS alert tells a client to try again later.
+func (t *handshakeGate) pass() error {
+	s, began, err := t.setup, time.Now(), errTooMany
+	if !s.refusing { // it would take the turn of a client that can be served
+		s.stream.awaited.end()
+		err = s.listener.handshakePacer.pass(s.stream.tcp, s.client.from().Addr(), false)
+		s.stream.awaited.begin()
+	}
+	t.waited = time.Since(began)
+	if err != nil {
+		t.refused = notPassed(err, reason.HandshakeRate)
+		s.stream.tcp.Close()
+		return err
+	}
+	s.stream.tcp.SetDeadline(t.expires.Add(t.waited))
+	return nil
 }

@@ -1,12 +1,15 @@
 package proxy
 
 import (
+	"fmt"
+	"io"
 	"net"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reach"
 )
 
 // A client need not wait for its CONNACK (MQTT 3.1.1 section 3.1.4): a device may connect, publish, disconnect and
@@ -30,93 +33,107 @@ const (
 // noWait is a read deadline for what has arrived.
 var noWait = time.Unix(1, 0)
 
-// clientLeft reports whether the client has given up: it closed the connection and left nothing that an endpoint should
-// get.
-func (c *conn) clientLeft() bool {
-	s := c.setup
-	if !s.stream.PeerClosed() {
+// waitingClient is an MQTT client between its CONNECT and its CONNACK. It implements [reach.Client].
+type waitingClient struct {
+	stream  *clientStream
+	framing framing
+	held    []byte        // What the client has sent after CONNECT.
+	timeout time.Duration // How long the rest of a packet may take.
+	maxAuth int           // The maximum size of an AUTH packet.
+}
+
+// Left reports whether the client has closed the connection and left nothing that an endpoint should get.
+func (w *waitingClient) Left() bool {
+	if !w.stream.tcp.PeerClosed() {
 		return false
 	}
-	next, ok := c.framing().nextByte(s.held)
+	next, ok := w.framing.nextByte(w.held)
 	if !ok {
-		buf := make([]byte, 512)
-		s.client.SetReadDeadline(noWait)
-		n, _ := s.client.Read(buf)
-		c.countReceived(n)
-		s.held = append(s.held, buf[:n]...)
-		next, ok = c.framing().nextByte(s.held)
+		more, _ := w.stream.receive(make([]byte, 512), noWait)
+		w.held = append(w.held, more...)
+		next, ok = w.framing.nextByte(w.held)
 	}
 	return !ok || next == mqtt.DisconnectType
 }
 
-// forwardHeld sends the endpoint what the client has sent after CONNECT, up to the end of a packet. It reports whether
-// there was anything. An error is left to the relay, which will see it too.
-func (c *conn) forwardHeld(client, upstream net.Conn, f follower) (any bool) {
-	until := time.Now().Add(c.setup.route.ConnackTimeout)
+func (w *waitingClient) Authenticate(endpoint io.ReadWriter, b []byte) (err error) {
+	f, buf := w.framing.newFollower(new(mqtt.Follower)), w.stream.scratch[:]
+	for {
+		_, ok := f.FromServer(b)
+		if w.stream.send(b) != nil {
+			return reach.ErrClientLeft
+		}
+		if f.AtServerBoundary() || !ok {
+			break
+		}
+		n, err := endpoint.Read(buf)
+		if err != nil {
+			return err
+		}
+		b = buf[:n]
+	}
+	b, w.held = w.held, nil
+	until, size := time.Now().Add(w.timeout), 0
+	for {
+		if len(b) > 0 {
+			_, ok := f.FromClient(b)
+			if _, err := endpoint.Write(b); err != nil || !ok || f.AtClientBoundary() {
+				return err
+			}
+		}
+		if size += len(b); size > w.maxAuth {
+			return fmt.Errorf("%w: the client's AUTH packet exceeds max_connect_size", mqtt.ErrTooLarge)
+		}
+		switch b, err = w.stream.receive(buf, until); {
+		case len(b) == 0 && dial.IsTimeout(err):
+			return reach.ErrClientSilent
+		case len(b) == 0:
+			return reach.ErrClientLeft
+		}
+	}
+}
+
+// forward sends the endpoint what the client has sent after CONNECT, up to the end of a packet. It reports whether there was anything, and
+// how many bytes the endpoint took. An error is left to the relay, which will see it too.
+func (w *waitingClient) forward(upstream net.Conn, f livemove.Packets, closing func() bool) (any bool, sent int) {
+	until := time.Now().Add(w.timeout)
 	upstream.SetWriteDeadline(until)
-	b, buf := c.setup.held, c.setup.scratch.opening[:]
-	c.setup.held = nil
-	total, messages := 0, 0
+	b, buf, messages := w.held, w.stream.scratch[:], 0
 	for {
 		if len(b) > 0 {
 			began, ok := f.FromClient(b)
-			c.listener.bytes.MessagesFromClient.Add(uint64(began))
+			w.stream.counters.MessagesFromClient.Add(uint64(began))
 			messages += began
-			if c.send(upstream, b) != nil || !ok {
-				return true
+			n, err := upstream.Write(b)
+			if sent += n; err != nil || !ok || sent/heldShare != (sent-n)/heldShare && w.yield() != nil {
+				return true, sent
 			}
-			if total/heldShare != (total+len(b))/heldShare && c.yield() != nil {
-				return true
-			}
-			total += len(b)
 		}
 		wait := noWait
 		switch {
 		case !f.AtClientBoundary():
 			wait = until
-		case total > maxHeld || c.isClosing():
-			return true
+		case sent > maxHeld || closing():
+			return true, sent
 		case messages > 0:
 			wait = time.Now().Add(heldPause)
 		}
 		if len(b) == len(buf) && len(buf) < largeRead {
 			buf = make([]byte, largeRead)
 		}
-		client.SetReadDeadline(wait)
-		n, err := client.Read(buf)
-		if n == 0 {
-			if messages > 0 && c.setup.upgrade != nil && !dial.IsTimeout(err) {
-				awaitClose(upstream)
+		var err error
+		if b, err = w.stream.receive(buf, wait); len(b) == 0 {
+			// EMQX loses what came over WebSocket right before the end of the connection, so it gets time to close after DISCONNECT.
+			if messages > 0 && w.framing == (webSocketFraming{}) && !dial.IsTimeout(err) {
+				awaitClose(upstream, closeTimeout)
 			}
-			return total > 0
-		}
-		c.countReceived(n)
-		b = buf[:n]
-	}
-}
-
-// awaitClose gives an endpoint time to handle the last messages of a client that has closed, and to close after DISCONNECT.
-// EMQX loses what came over WebSocket right before the end of the connection.
-func awaitClose(upstream net.Conn) {
-	upstream.SetReadDeadline(time.Now().Add(closeTimeout))
-	buf := make([]byte, 512)
-	for range 64 {
-		if _, err := upstream.Read(buf); err != nil {
-			return
+			return sent > 0, sent
 		}
 	}
 }
 
 // yield lets other connections of the event loop have their turn.
-func (c *conn) yield() error {
-	c.setup.stream.Wake()
-	return c.setup.stream.Park()
+func (w *waitingClient) yield() error {
+	w.stream.tcp.Wake()
+	return w.stream.tcp.Park()
 }
-
-func (c *conn) countReceived(n int) {
-	c.received += uint32(n)
-	c.listener.bytes.FromClient.Add(uint64(n))
-}
-
-// follower also finds the packet boundaries of the client.
-type follower = livemove.Packets

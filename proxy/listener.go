@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/netip"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,23 +32,19 @@ type Listener struct {
 	serving sync.WaitGroup // connections, from accept to the access log
 	lastID  atomic.Uint64
 
-	places         atomic.Int64 // counts towards MaxConnections
-	waiting        waitingList  // for one of the places
+	places         placeQueue
+	perIP          addressCounts
 	halfOpen       atomic.Int64 // counts towards MaxHalfOpen
 	callers        atomic.Int64 // connections for gRPC calls that are served
 	onlyCalls      atomic.Bool  // the process is stopping, and accepts connections only for them
-	awaited        awaited      // for SlowClients
+	awaited        awaitedList
 	connectPacer   *pacer       // for ConnectRate
 	handshakePacer *pacer       // for FullHandshakes
 	refusing       atomic.Int32 // connections over a limit that are being refused; see maxRefusing
-	setupPool      sync.Pool    // of *setupState
-	scratchPool    sync.Pool    // of *scratchBuffers
+	setups         sync.Pool    // of *setup
 	records        sync.Pool    // of *pooledRecord
 	tlsExtras      tlsExtras
 	web            *web.Server // for HTTP
-
-	mu    sync.Mutex
-	perIP map[netip.Addr]int // only connections accepted under a limit
 
 	accepted       atomic.Uint64
 	adopted        atomic.Uint64 // from another process
@@ -71,12 +68,11 @@ type Listener struct {
 
 // NewListener returns a listener with the settings s. The relay must run while it serves.
 func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *Settings) *Listener {
-	l := &Listener{name: name, began: time.Now(), relay: r, metrics: m, log: log.With("listener", name), perIP: make(map[netip.Addr]int)}
+	l := &Listener{name: name, began: time.Now(), relay: r, metrics: m, log: log.With("listener", name)}
+	l.perIP.by, l.awaited.serving = make(map[netip.Addr]int), &l.serving
 	l.web = web.NewServer(l.log, r.Budget())
 	l.use(s)
 	l.lastID.Store(uint64(l.began.UnixMicro())) // so that ids stay unique when connections of another process come
-	l.setupPool.New = func() any { return new(setupState) }
-	l.scratchPool.New = func() any { return new(scratchBuffers) }
 	l.records.New = func() any { return new(pooledRecord) }
 	l.connectPacer, l.handshakePacer = newPacer(&l.serving, s.ConnectRate), newPacer(&l.serving, s.FullHandshakes)
 	return l
@@ -89,7 +85,6 @@ func (l *Listener) Name() string { return l.name }
 // change s afterwards.
 func (l *Listener) Configure(s *Settings) {
 	l.use(s)
-	l.admitWaiting()
 	l.connectPacer.configure(s.ConnectRate)
 	l.handshakePacer.configure(s.FullHandshakes)
 }
@@ -114,7 +109,11 @@ func (l *Listener) nextSettings() *Settings {
 func (l *Listener) use(s *Settings) {
 	l.settings.Store(s)
 	l.retired.Store(false)
-	l.web.Configure(s.web())
+	l.web.Configure(web.Settings{
+		HeaderTimeout: s.HandshakeTimeout, IdleTimeout: s.IdleTimeout, HealthPath: s.HealthPath, Ready: s.Ready, Challenge: s.Challenge,
+	})
+	l.places.configure(s.MaxConnections)
+	l.awaited.limit.Store(int64(s.SlowClients))
 }
 
 // LogTo sets the access log for all connections that end from now on, also for those accepted before; nil means none.
@@ -123,45 +122,24 @@ func (l *Listener) LogTo(log *accesslog.Log) { l.accessLog.Store(log) }
 // Wait returns when the last connection has ended. No more may be accepted.
 func (l *Listener) Wait() { l.serving.Wait() }
 
-func (l *Listener) accept(stream *relay.Conn) {
-	l.accepted.Add(1)
-	c := newConn(l, stream)
-	l.serving.Add(1)
-	l.conns.add(c)
-	l.relay.Go(stream, c.serve)
-}
+// Refused returns the clients that were not served, the latest first.
+func (l *Listener) Refused(f refused.Filter) []refused.Entry { return l.unserved.Find(f) }
 
-// take adds a connection to places. It returns false if limit is reached; a limit of 0 means none. Release the place
-// with Add(-1).
-func take(places *atomic.Int64, limit int) bool {
-	for {
-		n := places.Load()
-		if limit > 0 && n >= int64(limit) {
-			return false
-		}
-		if places.CompareAndSwap(n, n+1) {
-			return true
-		}
+// RestoreRefused adds the clients that the previous process did not serve.
+func (l *Listener) RestoreRefused(entries []refused.Entry) {
+	for _, e := range entries {
+		l.unserved.Add(e)
 	}
 }
 
-// takePlaceOf counts a connection from a. It returns false if limit is reached. Release the place with
-// releasePlaceOf.
-func (l *Listener) takePlaceOf(a netip.Addr, limit int) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.perIP[a] >= limit {
-		return false
-	}
-	l.perIP[a]++
-	return true
+// countCode counts a refusal by the name of its code. That is in lower case, because MQTT 3.1.1 and MQTT 5 capitalise the same names differently.
+func (l *Listener) countCode(level, code byte) {
+	l.declined.add(strings.ToLower(refused.ConnackName(level, code)))
 }
 
-func (l *Listener) releasePlaceOf(a netip.Addr) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.perIP[a]--; l.perIP[a] <= 0 {
-		delete(l.perIP, a)
+func (l *Listener) countConnack(c *client) {
+	if c.connackCode >= 0 {
+		l.connacks[c.connackCode].Add(1)
 	}
 }
 

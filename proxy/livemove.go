@@ -1,99 +1,34 @@
 package proxy
 
 import (
-	"bytes"
+	"cmp"
 
-	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/livemove"
-	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/takeover"
 )
 
-// keepConnect notes whether this kind of client can move live. If it can and its upstream asks for it, CONNECT is prepared and kept.
-func (c *conn) keepConnect() {
-	s := c.setup
-	packet := c.framing().packets(s.first, true)
-	kind := takeover.Classify(packet, s.upgrade != nil)
-	c.setKind(kind)
-	if kind != takeover.None || !s.route.MoveLive || !c.canSplit() {
-		return
-	}
-	if s.kept = takeover.Prepare(packet); !bytes.Equal(s.kept, packet) {
-		s.first = s.kept // It needs no frame, because a CONNECT over WebSocket is never changed.
-	}
-}
-
-func (c *conn) setKind(kind takeover.Reason) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.kind = kind
-}
-
-// canSplit reports whether the relay can take the client's side out of a pair.
-func (c *conn) canSplit() bool {
-	t := c.tls()
-	return c.listener.relay.HasLoops() && (t == nil || relay.HandlesSuite(t.cipher))
-}
-
-// movableIfKept returns the follower of a client whose endpoint has sent answer.
-func (c *conn) movableIfKept(packets follower, answer []byte) follower {
-	s := c.setup
-	if s.kept == nil || c.connackCode != 0 {
-		return packets
-	}
-	connack, _, _ := mqtt.SplitPacket(c.framing().packets(answer, false)) // Follow rejects nil.
-	o := livemove.Opening{Header: s.decision.Client.ProxyHeader()}
-	if s.upgrade != nil {
-		o.WebSocket = s.upgrade.Request()
-	}
-	f, kind := livemove.Follow(packets, s.kept, connack, o, c.commonName())
-	if f == nil {
-		c.setKind(kind)
-		return packets
-	}
-	return f
-}
-
-// obstacleNamed is the inverse of [takeover.Reason.String]. Unknown names are none.
-func obstacleNamed(name string) takeover.Reason {
-	for _, r := range takeover.Reasons() {
-		if r.String() == name {
-			return r
-		}
-	}
-	return takeover.None
-}
-
-// liveRoute returns the current route to the connection's upstream, or nil if that does not move clients live. c.mu is held.
-func (c *conn) liveRoute() *Route {
-	if r := c.listener.settings.Load().routeTo(c.lease.Upstream()); r != nil && r.MoveLive && r.Upstream != nil {
-		return r
-	}
-	return nil
-}
-
-func (c servedConn) Obstacle() string {
+// Obstacle implements [served.Conn].
+func (c *conn) Obstacle() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.obstacle()
 }
 
-// obstacle implements [served.Conn].Obstacle. c.mu is held.
+// obstacle is Obstacle with c.mu held.
 func (c *conn) obstacle() string {
-	m, kept := relay.FollowerOf(c.pair).(*livemove.Follower)
-	switch {
-	case !c.protocol().mqtt:
+	switch _, kept := livemove.Unwrap(relay.FollowerOf(c.pair)); {
+	case !c.client.protocol().mqtt():
 		return served.NotMQTT
-	case c.pair == nil || c.closing.Load() || c.isMoving():
+	case c.phase != phaseServed || c.closing.Load():
 		return served.Busy
-	case kept:
-		return m.Obstacle().String()
+	case kept != nil:
+		return kept.Obstacle().String()
 	case c.kind != takeover.None:
 		return c.kind.String()
-	case !c.canSplit():
+	case !canSplit(c.listener.relay, &c.client):
 		return served.Unsupported
 	case c.liveRoute() != nil:
 		return served.NotKept
@@ -101,13 +36,8 @@ func (c *conn) obstacle() string {
 	return ""
 }
 
-// isMoving reports whether a live move is in progress. c.mu is held.
-func (c *conn) isMoving() bool {
-	_, moving := c.pair.(*livemove.Move)
-	return moving
-}
-
-func (c servedConn) Move(why string, done func(served.MoveResult)) {
+// Move implements [served.Conn].
+func (c *conn) Move(why string, done func(served.MoveResult)) {
 	m, obstacle := c.beginMove(why, done)
 	if m == nil {
 		done(served.MoveResult{Reason: obstacle})
@@ -116,52 +46,59 @@ func (c servedConn) Move(why string, done func(served.MoveResult)) {
 	go m.Run()
 }
 
-// replaceEndpoint makes next the endpoint of the connection, and returns what belongs to the previous one. sent and received are the bytes
-// of all endpoints before next.
-func (c *conn) replaceEndpoint(next reach.Endpoint, sent, received uint64) (previous reach.Endpoint) {
-	x := c.ensureExtra()
-	a := accesslog.Attempt{
-		Addr: c.lease.Addr(), Name: c.lease.Name(), ConnectTime: c.connectTime.duration(),
-		BytesSent: uint64(c.sent) + sent, BytesReceived: uint64(c.answered) + received,
-	}
-	for _, earlier := range x.failedAttempts() {
-		a.BytesSent -= earlier.BytesSent
-		a.BytesReceived -= earlier.BytesReceived
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	x.addFailed(a)
-	previous = reach.Endpoint{Lease: c.lease, Source: x.source}
-	c.lease, x.source, c.connectTime = next.Lease, next.Source, microsOf(next.ConnectTime)
-	return previous
-}
-
 // beginMove returns the attempt, or nil and why there is none.
 func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Move, string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if obstacle := c.obstacle(); obstacle != "" {
-		return nil, obstacle
-	}
 	route, l := c.liveRoute(), c.listener
-	if route == nil {
-		return nil, served.NotEnabled
+	if obstacle := c.obstacle(); obstacle != "" || route == nil {
+		return nil, cmp.Or(obstacle, served.NotEnabled)
 	}
 	m, obstacle := livemove.New(livemove.Options{
 		Relay: l.relay, Counters: &l.bytes, StageTimeout: l.stageTimeout,
-		Pair: c.pair, From: c.lease, Login: c.login(route), CommonName: c.commonName(),
-		Reason: relay.Reason(why), FinalPacket: c.finalPacket(gracefulCloseFor(why)), Replace: c.replaceEndpoint, Done: c.done,
+		Pair: c.pair, From: c.endpoint.lease, Login: route.login(&c.client), CommonName: c.client.commonName(),
+		Reason: relay.Reason(why), FinalPacket: c.finalPacket(why), Replace: c.replaceEndpoint, Done: c.done,
 		Finished: func(result served.MoveResult, pair relay.Pair) {
 			if pair != nil {
 				c.mu.Lock()
-				c.pair = pair
+				c.pair, c.phase = pair, phaseServed
 				c.mu.Unlock()
 			}
 			done(result)
 		},
 	})
 	if m != nil {
-		c.pair = m
+		c.pair, c.phase = m, phaseMoving
 	}
 	return m, obstacle
+}
+
+// replaceEndpoint implements [livemove.Options].Replace.
+func (c *conn) replaceEndpoint(next reach.Endpoint, sent, received uint64) reach.Endpoint {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	old := c.endpoint
+	a := old.attempt()
+	a.BytesSent, a.BytesReceived = uint64(old.sent)+sent, uint64(c.answered)+received
+	for _, earlier := range old.earlier() {
+		a.BytesSent -= earlier.BytesSent
+		a.BytesReceived -= earlier.BytesReceived
+	}
+	c.endpoint = linkTo(&next, append(old.earlier(), a))
+	c.endpoint.sent = old.sent // The pair counts all later bytes, also those that opened next.
+	return reach.Endpoint{Lease: old.lease, Source: old.source()}
+}
+
+// liveRoute returns the current route to the connection's upstream, or nil if that does not move clients live. c.mu is held.
+func (c *conn) liveRoute() *Route {
+	if r := c.listener.settings.Load().routeTo(c.endpoint.lease.Upstream()); r != nil && r.MoveLive && r.Upstream != nil {
+		return r
+	}
+	return nil
+}
+
+// canSplit reports whether the relay can take a client's side out of its pair.
+func canSplit(r *relay.Relay, c *client) bool {
+	t := c.tls()
+	return r.HasLoops() && (t == nil || relay.HandlesSuite(t.cipher))
 }

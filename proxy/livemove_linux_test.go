@@ -325,7 +325,7 @@ func TestLiveMovesCostAnIdleConnectionLittleBesidesItsConnect(t *testing.T) {
 	l.connect(connects("one")["5"])
 	l.connect(connects("two")["5"])
 	both := l.open(t, 2)
-	a, b := relay.FollowerOf(both[0].(servedConn).pair).(*livemove.Follower), relay.FollowerOf(both[1].(servedConn).pair).(*livemove.Follower)
+	a, b := relay.FollowerOf(both[0].(*conn).pair).(*livemove.Follower), relay.FollowerOf(both[1].(*conn).pair).(*livemove.Follower)
 	if a.Save().Opening != b.Save().Opening { // Equal openings are stored once.
 		t.Errorf("two clients do not share %+v and %+v", a.Save().Opening, b.Save().Opening)
 	}

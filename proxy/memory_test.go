@@ -12,39 +12,42 @@ func TestAConnectionStaysSmall(t *testing.T) {
 	if n := unsafe.Sizeof(conn{}); n > 192 {
 		t.Errorf("a connection takes %d bytes", n)
 	}
-	if n := unsafe.Sizeof(extra{}); n > 144 {
-		t.Errorf("a connection with TLS takes %d bytes more", n)
+	if n := unsafe.Sizeof(extra{}); n > 128 {
+		t.Errorf("a connection with a certificate or a PROXY header takes %d bytes more", n)
+	}
+	if n := unsafe.Sizeof(endpointExtra{}); n > 16 {
+		t.Errorf("a connection with a source address takes %d bytes more", n)
 	}
 }
 
 func TestTheNameOfACipherCostsNoAllocation(t *testing.T) {
-	info := &tlsInfo{cipher: tls.TLS_AES_128_GCM_SHA256}
-	if n := testing.AllocsPerRun(100, func() { info.cipherName() }); n > 0 {
+	if n := testing.AllocsPerRun(100, func() { cipherName(tls.TLS_AES_128_GCM_SHA256) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
-	if name := info.cipherName(); name != "TLS_AES_128_GCM_SHA256" {
+	if name := cipherName(tls.TLS_AES_128_GCM_SHA256); name != "TLS_AES_128_GCM_SHA256" {
 		t.Errorf("got %s", name)
 	}
-	if name := (&tlsInfo{cipher: 0xabcd}).cipherName(); name != "0XABCD" {
+	if name := cipherName(0xabcd); name != "0XABCD" {
 		t.Errorf("an unknown one is %s", name)
 	}
 }
 
 func TestConnectionsShareWhatTheyKnowOfTLSUntilOneKnowsMore(t *testing.T) {
-	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
-	a, b := &conn{listener: l}, &conn{listener: l}
-	for _, c := range []*conn{a, b} {
-		c.setTLS(tlsInfo{version: tls.VersionTLS13, serverName: "edge.test"})
+	var shared tlsExtras
+	peer := netip.MustParseAddrPort("192.0.2.1:1")
+	a, b := newClient(peer), newClient(peer)
+	for _, c := range []*client{&a, &b} {
+		c.setTLS(tlsInfo{version: tls.VersionTLS13, serverName: "edge.test"}, &shared)
 	}
 	if a.extra != b.extra {
 		t.Error("each has its own")
 	}
-	a.setPeer(netip.MustParseAddrPort("[fe80::1%eth0]:1"))
-	if b.readExtra().zone != nil || a.tls().serverName != "edge.test" {
+	a.edit().proxied = peer
+	if b.extra.proxied.IsValid() || a.tls().serverName != "edge.test" {
 		t.Errorf("got %+v and %+v", a.extra, b.extra)
 	}
-	b.setTLS(tlsInfo{version: tls.VersionTLS13, serverName: "edge.test", clientCN: "device"})
-	if c := (&conn{listener: l}); c.commonName() != "" || b.commonName() != "device" {
+	b.setTLS(tlsInfo{version: tls.VersionTLS13, serverName: "edge.test", clientCN: "device"}, &shared)
+	if c := newClient(peer); c.commonName() != "" || b.commonName() != "device" {
 		t.Errorf("got %+v", b.extra)
 	}
 }

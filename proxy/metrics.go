@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 // Results of a TLS handshake with a client.
@@ -122,7 +124,7 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 				counter(m.handshakes, l.handshakes[i].Load(), name)
 			}
 		}
-		if p := l.settings.Load().Protocol; p.properties().mqtt || p == Auto {
+		if p := l.settings.Load().Protocol; p.properties().mqtt() || p == Auto {
 			counter(m.messages, s.MessagesIn, "in")
 			counter(m.messages, s.MessagesOut, "out")
 			for version, n := range s.MQTTVersions {
@@ -160,9 +162,8 @@ func (m *Metrics) Forget(listener string) {
 }
 
 // observeConnack counts how long the client has waited for its CONNACK, and for whom.
-func (c *conn) observeConnack() {
-	m, name := c.listener.metrics, c.listener.name
-	total, waits := time.Since(c.since()), c.setup.stream.Waited()
+func (l *Listener) observeConnack(total time.Duration, waits relay.Waits) {
+	m, name := l.metrics, l.name
 	m.connack.WithLabelValues(name).Observe(total.Seconds())
 	m.parts.WithLabelValues(name, "client").Observe(waits.Peer.Seconds())
 	m.parts.WithLabelValues(name, "emqx").Observe(waits.Dialled.Seconds())

@@ -1,9 +1,7 @@
 package proxy
 
 import (
-	"errors"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/access"
@@ -17,12 +15,6 @@ import (
 type SavedCalls struct {
 	Stream relay.SavedStream
 	Peer   access.SavedPeer
-}
-
-// callsPair is the pair of a gRPC connection, with what its gate knows of the peer.
-type callsPair struct {
-	relay.Pair
-	gate *callGate
 }
 
 // detachedCalls is the result of detaching a gRPC connection.
@@ -94,34 +86,4 @@ func (d detachedCalls) Release() {
 func (d detachedCalls) Close(why relay.Reason) {
 	d.pair.Close(why) // for the access log; nothing is sent
 	d.stream.Close()
-}
-
-// adoptCalls hands a gRPC connection of another process to the upstream that a new connection of the same peer would get.
-func (c *conn) adoptCalls(saved *SavedCalls, fd int) (relay.Pair, error) {
-	s, peer := c.listener.settings.Load(), saved.Peer.Restore()
-	home, varies := s.callsOf(&peer, s.Forwards(&peer))
-	if home == nil { // as after a reload, the connection stays open and the gate refuses its calls
-		home = s.anyCalls()
-	}
-	if home == nil {
-		syscall.Close(fd)
-		return nil, errors.New("the listener does not serve gRPC")
-	}
-	gate := &callGate{conn: c, peer: peer, home: home, counted: !varies}
-	return gate.serve(func(done func(relay.Result)) (relay.Pair, error) {
-		return home.Adopt(saved.Stream, fd, gate, &c.listener.bytes, done)
-	})
-}
-
-// anyCalls returns one of the listener's upstreams for gRPC, or nil if it has none.
-func (s *Settings) anyCalls() Calls {
-	if s.Route.Calls != nil || s.Routes == nil {
-		return s.Route.Calls
-	}
-	for _, c := range s.Routes.Choices {
-		if c.Route != nil && c.Route.Calls != nil {
-			return c.Route.Calls
-		}
-	}
-	return nil
 }

@@ -4,11 +4,15 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/ports"
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/takeover"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
@@ -91,13 +95,16 @@ type SavedConnect struct {
 
 // save describes the connection. The relay must have detached it.
 func (c *conn) save(d *relay.Detached) Moved {
-	x, now := c.readExtra(), time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	client, e, now := &c.client, &c.endpoint, time.Now()
+	x, source := client.extra, e.source()
 	m := Moved{
-		Listener: c.listener.name, Upstream: c.lease.Upstream(), Endpoint: c.lease.Addr(), EndpointName: c.lease.Name(),
-		ID: c.id, Saved: now, Age: now.Sub(c.since()), Protocol: c.protocol().name, Peer: c.peer(), Client: x.client,
-		Source: x.source.Source(), SourceEndpoint: x.source.Endpoint(), ConnectTime: c.connectTime.duration(), Failed: x.failedAttempts(),
-		SentBefore: c.sent, ReceivedBefore: c.received, AnsweredBefore: c.answered,
-		Pair: d.Saved, TLSVersion: c.tlsVersion.String(), ByShare: c.noteShare(false),
+		Listener: c.listener.name, Upstream: e.lease.Upstream(), Endpoint: e.lease.Addr(), EndpointName: e.lease.Name(),
+		ID: c.id, Saved: now, Age: now.Sub(c.since()), Protocol: client.protocol().name, Peer: client.peer(), Client: x.proxied,
+		Source: source.Source(), SourceEndpoint: source.Endpoint(), ConnectTime: e.connectTime.duration(), Failed: e.earlier(),
+		SentBefore: e.sent, ReceivedBefore: c.received, AnsweredBefore: c.answered,
+		Pair: d.Saved, TLSVersion: client.tlsVersion.String(), ByShare: c.byShare,
 	}
 	if r := x.reported; r != nil {
 		m.Reported = &SavedReport{r.client, r.commonName, r.serverName}
@@ -105,15 +112,15 @@ func (c *conn) save(d *relay.Detached) Moved {
 	if r := x.request; r != nil {
 		m.Request = &SavedRequest{r.host, r.path}
 	}
-	if t := c.tls(); t != nil {
+	if t := client.tls(); t != nil {
 		m.TLS = &SavedTLS{t.version, t.cipher, t.verified, t.serverName, t.alpn, t.clientCN, x.chains.Save()}
 	}
-	if c.protocol().mqtt {
-		g := c.connect.unpack()
+	if client.protocol().mqtt() {
+		g := client.connect.unpack()
 		m.Connect = &SavedConnect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,
-			Assigned: c.connect.assigned, Agreed: c.keepAlive, Code: c.connackCode,
-			Persistent: c.connect.persistent, Transient: !c.connect.persistent, Obstacle: c.kind.String(),
+			Assigned: client.connect.assigned, Agreed: client.keepAlive, Code: client.connackCode,
+			Persistent: client.connect.persistent, Transient: !client.connect.persistent, Obstacle: c.kind.String(),
 		}
 	}
 	follow, live := livemove.Unwrap(d.Follow)
@@ -122,49 +129,54 @@ func (c *conn) save(d *relay.Detached) Moved {
 	}
 	switch f := follow.(type) {
 	case *mqtt.Follower:
-		s := f.Save()
-		m.MQTT = &s
+		m.MQTT = new(f.Save())
 	case *ws.Follower:
-		s := f.Save()
-		m.WebSocket = &s
+		m.WebSocket = new(f.Save())
 	}
 	return m
 }
 
-// restore returns the connection without its place in l, its lease and its source port.
-func (m *Moved) restore(l *Listener) *conn {
+// restore returns the connection without its pair and its places in l.
+func (m *Moved) restore(l *Listener, lease balancer.Lease, source ports.Use) *conn {
 	c := &conn{
-		listener: l, id: m.ID, accepted: time.Since(l.began) - m.age(), protocolIndex: protocolIndexOf(m.Protocol), connackCode: -1,
-		connectTime: microsOf(m.ConnectTime), sent: m.SentBefore, received: m.ReceivedBefore, answered: m.AnsweredBefore, byShare: m.ByShare,
+		listener: l, id: m.ID, accepted: time.Since(l.began) - m.age(), pair: noPair, client: m.client(&l.tlsExtras),
+		endpoint: linkTo(&reach.Endpoint{Lease: lease, Source: source, ConnectTime: m.ConnectTime, Sent: int(m.SentBefore)}, m.Failed),
+		received: m.ReceivedBefore, answered: m.AnsweredBefore, byShare: m.ByShare,
 	}
-	c.setPeer(m.Peer)
+	if m.Connect != nil {
+		c.kind = takeover.ReasonNamed(m.Connect.Obstacle)
+	}
+	return c
+}
+
+func (m *Moved) client(shared *tlsExtras) client {
+	c := newClient(m.Peer)
+	c.protocolIndex = protocolIndexOf(m.Protocol)
 	if m.TLSVersion != "" {
 		c.tlsVersion = tlsVersionNamed(m.TLSVersion)
 	}
 	if m.Client.IsValid() {
-		c.ensureExtra().client = m.Client
+		c.edit().proxied = m.Client
 	}
 	if r := m.Reported; r != nil {
-		c.ensureExtra().reported = &reported{r.Client, r.CommonName, r.ServerName}
+		c.edit().reported = &reported{r.Client, r.CommonName, r.ServerName}
 	}
 	if r := m.Request; r != nil {
-		c.ensureExtra().request = &request{r.Host, r.Path}
-	}
-	if len(m.Failed) > 0 {
-		c.ensureExtra().addFailed(m.Failed...)
+		c.edit().request = &request{r.Host, r.Path}
 	}
 	if t := m.TLS; t != nil {
 		c.setTLS(tlsInfo{
 			version: t.Version, cipher: t.Cipher, verified: t.Verified, serverName: t.ServerName, alpn: t.ALPN, clientCN: t.CommonName,
-		})
-		c.setChains(t.Chains.Restore())
+		}, shared)
+		if chains := t.Chains.Restore(); chains != nil {
+			c.edit().chains = chains
+		}
 	}
 	if g := m.Connect; g != nil {
 		c.connect = packConnect(mqtt.Connect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,
 		})
 		c.connect.assigned, c.keepAlive, c.connackCode = g.Assigned, g.Agreed, g.Code
-		c.kind = obstacleNamed(g.Obstacle)
 		c.connect.persistent = g.Persistent || !g.Transient && !g.CleanStart
 	}
 	return c
@@ -179,7 +191,7 @@ func (m *Moved) age() time.Duration {
 }
 
 // follower returns the follower of c, or nil if nothing has to be followed.
-func (m *Moved) follower(c *conn) follower {
+func (m *Moved) follower(c *conn) livemove.Packets {
 	switch {
 	case m.MQTT != nil:
 		c.packets = *mqtt.RestoreFollower(*m.MQTT)

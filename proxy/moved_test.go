@@ -16,7 +16,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/ports"
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/takeover"
 )
 
 func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
@@ -27,24 +29,32 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 	must.Succeed(t, err)
 	pool := newPool("10.0.0.9:1883")
 	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
+	lease := pool.AdoptConnection("10.0.0.9:1883", "")
+	defer lease.Done(balancer.Served)
 	c := &conn{
-		listener: l, id: 7, accepted: -time.Hour, lease: pool.AdoptConnection("10.0.0.9:1883", ""),
-		connect: packConnect(mqtt.Connect{Level: 5, CleanStart: true, SessionExpiry: 60, KeepAlive: 60, ClientID: "\xff", Username: "ann"}),
-		extra: &extra{
-			client:   at("192.0.2.1:1"),
-			reported: &reported{client: at("192.0.2.2:2"), commonName: "device", serverName: "edge.test"},
-			tls:      tlsInfo{version: 0x303, cipher: 0xc02f, verified: true, serverName: "edge.test", alpn: "mqtt", clientCN: "balancer"},
-			request:  &request{"edge.test", "/mqtt"},
-			source:   use,
-			chains:   (&certs.SavedChains{Serial: []byte("serial"), Issuer: []byte("issuer")}).Restore(),
-			failed:   &[]accesslog.Attempt{{Addr: "10.0.0.8:1883", ConnectTime: time.Second, Failed: true}},
+		listener: l, id: 7, accepted: -time.Hour, kind: takeover.TopicAliases, byShare: true, received: 10, answered: 11,
+		client: client{
+			connect: packConnect(mqtt.Connect{Level: 5, CleanStart: true, SessionExpiry: 60, KeepAlive: 60, ClientID: "\xff", Username: "ann"}),
+			extra: &extra{
+				proxied:  at("192.0.2.1:1"),
+				reported: &reported{client: at("192.0.2.2:2"), commonName: "device", serverName: "edge.test"},
+				zone:     new("eth0"),
+				tls:      tlsInfo{version: 0x303, cipher: 0xc02f, verified: true, serverName: "edge.test", alpn: "mqtt", clientCN: "balancer"},
+				request:  &request{"edge.test", "/mqtt"},
+				chains:   (&certs.SavedChains{Serial: []byte("serial"), Issuer: []byte("issuer")}).Restore(),
+			},
+			peerIP: netip.MustParseAddr("fe80::1").As16(), peerPort: 3,
+			keepAlive: 30, connackCode: 3, tlsVersion: tlsVersionNamed("TLSv1.1"), protocolIndex: protocolIndexOf(MQTT),
 		},
-		keepAlive: 30, connackCode: 3, tlsVersion: tlsVersionNamed("TLSv1.1"), protocolIndex: protocolIndexOf(MQTT), connectTime: 8, byShare: true, sent: 9, received: 10, answered: 11,
+		endpoint: linkTo(&reach.Endpoint{Lease: lease, Source: use, ConnectTime: 8 * time.Microsecond, Sent: 9},
+			[]accesslog.Attempt{{Addr: "10.0.0.8:1883", ConnectTime: time.Second, Failed: true}}),
 	}
-	c.connect.assigned = true
-	c.setPeer(at("[fe80::1%eth0]:3")) // sets extra.zone
+	c.client.connect.assigned = true
+	x := c.client.extra
 	for name, v := range map[string]reflect.Value{
-		"extra": reflect.ValueOf(*c.extra), "reported": reflect.ValueOf(*c.extra.reported), "tls": reflect.ValueOf(c.extra.tls), "connect": reflect.ValueOf(c.connect),
+		"client": reflect.ValueOf(c.client), "connect": reflect.ValueOf(c.client.connect), "extra": reflect.ValueOf(*x),
+		"reported": reflect.ValueOf(*x.reported), "tls": reflect.ValueOf(x.tls),
+		"endpoint": reflect.ValueOf(c.endpoint), "endpoint.extra": reflect.ValueOf(*c.endpoint.extra),
 	} {
 		for i := range v.NumField() {
 			if v.Field(i).IsZero() {
@@ -61,36 +71,23 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 	if m.Listener != "test" || m.Upstream != "test" || m.Endpoint != "10.0.0.9:1883" || m.Source != use.Source() || m.SourceEndpoint != use.Endpoint() {
 		t.Errorf("got %+v", m)
 	}
-	got := m.restore(l)
-	c.extra.source = got.extra.source
-	if !reflect.DeepEqual(got.extra, c.extra) {
-		t.Errorf("got %+v, want %+v", got.extra, c.extra)
+	got := m.restore(l, lease, use)
+	if !reflect.DeepEqual(got.client, c.client) {
+		t.Errorf("got %+v with %+v, want %+v with %+v", got.client, got.client.extra, c.client, x)
 	}
-	if d := (got.accepted - c.accepted).Abs(); d > time.Since(began) { // The clock is read twice during the move.
+	if !reflect.DeepEqual(got.endpoint, c.endpoint) {
+		t.Errorf("got %+v, want %+v", got.endpoint, c.endpoint)
+	}
+	if d := (got.accepted - c.accepted).Abs(); d > time.Since(began) { // The clock is read twice during the handover.
 		t.Errorf("it is %v older or younger", d)
 	}
-	type fixed struct {
-		ID                       uint64
-		Connect                  packedConnect
-		Peer                     netip.AddrPort
-		KeepAlive                uint16
-		Connack                  int16
-		Protocol                 Protocol
-		ConnectTime              micros
-		Sent, Received, Answered uint32
-		TLSVersion               tlsVersion
-		ByShare                  bool
-	}
-	of := func(c *conn) fixed {
-		return fixed{c.id, c.connect, c.peer(), c.keepAlive, c.connackCode, c.protocol().name, c.connectTime, c.sent, c.received, c.answered, c.tlsVersion, c.byShare}
-	}
+	of := func(c *conn) [5]any { return [5]any{c.id, c.kind, c.byShare, c.received, c.answered} }
 	if of(got) != of(c) {
-		t.Errorf("got %+v, want %+v", of(got), of(c))
+		t.Errorf("got %v, want %v", of(got), of(c))
 	}
 	if _, ok := m.follower(c).(*mqtt.Follower); !ok {
 		t.Errorf("its follower is %T", m.follower(c))
 	}
-	c.lease.Done(balancer.Served)
 }
 
 func TestMovedConnectionsShareWhatIsKnownOfTheirTLS(t *testing.T) {
@@ -98,7 +95,7 @@ func TestMovedConnectionsShareWhatIsKnownOfTheirTLS(t *testing.T) {
 	var extras [2]*extra
 	for i := range extras {
 		m := Moved{Protocol: MQTT, TLS: &SavedTLS{Version: 0x304, Cipher: 0x1301, ServerName: "edge.test"}}
-		extras[i] = m.restore(l).extra
+		extras[i] = m.client(&l.tlsExtras).extra
 	}
 	if extras[0] != extras[1] {
 		t.Error("each takes memory of its own")
@@ -129,8 +126,8 @@ func TestASessionFromAnOlderVersionIsPersistentWithoutCleanStart(t *testing.T) {
 		{ClientID: "d", Level: 5, Transient: true}:  false,
 	} {
 		m := Moved{Protocol: MQTT, Connect: &saved}
-		if got := m.restore(l).isPersistent(); got != want {
-			t.Errorf("%+v: persistent is %v", saved, got)
+		if c := m.client(&l.tlsExtras); c.isPersistent() != want {
+			t.Errorf("%+v: persistent is %v", saved, !want)
 		}
 	}
 }

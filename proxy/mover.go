@@ -98,11 +98,13 @@ func (m *Mover) pairOf(c *conn) (pair relay.Pair, stays string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.protocol().stays != "":
-		return nil, c.protocol().stays
-	case c.pair == nil, c.isMoving():
+	case c.client.protocol().requests:
+		return nil, staysRequests
+	case c.client.protocol().calls:
+		return nil, staysCalls
+	case c.phase != phaseServed:
 		return nil, staysConnecting
-	case !slices.Contains(m.to.Listeners, c.listener.name), !slices.Contains(m.to.Upstreams, c.lease.Upstream()):
+	case !slices.Contains(m.to.Listeners, c.listener.name), !slices.Contains(m.to.Upstreams, c.endpoint.lease.Upstream()):
 		return nil, staysRemoved
 	}
 	return c.pair, ""
@@ -149,8 +151,7 @@ func (m *Moving) Resume() { m.detached.Resume() }
 func (m *Moving) Release() {
 	c := m.conn
 	m.detached.Release()
-	c.releaseSource()
-	c.releaseLease(balancer.Broken)
+	c.release(balancer.Broken)
 	c.listener.moved.Add(1)
 	c.leave()
 	c.listener.serving.Done()

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -8,90 +9,83 @@ import (
 
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/takeover"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// mqttLinger is how long one direction of an MQTT connection may outlive the other. MQTT does not use half-close; the
-// time is for bytes on their way.
-const mqttLinger = 5 * time.Second
-
 // mqttHandler reads CONNECT, tries endpoints until one accepts it, and relays the rest.
-type mqttHandler struct{ framing }
+type mqttHandler struct {
+	upgrade     *ws.Upgrade // The request for a WebSocket; nil without one.
+	first       []byte      // CONNECT, as the endpoint gets it.
+	kept        []byte      // The packet in first; nil unless the client may move live.
+	waiting     waitingClient
+	connackSent bool
 
-// framing is how MQTT packets travel in a connection: as they are, or in the frames of a WebSocket.
-type framing interface {
-	// readConnect returns the CONNECT packet, and all bytes that are to be forwarded.
-	readConnect(c *conn) (mqtt.Connect, []byte, error)
-	// split separates CONNECT, a packet of size bytes, from what the client sent after it.
-	split(received []byte, size int) (connect, held []byte)
-	// nextByte returns the first byte of the first packet in held.
-	nextByte(held []byte) (first byte, ok bool)
-	// newFollower returns what finds the boundaries of the packets.
-	newFollower(c *conn) follower
-	// packets returns the MQTT bytes in the first bytes of the client, or else of the endpoint.
-	packets(b []byte, ofClient bool) []byte
-	// frameLast returns the last packet of a connection, which may be nil, as the client expects it. closeCode is for WebSocket.
-	frameLast(packet []byte, closeCode uint16) []byte
+	connectBuffer, connackBuffer [512]byte
 }
 
-func (c *conn) framing() framing { return c.protocol().handler.(mqttHandler).framing }
-
-func (h mqttHandler) read(c *conn) error {
-	s := c.setup
-	s.client.SetReadDeadline(time.Now().Add(s.settings.ConnectTimeout))
-	c.awaitClient()
-	defer c.clientCame()
-	connect, received, err := h.readConnect(c)
-	c.countReceived(len(received))
+func (h *mqttHandler) read(s *setup) (err error) {
+	s.stream.conn.SetReadDeadline(time.Now().Add(s.settings.ConnectTimeout))
+	s.stream.awaited.begin()
+	defer s.stream.awaited.end()
+	f := s.client.protocol().framing
+	var connect mqtt.Connect
+	var received []byte
+	if f == (webSocketFraming{}) {
+		connect, received, err = h.readWebSocket(s)
+	} else {
+		connect, received, err = mqtt.ReadConnect(s.stream.conn, h.connectBuffer[:], s.settings.MaxConnectSize)
+	}
+	s.stream.countReceived(len(received))
 	if err != nil {
 		return connectRefusal(err)
 	}
-	s.first, s.held = h.split(received, connect.Size)
-	c.mu.Lock() // a ban that comes after the decision finds the client id here
-	c.connect = packConnect(connect)
-	c.mu.Unlock()
+	h.waiting = waitingClient{stream: &s.stream, framing: f}
+	h.first, h.waiting.held = f.split(received, connect.Size)
+	s.client.connect = packConnect(connect)
+	s.publish() // A ban that comes after the decision finds the client id.
 	return nil
 }
 
-func (mqttHandler) serve(c *conn) error {
-	s, connect := c.setup, c.connect.unpack()
-	r := access.Request{ClientID: connect.ClientID, Username: connect.Username}
-	if u := s.upgrade; u != nil {
-		r.Forwarded, r.Host, r.Target = &u.Forwarded, u.Host, u.Target
-	}
-	if err := c.admitForwarded(r.Forwarded); err != nil {
+func (h *mqttHandler) serve(s *setup) error {
+	if err := h.decide(s); err != nil {
 		return err
 	}
-	if err := c.decide(&r); err != nil {
-		return err
-	}
-	c.keepConnect()
-	upstream, answer, err := c.reach(s.first)
+	h.keepConnect(s)
+	l := &s.login
+	l.Connect, l.Level, l.Client, l.Buffer = h.first, s.client.connect.level, &h.waiting, h.connackBuffer[:]
+	l.Timeout, l.MaxResponse, l.OneEndpoint = s.decision.Upstream().ConnackTimeout, s.settings.MaxConnectSize, s.settings.OneEndpoint
+	h.waiting.timeout, h.waiting.maxAuth = l.Timeout, l.MaxResponse
+	upstream, response, err := s.reach()
 	if err != nil {
 		return err
 	}
-	packets, err := c.sendConnack(upstream, answer)
+	s.client.applyConnack(&response)
+	s.publish()
+	packets, err := h.sendConnack(s, upstream, response.Bytes)
 	if err != nil {
-		c.giveUp(upstream)
+		s.giveUp(upstream)
 		return err
 	}
 	o := relay.Options{Idle: s.settings.IdleTimeout, Linger: mqttLinger, Follow: packets}
-	if c.keepAlive > 0 {
-		o.Idle, o.IdleClient = s.settings.keepAliveTimeout(c.keepAlive), true
+	if s.client.keepAlive > 0 {
+		o.Idle, o.IdleClient = s.settings.keepAliveTimeout(s.client.keepAlive), true
 	}
-	return c.relay(upstream, o)
+	return s.relay(upstream, o)
 }
 
 // answer returns a CONNACK (MQTT 5.0 section 3.2.2.2), the endpoint's own if there is one.
-func (h mqttHandler) answer(c *conn, r *refusal) (packet []byte) {
-	if c.setup.connackSent {
+func (h *mqttHandler) answer(s *setup, r *refusal) (packet []byte) {
+	if h.connackSent {
 		return nil
 	}
-	defer c.countConnack() // before it is sent, because a client that has it may read the counters at once
+	c := &s.client
+	defer s.listener.countConnack(c) // before it is sent, because a client that has it may read the counters at once
 	if d, ok := errors.AsType[*reach.Declined](r.err); ok {
 		c.connackCode = int16(d.Code)
 		return d.Response
@@ -111,60 +105,85 @@ func (h mqttHandler) answer(c *conn, r *refusal) (packet []byte) {
 		closeCode = ws.ClosePolicyViolation
 	}
 	c.connackCode = int16(packet[3]) // in every version
-	return h.frameLast(packet, closeCode)
+	return c.protocol().framing.frameLast(packet, closeCode)
 }
 
-// finalPacket returns a DISCONNECT (MQTT 5.0 section 3.14.2.1). Earlier versions have none for servers.
-func (h mqttHandler) finalPacket(c *conn, code byte) []byte {
-	var packet []byte
-	if c.connect.level == mqtt.Level5 && c.connackCode == 0 && code != noDisconnect {
-		packet = mqtt.AppendDisconnect(nil, code)
+// decide gets the access decision for CONNECT, and for the request that has carried it.
+func (h *mqttHandler) decide(s *setup) error {
+	connect, u := s.client.connect.unpack(), h.upgrade
+	r := access.Request{ClientID: connect.ClientID, Username: connect.Username}
+	if u != nil {
+		r.Forwarded, r.Host, r.Target = &u.Forwarded, u.Host, u.Target
 	}
-	return h.frameLast(packet, ws.CloseGoingAway)
+	if err := s.admitForwarded(r.Forwarded); err != nil {
+		return err
+	}
+	if err := s.decide(&r); err != nil || u == nil {
+		return err
+	}
+	u.Rewrite(s.decision.Outgoing.Target, s.decision.Outgoing.Edits)
+	s.login.Upgrade = u
+	return nil
 }
 
-// sendConnack forwards what the client has sent after CONNECT, and then the endpoint's answer. It returns the follower of all
+// keepConnect notes whether this kind of client can move live. If it can and its upstream asks for it, CONNECT is prepared and kept.
+func (h *mqttHandler) keepConnect(s *setup) {
+	packet := h.waiting.framing.packets(h.first, true)
+	s.kind = takeover.Classify(packet, h.upgrade != nil)
+	if s.kind != takeover.None || !s.decision.Upstream().MoveLive || !canSplit(s.listener.relay, &s.client) {
+		return
+	}
+	if h.kept = takeover.Prepare(packet); !bytes.Equal(h.kept, packet) {
+		h.first = h.kept // It needs no frame, because a CONNECT over WebSocket is never changed.
+	}
+}
+
+// sendConnack forwards what the client has sent after CONNECT, and then the endpoint's response. It returns the follower of all
 // further packets.
-func (c *conn) sendConnack(upstream net.Conn, answer []byte) (follower, error) {
-	s := c.setup
-	if c.isClosing() {
+func (h *mqttHandler) sendConnack(s *setup, upstream net.Conn, response []byte) (livemove.Packets, error) {
+	if s.pending.Canceled() {
 		return nil, &refusal{status: 503}
 	}
-	if c.connect.assigned && s.settings.Bans(c.connect.unpack().ClientID) { // the id was not known at the decision
+	if connect := &s.client.connect; connect.assigned && s.settings.Bans(connect.unpack().ClientID) { // the id was not known at the decision
 		return nil, refusalOf(access.ErrBanned)
 	}
-	packets := c.follow(s.first, answer)
-	forwarded := c.connackCode <= 0 && c.forwardHeld(s.client, upstream, packets)
-	c.mu.Lock()
-	s.connackSent = true
-	c.mu.Unlock()
-	// Count first: a client that has the answer may read the counters at once.
-	c.countConnack()
-	c.observeConnack()
-	c.listener.bytes.ToClient.Add(uint64(len(answer)))
-	s.client.SetWriteDeadline(time.Now().Add(finalPacketTimeout))
-	if _, err := s.client.Write(answer); err != nil && !forwarded { // else the endpoint still has to read what it got
+	l, packets, forwarded := s.listener, h.follower(s, response), false
+	in, _ := packets.FromClient(h.first)
+	out, _ := packets.FromServer(response)
+	l.bytes.MessagesFromClient.Add(uint64(in))
+	l.bytes.MessagesToClient.Add(uint64(out))
+	if s.client.connackCode <= 0 {
+		var sent int
+		forwarded, sent = h.waiting.forward(upstream, packets, s.pending.Canceled)
+		s.endpoint.sent += uint32(sent)
+	}
+	h.connackSent = true
+	s.conn.enter(phaseAnswered)
+	// Count first: a client that has the response may read the counters at once.
+	l.countConnack(&s.client)
+	l.observeConnack(time.Since(s.conn.since()), s.stream.tcp.Waited())
+	l.bytes.ToClient.Add(uint64(len(response)))
+	if _, err := s.stream.write(response); err != nil && !forwarded { // else the endpoint still has to read what it got
 		return nil, &refusal{reason: reason.ClientGone, status: 400, err: err}
 	}
-	c.answered += uint32(len(answer))
+	s.stream.answered += uint32(len(response))
 	return packets, nil
 }
 
-// follow returns a Follower of what is relayed after first, from the client, and answer, from the endpoint. It counts
-// their messages.
-func (c *conn) follow(first, answer []byte) follower {
-	f := c.movableIfKept(c.framing().newFollower(c), answer)
-	in, _ := f.FromClient(first)
-	out, _ := f.FromServer(answer)
-	c.listener.bytes.MessagesFromClient.Add(uint64(in))
-	c.listener.bytes.MessagesToClient.Add(uint64(out))
-	return f
-}
-
-func (c *conn) countConnack() {
-	if c.connackCode >= 0 {
-		c.listener.connacks[c.connackCode].Add(1)
+// follower returns a new follower of the connection's packets. It also keeps CONNECT if the client can move live.
+func (h *mqttHandler) follower(s *setup, response []byte) livemove.Packets {
+	f := h.waiting.framing
+	packets := f.newFollower(&s.conn.packets)
+	if h.kept == nil || s.client.connackCode != 0 {
+		return packets
 	}
+	o := livemove.Opening{Header: s.decision.Client.ProxyHeader()}
+	if h.upgrade != nil {
+		o.WebSocket = h.upgrade.Request()
+	}
+	connack, _, _ := mqtt.SplitPacket(f.packets(response, false)) // Follow rejects nil.
+	packets, s.kind = livemove.Follow(packets, h.kept, connack, o, s.client.commonName())
+	return packets
 }
 
 // connectRefusal returns the refusal for an error of readConnect.
@@ -210,30 +229,3 @@ func connackFor(why string) (code byte, ok bool) {
 	}
 	return 0, false
 }
-
-// plainFraming is MQTT directly over TCP or TLS.
-type plainFraming struct{}
-
-func (plainFraming) readConnect(c *conn) (mqtt.Connect, []byte, error) {
-	return mqtt.ReadConnect(c.setup.client, c.setup.scratch.first[:], c.setup.settings.MaxConnectSize)
-}
-
-func (plainFraming) split(received []byte, size int) (connect, held []byte) {
-	return received[:size:size], received[size:]
-}
-
-func (plainFraming) nextByte(held []byte) (byte, bool) {
-	if len(held) == 0 {
-		return 0, false
-	}
-	return held[0], true
-}
-
-func (plainFraming) newFollower(c *conn) follower {
-	c.packets = mqtt.Follower{}
-	return &c.packets
-}
-
-func (plainFraming) frameLast(packet []byte, _ uint16) []byte { return packet }
-
-func (plainFraming) packets(b []byte, _ bool) []byte { return b }

@@ -146,32 +146,6 @@ func (p *pacer) admitWaiting() {
 	}
 }
 
-// waitTurn waits until connect_rate admits the connection.
-func (c *conn) waitTurn() error {
-	s, stream := c.setup.settings, c.setup.stream
-	if s.ConnectRate.PerSecond == 0 || !s.Limits(c.from().Addr()) {
-		return nil
-	}
-	if err := c.listener.connectPacer.pass(stream, c.from().Addr(), c.mayHalfClose()); err != nil {
-		r := notPassed(err, reason.ConnectRate)
-		r.limit = err == errTooMany && s.TLS == nil // the limit protects against handshakes, so do not make one only to say so
-		return r
-	}
-	c.renewSettings()
-	return nil
-}
-
-// renewSettings applies the settings of a reload while the connection waited, unless the kind of listener has changed.
-func (c *conn) renewSettings() {
-	s, now := c.setup.settings, c.listener.settings.Load()
-	if !c.setup.refusing && now.Protocol == s.Protocol && (now.TLS == nil) == (s.TLS == nil) {
-		c.setup.settings = now
-	}
-}
-
-// mayHalfClose reports whether the client may have closed its side after its request, before anything was read.
-func (c *conn) mayHalfClose() bool { return c.protocol().opaque && c.setup.settings.TLS == nil }
-
 // notPassed returns the refusal for an error of pass.
 func notPassed(err error, why string) *refusal {
 	switch {
@@ -181,33 +155,4 @@ func notPassed(err error, why string) *refusal {
 		return &refusal{reason: reason.ClientGone, status: 400, err: err}
 	}
 	return &refusal{reason: reason.LocalLimit, status: 500, err: err}
-}
-
-// handshakeGate makes a full handshake wait for its turn.
-type handshakeGate struct {
-	conn    *conn
-	stream  *relay.Conn
-	expires time.Time     // deadline of the handshake, without waited
-	waited  time.Duration // time spent waiting, which extends the deadline
-	refused *refusal      // if set, replaces the error of the handshake
-}
-
-// pass is called by [relay.Relay.Handshake] before a full handshake. On error it has closed the stream, because no
-// TLS alert tells a client to try again later.
-func (t *handshakeGate) pass() error {
-	began := time.Now()
-	err := errTooMany
-	if !t.conn.setup.refusing { // it would take the turn of a client that can be served
-		t.conn.clientCame()
-		err = t.conn.listener.handshakePacer.pass(t.stream, t.conn.from().Addr(), false)
-		t.conn.awaitClient()
-	}
-	t.waited = time.Since(began)
-	if err != nil {
-		t.refused = notPassed(err, reason.HandshakeRate)
-		t.stream.Close()
-		return err
-	}
-	t.stream.SetDeadline(t.expires.Add(t.waited))
-	return nil
 }

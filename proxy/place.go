@@ -2,115 +2,155 @@ package proxy
 
 import (
 	"container/list"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// waitingList has the connections beyond MaxConnections that wait for others to end, in the order of arrival.
-type waitingList struct {
-	n       atomic.Int64 // its length, so that connections end without the lock while none waits
+// places are the limits that a connection counts towards.
+type places byte
+
+const (
+	placed     places = 1 << iota // in listener.places
+	placedByIP                    // in listener.perIP
+)
+
+// placeQueue counts connections towards [Settings].MaxConnections. Those beyond it wait for others to end, in the order of arrival.
+type placeQueue struct {
+	limit   atomic.Int64 // 0 means none.
+	taken   atomic.Int64
+	waiting atomic.Int64 // The length of entries, so that connections end without the lock while none waits.
+
 	mu      sync.Mutex
 	entries list.List // of *relay.Conn
 }
 
-// enter adds a connection, unless limit are on the list. Then it returns nil.
-func (w *waitingList) enter(stream *relay.Conn, limit int) *list.Element {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.entries.Len() >= limit {
-		return nil
-	}
-	w.n.Add(1)
-	return w.entries.PushBack(stream)
+// configure applies a limit, also to the connections that wait.
+func (q *placeQueue) configure(limit int) {
+	q.limit.Store(int64(limit))
+	q.admitWaiting()
 }
 
-// remove takes an entry off the list. w.mu is held.
-func (w *waitingList) remove(e *list.Element) {
-	w.entries.Remove(e)
-	e.Value = nil // the mark of an entry that is off the list
-	w.n.Add(-1)
+// take takes a place, if one is free and nobody waits for it.
+func (q *placeQueue) take() bool { return q.waiting.Load() == 0 && take(&q.taken, int(q.limit.Load())) }
+
+func (q *placeQueue) release() {
+	q.taken.Add(-1)
+	q.admitWaiting()
 }
 
-// leave takes an entry off the list. It returns false if that has been done, because the connection has got its place.
-func (w *waitingList) leave(e *list.Element) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if e.Value == nil {
-		return false
-	}
-	w.remove(e)
-	return true
-}
-
-func (w *waitingList) has(e *list.Element) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return e.Value != nil
-}
-
-// admitWaiting gives free places to the connections that wait longest. It is called when there may be free ones.
-func (l *Listener) admitWaiting() {
-	w := &l.waiting
-	if w.n.Load() == 0 {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for e := w.entries.Front(); e != nil && take(&l.places, l.settings.Load().MaxConnections); e = w.entries.Front() {
-		stream := e.Value.(*relay.Conn)
-		w.remove(e)
-		stream.Wake()
-	}
-}
-
-// takePlace counts the connection towards MaxConnections. If all places are taken, it waits for one.
-func (c *conn) takePlace() error {
-	l, s := c.listener, c.setup.settings
-	if l.waiting.n.Load() == 0 && take(&l.places, s.MaxConnections) {
-		c.places |= placed
-		return nil
-	}
-	if s.MaxWaiting > 0 && !s.SendsHeader(c.peer().Addr()) && !c.isForwarder() {
-		if err := c.identify(nil); err != nil { // it would only keep others from waiting
-			return err
-		}
-	}
-	if err := c.awaitPlace(c.setup.stream); err != nil {
-		r := notPassed(err, reason.MaxConnections)
-		r.limit = err == errTooMany
-		return r
-	}
-	c.places |= placed
-	c.renewSettings()
-	return nil
-}
-
-// awaitPlace returns nil when the connection has a place.
-func (c *conn) awaitPlace(stream *relay.Conn) error {
-	l, s := c.listener, c.setup.settings
-	e := l.waiting.enter(stream, s.MaxWaiting)
+// await returns nil when a connection in its setup has got a place. Its errors and halfClose are those of [pacer.pass].
+func (q *placeQueue) await(stream *relay.Conn, maxWaiting int, maxWait time.Duration, halfClose bool) error {
+	e := q.enter(stream, maxWaiting)
 	if e == nil {
 		return errTooMany
 	}
-	l.admitWaiting() // a place may have become free just before
-	until := time.Now().Add(s.MaxWait)
-	defer time.AfterFunc(s.MaxWait, stream.Wake).Stop()
-	for l.waiting.has(e) {
+	q.admitWaiting() // a place may have become free just before
+	until := time.Now().Add(maxWait)
+	defer time.AfterFunc(maxWait, stream.Wake).Stop()
+	for q.has(e) {
 		err := stream.Park()
 		switch {
 		case err != nil:
-		case !c.mayHalfClose() && stream.PeerClosed():
+		case !halfClose && stream.PeerClosed():
 			err = errLeftQueue
 		case !time.Now().Before(until):
 			err = errTooMany
 		}
-		if err != nil && l.waiting.leave(e) {
+		if err != nil && q.leave(e) {
 			return err
 		}
 	}
 	return nil
+}
+
+// admitWaiting gives free places to the connections that wait longest. It is called when there may be free ones.
+func (q *placeQueue) admitWaiting() {
+	if q.waiting.Load() == 0 {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for e := q.entries.Front(); e != nil && take(&q.taken, int(q.limit.Load())); e = q.entries.Front() {
+		stream := e.Value.(*relay.Conn)
+		q.remove(e)
+		stream.Wake()
+	}
+}
+
+// enter adds a connection, unless limit are on the list. Then it returns nil.
+func (q *placeQueue) enter(stream *relay.Conn, limit int) *list.Element {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.entries.Len() >= limit {
+		return nil
+	}
+	q.waiting.Add(1)
+	return q.entries.PushBack(stream)
+}
+
+// remove takes an entry off the list. q.mu is held.
+func (q *placeQueue) remove(e *list.Element) {
+	q.entries.Remove(e)
+	e.Value = nil // the mark of an entry that is off the list
+	q.waiting.Add(-1)
+}
+
+// leave takes an entry off the list. It returns false if that has been done, because the connection has got its place.
+func (q *placeQueue) leave(e *list.Element) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if e.Value == nil {
+		return false
+	}
+	q.remove(e)
+	return true
+}
+
+func (q *placeQueue) has(e *list.Element) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return e.Value != nil
+}
+
+// take adds a connection to places. It returns false if limit is reached; a limit of 0 means none. Release the place
+// with Add(-1).
+func take(places *atomic.Int64, limit int) bool {
+	for {
+		n := places.Load()
+		if limit > 0 && n >= int64(limit) {
+			return false
+		}
+		if places.CompareAndSwap(n, n+1) {
+			return true
+		}
+	}
+}
+
+// addressCounts counts the connections from each address. It has only those that were accepted under a limit.
+type addressCounts struct {
+	mu sync.Mutex
+	by map[netip.Addr]int
+}
+
+// take counts a connection until release. It returns false if limit is reached.
+func (c *addressCounts) take(a netip.Addr, limit int) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.by[a] >= limit {
+		return false
+	}
+	c.by[a]++
+	return true
+}
+
+func (c *addressCounts) release(a netip.Addr) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.by[a]--; c.by[a] <= 0 {
+		delete(c.by, a)
+	}
 }

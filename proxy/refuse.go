@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -8,11 +9,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/refused"
 )
 
 const (
-	// finalPacketTimeout is how long a client may take to read its refusal.
-	finalPacketTimeout = 2 * time.Second
 	// maxRefusing limits how many connections over a limit are read up to their first message, for at most refuseTimeout,
 	// so that they can be told why. The others are closed.
 	maxRefusing   = 64
@@ -20,28 +20,26 @@ const (
 )
 
 // readBeforeRefusing reads the first message of a client that is over a limit, so that the refusal can answer it.
-func (c *conn) readBeforeRefusing(err error) {
-	if r, ok := errors.AsType[*refusal](err); !ok || !r.limit || !c.protocol().answers {
+func (s *setup) readBeforeRefusing(err error) {
+	if r, ok := errors.AsType[*refusal](err); !ok || !r.limit || !s.client.protocol().answers {
 		return
 	}
-	defer c.listener.refusing.Add(-1)
-	if c.listener.refusing.Add(1) > maxRefusing {
+	defer s.listener.refusing.Add(-1)
+	if s.listener.refusing.Add(1) > maxRefusing {
 		return
 	}
-	s := *c.setup.settings
-	s.HandshakeTimeout, s.ConnectTimeout = min(s.HandshakeTimeout, refuseTimeout), min(s.ConnectTimeout, refuseTimeout)
-	s.ProxyTimeout = min(s.ProxyTimeout, refuseTimeout)
-	c.setup.settings, c.setup.refusing = &s, true
-	if c.readProxyHeader() == nil && c.handshake() == nil {
-		c.protocol().read(c) // whatever happens here, the limit is the reason
+	short := *s.settings
+	short.HandshakeTimeout, short.ConnectTimeout = min(short.HandshakeTimeout, refuseTimeout), min(short.ConnectTimeout, refuseTimeout)
+	short.ProxyTimeout = min(short.ProxyTimeout, refuseTimeout)
+	s.settings, s.refusing = &short, true
+	if s.readProxyHeader() == nil && s.handshake() == nil {
+		s.handler.read(s) // whatever happens here, the limit is the reason
 	}
 }
 
 // refuse closes a connection that is not served. The client is told why, if its protocol can do that.
-func (c *conn) refuse(err error) {
-	c.mu.Lock()
-	closing, aborted := c.setup.closing, c.setup.aborted
-	c.mu.Unlock()
+func (s *setup) refuse(err error) {
+	closing, aborted := s.pending.state()
 	r := &refusal{reason: reason.ClientGone, status: 400, err: err}
 	errors.As(err, &r)
 	if errors.Is(r.err, budget.ErrUsedUp) { // whichever step was reading
@@ -51,14 +49,12 @@ func (c *conn) refuse(err error) {
 		r = &refusal{reason: closing, status: 503}
 	}
 	if !aborted {
-		c.sendFinal(c.protocol().answer(c, r))
+		s.stream.sendFinal(s.handler.answer(s, r))
 	}
-	if t, ok := c.setup.client.(interface{ CloseWrite() error }); ok {
-		t.CloseWrite() // close_notify, if there is TLS
-	}
-	c.setup.stream.Close()
-	l := c.listener
-	c.releaseHalfOpen()
+	s.stream.closeWrite()
+	s.stream.tcp.Close()
+	l := s.listener
+	s.releaseHalfOpen()
 	text := r.Error()
 	switch r.reason {
 	case reason.HealthCheck, reason.Challenge:
@@ -70,39 +66,46 @@ func (c *conn) refuse(err error) {
 		l.lastRefusal.Store(&text)
 	}
 	if d, ok := errors.AsType[*reach.Declined](r.err); ok {
-		l.countCode(d)
+		l.countCode(d.Level, d.Code)
 	}
-	l.log.Debug("refused", "client", c.from(), "peer", c.peer(), "reason", r.reason, "error", r.err)
-	c.finish(accesslog.Record{
-		Status: r.status, Reason: r.reason, Error: c.rememberRefusal(r),
-		BytesReceived: uint64(c.received), BytesSent: uint64(c.answered),
-	})
+	l.log.Debug("refused", "client", s.client.from(), "peer", s.client.peer(), "reason", r.reason, "error", r.err)
+	s.publish()
+	s.conn.refused(accesslog.Record{Status: r.status, Reason: r.reason, Error: s.remember(r)})
 }
 
-// sendFinal sends the last packet, if there is one, to the client, and gives it time to read it. Closing a socket with unread bytes
-// would make the kernel discard the packet (RFC 2525 section 2.17).
-func (c *conn) sendFinal(packet []byte) {
-	if packet == nil {
-		return
+// remember keeps why a connection was refused, and returns it as text.
+func (s *setup) remember(r *refusal) string {
+	if r.reason == reason.HealthCheck || r.reason == reason.Challenge && r.err == nil {
+		return ""
 	}
-	client := c.setup.client
-	until := time.Now().Add(finalPacketTimeout)
-	client.SetDeadline(until)
-	n, err := client.Write(packet)
-	c.answered += uint32(n)
-	c.listener.bytes.ToClient.Add(uint64(n))
-	if err != nil {
-		return
+	x := s.explain(r)
+	e := s.client.refusedEntry(s.listener.name, r.reason, x)
+	e.CommonName = cmp.Or(r.commonName, e.CommonName)
+	s.listener.unserved.Add(e)
+	return x.String()
+}
+
+// explain explains a refusal.
+func (s *setup) explain(r *refusal) refused.Explanation {
+	if r.reason == reason.NoEndpoint {
+		return refused.Explanation{What: "upstream " + s.decision.Upstream().Name + " has no endpoint that accepts new clients", Remedy: "run mqedge status to see why"}
 	}
-	if t, ok := client.(interface{ CloseWrite() error }); ok {
-		t.CloseWrite()
+	if e, tried := errors.AsType[*reach.Error](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
+		return e.Explain()
 	}
-	c.setup.stream.CloseWrite()
-	c.setup.stream.SetReadDeadline(time.Now().Add(finalPacketTimeout / 4))
-	buf := make([]byte, 512)
-	for range 64 {
-		if _, err := c.setup.stream.Read(buf); err != nil {
-			return
-		}
+	f, t := s.settings.facts(s.client.from().Addr()), s.client.tls()
+	if t != nil {
+		f.TLSVersion = t.version
 	}
+	switch {
+	case errors.Is(r.err, reach.ErrClientLeft), errors.Is(r.err, reach.ErrClientSilent), errors.Is(r.err, errLeftQueue):
+		f.Progress = refused.Waiting
+	case s.client.connect.level != 0:
+		f.Progress = refused.SentConnect
+	case s.settings.TLS != nil && t != nil && !t.complete():
+		f.Progress = refused.InHandshake
+	case s.stream.received > 0 && (s.settings.TLS == nil || t != nil):
+		f.Progress = refused.InFirstPacket
+	}
+	return refused.Explain(r.reason, r.err, f)
 }

@@ -175,8 +175,7 @@ func BenchmarkRefusalsAreRemembered(b *testing.B) {
 	l := NewListener("test", carrier, nil, quiet, s)
 	b.ReportAllocs()
 	for n := range b.N {
-		c := &conn{listener: l, setup: &setupState{settings: s}}
-		c.setPeer(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)}), 1))
-		c.rememberRefusal(&refusal{reason: reason.Denied})
+		c := &setup{listener: l, settings: s, client: newClient(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(n >> 16), byte(n >> 8), byte(n)}), 1))}
+		c.remember(&refusal{reason: reason.Denied})
 	}
 }

@@ -3,6 +3,8 @@ package proxy
 import (
 	"crypto/tls"
 	"net"
+	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -12,10 +14,14 @@ import (
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/reconnect"
+	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/web"
 )
+
+// brokerMultiplier is after how many keep alives a broker closes a silent client (MQTT-3.1.2-22).
+const brokerMultiplier = 1.5
 
 // Upstream picks endpoints.
 type Upstream = balancer.Picker
@@ -99,4 +105,68 @@ type Settings struct {
 	Arrived func(served.Arrival)
 	// Reconnects is told about the MQTT connections that end. All listeners of a process share it. It may be nil.
 	Reconnects *reconnect.Tracker
+}
+
+// routeTo returns how MQTT and TCP connections reach an upstream, or nil if no route leads there.
+func (s *Settings) routeTo(upstream string) *Route {
+	if s.Routes == nil {
+		if s.Route.Name == upstream {
+			return &s.Route
+		}
+		return nil
+	}
+	for i := range s.Routes.Choices {
+		if c := &s.Routes.Choices[i]; c.Upstream == upstream && c.Route != nil {
+			return c.Route
+		}
+	}
+	return nil
+}
+
+// keepAliveTimeout returns how long a client with that keep alive, in seconds, may be silent. EMQX can lengthen the keep alive of a
+// connected client without sending a packet, so by default this is only a last resort.
+func (s *Settings) keepAliveTimeout(keepAlive uint16) time.Duration {
+	if s.KeepAliveMultiplier != 0 {
+		return keepAlives(keepAlive, s.KeepAliveMultiplier)
+	}
+	return max(keepAlives(keepAlive, brokerMultiplier), s.IdleTimeout)
+}
+
+func keepAlives(seconds uint16, n float64) time.Duration {
+	return time.Duration(float64(seconds) * n * float64(time.Second))
+}
+
+func (s *Settings) facts(client netip.Addr) refused.Facts {
+	return refused.Facts{InDeny: s.Deny != nil && s.Deny.Match(client), MaxConnections: s.MaxConnections, MaxConnectionsPerIP: s.MaxConnectionsPerIP}
+}
+
+// callsOf returns the upstream that carries a peer's gRPC connection, or nil if no call can get anywhere. varies means that the
+// decision depends on the call. Calls to other upstreams take a detour, so the most general route counts.
+func (s *Settings) callsOf(peer *access.Peer, forwarder bool) (home Calls, varies bool) {
+	reachable := s.Reachable(peer, string(GRPC), forwarder)
+	for _, r := range reachable {
+		if r != nil && r.Calls != nil {
+			home = r.Calls
+		}
+	}
+	return home, len(reachable) > 1 || forwarder
+}
+
+// servesCalls reports whether any client can make gRPC calls.
+func (s *Settings) servesCalls() bool {
+	return s.Protocol == GRPC ||
+		s.Protocol == Auto && s.Routes != nil && slices.ContainsFunc(s.Routes.Choices, func(c Choice) bool { return c.Route.Calls != nil })
+}
+
+// anyCalls returns one of the listener's upstreams for gRPC, or nil if it has none.
+func (s *Settings) anyCalls() Calls {
+	if s.Route.Calls != nil || s.Routes == nil {
+		return s.Route.Calls
+	}
+	for _, c := range s.Routes.Choices {
+		if c.Route != nil && c.Route.Calls != nil {
+			return c.Route.Calls
+		}
+	}
+	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/reason"
-	"github.com/mqedge/mqedge/proxy/web"
 )
 
 // When a process stops, EMQX needs its hooks until the last client is gone. So there are two kinds of connections, whatever
@@ -40,15 +39,15 @@ func split(listeners []*Listener, is func(*Settings) bool) (those, others []*Lis
 	return those, others
 }
 
-// checkStopping refuses a client that has come to a listener which is only open for calls.
-func (c *conn) checkStopping() error {
+// open records that the client's first message has come. It returns false if the listener is only open for calls, and the client makes none.
+func (c *conn) open() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.listener.onlyCalls.Load() && !c.protocol().calls {
-		return &refusal{reason: reason.Shutdown, status: 503}
+	if c.listener.onlyCalls.Load() && !c.client.protocol().calls {
+		return false
 	}
-	c.setup.opened = true
-	return nil
+	c.phase = phaseOpened
+	return true
 }
 
 func (c *conn) isClient() bool {
@@ -59,31 +58,21 @@ func (c *conn) isClient() bool {
 
 // mayCall reports whether the connection is a caller. c.mu is held.
 func (c *conn) mayCall() bool {
-	undecided := c.pair == nil && !c.setup.opened && c.listener.onlyCalls.Load() // it will make calls or be refused
-	return c.protocol().calls || undecided
-}
-
-func (c *conn) isCaller() bool { return !c.isClient() }
-
-func (c *conn) isUnserved() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.pair == nil
+	undecided := c.phase < phaseOpened && c.listener.onlyCalls.Load() // it will make calls or be refused
+	return c.client.protocol().calls || undecided
 }
 
 // Settle waits until all connections of the listeners are served or closed, or ctx ends. No more may be accepted. It
 // is for clients that reached the old process during an upgrade.
 func Settle(ctx context.Context, listeners []*Listener) {
-	poll(ctx, func() bool { return !hasAny(listeners, (*conn).isUnserved) })
+	poll(ctx, func() bool { return !hasAny(listeners, func(c *conn) bool { return !c.isServed() }) })
 }
 
 // FinishDrain is the last step of closing clients over time, because the process ends. It closes the remaining clients and endless responses
 // gracefully, without further delay. Clients that are not served yet are closed without a packet. It does not wait.
 func FinishDrain(listeners []*Listener) {
-	last := shuttingDown
-	last.atOnce = true
 	for _, c := range clientsOf(listeners) {
-		c.closeGracefully(last, 0)
+		c.closeSoon(reason.Shutdown, 0)
 		for _, response := range c.endlessResponses() {
 			response.Close(reason.Shutdown, 0)
 		}
@@ -99,7 +88,7 @@ func AwaitClients(ctx context.Context, listeners []*Listener) bool {
 func CloseClients(listeners []*Listener) int {
 	left := clientsOf(listeners)
 	for _, c := range left {
-		c.close(reason.Shutdown)
+		c.closeNow(reason.Shutdown)
 	}
 	return len(left)
 }
@@ -111,14 +100,18 @@ func DrainCalls(ctx context.Context, listeners []*Listener) {
 	if poll(ctx, func() bool {
 		waiting := false
 		for _, c := range callersOf(listeners) {
-			waiting = !c.closeServed(shuttingDown) || waiting
+			if c.isServed() {
+				c.closeSoon(reason.Shutdown, 0)
+			} else {
+				waiting = true
+			}
 		}
 		return !waiting
 	}) {
 		return
 	}
 	for _, c := range callersOf(listeners) {
-		c.closeGracefully(gracefulClose{reason: reason.Shutdown, atOnce: true}, 0)
+		c.closeSoon(reason.Shutdown, 0)
 	}
 }
 
@@ -127,30 +120,16 @@ func DrainCalls(ctx context.Context, listeners []*Listener) {
 func EndIdle(listeners []*Listener) {
 	for _, c := range all(listeners) {
 		c.mu.Lock()
-		w, ok := c.pair.(*web.Conn)
+		c.traffic().closeIfIdle(reason.Shutdown)
 		c.mu.Unlock()
-		if ok {
-			w.CloseWhenIdle(reason.Shutdown)
-		}
 	}
 }
 
 // CloseAll closes the live connections of the listeners at once.
 func CloseAll(listeners []*Listener, reason string) {
 	for _, c := range all(listeners) {
-		c.close(reason)
+		c.closeNow(reason)
 	}
-}
-
-// closeServed closes the connection gracefully. It returns false if it is not served yet.
-func (c *conn) closeServed(g gracefulClose) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.pair == nil {
-		return false
-	}
-	c.closePair(g, 0)
-	return true
 }
 
 func all(listeners []*Listener) []*conn {
@@ -162,7 +141,7 @@ func all(listeners []*Listener) []*conn {
 }
 
 func clientsOf(listeners []*Listener) []*conn {
-	return slices.DeleteFunc(all(listeners), (*conn).isCaller)
+	return slices.DeleteFunc(all(listeners), func(c *conn) bool { return !c.isClient() })
 }
 func callersOf(listeners []*Listener) []*conn {
 	return slices.DeleteFunc(all(listeners), (*conn).isClient)

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -14,86 +15,88 @@ const (
 	slowInterval = 100 * time.Millisecond
 )
 
-// awaited lists the connections that wait for their clients to continue a handshake or to send CONNECT, the oldest first.
+// awaitedList has the connections that wait for their clients to continue a handshake or to send CONNECT, the oldest first.
 // Slow devices need many seconds for that. But a flood of clients that send nothing must not use up the memory and the
-// open files, so slow ones are closed early while there are more than [Settings].SlowClients.
-type awaited struct {
-	mu      sync.Mutex
-	oldest  *conn
-	latest  *conn
-	n       int
-	running bool // closeSlow runs
+// open files, so slow ones are closed early while there are more than the limit.
+type awaitedList struct {
+	limit   atomic.Int64    // [Settings].SlowClients
+	serving *sync.WaitGroup // of the listener; it includes closeSlow
+
+	mu             sync.Mutex
+	oldest, latest *awaitedClient
+	n              int64
+	running        bool // closeSlow runs
 }
 
-// awaitedLinks are the links of a connection in the list.
-type awaitedLinks struct {
-	older, newer *conn
-	since        time.Time
-	listed       bool
+// awaitedClient is an entry of the list. It is part of the setup, so that waiting allocates nothing.
+type awaitedClient struct {
+	list *awaitedList
+	conn *conn
+
+	// The lock of the list guards these.
+	older, newer *awaitedClient
+	since        time.Time // zero unless it is listed
 }
 
-// awaitClient is called before c waits for its client.
-func (c *conn) awaitClient() {
-	l := c.listener
-	a, links := &l.awaited, &c.setup.awaited
+// begin is called before the setup waits for its client.
+func (c *awaitedClient) begin() {
+	a := c.list
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	*links = awaitedLinks{older: a.latest, since: time.Now(), listed: true}
+	c.older, c.since = a.latest, time.Now()
 	if a.latest == nil {
 		a.oldest = c
 	} else {
-		a.latest.setup.awaited.newer = c
+		a.latest.newer = c
 	}
 	a.latest = c
 	a.n++
-	if !a.running && l.isCrowded() {
+	if !a.running && a.isCrowded() {
 		a.running = true
-		l.serving.Go(l.closeSlow) // c still counts in serving
+		a.serving.Go(a.closeSlow) // c still counts in serving
 	}
 }
 
-// clientCame is called when c no longer waits for its client. It may be called twice.
-func (c *conn) clientCame() {
-	a := &c.listener.awaited
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.remove(c)
+// end is called when the setup no longer waits for its client.
+func (c *awaitedClient) end() {
+	c.list.mu.Lock()
+	defer c.list.mu.Unlock()
+	c.list.remove(c)
 }
 
-// remove takes c off the list. a.mu is held.
-func (a *awaited) remove(c *conn) {
-	links := c.setup.awaited
-	if !links.listed {
+// remove takes c off the list, if it is listed. a.mu is held.
+func (a *awaitedList) remove(c *awaitedClient) {
+	if c.since.IsZero() {
 		return
 	}
-	if links.older == nil {
-		a.oldest = links.newer
+	if c.older == nil {
+		a.oldest = c.newer
 	} else {
-		links.older.setup.awaited.newer = links.newer
+		c.older.newer = c.newer
 	}
-	if links.newer == nil {
-		a.latest = links.older
+	if c.newer == nil {
+		a.latest = c.older
 	} else {
-		links.newer.setup.awaited.older = links.older
+		c.newer.older = c.older
 	}
-	c.setup.awaited = awaitedLinks{}
+	c.older, c.newer, c.since = nil, nil, time.Time{}
 	a.n--
 }
 
-// isCrowded reports whether too many clients are awaited. l.awaited.mu is held.
-func (l *Listener) isCrowded() bool {
-	limit := l.settings.Load().SlowClients
-	return limit > 0 && l.awaited.n > limit
+// isCrowded reports whether too many clients are awaited. a.mu is held.
+func (a *awaitedList) isCrowded() bool {
+	limit := a.limit.Load()
+	return limit > 0 && a.n > limit
 }
 
 // closeSlow closes connections with slow clients until there are few enough.
-func (l *Listener) closeSlow() {
+func (a *awaitedList) closeSlow() {
 	t := time.NewTicker(slowInterval)
 	defer t.Stop()
 	for now := range t.C {
-		crowded, slow := l.takeSlow(now)
+		crowded, slow := a.takeSlow(now)
 		for _, c := range slow {
-			c.closeUnserved(reason.MaxHalfOpen)
+			c.closeBefore(phaseServed, reason.MaxHalfOpen)
 		}
 		if !crowded {
 			return
@@ -102,14 +105,13 @@ func (l *Listener) closeSlow() {
 }
 
 // takeSlow takes those off the list that are to be closed.
-func (l *Listener) takeSlow(now time.Time) (crowded bool, slow []*conn) {
-	a := &l.awaited
+func (a *awaitedList) takeSlow(now time.Time) (crowded bool, slow []*conn) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for l.isCrowded() && now.Sub(a.oldest.setup.awaited.since) >= slowAfter {
-		slow = append(slow, a.oldest)
+	for a.isCrowded() && now.Sub(a.oldest.since) >= slowAfter {
+		slow = append(slow, a.oldest.conn)
 		a.remove(a.oldest)
 	}
-	a.running = l.isCrowded()
+	a.running = a.isCrowded()
 	return a.running, slow
 }

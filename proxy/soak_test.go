@@ -120,7 +120,7 @@ func TestASoakOfMixedConnectionsLeavesNothingBehind(t *testing.T) {
 			}
 			for _, c := range rigs[2].conns.all() { // these have no client id
 				if time.Since(c.since()) > 100*time.Millisecond {
-					c.close(reason.Kicked)
+					c.closeNow(reason.Kicked)
 				}
 			}
 		}

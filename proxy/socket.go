@@ -141,16 +141,6 @@ func (s *Socket) Assign(l *Listener) {
 // Expect says who connects to the socket, which decides how much of the budget's reserve for hooks they get. At first they get none.
 func (s *Socket) Expect(c budget.Clients) { s.acceptor.Expect(c) }
 
-// checkReserve refuses a client that was accepted from the reserve for hooks and has turned out not to make calls.
-func (c *conn) checkReserve() error {
-	b := c.listener.relay.Budget()
-	if !c.setup.stream.OnlyIfHook() || c.protocol().calls || !b.Full() {
-		return nil
-	}
-	b.CountRefusal(budget.Connection)
-	return budget.ErrUsedUp
-}
-
 // Pause stops accepting until [Socket.Resume]. Connections wait in the kernel's queue, where the next process finds them if
 // it has the socket, too. One that is being accepted may still be served.
 func (s *Socket) Pause() { s.acceptor.Suspend() }
@@ -181,7 +171,10 @@ func (s *Socket) accept() {
 		conn, err := s.acceptor.Accept()
 		if err == nil {
 			pause = firstPause
-			s.owner.Load().accept(conn)
+			l := s.owner.Load()
+			l.accepted.Add(1)
+			l.serving.Add(1)
+			l.relay.Go(conn, newSetup(l, conn).run)
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {

@@ -87,7 +87,7 @@ func (s *shard) take(some []*conn, bookmark *conn) (n int, more bool) {
 		s.unlink(bookmark)
 	}
 	for ; c != nil && n < len(some); c = c.next {
-		if !c.isBookmark() {
+		if c.listener != nil { // Otherwise it is the bookmark of another call.
 			some[n] = c
 			n++
 		}
@@ -100,9 +100,6 @@ func (s *shard) take(some []*conn, bookmark *conn) (n int, more bool) {
 	c.prev = bookmark
 	return n, true
 }
-
-// isBookmark reports whether c is the bookmark of a call of each.
-func (c *conn) isBookmark() bool { return c.listener == nil }
 
 // has reports whether c is in the list. The caller holds the lock.
 func (s *shard) has(c *conn) bool { return c.prev != nil || s.head == c }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,7 +12,7 @@ func newTable(n int) (*table, []*conn) {
 	t, l := new(table), new(Listener)
 	conns := make([]*conn, n)
 	for i := range conns {
-		conns[i] = &conn{listener: l, id: uint64(i + 1)}
+		conns[i] = &conn{listener: l, id: uint64(i + 1), client: newClient(netip.AddrPort{})}
 		t.add(conns[i])
 	}
 	return t, conns

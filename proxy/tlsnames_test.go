@@ -149,7 +149,7 @@ func TestClientsStayTogetherByTheServerNameInATrustedHeader(t *testing.T) {
 				t.Errorf("the API shows the server name %q", got.ServerName)
 			}
 			r.conns.each(func(c *conn) bool {
-				if c.key("sni") != balancer.KeyOf("devices.test") {
+				if c.client.hashKey("sni") != balancer.KeyOf("devices.test") {
 					t.Error("the client goes by something else than the server name")
 				}
 				return true

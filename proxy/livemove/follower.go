@@ -42,12 +42,12 @@ type Saved struct {
 	Opening Opening
 }
 
-// Follow returns the follower of a client whose endpoint has responded to connect with connack. If the client can never move, it returns nil
-// and the reason.
-func Follow(packets Packets, connect, connack []byte, o Opening, commonName string) (*Follower, takeover.Reason) {
+// Follow returns the follower of a client whose endpoint has responded to connect with connack. If the client can never move, it returns
+// packets and the reason.
+func Follow(packets Packets, connect, connack []byte, o Opening, commonName string) (Packets, takeover.Reason) {
 	f := &Follower{packets: packets}
 	if obstacle := f.session.Init(connect, connack); obstacle != takeover.None {
-		return nil, obstacle
+		return packets, obstacle
 	}
 	o.Header.Source = netip.AddrPort{}
 	if o.Header.TLS.CommonName == commonName {

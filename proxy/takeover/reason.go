@@ -1,5 +1,7 @@
 package takeover
 
+import "slices"
+
 // Reason says why a client cannot move, or why a move failed. The values are part of a saved [Session], so new ones go at the end.
 type Reason uint8
 
@@ -57,6 +59,11 @@ func Reasons() []Reason {
 		all[i] = Reason(i + 1)
 	}
 	return all
+}
+
+// ReasonNamed is the inverse of [Reason.String]. An unknown name is None.
+func ReasonNamed(name string) Reason {
+	return Reason(max(slices.IndexFunc(reasons[:], func(r struct{ name, text string }) bool { return r.name == name }), 0))
 }
 
 // String returns the stable name that logs, metrics and the API use. It is "" for None.

@@ -1,0 +1,89 @@
+package proxy
+
+import (
+	"net/http"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/proxy/access"
+	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// callGate decides about the calls of one connection. It implements [grpcrelay.Gate], and so runs in the event loop.
+type callGate struct {
+	conn    *conn
+	peer    access.Peer
+	home    Calls
+	counted bool // the connection has counted as a client of its route, so its calls do not
+}
+
+// callsPair is the pair of a gRPC connection, with what its gate knows of the peer.
+type callsPair struct {
+	relay.Pair
+	gate *callGate
+}
+
+// serve calls add, which gives the connection to g.home, and counts it as a caller until it ends.
+func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) (relay.Pair, error) {
+	callers := &g.conn.listener.callers
+	callers.Add(1)
+	pair, err := add(func(res relay.Result) {
+		callers.Add(-1)
+		g.conn.done(res)
+	})
+	if err != nil {
+		callers.Add(-1)
+		return nil, err
+	}
+	return &callsPair{pair, g}, nil
+}
+
+// Admit decides anew for each call, because reloads and list files can change the result at any time. That costs least on a
+// listener without routes.
+func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
+	s := g.conn.listener.settings.Load()
+	if s.Routes == nil && len(s.Headers) == 0 && s.Route.Calls == g.home && !s.Forwards(&g.peer) && s.Allows(g.peer.Addr().Addr()) {
+		return grpcrelay.Admission{Source: g.peer.Addr().Addr()}
+	}
+	fields := h.Forwarded()
+	d, release, refused := g.conn.listener.decideRequest(s, &g.peer, &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()})
+	if !g.counted {
+		g.conn.listener.taken.add(d.Choice)
+	}
+	if refused == nil && (d.Upstream() == nil || d.Upstream().Calls == nil) {
+		refused = refusalOf(access.ErrNoRoute)
+	}
+	a := grpcrelay.Admission{Source: g.peer.Addr().Addr(), Release: release}
+	if refused != nil {
+		a.Code, a.Text = statusOf(refused.reason), "mqedge: "+refused.text()
+		g.conn.logRequest(accesslog.Record{
+			Status: refused.status, Reason: refused.reason, ForwardedAddr: d.Client.Named().Addr(),
+			Method: http.MethodPost, Host: h.Authority(), Path: h.Path(), HTTPVersion: "HTTP/2.0",
+		}, refused.err)
+		return a
+	}
+	a.Path, a.Edits = d.Outgoing.Target, d.Outgoing.Edits
+	if d.Client.Forwarded() {
+		a.ForwardedFor, a.Source = d.Client.ForwardedFor(), d.Client.Named().Addr()
+	}
+	if to := d.Upstream().Calls; to != g.home {
+		a.Destination = to
+	}
+	return a
+}
+
+// statusOf returns the status of a call that is refused for a reason.
+func statusOf(why string) codes.Code {
+	switch why {
+	case reason.Denied, reason.NoIdentity:
+		return codes.PermissionDenied
+	case reason.NoRoute:
+		return codes.Unimplemented
+	case reason.MaxPerIP:
+		return codes.ResourceExhausted
+	}
+	return codes.InvalidArgument
+}

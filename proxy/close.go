@@ -1,0 +1,105 @@
+package proxy
+
+import (
+	"math"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/ws"
+)
+
+// qos2Wait is the minimum time that an open QoS 2 exchange gets if nothing is wrong with the client's endpoint.
+const qos2Wait = 10 * time.Second
+
+// Kick closes the connections of an MQTT client id, and returns how many there were.
+func (l *Listener) Kick(clientID string) (closed int) {
+	l.conns.each(func(c *conn) bool {
+		if clientID != "" && c.matches(Filter{ClientID: clientID}) {
+			c.Close(reason.Kicked, 0)
+			closed++
+		}
+		return true
+	})
+	return closed
+}
+
+// Close implements [served.Conn].
+func (c *conn) Close(why string, within time.Duration) {
+	switch why {
+	case reason.Revoked: // A graceful close would wait for requests and calls, which the client can keep open.
+		c.closeNow(why)
+	case reason.Kicked:
+		c.closeSoon(why, within)
+	default:
+		c.closeGracefully(why, within)
+	}
+}
+
+// closeSoon is closeGracefully, except that a client which has not been answered yet is closed without a packet.
+func (c *conn) closeSoon(why string, maxWait time.Duration) {
+	if !c.closeBefore(phaseAnswered, why) {
+		c.closeGracefully(why, maxWait)
+	}
+}
+
+// closeNow ends the connection without a final packet.
+func (c *conn) closeNow(why string) { c.closeBefore(math.MaxUint8, why) }
+
+// closeBefore is closeNow for a connection that has not reached a phase. It reports whether it has closed the connection.
+func (c *conn) closeBefore(p phase, why string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.phase >= p {
+		return false
+	}
+	c.closing.Store(true)
+	c.pair.Close(relay.Reason(why))
+	return true
+}
+
+// closeGracefully closes the connection at the next packet boundary. It waits up to maxWait for an open QoS 2 exchange. A client that is not
+// served yet is refused after its CONNECT.
+func (c *conn) closeGracefully(why string, maxWait time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closePair(why, maxWait)
+}
+
+// closePair is closeGracefully with c.mu held.
+func (c *conn) closePair(why string, maxWait time.Duration) {
+	if why == reason.Rebalanced || why == reason.Rerouted {
+		maxWait = max(maxWait, qos2Wait)
+	}
+	c.closing.Store(true)
+	c.pair.CloseGracefully(relay.Reason(why), c.finalPacket(why), maxWait)
+}
+
+// finalPacket returns the last bytes for a client that is closed gracefully, or nil. Only MQTT 5 has a DISCONNECT for servers (section
+// 3.14.2.1). c.mu is held.
+func (c *conn) finalPacket(why string) []byte {
+	f := c.client.protocol().framing
+	if f == nil {
+		return nil
+	}
+	// Some libraries never connect again after a DISCONNECT, so clients that are expected back get none by default.
+	wanted := why == reason.Kicked || c.listener.settings.Load().SendDisconnect
+	var packet []byte
+	if wanted && c.client.connect.level == mqtt.Level5 && c.client.connackCode == 0 {
+		packet = mqtt.AppendDisconnect(nil, disconnectCode(why))
+	}
+	return f.frameLast(packet, ws.CloseGoingAway)
+}
+
+// disconnectCode returns the reason code of DISCONNECT. "Use another server" is temporary, unlike "Server moved": the client should connect
+// here again. No client acts on a Server Reference, so none is sent.
+func disconnectCode(why string) byte {
+	switch why {
+	case reason.Shutdown:
+		return mqtt.ServerShuttingDown
+	case reason.Kicked:
+		return mqtt.AdministrativeAction
+	}
+	return mqtt.UseAnotherServer
+}

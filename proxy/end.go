@@ -1,0 +1,139 @@
+package proxy
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/livemove"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/reach"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/reconnect"
+	"github.com/mqedge/mqedge/proxy/refused"
+	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/ws"
+)
+
+// This file has what is counted and remembered when a served connection ends.
+
+const (
+	// earlyEnd is how long a connection must last. If the endpoint closes it earlier, the client has failed to connect. The time includes
+	// mqttLinger, if the client does not close.
+	earlyEnd = 5*time.Second + mqttLinger
+	// silenceTolerance allows for the resolution of the relay's clock, and for a broker that starts its timer before it sends CONNACK.
+	silenceTolerance = 300 * time.Millisecond
+)
+
+// countEnd counts the end of a relayed connection, and returns its reason and status for the access log.
+func (c *conn) countEnd(res relay.Result) (why string, status int) {
+	if c.client.connackCode > 0 {
+		return reason.UpstreamDeclined, c.countDeclined()
+	}
+	why = string(res.Reason)
+	if c.missedKeepAlive(res) {
+		why = reason.KeepAlive
+	}
+	c.listener.closed.add(why)
+	return why, 200
+}
+
+// countDeclined counts a connection that has relayed an endpoint's refusal to the client, and returns its status for the access log.
+//
+// A refusal that every endpoint would repeat, such as that of a wrong password, goes to the counter of closed connections. Alerts take
+// upstream_declined in mqedge_connections_refused_total for an outage, and one misconfigured device must not page anybody.
+// [Listener.Stats] reports both kinds as refused.
+func (c *conn) countDeclined() (status int) {
+	l, d := c.listener, reach.Declined{Level: c.client.connect.level, Code: byte(c.client.connackCode)}
+	text := reason.UpstreamDeclined + ": " + c.endpoint.lease.Addr() + ": " + d.Error()
+	l.lastRefusal.Store(&text)
+	l.countCode(d.Level, d.Code)
+	if mqtt.Retryable(d.Level, d.Code) {
+		l.refused.add(reason.UpstreamDeclined)
+		return http.StatusBadGateway
+	}
+	l.closed.add(reason.UpstreamDeclined)
+	return http.StatusForbidden
+}
+
+// missedKeepAlive reports whether mqedge or the broker has closed the connection because its client was silent for too long.
+func (c *conn) missedKeepAlive(res relay.Result) bool {
+	if c.client.keepAlive == 0 {
+		return false
+	}
+	multiplier := min(cmp.Or(c.listener.settings.Load().KeepAliveMultiplier, brokerMultiplier), brokerMultiplier)
+	return res.Reason == relay.IdleTimeout ||
+		res.Reason == relay.UpstreamClosed && res.ClientSilence+silenceTolerance >= keepAlives(c.client.keepAlive, multiplier)
+}
+
+// rememberEnd keeps why a client was not served although its connection has reached an endpoint. It returns that as text, or "".
+func (c *conn) rememberEnd(res relay.Result) string {
+	if failure, ok := errors.AsType[livemove.Error](res.Err); ok {
+		return failure.Error()
+	}
+	endpoint := "upstream " + c.endpoint.lease.Upstream() + ": " + c.endpoint.lease.Addr()
+	why := string(res.Reason)
+	var x refused.Explanation
+	switch {
+	case c.client.connackCode > 0:
+		why, x = reason.UpstreamDeclined, refused.ExplainConnack(endpoint, c.client.connect.level, byte(c.client.connackCode))
+	case res.Reason != relay.UpstreamClosed && res.Reason != relay.UpstreamReset:
+		return ""
+	case c.client.protocol().opaque && res.FromUpstream == 0:
+		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that the endpoint speaks the client's protocol, and that it and send_proxy agree about the PROXY protocol"}
+	case c.client.protocol().name == MQTT && time.Since(c.since()) < earlyEnd && !c.packets.ClientLeft():
+		x = refused.Explanation{What: endpoint + " closed the connection soon after it had accepted the client", Remedy: "another client may have the same client id: see mqedge reconnects and EMQX's log"}
+	default:
+		return ""
+	}
+	if c.client.connackCode <= 0 {
+		c.listener.closedEarly.Add(1)
+	}
+	c.listener.unserved.Add(c.client.refusedEntry(c.listener.name, why, x))
+	return x.String()
+}
+
+// trackReconnect tells [Settings].Reconnects that the connection of an accepted MQTT client has ended for this reason.
+func (c *conn) trackReconnect(why string) {
+	tracker := c.listener.settings.Load().Reconnects
+	if tracker == nil || !c.client.protocol().mqtt() || c.client.connackCode != 0 {
+		return
+	}
+	var byBroker bool
+	switch relay.Reason(why) {
+	case relay.UpstreamClosed, relay.UpstreamReset:
+		byBroker = true
+	case relay.ClientClosed, relay.ClientReset, relay.IdleTimeout, reason.KeepAlive:
+	default:
+		return // mqedge has closed it, for example in a drain, which says nothing about the client.
+	}
+	// After a DISCONNECT both sides close, and either may be faster.
+	if packets := c.followedPackets(); packets != nil && why != reason.KeepAlive {
+		byBroker = packets.ServerLeft() || byBroker && !packets.ClientLeft()
+	}
+	connect := c.client.connect.unpack()
+	tracker.Ended(c.endpoint.lease.Upstream(), c.client.connect.chosenID(), reconnect.Connection{
+		Origin: reconnect.Origin{
+			Address: c.client.from().Addr().WithZone(""), Listener: c.listener.name, Username: connect.Username, CommonName: c.client.commonName(),
+			Version: connect.Version(), KeepAlive: connect.KeepAlive,
+		},
+		Start: c.since(), End: time.Now(), ByBroker: byBroker,
+	})
+}
+
+// followedPackets returns the follower of an MQTT connection that has ended, or nil if it is not available.
+func (c *conn) followedPackets() *mqtt.Follower {
+	if c.client.protocol().name == MQTT {
+		return &c.packets
+	}
+	if !c.mu.TryLock() { // The connection may end while serve still holds the lock.
+		return nil
+	}
+	defer c.mu.Unlock()
+	f, _ := livemove.Unwrap(relay.FollowerOf(c.pair))
+	if frames, ok := f.(*ws.Follower); ok {
+		return frames.Packets()
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+package proxy
+
+import (
+	"github.com/mqedge/mqedge/proxy/livemove"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/ws"
+)
+
+// framing is how MQTT packets travel in a connection: as they are, or in the frames of a WebSocket.
+type framing interface {
+	// split separates CONNECT, a packet of size bytes, from what the client sent after it.
+	split(received []byte, size int) (connect, held []byte)
+	// nextByte returns the first byte of the first packet in held.
+	nextByte(held []byte) (first byte, ok bool)
+	// newFollower returns what finds the boundaries of the packets. It may be spare, which must be zero.
+	newFollower(spare *mqtt.Follower) livemove.Packets
+	// packets returns the MQTT bytes in the first bytes of the client, or else of the endpoint.
+	packets(b []byte, ofClient bool) []byte
+	// frameLast returns the last packet of a connection, which may be nil, as the client expects it. closeCode is for WebSocket.
+	frameLast(packet []byte, closeCode uint16) []byte
+}
+
+// plainFraming is MQTT directly over TCP or TLS.
+type plainFraming struct{}
+
+func (plainFraming) split(received []byte, size int) (connect, held []byte) {
+	return received[:size:size], received[size:]
+}
+
+func (plainFraming) nextByte(held []byte) (byte, bool) {
+	if len(held) == 0 {
+		return 0, false
+	}
+	return held[0], true
+}
+
+func (plainFraming) newFollower(spare *mqtt.Follower) livemove.Packets { return spare }
+
+func (plainFraming) packets(b []byte, _ bool) []byte { return b }
+
+func (plainFraming) frameLast(packet []byte, _ uint16) []byte { return packet }
+
+// webSocketFraming is MQTT over WebSocket (MQTT 5.0 section 6).
+type webSocketFraming struct{}
+
+func (webSocketFraming) split(received []byte, size int) (connect, held []byte) {
+	return ws.Split(received, size)
+}
+
+func (webSocketFraming) nextByte(held []byte) (byte, bool) { return ws.NextByte(held) }
+
+func (webSocketFraming) newFollower(*mqtt.Follower) livemove.Packets { return new(ws.Follower) }
+
+func (webSocketFraming) packets(b []byte, ofClient bool) []byte {
+	payload, _, _ := ws.NewDecoder(ofClient).Decode(b)
+	return payload
+}
+
+func (webSocketFraming) frameLast(packet []byte, closeCode uint16) []byte {
+	if packet != nil {
+		packet = ws.AppendFrame(nil, packet)
+	}
+	return ws.AppendClose(packet, closeCode)
+}

@@ -1,0 +1,76 @@
+package proxy
+
+import (
+	"cmp"
+	"net/http"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/refused"
+)
+
+// pooledRecord is a record with space for one attempt, which is the usual number. Every connection borrows one when
+// it ends.
+type pooledRecord struct {
+	accesslog.Record
+	attempt [1]accesslog.Attempt
+}
+
+// describe fills in the fields that do not depend on how the connection ended.
+func (c *conn) describe(r *pooledRecord) {
+	r.Time = time.Now()
+	r.SessionTime = r.Time.Sub(c.since())
+	r.Listener = c.listener.name
+	r.RemoteAddr = c.client.peer()
+	r.ProxyProtocolAddr = c.client.extra.proxied.Addr()
+	if reported := c.client.extra.reported; reported != nil {
+		r.ForwardedAddr = reported.client.Addr()
+	}
+	r.Attempts = append(r.attempt[:0], c.endpoint.earlier()...)
+	if a := c.endpoint.attempt(); a.Addr != "" {
+		r.Attempts = append(r.Attempts, a)
+	}
+	if t := c.client.tls(); t != nil {
+		r.TLSProtocol, r.TLSCipher = t.versionName(), cipherName(t.cipher)
+	}
+	r.ClientCN, r.ServerName = c.client.commonName(), c.client.serverName()
+	connect := c.client.connect.unpack()
+	r.MQTTClientID, r.MQTTUsername = connect.ClientID, connect.Username
+	if c.client.connect.assigned {
+		r.MQTTClientID = "" // the log has the client id of the CONNECT
+	}
+	r.MQTTVersion, r.MQTTKeepalive = connect.Version(), connect.KeepAlive
+	r.ConnackCode = int(c.client.connackCode)
+}
+
+// logRequest writes the access log line for a request, or for a call that is refused.
+func (c *conn) logRequest(request accesslog.Record, err error) {
+	r := pooledRecord{Record: request}
+	c.describe(&r)
+	r.SessionTime, r.Attempts, r.ForwardedAddr = request.SessionTime, request.Attempts, request.ForwardedAddr
+	r.Error = c.rememberRequest(&request, err)
+	c.listener.accessLog.Load().Log(&r.Record)
+	if err == nil {
+		return
+	}
+	c.listener.log.Debug("request not served", "client", c.client.from(), "reason", request.Reason, "error", err)
+	if reason.ForOperators(request.Reason) {
+		text := request.Reason + ": " + err.Error()
+		c.listener.lastRefusal.Store(&text)
+	}
+}
+
+// rememberRequest keeps why an HTTP request or a gRPC call was not served, and returns it as text, or "".
+func (c *conn) rememberRequest(r *accesslog.Record, err error) string {
+	if r.Reason == "" || r.Reason == reason.HealthCheck || r.Status < http.StatusBadRequest {
+		return ""
+	}
+	client := cmp.Or(r.ForwardedAddr, c.client.from().Addr())
+	x := refused.ExplainRequest(r, err, c.listener.settings.Load().facts(client))
+	e := c.client.refusedEntry(c.listener.name, r.Reason, x)
+	e.Address = client.WithZone("")
+	c.listener.failedRequests.add(r.Reason)
+	c.listener.unserved.Add(e)
+	return x.String()
+}

@@ -1,0 +1,160 @@
+package proxy
+
+import (
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/access"
+	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/forwarded"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/served"
+	"github.com/mqedge/mqedge/proxy/web"
+)
+
+// nextRequest is the minimum time that an idle HTTP connection gets for another request, whose answer says that the connection
+// ends. Without it, a request that comes just then would be lost. [EndIdle] does not wait.
+const nextRequest = 5 * time.Second
+
+// requests is the pair of a connection that the HTTP server has. It implements [web.Owner] and [traffic].
+type requests struct {
+	*web.Conn
+	conn     *conn
+	own      net.Conn
+	peer     access.Peer
+	redirect bool // the client sends HTTP where TLS is required
+	halfOpen bool // counted in listener.halfOpen until Begun
+}
+
+func (c *requests) Begun() {
+	if c.halfOpen {
+		c.conn.listener.halfOpen.Add(-1)
+	}
+}
+
+func (c *requests) Decide(r *http.Request) web.Verdict {
+	s := c.conn.listener.settings.Load() // a reload applies to the next request
+	if !c.redirect && s.asksForMQTT(&c.peer, r) {
+		return web.Verdict{Take: c.continueWithMQTT}
+	}
+	d, release, refused := c.conn.listener.decideRequest(s, &c.peer, requestOf(s.protocolOf(r), r))
+	v := web.Verdict{Client: d.Client, Outgoing: d.Outgoing, Release: release}
+	switch {
+	case refused != nil && refused.reason != reason.NoRoute:
+		v.Refusal = &web.Failure{Status: refused.status, Reason: refused.reason, Text: refused.text(), Err: refused.err}
+	case c.redirect:
+		v.Redirect = web.ToSamePort
+		return v
+	case s.RedirectHTTPS, d.Redirected():
+		v.Redirect = web.ToDefaultPort
+	case refused != nil, d.Upstream().Requests == nil:
+		v.Refusal = &web.Failure{Status: http.StatusNotFound, Reason: reason.NoRoute, Text: "no route serves this request"}
+	default:
+		v.Upstream = d.Upstream().Requests
+	}
+	c.conn.listener.taken.add(d.Choice)
+	return v
+}
+
+func (c *requests) Log(request accesslog.Record, err error) { c.conn.logRequest(request, err) }
+
+// Done does not write to the access log, which has lines for the requests.
+func (c *requests) Done(res relay.Result) {
+	c.conn.listener.closed.add(string(res.Reason))
+	c.conn.count(-1)
+	c.conn.leave()
+	c.conn.listener.serving.Done()
+}
+
+// CloseGracefully gives an idle connection time for another request.
+func (c *requests) CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration) {
+	c.Conn.CloseGracefully(why, final, max(maxWait, nextRequest))
+}
+
+func (c *requests) closeIfIdle(why string) { c.CloseWhenIdle(relay.Reason(why)) }
+
+func (c *requests) lease() (balancer.Lease, bool) { return c.Lease() }
+
+func (c *requests) destination(s *Settings) (upstream string, byShare bool) {
+	return c.upstreamFor(s, c.Upgrade()), false
+}
+
+func (c *requests) responses() (all []served.Conn) {
+	for _, response := range c.Endless() {
+		all = append(all, &endlessResponse{requests: c, response: response})
+	}
+	return all
+}
+
+// upstreamFor returns the upstream that would get a request under some settings, or "" if none would. s may be nil.
+func (c *requests) upstreamFor(s *Settings, r *http.Request) string {
+	if s == nil {
+		return ""
+	}
+	d, err := s.Decide(&c.peer, requestOf(s.protocolOf(r), r))
+	if to := d.Upstream(); err == nil && to != nil && to.Requests != nil && !s.RedirectHTTPS {
+		return to.Name
+	}
+	return ""
+}
+
+// continueWithMQTT sets up a connection for MQTT over WebSocket on one that has carried requests, as load balancers keep them. The
+// listener has a new connection from then on, since much of what is known of one never changes. Its place in the limits, and in the
+// numbers of accepted connections, is that of the previous one.
+func (c *requests) continueWithMQTT(unread []byte) (web.Successor, error) {
+	client, tcp, err := relay.Dependent(c.own, unread)
+	if err != nil {
+		return nil, err
+	}
+	previous := c.conn
+	s := newSetup(previous.listener, tcp)
+	s.stream.conn, s.peer, s.resumed = client, c.peer, true
+	s.client, s.places, previous.places = previous.client, previous.places, 0
+	s.setProtocol(MQTTOverWebSocket)
+	s.forwards = s.isForwarder()
+	next := successor{s.conn}
+	previous.count(-1)
+	previous.leave()
+	previous.listener.relay.Go(tcp, s.run)
+	return next, nil
+}
+
+// successor implements [web.Successor].
+type successor struct{ conn *conn }
+
+func (s successor) Close(why relay.Reason) { s.conn.closeNow(string(why)) }
+
+func (s successor) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Duration) {
+	s.conn.closeGracefully(string(why), maxWait)
+}
+
+// asksForMQTT reports whether a request is for a WebSocket to an MQTT upstream.
+func (s *Settings) asksForMQTT(peer *access.Peer, r *http.Request) bool {
+	if s.Protocol != Auto || r.Method != http.MethodGet || !isWebSocket(r) {
+		return false
+	}
+	d, _ := s.Decide(peer, requestOf(WebSocket, r)) // the handler of either protocol decides again, and reports a refusal
+	to := d.Upstream()
+	return to != nil && to.Upstream != nil && to.Requests == nil && to.Calls == nil
+}
+
+func isWebSocket(r *http.Request) bool {
+	return strings.EqualFold(r.Header.Get("Upgrade"), "websocket")
+}
+
+// protocolOf returns the protocol of a request as routes name it.
+func (s *Settings) protocolOf(r *http.Request) Protocol {
+	if s.Protocol == Auto && isWebSocket(r) {
+		return WebSocket
+	}
+	return HTTP
+}
+
+func requestOf(p Protocol, r *http.Request) *access.Request {
+	fields := &forwarded.Fields{XForwardedFor: r.Header[forwarded.For], Forwarded: r.Header["Forwarded"]}
+	return &access.Request{Protocol: string(p), Forwarded: fields, Host: r.Host, Target: web.Target(r)}
+}

@@ -1,0 +1,87 @@
+package proxy
+
+import (
+	"strconv"
+
+	"github.com/mqedge/mqedge/proxy/reason"
+)
+
+// Stats are a listener's counters at one moment.
+type Stats struct {
+	Active       int               `json:"active"`
+	ActiveGRPC   int               `json:"active_grpc"`             // of Active: for gRPC calls, such as EMQX's hooks
+	HalfOpen     int               `json:"half_open"`               // of Active: not served by an endpoint yet
+	Waiting      int               `json:"waiting"`                 // of Active: waiting because of MaxConnections, ConnectRate or FullHandshakes
+	WaitingFull  int               `json:"waiting_full_handshakes"` // of Waiting: because of FullHandshakes
+	WaitingPlace int               `json:"waiting_max_connections"` // of Waiting: because of MaxConnections
+	Accepted     uint64            `json:"accepted_total"`          // by this process; with Adopted, all that it ever had
+	Adopted      uint64            `json:"adopted_total"`           // taken over from the process before, during an upgrade
+	Moved        uint64            `json:"moved_total"`             // taken over by the next process, during an upgrade
+	AcceptErrors uint64            `json:"accept_errors_total"`
+	Refused      map[string]uint64 `json:"refused"`          // by reason; never nil
+	Closed       map[string]uint64 `json:"closed"`           // by reason; never nil
+	BytesIn      uint64            `json:"bytes_in"`         // from clients
+	BytesOut     uint64            `json:"bytes_out"`        // to clients
+	MessagesIn   uint64            `json:"messages_in"`      // PUBLISH packets from clients; only with MQTT
+	MessagesOut  uint64            `json:"messages_out"`     // PUBLISH packets to clients; only with MQTT
+	Requests     map[string]uint64 `json:"requests"`         // HTTP requests by status: 2xx, 3xx, 4xx, 5xx, and 1xx for upgrades; never nil
+	LastRefusal  string            `json:"last_refusal"`     // as text, of a client that did not simply disconnect; "" for none
+	TLSVersions  map[string]int    `json:"tls_versions"`     // of Active, those that are served, by TLS version: none, 1.0 to 1.3, unknown
+	MQTTVersions map[string]int    `json:"mqtt_versions"`    // the same by MQTT version: 3.1, 3.1.1, 5
+	TLSCiphers   map[string]int    `json:"tls_ciphers"`      // the same by cipher suite, where TLS ends here
+	Protocols    map[string]int    `json:"protocols"`        // the same by protocol
+	Routes       []RouteStats      `json:"routes,omitempty"` // in the order of the file, the listener's own upstream last; nil without routes
+
+	// Declined splits the refusals with the reason upstream_declined by the lower-case name of the code in the endpoint's CONNACK.
+	Declined map[string]uint64 `json:"declined,omitempty"`
+	// RefusedRequests counts, by reason, the HTTP requests that were not served and the gRPC calls that the listener refused.
+	RefusedRequests map[string]uint64 `json:"refused_requests,omitempty"`
+	// ClosedEarly counts the closed connections that their endpoint ended without an answer, or just after it had accepted the client.
+	ClosedEarly uint64 `json:"closed_early_total,omitempty"`
+}
+
+// Stats returns the counters.
+func (l *Listener) Stats() Stats {
+	s := l.counters()
+	if n := s.Closed[reason.UpstreamDeclined]; n > 0 {
+		s.Refused[reason.UpstreamDeclined] += n
+		delete(s.Closed, reason.UpstreamDeclined)
+	}
+	return s
+}
+
+// counters returns the counters as the metrics have them. See countDeclined for how they differ from Stats.
+func (l *Listener) counters() Stats {
+	s := Stats{
+		Active:       l.conns.len(),
+		ActiveGRPC:   int(l.callers.Load()),
+		HalfOpen:     int(l.halfOpen.Load()),
+		WaitingFull:  l.handshakePacer.waiting(),
+		WaitingPlace: int(l.places.waiting.Load()),
+		Accepted:     l.accepted.Load(),
+		Adopted:      l.adopted.Load(),
+		Moved:        l.moved.Load(),
+		AcceptErrors: l.acceptErrors.Load(),
+		Refused:      l.refused.snapshot(),
+		Closed:       l.closed.snapshot(),
+		BytesIn:      l.bytes.FromClient.Load(),
+		BytesOut:     l.bytes.ToClient.Load(),
+		MessagesIn:   l.bytes.MessagesFromClient.Load(),
+		MessagesOut:  l.bytes.MessagesToClient.Load(),
+		Routes:       l.taken.stats(l.settings.Load().Routes),
+		Requests:     make(map[string]uint64),
+
+		Declined: l.declined.snapshot(), RefusedRequests: l.failedRequests.snapshot(), ClosedEarly: l.closedEarly.Load(),
+	}
+	l.census.addTo(&s)
+	for digit, n := range l.web.Requests() {
+		if n > 0 {
+			s.Requests[strconv.Itoa(digit)+"xx"] = n
+		}
+	}
+	s.Waiting = l.connectPacer.waiting() + s.WaitingFull + s.WaitingPlace
+	if text := l.lastRefusal.Load(); text != nil {
+		s.LastRefusal = *text
+	}
+	return s
+}
