@@ -112,7 +112,7 @@ func (in *incomingHandover) accepts() proxy.Receiver {
 }
 
 // adopt serves a connection of the previous process.
-func (in *incomingHandover) adopt(m proxy.Moved, files []int) error {
+func (in *incomingHandover) adopt(m proxy.SavedConn, files []int) error {
 	l, up := in.destinations.listeners[m.Listener], in.destinations.upstreams[m.Upstream]
 	if l == nil || up.pool == nil && m.Calls == nil {
 		for _, fd := range files {
@@ -120,7 +120,7 @@ func (in *incomingHandover) adopt(m proxy.Moved, files []int) error {
 		}
 		return fmt.Errorf("this process has not offered to take over connections from listener %s to upstream %s", m.Listener, m.Upstream)
 	}
-	return l.Adopt(proxy.Adoption{Moved: m, Pool: up.pool, Sources: up.sources, Files: files})
+	return l.Adopt(proxy.Adoption{Saved: m, Pool: up.pool, Sources: up.sources, Files: files})
 }
 
 // complete is called when the connections have been handed over, before the previous process releases what only one process can have.

@@ -14,27 +14,27 @@ import (
 
 // Adoption is a connection of another process, with what it needs in this one.
 type Adoption struct {
-	Moved   Moved
-	Pool    *balancer.Pool // of Moved.Upstream; nil for gRPC
-	Sources *ports.Set     // of Moved.Upstream; nil = the kernel chooses
-	Files   []int          // as in [Moving]
+	Saved   SavedConn
+	Pool    *balancer.Pool // of Saved.Upstream; nil for gRPC
+	Sources *ports.Set     // of Saved.Upstream; nil = the kernel chooses
+	Files   []int          // as in [Detached]
 }
 
 // Adopt serves a connection of another process from now on. It takes ownership of the descriptors. The connection counts
 // towards the limits, but they never refuse it. After an error it is closed, and has its line in the access log.
 func (l *Listener) Adopt(a Adoption) error {
-	m := &a.Moved
+	saved := &a.Saved
 	var lease balancer.Lease
 	var source ports.Use
-	if m.Calls == nil {
-		lease = a.Pool.AdoptConnection(m.Endpoint, m.EndpointName)
+	if saved.Calls == nil {
+		lease = a.Pool.AdoptConnection(saved.Endpoint, saved.EndpointName)
 	}
-	if a.Sources != nil && m.Source.IsValid() {
-		source = a.Sources.Adopt(m.Source, m.SourceEndpoint)
+	if a.Sources != nil && saved.Source.IsValid() {
+		source = a.Sources.Adopt(saved.Source, saved.SourceEndpoint)
 	}
-	c := m.restore(l, lease, source)
+	c := saved.restore(l, lease, source)
 	if c.client.keepAlive > 0 { // The previous process may be a version that closes every client after 1.5 keep alives.
-		m.Pair.Idle = l.settings.Load().keepAliveTimeout(c.client.keepAlive)
+		saved.Pair.Idle = l.settings.Load().keepAliveTimeout(c.client.keepAlive)
 	}
 	l.places.taken.Add(1)
 	c.places = placed
@@ -45,10 +45,10 @@ func (l *Listener) Adopt(a Adoption) error {
 	c.count(1)
 	l.adopted.Add(1)
 	l.serving.Add(1)
-	if err := c.carry(m, a.Files); err != nil {
+	if err := c.carry(saved, a.Files); err != nil {
 		c.done(relay.Result{
-			Reason: reason.Shutdown, FromClient: m.Pair.FromClient, ToUpstream: m.Pair.ToUpstream,
-			FromUpstream: m.Pair.FromUpstream, ToClient: m.Pair.ToClient,
+			Reason: reason.Shutdown, FromClient: saved.Pair.FromClient, ToUpstream: saved.Pair.ToUpstream,
+			FromUpstream: saved.Pair.FromUpstream, ToClient: saved.Pair.ToClient,
 		})
 		return fmt.Errorf("cannot adopt the connection from %s to listener %s: %w", c.client.from(), l.name, err)
 	}
@@ -57,19 +57,19 @@ func (l *Listener) Adopt(a Adoption) error {
 }
 
 // carry passes an adopted connection to the relay, or to the upstream of its calls.
-func (c *conn) carry(m *Moved, files []int) (err error) {
+func (c *conn) carry(saved *SavedConn, files []int) (err error) {
 	c.mu.Lock() // Others find it in the table before it has its pair.
 	defer c.mu.Unlock()
 	c.listener.conns.add(c)
-	if m.Calls != nil {
-		c.pair, err = adoptCalls(c, m.Calls, files[0])
+	if saved.Calls != nil {
+		c.pair, err = adoptCalls(c, saved.Calls, files[0])
 	} else {
-		packets := m.follower(c)
-		if m.Live != nil && packets != nil && c.liveRoute() != nil { // Otherwise CONNECT is forgotten.
-			packets = m.Live.Restore(packets)
+		packets := saved.follower(c)
+		if saved.Live != nil && packets != nil && c.liveRoute() != nil { // Otherwise CONNECT is forgotten.
+			packets = saved.Live.Restore(packets)
 		}
 		o := relay.Options{Counters: &c.listener.bytes, Follow: packets}
-		c.pair, err = c.listener.relay.Adopt(m.Pair, files[0], files[1], o, c.done)
+		c.pair, err = c.listener.relay.Adopt(saved.Pair, files[0], files[1], o, c.done)
 	}
 	if err != nil {
 		c.pair = noPair

@@ -7,7 +7,7 @@
 //
 // The package does not decide which connections have to leave, or when. [Listener.Conns] shows them to the code that does.
 //
-// During an upgrade, a [Mover] moves connections to the next process, where [Listener.Adopt] serves them.
+// During an upgrade, a [Handover] passes connections to the next process, where [Listener.Adopt] serves them.
 //
 // Errors of clients and endpoints are ordinary outcomes with a reason, which is counted and logged in the access log.
 // They are not error logs.

@@ -7,7 +7,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/web"
 )
 
-// endlessResponse implements [served.Conn] for one response of an HTTP connection. Only drains, failed endpoints and a shutdown move it.
+// endlessResponse implements [served.Conn] for one response of an HTTP connection. Only drains, failed endpoints and a shutdown evict it.
 type endlessResponse struct {
 	served.Immovable
 	requests *requests

@@ -48,7 +48,7 @@ type Listener struct {
 
 	accepted       atomic.Uint64
 	adopted        atomic.Uint64 // from another process
-	moved          atomic.Uint64 // to another process
+	handedOver     atomic.Uint64 // to another process
 	acceptErrors   atomic.Uint64
 	refused        reasons
 	closed         reasons

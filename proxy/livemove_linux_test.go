@@ -235,12 +235,12 @@ func TestAnUpgradeWaitsForALiveMoveAndPassesConnectOn(t *testing.T) {
 		l.connect(connects("device")["5"])
 		first, successor := l.old.addr, newProcess(t, l.settings, l.addrs...)
 		next := l.beginMove()
-		m := NewMover([]*Listener{l.Listener}, everything)
+		m := NewHandover([]*Listener{l.Listener}, everything)
 		if moving := m.Next(1); len(moving) > 0 || m.Staying()[staysConnecting] != 1 {
 			t.Fatalf("%d connections were detached, and %v stay", len(moving), m.Staying())
 		}
 		l.completeMove(next)
-		if n := l.moveTo(t, successor); n != 1 {
+		if n := l.handOverTo(t, successor); n != 1 {
 			t.Fatalf("%d connections moved to the next process", n)
 		}
 		l.use(successor)
@@ -292,9 +292,9 @@ func TestConnectionsSayWhyAClientCannotMove(t *testing.T) {
 					t.Errorf("%+v", result)
 				}
 			}
-			moving := NewMover([]*Listener{r.Listener}, everything).Next(1)[0]
+			moving := NewHandover([]*Listener{r.Listener}, everything).Next(1)[0]
 			defer moving.Resume()
-			if kept := moving.Moved.Live != nil; kept != (c.wasLive && c.version == "5") {
+			if kept := moving.Saved.Live != nil; kept != (c.wasLive && c.version == "5") {
 				t.Errorf("CONNECT is kept: %t", kept)
 			}
 		})

@@ -121,8 +121,8 @@ func (r *rig) checkNothingIsLeft(t testing.TB) {
 			ended += n
 		}
 	}
-	if ended+s.Moved != s.Accepted+s.Adopted {
-		t.Errorf("%d connections were accepted, %d adopted, %d refused or closed, %d moved: %+v", s.Accepted, s.Adopted, ended, s.Moved, s)
+	if ended+s.HandedOver != s.Accepted+s.Adopted {
+		t.Errorf("%d connections were accepted, %d adopted, %d refused or closed, %d moved: %+v", s.Accepted, s.Adopted, ended, s.HandedOver, s)
 	}
 	for _, counts := range []map[string]int{s.TLSVersions, s.MQTTVersions} {
 		for version, n := range counts {

@@ -88,7 +88,7 @@ type Settings struct {
 	IdleTimeout    time.Duration // time without bytes; for MQTT with a keep alive, see keepAliveTimeout
 
 	KeepAliveMultiplier float64 // MQTT: how many keep alives a client may be silent; 0 = the broker decides
-	SendDisconnect      bool    // MQTT 5: moves and a shutdown end with a DISCONNECT, like a kick; applies to open connections too
+	SendDisconnect      bool    // MQTT 5: evictions and a shutdown end with a DISCONNECT, like a kick; applies to open connections too
 
 	MaxConnections      int           // 0 = no limit
 	MaxWaiting          int           // how many connections beyond MaxConnections wait for others to end; 0 = none

@@ -15,8 +15,8 @@ type Stats struct {
 	WaitingFull  int               `json:"waiting_full_handshakes"` // of Waiting: because of FullHandshakes
 	WaitingPlace int               `json:"waiting_max_connections"` // of Waiting: because of MaxConnections
 	Accepted     uint64            `json:"accepted_total"`          // by this process; with Adopted, all that it ever had
-	Adopted      uint64            `json:"adopted_total"`           // taken over from the process before, during an upgrade
-	Moved        uint64            `json:"moved_total"`             // taken over by the next process, during an upgrade
+	Adopted      uint64            `json:"adopted_total"`           // handed over by the previous process, during an upgrade
+	HandedOver   uint64            `json:"moved_total"`             // handed over to the next process, during an upgrade
 	AcceptErrors uint64            `json:"accept_errors_total"`
 	Refused      map[string]uint64 `json:"refused"`          // by reason; never nil
 	Closed       map[string]uint64 `json:"closed"`           // by reason; never nil
@@ -60,7 +60,7 @@ func (l *Listener) counters() Stats {
 		WaitingPlace: int(l.places.waiting.Load()),
 		Accepted:     l.accepted.Load(),
 		Adopted:      l.adopted.Load(),
-		Moved:        l.moved.Load(),
+		HandedOver:   l.handedOver.Load(),
 		AcceptErrors: l.acceptErrors.Load(),
 		Refused:      l.refused.snapshot(),
 		Closed:       l.closed.snapshot(),

@@ -173,7 +173,7 @@ func (e *edge) must(err error) {
 // storm connects n clients at once. They enter the listener as in an upgrade, because the real setup needs sockets.
 func (e *edge) storm(n int, client func(i int) (id, node int)) string {
 	key := record.SavedKey{Secret: make([]byte, 32), IV: make([]byte, 12)}
-	m := proxy.Moved{
+	m := proxy.SavedConn{
 		Listener: "mqtts", Upstream: "emqx", Protocol: proxy.MQTT, Peer: netip.MustParseAddrPort("198.51.100.1:50000"),
 		TLS: &proxy.SavedTLS{Version: tls.VersionTLS13, Cipher: tls.TLS_AES_128_GCM_SHA256}, MQTT: new(mqtt.SavedFollower),
 		Pair: relay.Saved{Idle: idleTimeout, Client: relay.SavedSide{TLS: &record.Saved{Read: key, Write: key, MaxPayload: record.MaxPayload}}},
@@ -184,7 +184,7 @@ func (e *edge) storm(n int, client func(i int) (id, node int)) string {
 		i, e.lastID = i+1, e.lastID+1
 		m.ID, m.Saved, m.Endpoint, m.Pair.Loop = e.lastID, time.Now(), address(node), loop
 		m.Connect = &proxy.SavedConnect{ClientID: fmt.Sprintf("device-%07d", id), Level: mqtt.Level5, Persistent: true}
-		e.must(e.listener.Adopt(proxy.Adoption{Moved: m, Pool: e.pool, Files: e.Open()}))
+		e.must(e.listener.Adopt(proxy.Adoption{Saved: m, Pool: e.pool, Files: e.Open()}))
 	})
 	e.Finish()
 	return ""
@@ -266,15 +266,15 @@ func (e *edge) upgrade(next *edge, cpu func() time.Duration) (*edge, string) {
 		pause := e.Finish()
 		b := <-batches
 		passing := next.Measure(func() {
-			for _, c := range b.moving {
+			for _, c := range b.detached {
 				a := proxy.Adoption{Pool: next.pool, Files: next.Open()}
-				e.must(encoder.Encode(&c.Moved))
-				e.must(decoder.Decode(&a.Moved))
+				e.must(encoder.Encode(&c.Saved))
+				e.must(decoder.Decode(&a.Saved))
 				e.must(next.listener.Adopt(a))
 			}
-		}) + time.Duration(len(b.moving))*passCost
+		}) + time.Duration(len(b.detached))*passCost
 		releasing := e.Measure(func() {
-			for _, c := range b.moving {
+			for _, c := range b.detached {
 				c.Release()
 			}
 		})
@@ -288,21 +288,21 @@ func (e *edge) upgrade(next *edge, cpu func() time.Duration) (*edge, string) {
 }
 
 type batch struct {
-	moving []*proxy.Moving
+	detached []*proxy.Detached
 	took   time.Duration // CPU time
 }
 
-// detachInBatches answers each value on the channel with the next batch. It needs a goroutine, because the mover waits for the loops.
+// detachInBatches answers each value on the channel with the next batch. It needs a goroutine, because the handover waits for the loops.
 func detachInBatches(l *proxy.Listener, cpu func() time.Duration) (batches chan batch, stop func()) {
 	batches = make(chan batch)
-	mover := proxy.NewMover([]*proxy.Listener{l}, proxy.Receiver{Listeners: []string{"mqtts"}, Upstreams: []string{"emqx"}})
+	handover := proxy.NewHandover([]*proxy.Listener{l}, proxy.Receiver{Listeners: []string{"mqtts"}, Upstreams: []string{"emqx"}})
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		for range batches {
 			before := cpu()
-			moving := mover.Next(upgradeBatch)
-			batches <- batch{moving, cpu() - before}
+			detached := handover.Next(upgradeBatch)
+			batches <- batch{detached, cpu() - before}
 		}
 	}()
 	return batches, func() { close(batches) }

@@ -129,8 +129,8 @@ func (p *process) receiver(c *upgrade.Channel) (*Receiver, events) {
 	return NewReceiver(ReceiverOptions{
 		Channel:  c,
 		Receiver: func() proxy.Receiver { return proxy.Receiver{Listeners: []string{"in"}, Upstreams: []string{"up"}} },
-		Adopt: func(m proxy.Moved, files []int) error {
-			return p.listener.Adopt(proxy.Adoption{Moved: m, Pool: p.pool, Files: files})
+		Adopt: func(m proxy.SavedConn, files []int) error {
+			return p.listener.Adopt(proxy.Adoption{Saved: m, Pool: p.pool, Files: files})
 		},
 		Complete: func(f Final) { e.completed <- f },
 		Draining: func(n int) { e.draining <- n },
@@ -158,7 +158,7 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 	var progress []int
 	s, err := Connect(SenderOptions{Channel: old, Kill: func() { t.Error("killed") }, Sent: func(n int) { progress = append(progress, n) }})
 	must.Succeed(t, err)
-	if full, err := s.Send(proxy.NewMover([]*proxy.Listener{before.listener}, s.Receiver())); full || err != nil {
+	if full, err := s.Send(proxy.NewHandover([]*proxy.Listener{before.listener}, s.Receiver())); full || err != nil {
 		t.Fatal(full, err)
 	}
 	if want := []int{batchSize, batchSize + 10}; !slices.Equal(progress, want) {
@@ -190,7 +190,7 @@ func (p *process) greet(t *testing.T, old, next *upgrade.Channel, kill func()) (
 	sent, full = make(chan error, 1), new(bool)
 	go func() {
 		var err error
-		*full, err = s.Send(proxy.NewMover([]*proxy.Listener{p.listener}, s.Receiver()))
+		*full, err = s.Send(proxy.NewHandover([]*proxy.Listener{p.listener}, s.Receiver()))
 		sent <- err
 	}()
 	return sent, full
@@ -203,7 +203,7 @@ func takeBatch(t *testing.T, c *upgrade.Channel) {
 	must.Succeed(t, err)
 	for range m.Count {
 		var a arrival
-		a.files, err = c.Receive(&a.Moved)
+		a.files, err = c.Receive(&a.SavedConn)
 		must.Succeed(t, err)
 		discard([]arrival{a})
 	}
@@ -271,7 +271,7 @@ func TestTheNewProcessAdoptsABatchIfTheOldOneEndsAfterSendingIt(t *testing.T) {
 	run(t, r)
 	_, err := expect(old, hello)
 	must.Succeed(t, err)
-	all := proxy.NewMover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)
+	all := proxy.NewHandover([]*proxy.Listener{before.listener}, r.options.Receiver()).Next(batchSize)
 	must.Succeed(t, (&Sender{options: SenderOptions{Channel: old}}).offer(all))
 	for _, c := range all {
 		c.Release() // as the end of a process does

@@ -43,7 +43,7 @@ func (s *Sender) Prepare(p Preparation) error {
 
 // sendCalls hands each gRPC connection over as soon as its open calls have ended, which may take up to within. Its results are those of
 // [Sender.Send].
-func (s *Sender) sendCalls(m *proxy.Mover, within time.Duration) (full bool, err error) {
+func (s *Sender) sendCalls(m *proxy.Handover, within time.Duration) (full bool, err error) {
 	m.DetachCalls(within)
 	full, err = s.sendBatches(m.NextCalls)
 	for b := m.NextCalls(batchSize); len(b) > 0; b = m.NextCalls(batchSize) { // these are left after a failure

@@ -19,7 +19,7 @@ type kind string
 const (
 	hello    kind = "hello"
 	prepare  kind = "prepare" // only to a process that takes calls
-	batch    kind = "batch"   // Count connections follow: each a [proxy.Moved], with its descriptors
+	batch    kind = "batch"   // Count connections follow: each a [proxy.SavedConn], with its descriptors
 	received kind = "received"
 	adopt    kind = "take over"
 	adopted  kind = "taken over"

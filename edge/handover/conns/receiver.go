@@ -19,7 +19,7 @@ type ReceiverOptions struct {
 	Channel  *upgrade.Channel
 	Receiver func() proxy.Receiver                  // what this process can adopt
 	Hooks    func() []string                        // the upstreams that take notifications; may be nil
-	Adopt    func(m proxy.Moved, files []int) error // serves a connection from now on; it owns the descriptors
+	Adopt    func(m proxy.SavedConn, files []int) error // serves a connection from now on; it owns the descriptors
 	Complete func(Final)                            // no more connections come
 	Draining func(n int)                            // the old process still has that many
 	Logger   *slog.Logger
@@ -61,7 +61,7 @@ func (r *Receiver) Run(ctx context.Context) {
 
 // arrival is a connection that was received and is not served yet.
 type arrival struct {
-	proxy.Moved
+	proxy.SavedConn
 	files []int
 }
 
@@ -117,7 +117,7 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error) {
 	for range n {
 		var a arrival
-		a.files, err = r.options.Channel.Receive(&a.Moved)
+		a.files, err = r.options.Channel.Receive(&a.SavedConn)
 		switch {
 		case errors.Is(err, upgrade.ErrFilesLost):
 			refused = true
@@ -141,7 +141,7 @@ func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error)
 // adopt serves the connections.
 func (r *Receiver) adopt(held []arrival) {
 	for _, a := range held {
-		if err := r.options.Adopt(a.Moved, a.files); err != nil {
+		if err := r.options.Adopt(a.SavedConn, a.files); err != nil {
 			r.options.Logger.Error("cannot take over a connection from the previous process; the connection is lost", "error", err)
 		}
 	}

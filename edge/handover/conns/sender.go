@@ -58,7 +58,7 @@ func (s *Sender) Sent() int { return s.sent }
 // SendAll hands over the connections of the listeners that are ready now, and for the time of settle those that are still being set up.
 // gRPC connections come last, and may wait as long again for their open calls. Errors are those of [Sender.Send].
 func (s *Sender) SendAll(ctx context.Context, listeners []*proxy.Listener, settle time.Duration) (Final, error) {
-	m := proxy.NewMover(listeners, s.receiver)
+	m := proxy.NewHandover(listeners, s.receiver)
 	full, err := s.sendSettling(ctx, m, settle)
 	if err == nil && !full {
 		full, err = s.sendCalls(m, settle)
@@ -77,7 +77,7 @@ func (s *Sender) SendAll(ctx context.Context, listeners []*proxy.Listener, settl
 }
 
 // sendSettling repeats [Sender.Send] while connections are being set up, for at most settle.
-func (s *Sender) sendSettling(ctx context.Context, m *proxy.Mover, settle time.Duration) (full bool, err error) {
+func (s *Sender) sendSettling(ctx context.Context, m *proxy.Handover, settle time.Duration) (full bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, settle)
 	defer cancel()
 	for {
@@ -93,9 +93,9 @@ func (s *Sender) sendSettling(ctx context.Context, m *proxy.Mover, settle time.D
 
 // Send hands over the connections that m returns. full reports that the new process cannot open more files, so that the others stay.
 // After an error the new process is dead: connections that it has adopted are lost, and this process serves the others.
-func (s *Sender) Send(m *proxy.Mover) (full bool, err error) { return s.sendBatches(m.Next) }
+func (s *Sender) Send(m *proxy.Handover) (full bool, err error) { return s.sendBatches(m.Next) }
 
-func (s *Sender) sendBatches(next func(n int) []*proxy.Moving) (full bool, err error) {
+func (s *Sender) sendBatches(next func(n int) []*proxy.Detached) (full bool, err error) {
 	for b := next(batchSize); len(b) > 0; b = next(batchSize) {
 		err := s.sendBatch(b)
 		if err == errRefused {
@@ -110,7 +110,7 @@ func (s *Sender) sendBatches(next func(n int) []*proxy.Moving) (full bool, err e
 	return false, nil
 }
 
-func (s *Sender) sendBatch(b []*proxy.Moving) error {
+func (s *Sender) sendBatch(b []*proxy.Detached) error {
 	s.options.Channel.SetDeadline(time.Now().Add(answerTimeout))
 	err := s.offer(b)
 	if err == nil {
@@ -136,19 +136,19 @@ func (s *Sender) sendBatch(b []*proxy.Moving) error {
 	return nil
 }
 
-func resume(b []*proxy.Moving) {
+func resume(b []*proxy.Detached) {
 	for _, c := range b {
 		c.Resume()
 	}
 }
 
 // offer returns when the new process has received the batch.
-func (s *Sender) offer(b []*proxy.Moving) error {
+func (s *Sender) offer(b []*proxy.Detached) error {
 	if err := s.options.Channel.Send(message{Kind: batch, Count: len(b)}, nil); err != nil {
 		return err
 	}
 	for _, c := range b {
-		if err := s.options.Channel.Send(&c.Moved, c.Files); err != nil {
+		if err := s.options.Channel.Send(&c.Saved, c.Files); err != nil {
 			return err
 		}
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/takeover"
 )
 
-func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
+func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 	at := netip.MustParseAddrPort
 	set := ports.New()
 	set.Configure([]netip.Addr{netip.MustParseAddr("10.0.0.2")}, 1)
@@ -66,7 +66,7 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 	began := time.Now()
 	var wire bytes.Buffer
 	must.Succeed(t, gob.NewEncoder(&wire).Encode(c.save(&relay.Detached{Follow: new(mqtt.Follower)})))
-	var m Moved
+	var m SavedConn
 	must.Succeed(t, gob.NewDecoder(&wire).Decode(&m))
 	if m.Listener != "test" || m.Upstream != "test" || m.Endpoint != "10.0.0.9:1883" || m.Source != use.Source() || m.SourceEndpoint != use.Endpoint() {
 		t.Errorf("got %+v", m)
@@ -90,11 +90,11 @@ func TestAllThatIsKnownOfAConnectionMoves(t *testing.T) {
 	}
 }
 
-func TestMovedConnectionsShareWhatIsKnownOfTheirTLS(t *testing.T) {
+func TestAdoptedConnectionsShareWhatIsKnownOfTheirTLS(t *testing.T) {
 	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
 	var extras [2]*extra
 	for i := range extras {
-		m := Moved{Protocol: MQTT, TLS: &SavedTLS{Version: 0x304, Cipher: 0x1301, ServerName: "edge.test"}}
+		m := SavedConn{Protocol: MQTT, TLS: &SavedTLS{Version: 0x304, Cipher: 0x1301, ServerName: "edge.test"}}
 		extras[i] = m.client(&l.tlsExtras).extra
 	}
 	if extras[0] != extras[1] {
@@ -102,15 +102,15 @@ func TestMovedConnectionsShareWhatIsKnownOfTheirTLS(t *testing.T) {
 	}
 }
 
-// testdata/moved.gob is what the first version with moves sends, with a value in every field; moved.json is its content. Both
+// testdata/saved.gob is what the first version with moves sends, with a value in every field; saved.json is its content. Both
 // stay as they are when fields are added.
 func TestAConnectionOfTheFirstVersionIsStillUnderstood(t *testing.T) {
-	var got, want Moved
-	sent, err := os.Open("testdata/moved.gob")
+	var got, want SavedConn
+	sent, err := os.Open("testdata/saved.gob")
 	must.Succeed(t, err)
 	defer sent.Close()
 	must.Succeed(t, gob.NewDecoder(sent).Decode(&got))
-	content, err := os.ReadFile("testdata/moved.json")
+	content, err := os.ReadFile("testdata/saved.json")
 	must.Succeed(t, err)
 	must.Succeed(t, json.Unmarshal(content, &want))
 	if !reflect.DeepEqual(got, want) {
@@ -125,7 +125,7 @@ func TestASessionFromAnOlderVersionIsPersistentWithoutCleanStart(t *testing.T) {
 		{ClientID: "d", Level: 5, CleanStart: true}: false,
 		{ClientID: "d", Level: 5, Transient: true}:  false,
 	} {
-		m := Moved{Protocol: MQTT, Connect: &saved}
+		m := SavedConn{Protocol: MQTT, Connect: &saved}
 		if c := m.client(&l.tlsExtras); c.isPersistent() != want {
 			t.Errorf("%+v: persistent is %v", saved, !want)
 		}

@@ -35,10 +35,10 @@ func newProcess(t testing.TB, s *Settings, endpoints ...string) *rig {
 // everything is what all rigs have.
 var everything = Receiver{Listeners: []string{"test"}, Upstreams: []string{"test"}}
 
-// moveTo moves all connections of r that can move, and returns how many there were.
-func (r *rig) moveTo(t testing.TB, next *rig) int {
+// handOverTo moves all connections of r that can move, and returns how many there were.
+func (r *rig) handOverTo(t testing.TB, next *rig) int {
 	t.Helper()
-	m := NewMover([]*Listener{r.Listener}, everything)
+	m := NewHandover([]*Listener{r.Listener}, everything)
 	n := 0
 	for batch := m.Next(10); batch != nil; batch = m.Next(10) {
 		for _, moving := range batch {
@@ -50,16 +50,16 @@ func (r *rig) moveTo(t testing.TB, next *rig) int {
 }
 
 // pass moves a connection to next as another process would get it.
-func pass(t testing.TB, moving *Moving, next *rig) {
+func pass(t testing.TB, detached *Detached, next *rig) {
 	t.Helper()
 	var wire bytes.Buffer
-	must.Succeed(t, gob.NewEncoder(&wire).Encode(moving.Moved))
+	must.Succeed(t, gob.NewEncoder(&wire).Encode(detached.Saved))
 	a := Adoption{
 		Pool: next.pool, Sources: next.settings.Load().Route.Dialer.Sources,
-		Files: []int{duplicate(t, moving.Files[0]), duplicate(t, moving.Files[1])},
+		Files: []int{duplicate(t, detached.Files[0]), duplicate(t, detached.Files[1])},
 	}
-	must.Succeed(t, gob.NewDecoder(&wire).Decode(&a.Moved))
-	moving.Release()
+	must.Succeed(t, gob.NewDecoder(&wire).Decode(&a.Saved))
+	detached.Release()
 	must.Succeed(t, next.Adopt(a))
 }
 

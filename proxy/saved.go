@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
@@ -16,9 +17,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// Moved is a served connection on its way to another process, which may have an older or newer version. So fields are
+// SavedConn is a served connection on its way to another process, which may have an older or newer version. So fields are
 // only added, and keep their meaning; the same applies to the types of the fields.
-type Moved struct {
+type SavedConn struct {
 	Listener string // its name
 	Upstream string // the name of the upstream
 	Endpoint string // the address of the endpoint
@@ -54,6 +55,12 @@ type Moved struct {
 	Calls     *SavedCalls         // with protocol grpc, which has no Pair, Upstream and Endpoint
 	MQTT      *mqtt.SavedFollower // with protocol mqtt
 	WebSocket *ws.SavedFollower   // with protocol mqtt_ws
+}
+
+// SavedCalls is what a [SavedConn] has instead of a pair if it is for gRPC.
+type SavedCalls struct {
+	Stream relay.SavedStream
+	Peer   access.SavedPeer
 }
 
 // SavedReport is what trusted load balancers say about a client, in addition to its address in a PROXY header.
@@ -94,12 +101,12 @@ type SavedConnect struct {
 }
 
 // save describes the connection. The relay must have detached it.
-func (c *conn) save(d *relay.Detached) Moved {
+func (c *conn) save(d *relay.Detached) SavedConn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	client, e, now := &c.client, &c.endpoint, time.Now()
 	x, source := client.extra, e.source()
-	m := Moved{
+	s := SavedConn{
 		Listener: c.listener.name, Upstream: e.lease.Upstream(), Endpoint: e.lease.Addr(), EndpointName: e.lease.Name(),
 		ID: c.id, Saved: now, Age: now.Sub(c.since()), Protocol: client.protocol().name, Peer: client.peer(), Client: x.proxied,
 		Source: source.Source(), SourceEndpoint: source.Endpoint(), ConnectTime: e.connectTime.duration(), Failed: e.earlier(),
@@ -107,17 +114,17 @@ func (c *conn) save(d *relay.Detached) Moved {
 		Pair: d.Saved, TLSVersion: client.tlsVersion.String(), ByShare: c.byShare,
 	}
 	if r := x.reported; r != nil {
-		m.Reported = &SavedReport{r.client, r.commonName, r.serverName}
+		s.Reported = &SavedReport{r.client, r.commonName, r.serverName}
 	}
 	if r := x.request; r != nil {
-		m.Request = &SavedRequest{r.host, r.path}
+		s.Request = &SavedRequest{r.host, r.path}
 	}
 	if t := client.tls(); t != nil {
-		m.TLS = &SavedTLS{t.version, t.cipher, t.verified, t.serverName, t.alpn, t.clientCN, x.chains.Save()}
+		s.TLS = &SavedTLS{t.version, t.cipher, t.verified, t.serverName, t.alpn, t.clientCN, x.chains.Save()}
 	}
 	if client.protocol().mqtt() {
 		g := client.connect.unpack()
-		m.Connect = &SavedConnect{
+		s.Connect = &SavedConnect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,
 			Assigned: client.connect.assigned, Agreed: client.keepAlive, Code: client.connackCode,
 			Persistent: client.connect.persistent, Transient: !client.connect.persistent, Obstacle: c.kind.String(),
@@ -125,46 +132,46 @@ func (c *conn) save(d *relay.Detached) Moved {
 	}
 	follow, live := livemove.Unwrap(d.Follow)
 	if live != nil {
-		m.Live = live.Save()
+		s.Live = live.Save()
 	}
 	switch f := follow.(type) {
 	case *mqtt.Follower:
-		m.MQTT = new(f.Save())
+		s.MQTT = new(f.Save())
 	case *ws.Follower:
-		m.WebSocket = new(f.Save())
+		s.WebSocket = new(f.Save())
 	}
-	return m
+	return s
 }
 
 // restore returns the connection without its pair and its places in l.
-func (m *Moved) restore(l *Listener, lease balancer.Lease, source ports.Use) *conn {
+func (s *SavedConn) restore(l *Listener, lease balancer.Lease, source ports.Use) *conn {
 	c := &conn{
-		listener: l, id: m.ID, accepted: time.Since(l.began) - m.age(), pair: noPair, client: m.client(&l.tlsExtras),
-		endpoint: linkTo(&reach.Endpoint{Lease: lease, Source: source, ConnectTime: m.ConnectTime, Sent: int(m.SentBefore)}, m.Failed),
-		received: m.ReceivedBefore, answered: m.AnsweredBefore, byShare: m.ByShare,
+		listener: l, id: s.ID, accepted: time.Since(l.began) - s.age(), pair: noPair, client: s.client(&l.tlsExtras),
+		endpoint: linkTo(&reach.Endpoint{Lease: lease, Source: source, ConnectTime: s.ConnectTime, Sent: int(s.SentBefore)}, s.Failed),
+		received: s.ReceivedBefore, answered: s.AnsweredBefore, byShare: s.ByShare,
 	}
-	if m.Connect != nil {
-		c.kind = takeover.ReasonNamed(m.Connect.Obstacle)
+	if s.Connect != nil {
+		c.kind = takeover.ReasonNamed(s.Connect.Obstacle)
 	}
 	return c
 }
 
-func (m *Moved) client(shared *tlsExtras) client {
-	c := newClient(m.Peer)
-	c.protocolIndex = protocolIndexOf(m.Protocol)
-	if m.TLSVersion != "" {
-		c.tlsVersion = tlsVersionNamed(m.TLSVersion)
+func (s *SavedConn) client(shared *tlsExtras) client {
+	c := newClient(s.Peer)
+	c.protocolIndex = protocolIndexOf(s.Protocol)
+	if s.TLSVersion != "" {
+		c.tlsVersion = tlsVersionNamed(s.TLSVersion)
 	}
-	if m.Client.IsValid() {
-		c.edit().proxied = m.Client
+	if s.Client.IsValid() {
+		c.edit().proxied = s.Client
 	}
-	if r := m.Reported; r != nil {
+	if r := s.Reported; r != nil {
 		c.edit().reported = &reported{r.Client, r.CommonName, r.ServerName}
 	}
-	if r := m.Request; r != nil {
+	if r := s.Request; r != nil {
 		c.edit().request = &request{r.Host, r.Path}
 	}
-	if t := m.TLS; t != nil {
+	if t := s.TLS; t != nil {
 		c.setTLS(tlsInfo{
 			version: t.Version, cipher: t.Cipher, verified: t.Verified, serverName: t.ServerName, alpn: t.ALPN, clientCN: t.CommonName,
 		}, shared)
@@ -172,7 +179,7 @@ func (m *Moved) client(shared *tlsExtras) client {
 			c.edit().chains = chains
 		}
 	}
-	if g := m.Connect; g != nil {
+	if g := s.Connect; g != nil {
 		c.connect = packConnect(mqtt.Connect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,
 		})
@@ -186,18 +193,18 @@ func (m *Moved) client(shared *tlsExtras) client {
 const maxUnderWay = time.Minute
 
 // age returns how long ago the connection was accepted.
-func (m *Moved) age() time.Duration {
-	return m.Age + min(max(time.Since(m.Saved), 0), maxUnderWay)
+func (s *SavedConn) age() time.Duration {
+	return s.Age + min(max(time.Since(s.Saved), 0), maxUnderWay)
 }
 
 // follower returns the follower of c, or nil if nothing has to be followed.
-func (m *Moved) follower(c *conn) livemove.Packets {
+func (s *SavedConn) follower(c *conn) livemove.Packets {
 	switch {
-	case m.MQTT != nil:
-		c.packets = *mqtt.RestoreFollower(*m.MQTT)
+	case s.MQTT != nil:
+		c.packets = *mqtt.RestoreFollower(*s.MQTT)
 		return &c.packets
-	case m.WebSocket != nil:
-		return ws.RestoreFollower(*m.WebSocket)
+	case s.WebSocket != nil:
+		return ws.RestoreFollower(*s.WebSocket)
 	}
 	return nil
 }

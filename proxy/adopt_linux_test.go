@@ -19,7 +19,7 @@ import (
 
 func onTCP(c *net.TCPConn) stream { return c }
 
-func TestAMovedClientIsToldOfADrainBetweenTwoPackets(t *testing.T) {
+func TestAnAdoptedClientIsToldOfADrainBetweenTwoPackets(t *testing.T) {
 	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
@@ -30,7 +30,7 @@ func TestAMovedClientIsToldOfADrainBetweenTwoPackets(t *testing.T) {
 		exchange(t, client, broker)
 		send(t, broker, firstHalf)
 		receive(t, client, len(firstHalf))
-		before.moveTo(t, after)
+		before.handOverTo(t, after)
 		after.closeEach(reason.Shutdown, 0)
 		send(t, broker, secondHalf)
 		if got, want := receiveEnd(t, client), slices.Concat(secondHalf, []byte{0xe0, 2, 0x8b, 0}); !bytes.Equal(got, want) {
@@ -41,13 +41,13 @@ func TestAMovedClientIsToldOfADrainBetweenTwoPackets(t *testing.T) {
 	})
 }
 
-func TestAMovedClientLeavesADrainedEndpoint(t *testing.T) {
+func TestAnAdoptedClientLeavesADrainedEndpoint(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
 	client, broker := attend(t, before, e, onTCP, "5")
 	exchange(t, client, broker)
-	before.moveTo(t, after)
+	before.handOverTo(t, after)
 	after.at(e.addr)[0].Close(reason.EndpointDrained, 0)
 	if got, want := receiveEnd(t, client), []byte{0xe0, 2, 0x9c, 0}; !bytes.Equal(got, want) {
 		t.Errorf("the client got %x, want %x", got, want)
@@ -55,7 +55,7 @@ func TestAMovedClientLeavesADrainedEndpoint(t *testing.T) {
 	after.wantClosed(t, "endpoint_drained")
 }
 
-func TestAnExchangeThatBeganBeforeAMoveIsWaitedFor(t *testing.T) {
+func TestAnExchangeThatBeganBeforeAHandoverIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
@@ -63,7 +63,7 @@ func TestAnExchangeThatBeganBeforeAMoveIsWaitedFor(t *testing.T) {
 	publish := []byte{0x34, 6, 0, 1, 'q', 0, 7, 0} // QoS 2, identifier 7
 	send(t, client, publish)
 	receive(t, broker, len(publish))
-	testwait.Until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
+	testwait.Until(t, "the move", func() bool { return before.handOverTo(t, after) == 1 })
 	after.conns.all()[0].closeGracefully(reason.EndpointDrained, time.Hour)
 	for _, step := range []struct {
 		from, to net.Conn
@@ -83,7 +83,7 @@ func TestAnExchangeThatBeganBeforeAMoveIsWaitedFor(t *testing.T) {
 	}
 }
 
-func TestADrainThatHasBegunGoesOnAfterAMove(t *testing.T) {
+func TestADrainThatHasBegunGoesOnAfterAHandover(t *testing.T) {
 	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
@@ -95,7 +95,7 @@ func TestADrainThatHasBegunGoesOnAfterAMove(t *testing.T) {
 		send(t, client, publish)
 		receive(t, broker, len(publish))
 		before.conns.all()[0].closeGracefully(reason.EndpointDrained, time.Hour)
-		testwait.Until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
+		testwait.Until(t, "the move", func() bool { return before.handOverTo(t, after) == 1 })
 		send(t, broker, []byte{0x50, 3, 0, 7, 0x97}) // PUBREC, which ends the exchange
 		if got, want := receiveEnd(t, client), []byte{0x50, 3, 0, 7, 0x97, 0xe0, 2, 0x9c, 0}; !bytes.Equal(got, want) {
 			t.Errorf("the client got %x, want %x", got, want)
@@ -104,7 +104,7 @@ func TestADrainThatHasBegunGoesOnAfterAMove(t *testing.T) {
 	})
 }
 
-func TestAHalfClosedConnectionMoves(t *testing.T) {
+func TestAHalfClosedConnectionIsHandedOver(t *testing.T) {
 	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
@@ -118,7 +118,7 @@ func TestAHalfClosedConnectionMoves(t *testing.T) {
 		if got := receiveEnd(t, endpoint); len(got) > 0 {
 			t.Errorf("the endpoint got %x", got)
 		}
-		if n := before.moveTo(t, after); n != 1 {
+		if n := before.handOverTo(t, after); n != 1 {
 			t.Fatalf("%d moved", n)
 		}
 		send(t, endpoint, published)
@@ -130,7 +130,7 @@ func TestAHalfClosedConnectionMoves(t *testing.T) {
 	})
 }
 
-func TestMessagesOfAMovedConnectionAreCounted(t *testing.T) {
+func TestMessagesOfAnAdoptedConnectionAreCounted(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
@@ -139,7 +139,7 @@ func TestMessagesOfAMovedConnectionAreCounted(t *testing.T) {
 	message := []byte{0x30, 4, 0, 1, 't', 'x'}
 	send(t, client, message[:1])
 	receive(t, broker, 1)
-	before.moveTo(t, after)
+	before.handOverTo(t, after)
 	send(t, client, message[1:])
 	receive(t, broker, len(message)-1)
 	exchange(t, client, broker)
@@ -149,7 +149,7 @@ func TestMessagesOfAMovedConnectionAreCounted(t *testing.T) {
 	after.wantMessages(t, 4, 3) // the one that began before the move has its header's end after it
 }
 
-func TestAMovedConnectionKeepsItsPlaceAmongTheLimits(t *testing.T) {
+func TestAnAdoptedConnectionKeepsItsPlaceAmongTheLimits(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
@@ -164,11 +164,11 @@ func TestAMovedConnectionKeepsItsPlaceAmongTheLimits(t *testing.T) {
 		receiveEnd(t, late)
 		testwait.Until(t, "a refusal for "+reason, func() bool { return after.Stats().Refused[reason] == 1 })
 	}
-	before.moveTo(t, after)
+	before.handOverTo(t, after)
 	refused("max_connections_per_ip")
 	again, broker2 := attend(t, before, e, onTCP, "5") // the place there is free
 	exchange(t, again, broker2)
-	before.moveTo(t, after) // above the limit by address
+	before.handOverTo(t, after) // above the limit by address
 	refused("max_connections")
 	hangUp(t, client, broker)
 	hangUp(t, again, broker2)
@@ -177,14 +177,14 @@ func TestAMovedConnectionKeepsItsPlaceAmongTheLimits(t *testing.T) {
 	last.Close()
 }
 
-func TestAMovedConnectionKeepsItsSourcePort(t *testing.T) {
+func TestAnAdoptedConnectionKeepsItsSourcePort(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	before := newRig(t, fromSources(TCP, sourcesOf(100, here)), e.addr)
 	set := sourcesOf(100, here, alsoHere)
 	after := newProcess(t, fromSources(TCP, set), e.addr)
 	_, source := dialThrough(t, before, e)
-	if n := before.moveTo(t, after); n != 1 || source != here {
+	if n := before.handOverTo(t, after); n != 1 || source != here {
 		t.Fatalf("%d moved from %s", n, source)
 	}
 	wantInUse(t, set, map[string]int{here: 1})
@@ -193,7 +193,7 @@ func TestAMovedConnectionKeepsItsSourcePort(t *testing.T) {
 	}
 }
 
-func TestAMovedClientCanBeRebalanced(t *testing.T) {
+func TestAnAdoptedClientCanBeRebalanced(t *testing.T) {
 	t.Parallel()
 	a, b := newEndpoint(t, nil), newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), a.addr), newProcess(t, settings(MQTT), a.addr)
@@ -201,14 +201,14 @@ func TestAMovedClientCanBeRebalanced(t *testing.T) {
 		client, broker := attend(t, before, a, onTCP, "5")
 		exchange(t, client, broker)
 	}
-	before.moveTo(t, after)
+	before.handOverTo(t, after)
 	after.pool.Update([]balancer.Endpoint{{Addr: a.addr}, {Addr: b.addr}})
 	if surplus, _ := after.pool.Surplus(0, true); surplus[a.addr] != 1 || !after.at(a.addr)[0].Misplaced() {
 		t.Errorf("two clients at one of two endpoints make a surplus of %v, want 1 that can move", surplus)
 	}
 }
 
-func TestASilentClientIsClosedOnTimeAfterAMove(t *testing.T) {
+func TestASilentClientIsClosedOnTimeAfterAHandover(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
@@ -221,14 +221,14 @@ func TestASilentClientIsClosedOnTimeAfterAMove(t *testing.T) {
 	broker := e.next(t)
 	send(t, broker, connack)
 	receive(t, client, len(connack))
-	testwait.Until(t, "the move", func() bool { return before.moveTo(t, after) == 1 })
+	testwait.Until(t, "the move", func() bool { return before.handOverTo(t, after) == 1 })
 	receiveEnd(t, client)
 	if l := after.wantClosed(t, "keepalive_timeout"); l.KeepAlive != 5 || time.Since(began) < 4*time.Second {
 		t.Errorf("closed after %v: %+v", time.Since(began), l)
 	}
 }
 
-func TestAConnectionGoesOnIfItsMoveFails(t *testing.T) {
+func TestAConnectionGoesOnIfItsHandoverFails(t *testing.T) {
 	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, nil)
@@ -237,7 +237,7 @@ func TestAConnectionGoesOnIfItsMoveFails(t *testing.T) {
 		r := newRig(t, s, e.addr)
 		client, broker := attend(t, r, e, enter, "5")
 		exchange(t, client, broker)
-		m := NewMover([]*Listener{r.Listener}, everything)
+		m := NewHandover([]*Listener{r.Listener}, everything)
 		for range 3 {
 			moving := m.Next(10)
 			if len(moving) != 1 {
@@ -258,28 +258,28 @@ func TestAConnectionGoesOnIfItsMoveFails(t *testing.T) {
 	})
 }
 
-func TestAConnectionCanBeClosedWhileItMoves(t *testing.T) {
+func TestAConnectionCanBeClosedDuringItsHandover(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(MQTT), e.addr)
 	client, broker := attend(t, r, e, onTCP, "5")
 	exchange(t, client, broker)
-	NewMover([]*Listener{r.Listener}, everything).Next(1)[0].Close(reason.Shutdown)
+	NewHandover([]*Listener{r.Listener}, everything).Next(1)[0].Close(reason.Shutdown)
 	if got := receiveEnd(t, client); len(got) > 0 {
 		t.Errorf("the client got %x", got)
 	}
 	r.wantClosed(t, reason.Shutdown)
 }
 
-func TestAConnectionThatCannotBeServedAfterAMoveIsClosedAndLogged(t *testing.T) {
+func TestAConnectionThatCannotBeServedAfterAHandoverIsClosedAndLogged(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
 	client, broker := attend(t, before, e, onTCP, "5")
 	exchange(t, client, broker)
-	m := NewMover([]*Listener{before.Listener}, everything).Next(1)[0]
-	a := Adoption{Moved: m.Moved, Pool: after.pool, Files: []int{duplicate(t, m.Files[0]), duplicate(t, m.Files[1])}}
-	a.Moved.Pair.Reason, a.Moved.Pair.Client.Ended = "", true // which contradict each other
+	m := NewHandover([]*Listener{before.Listener}, everything).Next(1)[0]
+	a := Adoption{Saved: m.Saved, Pool: after.pool, Files: []int{duplicate(t, m.Files[0]), duplicate(t, m.Files[1])}}
+	a.Saved.Pair.Reason, a.Saved.Pair.Client.Ended = "", true // which contradict each other
 	m.Release()
 	if err := after.Adopt(a); err == nil {
 		t.Error("it was adopted")
@@ -291,7 +291,7 @@ func TestAConnectionThatCannotBeServedAfterAMoveIsClosedAndLogged(t *testing.T) 
 	}
 }
 
-func TestConnectionsThatCannotMoveAreCountedByReason(t *testing.T) {
+func TestConnectionsThatStayAreCountedByReason(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
@@ -326,8 +326,8 @@ func TestConnectionsThatCannotMoveAreCountedByReason(t *testing.T) {
 		{Receiver{Listeners: []string{"test"}}, 0, map[string]int{"removed": 2, "connecting": 1, "calls": 1}},
 		{everything, 1, map[string]int{"tls": 1, "connecting": 1, "calls": 1}},
 	} {
-		m := NewMover(listeners, c.to)
-		var moving []*Moving
+		m := NewHandover(listeners, c.to)
+		var moving []*Detached
 		for some := m.Next(2); some != nil; some = m.Next(2) {
 			moving = append(moving, some...)
 		}
@@ -344,13 +344,13 @@ func TestConnectionsThatCannotMoveAreCountedByReason(t *testing.T) {
 	late.Close()
 }
 
-func TestAConnectionMovesOnceItIsServed(t *testing.T) {
+func TestAConnectionIsHandedOverOnceItIsServed(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	before, after := newRig(t, settings(MQTT), e.addr), newProcess(t, settings(MQTT), e.addr)
 	client := before.dial(t)
 	testwait.Until(t, "the connection", func() bool { return before.Stats().Active == 1 })
-	m := NewMover([]*Listener{before.Listener}, everything)
+	m := NewHandover([]*Listener{before.Listener}, everything)
 	if moving := m.Next(1); moving != nil {
 		t.Fatal("it moves before it is served")
 	}
@@ -377,7 +377,7 @@ func TestAnAdoptedConnectionArrivesWithItsOriginalTime(t *testing.T) {
 	send(t, before.dial(t), connects("device")["5"])
 	want, old := nextArrival(t, reported), before.open(t, 1)[0]
 	moved := time.Now()
-	testwait.Until(t, "it has moved", func() bool { return before.moveTo(t, after) == 1 })
+	testwait.Until(t, "it has moved", func() bool { return before.handOverTo(t, after) == 1 })
 	got := nextArrival(t, reported)
 	if want.At = got.At; got != want || !got.At.Before(moved) {
 		t.Errorf("got %+v, want %+v from before %v", got, want, moved)

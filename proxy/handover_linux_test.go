@@ -20,7 +20,7 @@ import (
 )
 
 // The same session is served by one process and by three in a row.
-func TestTheAccessLogDoesNotShowThatAConnectionHasMoved(t *testing.T) {
+func TestTheAccessLogDoesNotShowThatAConnectionWasHandedOver(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"3.1.1", "5"} {
 		t.Run(version, func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestTheAccessLogDoesNotShowThatAConnectionHasMoved(t *testing.T) {
 					exchange(t, client, broker)
 					for range moves {
 						next := newProcess(t, s, e.addr)
-						if n := r.moveTo(t, next); n != 1 {
+						if n := r.handOverTo(t, next); n != 1 {
 							t.Fatalf("%d moved", n)
 						}
 						r = next
@@ -69,7 +69,7 @@ func TestTheAccessLogDoesNotShowThatAConnectionHasMoved(t *testing.T) {
 	}
 }
 
-func TestAMovedConnectionIsListedAsBefore(t *testing.T) {
+func TestAnAdoptedConnectionIsListedAsBefore(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, nil)
 	s := settings(MQTT)
@@ -81,7 +81,7 @@ func TestAMovedConnectionIsListedAsBefore(t *testing.T) {
 		return int(before.list("device", 0)[0].BytesOut) > len(published)
 	})
 	was, began := before.list("device", 0)[0], time.Now()
-	before.moveTo(t, after)
+	before.handOverTo(t, after)
 	if n := len(before.list("", 0)); n != 0 {
 		t.Errorf("%d are listed where it was", n)
 	}
@@ -100,7 +100,7 @@ func TestAMovedConnectionIsListedAsBefore(t *testing.T) {
 }
 
 // There and back again, with bytes on their way in both directions.
-func TestNoByteIsLostWhileAConnectionMoves(t *testing.T) {
+func TestNoByteIsLostWhileAConnectionIsHandedOver(t *testing.T) {
 	t.Parallel()
 	leaf := certificate(t, ca.Leaf{CommonName: "emqx", DNSNames: []string{"localhost"}, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	for name, toTLS := range map[string]bool{"to plain endpoints": false, "to TLS endpoints": true} {
@@ -123,7 +123,7 @@ func TestNoByteIsLostWhileAConnectionMoves(t *testing.T) {
 				testwait.Until(t, "the first move", func() bool { // not before the first payload of a TLS 1.3 endpoint
 					send(t, client, []byte("hello"))
 					receiveText(t, client, "hello")
-					return rigs[0].moveTo(t, rigs[1]) == 1
+					return rigs[0].handOverTo(t, rigs[1]) == 1
 				})
 				slices.Reverse(rigs)
 				const moves, share = 20, 256 << 10
@@ -143,7 +143,7 @@ func TestNoByteIsLostWhileAConnectionMoves(t *testing.T) {
 					if got := receive(t, client, share); !bytes.Equal(got, sent[i*share:(i+1)*share]) {
 						t.Fatalf("other bytes came after %d moves", i)
 					}
-					if n := rigs[i%2].moveTo(t, rigs[1-i%2]); n != 1 {
+					if n := rigs[i%2].handOverTo(t, rigs[1-i%2]); n != 1 {
 						t.Fatalf("%d moved after %d moves", n, i)
 					}
 				}
@@ -156,7 +156,7 @@ func TestNoByteIsLostWhileAConnectionMoves(t *testing.T) {
 	}
 }
 
-func TestAWebSocketMovesWithinAFrame(t *testing.T) {
+func TestAWebSocketIsHandedOverWithinAFrame(t *testing.T) {
 	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		s := settings(MQTTOverWebSocket)
@@ -180,7 +180,7 @@ func TestAWebSocketMovesWithinAFrame(t *testing.T) {
 		frame := append([]byte{0x82, 0x80 | byte(len(published)), 0, 0, 0, 0}, published...) // masked with zeros
 		send(t, wire, frame[:9])
 		testwait.Until(t, "the first bytes of the frame", func() bool { return served() == had+9 })
-		if n := before.moveTo(t, after); n != 1 {
+		if n := before.handOverTo(t, after); n != 1 {
 			t.Fatalf("%d moved", n)
 		}
 		send(t, wire, frame[9:])

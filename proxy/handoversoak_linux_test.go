@@ -46,7 +46,7 @@ func TestClientsComeAndGoInASoakOfHandovers(t *testing.T) {
 			go func() {
 				n := 0
 				for i := 0; ; i = 1 - i {
-					n += rigs[i].moveTo(t, rigs[1-i])
+					n += rigs[i].handOverTo(t, rigs[1-i])
 					for served := answered(rigs); answered(rigs) == served; { // else the next move might always come first
 						select {
 						case <-over:
