@@ -98,7 +98,7 @@ var allowed = map[string][]string{
 	"deploy/validate":      {},                                                // tests only, and a module of its own
 	"certs/acme/pebble":    {"certs/ca", "internal/must", "internal/testlog"}, // for tests
 
-	"discovery/kubernetes/kubetest": {}, // for tests
+	"discovery/kubernetes/kubetest": {"internal/must"}, // for tests
 
 	"deploy/kubetest":          {},
 	"deploy/kubetest/workload": {"demo/codec", "demo/hooks", "deploy/kubetest"},

@@ -35,6 +35,7 @@ const (
 type cluster struct {
 	address    string // host:port
 	accountDir string // The directory with the files token, ca.crt and namespace of a service account.
+	dial       func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // clusterOf returns the cluster that Kubernetes describes in the environment of each pod.
@@ -43,7 +44,8 @@ func clusterOf(getenv func(string) string) (cluster, error) {
 	if host == "" || port == "" {
 		return cluster{}, errors.New("KUBERNETES_SERVICE_HOST or KUBERNETES_SERVICE_PORT is not set: run mqedge in a pod, or use dns instead")
 	}
-	return cluster{address: net.JoinHostPort(host, port), accountDir: cmp.Or(getenv("MQEDGE_SERVICE_ACCOUNT_DIR"), defaultAccountDir)}, nil
+	accountDir := cmp.Or(getenv("MQEDGE_SERVICE_ACCOUNT_DIR"), defaultAccountDir)
+	return cluster{address: net.JoinHostPort(host, port), accountDir: accountDir, dial: (&net.Dialer{Timeout: pingAfter}).DialContext}, nil
 }
 
 // read returns the present content of a file of the service account. The kubelet replaces these files while the pod runs.
@@ -73,7 +75,7 @@ func newClient(cluster cluster, namespace, service string) (*client, error) {
 		return nil, fmt.Errorf("%s contains no certificate", filepath.Join(cluster.accountDir, "ca.crt"))
 	}
 	return &client{cluster: cluster, namespace: namespace, service: service, transport: &http.Transport{
-		DialContext:           (&net.Dialer{Timeout: pingAfter}).DialContext,
+		DialContext:           cluster.dial,
 		TLSClientConfig:       &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 		ResponseHeaderTimeout: listTimeout,
 		ForceAttemptHTTP2:     true,

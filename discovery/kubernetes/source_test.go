@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -11,9 +12,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
 	"github.com/mqedge/mqedge/internal/testcert"
@@ -26,20 +29,37 @@ var (
 	second = kubetest.Pod{Name: "emqx-1", UID: "u1", Address: "10.0.0.2:1883"}
 )
 
+// memoryAPI is an API server without sockets, so that the clock of synctest passes pauses and timeouts at once.
+type memoryAPI struct {
+	*kubetest.Server
+	listener *bufconn.Listener
+}
+
+// memoryListener has the address that the server's certificate names.
+type memoryListener struct{ *bufconn.Listener }
+
+func (memoryListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
+
+func startAPI(t *testing.T) memoryAPI {
+	l := bufconn.Listen(1 << 16)
+	return memoryAPI{kubetest.Serve(t, memoryListener{l}), l}
+}
+
 // watcher is a running source. Its updates and its log lines arrive in one sequence, so a test also sees what must not happen between them.
 type watcher struct {
 	t      *testing.T
-	api    *kubetest.Server
+	api    memoryAPI
 	events chan string
 }
 
-func startWatcher(t *testing.T, api *kubetest.Server, port string) *watcher {
+func startWatcher(t *testing.T, api memoryAPI, port string) *watcher {
 	t.Helper()
 	w := &watcher{t: t, api: api, events: make(chan string, 100)}
 	source, err := New(Options{Getenv: api.Getenv, Service: kubetest.Service, Port: port, Log: slog.New(slog.NewTextHandler(w, nil))})
 	if err != nil {
 		t.Fatal(err)
 	}
+	source.cluster.dial = func(ctx context.Context, _, _ string) (net.Conn, error) { return api.listener.DialContext(ctx) }
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { source.Run(ctx, func(pods []Pod) { w.events <- "[" + describe(pods) + "]" }) })
@@ -53,7 +73,7 @@ func startWatcher(t *testing.T, api *kubetest.Server, port string) *watcher {
 // watching returns a source that has reported the first pod, and whose watch has reported the second.
 func watching(t *testing.T) *watcher {
 	t.Helper()
-	api := kubetest.Start(t)
+	api := startAPI(t)
 	api.Put(first)
 	w := startWatcher(t, api, "")
 	w.next("[emqx-0 10.0.0.1:1883]")
@@ -81,98 +101,104 @@ func (w *watcher) next(texts ...string) {
 }
 
 func TestTheSourceFollowsAPodThroughItsLife(t *testing.T) {
-	t.Parallel()
-	w, pod := watching(t), second
-	w.api.Put(pod) // No change, so no update.
-	pod.Terminating = true
-	w.api.Put(pod)
-	w.next("emqx-1 10.0.0.2:1883 terminating]")
-	pod.NotServing = true
-	w.api.Put(pod)
-	w.next("emqx-1 10.0.0.2:1883 not-serving terminating]")
-	w.api.Delete(pod.Name)
-	w.next("[emqx-0 10.0.0.1:1883]")
-	w.api.Delete(first.Name)
-	w.next("WARN", "check that namespace iot has a Service named emqx")
-	w.next("[]")
-	if lists := w.api.Requests("list"); lists != 1 {
-		t.Errorf("%d lists, want the changes to come from the watch", lists)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		w, pod := watching(t), second
+		w.api.Put(pod) // No change, so no update.
+		pod.Terminating = true
+		w.api.Put(pod)
+		w.next("emqx-1 10.0.0.2:1883 terminating]")
+		pod.NotServing = true
+		w.api.Put(pod)
+		w.next("emqx-1 10.0.0.2:1883 not-serving terminating]")
+		w.api.Delete(pod.Name)
+		w.next("[emqx-0 10.0.0.1:1883]")
+		w.api.Delete(first.Name)
+		w.next("WARN", "check that namespace iot has a Service named emqx")
+		w.next("[]")
+		if lists := w.api.Requests("list"); lists != 1 {
+			t.Errorf("%d lists, want the changes to come from the watch", lists)
+		}
+	})
 }
 
 func TestAnExpiredWatchIsFollowedByAListWithoutAWarning(t *testing.T) {
-	t.Parallel()
-	w := watching(t)
-	w.api.Expire()
-	w.api.Delete(first.Name)
-	w.next("[emqx-1 10.0.0.2:1883]")
+	synctest.Test(t, func(t *testing.T) {
+		w := watching(t)
+		w.api.Expire()
+		w.api.Delete(first.Name)
+		w.next("[emqx-1 10.0.0.2:1883]")
+	})
 }
 
 func TestTheSourceReconnectsWithTheRotatedToken(t *testing.T) {
-	t.Parallel()
-	w := watching(t)
-	w.api.RotateToken("second")
-	w.api.Disconnect()
-	w.next("WARN", "the watch was interrupted")
-	w.next("succeed again")
-	w.api.Delete(first.Name)
-	w.next("[emqx-1 10.0.0.2:1883]")
+	synctest.Test(t, func(t *testing.T) {
+		w := watching(t)
+		w.api.RotateToken("second")
+		w.api.Disconnect()
+		w.next("WARN", "the watch was interrupted")
+		w.next("succeed again")
+		w.api.Delete(first.Name)
+		w.next("[emqx-1 10.0.0.2:1883]")
+	})
 }
 
 func TestTheLastAnswerStaysWhileTheServerFails(t *testing.T) {
-	t.Parallel()
-	w := watching(t)
-	w.api.Refuse(http.StatusServiceUnavailable, "list")
-	w.next("WARN", "the last answer stays in use")
-	w.next("WARN", "503 Service Unavailable")
-	w.api.Delete(second.Name)
-	w.api.Refuse(0, "list")
-	w.next("[emqx-0 10.0.0.1:1883]")
-	w.next("succeed again")
+	synctest.Test(t, func(t *testing.T) {
+		w := watching(t)
+		w.api.Refuse(http.StatusServiceUnavailable, "list")
+		w.next("WARN", "the last answer stays in use")
+		w.next("WARN", "503 Service Unavailable")
+		w.api.Delete(second.Name)
+		w.api.Refuse(0, "list")
+		w.next("[emqx-0 10.0.0.1:1883]")
+		w.next("succeed again")
+	})
 }
 
 func TestAMissingPermissionIsReportedWithTheRole(t *testing.T) {
-	t.Parallel()
-	for _, verb := range []string{"list", "watch"} {
-		api := kubetest.Start(t)
-		api.Put(first)
-		api.Refuse(http.StatusForbidden, verb)
-		w := startWatcher(t, api, "")
-		if verb == "watch" {
-			w.next("[emqx-0 10.0.0.1:1883]")
+	synctest.Test(t, func(t *testing.T) {
+		for _, verb := range []string{"list", "watch"} {
+			api := startAPI(t)
+			api.Put(first)
+			api.Refuse(http.StatusForbidden, verb)
+			w := startWatcher(t, api, "")
+			if verb == "watch" {
+				w.next("[emqx-0 10.0.0.1:1883]")
+			}
+			w.next("WARN", "system:serviceaccount:iot:mqedge", "cannot "+verb, "Role in namespace iot", "resources: [endpointslices], verbs: [list, watch]")
 		}
-		w.next("WARN", "system:serviceaccount:iot:mqedge", "cannot "+verb, "Role in namespace iot", "resources: [endpointslices], verbs: [list, watch]")
-	}
+	})
 }
 
 func TestAnUnknownPortIsReportedOnceAndChangesNothing(t *testing.T) {
-	t.Parallel()
-	api := kubetest.Start(t)
-	api.Put(first)
-	w := startWatcher(t, api, "mqtts")
-	w.next("WARN", "no TCP port named mqtts", "mqtt 1883")
-	api.Put(first)
-	api.Delete(first.Name)
-	w.next("no EndpointSlices")
+	synctest.Test(t, func(t *testing.T) {
+		api := startAPI(t)
+		api.Put(first)
+		w := startWatcher(t, api, "mqtts")
+		w.next("WARN", "no TCP port named mqtts", "mqtt 1883")
+		api.Put(first)
+		api.Delete(first.Name)
+		w.next("no EndpointSlices")
+	})
 }
 
 func TestTheTokenIsNotSentToAServerOfAnotherCA(t *testing.T) {
-	t.Parallel()
-	api := kubetest.Start(t)
-	other := testcert.NewCA(t)
-	if err := os.WriteFile(filepath.Join(api.Getenv("MQEDGE_SERVICE_ACCOUNT_DIR"), "ca.crt"), other.PEM(), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	startWatcher(t, api, "").next("WARN", "certificate signed by unknown authority")
+	synctest.Test(t, func(t *testing.T) {
+		api := startAPI(t)
+		other := testcert.NewCA(t)
+		if err := os.WriteFile(filepath.Join(api.Getenv("MQEDGE_SERVICE_ACCOUNT_DIR"), "ca.crt"), other.PEM(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		startWatcher(t, api, "").next("WARN", "certificate signed by unknown authority")
+	})
 }
 
 func TestNewSaysWhatThePodLacks(t *testing.T) {
-	t.Parallel()
 	if _, err := New(Options{Getenv: func(string) string { return "" }}); err == nil || !strings.Contains(err.Error(), "run mqedge in a pod") {
 		t.Errorf("outside a pod: %v", err)
 	}
 	for _, file := range []string{"token", "ca.crt", "namespace"} {
-		api := kubetest.Start(t)
+		api := startAPI(t)
 		if err := os.Remove(filepath.Join(api.Getenv("MQEDGE_SERVICE_ACCOUNT_DIR"), file)); err != nil {
 			t.Fatal(err)
 		}

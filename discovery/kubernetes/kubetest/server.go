@@ -16,6 +16,9 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // The Service whose slices the server has. Its port has the name Port.
@@ -33,7 +36,7 @@ type Pod struct {
 
 type object = map[string]any
 
-// Server is an API server on loopback. It is safe for concurrent use.
+// Server is an API server. It is safe for concurrent use.
 type Server struct {
 	t          testing.TB
 	http       *httptest.Server
@@ -50,15 +53,17 @@ type Server struct {
 	requests  map[string]int
 }
 
-// Start runs a server until the end of the test.
-func Start(t testing.TB) *Server {
+// Start runs a server on loopback until the end of the test.
+func Start(t testing.TB) *Server { return Serve(t, must.Value(net.Listen("tcp", "127.0.0.1:0"))(t)) }
+
+// Serve is like [Start] with another listener, whose address must be 127.0.0.1.
+func Serve(t testing.TB, l net.Listener) *Server {
 	t.Helper()
 	s := &Server{
 		t: t, accountDir: t.TempDir(), slices: make(map[string]object), changed: make(chan struct{}),
 		refusals: make(map[string]int), requests: make(map[string]int),
 	}
-	s.http = httptest.NewUnstartedServer(http.HandlerFunc(s.serve))
-	s.http.EnableHTTP2 = true
+	s.http = &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(s.serve), ReadHeaderTimeout: time.Minute}, EnableHTTP2: true}
 	s.http.StartTLS()
 	t.Cleanup(func() {
 		s.Refuse(http.StatusServiceUnavailable, "list", "watch")
