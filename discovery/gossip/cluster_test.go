@@ -81,99 +81,103 @@ func TestWhoseAddressHasAnotherProcessHasLeftAndWhoDiesHasNot(t *testing.T) {
 }
 
 func TestFiveHundredEndpointsOfOneHostArriveAndChange(t *testing.T) {
-	agent := start(t, Options{Name: "agent"})
-	edges := []*running{
-		start(t, Options{Name: "edge1", Join: join(agent)}),
-		start(t, Options{Name: "edge2", Join: join(agent)}),
-	}
-	members(t, 3, agent, edges[0], edges[1])
-	set := many(500)
-	announce(t, agent, set...)
-	for _, e := range edges {
+	inMemory(t, func(t *testing.T, m *memory) {
+		agent := m.start(t, Options{Name: "agent"})
+		edges := []*running{
+			m.start(t, Options{Name: "edge1", Join: join(agent)}),
+			m.start(t, Options{Name: "edge2", Join: join(agent)}),
+		}
+		members(t, 3, agent, edges[0], edges[1])
+		set := many(500)
+		announce(t, agent, set...)
+		for _, e := range edges {
+			testwait.For(t, func() string {
+				if got := len(e.Endpoints("emqx")); got != 500 {
+					return fmt.Sprintf("%d endpoints, want 500; %+v", got, e.Stats())
+				}
+				return ""
+			})
+			got := e.Endpoints("emqx")[7]
+			if got.Tags["zone"] != "a" || got.Facts["send_proxy"] != "v2" || got.Source != "gossip" || !slices.Equal(got.Announced, []string{agent.name}) {
+				t.Errorf("got %+v", got)
+			}
+		}
+		late := m.start(t, Options{Name: "late", Join: join(edges[0])})
 		testwait.For(t, func() string {
-			if got := len(e.Endpoints("emqx")); got != 500 {
-				return fmt.Sprintf("%d endpoints, want 500; %+v", got, e.Stats())
+			if got := len(late.Endpoints("emqx")); got != 500 {
+				return fmt.Sprintf("%d endpoints, want 500", got)
 			}
 			return ""
 		})
-		got := e.Endpoints("emqx")[7]
-		if got.Tags["zone"] != "a" || got.Facts["send_proxy"] != "v2" || got.Source != "gossip" || !slices.Equal(got.Announced, []string{agent.name}) {
-			t.Errorf("got %+v", got)
-		}
-	}
-	late := start(t, Options{Name: "late", Join: join(edges[0])})
-	testwait.For(t, func() string {
-		if got := len(late.Endpoints("emqx")); got != 500 {
-			return fmt.Sprintf("%d endpoints, want 500", got)
-		}
-		return ""
-	})
 
-	set = slices.Clone(set[1:])
-	set[0].Health = Down
-	announce(t, agent, set...)
-	for _, e := range append(edges, late) {
+		set = slices.Clone(set[1:])
+		set[0].Health = Down
+		announce(t, agent, set...)
+		for _, e := range append(edges, late) {
+			testwait.For(t, func() string {
+				endpoints := e.Endpoints("emqx")
+				if endpoints[0].State != Left || endpoints[0].Addr != "10.1.0.1:1883" {
+					return fmt.Sprintf("the first is %+v, want it left", endpoints[0])
+				}
+				for _, p := range endpoints {
+					if p.Addr == set[0].Addr && p.Health != Down {
+						return fmt.Sprintf("%+v, want it down", p)
+					}
+				}
+				return ""
+			})
+		}
+	})
+}
+
+func TestAKilledAnnouncerIsSuspectedAndKept(t *testing.T) {
+	inMemory(t, func(t *testing.T, m *memory) {
+		edge := m.start(t, Options{Name: "edge"})
+		agents := []*running{
+			m.start(t, Options{Name: "a", Join: join(edge)}),
+			m.start(t, Options{Name: "b", Join: join(edge)}),
+		}
+		announce(t, agents[0], at("emqx", "10.0.0.1:1883", "10.0.0.9:1883")...)
+		announce(t, agents[1], at("emqx", "10.0.0.2:1883", "10.0.0.9:1883")...)
+		sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883", "10.0.0.9:1883")
+
+		agents[0].kill()
+		sees(t, edge, "emqx", "10.0.0.1:1883 suspected", "10.0.0.2:1883", "10.0.0.9:1883")
+		edge.Works("emqx", "10.0.0.1:1883")
+		edge.Failed("emqx", "10.0.0.2:1883") // present: not for this to say
+		edge.Failed("emqx", "10.0.0.1:1883")
+		sees(t, edge, "emqx", "10.0.0.2:1883", "10.0.0.9:1883")
+
+		agents[1].kill()
+		sees(t, edge, "emqx", "10.0.0.2:1883 suspected", "10.0.0.9:1883 suspected")
+		edge.Failed("emqx", "10.0.0.2:1883")
+		edge.Failed("emqx", "10.0.0.9:1883")
+		if got := known(edge, "emqx"); len(got) != 2 {
+			t.Errorf("silence emptied the pool: %v", got)
+		}
+	})
+}
+
+func TestARestartedAgentIsAcceptedAtOnceAtANewPort(t *testing.T) {
+	inMemory(t, func(t *testing.T, m *memory) {
+		edge := m.start(t, Options{Name: "edge"})
+		agent := m.start(t, Options{Name: "agent", Join: join(edge)})
+		announce(t, agent, at("emqx", "10.0.0.1:1883", "10.0.0.2:1883")...)
+		sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883")
+		agent.kill()
+
+		again := m.start(t, Options{Name: "agent", Join: join(edge)})
+		announce(t, again, at("emqx", "10.0.0.1:1883")...)
+		sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883 suspected")
 		testwait.For(t, func() string {
-			endpoints := e.Endpoints("emqx")
-			if endpoints[0].State != Left || endpoints[0].Addr != "10.1.0.1:1883" {
-				return fmt.Sprintf("the first is %+v, want it left", endpoints[0])
-			}
-			for _, p := range endpoints {
-				if p.Addr == set[0].Addr && p.Health != Down {
-					return fmt.Sprintf("%+v, want it down", p)
+			for _, e := range edge.Endpoints("emqx") {
+				if e.Addr == "10.0.0.1:1883" && !slices.Equal(e.Announced, []string{again.name}) {
+					return fmt.Sprintf("announced by %v, want %v", e.Announced, again.name)
 				}
 			}
 			return ""
 		})
-	}
-}
-
-func TestAKilledAnnouncerIsSuspectedAndKept(t *testing.T) {
-	edge := start(t, Options{Name: "edge"})
-	agents := []*running{
-		start(t, Options{Name: "a", Join: join(edge)}),
-		start(t, Options{Name: "b", Join: join(edge)}),
-	}
-	announce(t, agents[0], at("emqx", "10.0.0.1:1883", "10.0.0.9:1883")...)
-	announce(t, agents[1], at("emqx", "10.0.0.2:1883", "10.0.0.9:1883")...)
-	sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883", "10.0.0.9:1883")
-
-	agents[0].kill()
-	sees(t, edge, "emqx", "10.0.0.1:1883 suspected", "10.0.0.2:1883", "10.0.0.9:1883")
-	edge.Works("emqx", "10.0.0.1:1883")
-	edge.Failed("emqx", "10.0.0.2:1883") // present: not for this to say
-	edge.Failed("emqx", "10.0.0.1:1883")
-	sees(t, edge, "emqx", "10.0.0.2:1883", "10.0.0.9:1883")
-
-	agents[1].kill()
-	sees(t, edge, "emqx", "10.0.0.2:1883 suspected", "10.0.0.9:1883 suspected")
-	edge.Failed("emqx", "10.0.0.2:1883")
-	edge.Failed("emqx", "10.0.0.9:1883")
-	if got := known(edge, "emqx"); len(got) != 2 {
-		t.Errorf("silence emptied the pool: %v", got)
-	}
-}
-
-func TestARestartedAgentIsAcceptedAtOnceAtANewPort(t *testing.T) {
-	edge := start(t, Options{Name: "edge"})
-	agent := start(t, Options{Name: "agent", Join: join(edge)})
-	announce(t, agent, at("emqx", "10.0.0.1:1883", "10.0.0.2:1883")...)
-	sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883")
-	agent.kill()
-
-	again := start(t, Options{Name: "agent", Join: join(edge)})
-	announce(t, again, at("emqx", "10.0.0.1:1883")...)
-	began := time.Now()
-	sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883 suspected")
-	testwait.For(t, func() string {
-		for _, e := range edge.Endpoints("emqx") {
-			if e.Addr == "10.0.0.1:1883" && !slices.Equal(e.Announced, []string{again.name}) {
-				return fmt.Sprintf("announced by %v, want %v", e.Announced, again.name)
-			}
-		}
-		return ""
 	})
-	t.Logf("after %v", time.Since(began))
 }
 
 func TestARestartedAgentAtTheSamePortReplacesItsFormerSelf(t *testing.T) {
@@ -190,25 +194,27 @@ func TestARestartedAgentAtTheSamePortReplacesItsFormerSelf(t *testing.T) {
 }
 
 func TestAnEndpointOfTwoAnnouncersGoesWhenBothWithdrawIt(t *testing.T) {
-	edge := start(t, Options{Name: "edge"})
-	a := start(t, Options{Name: "a", Join: join(edge)})
-	b := start(t, Options{Name: "b", Join: join(edge)})
-	announce(t, a, at("emqx", "10.0.0.1:1883")...)
-	announce(t, b, Announcement{Service: "emqx", Addr: "10.0.0.1:1883", Health: Down})
-	testwait.For(t, func() string {
-		if e := edge.Endpoints("emqx"); len(e) != 1 || len(e[0].Announced) != 2 || e[0].Health != Up {
-			return fmt.Sprintf("%+v, want one, up, of two announcers", e)
-		}
-		return ""
+	inMemory(t, func(t *testing.T, m *memory) {
+		edge := m.start(t, Options{Name: "edge"})
+		a := m.start(t, Options{Name: "a", Join: join(edge)})
+		b := m.start(t, Options{Name: "b", Join: join(edge)})
+		announce(t, a, at("emqx", "10.0.0.1:1883")...)
+		announce(t, b, Announcement{Service: "emqx", Addr: "10.0.0.1:1883", Health: Down})
+		testwait.For(t, func() string {
+			if e := edge.Endpoints("emqx"); len(e) != 1 || len(e[0].Announced) != 2 || e[0].Health != Up {
+				return fmt.Sprintf("%+v, want one, up, of two announcers", e)
+			}
+			return ""
+		})
+		members(t, 3, edge, a, b) // the edge can know a before a knows anybody to tell
+		a.leave()
+		testwait.For(t, func() string {
+			if e := edge.Endpoints("emqx"); len(e) != 1 || len(e[0].Announced) != 1 || e[0].Health != Down || e[0].State != Present {
+				return fmt.Sprintf("%+v, want it down as the other says", e)
+			}
+			return ""
+		})
+		announce(t, b)
+		sees(t, edge, "emqx", "10.0.0.1:1883 left")
 	})
-	members(t, 3, edge, a, b) // the edge can know a before a knows anybody to tell
-	a.leave()
-	testwait.For(t, func() string {
-		if e := edge.Endpoints("emqx"); len(e) != 1 || len(e[0].Announced) != 1 || e[0].Health != Down || e[0].State != Present {
-			return fmt.Sprintf("%+v, want it down as the other says", e)
-		}
-		return ""
-	})
-	announce(t, b)
-	sees(t, edge, "emqx", "10.0.0.1:1883 left")
 }

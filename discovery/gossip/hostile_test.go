@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -86,7 +87,7 @@ func TestStreamsThatSayNothingAreBounded(t *testing.T) {
 	refused(t, edge, refusedTooMany, 50)
 	for _, conn := range open { // the edge gives up on all of them
 		conn.SetReadDeadline(time.Now().Add(30 * time.Second))
-		if _, err := io.Copy(io.Discard, conn); errors.Is(err, context.DeadlineExceeded) {
+		if _, err := io.Copy(io.Discard, conn); errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Fatal("a stream that says nothing is kept")
 		}
 	}
@@ -95,46 +96,48 @@ func TestStreamsThatSayNothingAreBounded(t *testing.T) {
 }
 
 func TestAPoolFollowsWhatIsAnnounced(t *testing.T) {
-	agent := start(t, Options{Name: "agent"})
-	other := start(t, Options{Name: "other", Join: join(agent)})
-	edge := start(t, Options{Name: "edge", Join: join(agent)})
-	pool := balancer.New("emqx", balancer.Options{})
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		edge.Watch(ctx, "emqx", func(endpoints []Endpoint) { pool.Update(Usable(endpoints)) })
-	}()
-	has := func(want ...string) {
-		t.Helper()
+	inMemory(t, func(t *testing.T, m *memory) {
+		agent := m.start(t, Options{Name: "agent"})
+		other := m.start(t, Options{Name: "other", Join: join(agent)})
+		edge := m.start(t, Options{Name: "edge", Join: join(agent)})
+		pool := balancer.New("emqx", balancer.Options{})
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			edge.Watch(ctx, "emqx", func(endpoints []Endpoint) { pool.Update(Usable(endpoints)) })
+		}()
+		has := func(want ...string) {
+			t.Helper()
+			testwait.For(t, func() string {
+				var got []string
+				for _, e := range pool.Status().Endpoints {
+					got = append(got, fmt.Sprintf("%s x%d %s", e.Address, e.Weight, e.Source))
+				}
+				if strings.Join(got, ",") != strings.Join(want, ",") {
+					return fmt.Sprintf("the pool has %q, want %q", got, want)
+				}
+				return ""
+			})
+		}
+		announce(t, agent, Announcement{Service: "emqx", Addr: ":1883", Weight: 3}, Announcement{Service: "emqx", Addr: "10.0.0.2:1883", Health: Draining})
+		has("127.0.0.1:1883 x3 gossip")
+		announce(t, other, at("emqx", "10.0.0.3:1883")...)
+		has("10.0.0.3:1883 x1 gossip", "127.0.0.1:1883 x3 gossip")
+		members(t, 3, agent) // so that it has somebody to tell
+		agent.leave()
+		has("10.0.0.3:1883 x1 gossip")
+		other.kill()
 		testwait.For(t, func() string {
-			var got []string
-			for _, e := range pool.Status().Endpoints {
-				got = append(got, fmt.Sprintf("%s x%d %s", e.Address, e.Weight, e.Source))
-			}
-			if strings.Join(got, ",") != strings.Join(want, ",") {
-				return fmt.Sprintf("the pool has %q, want %q", got, want)
+			if got := edge.Stats(); got.Suspected["emqx"] != 1 || got.Members != 1 || got.Announcements["emqx"] != 1 || got.BytesIn == 0 || got.BytesOut == 0 {
+				return fmt.Sprintf("%+v", got)
 			}
 			return ""
 		})
-	}
-	announce(t, agent, Announcement{Service: "emqx", Addr: ":1883", Weight: 3}, Announcement{Service: "emqx", Addr: "10.0.0.2:1883", Health: Draining})
-	has("127.0.0.1:1883 x3 gossip")
-	announce(t, other, at("emqx", "10.0.0.3:1883")...)
-	has("10.0.0.3:1883 x1 gossip", "127.0.0.1:1883 x3 gossip")
-	members(t, 3, agent) // so that it has somebody to tell
-	agent.leave()
-	has("10.0.0.3:1883 x1 gossip")
-	other.kill()
-	testwait.For(t, func() string {
-		if got := edge.Stats(); got.Suspected["emqx"] != 1 || got.Members != 1 || got.Announcements["emqx"] != 1 || got.BytesIn == 0 || got.BytesOut == 0 {
-			return fmt.Sprintf("%+v", got)
-		}
-		return ""
+		has("10.0.0.3:1883 x1 gossip")
+		cancel()
+		<-done
 	})
-	has("10.0.0.3:1883 x1 gossip")
-	cancel()
-	<-done
 }
 
 func TestAnnouncementsThatCannotBeUsedAreNamed(t *testing.T) {

@@ -39,14 +39,16 @@ func TestANodeWithAnotherKeyIsRefusedAndCounted(t *testing.T) {
 }
 
 func TestANodeThatCannotJoinHasAProblemUntilItHasJoined(t *testing.T) {
-	file := keyFile(t, key('b'))
-	edge := start(t, Options{Name: "edge", KeyFile: keyFile(t, key('a'))})
-	n := start(t, Options{Name: "other", KeyFile: file, Join: join(edge), rejoin: 20 * time.Millisecond})
-	hasProblem(t, n, "is gossip.key_file the same on both hosts?")
-	hasProblem(t, edge, "") // It has nobody to join.
-	writeKeys(t, file, key('a'))
-	must.Succeed(t, n.Reload())
-	hasProblem(t, n, "")
+	inMemory(t, func(t *testing.T, m *memory) {
+		file := keyFile(t, key('b'))
+		edge := m.start(t, Options{Name: "edge", KeyFile: keyFile(t, key('a'))})
+		n := m.start(t, Options{Name: "other", KeyFile: file, Join: join(edge), rejoin: 20 * time.Millisecond})
+		hasProblem(t, n, "is gossip.key_file the same on both hosts?")
+		hasProblem(t, edge, "") // It has nobody to join.
+		writeKeys(t, file, key('a'))
+		must.Succeed(t, n.Reload())
+		hasProblem(t, n, "")
+	})
 }
 
 func TestPlainAndEncryptedNodesDoNotMix(t *testing.T) {
@@ -97,57 +99,59 @@ func refused(t *testing.T, n *running, reason string, least uint64) {
 }
 
 func TestKeysAreChangedOneHostAfterTheOther(t *testing.T) {
-	var nodes []*running
-	var files []string
-	for i := range 3 {
-		files = append(files, keyFile(t, key('a')))
-		o := Options{Name: fmt.Sprintf("n%d", i), KeyFile: files[i]}
-		if i > 0 {
-			o.Join = join(nodes[0])
-		}
-		nodes = append(nodes, start(t, o))
-	}
-	members(t, 3, nodes...)
-	step := 0
-	roll := func(keys ...string) {
-		t.Helper()
-		for i, n := range nodes {
-			writeKeys(t, files[i], keys...)
-			if err := n.Reload(); err != nil {
-				t.Fatal(err)
+	inMemory(t, func(t *testing.T, m *memory) {
+		var nodes []*running
+		var files []string
+		for i := range 3 {
+			files = append(files, keyFile(t, key('a')))
+			o := Options{Name: fmt.Sprintf("n%d", i), KeyFile: files[i]}
+			if i > 0 {
+				o.Join = join(nodes[0])
 			}
-			step++
-			addr := fmt.Sprintf("10.0.0.%d:1883", step)
-			announce(t, nodes[0], at("emqx", addr)...)
-			for _, n := range nodes {
-				testwait.For(t, func() string {
-					for _, e := range n.Endpoints("emqx") {
-						if e.Addr == addr && e.State == Present {
-							return ""
+			nodes = append(nodes, m.start(t, o))
+		}
+		members(t, 3, nodes...)
+		step := 0
+		roll := func(keys ...string) {
+			t.Helper()
+			for i, n := range nodes {
+				writeKeys(t, files[i], keys...)
+				if err := n.Reload(); err != nil {
+					t.Fatal(err)
+				}
+				step++
+				addr := fmt.Sprintf("10.0.0.%d:1883", step)
+				announce(t, nodes[0], at("emqx", addr)...)
+				for _, n := range nodes {
+					testwait.For(t, func() string {
+						for _, e := range n.Endpoints("emqx") {
+							if e.Addr == addr && e.State == Present {
+								return ""
+							}
 						}
-					}
-					return fmt.Sprintf("%s does not see %s", n.name, addr)
-				})
+						return fmt.Sprintf("%s does not see %s", n.name, addr)
+					})
+				}
 			}
 		}
-	}
-	roll(key('a'), key('b'))
-	roll(key('b'), key('a'))
-	roll(key('b'))
-	members(t, 3, nodes...)
-	for _, n := range nodes {
-		if got := n.Stats().Refused; got[refusedKey] > 0 {
-			t.Errorf("%s refused %v", n.name, got)
+		roll(key('a'), key('b'))
+		roll(key('b'), key('a'))
+		roll(key('b'))
+		members(t, 3, nodes...)
+		for _, n := range nodes {
+			if got := n.Stats().Refused; got[refusedKey] > 0 {
+				t.Errorf("%s refused %v", n.name, got)
+			}
+			if keys := n.ring.GetKeys(); len(keys) != 1 || string(keys[0]) != strings.Repeat("b", 32) {
+				t.Errorf("%s has %d keys", n.name, len(keys))
+			}
 		}
-		if keys := n.ring.GetKeys(); len(keys) != 1 || string(keys[0]) != strings.Repeat("b", 32) {
-			t.Errorf("%s has %d keys", n.name, len(keys))
+		old := m.start(t, Options{Name: "old", KeyFile: keyFile(t, key('a')), Join: join(nodes[0]), rejoin: 20 * time.Millisecond})
+		refused(t, nodes[0], refusedKey, 1)
+		if got := old.Stats().Members; got != 1 {
+			t.Errorf("the old key still opens: %d members", got)
 		}
-	}
-	old := start(t, Options{Name: "old", KeyFile: keyFile(t, key('a')), Join: join(nodes[0]), rejoin: 20 * time.Millisecond})
-	refused(t, nodes[0], refusedKey, 1)
-	if got := old.Stats().Members; got != 1 {
-		t.Errorf("the old key still opens: %d members", got)
-	}
+	})
 }
 
 func TestTheRingHoldsWhatTheFileSays(t *testing.T) {

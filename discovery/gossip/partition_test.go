@@ -20,7 +20,8 @@ import (
 
 // cut is a network in which some addresses cannot be reached.
 type cut struct {
-	side atomic.Pointer[map[string]int]
+	memory *memory
+	side   atomic.Pointer[map[string]int]
 }
 
 var errCut = errors.New("cut")
@@ -38,7 +39,7 @@ func (c *cut) apart(groups ...[]*running) {
 
 // open is Options.open for a node in that network.
 func (c *cut) open(bind netip.AddrPort) (sockets, error) {
-	s, err := openSockets(bind)
+	s, err := c.memory.open(bind)
 	if err != nil {
 		return s, err
 	}
@@ -90,59 +91,63 @@ func meet(t *testing.T, nodes ...*running) {
 }
 
 func TestAPartitionHealsThoughNobodyIsConfiguredAcrossIt(t *testing.T) {
-	network := &cut{}
-	var nodes []*running
-	for i := range 4 {
-		n := start(t, Options{Name: fmt.Sprintf("n%d", i), open: network.open, tune: func(c *memberlist.Config) {
-			fast(c)
-			c.GossipToTheDeadTime = time.Millisecond // memberlist forgets the dead at once
-		}})
-		announce(t, n, at("emqx", fmt.Sprintf("10.0.0.%d:1883", i))...)
-		nodes = append(nodes, n)
-	}
-	meet(t, nodes...)
-	all := []string{"10.0.0.0:1883", "10.0.0.1:1883", "10.0.0.2:1883", "10.0.0.3:1883"}
-	for _, n := range nodes {
-		sees(t, n, "emqx", all...)
-	}
-	left, right := nodes[:2], nodes[2:]
-	network.apart(left, right)
-	members(t, 2, nodes...)
-	sees(t, nodes[0], "emqx", all[0], all[1], all[2]+" suspected", all[3]+" suspected")
-	sees(t, nodes[3], "emqx", all[0]+" suspected", all[1]+" suspected", all[2], all[3])
-	announce(t, nodes[1], at("emqx", "10.0.1.1:1883")...) // while they are apart
+	inMemory(t, func(t *testing.T, m *memory) {
+		network := &cut{memory: m}
+		var nodes []*running
+		for i := range 4 {
+			n := start(t, Options{Name: fmt.Sprintf("n%d", i), open: network.open, tune: func(c *memberlist.Config) {
+				fast(c)
+				c.GossipToTheDeadTime = time.Millisecond // memberlist forgets the dead at once
+			}})
+			announce(t, n, at("emqx", fmt.Sprintf("10.0.0.%d:1883", i))...)
+			nodes = append(nodes, n)
+		}
+		meet(t, nodes...)
+		all := []string{"10.0.0.0:1883", "10.0.0.1:1883", "10.0.0.2:1883", "10.0.0.3:1883"}
+		for _, n := range nodes {
+			sees(t, n, "emqx", all...)
+		}
+		left, right := nodes[:2], nodes[2:]
+		network.apart(left, right)
+		members(t, 2, nodes...)
+		sees(t, nodes[0], "emqx", all[0], all[1], all[2]+" suspected", all[3]+" suspected")
+		sees(t, nodes[3], "emqx", all[0]+" suspected", all[1]+" suspected", all[2], all[3])
+		announce(t, nodes[1], at("emqx", "10.0.1.1:1883")...) // while they are apart
 
-	network.apart()
-	members(t, 4, nodes...)
-	for _, n := range nodes {
-		sees(t, n, "emqx", all[0], all[1]+" left", "10.0.1.1:1883", all[2], all[3])
-	}
+		network.apart()
+		members(t, 4, nodes...)
+		for _, n := range nodes {
+			sees(t, n, "emqx", all[0], all[1]+" left", "10.0.1.1:1883", all[2], all[3])
+		}
+	})
 }
 
 func TestTheStateFileKeepsTheLastKnownSetThroughARestart(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "gossip.state")
-	agent := start(t, Options{Name: "agent", Bind: restartable})
-	announce(t, agent, append(at("emqx", "10.0.0.1:1883", "10.0.0.2:1883"), Announcement{Service: "hooks", Addr: "10.0.0.3:9000", Weight: 7, Tags: map[string]string{"zone": "b"}})...)
-	edge := start(t, Options{Name: "edge", Join: join(agent), StateFile: file})
-	sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883")
-	edge.kill()
-	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
-		t.Fatalf("state file: %v, %v", info, err)
-	}
-	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(file), ".gossip-*")); len(left) > 0 {
-		t.Errorf("left behind: %v", left)
-	}
-	agentAddr := agent.Addr().String()
-	agent.kill()
+	inMemory(t, func(t *testing.T, m *memory) {
+		file := filepath.Join(t.TempDir(), "gossip.state")
+		agent := m.start(t, Options{Name: "agent"})
+		announce(t, agent, append(at("emqx", "10.0.0.1:1883", "10.0.0.2:1883"), Announcement{Service: "hooks", Addr: "10.0.0.3:9000", Weight: 7, Tags: map[string]string{"zone": "b"}})...)
+		edge := m.start(t, Options{Name: "edge", Join: join(agent), StateFile: file})
+		sees(t, edge, "emqx", "10.0.0.1:1883", "10.0.0.2:1883")
+		edge.kill()
+		if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
+			t.Fatalf("state file: %v, %v", info, err)
+		}
+		if left, _ := filepath.Glob(filepath.Join(filepath.Dir(file), ".gossip-*")); len(left) > 0 {
+			t.Errorf("left behind: %v", left)
+		}
+		agentAddr := agent.Addr().String()
+		agent.kill()
 
-	edge = start(t, Options{Name: "edge", StateFile: file}) // nobody to join but those it knew
-	sees(t, edge, "emqx", "10.0.0.1:1883 suspected", "10.0.0.2:1883 suspected")
-	if e := edge.Endpoints("hooks"); len(e) != 1 || e[0].Weight != 7 || e[0].Tags["zone"] != "b" {
-		t.Errorf("hooks: %+v", e)
-	}
-	agent = start(t, Options{Name: "agent", Bind: agentAddr}) // it joins nobody: the edge remembers where it was
-	announce(t, agent, at("emqx", "10.0.0.2:1883")...)
-	sees(t, edge, "emqx", "10.0.0.1:1883 left", "10.0.0.2:1883")
+		edge = m.start(t, Options{Name: "edge", StateFile: file}) // nobody to join but those it knew
+		sees(t, edge, "emqx", "10.0.0.1:1883 suspected", "10.0.0.2:1883 suspected")
+		if e := edge.Endpoints("hooks"); len(e) != 1 || e[0].Weight != 7 || e[0].Tags["zone"] != "b" {
+			t.Errorf("hooks: %+v", e)
+		}
+		agent = m.start(t, Options{Name: "agent", Bind: agentAddr}) // it joins nobody: the edge remembers where it was
+		announce(t, agent, at("emqx", "10.0.0.2:1883")...)
+		sees(t, edge, "emqx", "10.0.0.1:1883 left", "10.0.0.2:1883")
+	})
 }
 
 func TestADamagedStateFileIsReplaced(t *testing.T) {

@@ -226,20 +226,22 @@ func TestANewNodeSendsTheRecordsOfAnExistingStore(t *testing.T) {
 }
 
 func TestRecordsCrossAHealedPartition(t *testing.T) {
-	network := &cut{}
-	var nodes []*running
-	for i := range 4 {
-		nodes = append(nodes, start(t, Options{Name: fmt.Sprint("n", i), open: network.open}))
-	}
-	meet(t, nodes...)
-	members(t, 4, nodes...)
-	network.apart(nodes[:2], nodes[2:])
-	members(t, 2, nodes...)
-	write(t, nodes[0], drain("x", "left"), time.Hour)
-	write(t, nodes[3], drain("x", "right"), time.Hour)
-	write(t, nodes[3], drain("y", "right"), time.Hour)
-	network.apart()
-	for _, n := range nodes {
-		holds(t, n, "drain", "x=right", "y=right")
-	}
+	inMemory(t, func(t *testing.T, m *memory) {
+		network := &cut{memory: m}
+		var nodes []*running
+		for i := range 4 {
+			nodes = append(nodes, start(t, Options{Name: fmt.Sprint("n", i), open: network.open}))
+		}
+		meet(t, nodes...)
+		members(t, 4, nodes...)
+		network.apart(nodes[:2], nodes[2:])
+		members(t, 2, nodes...)
+		write(t, nodes[0], drain("x", "left"), time.Hour)
+		write(t, nodes[3], drain("x", "right"), time.Hour)
+		write(t, nodes[3], drain("y", "right"), time.Hour)
+		network.apart()
+		for _, n := range nodes {
+			holds(t, n, "drain", "x=right", "y=right")
+		}
+	})
 }

@@ -1,134 +1,21 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"net/netip"
 	"runtime"
-	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
-
-// memory is a network in memory. Packets take no time and are lost only when a receiver has thousands waiting.
-type memory struct {
-	mu    sync.Mutex
-	hosts map[string]*memoryHost
-}
-
-type memoryHost struct {
-	network *memory
-	addr    net.Addr
-	packets chan memoryPacket
-	streams chan net.Conn
-	closed  chan struct{}
-	once    sync.Once
-}
-
-type memoryPacket struct {
-	b    []byte
-	from net.Addr
-}
-
-func (m *memory) open(bind netip.AddrPort) (sockets, error) {
-	h := &memoryHost{
-		network: m,
-		addr:    net.UDPAddrFromAddrPort(bind),
-		packets: make(chan memoryPacket, 1024),
-		streams: make(chan net.Conn, 1024),
-		closed:  make(chan struct{}),
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.hosts[bind.String()] = h
-	return sockets{memoryListener{h}, memoryPackets{h}, h.dial}, nil
-}
-
-func (m *memory) host(addr string) *memoryHost {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.hosts[addr]
-}
-
-func (h *memoryHost) Close() error {
-	h.once.Do(func() {
-		close(h.closed)
-		h.network.mu.Lock()
-		delete(h.network.hosts, h.addr.String())
-		h.network.mu.Unlock()
-	})
-	return nil
-}
-
-func (h *memoryHost) dial(ctx context.Context, addr string) (net.Conn, error) {
-	to := h.network.host(addr)
-	if to == nil {
-		return nil, errors.New("connection refused")
-	}
-	near, far := net.Pipe()
-	select {
-	case to.streams <- memoryConn{far, h.addr}:
-		return memoryConn{near, to.addr}, nil
-	case <-to.closed:
-		return nil, errors.New("connection refused")
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-type memoryConn struct {
-	net.Conn
-	peer net.Addr
-}
-
-func (c memoryConn) RemoteAddr() net.Addr { return c.peer }
-
-type memoryListener struct{ *memoryHost }
-
-func (l memoryListener) Addr() net.Addr { return l.addr }
-func (l memoryListener) Accept() (net.Conn, error) {
-	select {
-	case conn := <-l.streams:
-		return conn, nil
-	case <-l.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-type memoryPackets struct{ *memoryHost }
-
-func (p memoryPackets) LocalAddr() net.Addr              { return p.addr }
-func (p memoryPackets) SetDeadline(time.Time) error      { return nil }
-func (p memoryPackets) SetReadDeadline(time.Time) error  { return nil }
-func (p memoryPackets) SetWriteDeadline(time.Time) error { return nil }
-
-func (p memoryPackets) ReadFrom(b []byte) (int, net.Addr, error) {
-	select {
-	case packet := <-p.packets:
-		return copy(b, packet.b), packet.from, nil
-	case <-p.closed:
-		return 0, nil, net.ErrClosed
-	}
-}
-
-func (p memoryPackets) WriteTo(b []byte, to net.Addr) (int, error) {
-	if h := p.network.host(to.String()); h != nil {
-		select {
-		case h.packets <- memoryPacket{append([]byte(nil), b...), p.addr}:
-		default:
-		}
-	}
-	return len(b), nil
-}
 
 // simulation is a cluster in a bubble, where time passes only when nobody has anything to do: what is measured does not depend on
 // the machine.
@@ -254,10 +141,6 @@ func (s *simulation) run(count, each int) {
 			s.t.Fatalf("%s has %d members, want %d: somebody alive was taken for dead", n.name, got, len(s.nodes))
 		}
 	}
-	for _, n := range append(s.nodes, gone) {
-		n.end()
-	}
-	time.Sleep(time.Minute) // for the last of memberlist's timers: time stops when the test returns
 }
 
 // cpu is the time that all members together have used, which the bubble does not change. Sockets are not in it: there are none.
@@ -277,13 +160,16 @@ func heap() uint64 {
 
 // A thousand take up to an hour on two busy cores, and gigabytes:
 //
-//	go test -v -run TestManyMembersAgree -members 1000 -timeout 90m ./discovery/gossip
-var simulated = flag.Int("members", 50, "how many members TestManyMembersAgree has, with 5 endpoints each")
+//	go test -v -run TestManySimulatedMembersAgree -members 1000 -timeout 90m ./discovery/gossip
+var simulated = flag.Int("members", 0, "how many members TestManySimulatedMembersAgree has, with 5 endpoints each")
 
-func TestManyMembersAgree(t *testing.T) {
-	keys := keyFile(t, key('k'))
-	synctest.Test(t, func(t *testing.T) {
-		s := &simulation{t: t, network: &memory{hosts: make(map[string]*memoryHost)}, keys: keys}
-		s.run(*simulated, 5)
+func TestManySimulatedMembersAgree(t *testing.T) {
+	count := 10
+	if testneed.Long() {
+		count = 50
+	}
+	inMemory(t, func(t *testing.T, m *memory) {
+		s := &simulation{t: t, network: m, keys: keyFile(t, key('k'))}
+		s.run(cmp.Or(*simulated, count), 5)
 	})
 }

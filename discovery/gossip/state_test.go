@@ -34,28 +34,30 @@ func withState(t *testing.T, saved savedState) *Node {
 }
 
 func TestTheStateFileKeepsSharedRecordsExceptSecrets(t *testing.T) {
-	o := Options{StateFile: filepath.Join(t.TempDir(), "state"), KeyFile: keyFile(t, key('k'))}
-	n := start(t, o)
-	<-n.Joined()
-	write(t, n, drain("deleted", ""), time.Hour)
-	write(t, n, drain("shortened", ""), 20*24*time.Hour)
-	want := []records.Record{
-		write(t, n, records.Record{Kind: "drain", Key: "deleted", Deleted: true}, 0),
-		write(t, n, drain("shortened", "{}"), 10*time.Minute),
-	}
-	write(t, n, records.Record{Kind: "drain", Key: "local", Local: true}, time.Hour)
-	write(t, n, records.Record{Kind: "drain", Key: "secret", Secret: true}, time.Hour)
-	n.kill()
+	inMemory(t, func(t *testing.T, m *memory) {
+		o := Options{StateFile: filepath.Join(t.TempDir(), "state"), KeyFile: keyFile(t, key('k'))}
+		n := m.start(t, o)
+		<-n.Joined()
+		write(t, n, drain("deleted", ""), time.Hour)
+		write(t, n, drain("shortened", ""), 20*24*time.Hour)
+		want := []records.Record{
+			write(t, n, records.Record{Kind: "drain", Key: "deleted", Deleted: true}, 0),
+			write(t, n, drain("shortened", "{}"), 10*time.Minute),
+		}
+		write(t, n, records.Record{Kind: "drain", Key: "local", Local: true}, time.Hour)
+		write(t, n, records.Record{Kind: "drain", Key: "secret", Secret: true}, time.Hour)
+		n.kill()
 
-	got := restored(t, o).Records().List("drain", time.Now())
-	near := func(a, b time.Time) bool { return a.Sub(b).Abs() < time.Second }
-	if !slices.EqualFunc(got, want, func(a, b records.Record) bool {
-		return a.SameVersion(b) && a.Deleted == b.Deleted && near(a.Remembered, b.Remembered) && (a.Deleted || near(a.Until, b.Until))
-	}) {
-		t.Errorf("restored %+v, want %+v", got, want)
-	}
-	o.Label = "another cluster"
-	wantDrains(t, restored(t, o))
+		got := restored(t, o).Records().List("drain", time.Now())
+		near := func(a, b time.Time) bool { return a.Sub(b).Abs() < time.Second }
+		if !slices.EqualFunc(got, want, func(a, b records.Record) bool {
+			return a.SameVersion(b) && a.Deleted == b.Deleted && near(a.Remembered, b.Remembered) && (a.Deleted || near(a.Until, b.Until))
+		}) {
+			t.Errorf("restored %+v, want %+v", got, want)
+		}
+		o.Label = "another cluster"
+		wantDrains(t, restored(t, o))
+	})
 }
 
 func TestTheStateFileOfAReleasedVersionIsRead(t *testing.T) {
@@ -121,10 +123,12 @@ func TestRestoredMembersAreUnconfirmedUntilSeenOrGivenUp(t *testing.T) {
 }
 
 func TestAStateFileThatCannotBeWrittenIsAProblemUntilItIsWritten(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "missing")
-	n := start(t, Options{StateFile: filepath.Join(dir, "state")})
-	announce(t, start(t, Options{Name: "agent", Join: join(n)}), at("emqx", "10.0.0.1:1883")...)
-	hasProblem(t, n, "gossip.state_file cannot be written")
-	must.Succeed(t, os.Mkdir(dir, 0o700))
-	hasProblem(t, n, "")
+	inMemory(t, func(t *testing.T, m *memory) {
+		dir := filepath.Join(t.TempDir(), "missing")
+		n := m.start(t, Options{StateFile: filepath.Join(dir, "state")})
+		announce(t, m.start(t, Options{Name: "agent", Join: join(n)}), at("emqx", "10.0.0.1:1883")...)
+		hasProblem(t, n, "gossip.state_file cannot be written")
+		must.Succeed(t, os.Mkdir(dir, 0o700))
+		hasProblem(t, n, "")
+	})
 }
