@@ -73,6 +73,7 @@ func TestOnlyTheHeadOfAResponseIsWaitedFor(t *testing.T) {
 }
 
 func TestAResponseThatIsNone(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		write func(io.Writer)
 		want  string

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -26,9 +27,6 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 var _ = []balancer.Prober{probe.TCP{}, probe.Ping{}, probe.MQTT{}, probe.HTTP{}, &probe.EMQX{}}
 
 const patience = 10 * time.Second
-
-// brief is a timeout that a test waits for, and within which other steps must succeed even on a busy host.
-const brief = 4 * time.Second
 
 // listen serves every connection with talk and closes it when that returns.
 func listen(t testing.TB, talk func(net.Conn)) string {
@@ -156,10 +154,22 @@ func mustFail(t testing.TB, err error, words ...string) {
 	}
 }
 
+// probeBriefly runs a probe that has to wait for a part of its timeout. The timeout is short, and is doubled if a busy host makes the
+// probe run out of time at another step than the one that the text names. An empty text names none.
+func probeBriefly(t testing.TB, p balancer.Prober, addr, text string) error {
+	for timeout := time.Second; ; timeout *= 2 {
+		err := p.Probe(within(t, timeout), addr)
+		late := errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
+		if !late || text != "" && strings.Contains(err.Error(), text) || timeout > patience {
+			return err
+		}
+	}
+}
+
 // probeUntil repeats a probe, as a health check does, until its failure contains the text. It returns the last result. A probe waits
 // only for a moment whether an endpoint closes the connection, so one probe can miss that on a busy host.
-func probeUntil(t testing.TB, p balancer.Prober, addr string, timeout time.Duration, text string) error {
-	for end := time.Now().Add(3 * patience); ; {
+func probeUntil(t testing.TB, p balancer.Prober, addr, text string) error {
+	for timeout, end := time.Second, time.Now().Add(3*patience); ; timeout = min(2*timeout, patience) {
 		err := p.Probe(within(t, timeout), addr)
 		if err != nil && strings.Contains(err.Error(), text) || time.Now().After(end) {
 			return err
@@ -170,7 +180,7 @@ func probeUntil(t testing.TB, p balancer.Prober, addr string, timeout time.Durat
 // mustDetect checks that probes find a failure that contains all words.
 func mustDetect(t testing.TB, p balancer.Prober, addr string, words ...string) {
 	t.Helper()
-	mustFail(t, probeUntil(t, p, addr, patience, words[0]), words...)
+	mustFail(t, probeUntil(t, p, addr, words[0]), words...)
 }
 
 func isDraining(err error) bool {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -151,13 +152,13 @@ func TestAMissingHeaderIsNamedBeforeTheEndpointGivesUp(t *testing.T) {
 			}
 			answer(0x20, 2, 0, 5)(c)
 		}))
-		mustMismatch(t, probeUntil(t, p, addr, patience, "send_proxy"), true, "expects a PROXY header")
+		mustMismatch(t, probeUntil(t, p, addr, "send_proxy"), true, "expects a PROXY header")
 	}
 }
 
 func TestAMissingHeaderIsNamedWhenTheEndpointClosesForIt(t *testing.T) {
 	b := start(t, broker.Options{ProxyProtocol: true})
-	mustMismatch(t, probeUntil(t, probe.MQTT{}, b.Addr(), patience, "send_proxy"), true, "expects a PROXY header")
+	mustMismatch(t, probeUntil(t, probe.MQTT{}, b.Addr(), "send_proxy"), true, "expects a PROXY header")
 }
 
 func TestANeedlessHeaderIsNamed(t *testing.T) {
@@ -187,12 +188,13 @@ func TestANeedlessHeaderIsNamed(t *testing.T) {
 		"it refuses for other reasons": {withoutProxy(answer(0x20, 3, 0, 0x97, 0)), probe.MQTT{Dialer: dial.Dialer{Proxy: 2}}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			mustMismatch(t, probeUntil(t, c.p, listen(t, c.talk), patience, "send_proxy"), false, "does not expect a PROXY header")
+			mustMismatch(t, probeUntil(t, c.p, listen(t, c.talk), "send_proxy"), false, "does not expect a PROXY header")
 		})
 	}
 }
 
 func TestAFailureOfAnotherKindIsNoMismatch(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		talk func(net.Conn)
 		want string
@@ -210,7 +212,7 @@ func TestAFailureOfAnotherKindIsNoMismatch(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			addr := listen(t, c.talk)
-			err := probe.MQTT{}.Probe(within(t, brief), addr)
+			err := probeBriefly(t, probe.MQTT{}, addr, c.want)
 			if _, ok := errors.AsType[*probe.ProxyMismatch](err); ok {
 				t.Fatal(err)
 			}
@@ -269,9 +271,11 @@ func TestASlowEndpointSeesNoConnectionTheOtherWay(t *testing.T) {
 					}
 					talk(&begun{Conn: c, r: r})
 				})
+				var probes sync.WaitGroup
 				for _, p := range []balancer.Prober{probe.MQTT{Dialer: dial.Dialer{Proxy: version}}, probe.Ping{Dialer: dial.Dialer{Proxy: version}}, probe.HTTP{Dialer: dial.Dialer{Proxy: version}}} {
-					p.Probe(within(t, brief/2), addr)
+					probes.Go(func() { p.Probe(within(t, 2*time.Second), addr) })
 				}
+				probes.Wait()
 				if right.Load() < 3 || wrong.Load() != 0 {
 					t.Errorf("%d connections as configured, %d the other way", right.Load(), wrong.Load())
 				}
@@ -281,6 +285,7 @@ func TestASlowEndpointSeesNoConnectionTheOtherWay(t *testing.T) {
 }
 
 func TestAPingNamesAMismatch(t *testing.T) {
+	t.Parallel()
 	server, client := certificate(t)
 	for _, c := range []struct {
 		p       probe.Ping
@@ -288,13 +293,12 @@ func TestAPingNamesAMismatch(t *testing.T) {
 	}{{probe.Ping{}, true}, {probe.Ping{Dialer: dial.Dialer{TLS: client}}, true}, {probe.Ping{Dialer: dial.Dialer{Proxy: 1}}, false}, {probe.Ping{Dialer: dial.Dialer{Proxy: 2}}, false}, {probe.Ping{Dialer: dial.Dialer{Proxy: 2, TLS: client}}, false}} {
 		t.Run(fmt.Sprint(c.p.Dialer.Proxy, " TLS ", c.p.Dialer.TLS != nil), func(t *testing.T) {
 			t.Parallel()
-			// A broker that stops waiting for the header closes the connection, which looks like a reaction to PINGREQ. Its
-			// default of 3 s is as long as this ping waits.
+			// A broker that stops waiting for the header closes the connection, which looks like a reaction to PINGREQ.
 			o := broker.Options{ProxyProtocol: c.expects, ProxyTimeout: time.Hour}
 			if c.p.Dialer.TLS != nil {
 				o.TLS = server
 			}
-			err := probeUntil(t, c.p, start(t, o).Addr(), brief, "send_proxy")
+			err := probeUntil(t, c.p, start(t, o).Addr(), "send_proxy")
 			mustMismatch(t, err, c.expects, "send_proxy", "proxy_protocol = ")
 		})
 	}
@@ -353,6 +357,7 @@ func TestWhatComesBeforePINGRESPIsPassedOver(t *testing.T) {
 }
 
 func TestFailuresAfterCONNACK(t *testing.T) {
+	t.Parallel()
 	flood := append([]byte{0x30, 0xff, 0x7f}, make([]byte, 16383)...)
 	for name, c := range map[string]struct {
 		write    []byte
@@ -378,7 +383,7 @@ func TestFailuresAfterCONNACK(t *testing.T) {
 					silent(conn)
 				}
 			})
-			err := probe.MQTT{}.Probe(within(t, brief), addr)
+			err := probeBriefly(t, probe.MQTT{}, addr, c.want)
 			mustFail(t, err, c.want)
 			if isDraining(err) != c.draining {
 				t.Errorf("%v is draining: %v, want %v", err, !c.draining, c.draining)

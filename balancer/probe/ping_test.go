@@ -41,9 +41,9 @@ func TestANodeThatWaitsForItsClusterIsAliveAndAHungOneIsNot(t *testing.T) {
 			}
 			alive, hung := listen(t, waits), listen(t, hangs)
 			mustBeAlive(t, ping.Probe(within(t, patience), alive))
-			mustBeAlive(t, mqtt.Probe(within(t, patience), alive))
-			mustFail(t, ping.Probe(within(t, brief), hung), "no response to PINGREQ: i/o timeout")
-			mustFail(t, mqtt.Probe(within(t, brief), hung), "no CONNACK: i/o timeout")
+			mustBeAlive(t, probeBriefly(t, mqtt, alive, ""))
+			mustFail(t, probeBriefly(t, ping, hung, "PINGREQ"), "no response to PINGREQ: i/o timeout")
+			mustFail(t, probeBriefly(t, mqtt, hung, "CONNACK"), "no CONNACK: i/o timeout")
 		})
 	}
 }

@@ -70,6 +70,7 @@ func TestAnEndpointThatRefusesIsDownInAllProbers(t *testing.T) {
 }
 
 func TestNoProbeOutlivesItsDeadline(t *testing.T) {
+	t.Parallel()
 	addr := listen(t, silent)
 	var probes sync.WaitGroup
 	for _, p := range all(t, addr)[1:] { // TCP is content with silence

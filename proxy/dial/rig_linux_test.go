@@ -41,6 +41,7 @@ func ends(c *Conn, err error) (local, remote netip.AddrPort, _ error) {
 func eachWay(t *testing.T, test func(t *testing.T, reach reachFunc)) {
 	for name, loops := range map[string]int{"Open in a loop": 1, "Open in a goroutine": 0} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			inSetup := setups(t, loops)
 			test(t, func(d *Dialer, addr string) (local, remote netip.AddrPort, err error) {
 				inSetup(func(r *relay.Relay, client *relay.Conn) {
@@ -52,11 +53,13 @@ func eachWay(t *testing.T, test func(t *testing.T, reach reachFunc)) {
 		})
 	}
 	t.Run("Dial", func(t *testing.T) {
+		t.Parallel()
 		test(t, func(d *Dialer, addr string) (_, _ netip.AddrPort, _ error) {
 			return ends(d.Dial(t.Context(), addr, nil))
 		})
 	})
 	t.Run("DialHTTP2", func(t *testing.T) {
+		t.Parallel()
 		r, err := relay.New(relay.RelayOptions{Loops: 1})
 		must.Succeed(t, err)
 		defer r.Close()

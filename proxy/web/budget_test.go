@@ -143,6 +143,7 @@ func holdUntilRefused(t *testing.T, c *http.Client) (int, *http.Response) {
 }
 
 func TestRequestsBeyondTheBudgetGet503AndTheEndpointIsNotBlamed(t *testing.T) {
+	t.Parallel()
 	for name, free := range map[string]budget.Amount{"memory": {Memory: 4 << 20, Files: 1000}, "files": {Memory: 1 << 30, Files: 32}} {
 		for _, http2 := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, HTTP/2 %v", name, http2), func(t *testing.T) {
