@@ -42,7 +42,7 @@ func checked(t *testing.T, o balancer.Options, n int, test func(p *balancer.Pool
 // probes waits until addr was probed n times more.
 func probes(asked *prober, addr string, n int) {
 	for before := len(asked.times(addr)); len(asked.times(addr)) < before+n; {
-		time.Sleep(time.Millisecond)
+		time.Sleep(interval / 100)
 	}
 	synctest.Wait()
 }

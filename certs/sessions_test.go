@@ -9,6 +9,7 @@ import (
 	"errors"
 	"math/big"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,9 +24,12 @@ type largeChain struct {
 	device      KeyPair
 }
 
+// largeKey is used for all certificates of all tests, because generating it takes a second.
+var largeKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 4096) })
+
 func newLargeChain(t testing.TB) largeChain {
 	t.Helper()
-	key := must.Value(rsa.GenerateKey(rand.Reader, 4096))(t) // one for all, because it takes long
+	key := must.Value(largeKey())(t)
 	sign := func(serial int64, name string, by *x509.Certificate, isCA bool) *x509.Certificate {
 		template := &x509.Certificate{
 			SerialNumber: big.NewInt(serial),

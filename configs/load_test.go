@@ -313,12 +313,14 @@ listeners:
 }
 
 func TestASyntaxErrorInALongFileIsFoundWithoutParsingItLineByLine(t *testing.T) {
-	began := time.Now()
-	_, problems := parseText(t.TempDir(), "a: \"\n"+strings.Repeat("x\n", 31_000))
-	if len(problems) != 1 || problems[0].Line < 1 {
-		t.Errorf("got %v", problems)
-	}
-	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("took %v", took)
+	const lines = 31_000
+	dir, text := t.TempDir(), "a: \"\n"+strings.Repeat("x\n", lines)
+	allocations := testing.AllocsPerRun(1, func() {
+		if _, problems := parseText(dir, text); len(problems) != 1 || problems[0].Line < 1 {
+			t.Errorf("got %v", problems)
+		}
+	})
+	if allocations > lines { // Each run of the parser allocates.
+		t.Errorf("%.0f allocations for %d lines", allocations, lines)
 	}
 }
