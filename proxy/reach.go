@@ -12,14 +12,6 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// login returns the search for a client's endpoint, without the parts for WebSocket and CONNECT.
-func (r *Route) login(c *client) reach.Login {
-	return reach.Login{
-		Upstream: r.Upstream, Search: balancer.Search{Key: c.hashKey(r.HashKey), Tries: r.Tries}, Dialer: &r.Dialer,
-		From: c.from(), WebSocketPort: r.WebSocketPort, ClientKey: c.key(),
-	}
-}
-
 // reach runs the login that decide has prepared. After it the setup must call relay or giveUp, unless there is an error.
 func (s *setup) reach() (upstream net.Conn, response reach.Response, err error) {
 	l := &s.login

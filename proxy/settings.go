@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -47,6 +48,14 @@ type Route struct {
 	Tries          int           // different endpoints tried for one connection; 0 = all
 	HashKey        string        // by what the pool keeps clients together: client_id, username, source_ip, sni; "" = nothing
 	MoveLive       bool          // MQTT: CONNECT is kept, so that clients can move to another endpoint while they stay connected
+}
+
+// login returns the search for a client's endpoint, without the parts for WebSocket and CONNECT.
+func (r *Route) login(c *client) reach.Login {
+	return reach.Login{
+		Upstream: r.Upstream, Search: balancer.Search{Key: c.hashKey(r.HashKey), Tries: r.Tries}, Dialer: &r.Dialer,
+		From: c.from(), WebSocketPort: r.WebSocketPort, ClientKey: c.key(),
+	}
 }
 
 // The types of package access, for this package's [Route].

@@ -289,7 +289,7 @@ func (e *edge) upgrade(next *edge, cpu func() time.Duration) (*edge, string) {
 
 type batch struct {
 	detached []*proxy.Detached
-	took   time.Duration // CPU time
+	took     time.Duration // CPU time
 }
 
 // detachInBatches answers each value on the channel with the next batch. It needs a goroutine, because the handover waits for the loops.

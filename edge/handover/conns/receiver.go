@@ -17,11 +17,11 @@ import (
 // ReceiverOptions configure a [Receiver]. The functions are called by Run.
 type ReceiverOptions struct {
 	Channel  *upgrade.Channel
-	Receiver func() proxy.Receiver                  // what this process can adopt
-	Hooks    func() []string                        // the upstreams that take notifications; may be nil
+	Receiver func() proxy.Receiver                      // what this process can adopt
+	Hooks    func() []string                            // the upstreams that take notifications; may be nil
 	Adopt    func(m proxy.SavedConn, files []int) error // serves a connection from now on; it owns the descriptors
-	Complete func(Final)                            // no more connections come
-	Draining func(n int)                            // the old process still has that many
+	Complete func(Final)                                // no more connections come
+	Draining func(n int)                                // the old process still has that many
 	Logger   *slog.Logger
 
 	// These are only called if Receiver or Hooks offer something for gRPC.
