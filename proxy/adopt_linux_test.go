@@ -64,7 +64,7 @@ func TestAnExchangeThatBeganBeforeAHandoverIsWaitedFor(t *testing.T) {
 	send(t, client, publish)
 	receive(t, broker, len(publish))
 	testwait.Until(t, "the move", func() bool { return before.handOverTo(t, after) == 1 })
-	after.conns.all()[0].closeGracefully(reason.EndpointDrained, time.Hour)
+	slices.Collect(after.conns.each)[0].closeGracefully(reason.EndpointDrained, time.Hour)
 	for _, step := range []struct {
 		from, to net.Conn
 		packet   []byte
@@ -94,7 +94,7 @@ func TestADrainThatHasBegunGoesOnAfterAHandover(t *testing.T) {
 		publish := []byte{0x34, 6, 0, 1, 'q', 0, 7, 0} // QoS 2, identifier 7
 		send(t, client, publish)
 		receive(t, broker, len(publish))
-		before.conns.all()[0].closeGracefully(reason.EndpointDrained, time.Hour)
+		slices.Collect(before.conns.each)[0].closeGracefully(reason.EndpointDrained, time.Hour)
 		testwait.Until(t, "the move", func() bool { return before.handOverTo(t, after) == 1 })
 		send(t, broker, []byte{0x50, 3, 0, 7, 0x97}) // PUBREC, which ends the exchange
 		if got, want := receiveEnd(t, client), []byte{0x50, 3, 0, 7, 0x97, 0xe0, 2, 0x9c, 0}; !bytes.Equal(got, want) {

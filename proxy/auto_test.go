@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -232,7 +233,7 @@ func TestAClosedConnectionEndsItsSuccessor(t *testing.T) {
 			a := newAutoRig(t, func(*Settings) {})
 			c := a.dial(t)
 			ask(t, c, "Host: dash")
-			before := a.conns.all()[0] // as a drain may have found it
+			before := slices.Collect(a.conns.each)[0] // as a drain may have found it
 			device := webSocketClient(t, c)
 			must.Succeed(t, device.WriteMessage(websocket.BinaryMessage, connects("browser")["5"]))
 			_, _, err := device.ReadMessage()

@@ -15,13 +15,12 @@ const qos2Wait = 10 * time.Second
 
 // Kick closes the connections of an MQTT client id, and returns how many there were.
 func (l *Listener) Kick(clientID string) (closed int) {
-	l.conns.each(func(c *conn) bool {
+	for c := range l.conns.each {
 		if clientID != "" && c.matches(Filter{ClientID: clientID}) {
 			c.Close(reason.Kicked, 0)
 			closed++
 		}
-		return true
-	})
+	}
 	return closed
 }
 

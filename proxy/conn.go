@@ -109,7 +109,7 @@ func (c *conn) done(res relay.Result) {
 
 // count adds n to the census of served connections.
 func (c *conn) count(n int) {
-	c.listener.census.add(usageOf(&c.client, c.endpoint.lease.Upstream()), n)
+	c.listener.census.change(usageOf(&c.client, c.endpoint.lease.Upstream()), n)
 }
 
 // release returns what a connection holds because it is served.

@@ -88,17 +88,16 @@ type Filter struct {
 func (l *Listener) Connections(f Filter, limit int) (total int, some iter.Seq[Connection]) {
 	var found []*conn
 	all := f == Filter{}
-	l.conns.each(func(c *conn) bool {
+	for c := range l.conns.each {
 		if all && len(found) >= limit {
-			return false
+			break
 		}
 		if all || c.matches(f) {
 			if total++; len(found) < limit {
 				found = append(found, c)
 			}
 		}
-		return true
-	})
+	}
 	if all {
 		total = max(total, l.conns.len())
 	}

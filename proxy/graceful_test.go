@@ -172,7 +172,7 @@ func TestAKickDoesNotWaitForTheEndOfADrain(t *testing.T) {
 	publish := []byte{0x34, 6, 0, 1, 'q', 0, 7, 0} // QoS 2, identifier 7, never finished
 	send(t, client, publish)
 	receive(t, broker, len(publish))
-	c := r.conns.all()[0]
+	c := slices.Collect(r.conns.each)[0]
 	testwait.Until(t, "the relay has the connection", func() bool { return c.isServed() })
 	c.closeGracefully(reason.EndpointDrained, time.Hour)
 	r.Kick("device")

@@ -48,8 +48,7 @@ func (h *Handover) Next(n int) []*Detached {
 	if h.round == nil {
 		// Those that were accepted together lie together in memory. In this order whole pages become free, and the other
 		// process can use them.
-		h.round = all(h.listeners)
-		slices.SortFunc(h.round, func(a, b *conn) int { return cmp.Compare(a.id, b.id) })
+		h.round = slices.SortedFunc(connsOf(h.listeners, nil), func(a, b *conn) int { return cmp.Compare(a.id, b.id) })
 	}
 	for len(h.round) > 0 {
 		batch := h.round[:min(n, len(h.round))]
@@ -115,17 +114,14 @@ func (h *Handover) pairOf(c *conn) (pair relay.Pair, stays string) {
 func (h *Handover) Staying() map[string]int {
 	counts := make(map[string]int)
 	stays := make(map[*conn]string, len(h.stays))
-	for _, l := range h.listeners {
-		l.conns.each(func(c *conn) bool {
-			switch why, tried := h.stays[c]; {
-			case !tried:
-				counts[staysConnecting]++ // it came after the last try
-			case why != "":
-				stays[c] = why
-				counts[why]++
-			}
-			return true
-		})
+	for c := range connsOf(h.listeners, nil) {
+		switch why, tried := h.stays[c]; {
+		case !tried:
+			counts[staysConnecting]++ // it came after the last try
+		case why != "":
+			stays[c] = why
+			counts[why]++
+		}
 	}
 	h.stays = stays // without those that have ended
 	return counts
@@ -185,7 +181,7 @@ func (h *Handover) DetachCalls(within time.Duration) {
 	if len(h.to.CallListeners) == 0 {
 		return
 	}
-	conns := callersOf(h.listeners)
+	conns := slices.Collect(connsOf(h.listeners, (*conn).isCaller))
 	results := make(chan detachedCalls, len(conns))
 	h.detachedCalls = results
 	for _, c := range conns {

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"log/slog"
-	"maps"
 	"net/netip"
 	"strings"
 	"sync"
@@ -50,18 +49,18 @@ type Listener struct {
 	adopted        atomic.Uint64 // from another process
 	handedOver     atomic.Uint64 // to another process
 	acceptErrors   atomic.Uint64
-	refused        reasons
-	closed         reasons
-	declined       reasons // by the name of the code in an endpoint's CONNACK
-	failedRequests reasons
+	refused        tally[string]
+	closed         tally[string]
+	declined       tally[string] // by the name of the code in an endpoint's CONNACK
+	failedRequests tally[string]
 	closedEarly    atomic.Uint64
 	bytes          relay.Counters
-	taken          taken
+	taken          routeTally
 	handshakes     [handshakeResults]atomic.Uint64
 	connacks       [256]atomic.Uint64
 	lastRefusal    atomic.Pointer[string]
 	unserved       refused.History
-	census         census
+	census         tally[usage] // The served connections, so that a scrape need not visit each of them.
 
 	stageTimeout time.Duration // Of live moves; 0 means the default. Tests change it.
 }
@@ -141,27 +140,4 @@ func (l *Listener) countConnack(c *client) {
 	if c.connackCode >= 0 {
 		l.connacks[c.connackCode].Add(1)
 	}
-}
-
-// reasons counts connections by reason.
-type reasons struct {
-	mu     sync.Mutex
-	counts map[string]uint64
-}
-
-func (r *reasons) add(reason string) {
-	r.mu.Lock()
-	if r.counts == nil {
-		r.counts = make(map[string]uint64)
-	}
-	r.counts[reason]++
-	r.mu.Unlock()
-}
-
-func (r *reasons) snapshot() map[string]uint64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	out := make(map[string]uint64, len(r.counts))
-	maps.Copy(out, r.counts)
-	return out
 }

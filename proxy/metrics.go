@@ -113,12 +113,8 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		for key, n := range l.taken.byKind(l.settings.Load().Routes) {
 			counter(m.routed, n, key.kind, key.upstream)
 		}
-		for reason, n := range s.Refused {
-			counter(m.refused, n, reason)
-		}
-		for reason, n := range s.Closed {
-			counter(m.closed, n, reason)
-		}
+		byLabel(counter, m.refused, s.Refused)
+		byLabel(counter, m.closed, s.Closed)
 		if l.settings.Load().TLS != nil {
 			for i, name := range handshakeNames {
 				counter(m.handshakes, l.handshakes[i].Load(), name)
@@ -127,30 +123,25 @@ func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 		if p := l.settings.Load().Protocol; p.properties().mqtt() || p == Auto {
 			counter(m.messages, s.MessagesIn, "in")
 			counter(m.messages, s.MessagesOut, "out")
-			for version, n := range s.MQTTVersions {
-				gauge(m.mqttVersions, n, version)
-			}
+			byLabel(gauge, m.mqttVersions, s.MQTTVersions)
 		}
-		for version, n := range s.TLSVersions {
-			gauge(m.tlsVersions, n, version)
-		}
-		for cipher, n := range s.TLSCiphers {
-			gauge(m.tlsCiphers, n, cipher)
-		}
-		for protocol, n := range s.Protocols {
-			gauge(m.protocols, n, protocol)
-		}
-		for reason, n := range s.RefusedRequests {
-			counter(m.refusedRequests, n, reason)
-		}
-		for status, n := range s.Requests {
-			counter(m.requests, n, status)
-		}
+		byLabel(gauge, m.tlsVersions, s.TLSVersions)
+		byLabel(gauge, m.tlsCiphers, s.TLSCiphers)
+		byLabel(gauge, m.protocols, s.Protocols)
+		byLabel(counter, m.refusedRequests, s.RefusedRequests)
+		byLabel(counter, m.requests, s.Requests)
 		for code := range l.connacks {
 			if n := l.connacks[code].Load(); n > 0 {
 				counter(m.connacks, n, strconv.Itoa(code))
 			}
 		}
+	}
+}
+
+// byLabel emits a series for each key of values.
+func byLabel[N any](emit func(*prometheus.Desc, N, ...string), d *prometheus.Desc, values map[string]N) {
+	for label, n := range values {
+		emit(d, n, label)
 	}
 }
 

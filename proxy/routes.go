@@ -1,9 +1,5 @@
 package proxy
 
-import (
-	"sync"
-)
-
 // RouteStats say how many clients took a route.
 type RouteStats struct {
 	Name     string  `json:"name"`     // its conditions; "" for clients that meet none
@@ -18,29 +14,20 @@ type RouteStats struct {
 
 func keyOf(c *Choice) takenKey { return takenKey{c.Name, c.Kind, c.Upstream} }
 
-// taken counts clients by the route that they took. A reload keeps the numbers of routes that it does not change.
-type taken struct {
-	mu     sync.Mutex
-	counts map[takenKey]uint64
-}
+// routeTally counts clients by the route that they took. A reload keeps the numbers of routes that it does not change.
+type routeTally struct{ counts tally[takenKey] }
 
 type takenKey struct{ name, kind, upstream string }
 
 // add counts a client of c, which is nil without routes.
-func (t *taken) add(c *Choice) {
-	if c == nil {
-		return
+func (t *routeTally) add(c *Choice) {
+	if c != nil {
+		t.counts.add(keyOf(c))
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.counts == nil {
-		t.counts = make(map[takenKey]uint64)
-	}
-	t.counts[keyOf(c)]++
 }
 
 // byKind returns the numbers for the kinds and upstreams of r, with those of routes that are gone: a counter must not decrease.
-func (t *taken) byKind(r *Routes) map[takenKey]uint64 {
+func (t *routeTally) byKind(r *Routes) map[takenKey]uint64 {
 	if r == nil {
 		return nil
 	}
@@ -48,9 +35,7 @@ func (t *taken) byKind(r *Routes) map[takenKey]uint64 {
 	for _, c := range r.Choices {
 		sums[takenKey{"", c.Kind, c.Upstream}] = 0
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for key, n := range t.counts {
+	for key, n := range t.counts.snapshot() {
 		key.name = ""
 		if _, used := sums[key]; used {
 			sums[key] += n
@@ -60,15 +45,13 @@ func (t *taken) byKind(r *Routes) map[takenKey]uint64 {
 }
 
 // stats returns the numbers of the routes, or nil without any.
-func (t *taken) stats(r *Routes) []RouteStats {
+func (t *routeTally) stats(r *Routes) []RouteStats {
 	if r == nil {
 		return nil
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	all := make([]RouteStats, len(r.Choices))
+	all, counts := make([]RouteStats, len(r.Choices)), t.counts.snapshot()
 	for i, c := range r.Choices {
-		all[i] = RouteStats{Name: c.Name, Upstream: c.Upstream, Redirect: c.Redirect, Share: c.Share.Percent(), Clients: t.counts[keyOf(&c)]}
+		all[i] = RouteStats{Name: c.Name, Upstream: c.Upstream, Redirect: c.Redirect, Share: c.Share.Percent(), Clients: counts[keyOf(&c)]}
 	}
 	return all
 }

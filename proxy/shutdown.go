@@ -2,7 +2,7 @@ package proxy
 
 import (
 	"context"
-	"slices"
+	"iter"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -56,6 +56,8 @@ func (c *conn) isClient() bool {
 	return !c.mayCall()
 }
 
+func (c *conn) isCaller() bool { return !c.isClient() }
+
 // mayCall reports whether the connection is a caller. c.mu is held.
 func (c *conn) mayCall() bool {
 	undecided := c.phase < phaseOpened && c.listener.onlyCalls.Load() // it will make calls or be refused
@@ -65,13 +67,13 @@ func (c *conn) mayCall() bool {
 // Settle waits until all connections of the listeners are served or closed, or ctx ends. No more may be accepted. It
 // is for clients that reached the old process during an upgrade.
 func Settle(ctx context.Context, listeners []*Listener) {
-	poll(ctx, func() bool { return !hasAny(listeners, func(c *conn) bool { return !c.isServed() }) })
+	poll(ctx, func() bool { return isEmpty(connsOf(listeners, func(c *conn) bool { return !c.isServed() })) })
 }
 
 // FinishDrain is the last step of closing clients over time, because the process ends. It closes the remaining clients and endless responses
 // gracefully, without further delay. Clients that are not served yet are closed without a packet. It does not wait.
 func FinishDrain(listeners []*Listener) {
-	for _, c := range clientsOf(listeners) {
+	for c := range connsOf(listeners, (*conn).isClient) {
 		c.closeSoon(reason.Shutdown, 0)
 		for _, response := range c.endlessResponses() {
 			response.Close(reason.Shutdown, 0)
@@ -81,25 +83,25 @@ func FinishDrain(listeners []*Listener) {
 
 // AwaitClients returns true when no client is left, and false if ctx ends before that.
 func AwaitClients(ctx context.Context, listeners []*Listener) bool {
-	return poll(ctx, func() bool { return !hasAny(listeners, (*conn).isClient) })
+	return poll(ctx, func() bool { return isEmpty(connsOf(listeners, (*conn).isClient)) })
 }
 
 // CloseClients closes all clients at once, and returns how many there were.
-func CloseClients(listeners []*Listener) int {
-	left := clientsOf(listeners)
-	for _, c := range left {
+func CloseClients(listeners []*Listener) (closed int) {
+	for c := range connsOf(listeners, (*conn).isClient) {
 		c.closeNow(reason.Shutdown)
+		closed++
 	}
-	return len(left)
+	return closed
 }
 
 // DrainCalls closes each gRPC connection at the first moment without a call. No more may be accepted. A client that has just
 // connected has a call to make, so connections in setup are served first, unless ctx ends. DrainCalls does not wait until all are
 // closed.
 func DrainCalls(ctx context.Context, listeners []*Listener) {
-	if poll(ctx, func() bool {
+	poll(ctx, func() bool {
 		waiting := false
-		for _, c := range callersOf(listeners) {
+		for c := range connsOf(listeners, (*conn).isCaller) {
 			if c.isServed() {
 				c.closeSoon(reason.Shutdown, 0)
 			} else {
@@ -107,10 +109,8 @@ func DrainCalls(ctx context.Context, listeners []*Listener) {
 			}
 		}
 		return !waiting
-	}) {
-		return
-	}
-	for _, c := range callersOf(listeners) {
+	})
+	for c := range connsOf(listeners, (*conn).isCaller) {
 		c.closeSoon(reason.Shutdown, 0)
 	}
 }
@@ -118,7 +118,7 @@ func DrainCalls(ctx context.Context, listeners []*Listener) {
 // EndIdle closes the HTTP connections that have no request in progress. Others end after their answer, except
 // for those that were upgraded to another protocol.
 func EndIdle(listeners []*Listener) {
-	for _, c := range all(listeners) {
+	for c := range connsOf(listeners, nil) {
 		c.mu.Lock()
 		c.traffic().closeIfIdle(reason.Shutdown)
 		c.mu.Unlock()
@@ -127,38 +127,29 @@ func EndIdle(listeners []*Listener) {
 
 // CloseAll closes the live connections of the listeners at once.
 func CloseAll(listeners []*Listener, reason string) {
-	for _, c := range all(listeners) {
+	for c := range connsOf(listeners, nil) {
 		c.closeNow(reason)
 	}
 }
 
-func all(listeners []*Listener) []*conn {
-	var out []*conn
-	for _, l := range listeners {
-		out = append(out, l.conns.all()...)
-	}
-	return out
-}
-
-func clientsOf(listeners []*Listener) []*conn {
-	return slices.DeleteFunc(all(listeners), func(c *conn) bool { return !c.isClient() })
-}
-func callersOf(listeners []*Listener) []*conn {
-	return slices.DeleteFunc(all(listeners), (*conn).isClient)
-}
-
-// hasAny stops at the first connection for which is returns true.
-func hasAny(listeners []*Listener, is func(*conn) bool) (found bool) {
-	for _, l := range listeners {
-		l.conns.each(func(c *conn) bool {
-			found = is(c)
-			return !found
-		})
-		if found {
-			return true
+// connsOf returns the live connections of the listeners for which is returns true, or all if is is nil.
+func connsOf(listeners []*Listener, is func(*conn) bool) iter.Seq[*conn] {
+	return func(yield func(*conn) bool) {
+		for _, l := range listeners {
+			for c := range l.conns.each {
+				if (is == nil || is(c)) && !yield(c) {
+					return
+				}
+			}
 		}
 	}
-	return false
+}
+
+func isEmpty(conns iter.Seq[*conn]) bool {
+	for range conns {
+		return false
+	}
+	return true
 }
 
 // poll returns true as soon as done does, and false if ctx ends before that.

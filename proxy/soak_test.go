@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -118,7 +119,7 @@ func TestASoakOfMixedConnectionsLeavesNothingBehind(t *testing.T) {
 				r.Kick("kicked")
 				r.list("", 3)
 			}
-			for _, c := range rigs[2].conns.all() { // these have no client id
+			for _, c := range slices.Collect(rigs[2].conns.each) { // these have no client id
 				if time.Since(c.since()) > 100*time.Millisecond {
 					c.closeNow(reason.Kicked)
 				}

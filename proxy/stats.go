@@ -3,6 +3,7 @@ package proxy
 import (
 	"strconv"
 
+	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -73,7 +74,7 @@ func (l *Listener) counters() Stats {
 
 		Declined: l.declined.snapshot(), RefusedRequests: l.failedRequests.snapshot(), ClosedEarly: l.closedEarly.Load(),
 	}
-	l.census.addTo(&s)
+	s.addCensus(l.census.snapshot())
 	for digit, n := range l.web.Requests() {
 		if n > 0 {
 			s.Requests[strconv.Itoa(digit)+"xx"] = n
@@ -84,4 +85,42 @@ func (l *Listener) counters() Stats {
 		s.LastRefusal = *text
 	}
 	return s
+}
+
+// usage is what a served client uses. It has only values that mqedge has agreed to, which bounds the census.
+type usage struct {
+	cipher     uint16 // 0 unless the client's TLS ends here
+	tlsVersion tlsVersion
+	mqttLevel  byte // 0 without MQTT
+	protocol   Protocol
+	upstream   string // "" if each request or call has its own
+}
+
+func usageOf(c *client, upstream string) usage {
+	return usage{c.cipher(), c.tlsVersion, min(c.connect.level, mqtt.Level5), c.protocol().name, upstream}
+}
+
+// addCensus sets the maps of versions, ciphers and protocols, and the connections of the routes. Unused versions are included.
+func (s *Stats) addCensus(census map[usage]uint64) {
+	s.TLSVersions, s.TLSCiphers, s.Protocols = map[string]int{}, map[string]int{}, map[string]int{}
+	s.MQTTVersions = map[string]int{"3.1": 0, "3.1.1": 0, "5": 0}
+	for _, name := range tlsVersions {
+		s.TLSVersions[name] = 0
+	}
+	for u, count := range census {
+		n := int(count)
+		s.TLSVersions[tlsVersions[u.tlsVersion]] += n
+		s.Protocols[string(u.protocol)] += n
+		for i := range s.Routes {
+			if r := &s.Routes[i]; u.upstream != "" && r.Upstream == u.upstream {
+				r.Connections += n
+			}
+		}
+		if u.cipher != 0 {
+			s.TLSCiphers[cipherName(u.cipher)] += n
+		}
+		if u.mqttLevel != 0 {
+			s.MQTTVersions[(&mqtt.Connect{Level: u.mqttLevel}).Version()] += n
+		}
+	}
 }

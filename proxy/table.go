@@ -43,16 +43,6 @@ func (t *table) remove(c *conn) {
 
 func (t *table) len() int { return int(t.n.Load()) }
 
-// all returns the live connections.
-func (t *table) all() []*conn {
-	out := make([]*conn, 0, t.len())
-	t.each(func(c *conn) bool {
-		out = append(out, c)
-		return true
-	})
-	return out
-}
-
 // tableBatch is how many connections each reads per lock. It is small, so that others do not wait noticeably.
 const tableBatch = 256
 

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,8 +32,8 @@ func TestEachVisitsEveryConnectionOnce(t *testing.T) {
 				t.Errorf("of %d: %d was met %d times", n, id, times)
 			}
 		}
-		if len(met) != n || len(table.all()) != n {
-			t.Errorf("of %d: %d were met, and all returned %d", n, len(met), len(table.all()))
+		if len(met) != n || len(slices.Collect(table.each)) != n {
+			t.Errorf("of %d: %d were met, and all returned %d", n, len(met), len(slices.Collect(table.each)))
 		}
 	}
 }
@@ -72,7 +73,7 @@ func TestEachVisitsAllThatStayWhileOthersComeAndGo(t *testing.T) {
 	walks.Wait()
 	stop.Store(true)
 	churn.Wait()
-	if got := len(table.all()); got != n || table.len() != n {
+	if got := len(slices.Collect(table.each)); got != n || table.len() != n {
 		t.Errorf("%d connections are left, the count says %d", got, table.len())
 	}
 }

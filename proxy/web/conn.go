@@ -166,9 +166,6 @@ func (c *Conn) Upgrade() *http.Request {
 	return c.request
 }
 
-// Owner returns the owner that the connection was served with.
-func (c *Conn) Owner() Owner { return c.client.Owner }
-
 func (c *Conn) setLease(l balancer.Lease) {
 	c.mu.Lock()
 	c.lease = l

@@ -1,11 +1,8 @@
 package web
 
 import (
-	"context"
 	"errors"
-	"net"
 	"net/http"
-	"os"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -50,13 +47,8 @@ func (x *exchange) failureOf(err error) Failure {
 		return Failure{http.StatusInternalServerError, reason.LocalLimit, "the proxy has reached a resource limit", err}
 	case dialled:
 		return Failure{http.StatusBadGateway, reason.UpstreamFailed, "no server could be reached", err}
-	case isTimeout(err):
+	case dial.IsTimeout(err):
 		return Failure{http.StatusGatewayTimeout, reason.UpstreamTimeout, "the server did not answer in time", err}
 	}
 	return Failure{http.StatusBadGateway, reason.UpstreamReset, "the server did not answer", err}
-}
-
-func isTimeout(err error) bool {
-	var ne net.Error
-	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) || errors.As(err, &ne) && ne.Timeout()
 }

@@ -138,7 +138,7 @@ func isRepeatable(r *http.Request, err error) bool {
 		return !errors.Is(err, budget.ErrUsedUp) // it has waited already, and all endpoints cost the same
 	}
 	safe := []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace} // RFC 9110 section 9.2.1
-	return r.Body == nil && slices.Contains(safe, r.Method) && !isTimeout(err)
+	return r.Body == nil && slices.Contains(safe, r.Method) && !dial.IsTimeout(err)
 }
 
 // try sends the request to the endpoint of a lease, which it ends if there is an error.
@@ -180,7 +180,7 @@ func (x *exchange) outcomeOf(lease *balancer.Lease, err error, fresh bool) balan
 		return balancer.Broken
 	case dialled:
 		return dial.Outcome(err)
-	case isTimeout(err): // this request may just take long
+	case dial.IsTimeout(err): // this request may just take long
 		lease.Suspect()
 		return balancer.Broken
 	case !fresh: // the endpoint closed it just before it got the request

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -30,7 +31,7 @@ func (w *wire) Read(p []byte) (int, error) {
 				return 0, c.refuseHead()
 			}
 			c.streams.pass(p[:n])
-		case !isTimeout(err):
+		case !dial.IsTimeout(err):
 		case !upgraded:
 			c.timedOut()
 		case time.Since(time.Unix(0, c.moved.Load())) < c.idleTimeout:
