@@ -123,7 +123,7 @@ func (u *Upstream) load(p *provider, n *node) {
 		return
 	}
 	as := u.loadedAs(n.version)
-	err := u.group.Call(conn, grpcrelay.OwnCall{
+	err := conn.Call(grpcrelay.OwnCall{
 		Header: u.headers[as], Path: hook.Method{Version: as, Hook: hook.ProviderLoaded}.Path(),
 		Message: n.request, Timeout: loadTimeout,
 		Done: func(r grpcrelay.Response) {

@@ -187,7 +187,7 @@ func (u *Upstream) sendNext(q *clientQueue) bool {
 	n.provider, n.lease, q.inFlight = p, lease, true
 	p.begin(n.class)
 	p.window.inFlight++
-	err := u.group.Call(p.conn, grpcrelay.OwnCall{
+	err := p.conn.Call(grpcrelay.OwnCall{
 		Header: n.header, Path: hook.Method{Version: n.version, Hook: n.hook}.Path(), Message: n.message, Timeout: deliveryTimeout, Done: n.done,
 	})
 	if err != nil {

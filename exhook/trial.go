@@ -74,7 +74,7 @@ func (u *Upstream) beginTrial(p *provider) {
 	}
 	n := u.nodes.all[at]
 	p.repeating = n
-	err := u.group.Call(p.conn, grpcrelay.OwnCall{
+	err := p.conn.Call(grpcrelay.OwnCall{
 		Header: u.headers[u.loadedAs(n.version)], Message: n.request, Timeout: loadTimeout,
 		Done: func(r grpcrelay.Response) {
 			p.repeating = nil

@@ -82,7 +82,7 @@ func (u *Upstream) sendUnload(p *provider, name string, o *unload) {
 	}
 	as := u.loadedAs(o.node.version)
 	o.inFlight = true
-	err := u.group.Call(p.conn, grpcrelay.OwnCall{
+	err := p.conn.Call(grpcrelay.OwnCall{
 		Header: u.headers[as], Path: hook.Method{Version: as, Hook: hook.ProviderUnloaded}.Path(),
 		Message: o.request, Timeout: loadTimeout,
 		Done: func(r grpcrelay.Response) {

@@ -10,13 +10,13 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// Call is a call of a client, or one made by [Group.Call]. The handler may use it from Handler.Call to Handler.Ended.
+// Call is a call of a client, or one made by [Provider.Call]. The handler may use it from Handler.Call to Handler.Ended.
 type Call struct {
 	// Data is for the handler.
 	Data any
 
 	group     *Group
-	client    *Client // nil: made by Group.Call
+	client    *Client // nil: made by Provider.Call
 	done      func(Response)
 	id        uint32
 	header    *Header
@@ -56,7 +56,7 @@ type Call struct {
 	expired      bool
 	handled      bool // the handler has decided in the current callback
 	waiting      bool
-	// Of the forward of a call made by Group.Call.
+	// Of the forward of a call made by Provider.Call.
 	unprocessed bool
 
 	deadline, timerAt int64 // in the time of the group; 0: none

@@ -301,7 +301,7 @@ func TestACallOfOurOwnHasItsAnswer(t *testing.T) {
 	h, _, provider, _, p := rig(t, Options{})
 	var answers []Response
 	call := func(timeout time.Duration) {
-		err := p.group.Call(p, OwnCall{Header: NewHeader("/a.B/C"), Message: []byte("q"), Timeout: timeout, Done: func(a Response) {
+		err := p.Call(OwnCall{Header: NewHeader("/a.B/C"), Message: []byte("q"), Timeout: timeout, Done: func(a Response) {
 			a.Message = append([]byte(nil), a.Message...)
 			answers = append(answers, a)
 		}})

@@ -176,7 +176,7 @@ func FuzzProviderReceive(f *testing.F) {
 		client.headers(3, false, ":method", "POST", ":scheme", "http", ":path", "/a/b", "content-type", "application/grpc")
 		client.send()
 		own := 0
-		if client.g.Call(l.provider[0], OwnCall{Header: NewHeader("/x/y"), Done: func(Response) { own++ }}) == nil {
+		if l.provider[0].Call(OwnCall{Header: NewHeader("/x/y"), Done: func(Response) { own++ }}) == nil {
 			own--
 		}
 		for len(in) > 0 {

@@ -108,7 +108,7 @@ func (g *Group) Tick(now time.Time) {
 // Busy reports whether anything depends on precise ticks.
 func (g *Group) Busy() bool { return len(g.draining) > 0 || len(g.handovers) > 0 || g.Calls() > 0 }
 
-// Calls returns the number of calls in progress, including those of Group.Call.
+// Calls returns the number of calls in progress, including those of Provider.Call.
 func (g *Group) Calls() int {
 	n := 0
 	for c := range g.clients {

@@ -55,7 +55,7 @@ const (
 	pseudoRequest = pseudoNeeded | pseudoAuthority
 )
 
-// NewHeader makes a header for [Group.Call], which may be used for any number of calls. Names must be lower case, and
+// NewHeader makes a header for [Provider.Call], which may be used for any number of calls. Names must be lower case, and
 // values of -bin fields base64.
 func NewHeader(path string, fields ...hpack.HeaderField) *Header {
 	h := &Header{method: "POST", path: path, contentLength: -1, grpcStatus: -1, grpc: true, shared: true}

@@ -13,7 +13,7 @@ type OwnCall struct {
 	Path    string  // replaces that of Header
 	Message []byte  // is copied
 	Timeout time.Duration
-	// Done, if not nil, is called once, unless Group.Call returned an error.
+	// Done, if not nil, is called once, unless Provider.Call returned an error.
 	Done func(Response)
 }
 
@@ -27,8 +27,9 @@ type Response struct {
 	Took        time.Duration
 }
 
-// Call sends o to a provider. It does not involve the handler.
-func (g *Group) Call(p *Provider, o OwnCall) error {
+// Call sends o to the provider. It does not involve the handler.
+func (p *Provider) Call(o OwnCall) error {
+	g := p.group
 	if p.FreeStreams() == 0 {
 		return ErrNotReady
 	}
@@ -46,7 +47,7 @@ func (g *Group) Call(p *Provider, o OwnCall) error {
 	return c.Forward(p, ForwardOptions{Path: o.Path})
 }
 
-// endOwn ends a call made by Group.Call.
+// endOwn ends a call made by Provider.Call.
 func (c *Call) endOwn(a Response) {
 	if c.ended {
 		return

@@ -14,7 +14,7 @@ type Provider struct {
 	conn
 	o          ProviderOptions
 	streams    map[uint32]*forward
-	ownCalls   int // of Group.Call
+	ownCalls   int // of Provider.Call
 	nextID     uint32
 	maxStreams uint32
 	opened     int64
