@@ -14,21 +14,18 @@ import (
 // call is the state of a client's call, from handler.Call to handler.Ended.
 type call struct {
 	requirements
-	rpc          *grpcrelay.Call
-	method       hook.Method // zero: not a hook
-	attempts     [2]attempt
-	attemptsMade int           // that count as retries
-	unprocessed  int           // attempts that do not count, because the provider did not process them
-	interrupted  int           // how often it was sent again because of an outage; see outlastsOutage and resumeRechecked
-	hedgeAfter   time.Duration // when a second provider is asked as well; 0: never
-	repeatable   bool          // the hook is idempotent, or no provider has processed the call
-	rechecking   bool          // it is queued until the result of a recheck is known
-	exhausted    bool          // it fails unless the recheck finds an outage
-	hedged       bool
-	timedOut     bool       // by Hooks.Timeout, which is shorter than the client's
-	won          bool       // one attempt succeeded
-	code         codes.Code // of the latest failure; OK: none yet
-	text         string
+	rpc        *grpcrelay.Call
+	method     hook.Method // zero: not a hook
+	attempts   [2]attempt
+	sends      sends
+	hedgeAfter time.Duration // when a second provider is asked as well; 0: never
+	rechecking bool          // it is queued until the result of a recheck is known
+	exhausted  bool          // it fails unless the recheck finds an outage
+	hedged     bool
+	timedOut   bool       // by Hooks.Timeout, which is shorter than the client's
+	won        bool       // one attempt succeeded
+	code       codes.Code // of the latest failure; OK: none yet
+	text       string
 
 	truncated []byte // the request, if it was too large to keep
 
@@ -201,7 +198,7 @@ func (u *Upstream) forward(c *call, p *provider, lease balancer.Lease) bool {
 		}
 		return false
 	}
-	c.attemptsMade++
+	c.sends.counted++
 	if c.mayBeLong {
 		c.rpc.SetTimer(longAfter)
 	}
@@ -219,11 +216,6 @@ func (u *Upstream) setTimer(c *call, after time.Duration) {
 		after = min(after, max(u.rules.timeout-c.rpc.Took(), time.Millisecond))
 	}
 	c.rpc.SetTimer(after)
-}
-
-// idempotent hooks change nothing, so two providers may be asked.
-func idempotent(h hook.Hook) bool {
-	return h == hook.ClientAuthenticate || h == hook.ClientAuthorize
 }
 
 // Forwarded implements grpcrelay.Handler.
@@ -249,25 +241,21 @@ func (h handler) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 		c.won = true
 		return // the relay sends the response
 	}
-	if c.hook == hook.None && v.fromProvider && v.code == codes.Unimplemented {
-		if u.markUnimplemented(p, c.path) {
-			u.send(c)
-		}
-		return
+	f := setback{cause: causeOf(c.hook, o, v), code: v.code, hook: c.hook, failedTrial: p.trial.active && v.failure, retries: u.rules.Retries}
+	if f.cause == causeUnimplemented {
+		f.replaceable = u.markUnimplemented(p, c.path)
+	} else {
+		c.code, c.text = v.code, v.text
+		f.replaceable = f.cause == causeRefused && u.replaceable(p)
 	}
-	c.code, c.text = v.code, v.text
-	c.repeatable = idempotent(c.hook) || o.Unprocessed
-	if u.outlastsOutage(c, o) {
-		c.interrupted++
-		c.attemptsMade--
-	} else if !u.mayReturn(c, p, o) {
+	var next verdict
+	if c.sends, next = retry(c.sends, f); next.avoid {
 		c.tried = append(c.tried, p.id)
 	}
-	again := u.mayRetry(c, p, o, v)
 	switch {
 	case rpc.InFlight() > 0:
 		rpc.Hold() // the other provider may respond better
-	case again:
+	case next.again:
 		u.send(c)
 	case c.hook == hook.None:
 		// The relay sends the status.

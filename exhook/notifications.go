@@ -51,7 +51,6 @@ type notification struct {
 }
 
 const (
-	maxDeliveries        = 3 // attempts that a provider may have received
 	firstRetryDelay      = 200 * time.Millisecond
 	maxFreeNotifications = 1024
 	maxKeptMessage       = 4 << 10
@@ -225,12 +224,15 @@ func (n *notification) answered(r grpcrelay.Response) {
 	if !v.inconclusive {
 		u.recordFailure(p, n.header.Path(), v)
 	}
-	if !r.Unprocessed {
-		n.attempts++
+	f := setback{cause: causeStatus, code: r.Code, early: true}
+	if r.Unprocessed {
+		f.cause = causeUnsent
+	}
+	s, next := retry(sends{counted: n.attempts + 1}, f)
+	if n.attempts = s.counted; next.avoid {
 		n.tried = append(n.tried, p.id)
 	}
-	again := v.inconclusive || retryable(r.Code) || r.Code == codes.DeadlineExceeded
-	if !again || n.attempts >= maxDeliveries {
+	if !next.again {
 		u.stats.earlyDropped[n.hook].Add(1)
 		u.removeNotification(n)
 		return

@@ -43,7 +43,7 @@ func (u *Upstream) sendCalls() {
 		misses := 0
 		for n := q.length; n > 0 && q.first != nil && misses < maxMisses && u.hasCapacity(&requirements{class: class(c)}); n-- {
 			c := q.first
-			if u.retry(q, c) {
+			if u.resume(q, c) {
 				misses = 0
 				continue
 			}
@@ -67,8 +67,8 @@ func (u *Upstream) hasCapacity(need *requirements) bool {
 	return false
 }
 
-// retry sends or answers a call that waits. It returns false if the call must wait on.
-func (u *Upstream) retry(q *callQueue, c *call) bool {
+// resume sends or answers a call that waits. It returns false if the call must wait on.
+func (u *Upstream) resume(q *callQueue, c *call) bool {
 	if c.rechecking {
 		return u.resumeRechecked(q, c)
 	}

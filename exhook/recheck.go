@@ -34,8 +34,8 @@ func (u *Upstream) recheckTried(c *call) bool {
 			u.recheck(p) // even if this call cannot be repeated, so that the next ones wait
 		}
 	}
-	// The call may have to find out for each provider that it is away.
-	return c.repeatable && c.interrupted < maxInterruptions+len(u.providers) && u.triedIs(c, asked, failed)
+	_, ifAway := retry(c.sends, setback{cause: causeOutage, providers: len(u.providers)})
+	return ifAway.again && u.triedIs(c, asked, failed)
 }
 
 // recheck repeats the OnProviderLoaded of every node, because the provider behind a proxy may also have lost what it knew of them.
@@ -60,8 +60,8 @@ func (u *Upstream) resumeRechecked(q *callQueue, c *call) bool {
 	q.remove(c)
 	c.rechecking = false
 	if away {
-		c.tried, c.attemptsMade, c.exhausted = c.tried[:0], 0, false
-		c.interrupted++
+		c.sends, _ = retry(c.sends, setback{cause: causeOutage}) // recheckTried has asked for the verdict
+		c.tried, c.exhausted = c.tried[:0], false
 	}
 	if c.exhausted {
 		u.fail(c, c.code, c.text)

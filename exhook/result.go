@@ -69,44 +69,6 @@ func (u *Upstream) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 	return v
 }
 
-// maxUnprocessed is how often a call is sent again because it was not processed. It ends the loop with a provider that takes no call
-// on any connection. It is high because a burst needs many connections if the provider takes only a few calls on each.
-const maxUnprocessed = 64
-
-// mayRetry counts a failed attempt, and reports whether the call may be sent again.
-func (u *Upstream) mayRetry(c *call, p *provider, o grpcrelay.Outcome, v result) bool {
-	switch {
-	case o.Unprocessed && c.hook == hook.None && o.Provider.Ready(): // the provider refused a call of another service
-		return c.attemptsMade <= u.rules.Retries
-	case o.Unprocessed:
-		c.attemptsMade--
-		c.unprocessed++
-		return c.unprocessed <= maxUnprocessed
-	case !idempotent(c.hook) || o.OverBudget:
-		return false
-	case p.trial.active && v.failure: // the client must not pay for the trial
-		c.attemptsMade--
-		return true
-	}
-	return c.attemptsMade <= u.rules.Retries && v.code != codes.DeadlineExceeded && (!v.fromProvider || retryable(v.code))
-}
-
-// mayReturn reports whether a call may be sent to the same provider again: on its next connection, or once more after a refused stream
-// if no other provider can replace it.
-func (u *Upstream) mayReturn(c *call, p *provider, o grpcrelay.Outcome) bool {
-	return o.Unprocessed && (!o.Provider.Ready() || c.hook != hook.None && c.unprocessed == 0 && !u.replaceable(p))
-}
-
-// maxInterruptions is how often a call is sent again because of an outage. The request itself may be what crashes providers.
-const maxInterruptions = 3
-
-// outlastsOutage reports whether a call whose connection broke may go to any provider again, including the same one, without
-// using up a retry. When all providers stop at once, the call would otherwise fail before it could wait for their return.
-func (u *Upstream) outlastsOutage(c *call, o grpcrelay.Outcome) bool {
-	broke := o.Provider.Closed() && !o.FromProvider && !o.Unprocessed
-	return broke && idempotent(c.hook) && u.rules.Retries > 0 && c.interrupted < maxInterruptions
-}
-
 // isProviderFailure reports whether a status tells of trouble at the provider, not of the request.
 func isProviderFailure(c codes.Code) bool {
 	switch c {
@@ -115,11 +77,6 @@ func isProviderFailure(c codes.Code) bool {
 	default:
 		return false
 	}
-}
-
-// retryable reports whether another provider may respond better after this status.
-func retryable(c codes.Code) bool {
-	return c == codes.Unavailable || c == codes.ResourceExhausted || c == codes.Canceled
 }
 
 // minBlameTime is how long a provider must have had to be blamed for not responding.

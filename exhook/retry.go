@@ -1,0 +1,128 @@
+package exhook
+
+import (
+	"google.golang.org/grpc/codes"
+
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/exhook/hook"
+)
+
+const (
+	// maxUnprocessed is how often a call is sent again because it was not processed. It ends the loop with a provider that takes no call
+	// on any connection. It is high because a burst needs many connections if the provider takes only a few calls on each.
+	maxUnprocessed = 64
+	// maxOutages is how often a call is sent again because of an outage. The request itself may be what crashes providers.
+	maxOutages = 3
+	// maxDeliveries is how often providers may have received an acknowledged notification.
+	maxDeliveries = 3
+)
+
+// sends counts how often a call was sent. A send adds one to counted, and [retry] takes that back if the send is free.
+type sends struct {
+	counted     int  // The sends that use up Settings.Retries, including a hedge.
+	unprocessed int  // The free sends that no provider has processed.
+	outages     int  // How often the call has started again because of an outage.
+	repeatable  bool // The hook is idempotent, or no provider has processed the latest send.
+}
+
+// cause is why a send has failed.
+type cause uint8
+
+const (
+	causeStatus        cause = iota // The provider responded with an error status.
+	causeFault                      // Its response was invalid, or it reset the stream.
+	causeLost                       // The connection broke after the call was sent.
+	causeRefused                    // The provider has not processed the call, but its connection takes others.
+	causeUnsent                     // The provider has not processed the call, because the connection was ending.
+	causeOverBudget                 // There was no memory for the response.
+	causeUnimplemented              // The provider does not implement a method that is not a hook.
+	causeOutage                     // A provider that answered UNAVAILABLE has failed its recheck as well; see recheck.go.
+)
+
+func causeOf(h hook.Hook, o grpcrelay.Outcome, v result) cause {
+	switch {
+	case h == hook.None && v.fromProvider && v.code == codes.Unimplemented:
+		return causeUnimplemented
+	case o.Unprocessed && o.Provider.Ready():
+		return causeRefused
+	case o.Unprocessed:
+		return causeUnsent
+	case o.OverBudget:
+		return causeOverBudget
+	case o.Provider.Closed() && !o.FromProvider:
+		return causeLost
+	case v.fromProvider:
+		return causeStatus
+	}
+	return causeFault
+}
+
+// setback is a failed send with its circumstances.
+type setback struct {
+	cause       cause
+	code        codes.Code
+	hook        hook.Hook // It is None for the calls of other services.
+	early       bool      // The call is an acknowledged notification.
+	failedTrial bool      // The failure counts against a provider that is on trial.
+	replaceable bool      // Another provider may take the call. It matters for causeRefused and causeUnimplemented.
+	retries     int       // Settings.Retries.
+	providers   int       // The number of providers. It matters for causeOutage.
+}
+
+// verdict is what happens to a call after a setback.
+type verdict struct {
+	again bool // The call is sent again.
+	avoid bool // It does not go to the same provider, now or later.
+}
+
+// retry decides whether a call is sent again, and returns its new counts. Nothing else repeats a call, except for one hedge of an
+// idempotent hook. The deadline of the call ends all retries.
+func retry(s sends, f setback) (sends, verdict) {
+	unprocessed := f.cause == causeRefused || f.cause == causeUnsent
+	switch {
+	case f.early: // Nobody waits for it, and a second delivery is better than none.
+		if unprocessed {
+			s.counted--
+		}
+		worthwhile := unprocessed || retryable(f.code) || f.code == codes.DeadlineExceeded
+		return s, verdict{again: worthwhile && s.counted < maxDeliveries, avoid: !unprocessed}
+	case f.cause == causeUnimplemented: // The provider is avoided by all calls of the method.
+		return s, verdict{again: f.replaceable}
+	case f.cause == causeOutage: // The call starts again. It may have to find out for each provider that it is away.
+		s.counted = 0
+		s.outages++
+		return s, verdict{again: s.repeatable && s.outages <= maxOutages+f.providers}
+	}
+
+	s.repeatable = unprocessed || idempotent(f.hook)
+	switch {
+	case f.cause == causeRefused && f.hook == hook.None:
+		return s, verdict{again: s.counted <= f.retries, avoid: true}
+	case unprocessed: // The provider may get it on its next connection, or once more on this one if no other can replace it.
+		s.counted--
+		s.unprocessed++
+		return s, verdict{again: s.unprocessed <= maxUnprocessed, avoid: f.cause == causeRefused && (s.unprocessed > 1 || f.replaceable)}
+	case !s.repeatable || f.cause == causeOverBudget:
+		return s, verdict{avoid: true}
+	case f.cause == causeLost && f.retries > 0 && s.outages < maxOutages:
+		// When all providers stop at once, the call would otherwise fail before it could wait for their return.
+		s.counted--
+		s.outages++
+		return s, verdict{again: s.counted <= f.retries}
+	case f.failedTrial: // The client must not pay for the trial.
+		s.counted--
+		return s, verdict{again: true, avoid: true}
+	}
+	worthwhile := f.code != codes.DeadlineExceeded && (f.cause != causeStatus || retryable(f.code))
+	return s, verdict{again: worthwhile && s.counted <= f.retries, avoid: true}
+}
+
+// idempotent hooks change nothing, so two providers may be asked.
+func idempotent(h hook.Hook) bool {
+	return h == hook.ClientAuthenticate || h == hook.ClientAuthorize
+}
+
+// retryable reports whether another provider may respond better after this status.
+func retryable(c codes.Code) bool {
+	return c == codes.Unavailable || c == codes.ResourceExhausted || c == codes.Canceled
+}
