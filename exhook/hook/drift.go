@@ -1,5 +1,7 @@
 package hook
 
+import "slices"
+
 // Drift is the difference between the hooks that EMQX was told and those registered now.
 type Drift struct {
 	// Unknown hooks are registered by a provider but were not told to EMQX. EMQX does not call them until it loads the
@@ -27,7 +29,7 @@ func missingFrom(a, b []Spec) []Spec {
 		case len(s.Topics) == 0:
 			more = append(more, s)
 		default:
-			if topics := uncoveredTopics(s.Topics, other.Topics); topics != nil {
+			if topics := uncoveredTopics(s.Topics, other.Topics); len(topics) > 0 {
 				more = append(more, Spec{s.Name, topics})
 			}
 		}
@@ -45,15 +47,7 @@ func find(specs []Spec, name string) (Spec, bool) {
 }
 
 func uncoveredTopics(topics, by []string) []string {
-	var more []string
-next:
-	for _, t := range topics {
-		for _, b := range by {
-			if covers(b, t) {
-				continue next
-			}
-		}
-		more = append(more, t)
-	}
-	return more
+	return slices.DeleteFunc(slices.Clone(topics), func(t string) bool {
+		return slices.ContainsFunc(by, func(b string) bool { return covers(b, t) })
+	})
 }

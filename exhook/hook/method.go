@@ -24,12 +24,15 @@ func ParseMethod(path string) (Method, bool) {
 		return Method{}, false
 	}
 	v := Version(rest[0] - '0')
-	rpc, ok := strings.CutPrefix(rest[1:], pathMiddle)
-	if !ok {
+	for h := hookCount - 1; h > None; h-- { // the hooks of messages, which are called most, come last
+		if path == paths[v][h] && h.existsIn(v) {
+			return Method{v, h}, true
+		}
+	}
+	if !strings.HasPrefix(rest[1:], pathMiddle) {
 		return Method{}, false
 	}
-	m := Method{v, parseRPC(v, rpc)}
-	return m, m.Hook != None
+	return Method{Version: v}, false
 }
 
 // InService reports whether a path belongs to ExHook, even if its version or its RPC is unknown.
@@ -60,64 +63,6 @@ func (m Method) In(v Version) (Method, bool) {
 		return Method{v, m.Hook}, true
 	}
 	return Method{}, false
-}
-
-func parseRPC(v Version, rpc string) Hook {
-	h, v1, others := None, true, true
-	switch rpc {
-	case "OnProviderLoaded":
-		h = ProviderLoaded
-	case "OnProviderUnloaded":
-		h = ProviderUnloaded
-	case "OnClientConnect":
-		h = ClientConnect
-	case "OnClientConnack":
-		h = ClientConnack
-	case "OnClientConnected":
-		h = ClientConnected
-	case "OnClientDisconnected":
-		h = ClientDisconnected
-	case "OnClientAuthenticate":
-		h = ClientAuthenticate
-	case "OnClientAuthorize":
-		h, v1 = ClientAuthorize, false
-	case "OnClientCheckAcl":
-		h, others = ClientAuthorize, false
-	case "OnClientSubscribe":
-		h = ClientSubscribe
-	case "OnClientUnsubscribe":
-		h = ClientUnsubscribe
-	case "OnSessionCreated":
-		h = SessionCreated
-	case "OnSessionSubscribed":
-		h = SessionSubscribed
-	case "OnSessionUnsubscribed":
-		h = SessionUnsubscribed
-	case "OnSessionResumed":
-		h = SessionResumed
-	case "OnSessionDiscarded":
-		h = SessionDiscarded
-	case "OnSessionTakenover":
-		h, v1 = SessionTakenover, false
-	case "OnSessionTakeovered":
-		h, others = SessionTakenover, false
-	case "OnSessionTerminated":
-		h = SessionTerminated
-	case "OnMessageIngress":
-		h = MessageIngress
-	case "OnMessagePublish":
-		h = MessagePublish
-	case "OnMessageDelivered":
-		h = MessageDelivered
-	case "OnMessageAcked":
-		h = MessageAcked
-	case "OnMessageDropped":
-		h = MessageDropped
-	}
-	if v == V1 && !v1 || v != V1 && !others || !h.existsIn(v) {
-		return None
-	}
-	return h
 }
 
 func allPaths() (all [V3 + 1][hookCount]string) {

@@ -50,24 +50,12 @@ func ParseLoaded(request []byte) (Broker, bool) {
 		return Broker{}, false
 	}
 	var version, descr, node, metaVer, metaDes, cluster []byte
-	for len(request) > 0 {
-		f, rest, ok := nextField(request)
-		if !ok {
-			return Broker{}, false
-		}
-		request = rest
-		if f.typ != protowire.BytesType {
-			continue
-		}
-		switch f.num {
-		case brokerInfo:
-			ok = readStrings(f.value, map[protowire.Number]*[]byte{brokerVersion: &version, brokerDescr: &descr})
-		case loadedMeta:
-			ok = readStrings(f.value, map[protowire.Number]*[]byte{metaNode: &node, metaVersion: &metaVer, metaDescr: &metaDes, metaCluster: &cluster})
-		}
-		if !ok {
-			return Broker{}, false
-		}
+	into := map[protowire.Number]map[protowire.Number]*[]byte{
+		brokerInfo: {brokerVersion: &version, brokerDescr: &descr},
+		loadedMeta: {metaNode: &node, metaVersion: &metaVer, metaDescr: &metaDes, metaCluster: &cluster},
+	}
+	if !eachBytes(request, func(f field) bool { return into[f.num] == nil || readStrings(f.value, into[f.num]) }) {
+		return Broker{}, false
 	}
 	if len(version) == 0 {
 		version = metaVer
@@ -90,16 +78,8 @@ func CallingNode(m Method, request []byte) Broker {
 	}
 	var version, descr, cluster []byte
 	into := map[protowire.Number]*[]byte{metaVersion: &version, metaDescr: &descr, metaCluster: &cluster}
-	for len(request) > 0 {
-		var f field
-		if f, request, ok = nextField(request); !ok {
-			return Broker{}
-		}
-		if f.num == m.Hook.properties().meta && f.typ == protowire.BytesType && !readStrings(f.value, into) {
-			return Broker{}
-		}
-	}
-	if len(fields.Node) > maxBrokerField {
+	ok = eachBytes(request, func(f field) bool { return f.num != m.Hook.properties().meta || readStrings(f.value, into) })
+	if !ok || len(fields.Node) > maxBrokerField {
 		return Broker{}
 	}
 	return Broker{Node: string(fields.Node), Version: string(version), Cluster: string(cluster), Description: string(descr)}
@@ -134,20 +114,13 @@ func (n *Nodes) Put(l Loaded) {
 
 // readStrings reads fields of a message. Missing ones stay unchanged. It returns false if the message is malformed or a field too long.
 func readStrings(b []byte, into map[protowire.Number]*[]byte) bool {
-	for len(b) > 0 {
-		f, rest, ok := nextField(b)
-		if !ok {
-			return false
-		}
-		b = rest
-		if to := into[f.num]; to != nil && f.typ == protowire.BytesType {
-			if len(f.value) > maxBrokerField {
-				return false
-			}
+	return eachBytes(b, func(f field) bool {
+		to := into[f.num]
+		if to != nil {
 			*to = f.value
 		}
-	}
-	return true
+		return to == nil || len(f.value) <= maxBrokerField
+	})
 }
 
 func appendText(dst []byte, num protowire.Number, text string) []byte {

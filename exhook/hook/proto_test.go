@@ -37,8 +37,8 @@ func TestTheExampleProtoAgreesWithWhatIsReadHere(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]map[string]protowire.Number{
-		"ClientInfo":     {"node": clientNode, "clientid": clientID, "username": clientUsername},
-		"ConnInfo":       {"node": clientNode, "clientid": clientID, "username": clientUsername},
+		"ClientInfo":     {"node": clientNode, "clientid": clientID},
+		"ConnInfo":       {"node": clientNode, "clientid": clientID},
 		"Message":        {"node": messageNode, "from": messageFrom, "topic": messageTopic, "headers": headers},
 		"RequestMeta":    {"node": metaNode, "version": metaVersion, "sysdescr": metaDescr, "cluster_name": metaCluster},
 		"BrokerInfo":     {"version": brokerVersion, "sysdescr": brokerDescr},

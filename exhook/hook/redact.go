@@ -15,33 +15,25 @@ func Redact(m Method, request []byte, text string) string {
 	what := m.Hook.properties()
 	var secrets []string
 	collect := func(message []byte, node protowire.Number) {
-		for len(message) > 0 {
-			f, rest, ok := nextField(message)
-			if !ok {
-				return
-			}
-			message = rest
-			if f.typ == protowire.BytesType && f.num != node && len(f.value) >= minLength && len(f.value) <= len(text) {
+		eachBytes(message, func(f field) bool {
+			if f.num != node && len(f.value) >= minLength && len(f.value) <= len(text) {
 				secrets = append(secrets, string(f.value))
 			}
-		}
+			return true
+		})
 	}
-	for len(request) > 0 {
-		f, rest, ok := nextField(request)
-		if !ok {
-			break
-		}
-		request = rest
-		switch {
-		case f.typ != protowire.BytesType || f.num == what.meta:
-		case f.num == what.message:
+	eachBytes(request, func(f field) bool {
+		switch f.num {
+		case what.meta:
+		case what.message:
 			collect(f.value, messageNode)
-		case f.num == 1:
+		case 1:
 			collect(f.value, clientNode)
 		default: // topics and properties
 			secrets = append(secrets, string(f.value))
 		}
-	}
+		return true
+	})
 	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) }) // one may contain another
 	for _, s := range secrets {
 		if len(s) >= minLength {

@@ -194,12 +194,4 @@ func checkValued(m Method, reply []byte) error {
 	return ErrNoValue
 }
 
-func wellFormed(b []byte) bool {
-	for len(b) > 0 {
-		var ok bool
-		if _, b, ok = nextField(b); !ok {
-			return false
-		}
-	}
-	return true
-}
+func wellFormed(b []byte) bool { return eachBytes(b, func(field) bool { return true }) }

@@ -7,14 +7,13 @@ import (
 // Fields identify the client and the topic of a request. They are slices of the request. Missing ones are empty.
 type Fields struct {
 	ClientID []byte // for published and dropped messages: the sender
-	Username []byte // of the same client
 	Topic    []byte // of the message
 	Node     []byte // the calling EMQX node
 }
 
 // Field numbers in ClientInfo and ConnInfo, Message, and RequestMeta.
 const (
-	clientNode, clientID, clientUsername                            = 1, 2, 3
+	clientNode, clientID                                            = 1, 2
 	messageNode, messageFrom, messageTopic, messagePayload, headers = 1, 4, 5, 6, 8
 	metaNode, metaVersion, metaDescr, metaCluster                   = 1, 2, 3, 4
 )
@@ -53,7 +52,7 @@ func Scan(m Method, request []byte) (Fields, bool) {
 	if what.subject == message {
 		who = msg
 	}
-	out := Fields{ClientID: who.id, Username: who.username, Topic: msg.topic, Node: meta}
+	out := Fields{ClientID: who.id, Topic: msg.topic, Node: meta}
 	if len(meta) == 0 { // EMQX 4.3.0 to 4.3.13 and 4.4.0 to 4.4.2
 		out.Node = who.node
 	}
@@ -61,7 +60,7 @@ func Scan(m Method, request []byte) (Fields, bool) {
 }
 
 // sender has the fields that identify the client in ClientInfo, ConnInfo or Message.
-type sender struct{ node, id, username, topic []byte }
+type sender struct{ node, id, topic []byte }
 
 func (p *sender) readClient(b []byte) bool {
 	for len(b) > 0 {
@@ -78,8 +77,6 @@ func (p *sender) readClient(b []byte) bool {
 			p.node = f.value
 		case clientID:
 			p.id = f.value
-		case clientUsername:
-			p.username = f.value
 		}
 	}
 	return true
@@ -103,23 +100,11 @@ func (p *sender) readMessage(b []byte) bool {
 		case messageTopic:
 			p.topic = f.value
 		case headers:
-			ok = p.readHeader(f.value)
+			ok = wellFormed(f.value)
 		}
 		if !ok {
 			return false
 		}
-	}
-	return true
-}
-
-// readHeader reads an entry of a protobuf map: key is field 1, value is field 2.
-func (p *sender) readHeader(entry []byte) bool {
-	key, ok := lastValue(entry, 1, nil)
-	if !ok {
-		return false
-	}
-	if string(key) == "username" {
-		p.username, _ = lastValue(entry, 2, nil)
 	}
 	return true
 }
@@ -154,6 +139,19 @@ func nextField(b []byte) (f field, rest []byte, ok bool) {
 	}
 	f.raw = b[:tag+n]
 	return f, b[tag+n:], true
+}
+
+// eachBytes visits the length-delimited fields of a message until visit returns false. It reports whether it has reached the end of a
+// well-formed message. Scan has loops of its own, because it runs for every call.
+func eachBytes(b []byte, visit func(field) bool) bool {
+	for len(b) > 0 {
+		f, rest, ok := nextField(b)
+		if !ok || f.typ == protowire.BytesType && !visit(f) {
+			return false
+		}
+		b = rest
+	}
+	return true
 }
 
 // varint returns the value of a varint field.

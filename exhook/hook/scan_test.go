@@ -34,21 +34,21 @@ func request(h Hook) []byte {
 	return append(b, meta...)
 }
 
-func TestScanReadsClientUsernameTopicAndNodeOfEveryCall(t *testing.T) {
+func TestScanReadsClientTopicAndNodeOfEveryCall(t *testing.T) {
 	for v := V1; v <= V3; v++ {
 		for h := ProviderLoaded; h < hookCount; h++ {
 			got, ok := Scan(Method{v, h}, request(h))
-			id, username, topic := "device-7", "alice", ""
+			id, topic := "device-7", ""
 			switch h {
 			case ProviderLoaded, ProviderUnloaded:
-				id, username = "", ""
+				id = ""
 			case MessagePublish, MessageDropped:
-				id, username = "device-1", "bob"
+				id = "device-1"
 			}
 			if strings.HasPrefix(h.String(), "message.") {
 				topic = "site/1/temp"
 			}
-			if !ok || string(got.ClientID) != id || string(got.Username) != username || string(got.Topic) != topic || string(got.Node) != "emqx@meta" {
+			if !ok || string(got.ClientID) != id || string(got.Topic) != topic || string(got.Node) != "emqx@meta" {
 				t.Errorf("%v %v: %v %q", v, h, ok, got)
 			}
 		}
@@ -101,7 +101,7 @@ func TestScanTakesTheLastOfFieldsThatRepeatAndJoinsMessagesThatDo(t *testing.T) 
 		protowire.AppendTag(nil, 77, protowire.StartGroupType), text(1, "in a group"), protowire.AppendTag(nil, 77, protowire.EndGroupType),
 		submessage(3, text(1, "a")), submessage(3, text(1, "b")))
 	got, ok := Scan(Method{V2, ClientAuthenticate}, b)
-	if !ok || string(got.ClientID) != "third" || string(got.Username) != "alice" || string(got.Node) != "b" {
+	if !ok || string(got.ClientID) != "third" || string(got.Node) != "b" {
 		t.Errorf("%v %q", ok, got)
 	}
 }
@@ -161,16 +161,14 @@ func FuzzScanAgreesWithProtobuf(f *testing.F) {
 		want := Fields{Node: []byte(bytesOf(m, "meta", "node"))}
 		subject := protoreflect.Name("who")
 		want.Topic = []byte(bytesOf(m, "message", "topic"))
-		want.Username = []byte(bytesOf(m, "who", "username"))
 		if h.properties().subject == message {
 			subject = "message"
-			want.Username = []byte(headerOf(m, "username"))
 		}
 		want.ClientID = []byte(bytesOf(m, subject, "id"))
 		if len(want.Node) == 0 {
 			want.Node = []byte(bytesOf(m, subject, "node"))
 		}
-		for _, p := range [][2][]byte{{got.ClientID, want.ClientID}, {got.Username, want.Username}, {got.Topic, want.Topic}, {got.Node, want.Node}} {
+		for _, p := range [][2][]byte{{got.ClientID, want.ClientID}, {got.Topic, want.Topic}, {got.Node, want.Node}} {
 			if !bytes.Equal(p[0], p[1]) {
 				t.Fatalf("%v: %q, protobuf says %q", h, got, want)
 			}
