@@ -227,9 +227,7 @@ func (c *Call) abort(s status) {
 func (c *Call) sendHeaders(h *Header) {
 	cl := c.client
 	c.headersSent = true
-	cl.markDirty()
-	at := len(cl.out)
-	cl.out = append(cl.out, framePlaceholder[:]...)
+	at := cl.beginHeaders()
 	cl.out = cl.enc.block(cl.out, blockKey{header: h, form: formResponse})
 	cl.out = endHeaders(cl.out, at, cl.maxFrame, c.id, 0)
 }
@@ -289,9 +287,7 @@ func (c *Call) sendTrailers() {
 		return
 	}
 	cl := c.client
-	cl.markDirty()
-	at := len(cl.out)
-	cl.out = append(cl.out, framePlaceholder[:]...)
+	at := cl.beginHeaders()
 	switch {
 	case c.trailers.header == nil:
 		cl.out = cl.enc.status(cl.out, !c.headersSent, c.trailers.status)

@@ -106,7 +106,7 @@ func (cl *Client) handleFrame(f frame) error {
 	case frameSettings:
 		if cl.windowGrew {
 			cl.windowGrew = false
-			for _, c := range cl.openStreams() {
+			for _, c := range inOrder(cl.streams) {
 				c.pump(false)
 			}
 		}
@@ -159,7 +159,7 @@ func (cl *Client) handleHeaders(f frame) error {
 // begin starts a call.
 func (cl *Client) begin(id uint32, h *Header, end bool) {
 	g := cl.group
-	c := g.newCall()
+	c := reuse(&g.calls)
 	c.group, c.client, c.id, c.header, c.startedAt = g, cl, id, h, g.now()
 	c.missingBytes, c.recvWindow, c.sendWindow = h.contentLength, int64(g.o.StreamWindow), cl.initialWindow
 	c.requestEnded, c.replayable = end, true
@@ -231,9 +231,7 @@ func (cl *Client) refuseHTTP(c *Call) {
 	} else if c.header.grpc {
 		code = 404
 	}
-	cl.markDirty()
-	at := len(cl.out)
-	cl.out = append(cl.out, framePlaceholder[:]...)
+	at := cl.beginHeaders()
 	cl.out = cl.enc.httpStatus(cl.out, code)
 	c.answered, c.headersSent = true, true
 	c.trailers = trailers{ready: true, plainHTTP: true}

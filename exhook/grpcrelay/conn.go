@@ -174,6 +174,13 @@ func (c *conn) pumpWaiting() {
 	}
 }
 
+// beginHeaders begins a header block, which the caller appends to out. It returns the argument for [endHeaders].
+func (c *conn) beginHeaders() (start int) {
+	c.markDirty()
+	c.out = append(c.out, framePlaceholder[:]...)
+	return len(c.out) - frameHeaderSize
+}
+
 // data appends a DATA frame and reduces the connection's window.
 func (c *conn) data(id uint32, b []byte, flags uint8) {
 	c.markDirty()

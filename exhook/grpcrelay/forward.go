@@ -54,7 +54,7 @@ func (c *Call) Forward(p *Provider, o ForwardOptions) error {
 		}
 	}
 	g := c.group
-	f := g.newForward()
+	f := reuse(&g.forwards)
 	f.call, f.provider, f.data, f.startedAt = c, p, o.Data, g.now()
 	f.sendWindow, f.recvWindow = p.initialWindow, int64(g.o.StreamWindow)/2
 	c.forwards[slot] = f
@@ -76,10 +76,8 @@ func (f *forward) start(o ForwardOptions) {
 	if p.o.TLS {
 		key.form = formRequestTLS
 	}
-	p.markDirty()
-	at := len(p.out)
 	f.offset = p.offset()
-	p.out = append(p.out, framePlaceholder[:]...)
+	at := p.beginHeaders()
 	p.out = p.enc.block(p.out, key)
 	if f.toldDeadline != 0 {
 		p.out = p.enc.timeout(p.out, time.Duration(f.toldDeadline-f.startedAt))

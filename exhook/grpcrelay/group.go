@@ -144,22 +144,15 @@ func (g *Group) release(b []byte) {
 	}
 }
 
-func (g *Group) newCall() *Call {
-	if n := len(g.calls); n > 0 {
-		c := g.calls[n-1]
-		g.calls = g.calls[:n-1]
-		return c
+// reuse takes a spare call or forward, or makes one.
+func reuse[T any](spares *[]*T) *T {
+	n := len(*spares)
+	if n == 0 {
+		return new(T)
 	}
-	return &Call{}
-}
-
-func (g *Group) newForward() *forward {
-	if n := len(g.forwards); n > 0 {
-		f := g.forwards[n-1]
-		g.forwards = g.forwards[:n-1]
-		return f
-	}
-	return &forward{}
+	spare := (*spares)[n-1]
+	*spares = (*spares)[:n-1]
+	return spare
 }
 
 // recycle makes calls and forwards available for reuse. It waits for the end of the turn because callers may still use

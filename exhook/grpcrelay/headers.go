@@ -1,6 +1,7 @@
 package grpcrelay
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -82,12 +83,7 @@ func (h *Header) Value(name string) string {
 }
 
 func hasField(fields []hpack.HeaderField, name string) bool {
-	for _, f := range fields {
-		if f.Name == name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(fields, func(f hpack.HeaderField) bool { return f.Name == name })
 }
 
 // add adds a decoded field: RFC 9113, sections 8.2 and 8.3.

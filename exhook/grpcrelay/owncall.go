@@ -33,7 +33,7 @@ func (p *Provider) Call(o OwnCall) error {
 	if p.FreeStreams() == 0 {
 		return ErrNotReady
 	}
-	c := g.newCall()
+	c := reuse(&g.calls)
 	c.group, c.header, c.startedAt, c.done = g, o.Header, g.now(), o.Done
 	c.buffered, c.replayable, c.announced, c.requestEnded, c.missingBytes = true, true, true, true, -1
 	var prefix [prefixSize]byte

@@ -3,7 +3,6 @@ package grpcrelay
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -166,7 +165,7 @@ func (p *Provider) handleFrame(f frame) error {
 	case frameSettings:
 		if p.windowGrew {
 			p.windowGrew = false
-			for _, s := range p.openStreams() {
+			for _, s := range inOrder(p.streams) {
 				s.pump(false)
 			}
 		}
@@ -266,7 +265,7 @@ func (p *Provider) handleGoAway(f frame) error {
 	if first {
 		p.changed()
 	}
-	for _, s := range p.openStreams() {
+	for _, s := range inOrder(p.streams) {
 		if s.id > last {
 			s.responseEnded, s.requestEnded = true, true
 			s.finish(Outcome{Code: codes.Unavailable, Text: "the endpoint is closing the connection (GOAWAY)", Unprocessed: true}, nil)
@@ -293,15 +292,6 @@ func (p *Provider) settings(key uint16, value uint32) error {
 	return nil
 }
 
-func (p *Provider) openStreams() []*forward {
-	open := make([]*forward, 0, len(p.streams))
-	for _, f := range p.streams {
-		open = append(open, f)
-	}
-	slices.SortFunc(open, func(a, b *forward) int { return int(a.id) - int(b.id) })
-	return open
-}
-
 // streamFailed resets a stream after a protocol error of the provider.
 func (p *Provider) streamFailed(e streamError) {
 	if f := p.streams[e.id]; f != nil {
@@ -314,7 +304,7 @@ func (p *Provider) lastStreamID() uint32 { return 0 }
 func (p *Provider) closeStreams() {
 	delete(p.group.providers, p)
 	text := "the connection to the endpoint was lost"
-	for _, f := range p.openStreams() {
+	for _, f := range inOrder(p.streams) {
 		f.responseEnded, f.requestEnded = true, true
 		f.finish(Outcome{Code: codes.Unavailable, Text: text}, nil)
 	}

@@ -1,6 +1,9 @@
 package grpcrelay
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // recentStream remembers how a stream was closed, because that decides what late frames mean.
 type recentStream struct {
@@ -17,14 +20,13 @@ const (
 	closedByUs
 )
 
-// openStreams returns a sorted copy, for loops that end streams.
-func (cl *Client) openStreams() []*Call {
-	open := make([]*Call, 0, len(cl.streams))
-	for _, c := range cl.streams {
-		open = append(open, c)
+// inOrder returns a copy of the streams of a connection, sorted by their IDs, for loops that end streams.
+func inOrder[T any](streams map[uint32]T) []T {
+	all := make([]T, 0, len(streams))
+	for _, id := range slices.Sorted(maps.Keys(streams)) {
+		all = append(all, streams[id])
 	}
-	slices.SortFunc(open, func(a, b *Call) int { return int(a.id) - int(b.id) })
-	return open
+	return all
 }
 
 // streamFailed resets a stream after a protocol error of the client.
@@ -88,7 +90,7 @@ func (cl *Client) closeStreams() {
 	delete(cl.group.draining, cl)
 	delete(cl.group.handovers, cl)
 	cl.held = heldFrames{}
-	for _, c := range cl.openStreams() {
+	for _, c := range inOrder(cl.streams) {
 		cl.removeStream(c, closedByPeer)
 		c.cancel()
 	}
