@@ -1,7 +1,6 @@
 package exhook
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -42,34 +41,8 @@ func (h *hold) applies(client balancer.Key) bool { return h.all || h.handedOver 
 // maxBatchBytes is the size at which a batch is complete.
 const maxBatchBytes = 4 << 20
 
-// TakeNotifications removes a batch of notifications for the next process. From now on the upstream sends none itself.
-func (u *Upstream) TakeNotifications() PassedNotifications {
-	batch, _ := query(context.Background(), u, u.takeNotifications)
-	return batch
-}
-
-// KeepNotifications takes back a batch that the next process has not received. The upstream sends its notifications itself again.
-func (u *Upstream) KeepNotifications(batch PassedNotifications) {
-	u.do(func() {
-		u.notifications.hold.handedOver = false
-		u.mergeNotifications(batch)
-	})
-}
-
-// AddNotifications adds a batch of the previous process. An empty batch ends [Options].HoldNotifications for all clients.
-func (u *Upstream) AddNotifications(batch PassedNotifications) {
-	pending := make(map[balancer.Key]bool, len(batch.Pending))
-	for _, client := range batch.Pending {
-		pending[client] = true
-	}
-	u.do(func() {
-		u.notifications.hold.all, u.notifications.hold.clients = batch.AllPending, pending
-		u.mergeNotifications(batch)
-	})
-}
-
-func (u *Upstream) takeNotifications() PassedNotifications {
-	ns := &u.notifications
+// takeBatch implements [Upstream.TakeNotifications].
+func (ns *notificationQueue) takeBatch() PassedNotifications {
 	ns.hold.handedOver = true
 	batch := PassedNotifications{AllPending: ns.hold.all}
 	headers := make(map[*grpcrelay.Header]int)
@@ -100,10 +73,21 @@ func (u *Upstream) takeNotifications() PassedNotifications {
 	return batch
 }
 
-// mergeNotifications adds a batch to the queues. Both processes may have acknowledged notifications of a client in turn, because
+// keepBatch implements [Upstream.KeepNotifications].
+func (ns *notificationQueue) keepBatch(batch PassedNotifications) {
+	ns.hold.handedOver = false
+	ns.merge(batch)
+}
+
+// addBatch implements [Upstream.AddNotifications]. pending has the clients of batch.Pending.
+func (ns *notificationQueue) addBatch(batch PassedNotifications, pending map[balancer.Key]bool) {
+	ns.hold.all, ns.hold.clients = batch.AllPending, pending
+	ns.merge(batch)
+}
+
+// merge adds a batch to the queues. Both processes may have acknowledged notifications of a client in turn, because
 // EMQX has several connections, so they are merged by time. The limits of the queue do not apply: nothing may be dropped.
-func (u *Upstream) mergeNotifications(batch PassedNotifications) {
-	ns := &u.notifications
+func (ns *notificationQueue) merge(batch PassedNotifications) {
 	headers := make([]*grpcrelay.Header, len(batch.Headers))
 	for i, h := range batch.Headers {
 		headers[i] = grpcrelay.NewHeader(h.Path, h.Fields...)
@@ -111,7 +95,10 @@ func (u *Upstream) mergeNotifications(batch PassedNotifications) {
 	var q *clientQueue
 	var at **notification // where the search for the next place in q continues
 	for _, s := range batch.Notifications {
-		n := u.restoreNotification(s, headers[s.Header])
+		m, _ := hook.ParseMethod(headers[s.Header].Path()) // the previous process has checked it and the message
+		ns.memory.Add(len(s.Message) + notificationOverhead)
+		n := ns.newNotification(headers[s.Header], m, s.Message)
+		n.attempts, n.acknowledged = s.Attempts, s.Acknowledged
 		if q == nil || q.key != n.key {
 			q = ns.queueOf(n.key)
 			at = q.firstWaiting()
@@ -127,22 +114,6 @@ func (u *Upstream) mergeNotifications(batch PassedNotifications) {
 	ns.relist()
 }
 
-func (u *Upstream) restoreNotification(s SavedNotification, header *grpcrelay.Header) *notification {
-	ns := &u.notifications
-	n := ns.newNotification(u)
-	n.message, n.header, n.attempts, n.acknowledged = s.Message, header, s.Attempts, s.Acknowledged
-	method, _ := hook.ParseMethod(header.Path())
-	fields, _ := hook.Scan(method, n.message) // the previous process has checked both
-	n.hook, n.version, n.class, n.early = method.Hook, u.rules.versionFor(method), classOf(method.Hook), true
-	n.key, n.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
-	n.node = u.nodes.byName[method.Version][string(fields.Node)] // not nodeOf: an old call does not show that the node has its hooks
-	size := len(n.message) + notificationOverhead
-	ns.length++
-	ns.bytes += size
-	ns.memory.Add(size)
-	return n
-}
-
 // firstWaiting returns the link to the first notification that is not in flight.
 func (q *clientQueue) firstWaiting() **notification {
 	if q.inFlight {
@@ -152,8 +123,8 @@ func (q *clientQueue) firstWaiting() **notification {
 }
 
 // relist makes all queues ready that have no notification in flight, after queues were added or removed.
-func (ns *notifications) relist() {
-	ns.first, ns.last, ns.paused = nil, nil, nil
+func (ns *notificationQueue) relist() {
+	ns.ready, ns.paused = queueList{}, nil
 	for _, q := range ns.byClient {
 		if q.next = nil; !q.inFlight {
 			ns.paused = append(ns.paused, q)

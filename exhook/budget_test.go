@@ -65,8 +65,8 @@ func TestEarlyAcknowledgedHooksBeyondTheBudgetAreDroppedAndCounted(t *testing.T)
 	for i := range sent {
 		r.mustCall(hook.MessageDelivered, fmt.Sprint(i), strings.Repeat("t", 20<<10))
 	}
-	s := r.u.Stats()
-	if queued, dropped := s.EarlyQueued["message.delivered"], s.EarlyDropped["message.delivered"]; queued == 0 || queued > 10 || queued+dropped != sent {
+	s := r.hookStatus("message.delivered")
+	if queued, dropped := s.EarlyQueued, s.EarlyDropped; queued == 0 || queued > 10 || queued+dropped != sent {
 		t.Errorf("%d were queued and %d dropped", queued, dropped)
 	}
 	r.stop()

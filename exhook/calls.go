@@ -11,6 +11,27 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
+// dispatcher takes each call of a client from its arrival to its end. It is the [grpcrelay.Handler] of an upstream, and belongs to
+// the loop.
+type dispatcher struct {
+	rules         *rules
+	log           *eventLog
+	stats         *stats
+	nodes         *nodeRegistry
+	providers     *providerSet
+	loader        *loader
+	notifications *notificationQueue
+	long          *longCalls
+	turnEnded     func()
+
+	calls         int // in progress
+	waiting       [classes]callQueue
+	freeCalls     []*call
+	endedCalls    []*call   // reused after the turn
+	scratch       []byte    // for responses made here
+	refusalLogged time.Time // last time; once a minute
+}
+
 // call is the state of a client's call, from handler.Call to handler.Ended.
 type call struct {
 	requirements
@@ -29,8 +50,6 @@ type call struct {
 
 	truncated []byte // the request, if it was too large to keep
 
-	loading *loading // It is nil unless the call is OnProviderLoaded.
-
 	mayBeLong bool      // it is not a hook, whether or not the upstream knows hooks
 	long      *longCall // nil unless it is listed; see LongCalls
 
@@ -45,30 +64,26 @@ type attempt struct {
 	lease    balancer.Lease
 }
 
-// handler is a type of its own so that Upstream does not export these methods.
-type handler struct{ *Upstream }
-
 // Call implements grpcrelay.Handler.
-func (h handler) Call(rpc *grpcrelay.Call) {
-	u := h.Upstream
-	if u.tryWaiting {
-		u.sendWaiting() // they came earlier
+func (d *dispatcher) Call(rpc *grpcrelay.Call) {
+	if d.providers.woken {
+		d.sendWaiting(false) // they came earlier
 	}
-	c := u.newCall(rpc)
-	u.calls++
+	c := d.newCall(rpc)
+	d.calls++
 	if !rpc.Buffered() {
 		c.class, c.path = general, rpc.Method()
 		_, isHook := hook.ParseMethod(c.path)
 		c.mayBeLong = !isHook
-		if name := u.rules.HashHeader; name != "" {
+		if name := d.rules.HashHeader; name != "" {
 			c.key = balancer.KeyOf(rpc.Header().Value(name))
 		}
-		u.send(c)
+		d.send(c)
 		return
 	}
 	c.method, _ = hook.ParseMethod(rpc.Method())
 	if rpc.Refused() != "" && c.method.Hook.Class() != hook.Loading {
-		u.refuse(c)
+		d.refuse(c)
 		return
 	}
 	if rpc.Compressed() {
@@ -80,54 +95,58 @@ func (h handler) Call(rpc *grpcrelay.Call) {
 		rpc.Fail(codes.InvalidArgument, "the request is not a protobuf message")
 		return
 	}
-	c.hook, c.version, c.class = c.method.Hook, u.rules.versionFor(c.method), classOf(c.method.Hook)
+	c.hook, c.version, c.class = c.method.Hook, d.rules.versionFor(c.method), classOf(c.method.Hook)
 	switch c.hook {
 	case hook.ProviderLoaded:
-		u.loadedCalled(c)
+		d.loader.loadedCalled(rpc, c.method.Version)
 		return
 	case hook.ProviderUnloaded:
-		u.unloadedCalled(c, fields.Node)
+		d.loader.unloadedCalled(rpc, c.method, fields.Node)
+		return
+	}
+	var added bool
+	if c.node, added = d.nodes.caller(c.method, fields.Node, rpc.Message()); added {
+		d.loader.loadNode(c.node)
+	}
+	if c.node != nil {
+		d.nodes.hookCalled(c.node, rpc.Source())
+	}
+	if d.rules.early[c.hook] {
+		d.notifications.add(rpc.Header(), c.method, rpc.Message())
+		rpc.Reply([]byte(hook.EmptySuccess))
 		return
 	}
 	c.key, c.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
-	c.node = u.nodeOf(c.method, fields.Node, rpc.Message())
-	if c.node != nil {
-		u.hookCalled(c.node, rpc.Source())
+	if d.rules.timeout > 0 {
+		rpc.SetTimer(d.rules.timeout)
 	}
-	if u.rules.early[c.hook] {
-		u.queueNotification(c)
-		return
-	}
-	if u.rules.timeout > 0 {
-		rpc.SetTimer(u.rules.timeout)
-	}
-	u.send(c)
+	d.send(c)
 }
 
 // refuse responds to a call over a limit. It is logged once a minute.
-func (u *Upstream) refuse(c *call) {
+func (d *dispatcher) refuse(c *call) {
 	c.hook, c.class = c.method.Hook, classOf(c.method.Hook)
 	c.truncated = hook.RepairTruncated(c.rpc.Message())
 	fields, _ := hook.Scan(c.method, c.truncated)
-	c.node = u.nodes.byName[c.method.Version][string(fields.Node)]
+	c.node = d.nodes.find(c.method.Version, fields.Node)
 	why := c.rpc.Refused()
-	if now := time.Now(); now.Sub(u.refusalLogged) >= time.Minute {
-		u.refusalLogged = now
-		u.logEvent(slog.LevelWarn, "a call exceeds a limit and is not forwarded to a hook server",
-			"method", c.rpc.Method(), "reason", why, "max_message_size", u.maxMessage)
+	if now := time.Now(); now.Sub(d.refusalLogged) >= time.Minute {
+		d.refusalLogged = now
+		d.log.add(slog.LevelWarn, "a call exceeds a limit and is not forwarded to a hook server",
+			"method", c.rpc.Method(), "reason", why, "max_message_size", d.rules.maxMessage)
 	}
-	if u.rules.early[c.hook] {
-		u.stats.earlyDropped[c.hook].Add(1)
+	if d.rules.early[c.hook] {
+		d.stats.earlyDropped[c.hook].Add(1)
 		c.rpc.Reply([]byte(hook.EmptySuccess))
 		return
 	}
-	u.fail(c, codes.ResourceExhausted, why)
+	d.fail(c, codes.ResourceExhausted, why)
 }
 
-func (u *Upstream) newCall(rpc *grpcrelay.Call) *call {
+func (d *dispatcher) newCall(rpc *grpcrelay.Call) *call {
 	var c *call
-	if n := len(u.freeCalls); n > 0 {
-		c, u.freeCalls = u.freeCalls[n-1], u.freeCalls[:n-1]
+	if n := len(d.freeCalls); n > 0 {
+		c, d.freeCalls = d.freeCalls[n-1], d.freeCalls[:n-1]
 	} else {
 		c = &call{}
 	}
@@ -138,17 +157,17 @@ func (u *Upstream) newCall(rpc *grpcrelay.Call) *call {
 const noProvider = "no server is available for this call"
 
 // send forwards the call, queues it, or responds.
-func (u *Upstream) send(c *call) {
+func (d *dispatcher) send(c *call) {
 	for {
-		p, lease, state := u.pick(&c.requirements, true)
+		p, lease, state := d.providers.pick(&c.requirements, true)
 		switch {
 		case state == available:
-			if u.forward(c, p, lease) {
+			if d.forward(c, p, lease) {
 				return
 			}
 		case state == busy:
-			if c.rechecking = u.recheckTried(c); !u.enqueue(c) {
-				u.fail(c, codes.Unavailable, "too many calls are waiting for a server")
+			if c.rechecking = d.recheckTried(c); !d.enqueue(c) {
+				d.fail(c, codes.Unavailable, "too many calls are waiting for a server")
 			}
 			return
 		case state == notWanted:
@@ -156,19 +175,19 @@ func (u *Upstream) send(c *call) {
 			c.rpc.Reply([]byte(reply))
 			return
 		case c.code != codes.OK:
-			u.giveUp(c)
+			d.giveUp(c)
 			return
 		default:
-			u.fail(c, codes.Unavailable, noProvider)
+			d.fail(c, codes.Unavailable, noProvider)
 			return
 		}
 	}
 }
 
 // enqueue lets the call wait. It returns false if the queue is full.
-func (u *Upstream) enqueue(c *call) bool {
-	q := &u.waiting[c.class]
-	if q.length >= u.rules.waiting {
+func (d *dispatcher) enqueue(c *call) bool {
+	q := &d.waiting[c.class]
+	if q.length >= d.rules.waiting {
 		return false
 	}
 	q.push(c)
@@ -177,7 +196,7 @@ func (u *Upstream) enqueue(c *call) bool {
 }
 
 // forward sends the call to a provider. It returns false if the provider could not take it.
-func (u *Upstream) forward(c *call, p *provider, lease balancer.Lease) bool {
+func (d *dispatcher) forward(c *call, p *provider, lease balancer.Lease) bool {
 	a := &c.attempts[0]
 	if a.call != nil {
 		a = &c.attempts[1]
@@ -189,7 +208,7 @@ func (u *Upstream) forward(c *call, p *provider, lease balancer.Lease) bool {
 		o.Path = hook.Method{Version: c.version, Hook: c.hook}.Path()
 	}
 	if err := c.rpc.Forward(p.conn, o); err != nil {
-		u.ended(p, c.class)
+		d.providers.ended(p, c.class)
 		a.lease.Done(balancer.Broken)
 		*a = attempt{}
 		c.tried = append(c.tried, p.id)
@@ -203,35 +222,35 @@ func (u *Upstream) forward(c *call, p *provider, lease balancer.Lease) bool {
 		c.rpc.SetTimer(longAfter)
 	}
 	if !c.hedged && idempotent(c.hook) {
-		if c.hedgeAfter = u.hedgeDelay(c, p); c.hedgeAfter > 0 {
-			u.setTimer(c, c.hedgeAfter)
+		if c.hedgeAfter = d.hedgeDelay(c, p); c.hedgeAfter > 0 {
+			d.setTimer(c, c.hedgeAfter)
 		}
 	}
 	return true
 }
 
 // setTimer schedules the hedge, or the end of Hooks.Timeout if that is earlier.
-func (u *Upstream) setTimer(c *call, after time.Duration) {
-	if u.rules.timeout > 0 {
-		after = min(after, max(u.rules.timeout-c.rpc.Took(), time.Millisecond))
+func (d *dispatcher) setTimer(c *call, after time.Duration) {
+	if d.rules.timeout > 0 {
+		after = min(after, max(d.rules.timeout-c.rpc.Took(), time.Millisecond))
 	}
 	c.rpc.SetTimer(after)
 }
 
 // Forwarded implements grpcrelay.Handler.
-func (h handler) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
-	u, a := h.Upstream, o.Data.(*attempt)
+func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
+	a := o.Data.(*attempt)
 	c, p := a.call, a.provider
-	u.ended(p, c.class)
-	u.unlistLong(c)
-	if o.Abandoned && c.hook != hook.None && u.rules.Hooks.RetryCancelled {
+	d.providers.ended(p, c.class)
+	d.long.unlist(c)
+	if o.Abandoned && c.hook != hook.None && d.rules.Hooks.RetryCancelled {
 		o.Unprocessed = true
 	}
-	v := u.judge(c, p, o)
+	v := d.judge(c, p, o)
 	shown := v.redacted(c.method, rpc.Message())
 	p.record(c.hook, shown, o.Took, &a.lease)
 	if v.failure || v.fromProvider && !v.ok && c.hook != hook.None { // other services may use errors as normal responses
-		u.recordFailure(p, rpc.Method(), shown)
+		d.providers.recordFailure(p, rpc.Method(), shown)
 	}
 	*a = attempt{}
 	switch {
@@ -241,12 +260,12 @@ func (h handler) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 		c.won = true
 		return // the relay sends the response
 	}
-	f := setback{cause: causeOf(c.hook, o, v), code: v.code, hook: c.hook, failedTrial: p.trial.active && v.failure, retries: u.rules.Retries}
+	f := setback{cause: causeOf(c.hook, o, v), code: v.code, hook: c.hook, failedTrial: p.trial.active && v.failure, retries: d.rules.Retries}
 	if f.cause == causeUnimplemented {
-		f.replaceable = u.markUnimplemented(p, c.path)
+		f.replaceable = d.providers.markUnimplemented(p, c.path)
 	} else {
 		c.code, c.text = v.code, v.text
-		f.replaceable = f.cause == causeRefused && u.replaceable(p)
+		f.replaceable = f.cause == causeRefused && d.providers.replaceable(p)
 	}
 	var next verdict
 	if c.sends, next = retry(c.sends, f); next.avoid {
@@ -256,85 +275,117 @@ func (h handler) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 	case rpc.InFlight() > 0:
 		rpc.Hold() // the other provider may respond better
 	case next.again:
-		u.send(c)
+		d.send(c)
 	case c.hook == hook.None:
 		// The relay sends the status.
 	case v.fromProvider && !v.failure && !o.Unprocessed:
 		// The same: it is the provider's decision.
 	default:
-		u.giveUp(c)
+		d.giveUp(c)
 	}
 }
 
 // TimerExpired implements grpcrelay.Handler.
-func (h handler) TimerExpired(rpc *grpcrelay.Call) {
-	u, c := h.Upstream, rpc.Data.(*call)
+func (d *dispatcher) TimerExpired(rpc *grpcrelay.Call) {
+	c := rpc.Data.(*call)
 	if c.mayBeLong {
-		u.longTimerExpired(c)
+		d.long.timerExpired(c)
 		return
 	}
-	if c.loading != nil {
-		u.loadingTimerExpired(c)
+	if c.hook == hook.ProviderLoaded {
+		d.loader.timerExpired(rpc)
 		return
 	}
-	if t := u.rules.timeout; t > 0 && rpc.Took() >= t {
+	if t := d.rules.timeout; t > 0 && rpc.Took() >= t {
 		c.timedOut = true
-		u.expire(c, "no server answered within the upstream's timeout")
+		d.expire(c, "no server answered within the upstream's timeout")
 		return
 	}
 	if c.hedgeAfter > 0 && !c.hedged && rpc.InFlight() == 1 && !rpc.Answered() {
 		c.hedged = true
-		u.hedge(c)
+		d.hedge(c)
 	}
-	if t := u.rules.timeout; t > 0 {
-		u.setTimer(c, t)
+	if t := d.rules.timeout; t > 0 {
+		d.setTimer(c, t)
 	}
 }
 
+// hedgeDelay returns how long p has for an idempotent hook before a second provider is asked as well. 0 means that none is.
+func (d *dispatcher) hedgeDelay(c *call, p *provider) time.Duration {
+	if d.rules.hedge > 0 || !p.trial.active {
+		return d.rules.hedge
+	}
+	delay := minTrialHedge + 2*p.latency
+	if left, ok := c.rpc.TimeLeft(); ok {
+		delay = min(delay, left/2)
+	}
+	if d.rules.timeout > 0 {
+		delay = min(delay, d.rules.timeout/2)
+	}
+	return delay
+}
+
 // hedge asks a second provider, if a healthy one is available.
-func (u *Upstream) hedge(c *call) {
+func (d *dispatcher) hedge(c *call) {
 	first := &c.attempts[0]
 	if first.call == nil {
 		first = &c.attempts[1]
 	}
 	tried := len(c.tried)
 	c.tried = append(c.tried, first.provider.id)
-	if p, lease, state := u.pick(&c.requirements, false); state == available {
-		u.forward(c, p, lease)
+	if p, lease, state := d.providers.pick(&c.requirements, false); state == available {
+		d.forward(c, p, lease)
 	}
 	c.tried = append(c.tried[:tried], c.tried[tried+1:]...)
 }
 
 // DeadlineExceeded implements grpcrelay.Handler.
-func (h handler) DeadlineExceeded(rpc *grpcrelay.Call) {
+func (d *dispatcher) DeadlineExceeded(rpc *grpcrelay.Call) {
 	c := rpc.Data.(*call)
-	if c.loading != nil {
-		h.answerLoading(c, true)
+	if c.hook == hook.ProviderLoaded {
+		d.loader.answerLoading(rpc, true)
 		return
 	}
-	h.expire(c, "no server answered in time")
+	d.expire(c, "no server answered in time")
 }
 
 // expire fails a call whose time is up. If it has waited through an outage, the status names that instead.
-func (u *Upstream) expire(c *call, text string) {
-	if c.queued && u.inOutage(&c.requirements) {
-		u.fail(c, codes.Unavailable, noProvider)
+func (d *dispatcher) expire(c *call, text string) {
+	if c.queued && d.providers.inOutage(&c.requirements) {
+		d.fail(c, codes.Unavailable, noProvider)
 		return
 	}
-	u.fail(c, codes.DeadlineExceeded, text)
+	d.fail(c, codes.DeadlineExceeded, text)
 }
 
 // Ended implements grpcrelay.Handler.
-func (h handler) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
-	u, c := h.Upstream, rpc.Data.(*call)
-	u.calls--
+func (d *dispatcher) Ended(rpc *grpcrelay.Call, e grpcrelay.End) {
+	c := rpc.Data.(*call)
+	d.calls--
 	if c.queued {
-		u.waiting[c.class].remove(c)
+		d.waiting[c.class].remove(c)
 	}
-	if c.loading != nil {
-		u.removeLoading(c)
-		u.loadEnded(c, e)
+	if c.hook == hook.ProviderLoaded {
+		d.loader.loadedEnded(rpc, e)
 	}
-	u.stats.called(c.method.Hook, e)
-	u.endedCalls = append(u.endedCalls, c)
+	d.stats.called(c.method.Hook, e)
+	d.endedCalls = append(d.endedCalls, c)
 }
+
+// EndTurn implements grpcrelay.Handler. The group calls it after every event, so work that events share belongs here.
+func (d *dispatcher) EndTurn() {
+	if d.providers.woken {
+		d.sendWaiting(false)
+	}
+	for i, c := range d.endedCalls {
+		*c = call{requirements: requirements{tried: c.tried[:0]}}
+		if len(d.freeCalls) < maxFreeCalls {
+			d.freeCalls = append(d.freeCalls, c)
+		}
+		d.endedCalls[i] = nil
+	}
+	d.endedCalls = d.endedCalls[:0]
+	d.turnEnded()
+}
+
+const maxFreeCalls = 4096

@@ -1,13 +1,6 @@
 package exhook
 
-import (
-	"strings"
-
-	"github.com/prometheus/client_golang/prometheus"
-)
-
-// maxNodeLabels bounds a label whose values come from EMQX.
-const maxNodeLabels = 64
+import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	callsDesc = prometheus.NewDesc("mqedge_grpc_calls_total",
@@ -68,11 +61,11 @@ func (u *Upstream) collect(out chan<- prometheus.Metric) {
 	if !u.hooksAware {
 		return
 	}
-	for d, counts := range map[*prometheus.Desc]map[string]uint64{
-		fallbacksDesc: s.Fallbacks, earlyQueuedDesc: s.EarlyQueued, earlyDroppedDesc: s.EarlyDropped,
-	} {
-		for hook, n := range counts {
-			out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), u.name, hook)
+	for _, h := range status.Hooks {
+		for d, n := range map[*prometheus.Desc]uint64{fallbacksDesc: h.Fallbacks, earlyQueuedDesc: h.EarlyQueued, earlyDroppedDesc: h.EarlyDropped} {
+			if n > 0 {
+				out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), u.name, h.Name)
+			}
 		}
 	}
 	for _, p := range status.Providers {
@@ -84,26 +77,14 @@ func (u *Upstream) collect(out chan<- prometheus.Metric) {
 	}
 	out <- prometheus.MustNewConstMetric(driftDesc, prometheus.GaugeValue, float64(len(status.Drift)), u.name)
 	out <- prometheus.MustNewConstMetric(waitingCallsDesc, prometheus.GaugeValue, float64(status.Waiting), u.name)
-	u.collectNodes(status.Nodes, out)
-}
-
-func (u *Upstream) collectNodes(nodes []NodeStatus, out chan<- prometheus.Metric) {
 	byHooks := map[NodeHooks]int{HooksLoaded: 0, HooksUnconfirmed: 0, HooksPartial: 0, HooksMissing: 0}
-	for _, n := range nodes {
+	for _, n := range status.Nodes {
 		byHooks[n.Hooks]++
 	}
 	for hooks, n := range byHooks {
 		out <- prometheus.MustNewConstMetric(nodesDesc, prometheus.GaugeValue, float64(n), u.name, string(hooks))
 	}
-	byNode := make(map[string]uint64) // nodes of several clusters may share a name
-	for _, n := range nodes {
-		name := strings.ToValidUTF8(n.Node, "\uFFFD")
-		if _, known := byNode[name]; !known && len(byNode) >= maxNodeLabels {
-			name = "other"
-		}
-		byNode[name] += n.Calls
-	}
-	for node, n := range byNode {
+	for node, n := range s.Nodes {
 		out <- prometheus.MustNewConstMetric(nodeCallsDesc, prometheus.CounterValue, float64(n), u.name, node)
 	}
 }

@@ -14,30 +14,59 @@ import (
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
-// maintain reconnects, repeats failed OnProviderLoaded, and begins the trial of an ejected provider.
-func (u *Upstream) maintain(p *provider, now time.Time) {
-	u.shortenPauses(p, now)
+// dialRequest asks Run for a connection.
+type dialRequest struct {
+	provider *provider
+	lease    balancer.Lease
+	settings *Settings // in force when it was made
+}
+
+// maintain connects a provider when that is due, and reports whether it has a connection that stays.
+func (s *providerSet) maintain(p *provider, now time.Time) bool {
+	s.shortenPauses(p, now)
 	switch {
 	case p.conn == nil && !now.Before(p.dialAt):
-		u.connect(p)
+		s.connect(p)
 	case !p.ready:
-	case p.rules != u.rules && p.rules.Authority(p.addr) != u.rules.Authority(p.addr):
+	case p.settings != s.rules.Settings && p.settings.Authority(p.addr) != s.rules.Authority(p.addr):
 		p.conn.Drain() // another server may answer now, which needs OnProviderLoaded first
 	default:
-		p.rules = u.rules
-		u.loadAll(p, now)
-		u.beginTrial(p)
+		p.settings = s.rules.Settings
+		return true
+	}
+	return false
+}
+
+// drain opens no more connections, and closes each one when its calls have ended.
+func (s *providerSet) drain() {
+	s.stopping = true
+	for _, p := range s.all {
+		if p.conn != nil {
+			p.conn.Drain()
+		}
+	}
+}
+
+// close opens no more connections, and closes all of them now.
+func (s *providerSet) close() {
+	s.stopping = true
+	for conn := range s.connections {
+		conn.Close()
+	}
+	for len(s.dials) > 0 { // Run no longer receives them
+		d := <-s.dials
+		d.lease.Done(balancer.Broken)
 	}
 }
 
 // connect asks Run for a connection. If too many are requested at once, the next tick asks again.
-func (u *Upstream) connect(p *provider) {
-	if p.dialling || u.stopping {
+func (s *providerSet) connect(p *provider) {
+	if p.dialling || s.stopping {
 		return
 	}
-	lease, _ := u.pool.Take(p.id) // fails for an endpoint that is drained manually, which is connected all the same
+	lease, _ := s.pool.Take(p.id) // fails for an endpoint that is drained manually, which is connected all the same
 	select {
-	case u.dials <- dialRequest{p, lease, u.rules}:
+	case s.dials <- dialRequest{p, lease, s.rules.Settings}:
 		p.dialling = true
 	default:
 		lease.Done(balancer.Broken)
@@ -49,21 +78,21 @@ func (u *Upstream) connect(p *provider) {
 const maxUrgentPause = 400 * time.Millisecond
 
 // shortenPauses brings the next attempt to connect, or to send OnProviderLoaded, forward if calls depend on this provider.
-func (u *Upstream) shortenPauses(p *provider, now time.Time) {
+func (s *providerSet) shortenPauses(p *provider, now time.Time) {
 	latest := now.Add(maxUrgentPause)
-	if p.conn == nil && p.dialAt.After(latest) && !u.replaceable(p) {
+	if p.conn == nil && p.dialAt.After(latest) && !s.replaceable(p) {
 		p.dialAt = latest
 	}
 	for i := range p.loads {
-		if l := &p.loads[i]; l.state == failed && l.retryAt.After(latest) && !u.replaceable(p) {
+		if l := &p.loads[i]; l.state == failed && l.retryAt.After(latest) && !s.replaceable(p) {
 			l.retryAt = latest
 		}
 	}
 }
 
 // replaceable reports whether another provider works and takes all the calls that p is known to take.
-func (u *Upstream) replaceable(p *provider) bool {
-	return slices.ContainsFunc(u.providers, func(other *provider) bool {
+func (s *providerSet) replaceable(p *provider) bool {
+	return slices.ContainsFunc(s.all, func(other *provider) bool {
 		if other == p || !other.ready || len(other.unimplemented) > 0 || slices.ContainsFunc(other.loads, func(l load) bool { return l.problem != "" }) {
 			return false
 		}
@@ -72,60 +101,61 @@ func (u *Upstream) replaceable(p *provider) bool {
 				return false
 			}
 		}
-		return u.pool.InUse(other.id)
+		return s.pool.InUse(other.id)
 	})
 }
 
 // connectionOpened takes a dialled connection.
-func (u *Upstream) connectionOpened(d dialRequest, conn *grpcrelay.Provider, took time.Duration) {
+func (s *providerSet) connectionOpened(d dialRequest, conn *grpcrelay.Provider, took time.Duration) {
 	p := d.provider
 	p.dialling = false
-	u.connections[conn] = struct{}{}
-	if p.removed || u.stopping {
+	s.connections[conn] = struct{}{}
+	if p.removed || s.stopping {
 		d.lease.Done(balancer.Broken)
 		conn.Close()
 		return
 	}
 	p.conn, p.ready, p.nodesLoaded, p.lease, p.dialTime = conn, false, false, d.lease, took
-	p.rules, p.used = d.rules, false
+	p.settings, p.used = d.settings, false
 }
 
 // dialFailed records that an endpoint could not be connected to.
-func (u *Upstream) dialFailed(d dialRequest, err error) {
+func (s *providerSet) dialFailed(d dialRequest, err error) {
 	d.lease.DoneError(dial.Outcome(err), err)
 	d.provider.dialling = false
-	u.backOff(d.provider, err)
+	s.backOff(d.provider, err)
 }
 
-// connectionChanged is called when a connection becomes ready, stops taking calls or is closed.
-func (u *Upstream) connectionChanged(p *provider, conn *grpcrelay.Provider) {
-	u.tryWaiting = true
+// connectionChanged is called when a connection becomes ready, stops taking calls or is closed. It reports the first of these.
+func (s *providerSet) connectionChanged(p *provider, conn *grpcrelay.Provider) (becameReady bool) {
+	s.wake()
 	if conn.Closed() {
-		delete(u.connections, conn)
+		delete(s.connections, conn)
 	}
 	switch {
 	case p.conn != conn:
 	case conn.Ready():
 		if !p.ready {
-			u.connected(p)
+			s.connected(p)
+			return true
 		}
 	case p.ready || conn.Closed():
-		u.disconnected(p, conn)
+		s.disconnected(p, conn)
 	}
+	return false
 }
 
-func (u *Upstream) connected(p *provider) {
+func (s *providerSet) connected(p *provider) {
 	p.ready, p.since, p.err = true, time.Now(), nil
 	p.lease.Established(p.dialTime)
 	p.lease.Done(balancer.Broken) // ends the lease; Established has reported the success
 	if !p.renewing {              // nginx ends a connection every 1,000 calls, which is not worth a log line
-		u.logEvent(slog.LevelInfo, "connected to a hook server", "endpoint", p.addr)
+		s.log.add(slog.LevelInfo, "connected to a hook server", "endpoint", p.addr)
 	}
 	p.renewing = false
-	u.loadAll(p, p.since)
 }
 
-func (u *Upstream) disconnected(p *provider, conn *grpcrelay.Provider) {
+func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
 	lasted, wasReady := time.Since(p.since), p.ready
 	p.conn, p.ready, p.nodesLoaded = nil, false, false
 	clear(p.loads)
@@ -133,13 +163,13 @@ func (u *Upstream) disconnected(p *provider, conn *grpcrelay.Provider) {
 	err := conn.Err()
 	graceful := !conn.Closed() || errors.Is(err, grpcrelay.ErrGoAway)
 	switch {
-	case u.stopping:
+	case s.stopping:
 		p.lease.Done(balancer.Broken)
 		return
 	case !wasReady:
 		p.lease.DoneError(balancer.ConnectFailed, err)
 	case !graceful:
-		if lease, ok := u.pool.Take(p.id); ok == nil {
+		if lease, ok := s.pool.Take(p.id); ok == nil {
 			lease.DoneError(balancer.ConnectFailed, err)
 		}
 	}
@@ -147,24 +177,24 @@ func (u *Upstream) disconnected(p *provider, conn *grpcrelay.Provider) {
 		err = errGoAway
 	}
 	if !wasReady {
-		u.backOff(p, err)
+		s.backOff(p, err)
 		return
 	}
 	p.since = time.Now()
 	if graceful && (p.used || lasted > renewAfter) {
 		p.renewing, p.attempts, p.dialAt = true, 0, p.since
-		u.connect(p)
+		s.connect(p)
 		return
 	}
 	if lasted > stableAfter {
 		p.attempts = 0
 	}
-	u.logLost(p, err)
-	u.backOff(p, err)
+	s.logLost(p, err)
+	s.backOff(p, err)
 }
 
-func (u *Upstream) logLost(p *provider, err error) {
-	u.logEvent(slog.LevelInfo, "lost the connection to a provider", "endpoint", p.addr, "reason", err.Error())
+func (s *providerSet) logLost(p *provider, err error) {
+	s.log.add(slog.LevelInfo, "lost the connection to a provider", "endpoint", p.addr, "reason", err.Error())
 }
 
 var errGoAway = errors.New("the hook server closed the connection gracefully (GOAWAY)")
@@ -178,10 +208,10 @@ const (
 )
 
 // backOff sets the time of the next attempt to connect.
-func (u *Upstream) backOff(p *provider, err error) {
+func (s *providerSet) backOff(p *provider, err error) {
 	if p.renewing {
 		p.renewing = false
-		u.logLost(p, errGoAway)
+		s.logLost(p, errGoAway)
 	}
 	p.err = err
 	const first, longest = 100 * time.Millisecond, 5 * time.Second
@@ -192,6 +222,6 @@ func (u *Upstream) backOff(p *provider, err error) {
 	p.attempts++
 	p.dialAt = time.Now().Add(pause/2 + rand.N(pause/2))
 	if p.attempts == 4 {
-		u.logEvent(slog.LevelWarn, "cannot connect to a hook server", "endpoint", p.addr, "reason", fmt.Sprint(err))
+		s.log.add(slog.LevelWarn, "cannot connect to a hook server", "endpoint", p.addr, "reason", fmt.Sprint(err))
 	}
 }

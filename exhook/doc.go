@@ -15,11 +15,12 @@
 //   - Notifications may be acknowledged before they are delivered. See notifications.go.
 //   - Limits keep a flood of one class of calls from starving the others. Calls over a limit wait. See queue.go.
 //
-// Read calls.go for the life of a call, and provider.go for that of a connection to a provider.
+// The upstream only connects its parts, which its struct lists. Read calls.go for the life of a call, retry.go for how often it is
+// sent, and connection.go for the life of a connection to a provider.
 //
-// An upstream runs in one event loop, so it needs no lock. Entry points only record what happened: the loop ends each
-// turn with EndTurn in upstream.go, which sends what can be sent. Whatever may block runs in goroutines of
-// [Upstream.Run]: dialling, the state file and the log.
+// The parts run in one event loop, so they need no lock. Entry points only record what happened: the loop ends each turn with
+// EndTurn in calls.go, which sends what can be sent. Whatever may block runs in goroutines of [Upstream.Run]: dialling, the state
+// file and the log.
 //
 // Requests contain passwords and payloads. No part of them is logged, not even client ids.
 package exhook

@@ -33,7 +33,7 @@ func TestTheHooksOfAProviderThatIsDownAreFailuresAndNotNeutral(t *testing.T) {
 	if reply := r.mustCall(hook.ClientAuthorize, "c", ""); string(reply) != "\x08\x02\x18\x00" {
 		t.Fatalf("%x, want a denial", reply)
 	}
-	if n := r.u.Stats().Fallbacks["client.authorize"]; n != 1 {
+	if n := r.hookStatus("client.authorize").Fallbacks; n != 1 {
 		t.Errorf("%d fallbacks", n)
 	}
 	r.mustCall(hook.ClientConnected, "c", "")

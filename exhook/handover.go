@@ -3,13 +3,53 @@ package exhook
 import (
 	"context"
 	"slices"
-	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// What an upstream needs for the handover of its connections to the next process. Its notifications are in batch.go.
+// What an upstream needs for the handover of its connections to the next process.
+
+// State returns the content of the state file for the next process. It is nil if the upstream does not handle hooks, or
+// if ctx ends first.
+func (u *Upstream) State(ctx context.Context) []byte {
+	if !u.hooksAware {
+		return nil
+	}
+	content, _ := query(ctx, u, func() []byte {
+		data, _ := u.hooks.state().Encode() // cannot fail: all of it is plain data
+		return data
+	})
+	return content
+}
+
+// Restore adds what [Upstream.State] of the previous process returned after this one had started with an earlier state.
+func (u *Upstream) Restore(state []byte) {
+	if s, err := hook.ParseState(state); err == nil {
+		u.do(func() { u.applyState(s) })
+	}
+}
+
+// TakeNotifications removes a batch of notifications for the next process. From now on the upstream sends none itself.
+func (u *Upstream) TakeNotifications() PassedNotifications {
+	batch, _ := query(context.Background(), u, u.notifications.takeBatch)
+	return batch
+}
+
+// KeepNotifications takes back a batch that the next process has not received. The upstream sends its notifications itself again.
+func (u *Upstream) KeepNotifications(batch PassedNotifications) {
+	u.do(func() { u.notifications.keepBatch(batch) })
+}
+
+// AddNotifications adds a batch of the previous process. An empty batch ends [Options].HoldNotifications for all clients.
+func (u *Upstream) AddNotifications(batch PassedNotifications) {
+	pending := make(map[balancer.Key]bool, len(batch.Pending))
+	for _, client := range batch.Pending {
+		pending[client] = true
+	}
+	u.do(func() { u.notifications.addBatch(batch, pending) })
+}
 
 // NodesOf returns the nodes that got the response to their OnProviderLoaded on a connection, and have not called a hook since. If
 // such a node closes the connection, it has not received the response. NodesOf is called within the group.
@@ -28,7 +68,7 @@ func (u *Upstream) AdoptNodes(client *grpcrelay.Client, nodes []hook.Loaded) {
 		return
 	}
 	for _, saved := range nodes {
-		u.restoreNode(saved) // it may have loaded its hooks during the upgrade
+		u.loader.restoreNode(saved) // it may have loaded its hooks during the upgrade
 		if n := u.nodes.byName[saved.Version][saved.Broker.Node]; n != nil && n.hooks == HooksUnconfirmed {
 			n.client = client
 		}
@@ -38,13 +78,13 @@ func (u *Upstream) AdoptNodes(client *grpcrelay.Client, nodes []hook.Loaded) {
 // AwaitUnloads waits until providers have responded to every OnProviderUnloaded, or ctx ends. Otherwise the node's next
 // OnProviderLoaded could overtake it through the next process.
 func (u *Upstream) AwaitUnloads(ctx context.Context) {
-	u.await(ctx, func() bool { return !u.unloading() })
+	u.await(ctx, func() bool { return !u.providers.unloading() })
 }
 
 // WorkingProviders returns the addresses of the providers that take calls, or nil if ctx ends first.
 func (u *Upstream) WorkingProviders(ctx context.Context) []string {
 	working, _ := query(ctx, u, func() (working []string) {
-		for _, p := range u.providers {
+		for _, p := range u.providers.all {
 			if u.takesCalls(p) {
 				working = append(working, p.addr)
 			}
@@ -59,39 +99,11 @@ func (u *Upstream) WorkingProviders(ctx context.Context) []string {
 func (u *Upstream) AwaitProviders(ctx context.Context, working []string) bool {
 	awaited := func(p *provider) bool { return !u.takesCalls(p) && slices.Contains(working, p.addr) }
 	return len(working) == 0 || u.await(ctx, func() bool {
-		return slices.ContainsFunc(u.providers, u.takesCalls) && !slices.ContainsFunc(u.providers, awaited)
+		return slices.ContainsFunc(u.providers.all, u.takesCalls) && !slices.ContainsFunc(u.providers.all, awaited)
 	})
-}
-
-// await returns true as soon as done does, which runs as an event of the group. It returns false if the group or ctx ends first.
-func (u *Upstream) await(ctx context.Context, done func() bool) bool {
-	const interval = 10 * time.Millisecond
-	for {
-		if yes, ok := query(ctx, u, done); yes || !ok {
-			return yes
-		}
-		select {
-		case <-time.After(interval):
-		case <-ctx.Done():
-		}
-	}
 }
 
 // takesCalls reports whether a provider is connected, and has responded to OnProviderLoaded of every node.
 func (u *Upstream) takesCalls(p *provider) bool {
 	return p.ready && !slices.ContainsFunc(u.nodes.all, func(n *node) bool { return p.loadState(n) != answered })
-}
-
-// query returns the result of f, which runs as an event of the group. ok is false if the group or ctx ends first.
-func query[T any](ctx context.Context, u *Upstream, f func() T) (value T, ok bool) {
-	result := make(chan T, 1)
-	if ctx.Err() != nil || !u.do(func() { result <- f() }) {
-		return value, false
-	}
-	select {
-	case value = <-result:
-		return value, true
-	case <-ctx.Done():
-		return value, false
-	}
 }

@@ -3,7 +3,6 @@ package exhook
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"google.golang.org/grpc/codes"
 
@@ -41,11 +40,11 @@ func (s *stats) hooks(providers []ProviderStatus) []HookStatus {
 		one.Fallbacks, one.EarlyQueued, one.EarlyDropped = s.fallbacks[h].Load(), s.earlyQueued[h].Load(), s.earlyDropped[h].Load()
 		for code := range s.calls[h] {
 			if calls := s.calls[h][code].Load(); calls != nil {
-				n, seconds := calls.total()
-				one.Calls += n
-				one.Seconds += seconds
-				if codes.Code(code) != codes.OK {
-					one.Errors += n
+				c := calls.read(name, codes.Code(code))
+				one.Calls += c.Count
+				one.Seconds += c.Seconds
+				if c.Code != codes.OK {
+					one.Errors += c.Count
 				}
 			}
 		}
@@ -60,13 +59,6 @@ func (s *stats) hooks(providers []ProviderStatus) []HookStatus {
 		all = append(all, one)
 	}
 	return all
-}
-
-func (s *series) total() (calls uint64, seconds float64) {
-	for i := range s.counts {
-		calls += s.counts[i].Load()
-	}
-	return calls, time.Duration(s.nanos.Load()).Seconds()
 }
 
 // registered are the names in EMQX 5 of the hooks that the provider wants.

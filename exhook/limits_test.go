@@ -146,7 +146,7 @@ func TestAMessageOverTheLimitIsAnsweredAsConfiguredAndALargerLimitLetsItPass(t *
 	if err != nil || !strings.Contains(string(reply), "allow_publish") || !strings.Contains(string(reply), "a/b") || len(a.got()) != 0 {
 		t.Fatalf("%q, %v; the provider got %v", reply, err, a.got())
 	}
-	if s := r.u.Stats(); s.Fallbacks["message.publish"] != 1 {
+	if s := r.hookStatus("message.publish"); s.Fallbacks != 1 {
 		t.Errorf("%+v", s.Fallbacks)
 	}
 	testwait.Until(t, "a word in the log", func() bool { return strings.Contains(r.log.String(), "max_message_size=4194304") })
@@ -160,7 +160,7 @@ func TestAMessageOverTheLimitIsAnsweredAsConfiguredAndALargerLimitLetsItPass(t *
 	if reply, err := r.invoke(hook.Method{Version: hook.V2, Hook: hook.MessageDelivered}.Path(), delivered); err != nil || len(reply) != 0 {
 		t.Errorf("%q, %v", reply, err)
 	}
-	if s := r.u.Stats(); s.EarlyDropped["message.delivered"] != 1 {
+	if s := r.hookStatus("message.delivered"); s.EarlyDropped != 1 {
 		t.Errorf("%+v", s.EarlyDropped)
 	}
 

@@ -11,6 +11,26 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
+// loader tells providers about EMQX nodes: it sends them each OnProviderLoaded and OnProviderUnloaded, and responds to those of EMQX.
+// It belongs to the loop.
+type loader struct {
+	rules     *rules
+	log       *eventLog
+	nodes     *nodeRegistry
+	hooks     *hookTable
+	providers *providerSet
+
+	header  *grpcrelay.Header // of all its calls, each of which brings its own path
+	loading map[*grpcrelay.Call]*loading
+}
+
+// loading is an OnProviderLoaded of EMQX in progress.
+type loading struct {
+	node    *node
+	waited  bool   // waitTime has passed
+	problem string // why it has failed
+}
+
 // load is the state of one node's OnProviderLoaded on one connection to a provider.
 type load struct {
 	state    loadState
@@ -28,12 +48,6 @@ const (
 	answered           // or the provider does not implement the version, and so wants no hooks
 )
 
-// loading is an OnProviderLoaded of EMQX without a response yet.
-type loading struct {
-	node   *node
-	waited bool // waitTime has passed
-}
-
 // loadState returns the state of a node's OnProviderLoaded. For an unknown node it is that of all nodes together.
 func (p *provider) loadState(n *node) loadState {
 	switch {
@@ -46,55 +60,48 @@ func (p *provider) loadState(n *node) loadState {
 }
 
 // loadedCalled handles OnProviderLoaded of EMQX: it goes to every provider.
-func (u *Upstream) loadedCalled(c *call) {
-	request := slices.Clone(c.rpc.Message())
+func (l *loader) loadedCalled(rpc *grpcrelay.Call, v hook.Version) {
+	request := slices.Clone(rpc.Message())
 	b, ok := hook.ParseLoaded(request)
 	if !ok {
-		c.rpc.Fail(codes.InvalidArgument, "the request is not a valid OnProviderLoaded request")
+		rpc.Fail(codes.InvalidArgument, "the request is not a valid OnProviderLoaded request")
 		return
 	}
-	for v := hook.V1; v <= hook.V3; v++ { // the node may have been upgraded
-		if old := u.nodes.byName[v][b.Node]; old != nil && v != c.method.Version && old.broker.Cluster == b.Cluster {
-			u.dropNode(old)
-		}
-	}
-	if u.nodes.byName[c.method.Version][b.Node] == nil {
-		u.dropSilentNode()
-	}
-	n := u.addNode(c.method.Version, b, request)
-	n.calls.Add(1)
-	n.lastCall, n.source = u.ticks, c.rpc.Source()
-	u.logEvent(slog.LevelInfo, "an EMQX node is loading its hooks", "node", b.Node, "version", b.Version, "protocol", c.method.Version.String())
-	c.loading = &loading{node: n}
-	n.asking = c
-	u.loading = append(u.loading, c)
+	n := l.nodes.loading(rpc, v, b, request)
+	l.loading[rpc] = &loading{node: n}
 	wait := waitTime
-	if left, ok := c.rpc.TimeLeft(); ok {
+	if left, ok := rpc.TimeLeft(); ok {
 		wait = min(wait, left/2)
 	}
-	c.rpc.SetTimer(max(wait, time.Millisecond))
-	u.stateChanged = true
-	u.loadNode(n)
-	u.checkLoading()
+	rpc.SetTimer(max(wait, time.Millisecond))
+	l.loadNode(n)
+	l.checkLoading()
+}
+
+// restoreNode applies what the state file or the previous process knew of a node.
+func (l *loader) restoreNode(saved hook.Loaded) {
+	if n := l.nodes.restore(saved); n != nil {
+		l.loadNode(n)
+	}
 }
 
 // loadNode sends a node's OnProviderLoaded to all connected providers.
-func (u *Upstream) loadNode(n *node) {
-	for _, p := range u.providers {
+func (l *loader) loadNode(n *node) {
+	for _, p := range l.providers.all {
 		if p.ready && p.loads[n.slot].state != asked {
-			u.load(p, n)
+			l.load(p, n)
 		}
 	}
 }
 
 // loadAll sends a provider each OnProviderLoaded that it has not responded to.
-func (u *Upstream) loadAll(p *provider, now time.Time) {
-	u.sendUnloads(p, now)
+func (l *loader) loadAll(p *provider, now time.Time) {
+	l.sendUnloads(p, now)
 	loaded := true
-	for _, n := range u.nodes.all {
+	for _, n := range l.nodes.all {
 		s := &p.loads[n.slot]
 		if n.unloadedAt.IsZero() && (s.state == notAsked || s.state == failed && !now.Before(s.retryAt)) {
-			u.load(p, n)
+			l.load(p, n)
 		}
 		loaded = loaded && (s.state > asked || !n.unloadedAt.IsZero())
 	}
@@ -102,44 +109,41 @@ func (u *Upstream) loadAll(p *provider, now time.Time) {
 }
 
 // reloadAll sends every OnProviderLoaded again.
-func (u *Upstream) reloadAll() {
-	for _, p := range u.providers {
+func (l *loader) reloadAll() {
+	for _, p := range l.providers.all {
 		clear(p.loads)
 		if p.nodesLoaded = false; p.ready {
-			u.loadAll(p, time.Now())
+			l.loadAll(p, time.Now())
 		}
 	}
-	u.mergeRegistrations()
+	l.hooks.merge(l.providers.all)
 }
 
-// loadedAs returns the version in which providers get OnProviderLoaded.
-func (u *Upstream) loadedAs(v hook.Version) hook.Version {
-	return u.rules.versionFor(hook.Method{Version: v, Hook: hook.ProviderLoaded})
-}
-
-func (u *Upstream) load(p *provider, n *node) {
+func (l *loader) load(p *provider, n *node) {
 	s, conn := &p.loads[n.slot], p.conn
 	if conn == nil || p.unloads[n.broker.Node] != nil { // the end of the unload calls loadAll
 		return
 	}
-	as := u.loadedAs(n.version)
-	err := conn.Call(grpcrelay.OwnCall{
-		Header: u.headers[as], Path: hook.Method{Version: as, Hook: hook.ProviderLoaded}.Path(),
-		Message: n.request, Timeout: loadTimeout,
-		Done: func(r grpcrelay.Response) {
-			p.releaseUnload(n)
-			if p.conn == conn && n.slot >= 0 {
-				u.loadAnswered(p, n, as, r)
-			}
-		},
+	as := l.rules.loadedAs(n.version)
+	err := l.call(p, n, hook.ProviderLoaded, n.request, func(r grpcrelay.Response) {
+		p.releaseUnload(n)
+		if p.conn == conn && n.slot >= 0 {
+			l.loadAnswered(p, n, as, r)
+		}
 	})
 	if err == nil {
 		s.state = asked
 	}
 }
 
+// call sends a provider the OnProviderLoaded or OnProviderUnloaded of a node.
+func (l *loader) call(p *provider, n *node, h hook.Hook, request []byte, done func(grpcrelay.Response)) error {
+	m := hook.Method{Version: l.rules.loadedAs(n.version), Hook: h}
+	return p.conn.Call(grpcrelay.OwnCall{Header: l.header, Path: m.Path(), Message: request, Timeout: loadTimeout, Done: done})
+}
+
 // loadAnswered handles a provider's response to OnProviderLoaded.
-func (u *Upstream) loadAnswered(p *provider, n *node, as hook.Version, r grpcrelay.Response) {
+func (l *loader) loadAnswered(p *provider, n *node, as hook.Version, r grpcrelay.Response) {
 	s := &p.loads[n.slot]
 	var specs []hook.Spec
 	var err error
@@ -151,56 +155,56 @@ func (u *Upstream) loadAnswered(p *provider, n *node, as hook.Version, r grpcrel
 	switch r.Code {
 	case codes.OK:
 		*s = load{state: answered}
-		u.registered(p, as, n.broker.Complete(specs, p.specs[as]), true)
+		l.registered(p, as, n.broker.Complete(specs, p.specs[as]), true)
 	case codes.Unimplemented:
 		*s = load{state: answered, problem: "it does not serve " + as.String()}
-		u.logEvent(slog.LevelWarn, "a hook server does not support the ExHook protocol version of an EMQX node", "endpoint", p.addr, "protocol", as.String(), "node", n.broker.Node)
-		u.registered(p, as, nil, false)
+		l.log.add(slog.LevelWarn, "a hook server does not support the ExHook protocol version of an EMQX node", "endpoint", p.addr, "protocol", as.String(), "node", n.broker.Node)
+		l.registered(p, as, nil, false)
 	default:
 		const first, longest = 500 * time.Millisecond, 30 * time.Second
 		pause := min(first<<min(s.attempts, 10), longest)
 		*s = load{state: failed, attempts: s.attempts + 1, retryAt: time.Now().Add(pause)}
 		s.problem = "OnProviderLoaded: " + failure{r.Code, r.Text}.Error()
 		if s.attempts == 1 {
-			u.logEvent(slog.LevelWarn, "OnProviderLoaded failed on a hook server",
+			l.log.add(slog.LevelWarn, "OnProviderLoaded failed on a hook server",
 				"endpoint", p.addr, "node", n.broker.Node, "code", r.Code.String(), "reason", printable(r.Text))
 		}
 	}
-	u.loadAll(p, time.Now())
-	u.checkLoading()
-	u.tryWaiting = true
+	l.loadAll(p, time.Now())
+	l.checkLoading()
+	l.providers.wake()
 }
 
 // registered records which hooks a provider registered.
-func (u *Upstream) registered(p *provider, as hook.Version, specs []hook.Spec, serves bool) {
+func (l *loader) registered(p *provider, as hook.Version, specs []hook.Spec, serves bool) {
 	if p.interests[as] != nil && p.serves[as] == serves && slices.EqualFunc(p.specs[as], specs, sameSpec) {
 		return
 	}
 	p.interests[as], p.specs[as], p.serves[as] = hook.NewInterest(as, specs), specs, serves
 	_, warnings := hook.Merge(as, []hook.Answer{{Provider: p.addr, Specs: specs}})
 	for _, r := range warnings {
-		u.logEvent(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", r.Provider, "hook", r.Hook, "reason", r.Text)
+		l.log.add(slog.LevelWarn, "a hook server registered an invalid hook", "endpoint", r.Provider, "hook", r.Hook, "reason", r.Text)
 	}
-	u.mergeRegistrations()
+	l.hooks.merge(l.providers.all)
 }
 
 func sameSpec(a, b hook.Spec) bool { return a.Name == b.Name && slices.Equal(a.Topics, b.Topics) }
 
 // checkLoading responds to each OnProviderLoaded of EMQX that need not wait any longer.
-func (u *Upstream) checkLoading() {
-	for _, c := range slices.Clone(u.loading) {
-		if u.settled(c.loading) {
-			u.answerLoading(c, false)
+func (l *loader) checkLoading() {
+	for rpc, o := range l.loading {
+		if l.settled(o) {
+			l.answerLoading(rpc, false)
 		}
 	}
 }
 
 // settled reports whether every provider that may respond soon has. Others are waited for until waitTime has passed.
-func (u *Upstream) settled(o *loading) bool {
-	if len(u.providers) == 0 {
+func (l *loader) settled(o *loading) bool {
+	if len(l.providers.all) == 0 {
 		return o.waited // endpoints may be discovered soon
 	}
-	for _, p := range u.providers {
+	for _, p := range l.providers.all {
 		switch {
 		case p.ready && p.loadState(o.node) > asked:
 		case o.waited, !p.ready && p.reconnecting(waitTime) == unavailable:
@@ -211,29 +215,32 @@ func (u *Upstream) settled(o *loading) bool {
 	return true
 }
 
-func (u *Upstream) loadingTimerExpired(c *call) {
-	c.loading.waited = true
-	u.answerLoading(c, false)
+func (l *loader) timerExpired(rpc *grpcrelay.Call) {
+	l.loading[rpc].waited = true
+	l.answerLoading(rpc, false)
 }
 
 // answerLoading responds to EMQX. If no hooks are known it waits on, unless this is the last moment.
-func (u *Upstream) answerLoading(c *call, last bool) {
-	o := c.loading
-	specs, ok := u.loadedResponse(o.node.version)
+func (l *loader) answerLoading(rpc *grpcrelay.Call, last bool) {
+	o := l.loading[rpc]
+	specs, ok := l.hooks.loadedResponse(o.node.version)
 	switch {
 	case ok:
-		u.nodeAnswered(o.node, specs)
-		c.rpc.Reply(hook.AppendLoaded(nil, o.node.sent))
+		l.hooks.nodeAnswered(o.node, specs, l.providers.all)
+		rpc.Reply(hook.AppendLoaded(nil, o.node.sent))
 	case last:
-		c.text = noAnswer
-		if as := u.loadedAs(o.node.version); u.registrations[as].unserved {
-			c.text = "no provider serves " + as.String() + ": see exhook.call_as"
+		o.problem = noAnswer
+		if as := l.rules.loadedAs(o.node.version); l.hooks.versions[as].unserved {
+			o.problem = "no provider serves " + as.String() + ": see exhook.call_as"
 		}
-		c.rpc.Fail(codes.Unavailable, c.text)
+		rpc.Fail(codes.Unavailable, o.problem)
 	}
 }
 
-// removeLoading is called when the call has ended.
-func (u *Upstream) removeLoading(c *call) {
-	u.loading = slices.DeleteFunc(u.loading, func(other *call) bool { return other == c })
+// loadedEnded is called at the end of each OnProviderLoaded of EMQX, even an invalid one.
+func (l *loader) loadedEnded(rpc *grpcrelay.Call, e grpcrelay.End) {
+	if o := l.loading[rpc]; o != nil {
+		delete(l.loading, rpc)
+		l.nodes.loadEnded(o.node, rpc, e, o.problem)
+	}
 }

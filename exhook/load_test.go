@@ -108,9 +108,6 @@ func TestEMQXIsAnsweredWhileAProviderIsSlow(t *testing.T) {
 		return len(d) == 1 && d[0].Node == node1 && len(d[0].Unknown) == 1 && d[0].Unknown[0] == "client.authenticate"
 	})
 	testwait.Until(t, "drift in the log", func() bool { return strings.Contains(r.log.String(), "EMQX does not know of") })
-	if n := r.u.Stats().Drift; n != 1 {
-		t.Errorf("drift of %d hooks", n)
-	}
 	got, err = r.load(hook.V2, node1)
 	if err != nil || shown(got) != "[client.connected client.authenticate]" {
 		t.Fatalf("loaded again EMQX is told %v, %v", got, err)

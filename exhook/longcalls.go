@@ -23,14 +23,13 @@ const (
 
 // LongCalls returns the calls that have been at their provider for more than a second, such as streams. Closing one ends it with the
 // status UNAVAILABLE. Hooks are never among them, because EMQX would act on the failure. It may be called from any goroutine.
-func (u *Upstream) LongCalls() iter.Seq[served.Conn] {
-	u.long.mu.Lock()
-	defer u.long.mu.Unlock()
-	return slices.Values(slices.Collect(maps.Keys(u.long.all)))
-}
+func (u *Upstream) LongCalls() iter.Seq[served.Conn] { return slices.Values(u.long.snapshot()) }
 
-// longCalls are shared between the loop and the callers of LongCalls.
+// longCalls lists the calls that may be streams. It is shared between the loop and the callers of LongCalls.
 type longCalls struct {
+	upstream string
+	do       func(func()) bool // runs a function in the loop
+
 	mu  sync.Mutex
 	all map[served.Conn]struct{}
 }
@@ -38,7 +37,7 @@ type longCalls struct {
 // longCall implements [served.Conn] for the attempt of a call at one provider.
 type longCall struct {
 	served.Immovable
-	upstream *Upstream
+	list     *longCalls
 	endpoint string
 	since    time.Time
 	closing  atomic.Bool
@@ -49,14 +48,14 @@ type longCall struct {
 }
 
 func (l *longCall) Info() served.Info {
-	info := served.Info{State: served.Open, Since: l.since, Upstream: l.upstream.name, Endpoint: l.endpoint, Calls: true}
+	info := served.Info{State: served.Open, Since: l.since, Upstream: l.list.upstream, Endpoint: l.endpoint, Calls: true}
 	if l.closing.Load() {
 		info.State = served.Closing
 	}
 	return info
 }
 
-func (l *longCall) Destination() (upstream string, byShare bool) { return l.upstream.name, false }
+func (l *longCall) Destination() (upstream string, byShare bool) { return l.list.upstream, false }
 
 func (l *longCall) Misplaced() bool { return false }
 
@@ -66,7 +65,7 @@ func (l *longCall) Revoked() bool { return false }
 func (l *longCall) Close(_ string, within time.Duration) {
 	l.closing.Store(true)
 	within = max(within, minFinish)
-	l.upstream.do(func() {
+	l.list.do(func() {
 		if at := time.Now().Add(within); l.call != nil && (l.cutAt.IsZero() || at.Before(l.cutAt)) {
 			l.cutAt = at
 			l.call.rpc.SetTimer(within)
@@ -74,31 +73,34 @@ func (l *longCall) Close(_ string, within time.Duration) {
 	})
 }
 
-// longTimerExpired lists a call that is not a hook when it has run for longAfter, and ends it when the time of its Close is over.
-func (u *Upstream) longTimerExpired(c *call) {
+func (s *longCalls) snapshot() []served.Conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.all))
+}
+
+// timerExpired lists a call that is not a hook when it has run for longAfter, and ends it when the time of its Close is over.
+func (s *longCalls) timerExpired(c *call) {
 	switch p := c.attempts[0].provider; {
 	case c.long != nil:
 		c.rpc.Abort(codes.Unavailable, "mqedge: the endpoint is being taken out of service; retry the call")
 	case p != nil:
-		c.long = &longCall{upstream: u, endpoint: p.addr, since: time.Now().Add(-c.rpc.Took()), call: c}
-		u.long.mu.Lock()
-		defer u.long.mu.Unlock()
-		if u.long.all == nil {
-			u.long.all = make(map[served.Conn]struct{})
-		}
-		u.long.all[c.long] = struct{}{}
+		c.long = &longCall{list: s, endpoint: p.addr, since: time.Now().Add(-c.rpc.Took()), call: c}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.all[c.long] = struct{}{}
 	}
 }
 
-// unlistLong is called at the end of each attempt.
-func (u *Upstream) unlistLong(c *call) {
+// unlist is called at the end of each attempt.
+func (s *longCalls) unlist(c *call) {
 	l := c.long
 	if l == nil {
 		return
 	}
 	c.long, l.call = nil, nil
 	l.closing.Store(true)
-	u.long.mu.Lock()
-	defer u.long.mu.Unlock()
-	delete(u.long.all, l)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.all, l)
 }

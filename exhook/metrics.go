@@ -1,6 +1,7 @@
 package exhook
 
 import (
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -31,7 +32,6 @@ type stats struct {
 	fallbacks    [hookSlots]atomic.Uint64
 	earlyQueued  [hookSlots]atomic.Uint64
 	earlyDropped [hookSlots]atomic.Uint64
-	drift        atomic.Int64
 }
 
 func (s *stats) called(h hook.Hook, e grpcrelay.End) {
@@ -62,26 +62,20 @@ type CallStats struct {
 	Buckets map[float64]uint64
 }
 
-// Stats are counted since the upstream was made. Hooks have the names of EMQX 5.
+// Stats are counted since the upstream was made. [Status] has the counts of each hook.
 type Stats struct {
-	Calls        []CallStats
-	Fallbacks    map[string]uint64 // calls that no provider answered, by hook
-	EarlyQueued  map[string]uint64 // notifications acknowledged before delivery, by hook
-	EarlyDropped map[string]uint64 // acknowledged notifications that were not delivered, by hook
-	Drift        int64             // registered hooks that an EMQX node does not know, now
-	Nodes        map[string]uint64 // calls of hooks by EMQX node; "other" beyond 64 nodes
+	Calls []CallStats
+	Nodes map[string]uint64 // calls of hooks by EMQX node; "other" beyond 64 nodes
 }
 
+// maxNodeStats bounds a label whose values come from EMQX.
 const maxNodeStats = 64
 
 // Stats is cheap enough for every scrape.
 func (u *Upstream) Stats() Stats {
-	s := Stats{
-		Fallbacks: map[string]uint64{}, EarlyQueued: map[string]uint64{}, EarlyDropped: map[string]uint64{}, Nodes: map[string]uint64{},
-		Drift: u.stats.drift.Load(),
-	}
+	s := Stats{Nodes: map[string]uint64{}}
 	for _, n := range u.status.Load().Nodes {
-		name := n.Node
+		name := strings.ToValidUTF8(n.Node, "\uFFFD") // nodes of several clusters may share a name
 		if _, known := s.Nodes[name]; !known && len(s.Nodes) >= maxNodeStats {
 			name = "other"
 		}
@@ -95,14 +89,6 @@ func (u *Upstream) Stats() Stats {
 		for code := range codeSlots {
 			if one := u.stats.calls[h][code].Load(); one != nil {
 				s.Calls = append(s.Calls, one.read(method, codes.Code(code)))
-			}
-		}
-		name := h.String()
-		for to, from := range map[*map[string]uint64]*atomic.Uint64{
-			&s.Fallbacks: &u.stats.fallbacks[h], &s.EarlyQueued: &u.stats.earlyQueued[h], &s.EarlyDropped: &u.stats.earlyDropped[h],
-		} {
-			if n := from.Load(); n > 0 {
-				(*to)[name] = n
 			}
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -42,66 +41,66 @@ const (
 )
 
 // loadEnded records the end of an OnProviderLoaded of EMQX. Only this tells whether EMQX can have received the response.
-func (u *Upstream) loadEnded(c *call, e grpcrelay.End) {
-	n := c.loading.node
-	if n.asking != c {
+func (r *nodeRegistry) loadEnded(n *node, rpc *grpcrelay.Call, e grpcrelay.End, problem string) {
+	if n.asking != rpc {
 		return // the node has sent another one since
 	}
 	n.asking = nil
 	switch {
 	case e.Cancelled:
-		u.hooksMissing(n, connectionLost)
+		r.hooksMissing(n, connectionLost)
 	case e.Code != codes.OK:
-		u.hooksMissing(n, cmp.Or(c.text, answeredLate))
+		r.hooksMissing(n, cmp.Or(problem, answeredLate))
 	case len(n.sent) == 0:
-		u.hooksMissing(n, noHooks)
+		r.hooksMissing(n, noHooks)
 	default:
-		u.hooksAre(n, HooksUnconfirmed, "")
+		r.hooksAre(n, HooksUnconfirmed, "")
 		if n.broker.Node != "" { // otherwise its calls name another node
-			n.client = c.rpc.Client()
+			n.client = rpc.Client()
 		}
 	}
 }
 
 // hookCalled records a call of a hook, which proves that the node has its hooks unless it has just unloaded them.
-func (u *Upstream) hookCalled(n *node, source netip.Addr) {
+func (r *nodeRegistry) hookCalled(n *node, source netip.Addr) {
 	n.calls.Add(1)
-	n.lastCall, n.source = u.ticks, source
+	n.lastCall, n.source = r.ticks, source
 	if n.hooks != HooksLoaded && n.unloadedAt.IsZero() {
-		u.hooksAre(n, HooksLoaded, "")
+		r.hooksAre(n, HooksLoaded, "")
 	}
 }
 
 // hooksUnloaded records an OnProviderUnloaded.
-func (u *Upstream) hooksUnloaded(n *node, source netip.Addr) {
+func (r *nodeRegistry) hooksUnloaded(n *node, source netip.Addr) {
 	n.unloadedAt, n.source, n.asking = time.Now(), source, nil
-	u.hooksAre(n, HooksMissing, unloadedHooks)
+	r.hooksAre(n, HooksMissing, unloadedHooks)
 }
 
-func (u *Upstream) hooksMissing(n *node, why string) {
+func (r *nodeRegistry) hooksMissing(n *node, why string) {
 	if n.hooks != HooksMissing || n.problem != why {
-		u.logEvent(slog.LevelError, "an EMQX node runs without its hooks and may accept every client", "node", n.broker.Node, "reason", why)
+		r.log.add(slog.LevelError, "an EMQX node runs without its hooks and may accept every client", "node", n.broker.Node, "reason", why)
 	}
-	u.hooksAre(n, HooksMissing, why)
+	r.hooksAre(n, HooksMissing, why)
 }
 
-func (u *Upstream) hooksAre(n *node, state NodeHooks, problem string) {
+func (r *nodeRegistry) hooksAre(n *node, state NodeHooks, problem string) {
 	if n.hooks == HooksMissing && state != HooksMissing {
-		u.logEvent(slog.LevelInfo, "an EMQX node has loaded its hooks", "node", n.broker.Node)
+		r.log.add(slog.LevelInfo, "an EMQX node has loaded its hooks", "node", n.broker.Node)
 	}
 	changed := problem != n.problem
 	n.hooks, n.problem, n.since, n.client, n.stopped = state, problem, time.Now(), nil, false
 	if changed {
-		u.stateChanged, u.hooksChanged = true, true
+		r.hooksChanged = true
+		r.stateChanged()
 	}
 }
 
-// confirmHooks checks the nodes whose hooks are uncertain.
-func (u *Upstream) confirmHooks(now time.Time) {
-	for _, n := range slices.Clone(u.nodes.all) {
+// tick checks the nodes whose hooks are uncertain.
+func (r *nodeRegistry) tick(now time.Time) {
+	r.ticks++
+	for _, n := range slices.Clone(r.all) {
 		switch {
-		case u.stopping:
-		case n.hooks == HooksLoaded && n.lastCall == u.ticks-1:
+		case n.hooks == HooksLoaded && n.lastCall == r.ticks-1:
 			// Another process may have got the node's OnProviderUnloaded, so the latest calls prove nothing.
 			if proven := now.Add(-lateCalls); proven.After(n.since) {
 				n.since = proven
@@ -109,59 +108,69 @@ func (u *Upstream) confirmHooks(now time.Time) {
 		case n.client != nil && now.Sub(n.since) > confirmTime:
 			n.client = nil
 		case n.client != nil && n.client.ClosedByPeer():
-			u.hooksMissing(n, answerLost)
+			r.hooksMissing(n, answerLost)
 		case n.hooks == HooksMissing && now.Sub(n.since) > missingFor && now.Sub(n.ranAt) > missingFor && n.asking == nil:
-			u.logEvent(slog.LevelWarn, "forgetting an EMQX node that has no hooks and has made no call for a day", "node", n.broker.Node)
-			u.dropNode(n)
-			u.stateChanged = true
+			r.log.add(slog.LevelWarn, "forgetting an EMQX node that has no hooks and has made no call for a day", "node", n.broker.Node)
+			r.drop(n)
 		}
 	}
 }
 
-// restoreNode applies what the state file or the previous process knew of a node, unless this process knows something newer.
-func (u *Upstream) restoreNode(saved hook.Loaded) {
-	n := u.nodes.byName[saved.Version][saved.Broker.Node]
-	if n == nil && len(u.nodes.all) >= maxNodes || n != nil && (n.asking != nil || !saved.Since.After(n.since)) {
-		return
+// restore applies what the state file or the previous process knew of a node, unless this process knows something newer. It returns
+// the node if providers need its OnProviderLoaded.
+func (r *nodeRegistry) restore(saved hook.Loaded) *node {
+	n := r.byName[saved.Version][saved.Broker.Node]
+	if n == nil && len(r.all) >= maxNodes || n != nil && (n.asking != nil || !saved.Since.After(n.since)) {
+		return nil
 	}
 	if n != nil && n.problem == saved.Problem {
 		n.since = saved.Since
-		return
+		return nil
 	}
-	n = u.addNode(saved.Version, saved.Broker, saved.Request)
+	n = r.add(saved.Version, saved.Broker, saved.Request)
 	switch {
 	case saved.Unloaded:
-		u.hooksUnloaded(n, saved.Source)
+		r.hooksUnloaded(n, saved.Source)
 		n.unloadedAt = saved.Since
 	case saved.Problem != "":
-		u.hooksMissing(n, saved.Problem)
+		r.hooksMissing(n, saved.Problem)
 	default:
-		u.hooksAre(n, HooksUnconfirmed, "")
+		r.hooksAre(n, HooksUnconfirmed, "")
 	}
 	if n.source = saved.Source; !saved.Since.IsZero() || saved.Problem == "" { // older versions did not save the time
 		n.since = saved.Since
 	}
-	if !saved.Unloaded {
-		u.loadNode(n)
+	if saved.Unloaded {
+		return nil
 	}
+	return n
 }
 
-func addresses(providers []*provider) string {
-	var all []string
-	for _, p := range providers {
-		all = append(all, p.addr)
-	}
-	return strings.Join(all, ", ")
-}
-
-// hooksOf returns the state of a node's hooks, with the reason, for the status.
-func (u *Upstream) hooksOf(n *node) (NodeHooks, string) {
-	if n.hooks != HooksMissing && len(n.unregistered) > 0 {
-		as := u.loadedAs(n.version)
-		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.interests[as] != nil })
-		if len(silent) > 0 {
-			return HooksPartial, "the node loaded its hooks before these hook servers had registered theirs: " + addresses(silent)
+// lacking returns the node of an observation in each version in which its hooks are still missing.
+func (r *nodeRegistry) lacking(o Observation) (nodes []*node) {
+	for _, byName := range r.byName {
+		if n := byName[o.Node]; n != nil && n.broker.Cluster == o.Cluster && n.hooks == HooksMissing {
+			nodes = append(nodes, n)
 		}
 	}
-	return n.hooks, n.problem
+	return nodes
+}
+
+// loadedElsewhere implements [Upstream.NodeLoadedElsewhere].
+func (r *nodeRegistry) loadedElsewhere(o Observation, at time.Time) {
+	for _, n := range r.lacking(o) {
+		if at.After(n.since) && n.asking == nil {
+			r.log.add(slog.LevelInfo, "an EMQX node has loaded its hooks through another mqedge process", "node", n.broker.Node)
+			r.drop(n)
+		}
+	}
+}
+
+// running implements [Upstream.NodeRuns].
+func (r *nodeRegistry) running(o Observation, runs bool) {
+	for _, n := range r.lacking(o) {
+		if n.stopped = !runs && o.Unloaded; runs {
+			n.ranAt = time.Now()
+		}
+	}
 }

@@ -30,103 +30,117 @@ type node struct {
 	hooks   NodeHooks
 	problem string            // why the hooks are missing
 	since   time.Time         // when hooks was last seen to be true; zero if it is only assumed
-	asking  *call             // its OnProviderLoaded in progress
+	asking  *grpcrelay.Call   // its OnProviderLoaded in progress
 	client  *grpcrelay.Client // the connection of the latest response, while EMQX may not have received it
 
 	calls atomic.Uint64
 }
 
-// nodes are the known EMQX nodes.
-type nodes struct {
-	all    []*node // oldest first
-	byName [hook.V3 + 1]map[string]*node
-	slots  []bool // in use
+// nodeRegistry knows the EMQX nodes, and whether they have their hooks. It belongs to the loop.
+type nodeRegistry struct {
+	log          *eventLog
+	stateChanged func() // is called when the state file is out of date
+	// resetSlot is called when a slot gets a new OnProviderLoaded, and when it is freed.
+	resetSlot func(slot int, freed bool)
+
+	all          []*node // oldest first
+	byName       [hook.V3 + 1]map[string]*node
+	slots        []bool // in use
+	ticks        int64
+	hooksChanged bool // a node has lost or regained its hooks in this turn
 }
 
 // maxNodes bounds the known nodes. Calls of others are served without OnProviderLoaded.
 const maxNodes = 1000
 
-func (n *nodes) slotCount() int { return len(n.slots) }
+// find returns nil for an unknown node.
+func (r *nodeRegistry) find(v hook.Version, name []byte) *node { return r.byName[v][string(name)] }
 
-// nodeOf returns the node that sent a request, or nil if there are too many. An unknown node is added, because EMQX up
-// to 5.8 does not repeat OnProviderLoaded after a restart of this process.
-func (u *Upstream) nodeOf(m hook.Method, name, request []byte) *node {
-	if n := u.nodes.byName[m.Version][string(name)]; n != nil {
-		if !n.unloadedAt.IsZero() && time.Since(n.unloadedAt) > lateCalls { // it has loaded its hooks at another process
-			u.loadNode(u.addNode(n.version, n.broker, n.request))
+// caller returns the node that sent a request, or nil if there are too many. An unknown node is added, because EMQX up to 5.8 does
+// not repeat OnProviderLoaded after a restart of this process. If added is true, providers need the node's OnProviderLoaded.
+func (r *nodeRegistry) caller(m hook.Method, name, request []byte) (n *node, added bool) {
+	switch n = r.find(m.Version, name); {
+	case n == nil:
+		n = r.addCaller(m, name, request)
+		return n, n != nil
+	case !n.unloadedAt.IsZero() && time.Since(n.unloadedAt) > lateCalls: // it has loaded its hooks at another process
+		return r.add(n.version, n.broker, n.request), true
+	}
+	return n, false
+}
+
+// loading adds or renews the node that has sent an OnProviderLoaded. If there are too many, the one that was silent longest goes.
+func (r *nodeRegistry) loading(rpc *grpcrelay.Call, v hook.Version, b hook.Broker, request []byte) *node {
+	for other, byName := range r.byName { // the node may have been upgraded
+		if old := byName[b.Node]; old != nil && hook.Version(other) != v && old.broker.Cluster == b.Cluster {
+			r.drop(old)
 		}
-		return n
 	}
-	n := u.addCaller(m, name, request)
-	if n != nil {
-		u.loadNode(n)
+	if r.byName[v][b.Node] == nil && len(r.all) >= maxNodes {
+		r.drop(slices.MinFunc(r.all, func(a, b *node) int { return int(a.lastCall - b.lastCall) }))
 	}
+	n := r.add(v, b, request)
+	n.calls.Add(1)
+	n.lastCall, n.source, n.asking = r.ticks, rpc.Source(), rpc
+	r.log.add(slog.LevelInfo, "an EMQX node is loading its hooks", "node", b.Node, "version", b.Version, "protocol", v.String())
+	r.stateChanged()
 	return n
 }
 
 // addCaller adds the unknown node that sent a request. It returns nil if there are too many.
-func (u *Upstream) addCaller(m hook.Method, name, request []byte) *node {
-	if len(u.nodes.all) >= maxNodes {
+func (r *nodeRegistry) addCaller(m hook.Method, name, request []byte) *node {
+	if len(r.all) >= maxNodes {
 		return nil
 	}
 	b := hook.CallingNode(m, request)
 	if b.Node != string(name) {
 		return nil // the name was too long
 	}
-	if unnamed := u.nodes.byName[m.Version][""]; unnamed != nil && b.Version == "" {
+	if unnamed := r.byName[m.Version][""]; unnamed != nil && b.Version == "" {
 		b.Version, b.Description = unnamed.broker.Version, unnamed.broker.Description
 	}
-	n := u.addNode(m.Version, b, hook.AppendLoadedRequest(nil, b))
-	u.logEvent(slog.LevelInfo, "discovered an EMQX node from its hook calls", "node", b.Node, "version", b.Version, "protocol", m.Version.String())
-	u.stateChanged = true
+	n := r.add(m.Version, b, hook.AppendLoadedRequest(nil, b))
+	r.log.add(slog.LevelInfo, "discovered an EMQX node from its hook calls", "node", b.Node, "version", b.Version, "protocol", m.Version.String())
+	r.stateChanged()
 	return n
 }
 
-// shownNodes returns the nodes for the status. EMQX before 4.3.14 and 4.4.3 omits its name in OnProviderLoaded only. So
+// shown returns the nodes for the status. EMQX before 4.3.14 and 4.4.3 omits its name in OnProviderLoaded only. So
 // a node without a name is left out once named ones are known, unless its hooks are missing.
-func (u *Upstream) shownNodes() []*node {
-	return slices.DeleteFunc(slices.Clone(u.nodes.all), func(n *node) bool {
-		return n.stopped || n.broker.Node == "" && n.hooks != HooksMissing && len(u.nodes.byName[n.version]) > 1
+func (r *nodeRegistry) shown() []*node {
+	return slices.DeleteFunc(slices.Clone(r.all), func(n *node) bool {
+		return n.stopped || n.broker.Node == "" && n.hooks != HooksMissing && len(r.byName[n.version]) > 1
 	})
 }
 
-// addNode adds a node, or replaces it if it is known.
-func (u *Upstream) addNode(v hook.Version, b hook.Broker, request []byte) *node {
-	n := &u.nodes
-	if old := n.byName[v][b.Node]; old != nil {
-		old.broker, old.request, old.unloadedAt = b, request, time.Time{}
-		for _, p := range u.providers {
-			if s := &p.loads[old.slot]; s.state != asked { // otherwise it is in flight
-				*s = load{}
-			}
+// add adds a node, or replaces its OnProviderLoaded if it is known.
+func (r *nodeRegistry) add(v hook.Version, b hook.Broker, request []byte) *node {
+	n := r.byName[v][b.Node]
+	if n == nil {
+		n = &node{version: v, slot: slices.Index(r.slots, false), lastCall: r.ticks, hooks: HooksUnconfirmed}
+		if n.slot < 0 {
+			n.slot, r.slots = len(r.slots), append(r.slots, true)
 		}
-		return old
+		r.slots[n.slot] = true
+		r.all, r.byName[v][b.Node] = append(r.all, n), n
 	}
-	at := slices.Index(n.slots, false)
-	if at < 0 {
-		at = len(n.slots)
-		n.slots = append(n.slots, false)
-	}
-	n.slots[at] = true
-	added := &node{version: v, broker: b, request: request, slot: at, lastCall: u.ticks, hooks: HooksUnconfirmed}
-	n.all = append(n.all, added)
-	n.byName[v][b.Node] = added
-	u.clearSlot(at)
-	return added
+	n.broker, n.request, n.unloadedAt = b, request, time.Time{}
+	r.resetSlot(n.slot, false)
+	return n
 }
 
-func (u *Upstream) dropNode(n *node) {
-	delete(u.nodes.byName[n.version], n.broker.Node)
-	u.nodes.all = slices.DeleteFunc(u.nodes.all, func(other *node) bool { return other == n })
-	u.nodes.slots[n.slot] = false
-	u.clearSlot(n.slot)
+func (r *nodeRegistry) drop(n *node) {
+	delete(r.byName[n.version], n.broker.Node)
+	r.all = slices.DeleteFunc(r.all, func(other *node) bool { return other == n })
+	r.slots[n.slot] = false
+	r.resetSlot(n.slot, true)
 	n.slot = -1
+	r.stateChanged()
 }
 
-// dropSilentNode makes space for a new node.
-func (u *Upstream) dropSilentNode() {
-	if len(u.nodes.all) < maxNodes {
-		return
+func (n *node) saved() hook.Loaded {
+	return hook.Loaded{
+		Version: n.version, Broker: n.broker, Request: n.request, Problem: n.problem,
+		Since: n.since, Source: n.source, Unloaded: !n.unloadedAt.IsZero(),
 	}
-	u.dropNode(slices.MinFunc(u.nodes.all, func(a, b *node) int { return int(a.lastCall - b.lastCall) }))
 }

@@ -11,18 +11,37 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// notifications are acknowledged to EMQX before their delivery. Each client has a queue with one notification in flight,
-// so they arrive in order.
-type notifications struct {
+// notificationQueue delivers the notifications that were acknowledged to EMQX early. Each client has a queue of its own with one
+// notification in flight, so they arrive in order. It belongs to the loop.
+type notificationQueue struct {
+	rules     *rules
+	stats     *stats
+	nodes     *nodeRegistry
+	providers *providerSet
+
 	byClient map[balancer.Key]*clientQueue
-	first    *clientQueue // queues whose first notification can be sent
-	last     *clientQueue
-	length   int // all notifications, including those in flight
-	bytes    int
-	memory   budget.Meter   // is charged for bytes
+	ready    queueList      // queues whose first notification can be sent
 	paused   []*clientQueue // queues that wait before a retry, or because of hold
+	length   int            // all notifications, including those in flight
+	bytes    int
+	memory   budget.Meter // is charged for bytes
 	free     []*notification
 	hold     hold
+}
+
+// queueList is a linked list of the queues of clients.
+type queueList struct{ first, last *clientQueue }
+
+func (l *queueList) push(q *clientQueue) { l.join(queueList{q, q}) }
+
+// join appends another list.
+func (l *queueList) join(other queueList) {
+	switch {
+	case l.first == nil:
+		*l = other
+	case other.first != nil:
+		l.last.next, l.last = other.first, other.last
+	}
 }
 
 // clientQueue has the notifications of one client.
@@ -37,7 +56,6 @@ type clientQueue struct {
 // notification is one acknowledged call.
 type notification struct {
 	requirements
-	u        *Upstream
 	queue    *clientQueue
 	header   *grpcrelay.Header
 	message  []byte
@@ -58,43 +76,44 @@ const (
 )
 
 // idle reports whether everything is delivered.
-func (ns *notifications) idle() bool { return ns.length == 0 }
+func (ns *notificationQueue) idle() bool { return ns.length == 0 }
 
-// queueNotification acknowledges a notification and queues it for delivery.
-func (u *Upstream) queueNotification(c *call) {
-	ns := &u.notifications
-	size := len(c.rpc.Message()) + notificationOverhead
-	full := ns.length >= u.rules.maxNotifications && !ns.hold.all // the wait for the previous process must not cost notifications
-	if u.stopping || full || ns.bytes+size > u.rules.maxNotificationBytes || !ns.take(size) {
-		u.stats.earlyDropped[c.hook].Add(1)
-		c.rpc.Reply([]byte(hook.EmptySuccess))
+// allSent reports whether no notification waits for a provider. Some may be in flight.
+func (ns *notificationQueue) allSent() bool { return ns.ready.first == nil && len(ns.paused) == 0 }
+
+// add copies a notification for its delivery, or counts it as dropped if there is no capacity.
+func (ns *notificationQueue) add(header *grpcrelay.Header, m hook.Method, message []byte) {
+	size := len(message) + notificationOverhead
+	full := ns.length >= ns.rules.maxNotifications && !ns.hold.all // the wait for the previous process must not cost notifications
+	if ns.providers.stopping || full || ns.bytes+size > ns.rules.maxNotificationBytes || !ns.take(size) {
+		ns.stats.earlyDropped[m.Hook].Add(1)
 		return
 	}
-	u.stats.earlyQueued[c.hook].Add(1)
-	n := ns.newNotification(u)
-	n.message = append(n.message[:0], c.rpc.Message()...)
-	n.header, n.attempts, n.acknowledged = c.rpc.Header(), 0, time.Now().UnixNano()
-	n.hook, n.version, n.class, n.key, n.node, n.early = c.hook, c.version, c.class, c.key, c.node, true
-	if fields, ok := hook.Scan(c.method, n.message); ok {
-		n.topic = fields.Topic
-	}
-	ns.length++
-	ns.bytes += size
-	c.rpc.Reply([]byte(hook.EmptySuccess))
-
+	ns.stats.earlyQueued[m.Hook].Add(1)
+	n := ns.newNotification(header, m, message)
+	n.attempts, n.acknowledged = 0, time.Now().UnixNano()
 	q := ns.queueOf(n.key)
 	n.queue = q
 	if q.first == nil {
 		q.first, q.last = n, n
-		ns.ready(q)
-		u.tryWaiting = true
+		ns.ready.push(q)
+		ns.providers.wake()
 		return
 	}
 	q.last.next, q.last = n, n
 }
 
+// take charges the budget for a notification, and reports whether it fits.
+func (ns *notificationQueue) take(size int) bool {
+	fits := ns.memory.Take(size)
+	if !fits {
+		ns.memory.CountRefusal()
+	}
+	return fits
+}
+
 // queueOf returns the queue of a client, which may be new and empty.
-func (ns *notifications) queueOf(client balancer.Key) *clientQueue {
+func (ns *notificationQueue) queueOf(client balancer.Key) *clientQueue {
 	q := ns.byClient[client]
 	if q == nil {
 		q = &clientQueue{key: client}
@@ -103,81 +122,52 @@ func (ns *notifications) queueOf(client balancer.Key) *clientQueue {
 	return q
 }
 
-// take charges the budget for a notification, and reports whether it fits.
-func (ns *notifications) take(size int) bool {
-	fits := ns.memory.Take(size)
-	if !fits {
-		ns.memory.CountRefusal()
-	}
-	return fits
-}
-
-func (ns *notifications) newNotification(u *Upstream) *notification {
+// newNotification counts a notification, whose memory the caller has charged, and copies its message. That must be valid.
+func (ns *notificationQueue) newNotification(header *grpcrelay.Header, m hook.Method, message []byte) (n *notification) {
 	if last := len(ns.free) - 1; last >= 0 {
-		n := ns.free[last]
-		ns.free = ns.free[:last]
-		return n
+		n, ns.free = ns.free[last], ns.free[:last]
+	} else {
+		made := new(notification)
+		n, made.done = made, func(r grpcrelay.Response) { ns.answered(made, r) }
 	}
-	n := &notification{u: u}
-	n.done = n.answered
+	n.header, n.message = header, append(n.message[:0], message...)
+	fields, _ := hook.Scan(m, n.message)
+	n.hook, n.version, n.class, n.early = m.Hook, ns.rules.versionFor(m), classOf(m.Hook), true
+	n.key, n.topic = balancer.KeyOfBytes(fields.ClientID), fields.Topic
+	n.node = ns.nodes.find(m.Version, fields.Node) // not caller: an old call from a handover does not show that the node has its hooks
+	ns.length++
+	ns.bytes += len(message) + notificationOverhead
 	return n
 }
 
-// ready appends a queue to those that can be sent.
-func (ns *notifications) ready(q *clientQueue) {
-	if ns.last != nil {
-		ns.last.next = q
-	} else {
-		ns.first = q
-	}
-	ns.last = q
-}
-
-// sendNotifications sends as many as providers take. Queues that must wait go to the end, so that those for a busy
-// provider do not hold up the others.
-func (u *Upstream) sendNotifications() {
-	ns := &u.notifications
-	misses := 0
-	var first, last *clientQueue // must wait on
-	for q := ns.first; q != nil && misses < maxMisses && u.hasCapacity(&requirements{class: notifying, early: true}); q = ns.first {
-		if ns.first, q.next = q.next, nil; ns.first == nil {
-			ns.last = nil
-		}
-		if u.sendNext(q) {
+// send sends as many as providers take. Queues that must wait go to the end, so that those for a busy provider do not hold up
+// the others. With all it tries them even if no provider has capacity.
+func (ns *notificationQueue) send(all bool) {
+	var waiting queueList
+	for misses := 0; ns.ready.first != nil && misses < maxMisses && (all || ns.providers.hasCapacity(&requirements{class: notifying, early: true})); {
+		q := ns.ready.first
+		if ns.ready.first, q.next = q.next, nil; ns.sendNext(q) {
 			misses = 0
 			continue
 		}
 		misses++
-		if last != nil {
-			last.next = q
-		} else {
-			first = q
-		}
-		last = q
+		waiting.push(q)
 	}
-	if last == nil {
-		return
-	}
-	if ns.last != nil {
-		ns.last.next = first
-	} else {
-		ns.first = first
-	}
-	ns.last = last
+	ns.ready.join(waiting)
 }
 
 // sendNext sends the first notification of a queue. It returns false if that must wait.
-func (u *Upstream) sendNext(q *clientQueue) bool {
-	if ns := &u.notifications; ns.hold.applies(q.key) {
+func (ns *notificationQueue) sendNext(q *clientQueue) bool {
+	if ns.hold.applies(q.key) {
 		ns.paused = append(ns.paused, q)
 		return true
 	}
 	n := q.first
-	p, lease, state := u.pick(&n.requirements, true)
+	p, lease, state := ns.providers.pick(&n.requirements, true)
 	switch state {
 	case available:
 	case notWanted:
-		u.removeNotification(n)
+		ns.remove(n)
 		return true
 	default:
 		n.tried = n.tried[:0] // they may do better next time
@@ -191,7 +181,7 @@ func (u *Upstream) sendNext(q *clientQueue) bool {
 	})
 	if err != nil {
 		q.inFlight = false
-		u.ended(p, n.class)
+		ns.providers.ended(p, n.class)
 		p.window.end(time.Now(), 0, result{inconclusive: true})
 		n.lease.Done(balancer.Broken)
 		return false
@@ -200,10 +190,10 @@ func (u *Upstream) sendNext(q *clientQueue) bool {
 }
 
 // answered handles the provider's response.
-func (n *notification) answered(r grpcrelay.Response) {
-	u, p := n.u, n.provider
+func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
+	p := n.provider
 	n.queue.inFlight = false
-	u.ended(p, n.class)
+	ns.providers.ended(p, n.class)
 	v := result{ok: r.Code == codes.OK, code: r.Code, text: r.Text}
 	closed := p.conn == nil || !p.conn.Ready()
 	switch {
@@ -218,11 +208,11 @@ func (n *notification) answered(r grpcrelay.Response) {
 	v = v.redacted(hook.Method{Version: n.version, Hook: n.hook}, n.message)
 	p.record(n.hook, v, r.Took, &n.lease)
 	if v.ok {
-		u.removeNotification(n)
+		ns.remove(n)
 		return
 	}
 	if !v.inconclusive {
-		u.recordFailure(p, n.header.Path(), v)
+		ns.providers.recordFailure(p, n.header.Path(), v)
 	}
 	f := setback{cause: causeStatus, code: r.Code, early: true}
 	if r.Unprocessed {
@@ -233,34 +223,34 @@ func (n *notification) answered(r grpcrelay.Response) {
 		n.tried = append(n.tried, p.id)
 	}
 	if !next.again {
-		u.stats.earlyDropped[n.hook].Add(1)
-		u.removeNotification(n)
+		ns.stats.earlyDropped[n.hook].Add(1)
+		ns.remove(n)
 		return
 	}
 	n.queue.retryAt = time.Now().Add(firstRetryDelay << n.attempts)
-	u.notifications.paused = append(u.notifications.paused, n.queue)
+	ns.paused = append(ns.paused, n.queue)
 }
 
 // tick makes queues ready whose retry is due.
-func (ns *notifications) tick(now time.Time) {
+func (ns *notificationQueue) tick(now time.Time) {
 	ns.memory.Settle()
 	waiting := ns.paused[:0]
 	for _, q := range ns.paused {
 		if now.Before(q.retryAt) {
 			waiting = append(waiting, q)
 		} else {
-			ns.ready(q)
+			ns.ready.push(q)
 		}
 	}
 	clear(ns.paused[len(waiting):])
 	ns.paused = waiting
 }
 
-// removeNotification removes the first notification of its queue, delivered or not.
-func (u *Upstream) removeNotification(n *notification) {
-	ns, q := &u.notifications, n.queue
+// remove removes the first notification of its queue, delivered or not.
+func (ns *notificationQueue) remove(n *notification) {
+	q := n.queue
 	if q.first = n.next; q.first != nil {
-		ns.ready(q)
+		ns.ready.push(q)
 	} else {
 		delete(ns.byClient, q.key)
 	}
@@ -268,7 +258,7 @@ func (u *Upstream) removeNotification(n *notification) {
 }
 
 // release frees a notification that has left its queue.
-func (ns *notifications) release(n *notification) {
+func (ns *notificationQueue) release(n *notification) {
 	ns.length--
 	ns.bytes -= len(n.message) + notificationOverhead
 	ns.memory.Add(-len(n.message) - notificationOverhead)
@@ -280,17 +270,17 @@ func (ns *notifications) release(n *notification) {
 }
 
 // dropAll counts what is not delivered when the upstream ends.
-func (ns *notifications) dropAll(u *Upstream) {
+func (ns *notificationQueue) dropAll() {
 	for _, q := range ns.byClient {
 		for n := q.first; n != nil; n = n.next {
-			u.stats.earlyDropped[n.hook].Add(1)
+			ns.stats.earlyDropped[n.hook].Add(1)
 		}
 	}
-	ns.byClient, ns.first, ns.last, ns.paused = make(map[balancer.Key]*clientQueue), nil, nil, nil
+	ns.byClient, ns.ready, ns.paused = make(map[balancer.Key]*clientQueue), queueList{}, nil
 }
 
 // releaseAll ends the charge for the notifications that dropAll has dropped.
-func (ns *notifications) releaseAll() {
+func (ns *notificationQueue) releaseAll() {
 	ns.memory.Add(-ns.bytes)
 	ns.memory.Settle()
 	ns.bytes = 0

@@ -68,7 +68,7 @@ func TestEarlyAcknowledgedHooksAreAnsweredAtOnceAndDeliveredInOrder(t *testing.T
 			t.Errorf("%d of client %d", n, i)
 		}
 	}
-	if s := r.u.Stats(); s.EarlyQueued["message.delivered"] != 50 || len(s.EarlyDropped) != 0 {
+	if s := r.hookStatus("message.delivered"); s.EarlyQueued != 50 || s.EarlyDropped != 0 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -87,7 +87,7 @@ func TestWhatTheEarlyQueueCannotHoldIsDroppedAndCounted(t *testing.T) {
 	for i := range 5 {
 		r.mustCall(hook.ClientConnected, fmt.Sprint(i), "")
 	}
-	if s := r.u.Stats(); s.EarlyQueued["client.connected"] != 3 || s.EarlyDropped["client.connected"] != 2 {
+	if s := r.hookStatus("client.connected"); s.EarlyQueued != 3 || s.EarlyDropped != 2 {
 		t.Errorf("%+v", s)
 	}
 	close(free)
@@ -131,12 +131,12 @@ func TestEarlyAcknowledgedHooksAreTriedAgainAndThenDropped(t *testing.T) {
 	r.mustCall(hook.ClientConnected, "c", "")
 	testwait.Until(t, "delivered", func() bool { return len(a.got()) == 3 })
 	testwait.Until(t, "off the queue", func() bool { return r.u.Status().EarlyWaiting == 0 })
-	if s := r.u.Stats(); s.EarlyDropped["client.connected"] != 0 {
+	if s := r.hookStatus("client.connected"); s.EarlyDropped != 0 {
 		t.Errorf("%+v", s)
 	}
 	failures.Store(100)
 	r.mustCall(hook.ClientConnected, "c", "")
-	testwait.Until(t, "dropped", func() bool { return r.u.Stats().EarlyDropped["client.connected"] == 1 })
+	testwait.Until(t, "dropped", func() bool { return r.hookStatus("client.connected").EarlyDropped == 1 })
 	if n := len(a.got()); n != 3+3 { // each is tried three times
 		t.Errorf("%d attempts", n-3)
 	}
@@ -156,7 +156,7 @@ func TestWhatIsNotDeliveredAtTheEndIsCounted(t *testing.T) {
 		t.Error("drained")
 	}
 	r.stop()
-	if n := r.u.Stats().EarlyDropped["client.connected"]; n != 10 {
+	if n := r.hookStatus("client.connected").EarlyDropped; n != 10 {
 		t.Errorf("%d counted", n)
 	}
 }
@@ -220,7 +220,7 @@ func TestASlowProviderGetsEachEarlyNotificationOnce(t *testing.T) {
 				if n := len(p.got(hook.ClientConnected)); len(times) != all || n != all {
 					t.Errorf("%d of %d were delivered, in %d calls", len(times), all, n)
 				}
-				if s := r.u.Stats(); len(s.EarlyDropped) != 0 {
+				if s := r.hookStatus("client.connected"); s.EarlyDropped != 0 {
 					t.Errorf("dropped: %v", s.EarlyDropped)
 				}
 			}, "client.connected")

@@ -124,9 +124,9 @@ const (
 	tickEvery       = 100 * time.Millisecond
 )
 
-// rules are settings prepared for use by every call.
+// rules are settings prepared for use by every call. The parts of an upstream share them, and only Configure replaces their content.
 type rules struct {
-	Settings
+	*Settings            // They never change, so other goroutines may read them.
 	timeout              time.Duration
 	hedge                time.Duration
 	callAs               hook.Version
@@ -145,7 +145,7 @@ type rules struct {
 const hookSlots = 32
 
 func newRules(s Settings) *rules {
-	r := &rules{Settings: s, waiting: Limits{}.withDefaults().Waiting, maxMessage: 4 << 20}
+	r := &rules{Settings: &s, waiting: Limits{}.withDefaults().Waiting, maxMessage: 4 << 20}
 	r.Retries = max(r.Retries, 0)
 	if r.Authority == nil {
 		r.Authority = func(addr string) string { return addr }
@@ -180,6 +180,11 @@ func (r *rules) versionFor(m hook.Method) hook.Version {
 		}
 	}
 	return m.Version
+}
+
+// loadedAs returns the version in which providers get OnProviderLoaded.
+func (r *rules) loadedAs(v hook.Version) hook.Version {
+	return r.versionFor(hook.Method{Version: v, Hook: hook.ProviderLoaded})
 }
 
 // class is the unit of Limits.

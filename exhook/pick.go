@@ -35,41 +35,41 @@ const (
 
 // pick chooses a provider and takes a lease of its endpoint. If none is available, it returns the best availability
 // found. With lastResort it also takes a provider that the pool would not pick, if there is no other.
-func (u *Upstream) pick(need *requirements, lastResort bool) (*provider, balancer.Lease, availability) {
+func (s *providerSet) pick(need *requirements, lastResort bool) (*provider, balancer.Lease, availability) {
 	best := notWanted
 	switch {
-	case len(u.providers) == 0 && time.Since(u.emptySince) < need.patience():
+	case len(s.all) == 0 && time.Since(s.emptySince) < need.patience():
 		best = busy
-	case len(u.providers) == 0 || u.registrations[need.version].unserved:
+	case len(s.all) == 0 || s.hooks.versions[need.version].unserved:
 		best = unavailable
 	}
-	u.unfit = u.unfit[:0]
+	s.unfit = s.unfit[:0]
 	soon := false // a provider that works will have capacity soon
-	for _, p := range u.providers {
-		state := u.availability(p, need)
+	for _, p := range s.all {
+		state := s.availability(p, need)
 		best = max(best, state)
 		soon = soon || state == busy && (p.ready || p.renewing) && !p.trial.active && p.lastLoadState(need.node) != failed
 		if state != available {
-			u.unfit = append(u.unfit, p.id)
+			s.unfit = append(s.unfit, p.id)
 		}
 	}
 	if best == notWanted && need.hook == hook.None && !need.anyProvider {
 		need.anyProvider = true
-		return u.pick(need, lastResort)
+		return s.pick(need, lastResort)
 	}
 	if best != available {
 		return nil, balancer.Lease{}, best
 	}
-	unfit := len(u.unfit)
-	for _, p := range u.providers {
+	unfit := len(s.unfit)
+	for _, p := range s.all {
 		if !p.trialAdmits(need) {
-			u.unfit = append(u.unfit, p.id)
+			s.unfit = append(s.unfit, p.id)
 		}
 	}
-	p, lease, state := u.pickFromPool(need)
-	if state == unavailable && !soon && len(u.unfit) > unfit {
-		u.unfit = u.unfit[:unfit] // a provider on trial is better than none
-		p, lease, state = u.pickFromPool(need)
+	p, lease, state := s.pickFromPool(need)
+	if state == unavailable && !soon && len(s.unfit) > unfit {
+		s.unfit = s.unfit[:unfit] // a provider on trial is better than none
+		p, lease, state = s.pickFromPool(need)
 	}
 	switch {
 	case state != unavailable || !lastResort:
@@ -77,21 +77,21 @@ func (u *Upstream) pick(need *requirements, lastResort bool) (*provider, balance
 	case soon:
 		return nil, balancer.Lease{}, busy
 	}
-	return u.takeAny()
+	return s.takeAny()
 }
 
-// pickFromPool lets the pool choose among the providers that are not in u.unfit.
-func (u *Upstream) pickFromPool(need *requirements) (*provider, balancer.Lease, availability) {
+// pickFromPool lets the pool choose among the providers that are not in s.unfit.
+func (s *providerSet) pickFromPool(need *requirements) (*provider, balancer.Lease, availability) {
 	state := unavailable
 	for {
-		lease, err := u.pool.Pick(balancer.PickInfo{Key: need.key, Avoid: need.tried, Unfit: u.unfit})
+		lease, err := s.pool.Pick(balancer.PickInfo{Key: need.key, Avoid: need.tried, Unfit: s.unfit})
 		if err != nil {
 			return nil, balancer.Lease{}, state
 		}
-		if p := u.byID[lease.ID()]; p != nil {
+		if p := s.byID[lease.ID()]; p != nil {
 			return p, lease, available
 		}
-		u.unfit = append(u.unfit, lease.ID())
+		s.unfit = append(s.unfit, lease.ID())
 		lease.Done(balancer.Broken)
 		state = busy // the pool has a new endpoint, which the next tick adds
 	}
@@ -99,27 +99,27 @@ func (u *Upstream) pickFromPool(need *requirements) (*provider, balancer.Lease, 
 
 // takeAny takes the available provider with the fewest calls, whatever its health: its connection works, and no other
 // may have registered the hook.
-func (u *Upstream) takeAny() (*provider, balancer.Lease, availability) {
+func (s *providerSet) takeAny() (*provider, balancer.Lease, availability) {
 	for {
 		var chosen *provider
-		for _, p := range u.providers {
-			if !slices.Contains(u.unfit, p.id) && (chosen == nil || p.inFlight() < chosen.inFlight()) {
+		for _, p := range s.all {
+			if !slices.Contains(s.unfit, p.id) && (chosen == nil || p.inFlight() < chosen.inFlight()) {
 				chosen = p
 			}
 		}
 		if chosen == nil {
 			return nil, balancer.Lease{}, unavailable // the others are drained manually, or at their limit
 		}
-		if lease, err := u.pool.Take(chosen.id); err == nil {
+		if lease, err := s.pool.Take(chosen.id); err == nil {
 			return chosen, lease, available
 		}
-		u.unfit = append(u.unfit, chosen.id)
+		s.unfit = append(s.unfit, chosen.id)
 	}
 }
 
 // availability of one provider for a call.
-func (u *Upstream) availability(p *provider, need *requirements) availability {
-	if need.hook != hook.None && !u.interest(p, need.version).Wants(need.hook, need.topic) || need.hook == hook.None && p.unimplemented[need.path] && !need.anyProvider {
+func (s *providerSet) availability(p *provider, need *requirements) availability {
+	if need.hook != hook.None && !s.hooks.interest(p, need.version).Wants(need.hook, need.topic) || need.hook == hook.None && p.unimplemented[need.path] && !need.anyProvider {
 		return notWanted
 	}
 	switch {
@@ -134,14 +134,14 @@ func (u *Upstream) availability(p *provider, need *requirements) availability {
 			return busy
 		}
 		return p.reconnecting(need.patience())
-	case p.conn.FreeStreams() == 0 || u.full(p, need):
+	case p.conn.FreeStreams() == 0 || s.full(p, need):
 		return busy
 	}
 	return available
 }
 
 // markUnimplemented records that a provider does not implement a method. It returns false if no provider does.
-func (u *Upstream) markUnimplemented(p *provider, path string) bool {
+func (s *providerSet) markUnimplemented(p *provider, path string) bool {
 	const maxNames = 256 // bounds what callers can make up
 	if len(p.unimplemented) >= maxNames {
 		clear(p.unimplemented)
@@ -150,15 +150,7 @@ func (u *Upstream) markUnimplemented(p *provider, path string) bool {
 		p.unimplemented = make(map[string]bool)
 	}
 	p.unimplemented[path] = true
-	return slices.ContainsFunc(u.providers, func(p *provider) bool { return !p.unimplemented[path] })
-}
-
-// interest returns which hooks a provider registered. If it has not responded yet, that is assumed from the other information.
-func (u *Upstream) interest(p *provider, v hook.Version) *hook.Interest {
-	if i := p.interests[v]; i != nil {
-		return i
-	}
-	return u.registrations[v].assumed
+	return slices.ContainsFunc(s.all, func(p *provider) bool { return !p.unimplemented[path] })
 }
 
 // patience returns for how long after the loss of a provider such calls wait for its return.
@@ -170,9 +162,9 @@ func (need *requirements) patience() time.Duration {
 }
 
 // inOutage reports whether a call waits for providers that are away, rather than for one that is at its limit.
-func (u *Upstream) inOutage(need *requirements) bool {
-	return !slices.ContainsFunc(u.providers, func(p *provider) bool {
-		return p.ready && p.lastLoadState(need.node) != failed && u.availability(p, need) >= busy
+func (s *providerSet) inOutage(need *requirements) bool {
+	return !slices.ContainsFunc(s.all, func(p *provider) bool {
+		return p.ready && p.lastLoadState(need.node) != failed && s.availability(p, need) >= busy
 	})
 }
 
@@ -184,13 +176,23 @@ func (p *provider) reconnecting(patience time.Duration) availability {
 	return unavailable
 }
 
+// hasCapacity reports whether any provider takes such calls.
+func (s *providerSet) hasCapacity(need *requirements) bool {
+	for _, p := range s.all {
+		if p.ready && p.conn.FreeStreams() > 0 && !s.full(p, need) {
+			return true
+		}
+	}
+	return false
+}
+
 // full reports whether a provider is at its limit for such calls.
-func (u *Upstream) full(p *provider, need *requirements) bool {
+func (s *providerSet) full(p *provider, need *requirements) bool {
 	c := need.class
 	if c == general {
 		return false
 	}
-	if p.calls[c] >= u.rules.limits[c] || need.early && p.window.full() {
+	if p.calls[c] >= s.rules.limits[c] || need.early && p.window.full() {
 		return true
 	}
 	if c == deciding {

@@ -8,6 +8,24 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
+// providerSet keeps a connection to each endpoint of a pool, and picks the provider for a call. It belongs to the loop.
+type providerSet struct {
+	rules *rules
+	log   *eventLog
+	pool  *balancer.Pool
+	hooks *hookTable
+	dials chan dialRequest // for [Upstream.Run]
+
+	endpoints   []balancer.Member
+	all         []*provider // in the order of endpoints
+	emptySince  time.Time   // when all last became empty
+	byID        map[balancer.NodeID]*provider
+	connections map[*grpcrelay.Provider]struct{} // including those of removed providers that still have calls
+	unfit       []balancer.NodeID                // scratch of pick
+	stopping    bool
+	woken       bool // see wake
+}
+
 // provider is an endpoint of the pool and its connection. A connection that was replaced finishes its calls.
 type provider struct {
 	id      balancer.NodeID
@@ -20,7 +38,7 @@ type provider struct {
 	dialling    bool
 	renewing    bool           // the connection ended with GOAWAY, and its replacement is neither ready nor has it failed
 	used        bool           // conn has carried a call
-	rules       *rules         // with which conn was dialled or last compared
+	settings    *Settings      // with which conn was dialled or last compared
 	lease       balancer.Lease // of the connection until it is ready
 	dialTime    time.Duration
 	failures    uint64 // calls
@@ -58,10 +76,13 @@ func (p *provider) begin(c class) {
 	p.used = true
 }
 
+// wake notes that calls or notifications that wait may find a provider now. They are tried before the turn ends.
+func (s *providerSet) wake() { s.woken = true }
+
 // ended removes a call, so that others may be sent.
-func (u *Upstream) ended(p *provider, c class) {
+func (s *providerSet) ended(p *provider, c class) {
 	p.calls[c]--
-	u.tryWaiting = true
+	s.wake()
 }
 
 func (p *provider) inFlight() int {
@@ -72,27 +93,27 @@ func (p *provider) inFlight() int {
 	return n
 }
 
-// syncEndpoints adds and removes providers as the pool's endpoints change.
-func (u *Upstream) syncEndpoints(now time.Time) {
-	members := u.pool.Members()
-	if sameEndpoints(members, u.endpoints) {
+// syncEndpoints adds and removes providers as the pool's endpoints change. slots is the number of node slots.
+func (s *providerSet) syncEndpoints(now time.Time, slots int) {
+	members := s.pool.Members()
+	if sameEndpoints(members, s.endpoints) {
 		return
 	}
-	u.endpoints = members
+	s.endpoints = members
 	if len(members) == 0 {
-		u.emptySince = now
+		s.emptySince = now
 	}
-	before := u.byID
-	u.providers, u.byID = nil, make(map[balancer.NodeID]*provider, len(members))
+	before := s.byID
+	s.all, s.byID = nil, make(map[balancer.NodeID]*provider, len(members))
 	for _, m := range members {
 		p := before[m.ID]
 		if p == nil {
-			p = &provider{id: m.ID, addr: m.Addr, since: now, dialAt: now, loads: make([]load, u.nodes.slotCount()), window: newWindow()}
+			p = &provider{id: m.ID, addr: m.Addr, since: now, dialAt: now, loads: make([]load, slots), window: newWindow()}
 		}
-		u.providers, u.byID[m.ID] = append(u.providers, p), p
+		s.all, s.byID[m.ID] = append(s.all, p), p
 	}
 	for id, p := range before {
-		if u.byID[id] != nil {
+		if s.byID[id] != nil {
 			continue
 		}
 		p.removed = true
@@ -102,20 +123,22 @@ func (u *Upstream) syncEndpoints(now time.Time) {
 			conn.Drain()
 		}
 	}
-	u.mergeRegistrations()
+	s.hooks.merge(s.all)
 }
 
-// same reports whether the pool returned the same slice, which it does while no endpoint changes.
+// sameEndpoints reports whether the pool returned the same slice, which it does while no endpoint changes.
 func sameEndpoints(a, b []balancer.Member) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// clearSlot resets what providers know of the node in a slot.
-func (u *Upstream) clearSlot(at int) {
-	for _, p := range u.providers {
+// resetSlot forgets what providers know of the node in a slot. An OnProviderLoaded in flight still counts unless the slot is freed.
+func (s *providerSet) resetSlot(at int, freed bool) {
+	for _, p := range s.all {
 		for len(p.loads) <= at {
 			p.loads = append(p.loads, load{})
 		}
-		p.loads[at] = load{}
+		if freed || p.loads[at].state != asked {
+			p.loads[at] = load{}
+		}
 	}
 }

@@ -35,15 +35,17 @@ func (q *callQueue) remove(c *call) {
 // maxMisses is how many calls in a row are tried in vain in one turn.
 const maxMisses = 256
 
-// sendCalls tries the calls that wait, by the order of classes. Calls that must wait on go to the end, so that those for
-// a busy provider do not hold up the others.
-func (u *Upstream) sendCalls() {
-	for c := range u.waiting {
-		q := &u.waiting[c]
+// sendWaiting tries the calls that wait, by the order of classes, and then the notifications. Calls that must wait on go to the end,
+// so that those for a busy provider do not hold up the others. A queue for which no provider has capacity is left alone, unless all
+// is true, as it is at every tick.
+func (d *dispatcher) sendWaiting(all bool) {
+	d.providers.woken = false
+	for c := range d.waiting {
+		q := &d.waiting[c]
 		misses := 0
-		for n := q.length; n > 0 && q.first != nil && misses < maxMisses && u.hasCapacity(&requirements{class: class(c)}); n-- {
+		for n := q.length; n > 0 && q.first != nil && misses < maxMisses && (all || d.providers.hasCapacity(&requirements{class: class(c)})); n-- {
 			c := q.first
-			if u.resume(q, c) {
+			if d.resume(q, c) {
 				misses = 0
 				continue
 			}
@@ -52,38 +54,26 @@ func (u *Upstream) sendCalls() {
 			q.push(c)
 		}
 	}
-}
-
-// hasCapacity reports whether any provider takes such calls. If none does, the queue is left alone until the next tick.
-func (u *Upstream) hasCapacity(need *requirements) bool {
-	if u.tryAll {
-		return true
-	}
-	for _, p := range u.providers {
-		if p.ready && p.conn.FreeStreams() > 0 && !u.full(p, need) {
-			return true
-		}
-	}
-	return false
+	d.notifications.send(all)
 }
 
 // resume sends or answers a call that waits. It returns false if the call must wait on.
-func (u *Upstream) resume(q *callQueue, c *call) bool {
+func (d *dispatcher) resume(q *callQueue, c *call) bool {
 	if c.rechecking {
-		return u.resumeRechecked(q, c)
+		return d.resumeRechecked(q, c)
 	}
-	p, lease, state := u.pick(&c.requirements, true)
+	p, lease, state := d.providers.pick(&c.requirements, true)
 	switch {
 	case state == busy:
 		return false
 	case state == available:
 		q.remove(c)
-		if !u.forward(c, p, lease) {
-			u.send(c)
+		if !d.forward(c, p, lease) {
+			d.send(c)
 		}
 	default:
 		q.remove(c)
-		u.send(c) // answers it
+		d.send(c) // answers it
 	}
 	return true
 }

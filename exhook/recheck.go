@@ -17,44 +17,44 @@ import (
 const recheckEvery = time.Second
 
 // giveUp fails a call that has no attempt left, unless it has met an outage that it can wait for.
-func (u *Upstream) giveUp(c *call) {
+func (d *dispatcher) giveUp(c *call) {
 	c.exhausted = true
-	if c.rechecking = u.recheckTried(c); !c.rechecking || !u.enqueue(c) {
-		u.fail(c, c.code, c.text)
+	if c.rechecking = d.recheckTried(c); !c.rechecking || !d.enqueue(c) {
+		d.fail(c, c.code, c.text)
 	}
 }
 
 // recheckTried rechecks the providers that have failed a call, and reports whether the call should wait for the result.
-func (u *Upstream) recheckTried(c *call) bool {
-	if c.code != codes.Unavailable || c.hook.Class() != hook.Deciding || u.rules.Retries == 0 {
+func (d *dispatcher) recheckTried(c *call) bool {
+	if c.code != codes.Unavailable || c.hook.Class() != hook.Deciding || d.rules.Retries == 0 {
 		return false
 	}
 	for _, id := range c.tried {
-		if p := u.byID[id]; p != nil {
-			u.recheck(p) // even if this call cannot be repeated, so that the next ones wait
+		if p := d.providers.byID[id]; p != nil {
+			d.loader.recheck(p) // even if this call cannot be repeated, so that the next ones wait
 		}
 	}
-	_, ifAway := retry(c.sends, setback{cause: causeOutage, providers: len(u.providers)})
-	return ifAway.again && u.triedIs(c, asked, failed)
+	_, ifAway := retry(c.sends, setback{cause: causeOutage, providers: len(d.providers.all)})
+	return ifAway.again && d.triedIs(c, asked, failed)
 }
 
 // recheck repeats the OnProviderLoaded of every node, because the provider behind a proxy may also have lost what it knew of them.
-func (u *Upstream) recheck(p *provider) {
+func (l *loader) recheck(p *provider) {
 	if !p.ready || time.Since(p.recheckedAt) < recheckEvery {
 		return
 	}
-	for _, n := range u.nodes.all {
+	for _, n := range l.nodes.all {
 		if n.unloadedAt.IsZero() && p.loads[n.slot] == (load{state: answered}) && p.repeating != n {
 			p.recheckedAt = time.Now()
-			u.load(p, n)
+			l.load(p, n)
 		}
 	}
 }
 
 // resumeRechecked sends or fails a call that waits for a recheck. It returns false if the result is not known yet.
-func (u *Upstream) resumeRechecked(q *callQueue, c *call) bool {
-	away := u.triedIs(c, failed)
-	if !away && u.triedIs(c, asked) {
+func (d *dispatcher) resumeRechecked(q *callQueue, c *call) bool {
+	away := d.triedIs(c, failed)
+	if !away && d.triedIs(c, asked) {
 		return false
 	}
 	q.remove(c)
@@ -64,16 +64,16 @@ func (u *Upstream) resumeRechecked(q *callQueue, c *call) bool {
 		c.tried, c.exhausted = c.tried[:0], false
 	}
 	if c.exhausted {
-		u.fail(c, c.code, c.text)
+		d.fail(c, c.code, c.text)
 	} else {
-		u.send(c)
+		d.send(c)
 	}
 	return true
 }
 
 // triedIs reports whether the OnProviderLoaded of the calling node is in one of the states at a provider that has failed the call.
-func (u *Upstream) triedIs(c *call, states ...loadState) bool {
-	return slices.ContainsFunc(u.providers, func(p *provider) bool {
+func (d *dispatcher) triedIs(c *call, states ...loadState) bool {
+	return slices.ContainsFunc(d.providers.all, func(p *provider) bool {
 		return p.ready && slices.Contains(c.tried, p.id) && slices.Contains(states, p.lastLoadState(c.node))
 	})
 }

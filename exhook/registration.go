@@ -1,7 +1,6 @@
 package exhook
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -23,15 +22,25 @@ type registration struct {
 	loggedDrift string
 }
 
-// mergeRegistrations merges the hooks of all providers. While one has not responded, the previous result stays part of it.
-func (u *Upstream) mergeRegistrations() {
+// hookTable merges the hooks that providers have registered, and compares them with those that EMQX was told. It belongs to the loop.
+type hookTable struct {
+	rules        *rules
+	log          *eventLog
+	nodes        *nodeRegistry
+	stateChanged func() // is called when the state file is out of date
+
+	versions [hook.V3 + 1]registration
+}
+
+// merge merges the hooks of all providers. While one has not responded, the previous result stays part of it.
+func (t *hookTable) merge(providers []*provider) {
 	changed := false
 	for v := hook.V1; v <= hook.V3; v++ {
-		m := &u.registrations[v]
+		m := &t.versions[v]
 		var answers []hook.Answer
 		served := false
-		complete := len(u.providers) > 0
-		for _, p := range u.providers {
+		complete := len(providers) > 0
+		for _, p := range providers {
 			complete = complete && p.interests[v] != nil
 			if p.serves[v] {
 				served = true
@@ -51,22 +60,30 @@ func (u *Upstream) mergeRegistrations() {
 		}
 	}
 	if changed {
-		u.assumeInterests()
-		u.stateChanged = true
+		t.assumeInterests()
+		t.stateChanged()
 	}
-	u.reportDrift()
+	t.reportDrift()
 }
 
 // assumeInterests prepares what a provider is assumed to want before it responds: the remembered hooks, or else all.
 // Assuming none would let EMQX skip a provider's decision.
-func (u *Upstream) assumeInterests() {
+func (t *hookTable) assumeInterests() {
 	for v := hook.V1; v <= hook.V3; v++ {
 		specs := everything(v)
-		if u.registrations[v].restored {
-			specs, _ = u.loadedResponse(v)
+		if t.versions[v].restored {
+			specs, _ = t.loadedResponse(v)
 		}
-		u.registrations[v].assumed = hook.NewInterest(v, specs)
+		t.versions[v].assumed = hook.NewInterest(v, specs)
 	}
+}
+
+// interest returns which hooks a provider registered. If it has not responded yet, that is assumed from the other information.
+func (t *hookTable) interest(p *provider, v hook.Version) *hook.Interest {
+	if i := p.interests[v]; i != nil {
+		return i
+	}
+	return t.versions[v].assumed
 }
 
 func everything(v hook.Version) []hook.Spec {
@@ -78,49 +95,63 @@ func everything(v hook.Version) []hook.Spec {
 }
 
 // loadedResponse returns the hooks for a response to OnProviderLoaded, and false if nothing is known.
-func (u *Upstream) loadedResponse(v hook.Version) ([]hook.Spec, bool) {
-	m := &u.registrations[u.loadedAs(v)]
-	configured := hook.Configured(v, u.rules.specs)
+func (t *hookTable) loadedResponse(v hook.Version) ([]hook.Spec, bool) {
+	m := &t.versions[t.rules.loadedAs(v)]
+	configured := hook.Configured(v, t.rules.specs)
 	specs, _ := hook.Merge(v, []hook.Answer{{Specs: m.merged}, {Specs: configured}})
 	return specs, m.known || len(configured) > 0
 }
 
 // nodeAnswered records the hooks for a response to EMQX. The node gets those of them that it knows.
-func (u *Upstream) nodeAnswered(n *node, specs []hook.Spec) {
-	n.answered, n.sent, n.unregistered = true, n.broker.Known(specs), u.unregistered(u.loadedAs(n.version))
+func (t *hookTable) nodeAnswered(n *node, specs []hook.Spec, providers []*provider) {
+	n.answered, n.sent, n.unregistered = true, n.broker.Known(specs), t.unregistered(t.rules.loadedAs(n.version), providers)
 	if len(n.unregistered) > 0 {
-		u.logEvent(slog.LevelWarn, "an EMQX node is loading its hooks before all hook servers have registered theirs; it will not call the missing hooks",
+		t.log.add(slog.LevelWarn, "an EMQX node is loading its hooks before all hook servers have registered theirs; it will not call the missing hooks",
 			"node", n.broker.Node, "endpoints", addresses(n.unregistered))
 	}
-	m := &u.registrations[n.version]
+	m := &t.versions[n.version]
 	if !m.answered || !slices.EqualFunc(m.sent, specs, sameSpec) {
 		m.answered, m.sent = true, specs
 	}
-	u.stateChanged = true
-	u.reportDrift()
+	t.stateChanged()
+	t.reportDrift()
 }
 
 // unregistered returns the providers whose hooks are unknown: from themselves, the state file and the configuration.
-func (u *Upstream) unregistered(v hook.Version) []*provider {
-	if u.registrations[v].restored || len(u.rules.specs) > 0 {
+func (t *hookTable) unregistered(v hook.Version, providers []*provider) []*provider {
+	if t.versions[v].restored || len(t.rules.specs) > 0 {
 		return nil
 	}
-	var all []*provider
-	for _, p := range u.providers {
-		if p.interests[v] == nil {
-			all = append(all, p)
+	return slices.DeleteFunc(slices.Clone(providers), func(p *provider) bool { return p.interests[v] != nil })
+}
+
+// hooksOf returns the state of a node's hooks, with the reason, for the status.
+func (t *hookTable) hooksOf(n *node) (NodeHooks, string) {
+	if n.hooks != HooksMissing && len(n.unregistered) > 0 {
+		as := t.rules.loadedAs(n.version)
+		silent := slices.DeleteFunc(slices.Clone(n.unregistered), func(p *provider) bool { return p.removed || p.interests[as] != nil })
+		if len(silent) > 0 {
+			return HooksPartial, "the node loaded its hooks before these hook servers had registered theirs: " + addresses(silent)
 		}
 	}
-	return all
+	return n.hooks, n.problem
+}
+
+func addresses(providers []*provider) string {
+	var all []string
+	for _, p := range providers {
+		all = append(all, p.addr)
+	}
+	return strings.Join(all, ", ")
 }
 
 // driftOf compares the hooks that a node was told with those registered now.
-func (u *Upstream) driftOf(n *node) hook.Drift {
+func (t *hookTable) driftOf(n *node) hook.Drift {
 	sent, answered := n.sent, n.answered
 	if !answered {
-		sent, answered = u.registrations[n.version].sent, u.registrations[n.version].answered
+		sent, answered = t.versions[n.version].sent, t.versions[n.version].answered
 	}
-	m := &u.registrations[u.loadedAs(n.version)]
+	m := &t.versions[t.rules.loadedAs(n.version)]
 	if n.hooks == HooksMissing || !answered || !m.known {
 		return hook.Drift{}
 	}
@@ -131,26 +162,22 @@ func (u *Upstream) driftOf(n *node) hook.Drift {
 	return d
 }
 
-// reportDrift counts the registered hooks that EMQX does not know, and logs them when they change.
-func (u *Upstream) reportDrift() {
-	total := 0
+// reportDrift logs the registered hooks that EMQX does not know, when they change.
+func (t *hookTable) reportDrift() {
 	var texts [hook.V3 + 1]string
-	for _, n := range u.shownNodes() {
-		d := u.driftOf(n)
-		total += len(d.Unknown)
-		if text := names(d.Unknown); text != "" && !strings.Contains(texts[n.version], text) {
+	for _, n := range t.nodes.shown() {
+		if text := names(t.driftOf(n).Unknown); text != "" && !strings.Contains(texts[n.version], text) {
 			texts[n.version] += text + " at " + n.broker.Node + "; "
 		}
 	}
 	for v := range texts {
-		m := &u.registrations[v]
+		m := &t.versions[v]
 		if texts[v] != m.loggedDrift && texts[v] != "" {
-			u.logEvent(slog.LevelWarn, "providers registered hooks that EMQX does not know of: disable and enable the exhook there",
+			t.log.add(slog.LevelWarn, "providers registered hooks that EMQX does not know of: disable and enable the exhook there",
 				"hooks", strings.TrimSuffix(texts[v], "; "), "caution", "a node admits every client while its exhook is disabled")
 		}
 		m.loggedDrift = texts[v]
 	}
-	u.stats.drift.Store(int64(total))
 }
 
 func names(specs []hook.Spec) string {
@@ -165,66 +192,51 @@ func names(specs []hook.Spec) string {
 	return strings.Join(all, ", ")
 }
 
-// saveState has the state file written if the state has changed.
-func (u *Upstream) saveState() {
-	if !u.stateChanged || u.rules.stateFile == "" {
-		return
+// observations returns what [Upstream.Observations] shows.
+func (t *hookTable) observations() (all []Observation) {
+	for v, byName := range t.nodes.byName {
+		if len(byName) == 0 {
+			continue
+		}
+		specs, known := t.loadedResponse(hook.Version(v))
+		checks := slices.ContainsFunc(specs, func(s hook.Spec) bool {
+			h, _ := hook.Named(hook.Version(v), s.Name)
+			return h == hook.ClientAuthenticate || h == hook.ClientAuthorize
+		})
+		for name, n := range byName {
+			if name == "" {
+				continue
+			}
+			all = append(all, Observation{
+				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.since, HooksKnown: known, ChecksClients: checks,
+				Missing: n.hooks == HooksMissing && n.problem != answerLost, Unloaded: n.problem == unloadedHooks,
+			})
+		}
 	}
-	u.stateChanged = false
-	u.unsavedState.Store(&unsavedState{file: u.rules.stateFile, state: u.state()})
-	select {
-	case u.save <- struct{}{}:
-	default:
-	}
+	return all
 }
 
-func (u *Upstream) state() hook.State {
+// state returns the content of the state file.
+func (t *hookTable) state() hook.State {
 	s := hook.State{Versions: make(map[hook.Version]hook.Answers)}
 	for v := hook.V1; v <= hook.V3; v++ {
-		if m := &u.registrations[v]; m.known || m.answered {
+		if m := &t.versions[v]; m.known || m.answered {
 			s.Versions[v] = hook.Answers{Merged: m.merged, Known: m.sent}
 		}
 	}
-	for _, n := range u.nodes.all {
+	for _, n := range t.nodes.all {
 		s.Nodes.Put(n.saved())
 	}
 	return s
 }
 
-func (n *node) saved() hook.Loaded {
-	return hook.Loaded{
-		Version: n.version, Broker: n.broker, Request: n.request, Problem: n.problem,
-		Since: n.since, Source: n.source, Unloaded: !n.unloadedAt.IsZero(),
-	}
-}
-
-// State returns the content of the state file for the next process. It is nil if the upstream does not handle hooks, or
-// if ctx ends first.
-func (u *Upstream) State(ctx context.Context) []byte {
-	if !u.hooksAware {
-		return nil
-	}
-	content, _ := query(ctx, u, func() []byte {
-		data, _ := u.state().Encode() // cannot fail: all of it is plain data
-		return data
-	})
-	return content
-}
-
-// Restore adds what [Upstream.State] of the previous process returned after this one had started with an earlier state.
-func (u *Upstream) Restore(state []byte) {
-	if s, err := hook.ParseState(state); err == nil {
-		u.do(func() { u.applyState(s) })
-	}
-}
-
-// applyState uses a saved state where nothing newer is known.
-func (u *Upstream) applyState(s hook.State) {
-	for v, a := range s.Versions {
+// restore uses saved hooks where nothing newer is known.
+func (t *hookTable) restore(versions map[hook.Version]hook.Answers) {
+	for v, a := range versions {
 		if v < hook.V1 || v > hook.V3 {
 			continue
 		}
-		m := &u.registrations[v]
+		m := &t.versions[v]
 		if !m.known && len(a.Merged) > 0 {
 			m.known, m.restored, m.merged = true, true, a.Merged
 		}
@@ -232,9 +244,5 @@ func (u *Upstream) applyState(s hook.State) {
 			m.answered, m.sent = true, a.Known
 		}
 	}
-	for _, n := range s.Nodes.All() {
-		u.restoreNode(n)
-	}
-	u.assumeInterests()
-	u.mergeRegistrations()
+	t.assumeInterests()
 }

@@ -57,9 +57,6 @@ func TestConfiguredHooksAreAlwaysPartOfTheAnswer(t *testing.T) {
 		d := r.u.Status().Drift
 		return len(d) == 1 && len(d[0].Unknown) == 0 && fmt.Sprint(d[0].Unserved) == "[message.publish (a/#)]"
 	})
-	if n := r.u.Stats().Drift; n != 0 {
-		t.Errorf("drift %d", n)
-	}
 }
 
 func TestNamesThatEMQXDoesNotKnowAreLeftOutAndReported(t *testing.T) {

@@ -37,7 +37,7 @@ func (v result) redacted(m hook.Method, request []byte) result {
 }
 
 // judge turns the outcome of an attempt into a result.
-func (u *Upstream) judge(c *call, p *provider, o grpcrelay.Outcome) result {
+func (d *dispatcher) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 	v := result{code: o.Code, text: o.Text, fromProvider: o.FromProvider}
 	switch {
 	case o.Cancelled && c.won:
@@ -55,7 +55,7 @@ func (u *Upstream) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 	case o.Code == codes.OK:
 		v.ok = true
 		if c.hook != hook.None {
-			if why := u.invalidResponse(c, p, o); why != "" {
+			if why := d.invalidResponse(c, p, o); why != "" {
 				v = result{failure: true, code: codes.Unavailable, text: why}
 			}
 		}
@@ -83,7 +83,7 @@ func isProviderFailure(c codes.Code) bool {
 const minBlameTime = 500 * time.Millisecond
 
 // invalidResponse returns why EMQX must not get a response. EMQX takes a response without a value for IGNORE, so that is only logged.
-func (u *Upstream) invalidResponse(c *call, p *provider, o grpcrelay.Outcome) string {
+func (d *dispatcher) invalidResponse(c *call, p *provider, o grpcrelay.Outcome) string {
 	if o.Compressed {
 		return "the hook server's response is compressed, which EMQX cannot read"
 	}
@@ -95,25 +95,25 @@ func (u *Upstream) invalidResponse(c *call, p *provider, o grpcrelay.Outcome) st
 		return "the provider's answer is wrong: " + err.Error()
 	case !p.valueless[c.hook]:
 		p.valueless[c.hook] = true
-		u.logEvent(slog.LevelWarn, "a hook server responded without a value, which EMQX treats as IGNORE", "endpoint", p.addr, "hook", c.hook.String())
+		d.log.add(slog.LevelWarn, "a hook server responded without a value, which EMQX treats as IGNORE", "endpoint", p.addr, "hook", c.hook.String())
 	}
 	return ""
 }
 
 // fail responds to a call that no provider answered.
-func (u *Upstream) fail(c *call, code codes.Code, text string) {
+func (d *dispatcher) fail(c *call, code codes.Code, text string) {
 	if c.hook == hook.None || c.rpc.Answered() {
 		c.rpc.Fail(code, text)
 		return
 	}
-	u.stats.fallbacks[c.hook].Add(1)
+	d.stats.fallbacks[c.hook].Add(1)
 	request := c.rpc.Message()
 	if c.truncated != nil {
 		request = c.truncated
 	}
 	// EMQX 4.3 publishes denied messages as well, so it needs the payload.
 	whole := c.method.Version == hook.V1 && (c.node == nil || !strings.HasPrefix(c.node.broker.Version, "4.4"))
-	answer, ok := hook.AppendFallback(u.scratch[:0], c.hook, u.rules.onFailure[c.hook], request, whole)
+	answer, ok := hook.AppendFallback(d.scratch[:0], c.hook, d.rules.onFailure[c.hook], request, whole)
 	if whole && c.truncated != nil && c.hook == hook.MessagePublish {
 		ok = false // the payload was not kept
 	}
@@ -126,7 +126,7 @@ func (u *Upstream) fail(c *call, code codes.Code, text string) {
 	}
 	c.rpc.Reply(answer)
 	if cap(answer) <= maxScratch {
-		u.scratch = answer
+		d.scratch = answer
 	}
 }
 
@@ -211,12 +211,12 @@ type callFailure struct {
 }
 
 // recordFailure keeps the failure for the status and logs one a minute. EMQX's own log names neither the provider nor, for most hooks, the reason.
-func (u *Upstream) recordFailure(p *provider, method string, v result) {
+func (s *providerSet) recordFailure(p *provider, method string, v result) {
 	f := &p.lastFailure
 	f.method, f.failure = method, failure{v.code, v.text}
 	f.count++
 	if now := time.Now(); now.Sub(f.logged) >= time.Minute {
-		u.logEvent(slog.LevelWarn, "a call to a hook server failed", "endpoint", p.addr, "method", method, "reason", f.Error(), "failed", f.count)
+		s.log.add(slog.LevelWarn, "a call to a hook server failed", "endpoint", p.addr, "method", method, "reason", f.Error(), "failed", f.count)
 		f.count, f.logged = 0, now
 	}
 }

@@ -433,6 +433,15 @@ func (r *rig) status(addr string) exhook.ProviderStatus {
 	return exhook.ProviderStatus{}
 }
 
+func (r *rig) hookStatus(name string) exhook.HookStatus {
+	for _, s := range r.u.Status().Hooks {
+		if s.Name == name {
+			return s
+		}
+	}
+	return exhook.HookStatus{}
+}
+
 func text(num protowire.Number, s string) []byte {
 	return protowire.AppendString(protowire.AppendTag(nil, num, protowire.BytesType), s)
 }

@@ -76,27 +76,27 @@ func newStatus(name string) *Status {
 
 // publish replaces the status.
 func (u *Upstream) publish(now time.Time) {
-	s, nodes := newStatus(u.name), u.shownNodes()
+	s, nodes := newStatus(u.name), u.nodes.shown()
 	s.EarlyWaiting, s.Relay = u.notifications.length, u.group.Stats()
-	for i := range u.waiting {
-		s.Waiting += u.waiting[i].length
+	for i := range u.dispatcher.waiting {
+		s.Waiting += u.dispatcher.waiting[i].length
 	}
-	s.observations = u.observations()
+	s.observations = u.hooks.observations()
 	loading := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
-	for _, p := range u.providers {
-		s.Providers = append(s.Providers, u.providerStatus(p, loading, now))
+	for _, p := range u.providers.all {
+		s.Providers = append(s.Providers, p.status(loading, now))
 	}
 	for _, n := range nodes {
-		hooks, why := u.hooksOf(n)
+		hooks, why := u.hooks.hooksOf(n)
 		s.Nodes = append(s.Nodes, NodeStatus{n.broker.Node, n.broker.Version, n.broker.Cluster, n.version.String(), n.calls.Load(), hooks, why})
-		if d := u.driftOf(n); len(d.Unknown)+len(d.Unserved) > 0 {
+		if d := u.hooks.driftOf(n); len(d.Unknown)+len(d.Unserved) > 0 {
 			s.Drift = append(s.Drift, DriftStatus{n.broker.Node, described(d.Unknown), described(d.Unserved)})
 		}
 	}
 	u.status.Store(s)
 }
 
-func (u *Upstream) providerStatus(p *provider, nodes []*node, now time.Time) ProviderStatus {
+func (p *provider) status(nodes []*node, now time.Time) ProviderStatus {
 	s := ProviderStatus{
 		Address: p.addr, Connected: p.ready, InFlight: p.inFlight(), Calls: p.total, Failures: p.failures, Seconds: p.latency.Seconds(),
 		Nodes: []string{}, Hooks: []string{}, Reason: p.reason(now), Since: p.since,

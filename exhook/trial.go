@@ -58,34 +58,31 @@ func (t *trial) reason() string {
 }
 
 // beginTrial takes the first step if the pool offers it, which it does at most once per fail_timeout.
-func (u *Upstream) beginTrial(p *provider) {
-	if !u.hooksAware || p.repeating != nil || p.conn.FreeStreams() == 0 {
+func (l *loader) beginTrial(p *provider) {
+	if l.rules.Hooks == nil || p.repeating != nil || p.conn.FreeStreams() == 0 {
 		return
 	}
-	lease, due := u.pool.TakeTrial(p.id)
+	lease, due := l.providers.pool.TakeTrial(p.id)
 	if !due {
 		return
 	}
-	at := slices.IndexFunc(u.nodes.all, func(n *node) bool { return n.unloadedAt.IsZero() && p.unloads[n.broker.Node] == nil })
+	at := slices.IndexFunc(l.nodes.all, func(n *node) bool { return n.unloadedAt.IsZero() && p.unloads[n.broker.Node] == nil })
 	if at < 0 { // there is no OnProviderLoaded to repeat
 		p.trial.begin()
 		lease.Done(balancer.Served)
 		return
 	}
-	n := u.nodes.all[at]
+	n := l.nodes.all[at]
 	p.repeating = n
-	err := p.conn.Call(grpcrelay.OwnCall{
-		Header: u.headers[u.loadedAs(n.version)], Message: n.request, Timeout: loadTimeout,
-		Done: func(r grpcrelay.Response) {
-			p.repeating = nil
-			p.releaseUnload(n)
-			p.trial.begin()
-			if r.Code == codes.OK || r.Code == codes.Unimplemented {
-				lease.Done(balancer.Served)
-				return
-			}
-			lease.DoneError(balancer.Refused, fmt.Errorf("OnProviderLoaded: %w", failure{r.Code, r.Text}))
-		},
+	err := l.call(p, n, hook.ProviderLoaded, n.request, func(r grpcrelay.Response) {
+		p.repeating = nil
+		p.releaseUnload(n)
+		p.trial.begin()
+		if r.Code == codes.OK || r.Code == codes.Unimplemented {
+			lease.Done(balancer.Served)
+			return
+		}
+		lease.DoneError(balancer.Refused, fmt.Errorf("OnProviderLoaded: %w", failure{r.Code, r.Text}))
 	})
 	if err != nil {
 		p.repeating = nil
@@ -108,19 +105,4 @@ func (p *provider) trialAdmits(need *requirements) bool {
 		h, _ := hook.Named(need.version, s.Name)
 		return idempotent(h)
 	})
-}
-
-// hedgeDelay returns how long p has for an idempotent hook before a second provider is asked as well. 0 means that none is.
-func (u *Upstream) hedgeDelay(c *call, p *provider) time.Duration {
-	if u.rules.hedge > 0 || !p.trial.active {
-		return u.rules.hedge
-	}
-	delay := minTrialHedge + 2*p.latency
-	if left, ok := c.rpc.TimeLeft(); ok {
-		delay = min(delay, left/2)
-	}
-	if u.rules.timeout > 0 {
-		delay = min(delay, u.rules.timeout/2)
-	}
-	return delay
 }

@@ -23,26 +23,26 @@ type unload struct {
 
 // unloadedCalled handles OnProviderUnloaded of EMQX. The response must not wait for any provider: a stopping node has removed
 // its hooks by now, and accepts every password until it has the response.
-func (u *Upstream) unloadedCalled(c *call, name []byte) {
-	request := slices.Clone(c.rpc.Message())
-	n := u.nodes.byName[c.method.Version][string(name)]
+func (l *loader) unloadedCalled(rpc *grpcrelay.Call, m hook.Method, name []byte) {
+	request := slices.Clone(rpc.Message())
+	n := l.nodes.find(m.Version, name)
 	if n == nil { // it loaded its hooks before this process started
-		n = u.addCaller(c.method, name, request)
+		n = l.nodes.addCaller(m, name, request)
 	}
-	source := c.rpc.Source()
-	c.rpc.Reply([]byte(hook.EmptySuccess))
+	source := rpc.Source()
+	rpc.Reply([]byte(hook.EmptySuccess))
 	if n == nil {
 		return
 	}
 	repeated := !n.unloadedAt.IsZero()
-	if u.hooksUnloaded(n, source); repeated {
+	if l.nodes.hooksUnloaded(n, source); repeated {
 		return
 	}
 	now := time.Now()
-	u.logEvent(slog.LevelInfo, "an EMQX node is unloading its hooks", "node", n.broker.Node)
-	for _, p := range u.providers {
+	l.log.add(slog.LevelInfo, "an EMQX node is unloading its hooks", "node", n.broker.Node)
+	for _, p := range l.providers.all {
 		// A provider that is reconnecting may have got OnProviderLoaded on its previous connection.
-		knowsNode := p.loads[n.slot].state != notAsked || !p.ready && p.serves[u.loadedAs(n.version)]
+		knowsNode := p.loads[n.slot].state != notAsked || !p.ready && p.serves[l.rules.loadedAs(n.version)]
 		if !knowsNode || p.unloads[n.broker.Node] != nil {
 			continue
 		}
@@ -51,7 +51,7 @@ func (u *Upstream) unloadedCalled(c *call, name []byte) {
 		}
 		held := p.loads[n.slot].state == asked || p.repeating == n
 		p.unloads[n.broker.Node] = &unload{node: n, request: request, expires: now.Add(unloadedFor), held: held}
-		u.sendUnloads(p, now)
+		l.sendUnloads(p, now)
 	}
 }
 
@@ -63,37 +63,32 @@ func (p *provider) releaseUnload(n *node) {
 }
 
 // sendUnloads sends each OnProviderUnloaded whose turn has come, and drops those that have waited too long for the provider.
-func (u *Upstream) sendUnloads(p *provider, now time.Time) {
+func (l *loader) sendUnloads(p *provider, now time.Time) {
 	for name, o := range p.unloads {
 		switch {
 		case o.inFlight:
 		case now.After(o.expires):
 			delete(p.unloads, name)
-			u.logEvent(slog.LevelWarn, "cannot deliver OnProviderUnloaded to a hook server", "endpoint", p.addr, "node", name)
+			l.log.add(slog.LevelWarn, "cannot deliver OnProviderUnloaded to a hook server", "endpoint", p.addr, "node", name)
 		case p.ready && !o.held:
-			u.sendUnload(p, name, o)
+			l.sendUnload(p, name, o)
 		}
 	}
 }
 
-func (u *Upstream) sendUnload(p *provider, name string, o *unload) {
+func (l *loader) sendUnload(p *provider, name string, o *unload) {
 	if o.node.slot >= 0 {
 		p.loads[o.node.slot] = load{}
 	}
-	as := u.loadedAs(o.node.version)
 	o.inFlight = true
-	err := p.conn.Call(grpcrelay.OwnCall{
-		Header: u.headers[as], Path: hook.Method{Version: as, Hook: hook.ProviderUnloaded}.Path(),
-		Message: o.request, Timeout: loadTimeout,
-		Done: func(r grpcrelay.Response) {
-			if o.inFlight = false; r.Unprocessed {
-				return // the next tick sends it again
-			}
-			delete(p.unloads, name)
-			if p.ready && !p.removed {
-				u.loadAll(p, time.Now())
-			}
-		},
+	err := l.call(p, o.node, hook.ProviderUnloaded, o.request, func(r grpcrelay.Response) {
+		if o.inFlight = false; r.Unprocessed {
+			return // the next tick sends it again
+		}
+		delete(p.unloads, name)
+		if p.ready && !p.removed {
+			l.loadAll(p, time.Now())
+		}
 	})
 	if err != nil {
 		o.inFlight = false
@@ -101,6 +96,6 @@ func (u *Upstream) sendUnload(p *provider, name string, o *unload) {
 }
 
 // unloading reports whether a connected provider has yet to respond to an OnProviderUnloaded.
-func (u *Upstream) unloading() bool {
-	return slices.ContainsFunc(u.providers, func(p *provider) bool { return p.ready && len(p.unloads) > 0 })
+func (s *providerSet) unloading() bool {
+	return slices.ContainsFunc(s.all, func(p *provider) bool { return p.ready && len(p.unloads) > 0 })
 }

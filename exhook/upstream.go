@@ -10,86 +10,73 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
-	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// Upstream sends the calls of one grpcrelay group to the endpoints of one pool. Its exported methods may be called from
-// any goroutine, but not from within the group.
+// Upstream sends the calls of one grpcrelay group to the endpoints of one pool. It connects the parts that do the work, and brings
+// other goroutines into their loop. Its exported methods may be called from any goroutine, but not from within the group.
 type Upstream struct {
 	name       string
-	pool       *balancer.Pool
 	hooksAware bool
 	loop       Loop
-	log        *slog.Logger
 	budget     *budget.Budget
 	observed   func() // see Options.Observed
+	inherited  []byte // state of the previous process; used by Run only
 
-	inherited []byte // state of the previous process; used by Run only
-
-	// The following fields, up to stats, belong to the group's loop.
-	group      *grpcrelay.Group // nil before Run
-	rules      *rules
-	tryWaiting bool // something changed that calls or notifications may wait for
-	tryAll     bool // try all that waits, even if no provider has capacity
-	stopping   bool
-
-	endpoints   []balancer.Member
-	providers   []*provider // in the order of endpoints
-	emptySince  time.Time   // when providers last became empty
-	byID        map[balancer.NodeID]*provider
-	connections map[*grpcrelay.Provider]struct{} // including those of removed providers that still have calls
-	unfit       []balancer.NodeID                // scratch of pick
-
-	calls         int // of clients, in progress
-	freeCalls     []*call
-	endedCalls    []*call // reused after the turn
-	waiting       [classes]callQueue
-	notifications notifications
-	scratch       []byte // for responses made here
-
-	nodes         nodes
-	registrations [hook.V3 + 1]registration
-	refusalLogged time.Time // last time; once a minute
-	maxMessage    int       // as set in the group
-	hooksChanged  bool      // a node has lost or regained its hooks in this turn
-	stateChanged  bool      // since the state file was written
-	loading       []*call   // OnProviderLoaded of EMQX, in progress
-	headers       [hook.V3 + 1]*grpcrelay.Header
+	// These belong to the loop. A part knows only those before it.
+	group         *grpcrelay.Group // nil before Run
+	rules         *rules
+	nodes         *nodeRegistry
+	hooks         *hookTable
+	providers     *providerSet
+	loader        *loader
+	notifications *notificationQueue
+	dispatcher    *dispatcher
+	stateChanged  bool            // since the state file was written
 	idleWaiters   []chan struct{} // closed when no call is in progress
-	ticks         int64
 
-	// Shared with other goroutines.
-	stats        stats
-	long         longCalls
-	status       atomic.Pointer[Status]
-	dials        chan dialRequest
-	logLines     chan logLine
-	droppedLines atomic.Uint64 // because logLines was full
-	unsavedState atomic.Pointer[unsavedState]
-	stateSaved   problem.Latest
-	save         chan struct{}
+	// These are shared with other goroutines.
+	log       *eventLog
+	stateFile *stateWriter
+	long      *longCalls
+	stats     stats
+	status    atomic.Pointer[Status]
 }
 
 // New makes an upstream, but starts nothing. Its group must be made with the result of [Upstream.Relay].
 func New(o Options, loop Loop) *Upstream {
+	r := newRules(o.Settings)
+	log := &eventLog{logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)), upstream: o.Name, lines: make(chan logLine, 256)}
 	u := &Upstream{
-		name: o.Name, pool: o.Pool, hooksAware: o.Hooks != nil, loop: loop, log: o.Logger, budget: cmp.Or(o.Budget, budget.New()), inherited: o.State,
-		rules: newRules(o.Settings), observed: o.Observed, emptySince: time.Now(),
-		byID: make(map[balancer.NodeID]*provider), connections: make(map[*grpcrelay.Provider]struct{}),
-		dials: make(chan dialRequest, 64), logLines: make(chan logLine, 256), save: make(chan struct{}, 1),
+		name: o.Name, hooksAware: o.Hooks != nil, loop: loop, budget: cmp.Or(o.Budget, budget.New()), observed: o.Observed, inherited: o.State,
+		rules: r, log: log, stateFile: &stateWriter{log: log, wake: make(chan struct{}, 1)},
 	}
-	if u.log == nil {
-		u.log = slog.New(slog.DiscardHandler)
+	changed := func() { u.stateChanged = true }
+	u.long = &longCalls{upstream: o.Name, do: u.do, all: make(map[served.Conn]struct{})}
+	u.nodes = &nodeRegistry{log: log, stateChanged: changed}
+	u.hooks = &hookTable{rules: r, log: log, nodes: u.nodes, stateChanged: changed}
+	u.providers = &providerSet{
+		rules: r, log: log, pool: o.Pool, hooks: u.hooks,
+		dials: make(chan dialRequest, 64), emptySince: time.Now(), connections: make(map[*grpcrelay.Provider]struct{}),
 	}
-	u.notifications.hold.all = o.HoldNotifications
-	u.notifications.memory = u.budget.Meter(budget.Notification)
-	u.notifications.byClient = make(map[balancer.Key]*clientQueue)
+	u.nodes.resetSlot = u.providers.resetSlot
+	u.loader = &loader{
+		rules: r, log: log, nodes: u.nodes, hooks: u.hooks, providers: u.providers,
+		header: grpcrelay.NewHeader(""), loading: make(map[*grpcrelay.Call]*loading),
+	}
+	u.notifications = &notificationQueue{
+		rules: r, stats: &u.stats, nodes: u.nodes, providers: u.providers,
+		byClient: make(map[balancer.Key]*clientQueue), memory: u.budget.Meter(budget.Notification), hold: hold{all: o.HoldNotifications},
+	}
+	u.dispatcher = &dispatcher{
+		rules: r, log: log, stats: &u.stats, nodes: u.nodes, providers: u.providers, loader: u.loader,
+		notifications: u.notifications, long: u.long, turnEnded: u.endTurn,
+	}
 	for v := hook.V1; v <= hook.V3; v++ {
-		u.headers[v] = grpcrelay.NewHeader(hook.Method{Version: v, Hook: hook.ProviderLoaded}.Path())
 		u.nodes.byName[v] = make(map[string]*node)
 	}
-	u.assumeInterests()
+	u.hooks.assumeInterests()
 	u.status.Store(newStatus(o.Name))
 	return u
 }
@@ -97,7 +84,7 @@ func New(o Options, loop Loop) *Upstream {
 // Relay returns the options for the group of this upstream. Unset options may be added.
 func (u *Upstream) Relay() grpcrelay.Options {
 	// EMQX 4.3 to 5.0 overlook a trailers-only response, and wait for their whole timeout. Their calls can reach any upstream.
-	o := grpcrelay.Options{Handler: handler{u}, Margin: margin, Budget: u.budget, Essential: isEssential, NeedsHeader: hook.InService}
+	o := grpcrelay.Options{Handler: u.dispatcher, Margin: margin, Budget: u.budget, Essential: isEssential, NeedsHeader: hook.InService}
 	if u.hooksAware {
 		o.Buffered = func(path string) bool {
 			_, known := hook.ParseMethod(path)
@@ -124,15 +111,15 @@ func (u *Upstream) Configure(s Settings) {
 	}
 	r := newRules(s)
 	u.do(func() {
-		old := u.rules
-		u.rules = r
-		u.assumeInterests()
+		old := *u.rules
+		*u.rules = *r
+		u.hooks.assumeInterests()
 		u.stateChanged = u.stateChanged || r.stateFile != old.stateFile
 		if r.stateFile == "" && old.stateFile != "" {
-			u.unsavedState.Store(new(unsavedState))
+			u.stateFile.save("", hook.State{})
 		}
 		if r.callAs != old.callAs {
-			u.reloadAll()
+			u.loader.reloadAll()
 		}
 	})
 }
@@ -149,14 +136,7 @@ func (u *Upstream) Drain(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	u.do(func() {
-		u.stopping = true
-		for _, p := range u.providers {
-			if p.conn != nil {
-				p.conn.Drain()
-			}
-		}
-	})
+	u.do(u.providers.drain)
 	return nil
 }
 
@@ -164,67 +144,51 @@ func (u *Upstream) Drain(ctx context.Context) error {
 func (u *Upstream) do(f func()) bool {
 	return u.loop.Do(func(g *grpcrelay.Group) {
 		u.group = g
-		u.tryWaiting = true
+		u.providers.wake()
 		f()
 	})
 }
 
-// EndTurn implements grpcrelay.Handler. The group calls it after every event, so work that events share belongs here.
-func (h handler) EndTurn() {
-	u := h.Upstream
-	if u.tryWaiting {
-		u.sendWaiting()
+// query returns the result of f, which runs as an event of the group. ok is false if the group or ctx ends first.
+func query[T any](ctx context.Context, u *Upstream, f func() T) (value T, ok bool) {
+	result := make(chan T, 1)
+	if ctx.Err() != nil || !u.do(func() { result <- f() }) {
+		return value, false
 	}
-	if u.hooksChanged { // clients must not go to the node until the next tick
-		u.hooksChanged = false
+	select {
+	case value = <-result:
+		return value, true
+	case <-ctx.Done():
+		return value, false
+	}
+}
+
+// await returns true as soon as done does, which runs as an event of the group. It returns false if the group or ctx ends first.
+func (u *Upstream) await(ctx context.Context, done func() bool) bool {
+	const interval = 10 * time.Millisecond
+	for {
+		if yes, ok := query(ctx, u, done); yes || !ok {
+			return yes
+		}
+		select {
+		case <-time.After(interval):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// endTurn is called at the end of each turn of the loop.
+func (u *Upstream) endTurn() {
+	if u.nodes.hooksChanged { // clients must not go to the node until the next tick
+		u.nodes.hooksChanged = false
 		if u.publish(time.Now()); u.observed != nil {
 			u.observed()
 		}
 	}
-	for i, c := range u.endedCalls {
-		*c = call{requirements: requirements{tried: c.tried[:0]}}
-		if len(u.freeCalls) < maxFreeCalls {
-			u.freeCalls = append(u.freeCalls, c)
-		}
-		u.endedCalls[i] = nil
-	}
-	u.endedCalls = u.endedCalls[:0]
-	if len(u.idleWaiters) > 0 && u.calls == 0 && u.notifications.idle() && !u.unloading() {
+	if len(u.idleWaiters) > 0 && u.dispatcher.calls == 0 && u.notifications.idle() && !u.providers.unloading() {
 		for _, idle := range u.idleWaiters {
 			close(idle)
 		}
 		u.idleWaiters = nil
 	}
-}
-
-const maxFreeCalls = 4096
-
-// sendWaiting sends calls and notifications that waited for a provider. It runs at the end of a turn in which something
-// changed for them, and at every tick.
-func (u *Upstream) sendWaiting() {
-	u.tryWaiting = false
-	u.sendCalls()
-	u.sendNotifications()
-	u.tryAll = false
-}
-
-// tick runs every 100 ms.
-func (u *Upstream) tick() {
-	now := time.Now()
-	u.ticks++
-	if size := u.rules.maxMessage; size != u.maxMessage {
-		u.group.LimitMessages(size)
-		u.maxMessage = size
-	}
-	u.syncEndpoints(now)
-	for _, p := range u.providers {
-		u.sendUnloads(p, now)
-		u.maintain(p, now)
-	}
-	u.confirmHooks(now)
-	u.checkLoading()
-	u.notifications.tick(now)
-	u.tryAll = true
-	u.saveState()
-	u.publish(now)
 }

@@ -1,0 +1,53 @@
+package exhook
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+)
+
+// eventLog takes log lines from the event loop, which must not wait for a write. Use it for rare events only.
+type eventLog struct {
+	logger   *slog.Logger
+	upstream string
+	lines    chan logLine
+	dropped  atomic.Uint64 // because lines was full
+}
+
+type logLine struct {
+	level slog.Level
+	text  string
+	attrs []any
+}
+
+// add queues a line, or drops it if too many are queued.
+func (l *eventLog) add(level slog.Level, text string, attrs ...any) {
+	select {
+	case l.lines <- logLine{level, text, attrs}:
+	default:
+		l.dropped.Add(1)
+	}
+}
+
+// write writes a line at once. It may block.
+func (l *eventLog) write(level slog.Level, text string, attrs ...any) {
+	l.logger.Log(context.Background(), level, text, append(attrs, "upstream", l.upstream)...)
+}
+
+// run writes the queued lines until finished is closed and none is left.
+func (l *eventLog) run(finished <-chan struct{}) {
+	for {
+		select {
+		case n := <-l.lines:
+			l.write(n.level, n.text, n.attrs...)
+			if lost := l.dropped.Swap(0); lost > 0 {
+				l.write(slog.LevelWarn, fmt.Sprintf("%d log lines were dropped", lost))
+			}
+		case <-finished:
+			if len(l.lines) == 0 {
+				return
+			}
+		}
+	}
+}

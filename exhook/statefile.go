@@ -1,0 +1,71 @@
+package exhook
+
+import (
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/problem"
+)
+
+// stateWriter writes the state file for the event loop, which must not wait for the disk.
+type stateWriter struct {
+	log     *eventLog
+	unsaved atomic.Pointer[unsavedState]
+	wake    chan struct{}
+	problem problem.Latest
+}
+
+type unsavedState struct {
+	file  string
+	state hook.State
+}
+
+// save replaces what is to be written. Without a file it ends the attempts to write one that is no longer configured.
+func (w *stateWriter) save(file string, state hook.State) {
+	w.unsaved.Store(&unsavedState{file, state})
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run writes at most once a second, and a last time when finished is closed.
+func (w *stateWriter) run(finished <-chan struct{}) {
+	var pause <-chan time.Time
+	failed := ""
+	write := func() {
+		s := w.unsaved.Swap(nil)
+		if s == nil {
+			return
+		}
+		pause = time.After(time.Second)
+		var err error
+		if s.file != "" {
+			err = s.state.Save(s.file)
+		}
+		text := ""
+		if w.problem.Set(err) != nil {
+			w.unsaved.CompareAndSwap(nil, s) // The state may not change again for months, so try again after the pause.
+			if text = err.Error(); text != failed {
+				w.log.write(slog.LevelError, text)
+			}
+		}
+		failed = text
+	}
+	for {
+		select {
+		case <-w.wake:
+			if pause == nil {
+				write()
+			}
+		case <-pause:
+			pause = nil
+			write()
+		case <-finished:
+			write()
+			return
+		}
+	}
+}
