@@ -95,8 +95,8 @@ var allowed = map[string][]string{
 	"deploy":               {}, // tests only
 	"deploy/release":       {}, // a module of its own
 	"deploy/standin":       {"demo/broker"},
-	"deploy/validate":      {},                                                // tests only, and a module of its own
-	"certs/acme/pebble":    {"certs/ca", "internal/must", "internal/testlog"}, // for tests
+	"deploy/validate":      {},                                                                                          // tests only, and a module of its own
+	"certs/acme/pebble":    {"certs/ca", "internal/must", "internal/testcert", "internal/testlog", "internal/testwait"}, // for tests
 
 	"discovery/kubernetes/kubetest": {"internal/must"}, // for tests
 
@@ -117,7 +117,7 @@ var allowed = map[string][]string{
 	"internal/testlog":      {},                            // for tests
 	"internal/testmqtt":     {},                            // for tests
 	"internal/testneed":     {},                            // for tests
-	"internal/testport":     {},                            // for tests
+	"internal/testport":     {"internal/must"},             // for tests
 	"internal/testwait":     {},                            // for tests
 	"internal/watch":        {},
 	"internal/wordwrap":     {},

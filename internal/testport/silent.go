@@ -1,34 +1,24 @@
 package testport
 
 import (
-	"errors"
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // Silent makes Linux ignore attempts to connect to addr until the end of the test, as happens at the address of a deleted pod. It
 // listens there with a full queue, and returns the address.
 func Silent(t testing.TB, addr string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := must.Value(net.Listen("tcp", addr))(t)
 	t.Cleanup(func() { l.Close() })
-	raw, err := l.(*net.TCPListener).SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := must.Value(l.(*net.TCPListener).SyscallConn())(t)
 	var shortened error
-	err = raw.Control(func(fd uintptr) { shortened = syscall.Listen(int(fd), 0) })
-	if err = errors.Join(err, shortened); err != nil {
-		t.Fatal(err)
-	}
-	filler, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must.Succeed(t, raw.Control(func(fd uintptr) { shortened = syscall.Listen(int(fd), 0) }))
+	must.Succeed(t, shortened)
+	filler := must.Value(net.Dial("tcp", l.Addr().String()))(t) // With a backlog of 0, Linux queues one connection.
 	t.Cleanup(func() { filler.Close() })
 	return l.Addr().String()
 }

@@ -5,12 +5,12 @@
 package testport
 
 import (
-	"errors"
 	"net"
 	"net/netip"
 	"slices"
-	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // Reserve returns an address on 127.0.0.1 that stays reserved until the end of the test. Connections to it are refused, unless the test
@@ -23,10 +23,7 @@ func Reserve(t testing.TB) string {
 // ReserveAt is Reserve for another IP address. With "::", the port is reserved on all addresses of IPv4 and IPv6.
 func ReserveAt(t testing.TB, ip string) netip.AddrPort {
 	t.Helper()
-	addr, err := netip.ParseAddr(ip)
-	if err != nil {
-		t.Fatal(err)
-	}
+	addr := must.Value(netip.ParseAddr(ip))(t)
 	port, err := hold(t, addr)
 	for err == nil && suggestsProtocol(port) {
 		port, err = hold(t, addr)
@@ -45,31 +42,10 @@ func suggestsProtocol(port uint16) bool {
 // Listen listens on an address from Reserve, which stays reserved after the listener is closed. The end of the test closes the listener.
 func Listen(t testing.TB) *net.TCPListener {
 	t.Helper()
-	l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(ReserveAt(t, "127.0.0.1")))
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := must.Value(net.ListenTCP("tcp", net.TCPAddrFromAddrPort(ReserveAt(t, "127.0.0.1"))))(t)
 	t.Cleanup(func() { _ = l.Close() }) // the test may have closed it
 	return l
 }
 
 // BlackHole returns an address at which attempts to connect get no answer, because its accept queue is full.
-func BlackHole(t testing.TB) string {
-	t.Helper()
-	l := Listen(t)
-	raw, err := l.SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var shortened error
-	err = raw.Control(func(fd uintptr) { shortened = syscall.Listen(int(fd), 0) })
-	if err := errors.Join(err, shortened); err != nil {
-		t.Fatal(err)
-	}
-	c, err := net.Dial("tcp", l.Addr().String()) // With a backlog of 0, Linux queues one connection.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Close() }) // nothing was written
-	return l.Addr().String()
-}
+func BlackHole(t testing.TB) string { return Silent(t, Reserve(t)) }

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -24,10 +23,10 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testlog"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
-
-const patience = time.Minute // the host may be busy
 
 // Options say where the authority looks for the answers to its challenges.
 type Options struct {
@@ -81,9 +80,8 @@ func Start(t testing.TB, o Options) *Authority {
 	dir := t.TempDir()
 	// Pebble opens its ports itself. On 127.0.0.1 a connection of another test could take one of them first.
 	host := net.IPv4(127, 200, byte(rand.N(256)), byte(1+rand.N(254)))
-	root := must.Value(ca.New())(t)
-	cert, key, err := root.Issue(ca.Leaf{CommonName: "authority", IPs: []net.IP{host}})
-	must.Succeed(t, err)
+	root := testcert.NewCA(t)
+	cert, key := testcert.PEM(t, root, ca.Leaf{CommonName: "authority", IPs: []net.IP{host}})
 	a := &Authority{t: t, config: filepath.Join(dir, "config.json"), CAFile: filepath.Join(dir, "ca.pem"), names: startNames(t, o.Addresses)}
 	must.Succeed(t, os.WriteFile(a.CAFile, root.PEM(), 0o600))
 	must.Succeed(t, os.WriteFile(filepath.Join(dir, "cert.pem"), cert, 0o600))
@@ -98,9 +96,7 @@ func Start(t testing.TB, o Options) *Authority {
 	}})
 	must.Succeed(t, err)
 	must.Succeed(t, os.WriteFile(a.config, config, 0o600))
-	roots := x509.NewCertPool()
-	roots.AddCert(root.Cert)
-	a.client = &http.Client{Timeout: patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, DisableKeepAlives: true}}
+	a.client = &http.Client{Timeout: testwait.Patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: testcert.Pool(root)}, DisableKeepAlives: true}}
 	a.Run()
 	t.Cleanup(func() {
 		a.Stop()
@@ -124,22 +120,20 @@ func (a *Authority) Run() {
 		defer close(ended)
 		process.Wait() // the exit code is that of the signal
 	}()
-	for until := time.Now().Add(patience); ; {
+	testwait.For(a.t, func() string {
 		_, err := a.get("/roots/0")
 		if err == nil {
 			if _, err = a.fetch(a.Directory); err == nil {
-				return
+				return ""
 			}
 		}
 		select {
-		case <-a.ended:
-			a.t.Fatalf("Pebble has ended:\n%s", a.output.String())
-		case <-time.After(20 * time.Millisecond):
+		case <-ended:
+			a.t.Fatalf("Pebble has ended:\n%s", a.output)
+		default:
 		}
-		if time.Now().After(until) {
-			a.t.Fatalf("Pebble does not answer: %v\n%s", err, a.output.String())
-		}
-	}
+		return fmt.Sprintf("Pebble does not answer: %v\n%s", err, a.output)
+	})
 }
 
 // Stop ends the authority.
@@ -162,7 +156,7 @@ func (a *Authority) WantsRenewal(cert *x509.Certificate) {
 	now := time.Now().UTC()
 	window := fmt.Sprintf(`{"suggestedWindow": {"start": %q, "end": %q}}`, now.Add(-2*time.Hour).Format(time.RFC3339), now.Add(-time.Hour).Format(time.RFC3339))
 	request, err := json.Marshal(map[string]string{
-		"Certificate": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})), "ARIResponse": window,
+		"Certificate": string(testcert.Encode(cert)), "ARIResponse": window,
 	})
 	must.Succeed(a.t, err)
 	answer, err := a.client.Post(a.management+"/set-renewal-info/", "application/json", bytes.NewReader(request))

@@ -160,12 +160,8 @@ func (s *Server) environment() map[string]string {
 // write replaces a file atomically, as the kubelet does.
 func (s *Server) write(name, content string) {
 	temporary := filepath.Join(s.accountDir, "new")
-	if err := os.WriteFile(temporary, []byte(content), 0o600); err != nil {
-		s.t.Error(err)
-	}
-	if err := os.Rename(temporary, filepath.Join(s.accountDir, name)); err != nil {
-		s.t.Error(err)
-	}
+	must.Succeed(s.t, os.WriteFile(temporary, []byte(content), 0o600))
+	must.Succeed(s.t, os.Rename(temporary, filepath.Join(s.accountDir, name)))
 }
 
 func (s *Server) change(f func()) {
