@@ -17,9 +17,6 @@ func DefaultListener() Listener { return defaults[Listener]() }
 // DefaultTLS returns the tls section of a listener without its certificates.
 func DefaultTLS() TLS { return defaults[TLS]() }
 
-// DefaultACME returns an acme section without names and agreement.
-func DefaultACME() ACME { return defaults[ACME]() }
-
 // DefaultProxyProtocol returns the proxy_protocol section without the peers to trust.
 func DefaultProxyProtocol() ProxyProtocol { return defaults[ProxyProtocol]() }
 

@@ -20,7 +20,7 @@ func TestThePrintedConfigLoadsAgainAsItWas(t *testing.T) {
 	examples, err := filepath.Glob("examples/*.yaml")
 	must.Succeed(t, err)
 	texts := map[string]string{
-		"reference": string(Reference()), "full reference": string(fullReference()), "minimal": minimal,
+		"reference": string(reference), "full reference": string(fullReference()), "minimal": minimal,
 		"odd": `
 access_log: {path: "$${literal}/$x", format: '${status} "$reason" # '}
 upstreams:
@@ -139,7 +139,7 @@ upstreams:
 
 // FuzzParse looks for files that end the program, and for those that do not survive being printed.
 func FuzzParse(f *testing.F) {
-	f.Add(Reference())
+	f.Add(reference)
 	f.Add([]byte(minimal))
 	for _, pattern := range []string{"examples/*.yaml", "testdata/bad/*.yaml"} {
 		files, err := filepath.Glob(pattern)

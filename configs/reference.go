@@ -8,13 +8,10 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
+// reference is the file with every key, its default and a comment.
+//
 //go:embed mqedge.yaml
 var reference []byte
-
-// Reference returns the file with every key, its default and a comment.
-func Reference() []byte {
-	return append([]byte(nil), reference...)
-}
 
 var commentedKey = regexp.MustCompile(`(?m)^( *)#([a-z_-])`)
 

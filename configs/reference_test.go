@@ -13,7 +13,7 @@ import (
 func TestTheReferenceFileIsTheDefaults(t *testing.T) {
 	dir := t.TempDir()
 	fixtures(t, dir)
-	got, problems := parseText(dir, string(Reference()))
+	got, problems := parseText(dir, string(reference))
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
@@ -42,7 +42,7 @@ func TestTheCommentedKeysOfTheReferenceFileAreTheDefaultsToo(t *testing.T) {
 			t.Fatal(p)
 		}
 	}
-	acme := DefaultACME()
+	acme := defaults[ACME]()
 	acme.Names, acme.AcceptTerms = []string{"mqtt.example.com"}, true
 	acme.ExternalAccount = cfg.Listeners["mqtts"].TLS.ACME.ExternalAccount
 	if got := cfg.Listeners["mqtts"].TLS.ACME; !reflect.DeepEqual(got, &acme) || acme.ExternalAccount == nil {
@@ -88,7 +88,7 @@ func TestTheReferenceFileHasEveryKeyWithAReason(t *testing.T) {
 
 func TestTheReferenceFileNamesEveryVariableOfTheAccessLog(t *testing.T) {
 	for _, name := range AccessLogVariables() {
-		if !strings.Contains(string(Reference()), "$"+name) {
+		if !strings.Contains(string(reference), "$"+name) {
 			t.Errorf("$%s is missing", name)
 		}
 	}

@@ -153,3 +153,15 @@ func Ports(addresses []string) []int {
 	}
 	return ports
 }
+
+// Kinds groups the sockets that differ only in their address, and so become one listener. It keeps their order.
+func Kinds[T any](sockets []T, alike func(a, b T) bool) (kinds [][]T) {
+	for _, s := range sockets {
+		if i := slices.IndexFunc(kinds, func(kind []T) bool { return alike(kind[0], s) }); i >= 0 {
+			kinds[i] = append(kinds[i], s)
+		} else {
+			kinds = append(kinds, []T{s})
+		}
+	}
+	return kinds
+}

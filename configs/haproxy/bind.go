@@ -137,17 +137,8 @@ func (b *bind) options(im *importer, words []string) {
 	}
 }
 
-// sameKind returns the first bind together with all that only differ from it in the address, and the others.
-func sameKind(all []bind) (same, others []bind) {
-	for _, b := range all {
-		if b.like == all[0].like {
-			same = append(same, b)
-		} else {
-			others = append(others, b)
-		}
-	}
-	return same, others
-}
+// sameKind reports whether two binds differ only in their address.
+func sameKind(a, b bind) bool { return a.like == b.like }
 
 // claim returns the addresses that no other listener uses.
 func (im *importer) claim(kind []bind) []string {

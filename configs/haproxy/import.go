@@ -174,9 +174,7 @@ func (im *importer) frontend(f *section) {
 	if f.tests("dst_port") || b.tests("dst_port") || len(ports) > 1 && b.followsPort() {
 		binds = byPort(binds)
 	}
-	for len(binds) > 0 {
-		var kind []bind
-		kind, binds = sameKind(binds)
+	for _, kind := range convert.Kinds(binds, sameKind) {
 		im.listener(f, b, kind, calls, cmp.Or(kind[0].like.port, ports[0]))
 	}
 }

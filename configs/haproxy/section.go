@@ -9,11 +9,7 @@ import (
 func (s *section) under(words ...string) []*line {
 	var found []*line
 	for at := s; at != nil; at = at.defaults {
-		for _, l := range at.lines {
-			if l.begins(words...) {
-				found = append(found, l)
-			}
-		}
+		found = append(found, at.own(words...)...)
 	}
 	return found
 }

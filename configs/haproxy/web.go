@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/convert"
 )
 
 // isWeb reports whether a frontend passes HTTP requests on to other applications than brokers and gRPC services, without changing them.
@@ -59,9 +60,7 @@ func (im *importer) redirect(f *section, binds []bind) (others []bind) {
 			others = append(others, b)
 		}
 	}
-	for len(plain) > 0 {
-		var kind []bind
-		kind, plain = sameKind(plain)
+	for _, kind := range convert.Kinds(plain, sameKind) {
 		l, comments := configs.DefaultListener(), map[string]string{"": im.Origin(kind[0].from.place())}
 		l.Protocol, l.Redirect = "http", "https"
 		if l.Bind = im.claim(kind); l.Bind == nil {

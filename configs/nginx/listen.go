@@ -154,16 +154,9 @@ func byPort(all []listen) []listen {
 	return split
 }
 
-// sameKind returns the first listen together with all that only differ from it in the address, and the others.
-func sameKind(all []listen) (same, others []listen) {
-	for _, l := range all {
-		if first := all[0]; l.ssl == first.ssl && l.proxy == first.proxy && l.keepalive == first.keepalive && l.port == first.port && l.with == first.with {
-			same = append(same, l)
-		} else {
-			others = append(others, l)
-		}
-	}
-	return same, others
+// sameKind reports whether two listens differ only in their address.
+func sameKind(a, b listen) bool {
+	return a.ssl == b.ssl && a.proxy == b.proxy && a.keepalive == b.keepalive && a.port == b.port && a.with == b.with
 }
 
 // claim returns the addresses that no other listener uses.

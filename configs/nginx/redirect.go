@@ -25,9 +25,7 @@ func (im *importer) redirects(server *directive) bool {
 		})
 	}
 	im.Server(func() {
-		for len(kinds) > 0 {
-			var kind []listen
-			kind, kinds = sameKind(kinds)
+		for _, kind := range convert.Kinds(kinds, sameKind) {
 			im.redirectListener(server, kind)
 		}
 		im.audit(server, nil)

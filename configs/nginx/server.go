@@ -34,9 +34,7 @@ func (im *importer) server(s *directive) {
 	if slices.ContainsFunc(to, func(d destination) bool { return d.port != 0 }) {
 		kinds = byPort(kinds)
 	}
-	for len(kinds) > 0 {
-		var kind []listen
-		kind, kinds = sameKind(kinds)
+	for _, kind := range convert.Kinds(kinds, sameKind) {
 		im.listener(s, to, kind)
 	}
 	im.audit(s, []*directive{s})

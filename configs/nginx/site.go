@@ -133,9 +133,7 @@ func (im *importer) forwards(server *directive) {
 		}
 		kinds = append(kinds, l)
 	}
-	for len(kinds) > 0 {
-		var kind []listen
-		kind, kinds = sameKind(kinds)
+	for _, kind := range convert.Kinds(kinds, sameKind) {
 		im.Server(func() { im.webListener(kind) })
 	}
 }
