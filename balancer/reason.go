@@ -66,12 +66,10 @@ const maxDescription = 200
 
 // Describe returns the text of an error without the address and the system call, which the reader knows already.
 func Describe(err error) string {
-	var inOperation *net.OpError
-	if errors.As(err, &inOperation) && inOperation.Err != nil {
+	if inOperation, ok := errors.AsType[*net.OpError](err); ok && inOperation.Err != nil {
 		err = inOperation.Err
 	}
-	var inCall *os.SyscallError
-	if errors.As(err, &inCall) && inCall.Err != nil {
+	if inCall, ok := errors.AsType[*os.SyscallError](err); ok && inCall.Err != nil {
 		err = inCall.Err
 	}
 	text := err.Error()

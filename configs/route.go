@@ -152,13 +152,5 @@ func (l *Listener) HasServerNames() bool {
 
 // ReadsServerNames reports whether the listener reads the server names of TLS connections that it passes through.
 func (l *Listener) ReadsServerNames() bool {
-	if l.TLS != nil || l.Protocol != "tcp" {
-		return false
-	}
-	for _, r := range l.Routes {
-		if len(r.SNI) > 0 || r.SNIFile != "" {
-			return true
-		}
-	}
-	return false
+	return l.TLS == nil && l.Protocol == "tcp" && slices.ContainsFunc(l.Routes, func(r Route) bool { return len(r.SNI) > 0 || r.SNIFile != "" })
 }

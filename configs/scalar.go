@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -167,9 +168,7 @@ func checkChoice(text string, list []string, p path) error {
 	}
 	var named []string
 	for _, word := range list {
-		if word == "" {
-			word = `""`
-		}
+		word = cmp.Or(word, `""`)
 		named = append(named, word)
 	}
 	return fmt.Errorf("%s is not one of %s%s", shown(text), words(named), didYouMean(text, list, ""))

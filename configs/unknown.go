@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,9 +43,7 @@ func sectionsOf(key string, keys []string) []string {
 		if last != key {
 			continue
 		}
-		if section == "" {
-			section = "the top level of the file"
-		}
+		section = cmp.Or(section, "the top level of the file")
 		places = append(places, strings.ReplaceAll(section, "*", "NAME"))
 	}
 	return places

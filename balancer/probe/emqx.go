@@ -53,11 +53,7 @@ func (e *EMQX) api() HTTP {
 func (e *EMQX) probe(ctx context.Context, addr string) error {
 	api := e.api()
 	if !e.hasOnlyStatus(addr) {
-		path := e.Path
-		if path == "" {
-			path = availabilityPath
-		}
-		if err := api.get(ctx, addr, path, judgeAvailability); err != errNoSuchAPI {
+		if err := api.get(ctx, addr, cmp.Or(e.Path, availabilityPath), judgeAvailability); err != errNoSuchAPI {
 			return err
 		}
 	}

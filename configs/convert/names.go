@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -57,10 +58,7 @@ func clean(name string) string {
 		}
 		return '_'
 	}, name)
-	if name == "" {
-		return "_"
-	}
-	return name
+	return cmp.Or(name, "_")
 }
 
 // numbers has the last number that was added to a name with a port, since thousands may have the same one.

@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,9 +62,7 @@ type Source struct {
 
 // New returns an error that names the key to change when the options cannot work.
 func New(o Options) (*Source, error) {
-	if o.Type == "" {
-		o.Type = A
-	}
+	o.Type = cmp.Or(o.Type, A)
 	switch {
 	case o.Name == "":
 		return nil, errors.New("dns.name: set it to the name to resolve")
@@ -74,12 +73,8 @@ func New(o Options) (*Source, error) {
 	case o.Interval < 0 || o.Timeout < 0:
 		return nil, errors.New("dns.interval: must be greater than 0")
 	}
-	if o.Interval == 0 {
-		o.Interval = defaultInterval
-	}
-	if o.Timeout == 0 {
-		o.Timeout = defaultTimeout
-	}
+	o.Interval = cmp.Or(o.Interval, defaultInterval)
+	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}

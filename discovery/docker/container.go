@@ -192,9 +192,7 @@ func (k *inspected) container(id string, own hostAddress) Container {
 		return k.fromPrevious()
 	}
 	c := Container{ID: id, Name: clean(strings.TrimPrefix(d.Name, "/")), Run: d.State.StartedAt, Stopping: k.stopping, OnHost: k.onHost()}
-	if c.Name == "" {
-		c.Name = id[:min(len(id), 12)]
-	}
+	c.Name = cmp.Or(c.Name, id[:min(len(id), 12)])
 	switch {
 	case k.failed != "" && d.Name == "":
 		c.Reason = k.failed
@@ -266,9 +264,7 @@ func (k *inspected) endpoint(s spec, own hostAddress) (Endpoint, error) {
 	o := Endpoint{
 		Service: s.service, Addr: at.addr, Name: s.name, Weight: s.weight, SendProxy: cmp.Or(s.sendProxy, server.sendProxy), Tags: s.tags, Check: s.check, Note: at.note,
 	}
-	if o.Check.Type == "" {
-		o.Check.Type = server.check
-	}
+	o.Check.Type = cmp.Or(o.Check.Type, server.check)
 	port := s.checkPort
 	if port == 0 && o.Check.Type == "emqx" {
 		port = k.details.dashboard()

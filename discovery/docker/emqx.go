@@ -78,17 +78,11 @@ func (d details) isEMQX() bool {
 	if slices.Contains(emqxImages, name) || d.Config.WorkingDir == "/opt/emqx" {
 		return true
 	}
-	for _, arg := range slices.Concat(d.Config.Entrypoint, d.Config.Cmd) {
-		if strings.HasSuffix(arg, "/bin/emqx") {
-			return true
-		}
+	isProgram := func(arg string) bool { return strings.HasSuffix(arg, "/bin/emqx") }
+	isListener := func(v string) bool {
+		return strings.HasPrefix(v, "EMQX_LISTENERS__") || strings.HasPrefix(v, "EMQX_LISTENER__")
 	}
-	for _, v := range d.Config.Env {
-		if strings.HasPrefix(v, "EMQX_LISTENERS__") || strings.HasPrefix(v, "EMQX_LISTENER__") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Concat(d.Config.Entrypoint, d.Config.Cmd), isProgram) || slices.ContainsFunc(d.Config.Env, isListener)
 }
 
 // imageName splits registry:5000/emqx/emqx-ee:4.4.19@sha256:….

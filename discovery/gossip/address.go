@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -68,25 +69,14 @@ func (l allowList) endpoint(addr netip.AddrPort, same bool) string {
 }
 
 func (l allowList) contains(ip netip.Addr) bool {
-	if len(l) == 0 {
-		return true
-	}
-	for _, p := range l {
-		if p.Contains(ip) {
-			return true
-		}
-	}
-	return false
+	return len(l) == 0 || slices.ContainsFunc(l, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
 // names reports whether the list has a prefix within the range that contains ip: 0.0.0.0/0 does not allow 127.0.0.1.
 func (l allowList) names(ip netip.Addr, within netip.Prefix) bool {
-	for _, p := range l {
-		if p.Contains(ip) && within.Contains(p.Addr()) && p.Bits() >= within.Bits() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(l, func(p netip.Prefix) bool {
+		return p.Contains(ip) && within.Contains(p.Addr()) && p.Bits() >= within.Bits()
+	})
 }
 
 func (l allowList) String() string {

@@ -21,28 +21,24 @@ func (d delegate) NotifyMsg(b []byte) {
 		n.refusals.add(refusedMalformed, fmt.Sprintf("a message of %d bytes", len(b)))
 		return
 	}
-	now := time.Now()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.ended {
-		return
-	}
-	switch m := message.(type) {
-	case delta:
-		n.receiveDelta(m, b, now)
-	case []wireSet:
-		for _, s := range m {
-			n.receiveSet(s, now)
+	n.whileRunning(func(now time.Time) {
+		switch m := message.(type) {
+		case delta:
+			n.receiveDelta(m, b, now)
+		case []wireSet:
+			for _, s := range m {
+				n.receiveSet(s, now)
+			}
+		case []wireFact:
+			n.receiveFacts(m, now)
+		case direct:
+			n.receiveDirect(m)
+		case request:
+			n.answer(m)
+		default:
+			n.refusals.add(refusedMalformed, "a state message outside a state exchange")
 		}
-	case []wireFact:
-		n.receiveFacts(m, now)
-	case direct:
-		n.receiveDirect(m)
-	case request:
-		n.answer(m)
-	default:
-		n.refusals.add(refusedMalformed, "a state message outside a state exchange")
-	}
+	})
 }
 
 func (d delegate) GetBroadcasts(overhead, limit int) [][]byte {
@@ -59,13 +55,7 @@ func (d delegate) MergeRemoteState(b []byte, _ bool) {
 		n.refusals.add(refusedMalformed, fmt.Sprintf("a state message of %d bytes", len(b)))
 		return
 	}
-	now := time.Now()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.ended {
-		return
-	}
-	n.receiveState(s, now)
+	n.whileRunning(func(now time.Time) { n.receiveState(s, now) })
 }
 
 // NotifyAlive decides who may be a member.
@@ -124,15 +114,21 @@ func (n *Node) changed(member string, record func(now time.Time)) {
 	if member == n.name {
 		return
 	}
+	n.whileRunning(func(now time.Time) {
+		record(now)
+		n.aliveCount.Store(int64(n.catalog.aliveCount))
+		n.schedule(now, batchInterval)
+	})
+}
+
+// whileRunning calls f with the lock held, unless the node has ended.
+func (n *Node) whileRunning(f func(now time.Time)) {
 	now := time.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.ended {
-		return
+	if !n.ended {
+		f(now)
 	}
-	record(now)
-	n.aliveCount.Store(int64(n.catalog.aliveCount))
-	n.schedule(now, batchInterval)
 }
 
 func (d delegate) NotifyUpdate(node *memberlist.Node) {}

@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -106,14 +107,19 @@ func appendRemotePort(dst []byte, r *Record) []byte {
 	return strconv.AppendUint(dst, uint64(r.RemoteAddr.Port()), 10)
 }
 
-func appendUpstreamAddrs(dst []byte, r *Record) []byte {
+// appendAttempts prints one value for each endpoint that was tried, as nginx does.
+func appendAttempts(dst []byte, r *Record, appendOne func([]byte, *Attempt) []byte) []byte {
 	for i := range r.Attempts {
 		if i > 0 {
 			dst = append(dst, ", "...)
 		}
-		dst = append(dst, r.Attempts[i].Addr...)
+		dst = appendOne(dst, &r.Attempts[i])
 	}
 	return dst
+}
+
+func appendUpstreamAddrs(dst []byte, r *Record) []byte {
+	return appendAttempts(dst, r, func(dst []byte, a *Attempt) []byte { return append(dst, a.Addr...) })
 }
 
 // appendEndpointNames prints a name for each address of upstream_addr, or nothing if none has one.
@@ -121,30 +127,16 @@ func appendEndpointNames(dst []byte, r *Record) []byte {
 	if !slices.ContainsFunc(r.Attempts, func(a Attempt) bool { return a.Name != "" }) {
 		return dst
 	}
-	for i := range r.Attempts {
-		if i > 0 {
-			dst = append(dst, ", "...)
-		}
-		if r.Attempts[i].Name == "" {
-			dst = append(dst, '-')
-		}
-		dst = append(dst, r.Attempts[i].Name...)
-	}
-	return dst
+	return appendAttempts(dst, r, func(dst []byte, a *Attempt) []byte { return append(dst, cmp.Or(a.Name, "-")...) })
 }
 
 func appendConnectTimes(dst []byte, r *Record) []byte {
-	for i := range r.Attempts {
-		if i > 0 {
-			dst = append(dst, ", "...)
+	return appendAttempts(dst, r, func(dst []byte, a *Attempt) []byte {
+		if a.Failed {
+			return append(dst, '-')
 		}
-		if r.Attempts[i].Failed {
-			dst = append(dst, '-')
-			continue
-		}
-		dst = appendSeconds(dst, r.Attempts[i].ConnectTime)
-	}
-	return dst
+		return appendSeconds(dst, a.ConnectTime)
+	})
 }
 
 // appendLastConnectTime prints the time of the endpoint that served: one field of one type, whatever was tried before.

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"net/http"
@@ -108,9 +109,7 @@ func (c *Conn) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Duration
 		c.next.CloseGracefully(why, nil, maxWait)
 		return
 	}
-	if c.reason == "" {
-		c.reason = why
-	}
+	c.reason = cmp.Or(c.reason, why)
 	if !c.closing || maxWait < c.idleWait {
 		c.idleWait = maxWait
 	}
@@ -206,9 +205,7 @@ func (c *Conn) closeAfterResponse() {
 func (c *Conn) setReason(why relay.Reason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.reason == "" {
-		c.reason = why
-	}
+	c.reason = cmp.Or(c.reason, why)
 }
 
 // upgrade is called when the connection no longer carries requests.

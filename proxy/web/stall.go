@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"sync"
@@ -114,8 +115,6 @@ func (s *stall) check() {
 		why = reason.ClientTimeout
 		s.control.SetWriteDeadline(past)
 	}
-	if s.why == "" {
-		s.why = why
-	}
+	s.why = cmp.Or(s.why, why)
 	s.cancel()
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -122,12 +123,7 @@ func (h *head) only(name string) (value string, ok bool) {
 }
 
 func (h *head) has(name string) bool {
-	for _, f := range h.fields {
-		if strings.EqualFold(f.name, name) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(h.fields, func(f field) bool { return strings.EqualFold(f.name, name) })
 }
 
 // list returns the elements of all fields of that name (RFC 9110 section 5.6.1).
@@ -151,12 +147,7 @@ func (h *head) lists(name, element string) bool {
 }
 
 func containsFold(list []string, s string) bool {
-	for _, e := range list {
-		if strings.EqualFold(e, s) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(list, func(e string) bool { return strings.EqualFold(e, s) })
 }
 
 // isText reports whether s is valid in a header line (RFC 9110 section 5.5).
