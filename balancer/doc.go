@@ -13,7 +13,7 @@
 //  4. all of that again, ignoring backoff and silence;
 //  5. the unhealthy endpoints, if there are no others: if all endpoints look dead, a wrong diagnosis must not become an outage.
 //
-// An endpoint is available unless it is drained by hand, has its MaxConnections, is one that the caller avoids, is unhealthy, is in backoff
+// An endpoint is available unless it is drained manually, has its MaxConnections, is one that the caller avoids, is unhealthy, is in backoff
 // while the client retries, is silent, or is at the limit of its slow start. The first three also hold in step 5.
 //
 // [Pool.Exclude] keeps endpoints out of all five steps. Unless it is strict, it has no effect while all other endpoints are down.
@@ -57,7 +57,7 @@
 // # Active health
 //
 // An endpoint is down after Fall failed probes of Check in a row, and up again after Rise successful ones. An endpoint that answers
-// [Draining] gets no new connections until a probe succeeds. This is independent of a drain by hand. Ejection and the check are independent
+// [Draining] gets no new connections until a probe succeeds. This is independent of a manual drain. Ejection and the check are independent
 // too, except that after Rise successes Verify immediately probes an endpoint that was ejected because it could not be reached.
 //
 // # Health reports of other edges

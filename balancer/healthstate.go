@@ -3,7 +3,7 @@ package balancer
 import "time"
 
 // HealthState is the health of an endpoint. It is passed to the pool of the next process, which would otherwise send
-// clients to a dead endpoint until it finds out by itself. Drains by hand are not part of it; see [Pool.SetDrains].
+// clients to a dead endpoint until it finds out by itself. Manual drains are not part of it; see [Pool.SetDrains].
 type HealthState struct {
 	Addr string `json:"addr"`
 

@@ -31,7 +31,7 @@ func TestThePoolOfTheNextProcessContinuesWithTheSameHealth(t *testing.T) {
 		changes := 0
 		o.OnChange = func(balancer.Change) { changes++ }
 		after := newPool(o, all)
-		drain(after, "drained") // a drain by hand is not part of the health
+		drain(after, "drained") // a manual drain is not part of the health
 		after.Adopt(before.HealthStates(), true)
 		if changes != 0 {
 			t.Errorf("%d changes were reported", changes)

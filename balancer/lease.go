@@ -12,7 +12,7 @@ type Lease struct {
 	otherPort bool // see UseOtherPort
 }
 
-// newLease takes over a connection that is reserved on the node.
+// newLease returns the lease of a connection that is reserved on the node.
 func newLease(n *node) Lease {
 	l := Lease{node: n, backedOff: n.backoff.Load() != 0}
 	if n.retryAt.Load() != 0 {

@@ -29,7 +29,7 @@ type Pool struct {
 
 	mu     sync.Mutex        // serializes the building of snapshots
 	known  map[string]*node  // by address; also endpoints that left and still have connections or a drain
-	rule   DrainRule         // nil if nothing is drained by hand
+	rule   DrainRule         // nil if nothing is drained manually
 	drains map[string]string // its reasons for the known endpoints, by address
 	lastID NodeID
 	began  time.Duration // when it got its first endpoints; 0 before
@@ -86,7 +86,7 @@ func (p *Pool) Pick(info PickInfo) (Lease, error) {
 
 // Take reserves a connection to an endpoint that the caller chose, regardless of its health and slow start. It is for callers that pool
 // connections themselves and report how they fare. The caller must call [Lease.Done] once. The error is ErrNoEndpoint if the endpoint has
-// left the pool, is drained by hand, or has its MaxConnections.
+// left the pool, is drained manually, or has its MaxConnections.
 func (p *Pool) Take(id NodeID) (Lease, error) {
 	m := p.current.Load().member(id)
 	if m == nil || m.draining || !m.node.acquire() {
@@ -125,7 +125,7 @@ func (p *Pool) Members() []Member {
 
 // Update replaces the set of endpoints. Connections, counters and health of an endpoint with the same Addr are kept; of several with one
 // Addr the first counts. An endpoint that disappears leaves Status and the metrics at once, but its leases stay valid. The pool remembers it
-// while it has connections (see [Pool.Absent]; MaxConnections holds when it returns) or is drained by hand.
+// while it has connections (see [Pool.Absent]; MaxConnections holds when it returns) or is drained manually.
 //
 // A new endpoint starts slowly, except within SlowStart.For after the pool got its first endpoints: limiting those that discovery finds last
 // would overload those that it finds first.
@@ -195,10 +195,10 @@ func (p *Pool) Configure(o Options) {
 	p.notify(changes)
 }
 
-// DrainRule reports whether an endpoint is drained by hand, with the reason that Status shows. It is called with a lock of the pool held.
+// DrainRule reports whether an endpoint is drained manually, with the reason that Status shows. It is called with a lock of the pool held.
 type DrainRule func(addr, name string) (reason string, drained bool)
 
-// SetDrains replaces the rule for drains by hand. Drained endpoints get no new connections, but keep those that they have. The rule also
+// SetDrains replaces the rule for manual drains. Drained endpoints get no new connections, but keep those that they have. The rule also
 // applies to endpoints that appear later, before they get their first connection.
 func (p *Pool) SetDrains(rule DrainRule) {
 	p.mu.Lock()

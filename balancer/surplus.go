@@ -79,7 +79,7 @@ func (m *member) sentence(predicate string) string {
 	return fmt.Sprintf("endpoint %s (%s) %s", m.Name, m.Addr, predicate)
 }
 
-// Misplaced reports whether the key belongs to another endpoint than that of l, and that one has room. Without a key, and for policies that
+// Misplaced reports whether the key belongs to another endpoint than that of l, and that one has capacity. Without a key, and for policies that
 // use none, all endpoints are equal, and it returns true.
 func (l *Lease) Misplaced(key Key) bool {
 	if l.node == nil {

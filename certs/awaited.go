@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// ChallengeProtocol is the only protocol that an authority offers when it asks for the answer to a challenge (RFC 8737 section 4).
+// ChallengeProtocol is the only protocol that a CA offers when it asks for the answer to a challenge (RFC 8737 section 4).
 const ChallengeProtocol = "acme-tls/1"
 
 // present returns the certificates that can be loaded now. An awaited one is replaced by its interim one, or left out.
@@ -38,7 +38,7 @@ func asksForAnswer(hello *tls.ClientHelloInfo) bool {
 	return len(hello.SupportedProtos) == 1 && hello.SupportedProtos[0] == ChallengeProtocol
 }
 
-// answerTo returns the configuration for an authority, which has no client certificate.
+// answerTo returns the configuration for a CA, which has no client certificate.
 func answerTo(hello *tls.ClientHelloInfo, find func(string) *tls.Certificate) (*tls.Config, error) {
 	answer := find(hello.ServerName)
 	if answer == nil {

@@ -42,7 +42,7 @@ func TestAnAuthorityGetsTheAnswerToItsChallenge(t *testing.T) {
 	files := newFolder(t)
 	store := open(t, Options{
 		Certificates: []KeyPair{issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})},
-		ClientAuth:   Require, ClientCAFile: files.put("ca.pem", authority.PEM()), ALPN: []string{"mqtt"}, // the authority has no certificate
+		ClientAuth:   Require, ClientCAFile: files.put("ca.pem", authority.PEM()), ALPN: []string{"mqtt"}, // the CA has no certificate
 		Challenge: func(name string) *tls.Certificate {
 			if name == "mqtt.example.com" {
 				return &answer

@@ -22,7 +22,7 @@ var shellWord = regexp.MustCompile(`^[\w./-]+$`)
 // account is the user and group of a process or file.
 type account struct{ uid, gid int }
 
-// denied describes the owner and mode of a file or folder, and how to give the process permission.
+// denied describes the owner and mode of a file or directory, and how to give the process permission.
 func denied(path string, info fs.FileInfo, process account) string {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {

@@ -19,7 +19,7 @@ type Options struct {
 	ALPN                   []string // in order of preference; a client that only offers others is refused
 	AcceptUnknownALPN      bool     // instead, treat such a client as one that offers none
 
-	// Challenge returns the certificate that answers the question of an authority for a server name (RFC 8737), or nil. It must not block.
+	// Challenge returns the certificate that answers the question of a CA for a server name (RFC 8737), or nil. It must not block.
 	// Nil: such questions are treated like other handshakes.
 	Challenge func(serverName string) *tls.Certificate
 

@@ -45,7 +45,7 @@ func unreadable(name string, err error) error {
 	return fmt.Errorf("cannot read %s: %w", name, fileerror.Cause(err))
 }
 
-// obstacle returns the file or folder that this process has no permission for. It follows links, because the folder may be on the path of
+// obstacle returns the file or directory that this process has no permission for. It follows links, because the directory may be on the path of
 // their target, as with certbot's live and archive.
 func obstacle(path string) (string, fs.FileInfo) {
 	for range 100 { // links may form a circle

@@ -42,7 +42,7 @@ func checkFormat(text string) (string, error) {
 	variables := logVariable.FindAllStringSubmatch(text, -1)
 	if len(variables) == 0 {
 		return "", fmt.Errorf("%s is not json, nginx or a template with at least one $variable%s",
-			shown(text), didYouMean(text, formats, ": try $remote_addr $status"))
+			quote(text), didYouMean(text, formats, ": try $remote_addr $status"))
 	}
 	var wrong []string
 	for _, v := range variables {
@@ -50,7 +50,7 @@ func checkFormat(text string) (string, error) {
 		if inner, braced := strings.CutPrefix(name, "{"); braced {
 			var closed bool
 			if name, closed = strings.CutSuffix(inner, "}"); !closed {
-				return "", fmt.Errorf("%s has no closing }", shown(v[0]))
+				return "", fmt.Errorf("%s has no closing }", quote(v[0]))
 			}
 		}
 		switch {

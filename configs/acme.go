@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// ACME obtains a certificate from an authority, and renews it.
+// ACME obtains a certificate from a CA, and renews it.
 type ACME struct {
 	Names           []string         `yaml:"names" kind:"certificate_name" single:"yes" required:"write the host names that clients connect to, such as mqtt.example.com"`
 	AcceptTerms     bool             `yaml:"accept_terms" required:"read the CA's terms of service, and write true if you agree"`
@@ -19,17 +19,17 @@ type ACME struct {
 	CAFile          string           `yaml:"ca_file" kind:"file"` // "": the system's roots
 	Challenge       string           `yaml:"challenge" default:"auto" one_of:"auto tls-alpn-01 http-01"`
 	KeyType         string           `yaml:"key_type" default:"ecdsa_p256" one_of:"ecdsa_p256 ecdsa_p384 rsa_2048 rsa_4096"`
-	ExternalAccount *ExternalAccount `yaml:"external_account"` // nil: the authority wants none
+	ExternalAccount *ExternalAccount `yaml:"external_account"` // nil: the CA wants none
 	StateDir        string           `yaml:"state_dir" default:"/var/lib/mqedge/acme" kind:"file"`
 }
 
-// ExternalAccount proves to the authority that its customer has made the ACME account.
+// ExternalAccount proves to the CA that its customer has made the ACME account.
 type ExternalAccount struct {
 	KeyID  string `yaml:"key_id" required:"write the key id that the CA gave you"`
 	MACKey string `yaml:"mac_key" kind:"secret" required:"write the MAC key that the CA gave you, in base64url"`
 }
 
-// The challenges by which an authority finds out whose a name is.
+// The challenges by which a CA finds out who controls a name.
 const (
 	TLSALPN01 = "tls-alpn-01"
 	HTTP01    = "http-01"
@@ -83,26 +83,26 @@ func (c *checker) acme(a *ACME, path string) {
 	}
 }
 
-// checkCertificateName returns the name of a host in lower case. An authority issues certificates for nothing else without a record in the DNS.
+// checkCertificateName returns the name of a host in lower case. A CA issues certificates for nothing else without a record in the DNS.
 func checkCertificateName(text string) (string, error) {
 	name := strings.ToLower(text)
 	_, notIP := netip.ParseAddr(text)
 	switch {
 	case strings.Contains(text, "*"):
 		return "", fmt.Errorf("%s is a wildcard, which needs the dns-01 challenge, and mqedge does not support dns-01: "+
-			"list each name, or let certbot or lego renew the files in tls.certificates", shown(text))
+			"list each name, or let certbot or lego renew the files in tls.certificates", quote(text))
 	case notIP == nil:
-		return "", fmt.Errorf("%s is an IP address: write the host name that clients connect to", shown(text))
+		return "", fmt.Errorf("%s is an IP address: write the host name that clients connect to", quote(text))
 	case checkHost(text) != nil || !strings.Contains(text, ".") || strings.HasSuffix(text, "."):
 		return "", fmt.Errorf("%s is not a fully qualified host name: "+
-			"write one such as mqtt.example.com, and international names in Punycode (xn--)", shown(text))
+			"write one such as mqtt.example.com, and international names in Punycode (xn--)", quote(text))
 	}
 	return name, nil
 }
 
 func checkHTTPS(text string) error {
 	if u, err := url.Parse(text); err != nil || u.Scheme != "https" || u.Host == "" {
-		return fmt.Errorf("%s is not an https URL: write one such as https://acme.example.com/directory", shown(text))
+		return fmt.Errorf("%s is not an https URL: write one such as https://acme.example.com/directory", quote(text))
 	}
 	return nil
 }
@@ -110,7 +110,7 @@ func checkHTTPS(text string) error {
 func checkEmail(text string) error {
 	before, after, _ := strings.Cut(text, "@")
 	if before == "" || after == "" || strings.ContainsAny(text, " ,<>:") {
-		return errors.New(shown(text) + " is not a single e-mail address: write one such as ops@example.com")
+		return errors.New(quote(text) + " is not a single e-mail address: write one such as ops@example.com")
 	}
 	return nil
 }

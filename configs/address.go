@@ -25,32 +25,32 @@ var (
 // splitAddress parses host:port. Its errors say what to write instead.
 func splitAddress(text string) (hostPort, error) {
 	if scheme := urlScheme.FindString(text); scheme != "" {
-		return hostPort{}, fmt.Errorf("%s is a URL: write host:port, without %s", shown(text), scheme)
+		return hostPort{}, fmt.Errorf("%s is a URL: write host:port, without %s", quote(text), scheme)
 	}
 	if strings.HasPrefix(text, "unix:") || strings.HasPrefix(text, "/") {
-		return hostPort{}, fmt.Errorf("%s is a Unix socket, which is not supported here: write host:port", shown(text))
+		return hostPort{}, fmt.Errorf("%s is a Unix socket, which is not supported here: write host:port", quote(text))
 	}
 	if addr, err := netip.ParseAddr(text); err == nil {
 		if addr.Is6() {
 			if last := strings.LastIndexByte(text, ':'); wholeNumber.MatchString(text[last+1:]) && checkHost(text[:last]) == nil {
 				return hostPort{}, fmt.Errorf("%s needs brackets around the IPv6 address: write [%s]:%s",
-					shown(text), text[:last], text[last+1:])
+					quote(text), text[:last], text[last+1:])
 			}
-			return hostPort{}, fmt.Errorf("%s has no port: write [%s]:PORT", shown(text), text)
+			return hostPort{}, fmt.Errorf("%s has no port: write [%s]:PORT", quote(text), text)
 		}
-		return hostPort{}, fmt.Errorf("%s has no port: write %s:PORT", shown(text), text)
+		return hostPort{}, fmt.Errorf("%s has no port: write %s:PORT", quote(text), text)
 	}
 	if wholeNumber.MatchString(text) {
-		return hostPort{}, fmt.Errorf("%s has no host: write 0.0.0.0:%s, or 127.0.0.1:%s for this machine only", shown(text), text, text)
+		return hostPort{}, fmt.Errorf("%s has no host: write 0.0.0.0:%s, or 127.0.0.1:%s for this machine only", quote(text), text, text)
 	}
 	colon := strings.LastIndexByte(text, ':')
 	if colon < 0 {
-		return hostPort{}, fmt.Errorf("%s has no port: write %s:PORT", shown(text), text)
+		return hostPort{}, fmt.Errorf("%s has no port: write %s:PORT", quote(text), text)
 	}
 	host, portText := text[:colon], text[colon+1:]
 	port, err := strconv.Atoi(portText)
 	if err != nil || portText != strconv.Itoa(port) {
-		return hostPort{}, fmt.Errorf("%s is not a port: write a number from 1 to 65535", shown(portText))
+		return hostPort{}, fmt.Errorf("%s is not a port: write a number from 1 to 65535", quote(portText))
 	}
 	if port < 0 || port > 65535 {
 		return hostPort{}, fmt.Errorf("port %d is out of range: write a number from 1 to 65535", port)
@@ -67,12 +67,12 @@ func splitAddress(text string) (hostPort, error) {
 		a.ip = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 		a.host = a.ip.String()
 	case err == nil && ip.Is6() && !bracketed:
-		return hostPort{}, fmt.Errorf("%s needs brackets around the IPv6 address: write [%s]:%d", shown(text), host, port)
+		return hostPort{}, fmt.Errorf("%s needs brackets around the IPv6 address: write [%s]:%d", quote(text), host, port)
 	case err == nil && ip.Is6() == bracketed:
 		a.ip = ip.Unmap()
 		a.host = a.ip.String()
 	case bracketed:
-		return hostPort{}, fmt.Errorf("%s is not an IPv6 address: remove the brackets", shown(inner))
+		return hostPort{}, fmt.Errorf("%s is not an IPv6 address: remove the brackets", quote(inner))
 	default:
 		if err := checkHost(host); err != nil {
 			return hostPort{}, err
@@ -87,9 +87,9 @@ func checkHost(host string) error {
 	}
 	switch {
 	case dotsOnly.MatchString(host):
-		return fmt.Errorf("%s is not an IPv4 address", shown(host))
+		return fmt.Errorf("%s is not an IPv4 address", quote(host))
 	case len(host) > 253 || !hostName.MatchString(host):
-		return fmt.Errorf("%s is not a host name or an IP address", shown(host))
+		return fmt.Errorf("%s is not a host name or an IP address", quote(host))
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func checkAuthority(text string) error {
 		address += ":443"
 	}
 	if checkAddress(address) != nil {
-		return fmt.Errorf("%s is not a host or host:port: write it without scheme and path, such as hooks.example.com", shown(text))
+		return fmt.Errorf("%s is not a host or host:port: write it without scheme and path, such as hooks.example.com", quote(text))
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func checkAuthority(text string) error {
 // checkHostPattern checks a host name in which * stands for any characters.
 func checkHostPattern(text string) error {
 	if _, err := netip.ParseAddr(text); err != nil && strings.ContainsAny(text, "/: ") {
-		return fmt.Errorf("%s is not a host name: write only the name, such as *.example.com, without scheme, port and path", shown(text))
+		return fmt.Errorf("%s is not a host name: write only the name, such as *.example.com, without scheme, port and path", quote(text))
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func checkHostPattern(text string) error {
 func checkBind(text string) error {
 	if strings.HasPrefix(text, "*:") {
 		return fmt.Errorf("%s has * as its host, which is not supported: write 0.0.0.0%s, or [::]%s for IPv6 as well",
-			shown(text), text[1:], text[1:])
+			quote(text), text[1:], text[1:])
 	}
 	_, err := splitAddress(text)
 	return err
@@ -130,7 +130,7 @@ func checkAddress(text string) error {
 	case err != nil:
 		return err
 	case a.host == "":
-		return fmt.Errorf("%s has no host: write host:port", shown(text))
+		return fmt.Errorf("%s has no host: write host:port", quote(text))
 	case a.port == 0:
 		return errors.New("cannot connect to port 0: write the port that the server listens on")
 	}

@@ -44,7 +44,7 @@ func (c *checker) run() {
 		c.active(name, at)
 		c.onDown(name, at)
 		c.requests(name, at)
-		c.move(name, at)
+		c.liveMove(name, at)
 		c.discovery(c.cfg.Upstreams[name], at)
 	}
 }
@@ -126,7 +126,7 @@ func (c *checker) reference(upstream, path string, names []string) {
 	if n := len(names); n > 0 && n <= 10 {
 		otherwise = ": choose " + words(names)
 	}
-	c.errorf(path+".upstream", "there is no upstream %s%s", shown(upstream), didYouMean(upstream, names, otherwise))
+	c.errorf(path+".upstream", "there is no upstream %s%s", quote(upstream), didYouMean(upstream, names, otherwise))
 }
 
 func (c *checker) listener(l *Listener, path string) {
@@ -225,8 +225,8 @@ func (c *checker) users(upstream string, protocols ...string) []string {
 	return names
 }
 
-// move warns about live moves in an upstream whose clients mqedge does not read as MQTT.
-func (c *checker) move(upstream, path string) {
+// liveMove warns about live moves in an upstream whose clients mqedge does not read as MQTT.
+func (c *checker) liveMove(upstream, path string) {
 	others := c.users(upstream, "tcp", "http", "grpc")
 	if c.cfg.Upstreams[upstream].MovesLive() && len(others) > 0 && len(others) == len(c.leading[upstream]) {
 		c.warnf(path+".move", "has no effect, because only clients of the protocols mqtt and mqtt_ws can move live: remove it, or change the protocol of listener %s", others[0])

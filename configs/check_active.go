@@ -113,10 +113,10 @@ func (c *checker) sharedPort(u *Upstream, path string) {
 // checkPath accepts paths that are allowed in an HTTP request.
 func checkPath(text string) error {
 	if !strings.HasPrefix(text, "/") {
-		return fmt.Errorf("%s does not begin with /: write a path such as /status", shown(text))
+		return fmt.Errorf("%s does not begin with /: write a path such as /status", quote(text))
 	}
 	if _, err := url.ParseRequestURI(text); err != nil || strings.ContainsAny(text, " #") {
-		return fmt.Errorf("%s is not a valid URL path: write a space as %%20, # as %%23 and %% as %%25", shown(text))
+		return fmt.Errorf("%s is not a valid URL path: write a space as %%20, # as %%23 and %% as %%25", quote(text))
 	}
 	return nil
 }

@@ -15,14 +15,14 @@ func checkHook(name string, names []string) error {
 	case slices.Contains(DecidingHooks(), name):
 		return fmt.Errorf("EMQX acts on the response to %s, so it cannot be acknowledged early: remove it from the list", name)
 	}
-	return fmt.Errorf("%s is not a hook%s", shown(name), didYouMean(name, names, ": the hooks are "+strings.Join(names, ", ")))
+	return fmt.Errorf("%s is not a hook%s", quote(name), didYouMean(name, names, ": the hooks are "+strings.Join(names, ", ")))
 }
 
 // checkMetadata checks a key of gRPC metadata, which HTTP/2 requires to be in lower case.
 func checkMetadata(key string) error {
 	for _, c := range key {
 		if (c < 'a' || c > 'z') && (c < '0' || c > '9') && !strings.ContainsRune("-_.", c) {
-			return fmt.Errorf("%s is not a valid gRPC metadata key: use only lower-case letters, digits, -, . and _", shown(key))
+			return fmt.Errorf("%s is not a valid gRPC metadata key: use only lower-case letters, digits, -, . and _", quote(key))
 		}
 	}
 	if strings.HasPrefix(key, "grpc-") {

@@ -184,10 +184,10 @@ func checkBindIP(text string) error {
 	bind, err := netip.ParseAddrPort(text)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s is not IP:port: write an address of this host, or 0.0.0.0:7946", shown(text))
+		return fmt.Errorf("%s is not IP:port: write an address of this host, or 0.0.0.0:7946", quote(text))
 	case bind.Addr().IsMulticast() || bind.Addr().Zone() != "":
 		return fmt.Errorf("%s is a multicast address or has a zone: write a plain address of this host, or 0.0.0.0:%d",
-			shown(text), bind.Port())
+			quote(text), bind.Port())
 	}
 	return nil
 }
@@ -211,13 +211,13 @@ func checkAnnounced(text string) error {
 		return errors.New("cannot connect to port 0: write the port that the server listens on")
 	case a.host != "" && !a.ip.IsValid():
 		return fmt.Errorf("%s has a host name, but only IP addresses can be announced: "+
-			"write an IP address, or :%d to use the address at which other members reach this host", shown(text), a.port)
+			"write an IP address, or :%d to use the address at which other members reach this host", quote(text), a.port)
 	case a.ip.IsValid() && (a.ip.IsUnspecified() || a.ip.IsMulticast()):
 		return fmt.Errorf("%s is not an address that edges can connect to: "+
-			"write :%d to use the address at which other members reach this host", shown(text), a.port)
+			"write :%d to use the address at which other members reach this host", quote(text), a.port)
 	}
 	if host, _, err := net.SplitHostPort(text); err == nil && strings.EqualFold(host, "localhost") {
-		return fmt.Errorf("%s has a host name, but only IP addresses can be announced: write 127.0.0.1:%d", shown(text), a.port)
+		return fmt.Errorf("%s has a host name, but only IP addresses can be announced: write 127.0.0.1:%d", quote(text), a.port)
 	}
 	return nil
 }
@@ -238,24 +238,24 @@ func checkEngine(text string) error {
 			"tcp://HOST:PORT of a socket proxy", scheme)
 	}
 	return fmt.Errorf("%s is not a Docker Engine address: "+
-		"write the path of the Docker socket, such as /var/run/docker.sock, or tcp://HOST:PORT of a socket proxy", shown(text))
+		"write the path of the Docker socket, such as /var/run/docker.sock, or tcp://HOST:PORT of a socket proxy", quote(text))
 }
 
 func checkAnnouncedIP(text string) error {
 	ip, err := netip.ParseAddr(text)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s is not an IP address: write the IP address at which edges reach the containers' ports", shown(text))
+		return fmt.Errorf("%s is not an IP address: write the IP address at which edges reach the containers' ports", quote(text))
 	case ip.IsUnspecified() || ip.IsMulticast() || ip.Zone() != "":
 		return fmt.Errorf("%s is not an address that edges can connect to: write the IP address at which they reach the containers' ports",
-			shown(text))
+			quote(text))
 	}
 	return nil
 }
 
 func checkResolver(text string) error {
 	if addr, err := netip.ParseAddrPort(text); err != nil || addr.Port() == 0 {
-		return fmt.Errorf("%s is not IP:port: write the address of a DNS server, such as 127.0.0.1:53", shown(text))
+		return fmt.Errorf("%s is not IP:port: write the address of a DNS server, such as 127.0.0.1:53", quote(text))
 	}
 	return nil
 }
@@ -265,7 +265,7 @@ func checkMember(text string) error {
 		return err
 	}
 	if strings.ContainsAny(text, "~/") {
-		return fmt.Errorf("%s contains ~ or /, which a member name cannot have: remove the character", shown(text))
+		return fmt.Errorf("%s contains ~ or /, which a member name cannot have: remove the character", quote(text))
 	}
 	return nil
 }
@@ -275,7 +275,7 @@ func checkPrintable(text string, limit int) error {
 	case len(text) > limit:
 		return fmt.Errorf("is %d bytes long, which exceeds the maximum of %d", len(text), limit)
 	case strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return fmt.Errorf("%s contains an unprintable character: remove it", shown(text))
+		return fmt.Errorf("%s contains an unprintable character: remove it", quote(text))
 	}
 	return nil
 }

@@ -72,12 +72,12 @@ func checkSource(text string) (string, error) {
 	addr, err := netip.ParseAddr(text)
 	if err != nil {
 		if ap, err := netip.ParseAddrPort(text); err == nil {
-			return "", fmt.Errorf("%s has a port, but the kernel chooses the source port: write %s", shown(text), ap.Addr().Unmap())
+			return "", fmt.Errorf("%s has a port, but the kernel chooses the source port: write %s", quote(text), ap.Addr().Unmap())
 		}
 		if p, err := netip.ParsePrefix(text); err == nil {
-			return "", fmt.Errorf("%s is a range: write each address of this host, such as %s", shown(text), p.Addr().Unmap())
+			return "", fmt.Errorf("%s is a range: write each address of this host, such as %s", quote(text), p.Addr().Unmap())
 		}
-		return "", fmt.Errorf("%s is not an IP address: write one of this host, such as 10.0.0.2", shown(text))
+		return "", fmt.Errorf("%s is not an IP address: write one of this host, such as 10.0.0.2", quote(text))
 	}
 	addr = addr.Unmap()
 	switch {

@@ -9,7 +9,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 )
 
-// ticketKeys checks a file of secrets for session tickets. If it does not exist, mqedge creates it, but its folder must exist.
+// ticketKeys checks a file of secrets for session tickets. If it does not exist, mqedge creates it, but its directory must exist.
 func (c *checker) ticketKeys(file, path string) {
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(filepath.Dir(file)); err != nil {

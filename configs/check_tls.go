@@ -136,7 +136,7 @@ func checkSuite(name string) error {
 		return fmt.Errorf("%s is a TLS 1.3 cipher suite, and those are always enabled: remove it", name)
 	case strings.ContainsAny(name, ":!+@"):
 		return fmt.Errorf("%s is an OpenSSL cipher string: leave the list empty to use the secure suites, or write IANA names such as "+
-			exampleSuite, shown(name))
+			exampleSuite, quote(name))
 	}
 	best, least := "", len(name)/3
 	for _, candidate := range can {
@@ -145,10 +145,10 @@ func checkSuite(name string) error {
 		}
 	}
 	if best != "" {
-		return fmt.Errorf("there is no cipher suite %s: did you mean %q?", shown(name), best)
+		return fmt.Errorf("there is no cipher suite %s: did you mean %q?", quote(name), best)
 	}
 	return fmt.Errorf("there is no cipher suite %s: leave the list empty to use the secure suites, or write IANA names such as "+
-		exampleSuite, shown(name))
+		exampleSuite, quote(name))
 }
 
 // suiteLetters removes the differences between the names of OpenSSL and IANA.

@@ -219,7 +219,7 @@ func (d *decoder) scalar(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p
 	case curly: // they may be meant as a part of the value
 		d.warnf(p.text, "%s", straightQuotes(unlessSecret(n.Value, tag)))
 	case err != nil && text != n.Value:
-		d.errorf(p.text, "%v (expanded from %s)", err, shown(n.Value))
+		d.errorf(p.text, "%v (expanded from %s)", err, quote(n.Value))
 	case err != nil:
 		d.errorf(p.text, "%v", err)
 	}
@@ -233,7 +233,7 @@ func (d *decoder) fits(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 	case n.ShortTag() == "!!bool" && t.Kind() != reflect.Bool:
 		d.errorf(p.text, "expected %s, found %s", wanted(t, tag), n.Value)
 	case quoted && (t.Kind() == reflect.Bool || t.Kind() == reflect.Int):
-		d.errorf(p.text, "expected %s, found the string %s: remove the quotes", wanted(t, tag), shown(n.Value))
+		d.errorf(p.text, "expected %s, found the string %s: remove the quotes", wanted(t, tag), quote(n.Value))
 	default:
 		return true
 	}

@@ -15,7 +15,7 @@ func checkEndpointName(text string) error {
 		return err
 	}
 	if strings.ContainsFunc(text, func(r rune) bool { return r == ':' || r == '/' || unicode.IsSpace(r) }) {
-		return fmt.Errorf("%s contains a space, a colon or a slash: write a name such as node2", shown(text))
+		return fmt.Errorf("%s contains a space, a colon or a slash: write a name such as node2", quote(text))
 	}
 	return nil
 }
@@ -29,7 +29,7 @@ func (c *checker) endpointNames(endpoints []Endpoint, path string) {
 	for i, endpoint := range endpoints {
 		if number := first[endpoint.Name]; endpoint.Name != "" && number > 0 {
 			c.errorf(fmt.Sprintf("%s.endpoints[%d].name", path, i), "%s is already the name of endpoint number %d: choose another name",
-				shown(endpoint.Name), number)
+				quote(endpoint.Name), number)
 			continue
 		}
 		first[endpoint.Name] = i + 1

@@ -58,7 +58,7 @@ func (d *decoder) lookUp(inner string) (string, error) {
 	}
 	name, fallback, hasDefault := strings.Cut(inner, ":-")
 	if !variableName.MatchString(name) || strings.Contains(fallback, "${") {
-		return "", fmt.Errorf("%s cannot be expanded: %s", shown("${"+inner+"}"), expandForms)
+		return "", fmt.Errorf("%s cannot be expanded: %s", quote("${"+inner+"}"), expandForms)
 	}
 	value, set := os.LookupEnv(name)
 	switch {

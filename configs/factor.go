@@ -18,7 +18,7 @@ var factorText = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
 func parseFactor(text string) (int64, error) {
 	n, err := strconv.ParseFloat(text, 64)
 	if err != nil || !factorText.MatchString(text) || math.Abs(n) > math.MaxInt32 {
-		return 0, fmt.Errorf("expected a number such as 1.5, found %s", shown(text))
+		return 0, fmt.Errorf("expected a number such as 1.5, found %s", quote(text))
 	}
 	return int64(math.Round(n * 1000)), nil
 }

@@ -226,13 +226,13 @@ func (k Key) unknown(text string, at Key, rest string) error {
 	like := suggest(name, here)
 	switch {
 	case len(at.Keys) == 0:
-		return fmt.Errorf("there is no key %s: %s is not a section", shown(text), at.Path)
+		return fmt.Errorf("there is no key %s: %s is not a section", quote(text), at.Path)
 	case len(elsewhere) > 0:
-		return fmt.Errorf("there is no key %s: did you mean %s?", shown(text), words(elsewhere))
+		return fmt.Errorf("there is no key %s: did you mean %s?", quote(text), words(elsewhere))
 	case like != "" && at.named:
-		return fmt.Errorf("there is no key %s: did you mean %s.NAME.%s?", shown(text), at.Path, like)
+		return fmt.Errorf("there is no key %s: did you mean %s.NAME.%s?", quote(text), at.Path, like)
 	case like != "":
-		return fmt.Errorf("there is no key %s: did you mean %s?", shown(text), join(at.Path, like))
+		return fmt.Errorf("there is no key %s: did you mean %s?", quote(text), join(at.Path, like))
 	}
-	return fmt.Errorf("there is no key %s: the keys of %s are %s", shown(text), cmp.Or(at.Path, "the file"), words(here))
+	return fmt.Errorf("there is no key %s: the keys of %s are %s", quote(text), cmp.Or(at.Path, "the file"), words(here))
 }

@@ -21,20 +21,20 @@ func checkObjectName(text string) error {
 	case objectName.MatchString(text):
 		return nil
 	case strings.Contains(text, "."):
-		return fmt.Errorf("%s is a DNS name: write the Service's name as service, and its namespace as namespace", shown(text))
+		return fmt.Errorf("%s is a DNS name: write the Service's name as service, and its namespace as namespace", quote(text))
 	}
-	return fmt.Errorf("%s is not a valid Kubernetes name: write at most 63 lower-case letters, digits and hyphens", shown(text))
+	return fmt.Errorf("%s is not a valid Kubernetes name: write at most 63 lower-case letters, digits and hyphens", quote(text))
 }
 
 func checkServicePort(text string) error {
 	if wholeNumber.MatchString(text) {
 		if n, err := parseCount(text); err != nil || n < 1 || n > 65535 {
-			return fmt.Errorf("%s is not a port: write a number from 1 to 65535, or the name of a port of the Service", shown(text))
+			return fmt.Errorf("%s is not a port: write a number from 1 to 65535, or the name of a port of the Service", quote(text))
 		}
 		return nil
 	}
 	if !objectName.MatchString(text) {
-		return fmt.Errorf("%s is not a port: write the name of a port of the Service, such as mqtt, or the pods' port number", shown(text))
+		return fmt.Errorf("%s is not a port: write the name of a port of the Service, such as mqtt, or the pods' port number", quote(text))
 	}
 	return nil
 }

@@ -31,12 +31,12 @@ func parseNames(file string, data []byte, check func(name string) string) (names
 		if line[0] == '#' {
 			literal = literal || line == literalLine
 			if mistake := swallowedLines(line, order); mistake != "" {
-				doubts.add(number, shown(line)+" "+mistake)
+				doubts.add(number, quote(line)+" "+mistake)
 			}
 			continue
 		}
 		if strings.ContainsFunc(line, unprintable) {
-			errs.add(number, shown(line)+" "+cmp.Or(encodingMistake(line, order), controlMistake(line)))
+			errs.add(number, quote(line)+" "+cmp.Or(encodingMistake(line, order), controlMistake(line)))
 			continue
 		}
 		mistake := encodingMistake(line, order)
@@ -47,7 +47,7 @@ func parseNames(file string, data []byte, check func(name string) string) (names
 			}
 		}
 		if mistake != "" {
-			doubts.add(number, shown(line)+" "+mistake)
+			doubts.add(number, quote(line)+" "+mistake)
 		}
 		names = append(names, line)
 	}
@@ -112,7 +112,7 @@ func syntaxMistake(name string) string {
 		return "has a comment, which counts as a part of the name: write " + note[1] + ", and the comment on a line of its own that begins with #"
 	case strings.ContainsAny(name, separators+" "):
 		return "counts as one name, including everything after " +
-			shown(first) + ": write one name on each line, without other columns or separators"
+			quote(first) + ": write one name on each line, without other columns or separators"
 	case name[0] == '^' || strings.HasSuffix(name, "$") || strings.Contains(name, `\.`):
 		return "looks like a regular expression, but only * has a meaning here: write the name with * for any characters"
 	case strings.HasSuffix(name, ":"):

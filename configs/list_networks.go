@@ -16,9 +16,9 @@ func ParseNetworks(file string, data []byte) (networks []netip.Prefix, warnings 
 	for number, line := range listLines(data) {
 		if mistake := swallowedLines(line, order); mistake != "" {
 			if line[0] == '#' {
-				doubts.add(number, shown(line)+" "+mistake)
+				doubts.add(number, quote(line)+" "+mistake)
 			} else {
-				errs.add(number, shown(line)+" "+mistake)
+				errs.add(number, quote(line)+" "+mistake)
 			}
 			continue
 		}
@@ -50,7 +50,7 @@ func networkOnLine(line string) (netip.Prefix, error) {
 		return network, nil
 	}
 	if strings.ContainsRune(line, 0) {
-		return netip.Prefix{}, errors.New(shown(line) + " " + encodingMistake(line, nil))
+		return netip.Prefix{}, errors.New(quote(line) + " " + encodingMistake(line, nil))
 	}
 	value := withoutComment(strings.TrimFunc(line, invisible))
 	if marker := listMarker.FindStringSubmatch(value); marker != nil {
@@ -80,7 +80,7 @@ func networkOnLine(line string) (netip.Prefix, error) {
 	default:
 		mistake = "has more than an address: write only " + fields[0] + ", or put # before the rest"
 	}
-	return netip.Prefix{}, errors.New(shown(line) + " " + mistake)
+	return netip.Prefix{}, errors.New(quote(line) + " " + mistake)
 }
 
 // withoutComment removes a comment that begins with #, // or a semicolon. A semicolon also separates columns and addresses, so it only begins a

@@ -40,7 +40,7 @@ func Load(file string, more ...Check) (*Config, Problems) {
 	return Parse(file, data, more...)
 }
 
-// Parse is Load for text that was already read. Relative paths start from the folder of name.
+// Parse is Load for text that was already read. Relative paths start from the directory of name.
 func Parse(name string, data []byte, more ...Check) (*Config, Problems) {
 	r := newReport(name)
 	cfg := parse(r, name, data)

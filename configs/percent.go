@@ -16,13 +16,13 @@ func parsePercent(text string) (int64, error) {
 	m := percentText.FindStringSubmatch(text)
 	if m == nil {
 		if n, err := strconv.ParseFloat(text, 64); err == nil && n >= 0 {
-			return 0, fmt.Errorf("%s has no unit: write %s%%", shown(text), text)
+			return 0, fmt.Errorf("%s has no unit: write %s%%", quote(text), text)
 		}
-		return 0, fmt.Errorf("%s is not a share: write a percentage such as 5%% or 0.5%%", shown(text))
+		return 0, fmt.Errorf("%s is not a share: write a percentage such as 5%% or 0.5%%", quote(text))
 	}
 	n, err := strconv.ParseFloat(m[1], 64)
 	if err != nil || n > math.MaxInt32 {
-		return 0, fmt.Errorf("%s is out of range", shown(text))
+		return 0, fmt.Errorf("%s is out of range", quote(text))
 	}
 	return int64(math.Round(n * 1000)), nil
 }

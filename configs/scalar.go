@@ -22,7 +22,7 @@ func (d *decoder) read(text string, v reflect.Value, tag reflect.StructTag, p pa
 	case kind == "secret":
 		return errors.New("contains a control character: remove it")
 	default:
-		return fmt.Errorf("%s contains a control character: remove it", shown(text))
+		return fmt.Errorf("%s contains a control character: remove it", quote(text))
 	}
 	switch {
 	case v.Type() == reflect.TypeFor[netip.Prefix]():
@@ -38,7 +38,7 @@ func (d *decoder) read(text string, v reflect.Value, tag reflect.StructTag, p pa
 		case "false", "False", "FALSE":
 			v.SetBool(false)
 		default:
-			return fmt.Errorf("expected true or false, found %s", shown(text))
+			return fmt.Errorf("expected true or false, found %s", quote(text))
 		}
 	case v.Kind() == reflect.String:
 		s, err := d.text(text, tag, p)
@@ -71,7 +71,7 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 		}
 		if strings.HasPrefix(text, "syslog:") || urlScheme.MatchString(text) {
 			return "", fmt.Errorf("%s is not a file: to log to a syslog server, replace path with syslog: {address: udp://HOST:514}",
-				shown(text))
+				quote(text))
 		}
 		return d.resolve(text), nil
 	case "syslog":
@@ -143,7 +143,7 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 	return text, nil
 }
 
-// resolve makes a path absolute. Relative paths start from the folder of the file.
+// resolve makes a path absolute. Relative paths start from the directory of the file.
 func (d *decoder) resolve(file string) string {
 	if filepath.IsAbs(file) {
 		return filepath.Clean(file)
@@ -171,7 +171,7 @@ func checkChoice(text string, list []string, p path) error {
 		word = cmp.Or(word, `""`)
 		named = append(named, word)
 	}
-	return fmt.Errorf("%s is not one of %s%s", shown(text), words(named), didYouMean(text, list, ""))
+	return fmt.Errorf("%s is not one of %s%s", quote(text), words(named), didYouMean(text, list, ""))
 }
 
 // parseNumber parses a duration, a size or a count, depending on the type and the tag.
@@ -218,9 +218,9 @@ func parseCount(text string) (int64, error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
-		return 0, fmt.Errorf("%s exceeds the maximum of %d", shown(text), int64(math.MaxInt64))
+		return 0, fmt.Errorf("%s exceeds the maximum of %d", quote(text), int64(math.MaxInt64))
 	case err != nil:
-		return 0, fmt.Errorf("expected a whole number, found %s", shown(text))
+		return 0, fmt.Errorf("expected a whole number, found %s", quote(text))
 	case text != strconv.FormatInt(n, 10):
 		return 0, fmt.Errorf("%s has a leading zero or sign, which YAML parsers read in different ways: write %d", text, n)
 	}
@@ -246,16 +246,16 @@ func parseDuration(text string) (int64, error) {
 		return int64(duration), nil
 	}
 	if wholeNumber.MatchString(text) {
-		return 0, fmt.Errorf("%s has no unit: write %ss for seconds", shown(text), text)
+		return 0, fmt.Errorf("%s has no unit: write %ss for seconds", quote(text), text)
 	}
 	if m := days.FindStringSubmatch(text); m != nil {
 		n, _ := strconv.Atoi(m[1])
-		return 0, fmt.Errorf("%s uses days, which are not a supported unit: write %dh", shown(text), 24*n)
+		return 0, fmt.Errorf("%s uses days, which are not a supported unit: write %dh", quote(text), 24*n)
 	}
 	if spacedUnits.MatchString(text) {
-		return 0, fmt.Errorf("%s is not a duration: write %s", shown(text), strings.ReplaceAll(text, " ", ""))
+		return 0, fmt.Errorf("%s is not a duration: write %s", quote(text), strings.ReplaceAll(text, " ", ""))
 	}
-	return 0, fmt.Errorf("%s is not a duration: write numbers with the units ms, s, m or h, such as 350s or 1m30s", shown(text))
+	return 0, fmt.Errorf("%s is not a duration: write numbers with the units ms, s, m or h, such as 350s or 1m30s", quote(text))
 }
 
 // formatDuration writes whole seconds as such, and other durations like Go.
@@ -279,7 +279,7 @@ func sizeUnits() []struct {
 func parseSize(text string) (int64, error) {
 	m := sizeText.FindStringSubmatch(text)
 	if m == nil {
-		return 0, fmt.Errorf("%s is not a size: write a number of bytes, or one with KiB, MiB or GiB", shown(text))
+		return 0, fmt.Errorf("%s is not a size: write a number of bytes, or one with KiB, MiB or GiB", quote(text))
 	}
 	n, err := strconv.ParseInt(m[1], 10, 64)
 	for _, unit := range sizeUnits() {
@@ -287,16 +287,16 @@ func parseSize(text string) (int64, error) {
 			continue
 		}
 		if err != nil || n > math.MaxInt64/unit.size || n < math.MinInt64/unit.size {
-			return 0, fmt.Errorf("%s is out of range", shown(text))
+			return 0, fmt.Errorf("%s is out of range", quote(text))
 		}
 		return n * unit.size, nil
 	}
 	for _, unit := range sizeUnits() {
 		if m[2] != "" && unit.name != "" && strings.EqualFold(m[2][:1], unit.name[:1]) {
-			return 0, fmt.Errorf("%s is not a size: write %s%s", shown(text), m[1], unit.name)
+			return 0, fmt.Errorf("%s is not a size: write %s%s", quote(text), m[1], unit.name)
 		}
 	}
-	return 0, fmt.Errorf("%s is not a size: the units are KiB, MiB and GiB", shown(text))
+	return 0, fmt.Errorf("%s is not a size: the units are KiB, MiB and GiB", quote(text))
 }
 
 func formatSize(n int64) string {
@@ -318,7 +318,7 @@ func parsePrefix(text string) (netip.Prefix, error) {
 	prefix, err := netip.ParsePrefix(text)
 	if err != nil {
 		return netip.Prefix{}, fmt.Errorf("%s is not an IP address or a CIDR range: write one such as 10.0.0.1, 10.0.0.0/8 or fd00::/8",
-			shown(text))
+			quote(text))
 	}
 	if addr := prefix.Addr(); addr.Is4In6() && prefix.Bits() >= 96 {
 		prefix = netip.PrefixFrom(addr.Unmap(), prefix.Bits()-96)

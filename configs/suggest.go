@@ -62,8 +62,8 @@ func words(list []string) string {
 	return strings.Join(list[:last], ", ") + " or " + list[last]
 }
 
-// shown quotes a value for a message, and shortens it if necessary.
-func shown(value string) string {
+// quote returns a value in quotes for a message, shortened if necessary.
+func quote(value string) string {
 	const limit = 60
 	if utf8.RuneCountInString(value) > limit {
 		value = string([]rune(value)[:limit]) + "…"

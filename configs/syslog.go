@@ -56,10 +56,10 @@ func checkSyslog(text string) (string, error) {
 	}
 	network, address, isURL := strings.Cut(text, "://")
 	if !isURL && (checkAddress(text) == nil || checkHost(text) == nil) {
-		return "", fmt.Errorf("%s has no protocol: write udp://%s or tcp://%s", shown(text), text, text)
+		return "", fmt.Errorf("%s has no protocol: write udp://%s or tcp://%s", quote(text), text, text)
 	}
 	if network != "udp" && network != "tcp" || address == "" {
-		return "", fmt.Errorf("%s is not a syslog address: write udp://HOST:PORT, tcp://HOST:PORT or a socket such as /dev/log", shown(text))
+		return "", fmt.Errorf("%s is not a syslog address: write udp://HOST:PORT, tcp://HOST:PORT or a socket such as /dev/log", quote(text))
 	}
 	if !strings.Contains(address, ":") || strings.HasSuffix(address, "]") {
 		address += ":514"
@@ -72,7 +72,7 @@ var syslogTag = regexp.MustCompile(`^[A-Za-z0-9_./-]{1,48}$`)
 
 func checkSyslogTag(text string) error {
 	if !syslogTag.MatchString(text) {
-		return fmt.Errorf("%s is not a syslog tag: write up to 48 letters, digits and _ . / -", shown(text))
+		return fmt.Errorf("%s is not a syslog tag: write up to 48 letters, digits and _ . / -", quote(text))
 	}
 	return nil
 }

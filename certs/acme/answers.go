@@ -13,7 +13,7 @@ import (
 // maxChallenges limits the memory of one source. A certificate has at most 100 names.
 const maxChallenges = 200
 
-// Challenge is a question of an authority, with the answer. The answer is public.
+// Challenge is a question of a CA, with the answer. The answer is public.
 type Challenge struct {
 	Type   string `json:"type"` // tls-alpn-01 or http-01
 	Name   string `json:"name"`

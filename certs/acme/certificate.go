@@ -31,7 +31,7 @@ type Peers interface {
 	ShareSeries(id string, s Series)
 }
 
-// Certificate is one certificate that an authority issues. Its methods may be called concurrently.
+// Certificate is one certificate that a CA issues. Its methods may be called concurrently.
 type Certificate struct {
 	options Options
 	id      string
@@ -46,7 +46,7 @@ type Certificate struct {
 	last     *bundle
 	failures int // in a row
 	retryAt  time.Time
-	barred   time.Time // until when the authority wants to be left alone
+	barred   time.Time // until when the CA wants to be left alone
 	ordered  Series    // as of the last order of this process
 	askedAt  time.Time // The time of the start, or of the last Retry.
 	paused   time.Time // the end of the last pause that was logged
@@ -69,7 +69,7 @@ func New(o Options, answers *Answers, peers Peers, log *slog.Logger) *Certificat
 // ID identifies the certificate on all edges.
 func (c *Certificate) ID() string { return c.id }
 
-// Retry asks the authority again whether to renew, and repeats a failed order as soon as the CA and the limit on orders allow.
+// Retry asks the CA again whether to renew, and repeats a failed order as soon as the CA and the limit on orders allow.
 func (c *Certificate) Retry() {
 	c.mu.Lock()
 	c.asked = true
@@ -197,7 +197,7 @@ func (c *Certificate) renew(ctx context.Context, before *bundle) {
 	c.log.Info("certificate obtained", "names", c.options.Names, "expires", made.leaf.NotAfter, "file", c.options.File())
 }
 
-// failed notes an attempt that failed. The next one is not before wait, which the authority has asked for.
+// failed notes an attempt that failed. The next one is not before wait, which the CA has asked for.
 func (c *Certificate) failed(err error, wait time.Duration) {
 	c.failures++
 	c.barred = time.Now().Add(wait)

@@ -64,7 +64,7 @@ func startFront(t *testing.T) *front {
 			if err != nil {
 				return
 			}
-			conn.(*tls.Conn).Handshake() // the authority judges the result
+			conn.(*tls.Conn).Handshake() // the CA judges the result
 			conn.Close()
 		}
 	})
@@ -195,13 +195,13 @@ func TestAnOrderIsRepeatedWhenTheAuthorityIsBack(t *testing.T) {
 	}
 }
 
-// Two processes share a folder: the authority asks the one that has not ordered, too.
+// Two processes share a folder: the CA asks the one that has not ordered, too.
 func TestEdgesWithACommonFolderOrderOnceAndAnswerForEachOther(t *testing.T) {
 	t.Parallel()
 	f, other := startFront(t), &Answers{}
 	a := f.authority(t, nil)
 	o := options(t, a, "tls-alpn-01", "mqtt.example.com")
-	release, ok, err := lock(o.StateDir) // so that the edge whose answers the authority does not see is the first
+	release, ok, err := lock(o.StateDir) // so that the edge whose answers the CA does not see is the first
 	if must.Succeed(t, err); !ok {
 		t.Fatal("the folder is locked")
 	}

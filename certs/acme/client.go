@@ -23,7 +23,7 @@ const (
 	maxRetryAfter  = 24 * time.Hour // a longer one may be a mistake, and the certificate could expire
 )
 
-// client speaks to an authority.
+// client speaks to a CA.
 type client struct {
 	*acme.Client
 	err   error // of the CA file
@@ -50,7 +50,7 @@ func newClient(o Options) *client {
 	return c
 }
 
-// limited notes for how long an authority wants to be left alone. acmez does not return that.
+// limited notes for how long a CA wants to be left alone. acmez does not return that.
 type limited struct {
 	http.RoundTripper
 	client *client
@@ -102,7 +102,7 @@ func (c *client) retryAfter() time.Duration {
 	return 0
 }
 
-// advice is when the authority wants the certificate to be renewed.
+// advice is when the CA wants the certificate to be renewed.
 type advice struct {
 	window window
 	of     *x509.Certificate
@@ -110,12 +110,12 @@ type advice struct {
 }
 
 const (
-	adviceInterval = 6 * time.Hour // unless the authority says something else
+	adviceInterval = 6 * time.Hour // unless the CA says something else
 	adviceTimeout  = 30 * time.Second
 	adviceRetry    = time.Hour
 )
 
-// askWhenToRenew asks the authority if that is due. Without an answer the previous one stays valid.
+// askWhenToRenew asks the CA if that is due. Without an answer the previous one stays valid.
 func (c *Certificate) askWhenToRenew(ctx context.Context, current *bundle) {
 	if c.advice.of != current.leaf {
 		c.advice = advice{of: current.leaf}

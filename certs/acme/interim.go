@@ -15,7 +15,7 @@ func (o Options) Interim() (file string) {
 	if _, err := os.Stat(o.File()); err == nil {
 		return ""
 	}
-	entries, _ := os.ReadDir(o.StateDir) // the order reports what is wrong with the folder
+	entries, _ := os.ReadDir(o.StateDir) // the order reports what is wrong with the directory
 	var best []int64
 	for _, entry := range entries {
 		if filepath.Ext(entry.Name()) != ".pem" {
@@ -29,7 +29,7 @@ func (o Options) Interim() (file string) {
 	return file
 }
 
-// rank is nil if a file cannot serve. The authority counts most, since clients may not trust another one, such as that of a first trial.
+// rank is nil if a file cannot serve. The CA counts most, since clients may not trust another one, such as that of a first trial.
 func (o Options) rank(file string) []int64 {
 	data, err := os.ReadFile(file)
 	if err != nil {

@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// Options describe a certificate and the authority that issues it.
+// Options describe a certificate and the CA that issues it.
 type Options struct {
 	Names      []string // of hosts, in lower case, at least one
-	Directory  string   // the URL of the authority
-	CAFile     string   // PEM, the CAs of the authority's own address; "": the system's
+	Directory  string   // the URL of the CA
+	CAFile     string   // PEM, the roots that are trusted for that URL; "": the system's
 	Email      string   // "": none
-	AgreeTerms bool     // to the authority's terms of service
+	AgreeTerms bool     // to the CA's terms of service
 	KeyID      string   // of the external account; "": none
 	MACKey     string   // likewise, in base64url
 	KeyType    KeyType
@@ -33,7 +33,7 @@ const (
 	RSA4096  KeyType = "rsa_4096"
 )
 
-// ID identifies the certificate on all edges. It changes with the names, the authority and the type of the key, so that a certificate for other
+// ID identifies the certificate on all edges. It changes with the names, the CA and the type of the key, so that a certificate for other
 // settings is never taken for this one.
 func (o Options) ID() string {
 	names := slices.Sorted(slices.Values(o.Names))
@@ -47,7 +47,7 @@ const maxNameInID = 100
 // File returns the path of the certificate with its key.
 func (o Options) File() string { return o.path(".pem") }
 
-// accountFile returns the path of the account's key. The authority, the address and the external account do not change in an account.
+// accountFile returns the path of the account's key. The CA, the address and the external account do not change in an account.
 func (o Options) accountFile() string {
 	sum := sha256.Sum256([]byte(strings.Join([]string{o.Directory, o.Email, o.KeyID}, "\n")))
 	return filepath.Join(o.StateDir, "account-"+hex.EncodeToString(sum[:4])+".pem")

@@ -90,7 +90,7 @@ func (o *order) obtain(ctx context.Context, before *bundle) (*bundle, error) {
 	return parseBundle(slices.Concat([]byte(header), private, chains[0].ChainPEM))
 }
 
-// account returns the account of the state folder. It is made if the authority does not know it.
+// account returns the account of the state directory. It is made if the CA does not know it.
 func (o *order) account(ctx context.Context) (acme.Account, error) {
 	key, err := o.accountKey()
 	if err != nil {
@@ -122,7 +122,7 @@ func (o *order) account(ctx context.Context) (acme.Account, error) {
 	return o.client.NewAccount(ctx, account)
 }
 
-// accountKey reads the key of the account, or makes it. The lock of the state folder is held.
+// accountKey reads the key of the account, or makes it. The lock of the state directory is held.
 func (o *order) accountKey() (crypto.Signer, error) {
 	file := o.options.accountFile()
 	data, err := os.ReadFile(file)

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// window is when an authority wants a certificate to be renewed (RFC 9773). The zero value means that it does not say.
+// window is when a CA wants a certificate to be renewed (RFC 9773). The zero value means that it does not say.
 type window struct{ start, end time.Time }
 
 // renewal returns when to renew a certificate: within the window, or else when a third of its life is left. The fraction spreads the
-// certificates of an authority. It depends on the serial number, so that it does not change when the process restarts.
+// certificates of a CA. It depends on the serial number, so that it does not change when the process restarts.
 func renewal(leaf *x509.Certificate, w window) time.Time {
 	hash := fnv.New64a()
 	hash.Write(leaf.SerialNumber.Bytes())

@@ -16,7 +16,7 @@ import (
 
 const maxAnswers = 1 << 20 // bytes of a file
 
-// lock makes this process the only one that orders certificates in the state folder. The kernel releases it if the process dies. ok is false
+// lock makes this process the only one that orders certificates in the state directory. The kernel releases it if the process dies. ok is false
 // while another one has it.
 func lock(dir string) (release func(), ok bool, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -50,7 +50,7 @@ func replace(file string, data []byte) error {
 	return nil
 }
 
-// followAnswers uses the answers that any edge with the same state folder has written to a file, until ctx ends.
+// followAnswers uses the answers that any edge with the same state directory has written to a file, until ctx ends.
 func (c *Certificate) followAnswers(ctx context.Context) {
 	file := c.options.path(".answers")
 	defer c.answers.set("file "+file, nil)

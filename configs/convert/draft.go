@@ -87,7 +87,7 @@ func (d *Draft) AddUpstream(wanted string, port int, u *configs.Upstream, commen
 	return name
 }
 
-// Origin returns a place for a comment, relative to the folder of the file.
+// Origin returns a place for a comment, relative to the directory of the file.
 func (d *Draft) Origin(p Place) string {
 	file := p.File
 	if absolute, err := filepath.Abs(file); err == nil {
@@ -95,7 +95,7 @@ func (d *Draft) Origin(p Place) string {
 			file = rel
 		}
 	}
-	return fmt.Sprintf("%s:%d", Shown(file), p.Line)
+	return fmt.Sprintf("%s:%d", Quote(file), p.Line)
 }
 
 // File returns the path of a file whose relative path starts from the imported configuration. It is absolute, because the result may be
@@ -115,7 +115,7 @@ func (d *Draft) Finish(file, program, remark string) *Result {
 		return &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}
 	}
 	d.moveAdmin()
-	head := "# Generated from " + Shown(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
+	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}
 	result.YAML = append([]byte(head), d.Config.Short(d.Comments)...)

@@ -63,7 +63,7 @@ func (d *Draft) Stricter(at Place, format string, args ...any) {
 
 // add ignores a repeated note, because outer sections are read for every part of them.
 func (d *Draft) add(at Place, s Severity, text string) {
-	note := Note{at.File, at.Line, Shown(at.Word), s, text, at.Order}
+	note := Note{at.File, at.Line, Quote(at.Word), s, text, at.Order}
 	if !d.noted[note] {
 		d.noted[note] = true
 		d.notes = append(d.notes, note)
@@ -76,17 +76,17 @@ func (d *Draft) Notes() []Note {
 	return d.notes
 }
 
-// maxShown is the maximum length of a text in a message.
-const maxShown = 200
+// maxQuoted is the maximum length of a text in a message.
+const maxQuoted = 200
 
-// Shown returns text of the file in a form that is safe for a terminal.
-func Shown(s string) string {
+// Quote returns text of the file for a message. It adds quotes only if the text is empty, too long, or not safe for a terminal.
+func Quote(s string) string {
 	quoted := fmt.Sprintf("%q", s)
-	if quoted == `"`+s+`"` && s != "" && len(s) <= maxShown {
+	if quoted == `"`+s+`"` && s != "" && len(s) <= maxQuoted {
 		return s
 	}
-	if len(quoted) > maxShown {
-		return strings.ToValidUTF8(quoted[:maxShown], "") + `…"`
+	if len(quoted) > maxQuoted {
+		return strings.ToValidUTF8(quoted[:maxQuoted], "") + `…"`
 	}
 	return quoted
 }

@@ -1,4 +1,4 @@
-// Package golden has helpers for the tests of importers: a folder with the files that configurations name, expected results, and properties
+// Package golden has helpers for the tests of importers: a directory with the files that configurations name, expected results, and properties
 // of every result.
 package golden
 
@@ -15,7 +15,7 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 )
 
-// Folder returns a folder with the files of testdata and, in certs, those that they name: ca.pem and crl.pem, cert.pem with key.pem for RSA,
+// Folder returns a directory with the files of testdata and, in certs, those that they name: ca.pem and crl.pem, cert.pem with key.pem for RSA,
 // ecdsa.pem with ecdsa.key. The length of its path is constant, because line breaks in results depend on it.
 func Folder(t testing.TB) string {
 	t.Helper()

@@ -111,7 +111,7 @@ func (im *importer) decide(lists ruleLists) (served convert.Addresses, s situati
 	if served.Empty() && !out.Empty() { // Such a listener would be useless, so the operator has to decide.
 		for _, r := range doubts[:min(len(doubts), maxDoubts)] {
 			im.looser(r.line, "HAProxy accepts only some clients, depending on %s, which mqedge cannot check, so all clients would be "+
-				"served", convert.Shown(strings.Join(r.unknown(), ", ")))
+				"served", convert.Quote(strings.Join(r.unknown(), ", ")))
 		}
 		return out, s
 	}
@@ -183,7 +183,7 @@ func (all ruleLists) uncertain(s situation, unknown []string) (in, out convert.A
 
 // noteDifference adds a note about the clients for whom the result may differ from HAProxy, because of unknown tests.
 func (im *importer) noteDifference(l *line, unknown []string, served, in, out convert.Addresses) {
-	about := convert.Shown(strings.Join(unknown, ", "))
+	about := convert.Quote(strings.Join(unknown, ", "))
 	if !in.Empty() {
 		who := "clients"
 		if !served.Without(in).Empty() {

@@ -46,9 +46,9 @@ func (im *importer) classify(s *section) {
 		for _, name := range l.unset {
 			const text = "the variable %s is not set, so it is empty: run the import with HAProxy's environment"
 			if k.class == guard || words[0] == "bind" {
-				l.risk(text, convert.Shown(name))
+				l.risk(text, convert.Quote(name))
 			} else {
-				im.note(l, text, convert.Shown(name))
+				im.note(l, text, convert.Quote(name))
 			}
 		}
 	}
@@ -85,7 +85,7 @@ func (l *line) checkArguments(k keyword, args []string) {
 	}
 	if len(args) > k.args {
 		l.risk("%s is not expected here and is skipped, so a rule may be lost: correct the line",
-			convert.Shown(strings.Join(args[k.args:], " ")))
+			convert.Quote(strings.Join(args[k.args:], " ")))
 	}
 	if l.begins("acl") && len(args) < 2 {
 		l.risk("the ACL has no test: correct the line")
@@ -160,7 +160,7 @@ func (im *importer) remarks(s *section) {
 	case sectionNotes()[s.kind] != "":
 		im.note(s.head, "%s", sectionNotes()[s.kind])
 	case s.kind == "backend" && !im.reached[s]:
-		im.note(s.head, "left out, because no imported frontend uses %s", convert.Shown(s.name))
+		im.note(s.head, "left out, because no imported frontend uses %s", convert.Quote(s.name))
 	case s.kind == "resolvers" && !im.reached[s]:
 		im.note(s.head, "skipped, so the system's resolver looks up the endpoints' names; if it cannot resolve one, add dns: {name: "+
 			"…, port: …, resolver: …} to the upstream")

@@ -14,7 +14,7 @@ func (im *importer) backendOf(f *section) (*section, string) {
 	switch {
 	case len(all) > 0:
 	case name != "" && im.backends[name] == nil:
-		return nil, "there is no backend " + convert.Shown(name)
+		return nil, "there is no backend " + convert.Quote(name)
 	case f.redirects():
 		return nil, "it only redirects requests, in a way that mqedge does not support: " +
 			"keep HAProxy for this port, or http:// requests get no response"
@@ -79,7 +79,7 @@ func (r *ruleReader) serves(b *section) bool {
 func (r *ruleReader) noteRefused(l *line, name string) {
 	if b := r.importer.backends[name]; name != "" && !b.refuses() && !r.serves(b) {
 		r.importer.stricter(l, "backend %s does not exist or has no servers for a listener with protocol %s, so its clients are refused",
-			convert.Shown(name), r.listener.Protocol)
+			convert.Quote(name), r.listener.Protocol)
 	}
 }
 

@@ -28,7 +28,7 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 		if key == "" {
 			u.Balance = "least_conn"
 			im.note(line, "mqedge cannot hash on %s, only on client_id, username, source_ip or sni, so least_conn is used instead",
-				convert.Shown(strings.Join(line.words[2:], " ")))
+				convert.Quote(strings.Join(line.words[2:], " ")))
 		} else {
 			im.hashBy(line, key, l, u)
 		}
@@ -38,7 +38,7 @@ func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream
 			break
 		}
 		u.Balance = "least_conn"
-		im.note(line, "mqedge cannot balance by %s, so least_conn is used instead", convert.Shown(policy))
+		im.note(line, "mqedge cannot balance by %s, so least_conn is used instead", convert.Quote(policy))
 	}
 	im.sticky(b, l, u)
 }

@@ -66,7 +66,7 @@ func (im *importer) bind(l *line) (b bind, ok bool) {
 	for text := range strings.SplitSeq(l.words[1], ",") {
 		switch addresses, why := bindAddresses(text); {
 		case why != "":
-			im.stricter(l, "%s: %s", convert.Shown(text), why)
+			im.stricter(l, "%s: %s", convert.Quote(text), why)
 		default:
 			b.binds = append(b.binds, addresses...)
 		}
@@ -265,7 +265,7 @@ func (im *importer) number(l *line) int {
 	n, ok := convert.Count(l.arg(1))
 	if !ok {
 		n = 0
-		l.risk("%s is not a number that mqedge accepts, so this setting is lost", convert.Shown(l.arg(1)))
+		l.risk("%s is not a number that mqedge accepts, so this setting is lost", convert.Quote(l.arg(1)))
 	}
 	return n
 }

@@ -182,7 +182,7 @@ func (r *ruleReader) named(l *line, name string) []test {
 	}
 	t := test{unknown: name, request: strings.HasPrefix(name, "METH_") || strings.HasPrefix(name, "HTTP")}
 	if !t.request && name != "RDP_COOKIE" {
-		l.risk("there is no ACL %s in this section: correct the line", convert.Shown(name))
+		l.risk("there is no ACL %s in this section: correct the line", convert.Quote(name))
 	}
 	if t.request && r.listener.Protocol == "mqtt" {
 		return known(false)

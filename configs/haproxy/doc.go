@@ -8,6 +8,6 @@
 // operator accepts it.
 //
 // Where mqedge has another default than HAProxy, the value of HAProxy is written. Tables, rules and queues are replaced by settings with the
-// same purpose, and a note says so. The package opens HAProxy's file, and the lists and folders of certificates that it names. Other files
+// same purpose, and a note says so. The package opens HAProxy's file, and the lists and directories of certificates that it names. Other files
 // are only opened by the check.
 package haproxy

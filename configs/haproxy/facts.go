@@ -243,7 +243,7 @@ func (r *ruleReader) addressesIn(name string) ([]netip.Prefix, error) {
 		}
 		p, ok := network(strings.Fields(text)[0]) // in a map, a value follows
 		if !ok {
-			return all, fmt.Errorf("%s: %s is not an address", name, convert.Shown(text))
+			return all, fmt.Errorf("%s: %s is not an address", name, convert.Quote(text))
 		}
 		all = append(all, p...)
 	}

@@ -152,7 +152,7 @@ func (im *importer) httpCheck(b *section, option *line, a *configs.Active) {
 			"response itself")
 	}
 	if !strings.HasPrefix(path, "/") || strings.ContainsFunc(path, func(c rune) bool { return c <= ' ' || c > '~' }) {
-		im.note(option, "%s is not a valid path, so the check uses /", convert.Shown(path))
+		im.note(option, "%s is not a valid path, so the check uses /", convert.Quote(path))
 		path = "/"
 	}
 	switch {

@@ -168,7 +168,7 @@ func (im *importer) frontend(f *section) {
 	}
 	ports := portsOf(binds)
 	if !im.hasServers(b) {
-		im.skip(f, "left out, because %s %s has no server that can be imported", b.kind, convert.Shown(b.name))
+		im.skip(f, "left out, because %s %s has no server that can be imported", b.kind, convert.Quote(b.name))
 		return
 	}
 	if f.tests("dst_port") || b.tests("dst_port") || len(ports) > 1 && b.followsPort() {

@@ -255,7 +255,7 @@ type parameter struct {
 	incomplete  bool // The value is missing.
 }
 
-func (p parameter) String() string { return convert.Shown(strings.TrimSpace(p.name + " " + p.value)) }
+func (p parameter) String() string { return convert.Quote(strings.TrimSpace(p.name + " " + p.value)) }
 
 // parameters splits words into parameters. An unknown one is taken to have no value.
 func (t table) parameters(scope string, words []string) []parameter {

@@ -67,7 +67,7 @@ func (im *importer) noteCopied(r rule, into string) {
 	for _, t := range r.condition.tests() {
 		for _, f := range t.files {
 			if f.from != nil {
-				im.note(f.from, "the addresses in %s are copied into %s: change them there from now on", convert.Shown(f.name), into)
+				im.note(f.from, "the addresses in %s are copied into %s: change them there from now on", convert.Quote(f.name), into)
 			}
 		}
 	}

@@ -81,7 +81,7 @@ func (im *importer) syslog(l *line) *configs.Syslog {
 	if options["format"] == "rfc5424" {
 		format = "rfc5424"
 	} else if !slices.Contains([]string{"", "local", "rfc3164"}, options["format"]) {
-		im.note(l, "format %s is not supported, so rfc3164 is used; syslog.format can also be rfc5424", convert.Shown(options["format"]))
+		im.note(l, "format %s is not supported, so rfc3164 is used; syslog.format can also be rfc5424", convert.Quote(options["format"]))
 	}
 	return im.Syslog(l.place(), configs.Syslog{
 		Address:  syslogAddress(l.arg(1)),

@@ -124,7 +124,7 @@ func (r *reader) line(text string, number int) error {
 		r.begin(l)
 		return nil
 	case s == nil:
-		return fmt.Errorf("%s is not in a section such as frontend or backend", convert.Shown(words[0]))
+		return fmt.Errorf("%s is not in a section such as frontend or backend", convert.Quote(words[0]))
 	case l.conditional:
 		s.conditional = append(s.conditional, l)
 		return nil
@@ -211,7 +211,7 @@ func (r *reader) begin(l *line) {
 		from, args = args[1], args[2:]
 	}
 	if len(args) > 0 {
-		l.risk("%s is not expected here: correct the line", convert.Shown(strings.Join(args, " ")))
+		l.risk("%s is not expected here: correct the line", convert.Quote(strings.Join(args, " ")))
 	}
 	for _, before := range slices.Backward(r.sections) {
 		if before.kind == "defaults" && (from == "" || before.name == from) && s.kind != "global" && (from != "" || s.kind != "defaults" || l.conditional) {
@@ -220,7 +220,7 @@ func (r *reader) begin(l *line) {
 		}
 	}
 	if from != "" && s.defaults == nil {
-		l.risk("there is no defaults section named %s in this file, so its rules are missing", convert.Shown(from))
+		l.risk("there is no defaults section named %s in this file, so its rules are missing", convert.Quote(from))
 	}
 	r.sections = append(r.sections, s)
 }

@@ -32,7 +32,7 @@ func (r *ruleReader) split(list ruleList) (byAddress, byRoutes ruleList) {
 			}
 		default:
 			byAddress = append(byAddress, each)
-			about := convert.Shown(each.subject())
+			about := convert.Quote(each.subject())
 			if !each.accept && excepted {
 				im.looser(each.line, "routes cannot express %s, so clients that this rule refuses may be served", about)
 			}
@@ -111,7 +111,7 @@ func (r *ruleReader) guarded(routes decision, lists ruleLists) decision {
 				routes = next
 			} else {
 				r.importer.differs(!each.accept, each.line, "skipped, because routes cannot combine %s with the other rules",
-					convert.Shown(each.subject()))
+					convert.Quote(each.subject()))
 			}
 		}
 	}

@@ -73,7 +73,7 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 	for _, r := range routes {
 		l.Routes = append(l.Routes, finalPaths(r.Route))
 	}
-	for i, r := range routes { // when it is known whether they go by server names
+	for i, r := range routes { // when it is known whether they depend on server names
 		if r.Refuse {
 			continue
 		}
@@ -210,7 +210,7 @@ func (r *ruleReader) useBackend(l *line, to *section, later leading) leading {
 	elsewhere := later.rest != nil && later.rest != to || slices.ContainsFunc(later.routes, func(r routed) bool { return !r.Refuse && r.to != to })
 	im.differs(elsewhere && !countsServers(unclear), l, "this rule depends on %s, which routes cannot express, so clients that HAProxy "+
 		"sends to %s %s; %s",
-		convert.Shown(unclear), convert.Shown(l.arg(1)), later.name(), remedy)
+		convert.Quote(unclear), convert.Quote(l.arg(1)), later.name(), remedy)
 	return later
 }
 
@@ -248,10 +248,10 @@ func (im *importer) noteAssumed(l *line, c condition, to *section) {
 			im.differs(to.under("http-request") != nil || to.under("tcp-request") != nil, l, casedPatterns, t.text)
 		case t.usual && countsServers(t.unknown):
 			im.stricter(l, "mqedge cannot route by %s and assumes that it is true; put servers that take over when others fail into the "+
-				"same upstream, with backup: true", convert.Shown(t.unknown))
+				"same upstream, with backup: true", convert.Quote(t.unknown))
 		case t.usual && t.text.key == "":
 			im.looser(l, "mqedge cannot route by %s and assumes that it is true, so other clients reach %s too",
-				convert.Shown(t.unknown), convert.Shown(to.name))
+				convert.Quote(t.unknown), convert.Quote(to.name))
 		}
 	}
 }
@@ -264,7 +264,7 @@ func (to leading) name() string {
 	case to.rest == nil:
 		return "are refused"
 	}
-	return "go to " + convert.Shown(to.rest.name)
+	return "go to " + convert.Quote(to.rest.name)
 }
 
 // with returns where clients go if some of them, or all others, go to b.

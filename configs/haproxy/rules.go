@@ -123,7 +123,7 @@ func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, con
 		r.senders = r.senders.Or(reached.And(sends.condition.holds(situation{}).surely))
 		if about := sends.unknown(); about != nil {
 			r.importer.looser(l, "which peers send a PROXY header depends on %s, which mqedge cannot check: "+
-				"list these peers in proxy_protocol.trust", convert.Shown(strings.Join(about, ", ")))
+				"list these peers in proxy_protocol.trust", convert.Quote(strings.Join(about, ", ")))
 		}
 	case action == "set-header" || action == "add-header" || action == "del-header":
 		r.headerRule(before, l, args, r.condition(l, condition))

@@ -67,7 +67,7 @@ func (im *importer) readServers(b *section, port int) []server {
 		s.from = l
 		var ok bool
 		if s.endpoint.Address, ok = serverAddress(l.arg(2), port); !ok || l.arg(1) == "" {
-			im.stricter(l, "left out, because %s is not a TCP address with a port", convert.Shown(l.arg(2)))
+			im.stricter(l, "left out, because %s is not a TCP address with a port", convert.Quote(l.arg(2)))
 			continue
 		}
 		im.options(&s, l, l.from(3))
@@ -191,7 +191,7 @@ func (im *importer) option(s *server, l *line, p parameter) {
 	case "proxy-v2-options":
 		if strings.Contains(p.value, "unique-id") || strings.Contains(p.value, "crc32c") {
 			im.note(l, "%s: send_proxy v2 always carries TLS data, the server name and a verified common name, but neither unique-id nor "+
-				"crc32c", convert.Shown(p.value))
+				"crc32c", convert.Quote(p.value))
 		}
 	}
 }
@@ -203,7 +203,7 @@ func (im *importer) sni(s *server, l *line, expression string) {
 		return
 	}
 	im.stricter(l, "sni %s is skipped, because mqedge sends a fixed server name to each endpoint: "+
-		"set tls.server_name in the upstream if it differs from the endpoint's host", convert.Shown(expression))
+		"set tls.server_name in the upstream if it differs from the endpoint's host", convert.Quote(expression))
 }
 
 // sourceOption adds a note about a parameter that follows a source address.
@@ -226,7 +226,7 @@ func (im *importer) source(l *line, text string) string {
 	}
 	address, ok := convert.SourceAddress(host)
 	if !ok && host != "0.0.0.0" && host != "*" {
-		im.stricter(l, "source %s is skipped, because it is not a usable source address, so the kernel chooses one", convert.Shown(text))
+		im.stricter(l, "source %s is skipped, because it is not a usable source address, so the kernel chooses one", convert.Quote(text))
 	}
 	return address
 }

@@ -62,7 +62,7 @@ func (im *importer) stripped(routes decision) decision {
 			}
 		case slices.ContainsFunc(r.Path, func(p string) bool { return strings.HasPrefix(p, prefix) || overlapInPart(p, prefix+"/*") }):
 			im.stricter(l, "strip_path can only remove the whole path of a route, so requests for %s keep their prefix",
-				convert.Shown(strings.Join(r.Path, ", ")))
+				convert.Quote(strings.Join(r.Path, ", ")))
 		}
 		all = append(all, r)
 	}

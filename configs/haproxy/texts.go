@@ -24,7 +24,7 @@ func (t textTest) and(other textTest) textTest {
 	return textTest{other.key, slices.Concat(t.patterns, other.patterns), slices.Concat(t.files, other.files), t.wider || other.wider, t.cased || other.cased}
 }
 
-func (t textTest) String() string { return convert.Shown(strings.Join(t.patterns, ", ")) }
+func (t textTest) String() string { return convert.Quote(strings.Join(t.patterns, ", ")) }
 
 // fits reports whether the routes of a listener can have the test.
 func (t textTest) fits(l *configs.Listener) bool {
@@ -223,7 +223,7 @@ func (r *ruleReader) mapped(l *line, later, fallback leading) leading {
 		case subject != "src" && isPattern(key, e[0]) && !strings.Contains(e[0], "*"):
 			names = append(names, convert.Entry[string]{Key: e[0], To: e[1]})
 		default:
-			im.looser(l, "routes cannot express the entry %s, so its clients are routed like all others", convert.Shown(e[0]))
+			im.looser(l, "routes cannot express the entry %s, so its clients are routed like all others", convert.Quote(e[0]))
 		}
 	}
 	lead := func(route configs.Route, name string) routed {

@@ -50,7 +50,7 @@ func (im *importer) timeout(s *section, name string) (time.Duration, *line) {
 		return 0, nil
 	}
 	if !ok || t < time.Millisecond {
-		im.note(l, "skipped, because %s is not a duration that mqedge accepts", convert.Shown(l.arg(2)))
+		im.note(l, "skipped, because %s is not a duration that mqedge accepts", convert.Quote(l.arg(2)))
 		return 0, nil
 	}
 	return t, l
@@ -126,7 +126,7 @@ func (im *importer) rate(f *section, l *configs.Listener) {
 	}
 	n, ok := convert.Number(limit.arg(2))
 	if !ok {
-		limit.risk("%s is not a number, so there is no limit", convert.Shown(limit.arg(2)))
+		limit.risk("%s is not a number, so there is no limit", convert.Quote(limit.arg(2)))
 	}
 	if !ok || n == 0 {
 		return

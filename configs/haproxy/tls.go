@@ -73,7 +73,7 @@ func protocols(list string) []string {
 	return names
 }
 
-// pem returns the path of a file. A relative one starts from a folder in global.
+// pem returns the path of a file. A relative one starts from a directory in global.
 func (im *importer) pem(name, base string) string {
 	if l := im.global.last(base); l != nil && !filepath.IsAbs(name) {
 		name = filepath.Join(l.arg(1), name)
@@ -81,24 +81,24 @@ func (im *importer) pem(name, base string) string {
 	return im.File(name)
 }
 
-// caFile returns the path of a file of CAs; "" for a folder and other values.
+// caFile returns the path of a file of CAs; "" for a directory and other values.
 func (im *importer) caFile(from *line, name string) string {
 	if strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
-		im.stricter(from, "ca-file %s is not a file: mqedge needs the path of a PEM file with the CAs", convert.Shown(name))
+		im.stricter(from, "ca-file %s is not a file: mqedge needs the path of a PEM file with the CAs", convert.Quote(name))
 		return ""
 	}
 	file := im.pem(name, "ca-base")
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
-		im.stricter(from, "ca-file %s is a directory: concatenate its certificates into one PEM file for mqedge", convert.Shown(name))
+		im.stricter(from, "ca-file %s is a directory: concatenate its certificates into one PEM file for mqedge", convert.Quote(name))
 		return ""
 	}
 	return file
 }
 
-// certificates returns the certificate of a file, or those of every file in a folder.
+// certificates returns the certificate of a file, or those of every file in a directory.
 func (im *importer) certificates(from *line, name string) []configs.Certificate {
 	if name == "" || strings.HasPrefix(name, "@") || strings.ContainsFunc(name, convert.Control) {
-		im.stricter(from, "crt %s is left out, because it is not a file", convert.Shown(name))
+		im.stricter(from, "crt %s is left out, because it is not a file", convert.Quote(name))
 		return nil
 	}
 	path := im.pem(name, "crt-base")
@@ -118,13 +118,13 @@ func (im *importer) certificates(from *line, name string) []configs.Certificate 
 	if !info.IsDir() {
 		return []configs.Certificate{pair(path)}
 	}
-	return im.folder(from, path)
+	return im.directory(from, path)
 }
 
-func (im *importer) folder(from *line, dir string) []configs.Certificate {
+func (im *importer) directory(from *line, dir string) []configs.Certificate {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
-		im.stricter(from, "crt: cannot read the directory %s: list its certificates in tls.certificates", convert.Shown(dir))
+		im.stricter(from, "crt: cannot read the directory %s: list its certificates in tls.certificates", convert.Quote(dir))
 		return nil
 	}
 	var found []configs.Certificate
@@ -136,7 +136,7 @@ func (im *importer) folder(from *line, dir string) []configs.Certificate {
 		found = append(found, pair(filepath.Join(dir, e.Name())))
 	}
 	im.note(from, "crt %s is a directory, so its present files are listed in tls.certificates; mqedge loads renewed files automatically, "+
-		"but you must add new files to the list", convert.Shown(dir))
+		"but you must add new files to the list", convert.Quote(dir))
 	return found
 }
 
@@ -161,7 +161,7 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 	data, err := contents(file)
 	if err != nil {
 		im.looser(b.from, "crt-list: cannot read %s, whose options may require client certificates: "+
-			"run the import on a host that has this file", convert.Shown(file))
+			"run the import on a host that has this file", convert.Quote(file))
 		return nil
 	}
 	var found []configs.Certificate
@@ -176,16 +176,16 @@ func (im *importer) certificateList(b bind, name string) []configs.Certificate {
 		found = append(found, pair(im.pem(words[0], "crt-base")))
 		if len(words) > 1 || hasOptions {
 			im.note(b.from, "crt-list: the SNI filters and options in %s are skipped; mqedge selects a certificate by the names that it "+
-				"contains", convert.Shown(name))
+				"contains", convert.Quote(name))
 		}
 		for _, p := range im.keywords.parameters("crt-list", strings.Fields(options)) {
 			same := slices.ContainsFunc(b.tls, func(own parameter) bool { return own.name == p.name && own.value == p.value })
 			switch {
 			case p.class != risky || same:
 			case p.name == "verify" && p.value == "none":
-				im.stricter(b.from, "crt-list %s: %s: %s", convert.Shown(name), p, p.note)
+				im.stricter(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
 			default:
-				im.looser(b.from, "crt-list %s: %s: %s", convert.Shown(name), p, p.note)
+				im.looser(b.from, "crt-list %s: %s: %s", convert.Quote(name), p, p.note)
 			}
 		}
 	}

@@ -230,7 +230,7 @@ func (im *importer) template(b *section, u *configs.Upstream) []server {
 		dns.Type, dns.Port = "srv", 0
 	}
 	if !convert.IsHost(name) || dns.Type == "a" && (dns.Port < 1 || dns.Port > 65535) {
-		im.stricter(l, "left out, because %s is neither a name with a port nor an SRV name", convert.Shown(l.arg(3)))
+		im.stricter(l, "left out, because %s is neither a name with a port nor an SRV name", convert.Quote(l.arg(3)))
 		return nil
 	}
 	dns.Name = name

@@ -56,7 +56,7 @@ func (im *importer) except(l *line) (peers convert.Addresses) {
 		case "except":
 			p, ok := network(value)
 			if !ok {
-				im.stricter(l, "skipped, because %s is not an IP address or a range", convert.Shown(value))
+				im.stricter(l, "skipped, because %s is not an IP address or a range", convert.Quote(value))
 			}
 			peers = convert.From(p...)
 		case "if-none":
@@ -73,7 +73,7 @@ func (im *importer) healthPath(f *section, l *configs.Listener) {
 		return
 	}
 	if !isPath(uri.arg(1)) {
-		im.stricter(uri, "skipped, because %s is not a path without a query string", convert.Shown(uri.arg(1)))
+		im.stricter(uri, "skipped, because %s is not a path without a query string", convert.Quote(uri.arg(1)))
 		return
 	}
 	if other := l.WebSocket.HealthPath; other != "" && other != uri.arg(1) {

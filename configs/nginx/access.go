@@ -95,7 +95,7 @@ func (im *importer) balancers(s *directive) convert.Addresses {
 			all = all.Or(convert.From(p))
 		} else if text != "unix:" {
 			d.risk("%s is not an IP address or a range, so access rules see the address of that load balancer instead of its clients' "+
-				"addresses", convert.Shown(text))
+				"addresses", convert.Quote(text))
 		}
 	}
 	return all
@@ -114,7 +114,7 @@ func (im *importer) served(s *directive) convert.Addresses {
 			from = convert.Everyone()
 		case text == "unix:": // mqedge does not listen on these
 		default:
-			d.risk("%s is not an address or a range, so this rule is lost", convert.Shown(text))
+			d.risk("%s is not an address or a range, so this rule is lost", convert.Quote(text))
 		}
 		if d.name == "allow" {
 			served = served.Or(from)
@@ -148,16 +148,16 @@ func (im *importer) perIP(s *directive, l *configs.Listener, ofPeers bool) {
 		case im.on(s, "limit_conn_dry_run", false):
 			im.note(d, "skipped, because limit_conn_dry_run is on")
 		case !ok || n == 0:
-			im.looser(d, "%s is not a valid limit, so connections are not limited", convert.Shown(d.args[1]))
+			im.looser(d, "%s is not a valid limit, so connections are not limited", convert.Quote(d.args[1]))
 		case key == "":
-			im.looser(d, "there is no limit_conn_zone named %s, so connections are not limited", convert.Shown(d.args[0]))
+			im.looser(d, "there is no limit_conn_zone named %s, so connections are not limited", convert.Quote(d.args[0]))
 		case slices.Contains([]string{"server_port", "server_addr"}, variable(key)) && s.section() == inStream:
 			if l.MaxConnections == 0 || n < l.MaxConnections {
 				l.MaxConnections = n
 			}
 		case !slices.Contains([]string{"binary_remote_addr", "remote_addr", "proxy_protocol_addr"}, variable(key)):
 			im.looser(d, "mqedge cannot count connections by %s, so this limit is lost; use max_connections for a listener, or "+
-				"max_connections_per_ip for each client address", convert.Shown(key))
+				"max_connections_per_ip for each client address", convert.Quote(key))
 		default:
 			if ofPeers && variable(key) != "proxy_protocol_addr" {
 				im.note(d, "nginx counts the connections of each load balancer, but mqedge counts those of each client behind it")

@@ -65,7 +65,7 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 		path = "-"
 	case !filepath.IsAbs(path):
 		path = im.File(path)
-		im.note(d, "nginx resolves %s relative to its prefix directory; mqedge writes to %s", convert.Shown(d.args[0]), convert.Shown(path))
+		im.note(d, "nginx resolves %s relative to its prefix directory; mqedge writes to %s", convert.Quote(d.args[0]), convert.Quote(path))
 	}
 	im.Config.AccessLog.Path = path
 	name := "combined"
@@ -75,9 +75,9 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 	for _, option := range d.args[1:] {
 		switch key, _, _ := strings.Cut(option, "="); key {
 		case "buffer", "flush", "gzip":
-			im.note(d, "%s is skipped, because mqedge does its own buffering and does not compress the log", convert.Shown(option))
+			im.note(d, "%s is skipped, because mqedge does its own buffering and does not compress the log", convert.Quote(option))
 		case "if":
-			im.note(d, "%s is skipped, because mqedge has no conditional logging and logs every connection", convert.Shown(option))
+			im.note(d, "%s is skipped, because mqedge has no conditional logging and logs every connection", convert.Quote(option))
 		}
 	}
 	im.Config.AccessLog.Format = im.format(d, name, streams)
@@ -119,7 +119,7 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 		}
 	}
 	if d == nil {
-		im.note(log, "the stream block has no log_format %s, so the access log is written as JSON", convert.Shown(name))
+		im.note(log, "the stream block has no log_format %s, so the access log is written as JSON", convert.Quote(name))
 		return configs.Default().AccessLog.Format
 	}
 	parts := d.args[1:]
@@ -131,7 +131,7 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 			escape = "escape=" + value + " "
 		default:
 			im.note(d, "%s is skipped, because mqedge always escapes characters with which a client could forge log lines",
-				convert.Shown("escape="+value))
+				convert.Quote("escape="+value))
 		}
 	}
 	text := lineBreaks.ReplaceAllString(strings.TrimSpace(strings.Join(parts, "")), " ")
@@ -157,7 +157,7 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 		return "-"
 	})
 	if len(unknown) > 0 {
-		im.note(d, "mqedge does not support %s, and logs a - instead", convert.Shown(strings.Join(unknown, " ")))
+		im.note(d, "mqedge does not support %s, and logs a - instead", convert.Quote(strings.Join(unknown, " ")))
 	}
 	if !some {
 		im.note(d, "mqedge supports none of these variables, so the access log is written as JSON")

@@ -147,7 +147,7 @@ func (a audit) applies(d *directive) bool {
 func (im *importer) noteUnused(block *directive) {
 	for _, d := range block.block {
 		if (d.name == "upstream" || d.setsVariable()) && len(d.args) > 0 && !im.audited[d] {
-			im.note(d, "skipped, because no imported server uses %s", convert.Shown(d.args[len(d.args)-1]))
+			im.note(d, "skipped, because no imported server uses %s", convert.Quote(d.args[len(d.args)-1]))
 		}
 	}
 }

@@ -71,7 +71,7 @@ func (im *importer) on(d *directive, name string, normal bool) bool {
 	case strings.EqualFold(found.args[0], "off"):
 		return false
 	default:
-		found.risk("%s is neither on nor off, so a rule may be lost", convert.Shown(found.args[0]))
+		found.risk("%s is neither on nor off, so a rule may be lost", convert.Quote(found.args[0]))
 		return normal
 	}
 }

@@ -32,20 +32,20 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 		case configs.CheckRequestHeader(name, value) == nil && (value != "" || lower != "host"):
 			headers[name] = value
 		case lower == "host":
-			im.note(d, "mqedge forwards the client's Host header instead of %s", convert.Shown(value))
+			im.note(d, "mqedge forwards the client's Host header instead of %s", convert.Quote(value))
 		case strings.HasPrefix(lower, "sec-websocket-") && value != "" || lower == "te":
-			im.note(d, "mqedge forwards the client's own %s header", convert.Shown(name))
+			im.note(d, "mqedge forwards the client's own %s header", convert.Quote(name))
 		case configs.CheckRequestHeader(name, "") != nil:
-			im.looser(d, "mqedge cannot set %s, so endpoints get what clients send", convert.Shown(name))
+			im.looser(d, "mqedge cannot set %s, so endpoints get what clients send", convert.Quote(name))
 		case strings.HasPrefix(lower, "x-forwarded-") && !strings.Contains(value, "$ssl_"):
-			im.note(d, "mqedge cannot compute %s: endpoints get mqedge's own X-Forwarded headers, and not those of clients", convert.Shown(value))
+			im.note(d, "mqedge cannot compute %s: endpoints get mqedge's own X-Forwarded headers, and not those of clients", convert.Quote(value))
 		case variable(value) == "request_id":
 			headers[name] = ""
-			im.note(d, "mqedge has no request ids: %s is removed from requests", convert.Shown(name))
+			im.note(d, "mqedge has no request ids: %s is removed from requests", convert.Quote(name))
 		default:
 			headers[name] = ""
 			im.looser(d, "mqedge cannot compute %s, so %s is removed from requests, and endpoints cannot use it to refuse clients",
-				convert.Shown(value), convert.Shown(name))
+				convert.Quote(value), convert.Quote(name))
 		}
 	}
 	if len(headers) == 0 {

@@ -60,7 +60,7 @@ func (im *importer) listen(d *directive) (l listen, ok bool) {
 	}
 	l.binds = listenBinds(d)
 	if l.binds == nil {
-		im.stricter(d, "left out, because %s is not an address with a port, or has more than 256 ports", convert.Shown(d.args[0]))
+		im.stricter(d, "left out, because %s is not an address with a port, or has more than 256 ports", convert.Quote(d.args[0]))
 		return listen{}, false
 	}
 	l.only6 = strings.HasPrefix(l.binds[0], "[::]:")
@@ -87,9 +87,9 @@ func (im *importer) listenOption(l *listen, option string) {
 		l.first = true
 	case "http2": // always used for calls
 	case "rcvbuf", "sndbuf", "fastopen", "setfib", "accept_filter", "multipath", "spdy":
-		im.note(l.from, "%s is skipped, because mqedge has no equivalent", convert.Shown(option))
+		im.note(l.from, "%s is skipped, because mqedge has no equivalent", convert.Quote(option))
 	default:
-		l.from.risk("the importer does not know the parameter %s, and it may restrict access", convert.Shown(option))
+		l.from.risk("the importer does not know the parameter %s, and it may restrict access", convert.Quote(option))
 	}
 }
 
@@ -105,7 +105,7 @@ func (im *importer) soKeepalive(d *directive, value string) time.Duration {
 	}
 	t, ok := parseTime(idle)
 	if !parts || !ok || t < time.Second {
-		im.note(d, "so_keepalive=%s is skipped, because the value is not valid", convert.Shown(value))
+		im.note(d, "so_keepalive=%s is skipped, because the value is not valid", convert.Quote(value))
 		return 0
 	}
 	if strings.Trim(rest, ":") != "" {

@@ -126,7 +126,7 @@ func (d *directive) findMissingDirectories(base string) {
 			dir = filepath.Join(base, dir)
 		}
 		if _, err := os.ReadDir(dir); err != nil {
-			child.unread = fmt.Sprintf("%s: cannot read the directory: %v", convert.Shown(dir), fileerror.Cause(err))
+			child.unread = fmt.Sprintf("%s: cannot read the directory: %v", convert.Quote(dir), fileerror.Cause(err))
 		}
 	}
 }

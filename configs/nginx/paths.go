@@ -80,10 +80,10 @@ func (im *importer) readExpression(r *webRoute, alone bool) bool {
 	case ignoresCase && (r.pass == nil || !alone):
 		return false
 	case ignoresCase:
-		im.stricter(r.location, "mqedge matches paths case-sensitively, so only %s is served", convert.Shown(strings.Join(paths, ", ")))
+		im.stricter(r.location, "mqedge matches paths case-sensitively, so only %s is served", convert.Quote(strings.Join(paths, ", ")))
 	case r.refuses && (!exact || expression != r.written()):
 		im.stricter(r.location, "mqedge supports only * wildcards, so everything that matches %s is refused",
-			convert.Shown(strings.Join(paths, ", ")))
+			convert.Quote(strings.Join(paths, ", ")))
 	}
 	return exact || r.refuses
 }
@@ -177,7 +177,7 @@ func beforeExpressions(routes []webRoute) map[*directive]bool {
 			}
 			if early[r.location] = true; r.pass != nil {
 				r.location.risk("nginx tries regular expression locations before this one, but mqedge does not, so their rules are lost "+
-					"below %s", convert.Shown(r.written()))
+					"below %s", convert.Quote(r.written()))
 			}
 		}
 	}

@@ -54,7 +54,7 @@ func (im *importer) noteRedirect(server *directive) {
 	d := toHTTPS(server)
 	if !d.keepsURL() {
 		im.note(d, "the redirect target %s is not imported: mqedge redirects to the host and path of the request, without the port",
-			convert.Shown(d.args[len(d.args)-1]))
+			convert.Quote(d.args[len(d.args)-1]))
 	}
 	for _, location := range locations(server) {
 		if !slices.Contains(location.block, d) {

@@ -116,7 +116,7 @@ func (im *importer) lead(s *directive, to []destination, l *configs.Listener) {
 		im.looser(s.named("proxy_pass")[0], "without ssl_preread, nginx sends all clients to the default, but mqedge reads server names, "+
 			"so clients can reach the other upstreams")
 	}
-	for i, d := range routes { // when it is known whether they go by server names
+	for i, d := range routes { // when it is known whether they depend on server names
 		if d.target != nil {
 			l.Routes[i].Upstream = im.use(s, d.target, l)
 		}

@@ -169,7 +169,7 @@ func (im *importer) tries(s *directive, next string, comments map[string]string)
 	text, d := im.word(s, next+"_tries")
 	n, ok := convert.Number(text)
 	if d != nil && !ok {
-		d.risk("%s is not a number, so all endpoints are tried", convert.Shown(text))
+		d.risk("%s is not a number, so all endpoints are tried", convert.Quote(text))
 	}
 	if limit := im.one(s, next+"_timeout"); limit != nil && strings.Trim(limit.args[0], "0smhdwMy") != "" {
 		im.note(limit, "mqedge has no time limit for all tries together: connecting can take up to tries times connect_timeout")
@@ -196,7 +196,7 @@ func (im *importer) never(s *directive, next string) bool {
 		for _, when := range d.args {
 			if when != "error" && when != "timeout" && next == "grpc_next_upstream" {
 				im.note(d, "%s is skipped, because mqedge retries a call on another endpoint whenever it is certain that the call was "+
-					"not processed, whatever the failure", convert.Shown(when))
+					"not processed, whatever the failure", convert.Quote(when))
 			}
 		}
 	}
@@ -220,7 +220,7 @@ func (im *importer) source(s *directive, name string) []string {
 	address, ok := convert.SourceAddress(d.args[0])
 	if !ok {
 		im.note(d, "skipped, because %s is not a usable source address, so the kernel chooses one; to use several addresses, list them "+
-			"in source_addresses", convert.Shown(d.args[0]))
+			"in source_addresses", convert.Quote(d.args[0]))
 		return nil
 	}
 	return []string{address}

@@ -43,7 +43,7 @@ func (im *importer) forwarders(s *site, first listen) convert.Addresses {
 	var why string
 	switch {
 	case !strings.EqualFold(header, "X-Forwarded-For"):
-		why = "mqedge reads X-Forwarded-For and Forwarded, not " + convert.Shown(header) + ": make the load balancers send one of these " +
+		why = "mqedge reads X-Forwarded-For and Forwarded, not " + convert.Quote(header) + ": make the load balancers send one of these " +
 			"headers, and list them in websocket.trust_forwarded"
 	case first.proxy:
 		why = "with proxy_protocol, mqedge treats the address in the PROXY header as the peer: " +
@@ -169,7 +169,7 @@ func (im *importer) leaveOut(s *site) {
 		im.stricter(s.server, "%s; to put mqedge in front of nginx, move this server to another address, and add a listener with "+
 			"protocol auto and two routes: one for location %s to EMQX's WebSocket listener (protocol: "+
 			"mqtt_ws), and one to nginx for everything else (protocol: http)",
-			why, convert.Shown(strings.Join(locations(s.server)[upgrade].args, " ")))
+			why, convert.Quote(strings.Join(locations(s.server)[upgrade].args, " ")))
 	default:
 		im.stricter(s.server, "%s; keep nginx for it", why)
 	}

@@ -32,11 +32,11 @@ func (im *importer) readHostNames(server *directive, open bool) hostNames {
 			case name[0] == '~':
 				n.expressions = append(n.expressions, im.hostExpression(d, name, open)...)
 			case strings.Contains(name, "$"):
-				d.risk("mqedge cannot resolve the variable in %s, so clients of that name get the default server", convert.Shown(name))
+				d.risk("mqedge cannot resolve the variable in %s, so clients of that name get the default server", convert.Quote(name))
 			case begins && convert.IsHost(beginning):
 				n.beginnings = append(n.beginnings, name)
 			case !convert.IsHost(strings.TrimPrefix(rest, "*.")):
-				im.note(d, "%s is skipped, because it is not a valid host name", convert.Shown(name))
+				im.note(d, "%s is skipped, because it is not a valid host name", convert.Quote(name))
 			case both:
 				n.plain, n.dotted = append(n.plain, rest, "*."+rest), append(n.dotted, rest)
 			default:
@@ -57,14 +57,14 @@ func (im *importer) hostExpression(d *directive, name string, open bool) []strin
 	switch {
 	case patterns == nil || slices.ContainsFunc(patterns, func(p string) bool { return strings.ContainsAny(p, "/: ") }):
 		d.risk("mqedge supports only * wildcards, which cannot express %s, so clients with such names get the default server",
-			convert.Shown(name))
+			convert.Quote(name))
 		return nil
 	case !exact && open:
 		im.note(d, "%s becomes %s, because mqedge supports only * wildcards, so this site also gets some names that went to the default "+
-			"server", convert.Shown(name), convert.Shown(strings.Join(patterns, ", ")))
+			"server", convert.Quote(name), convert.Quote(strings.Join(patterns, ", ")))
 	case !exact:
 		d.risk("%s becomes %s, because mqedge supports only * wildcards, so this site also gets names that nginx sends elsewhere",
-			convert.Shown(name), convert.Shown(strings.Join(patterns, ", ")))
+			convert.Quote(name), convert.Quote(strings.Join(patterns, ", ")))
 	}
 	return patterns
 }

@@ -53,7 +53,7 @@ func (d *directive) syntaxError() string {
 			if d.is("on") || d.is("off") || d.name == "proxy_protocol" && d.is("v2") {
 				return ""
 			}
-			problem = convert.Shown(d.args[0]) + " is neither on nor off"
+			problem = convert.Quote(d.args[0]) + " is neither on nor off"
 		case d.name == "if", n < 8 && mask>>n&1 != 0, mask&takesAny != 0, mask&takesOneOrMore != 0 && n >= 1, mask&takesTwoOrMore != 0 && n >= 2:
 			return d.swallowed(minArguments(mask))
 		default:
@@ -88,7 +88,7 @@ func (d *directive) swallowed(first int) string {
 		// Other short names, such as status or api, are also usual as host names.
 		distinct := strings.Contains(word, "_") || slices.Contains([]string{"allow", "deny", "include", "listen", "modsecurity", "return", "rewrite"}, word)
 		if word == "internal" && d.name != "server_name" || !last && distinct && rowsByName()[word] != nil || !last && i > 0 && d.args[i+1] == "on" {
-			return "a semicolon seems to be missing before " + convert.Shown(word)
+			return "a semicolon seems to be missing before " + convert.Quote(word)
 		}
 	}
 	return ""

@@ -43,7 +43,7 @@ func (im *importer) syslog(log *directive) *configs.Syslog {
 		case key == "tag":
 			s.Tag = value
 		case key == "severity" && value != "info" && log.name == "access_log":
-			im.note(log, "%s is skipped, because access log lines always have the severity info", convert.Shown(option))
+			im.note(log, "%s is skipped, because access log lines always have the severity info", convert.Quote(option))
 		case key == "nohostname" && !strings.Contains(log.args[0], "server=unix:"):
 			im.note(log, "nohostname is skipped, because lines that are sent over the network always include the host name")
 		}

@@ -82,7 +82,7 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	for _, arg := range d.args {
 		i := slices.Index(names, arg)
 		if i < 0 {
-			im.stricter(d, "mqedge does not support %s, so devices that support nothing newer cannot connect", convert.Shown(arg))
+			im.stricter(d, "mqedge does not support %s, so devices that support nothing newer cannot connect", convert.Quote(arg))
 			continue
 		}
 		on = append(on, i)
@@ -139,7 +139,7 @@ func (im *importer) clientCertificates(s *directive, t *configs.TLS) string {
 		im.note(d, "mqedge cannot request a client certificate without verifying it, so it requests none")
 		return ""
 	default:
-		return "ssl_verify_client " + convert.Shown(verify) + " is not understood"
+		return "ssl_verify_client " + convert.Quote(verify) + " is not understood"
 	}
 	file, from := im.word(s, "ssl_client_certificate")
 	more, trusted := im.word(s, "ssl_trusted_certificate")
@@ -190,7 +190,7 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 		u.ServerName = name
 	} else if name != "" {
 		im.note(on, "the name that nginx verifies, %s, is not a host name: "+
-			"set tls.server_name in the upstream if the certificate is not for the endpoint's host", convert.Shown(name))
+			"set tls.server_name in the upstream if the certificate is not for the endpoint's host", convert.Quote(name))
 	}
 	certificates, keys := s.inherited(ssl+"_certificate"), s.inherited(ssl+"_certificate_key")
 	if len(certificates) > 0 && len(keys) > 0 {

@@ -29,10 +29,10 @@ type target struct {
 
 // targetOf returns the target of a directive, or nil and the reason why it cannot be imported.
 func (im *importer) targetOf(pass *directive, to string) (*target, string) {
-	name := convert.Shown(pass.name)
+	name := convert.Quote(pass.name)
 	switch {
 	case strings.Contains(to, "$"):
-		return nil, name + " depends on the variable in " + convert.Shown(to) + ", which mqedge does not support: " +
+		return nil, name + " depends on the variable in " + convert.Quote(to) + ", which mqedge does not support: " +
 			"use a separate listener for each destination"
 	case strings.HasPrefix(to, "unix:"):
 		return nil, name + " points to a Unix socket, which mqedge does not support: make that server listen on TCP"
@@ -44,13 +44,13 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 		pass.upstreams = append(pass.upstreams, u)
 		t := im.targets[u]
 		if len(t.endpoints) == 0 && t.dns == nil {
-			return nil, "upstream " + convert.Shown(to) + " has no server that can be imported"
+			return nil, "upstream " + convert.Quote(to) + " has no server that can be imported"
 		}
 		return t, ""
 	}
 	address, ok := convert.Address(to)
 	if !ok {
-		return nil, name + " points to " + convert.Shown(to) + ", which is neither an upstream nor host:port"
+		return nil, name + " points to " + convert.Quote(to) + ", which is neither an upstream nor host:port"
 	}
 	endpoint := configs.DefaultEndpoint()
 	endpoint.Address = address
@@ -147,14 +147,14 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 	e, p = configs.DefaultEndpoint(), nginxPassive()
 	if name := serviceOf(s.args); name != "" {
 		im.stricter(s, "left out, because mqedge resolves only one DNS name per upstream: add the servers of %s to endpoints",
-			convert.Shown(name))
+			convert.Quote(name))
 		return e, p, false
 	}
 	if s.parent.section() == inHTTP {
 		text = withPort(text, false)
 	}
 	if e.Address, ok = convert.Address(text); !ok {
-		im.stricter(s, "left out, because %s is not host:port", convert.Shown(text))
+		im.stricter(s, "left out, because %s is not host:port", convert.Quote(text))
 		return e, p, false
 	}
 	for _, option := range s.args[1:] {
@@ -166,7 +166,7 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 		switch key {
 		case "weight", "max_fails", "max_conns":
 			if !isNumber || key == "weight" && n == 0 {
-				s.risk("%s is not understood, so this setting is lost", convert.Shown(option))
+				s.risk("%s is not understood, so this setting is lost", convert.Quote(option))
 				continue
 			}
 			switch key {
@@ -184,7 +184,7 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 			if t, ok := parseTime(value); ok && t > 0 {
 				p.FailTimeout = t
 			} else {
-				im.note(s, "%s is not a duration that mqedge accepts, so %s is used instead", convert.Shown(option), p.FailTimeout)
+				im.note(s, "%s is not a duration that mqedge accepts, so %s is used instead", convert.Quote(option), p.FailTimeout)
 			}
 		case "backup":
 			e.Backup = true
@@ -196,16 +196,16 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 			im.note(s, "despite resolve, this name becomes a single endpoint, because only one name per upstream can be expanded; to get "+
 				"an endpoint for each of its addresses, use dns: {name: %s, port: %s} for it instead", host, port)
 		case "route":
-			im.note(s, "%s is skipped, because mqedge has no sticky routes", convert.Shown(option))
+			im.note(s, "%s is skipped, because mqedge has no sticky routes", convert.Quote(option))
 		case "down", "drain":
 			im.note(s, "left out, because it is marked down or drain: "+
 				"add it to endpoints when it is back (`mqedge drain` takes an endpoint out of service at runtime)")
 			return e, p, false
 		case "slow_start":
 			im.note(s, "%s is skipped, because mqedge's slow start limits the connection rate instead of the weight: "+
-				"set it in the upstream, such as slow_start: {connects_per_second: 50, for: 30s}", convert.Shown(option))
+				"set it in the upstream, such as slow_start: {connects_per_second: 50, for: 30s}", convert.Quote(option))
 		default:
-			s.risk("the importer does not know the parameter %s, and it may keep clients away from this endpoint", convert.Shown(option))
+			s.risk("the importer does not know the parameter %s, and it may keep clients away from this endpoint", convert.Quote(option))
 		}
 	}
 	return e, p, true
@@ -226,7 +226,7 @@ func (im *importer) balance(u *directive, t *target, calls bool) {
 		if d := u.named("random")[0]; len(d.args) == 0 || d.args[0] != "two" {
 			im.note(d, "imported as random_two, which picks the less loaded of two random endpoints and balances at least as evenly")
 		} else if len(d.args) > 1 && d.args[1] != "least_conn" {
-			im.note(d, "%s is skipped, because random_two always picks the endpoint with fewer connections", convert.Shown(d.args[1]))
+			im.note(d, "%s is skipped, because random_two always picks the endpoint with fewer connections", convert.Quote(d.args[1]))
 		}
 	case len(u.named("least_time")) > 0:
 		t.balance = "least_conn"
@@ -260,7 +260,7 @@ func (im *importer) hash(d *directive, t *target) {
 		}
 		t.balance = "least_conn"
 		im.note(d, "mqedge cannot hash on %s, only on client_id, username, source_ip or sni, so least_conn is used instead",
-			convert.Shown(d.args[0]))
+			convert.Quote(d.args[0]))
 		return
 	}
 	im.note(d, "imported as a consistent hash, whose function differs from nginx's, so clients may move to another server once, when you "+

@@ -62,12 +62,12 @@ func (im *importer) choices(text string, from *directive, left *int) (all []choi
 		d.values, d.why = im.values(d.directive)
 	}
 	if d.why != "" {
-		return nil, convert.Shown(from.name) + " depends on " + convert.Shown(text[at[0]:at[1]]) + ", and " + d.why + ": use a separate " +
+		return nil, convert.Quote(from.name) + " depends on " + convert.Quote(text[at[0]:at[1]]) + ", and " + d.why + ": use a separate " +
 			"listener for each destination"
 	}
 	for _, v := range d.values {
 		if *left--; *left < 0 || len(text) > maxValue {
-			return nil, convert.Shown(from.name) + " has too many possible values"
+			return nil, convert.Quote(from.name) + " has too many possible values"
 		}
 		whole := text[:at[0]] + v.to + text[at[1]:]
 		if strings.HasPrefix(whole, ":") { // a port without a host
@@ -81,7 +81,7 @@ func (im *importer) choices(text string, from *directive, left *int) (all []choi
 		}
 		for _, c := range inner {
 			if v.conditions.Share != convert.AllClients && c.conditions.Share != convert.AllClients {
-				return nil, convert.Shown(from.name) + " depends on nested split_clients, which mqedge does not support: " +
+				return nil, convert.Quote(from.name) + " depends on nested split_clients, which mqedge does not support: " +
 					"use a separate listener for each destination"
 			}
 			both, ok := convert.Both(v.conditions, c.conditions)
@@ -110,7 +110,7 @@ func (im *importer) values(d *directive) (all []choice, why string) {
 	case d.name == "geo" && (len(d.args) == 1 || isAddress(source)):
 		t.key = "source"
 	case d.name == "geo":
-		return nil, "mqedge cannot route by " + convert.Shown(d.args[0])
+		return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
 	case source == "server_port":
 		t.key = "port"
 	case isAddress(source):
@@ -120,7 +120,7 @@ func (im *importer) values(d *directive) (all []choice, why string) {
 			t.key = im.scripted(source)
 		}
 		if t.key == "" {
-			return nil, "mqedge cannot route by " + convert.Shown(d.args[0])
+			return nil, "mqedge cannot route by " + convert.Quote(d.args[0])
 		}
 	}
 	t.read(d)
@@ -143,13 +143,13 @@ func (im *importer) mapped(d *directive, inner *definition) (all []choice, why s
 	for _, e := range d.block {
 		name := unescape(e.name)
 		if len(e.args) != 1 || strings.HasPrefix(name, "~") {
-			return nil, "mqedge cannot route by regular expressions on " + convert.Shown(d.args[0])
+			return nil, "mqedge cannot route by regular expressions on " + convert.Quote(d.args[0])
 		}
 		results[strings.TrimPrefix(name, `\`)] = e
 	}
 	for _, c := range inner.values {
 		if strings.Contains(c.to, "$") {
-			return nil, "mqedge cannot route by " + convert.Shown(c.to)
+			return nil, "mqedge cannot route by " + convert.Quote(c.to)
 		}
 		e := cmp.Or(results[c.to], results["default"])
 		if c.to, c.from = "", d; e != nil {
@@ -213,13 +213,13 @@ func (t *table) read(d *directive) {
 			if p, ok := convert.Prefix(name); ok {
 				t.networks = append(t.networks, convert.Entry[netip.Prefix]{Key: p, To: to})
 			} else {
-				t.skip(e, "%s is not an address or a range", convert.Shown(name))
+				t.skip(e, "%s is not an address or a range", convert.Quote(name))
 			}
 		case t.key == "port":
 			if n, ok := convert.Number(name); ok && n > 0 {
 				t.ports = append(t.ports, choice{convert.AnyClient(), n, to, e})
 			} else {
-				t.skip(e, "%s is not a port", convert.Shown(name))
+				t.skip(e, "%s is not a port", convert.Quote(name))
 			}
 		case name == "":
 			t.without = &choice{conditions: convert.AnyClient(), to: to, from: e}
@@ -288,10 +288,10 @@ func (t *table) expression(e *directive, name, to string) {
 		return
 	case !exact && t.refuses && to != "":
 		e.risk("mqedge supports only * wildcards, and %s also matches clients that nginx refuses",
-			convert.Shown(strings.Join(patterns, ", ")))
+			convert.Quote(strings.Join(patterns, ", ")))
 	case !exact:
 		t.note(e, "mqedge supports only * wildcards, so this becomes %s, which matches more than the regular expression",
-			convert.Shown(strings.Join(patterns, ", ")))
+			convert.Quote(strings.Join(patterns, ", ")))
 	}
 	if last := len(t.expressions) - 1; last >= 0 && t.expressions[last].to == to {
 		patterns = append(patternsOf(t.key, t.expressions[last].conditions), patterns...)
@@ -332,7 +332,7 @@ func (t *table) choices() []choice {
 			t.rest.conditions = convert.TextRoute(t.key, []string{"*"})
 			all = append(all, t.rest)
 		} else {
-			t.without.from.risk("nginx serves only the clients that send no name, but mqedge also sends those with an unknown name to %s", convert.Shown(t.without.to))
+			t.without.from.risk("nginx serves only the clients that send no name, but mqedge also sends those with an unknown name to %s", convert.Quote(t.without.to))
 		}
 		return append(all, *t.without)
 	}
@@ -350,7 +350,7 @@ func (t *table) shares(d *directive) (all []choice, why string) {
 		if e.name != "*" {
 			var ok bool
 			if share, ok = percent(e.name); !ok || share > left {
-				return nil, convert.Shown(e.name) + " is not a valid percentage"
+				return nil, convert.Quote(e.name) + " is not a valid percentage"
 			}
 		}
 		c := choice{conditions: convert.AnyClient(), to: e.args[0], from: e}

@@ -47,7 +47,7 @@ func successor(t *testing.T, before *running, o Options) *running {
 	return start(t, o)
 }
 
-func TestANodeThatTakesAnothersPlaceIsAMemberAtOnceAndNothingIsWithdrawn(t *testing.T) {
+func TestAfterAHandoverTheNodeIsAMemberAtOnceAndNothingIsWithdrawn(t *testing.T) {
 	agent := start(t, Options{Name: "agent"}) // told to join nobody: the others come to it
 	edge := start(t, Options{Name: "edge", Join: join(agent)})
 	announce(t, agent, at("emqx", "10.0.0.1:1883", "10.0.0.2:1883")...)

@@ -161,7 +161,7 @@ func (p *Policy[U]) Allows(client netip.Addr) bool {
 	return (p.Deny == nil || !p.Deny.Match(client)) && (p.Allow == nil || p.Allow.Match(client))
 }
 
-// Bans reports whether an operator keeps a client id out.
+// Bans reports whether an operator has blocked a client id.
 func (p *Policy[U]) Bans(clientID string) bool {
 	return clientID != "" && p.Blocked != nil && p.Blocked(clientID)
 }

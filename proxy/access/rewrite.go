@@ -38,7 +38,7 @@ func (p *Policy[U]) rewrite(d *Decision[U], r *Request) (err error) {
 	rules := p.Headers
 	if w := d.Choice.Rewrite; w != nil {
 		rules = w.Headers
-		if d.Outgoing, err = w.move(r.Target); err != nil {
+		if d.Outgoing, err = w.changePath(r.Target); err != nil {
 			return err
 		}
 	}
@@ -46,8 +46,8 @@ func (p *Policy[U]) rewrite(d *Decision[U], r *Request) (err error) {
 	return nil
 }
 
-// move applies the changes of the path. It works on the encoded path, so that escapes such as %2F stay as they are.
-func (w *Rewrite) move(target string) (Outgoing, error) {
+// changePath applies the changes of the path. It works on the encoded path, so that escapes such as %2F stay as they are.
+func (w *Rewrite) changePath(target string) (Outgoing, error) {
 	strips := len(w.StripPrefixes)+len(w.StripExact) > 0
 	if !strips && w.AddPath == "" || !strings.HasPrefix(target, "/") {
 		return Outgoing{}, nil

@@ -12,7 +12,7 @@ const (
 	NoHooks Clients = iota
 	// Calls are gRPC connections that are not known to be for hooks. They get a quarter of the reserve.
 	Calls
-	// SomeHooks may or may not speak gRPC. If there is no other room they get three quarters of the reserve, until it is known what they are.
+	// SomeHooks may or may not speak gRPC. If nothing else is free, they get three quarters of the reserve until their protocol is known.
 	SomeHooks
 	// OnlyHooks get the whole reserve.
 	OnlyHooks
@@ -77,7 +77,7 @@ func (b *Budget) AddStarting(n int) { b.starting.Add(int64(n)) }
 // Starting returns how many connections are being set up; most of them are in a handshake.
 func (b *Budget) Starting() int { return int(b.starting.Load()) }
 
-// Full reports whether clients would find no room even if no connection were being set up. That tells a shortage from a burst of handshakes.
+// Full reports whether clients would not fit even if no connection were being set up. That tells a shortage from a burst of handshakes.
 func (b *Budget) Full() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

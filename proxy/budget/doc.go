@@ -5,7 +5,7 @@
 //
 //   - Charges since the last measurement count in full. The next measurement replaces them, so an estimate that is wrong does not add up.
 //     Memory that will be needed later is set aside, because no measurement finds it.
-//   - Each [Use] may hold only a share of what is still free. A flood of one kind stops early, and leaves room for the others.
+//   - Each [Use] may hold only a share of what is still free. A flood of one kind stops early, and leaves capacity for the others.
 //   - If there are hooks, clients leave a reserve for them, because an EMQX node that cannot reach its hooks accepts every password.
 //
 // A [Budget] takes a lock for each charge. Event loops use a [Meter], which charges it in large steps.

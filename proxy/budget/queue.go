@@ -5,13 +5,13 @@ import (
 	"slices"
 )
 
-// queued is a request that waits for room.
+// queued is a request that waits for capacity.
 type queued struct {
 	cost    Amount
 	granted chan struct{} // closed when cost is charged
 }
 
-// Await charges cost to [Request] as soon as a measurement finds room for it, and reports whether that was before ctx ended. It is for a
+// Await charges cost to [Request] as soon as a measurement finds capacity for it, and reports whether that was before ctx ended. It is for a
 // charge that [Budget.Take] has refused: in a burst the estimates add up to more than is really used, and requests soon end.
 //
 // It fails at once if too many wait, because each of them keeps a connection that other clients could use.

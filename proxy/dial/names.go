@@ -88,7 +88,7 @@ func (n *Names) Stale(host string) error {
 	return e.err
 }
 
-// Restore takes over the addresses that the previous process knew. They count as outdated, so they are only used if the resolver fails
+// Restore adds the addresses that the previous process knew. They count as outdated, so they are only used if the resolver fails
 // or is slow. Call it before the first connection.
 func (n *Names) Restore(known map[string][]netip.Addr) {
 	n.mu.Lock()

@@ -22,7 +22,7 @@ func ExplainConnack(who string, level, code byte) Explanation {
 	return Explanation{fmt.Sprintf("%s refused with '%s'", who, name), remedyForConnack(name)}
 }
 
-// remedyForConnack goes by the name of a code, because the versions of MQTT have different numbers for the same refusal.
+// remedyForConnack uses the name of a code, because the versions of MQTT have different numbers for the same refusal.
 func remedyForConnack(name string) string {
 	switch strings.ToLower(name) {
 	case "bad user name or password", "not authorized":

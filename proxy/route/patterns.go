@@ -30,7 +30,7 @@ func NewPatterns(list []string) *Patterns {
 	return p
 }
 
-// PathPatterns returns patterns for paths of HTTP. A path without "*" stands for a folder: /mqtt for /mqtt and /mqtt/x, but not for /mqttx.
+// PathPatterns returns patterns for paths of HTTP. A path without "*" stands for a directory: /mqtt for /mqtt and /mqtt/x, but not for /mqttx.
 func PathPatterns(paths []string) []string {
 	var patterns []string
 	for _, path := range paths {

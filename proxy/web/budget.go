@@ -34,15 +34,15 @@ const (
 
 	retryAfter = "1" // seconds
 
-	// fewRequests is how many parallel requests of one connection may use the whole share. A flood thus leaves room for other clients.
+	// fewRequests is how many parallel requests of one connection may use the whole share. A flood thus leaves capacity for other clients.
 	fewRequests = 8
-	// maxQueued is how long a request may wait for room, and then for its connection to an endpoint.
+	// maxQueued is how long a request may wait for capacity, and then for its connection to an endpoint.
 	maxQueued = 3 * time.Second
 	// refusalTimeout is how long the refusal of a head may take.
 	refusalTimeout = time.Second
 )
 
-// take charges cost for the request. If it does not fit, the request waits for room, unless its connection has many others or its last
+// take charges cost for the request. If it does not fit, the request waits for capacity, unless its connection has many others or its last
 // one was refused: an HTTP/2 connection is hardly read while its requests wait.
 func (x *exchange) take(cost budget.Amount) bool {
 	c := x.conn
@@ -139,7 +139,7 @@ func (t *transport) endpointCost() budget.Amount {
 	return budget.Amount{Memory: endpointMemory, Files: 1}
 }
 
-// dialCharged connects to an endpoint, if the budget has room for the connection.
+// dialCharged connects to an endpoint, if the budget has capacity for the connection.
 func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, header []byte) (*endpointConn, error) {
 	cost, b := t.endpointCost(), a.exchange.conn.server.budget
 	if !a.exchange.take(cost) {

@@ -8,10 +8,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
-// challengePath is where an authority asks for a token (RFC 8555 section 8.3).
+// challengePath is where a CA asks for a token (RFC 8555 section 8.3).
 const challengePath = "/.well-known/acme-challenge/"
 
-// answerChallenge answers an authority, and reports whether it has. Another program may have ordered a certificate too, so unknown tokens are
+// answerChallenge answers a CA, and reports whether it has. Another program may have ordered a certificate too, so unknown tokens are
 // requests like others.
 func (x *exchange) answerChallenge() bool {
 	token, is := strings.CutPrefix(x.request.URL.Path, challengePath)

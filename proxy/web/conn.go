@@ -64,7 +64,7 @@ type Conn struct {
 	http2       *http.Server // serves only this connection; nil for HTTP/1
 
 	fromClient, toClient atomic.Uint64
-	moved                atomic.Int64 // when bytes last moved on an upgraded connection, in Unix nanoseconds
+	lastActive           atomic.Int64 // when bytes last moved on an upgraded connection, in Unix nanoseconds
 	users                atomic.Int32 // the connection itself, and its requests
 	begun                atomic.Bool
 	firstRequest         atomic.Pointer[time.Timer] // HTTP/2: calls noFirstRequest
@@ -210,7 +210,7 @@ func (c *Conn) setReason(why relay.Reason) {
 
 // upgrade is called when the connection no longer carries requests.
 func (c *Conn) upgrade(r *http.Request) {
-	c.moved.Store(time.Now().UnixNano())
+	c.lastActive.Store(time.Now().UnixNano())
 	c.mu.Lock()
 	c.upgraded, c.request = true, r
 	end := c.closing

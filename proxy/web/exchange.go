@@ -46,7 +46,7 @@ type exchange struct {
 	upgraded     bool
 	duplex       bool // the body is still read while the response is sent
 	flushWrites  bool // ReverseProxy does not flush
-	handedOver   bool // the connection continues without HTTP
+	passedOn     bool // the connection continues without HTTP
 }
 
 type exchangeKey struct{}
@@ -69,7 +69,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // end is called when the handler returns, or panics with problem.
 func (x *exchange) end(problem any) {
-	if x.handedOver {
+	if x.passedOn {
 		return
 	}
 	if problem != nil && problem != http.ErrAbortHandler {
@@ -125,7 +125,7 @@ func (x *exchange) answer() {
 	case !strings.HasPrefix(target, "/") && (target != "*" || r.Method != http.MethodOptions):
 		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, errTarget.Error(), errTarget})
 	case v.Take != nil:
-		x.handOver(v.Take)
+		x.passOn(v.Take)
 	case v.Redirect == ToSamePort:
 		x.redirect(r.Host)
 	case v.Redirect == ToDefaultPort:

@@ -23,7 +23,7 @@ type Settings struct {
 
 	HealthPath string      // where load balancers ask for the health; "" = nowhere
 	Ready      func() bool // the answer to them
-	// Challenge returns the answer to an authority that asks for a token; nil = none.
+	// Challenge returns the answer to a CA that asks for a token; nil = none.
 	Challenge func(token string) (answer string, ok bool)
 }
 

@@ -14,16 +14,16 @@ import (
 // and whether the client or the endpoint has stopped. It does not run between the end of the request and the head of the response,
 // which response_timeout limits. Before watch and after stop its methods do nothing.
 type stall struct {
-	mu       sync.Mutex
-	timeout  time.Duration
-	control  *http.ResponseController // nil unless it watches; net/http forbids its use after the handler
-	cancel   context.CancelFunc
-	timer    *time.Timer
-	running  bool // the timer counts
-	response bool // has begun
-	moved    time.Time
-	waits    [2]int // calls that wait for the client, by direction
-	why      string // the reason, once it has ended the request
+	mu         sync.Mutex
+	timeout    time.Duration
+	control    *http.ResponseController // nil unless it watches; net/http forbids its use after the handler
+	cancel     context.CancelFunc
+	timer      *time.Timer
+	running    bool // the timer counts
+	response   bool // has begun
+	lastActive time.Time
+	waits      [2]int // calls that wait for the client, by direction
+	why        string // the reason, once it has ended the request
 }
 
 // direction is that of a body, as the server sees it.
@@ -59,7 +59,7 @@ func (s *stall) end(d direction) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waits[d]--
-	s.moved = time.Now()
+	s.lastActive = time.Now()
 }
 
 func (s *stall) requestSent() {
@@ -87,7 +87,7 @@ func (s *stall) run() {
 	if s.control == nil || s.running || s.timeout <= 0 {
 		return
 	}
-	s.running, s.moved = true, time.Now()
+	s.running, s.lastActive = true, time.Now()
 	if s.timer == nil {
 		s.timer = time.AfterFunc(s.timeout, s.check)
 	} else {
@@ -101,7 +101,7 @@ func (s *stall) check() {
 	if s.control == nil || !s.running {
 		return
 	}
-	if left := s.timeout - time.Since(s.moved); left > 0 {
+	if left := s.timeout - time.Since(s.lastActive); left > 0 {
 		s.timer.Reset(left)
 		return
 	}

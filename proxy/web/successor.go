@@ -22,17 +22,17 @@ type Successor interface {
 	CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration)
 }
 
-// handOver gives the connection to take. Then the request has no line in the access log, because the successor has one.
-func (x *exchange) handOver(take Take) {
+// passOn gives the connection to take. Then the request has no line in the access log, because the successor has one.
+func (x *exchange) passOn(take Take) {
 	_, buffered, err := http.NewResponseController(x.ResponseWriter).Hijack()
 	if err != nil { // HTTP/2
 		x.refuse(Failure{http.StatusBadRequest, reason.BadRequest, "this request requires HTTP/1.1", err})
 		return
 	}
 	after, _ := buffered.Reader.Peek(buffered.Reader.Buffered())
-	err = x.conn.become(func() (Successor, error) { return take(append(headOf(x.request), after...)) })
+	err = x.conn.replaceBy(func() (Successor, error) { return take(append(headOf(x.request), after...)) })
 	if err == nil {
-		x.handedOver = true
+		x.passedOn = true
 		return
 	}
 	x.status, x.reason = statusClientGone, reason.ClientGone
@@ -42,8 +42,8 @@ func (x *exchange) handOver(take Take) {
 	x.conn.hangUp()
 }
 
-// become makes the connection another one. If it is to end already, so is the successor.
-func (c *Conn) become(take func() (Successor, error)) error {
+// replaceBy lets a successor continue with the connection. If the connection is already closing, the successor is closed too.
+func (c *Conn) replaceBy(take func() (Successor, error)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {

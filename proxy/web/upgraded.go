@@ -30,7 +30,7 @@ func (b *upgradedBody) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// copy is like [io.Copy]. It has a large buffer only while much data arrives and the budget has room.
+// copy is like [io.Copy]. It has a large buffer only while much data arrives and the budget has capacity.
 func (b *upgradedBody) copy(to io.Writer, from io.Reader) (copied int64, err error) {
 	small, cost := make([]byte, idleCopySize), budget.Amount{Memory: copySize}
 	pass := func(buffer []byte) (more bool) {

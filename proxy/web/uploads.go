@@ -12,7 +12,7 @@ import (
 
 const (
 	// freeUpload may always be buffered, so that uploads continue at the pace of their endpoints. It is part of the charge of a request. It
-	// has room for a frame, and for the 4 KiB of window that net/http does not return by themselves.
+	// has capacity for a frame, and for the 4 KiB of window that net/http does not return by themselves.
 	freeUpload = maxFrameSize + 8<<10
 	// uploadRetry is how often a connection that waits asks the budget again.
 	uploadRetry = 250 * time.Millisecond

@@ -20,7 +20,7 @@ type wire struct {
 func (w *wire) Read(p []byte) (int, error) {
 	c := w.of
 	for {
-		upgraded := c.moved.Load() != 0
+		upgraded := c.lastActive.Load() != 0
 		if upgraded {
 			w.Conn.SetReadDeadline(time.Now().Add(c.idleTimeout))
 		}
@@ -34,7 +34,7 @@ func (w *wire) Read(p []byte) (int, error) {
 		case !dial.IsTimeout(err):
 		case !upgraded:
 			c.timedOut()
-		case time.Since(time.Unix(0, c.moved.Load())) < c.idleTimeout:
+		case time.Since(time.Unix(0, c.lastActive.Load())) < c.idleTimeout:
 			continue // the endpoint has sent something
 		default:
 			c.setReason(relay.IdleTimeout)
@@ -77,8 +77,8 @@ func (c *Conn) received(n int) {
 
 // touch notes that bytes moved on an upgraded connection.
 func (c *Conn) touch() {
-	if c.moved.Load() != 0 {
-		c.moved.Store(time.Now().UnixNano())
+	if c.lastActive.Load() != 0 {
+		c.lastActive.Store(time.Now().UnixNano())
 	}
 }
 

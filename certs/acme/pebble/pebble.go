@@ -1,4 +1,4 @@
-// Package pebble runs Pebble, a small authority that speaks ACME, for tests. It listens on loopback, and connects only to the addresses on
+// Package pebble runs Pebble, a small CA that speaks ACME, for tests. It listens on loopback, and connects only to the addresses on
 // loopback that the test gives.
 package pebble
 
@@ -28,7 +28,7 @@ import (
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
-// Options say where the authority looks for the answers to its challenges.
+// Options say where the CA looks for the answers to its challenges.
 type Options struct {
 	Addresses         []string // every name has them in turn; they must be on loopback
 	HTTPPort, TLSPort int
@@ -69,7 +69,7 @@ var program = sync.OnceValues(func() (string, error) {
 	return strings.TrimSpace(string(path)), nil
 })
 
-// Start runs an authority until the end of the test.
+// Start runs a CA until the end of the test.
 func Start(t testing.TB, o Options) *Authority {
 	t.Helper()
 	for _, text := range o.Addresses {
@@ -107,7 +107,7 @@ func Start(t testing.TB, o Options) *Authority {
 	return a
 }
 
-// Run starts the authority again after Stop, at the same address.
+// Run starts the CA again after Stop, at the same address.
 func (a *Authority) Run() {
 	a.t.Helper()
 	a.process = exec.Command(must.Value(program())(a.t), "-config", a.config, "-dnsserver", a.names.Addr().String())
@@ -136,7 +136,7 @@ func (a *Authority) Run() {
 	})
 }
 
-// Stop ends the authority.
+// Stop ends the CA.
 func (a *Authority) Stop() {
 	a.process.Process.Kill() // it may have ended
 	<-a.ended
@@ -150,7 +150,7 @@ func (a *Authority) Roots() *x509.CertPool {
 	return roots
 }
 
-// WantsRenewal makes the authority ask for the renewal of a certificate at once.
+// WantsRenewal makes the CA ask for the renewal of a certificate at once.
 func (a *Authority) WantsRenewal(cert *x509.Certificate) {
 	a.t.Helper()
 	now := time.Now().UTC()
@@ -167,7 +167,7 @@ func (a *Authority) WantsRenewal(cert *x509.Certificate) {
 	}
 }
 
-// Log returns what the authority has printed since its last start.
+// Log returns what the CA has printed since its last start.
 func (a *Authority) Log() string { return a.output.String() }
 
 func (a *Authority) get(path string) ([]byte, error) { return a.fetch(a.management + path) }
