@@ -98,7 +98,7 @@ func (e *encoder) block(b []byte, key blockKey) []byte {
 	}
 	for i := range h.fields {
 		// A provider's trailers-only response has a content-type, which does not belong into trailers that follow a header.
-		if f := &h.fields[i]; key.form != formTrailers || f.Name != "content-type" {
+		if f := &h.fields[i]; key.form != formTrailers || h.pseudo == 0 || f.Name != "content-type" {
 			b = e.field(b, f.Name, f.Value, f.Sensitive)
 		}
 	}
