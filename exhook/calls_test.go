@@ -63,49 +63,53 @@ func TestOneClientsHooksGoToOneProviderInOrder(t *testing.T) {
 }
 
 func TestCallsGoToThoseThatRegisteredThemAndOthersGetTheNeutralAnswer(t *testing.T) {
-	a := aProvider(t, "message.publish a/#", "client.connected")
-	b := aProvider(t, "message.publish b/+", "client.authenticate")
-	r := aRig(t, setup{}, a, b)
-	r.mustLoad(node1)
-	for i := range 20 {
-		client := fmt.Sprint("c", i)
-		r.mustCall(hook.MessagePublish, client, "a/x/y")
-		r.mustCall(hook.MessagePublish, client, "b/x")
-		r.mustCall(hook.ClientConnected, client, "")
-		r.mustCall(hook.ClientAuthenticate, client, "")
-		if reply := r.mustCall(hook.MessagePublish, client, "b/x/y"); string(reply) != "\x08\x01" {
-			t.Fatalf("a message that nobody wants: %x", reply)
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "message.publish a/#", "client.connected")
+		b := in.provider(t, "message.publish b/+", "client.authenticate")
+		r := aRig(t, setup{}, a, b)
+		r.mustLoad(node1)
+		for i := range 20 {
+			client := fmt.Sprint("c", i)
+			r.mustCall(hook.MessagePublish, client, "a/x/y")
+			r.mustCall(hook.MessagePublish, client, "b/x")
+			r.mustCall(hook.ClientConnected, client, "")
+			r.mustCall(hook.ClientAuthenticate, client, "")
+			if reply := r.mustCall(hook.MessagePublish, client, "b/x/y"); string(reply) != "\x08\x01" {
+				t.Fatalf("a message that nobody wants: %x", reply)
+			}
+			if reply := r.mustCall(hook.SessionCreated, client, ""); len(reply) != 0 {
+				t.Fatalf("a hook that nobody wants: %x", reply)
+			}
 		}
-		if reply := r.mustCall(hook.SessionCreated, client, ""); len(reply) != 0 {
-			t.Fatalf("a hook that nobody wants: %x", reply)
+		if n := len(a.got(hook.MessagePublish, hook.ClientConnected)); n != 40 || len(a.got()) != 40 {
+			t.Errorf("a got %d of %d calls", n, len(a.got()))
 		}
-	}
-	if n := len(a.got(hook.MessagePublish, hook.ClientConnected)); n != 40 || len(a.got()) != 40 {
-		t.Errorf("a got %d of %d calls", n, len(a.got()))
-	}
-	if n := len(b.got(hook.MessagePublish, hook.ClientAuthenticate)); n != 40 || len(b.got()) != 40 {
-		t.Errorf("b got %d of %d calls", n, len(b.got()))
-	}
+		if n := len(b.got(hook.MessagePublish, hook.ClientAuthenticate)); n != 40 || len(b.got()) != 40 {
+			t.Errorf("b got %d of %d calls", n, len(b.got()))
+		}
+	})
 }
 
 func TestOtherCallsAreBalancedByMetadata(t *testing.T) {
 	for _, general := range []bool{true, false} {
 		t.Run(fmt.Sprint("general=", general), func(t *testing.T) {
-			a, b := aProvider(t), aProvider(t)
-			r := aRig(t, setup{general: general, settings: exhook.Settings{HashHeader: "x-user"}}, a, b)
-			r.connected(a, b)
-			for i := range 40 {
-				ctx := metadata.AppendToOutgoingContext(t.Context(), "x-user", fmt.Sprint("user", i%10))
-				ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-				q, reply := fmt.Appendf(nil, "user%d", i%10), []byte(nil)
-				if err := r.conn.Invoke(ctx, "/some.Service/Do", &q, &reply); err != nil || string(reply) != string(q) {
-					t.Fatalf("%q, %v", reply, err)
+			simulate(t, func(t *testing.T, in *pipes) {
+				a, b := in.provider(t), in.provider(t)
+				r := aRig(t, setup{general: general, settings: exhook.Settings{HashHeader: "x-user"}}, a, b)
+				r.connected(a, b)
+				for i := range 40 {
+					ctx := metadata.AppendToOutgoingContext(t.Context(), "x-user", fmt.Sprint("user", i%10))
+					ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+					q, reply := fmt.Appendf(nil, "user%d", i%10), []byte(nil)
+					if err := r.conn.Invoke(ctx, "/some.Service/Do", &q, &reply); err != nil || string(reply) != string(q) {
+						t.Fatalf("%q, %v", reply, err)
+					}
+					cancel()
 				}
-				cancel()
-			}
-			if na, nb := len(a.got()), len(b.got()); na+nb != 40 || na%4 != 0 || na == 0 || nb == 0 {
-				t.Errorf("%d and %d calls", na, nb)
-			}
+				if na, nb := len(a.got()), len(b.got()); na+nb != 40 || na%4 != 0 || na == 0 || nb == 0 {
+					t.Errorf("%d and %d calls", na, nb)
+				}
+			})
 		})
 	}
 }
@@ -124,196 +128,213 @@ func (r *rig) connected(providers ...*provider) {
 }
 
 func TestAnRPCThatOnlyANewerEMQXHasIsForwarded(t *testing.T) {
-	a := aProvider(t, "client.connected")
-	r := aRig(t, setup{}, a)
-	reply, err := r.invoke("/emqx.exhook.v3.HookProvider/OnSomethingNew", []byte("x"))
-	if err != nil || string(reply) != "x" {
-		t.Fatal(reply, err)
-	}
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.connected")
+		r := aRig(t, setup{}, a)
+		reply, err := r.invoke("/emqx.exhook.v3.HookProvider/OnSomethingNew", []byte("x"))
+		if err != nil || string(reply) != "x" {
+			t.Fatal(reply, err)
+		}
+	})
 }
 
 func TestHookCallsAreSpreadByThePolicyOfThePool(t *testing.T) {
 	for _, policy := range []balancer.Policy{balancer.RoundRobin, balancer.LeastConn, balancer.RandomTwo} {
 		t.Run(string(policy), func(t *testing.T) {
-			a, b := aProvider(t, "client.connected"), aProvider(t, "client.connected")
-			r := aRig(t, setup{pool: balancer.Options{Policy: policy}}, a, b)
-			r.mustLoad(node1)
-			r.loaded(a, b)
-			for range 60 {
-				r.mustCall(hook.ClientConnected, "c", "")
-			}
-			na, nb := len(a.got()), len(b.got())
-			if na+nb != 60 || na < 5 || nb < 5 || policy == balancer.RoundRobin && na != nb {
-				t.Errorf("%d and %d calls", na, nb)
-			}
-			if s := r.pool.Status().Endpoints[0]; s.Connections != 0 || s.RetriesTotal != 0 {
-				t.Errorf("%+v", s)
-			}
+			simulate(t, func(t *testing.T, in *pipes) {
+				a, b := in.provider(t, "client.connected"), in.provider(t, "client.connected")
+				r := aRig(t, setup{pool: balancer.Options{Policy: policy}}, a, b)
+				r.mustLoad(node1)
+				r.loaded(a, b)
+				for range 60 {
+					r.mustCall(hook.ClientConnected, "c", "")
+				}
+				na, nb := len(a.got()), len(b.got())
+				if na+nb != 60 || na < 5 || nb < 5 || policy == balancer.RoundRobin && na != nb {
+					t.Errorf("%d and %d calls", na, nb)
+				}
+				if s := r.pool.Status().Endpoints[0]; s.Connections != 0 || s.RetriesTotal != 0 {
+					t.Errorf("%+v", s)
+				}
+			})
 		})
 	}
 }
 
 func TestCompressedAndMalformedRequestsAreRefused(t *testing.T) {
-	a := aProvider(t, "client.connected")
-	r := aRig(t, setup{}, a)
-	r.mustLoad(node1)
-	q, reply := request(hook.ClientConnected, strings.Repeat("c", 500), "", node1), []byte(nil)
-	path := hook.Method{Version: hook.V2, Hook: hook.ClientConnected}.Path()
-	err := r.conn.Invoke(t.Context(), path, &q, &reply, grpc.UseCompressor(gzip.Name))
-	wantCode(t, err, codes.Unimplemented)
-	_, err = r.invoke(path, []byte("\xff\xff"))
-	wantCode(t, err, codes.InvalidArgument)
-	_, err = r.invoke(hook.Method{Version: hook.V2, Hook: hook.ProviderLoaded}.Path(), []byte("\xff\xff"))
-	wantCode(t, err, codes.InvalidArgument)
-	if len(a.got()) != 0 {
-		t.Error("the provider got", a.got())
-	}
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.connected")
+		r := aRig(t, setup{}, a)
+		r.mustLoad(node1)
+		q, reply := request(hook.ClientConnected, strings.Repeat("c", 500), "", node1), []byte(nil)
+		path := hook.Method{Version: hook.V2, Hook: hook.ClientConnected}.Path()
+		err := r.conn.Invoke(t.Context(), path, &q, &reply, grpc.UseCompressor(gzip.Name))
+		wantCode(t, err, codes.Unimplemented)
+		_, err = r.invoke(path, []byte("\xff\xff"))
+		wantCode(t, err, codes.InvalidArgument)
+		_, err = r.invoke(hook.Method{Version: hook.V2, Hook: hook.ProviderLoaded}.Path(), []byte("\xff\xff"))
+		wantCode(t, err, codes.InvalidArgument)
+		if len(a.got()) != 0 {
+			t.Error("the provider got", a.got())
+		}
+	})
 }
 
 func TestDrainEndsWhenNothingIsUnderWay(t *testing.T) {
-	a := aProvider(t, "client.connected")
-	free := make(chan struct{})
-	a.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
-		if h.hook != hook.ProviderLoaded {
-			<-free
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.connected")
+		free := make(chan struct{})
+		a.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
+			if h.hook != hook.ProviderLoaded {
+				<-free
+			}
+			return nil, nil
+		})
+		r := aRig(t, setup{}, a)
+		r.mustLoad(node1)
+		answered := make(chan error)
+		go func() {
+			_, err := r.call(hook.ClientConnected, "c", "")
+			answered <- err
+		}()
+		testwait.Until(t, "in flight", func() bool { return len(a.got()) == 1 })
+		short, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := r.u.Drain(short); err == nil {
+			t.Error("drained with a call under way")
 		}
-		return nil, nil
+		drained := make(chan error)
+		go func() { drained <- r.u.Drain(t.Context()) }()
+		close(free)
+		if err := <-answered; err != nil {
+			t.Error(err)
+		}
+		if err := <-drained; err != nil {
+			t.Error(err)
+		}
+		testwait.Until(t, "disconnected", func() bool { return !r.status(a.addr).Connected })
 	})
-	r := aRig(t, setup{}, a)
-	r.mustLoad(node1)
-	answered := make(chan error)
-	go func() {
-		_, err := r.call(hook.ClientConnected, "c", "")
-		answered <- err
-	}()
-	testwait.Until(t, "in flight", func() bool { return len(a.got()) == 1 })
-	short, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := r.u.Drain(short); err == nil {
-		t.Error("drained with a call under way")
-	}
-	drained := make(chan error)
-	go func() { drained <- r.u.Drain(t.Context()) }()
-	close(free)
-	if err := <-answered; err != nil {
-		t.Error(err)
-	}
-	if err := <-drained; err != nil {
-		t.Error(err)
-	}
-	testwait.Until(t, "disconnected", func() bool { return !r.status(a.addr).Connected })
 }
 
 func TestStatsCountCallsByMethodAndCode(t *testing.T) {
-	a := aProvider(t, "client.connected")
-	r := aRig(t, setup{}, a)
-	r.mustLoad(node1)
-	for range 3 {
-		r.mustCall(hook.ClientConnected, "c", "")
-	}
-	r.invoke("/some.Service/Do", nil)
-	count := map[string]uint64{}
-	testwait.Until(t, "all counted", func() bool {
-		for _, c := range r.u.Stats().Calls {
-			count[c.Method+" "+c.Code.String()] = c.Count
-			if last := c.Buckets[10]; last != c.Count {
-				t.Errorf("%d in the last bucket of %+v", last, c)
-			}
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.connected")
+		a.slowAt(hook.ClientConnected, time.Millisecond)
+		r := aRig(t, setup{}, a)
+		r.mustLoad(node1)
+		for range 3 {
+			r.mustCall(hook.ClientConnected, "c", "")
 		}
-		return count["OnClientConnected OK"] == 3 && count["OnProviderLoaded OK"] == 1 && count["other OK"] == 1
-	})
-	testwait.Until(t, "the provider's counts", func() bool {
-		s := r.status(a.addr)
-		return s.Calls == 4 && s.InFlight == 0 && s.Seconds > 0 && s.Hooks[0] == "emqx.exhook.v2 client.connected"
+		r.invoke("/some.Service/Do", nil)
+		count := map[string]uint64{}
+		testwait.Until(t, "all counted", func() bool {
+			for _, c := range r.u.Stats().Calls {
+				count[c.Method+" "+c.Code.String()] = c.Count
+				if last := c.Buckets[10]; last != c.Count {
+					t.Errorf("%d in the last bucket of %+v", last, c)
+				}
+			}
+			return count["OnClientConnected OK"] == 3 && count["OnProviderLoaded OK"] == 1 && count["other OK"] == 1
+		})
+		testwait.Until(t, "the provider's counts", func() bool {
+			s := r.status(a.addr)
+			return s.Calls == 4 && s.InFlight == 0 && s.Seconds > 0 && s.Hooks[0] == "emqx.exhook.v2 client.connected"
+		})
 	})
 }
 
 func TestNothingOfARequestIsLogged(t *testing.T) {
-	a := aProvider(t, "client.authenticate")
-	a.answers(func(_ context.Context, h received, q []byte) ([]byte, error) {
-		if h.hook == hook.ProviderLoaded {
-			return nil, nil
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.authenticate")
+		a.answers(func(_ context.Context, h received, q []byte) ([]byte, error) {
+			if h.hook == hook.ProviderLoaded {
+				return nil, nil
+			}
+			return nil, grpcstatus.Error(codes.Unavailable, string(q))
+		})
+		r := aRig(t, setup{pool: balancer.Options{MaxFails: 1}}, a)
+		r.mustLoad(node1)
+		for range 5 {
+			r.call(hook.ClientAuthenticate, "client-id", "")
 		}
-		return nil, grpcstatus.Error(codes.Unavailable, string(q))
+		r.stop()
+		for _, text := range []string{r.log.String(), fmt.Sprintf("%+v %+v", r.u.Status(), r.pool.Status())} {
+			if strings.Contains(text, "client-id") || strings.Contains(text, "secret") {
+				t.Error(text)
+			}
+		}
 	})
-	r := aRig(t, setup{pool: balancer.Options{MaxFails: 1}}, a)
-	r.mustLoad(node1)
-	for range 5 {
-		r.call(hook.ClientAuthenticate, "client-id", "")
-	}
-	r.stop()
-	for _, text := range []string{r.log.String(), fmt.Sprintf("%+v %+v", r.u.Status(), r.pool.Status())} {
-		if strings.Contains(text, "client-id") || strings.Contains(text, "secret") {
-			t.Error(text)
-		}
-	}
 }
 
 func TestTheEndDoesNotWaitForCallsAtAnEndpointThatWasRemoved(t *testing.T) {
-	a := aProvider(t)
-	a.answers(hang)
-	r := aRig(t, setup{general: true, pool: balancer.Options{Policy: balancer.RoundRobin}}, a)
-	testwait.Until(t, "connected", func() bool { return r.status(a.addr).Connected })
-	ctx, cancel := context.WithCancel(t.Context()) // no deadline
-	failed := make(chan error, 1)
-	go func() {
-		in, out := []byte("x"), []byte(nil)
-		failed <- r.conn.Invoke(ctx, "/a.Service/Hang", &in, &out)
-	}()
-	defer cancel()
-	testwait.Until(t, "at the provider", func() bool { return len(a.got()) == 1 })
-	r.endpoints()
-	testwait.Until(t, "removed", func() bool { return len(r.u.Status().Providers) == 0 })
-	ended := make(chan struct{})
-	go func() { defer close(ended); r.stop() }()
-	select {
-	case <-ended:
-	case <-time.After(10 * time.Second):
-		t.Error("Run does not return")
-		cancel()
-		<-ended
-	}
-	wantCode(t, <-failed, codes.Unavailable)
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t)
+		a.answers(hang)
+		r := aRig(t, setup{general: true, pool: balancer.Options{Policy: balancer.RoundRobin}}, a)
+		testwait.Until(t, "connected", func() bool { return r.status(a.addr).Connected })
+		ctx, cancel := context.WithCancel(t.Context()) // no deadline
+		failed := make(chan error, 1)
+		go func() {
+			in, out := []byte("x"), []byte(nil)
+			failed <- r.conn.Invoke(ctx, "/a.Service/Hang", &in, &out)
+		}()
+		defer cancel()
+		testwait.Until(t, "at the provider", func() bool { return len(a.got()) == 1 })
+		r.endpoints()
+		testwait.Until(t, "removed", func() bool { return len(r.u.Status().Providers) == 0 })
+		ended := make(chan struct{})
+		go func() { defer close(ended); r.stop() }()
+		select {
+		case <-ended:
+		case <-time.After(10 * time.Second):
+			t.Error("Run does not return")
+			cancel()
+			<-ended
+		}
+		wantCode(t, <-failed, codes.Unavailable)
+	})
 }
 
 func TestACallGoesToAProviderThatHasItsService(t *testing.T) {
 	const exproto = "/emqx.exproto.v1.ConnectionUnaryHandler/"
-	hooks, proto := aProvider(t, "client.connected"), aProvider(t)
-	for p, service := range map[*provider]string{hooks: "/emqx.exhook.", proto: exproto} {
-		p.answers(func(_ context.Context, h received, _ []byte) ([]byte, error) {
-			if !strings.HasPrefix(h.path, service) {
-				return nil, grpcstatus.Error(codes.Unimplemented, "unknown service")
-			}
-			return nil, nil
-		})
-	}
 	for name, s := range map[string]setup{"with hooks": {}, "without": {general: true, pool: balancer.Options{Policy: balancer.RoundRobin}}} {
 		t.Run(name, func(t *testing.T) {
-			r := aRig(t, s, hooks, proto)
-			if !s.general {
-				r.mustLoad(node1)
-			}
-			for i := range 20 {
-				if reply, err := r.invoke(exproto+"OnReceivedBytes", []byte("x")); err != nil || string(reply) != "x" {
-					t.Fatal(i, string(reply), err)
+			simulate(t, func(t *testing.T, in *pipes) {
+				hooks, proto := in.provider(t, "client.connected"), in.provider(t)
+				for p, service := range map[*provider]string{hooks: "/emqx.exhook.", proto: exproto} {
+					p.answers(func(_ context.Context, h received, _ []byte) ([]byte, error) {
+						if !strings.HasPrefix(h.path, service) {
+							return nil, grpcstatus.Error(codes.Unimplemented, "unknown service")
+						}
+						return nil, nil
+					})
 				}
+				r := aRig(t, s, hooks, proto)
 				if !s.general {
-					r.mustCall(hook.ClientConnected, fmt.Sprint(i), "")
+					r.mustLoad(node1)
 				}
-			}
-			_, err := r.invoke("/no.such/Service", nil)
-			wantCode(t, err, codes.Unimplemented)
-			_, err = r.invoke("/no.such/Service", nil)
-			wantCode(t, err, codes.Unimplemented)
+				for i := range 20 {
+					if reply, err := r.invoke(exproto+"OnReceivedBytes", []byte("x")); err != nil || string(reply) != "x" {
+						t.Fatal(i, string(reply), err)
+					}
+					if !s.general {
+						r.mustCall(hook.ClientConnected, fmt.Sprint(i), "")
+					}
+				}
+				_, err := r.invoke("/no.such/Service", nil)
+				wantCode(t, err, codes.Unimplemented)
+				_, err = r.invoke("/no.such/Service", nil)
+				wantCode(t, err, codes.Unimplemented)
 
-			t.Log("while the one that has it is away, the other does not get its calls")
-			proto.kill()
-			_, err = r.invoke(exproto+"OnReceivedBytes", []byte("x"))
-			wantCode(t, err, codes.Unavailable)
-			proto.start()
-			testwait.Until(t, "served again", func() bool {
-				_, err := r.invoke(exproto+"OnReceivedBytes", []byte("x"))
-				return err == nil
+				t.Log("while the one that has it is away, the other does not get its calls")
+				proto.kill()
+				_, err = r.invoke(exproto+"OnReceivedBytes", []byte("x"))
+				wantCode(t, err, codes.Unavailable)
+				proto.start()
+				testwait.Until(t, "served again", func() bool {
+					_, err := r.invoke(exproto+"OnReceivedBytes", []byte("x"))
+					return err == nil
+				})
 			})
 		})
 	}

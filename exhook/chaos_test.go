@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -70,109 +71,115 @@ func TestOddProvidersHarmNobody(t *testing.T) {
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			odd(t, l, serve)
-			good := aProvider(t, "client.authenticate")
-			r := aRigAt(t, setup{pool: balancer.Options{MaxFails: 3}, settings: exhook.Settings{Retries: 1}}, good.addr, l.Addr().String())
-			got, err := r.load(hook.V2, node1)
-			if err != nil || shown(got) != "[client.authenticate]" {
-				t.Fatalf("EMQX is told %v, %v", got, err)
-			}
-			for i := range 50 {
-				if reply := r.mustCall(hook.ClientAuthenticate, fmt.Sprint(i), ""); string(reply) != "\x18\x01" {
-					t.Fatalf("%x", reply)
+			simulate(t, func(t *testing.T, in *pipes) {
+				l, err := in.listen("odd")
+				if err != nil {
+					t.Fatal(err)
 				}
-			}
+				odd(t, l, serve)
+				good := in.provider(t, "client.authenticate")
+				r := aRigAt(t, setup{in: in, pool: balancer.Options{MaxFails: 3}, settings: exhook.Settings{Retries: 1}}, good.addr, "odd")
+				got, err := r.load(hook.V2, node1)
+				if err != nil || shown(got) != "[client.authenticate]" {
+					t.Fatalf("EMQX is told %v, %v", got, err)
+				}
+				for i := range 50 {
+					if reply := r.mustCall(hook.ClientAuthenticate, fmt.Sprint(i), ""); string(reply) != "\x18\x01" {
+						t.Fatalf("%x", reply)
+					}
+				}
+			})
 		})
 	}
 }
 
 // Three providers under steady load: one is killed and restarted, another hangs for a while.
-func TestEveryCallIsAnsweredInTimeWhateverProvidersDo(t *testing.T) {
-	hooks := []string{"client.authenticate", "client.connected", "message.publish"}
-	a, b, c := aProvider(t, hooks...), aProvider(t, hooks...), aProvider(t, hooks...)
-	var hung atomic.Bool
-	c.answers(func(ctx context.Context, h received, q []byte) ([]byte, error) {
-		if hung.Load() {
-			<-ctx.Done()
-		}
-		return nil, nil
-	})
-	r := aRig(t, setup{
-		pool:     balancer.Options{MaxFails: 3, FailTimeout: time.Second},
-		settings: exhook.Settings{Retries: 2, Hooks: &exhook.Hooks{HedgeAfter: 200 * time.Millisecond}},
-		in:       tcp{},
-		margin:   time.Second,
-	}, a, b, c)
-	r.mustLoad(node1)
-	r.loaded(a, b, c)
+func TestSoakAnswersEveryCallInTimeWhateverProvidersDo(t *testing.T) {
+	pause := 50 * time.Millisecond // between the calls of a client
+	if testneed.Long() {
+		pause = 5 * time.Millisecond
+	}
+	simulate(t, func(t *testing.T, in *pipes) {
+		hooks := []string{"client.authenticate", "client.connected", "message.publish"}
+		a, b, c := in.provider(t, hooks...), in.provider(t, hooks...), in.provider(t, hooks...)
+		var hung atomic.Bool
+		c.answers(func(ctx context.Context, h received, q []byte) ([]byte, error) {
+			if hung.Load() {
+				<-ctx.Done()
+			}
+			return nil, nil
+		})
+		r := aRig(t, setup{
+			pool:     balancer.Options{MaxFails: 3, FailTimeout: time.Second},
+			settings: exhook.Settings{Retries: 2, Hooks: &exhook.Hooks{HedgeAfter: 200 * time.Millisecond}},
+		}, a, b, c)
+		r.mustLoad(node1)
+		r.loaded(a, b, c)
 
-	const deadline = 5 * time.Second // of which half a second is the margin
-	var good, failed, made, late atomic.Int64
-	var lastError atomic.Value
-	ctx, stop := context.WithCancel(t.Context())
-	var clients sync.WaitGroup
-	for i := range 20 {
-		clients.Go(func() {
-			client := fmt.Sprint("client", i)
-			for n := 0; ctx.Err() == nil; n++ {
-				h := []hook.Hook{hook.ClientAuthenticate, hook.ClientConnected, hook.MessagePublish}[n%3]
-				made.Add(1)
-				began := time.Now()
-				_, err := r.invokeIn(deadline, hook.Method{Version: hook.V2, Hook: h}.Path(), request(h, client, "t", node1))
-				switch {
-				case err == nil:
-					good.Add(1)
-				case grpcstatus.Code(err) == codes.DeadlineExceeded && time.Since(began) >= deadline:
-					late.Add(1) // grpc-go ended the call itself, as nothing came before its deadline
-				default:
-					failed.Add(1)
-					lastError.Store(fmt.Sprint(h, " ", err))
-					if h == hook.ClientAuthenticate {
-						t.Errorf("authenticate: %v", err)
+		const deadline = 5 * time.Second
+		var good, failed, made, late atomic.Int64
+		var lastError atomic.Value
+		ctx, stop := context.WithCancel(t.Context())
+		var clients sync.WaitGroup
+		for i := range 20 {
+			clients.Go(func() {
+				client := fmt.Sprint("client", i)
+				for n := 0; ctx.Err() == nil; n++ {
+					h := []hook.Hook{hook.ClientAuthenticate, hook.ClientConnected, hook.MessagePublish}[n%3]
+					made.Add(1)
+					began := time.Now()
+					_, err := r.invokeIn(deadline, hook.Method{Version: hook.V2, Hook: h}.Path(), request(h, client, "t", node1))
+					switch {
+					case err == nil:
+						good.Add(1)
+					case grpcstatus.Code(err) == codes.DeadlineExceeded && time.Since(began) >= deadline:
+						late.Add(1) // grpc-go ended the call itself, as nothing came before its deadline
+					default:
+						failed.Add(1)
+						lastError.Store(fmt.Sprint(h, " ", err))
+						if h == hook.ClientAuthenticate {
+							t.Errorf("authenticate: %v", err)
+						}
+					}
+					select {
+					case <-time.After(pause):
+					case <-ctx.Done():
 					}
 				}
-				select {
-				case <-time.After(5 * time.Millisecond):
-				case <-ctx.Done():
-				}
-			}
-		})
-	}
-	more := func(n int64) {
-		t.Helper()
-		from := good.Load()
-		testwait.Until(t, fmt.Sprintf("%d more good calls", n), func() bool { return good.Load() >= from+n })
-	}
-	more(200)
-	b.kill()
-	more(200)
-	b.start()
-	r.back(b)
-	more(200)
-	hung.Store(true)
-	testwait.Until(t, "the hung one out of use", func() bool { return !r.pool.Status().Endpoints[2].Up })
-	more(400)
-	hung.Store(false)
-	r.back(c)
-	more(200)
-	stop()
-	clients.Wait()
-	t.Logf("%d calls: %d good, %d failed in time, %d late; last error %v", made.Load(), good.Load(), failed.Load(), late.Load(), lastError.Load())
-	if made.Load() != good.Load()+failed.Load()+late.Load() || late.Load() > 0 {
-		t.Error("calls without an answer in time")
-	}
-	testwait.Until(t, "nothing in flight", func() bool {
-		return r.status(a.addr).InFlight+r.status(b.addr).InFlight+r.status(c.addr).InFlight == 0 && r.u.Status().Waiting == 0
-	})
-	for _, s := range r.pool.Status().Endpoints {
-		if s.Connections != 0 {
-			t.Errorf("%s has %d calls in the pool's books", s.Address, s.Connections)
+			})
 		}
-	}
+		more := func(n int64) {
+			t.Helper()
+			from := good.Load()
+			testwait.Until(t, fmt.Sprintf("%d more good calls", n), func() bool { return good.Load() >= from+n })
+		}
+		more(200)
+		b.kill()
+		more(200)
+		b.start()
+		r.back(b)
+		more(200)
+		hung.Store(true)
+		testwait.Until(t, "the hung one out of use", func() bool { return !r.pool.Status().Endpoints[2].Up })
+		more(400)
+		hung.Store(false)
+		r.back(c)
+		more(200)
+		stop()
+		clients.Wait()
+		t.Logf("%d calls: %d good, %d failed in time, %d late; last error %v", made.Load(), good.Load(), failed.Load(), late.Load(), lastError.Load())
+		if made.Load() != good.Load()+failed.Load()+late.Load() || late.Load() > 0 {
+			t.Error("calls without an answer in time")
+		}
+		testwait.Until(t, "nothing in flight", func() bool {
+			return r.status(a.addr).InFlight+r.status(b.addr).InFlight+r.status(c.addr).InFlight == 0 && r.u.Status().Waiting == 0
+		})
+		for _, s := range r.pool.Status().Endpoints {
+			if s.Connections != 0 {
+				t.Errorf("%s has %d calls in the pool's books", s.Address, s.Connections)
+			}
+		}
+	})
 }
 
 // back waits until a provider serves calls again.
@@ -183,40 +190,42 @@ func (r *rig) back(p *provider) {
 }
 
 func TestARemovedEndpointFinishesItsCalls(t *testing.T) {
-	a, b := aProvider(t, "client.connected"), aProvider(t, "client.connected")
-	free := make(chan struct{})
-	for _, p := range []*provider{a, b} {
-		p.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
-			if h.client == "slow" {
-				<-free
-			}
-			return nil, nil
-		})
-	}
-	r := aRig(t, setup{}, a, b)
-	r.mustLoad(node1)
-	answered := make(chan error)
-	go func() {
-		_, err := r.call(hook.ClientConnected, "slow", "")
-		answered <- err
-	}()
-	testwait.Until(t, "in flight", func() bool { return len(a.got())+len(b.got()) == 1 })
-	stays := a
-	if len(a.got()) == 1 {
-		stays = b
-	}
-	r.endpoints(stays.addr)
-	testwait.Until(t, "one link", func() bool { return len(r.u.Status().Providers) == 1 })
-	close(free)
-	if err := <-answered; err != nil {
-		t.Error(err)
-	}
-	for range 10 {
-		r.mustCall(hook.ClientConnected, "slow", "")
-	}
-	if n := len(stays.got()); n != 10 {
-		t.Errorf("%d calls at the one that stays", n)
-	}
+	simulate(t, func(t *testing.T, in *pipes) {
+		a, b := in.provider(t, "client.connected"), in.provider(t, "client.connected")
+		free := make(chan struct{})
+		for _, p := range []*provider{a, b} {
+			p.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
+				if h.client == "slow" {
+					<-free
+				}
+				return nil, nil
+			})
+		}
+		r := aRig(t, setup{}, a, b)
+		r.mustLoad(node1)
+		answered := make(chan error)
+		go func() {
+			_, err := r.call(hook.ClientConnected, "slow", "")
+			answered <- err
+		}()
+		testwait.Until(t, "in flight", func() bool { return len(a.got())+len(b.got()) == 1 })
+		stays := a
+		if len(a.got()) == 1 {
+			stays = b
+		}
+		r.endpoints(stays.addr)
+		testwait.Until(t, "one link", func() bool { return len(r.u.Status().Providers) == 1 })
+		close(free)
+		if err := <-answered; err != nil {
+			t.Error(err)
+		}
+		for range 10 {
+			r.mustCall(hook.ClientConnected, "slow", "")
+		}
+		if n := len(stays.got()); n != 10 {
+			t.Errorf("%d calls at the one that stays", n)
+		}
+	})
 }
 
 // The provider ends the first connection with a call in flight that it did not process. The next connection takes the call.

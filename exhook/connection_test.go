@@ -56,9 +56,8 @@ func scripted(t *testing.T, in network, addr string, respond func(w *wire, id ui
 }
 
 func TestTheOnlyProviderLosesNoCallIfItLimitsTheCallsOfAConnection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	simulate(t, func(t *testing.T, in *pipes) {
 		const calls, lastID = 50, 21 // ten calls after OnProviderLoaded
-		in := newPipes()
 		var handled atomic.Int64
 		scripted(t, in, "nginx", func(w *wire, id uint32) {
 			if id == lastID {
@@ -95,8 +94,7 @@ func TestTheOnlyProviderLosesNoCallIfItLimitsTheCallsOfAConnection(t *testing.T)
 }
 
 func TestAProviderThatEndsEveryConnectionAtOnceIsNotDialledInALoop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := newPipes()
+	simulate(t, func(t *testing.T, in *pipes) {
 		l, _ := in.listen("closing")
 		var connections atomic.Int64
 		odd(t, l, func(nc net.Conn) {
@@ -115,8 +113,7 @@ func TestAProviderThatEndsEveryConnectionAtOnceIsNotDialledInALoop(t *testing.T)
 }
 
 func TestACallEndsIfNoConnectionEverProcessesIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := newPipes()
+	simulate(t, func(t *testing.T, in *pipes) {
 		scripted(t, in, "closing", func(w *wire, _ uint32) { w.fr.WriteGoAway(1, http2.ErrCodeNo, nil) })
 		r := aRigAt(t, setup{in: in}, "closing")
 		r.mustLoad(node1)
@@ -127,8 +124,7 @@ func TestACallEndsIfNoConnectionEverProcessesIt(t *testing.T) {
 
 func TestTheOnlyProviderGetsARefusedMessageOnceMore(t *testing.T) {
 	for refusals, want := range map[int]codes.Code{1: codes.OK, 2: codes.Unavailable} {
-		synctest.Test(t, func(t *testing.T) {
-			in := newPipes()
+		simulate(t, func(t *testing.T, in *pipes) {
 			scripted(t, in, "refusing", func(w *wire, id uint32) {
 				if refusals--; refusals >= 0 {
 					w.fr.WriteRSTStream(id, http2.ErrCodeRefusedStream)
@@ -173,8 +169,7 @@ func TestAMessageGoesToAnotherProviderOnlyIfItWasNotProcessed(t *testing.T) {
 		}, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				in := newPipes()
+			simulate(t, func(t *testing.T, in *pipes) {
 				scripted(t, in, "first", c.respond)
 				other := aProviderIn(t, in, "other", "message.publish")
 				r := aRigAt(t, setup{in: in, settings: exhook.Settings{Hooks: &exhook.Hooks{RetryCancelled: c.retryCancelled}}})
@@ -192,8 +187,7 @@ func TestAMessageGoesToAnotherProviderOnlyIfItWasNotProcessed(t *testing.T) {
 
 // When the grace period ends, grpc-go closes the connection without a status.
 func TestAMessageThatIsCutOffAtTheEndOfAGracePeriodIsNotSentAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := newPipes()
+	simulate(t, func(t *testing.T, in *pipes) {
 		a, b := aProviderIn(t, in, "a", "message.publish"), aProviderIn(t, in, "b", "message.publish")
 		a.answers(hang)
 		r := aRigAt(t, setup{in: in, settings: exhook.Settings{Retries: 1, Hooks: &exhook.Hooks{RetryCancelled: true}}})

@@ -169,7 +169,7 @@ func TestOnlyOtherServicesFailWithTrailersOnly(t *testing.T) {
 			return nil, grpcstatus.Error(codes.PermissionDenied, "no")
 		})
 		r := aRig(t, setup{general: general}, a)
-		testwait.Until(t, "the provider is connected", func() bool { return r.status(a.addr).Connected })
+		r.connected(a)
 		e := anEMQX(t, r.addr)
 		for path, want := range map[string]string{
 			"/emqx.exhook.v1.HookProvider/OnClientConnected": "7: HEADERS, HEADERS END",

@@ -31,12 +31,11 @@ func after(d time.Duration, reply string, err error) func(context.Context, recei
 }
 
 func TestAWrongAnswerIsNotPassedOnWhileASecondProviderIsAsked(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := newPipes()
+	simulate(t, func(t *testing.T, in *pipes) {
 		wrong, right := aProviderIn(t, in, "a", "client.authorize"), aProviderIn(t, in, "b", "client.authorize")
 		wrong.answers(after(400*time.Millisecond, "\xff", nil))
 		right.answers(after(800*time.Millisecond, "\x08\x02\x18\x01", nil))
-		r := aRig(t, setup{in: in, settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 100 * time.Millisecond}}}, wrong, right)
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 100 * time.Millisecond}}}, wrong, right)
 		r.mustLoad(node1)
 		r.loaded(wrong, right)
 		for _, client := range []string{"c1", "c2", "c3", "c4"} { // whichever is asked first
@@ -48,12 +47,11 @@ func TestAWrongAnswerIsNotPassedOnWhileASecondProviderIsAsked(t *testing.T) {
 }
 
 func TestACallWhoseTwoProvidersFailWaitsOnceForTheThird(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := newPipes()
+	simulate(t, func(t *testing.T, in *pipes) {
 		a, b, c := aProviderIn(t, in, "a", "client.authorize"), aProviderIn(t, in, "b", "client.authorize"), aProviderIn(t, in, "c", "client.authorize")
 		a.answers(after(200*time.Millisecond, "", grpcstatus.Error(codes.Unavailable, "not now")))
 		b.answers(after(200*time.Millisecond, "", grpcstatus.Error(codes.Unavailable, "not now")))
-		r := aRig(t, setup{in: in, settings: exhook.Settings{Retries: 5, Hooks: &exhook.Hooks{HedgeAfter: 50 * time.Millisecond}}}, a, b, c)
+		r := aRig(t, setup{settings: exhook.Settings{Retries: 5, Hooks: &exhook.Hooks{HedgeAfter: 50 * time.Millisecond}}}, a, b, c)
 		r.mustLoad(node1)
 		r.loaded(a, b, c)
 		c.kill()
@@ -77,21 +75,23 @@ func TestACallWhoseTwoProvidersFailWaitsOnceForTheThird(t *testing.T) {
 }
 
 func TestASlowProviderIsHedged(t *testing.T) {
-	a, b := aProvider(t, "client.authenticate"), aProvider(t, "client.authenticate")
-	var first atomic.Bool
-	for _, p := range []*provider{a, b} {
-		p.answers(func(ctx context.Context, h received, q []byte) ([]byte, error) {
-			if h.hook != hook.ProviderLoaded && first.Swap(false) {
-				return hang(ctx, h, q)
-			}
-			return nil, nil
-		})
-	}
-	r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 50 * time.Millisecond}}}, a, b)
-	r.mustLoad(node1)
-	first.Store(true)
-	if reply := r.mustCall(hook.ClientAuthenticate, "c", ""); string(reply) != "\x18\x01" || len(a.got()) != 1 || len(b.got()) != 1 {
-		t.Errorf("%x; %d calls at a, %d at b", reply, len(a.got()), len(b.got()))
-	}
-	testwait.Until(t, "nothing in flight", func() bool { return r.status(a.addr).InFlight+r.status(b.addr).InFlight == 0 })
+	simulate(t, func(t *testing.T, in *pipes) {
+		a, b := in.provider(t, "client.authenticate"), in.provider(t, "client.authenticate")
+		var first atomic.Bool
+		for _, p := range []*provider{a, b} {
+			p.answers(func(ctx context.Context, h received, q []byte) ([]byte, error) {
+				if h.hook != hook.ProviderLoaded && first.Swap(false) {
+					return hang(ctx, h, q)
+				}
+				return nil, nil
+			})
+		}
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 50 * time.Millisecond}}}, a, b)
+		r.mustLoad(node1)
+		first.Store(true)
+		if reply := r.mustCall(hook.ClientAuthenticate, "c", ""); string(reply) != "\x18\x01" || len(a.got()) != 1 || len(b.got()) != 1 {
+			t.Errorf("%x; %d calls at a, %d at b", reply, len(a.got()), len(b.got()))
+		}
+		testwait.Until(t, "nothing in flight", func() bool { return r.status(a.addr).InFlight+r.status(b.addr).InFlight == 0 })
+	})
 }

@@ -4,31 +4,36 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
 func TestTheStatusListsHooksThatAreRegisteredOrCalled(t *testing.T) {
-	a, b := aProvider(t, "client.connected", "message.publish"), aProvider(t, "message.publish", "made.up")
-	r := aRig(t, setup{}, a, b)
-	r.mustLoad("emqx@10.0.0.1")
-	r.loaded(a, b)
-	r.mustCall(hook.ClientConnected, "c", "")
-	r.mustCall(hook.ClientConnected, "c", "")
-	var got []string
-	for _, h := range r.u.Status().Hooks {
-		got = append(got, fmt.Sprintf("%s: %d providers, %d calls, %d errors", h.Name, h.Providers, h.Calls, h.Errors))
-		if (h.Calls > 0) != (h.Seconds > 0) {
-			t.Errorf("%d calls of %s took %v s", h.Calls, h.Name, h.Seconds)
+	simulate(t, func(t *testing.T, in *pipes) {
+		a, b := in.provider(t, "client.connected", "message.publish"), in.provider(t, "message.publish", "made.up")
+		a.slowAt(hook.ClientConnected, time.Millisecond)
+		b.slowAt(hook.ProviderLoaded, time.Millisecond)
+		r := aRig(t, setup{}, a, b)
+		r.mustLoad("emqx@10.0.0.1")
+		r.loaded(a, b)
+		r.mustCall(hook.ClientConnected, "c", "")
+		r.mustCall(hook.ClientConnected, "c", "")
+		var got []string
+		for _, h := range r.u.Status().Hooks {
+			got = append(got, fmt.Sprintf("%s: %d providers, %d calls, %d errors", h.Name, h.Providers, h.Calls, h.Errors))
+			if (h.Calls > 0) != (h.Seconds > 0) {
+				t.Errorf("%d calls of %s took %v s", h.Calls, h.Name, h.Seconds)
+			}
 		}
-	}
-	want := []string{
-		"client.connected: 1 providers, 2 calls, 0 errors",
-		"made.up: 1 providers, 0 calls, 0 errors",
-		"message.publish: 2 providers, 0 calls, 0 errors",
-		"provider.loaded: 0 providers, 1 calls, 0 errors",
-	}
-	if strings.Join(got, "\n") != strings.Join(want, "\n") {
-		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
+		want := []string{
+			"client.connected: 1 providers, 2 calls, 0 errors",
+			"made.up: 1 providers, 0 calls, 0 errors",
+			"message.publish: 2 providers, 0 calls, 0 errors",
+			"provider.loaded: 0 providers, 1 calls, 0 errors",
+		}
+		if strings.Join(got, "\n") != strings.Join(want, "\n") {
+			t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"google.golang.org/grpc/test/bufconn"
@@ -43,8 +44,9 @@ func loopback(t testing.TB) string {
 
 // pipes are a network in memory, for tests with synctest.
 type pipes struct {
-	mu sync.Mutex
-	at map[string]*pipeListener
+	mu    sync.Mutex
+	at    map[string]*pipeListener
+	ports atomic.Int32
 }
 
 type pipeListener struct {
@@ -54,6 +56,16 @@ type pipeListener struct {
 }
 
 func newPipes() *pipes { return &pipes{at: map[string]*pipeListener{}} }
+
+// nobody is an address in memory at which nothing listens.
+const nobody = "nobody:1"
+
+func (n *pipes) newAddr() string { return fmt.Sprint("host:", n.ports.Add(1)) }
+
+// provider starts a hook server at a new address.
+func (n *pipes) provider(t testing.TB, hooks ...string) *provider {
+	return aProviderIn(t, n, n.newAddr(), hooks...)
+}
 
 func (n *pipes) listen(addr string) (net.Listener, error) {
 	n.mu.Lock()

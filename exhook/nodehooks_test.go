@@ -16,7 +16,6 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
-	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -108,10 +107,12 @@ func TestANodeThatClosesItsConnectionRightAfterTheAnswerIsReported(t *testing.T)
 }
 
 func TestANodeThatGetsNoHooksIsReported(t *testing.T) {
-	a := aProvider(t, "client.conected")
-	r := aRig(t, setup{}, a)
-	r.mustLoad(node1)
-	r.awaitHooks(node1, exhook.HooksMissing, "no hook server registers a hook")
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.conected")
+		r := aRig(t, setup{}, a)
+		r.mustLoad(node1)
+		r.awaitHooks(node1, exhook.HooksMissing, "no hook server registers a hook")
+	})
 }
 
 func TestANodeWhoseVersionNoProviderServesIsReported(t *testing.T) {
@@ -126,25 +127,29 @@ func TestANodeWhoseVersionNoProviderServesIsReported(t *testing.T) {
 }
 
 func TestANodeThatLoadsBeforeAllProvidersHaveNamedTheirHooksIsReported(t *testing.T) {
-	a, b := aProvider(t, "client.connected"), aProvider(t, "client.connected")
-	b.kill()
-	r := aRig(t, setup{}, a, b)
-	r.mustLoad(node1)
-	r.awaitHooks(node1, exhook.HooksPartial, b.addr)
-	testwait.Until(t, "a warning", func() bool { return strings.Contains(r.log.String(), "before all hook servers have registered theirs") })
-	b.start()
-	r.awaitHooks(node1, exhook.HooksUnconfirmed, "")
+	simulate(t, func(t *testing.T, in *pipes) {
+		a, b := in.provider(t, "client.connected"), in.provider(t, "client.connected")
+		b.kill()
+		r := aRig(t, setup{}, a, b)
+		r.mustLoad(node1)
+		r.awaitHooks(node1, exhook.HooksPartial, b.addr)
+		testwait.Until(t, "a warning", func() bool { return strings.Contains(r.log.String(), "before all hook servers have registered theirs") })
+		b.start()
+		r.awaitHooks(node1, exhook.HooksUnconfirmed, "")
+	})
 }
 
 func TestARestartDoesNotForgetWhichNodesRunWithoutHooks(t *testing.T) {
-	s := setup{settings: exhook.Settings{Hooks: &exhook.Hooks{StateFile: filepath.Join(t.TempDir(), "exhook.json")}}}
-	r := aRigAt(t, s, testport.Reserve(t))
-	_, err := r.invokeIn(3*time.Second, hook.Method{Version: hook.V2, Hook: hook.ProviderLoaded}.Path(), loadedRequest(node1))
-	wantCode(t, err, codes.Unavailable)
-	r.awaitHooks(node1, exhook.HooksMissing, "")
-	r.stop()
-	r = aRigAt(t, s, testport.Reserve(t))
-	r.awaitHooks(node1, exhook.HooksMissing, "no hook server answered")
+	simulate(t, func(t *testing.T, in *pipes) {
+		s := setup{in: in, settings: exhook.Settings{Hooks: &exhook.Hooks{StateFile: filepath.Join(t.TempDir(), "exhook.json")}}}
+		r := aRigAt(t, s, nobody)
+		_, err := r.invokeIn(3*time.Second, hook.Method{Version: hook.V2, Hook: hook.ProviderLoaded}.Path(), loadedRequest(node1))
+		wantCode(t, err, codes.Unavailable)
+		r.awaitHooks(node1, exhook.HooksMissing, "")
+		r.stop()
+		r = aRigAt(t, s, nobody)
+		r.awaitHooks(node1, exhook.HooksMissing, "no hook server answered")
+	})
 }
 
 func TestANodeWithoutHooksThatIsSilentForADayIsForgotten(t *testing.T) {
@@ -163,35 +168,37 @@ func TestANodeWithoutHooksThatIsSilentForADayIsForgotten(t *testing.T) {
 
 // EMQX before 4.3.14 and 4.4.3 omits its name in OnProviderLoaded only.
 func TestANodeThatLoadsWithoutItsNameIsShownOnce(t *testing.T) {
-	a := aProvider(t, "client.connected")
-	r := aRig(t, setup{}, a)
-	load := func() {
-		t.Helper()
-		if _, err := r.invoke(hook.Method{Version: hook.V1, Hook: hook.ProviderLoaded}.Path(), text(1, string(text(1, "4.3.10")))); err != nil {
-			t.Fatal(err)
-		}
-	}
-	shown := func(want ...string) {
-		t.Helper()
-		testwait.Until(t, fmt.Sprint("only ", want), func() bool {
-			var nodes []string
-			for _, n := range r.u.Status().Nodes {
-				nodes = append(nodes, n.Node+" "+n.Version)
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.connected")
+		r := aRig(t, setup{}, a)
+		load := func() {
+			t.Helper()
+			if _, err := r.invoke(hook.Method{Version: hook.V1, Hook: hook.ProviderLoaded}.Path(), text(1, string(text(1, "4.3.10")))); err != nil {
+				t.Fatal(err)
 			}
-			return slices.Equal(nodes, want) && len(r.status(a.addr).Nodes) == len(want)
-		})
-	}
-	load()
-	shown(" 4.3.10")
-	for _, name := range []string{node1, node2} {
-		request := text(1, string(slices.Concat(text(1, name), text(2, "c"))))
-		if _, err := r.invoke(hook.Method{Version: hook.V1, Hook: hook.ClientConnected}.Path(), request); err != nil {
-			t.Fatal(err)
 		}
-	}
-	shown(node1+" 4.3.10", node2+" 4.3.10")
-	load() // one of them has restarted
-	shown(node1+" 4.3.10", node2+" 4.3.10")
+		shown := func(want ...string) {
+			t.Helper()
+			testwait.Until(t, fmt.Sprint("only ", want), func() bool {
+				var nodes []string
+				for _, n := range r.u.Status().Nodes {
+					nodes = append(nodes, n.Node+" "+n.Version)
+				}
+				return slices.Equal(nodes, want) && len(r.status(a.addr).Nodes) == len(want)
+			})
+		}
+		load()
+		shown(" 4.3.10")
+		for _, name := range []string{node1, node2} {
+			request := text(1, string(slices.Concat(text(1, name), text(2, "c"))))
+			if _, err := r.invoke(hook.Method{Version: hook.V1, Hook: hook.ClientConnected}.Path(), request); err != nil {
+				t.Fatal(err)
+			}
+		}
+		shown(node1+" 4.3.10", node2+" 4.3.10")
+		load() // one of them has restarted
+		shown(node1+" 4.3.10", node2+" 4.3.10")
+	})
 }
 
 func TestANodeWhoseConnectionIsClosedFromHereKeepsItsHooks(t *testing.T) {

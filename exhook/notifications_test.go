@@ -20,166 +20,178 @@ func earlyHooks(queue int) *exhook.Hooks {
 }
 
 func TestEarlyAcknowledgedHooksAreAnsweredAtOnceAndDeliveredInOrder(t *testing.T) {
-	hooks := []string{"client.connected", "message.delivered", "client.authenticate"}
-	a, b := aProvider(t, hooks...), aProvider(t, hooks...)
-	free := make(chan struct{})
-	for _, p := range []*provider{a, b} {
-		p.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
-			if h.hook == hook.MessageDelivered {
-				select {
-				case <-free:
-				case <-ctx.Done():
+	simulate(t, func(t *testing.T, in *pipes) {
+		hooks := []string{"client.connected", "message.delivered", "client.authenticate"}
+		a, b := in.provider(t, hooks...), in.provider(t, hooks...)
+		free := make(chan struct{})
+		for _, p := range []*provider{a, b} {
+			p.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
+				if h.hook == hook.MessageDelivered {
+					select {
+					case <-free:
+					case <-ctx.Done():
+					}
+				}
+				return nil, nil
+			})
+		}
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a, b)
+		r.mustLoad(node1)
+		r.loaded(a, b)
+		for n := range 10 {
+			for i := range 5 {
+				if reply := r.mustCall(hook.MessageDelivered, fmt.Sprint("c", i), fmt.Sprint(n)); len(reply) != 0 {
+					t.Fatalf("%x", reply)
 				}
 			}
-			return nil, nil
+		}
+		if reply := r.mustCall(hook.ClientAuthenticate, "c", ""); string(reply) != "\x18\x01" {
+			t.Errorf("a deciding hook was answered early: %x", reply)
+		}
+		testwait.Until(t, "one of each client under way", func() bool {
+			return len(a.got(hook.MessageDelivered))+len(b.got(hook.MessageDelivered)) == 5 && r.u.Status().EarlyWaiting == 50
 		})
-	}
-	r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a, b)
-	r.mustLoad(node1)
-	r.loaded(a, b)
-	for n := range 10 {
+		close(free)
+		if err := r.u.Drain(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		next := map[string]int{}
+		for _, p := range []*provider{a, b} {
+			for _, h := range p.got(hook.MessageDelivered) {
+				if h.topic != fmt.Sprint(next[h.client]) {
+					t.Errorf("%s: %s, want %d", h.client, h.topic, next[h.client])
+				}
+				next[h.client]++
+			}
+		}
 		for i := range 5 {
-			if reply := r.mustCall(hook.MessageDelivered, fmt.Sprint("c", i), fmt.Sprint(n)); len(reply) != 0 {
-				t.Fatalf("%x", reply)
+			if n := next[fmt.Sprint("c", i)]; n != 10 {
+				t.Errorf("%d of client %d", n, i)
 			}
 		}
-	}
-	if reply := r.mustCall(hook.ClientAuthenticate, "c", ""); string(reply) != "\x18\x01" {
-		t.Errorf("a deciding hook was answered early: %x", reply)
-	}
-	testwait.Until(t, "one of each client under way", func() bool {
-		return len(a.got(hook.MessageDelivered))+len(b.got(hook.MessageDelivered)) == 5 && r.u.Status().EarlyWaiting == 50
+		if s := r.hookStatus("message.delivered"); s.EarlyQueued != 50 || s.EarlyDropped != 0 {
+			t.Errorf("%+v", s)
+		}
 	})
-	close(free)
-	if err := r.u.Drain(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	next := map[string]int{}
-	for _, p := range []*provider{a, b} {
-		for _, h := range p.got(hook.MessageDelivered) {
-			if h.topic != fmt.Sprint(next[h.client]) {
-				t.Errorf("%s: %s, want %d", h.client, h.topic, next[h.client])
-			}
-			next[h.client]++
-		}
-	}
-	for i := range 5 {
-		if n := next[fmt.Sprint("c", i)]; n != 10 {
-			t.Errorf("%d of client %d", n, i)
-		}
-	}
-	if s := r.hookStatus("message.delivered"); s.EarlyQueued != 50 || s.EarlyDropped != 0 {
-		t.Errorf("%+v", s)
-	}
 }
 
 func TestWhatTheEarlyQueueCannotHoldIsDroppedAndCounted(t *testing.T) {
-	a := aProvider(t, "client.connected")
-	free := make(chan struct{})
-	a.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
-		if h.hook != hook.ProviderLoaded {
-			<-free
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.connected")
+		free := make(chan struct{})
+		a.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
+			if h.hook != hook.ProviderLoaded {
+				<-free
+			}
+			return nil, nil
+		})
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(3)}}, a)
+		r.mustLoad(node1)
+		for i := range 5 {
+			r.mustCall(hook.ClientConnected, fmt.Sprint(i), "")
 		}
-		return nil, nil
+		if s := r.hookStatus("client.connected"); s.EarlyQueued != 3 || s.EarlyDropped != 2 {
+			t.Errorf("%+v", s)
+		}
+		close(free)
+		if err := r.u.Drain(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if n := len(a.got()); n != 3 {
+			t.Errorf("%d delivered", n)
+		}
 	})
-	r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(3)}}, a)
-	r.mustLoad(node1)
-	for i := range 5 {
-		r.mustCall(hook.ClientConnected, fmt.Sprint(i), "")
-	}
-	if s := r.hookStatus("client.connected"); s.EarlyQueued != 3 || s.EarlyDropped != 2 {
-		t.Errorf("%+v", s)
-	}
-	close(free)
-	if err := r.u.Drain(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if n := len(a.got()); n != 3 {
-		t.Errorf("%d delivered", n)
-	}
 }
 
 func TestEarlyAcknowledgedHooksWaitForAProviderThatIsDown(t *testing.T) {
-	a := aProvider(t, "client.connected")
-	r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a)
-	r.mustLoad(node1)
-	a.kill()
-	for i := range 10 {
-		r.mustCall(hook.ClientConnected, "c", fmt.Sprint(i))
-	}
-	a.start()
-	if err := r.u.Drain(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if n := len(a.got()); n != 10 {
-		t.Errorf("%d delivered", n)
-	}
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.connected")
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a)
+		r.mustLoad(node1)
+		a.kill()
+		for i := range 10 {
+			r.mustCall(hook.ClientConnected, "c", fmt.Sprint(i))
+		}
+		a.start()
+		if err := r.u.Drain(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if n := len(a.got()); n != 10 {
+			t.Errorf("%d delivered", n)
+		}
+	})
 }
 
 func TestEarlyAcknowledgedHooksAreTriedAgainAndThenDropped(t *testing.T) {
-	a := aProvider(t, "client.connected")
-	var failures atomic.Int32
-	a.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
-		if h.hook != hook.ProviderLoaded && failures.Add(-1) >= 0 {
-			return nil, grpcstatus.Error(codes.Unavailable, "not now")
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.connected")
+		var failures atomic.Int32
+		a.answers(func(ctx context.Context, h received, _ []byte) ([]byte, error) {
+			if h.hook != hook.ProviderLoaded && failures.Add(-1) >= 0 {
+				return nil, grpcstatus.Error(codes.Unavailable, "not now")
+			}
+			return nil, nil
+		})
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a)
+		r.mustLoad(node1)
+		failures.Store(2)
+		r.mustCall(hook.ClientConnected, "c", "")
+		testwait.Until(t, "delivered", func() bool { return len(a.got()) == 3 })
+		testwait.Until(t, "off the queue", func() bool { return r.u.Status().EarlyWaiting == 0 })
+		if s := r.hookStatus("client.connected"); s.EarlyDropped != 0 {
+			t.Errorf("%+v", s)
 		}
-		return nil, nil
+		failures.Store(100)
+		r.mustCall(hook.ClientConnected, "c", "")
+		testwait.Until(t, "dropped", func() bool { return r.hookStatus("client.connected").EarlyDropped == 1 })
+		if n := len(a.got()); n != 3+3 { // each is tried three times
+			t.Errorf("%d attempts", n-3)
+		}
 	})
-	r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a)
-	r.mustLoad(node1)
-	failures.Store(2)
-	r.mustCall(hook.ClientConnected, "c", "")
-	testwait.Until(t, "delivered", func() bool { return len(a.got()) == 3 })
-	testwait.Until(t, "off the queue", func() bool { return r.u.Status().EarlyWaiting == 0 })
-	if s := r.hookStatus("client.connected"); s.EarlyDropped != 0 {
-		t.Errorf("%+v", s)
-	}
-	failures.Store(100)
-	r.mustCall(hook.ClientConnected, "c", "")
-	testwait.Until(t, "dropped", func() bool { return r.hookStatus("client.connected").EarlyDropped == 1 })
-	if n := len(a.got()); n != 3+3 { // each is tried three times
-		t.Errorf("%d attempts", n-3)
-	}
 }
 
 func TestWhatIsNotDeliveredAtTheEndIsCounted(t *testing.T) {
-	a := aProvider(t, "client.connected")
-	r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a)
-	r.mustLoad(node1)
-	a.kill()
-	for i := range 10 {
-		r.mustCall(hook.ClientConnected, fmt.Sprint("c", i%3), "")
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if err := r.u.Drain(ctx); err == nil {
-		t.Error("drained")
-	}
-	r.stop()
-	if n := r.hookStatus("client.connected").EarlyDropped; n != 10 {
-		t.Errorf("%d counted", n)
-	}
+	simulate(t, func(t *testing.T, in *pipes) {
+		a := in.provider(t, "client.connected")
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a)
+		r.mustLoad(node1)
+		a.kill()
+		for i := range 10 {
+			r.mustCall(hook.ClientConnected, fmt.Sprint("c", i%3), "")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if err := r.u.Drain(ctx); err == nil {
+			t.Error("drained")
+		}
+		r.stop()
+		if n := r.hookStatus("client.connected").EarlyDropped; n != 10 {
+			t.Errorf("%d counted", n)
+		}
+	})
 }
 
 func TestAProviderThatIsDownHoldsUpNoEarlyNotificationsOfOthers(t *testing.T) {
-	a, b := aProvider(t, "client.connected"), aProvider(t, "message.delivered")
-	r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a, b)
-	r.mustLoad(node1)
-	r.loaded(a, b)
-	a.kill()
-	testwait.Until(t, "lost", func() bool { return !r.status(a.addr).Connected })
-	for i := range manyCalls {
-		r.mustCall(hook.ClientConnected, fmt.Sprint("c", i), "")
-	}
-	r.mustCall(hook.MessageDelivered, "another", "")
-	testwait.Until(t, "delivered to the one that is there", func() bool { return len(b.got(hook.MessageDelivered)) == 1 })
-	a.start()
-	if err := r.u.Drain(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if n := len(a.got()); n != manyCalls {
-		t.Errorf("%d delivered to the other", n)
-	}
+	simulate(t, func(t *testing.T, in *pipes) {
+		a, b := in.provider(t, "client.connected"), in.provider(t, "message.delivered")
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: earlyHooks(0)}}, a, b)
+		r.mustLoad(node1)
+		r.loaded(a, b)
+		a.kill()
+		testwait.Until(t, "lost", func() bool { return !r.status(a.addr).Connected })
+		for i := range manyCalls {
+			r.mustCall(hook.ClientConnected, fmt.Sprint("c", i), "")
+		}
+		r.mustCall(hook.MessageDelivered, "another", "")
+		testwait.Until(t, "delivered to the one that is there", func() bool { return len(b.got(hook.MessageDelivered)) == 1 })
+		a.start()
+		if err := r.u.Drain(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if n := len(a.got()); n != manyCalls {
+			t.Errorf("%d delivered to the other", n)
+		}
+	})
 }
 
 func TestASlowProviderGetsEachEarlyNotificationOnce(t *testing.T) {

@@ -89,13 +89,15 @@ func TestANodeThatHasLoadedItsHooksElsewhereIsNoLongerReported(t *testing.T) {
 }
 
 func TestARestartDoesNotForgetWhenANodeUnloadedItsHooks(t *testing.T) {
-	s := setup{settings: exhook.Settings{Hooks: &exhook.Hooks{StateFile: filepath.Join(t.TempDir(), "exhook.json")}}}
-	p := aProvider(t, "client.authorize")
-	r := aRig(t, s, p)
-	r.mustLoad(node1)
-	before := r.unloadHooks()
-	r.stop()
-	if after := aRig(t, s, p).observation(true); !after.Unloaded || !after.ChecksClients || !after.At.Equal(before.At) {
-		t.Errorf("%+v became %+v", before, after)
-	}
+	simulate(t, func(t *testing.T, in *pipes) {
+		s := setup{settings: exhook.Settings{Hooks: &exhook.Hooks{StateFile: filepath.Join(t.TempDir(), "exhook.json")}}}
+		p := in.provider(t, "client.authorize")
+		r := aRig(t, s, p)
+		r.mustLoad(node1)
+		before := r.unloadHooks()
+		r.stop()
+		if after := aRig(t, s, p).observation(true); !after.Unloaded || !after.ChecksClients || !after.At.Equal(before.At) {
+			t.Errorf("%+v became %+v", before, after)
+		}
+	})
 }

@@ -62,8 +62,7 @@ func TestCallsWaitUntilTheirDeadlineOnlyInTheFirst30SecondsOfAnOutage(t *testing
 
 // Each provider stops while it has the call, so the call meets more broken connections than it has retries.
 func TestAnAuthorizationInFlightOutlastsTheLossOfAllProviders(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := newPipes()
+	simulate(t, func(t *testing.T, in *pipes) {
 		var all []*provider
 		for _, name := range []string{"a", "b", "c"} {
 			p := aProviderIn(t, in, name, "client.authorize")
@@ -76,7 +75,7 @@ func TestAnAuthorizationInFlightOutlastsTheLossOfAllProviders(t *testing.T) {
 			})
 			all = append(all, p)
 		}
-		r := aRig(t, setup{in: in, settings: exhook.Settings{Retries: 1}}, all...)
+		r := aRig(t, setup{settings: exhook.Settings{Retries: 1}}, all...)
 		r.mustLoad(node1)
 		time.AfterFunc(2*time.Second, func() {
 			all[0].answers(nil)
@@ -117,13 +116,12 @@ func TestAuthorizationsOutlastAnOutageBehindProxies(t *testing.T) {
 	for count := 1; count <= 3; count++ {
 		for back := range count {
 			t.Run(fmt.Sprintf("provider %d of %d returns", back+1, count), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					in := newPipes()
+				simulate(t, func(t *testing.T, in *pipes) {
 					var all []*provider
 					for i := range count {
 						all = append(all, aProviderIn(t, in, fmt.Sprint("p", i), "client.authorize"))
 					}
-					r := aRig(t, setup{in: in, settings: exhook.Settings{Retries: 1}}, all...)
+					r := aRig(t, setup{settings: exhook.Settings{Retries: 1}}, all...)
 					r.mustLoad(node1)
 					time.Sleep(time.Minute)
 					for _, p := range all {

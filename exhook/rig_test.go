@@ -61,6 +61,7 @@ type provider struct {
 	calls  []received
 }
 
+// aProvider starts a hook server on the real network.
 func aProvider(t testing.TB, hooks ...string) *provider {
 	return aProviderIn(t, tcp{}, loopback(t)+":0", hooks...)
 }
@@ -206,19 +207,19 @@ type rig struct {
 }
 
 type setup struct {
-	in       network // nil: tcp, in the event loops of production
+	in       *pipes // nil: that of the providers, or else TCP with the event loops of production
 	settings exhook.Settings
 	pool     balancer.Options
-	margin   time.Duration // instead of that of production; needs a network
-	general  bool          // not hook-aware
+	general  bool // not hook-aware
 	state    []byte
-	budget   *budget.Budget // needs a network
+	budget   *budget.Budget // needs pipes
 }
 
 func aRig(t testing.TB, s setup, providers ...*provider) *rig {
 	var addrs []string
 	for _, p := range providers {
 		addrs = append(addrs, p.addr)
+		s.in, _ = p.net.(*pipes)
 	}
 	return aRigAt(t, s, addrs...)
 }
@@ -238,19 +239,19 @@ func aRigAt(t testing.TB, s setup, addrs ...string) *rig {
 	ticking, stopTicking := context.WithCancel(context.Background())
 	var accept func(net.Conn)
 	if s.in == nil {
-		s.in = tcp{}
+		r.net, r.addr = tcp{}, "127.0.0.1:0"
 		accept = r.useEventLoop(o, func(run func(context.Context) error) { all.Go(func() { run(ticking) }) })
 	} else {
-		accept = r.useTestLoop(o, s)
+		r.net, r.addr = s.in, s.in.newAddr()
+		accept = r.useTestLoop(o)
 		all.Go(func() { r.loop.run(ticking) })
 	}
-	r.net = s.in
-	front, err := s.in.listen("127.0.0.1:0")
+	front, err := r.net.listen(r.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.addr = front.Addr().String(); s.in != (tcp{}) {
-		r.addr = "127.0.0.1:0"
+	if s.in == nil {
+		r.addr = front.Addr().String()
 	}
 	running, stopRunning := context.WithCancel(context.Background())
 	upstream.Go(func() { r.run(running) })
@@ -308,20 +309,16 @@ func (r *rig) useEventLoop(o exhook.Options, start func(run func(context.Context
 	}
 }
 
-// useTestLoop runs the upstream on any network. It returns the function that accepts clients.
-func (r *rig) useTestLoop(o exhook.Options, s setup) func(net.Conn) {
-	r.dialProvider = s.in.dial
+// useTestLoop runs the upstream in memory. It returns the function that accepts clients.
+func (r *rig) useTestLoop(o exhook.Options) func(net.Conn) {
+	r.dialProvider = r.net.dial
 	if o.Dial == nil {
 		o.Dial = r.dialProvider
 	}
 	r.loop = newTestLoop()
 	r.u = exhook.New(o, r.loop)
 	r.run = r.u.Run
-	relaying := r.u.Relay()
-	if s.margin > 0 {
-		relaying.Margin = s.margin
-	}
-	r.loop.group = grpcrelay.NewGroup(relaying)
+	r.loop.group = grpcrelay.NewGroup(r.u.Relay())
 	return r.loop.serveClient
 }
 

@@ -19,12 +19,15 @@ import (
 	"github.com/mqedge/mqedge/exhook/hook"
 )
 
-// bubble runs a test with one provider under synctest.
+// simulate runs a test under synctest, with a network in memory. So it does not wait, and a busy host cannot make a call late.
+func simulate(t *testing.T, test func(t *testing.T, in *pipes)) {
+	synctest.Test(t, func(t *testing.T) { test(t, newPipes()) })
+}
+
+// bubble simulates an upstream with one provider.
 func bubble(t *testing.T, s setup, test func(t *testing.T, r *rig, p *provider), hooks ...string) {
-	synctest.Test(t, func(t *testing.T) {
-		s := s
-		s.in = newPipes()
-		p := aProviderIn(t, s.in, "provider", hooks...)
+	simulate(t, func(t *testing.T, in *pipes) {
+		p := aProviderIn(t, in, "provider", hooks...)
 		test(t, aRig(t, s, p), p)
 	})
 }
@@ -53,8 +56,7 @@ func TestCallsWaitASecondForAProviderThatWasLostAndThenNotAtAll(t *testing.T) {
 }
 
 func TestCallsAtTheVeryBeginningWaitForTheFirstEndpoints(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := newPipes()
+	simulate(t, func(t *testing.T, in *pipes) {
 		p := aProviderIn(t, in, "provider", "client.connected")
 		r := aRigAt(t, setup{in: in})
 		time.AfterFunc(300*time.Millisecond, func() { r.endpoints(p.addr) })
@@ -178,8 +180,7 @@ func TestOnProviderLoadedIsRepeatedUntilAProviderAnswers(t *testing.T) {
 }
 
 func TestTheSecondProviderIsAskedWhenItIsTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := newPipes()
+	simulate(t, func(t *testing.T, in *pipes) {
 		a, b := aProviderIn(t, in, "a", "client.authorize"), aProviderIn(t, in, "b", "client.authorize")
 		var asked atomic.Int64
 		for _, p := range []*provider{a, b} {
@@ -193,7 +194,7 @@ func TestTheSecondProviderIsAskedWhenItIsTime(t *testing.T) {
 				return nil, nil
 			})
 		}
-		r := aRig(t, setup{in: in, settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 300 * time.Millisecond}}}, a, b)
+		r := aRig(t, setup{settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 300 * time.Millisecond}}}, a, b)
 		r.mustLoad(node1)
 		began := time.Now()
 		r.mustCall(hook.ClientAuthorize, "c", "")
@@ -203,8 +204,7 @@ func TestTheSecondProviderIsAskedWhenItIsTime(t *testing.T) {
 
 // Otherwise each of its calls would take as long as the hedge.
 func TestAProviderThatIsAlwaysTooSlowIsEjectedThoughHedgesHideIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		in := newPipes()
+	simulate(t, func(t *testing.T, in *pipes) {
 		a, b, c := aProviderIn(t, in, "a", "client.authorize"), aProviderIn(t, in, "b", "client.authorize"), aProviderIn(t, in, "c", "client.authorize")
 		a.answers(hang)
 		s := setup{in: in, settings: exhook.Settings{Hooks: &exhook.Hooks{HedgeAfter: 100 * time.Millisecond}}}

@@ -31,7 +31,7 @@ func withEjected(t *testing.T, hooks []hook.Hook, bad answerFunc, test func(t *t
 		}
 		in := newPipes()
 		a, b := aProviderIn(t, in, "a", names...), aProviderIn(t, in, "b", names...)
-		r := aRig(t, setup{in: in, pool: balancer.Options{Policy: balancer.RoundRobin, MaxFails: 3, FailTimeout: failTimeout}}, a, b)
+		r := aRig(t, setup{pool: balancer.Options{Policy: balancer.RoundRobin, MaxFails: 3, FailTimeout: failTimeout}}, a, b)
 		r.mustLoad(node1)
 		a.answers(bad)
 		r.traffic(5*time.Second, hooks...)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -29,7 +31,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const patience = 15 * time.Second
+const patience = testwait.Patience
 
 // raw is a codec for messages that are already bytes.
 type raw struct{}
@@ -56,8 +58,12 @@ type rig struct {
 
 // eachRelay runs a test with an event loop and without.
 func eachRelay(t *testing.T, test func(t *testing.T, r *rig)) {
+	t.Parallel()
 	for _, loops := range []int{0, 1} {
-		t.Run(fmt.Sprint(loops, " loops"), func(t *testing.T) { test(t, newRig(t, loops, nil)) })
+		t.Run(fmt.Sprint(loops, " loops"), func(t *testing.T) {
+			t.Parallel()
+			test(t, newRig(t, loops, nil))
+		})
 	}
 }
 
@@ -277,7 +283,7 @@ func TestCloseEndsAConnectionWithACallUnderWay(t *testing.T) {
 		go func() {
 			for { // until a provider is there
 				_, err := r.call("never answered")
-				if s := status.Convert(err); s.Code() != codes.Unavailable || !strings.Contains(s.Message(), "provider") {
+				if s := status.Convert(err); s.Code() != codes.Unavailable || !strings.Contains(s.Message(), "no server") {
 					failed <- err
 					return
 				}
@@ -297,17 +303,9 @@ func TestCloseEndsAConnectionWithACallUnderWay(t *testing.T) {
 // awaitCall waits until a call is at the provider.
 func (r *rig) awaitCall(t *testing.T) {
 	t.Helper()
-	for by := time.Now().Add(patience); ; {
-		for _, p := range r.Status().Providers {
-			if p.InFlight > 0 {
-				return
-			}
-		}
-		if time.Now().After(by) {
-			t.Fatalf("no call is under way: %+v", r.Status())
-		}
-		<-time.After(time.Millisecond)
-	}
+	testwait.Until(t, "a call is at the provider", func() bool {
+		return slices.ContainsFunc(r.Status().Providers, func(p exhook.ProviderStatus) bool { return p.InFlight > 0 })
+	})
 }
 
 func TestShutdownClosesIdleClients(t *testing.T) {

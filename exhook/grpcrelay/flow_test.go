@@ -6,12 +6,18 @@ import (
 	"testing"
 
 	"golang.org/x/net/http2"
+
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // Two peers with windows of all sizes, sockets that are full at times, and bytes that are split anywhere: each stream
 // must get exactly its bytes, no window may be exceeded, and buffers are bounded.
-func TestStreamsKeepToTheWindowsOfBothSides(t *testing.T) {
-	for seed := range uint64(30) {
+func TestSimulatedStreamsKeepToTheWindowsOfBothSides(t *testing.T) {
+	seeds := uint64(6)
+	if testneed.Long() {
+		seeds = 30
+	}
+	for seed := range seeds {
 		flowRound(t, rand.New(rand.NewPCG(seed, 5)))
 	}
 }

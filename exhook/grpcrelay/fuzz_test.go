@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/codes"
+
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // ledger is a handler that checks that each call and each forward ends once.
@@ -200,9 +202,13 @@ func FuzzConversation(f *testing.F) {
 	f.Fuzz(converse)
 }
 
-func TestConversationsOfAllSortsEndEachCallOnce(t *testing.T) {
+func TestSimulatedConversationsEndEachCallOnce(t *testing.T) {
+	conversations := 600
+	if testneed.Long() {
+		conversations = 3000
+	}
 	r := rand.New(rand.NewPCG(7, 8))
-	for range 3000 {
+	for range conversations {
 		script, does := make([]byte, 2*r.IntN(100)), make([]byte, r.IntN(50))
 		for i := range script {
 			script[i] = byte(r.Uint32())

@@ -21,6 +21,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -30,6 +31,7 @@ type chain struct {
 	conn    *grpc.ClientConn
 	service *service
 	server  *grpc.Server
+	pass    func(time.Duration) // ticks the group as if this time had passed
 }
 
 func newChain(t *testing.T, o grpcrelay.Options) *chain {
@@ -54,6 +56,7 @@ func newChain(t *testing.T, o grpcrelay.Options) *chain {
 	o.Handler = to
 	group := grpcrelay.NewGroup(o)
 	streams := loops.NewGroup(relay.GroupOptions{Turn: group.Flush, Tick: func() { group.Tick(time.Now()) }})
+	ch.pass = func(d time.Duration) { streams.Do(func() { group.Tick(time.Now().Add(d)) }) }
 	ctx, stop := context.WithCancel(context.Background())
 	running.Go(func() { loops.Run(ctx) })
 	nc, err := relay.Dial(ctx, netip.MustParseAddrPort(behind.Addr().String()), relay.DialOptions{})
@@ -143,7 +146,7 @@ func bothWays(t *testing.T, test func(t *testing.T, ch *chain)) {
 }
 
 func within(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testwait.Patience)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -291,19 +294,15 @@ func TestDeadlinesAndCancellationReachTheProvider(t *testing.T) {
 			t.Helper()
 			select {
 			case <-ch.service.cancelled:
-			case <-time.After(20 * time.Second):
+			case <-time.After(testwait.Patience):
 				t.Fatal("the provider did not hear of it: " + what)
 			}
 		}
-		if _, err := ch.client.EmptyCall(within(t), &testpb.Empty{}); err != nil { // connected
+		go func() { <-ch.service.hung; ch.pass(2 * testwait.Patience) }()
+		_, err := ch.client.UnaryCall(within(t), &testpb.SimpleRequest{Payload: hang})
+		if s := grpcstatus.Convert(err); s.Code() != codes.DeadlineExceeded || s.Message() != "the deadline of the call has passed" {
 			t.Fatal(err)
 		}
-		short, cancel := context.WithTimeout(within(t), 4*time.Second) // the call must reach the provider before
-		defer cancel()
-		if _, err := ch.client.UnaryCall(short, &testpb.SimpleRequest{Payload: hang}); grpcstatus.Code(err) != codes.DeadlineExceeded {
-			t.Fatal(err)
-		}
-		<-ch.service.hung
 		cancelled("deadline")
 		ctx, cancel := context.WithCancel(within(t))
 		go func() { <-ch.service.hung; cancel() }()
