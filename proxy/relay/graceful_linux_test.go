@@ -71,8 +71,8 @@ func TestTheFinalPacketFollowsWhatIsInThePipe(t *testing.T) {
 	g := newRig(t, variant{loops: 1}, Options{Follow: new(mqtt.Follower)})
 	large := publish(0, string(stream(1, 0, 4<<20)))
 	go func() {
-		for {
-			if _, err := io.WriteString(g.server, large); err != nil {
+		for b := []byte(large); ; {
+			if _, err := g.server.Write(b); err != nil {
 				return
 			}
 		}

@@ -16,7 +16,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("handovers.seed", 0, "the first seed of TestSimulatedHandoversChangeNothing")
-	seeds     = flag.Uint64("handovers.seeds", uint64(sized(30, 300)), "the number of its seeds")
+	seeds     = flag.Uint64("handovers.seeds", uint64(sized(15, 300)), "the number of its seeds")
 )
 
 // coverage counts in which states pairs were detached.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestAHandoverNeitherShortensNorProlongsATime(t *testing.T) {
+func TestASimulatedHandoverNeitherShortensNorProlongsATime(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name    string
@@ -31,7 +31,7 @@ func TestAHandoverNeitherShortensNorProlongsATime(t *testing.T) {
 			w.pair.CloseGracefully("drained", []byte(bye), 10*time.Second)
 		}, "drained", bye},
 	} {
-		for seed := range uint64(10) {
+		for seed := range uint64(sized(3, 10)) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newHandoverWorld(t, seed, &coverage{count: make(map[string]int)}, c.options)
 				defer w.close()

@@ -120,7 +120,7 @@ func TestRecordsToClientsFitInto4KiBHoweverMuchIsSent(t *testing.T) {
 			must.Succeed(t, err)
 			_, err = r.Add(secure, u, Options{}, func(Result) {})
 			must.Succeed(t, err)
-			_, err = source.Write(make([]byte, bulk))
+			_, err = source.Write(stream(0, 0, bulk))
 			must.Succeed(t, err)
 			must.Succeed(t, <-received)
 			if n := seen.largest(); n > 4096 || n < 4000 {

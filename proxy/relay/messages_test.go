@@ -158,9 +158,9 @@ func TestAMessageThatIsSplicedCountsOnce(t *testing.T) {
 	t.Parallel()
 	var counters Counters
 	g := newRig(t, variant{loops: 1}, Options{Follow: new(mqtt.Follower), Counters: &counters})
+	packet := mqttPacket(0x30, 6<<20)
 	for n := range uint64(3) {
 		for _, way := range [][2]net.Conn{{g.client, g.server}, {g.server, g.client}} {
-			packet := mqttPacket(0x30, 6<<20)
 			go io.WriteString(way[0], packet)
 			expect(t, way[1], packet)
 		}

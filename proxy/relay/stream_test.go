@@ -136,16 +136,16 @@ func eachVariant(t *testing.T, f func(t *testing.T, v variant)) {
 	}
 }
 
-func TestAStreamEchoesAllThatIsSentHoweverItIsCut(t *testing.T) {
+func TestSimulatedStreamsEchoAllThatIsSentHoweverItIsCut(t *testing.T) {
 	t.Parallel()
 	eachVariant(t, func(t *testing.T, v variant) {
 		g := newStreamRig(t, v, GroupOptions{})
 		var all sync.WaitGroup
-		for i := range uint64(4) {
+		for i := range uint64(sized(2, 4)) {
 			rng := rand.New(rand.NewPCG(i, 1))
 			h := echo()
 			outer, _ := g.add(t, h.begin)
-			total := 1<<20 + rng.IntN(2<<20)
+			total := (1<<20 + rng.IntN(2<<20)) / sized(3, 1)
 			all.Go(func() {
 				for sent := 0; sent < total; {
 					n := min(total-sent, 1+rng.IntN(1<<(1+rng.IntN(17))))
