@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/e2e/program"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
@@ -87,21 +89,17 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 	t.Parallel()
 	requireTools(t)
 	dir := t.TempDir()
-	for _, program := range []string{"mqedge=../cmd/mqedge", "standin=../deploy/standin"} {
-		name, source, _ := strings.Cut(program, "=")
-		if out, err := exec.Command("go", "build", "-o", filepath.Join(dir, "bin", name), source).CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-	}
+	must.Succeed(t, program.Build(filepath.Join(dir, "bin", "standin"), "../deploy/standin")) // It creates the directory.
+	must.Succeed(t, program.Mqedge(filepath.Join(dir, "bin", "mqedge")))
 	writeHostFiles(t, dir)
-	var script strings.Builder
+	var script, summary strings.Builder
 	script.WriteString(functions)
 	var all []command
 	for _, page := range pages(t) {
 		started := false
 		for _, c := range commands(t, page) {
 			if why := reasonNotRun(c); why != "" {
-				logVerbose(t, "not run: %s:%d: $ %s (%s)", c.page, c.line, firstLine(c.text), why)
+				fmt.Fprintf(&summary, "not run: %s:%d: $ %s (%s)\n", c.page, c.line, firstLine(c.text), why)
 				continue
 			}
 			if !started {
@@ -120,7 +118,7 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 		case !found:
 			t.Errorf("%s:%d: $ %s\ndid not run", c.page, c.line, c.text)
 		case code == "0", code == "1" && runner(c.text) == "run_report":
-			logVerbose(t, "ran: %s:%d: $ %s", c.page, c.line, firstLine(c.text))
+			fmt.Fprintf(&summary, "ran: %s:%d: $ %s\n", c.page, c.line, firstLine(c.text))
 		default:
 			out, _ := os.ReadFile(filepath.Join(dir, fmt.Sprintf("output-%d", i)))
 			t.Errorf("%s:%d: $ %s\nended with %s:\n%s", c.page, c.line, c.text, code, out)
@@ -129,13 +127,8 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 	if len(all) < 40 {
 		t.Errorf("found only %d commands", len(all))
 	}
-}
-
-// logVerbose logs only with -v. Otherwise a failure would be buried in the list of all commands.
-func logVerbose(t *testing.T, format string, args ...any) {
-	t.Helper()
-	if testing.Verbose() {
-		t.Logf(format, args...)
+	if !t.Failed() { // A failure would be buried in the list of all commands.
+		t.Log(&summary)
 	}
 }
 

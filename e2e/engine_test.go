@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
@@ -40,10 +40,8 @@ func dockerCommand(ctx context.Context, args ...string) *exec.Cmd {
 // brokerArchive returns the file system of the image, so that no image has to be pulled.
 var brokerArchive = sync.OnceValues(func() ([]byte, error) {
 	dir := filepath.Dir(mqedge)
-	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s", "-o", filepath.Join(dir, "broker"), "./testdata/broker")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("build the broker: %w\n%s", err, out)
+	if err := program.Build(filepath.Join(dir, "broker"), "./testdata/broker"); err != nil {
+		return nil, err
 	}
 	return exec.Command("tar", "-C", dir, "-c", "broker").Output()
 })

@@ -11,19 +11,15 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // buildLibcrypto builds the program as `make build-libcrypto` does. That needs only Go.
 var buildLibcrypto = sync.OnceValues(func() (string, error) {
-	program := mqedge + "-libcrypto" // TestMain deletes it
-	build := exec.Command("go", "build", "-trimpath", "-tags", "libcrypto", "-o", program, "../cmd/mqedge")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build with the tag libcrypto: %w\n%s", err, out)
-	}
-	return program, nil
+	file := mqedge + "-libcrypto" // TestMain deletes it
+	return file, program.Build(file, "../cmd/mqedge", "-tags", "libcrypto")
 })
 
 // libcryptoProgram returns the path of the build with libcrypto. It skips the test if this host cannot run it with the library.

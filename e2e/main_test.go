@@ -3,7 +3,6 @@ package e2e
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"syscall"
@@ -12,6 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/must"
 )
 
@@ -52,15 +52,10 @@ func TestMain(m *testing.M) {
 }
 
 func build() error {
-	args := []string{"build", "-o", mqedge}
 	if underRace {
-		args = append(args, "-race")
+		return program.Build(mqedge, "../cmd/mqedge", "-race")
 	}
-	out, err := exec.Command("go", append(args, "../cmd/mqedge")...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("build mqedge: %w\n%s", err, out)
-	}
-	return nil
+	return program.Mqedge(mqedge)
 }
 
 // awaitValue waits for the next value of a channel, or until it is closed.

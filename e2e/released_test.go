@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
@@ -77,12 +78,8 @@ func buildCommit(commit string) (dir string, err error) {
 	if out, err := unpack.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w: %s", err, out)
 	}
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", "mqedge", "./cmd/mqedge") // with -trimpath the cache works in every folder
-	build.Dir, build.Env = dir, append(os.Environ(), "CGO_ENABLED=0")                                    // as make build, whose compiled packages it can use
-	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build commit %s: %w: %s", commit, err, out)
-	}
-	return dir, nil
+	// The standard library and the dependencies come from the build cache. Without optimisation the rest compiles much faster.
+	return dir, program.Build("mqedge", "./cmd/mqedge", "-C", dir, "-gcflags=github.com/mqedge/mqedge/...=-N -l -dwarf=false")
 }
 
 // source returns the directory with the source and the program. It skips the test if they are not available.

@@ -91,6 +91,8 @@ var allowed = map[string][]string{
 	"discovery/gossip":     {"balancer", "internal/atomicfile", "internal/fileerror", "internal/records", "internal/problem"},
 	"discovery/kubernetes": {},
 	"e2e":                  {}, // tests only
+	"e2e/gotest":           {},
+	"e2e/program":          {},
 	"docs":                 {}, // tests only
 	"deploy":               {}, // tests only
 	"deploy/release":       {}, // a module of its own

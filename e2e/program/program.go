@@ -1,0 +1,38 @@
+// Package program builds the programs that tests run.
+//
+// It uses the settings of `make build` and `make test`. Go's build cache has a separate copy of every package for each combination of
+// -trimpath and cgo, so other settings would compile the standard library and all dependencies again.
+package program
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+)
+
+// Mqedge writes the current version of mqedge to a file. If MQEDGE_TEST_PROGRAM is set, as by `make test`, it copies that program.
+func Mqedge(file string) error {
+	built := os.Getenv("MQEDGE_TEST_PROGRAM")
+	if built == "" {
+		return Build(file, "github.com/mqedge/mqedge/cmd/mqedge")
+	}
+	// If this process wrote the file, a child of another test could inherit it, and it could not be run: https://go.dev/issue/22315.
+	return run(exec.Command("cp", built, file))
+}
+
+// Build builds a main package into a file, with further flags for go build. A flag -C must be the first.
+func Build(file, pkg string, flags ...string) error {
+	build := exec.Command("go", slices.Concat([]string{"build"}, flags, []string{"-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", file, pkg})...)
+	if !slices.Contains(flags, "-race") { // The race detector needs cgo.
+		build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	}
+	return run(build)
+}
+
+func run(cmd *exec.Cmd) error {
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%v: %w\n%s", cmd, err, out)
+	}
+	return nil
+}
