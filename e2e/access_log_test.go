@@ -13,7 +13,6 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const logged = `
@@ -94,7 +93,7 @@ func TestNginxLogFormatsGiveTheSameLines(t *testing.T) {
 func awaitText(t testing.TB, file string) string {
 	t.Helper()
 	var text []byte
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		var err error
 		if text, err = os.ReadFile(file); err != nil || len(text) == 0 {
 			return fmt.Sprintf("%s is empty (%v)", file, err)
@@ -139,7 +138,7 @@ func TestARotationNeitherLosesNorRepeatsLines(t *testing.T) {
 		awaitText(t, e.path("access.log"))
 		must.Succeed(t, os.Rename(e.path("access.log"), e.path(fmt.Sprintf("access.log.%d", n))))
 		e.signal(syscall.SIGUSR1)
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if got := strings.Count(e.stderr.String(), "log files reopened"); got != n+1 {
 				return fmt.Sprintf("reopened %d times, want %d", got, n+1)
 			}
@@ -203,7 +202,7 @@ func checkTrafficWithBlockedLog(t *testing.T, path string) {
 	stays := mustConnect(t, addr, nil, "stays")
 	const lost = `mqedge_access_log_lines_total{result="lost"}`
 	n := 0
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		for range 10 {
 			d := mustConnect(t, addr, nil, fmt.Sprintf("client-%d", n))
 			must.Succeed(t, d.ping())

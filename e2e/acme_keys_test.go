@@ -11,7 +11,6 @@ import (
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const keyRecords = `mqedge_gossip_facts{kind="certificate"}`
@@ -75,7 +74,7 @@ func TestAStolenKeyIsReplacedOnAllEdgesAndNeverReachesAnAgent(t *testing.T) {
 	if got := awaitSame(t, c.ca, stolen, first, second, c.startEdge(3, mqedge, dirs[2])); got != replaced {
 		t.Errorf("after an edge has returned with the stolen key, all serve %s instead of %s", got, replaced)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if c.agent.metrics()[`mqedge_gossip_facts{kind="acme_holder"}`] == 0 {
 			return "the agent has no records of the edges"
 		}
@@ -92,7 +91,7 @@ func TestAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *testing.T)
 	c := newACMECluster(t, released)
 	old := c.startEdge(1, released, t.TempDir())
 	stolen := awaitSame(t, c.ca, "", old)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if c.agent.metrics()[keyRecords] == 0 {
 			return "the released agent does not have the key"
 		}
@@ -106,7 +105,7 @@ func TestAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *testing.T)
 
 	current.terminate()
 	old.terminate()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if log := c.agent.stderr.String(); strings.Count(log, "gossip member left") < 2 {
 			return "the agent has not seen both edges leave:\n" + log
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/mqedge/mqedge/certs/acme/pebble"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const hostOfEdges = "mqtt.example.com"
@@ -37,7 +36,7 @@ func (e *acmeEdge) serial(roots *x509.CertPool) (string, error) {
 func awaitSame(t *testing.T, a *pebble.Authority, before string, edges ...*acmeEdge) string {
 	t.Helper()
 	roots, latest := a.Roots(), ""
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		for i, e := range edges {
 			serial, err := e.serial(roots)
 			switch {
@@ -107,7 +106,7 @@ upstreams:
 				t.Errorf("%d certificates were issued, want one for both", n)
 			}
 			for _, e := range edges { // the authority has asked them in turn
-				testwait.For(t, func() string {
+				eventually(t, func() string {
 					if !strings.Contains(e.stdout.String(), "acme_challenge") {
 						return "the authority has not asked " + e.bind
 					}
@@ -165,7 +164,7 @@ upstreams:
 	if _, err := tls.Dial("tcp", e.addr("mqtts"), &tls.Config{ServerName: hostOfEdges}); err == nil || !strings.Contains(err.Error(), "internal error") {
 		t.Errorf("a client gets %v", err)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		out, _, _ := run(t, "status", "--admin", e.admin)
 		for _, want := range []string{"there is no certificate yet", "cannot reach the CA"} {
 			if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
@@ -174,7 +173,7 @@ upstreams:
 		}
 		return ""
 	})
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		for series, value := range e.metrics() {
 			if strings.HasPrefix(series, "mqedge_acme_failed{") && value == 1 {
 				return ""

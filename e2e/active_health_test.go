@@ -9,7 +9,6 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // frequentChecks find a failure within a second. The long timeout prevents false alarms on a busy machine.
@@ -26,7 +25,7 @@ func checked(t testing.TB, check, more, one, two string) *edge {
 func (e *edge) awaitState(address string, up bool, words ...string) endpointState {
 	e.t.Helper()
 	var got endpointState
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		got = e.endpoint("emqx", address)
 		if got.Up != up || !containsAll(got.Reason, words) || len(words) == 0 && got.Reason != "" {
 			return fmt.Sprintf("%+v, want up %v and a reason with %q", got, up, words)
@@ -151,7 +150,7 @@ upstreams:
 			t.Errorf("mqedge status:\n%s", out)
 		}
 		more := one.total() + 3
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if one.total() < more {
 				return "no more probes"
 			}
@@ -179,7 +178,7 @@ upstreams:
 	mustWrite(t, e.path("secret"), []byte("not to be seen\n"))
 	e.launch()
 	e.awaitReady()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		asked := n.asked.Load()
 		if asked == nil {
 			return "no probe arrived"
@@ -205,7 +204,7 @@ func TestTheMQTTCheckUsesPROXYProtocolAndTLS(t *testing.T) {
 		pki.file(), strings.ReplaceAll(frequentChecks, ", fall: 2", ""), endpoints(n.Addr())))
 	for range 2 { // the second time after a reload
 		more := n.total() + 3
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if n.total() < more {
 				return fmt.Sprintf("%d probes: %+v", n.total(), e.endpoint("emqx", n.Addr()))
 			}

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestEveryRouteOfTheAdminAddressAnswers(t *testing.T) {
@@ -190,7 +189,7 @@ func TestAReloadCanMoveOrRemoveTheAdminAddress(t *testing.T) {
 	e.call("POST", "/api/v1/reload") // the old address must still send the answer
 	e.admin = second
 	e.call("GET", "/readyz")
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if c, err := net.Dial("tcp", first); err == nil {
 			c.Close()
 			return "the old admin address is still open"
@@ -201,7 +200,7 @@ func TestAReloadCanMoveOrRemoveTheAdminAddress(t *testing.T) {
 
 	e.configure("admin: {bind: \"\"}\n" + config)
 	e.call("POST", "/api/v1/reload")
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if c, err := net.Dial("tcp", second); err == nil {
 			c.Close()
 			return "the admin address is still open"

@@ -10,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // The fields of the API that tests read.
@@ -191,7 +189,7 @@ func (e *edge) labels() map[string][]string {
 
 func (e *edge) awaitMetric(series string, want float64) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if got := e.metrics()[series]; got != want {
 			return fmt.Sprintf("%s is %v, want %v", series, got, want)
 		}
@@ -212,7 +210,7 @@ type record map[string]any
 func (e *edge) awaitAccess(field string, value any) record {
 	e.t.Helper()
 	var found record
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		for _, r := range records(e.t, e.stdout.String()) {
 			if r[field] == value {
 				found = r

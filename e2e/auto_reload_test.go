@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // reloading returns a configuration whose only listener has this name.
@@ -25,7 +24,7 @@ upstreams: {emqx: {endpoints: %s}}
 // awaitStatus waits until `mqedge status` prints all words.
 func (e *edge) awaitStatus(words ...string) (status string) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		status, _, _ = run(e.t, "status", "--admin", e.admin)
 		if !containsAll(strings.Join(strings.Fields(status), " "), words) {
 			return fmt.Sprintf("the status lacks %q:\n%s", words, status)

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // balanced starts an edge with a listener for this upstream.
@@ -108,7 +107,7 @@ func TestABackupIsUsedOnlyWhileNoOtherEndpointWorks(t *testing.T) {
 		t.Fatalf("%d at the backup, want 3", backup.came())
 	}
 	again := startFakeAt(t, address, acknowledge)
-	testwait.For(t, func() string { // until a probe succeeds
+	eventually(t, func() string { // until a probe succeeds
 		if !e.endpoint("emqx", address).Up {
 			return "the main endpoint is back but not in use"
 		}

@@ -6,8 +6,6 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAWebServerAmongTheEndpointsLosesNoClient(t *testing.T) {
@@ -43,7 +41,7 @@ func TestAHangingNodeIsEjectedBeforeItsClientTimesOutAndRestored(t *testing.T) {
 		t.Errorf("the hanging node: %+v", got)
 	}
 	hung.Store(false)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if got := e.endpoint("emqx", node.address()); !got.Up {
 			return fmt.Sprintf("not restored: %+v", got)
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAnEndpointThatNeverAnswersOnlyDelaysClients(t *testing.T) {
@@ -18,7 +17,7 @@ func TestAnEndpointThatNeverAnswersOnlyDelaysClients(t *testing.T) {
 	e := balanced(t, fmt.Sprintf(`{connect_timeout: 1h, health: {passive: {max_fails: 1, fail_timeout: 60s}}, endpoints: [{address: %q, weight: 100}, {address: %q}]}`,
 		hole, alive.address()))
 	crowd(t, e, 1) // The client leaves the silent endpoint without waiting for the timeout.
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if got := e.endpoint("emqx", hole); !got.Ejected || !containsAll(got.Reason, []string{"no answer"}) {
 			return fmt.Sprintf("the endpoint that never answers: %+v", got)
 		}

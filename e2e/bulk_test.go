@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const bulk = 64 << 20
@@ -79,7 +78,7 @@ func TestAPeerThatNeverReadsDoesNotBlockOthers(t *testing.T) {
 	})
 	e := start(t, fmt.Sprintf(opaque, pki.server().yaml(), endpoints(node.address())))
 	deaf := dialTLS(t, e.addr("tls"), pki.trusting())
-	testwait.For(t, func() string { // until all buffers are full
+	eventually(t, func() string { // until all buffers are full
 		before := e.listener("tls").BytesOut
 		if before == 0 || e.listener("tls").BytesOut != before {
 			return "bytes still move"

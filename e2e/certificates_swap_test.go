@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const oneCertificate = `
@@ -46,7 +45,7 @@ func TestAChangedKubernetesSecretReplacesTheCertificateAndKeepsConnections(t *te
 
 	second := install("2026_02_02")
 	must.Succeed(t, os.RemoveAll(filepath.Join(volume, "..2026_01_01")))
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if got := serial(t, e); got.Cmp(second) != 0 {
 			return fmt.Sprintf("serial %x, want %x", got, second)
 		}
@@ -126,7 +125,7 @@ func TestSessionsResumeAcrossAReloadAndANewCertificate(t *testing.T) {
 		resumed("after a reload", true)
 		pki.reissue(pair, issued("edge.example"))
 		want := pair.leaf(t).SerialNumber
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if serial(t, e).Cmp(want) != 0 {
 				return "the new certificate is not in use"
 			}

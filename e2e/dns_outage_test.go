@@ -5,8 +5,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestClientsAreServedDuringADNSOutage(t *testing.T) {
@@ -26,7 +24,7 @@ upstreams:
 	e.awaitReady()
 	serveUntil := func(log string) { // connects clients until the log has this text
 		t.Helper()
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if by := at.serves(e, 1); by["emqx.test:1883"] != 1 {
 				t.Fatalf("a client was served by %v", by)
 			}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // dockerService is the service that the containers announce.
@@ -45,7 +44,7 @@ func freePort(t testing.TB) int {
 func (e *edge) launchWithoutEndpoints() {
 	e.t.Helper()
 	e.launch()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if found := adminURL.FindStringSubmatch(e.stderr.String()); found != nil {
 			e.admin = found[1]
 			return ""
@@ -215,7 +214,7 @@ func (h *dockerHost) unhealthy(t *testing.T) {
 		wrong := h.run(t, labels...)
 		agent.awaitLog("container cannot be announced", wrong.name, remedy)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := agent.metrics()[`mqedge_docker_containers{state="wrong"}`]; n != 3 {
 			return fmt.Sprintf("%v invalid containers", n)
 		}
@@ -300,7 +299,7 @@ func (h *dockerHost) taken(t *testing.T) {
 
 	bind := func(port int) string { return fmt.Sprintf("EMQX_LISTENERS__TCP__DEFAULT__BIND=127.0.0.1:%d", port) }
 	holder := h.run(t, "--network", "host", "-e", bind(other))
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		c, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", other))
 		if err != nil {
 			return err.Error()
@@ -312,7 +311,7 @@ func (h *dockerHost) taken(t *testing.T) {
 	labelled := h.run(t, "--restart", restart, "--network", "host", "--label", "mqedge.service="+dockerService, "-e", bind(port))
 	ofEMQX := h.runImage(t, image, "--restart", restart, "--network", "host", "-e", bind(other))
 	for _, c := range []container{labelled, ofEMQX} {
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if c.inspect("{{.RestartCount}}") == "0" {
 				return c.name + " was not restarted"
 			}

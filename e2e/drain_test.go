@@ -11,7 +11,6 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testport"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // draining uses an address of its own, so that no other test gets the port after it is closed.
@@ -43,7 +42,7 @@ func TestSIGTERMDrains(t *testing.T) {
 	e.signal(syscall.SIGTERM)
 
 	// It is not ready at once, but accepts clients during the delay.
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if status, body, err := e.request("GET", "/readyz", ""); err != nil || status != 503 || body != "draining\n" {
 			return fmt.Sprintf("/readyz: %d %q %v", status, body, err)
 		}
@@ -106,7 +105,7 @@ func TestStuckConnectionsAreClosedAtTheDeadline(t *testing.T) {
 	_, err := deaf.Write(testmqtt.Connect("deaf", 0))
 	must.Succeed(t, err)
 	bytes, since := 0, time.Now()
-	testwait.For(t, func() string { // until the edge is blocked in a write
+	eventually(t, func() string { // until the edge is blocked in a write
 		if now := e.listener("mqtt").BytesOut; now == 0 || now != bytes {
 			bytes, since = now, time.Now()
 		}
@@ -133,7 +132,7 @@ func TestADialInProgressDoesNotDelayTheExit(t *testing.T) {
 	c := dial(t, e.addr("mqtt"))
 	_, err := c.Write(testmqtt.Connect("waits", 0)) // the edge now dials for up to a minute
 	must.Succeed(t, err)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if len(fetch[[]connectionState](e, "/api/v1/connections?client_id=waits")) == 0 {
 			return "the CONNECT has not been read"
 		}

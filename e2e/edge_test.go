@@ -18,7 +18,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testlog"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // edge is a running mqedge with its own configuration.
@@ -112,7 +111,7 @@ func onlyDeadEndpoints(reason string) bool {
 // endpoint, and tests count those connections.
 func (e *edge) awaitReady() {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if e.hasEnded() && !upgradedTo.MatchString(e.stderr.String()) {
 			e.t.Fatalf("mqedge ended with exit code %d:\n%s", e.cmd.ProcessState.ExitCode(), e.stderr.String())
 		}
@@ -142,7 +141,7 @@ func (e *edge) awaitReady() {
 // awaitReadyz waits until /readyz answers 200, which takes an endpoint that works.
 func (e *edge) awaitReadyz() {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if status, body, err := e.request("GET", "/readyz", ""); status != 200 {
 			return fmt.Sprintf("/readyz: %d %s %v", status, body, err)
 		}
@@ -162,7 +161,7 @@ func (e *edge) hup() bool {
 	before := e.metrics()
 	e.signal(syscall.SIGHUP)
 	var after map[string]float64
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		after = e.metrics()
 		if after[ok]+after[failed] == before[ok]+before[failed] {
 			return "the reload has not ended"
@@ -238,7 +237,7 @@ func (e *edge) end() {
 func (e *edge) awaitLog(words ...string) string {
 	e.t.Helper()
 	var found string
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		for line := range strings.Lines(e.stderr.String()) {
 			if containsAll(line, words) {
 				found = line

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	paho5 "github.com/eclipse/paho.golang/paho"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestADrainDisconnectsClientsGradually(t *testing.T) {
@@ -125,7 +123,7 @@ func TestClientsAreRebalancedToARestoredEndpoint(t *testing.T) {
 		}()
 	}
 	e.call("POST", "/api/v1/upstreams/emqx/endpoints/"+b.address()+"/enable")
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if got := shares(e); got[0] != 10 && got[0] != 11 || got[0]+got[1] != 20 {
 			return fmt.Sprintf("shares %v, want 10 and 10, or 11 and 9 (within 10 percent)", got)
 		}

@@ -5,14 +5,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // awaitServed waits until a client on the host is accepted at the address.
 func (h *host) awaitServed(address string) {
 	h.of.t.Helper()
-	testwait.For(h.of.t, func() string {
+	eventually(h.of.t, func() string {
 		conn, err := h.dial(address)
 		if err == nil {
 			defer conn.Close()

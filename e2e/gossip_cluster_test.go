@@ -12,7 +12,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func (c *cluster) fedByGossip(more string) string {
@@ -64,7 +63,7 @@ func TestMembersOutsideOfAllowAreRefusedAndCounted(t *testing.T) {
 
 	c.next = 4
 	c.agentWith(announced(node.address())) // a member that is not allowed
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if got := e.metrics()[`mqedge_gossip_refused_total{reason="address"}`]; got < 2 {
 			return fmt.Sprintf("%v refused", got)
 		}
@@ -95,7 +94,7 @@ func TestTheGossipKeyCanBeReplacedWithoutARestart(t *testing.T) {
 	refused := `mqedge_gossip_refused_total{reason="key"}`
 	stranger := startFake(t, acknowledge)
 	late := c.agentWith(announced(stranger.address())) // with the old key
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if e.metrics()[refused] == 0 {
 			return "messages with the old key are accepted"
 		}

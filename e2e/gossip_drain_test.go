@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // edges runs n edges of one cluster with this upstream. more has further keys of the gossip section.
@@ -44,7 +43,7 @@ func (e *edge) command(args ...string) {
 // awaitDrain waits until an endpoint is drained for a reason that contains these words. With "" it waits for the end of the drain.
 func (e *edge) awaitDrain(upstream, address, reason string) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		ep := e.endpoint(upstream, address)
 		if ep.Draining != (reason != "") || reason != "" && ep.Reason != reason {
 			return fmt.Sprintf("%s of %s: %+v, want %q", address, upstream, ep, reason)
@@ -86,7 +85,7 @@ func TestAManualDrainAppliesToEveryEdgeAndCanBeEndedOnAny(t *testing.T) {
 		t.Errorf("on a new edge: %+v", ep)
 	}
 	// So does an edge that restarts alone, from its state file.
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if text, _ := os.ReadFile(all[0].path("state")); !strings.Contains(string(text), "emqx "+a.address()) {
 			return "the state file lacks the drain"
 		}
@@ -218,7 +217,7 @@ func TestADrainWaitsForTheClientsOfOtherEdges(t *testing.T) {
 	all := newCluster(t).edges(2, "endpoints: "+endpoints(node), "")
 	client := mustConnect(t, all[1].addr("mqtt"), nil, "elsewhere")
 	drain := []string{"drain", "emqx", node, "--keep", "--wait"}
-	testwait.For(t, func() string { // once the edges know of each other
+	eventually(t, func() string { // once the edges know of each other
 		if out, errs, code := run(t, append(drain, "--admin", all[0].admin, "--timeout", "1ms")...); code != 3 {
 			return fmt.Sprintf("it did not wait: %d %s%s", code, out, errs)
 		}
@@ -245,7 +244,7 @@ func TestAClientIsKeptOutOfAllEdgesUntilThatIsUndone(t *testing.T) {
 	}
 	refused := func(e *edge) {
 		t.Helper()
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if connected(e)() == "" {
 				return "the client can connect"
 			}
@@ -270,7 +269,7 @@ func TestAClientIsKeptOutOfAllEdgesUntilThatIsUndone(t *testing.T) {
 		t.Errorf("mqedge kick --list:\n%s", out)
 	}
 	again.command("kick", "--undo", id)
-	testwait.For(t, connected(all[0]))
+	eventually(t, connected(all[0]))
 	mustConnect(t, again.addr("mqtt"), nil, id)
 }
 

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAnEdgeEjectsAnEndpointThatOtherEdgesReportAsDown(t *testing.T) {
@@ -31,7 +29,7 @@ func TestAnEdgeEjectsAnEndpointThatOtherEdgesReportAsDown(t *testing.T) {
 	}
 	crowd(t, all[1], 6)
 	for _, e := range []*edge{all[2], checks} {
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if ep := e.endpoint("emqx", dead); ep.Up || !strings.Contains(ep.Reason, "and on other edges, too") {
 				return fmt.Sprintf("%+v", ep)
 			}

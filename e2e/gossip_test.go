@@ -16,7 +16,6 @@ import (
 	paho5 "github.com/eclipse/paho.golang/paho"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 type memberState struct {
@@ -51,7 +50,7 @@ func newCluster(t testing.TB) *cluster {
 	const most, apart = 27, 8
 	pid := os.Getpid()
 	c := &cluster{t: t, keys: gossipKey()}
-	testwait.For(t, func() string { // The counter can wrap around while a long test still has its network.
+	eventually(t, func() string { // The counter can wrap around while a long test still has its network.
 		c.net = fmt.Sprintf("127.%d.%d.", 30+apart*int(clusters.Add(1)%most)+pid/256%apart, pid%256)
 		if _, used := usedNetworks.LoadOrStore(c.net, true); used {
 			return "no network is free for a cluster"
@@ -93,7 +92,7 @@ func (c *cluster) agentWith(announce string) *edge {
 // awaitEndpoints waits until the pool of the upstream has exactly these endpoints.
 func (e *edge) awaitEndpoints(upstream string, want ...string) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		found := map[string]bool{}
 		for _, ep := range e.upstream(upstream).Endpoints {
 			if ep.Absent == "" {
@@ -126,7 +125,7 @@ upstreams:
   emqx: {balance: round_robin, send_proxy: v2, gossip: emqx, health: {active: {type: mqtt, interval: 500ms, timeout: 20s}}}
 ` + c.section(""))
 	e.launch()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if found := adminURL.FindStringSubmatch(e.stderr.String()); found != nil {
 			e.admin = found[1]
 		}
@@ -159,7 +158,7 @@ upstreams:
 	c.keys = gossipKey()
 	c.agent(stranger, `{type: none}`)
 	c.keys = right
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if e.metrics()[`mqedge_gossip_refused_total{reason="key"}`] == 0 {
 			return "no message with a wrong key was refused"
 		}

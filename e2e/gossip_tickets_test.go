@@ -14,7 +14,6 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestSessionsResumeOnEveryEdgeOfTheClusterAndAfterARestart(t *testing.T) {
@@ -46,7 +45,7 @@ upstreams:
 
 	for version, client := range rememberingClients(pki) {
 		name := tls.VersionName(version)
-		testwait.For(t, func() string { // x may have started with its own keys
+		eventually(t, func() string { // x may have started with its own keys
 			resumes(t, x, "open", client)
 			if !resumes(t, y, "open", client) {
 				return name + ": a session of one edge is not resumed by the other"
@@ -112,7 +111,7 @@ upstreams:
 // awaitSecrets waits until the edge has shared ticket keys.
 func (e *edge) awaitSecrets() {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if e.metrics()[`mqedge_gossip_facts{kind="tickets"}`] == 0 {
 			return "no secrets"
 		}
@@ -145,7 +144,7 @@ func TestOpenSSLResumesOnAnotherEdgeOfTheCluster(t *testing.T) {
 	all[1].awaitSecrets()
 	for _, version := range []string{"-tls1_2", "-tls1_3"} {
 		session := filepath.Join(t.TempDir(), "session")
-		testwait.For(t, func() string { // the first edge may have started with its own keys
+		eventually(t, func() string { // the first edge may have started with its own keys
 			if out := handshake(t, openssl, all[0], session, version, "-sess_out", session); !strings.Contains(out, "New, TLSv1.") {
 				t.Fatalf("%s: %s", version, out)
 			}
@@ -166,7 +165,7 @@ func handshake(t *testing.T, openssl string, e *edge, file string, options ...st
 	in, err := client.StdinPipe()
 	must.Succeed(t, err)
 	must.Succeed(t, client.Start())
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if file != "" {
 			if text, _ := os.ReadFile(file); !strings.Contains(string(text), "END SSL SESSION") {
 				return "no session yet"

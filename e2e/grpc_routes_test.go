@@ -22,7 +22,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // whoServes makes a call to a server of startService. It returns the name of the server or the status, and what the server was told
@@ -41,7 +40,7 @@ func whoServes(t testing.TB, c *grpc.ClientConn, method string, fields ...string
 // awaitServedBy repeats a call until whoServes returns want. An upstream takes a moment to connect to its endpoint.
 func awaitServedBy(t *testing.T, c *grpc.ClientConn, method, want string) {
 	t.Helper()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if got, _ := whoServes(t, c, method); got != want {
 			return fmt.Sprintf("%s: %s, want %s", method, got, want)
 		}
@@ -140,7 +139,7 @@ upstreams:
 		c := startEMQX(t, e.addr("front"), "", insecure.NewCredentials()).conn
 		expect := func(client, want string) {
 			t.Helper()
-			testwait.For(t, func() string {
+			eventually(t, func() string {
 				who, told := whoServes(t, c, "/any.Service/Get", "x-forwarded-for", "1.2.3.4, "+client, "x-real-ip", "1.2.3.4")
 				if got := who + ": " + told; got != want {
 					return fmt.Sprintf("a call of %s: %q, want %q", client, got, want)

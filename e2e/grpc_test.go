@@ -20,7 +20,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // startService runs a gRPC server for any service. It returns each message with its name in front, the metadata x-ask and what it is told of the client as headers,
@@ -141,7 +140,7 @@ func TestCallsWithTheSameMetadataValueGoToTheSameEndpoint(t *testing.T) {
 	t.Parallel()
 	e := start(t, balancing("balance: hash, hash_metadata: x-tenant", startService(t, "a"), startService(t, "b"), startService(t, "c")))
 	c := startEMQX(t, e.addr("grpc"), "", insecure.NewCredentials()).conn
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		for _, ep := range fetch[[]upstreamState](e, "/api/v1/upstreams")[0].Endpoints {
 			if !ep.Up {
 				return ep.Address + " is not connected"

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestADeadEndpointLosesNoClient(t *testing.T) {
@@ -61,7 +60,7 @@ func TestFewClientsAreRefusedWhenFourOfFiveEndpointsDie(t *testing.T) {
 	for _, f := range brokers[:4] {
 		f.stop()
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		for _, address := range addresses[:4] {
 			if n := e.endpoint("emqx", address).Connections; n > 0 {
 				return fmt.Sprintf("%d clients are still on %s", n, address)
@@ -105,7 +104,7 @@ func TestAFailingEndpointIsEjectedAndRestored(t *testing.T) {
 	}
 
 	back := startFakeAt(t, flaky, acknowledge)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		mustConnect(t, e.addr("mqtt"), nil, "probe")
 		if got := e.endpoint("emqx", flaky); got.Ejected || !got.Up || got.Reason != "" {
 			return fmt.Sprintf("not restored: %+v", got)
@@ -128,7 +127,7 @@ func TestAfterATotalOutageTheFirstRestoredEndpointServesAtOnce(t *testing.T) {
 	if _, err := connect(e.addr("mqtt"), nil, "unlucky"); err == nil {
 		t.Fatal("a client was accepted")
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if !e.endpoint("emqx", a).Ejected || !e.endpoint("emqx", b).Ejected {
 			return "not both are ejected"
 		}

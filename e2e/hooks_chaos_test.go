@@ -20,7 +20,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // unreliable is a provider that can fail.
@@ -166,7 +165,7 @@ func (tr *traffic) await(t testing.TB, calls int) {
 	tr.mu.Lock()
 	until := len(tr.outcomes) + calls
 	tr.mu.Unlock()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		tr.mu.Lock()
 		defer tr.mu.Unlock()
 		if len(tr.outcomes) < until {
@@ -179,7 +178,7 @@ func (tr *traffic) await(t testing.TB, calls int) {
 // awaitEarlier waits for the calls that started in an earlier phase.
 func (tr *traffic) awaitEarlier(t testing.TB) {
 	t.Helper()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		for i := range tr.phase.Load() {
 			if n := tr.open[i].Load(); n > 0 {
 				return fmt.Sprintf("%d calls of phase %d have not ended", n, i)
@@ -279,7 +278,7 @@ func TestAProviderThatCancelsCallsAtShutdownFailsNoAuthentication(t *testing.T) 
 // awaitInUse waits until a provider gets calls.
 func awaitInUse(e *edge, addr string) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if ep := e.endpoint("hooks", addr); !ep.Up || ep.Ejected || ep.Reason != "" {
 			return fmt.Sprintf("%s is out of use: %s", addr, ep.Reason)
 		}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // example returns a file of configs/examples with replacements.
@@ -50,7 +49,7 @@ func TestTheSidecarExampleServesHooks(t *testing.T) {
 	}))
 	node := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	checkHooks(t, node)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if _, err := os.Stat(state); err != nil {
 			return err.Error()
 		}
@@ -89,7 +88,7 @@ func TestTheCentralExampleServesHooksAndABridgeOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	must.Succeed(t, node.notify("OnClientConnected", "device"))
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if len(deliveries("device", bridge...)) == 0 {
 			return "the notification was not delivered"
 		}

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const missingNodes = `mqedge_exhook_nodes{hooks="missing",upstream="hooks"}`
@@ -52,7 +51,7 @@ func (g *gated) loadedNode(e *edge, f *fake) *emqx {
 	g.t.Helper()
 	host, _, _ := net.SplitHostPort(f.address())
 	n := startEMQX(g.t, e.addr("hooks"), "emqx@"+host, insecure.NewCredentials())
-	testwait.For(g.t, func() string {
+	eventually(g.t, func() string {
 		if _, err := n.load(); err != nil {
 			return err.Error()
 		}
@@ -69,7 +68,7 @@ func (n *emqx) unloadHooks() {
 
 func (e *edge) awaitExcluded(f *fake, want bool) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if s := e.endpoint("emqx", f.address()); s.Draining != want || want && !strings.Contains(s.Reason, "has unloaded its hooks") {
 			return fmt.Sprintf("%+v, want excluded: %v", s, want)
 		}
@@ -215,7 +214,7 @@ func TestStatusAndDoctorSayWhereAMatchIsNotCertain(t *testing.T) {
 	e := start(t, g.config(""))
 	g.loadedNode(e, g.bad).unloadHooks()
 	reason := "2 endpoints are on " + g.net + "102"
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(strings.Join(strings.Fields(out), " "), reason) {
 			return out
 		}

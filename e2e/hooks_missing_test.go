@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAnEMQXNodeWithoutLoadedHooksIsReported(t *testing.T) {
@@ -26,7 +25,7 @@ func TestAnEMQXNodeWithoutLoadedHooksIsReported(t *testing.T) {
 	e.awaitMetric(missing, 1)
 	status := func(want string) {
 		t.Helper()
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			out, _, _ := run(t, "status", "--admin", e.admin)
 			if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 				return fmt.Sprintf("%q is not in the status:\n%s", want, out)
@@ -38,7 +37,7 @@ func TestAnEMQXNodeWithoutLoadedHooksIsReported(t *testing.T) {
 	e.awaitLog("level=ERROR", "may accept every client")
 
 	startProvider(t, p.addr, "client.authenticate")
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if _, err := node.load(); err != nil {
 			return err.Error()
 		}

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // notify calls a hook about a client or session.
@@ -75,7 +74,7 @@ func TestNotificationsStayInOrderWhenAProviderRestarts(t *testing.T) {
 
 	// The provider does not answer, which does not delay EMQX.
 	node.notifyAll(clients, times)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := first.calls.Load(); n != clients {
 			return fmt.Sprintf("%d notifications arrived, want the first one of each of %d clients", n, clients)
 		}
@@ -84,7 +83,7 @@ func TestNotificationsStayInOrderWhenAProviderRestarts(t *testing.T) {
 	// It dies before it answers, and another one replaces it.
 	first.Stop()
 	second := startProvider(t, first.addr, names...)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := len(second.received()); n < 1+clients*times*len(lifecycle) {
 			return fmt.Sprintf("%d notifications arrived", n)
 		}
@@ -150,7 +149,7 @@ func TestQueuedNotificationsSurviveAReloadThatChangesProviders(t *testing.T) {
 	node.notifyAll(clients, times)
 	e.reload(hooking(more, b))
 	node.notifyAll(clients, times)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := len(a.received()) + len(b.received()); n < 2+2*clients*times*len(lifecycle) {
 			return fmt.Sprintf("%d notifications arrived", n)
 		}

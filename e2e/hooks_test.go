@@ -21,7 +21,6 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // raw is a codec for encoded messages.
@@ -226,7 +225,7 @@ func TestEMQXGetsTheHooksOfAllProvidersAndEachClientUsesOne(t *testing.T) {
 			where[call] = p
 		}
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		out, _, _ := run(t, "status", "--admin", e.admin)
 		for _, want := range []string{"loaded for emqx@10.0.0.1", "client.authenticate", "emqx.exhook.v2", "5.8.9"} {
 			if !strings.Contains(out, want) {
@@ -258,7 +257,7 @@ func TestADeadProviderLosesNoCallAndIsLoadedFirstAfterItsRestart(t *testing.T) {
 		}
 	}
 	a = startProvider(t, a.addr, "client.authenticate")
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		for i := range 50 {
 			if _, err := node.authenticate(fmt.Sprint("device-", i)); err != nil {
 				t.Fatal(err)
@@ -283,7 +282,7 @@ func TestWithoutProvidersEMQXGetsTheRememberedHooksAndValidAnswers(t *testing.T)
 	node := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 	before, err := node.load()
 	must.Succeed(t, err)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if _, err := os.Stat(file); err != nil {
 			return err.Error()
 		}

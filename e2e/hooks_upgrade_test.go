@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // startSlowProvider starts a provider that needs longer for a call than keepBusy waits between two.
@@ -189,7 +188,7 @@ func TestHooksFallBackToReconnectingWithEarlyReleases(t *testing.T) {
 
 func (g *gate) awaitCalls(t testing.TB, n int) {
 	t.Helper()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if got := int(g.calls.Load()); got < n {
 			return fmt.Sprintf("%d of %d calls have reached the provider", got, n)
 		}

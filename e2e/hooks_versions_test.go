@@ -8,8 +8,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // During an upgrade from EMQX 5.8 to 5.9, nodes use v2 and v3 at the same time.
@@ -55,7 +53,7 @@ func TestANodeWithAnUnsupportedVersionIsReported(t *testing.T) {
 	if got, err := older.authenticate("device"); err != nil || got != allowed {
 		t.Errorf("the node with v2: %q %v", got, err)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		out, _, _ := run(t, "status", "--admin", e.admin)
 		if flat := strings.Join(strings.Fields(out), " "); !strings.Contains(flat, "it does not serve emqx.exhook.v3") {
 			return "the status lacks the reason:\n" + out

@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // wire is an HTTP/2 connection of EMQX. It finds frames that mqedge must not send.
@@ -177,7 +176,7 @@ func (w *wire) record(f http2.Frame) {
 // awaitAnswers waits for n answers, which must have status OK.
 func (w *wire) awaitAnswers(n int) {
 	w.t.Helper()
-	testwait.For(w.t, func() string {
+	eventually(w.t, func() string {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if len(w.wrong) > 0 {
@@ -237,7 +236,7 @@ func TestSIGTERMAnswersEveryCallInFlight(t *testing.T) {
 		}
 		busy = append(busy, w)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := a.calls.Load() + b.calls.Load(); n < connections*calls {
 			return fmt.Sprintf("%d of %d calls arrived", n, connections*calls)
 		}
@@ -246,7 +245,7 @@ func TestSIGTERMAnswersEveryCallInFlight(t *testing.T) {
 
 	e.signal(syscall.SIGTERM)
 	<-idle.closed
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		c, err := net.Dial("tcp", addr)
 		if err != nil {
 			return ""
@@ -255,7 +254,7 @@ func TestSIGTERMAnswersEveryCallInFlight(t *testing.T) {
 		return "mqedge still listens"
 	})
 	busy[0].authenticate("device-late") // on a connection that will be closed
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := a.calls.Load() + b.calls.Load(); n < connections*calls+1 {
 			return "the late call has not arrived"
 		}
@@ -300,7 +299,7 @@ func TestFrequentPingsFromEMQXAreAnswered(t *testing.T) {
 	for i := range pings {
 		w.ping(i)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if w.pongs < pings {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // instancePorts returns the ports of an instance, as in docs/host-network.md.
@@ -183,7 +182,7 @@ func (c *returners) run(d *device, over <-chan struct{}, address string, config 
 // awaitReturns waits until n clients have tried to connect again.
 func (c *returners) awaitReturns(n int) {
 	c.t.Helper()
-	testwait.For(c.t, func() string {
+	eventually(c.t, func() string {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if len(c.gaps) < n {

@@ -15,7 +15,6 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // startHAProxy starts HAProxy with more lines for its configuration.
@@ -73,7 +72,7 @@ upstreams:
 	}
 
 	e.signal(syscall.SIGTERM)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		got, err := http.Get("http://" + e.addr("ws") + "/health")
 		if err != nil {
 			return err.Error()
@@ -182,7 +181,7 @@ upstreams:
 	if got := node.client(t, "without").TLVs; got.CN != "" || !got.SSL {
 		t.Errorf("without one the broker was told %+v", got)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if list := fetch[[]connectionState](e, "/api/v1/connections?client_id=with"); len(list) != 1 || list[0].CommonName != "device-7" {
 			return fmt.Sprintf("/api/v1/connections: %+v", list)
 		}

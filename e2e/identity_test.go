@@ -11,7 +11,6 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // identifying returns a configuration whose listener requires certificates, with further keys for tls and mqtt.
@@ -58,7 +57,7 @@ func TestTheIdentitySurvivesResumptionReloadsAndUpgrades(t *testing.T) {
 	wantIdentity(t, e.edge, node, clients, false, hash)
 	e.upgrade()
 	wantIdentity(t, e.edge, node, clients, true, hash)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		out, errs, _ := run(t, "connections", "--admin", e.admin, "--wide", "--identity", "meter-7.example")
 		if !containsAll(out, []string{"IDENTITY", "open", "meter-7.example", "1 connection"}) {
 			return out + errs

@@ -17,7 +17,6 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // visitor is a client with the source address peer. Unless client is "", it sends a PROXY header with that address.
@@ -183,7 +182,7 @@ func runOther(t testing.TB, cmd *exec.Cmd, ready string) (stop func()) {
 		}
 	}
 	t.Cleanup(stop)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if _, err := os.Stat(ready); err != nil {
 			return "not started: " + log.String()
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // The configuration follows the documentation of EMQX.
@@ -80,7 +79,7 @@ backend mqtt_backend
 		d := mustConnect(t, plain, nil, id)
 		first := at(id)
 		must.Succeed(t, d.leave())
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if at(id) >= 0 {
 				return id + " has left and is still there"
 			}

@@ -21,7 +21,6 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // The hosts get the interface and the addresses that deploy/keepalived names, so that keepalived's files are used unchanged.
@@ -119,7 +118,7 @@ func (p *edgePair) startKeepalived(h *host, conf string) {
 			t.Logf("keepalived with %s:\n%s", conf, log.String())
 		}
 	})
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if !strings.Contains(log.String(), "Entering BACKUP STATE") {
 			return "keepalived has not found mqedge in order"
 		}
@@ -137,7 +136,7 @@ func (h *host) hasSharedIP() bool {
 
 func (h *host) awaitSharedIP() {
 	h.of.t.Helper()
-	testwait.For(h.of.t, func() string {
+	eventually(h.of.t, func() string {
 		if !h.hasSharedIP() {
 			return fmt.Sprintf("host %d does not have the shared address", h.number)
 		}
@@ -222,7 +221,7 @@ func (c *failoverClients) run(ctx context.Context, h *host, config *tls.Config, 
 // await waits until a counter includes all clients.
 func (c *failoverClients) await(t testing.TB, what string, counter *atomic.Int64) {
 	t.Helper()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := counter.Load(); n < c.size {
 			return fmt.Sprintf("%d of %d clients have %s", n, c.size, what)
 		}

@@ -7,8 +7,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // serve starts both edges, and connects clients to host a. Host b joins the group last, so that no stall can make it the first owner.
@@ -30,7 +28,7 @@ func TestClientsResumeTLSOnTheStandbyWhenTheActiveEdgeIsKilled(t *testing.T) {
 	active, standby, c := p.serve(clients)
 	active.crash()
 	c.await(t, "returned", &c.returned)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := standby.listener("mqtts").Active; n < clients || p.a.hasSharedIP() {
 			return fmt.Sprintf("the standby has %d clients, or the failed host keeps the address", n)
 		}
@@ -66,7 +64,7 @@ func TestTheCheckForKeepalivedFailsOnlyWhenTheEdgeStops(t *testing.T) {
 	passes("during a reload")
 	e.awaitLog("msg=reloaded")
 	e.kill(syscall.SIGUSR2)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		passes("during an upgrade")
 		if !e.hasEnded() {
 			return "the old process has not ended"
@@ -77,7 +75,7 @@ func TestTheCheckForKeepalivedFailsOnlyWhenTheEdgeStops(t *testing.T) {
 	passes("after an upgrade")
 
 	e.kill(syscall.SIGTERM)
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if check() == nil {
 			return "the check passes during a shutdown"
 		}

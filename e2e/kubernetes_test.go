@@ -11,7 +11,6 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const fromKubernetes = "kubernetes: {service: emqx}"
@@ -36,7 +35,7 @@ func startPod(t *testing.T, name string) kubetest.Pod {
 func (e *edge) awaitPod(pod kubetest.Pod, state, reason string) {
 	e.t.Helper()
 	want := regexp.MustCompile(fmt.Sprintf(`%s %s +%s .*\n +%s`, pod.Name, pod.Address, state, reason))
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if out, _, _ := run(e.t, "status", "--admin", e.admin); !want.MatchString(out) {
 			return fmt.Sprintf("the status does not match %s:\n%s", want, out)
 		}
@@ -89,7 +88,7 @@ func TestTheStatusSaysWhyThePodsCannotBeFollowed(t *testing.T) {
 	e := startInPod(t, api, mqttTo("emqx", fromKubernetes))
 	awaitError := func(want string) {
 		t.Helper()
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			out, _, _ := run(t, "status", "--admin", e.admin)
 			_, reason, found := strings.Cut(strings.Join(strings.Fields(out), " "), "cannot watch the pods in Kubernetes: ")
 			if found != (want != "") || !strings.Contains(reason, want) {
@@ -165,7 +164,7 @@ func TestATerminatingHookServerGetsCallsOnlyIfNoOtherServes(t *testing.T) {
 		t.Fatal("the only server got no call")
 	}
 	api.Put(kubetest.Pod{Name: "hooks-b", Address: b.addr})
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if answeredBy(a, "waiting") {
 			return "the terminating server still gets calls"
 		}

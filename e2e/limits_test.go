@@ -15,7 +15,6 @@ import (
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestClientsOfAFullListenerWaitForOthersToLeave(t *testing.T) {
@@ -97,7 +96,7 @@ upstreams:
 	}
 	share := func(address string, want int) {
 		t.Helper()
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if n := e.endpoint("emqx", address).Connections; n != want {
 				return fmt.Sprintf("%s has %d clients, want %d", address, n, want)
 			}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const (
@@ -115,7 +114,7 @@ func (c *strictClient) exchange(pk packets.Packet, response byte) (code byte) {
 // await waits for a condition, which is checked with the lock held. The connection must last.
 func (c *strictClient) await(what string, condition func() bool) {
 	c.t.Helper()
-	testwait.For(c.t, func() string {
+	eventually(c.t, func() string {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if c.ended != nil {
@@ -130,7 +129,7 @@ func (c *strictClient) await(what string, condition func() bool) {
 
 func (c *strictClient) awaitEnd() {
 	c.t.Helper()
-	testwait.For(c.t, func() (complaint string) {
+	eventually(c.t, func() (complaint string) {
 		c.locked(func() {
 			if c.ended == nil {
 				complaint = c.name + " is connected"

@@ -10,13 +10,12 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/demo/fakecluster"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // awaitObstacle waits until the list of connections has this many clients that cannot move for a reason.
 func (r *liveRig) awaitObstacle(reason string, want int) {
 	r.t.Helper()
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		if list := r.call("GET", "/api/v1/connections"); strings.Count(list, `"`+reason+`"`) != want {
 			return fmt.Sprintf("want %d connections with %s: %s", want, reason, list)
 		}

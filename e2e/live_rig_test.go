@@ -15,7 +15,6 @@ import (
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const (
@@ -140,7 +139,7 @@ func (r *liveRig) drainTo(to, from liveNode, flags ...string) {
 // awaitOn waits until a node has this many connections from the edge.
 func (r *liveRig) awaitOn(n liveNode, want int) {
 	r.t.Helper()
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		if got := r.endpoint("emqx", n.tcp).Connections + r.endpoint("emqx-ws", n.ws).Connections; got != want {
 			return fmt.Sprintf("%s has %d connections, want %d", n.host, got, want)
 		}
@@ -312,7 +311,7 @@ func (d *liveDevice) awaitWills(want int) {
 // awaitSessionEnd waits until the broker reports that the device's topic has no subscriber.
 func (d *liveDevice) awaitSessionEnd() {
 	d.t.Helper()
-	testwait.For(d.t, func() string {
+	eventually(d.t, func() string {
 		if d.backend.exchange(message(d.name, "probe", 1), packets.Puback) != packets.CodeNoMatchingSubscribers.Code {
 			return "the session of " + d.name + " lingers"
 		}

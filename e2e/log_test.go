@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAClosedLogDoesNotStopTheProcess(t *testing.T) {
@@ -35,7 +34,7 @@ upstreams:
 	for range 3 {
 		e.signal(syscall.SIGHUP) // each reload logs a line
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if e.metrics()[`mqedge_reloads_total{result="ok"}`] < 1 {
 			return "the reload has not ended"
 		}

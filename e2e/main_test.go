@@ -13,6 +13,8 @@ import (
 
 	"github.com/mqedge/mqedge/e2e/program"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // mqedge is the path of the program. TestMain builds it.
@@ -56,6 +58,35 @@ func build() error {
 		return program.Build(mqedge, "../cmd/mqedge", "-race")
 	}
 	return program.Mqedge(mqedge)
+}
+
+// eventually waits until check returns no complaint.
+func eventually(t testing.TB, check func() (complaint string)) {
+	t.Helper()
+	within(t, testwait.Patience, check)
+}
+
+// within is [testwait.Within] with pauses that grow with the wait. Here an attempt costs a request or a new process, and dozens of tests
+// wait at the same time. At a fixed short interval they would take most of the CPU time.
+func within(t testing.TB, limit time.Duration, check func() (complaint string)) time.Duration {
+	t.Helper()
+	const maxPause = 500 * time.Millisecond
+	began := time.Now()
+	return testwait.Within(t, limit, func() string {
+		complaint := check()
+		if complaint != "" {
+			time.Sleep(min(time.Since(began)/4, maxPause))
+		}
+		return complaint
+	})
+}
+
+// soakSize returns full for `make test-long`, and otherwise sample.
+func soakSize(sample, full int) int {
+	if testneed.Long() {
+		return full
+	}
+	return sample
 }
 
 // awaitValue waits for the next value of a channel, or until it is closed.

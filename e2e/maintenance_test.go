@@ -17,7 +17,6 @@ import (
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // awaitPause waits until a move is paused for a reason that contains these words, and returns how many connections it has left.
@@ -29,7 +28,7 @@ func (e *edge) awaitPause(why string) (left int) {
 			Paused string
 		}
 	}
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		moves := fetch[drains](e, "/api/v1/drains").Moves
 		if len(moves) != 1 || !strings.Contains(moves[0].Paused, why) {
 			return fmt.Sprintf("moves: %+v, want one that is paused because %q", moves, why)
@@ -153,7 +152,7 @@ func TestARebalanceContinuesAfterAnUpgradeAndIgnoresAnEndpointThatNeverWorked(t 
 	e.command("enable", "emqx", b)
 	e.command("rebalance", "emqx", "--over", "10s")
 	e.upgrade()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if left := e.endpoint("emqx", a).Connections; left > 10 {
 			return fmt.Sprintf("%d of 20 connections are left", left)
 		}
@@ -180,7 +179,7 @@ func TestAWaitCountsTheNodeUnderAnotherUpstreamOfAnotherEdge(t *testing.T) {
 	other.awaitReady()
 	asked.awaitMetric("mqedge_gossip_members", 2)
 	crowd(t, other, 1)
-	testwait.For(t, func() string { // once the other edge has reported
+	eventually(t, func() string { // once the other edge has reported
 		out, errs, code := run(t, "drain", "--admin", asked.admin, "emqx", asked.upstream("emqx").Endpoints[0].Address, "--wait", "--timeout", "2s")
 		if code == 0 {
 			t.Fatalf("it succeeded: %s%s", out, errs)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func sourceAddresses(r *rig) {
@@ -16,7 +15,7 @@ func sourceAddresses(r *rig) {
 	r.start(setup{upstream: "source_addresses: [" + source + "]\nhealth: {active: {type: tcp, interval: 200ms, timeout: 20s, fall: 100}}"})
 	r.awaitServed(alice, reply)
 	served := len(r.app.connections())
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		if len(r.app.connections()) == served {
 			return "no health check has come"
 		}
@@ -52,7 +51,7 @@ func dnsOutage(r *rig) {
 	r.mustServe(alice, reply).Close()
 
 	names.set()
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		r.app.disconnect() // so that each client needs a new connection to the endpoint
 		r.awaitServed(alice, reply).Close()
 		if !strings.Contains(r.stderr.String(), "cannot be resolved") {
@@ -88,7 +87,7 @@ func readiness(r *rig) {
 	r.awaitReadyz()
 
 	l.Close()
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		r.app.disconnect()
 		if p, err := r.try(alice, reply); err == nil {
 			p.Close()

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func limitPerAddress(r *rig) {
@@ -100,7 +99,7 @@ func openFilesLimit(r *rig) {
 	r.client = &http.Client{Timeout: patience()}
 	r.call("GET", "/livez")
 	node := startEMQX(r.t, hooks, "emqx@10.0.0.1", insecure.NewCredentials())
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		if _, err := node.load(); err != nil {
 			return fmt.Sprintf("an EMQX node that starts does not get its hooks: %v", err)
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // recordCounter counts the refusals of a client with a reason. An empty client or reason stands for any.
@@ -39,7 +38,7 @@ func (r *rig) refusalsListed(client, reason string) (n int) {
 
 func (r *rig) awaitRecord(count recordCounter, client, reason string, want int) {
 	r.t.Helper()
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		if got := count(client, reason); got != want {
 			return fmt.Sprintf("%d records of client %q with reason %q, want %d; the access log:\n%s", got, client, reason, want, r.stdout.String())
 		}
@@ -70,7 +69,7 @@ func accessLogLines(r *rig) {
 	} else if r.key == "grpc" && r.forwarded() {
 		client = balancerIP // served calls have one line for their connection
 	}
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		n := 0
 		for _, line := range records(r.t, r.stdout.String()) {
 			if line["listener"] == "front" && clientIn(line) == client && line["status"] == 200.0 {

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // load is more clients than mqedge has room for. It may refuse them or let them wait.
@@ -69,7 +67,7 @@ func (l *load) attempt(n, goroutines int, f func(i int) bool) int64 {
 		})
 	}
 	last, since := int64(-1), time.Now()
-	testwait.Within(l.t, 2*patience(), func() string {
+	within(l.t, 2*patience(), func() string {
 		if now := ended.Load() + l.app.written.Load(); now != last {
 			last, since = now, time.Now()
 		}

@@ -17,7 +17,6 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // Addresses of clients and of the load balancer. EMQX calls its hooks from 127.0.0.1.
@@ -249,7 +248,7 @@ func (r *rig) mustServe(client string, a action) *peer {
 // awaitServed is mustServe for clients that may have to try again.
 func (r *rig) awaitServed(client string, a action) (p *peer) {
 	r.t.Helper()
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		var err error
 		if p, err = r.try(client, a); err != nil {
 			return fmt.Sprintf("%s is not served: %v", client, err)
@@ -279,7 +278,7 @@ func (r *rig) mustRefuse(client string, status refusal) {
 // send completes the TLS handshake for a client and writes the input. It tries again if a short timeout or a low limit ends the handshake.
 func (r *rig) send(client, input string) (secure *tls.Conn) {
 	r.t.Helper()
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		c, err := r.dialAs(client)
 		if err == nil {
 			secure = tls.Client(c, r.tls)

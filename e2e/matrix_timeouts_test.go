@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // shortTimeout can also end a step that should succeed on a busy host, so the tests repeat such steps.
@@ -36,7 +35,7 @@ func handshakeTimeout(r *rig) {
 		awaitClosed(r.t, c)
 	}
 	for name, count := range map[string]recordCounter{"the access log": r.accessLogged, "mqedge refused": r.refusalsListed} {
-		testwait.For(r.t, func() string {
+		eventually(r.t, func() string {
 			n := count("", "tls_timeout") + count("", "connect_timeout") + count("", "client_timeout")
 			if n < len(slow) {
 				return fmt.Sprintf("%s has %d of %d timeouts; the access log:\n%s", name, n, len(slow), r.stdout.String())
@@ -55,7 +54,7 @@ func idleTimeout(r *rig) {
 // bodyTimeout stalls a request body at the client, a response body at the application, and a response body at the client.
 func bodyTimeout(r *rig) {
 	r.start(setup{listener: "idle_timeout: " + shortTimeout})
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		if _, err := r.try(alice, upload); !errors.Is(err, refusal("status 408")) {
 			return fmt.Sprintf("a stalled request body got %v, want status 408", err)
 		}
@@ -63,7 +62,7 @@ func bodyTimeout(r *rig) {
 	})
 	r.awaitServed(alice, hold)
 	r.awaitServed(alice, flood)
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		if n := r.app.active.Load(); n > 0 {
 			return fmt.Sprintf("%d stalled requests are in progress at the application", n)
 		}
@@ -123,7 +122,7 @@ func shutdownOrder(r *rig) {
 	must.Succeed(r.t, err)
 
 	r.signal(syscall.SIGTERM)
-	testwait.For(r.t, func() string {
+	eventually(r.t, func() string {
 		c, err := connectClient()
 		if err != nil {
 			return ""

@@ -13,7 +13,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // limited runs mqedge with a memory limit. Clients have an hour to send CONNECT.
@@ -50,7 +49,7 @@ func fill(t *testing.T, e *edge) (hogs []net.Conn) {
 		_, err := c.Write(packet)
 		must.Succeed(t, err)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if grown := e.metrics()["mqedge_memory_used_bytes"] - before; grown < 5<<20 {
 			return fmt.Sprintf("the packets take only %v bytes", grown)
 		}

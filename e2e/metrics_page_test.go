@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // conditional are metrics that need an event or a limit that this test does not have.
@@ -73,7 +72,7 @@ upstreams:
 		t.Errorf("the page has %d metrics", len(rows))
 	}
 	var labels map[string][]string // of each metric, in order
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		labels = e.labels()
 		for _, row := range rows {
 			if _, there := labels[row[1]]; !there && !slices.Contains(conditional, row[1]) {

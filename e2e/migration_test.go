@@ -12,7 +12,6 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // fleet are clients that publish all the time. They send a message again after a reconnect if it was not acknowledged.
@@ -80,7 +79,7 @@ func (f *fleet) publish(d *device, addr, id string) {
 // awaitAll waits until the brokers have passed on all acknowledged messages.
 func (f *fleet) awaitAll() {
 	f.t.Helper()
-	testwait.For(f.t, func() string {
+	eventually(f.t, func() string {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		lost := 0
@@ -100,7 +99,7 @@ func (f *fleet) awaitAll() {
 func (f *fleet) awaitMore(n int64) {
 	f.t.Helper()
 	want := f.acked.Load() + n
-	testwait.For(f.t, func() string {
+	eventually(f.t, func() string {
 		if f.acked.Load() < want {
 			return "clients publish nothing"
 		}
@@ -120,7 +119,7 @@ func (e *edge) setShare(upstream, share string, words ...string) {
 // awaitShare waits until a share of the clients is in force.
 func (e *edge) awaitShare(upstream string, percent float64) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		type listener struct {
 			Routes []struct {
 				Upstream string
@@ -139,7 +138,7 @@ func (e *edge) awaitShare(upstream string, percent float64) {
 // awaitClients waits until an upstream has n connections.
 func (e *edge) awaitClients(upstream string, n int) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if got := e.upstream(upstream).Endpoints[0].Connections; got != n {
 			return fmt.Sprintf("%s has %d connections, want %d", upstream, got, n)
 		}

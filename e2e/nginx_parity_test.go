@@ -14,7 +14,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 var exampleEndpoint = regexp.MustCompile(`127\.0\.0\.1:218\d\d`)
@@ -77,7 +76,7 @@ func TestTheNginxReplacementExampleServesFifteenBrokers(t *testing.T) {
 	mustConnect(t, e.addr("mqtts"), old, "old-device")
 
 	must.Succeed(t, clients[0].leave())
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		for line := range strings.Lines(e.stdout.String()) {
 			if basicLine.MatchString(line) {
 				return ""
@@ -144,7 +143,7 @@ func visit(t testing.TB, addr string, pki *authority, node *recorder) {
 	must.Succeed(t, d.publish("a/b", make([]byte, 1000)))
 	must.Succeed(t, d.ping())
 	must.Succeed(t, d.leave())
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if node.Connections() > 0 {
 			return "the client is still connected"
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const (
@@ -77,7 +76,7 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 	for _, h := range far {
 		h.cut("gossip")
 	}
-	took := testwait.Within(t, 2*rejoinTime, func() string { return e.suspects(2) })
+	took := within(t, 2*rejoinTime, func() string { return e.suspects(2) })
 	t.Logf("gossip cut: two of three endpoints were suspected after %v", took.Round(100*time.Millisecond))
 	if by := edgeHost.serves(e, 6); !maps.Equal(by, everyone) {
 		t.Errorf("six clients while working endpoints were suspected: %v", by)
@@ -87,7 +86,7 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 	for _, h := range far {
 		h.cut("data")
 	}
-	took = testwait.Within(t, patience(), func() string {
+	took = within(t, patience(), func() string {
 		if eps := e.upstream("emqx").Endpoints; len(eps) != 1 || eps[0].Address != near.brokerAddr {
 			return fmt.Sprintf("%+v", eps)
 		}
@@ -99,7 +98,7 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 	}
 
 	// Wait until memberlist has forgotten the dead members. From then on only a new join can connect the sides.
-	testwait.Within(t, 2*rejoinTime, func() string { return e.silentFor("host-3", forgetTime) + e.silentFor("host-4", forgetTime) })
+	within(t, 2*rejoinTime, func() string { return e.silentFor("host-3", forgetTime) + e.silentFor("host-4", forgetTime) })
 	for _, process := range all {
 		if got := process.metrics()["mqedge_gossip_members"]; got != 2 {
 			t.Errorf("%v members on a side, want 2", got)
@@ -112,7 +111,7 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 	took = agree(t, e, all)
 	t.Logf("network restored: all four members agreed after %v", took.Round(100*time.Millisecond))
 	e.awaitEndpoints("emqx", brokers...)
-	testwait.Within(t, patience(), func() string {
+	within(t, patience(), func() string {
 		if by := edgeHost.serves(e, 6); !maps.Equal(by, everyone) {
 			return fmt.Sprintf("six clients: %v", by)
 		}
@@ -121,7 +120,7 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 
 	// The edge loses contact to all agents, but keeps their endpoints.
 	edgeHost.cut("gossip")
-	took = testwait.Within(t, 2*rejoinTime, func() string { return e.suspects(3) })
+	took = within(t, 2*rejoinTime, func() string { return e.suspects(3) })
 	t.Logf("edge isolated: all three endpoints were suspected after %v", took.Round(100*time.Millisecond))
 	if by := edgeHost.serves(e, 6); !maps.Equal(by, everyone) {
 		t.Errorf("six clients of the isolated edge: %v", by)
@@ -134,7 +133,7 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 // agree waits until all members know each other and the edge suspects no endpoint.
 func agree(t testing.TB, e *edge, all []*edge) time.Duration {
 	t.Helper()
-	return testwait.Within(t, rejoinTime, func() string {
+	return within(t, rejoinTime, func() string {
 		for i, process := range all {
 			if got := process.metrics()["mqedge_gossip_members"]; got != float64(len(all)) {
 				return fmt.Sprintf("process %d knows %v members", i, got)
@@ -194,7 +193,7 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 	one.resolve(moved + " edges.test\n")
 	second := edgeHost.prepare(c, fmt.Sprintf(config, moved))
 	second.launch()
-	took := testwait.Within(t, rejoinTime, func() string {
+	took := within(t, rejoinTime, func() string {
 		found := adminURL.FindStringSubmatch(second.stderr.String())
 		if found == nil {
 			return "no admin address in the log"

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const (
@@ -36,7 +35,7 @@ func TestAPROXYProtocolMismatchIsReportedWithoutAnActiveCheck(t *testing.T) {
 listeners: {in: {bind: "127.0.0.1:0", protocol: %s, upstream: emqx}}
 upstreams: {emqx: {send_proxy: %s, connack_timeout: 4s, endpoints: %s}}
 `, c.protocol, c.sendProxy, endpoints(c.node)))
-			testwait.For(t, func() string {
+			eventually(t, func() string {
 				client, err := net.Dial("tcp", e.addr("in"))
 				if err != nil {
 					return err.Error()

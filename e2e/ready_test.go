@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/testport"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const oneUpstream = "listeners:\n  front: {bind: 127.0.0.1:0, protocol: %s, upstream: %s}\nupstreams:\n  %[2]s: {endpoints: %s, %s}\n"
@@ -22,7 +21,7 @@ func (e *edge) mustBeReady(when string) {
 // awaitUnreached waits until /readyz names the endpoint that has failed. It must not answer 200 meanwhile.
 func (e *edge) awaitUnreached(address string) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		status, body, err := e.request("GET", "/readyz", "")
 		if status == 200 {
 			e.t.Fatalf("/readyz answers 200 although no endpoint has worked: %s", body)

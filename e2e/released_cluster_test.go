@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // siteHost is the host that has an endpoint in two upstreams of a site.
@@ -84,7 +82,7 @@ func (e *edge) ownCommand(name string, args ...string) {
 func (e *edge) awaitBan(id string, banned bool) {
 	e.t.Helper()
 	addr := e.addr("mqtt")
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		d, err := connect(addr, nil, id)
 		if err == nil {
 			d.Close()
@@ -99,7 +97,7 @@ func (e *edge) awaitBan(id string, banned bool) {
 // awaitConnections waits until an endpoint of the upstream emqx has n connections.
 func (e *edge) awaitConnections(address string, n int) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		if got := e.endpoint("emqx", address).Connections; got != n {
 			return fmt.Sprintf("%s has %d connections, want %d", address, got, n)
 		}
@@ -147,7 +145,7 @@ func TestADryRunNamesAReleasedEdgeThatItCannotAsk(t *testing.T) {
 		s := newSite(t, r)
 		old, current := s.mixedEdges()
 		crowd(t, current, 6)
-		testwait.For(t, func() string { // A member is known to be old only some time after it has joined.
+		eventually(t, func() string { // A member is known to be old only some time after it has joined.
 			out, errs, code := runVersion(t, mqedge, "drain", "--admin", current.admin, "--dry-run", "emqx", s.plain)
 			if code != 4 || !strings.Contains(out, "; 2 will reconnect") || !strings.Contains(errs, "host-1 is too old to report") {
 				return fmt.Sprintf("the dry run exits with %d: %s%s", code, out, errs)

@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // Scripts, dashboards and alerts rely on the interfaces of the released versions.
@@ -128,7 +127,7 @@ upstreams:
 			e.launch()
 			e.awaitReady()
 			devices := 0
-			testwait.For(t, func() string { // some fields exist only for an endpoint that is down
+			eventually(t, func() string { // some fields exist only for an endpoint that is down
 				devices++
 				mustConnect(t, e.addr("mqtt"), nil, fmt.Sprintf("device-%d", devices))
 				if upstreams := e.call("GET", "/api/v1/upstreams"); !aDeadEndpoint.MatchString(upstreams) {
@@ -148,7 +147,7 @@ upstreams:
 		if len(before) < 130 {
 			t.Errorf("only %d were found in the released version: %v", len(before), before)
 		}
-		testwait.For(t, func() string { // some appear with the first sample
+		eventually(t, func() string { // some appear with the first sample
 			if names := missing(before, now.interfaces()); len(names) > 0 {
 				return fmt.Sprintf("missing: %q", names)
 			}

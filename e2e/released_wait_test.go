@@ -5,8 +5,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAWaitNamesAReleasedEdgeUntilItHasLeft(t *testing.T) {
@@ -48,7 +46,7 @@ func TestWaitsAndDryRunsCountTheClientsOfBothVersions(t *testing.T) {
 	t.Parallel()
 	inBothDirections(t, thirdRelease, func(t *testing.T, s *site, from, to *edge, _ string) {
 		crowd(t, to, 6)
-		testwait.For(t, func() string { // An edge is known to report only some time after it has joined.
+		eventually(t, func() string { // An edge is known to report only some time after it has joined.
 			out, errs, code := runVersion(t, from.cmd.Path, "drain", "--admin", from.admin, "--dry-run", "emqx", s.plain)
 			if code != 0 || !strings.Contains(out, "; 2 will reconnect") {
 				return fmt.Sprintf("the dry run exits with %d: %s%s", code, out, errs)

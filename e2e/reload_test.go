@@ -12,7 +12,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestAHundredReloadsUnderTrafficLoseNoConnection(t *testing.T) {
@@ -120,7 +119,7 @@ upstreams:
 // awaitNoMoreThan waits until gauges such as goroutines and open files are not higher than before.
 func (e *edge) awaitNoMoreThan(before map[string]float64) {
 	e.t.Helper()
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		after := e.metrics()
 		for _, gauge := range []string{"process_open_fds", "go_goroutines"} {
 			if after[gauge] > before[gauge]+8 {
@@ -316,7 +315,7 @@ listeners:
 	e := start(t, fmt.Sprintf(config, "old.log")+"  gone: {bind: 127.0.0.2:0, upstream: emqx}\n")
 	lines := func(file, want string) {
 		t.Helper()
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			text, err := os.ReadFile(e.path(file))
 			if err != nil || string(text) != want {
 				return fmt.Sprintf("%s holds %q, want %q (%v)", file, text, want, err)
@@ -344,7 +343,7 @@ func (e *edge) awaitOldAccessLogClosed(file string) {
 	if _, err := os.Stat(folder); err != nil {
 		testneed.Missing(e.t, "proc", "list open files: "+err.Error())
 	}
-	testwait.For(e.t, func() string {
+	eventually(e.t, func() string {
 		descriptors, err := os.ReadDir(folder)
 		must.Succeed(e.t, err)
 		for _, d := range descriptors {

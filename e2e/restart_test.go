@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // restarting is a configuration with fixed addresses, which the next process needs too.
@@ -65,7 +64,7 @@ func startCaller(t testing.TB, node *emqx) *caller {
 func (c *caller) works(t testing.TB, when string) {
 	t.Helper()
 	good, failed := c.good.Load(), c.failed.Load()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if c.failed.Load() > failed {
 			t.Fatalf("%s: a call failed: %v", when, *c.last.Load())
 		}
@@ -81,7 +80,7 @@ func (c *caller) works(t testing.TB, when string) {
 func (c *caller) recovers(t testing.TB) {
 	t.Helper()
 	good := c.good.Load() + 1 // the old process may have answered one more
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if c.good.Load() <= good {
 			return "no call succeeds after the restart"
 		}

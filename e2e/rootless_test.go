@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // rootlessEngine answers as a rootless Docker Engine with one container on its host network.
@@ -60,7 +59,7 @@ func TestAnAgentReportsAContainerHiddenByARootlessEngine(t *testing.T) {
 	agent := c.prepare(c.dockerSection("{socket: " + socket + "}"))
 	agent.launch()
 	agent.awaitReady()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		out, _, _ := run(t, "status", "--admin", agent.admin)
 		words := strings.Join(strings.Fields(out), " ")
 		if !containsAll(words, []string{"emqx1 no", "the Docker Engine is rootless, so --network host is not this host's network: publish the port instead"}) {

@@ -16,7 +16,6 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // nodes are brokers, each of which is the only endpoint of an upstream.
@@ -284,7 +283,7 @@ listeners: {mqtt: {bind: 127.0.0.1:0, routes: [{client_id: "gw-*", upstream: gat
 %s`, all.yaml()))
 	gateway, other := mustConnect(t, l.addr("mqtt"), nil, "gw-1"), mustConnect(t, l.addr("mqtt"), nil, "d-1")
 	l.upgrade()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := l.listener("mqtt").Active; n != 2 {
 			return fmt.Sprintf("the next process has %d connections", n)
 		}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestConnectionsUseAllSourceAddressesEvenly(t *testing.T) {
@@ -41,7 +40,7 @@ func TestConnectionsUseAllSourceAddressesEvenly(t *testing.T) {
 	for _, d := range clients[1:] {
 		must.Succeed(t, d.leave())
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		held := 0.0
 		for series, n := range e.metrics() {
 			if strings.HasPrefix(series, "mqedge_upstream_source_ports_used{") {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // arrivals is a broker that records when its clients connect.
@@ -186,7 +185,7 @@ func TestClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
 	if fates[served] < burst+queue || fates[rejected] == 0 {
 		t.Errorf("%v, want at least %d served, and some refused with a CONNACK", fates, burst+queue)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if got, want := e.refused("connect_rate"), float64(fates[rejected]+fates[closed]); got != want {
 			return fmt.Sprintf("%v refusals are counted, want %v", got, want)
 		}
@@ -215,7 +214,7 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 			return fateOf(c, 4, fmt.Sprintf("flood-%d", i)), c
 		})
 	}()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := e.refused("connect_rate"); n < flood-queue-200 || e.waiting("connect_rate") < queue-10 {
 			return fmt.Sprintf("%v clients of the flood were refused, %v are waiting", n, e.waiting("connect_rate"))
 		}
@@ -265,7 +264,7 @@ func TestOnlyFullHandshakesArePaced(t *testing.T) {
 			return served, d
 		})
 	}()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		if n := e.waiting("full_handshakes"); n < clients/4 {
 			return fmt.Sprintf("%v are waiting", n)
 		}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // rsyslog is a real server. It writes the fields that it has parsed into a file.
@@ -52,7 +51,7 @@ func (r *rsyslog) start(t *testing.T) (stop func()) {
 
 func (r *rsyslog) await(t *testing.T, words ...string) {
 	t.Helper()
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		text, _ := os.ReadFile(r.path("lines"))
 		for line := range strings.Lines(string(text)) {
 			if containsAll(line, words) {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // booted is a container in which systemd runs the service with the units of deploy/systemd. Its programs are those of this host.
@@ -82,7 +81,7 @@ func boot(t *testing.T) *booted {
 			t.Logf("the log of the service:\n%s", out)
 		}
 	})
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		state, _ := b.exec("systemctl", "is-system-running")
 		if state != "running" && state != "degraded" { // for example without hugepages
 			return "the system is " + state
@@ -131,7 +130,7 @@ func (b *booted) served() (pid string) {
 // awaitLog waits for a line of the service in the journal.
 func (b *booted) awaitLog(words ...string) {
 	b.t.Helper()
-	testwait.For(b.t, func() string {
+	eventually(b.t, func() string {
 		out, _ := b.exec("journalctl", "--no-pager", "-u", "mqedge")
 		for line := range strings.Lines(out) {
 			if containsAll(line, words) {
@@ -145,7 +144,7 @@ func (b *booted) awaitLog(words ...string) {
 // awaitRestart waits until systemd has started the service again this many times.
 func (b *booted) awaitRestart(count int) {
 	b.t.Helper()
-	testwait.For(b.t, func() string {
+	eventually(b.t, func() string {
 		if n, state := b.property("NRestarts"), b.property("ActiveState"); n != strconv.Itoa(count) || state != "active" {
 			return fmt.Sprintf("%s after %s restarts, want %d", state, n, count)
 		}
@@ -163,7 +162,7 @@ func (b *booted) upgrade(command ...string) {
 	if out, ok := b.exec(command...); !ok {
 		b.t.Fatalf("%q: %s", command, out)
 	}
-	testwait.For(b.t, func() string {
+	eventually(b.t, func() string {
 		if b.property("MainPID") == before {
 			return "the main process is still " + before
 		}

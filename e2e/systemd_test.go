@@ -13,7 +13,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // manager receives the notifications for systemd.
@@ -56,7 +55,7 @@ func newManager(t testing.TB) *manager {
 // awaitMessages waits for messages that match these patterns in this order. It drops all messages up to the last match.
 func (m *manager) awaitMessages(patterns ...string) (last string) {
 	m.t.Helper()
-	testwait.For(m.t, func() string {
+	eventually(m.t, func() string {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		next := 0

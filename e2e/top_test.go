@@ -15,7 +15,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testlog"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // screen is `mqedge top` in a pseudo terminal.
@@ -63,7 +62,7 @@ func (s *screen) resize(columns uint16) {
 
 func (s *screen) shows(text string) {
 	s.t.Helper()
-	testwait.For(s.t, func() string {
+	eventually(s.t, func() string {
 		if got := s.out.String(); !strings.Contains(got, text) {
 			return fmt.Sprintf("%q is not in %q", text, got[max(0, len(got)-2000):])
 		}
@@ -165,7 +164,7 @@ func TestEventsAndTheHistoryAreRecorded(t *testing.T) {
 	if status, body, _ := e.request("GET", "/api/v1/events?since=x", ""); status != 400 || !strings.Contains(body, "since") {
 		t.Errorf("%d %s", status, body)
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		h := fetch[struct {
 			Listeners []struct{ Active []*float64 }
 			Upstreams []struct{ Connections []*float64 }

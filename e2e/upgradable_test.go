@@ -17,7 +17,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testlog"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // upgradable is a mqedge process that can be upgraded, and the processes that replace it.
@@ -103,7 +102,7 @@ var upgradedTo = regexp.MustCompile(`msg="upgraded: .*pid=(\d+)`)
 // upgraded waits for the end of an upgrade.
 func (l *upgradable) upgraded() {
 	l.t.Helper()
-	testwait.For(l.t, func() string {
+	eventually(l.t, func() string {
 		found := upgradedTo.FindAllStringSubmatch(l.stderr.String(), -1)
 		if len(found) <= len(l.pids) {
 			return "not upgraded"
@@ -128,7 +127,7 @@ func (l *upgradable) kill(s syscall.Signal) {
 // awaitEnd waits for the end of a later process and returns its exit code, or -1 if it is unknown.
 func (l *upgradable) awaitEnd(pid int) (code int) {
 	l.t.Helper()
-	testwait.For(l.t, func() string {
+	eventually(l.t, func() string {
 		var status syscall.WaitStatus
 		got, err := syscall.Wait4(pid, &status, syscall.WNOHANG, nil)
 		if errors.Is(err, syscall.ECHILD) && syscall.Kill(pid, 0) != nil {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestUpgradingAnAgentDrainsNoEndpoint(t *testing.T) {
@@ -36,7 +35,7 @@ upstreams:
 
 	members := func(l *upgradable, want ...*upgradable) {
 		t.Helper()
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			var alive []string
 			for _, m := range fetch[[]struct {
 				Name  string `json:"name"`

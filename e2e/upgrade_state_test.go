@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestEventsAndPlotsSurviveAnUpgrade(t *testing.T) {
@@ -35,7 +34,7 @@ func TestEventsAndPlotsSurviveAnUpgrade(t *testing.T) {
 		return ""
 	}
 	device := mustConnect(t, l.addr("mqtt"), nil, "plotted")
-	testwait.For(t, plotsTheClient)
+	eventually(t, plotsTheClient)
 	device.Close()
 	l.awaitActive("mqtt", 0)
 	before := fetch[events](l.edge, "/api/v1/events")

@@ -19,7 +19,6 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 const upgrading = `
@@ -118,7 +117,7 @@ func TestAnUpgradeUnderTrafficRefusesNoConnectionAndLosesNoMessage(t *testing.T)
 	for range rounds {
 		before, devices := sent.Load(), came.Load()
 		l.upgrade()
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if now := sent.Load(); now < before+50 || came.Load() < devices+20 {
 				return fmt.Sprintf("%d messages and %d devices since the upgrade", now-before, came.Load()-devices)
 			}
@@ -136,7 +135,7 @@ func TestAnUpgradeUnderTrafficRefusesNoConnectionAndLosesNoMessage(t *testing.T)
 	if n := connects.Load(); refused.Load() > 0 || n != publishers+1 {
 		t.Errorf("%d clients connected %d times, %d were refused", publishers+1, n, refused.Load())
 	}
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		mu.Lock()
 		defer mu.Unlock()
 		if int64(len(got)) != sent.Load() {
@@ -162,7 +161,7 @@ func TestAFailedUpgradeChangesNothing(t *testing.T) {
 		seen := len(l.stderr.String())
 		l.kill(syscall.SIGUSR2)
 		failures++
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if n := l.metrics()[`mqedge_upgrades_total{result="failed"}`]; n != failures {
 				return fmt.Sprintf("%v failed upgrades are counted, want %v", n, failures)
 			}

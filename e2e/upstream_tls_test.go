@@ -10,7 +10,6 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestConnectionsToEndpointsUseMutualTLSAfterThePROXYHeader(t *testing.T) {
@@ -60,7 +59,7 @@ func TestAnEndpointWithAnUntrustedCertificateGetsNoClient(t *testing.T) {
 			t.Errorf("%s: the handshake succeeded", name)
 		}
 		e.awaitMetric(`mqedge_connections_refused_total{listener="mqtt",reason="upstream_failed"}`, 1)
-		testwait.For(t, func() string {
+		eventually(t, func() string {
 			if reason := e.endpoint("emqx", node.address()).Reason; !containsAll(reason, []string{c.says}) {
 				return fmt.Sprintf("%s: reason %q, want %q in it", name, reason, c.says)
 			}

@@ -15,7 +15,6 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestMQTTOverWebSocketWorksPlainAndWithTLS(t *testing.T) {
@@ -80,7 +79,7 @@ func startWebSocketBroker(t testing.TB) string {
 	must.Succeed(t, b.AddListener(listeners.NewWebsocket(listeners.Config{ID: "ws", Address: address})))
 	must.Succeed(t, b.Serve())
 	t.Cleanup(func() { b.Close() })
-	testwait.For(t, func() string {
+	eventually(t, func() string {
 		c, err := net.Dial("tcp", address)
 		if err != nil {
 			return err.Error()
