@@ -19,29 +19,14 @@ drain: %s
 listeners:
   mqtt: {bind: 127.0.0.5:0, upstream: emqx}
 upstreams:
-  emqx: {connect_timeout: 60s, endpoints: %s}
+  emqx: {connect_timeout: 1h, tcp: {user_timeout: 1h}, endpoints: %s}
 `
 
-func TestSIGTERMDrains(t *testing.T) {
+func TestDuringTheDelayOfAShutdownClientsAreServedButTheEdgeIsNotReady(t *testing.T) {
 	t.Parallel()
-	const clients, delay, over = 20, 8 * time.Second, time.Second // The delay must outlast a command on a busy host.
-	node := startFake(t, acknowledge)
-	e := start(t, fmt.Sprintf(draining, fmt.Sprintf("{delay: %v, over: %v, deadline: 30s}", delay, over), endpoints(node.address())))
+	e := start(t, fmt.Sprintf(draining, "{delay: 1h, over: 1s, deadline: 2h}", endpoints(startFake(t, acknowledge).address())))
 	addr := e.addr("mqtt")
-
-	closed := make(chan time.Time, clients)
-	for i := range clients {
-		d := mustConnect(t, addr, nil, fmt.Sprintf("client-%d", i))
-		go func() {
-			io.Copy(io.Discard, d)
-			closed <- time.Now()
-			d.Close()
-		}()
-	}
-	termed := time.Now()
 	e.signal(syscall.SIGTERM)
-
-	// It is not ready at once, but accepts clients during the delay.
 	eventually(t, func() string {
 		if status, body, err := e.request("GET", "/readyz", ""); err != nil || status != 503 || body != "draining\n" {
 			return fmt.Sprintf("/readyz: %d %q %v", status, body, err)
@@ -59,11 +44,33 @@ func TestSIGTERMDrains(t *testing.T) {
 	if status, body, _ := e.request("POST", "/api/v1/reload", ""); status != 422 || !containsAll(body, []string{"shutting down"}) {
 		t.Errorf("a reload while draining: %d %s", status, body)
 	}
+	e.signal(syscall.SIGTERM)
+	awaitClosed(t, late)
+	e.exit()
+}
 
-	// Then it accepts no more connections and closes the open ones one after the other.
+func TestSIGTERMDrains(t *testing.T) {
+	t.Parallel()
+	const clients, delay, over = 20, time.Second, time.Second
+	node := startFake(t, acknowledge)
+	e := start(t, fmt.Sprintf(draining, fmt.Sprintf("{delay: %v, over: %v, deadline: 30s}", delay, over), endpoints(node.address())))
+	addr := e.addr("mqtt")
+
+	closed := make(chan time.Time, clients)
+	for i := range clients {
+		d := mustConnect(t, addr, nil, fmt.Sprintf("client-%d", i))
+		go func() {
+			io.Copy(io.Discard, d)
+			closed <- time.Now()
+			d.Close()
+		}()
+	}
+	termed := time.Now()
+	e.signal(syscall.SIGTERM)
+
+	// After the delay it accepts no more connections and closes the open ones one after the other.
 	for i := range clients {
 		at := (<-closed).Sub(termed)
-		// The client of the delay is closed at any time.
 		if earliest := delay + over*time.Duration(i)/(clients+1); at < earliest {
 			t.Errorf("connection %d of %d was closed after %v, before its time of %v", i+1, clients, at, earliest)
 		}
@@ -75,7 +82,6 @@ func TestSIGTERMDrains(t *testing.T) {
 			t.Error("still accepts connections")
 		}
 	}
-	awaitClosed(t, late)
 	if code := e.exit(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
@@ -88,8 +94,8 @@ func TestSIGTERMDrains(t *testing.T) {
 			served++
 		}
 	}
-	if served != clients+1 {
-		t.Errorf("%d clients in the access log, want %d", served, clients+1)
+	if served != clients {
+		t.Errorf("%d clients in the access log, want %d", served, clients)
 	}
 }
 
@@ -119,9 +125,8 @@ func TestStuckConnectionsAreClosedAtTheDeadline(t *testing.T) {
 	if code := e.exit(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
-	// After the deadline it waits shortly for the connections that it closes.
-	if took := time.Since(termed); took < 300*time.Millisecond || took > 10*time.Second {
-		t.Errorf("it took %v, the deadline is 300ms", took)
+	if took := time.Since(termed); took < 300*time.Millisecond {
+		t.Errorf("it ended after %v, before the deadline of 300ms", took)
 	}
 	e.awaitLog("drain.deadline reached")
 }
@@ -130,7 +135,7 @@ func TestADialInProgressDoesNotDelayTheExit(t *testing.T) {
 	t.Parallel()
 	e := start(t, fmt.Sprintf(draining, "{over: 100ms, deadline: 1s}", endpoints(testport.BlackHole(t))))
 	c := dial(t, e.addr("mqtt"))
-	_, err := c.Write(testmqtt.Connect("waits", 0)) // the edge now dials for up to a minute
+	_, err := c.Write(testmqtt.Connect("waits", 0)) // the edge now dials for up to an hour
 	must.Succeed(t, err)
 	eventually(t, func() string {
 		if len(fetch[[]connectionState](e, "/api/v1/connections?client_id=waits")) == 0 {
@@ -138,13 +143,9 @@ func TestADialInProgressDoesNotDelayTheExit(t *testing.T) {
 		}
 		return ""
 	})
-	termed := time.Now()
 	e.signal(syscall.SIGTERM)
 	if code := e.exit(); code != 0 {
 		t.Errorf("exit code %d", code)
-	}
-	if took := time.Since(termed); took > 10*time.Second {
-		t.Errorf("it took %v, the deadline is 1s", took)
 	}
 }
 

@@ -139,7 +139,8 @@ type emqx struct {
 	t       testing.TB
 	conn    *grpc.ClientConn
 	node    string
-	version string // of the protocol, such as "v2"
+	version string        // of the protocol, such as "v2"
+	timeout time.Duration // that its calls announce
 }
 
 func startEMQX(t testing.TB, addr, node string, secure credentials.TransportCredentials) *emqx {
@@ -148,7 +149,7 @@ func startEMQX(t testing.TB, addr, node string, secure credentials.TransportCred
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(raw{})))
 	must.Succeed(t, err)
 	t.Cleanup(func() { c.Close() })
-	return &emqx{t: t, conn: c, node: node, version: "v2"}
+	return &emqx{t: t, conn: c, node: node, version: "v2", timeout: 5 * time.Second}
 }
 
 // announcedDeadline makes a gRPC client tell the server an earlier deadline than the one at which it gives up.
@@ -164,7 +165,7 @@ func (n *emqx) call(method, request string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience())
 	defer cancel()
 	in, out := []byte(request), []byte(nil)
-	err := n.conn.Invoke(announcedDeadline{ctx, time.Now().Add(5 * time.Second)}, "/emqx.exhook."+n.version+".HookProvider/"+method, &in, &out)
+	err := n.conn.Invoke(announcedDeadline{ctx, time.Now().Add(n.timeout)}, "/emqx.exhook."+n.version+".HookProvider/"+method, &in, &out)
 	return string(out), err
 }
 

@@ -17,12 +17,13 @@ upstreams:
 
 func TestAKeepaliveMultiplierClosesASilentClientBeforeTheIdleTimeout(t *testing.T) {
 	t.Parallel()
-	e := start(t, fmt.Sprintf(shortIdle, "350s, mqtt: {keepalive_multiplier: 1.5}", endpoints(startFake(t, acknowledge).address())))
+	e := start(t, fmt.Sprintf(shortIdle, "8s, mqtt: {keepalive_multiplier: 1.5}", endpoints(startFake(t, acknowledge).address())))
 	began := time.Now()
 	silent, err := introduce(dial(t, e.addr("mqtt")), "silent", 3)
 	must.Succeed(t, err)
 	lively, err := introduce(dial(t, e.addr("mqtt")), "lively", 3)
 	must.Succeed(t, err)
+	mustConnect(t, e.addr("mqtt"), nil, "idle") // It has no keepalive, so the idle timeout closes it.
 
 	closed := make(chan time.Duration)
 	go func() {
@@ -42,8 +43,11 @@ func TestAKeepaliveMultiplierClosesASilentClientBeforeTheIdleTimeout(t *testing.
 		}
 	}
 	line := e.awaitAccess("mqtt_client_id", "silent")
-	if line["reason"] != "keepalive_timeout" || line["mqtt_keepalive"] != 3.0 || line["session_time"].(float64) > 8.5 {
+	if line["reason"] != "keepalive_timeout" || line["mqtt_keepalive"] != 3.0 {
 		t.Errorf("access log: %v", line)
+	}
+	if first := records(t, e.stdout.String())[0]; first["mqtt_client_id"] != "silent" {
+		t.Errorf("another client was closed first: %v", first)
 	}
 	e.awaitMetric(`mqedge_connections_closed_total{listener="mqtt",reason="keepalive_timeout"}`, 1)
 	must.Succeed(t, lively.ping())

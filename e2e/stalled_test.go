@@ -2,11 +2,11 @@ package e2e
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
 )
 
@@ -22,22 +22,17 @@ upstreams:
 `, pki.server().yaml(), endpoints(b.Addr())))
 	addr, config := e.addr("mqtts"), pki.trusting()
 	served := mustConnect(t, addr, config, "served")
-	median := func() time.Duration {
-		var took []time.Duration
+	serveOthers := func() (cost time.Duration) {
+		began := cpuTime(t, e)
 		for i := range others {
-			began := time.Now()
 			d := mustConnect(t, addr, config, fmt.Sprint("other-", i))
-			if err := served.ping(); err != nil {
-				t.Fatal(err)
-			}
-			took = append(took, time.Since(began))
+			must.Succeed(t, served.ping())
 			d.leave()
 		}
-		slices.Sort(took)
-		return took[others/2] // On a busy host, single clients can take seconds.
+		return cpuTime(t, e) - began
 	}
+	before := serveOthers()
 
-	before := median()
 	phases := []func(){
 		func() { dial(t, addr) },
 		func() { dial(t, addr).Write([]byte("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03")) },
@@ -47,10 +42,9 @@ upstreams:
 	for i := range stalled {
 		phases[i%len(phases)]()
 	}
-	e.awaitMetric(`mqedge_connections_half_open{listener="mqtts"}`, stalled)
-	during := median()
-	t.Logf("half of %d clients were served within %v, beside %d stalled ones in %v", others, before, stalled, during)
-	if during > before+time.Second {
-		t.Errorf("half of the clients were served within %v beside stalled ones, and within %v without", during, before)
+	e.awaitMetric(`mqedge_connections_half_open{listener="mqtts"}`, float64(stalled))
+	if during := serveOthers(); during > before+time.Second {
+		t.Errorf("%d clients took %v of CPU time beside stalled ones, and %v without", others, during, before)
 	}
+	e.awaitMetric(`mqedge_connections_half_open{listener="mqtts"}`, float64(stalled))
 }

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -133,19 +134,20 @@ func TestAKilledBrokerPublishesNoWills(t *testing.T) {
 
 func TestCloseLeavesNoGoroutine(t *testing.T) {
 	before := goleak.IgnoreCurrent()
-	b, err := broker.Start(broker.Options{ProxyProtocol: true, ProxyTimeout: time.Minute})
+	b, err := broker.Start(broker.Options{ProxyProtocol: true, ProxyTimeout: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}
 	silent := dial(t, b.Addr(), nil)
 	half := dial(t, b.Addr(), []byte("PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n\x10\x20"))
 	testwait.Until(t, "both connections", func() bool { return b.Connections() == 2 })
-	began := time.Now()
-	b.Close()
-	b.Close()
-	if took := time.Since(began); took > timeout {
-		t.Errorf("closing took %s, want it at once", took)
-	}
+	var closed atomic.Bool
+	go func() {
+		b.Close()
+		b.Close()
+		closed.Store(true)
+	}()
+	testwait.Until(t, "Close returns although a client has an hour for its header", closed.Load)
 	goleak.VerifyNone(t, before)
 	_ = silent.Close()
 	_ = half.Close()

@@ -5,8 +5,11 @@ import (
 	"bytes"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/pires/go-proxyproto"
+
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 func FuzzAHeaderReadsTheSameWholeAndInPieces(f *testing.F) {
@@ -26,4 +29,12 @@ func FuzzAHeaderReadsTheSameWholeAndInPieces(f *testing.F) {
 			t.Errorf("a header without a version: %+v", whole)
 		}
 	})
+}
+
+func TestTheHeaderTimeoutIsThatOfEMQXUnlessGiven(t *testing.T) {
+	b := must.Value(Start(Options{ProxyProtocol: true}))(t)
+	defer b.Close()
+	if got := b.listener.opts.ProxyTimeout; got != 3*time.Second {
+		t.Errorf("the timeout is %s, want 3s", got)
+	}
 }

@@ -101,15 +101,6 @@ func TestAConnectionWithoutAHeaderIsClosedAfterTheTimeout(t *testing.T) {
 	}
 }
 
-func TestTheHeaderTimeoutIsThatOfEMQXUnlessGiven(t *testing.T) {
-	b := start(t, broker.Options{ProxyProtocol: true})
-	began := time.Now()
-	expectClosed(t, dial(t, b.Addr(), nil))
-	if took := time.Since(began); took < 3*time.Second || took > 9*time.Second {
-		t.Errorf("closed after %s, want 3s", took)
-	}
-}
-
 func TestWhatEMQXRefusesIsRefusedAtOnce(t *testing.T) {
 	v2 := func(b ...byte) []byte { return append(append([]byte{}, proxyproto.SIGV2...), b...) }
 	control := proxyproto.HeaderProxyFromAddrs(2, tcpAddr("203.0.113.7:1"), tcpAddr("198.51.100.1:2"))
