@@ -18,11 +18,11 @@ import (
 //
 // Everything runs in a network namespace, so configurations can use fixed ports and wildcard addresses.
 
-const defaultSeedCount = 40
+const fullSeedCount = 40
 
 var (
 	firstSeed = flag.Uint64("differential.seed", 1, "the first seed of the differential test")
-	seedCount = flag.Uint64("differential.seeds", defaultSeedCount, "how many seeds of the differential test to run")
+	seedCount = flag.Uint64("differential.seeds", uint64(soakSize(4, fullSeedCount)), "how many seeds of the differential test to run")
 )
 
 // original is a program whose configuration mqedge imports.
@@ -36,7 +36,7 @@ type original struct {
 	correct func(p probe, got, want *delivery) probe
 }
 
-func TestAnImportAdmitsOnlyWhatTheOriginalAdmits(t *testing.T) {
+func TestAnImportAdmitsOnlySimulatedClientsThatTheOriginalAdmits(t *testing.T) {
 	t.Parallel()
 	for _, o := range []original{
 		{name: "nginx", generate: generateNginx, correct: correctForNginx, args: func(conf, pidFile string) []string {
@@ -211,7 +211,7 @@ func resolvePath(target string) string {
 // checkCoverage fails if the comparison proved little, for example because the importer left out most configurations.
 func (c *comparison) checkCoverage(t *testing.T) {
 	t.Logf("%d of %d configurations were imported as equivalent; both programs admitted %v and refused %v", c.equivalent, c.seeds, c.admitted, c.refused)
-	if c.seeds < defaultSeedCount {
+	if c.seeds < fullSeedCount {
 		return
 	}
 	if c.equivalent < c.seeds/4 {

@@ -15,8 +15,8 @@ import (
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
-// Not parallel, because it measures CPU time.
 func TestWithoutFreeDescriptorsClientsWaitAndTheAdminAddressAnswers(t *testing.T) {
+	t.Parallel()
 	node := startFake(t, acknowledge)
 	e := newEdge(t, fmt.Sprintf(`
 listeners:

@@ -158,7 +158,7 @@ func rate() int {
 	if underRace {
 		return 200
 	}
-	return 2000
+	return soakSize(200, 2000)
 }
 
 // await waits until this many more calls have ended.
@@ -190,7 +190,8 @@ func (tr *traffic) awaitEarlier(t testing.TB) {
 	})
 }
 
-func TestEveryCallIsAnsweredInTimeDespiteFailingProviders(t *testing.T) {
+func TestSoakEveryCallIsAnsweredDespiteFailingProviders(t *testing.T) {
+	t.Parallel()
 	a, b, c := startUnreliable(t, "127.0.0.1:0"), startUnreliable(t, "127.0.0.1:0"), startUnreliable(t, "127.0.0.1:0")
 	all := []*provider{a.provider, b.provider, c.provider}
 	e := start(t, hooking("health: {passive: {fail_timeout: 1s}}, exhook: {timeout: 2s, retries: 2, hedge_after: 200ms}", all...))

@@ -161,7 +161,8 @@ func TestQueuedNotificationsSurviveAReloadThatChangesProviders(t *testing.T) {
 	}
 }
 
-func TestAReloadThatChangesProvidersLosesNoCall(t *testing.T) {
+func TestSoakAReloadThatChangesProvidersLosesNoCall(t *testing.T) {
+	t.Parallel()
 	var all []*provider
 	for range 3 {
 		all = append(all, startUnreliable(t, "127.0.0.1:0").provider)

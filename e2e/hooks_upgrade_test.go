@@ -64,9 +64,9 @@ func keepBusy(t testing.TB, wires ...*wire) (check func()) {
 	}
 }
 
-func TestBusyHookConnectionsSurviveTwentyUpgrades(t *testing.T) {
+func TestSoakBusyHookConnectionsSurviveUpgrades(t *testing.T) {
 	t.Parallel()
-	busyHookConnectionsSurvive(t, mqedge, slices.Repeat([]string{mqedge}, 20)...)
+	busyHookConnectionsSurvive(t, mqedge, slices.Repeat([]string{mqedge}, soakSize(3, 20))...)
 }
 
 // busyHookConnectionsSurvive starts the first program, and upgrades to each of the others.

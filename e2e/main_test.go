@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,6 +17,9 @@ import (
 	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
+
+// parallelTests is the default of -parallel. It is far above the number of cores, because most tests wait most of the time.
+const parallelTests = "24"
 
 // mqedge is the path of the program. TestMain builds it.
 var mqedge string
@@ -37,6 +41,7 @@ func TestMain(m *testing.M) {
 		fmt.Println("e2e: NOT TESTED: the tests need Linux, for /proc and for all of 127.0.0.0/8")
 		return
 	}
+	flag.Set("test.parallel", parallelTests)                       // A value on the command line is parsed later, and replaces it.
 	dir, err := os.MkdirTemp(os.Getenv("GOTMPDIR"), "mqedge-e2e-") // beside the directories of tests, which link to its programs
 	if err == nil {
 		mqedge = filepath.Join(dir, "mqedge")

@@ -13,7 +13,7 @@ import (
 
 // The protocol matrix checks each promise (a row) for each protocol and each way in which its clients arrive (a column).
 //
-//	go test ./e2e -parallel 6 -run TestProtocolMatrix -v          # prints the table
+//	go test ./e2e -run TestProtocolMatrix -v                      # prints the table
 //	go test ./e2e -run TestProtocolMatrix/memory/grpc/balancer    # one cell
 //
 // A new protocol needs an entry in protocols, and a test or an exception in each row of promises.
@@ -140,9 +140,7 @@ func TestProtocolMatrix(t *testing.T) {
 			switch tested, exception := row.cell(c); {
 			case tested:
 				t.Run(name, func(t *testing.T) {
-					if row.name != "memory" { // these cells need the CPU to build up their load
-						t.Parallel()
-					}
+					t.Parallel()
 					t.Cleanup(func() { *result = resultOf(t) })
 					row.test(newRig(t, c))
 				})

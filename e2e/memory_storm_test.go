@@ -44,12 +44,13 @@ func (e *edge) peak() int {
 	return n << 10
 }
 
-// Not parallel, because it needs the whole machine.
-func TestManyHandshakesStayWithinTheMemoryLimit(t *testing.T) {
+func TestSoakManyHandshakesStayWithinTheMemoryLimit(t *testing.T) {
+	t.Parallel()
 	if underRace {
 		testneed.Skip(t, "the race detector needs more memory than the limit")
 	}
-	const clients, limit = 3000, 48 << 20
+	const limit = 48 << 20
+	clients := soakSize(1200, 3000)
 	pki, node := newAuthority(t), startFake(t, acknowledge)
 	e := newEdge(t, fmt.Sprintf(`
 access_log: {path: ""}

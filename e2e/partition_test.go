@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 const (
@@ -42,7 +43,7 @@ func (h *host) serves(e *edge, clients int) (by map[string]int) {
 	return by
 }
 
-func TestDuringAPartitionOnlyUnreachableEndpointsAreEjected(t *testing.T) {
+func TestInASimulatedPartitionOnlyUnreachableEndpointsAreEjected(t *testing.T) {
 	t.Parallel()
 	n := newInternet(t, "cut", 4)
 	edgeHost, near, far := n.hosts[0], n.hosts[1], n.hosts[2:]
@@ -97,12 +98,11 @@ gossip: {name: edge, bind: '%s:7946', key_file: keys}
 		t.Errorf("four clients: %v", by)
 	}
 
-	// Wait until memberlist has forgotten the dead members. From then on only a new join can connect the sides.
-	within(t, 2*rejoinTime, func() string { return e.silentFor("host-3", forgetTime) + e.silentFor("host-4", forgetTime) })
+	if testneed.Long() { // Wait until memberlist has forgotten the dead members. From then on only a new join can connect the sides.
+		within(t, 2*rejoinTime, func() string { return e.silentFor("host-3", forgetTime) + e.silentFor("host-4", forgetTime) })
+	}
 	for _, process := range all {
-		if got := process.metrics()["mqedge_gossip_members"]; got != 2 {
-			t.Errorf("%v members on a side, want 2", got)
-		}
+		process.awaitMetric("mqedge_gossip_members", 2)
 	}
 	for _, h := range far {
 		h.mend("gossip")

@@ -14,9 +14,10 @@ import (
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
-func TestAHundredReloadsUnderTrafficLoseNoConnection(t *testing.T) {
+func TestSoakReloadsUnderTrafficLoseNoConnection(t *testing.T) {
 	t.Parallel()
-	const publishers, newcomers, reloads = 32, 4, 100
+	const publishers, newcomers = 32, 4
+	reloads := soakSize(10, 100)
 	pki, a, b := newAuthority(t), startBroker(t), startBroker(t)
 	pair := pki.server().yaml()
 	configs := []string{
@@ -92,7 +93,7 @@ upstreams:
 		}
 	}
 	t.Logf("%d messages and %d new connections during %d reloads", published.Load(), came.Load(), reloads)
-	if came.Load() < reloads/4 {
+	if came.Load() < int64(reloads/4) {
 		t.Error("too few connections for a result")
 	}
 

@@ -11,8 +11,9 @@ import (
 )
 
 // With the default limits, clients that stall in any phase of their setup do not keep others from being served. Here they never time out.
-func TestStalledClientsDoNotAffectOthers(t *testing.T) {
-	const stalled, others = 2000, 100
+func TestSoakStalledClientsDoNotAffectOthers(t *testing.T) {
+	t.Parallel()
+	stalled, others := soakSize(400, 2000), soakSize(20, 100)
 	pki, b := newAuthority(t), startBrokerWith(t, broker.Options{})
 	e := start(t, fmt.Sprintf(`
 listeners:

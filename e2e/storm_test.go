@@ -134,13 +134,10 @@ upstreams:
 `, listener, endpoints(node))
 }
 
-// These tests are not parallel, because each needs the whole machine.
 
-func TestManySimultaneousClientsArePacedAndAllServed(t *testing.T) {
-	clients, perSecond, burst := 5000, 2000, 200
-	if underRace {
-		clients = 2000
-	}
+func TestSoakManySimultaneousClientsArePacedAndAllServed(t *testing.T) {
+	t.Parallel()
+	clients, perSecond, burst := soakSize(1000, 5000), soakSize(400, 2000), soakSize(40, 200)
 	node := startArrivals(t)
 	e := startPaced(t, fmt.Sprintf("connect_rate: {per_second: %d, burst: %d, queue: 8192, wait: 30s}", perSecond, burst), node.address())
 	addr := e.addr("mqtt")
@@ -166,6 +163,7 @@ func TestManySimultaneousClientsArePacedAndAllServed(t *testing.T) {
 }
 
 func TestClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
+	t.Parallel()
 	const clients, perSecond, burst, queue = 1500, 100, 50, 300
 	node := startArrivals(t)
 	e := startPaced(t, fmt.Sprintf("connect_rate: {per_second: %d, burst: %d, queue: %d, wait: 30s}", perSecond, burst, queue), node.address())
@@ -199,6 +197,7 @@ func TestClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
 }
 
 func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
+	t.Parallel()
 	const flood, queue = 800, 500
 	node := startFake(t, acknowledge)
 	const listener = "connect_rate: {per_second: %d, burst: 1, queue: 500, wait: 60s}"
@@ -239,6 +238,7 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 }
 
 func TestOnlyFullHandshakesArePaced(t *testing.T) {
+	t.Parallel()
 	const clients, perSecond, burst = 300, 100, 10
 	pki, node := newAuthority(t), startArrivals(t)
 	pair := pki.server()
