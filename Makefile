@@ -1,7 +1,13 @@
 # `make demo` and `make test` need only Go. CONTRIBUTING.md describes the other targets.
-LINT        = go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-ACTIONLINT  = go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-GO_BUILD    = CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.release=$(VERSION)"
+
+# Go's build cache has a separate copy of every package for each combination of compiler flags and cgo. So all targets use the same one, as
+# does package e2e/program. No target keeps the information for debuggers, which takes a fifth of the compiler's time.
+GO_FLAGS    = -trimpath -gcflags=all=-dwarf=false
+CGO         = 0
+GO          = CGO_ENABLED=$(CGO) GOFLAGS="$$(go env GOFLAGS) $(GO_FLAGS)" go
+GO_BUILD    = $(GO) build -ldflags "-s -w -X main.release=$(VERSION)"
+LINT        = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+ACTIONLINT  = $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 FUZZ_TIME  ?= 20s
 PREFIX     ?= /usr/local
 
@@ -13,11 +19,21 @@ DOCKER_BUILD = docker build --build-arg VERSION=$(or $(VERSION),$(shell test -e 
 # The base of the image with libcrypto. It has glibc, libcrypto and no shell.
 LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
 
-# What takes longer than a few seconds, and so is left to `make test`: packages that wait for real time-outs, and tests that start other programs.
-SLOW_PACKAGES = /(balancer/probe|bench.*|cmd/mqedge|demo|discovery/gossip|e2e|exhook|proxy|proxy/relay)$$
-SLOW_TESTS    = TestTheDashboard|TestEveryCommandOfTheDocsRuns|TestSimulated
+# go test, with each package printed when it ends. `make lint` runs vet, which would add a pass over all dependencies here.
+# Tests wait much of the time, so more packages and tests run at once than the host has cores. Package e2e chooses its own -parallel.
+GO_TEST    = $(GO) run ./e2e/gotest -vet=off -timeout 30m -p $(TEST_JOBS)
+TEST_JOBS ?= 6
 
-.PHONY: build build-libcrypto install demo unit test test-libcrypto race lint check check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
+# Packages start in the order of the arguments, so those that take longest come first.
+LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./proxy/relay ./admin ./demo ./proxy ./exhook
+# What `make unit` leaves to `make test`: packages and tests that start other programs or wait for real timers.
+SLOW_PACKAGES    = /(bench.*|cmd/mqedge|demo|discovery/gossip|e2e)$$
+SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns
+# The tests whose size depends on MQEDGE_TEST_LONG, and their packages.
+LONG_TESTS       = Soak|Simulat
+LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func Test[A-Za-z0-9]*($(LONG_TESTS))' .)))
+
+.PHONY: build build-libcrypto install demo unit test test-long test-libcrypto race lint check check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
 
 build: ## the program, static: ./mqedge
 	$(GO_BUILD) -o mqedge ./cmd/mqedge
@@ -32,20 +48,21 @@ install: $(if $(wildcard mqedge),,build) ## ./mqedge, manual pages, completion a
 demo: build ## the product at work on loopback, until Ctrl-C
 	./mqedge demo
 
-unit: ## the quick tests, for use while working: under 30 seconds once they are compiled
-	go test -p 6 -skip '$(SLOW_TESTS)' $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
+unit: ## the quick tests, for use while working: under a minute once they are compiled
+	$(GO_TEST) -skip '$(SLOW_TESTS)' $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
 
-# Most tests wait most of the time, so several packages run at once, the longest first. `go test` hides skips, so tests report them in a file.
-test: ## every test, end to end too; lists at the end what this host could not test
-	@report=$$(mktemp); \
-	MQEDGE_TEST_REPORT=$$report go test -count=1 -timeout 30m -p 5 -parallel 6 ./e2e ./proxy/relay ./proxy ./...; code=$$?; \
-	sort -u "$$report"; rm -f "$$report"; exit $$code
+test: build ## every test, end to end too; lists at the end what this host could not test
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 $(LONGEST_PACKAGES) ./...
+
+test-long: build ## the soaks and simulations at their full size
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(LONG_TESTS)' $(LONG_PACKAGES)
 
 test-libcrypto: ## the signer of build-libcrypto, against this host's library
-	CGO_ENABLED=0 go test -count=1 -trimpath -tags libcrypto ./certs/rsasign ./certs
+	$(GO) test -vet=off -count=1 -tags libcrypto ./certs/rsasign ./certs
 
-race: ## the same under the race detector
-	go test -count=1 -timeout 30m -race ./...
+race: CGO = 1
+race: ## every test under the race detector, or those that RACE names as arguments of go test
+	$(GO_TEST) -race -count=1 $(or $(RACE),./...)
 
 lint: ## format and mistakes, in all modules; .golangci.yml says which
 	$(LINT) run ./...
@@ -56,11 +73,11 @@ lint: ## format and mistakes, in all modules; .golangci.yml says which
 
 check: lint ## lint, that go.mod is tidy, and that other systems build
 	go mod tidy -diff
-	GOARCH=arm64 go vet -tags libcrypto ./certs/rsasign
-	GOARCH=arm64 go vet ./... && GOOS=darwin go build -o /dev/null ./cmd/mqedge
+	GOARCH=arm64 $(GO) vet -tags libcrypto ./certs/rsasign
+	GOARCH=arm64 $(GO) vet ./... && GOOS=darwin $(GO) build -o /dev/null ./cmd/mqedge
 
 check-deploy: ## what deploy has, against the types of Kubernetes, Compose and Prometheus
-	cd deploy/validate && go test -count=1 ./...
+	cd deploy/validate && $(GO) test -vet=off -count=1 ./...
 	@if command -v promtool >/dev/null; then \
 	  cd deploy/prometheus && promtool check config prometheus.yaml && promtool test rules mqedge.rules_test.yaml; \
 	else echo "NOT TESTED: the alerts, as promtool is not installed: see make tools"; fi
@@ -83,7 +100,7 @@ fuzz: ## each fuzz target for FUZZ_TIME
 	  done || exit 1; done
 
 bench: build build-libcrypto ## side by side with nginx and HAProxy; see bench/README.md
-	go run ./bench --mqedge ./mqedge --mqedge-libcrypto ./mqedge-libcrypto $(BENCH)
+	$(GO) run ./bench --mqedge ./mqedge --mqedge-libcrypto ./mqedge-libcrypto $(BENCH)
 
 image: ## the container image mqedge:latest
 	$(DOCKER_BUILD) -t mqedge .
@@ -99,7 +116,7 @@ release: ## all files of the release VERSION, in dist; with BASE_DIR also the im
 	cd deploy/release && SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) go run . -version "$(VERSION)" -base "$(abspath $(BASE_DIR))"
 
 check-release: ## the quick tests of install and release, for this host's platform
-	cd deploy/release && go test -count=1 .
+	cd deploy/release && $(GO) test -vet=off -count=1 .
 
 test-release: ## the workflows, and every way to install dist; needs root and Docker, see CONTRIBUTING.md
 	$(ACTIONLINT)

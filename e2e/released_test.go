@@ -79,7 +79,7 @@ func buildCommit(commit string) (dir string, err error) {
 		return "", fmt.Errorf("%w: %s", err, out)
 	}
 	// The standard library and the dependencies come from the build cache. Without optimisation the rest compiles much faster.
-	return dir, program.Build("mqedge", "./cmd/mqedge", "-C", dir, "-gcflags=github.com/mqedge/mqedge/...=-N -l -dwarf=false")
+	return dir, program.BuildIn(dir, "mqedge", "./cmd/mqedge", "-gcflags=github.com/mqedge/mqedge/...=-N -l -dwarf=false")
 }
 
 // source returns the directory with the source and the program. It skips the test if they are not available.

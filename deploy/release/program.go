@@ -91,7 +91,8 @@ func (r release) compile(source string, p platform, v variant) (program, error) 
 	if v == libcrypto { // Go would choose musl's loader if the host has only that one.
 		flags += " -I " + map[string]string{"amd64": "/lib64/ld-linux-x86-64.so.2", "arm64": "/lib/ld-linux-aarch64.so.1"}[p.arch]
 	}
-	args := []string{"build", "-C", source, "-trimpath", "-buildvcs=false", "-tags", string(v), "-ldflags", flags, "-o", file, "./cmd/mqedge"}
+	// The compiler flags are those of the Makefile, so that its compiled packages serve here too.
+	args := []string{"build", "-C", source, "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-tags", string(v), "-ldflags", flags, "-o", file, "./cmd/mqedge"}
 	if _, err := output(env, "go", args...); err != nil {
 		return program{}, err
 	}

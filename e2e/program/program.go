@@ -1,7 +1,7 @@
 // Package program builds the programs that tests run.
 //
 // It uses the settings of `make build` and `make test`. Go's build cache has a separate copy of every package for each combination of
-// -trimpath and cgo, so other settings would compile the standard library and all dependencies again.
+// compiler flags and cgo, so other settings would compile the standard library and all dependencies again.
 package program
 
 import (
@@ -21,9 +21,16 @@ func Mqedge(file string) error {
 	return run(exec.Command("cp", built, file))
 }
 
-// Build builds a main package into a file, with further flags for go build. A flag -C must be the first.
+// Build builds a main package into a file, with further flags for go build.
 func Build(file, pkg string, flags ...string) error {
-	build := exec.Command("go", slices.Concat([]string{"build"}, flags, []string{"-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", file, pkg})...)
+	return BuildIn("", file, pkg, flags...)
+}
+
+// BuildIn is Build in another working directory.
+func BuildIn(dir, file, pkg string, flags ...string) error {
+	args := []string{"build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags=-s -w", "-o", file}
+	build := exec.Command("go", slices.Concat(args, flags, []string{pkg})...)
+	build.Dir = dir
 	if !slices.Contains(flags, "-race") { // The race detector needs cgo.
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	}
