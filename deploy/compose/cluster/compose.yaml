@@ -57,7 +57,7 @@ services:
       - ./secrets:/secrets:ro
       - mqedge:/var/lib/mqedge
     environment:
-      STATE_DIRECTORY: /var/lib/mqedge # keeps drains, shares and bans over a restart
+      STATE_DIRECTORY: /var/lib/mqedge # keeps drains, shares and blocks over a restart
     networks: [emqx]
     read_only: true
     cap_drop: [ALL]

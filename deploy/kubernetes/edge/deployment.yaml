@@ -82,5 +82,5 @@ spec:
           secret: {secretName: mqedge-tls, defaultMode: 0440}
         - name: admin
           secret: {secretName: mqedge-admin, defaultMode: 0440}
-        - name: state # keeps drains, shares and bans when the container restarts
+        - name: state # keeps drains, shares and blocks when the container restarts
           emptyDir: {}
