@@ -59,7 +59,7 @@ func freePortAt(t *testing.T, host string) int {
 	return int(testport.ReserveAt(t, host).Port())
 }
 
-func TestEdgesShareTheCertificateOfAnAuthority(t *testing.T) {
+func TestEdgesShareTheCertificateOfACA(t *testing.T) {
 	t.Parallel()
 	for by, challenge := range map[string]string{"gossip": "tls-alpn-01", "folder": "http-01"} {
 		t.Run(by, func(t *testing.T) {
@@ -146,7 +146,7 @@ upstreams:
 	}
 }
 
-func TestAnEdgeStartsWithoutTheAuthorityAndTellsWhy(t *testing.T) {
+func TestAnEdgeStartsWithoutTheCAAndTellsWhy(t *testing.T) {
 	t.Parallel()
 	a := pebble.Start(t, pebble.Options{Addresses: []string{"127.0.0.1"}})
 	a.Stop()

@@ -149,7 +149,7 @@ func TestANodeThatRegainedItsHooksUnnoticedReturnsWithoutClients(t *testing.T) {
 	e.awaitExcluded(g.bad, false)
 }
 
-func TestADrainMovesNoClientsToANodeWithoutHooks(t *testing.T) {
+func TestADrainEvictsNoClientsTowardsANodeWithoutHooks(t *testing.T) {
 	t.Parallel()
 	g := newGated(t)
 	e := start(t, g.config(""))

@@ -130,7 +130,7 @@ func TestATerminatingPodsClientsMoveLive(t *testing.T) {
 	r.awaitMetric(`mqedge_live_moves_total{upstream="emqx"}`, float64(len(devices)))
 }
 
-func TestADrainByHandEndsWithItsPod(t *testing.T) {
+func TestAManualDrainEndsWithItsPod(t *testing.T) {
 	t.Parallel()
 	api, pod := kubetest.Start(t), startPod(t, "emqx-0")
 	api.Put(pod, startPod(t, "emqx-1"))

@@ -57,7 +57,7 @@ func connectWithSession(t *testing.T, e *edge, id string) net.Conn {
 	return c
 }
 
-func TestAWaitSucceedsOnlyWhenAMovedSessionIsBackOnAnyEdge(t *testing.T) {
+func TestAWaitSucceedsOnlyWhenAnEvictedClientIsBackOnAnyEdge(t *testing.T) {
 	t.Parallel()
 	a, b := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
 	all := newCluster(t).edges(2, "endpoints: "+endpoints(a, b), "")
@@ -160,7 +160,7 @@ func TestARebalanceContinuesAfterAnUpgradeAndIgnoresAnEndpointThatNeverWorked(t 
 	})
 }
 
-func TestAShareMovesTheClientsOfARenamedListener(t *testing.T) {
+func TestAShareEvictsTheClientsOfARenamedListener(t *testing.T) {
 	t.Parallel()
 	config := migrating(startBrokerWith(t, broker.Options{}), startBrokerWith(t, broker.Options{}), "0%")
 	e := start(t, config)

@@ -194,7 +194,7 @@ func TestAFleetMovesToAnotherClusterAndBackWithoutLosingAMessage(t *testing.T) {
 	}
 }
 
-func TestAShareSetByHandLastsUntilTheFileChanges(t *testing.T) {
+func TestAManualShareLastsUntilTheFileChanges(t *testing.T) {
 	t.Parallel()
 	old, latest := startBrokerWith(t, broker.Options{}), startBrokerWith(t, broker.Options{})
 	c := newCluster(t)
@@ -242,7 +242,7 @@ func TestAShareSetByHandLastsUntilTheFileChanges(t *testing.T) {
 	}
 }
 
-func TestAMoveContinuesAfterAnUpgrade(t *testing.T) {
+func TestTheEvictionsOfAShareContinueAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	const n = 20
 	old, latest := startBrokerWith(t, broker.Options{}), startBrokerWith(t, broker.Options{})

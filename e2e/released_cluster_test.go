@@ -78,8 +78,8 @@ func (e *edge) ownCommand(name string, args ...string) {
 	}
 }
 
-// awaitBan waits until the edge refuses a client, or until it accepts the client.
-func (e *edge) awaitBan(id string, banned bool) {
+// awaitBlock waits until the edge refuses a client, or until it accepts the client.
+func (e *edge) awaitBlock(id string, blocked bool) {
 	e.t.Helper()
 	addr := e.addr("mqtt")
 	eventually(e.t, func() string {
@@ -87,8 +87,8 @@ func (e *edge) awaitBan(id string, banned bool) {
 		if err == nil {
 			d.Close()
 		}
-		if refused := err != nil && strings.Contains(err.Error(), "not accepted"); banned && !refused || !banned && err != nil {
-			return fmt.Sprintf("connecting %s gives the error %v, want banned = %v", id, err, banned)
+		if refused := err != nil && strings.Contains(err.Error(), "not accepted"); blocked && !refused || !blocked && err != nil {
+			return fmt.Sprintf("connecting %s gives the error %v, want blocked = %v", id, err, blocked)
 		}
 		return ""
 	})
@@ -121,7 +121,7 @@ func inBothDirections(t *testing.T, r release, test func(t *testing.T, s *site, 
 	})
 }
 
-func TestADrainMovesTheClientsOfReleasedAndCurrentEdges(t *testing.T) {
+func TestADrainEvictsTheClientsOfReleasedAndCurrentEdges(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		inBothDirections(t, r, func(t *testing.T, s *site, from, to *edge, reason string) {
 			crowd(t, to, 6)
@@ -186,7 +186,7 @@ func TestAReleasedEdgeObeysAndEndsTheDrainOfAHost(t *testing.T) {
 	})
 }
 
-func TestHostDrainsSharesAndBansReachReleasedAndCurrentEdges(t *testing.T) {
+func TestHostDrainsSharesAndBlocksReachReleasedAndCurrentEdges(t *testing.T) {
 	withReleases(t, commandsReachBothVersions, secondRelease, thirdRelease)
 }
 
@@ -204,24 +204,24 @@ func commandsReachBothVersions(t *testing.T, r release) {
 		to.ownCommand("route", "mqtt", "next", "0%")
 		from.awaitShare("next", 0)
 
-		banned := mustConnect(t, to.addr("mqtt"), nil, "banned")
-		from.ownCommand("kick", "banned", "--for", "1h")
-		awaitClosed(t, banned)
-		to.awaitBan("banned", true)
-		to.ownCommand("kick", "--undo", "banned")
-		from.awaitBan("banned", false)
+		blocked := mustConnect(t, to.addr("mqtt"), nil, "blocked")
+		from.ownCommand("kick", "blocked", "--for", "1h")
+		awaitClosed(t, blocked)
+		to.awaitBlock("blocked", true)
+		to.ownCommand("kick", "--undo", "blocked")
+		from.awaitBlock("blocked", false)
 	})
 }
 
-func TestAShortenedBanEndsOnReleasedAndCurrentEdges(t *testing.T) {
+func TestAShortenedBlockEndsOnReleasedAndCurrentEdges(t *testing.T) {
 	withReleases(t, shortenedBlockEnds, secondRelease, thirdRelease)
 }
 
 func shortenedBlockEnds(t *testing.T, r release) {
 	old, current := newSite(t, r).mixedEdges()
-	current.ownCommand("kick", "banned", "--for", "1h")
-	old.awaitBan("banned", true)
-	current.ownCommand("kick", "banned", "--for", "1s")
-	old.awaitBan("banned", false)
-	current.awaitBan("banned", false)
+	current.ownCommand("kick", "blocked", "--for", "1h")
+	old.awaitBlock("blocked", true)
+	current.ownCommand("kick", "blocked", "--for", "1s")
+	old.awaitBlock("blocked", false)
+	current.awaitBlock("blocked", false)
 }

@@ -36,7 +36,7 @@ func TestSharedCommandsSurviveRestartsWithAnotherVersion(t *testing.T) {
 		e.ownCommand("drain", "--host", siteHost)
 		if r.hasShares {
 			e.awaitShare("next", 30)
-			e.awaitBan("first", true)
+			e.awaitBlock("first", true)
 			e.ownCommand("route", "mqtt", "next", "60%")
 			e.ownCommand("kick", "--undo", "first")
 			e.ownCommand("kick", "second", "--for", "1h")
@@ -50,8 +50,8 @@ func TestSharedCommandsSurviveRestartsWithAnotherVersion(t *testing.T) {
 		e.ownCommand("enable", "next", s.nextOnHost)
 		if r.hasShares {
 			e.awaitShare("next", 60)
-			e.awaitBan("first", false)
-			e.awaitBan("second", true)
+			e.awaitBlock("first", false)
+			e.awaitBlock("second", true)
 			e.ownCommand("route", "mqtt", "next", "0%")
 			e.ownCommand("kick", "--undo", "second")
 		}
@@ -62,7 +62,7 @@ func TestSharedCommandsSurviveRestartsWithAnotherVersion(t *testing.T) {
 		s.awaitHost(e, "")
 		if r.hasShares {
 			e.awaitShare("next", 0)
-			e.awaitBan("second", false)
+			e.awaitBlock("second", false)
 		}
 	})
 }
@@ -105,7 +105,7 @@ func TestCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 				// No client of the crowd belongs to so small a share, so only the drains move clients.
 				if r.hasShares {
 					command("route", "mqtt", "next", "0.5%")
-					command("kick", "banned", "--for", "1h")
+					command("kick", "blocked", "--for", "1h")
 				}
 				crowd(t, l.edge, 30)
 				// The first drain is unfinished at every upgrade, however slow the host is. The second has to finish without another command.
@@ -117,7 +117,7 @@ func TestCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 					l.awaitDrain("emqx", s.plain, test.reason)
 					if r.hasShares {
 						l.awaitShare("next", 0.5)
-						l.awaitBan("banned", true)
+						l.awaitBlock("blocked", true)
 					}
 				}
 				if r.handsOverClients {
@@ -134,13 +134,13 @@ func TestCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 				l.ownCommand("enable", "emqx", s.spare)
 				if r.hasShares {
 					l.ownCommand("route", "mqtt", "next", "0%")
-					l.ownCommand("kick", "--undo", "banned")
+					l.ownCommand("kick", "--undo", "blocked")
 				}
 				l.upgradeTo(test.first)
 				l.awaitDrain("emqx", s.spare, "")
 				if r.hasShares {
 					l.awaitShare("next", 0)
-					l.awaitBan("banned", false)
+					l.awaitBlock("blocked", false)
 				}
 			})
 		}

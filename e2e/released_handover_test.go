@@ -74,7 +74,7 @@ func TestTheStateFileWorksInReleasedAndCurrentVersions(t *testing.T) {
 		e.awaitDrain("emqx", s.plain, reason)
 		s.awaitHost(e, reason)
 		e.awaitShare("next", 30)
-		e.awaitBan("first", true)
+		e.awaitBlock("first", true)
 		e.ownCommand("enable", "--host", siteHost)
 		e.ownCommand("kick", "--undo", "first")
 		e.ownCommand("kick", "second", "--for", "1h")
@@ -83,7 +83,7 @@ func TestTheStateFileWorksInReleasedAndCurrentVersions(t *testing.T) {
 		e.awaitDrain("emqx", s.plain, reason)
 		s.awaitHost(e, "")
 		e.awaitShare("next", 30)
-		e.awaitBan("first", false)
-		e.awaitBan("second", true)
+		e.awaitBlock("first", false)
+		e.awaitBlock("second", true)
 	})
 }

@@ -21,7 +21,7 @@ import (
 // release is a released version. Later versions must be compatible with it.
 type release struct {
 	commit string
-	// hasShares is set if the version has shares, bans, host drains and drain --wait.
+	// hasShares is set if the version has shares, blocks, host drains and drain --wait.
 	hasShares bool
 	// handsOverClients is set if its upgrades pass on open MQTT connections.
 	handsOverClients bool

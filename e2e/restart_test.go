@@ -225,7 +225,7 @@ func TestAnAddressOfAnotherProcessIsReportedAndTakenOverLater(t *testing.T) {
 	mustConnect(t, address, nil, "client")
 }
 
-func TestAnUpgradeMovesHooksAndClients(t *testing.T) {
+func TestAnUpgradeHandsOverHooksAndClients(t *testing.T) {
 	t.Parallel()
 	node, hooks := startFake(t, acknowledge), startProvider(t, "127.0.0.1:0", "client.authenticate")
 	l := startUpgradable(t, fmt.Sprintf(restarting, "127.0.0.1:0", "over: 1h, deadline: 2h", "127.0.0.1:0", "127.0.0.1:0", endpoints(node.address()), endpoints(hooks.addr)))

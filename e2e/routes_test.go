@@ -274,7 +274,7 @@ func TestAShareOfTheClientsIsTheSameOnEveryEdgeAndGrows(t *testing.T) {
 	}
 }
 
-func TestConnectionsOfARouteMoveToTheNextProcess(t *testing.T) {
+func TestConnectionsOfARouteAreHandedOverToTheNextProcess(t *testing.T) {
 	t.Parallel()
 	all := startNodes(t, "gateways", "rest")
 	l := startUpgradable(t, fmt.Sprintf(`

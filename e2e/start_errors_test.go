@@ -119,7 +119,7 @@ func TestAMissingFileIsAnInvalidConfiguration(t *testing.T) {
 	}
 }
 
-func TestAnAccessLogInAMissingFolderIsReportedWithARemedy(t *testing.T) {
+func TestAnAccessLogInAMissingDirectoryIsReportedWithARemedy(t *testing.T) {
 	t.Parallel()
 	says, code := failedStart(t, "access_log: {path: logs/access.log}\n"+simple("127.0.0.1:0"))
 	if code == 0 || !containsAll(says, []string{"access_log.path", "logs/access.log", "no such file or directory"}) {

@@ -248,7 +248,7 @@ func TestTLSSessionsResumeAfterAnUpgrade(t *testing.T) {
 }
 
 // A CBC cipher suite keeps a connection in the old process. systemd kills that when the new one ends.
-func TestTheNewProcessEndsAfterTheClientsThatCouldNotMove(t *testing.T) {
+func TestTheNewProcessEndsAfterTheClientsThatWereNotHandedOver(t *testing.T) {
 	t.Parallel()
 	pki, node := newAuthority(t), startFake(t, acknowledge)
 	l := startUpgradable(t, fmt.Sprintf(`

@@ -189,7 +189,7 @@ func TestARegistryServesTheImagesOfBothArchitectures(t *testing.T) {
 	}
 }
 
-func TestABuildInAnotherFolderIsIdentical(t *testing.T) {
+func TestABuildInAnotherDirectoryIsIdentical(t *testing.T) {
 	dir := t.TempDir()
 	shell(t, "umask 077; git clone --quiet --shared . "+dir+"; TZ=Asia/Tokyo make -C "+dir+" release VERSION="+distVersion(t))
 	t.Log(shell(t, "cd dist; sha256sum -c "+dir+"/dist/SHA256SUMS"))
