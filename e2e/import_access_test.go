@@ -175,7 +175,7 @@ func runOther(t testing.TB, cmd *exec.Cmd, ready string) (stop func()) {
 	stop = func() {
 		if !stopped {
 			stopped = true
-			cmd.Process.Signal(os.Interrupt)
+			cmd.Process.Signal(syscall.SIGTERM) // HAProxy ignores SIGINT if the tests were started in the background of a shell.
 			if !finishes(t, cmd.Path, func() { cmd.Wait() }) {
 				cmd.Process.Kill()
 			}
