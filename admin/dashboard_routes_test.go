@@ -28,7 +28,7 @@ func withRoutesAndReconnects() *admintest.Scene {
 
 func showsRoutes(t *testing.T, b *browser) {
 	s := withRoutesAndReconnects()
-	s.Now.Listeners[0].Shares.Move = &maintenance.ShareMove{Clients: 7000, Moved: 1200, Paused: "no endpoint works"}
+	s.Now.Listeners[0].Shares.Eviction = &maintenance.ShareEviction{Clients: 7000, Evicted: 1200, Paused: "no endpoint works"}
 	p, _ := watch(t, b, s)
 	command(p, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Kolkata"})
 	p.says("UTC+05:30")

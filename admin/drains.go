@@ -109,7 +109,7 @@ func parseDrain(q url.Values) (how Drain, err error) {
 	return how, err
 }
 
-// Drain stops new connections to an endpoint or a host, and begins to move its clients to others.
+// Drain stops new connections to an endpoint or a host, and begins to evict its clients.
 func (c *Client) Drain(ctx context.Context, t intent.Target, how Drain) (Change, error) {
 	return c.change(ctx, http.MethodPost, t, "/drain"+drainQuery(how))
 }
@@ -169,7 +169,7 @@ type DrainWatch struct {
 func (c *Client) Watch(drain Change) *DrainWatch { return &DrainWatch{c, drain} }
 
 // Progress returns how far all edges are. If the server is too old to report, all edges have the state [maintenance.TooOld]. That lasts even if it is
-// upgraded again, because nobody has counted the clients that it has moved in the meantime.
+// upgraded again, because nobody has counted the clients that it has evicted in the meantime.
 func (w *DrainWatch) Progress(ctx context.Context) (p maintenance.Progress, err error) {
 	if w.drain.Command != "" {
 		if err := w.client.call(ctx, http.MethodGet, "/api/v1/drains/"+url.PathEscape(w.drain.Command), &p); !errors.Is(err, ErrUnknownPath) {

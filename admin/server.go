@@ -59,14 +59,14 @@ type Control interface {
 	Reopen(context.Context) error
 	// Stop begins to drain the process, which then ends. It does not wait for that.
 	Stop(context.Context) error
-	// Drain stops new connections to an endpoint or a host, and begins to move its clients to others. The error is an [intent.NotFoundError] if the
+	// Drain stops new connections to an endpoint or a host, and begins to evict its clients. The error is an [intent.NotFoundError] if the
 	// target names no endpoint, as for the next three methods.
 	Drain(t intent.Target, how Drain) (maintenance.Change, error)
 	// PreviewDrain returns what Drain would change, and changes nothing.
 	PreviewDrain(t intent.Target, local bool) (maintenance.Change, error)
 	// ForecastDrain returns how the clients of all edges would leave in such a drain, and changes nothing.
 	ForecastDrain(ctx context.Context, t intent.Target, local bool) (maintenance.Forecast, error)
-	// Enable puts an endpoint or a host back into use, with local on this edge alone. Clients that were not moved yet stay.
+	// Enable puts an endpoint or a host back into use, with local on this edge alone. Clients that were not evicted yet stay.
 	Enable(t intent.Target, local bool) (maintenance.Change, error)
 	// DrainProgress returns how far all edges are with the command that Drain has returned.
 	DrainProgress(command string) (maintenance.Progress, error)
@@ -82,7 +82,7 @@ type Control interface {
 	Unblock(clientID string) error
 }
 
-// Drain is how an endpoint is drained. The zero value moves its clients over the time in the configuration.
+// Drain is how an endpoint is drained. The zero value evicts its clients over the time in the configuration.
 type Drain = intent.How
 
 // ShareChange is how a share is set.
@@ -97,7 +97,7 @@ type Rerouting struct {
 	Upstream string  `json:"upstream"`
 	Share    float64 `json:"share"` // in percent, like Before
 	Before   float64 `json:"share_before"`
-	Clients  int     `json:"clients"` // that move, on all edges
+	Clients  int     `json:"clients"` // that are evicted, on all edges
 	Over     float64 `json:"over_seconds"`
 	Edges    int     `json:"edges"` // that have followed
 	// Unsaved says why a restart will end the share. It is empty if the share is in the state file.

@@ -18,7 +18,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-func TestWithoutRoomForConnectionsTheEdgeIsNotReadyAndPausesMoves(t *testing.T) {
+func TestWithoutRoomForConnectionsTheEdgeIsNotReadyAndPausesEvictions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := New(Options{LogOutput: io.Discard})
 		e.current.Store(&generation{departed: []*proxy.Listener{{}}})
@@ -28,13 +28,13 @@ func TestWithoutRoomForConnectionsTheEdgeIsNotReadyAndPausesMoves(t *testing.T) 
 			Budget: busy, Connections: func() (uint64, int) { return 0, 0 }, Logger: e.log, BoundConnections: true,
 		})
 		if ok, why := e.status().Ready(); !ok || e.process().Shortage != "" {
-			t.Errorf("at first: %q, moves pause for %q", why, e.process().Shortage)
+			t.Errorf("at first: %q, evictions pause for %q", why, e.process().Shortage)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		e.limits.Run(ctx)
 		if ok, why := e.status().Ready(); ok || why == "" || e.process().Shortage != why {
-			t.Errorf("afterwards: ready %v, %q, moves pause for %q", ok, why, e.process().Shortage)
+			t.Errorf("afterwards: ready %v, %q, evictions pause for %q", ok, why, e.process().Shortage)
 		}
 	})
 }

@@ -195,7 +195,7 @@ func clients(now time.Time) []proxy.Connection {
 	return all
 }
 
-// UnderMaintenance is Busy with an absent endpoint, a removed upstream, a drain whose endpoint is gone, and a paused move.
+// UnderMaintenance is Busy with an absent endpoint, a removed upstream, a drain whose endpoint is gone, and a paused eviction.
 func UnderMaintenance() *Scene {
 	s := Busy()
 	s.Change("10.0.0.12:1883", func(e *admin.Endpoint) {
@@ -205,8 +205,8 @@ func UnderMaintenance() *Scene {
 		{EndpointStatus: balancer.EndpointStatus{Address: "10.0.1.1:1883", Connections: 77}, Absent: "its upstream was removed"},
 	}})
 	s.Now.Drains.Drained = []admin.DrainedEndpoint{{Upstream: "emqx", Endpoint: "10.0.0.19:1883", Name: "node9", Reason: "drained by hand", Gone: true}}
-	s.Now.Drains.Moves = []maintenance.Move{
-		{Reason: "drained", Upstream: "emqx", Endpoint: "10.0.0.14:1883", Left: 211, Moved: 40, Remaining: 25, Paused: "emqx refuses most of the moved clients"},
+	s.Now.Drains.Evictions = []maintenance.Eviction{
+		{Reason: "drained", Upstream: "emqx", Endpoint: "10.0.0.14:1883", Left: 211, Evicted: 40, Remaining: 25, Paused: "emqx refuses most of the moved clients"},
 	}
 	return s
 }

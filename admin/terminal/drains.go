@@ -47,8 +47,8 @@ func Unreported(s maintenance.Summary) string {
 func Drained(p maintenance.Progress) string {
 	s := p.Sum()
 	lines := []string{emptyEdges(p)}
-	if s.Moved.Live+s.Moved.Reconnect > 0 {
-		lines = append(lines, howClientsLeave(s.Moved, "moved live", "had to reconnect"))
+	if s.Evicted.Live+s.Evicted.Reconnect > 0 {
+		lines = append(lines, howClientsLeave(s.Evicted, "moved live", "had to reconnect"))
 	}
 	switch {
 	case s.Away > 0:
@@ -115,22 +115,22 @@ func paused(why string) string {
 	return "paused: " + why
 }
 
-// drains shows the moves of clients, the results of live moves, and the drains that no table of an upstream has.
+// drains shows the evictions of clients, the results of live moves, and the drains that no table of an upstream has.
 func (p *page) drains(d admin.Drains) {
-	moves := []row{{cells: []string{"MOVING FROM", "REASON", ">LEFT", ">MOVED", ">TIME LEFT"}, style: styleHead}}
-	for _, m := range d.Moves {
+	evictions := []row{{cells: []string{"MOVING FROM", "REASON", ">LEFT", ">MOVED", ">TIME LEFT"}, style: styleHead}}
+	for _, m := range d.Evictions {
 		from := strings.TrimSpace(m.Upstream + " " + m.Endpoint)
 		if m.Listener != "" {
 			from = "listener " + m.Listener
 		}
-		r := row{cells: []string{cmp.Or(from, "-"), m.Reason, numtext.Grouped(m.Left), numtext.Grouped(m.Moved), timeLeft(m)}}
+		r := row{cells: []string{cmp.Or(from, "-"), m.Reason, numtext.Grouped(m.Left), numtext.Grouped(m.Evicted), timeLeft(m)}}
 		if m.Live > 0 {
 			r.note = numtext.Grouped(m.Live) + " moved live"
 		}
 		if m.Paused != "" {
 			r.note, r.style = paused(m.Paused), styleWarn
 		}
-		moves = append(moves, r)
+		evictions = append(evictions, r)
 	}
 	gone := []row{{cells: []string{"DRAINED AND GONE", "UPSTREAM"}, note: "the drain applies again if the endpoint returns", style: styleHead}}
 	for _, e := range d.Drained {
@@ -138,14 +138,14 @@ func (p *page) drains(d admin.Drains) {
 			gone = append(gone, row{cells: []string{strings.TrimSpace(e.Name + " " + e.Endpoint), e.Upstream}, note: e.Reason})
 		}
 	}
-	for _, rows := range [][]row{moves, liveRows(d.Live), gone} {
+	for _, rows := range [][]row{evictions, liveRows(d.Live), gone} {
 		if len(rows) > 1 {
 			p.table(rows)
 		}
 	}
 }
 
-func timeLeft(m maintenance.Move) string {
+func timeLeft(m maintenance.Eviction) string {
 	return age(time.Duration(m.Remaining * float64(time.Second)))
 }
 

@@ -30,7 +30,7 @@ func TestStatusAndTopShowWhatIsUnderMaintenance(t *testing.T) {
 
 func TestRoutesSayWhyAMoveIsPaused(t *testing.T) {
 	s := exampleStatus()
-	s.Listeners[0].Shares.Move.Paused = "an upgrade is running"
+	s.Listeners[0].Shares.Eviction.Paused = "an upgrade is running"
 	var out strings.Builder
 	if err := RenderRoutes(&out, s, "mqtts", 200); err != nil || !strings.Contains(out.String(), "800 left to move; paused: an upgrade is running") {
 		t.Errorf("%v\n%s", err, &out)

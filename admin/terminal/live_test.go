@@ -43,7 +43,7 @@ func TestADryRunNamesTheEdgesThatItCouldNotAsk(t *testing.T) {
 }
 
 func TestAFinishedDrainSaysHowManyClientsMovedLive(t *testing.T) {
-	edge := maintenance.EdgeProgress{Report: maintenance.Report{Moved: maintenance.Clients{Live: 4, Reconnect: 1, Reasons: map[string]int{"topic_aliases": 1}}}}
+	edge := maintenance.EdgeProgress{Report: maintenance.Report{Evicted: maintenance.Clients{Live: 4, Reconnect: 1, Reasons: map[string]int{"topic_aliases": 1}}}}
 	if got := Drained(maintenance.Progress{Edges: []maintenance.EdgeProgress{edge, edge}}); !strings.Contains(got, "\n8 clients moved live; 2 had to reconnect (2 topic aliases)\n") {
 		t.Errorf("got\n%s", got)
 	}

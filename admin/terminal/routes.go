@@ -25,7 +25,7 @@ func RenderRoutes(w io.Writer, s admin.Status, listener string, width int) error
 		return err
 	}
 	p := page{width: cmp.Or(max(width, 0), defaultWidth)}
-	p.routes(l, s.Drains.Moves, s.Time)
+	p.routes(l, s.Drains.Evictions, s.Time)
 	_, err = io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
 	return err
 }
@@ -67,7 +67,7 @@ func moving(n int) string {
 func percentage(percent float64) string { return strconv.FormatFloat(percent, 'f', -1, 64) + "%" }
 
 // routes shows where the clients of a listener go, if there is more than one way.
-func (p *page) routes(l admin.Listener, moves []maintenance.Move, now time.Time) {
+func (p *page) routes(l admin.Listener, evictions []maintenance.Eviction, now time.Time) {
 	if len(l.Routes) == 0 {
 		return
 	}
@@ -89,7 +89,7 @@ func (p *page) routes(l admin.Listener, moves []maintenance.Move, now time.Time)
 			note:  note,
 		})
 	}
-	rows[0].note = migration(l, moves)
+	rows[0].note = migration(l, evictions)
 	p.table(rows)
 }
 
@@ -102,20 +102,20 @@ func redirected(to string) string {
 }
 
 // migration describes how far the clients of a listener have moved, while they do.
-func migration(l admin.Listener, moves []maintenance.Move) string {
-	if l.Shares == nil || l.Shares.Move == nil || l.Shares.Move.Ended {
+func migration(l admin.Listener, evictions []maintenance.Eviction) string {
+	if l.Shares == nil || l.Shares.Eviction == nil || l.Shares.Eviction.Ended {
 		return ""
 	}
-	m := l.Shares.Move
-	text := fmt.Sprintf("%s of %s have moved to their new upstream, %s left to move", numtext.Grouped(m.Moved), clients(m.Clients), numtext.Grouped(m.Clients-m.Moved))
+	m := l.Shares.Eviction
+	text := fmt.Sprintf("%s of %s have moved to their new upstream, %s left to move", numtext.Grouped(m.Evicted), clients(m.Clients), numtext.Grouped(m.Clients-m.Evicted))
 	switch {
 	case m.Paused != "":
 		return sentence(text, paused(m.Paused))
 	case len(m.Waiting) > 0: // An older server gives no reason.
 		return text + "; waiting for an endpoint of " + strings.Join(m.Waiting, ", ")
 	}
-	if i := slices.IndexFunc(moves, func(m maintenance.Move) bool { return m.Listener == l.Name }); i >= 0 {
-		text += " within " + timeLeft(moves[i])
+	if i := slices.IndexFunc(evictions, func(m maintenance.Eviction) bool { return m.Listener == l.Name }); i >= 0 {
+		text += " within " + timeLeft(evictions[i])
 	}
 	return text
 }

@@ -101,7 +101,7 @@ func (p *page) listeners(s admin.Status) {
 	}
 	p.table(rows)
 	for _, l := range s.Listeners {
-		p.routes(l, s.Drains.Moves, s.Time)
+		p.routes(l, s.Drains.Evictions, s.Time)
 	}
 }
 

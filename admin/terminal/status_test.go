@@ -33,7 +33,7 @@ func exampleStatus() admin.Status {
 		Version: admin.Version{Version: "1.2.0", Commit: "0123456789abcdef", Started: noon.Add(-75 * time.Hour)},
 		Ready:   true,
 		Time:    noon,
-		Drains:  admin.Drains{Moves: []maintenance.Move{{Reason: "rerouted", Listener: "mqtts", Left: 800, Moved: 700, Remaining: 300}}},
+		Drains:  admin.Drains{Evictions: []maintenance.Eviction{{Reason: "rerouted", Listener: "mqtts", Left: 800, Evicted: 700, Remaining: 300}}},
 		Listeners: []admin.Listener{
 			{
 				Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true,
@@ -48,8 +48,8 @@ func exampleStatus() admin.Status {
 					},
 				},
 				Shares: &maintenance.Shares{
-					ByHand: []maintenance.ByHand{{Route: "share", Upstream: "emqx-new", InFile: 1, By: "by hand on edge-2", Since: noon.Add(-5 * time.Minute)}},
-					Move:   &maintenance.ShareMove{Clients: 1500, Moved: 700, Began: noon.Add(-5 * time.Minute), Over: 600},
+					ByHand:   []maintenance.ByHand{{Route: "share", Upstream: "emqx-new", InFile: 1, By: "by hand on edge-2", Since: noon.Add(-5 * time.Minute)}},
+					Eviction: &maintenance.ShareEviction{Clients: 1500, Evicted: 700, Began: noon.Add(-5 * time.Minute), Over: 600},
 				},
 			},
 			{Name: "hooks", Addresses: []string{"127.0.0.1:9000"}, Protocol: "grpc", Stats: proxy.Stats{BytesIn: 900, BytesOut: 2048}},

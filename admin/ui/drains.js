@@ -1,11 +1,11 @@
-// The moves of clients, the results of live moves, and the drains whose endpoint is gone.
+// The evictions of clients, the results of live moves, and the drains whose endpoint is gone.
 
 import * as actions from "./actions.js";
 import { el, state } from "./dom.js";
 import { count, span } from "./format.js";
 import { actionColumn, Table } from "./table.js";
 
-export const movingFrom = (m) => (m.listener ? `listener ${m.listener}` : [m.upstream, m.endpoint].filter(Boolean).join(" ") || "all endpoints");
+export const evictedFrom = (m) => (m.listener ? `listener ${m.listener}` : [m.upstream, m.endpoint].filter(Boolean).join(" ") || "all endpoints");
 
 const pause = (seconds) => (seconds ? `${count(Math.max(Math.round(seconds * 1000), 1))} ms` : "–");
 
@@ -15,8 +15,8 @@ export class DrainTables {
   constructor(page) {
     this.page = page;
     this.element = el("div");
-    this.moves = this.section("Clients being moved", [
-      { label: "From", kind: "name", value: movingFrom },
+    this.evictions = this.section("Clients being moved", [
+      { label: "From", kind: "name", value: evictedFrom },
       { label: "State", kind: "state", value: (m) => (m.paused ? state("warn", "paused", m.paused) : state("drain", "moving", m.live ? `${count(m.live)} moved live` : "")) },
       { label: "Reason", kind: "text", value: (m) => m.reason },
       { label: "Remaining", kind: "number", value: (m) => count(m.left) },
@@ -55,7 +55,7 @@ export class DrainTables {
 
   update() {
     const { moves, live, drained } = this.page.drains;
-    this.moves((moves || []).map((m, i) => ({ ...m, key: String(i) })));
+    this.evictions((moves || []).map((m, i) => ({ ...m, key: String(i) })));
     this.live((live || []).map((l) => ({ ...l, key: l.upstream })));
     this.gone((drained || []).filter((d) => d.gone).map((d) => ({ ...d, address: d.endpoint, key: `${d.upstream} ${d.endpoint}` })));
   }

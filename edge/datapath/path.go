@@ -16,7 +16,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// settleTime is how long automatic rebalancing waits after the endpoints have changed. During a rollout it would otherwise move clients to
+// settleTime is how long automatic rebalancing waits after the endpoints have changed. During a rollout it would otherwise evict clients to
 // a pod that is the next to terminate.
 const settleTime = time.Minute
 

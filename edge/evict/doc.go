@@ -1,4 +1,4 @@
-// Package evict moves clients. It is the only code that closes connections so that their clients connect elsewhere.
+// Package evict makes clients leave an endpoint, by a close or a live move. It is the only code that closes connections so that their clients connect elsewhere.
 //
 // [Goals] derives from the desired state which connections have to leave. A [Reconciler] gets the current goals again and again, and closes the remaining
 // connections of each evenly over its remaining time. Nothing is started by an event: a goal that is no longer passed in has no effect any more.
@@ -9,9 +9,9 @@
 // If an upstream moves clients live, a connection of a drain, a withdrawal or a rebalance is not closed at its turn, but gets another endpoint. One that
 // cannot do that is closed. One whose attempt fails goes to the end of the queue, and is not tried again.
 //
-// One guard pauses a move while its clients would have nowhere to go. The time of a paused move stands still.
+// One guard pauses an eviction while its clients would have nowhere to go. The time of a paused eviction stands still.
 //
-// A [Tracker] follows the moved clients until they are back. The guard learns from it that they are being refused, and `mqedge drain --wait` that their
+// A [Tracker] follows the evicted clients until they are back. The guard learns from it that they are being refused, and `mqedge drain --wait` that their
 // sessions have left the drained node.
 //
 // The package reads no clock and starts no goroutine, so that a simulation can drive it.

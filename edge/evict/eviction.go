@@ -14,11 +14,11 @@ const (
 	// intervals between these two.
 	minRescan = time.Second
 	maxRescan = 16 * time.Second
-	// pausedRescan is how often the queue of a paused move is renewed, because its clients may leave by themselves.
+	// pausedRescan is how often the queue of a paused eviction is renewed, because its clients may leave by themselves.
 	pausedRescan = time.Minute
 )
 
-// Progress is how far a move is. Its JSON is part of the handover state.
+// Progress is how far an eviction is. Its JSON is part of the handover state.
 type Progress struct {
 	Began     time.Time     `json:"began"`
 	Over      time.Duration `json:"over"`
@@ -28,7 +28,7 @@ type Progress struct {
 	Rounds    rounds        `json:"rounds,omitzero"`
 }
 
-// Status describes a move.
+// Status describes an eviction.
 type Status struct {
 	Goal
 	Progress
@@ -39,12 +39,12 @@ type Status struct {
 	Done     bool     // A share or a rebalance needs nothing more. The other goals end when the state does not have them any more.
 }
 
-// move is the work on one goal.
-type move struct {
+// eviction is the work on one goal.
+type eviction struct {
 	goal Goal
 	Progress
 	lanes    []*lane
-	paused   string // Why the whole move is paused, or "".
+	paused   string // Why the whole eviction is paused, or "".
 	assigned int
 	done     bool
 
@@ -57,80 +57,80 @@ type move struct {
 	surplus map[string]int // During a rebalance, by endpoint.
 }
 
-func (m *move) queued() (n int) {
-	for _, l := range m.lanes {
+func (e *eviction) queued() (n int) {
+	for _, l := range e.lanes {
 		n += len(l.queue)
 	}
 	return n
 }
 
 // elapse lets time pass for everything that is not paused.
-func (m *move) elapse(d time.Duration) {
-	if len(m.lanes) == 0 {
-		if m.paused == "" {
-			m.Remaining = max(m.Remaining-d, 0)
-			m.Rounds.Idle += d
+func (e *eviction) elapse(d time.Duration) {
+	if len(e.lanes) == 0 {
+		if e.paused == "" {
+			e.Remaining = max(e.Remaining-d, 0)
+			e.Rounds.Idle += d
 		}
 		return
 	}
-	m.Remaining = 0
-	for _, l := range m.lanes {
+	e.Remaining = 0
+	for _, l := range e.lanes {
 		if l.paused == "" {
 			l.wait -= d
 		}
-		m.Remaining = max(m.Remaining, l.remaining())
+		e.Remaining = max(e.Remaining, l.remaining())
 	}
 }
 
 // running reports whether a lane is closing connections.
-func (m *move) running() bool {
-	return slices.ContainsFunc(m.lanes, func(l *lane) bool { return l.paused == "" })
+func (e *eviction) running() bool {
+	return slices.ContainsFunc(e.lanes, func(l *lane) bool { return l.paused == "" })
 }
 
 // needsScan reports whether the connections of a goal other than a rebalance have to be searched for now.
-func (m *move) needsScan(now time.Time) bool {
-	since := now.Sub(m.scanned)
+func (e *eviction) needsScan(now time.Time) bool {
+	since := now.Sub(e.scanned)
 	switch {
-	case m.stale:
+	case e.stale:
 		return true
-	case len(m.lanes) > 0 && !m.running():
+	case len(e.lanes) > 0 && !e.running():
 		return since >= pausedRescan
-	case m.goal.Connections > m.seen: // A failing endpoint gets new clients while there is no other.
+	case e.goal.Connections > e.seen: // A failing endpoint gets new clients while there is no other.
 		return since >= minRescan
-	case len(m.lanes) > 0:
+	case len(e.lanes) > 0:
 		return false
 	}
-	return (m.goal.Connections > 0 || m.unsettled) && since >= m.backoff
+	return (e.goal.Connections > 0 || e.unsettled) && since >= e.backoff
 }
 
 // refill replaces the queues by the connections that a scan has found, by destination. Each lane keeps the time that it has left.
-func (m *move) refill(found map[string][]served.Conn, now time.Time) {
-	before := m.lanes
-	m.lanes = nil
+func (e *eviction) refill(found map[string][]served.Conn, now time.Time) {
+	before := e.lanes
+	e.lanes = nil
 	for destination, queue := range found {
-		l, remaining := &lane{destination: destination, queue: queue}, m.Remaining
+		l, remaining := &lane{destination: destination, queue: queue}, e.Remaining
 		if i := slices.IndexFunc(before, func(l *lane) bool { return l.destination == destination }); i >= 0 {
 			l.wait, remaining = before[i].wait, before[i].remaining()
 		}
 		l.spread(remaining)
-		m.lanes = append(m.lanes, l)
+		e.lanes = append(e.lanes, l)
 	}
-	slices.SortFunc(m.lanes, func(a, b *lane) int { return strings.Compare(a.destination, b.destination) })
-	m.backoff = min(max(2*m.backoff, minRescan), maxRescan)
+	slices.SortFunc(e.lanes, func(a, b *lane) int { return strings.Compare(a.destination, b.destination) })
+	e.backoff = min(max(2*e.backoff, minRescan), maxRescan)
 	if len(found) > 0 {
-		m.backoff = minRescan
+		e.backoff = minRescan
 	}
-	m.stale, m.scanned, m.seen = false, now, m.goal.Connections
+	e.stale, e.scanned, e.seen = false, now, e.goal.Connections
 }
 
 // waitsForSetup reports whether a connection may still end up where the goal does not want it, although no counter of a pool would show that.
-func (m *move) waitsForSetup(i *served.Info) bool {
-	return m.goal.Reason == reason.Rerouted && i.State == served.Connecting && m.goal.Reroute.Concerns(i.Listener) && !i.Since.After(m.Began)
+func (e *eviction) waitsForSetup(i *served.Info) bool {
+	return e.goal.Reason == reason.Rerouted && i.State == served.Connecting && e.goal.Reroute.Concerns(i.Listener) && !i.Since.After(e.Began)
 }
 
-func (m *move) status() Status {
-	s := Status{Goal: m.goal, Progress: m.Progress, Queued: m.queued(), Assigned: m.assigned, Paused: m.paused, Done: m.done}
-	for _, l := range m.lanes {
+func (e *eviction) status() Status {
+	s := Status{Goal: e.goal, Progress: e.Progress, Queued: e.queued(), Assigned: e.assigned, Paused: e.paused, Done: e.done}
+	for _, l := range e.lanes {
 		if l.paused != "" {
 			s.Paused, s.Waiting = l.paused, append(s.Waiting, l.destination)
 		}

@@ -15,7 +15,7 @@ type Goal struct {
 	// ID is the same for as long as the goal is, also in the next process. A goal with a new ID gets its whole time again.
 	ID     string
 	Reason string        // As in the access log.
-	Time   time.Duration // How long the move is to take.
+	Time   time.Duration // How long the eviction is to take.
 
 	// Place is the endpoint that is to be emptied, and Connections is how many it has. Both are zero for other goals.
 	Place       intent.Place
@@ -107,7 +107,7 @@ func (g *Goal) selects(c served.Conn, i *served.Info) (destination string, selec
 			return "", false
 		}
 		to, byShare := c.Destination()
-		return to, g.Reroute.Moves(i.Upstream, to, byShare)
+		return to, g.Reroute.Evicts(i.Upstream, to, byShare)
 	case g.Rebalance != nil:
 		if i.Upstream != g.Rebalance.Upstream || !c.Misplaced() {
 			return "", false

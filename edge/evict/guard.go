@@ -20,7 +20,7 @@ type DataPath interface {
 	Surplus(upstream string, threshold bool) (surplus map[string]int, waitsFor string)
 }
 
-// Conditions are the circumstances under which clients would move.
+// Conditions are the circumstances under which clients would be evicted.
 type Conditions struct {
 	// Upgrading is set while connections pass from one process to another. Neither sees all of them then.
 	Upgrading bool
@@ -32,7 +32,7 @@ type Conditions struct {
 	Routes uint64
 }
 
-// guard returns why the clients of a goal must not move to an upstream now, or "" if they may.
+// guard returns why the clients of a goal must not be sent to an upstream now, or "" if they may.
 func (r *Reconciler) guard(g *Goal, destination string) string {
 	c := &r.conditions
 	switch {

@@ -6,7 +6,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// lane is the queue of those connections of a move whose clients go to one upstream. Each lane has its own time, because the guard may pause only one.
+// lane is the queue of those connections of an eviction whose clients go to one upstream. Each lane has its own time, because the guard may pause only one.
 type lane struct {
 	destination string
 	queue       []served.Conn
@@ -28,6 +28,6 @@ func (l *lane) spread(over time.Duration) {
 
 func (l *lane) pop() served.Conn {
 	c := l.queue[0]
-	l.queue[0], l.queue = nil, l.queue[1:] // A move may take hours, and must not keep closed connections in memory.
+	l.queue[0], l.queue = nil, l.queue[1:] // An eviction may take hours, and must not keep closed connections in memory.
 	return c
 }

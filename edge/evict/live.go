@@ -37,12 +37,12 @@ func idOf(i *served.Info) connID { return connID{i.Key, i.Since.UnixNano()} }
 
 // attempt is a live move of one connection.
 type attempt struct {
-	conn   served.Conn
-	id     connID
-	from   intent.Place
-	move   *move
-	began  time.Time
-	result served.MoveResult
+	conn     served.Conn
+	id       connID
+	from     intent.Place
+	eviction *eviction
+	began    time.Time
+	result   served.MoveResult
 }
 
 // streak counts the latest live moves to an upstream that have failed.
@@ -89,29 +89,29 @@ func (r *Reconciler) IsSuspended(upstream string) bool {
 }
 
 // saturated reports whether a lane has to wait for live moves to finish.
-func (r *Reconciler) saturated(m *move, l *lane) bool {
-	return len(r.live.inFlight) >= maxInFlight && m.goal.Live && r.path.MovesLive(l.destination)
+func (r *Reconciler) saturated(e *eviction, l *lane) bool {
+	return len(r.live.inFlight) >= maxInFlight && e.goal.Live && r.path.MovesLive(l.destination)
 }
 
-// moveLive begins to move a connection whose turn has come. It returns false if the connection has to be closed instead.
-func (r *Reconciler) moveLive(m *move, c served.Conn, i *served.Info, destination string, now time.Time) bool {
+// moveLive begins the live move of a connection whose turn has come. It returns false if the connection has to be closed instead.
+func (r *Reconciler) moveLive(e *eviction, c served.Conn, i *served.Info, destination string, now time.Time) bool {
 	id := idOf(i)
 	if _, moving := r.live.inFlight[id]; moving {
-		return m.goal.Live // Two goals have selected it, or a later scan has found it again.
+		return e.goal.Live // Two goals have selected it, or a later scan has found it again.
 	}
-	if _, failed := r.live.failed[id]; failed || !m.goal.Live || !r.path.MovesLive(i.Upstream) {
+	if _, failed := r.live.failed[id]; failed || !e.goal.Live || !r.path.MovesLive(i.Upstream) {
 		delete(r.live.failed, id)
 		return false
 	}
 	from := intent.Place{Upstream: i.Upstream, Address: i.Endpoint}
 	if obstacle := r.obstacle(c, i, destination, now); obstacle != "" {
-		r.count(m, from, served.MoveResult{Reason: obstacle})
+		r.count(e, from, served.MoveResult{Reason: obstacle})
 		return false
 	}
-	a := attempt{conn: c, id: id, from: from, move: m, began: now}
+	a := attempt{conn: c, id: id, from: from, eviction: e, began: now}
 	r.live.inFlight[id] = a.from
-	r.tracker.moving(i, now) // This comes first, because the move may cost the client its connection, and the client may be back at once.
-	c.Move(m.goal.Reason, func(result served.MoveResult) {
+	r.tracker.movingLive(i, now) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
+	c.Move(e.goal.Reason, func(result served.MoveResult) {
 		a.result = result
 		r.live.finished <- a
 	})
@@ -152,7 +152,7 @@ func (r *Reconciler) collect(now time.Time) {
 		a := <-r.live.finished
 		upstream := a.from.Upstream
 		delete(r.live.inFlight, a.id)
-		r.count(a.move, a.from, a.result)
+		r.count(a.eviction, a.from, a.result)
 		r.tracker.settled(a.id, a.result.Outcome != served.Ended)
 		if a.result.Outcome == served.Moved {
 			delete(r.live.streaks, upstream)
@@ -163,38 +163,38 @@ func (r *Reconciler) collect(now time.Time) {
 			r.live.streaks[upstream] = streak{failures: s.failures + 1, counted: now, probed: now}
 		}
 		if a.result.Outcome == served.Ended {
-			a.move.Closed++
+			a.eviction.Closed++
 			continue
 		}
 		r.live.failed[a.id] = now
-		r.requeue(a.move, a.conn, upstream)
+		r.requeue(a.eviction, a.conn, upstream)
 	}
 }
 
-func (r *Reconciler) count(m *move, from intent.Place, result served.MoveResult) {
-	m.Results, r.live.totals[from.Upstream] = m.Results.with(result), r.live.totals[from.Upstream].with(result)
+func (r *Reconciler) count(e *eviction, from intent.Place, result served.MoveResult) {
+	e.Results, r.live.totals[from.Upstream] = e.Results.with(result), r.live.totals[from.Upstream].with(result)
 	r.tracker.count(from, result)
 }
 
-// requeue gives a connection that could not move live the last turn of its lane. The move does not take longer for it, except in a rebalance, which has a rate.
-func (r *Reconciler) requeue(m *move, c served.Conn, destination string) {
-	at := slices.IndexFunc(m.lanes, func(l *lane) bool { return l.destination == destination })
+// requeue gives a connection that could not move live the last turn of its lane. The eviction does not take longer for it, except in a rebalance, which has a rate.
+func (r *Reconciler) requeue(e *eviction, c served.Conn, destination string) {
+	at := slices.IndexFunc(e.lanes, func(l *lane) bool { return l.destination == destination })
 	if at < 0 {
-		at = len(m.lanes)
-		m.lanes = append(m.lanes, &lane{destination: destination, wait: m.Remaining, paused: r.guard(&m.goal, destination)})
+		at = len(e.lanes)
+		e.lanes = append(e.lanes, &lane{destination: destination, wait: e.Remaining, paused: r.guard(&e.goal, destination)})
 	}
-	l := m.lanes[at]
+	l := e.lanes[at]
 	remaining := l.remaining()
-	if l.queue = append(l.queue, c); m.goal.Rebalance != nil {
-		l.interval = m.Rounds.Interval
+	if l.queue = append(l.queue, c); e.goal.Rebalance != nil {
+		l.interval = e.Rounds.Interval
 		return
 	}
 	l.spread(remaining)
 }
 
-// forgetFailures forgets old failures once no connection waits for its turn, so that a later move begins afresh.
+// forgetFailures forgets old failures once no connection waits for its turn, so that a later eviction begins afresh.
 func (r *Reconciler) forgetFailures(now time.Time) {
-	if len(r.live.inFlight) > 0 || slices.ContainsFunc(r.moves, func(m *move) bool { return len(m.lanes) > 0 }) {
+	if len(r.live.inFlight) > 0 || slices.ContainsFunc(r.evictions, func(e *eviction) bool { return len(e.lanes) > 0 }) {
 		return
 	}
 	maps.DeleteFunc(r.live.failed, func(_ connID, at time.Time) bool { return now.Sub(at) >= failureMemory })

@@ -21,7 +21,7 @@ type LiveStats struct {
 	Moved     int            `json:"moved,omitempty"`
 	Fallbacks map[string]int `json:"fallbacks,omitempty"` // The clients that could not move live, by reason.
 
-	// These describe the pauses of the clients that moved. A pause that exceeds all bounds is in no bucket.
+	// These describe the pauses of the clients that moved live. A pause that exceeds all bounds is in no bucket.
 	Pauses   [pauseBuckets]int `json:"pauses,omitzero"`
 	PauseSum time.Duration     `json:"pause_sum,omitempty"`
 	PauseMax time.Duration     `json:"pause_max,omitempty"`

@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// roundPause is the time between two rounds. It lets the moved clients connect again and be counted at their new endpoint.
+	// roundPause is the time between two rounds. It lets the evicted clients connect again and be counted at their new endpoint.
 	roundPause = 5 * time.Second
 	// maxRounds ends a rebalance by hand. One round is enough with least_conn and hash. With other policies, some clients return to an endpoint that has too many.
 	maxRounds = 10
-	// maxIdle ends a rebalance by hand in which no client can move. For automatic rebalancing it is the longest interval between two searches.
+	// maxIdle ends a rebalance by hand in which no client can be evicted. For automatic rebalancing it is the longest interval between two searches.
 	maxIdle = time.Minute
 )
 
-// rounds is the progress of a rebalance, which moves the surplus of the endpoints, waits, and looks again.
+// rounds is the progress of a rebalance, which evicts the surplus of the endpoints, waits, and looks again.
 type rounds struct {
 	Count    int           `json:"count,omitempty"`
 	Interval time.Duration `json:"interval,omitempty"` // Between two closes, as in the first round.
@@ -28,27 +28,27 @@ type rounds struct {
 
 // planRebalance updates a rebalance from the surplus of its endpoints. It returns how many connections a scan is to select at each of them, or nil if no scan is
 // needed.
-func (m *move) planRebalance(path DataPath, now time.Time) (quota map[string]int) {
-	upstream, automatic := m.goal.Rebalance.Upstream, m.goal.Rebalance.Rate > 0
+func (e *eviction) planRebalance(path DataPath, now time.Time) (quota map[string]int) {
+	upstream, automatic := e.goal.Rebalance.Upstream, e.goal.Rebalance.Rate > 0
 	var waitsFor string
-	if m.surplus, waitsFor = path.Surplus(upstream, false); m.paused != "" {
+	if e.surplus, waitsFor = path.Surplus(upstream, false); e.paused != "" {
 		return nil
 	}
 	if waitsFor != "" {
-		m.pause(waitsFor)
+		e.pause(waitsFor)
 		return nil
 	}
-	if m.Rounds.Open && m.stale && len(m.surplus) > 0 {
-		return m.surplus // The round goes on after a reload or an upgrade, even if the surplus is below the threshold by now.
+	if e.Rounds.Open && e.stale && len(e.surplus) > 0 {
+		return e.surplus // The round goes on after a reload or an upgrade, even if the surplus is below the threshold by now.
 	}
-	if m.Rounds.Open = len(m.lanes) > 0; m.Rounds.Open {
+	if e.Rounds.Open = len(e.lanes) > 0; e.Rounds.Open {
 		return nil
 	}
-	first := !automatic && m.scanned.IsZero() && m.Rounds.Count == 0
-	if !first && (m.Rounds.Idle < roundPause || now.Sub(m.scanned) < m.backoff) {
+	first := !automatic && e.scanned.IsZero() && e.Rounds.Count == 0
+	if !first && (e.Rounds.Idle < roundPause || now.Sub(e.scanned) < e.backoff) {
 		return nil
 	}
-	if m.done = !automatic && (m.Rounds.Count >= maxRounds || m.Rounds.Idle >= maxIdle); m.done {
+	if e.done = !automatic && (e.Rounds.Count >= maxRounds || e.Rounds.Idle >= maxIdle); e.done {
 		return nil
 	}
 	if quota, _ = path.Surplus(upstream, true); len(quota) == 0 {
@@ -58,9 +58,9 @@ func (m *move) planRebalance(path DataPath, now time.Time) (quota map[string]int
 }
 
 // pause pauses all lanes.
-func (m *move) pause(why string) {
-	m.paused = why
-	for _, l := range m.lanes {
+func (e *eviction) pause(why string) {
+	e.paused = why
+	for _, l := range e.lanes {
 		l.paused = why
 	}
 }
@@ -86,11 +86,11 @@ func rankOf(movable, persistent bool) (rank int) {
 }
 
 // beginRound queues at most the quota of each endpoint, by rank, and of each rank the newest.
-func (m *move) beginRound(candidates []candidate, quota map[string]int, now time.Time) {
+func (e *eviction) beginRound(candidates []candidate, quota map[string]int, now time.Time) {
 	slices.SortFunc(candidates, func(a, b candidate) int { // A stable sort of a million would take seconds.
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.since, a.since), cmp.Compare(a.found, b.found))
 	})
-	rate, limit := m.goal.Rebalance.Rate, len(candidates)
+	rate, limit := e.goal.Rebalance.Rate, len(candidates)
 	if rate > 0 {
 		limit = rate * int(roundPause/time.Second)
 	}
@@ -102,18 +102,18 @@ func (m *move) beginRound(candidates []candidate, quota map[string]int, now time
 			queue = append(queue, c.conn)
 		}
 	}
-	m.lanes, m.stale, m.scanned = nil, false, now
+	e.lanes, e.stale, e.scanned = nil, false, now
 	if len(queue) == 0 {
-		m.Rounds.Open, m.backoff = false, min(max(2*m.backoff, roundPause), maxIdle)
+		e.Rounds.Open, e.backoff = false, min(max(2*e.backoff, roundPause), maxIdle)
 		return
 	}
 	if rate > 0 {
-		m.Rounds.Interval = time.Second / time.Duration(rate)
+		e.Rounds.Interval = time.Second / time.Duration(rate)
 	}
-	if !m.Rounds.Open {
-		m.Rounds.Count++
+	if !e.Rounds.Open {
+		e.Rounds.Count++
 	}
-	m.Rounds.Interval = cmp.Or(m.Rounds.Interval, max(m.Over, time.Second)/time.Duration(len(queue)))
-	m.Rounds.Open, m.Rounds.Idle, m.backoff = true, 0, 0
-	m.lanes = []*lane{{destination: m.goal.Rebalance.Upstream, queue: queue, interval: m.Rounds.Interval}}
+	e.Rounds.Interval = cmp.Or(e.Rounds.Interval, max(e.Over, time.Second)/time.Duration(len(queue)))
+	e.Rounds.Open, e.Rounds.Idle, e.backoff = true, 0, 0
+	e.lanes = []*lane{{destination: e.goal.Rebalance.Upstream, queue: queue, interval: e.Rounds.Interval}}
 }

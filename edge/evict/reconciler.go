@@ -20,17 +20,17 @@ type Reconciler struct {
 	tracker *Tracker
 	random  *rand.Rand
 
-	moves      []*move  // In the order of their goals.
-	ended      []Status // The moves whose goals the latest call of Reconcile did not have any more.
+	evictions  []*eviction // In the order of their goals.
+	ended      []Status    // The evictions whose goals the latest call of Reconcile did not have any more.
 	live       liveMoves
 	conditions Conditions
-	clock      time.Time // The time up to which the moves have advanced.
+	clock      time.Time // The time up to which the evictions have advanced.
 
 	inherited      map[string]Progress
 	inheritedUntil time.Time
 }
 
-// New returns a reconciler without goals. It tells the tracker of each client that it moves.
+// New returns a reconciler without goals. It tells the tracker of each client that it evicts.
 func New(path DataPath, tracker *Tracker, random *rand.Rand) *Reconciler {
 	return &Reconciler{path: path, tracker: tracker, random: random, live: newLiveMoves()}
 }
@@ -41,21 +41,21 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 	r.collect(now)
 	r.adopt(goals, c, now)
 	var searches []*search
-	for _, m := range r.moves {
-		r.applyGuard(m)
-		if m.goal.Rebalance != nil {
-			if quota := m.planRebalance(r.path, now); quota != nil {
-				searches = append(searches, &search{move: m, quota: quota, live: r.path.MovesLive(m.goal.Rebalance.Upstream)})
+	for _, e := range r.evictions {
+		r.applyGuard(e)
+		if e.goal.Rebalance != nil {
+			if quota := e.planRebalance(r.path, now); quota != nil {
+				searches = append(searches, &search{eviction: e, quota: quota, live: r.path.MovesLive(e.goal.Rebalance.Upstream)})
 			}
-		} else if (!c.Upgrading || m.scanned.IsZero() || m.goal.unconditional() || m.goal.ByHand) && m.needsScan(now) {
-			searches = append(searches, &search{move: m})
+		} else if (!c.Upgrading || e.scanned.IsZero() || e.goal.unconditional() || e.goal.ByHand) && e.needsScan(now) {
+			searches = append(searches, &search{eviction: e})
 		}
 	}
 	if len(searches) > 0 {
 		r.scan(searches, now)
 	}
 	for _, s := range searches {
-		r.applyGuard(s.move)
+		r.applyGuard(s.eviction)
 	}
 	if !c.Upgrading {
 		r.tracker.forgetRefusals(r.hasLaneTo)
@@ -68,48 +68,48 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 func (r *Reconciler) Advance(now time.Time) {
 	r.elapse(now)
 	r.collect(now)
-	for _, m := range r.moves {
-		for _, l := range m.lanes {
-			for l.paused == "" && l.wait <= 0 && len(l.queue) > 0 && !r.saturated(m, l) {
+	for _, e := range r.evictions {
+		for _, l := range e.lanes {
+			for l.paused == "" && l.wait <= 0 && len(l.queue) > 0 && !r.saturated(e, l) {
 				l.wait += l.interval
-				r.close(m, l, now)
+				r.evict(e, l, now)
 			}
-			if l.paused != "" && r.isOnlyRefusing(m, l) && !r.saturated(m, l) && r.tracker.takeTrial(l.destination, now) {
-				for len(l.queue) > 0 && !r.close(m, l, now) {
+			if l.paused != "" && r.isOnlyRefusing(e, l) && !r.saturated(e, l) && r.tracker.takeTrial(l.destination, now) {
+				for len(l.queue) > 0 && !r.evict(e, l, now) {
 					continue // The trial needs a client that is still connected.
 				}
 			}
 		}
-		m.lanes = slices.DeleteFunc(m.lanes, func(l *lane) bool { return len(l.queue) == 0 })
-		if m.goal.Reroute != nil {
-			m.done = len(m.lanes) == 0 && !m.unsettled && !m.stale && !r.conditions.Upgrading
+		e.lanes = slices.DeleteFunc(e.lanes, func(l *lane) bool { return len(l.queue) == 0 })
+		if e.goal.Reroute != nil {
+			e.done = len(e.lanes) == 0 && !e.unsettled && !e.stale && !r.conditions.Upgrading
 		}
 	}
 }
 
-// Busy reports whether connections are being closed or moved.
+// Busy reports whether connections are being closed or moved live.
 func (r *Reconciler) Busy() bool {
-	return len(r.live.inFlight) > 0 || slices.ContainsFunc(r.moves, (*move).running)
+	return len(r.live.inFlight) > 0 || slices.ContainsFunc(r.evictions, (*eviction).running)
 }
 
-// Moves describes the moves, in the order of their goals.
-func (r *Reconciler) Moves() []Status {
-	all := make([]Status, len(r.moves))
-	for i, m := range r.moves {
-		all[i] = m.status()
+// Evictions describes the evictions, in the order of their goals.
+func (r *Reconciler) Evictions() []Status {
+	all := make([]Status, len(r.evictions))
+	for i, e := range r.evictions {
+		all[i] = e.status()
 	}
 	return all
 }
 
-// Ended describes the moves that the latest call of [Reconciler.Reconcile] has dropped.
+// Ended describes the evictions that the latest call of [Reconciler.Reconcile] has dropped.
 func (r *Reconciler) Ended() []Status { return r.ended }
 
-// Save returns the progress of the moves by the IDs of their goals, for the next process.
+// Save returns the progress of the evictions by the IDs of their goals, for the next process.
 func (r *Reconciler) Save() map[string]Progress {
 	saved := make(map[string]Progress)
 	maps.Copy(saved, r.inherited)
-	for _, m := range r.moves {
-		saved[m.goal.ID] = m.Progress
+	for _, e := range r.evictions {
+		saved[e.goal.ID] = e.Progress
 	}
 	return saved
 }
@@ -119,14 +119,14 @@ func (r *Reconciler) Restore(saved map[string]Progress) { r.inherited = saved }
 
 func (r *Reconciler) elapse(now time.Time) {
 	if d := now.Sub(r.clock); d > 0 {
-		for _, m := range r.moves {
-			m.elapse(d)
+		for _, e := range r.evictions {
+			e.elapse(d)
 		}
 		r.clock = now
 	}
 }
 
-// adopt keeps the moves whose goal still exists, and begins the others.
+// adopt keeps the evictions whose goal still exists, and begins the others.
 func (r *Reconciler) adopt(goals []Goal, c Conditions, now time.Time) {
 	changed := c.Routes != r.conditions.Routes || r.conditions.Upgrading && !c.Upgrading
 	if c.Upgrading || r.inheritedUntil.IsZero() {
@@ -134,36 +134,36 @@ func (r *Reconciler) adopt(goals []Goal, c Conditions, now time.Time) {
 	} else if now.After(r.inheritedUntil) {
 		r.inherited = nil
 	}
-	before := make(map[string]*move, len(r.moves))
-	for _, m := range r.moves {
-		before[m.goal.ID] = m
+	before := make(map[string]*eviction, len(r.evictions))
+	for _, e := range r.evictions {
+		before[e.goal.ID] = e
 	}
-	previous := r.moves
-	r.moves, r.ended, r.conditions = nil, nil, c
+	previous := r.evictions
+	r.evictions, r.ended, r.conditions = nil, nil, c
 	for _, g := range goals {
-		m := before[g.ID]
-		if m == nil {
-			m = r.begin(g, now)
+		e := before[g.ID]
+		if e == nil {
+			e = r.begin(g, now)
 		}
-		m.stale = m.stale || changed || m.goal.crls != g.crls || hasNewBan(m.goal.bans, g.bans)
-		m.goal = g
-		r.moves = append(r.moves, m)
+		e.stale = e.stale || changed || e.goal.crls != g.crls || hasNewBan(e.goal.bans, g.bans)
+		e.goal = g
+		r.evictions = append(r.evictions, e)
 		delete(before, g.ID)
 	}
-	for _, m := range previous {
-		if before[m.goal.ID] != nil {
-			r.ended = append(r.ended, m.status())
+	for _, e := range previous {
+		if before[e.goal.ID] != nil {
+			r.ended = append(r.ended, e.status())
 		}
 	}
 }
 
-func (r *Reconciler) begin(g Goal, now time.Time) *move {
+func (r *Reconciler) begin(g Goal, now time.Time) *eviction {
 	progress, inherited := r.inherited[g.ID]
 	if !inherited {
 		progress = Progress{Began: now, Over: g.Time, Remaining: g.Time}
 	}
 	delete(r.inherited, g.ID)
-	return &move{goal: g, Progress: progress, stale: true}
+	return &eviction{goal: g, Progress: progress, stale: true}
 }
 
 func hasNewBan(before, now map[string]intent.Ban) bool {
@@ -175,45 +175,45 @@ func hasNewBan(before, now map[string]intent.Ban) bool {
 	return false
 }
 
-func (r *Reconciler) applyGuard(m *move) {
-	m.paused = r.guard(&m.goal, "")
-	for _, l := range m.lanes {
-		l.paused = r.guard(&m.goal, l.destination)
+func (r *Reconciler) applyGuard(e *eviction) {
+	e.paused = r.guard(&e.goal, "")
+	for _, l := range e.lanes {
+		l.paused = r.guard(&e.goal, l.destination)
 	}
 }
 
 // isOnlyRefusing reports whether a paused lane waits for nothing but the end of refusals.
-func (r *Reconciler) isOnlyRefusing(m *move, l *lane) bool {
-	return m.paused == "" && r.tracker.refusing(l.destination) && r.path.Takes(l.destination)
+func (r *Reconciler) isOnlyRefusing(e *eviction, l *lane) bool {
+	return e.paused == "" && r.tracker.refusing(l.destination) && r.path.Takes(l.destination)
 }
 
 func (r *Reconciler) hasLaneTo(upstream string) bool {
-	return slices.ContainsFunc(r.moves, func(m *move) bool {
-		return slices.ContainsFunc(m.lanes, func(l *lane) bool { return l.destination == upstream })
+	return slices.ContainsFunc(r.evictions, func(e *eviction) bool {
+		return slices.ContainsFunc(e.lanes, func(l *lane) bool { return l.destination == upstream })
 	})
 }
 
-// close takes the next connection of a lane, and moves or ends it if it still has to leave. It reports whether it did.
-func (r *Reconciler) close(m *move, l *lane, now time.Time) bool {
+// evict takes the next connection of a lane, and closes it or moves it live if it still has to leave. It reports whether it did.
+func (r *Reconciler) evict(e *eviction, l *lane, now time.Time) bool {
 	c := l.pop()
 	i := c.Info()
-	destination, selected := m.goal.selects(c, &i)
+	destination, selected := e.goal.selects(c, &i)
 	switch {
-	case !selected, m.goal.Rebalance != nil && m.surplus[i.Endpoint] == 0:
+	case !selected, e.goal.Rebalance != nil && e.surplus[i.Endpoint] == 0:
 		return false
 	case destination != l.destination: // A list file has changed its route, and the guard has not judged the new one.
-		m.stale = true
+		e.stale = true
 		return false
-	case r.moveLive(m, c, &i, destination, now):
+	case r.moveLive(e, c, &i, destination, now):
 		return true
 	}
-	if !m.goal.keepsOut() && i.State == served.Open {
-		r.tracker.moved(&i, now) // This comes first, because the client may be back at once.
+	if !e.goal.keepsOut() && i.State == served.Open {
+		r.tracker.evicted(&i, now) // This comes first, because the client may be back at once.
 	}
-	c.Close(m.goal.Reason, l.remaining())
-	m.Closed++
+	c.Close(e.goal.Reason, l.remaining())
+	e.Closed++
 	if i.Assigned {
-		m.assigned++
+		e.assigned++
 	}
 	return true
 }

@@ -62,7 +62,7 @@ func TestAConnectionThatWasStillBeingSetUpIsFoundWithFewScans(t *testing.T) {
 	r.wantOpen("a:1", 0)
 }
 
-func TestAPausedMoveSaysWhyAndKeepsItsRemainingTime(t *testing.T) {
+func TestAPausedEvictionSaysWhyAndKeepsItsRemainingTime(t *testing.T) {
 	for want, pause := range map[string]func(*rig, bool){
 		"an upgrade is running":                    func(r *rig, on bool) { r.conditions.Upgrading = on },
 		"no endpoint of emqx can take the clients": func(r *rig, on bool) { r.broken["emqx"] = on },
@@ -80,7 +80,7 @@ func TestAPausedMoveSaysWhyAndKeepsItsRemainingTime(t *testing.T) {
 			pause(r, true)
 			r.run(5 * time.Minute)
 			r.wantOpen("a:1", 6)
-			if got := r.Moves()[0].Paused; got != want {
+			if got := r.Evictions()[0].Paused; got != want {
 				t.Errorf("paused because %q", got)
 			}
 			pause(r, false)
@@ -110,7 +110,7 @@ func TestTheGuardDoesNotHoldBansAShutdownOrADrainOfAllEndpoints(t *testing.T) {
 	}
 }
 
-func TestAProcessThatEndsMovesNobodyWhoCouldNotComeBack(t *testing.T) {
+func TestAProcessThatEndsEvictsNobodyWhoCouldNotComeBack(t *testing.T) {
 	r := newRig(t)
 	r.connect("a:1", 10)
 	r.goals = Stopping([]Goal{rebalanceOf(intent.Rebalance{Rate: 10})}, nil)
@@ -118,7 +118,7 @@ func TestAProcessThatEndsMovesNobodyWhoCouldNotComeBack(t *testing.T) {
 	r.wantOpen("a:1", 10)
 }
 
-func TestAMovePausesWhileMostMovedClientsAreRefused(t *testing.T) {
+func TestAnEvictionPausesWhileMostEvictedClientsAreRefused(t *testing.T) {
 	r := newRig(t)
 	r.connect("a:1", 100)
 	r.goals = []Goal{drainOf("a:1", 100*time.Second)}
@@ -176,7 +176,7 @@ func TestARebalanceClosesTheSurplusAndSparesSessionsAndOldConnections(t *testing
 			t.Errorf("connection %d was closed as %q", i, c.reason)
 		}
 	}
-	if !r.Moves()[0].Done {
+	if !r.Evictions()[0].Done {
 		t.Error("the rebalance has not ended")
 	}
 }
@@ -199,7 +199,7 @@ func TestAutomaticRebalancingKeepsItsRateAndNeverEnds(t *testing.T) {
 	r.wantOpen("a:1", 90)
 	r.run(5 * time.Minute)
 	r.wantOpen("a:1", 50)
-	if r.Moves()[0].Done {
+	if r.Evictions()[0].Done {
 		t.Error("automatic rebalancing has ended")
 	}
 }

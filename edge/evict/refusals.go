@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	// maxOutcomes is how many moved clients are judged. Each counts once, with its latest attempt, so that a single client with a wrong password cannot pause a move.
+	// maxOutcomes is how many evicted clients are judged. Each counts once, with its latest attempt, so that a single client with a wrong password cannot pause an eviction.
 	maxOutcomes = 32
 	// minRefused is how many of them have to be refused, in addition to being the majority.
 	minRefused = 5
-	// trialInterval is how long a paused move waits for one of the refused clients to try again. Then it moves one more, because some clients give up for good, and
+	// trialInterval is how long a paused eviction waits for one of the refused clients to try again. Then it evicts one more, because some clients give up for good, and
 	// others return to another edge.
 	trialInterval = 30 * time.Second
 )
 
-// refusals holds the latest outcomes of moved clients at an upstream. Its JSON is part of the handover state.
+// refusals holds the latest outcomes of evicted clients at an upstream. Its JSON is part of the handover state.
 type refusals struct {
 	Outcomes []outcome `json:"outcomes"` // The oldest first.
 	Trial    time.Time `json:"trial,omitzero"`
@@ -60,7 +60,7 @@ func (t *Tracker) refusalsOf(upstream string) *refusals {
 	return t.refusals[upstream]
 }
 
-// refusing reports whether an upstream refuses most of the clients that were moved there.
+// refusing reports whether an upstream refuses most of the clients that were sent there.
 func (t *Tracker) refusing(upstream string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -68,7 +68,7 @@ func (t *Tracker) refusing(upstream string) bool {
 	return r != nil && r.most()
 }
 
-// takeTrial reports whether one client is to be moved to a refusing upstream, because nothing has shown for a while that it still refuses.
+// takeTrial reports whether one client is to be sent to a refusing upstream, because nothing has shown for a while that it still refuses.
 func (t *Tracker) takeTrial(upstream string, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -80,7 +80,7 @@ func (t *Tracker) takeTrial(upstream string, now time.Time) bool {
 	return true
 }
 
-// forgetRefusals forgets the outcomes at the upstreams to which no client is to move any more. They must not pause a later move.
+// forgetRefusals forgets the outcomes at the upstreams to which no client is to be sent any more. They must not pause a later eviction.
 func (t *Tracker) forgetRefusals(needed func(upstream string) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

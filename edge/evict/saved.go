@@ -44,7 +44,7 @@ func (t *Tracker) Save() SavedTracker {
 	return s
 }
 
-// Restore continues to follow the clients that the previous process has moved. Call it before the tracker is used.
+// Restore continues to follow the clients that the previous process has evicted. Call it before the tracker is used.
 func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

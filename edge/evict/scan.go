@@ -6,9 +6,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// search collects the connections of one move during a scan.
+// search collects the connections of one eviction during a scan.
 type search struct {
-	*move
+	*eviction
 	found map[string][]served.Conn // By destination.
 
 	quota      map[string]int // Of a rebalance, by endpoint.
@@ -16,7 +16,7 @@ type search struct {
 	candidates []candidate
 }
 
-// scan visits all connections once, for all moves that need it.
+// scan visits all connections once, for all evictions that need it.
 func (r *Reconciler) scan(searches []*search, now time.Time) {
 	// The drain of a host has a goal for each of its endpoints. A connection is compared only with that of its own.
 	byEndpoint := make(map[string][]*search)

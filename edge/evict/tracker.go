@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// maxSessions limits the moved clients with a session that are away at one time, to about 60 MB. More of them count as never having come back.
+	// maxSessions limits the evicted clients with a session that are away at one time, to about 60 MB. More of them count as never having come back.
 	maxSessions = 1 << 20
-	// maxOthers limits the other moved clients. They are followed only to notice refusals, for which a sample is enough.
+	// maxOthers limits the other evicted clients. They are followed only to notice refusals, for which a sample is enough.
 	maxOthers = 1 << 14
 	// otherMemory is how long those are followed after their latest attempt to connect.
 	otherMemory = 2 * time.Minute
@@ -24,7 +24,7 @@ const (
 	sweepBatch = 1024
 )
 
-// Tracker follows moved clients until they are back. It is safe for concurrent use, and its zero value is ready.
+// Tracker follows evicted clients until they are back. It is safe for concurrent use, and its zero value is ready.
 //
 // EMQX keeps a persistent session on its node until the client has connected to another one. So the clients with such a session are counted for each endpoint
 // that is watched, which is one that is about to be switched off.
@@ -39,11 +39,11 @@ type Tracker struct {
 	nextSweep time.Time
 }
 
-// absence is a moved client that is not back yet.
+// absence is an evicted client that is not back yet.
 type absence struct {
 	from     *tally // Nil unless it has left a session on a watched endpoint.
 	accepted int64  // When its closed connection had been accepted, in nanoseconds since the epoch.
-	seen     int64  // When it was moved, or last refused.
+	seen     int64  // When it was evicted, or last refused.
 	live     bool   // It is in a live move, so it may still have that connection.
 }
 
@@ -53,7 +53,7 @@ type Watched struct {
 	Name string `json:"name,omitempty"` // The pool forgets it with the last connection.
 }
 
-// Count is what has become of the clients that were moved from an endpoint.
+// Count is what has become of the clients that were evicted from an endpoint.
 type Count struct {
 	Watched
 	// Away is the number of clients with a persistent session that have not been seen at another endpoint.
@@ -144,8 +144,8 @@ func (t *Tracker) Counts() (counts []Count) {
 	return counts
 }
 
-// moved is called before a client's connection is closed.
-func (t *Tracker) moved(i *served.Info, now time.Time) { t.follow(i, false, now) }
+// evicted is called before a client's connection is closed.
+func (t *Tracker) evicted(i *served.Info, now time.Time) { t.follow(i, false, now) }
 
 // count adds the result of a live move to its endpoint, if that is watched.
 func (t *Tracker) count(from intent.Place, result served.MoveResult) {
@@ -156,8 +156,8 @@ func (t *Tracker) count(from intent.Place, result served.MoveResult) {
 	}
 }
 
-// moving is called before a live move. The client counts as away until [Tracker.settled] is called.
-func (t *Tracker) moving(i *served.Info, now time.Time) { t.follow(i, true, now) }
+// movingLive is called before a live move. The client counts as away until [Tracker.settled] is called.
+func (t *Tracker) movingLive(i *served.Info, now time.Time) { t.follow(i, true, now) }
 
 // settled is called after a live move. A client that has lost its connection stays away until it is back.
 func (t *Tracker) settled(id connID, connected bool) {

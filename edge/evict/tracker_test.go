@@ -56,7 +56,7 @@ func TestClientsMayArriveDuringALongSweep(t *testing.T) {
 	kept, dropped := Watched{Place: intent.Place{Address: "a:1"}}, Watched{Place: intent.Place{Address: "b:1"}}
 	tracker.Watch([]Watched{kept, dropped}, now)
 	for key := range uint64(clients) {
-		tracker.moved(&served.Info{Key: key, Endpoint: []string{"a:1", "b:1"}[key%2], Persistent: true, Since: now}, now)
+		tracker.evicted(&served.Info{Key: key, Endpoint: []string{"a:1", "b:1"}[key%2], Persistent: true, Since: now}, now)
 	}
 	var arrivals sync.WaitGroup
 	arrivals.Go(func() {

@@ -14,7 +14,7 @@ const (
 	maxDrainValue = 512
 )
 
-// How says how a command moves clients, and where.
+// How says how a command evicts clients, and where.
 type How struct {
 	Over  *time.Duration // Nil means each edge's drain.over.
 	Keep  bool           // Clients stay connected.
@@ -28,7 +28,7 @@ type Command struct {
 	Local  bool   `json:"local,omitempty"`
 }
 
-// Drain stops new connections to the endpoints of a target and moves their clients away, unless they are to stay. The target must come from [State.Find].
+// Drain stops new connections to the endpoints of a target and evicts their clients, unless they are to stay. The target must come from [State.Find].
 func (b *Book) Drain(t Target, how How) (Command, error) {
 	s := b.Desired()
 	c := Command{Target: t, Local: b.isLocal(how.Local)}

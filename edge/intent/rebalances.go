@@ -11,7 +11,7 @@ import (
 const (
 	// rebalanceTTL is how long an edge may take to learn of a rebalance. Released versions begin one whenever they first see its record.
 	rebalanceTTL = time.Minute
-	// maxRebalancePause is how much longer than planned a rebalance may take. It should not begin to move clients when everybody has forgotten it.
+	// maxRebalancePause is how much longer than planned a rebalance may take. It should not begin to evict clients when everybody has forgotten it.
 	maxRebalancePause = time.Hour
 )
 
@@ -31,7 +31,7 @@ type rebalanceValue struct {
 	Over string `json:"over"`
 }
 
-// rebalancing is the value of the local record of a rebalance that this edge has begun, because the move outlasts the record of the command.
+// rebalancing is the value of the local record of a rebalance that this edge has begun, because the eviction outlasts the record of the command.
 type rebalancing struct {
 	Stamp uint64        `json:"stamp"` // That of the command.
 	Over  time.Duration `json:"over"`

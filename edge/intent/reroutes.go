@@ -8,7 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Reroute demands that the clients of a listener move whose upstream has changed with a share.
+// Reroute demands the eviction of the clients of a listener whose upstream has changed with a share.
 type Reroute struct {
 	Listener string
 	Stamp    uint64 // It changes with the shares.
@@ -22,11 +22,11 @@ func (r *Reroute) Concerns(listener string) bool {
 	return listener == r.Listener || r.listeners[listener] == r.Listener
 }
 
-// Moves reports whether a client that is connected to one upstream has to move because it would now reach another. ByShare says whether a share takes part in
+// Evicts reports whether a client that is connected to one upstream has to leave because it would now reach another. ByShare says whether a share takes part in
 // that decision.
 //
-// A client moves only into or out of the upstream of a share. Other changes of the routes apply when it connects again.
-func (r *Reroute) Moves(from, to string, byShare bool) bool {
+// A client is evicted only to enter or leave the upstream of a share. Other changes of the routes apply when it connects again.
+func (r *Reroute) Evicts(from, to string, byShare bool) bool {
 	if renamed, found := r.upstreams[from]; found {
 		from = renamed
 	}
@@ -38,13 +38,13 @@ func (r *Reroute) Moves(from, to string, byShare bool) bool {
 
 // routing is the value of the local record of a listener that has or had shares. Its key is the name of the listener.
 type routing struct {
-	Shares  uint64   `json:"shares"`            // A hash of the routes with their shares in force.
-	Targets []string `json:"targets,omitempty"` // Their upstreams.
-	Moving  bool     `json:"moving,omitempty"`  // Not all clients have moved since the shares changed.
-	Dropped []string `json:"dropped,omitempty"` // Upstreams that lost their share meanwhile.
+	Shares   uint64   `json:"shares"`            // A hash of the routes with their shares in force.
+	Targets  []string `json:"targets,omitempty"` // Their upstreams.
+	Evicting bool     `json:"moving,omitempty"`  // Not all clients have been evicted since the shares changed.
+	Dropped  []string `json:"dropped,omitempty"` // Upstreams that lost their share meanwhile.
 }
 
-// followShares ends the shares that the file has replaced, and begins a move for each listener whose shares have changed.
+// followShares ends the shares that the file has replaced, and begins an eviction for each listener whose shares have changed.
 func (b *Book) followShares(upstreams names) error {
 	err := b.endShares(upstreams)
 	byHand := b.shares(upstreams)
@@ -53,7 +53,7 @@ func (b *Book) followShares(upstreams names) error {
 		if !known && len(l.Routes) == 0 {
 			continue
 		}
-		next, hash := routing{Moving: true}, xxhash.New()
+		next, hash := routing{Evicting: true}, xxhash.New()
 		for _, r := range l.Routes {
 			size := r.InFile
 			if s, set := byHand[Route{l.Name, r.Upstream}]; set && r.Settable {
@@ -84,7 +84,7 @@ func (b *Book) followShares(upstreams names) error {
 func (b *Book) reroutes(upstreams names, listeners map[string]string) (all []Reroute) {
 	for _, r := range b.notes(kindRouting) {
 		v := decode[routing](r)
-		if !v.Moving {
+		if !v.Evicting {
 			continue
 		}
 		reroute := Reroute{Listener: r.Key, Stamp: r.Stamp, targets: v.Targets, dropped: v.Dropped, upstreams: upstreams.current(), listeners: listeners}
@@ -98,9 +98,9 @@ func (b *Book) reroutes(upstreams names, listeners map[string]string) (all []Rer
 	return all
 }
 
-// FinishReroute notes that all clients of a listener have moved.
+// FinishReroute notes that all clients of a listener have been evicted.
 func (b *Book) FinishReroute(listener string) error {
 	v, _ := note[routing](b, kindRouting, listener)
-	v.Moving, v.Dropped = false, nil
+	v.Evicting, v.Dropped = false, nil
 	return b.writeNote(kindRouting, listener, v)
 }

@@ -46,12 +46,12 @@ func TestAShareFollowsARenameButNotAnotherCluster(t *testing.T) {
 	e.wantShare(-1)
 }
 
-func TestAChangedShareMovesClientsOnlyIntoAndOutOfItsUpstream(t *testing.T) {
+func TestAChangedShareEvictsOnlyClientsThatEnterOrLeaveItsUpstream(t *testing.T) {
 	e := newEdge(t, "one")
 	e.state()
 	e.must(e.FinishReroute("front"))
 	if e.reload(); len(e.state().Reroutes) != 0 {
-		t.Fatal("a reload without a change moves clients")
+		t.Fatal("a reload without a change evicts clients")
 	}
 	e.setShare(20_000, false)
 	r := e.state().Reroutes[0]
@@ -59,12 +59,12 @@ func TestAChangedShareMovesClientsOnlyIntoAndOutOfItsUpstream(t *testing.T) {
 		from, to      string
 		byShare, want bool
 	}{{"emqx", "new", true, true}, {"new", "emqx", true, true}, {"emqx", "new", false, false}, {"emqx", "other", true, false}, {"new", "new", true, false}, {"new", "", true, false}} {
-		if r.Moves(c.from, c.to, c.byShare) != c.want {
+		if r.Evicts(c.from, c.to, c.byShare) != c.want {
 			t.Errorf("%+v", c)
 		}
 	}
 	e.View.Listeners[0].Routes = nil
-	if r := e.state().Reroutes[0]; !r.Moves("new", "emqx", true) {
+	if r := e.state().Reroutes[0]; !r.Evicts("new", "emqx", true) {
 		t.Error("the clients of a removed share stay")
 	}
 }

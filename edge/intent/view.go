@@ -9,7 +9,7 @@ import (
 type View struct {
 	Member bool          // The process is a member of gossip.
 	Shared bool          // It also shares drains, shares, bans and rebalances with other edges.
-	Over   time.Duration // How long a move takes unless its command says otherwise.
+	Over   time.Duration // How long an eviction takes unless its command says otherwise.
 
 	Upstreams []Upstream // Ordered by name.
 	Listeners []Listener // Ordered by name, without removed ones.

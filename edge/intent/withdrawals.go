@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// withdrawals returns the endpoints that discovery has withdrawn. They are local records, because their clients may need longer to move than discovery remembers them.
+// withdrawals returns the endpoints that discovery has withdrawn. They are local records, because their clients may need longer to leave than discovery remembers them.
 func (b *Book) withdrawals() (places []Place) {
 	for _, r := range b.notes(kindWithdrawal) {
 		if p, ok := parsePlace(r.Key); ok {

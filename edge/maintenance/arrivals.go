@@ -19,8 +19,8 @@ const (
 	maxArrivalAge = 10 * time.Minute
 )
 
-// arrivalLog holds the latest clients with persistent sessions that this edge has connected. It is always kept, because a moved client may arrive here before the
-// drain that has moved it. It is safe for concurrent use.
+// arrivalLog holds the latest clients with persistent sessions that this edge has connected. It is always kept, because an evicted client may arrive here before the
+// drain that has evicted it. It is safe for concurrent use.
 type arrivalLog struct {
 	mu      sync.Mutex
 	entries []arrival // A ring, once it is full.
@@ -70,7 +70,7 @@ func (l *arrivalLog) page(r arrivalsRequest, now time.Time) *arrivalsPage {
 	return p
 }
 
-// fetchArrivals asks the other edges for their logs while clients of this one are away, and a command waits or more clients are being moved. c.mu is held.
+// fetchArrivals asks the other edges for their logs while clients of this one are away, and a command waits or more clients are being evicted. c.mu is held.
 func (c *Coordinator) fetchArrivals(now time.Time) {
 	x := &c.exchange
 	if now.Sub(x.fetched) < queryInterval || now.Sub(x.queried) > waitMemory && !c.reconciler.Busy() {

@@ -106,7 +106,7 @@ func find(b *intent.Book, t intent.Target) (intent.Target, Change, error) {
 	return t, change, nil
 }
 
-// Drain stops new connections to an endpoint or a host, and moves its clients away unless they are to stay.
+// Drain stops new connections to an endpoint or a host, and evicts its clients unless they are to stay.
 func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (change Change, err error) {
 	o, err := c.command(how.Local, now, func(b *intent.Book) (err error) {
 		if t, change, err = find(b, t); err != nil {
@@ -120,7 +120,7 @@ func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (cha
 	return change, err
 }
 
-// Enable ends the drain of an endpoint or a host. Clients that have not been moved yet stay.
+// Enable ends the drain of an endpoint or a host. Clients that have not been evicted yet stay.
 func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change Change, err error) {
 	o, err := c.command(local, now, func(b *intent.Book) (err error) {
 		if t, change, err = find(b, t); err != nil {
@@ -145,15 +145,15 @@ func (c *Coordinator) Rebalance(upstream string, how intent.How, now time.Time) 
 	return over, o, err
 }
 
-// SetShare sets the share of a route by hand. It returns how many clients move on this edge.
+// SetShare sets the share of a route by hand. It returns how many clients this edge evicts.
 func (c *Coordinator) SetShare(r intent.Route, size, inFile int, local bool, now time.Time) (clients int, o Outcome, err error) {
 	var before string
 	o, err = c.command(local, now, func(b *intent.Book) error {
 		before = c.latest.Load().reroute(r.Listener).ID
 		return b.SetShare(r, size, inFile, local)
 	}, func(s *snapshot) {
-		if m := s.reroute(r.Listener); m.ID != before {
-			clients = m.Closed + m.Queued
+		if e := s.reroute(r.Listener); e.ID != before {
+			clients = e.Closed + e.Queued
 		}
 	})
 	return clients, o, err
@@ -170,10 +170,10 @@ type Banning struct {
 // Ban keeps a client out for a time, and closes its connections.
 func (c *Coordinator) Ban(clientID string, lasts time.Duration, local bool, now time.Time) (result Banning, err error) {
 	count := func(s *snapshot, sign int) {
-		for _, m := range s.moves {
-			if m.Reason == reason.Kicked {
-				result.Kicked += sign * m.Closed
-				result.Assigned += sign * m.Assigned
+		for _, e := range s.evictions {
+			if e.Reason == reason.Kicked {
+				result.Kicked += sign * e.Closed
+				result.Assigned += sign * e.Assigned
 			}
 		}
 	}

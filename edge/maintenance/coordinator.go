@@ -79,12 +79,12 @@ type Coordinator struct {
 
 // snapshot is the result of a step. Readers use it without the lock, because a step may visit a million connections.
 type snapshot struct {
-	view     intent.View
-	state    intent.State
-	moves    []evict.Status
-	finished map[string]evict.Status // The latest move of each listener's shares, after it has ended.
-	live     []LiveMoves             // In the order of their upstreams' names.
-	process  Process
+	view      intent.View
+	state     intent.State
+	evictions []evict.Status
+	finished  map[string]evict.Status // The latest eviction of each listener's shares, after it has ended.
+	live      []LiveMoves             // In the order of their upstreams' names.
+	process   Process
 }
 
 // New returns a coordinator that does nothing until [Coordinator.Configure] is called.
@@ -148,7 +148,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 		switch s := c.latest.Load(); {
 		case c.reconciler.Busy():
 			timer.Reset(closeInterval)
-		case s.process.Upgrading || slices.ContainsFunc(s.moves, func(m evict.Status) bool { return m.Connections > 0 }):
+		case s.process.Upgrading || slices.ContainsFunc(s.evictions, func(e evict.Status) bool { return e.Connections > 0 }):
 			timer.Reset(busyInterval)
 		default:
 			timer.Reset(idleInterval)
@@ -157,7 +157,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	}
 }
 
-// BeginStop ends the moves whose clients could not come back, because the process is about to end.
+// BeginStop ends the evictions whose clients could not come back, because the process is about to end.
 func (c *Coordinator) BeginStop(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -205,13 +205,13 @@ func (c *Coordinator) step(now time.Time) {
 		b.Prolong()
 		c.prolonged = now
 	}
-	next := &snapshot{view: b.View, state: b.Desired(), finished: before.finished, moves: before.moves, live: before.live, process: process}
+	next := &snapshot{view: b.View, state: b.Desired(), finished: before.finished, evictions: before.evictions, live: before.live, process: process}
 	// A client in a live move may have no connection to its old endpoint any more, but its session is still there.
 	inFlight := c.reconciler.InFlight()
 	for i, e := range next.state.Endpoints {
 		next.state.Endpoints[i].Connections = max(e.Connections, inFlight[e.Place])
 	}
-	// New connections come first, so that no moved client returns to where it was.
+	// New connections come first, so that no evicted client returns to where it was.
 	routes := c.o.Path.Apply(&next.state)
 	published := *next
 	c.latest.Store(&published)
@@ -225,8 +225,8 @@ func (c *Coordinator) step(now time.Time) {
 		goals = evict.Stopping(goals, c.stopOver)
 	}
 	c.reconciler.Reconcile(goals, evict.Conditions{Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: next.state.Emptied, Routes: routes}, now)
-	next.moves, next.live = c.reconciler.Moves(), c.liveMoves(&next.view)
-	c.finishMoves(b, next)
+	next.evictions, next.live = c.reconciler.Evictions(), c.liveMoves(&next.view)
+	c.finishEvictions(b, next)
 	c.latest.Store(next)
 	if !process.Upgrading {
 		c.settled.Store(next)
@@ -251,22 +251,22 @@ func (c *Coordinator) watched(s *intent.State, p Process) (places []evict.Watche
 	return places
 }
 
-// finishMoves records the end of the moves that have one.
-func (c *Coordinator) finishMoves(b *intent.Book, s *snapshot) {
-	for _, m := range s.moves {
+// finishEvictions records the end of the evictions that have one.
+func (c *Coordinator) finishEvictions(b *intent.Book, s *snapshot) {
+	for _, e := range s.evictions {
 		switch {
-		case !m.Done:
-		case m.Rebalance != nil:
-			c.complain(b.FinishRebalance(*m.Rebalance))
+		case !e.Done:
+		case e.Rebalance != nil:
+			c.complain(b.FinishRebalance(*e.Rebalance))
 		default:
-			c.complain(b.FinishReroute(m.Reroute.Listener))
+			c.complain(b.FinishReroute(e.Reroute.Listener))
 			finished := make(map[string]evict.Status)
 			for _, l := range s.view.Listeners {
 				if earlier, found := s.finished[l.Name]; found {
 					finished[l.Name] = earlier
 				}
 			}
-			finished[m.Reroute.Listener] = m
+			finished[e.Reroute.Listener] = e
 			s.finished = finished
 		}
 	}

@@ -10,7 +10,7 @@
 // The edge on which a command waits sends queries to all other edges, and each reports what it has left for that command. A [Wait] turns these reports into a
 // verdict. A missing report is never a zero.
 //
-// A moved client may return through any edge. So each edge keeps a bounded log of the clients with persistent sessions that it has connected, and an edge that
+// An evicted client may return through any edge. So each edge keeps a bounded log of the clients with persistent sessions that it has connected, and an edge that
 // misses clients reads the logs of the others.
 //
 // Only [Coordinator.Run] and [Coordinator.AwaitFollowers] read the clock or wait, so that a simulation can drive all the rest.

@@ -150,7 +150,7 @@ func (c *Coordinator) takeForecast(from string, r forecastResponse) {
 	}
 }
 
-// countClients returns the part of this edge. It visits the connections without the lock, so that no move has to wait.
+// countClients returns the part of this edge. It visits the connections without the lock, so that no eviction has to wait.
 func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast {
 	c.mu.Lock()
 	state, process, conns := c.book(now).Desired(), c.o.Process(), c.o.Path.Conns()

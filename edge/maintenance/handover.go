@@ -8,15 +8,15 @@ import (
 	"github.com/mqedge/mqedge/edge/intent"
 )
 
-// Handover is the progress of the moves, for the next process. The intents are part of the snapshot of the store.
+// Handover is the progress of the evictions, for the next process. The intents are part of the snapshot of the store.
 type Handover struct {
-	Moves   map[string]evict.Progress  `json:"moves,omitempty"`
-	Tracker evict.SavedTracker         `json:"tracker"`
-	Run     uint32                     `json:"run"`
-	Live    map[string]evict.LiveStats `json:"live,omitempty"` // By upstream.
+	Evictions map[string]evict.Progress  `json:"moves,omitempty"`
+	Tracker   evict.SavedTracker         `json:"tracker"`
+	Run       uint32                     `json:"run"`
+	Live      map[string]evict.LiveStats `json:"live,omitempty"` // By upstream.
 }
 
-// HandOver returns the state for the next process, and the intents in the form for released versions. From then on commands fail and moves pause, until
+// HandOver returns the state for the next process, and the intents in the form for released versions. From then on commands fail and evictions pause, until
 // [Coordinator.Resume] is called.
 func (c *Coordinator) HandOver(now time.Time) (Handover, intent.Handover) {
 	c.mu.Lock()
@@ -34,12 +34,12 @@ func (c *Coordinator) Resume() {
 	c.Wake()
 }
 
-// Restore continues the moves of the previous process. Call it before [Coordinator.Configure].
+// Restore continues the evictions of the previous process. Call it before [Coordinator.Configure].
 func (c *Coordinator) Restore(h Handover, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.run = cmp.Or(h.Run, c.run)
-	c.reconciler.Restore(h.Moves)
+	c.reconciler.Restore(h.Evictions)
 	c.reconciler.RestoreLiveTotals(h.Live)
 	c.tracker.Restore(h.Tracker, now)
 }

@@ -40,18 +40,18 @@ func (c *Coordinator) liveMoves(v *intent.View) (all []LiveMoves) {
 	return all
 }
 
-// logLive logs suspensions, and the result of each move that has ended. c.mu is held.
+// logLive logs suspensions, and the result of each eviction that has ended. c.mu is held.
 func (c *Coordinator) logLive(before, next *snapshot) {
 	for _, l := range next.live {
 		if l.Suspended && !slices.ContainsFunc(before.live, func(was LiveMoves) bool { return was.Upstream == l.Upstream && was.Suspended }) {
 			c.o.Log.Warn("live moves suspended after repeated failures; clients reconnect until one succeeds", "upstream", l.Upstream, "fallbacks", listCounts(l.Fallbacks))
 		}
 	}
-	if next.process.Upgrading { // The next process continues the moves, and logs them.
+	if next.process.Upgrading { // The next process continues the evictions, and logs them.
 		return
 	}
-	for _, m := range c.reconciler.Ended() {
-		if s, d := m.Results, describe(m); s.Moved > 0 || len(s.Fallbacks) > 0 {
+	for _, e := range c.reconciler.Ended() {
+		if s, d := e.Results, describe(e); s.Moved > 0 || len(s.Fallbacks) > 0 {
 			c.o.Log.Info("live move of clients ended", "reason", d.Reason, "upstream", d.Upstream, "endpoint", balancer.LogName(d.Endpoint),
 				"moved_live", s.Moved, "fallbacks", listCounts(s.Fallbacks), "longest_pause", s.PauseMax.Round(time.Millisecond/10).String())
 		}

@@ -45,7 +45,7 @@ func TestADrainIsNotFinishedWhileALiveMoveIsInFlight(t *testing.T) {
 		c.finish(served.MoveResult{Outcome: served.Moved})
 	}
 	e.process.coordinator.Step(e.now())
-	if p, err := e.process.coordinator.Progress(command, e.now()); err != nil || p.Sum().Connections+p.Sum().Away != 0 || p.Sum().Moved.Live != len(e.process.conns) {
+	if p, err := e.process.coordinator.Progress(command, e.now()); err != nil || p.Sum().Connections+p.Sum().Away != 0 || p.Sum().Evicted.Live != len(e.process.conns) {
 		t.Errorf("after the moves, the progress is %+v, %v", p, err)
 	}
 }

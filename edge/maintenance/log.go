@@ -16,12 +16,12 @@ func (c *Coordinator) logChanges(before, next *snapshot) {
 		c.logDrains(&before.state, &next.state)
 		c.logBans(before.state.Bans, next.state.Bans)
 	}
-	for _, m := range next.moves {
+	for _, e := range next.evictions {
 		var was evict.Status
-		if i := slices.IndexFunc(before.moves, func(earlier evict.Status) bool { return earlier.ID == m.ID }); i >= 0 {
-			was = before.moves[i]
+		if i := slices.IndexFunc(before.evictions, func(earlier evict.Status) bool { return earlier.ID == e.ID }); i >= 0 {
+			was = before.evictions[i]
 		}
-		c.logMove(was, m, next.process.Upgrading)
+		c.logEviction(was, e, next.process.Upgrading)
 	}
 	c.logLive(before, next)
 }
@@ -70,28 +70,28 @@ func (c *Coordinator) logBans(before, next map[string]intent.Ban) {
 	}
 }
 
-// logMove logs the beginning, the pauses and the end of a move. Was is zero for a new one.
-func (c *Coordinator) logMove(was, m evict.Status, upgrading bool) {
-	switch clients := m.Closed + m.Queued; {
-	case m.Rebalance != nil && m.Rebalance.Rate == 0 && was.ID == "":
-		c.o.Log.Info("rebalancing by hand", "upstream", m.Rebalance.Upstream, "over", m.Over.String())
-	case m.Reason == reason.Revoked && m.Closed > was.Closed && (was.ID != "" || !upgrading): // A new process inherits the count.
-		c.o.Log.Info("connections with revoked certificates closed", "connections", m.Closed-was.Closed)
-	case m.Reroute != nil && clients > 0:
+// logEviction logs the beginning, the pauses and the end of an eviction. Was is zero for a new one.
+func (c *Coordinator) logEviction(was, e evict.Status, upgrading bool) {
+	switch clients := e.Closed + e.Queued; {
+	case e.Rebalance != nil && e.Rebalance.Rate == 0 && was.ID == "":
+		c.o.Log.Info("rebalancing by hand", "upstream", e.Rebalance.Upstream, "over", e.Over.String())
+	case e.Reason == reason.Revoked && e.Closed > was.Closed && (was.ID != "" || !upgrading): // A new process inherits the count.
+		c.o.Log.Info("connections with revoked certificates closed", "connections", e.Closed-was.Closed)
+	case e.Reroute != nil && clients > 0:
 		if was.Closed+was.Queued == 0 {
-			c.o.Log.Info("shares changed: clients move to another upstream", "listener", m.Reroute.Listener, "clients", clients, "over", m.Over.String())
+			c.o.Log.Info("shares changed: clients move to another upstream", "listener", e.Reroute.Listener, "clients", clients, "over", e.Over.String())
 		}
-		if m.Done && !was.Done {
-			c.o.Log.Info("clients moved to another upstream", "listener", m.Reroute.Listener, "clients", m.Closed)
+		if e.Done && !was.Done {
+			c.o.Log.Info("clients moved to another upstream", "listener", e.Reroute.Listener, "clients", e.Closed)
 		}
 	}
-	if upgrading || m.Queued == 0 || (m.Paused == "") == (was.Paused == "") {
+	if upgrading || e.Queued == 0 || (e.Paused == "") == (was.Paused == "") {
 		return
 	}
-	d := describe(m)
+	d := describe(e)
 	log := c.o.Log.With("reason", d.Reason, "listener", balancer.LogName(d.Listener), "upstream", balancer.LogName(d.Upstream), "endpoint", balancer.LogName(d.Endpoint), "left", d.Left)
-	if m.Paused != "" {
-		log.Warn("move of clients paused", "why", m.Paused)
+	if e.Paused != "" {
+		log.Warn("move of clients paused", "why", e.Paused)
 	} else {
 		log.Info("move of clients continues")
 	}

@@ -32,8 +32,8 @@ func (c *Coordinator) Describe(out chan<- *prometheus.Desc) {
 // Collect implements [prometheus.Collector]. Listeners without routes have no series.
 func (c *Coordinator) Collect(out chan<- prometheus.Metric) {
 	s, paused := c.latest.Load(), 0
-	for _, m := range s.moves {
-		if m.Paused != "" && m.Queued > 0 {
+	for _, e := range s.evictions {
+		if e.Paused != "" && e.Queued > 0 {
 			paused++
 		}
 	}

@@ -21,8 +21,8 @@ const (
 	kindRole = "role"
 	// kindEdge has the connections of an edge at drained endpoints. Commit 155e789 reads and writes it, and takes each member that has one for an edge.
 	kindEdge = "edge"
-	// kindMoving says how many clients an edge moves because of the latest share that was set by hand.
-	kindMoving = "moving"
+	// kindEvicting says how many clients an edge evicts because of the latest share that was set by hand.
+	kindEvicting = "moving"
 )
 
 const (
@@ -37,7 +37,7 @@ const (
 )
 
 // Kinds returns the kinds of all shared records of maintenance.
-func Kinds() []string { return append(intent.Kinds(), kindRole, kindEdge, kindMoving) }
+func Kinds() []string { return append(intent.Kinds(), kindRole, kindEdge, kindEvicting) }
 
 // Peers is the gossip cluster.
 type Peers interface {
@@ -64,7 +64,7 @@ type edgeValue struct {
 	Left map[string]int `json:"left,omitempty"` // By leftKey.
 }
 
-type movingValue struct {
+type evictingValue struct {
 	Route   string `json:"route"` // The key of the share's record.
 	Stamp   uint64 `json:"stamp"` // Its stamp.
 	Clients int    `json:"clients"`
@@ -145,11 +145,11 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 			key := intent.Route{Listener: l.Name, Upstream: r.Upstream}.Key()
 			if share, found := c.o.Store.Get(intent.KindShare, key, false, now); found && r.Settable && c.exchange.followed[key] != share.Stamp {
 				c.exchange.followed[key] = share.Stamp
-				value := movingValue{Route: key, Stamp: share.Stamp}
-				if m := s.reroute(l.Name); m.Began.Equal(now) {
-					value.Clients = m.Closed + m.Queued
+				value := evictingValue{Route: key, Stamp: share.Stamp}
+				if e := s.reroute(l.Name); e.Began.Equal(now) {
+					value.Clients = e.Closed + e.Queued
 				}
-				c.share(kindMoving, self, value, 0, now)
+				c.share(kindEvicting, self, value, 0, now)
 			}
 		}
 	}
@@ -190,10 +190,10 @@ func leftOf(s *intent.State) (v edgeValue) {
 	return v
 }
 
-// AwaitFollowers returns how many other edges have followed the latest shared change of a share, and how many clients move there. It waits until all have reported
+// AwaitFollowers returns how many other edges have followed the latest shared change of a share, and how many clients they evict. It waits until all have reported
 // that, but not for long, because edges without the route never do.
 func (c *Coordinator) AwaitFollowers(ctx context.Context, route intent.Route) (edges, clients int) {
-	changed, stop := c.o.Store.Subscribe(kindMoving)
+	changed, stop := c.o.Store.Subscribe(kindEvicting)
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, followersTimeout)
 	defer cancel()
@@ -216,7 +216,7 @@ func (c *Coordinator) followers(route intent.Route, now time.Time) (edges, clien
 	}
 	all = true
 	for _, p := range c.peers(now) {
-		if m, _ := shared[movingValue](c.o.Store, kindMoving, p.Name, now); m.Route == route.Key() && m.Stamp == share.Stamp {
+		if m, _ := shared[evictingValue](c.o.Store, kindEvicting, p.Name, now); m.Route == route.Key() && m.Stamp == share.Stamp {
 			edges, clients = edges+1, clients+m.Clients
 		} else if !p.Dead && p.role != independent && p.role != presumedAgent {
 			all = false

@@ -32,15 +32,15 @@ type EdgeProgress struct {
 type Report struct {
 	State       ReportState `json:"state"`
 	Connections int         `json:"connections"` // At the endpoints of the command.
-	// Away are the moved clients with a persistent session that no edge has connected to another endpoint yet.
+	// Away are the evicted clients with a persistent session that no edge has connected to another endpoint yet.
 	Away int `json:"away"`
-	// Stranded are the moved clients with a persistent session whose upstream has no endpoint left. They are not part of Away.
+	// Stranded are the evicted clients with a persistent session whose upstream has no endpoint left. They are not part of Away.
 	Stranded int `json:"stranded"`
 	// Opaque are the closed connections of protocol tcp. It is unknown whether they had a session.
 	Opaque int    `json:"opaque"`
-	Paused string `json:"paused,omitempty"` // Why the move is paused.
-	// Moved says how the clients of upstreams with `move: live` have left so far.
-	Moved Clients `json:"moved,omitzero"`
+	Paused string `json:"paused,omitempty"` // Why the eviction is paused.
+	// Evicted says how the clients of upstreams with `move: live` have left so far.
+	Evicted Clients `json:"moved,omitzero"`
 	// Run identifies the memory from which Away is counted. An upgrade keeps it, and a restart changes it.
 	Run uint32 `json:"run,omitempty"`
 	// Member is the name of another edge in gossip.
@@ -149,9 +149,9 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 		r.Connections += e.Connections
 		r.Paused = "another edge has " + e.Address + " in the upstream " + e.Upstream + ", which is not drained; use --host"
 	}
-	for _, m := range s.moves {
-		if m.ByHand && s.state.Drains.Means(command.Target, m.Place, s.nameOf(m.Place)) {
-			r.Paused = cmp.Or(r.Paused, m.Paused)
+	for _, ev := range s.evictions {
+		if ev.ByHand && s.state.Drains.Means(command.Target, ev.Place, s.nameOf(ev.Place)) {
+			r.Paused = cmp.Or(r.Paused, ev.Paused)
 		}
 	}
 	for _, count := range c.tracker.Counts() {
@@ -159,7 +159,7 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 			continue
 		}
 		if count.Results != nil {
-			r.Moved.addAll(count.Results.Moved, count.Results.Fallbacks)
+			r.Evicted.addAll(count.Results.Moved, count.Results.Fallbacks)
 		}
 		if r.Opaque += count.Opaque; slices.Contains(s.state.Emptied, count.Upstream) {
 			r.Stranded += count.Away

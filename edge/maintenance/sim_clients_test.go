@@ -22,7 +22,7 @@ type client struct {
 	// left is the connection that a drain has closed, for as long as the session is still on its broker and the operator relies on its return.
 	left      *conn
 	refusedBy [edgeCount]bool
-	moves     int // How often it was closed, except by a rebalance.
+	evictions int // How often it was closed, except by a rebalance.
 }
 
 func (c *client) side(share int) side {

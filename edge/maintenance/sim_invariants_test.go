@@ -14,7 +14,7 @@ import (
 const (
 	lastCommandHolds = "every edge obeys the last command that has reached it"
 	closesHaveGoals  = "every close has a current goal"
-	closesAreGuarded = "a client is moved only if it has somewhere to go"
+	closesAreGuarded = "a client is evicted only if it has somewhere to go"
 	goalsAreMet      = "goals are met once a destination works"
 	closesStop       = "closes stop when the goals are met"
 	waitIsTruthful   = "--wait never succeeds falsely"
@@ -46,7 +46,7 @@ func (p *process) checkIntents() {
 	}
 }
 
-// releaseDuties forgets the rebalances that are done, and the moved clients for which nobody waits any more.
+// releaseDuties forgets the rebalances that are done, and the evicted clients for which nobody waits any more.
 func (p *process) releaseDuties() {
 	e, w := p.edge, p.edge.w
 	for s, owes := range e.owesRebalance {
@@ -61,7 +61,7 @@ func (p *process) releaseDuties() {
 	}
 }
 
-// awaits reports whether the operator relies on the return of the clients that were moved from a broker. Nobody does if no broker is left for them.
+// awaits reports whether the operator relies on the return of the clients that were evicted from a broker. Nobody does if no broker is left for them.
 func (p *process) awaits(b *broker) bool {
 	drained, _ := p.wantsDrained(b)
 	_, allDrained := p.destination(b.side)
@@ -94,8 +94,8 @@ func (w *world) checkClose(c *conn, why string) {
 	w.checkLeave(c, why)
 	w.seen[why]++
 	if why != reason.Rebalanced {
-		w.lastMove = w.now
-		c.client.moves++
+		w.lastEviction = w.now
+		c.client.evictions++
 	}
 	// A process that an upgrade has replaced cannot tell the new one which clients it closes, so --wait does not cover their return.
 	if c.client.persistent && !d.ban && p.awaits(b) && p == p.edge.process {
@@ -110,7 +110,7 @@ func (w *world) checkSuccess(drain *command) {
 			w.violate(waitIsTruthful, "%s is still connected to %s through %s", c.id, c.conn.broker.name, c.conn.process.name)
 		}
 		if c.left != nil && w.vouchesFor(drain, c.left) {
-			w.violate(waitIsTruthful, "%s, which %s has moved, still has its session on %s", c.id, c.left.process.name, c.left.broker.name)
+			w.violate(waitIsTruthful, "%s, which %s has evicted, still has its session on %s", c.id, c.left.process.name, c.left.broker.name)
 		}
 	}
 }
@@ -149,7 +149,7 @@ func (w *world) unmetGoal() string {
 func (w *world) settle() {
 	const (
 		quiet = 7 * time.Second
-		limit = 3 * time.Minute // A move that refusals have paused may need several trials.
+		limit = 3 * time.Minute // An eviction that refusals have paused may need several trials.
 	)
 	for start := w.now; w.violation == ""; {
 		w.tick()

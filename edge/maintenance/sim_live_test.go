@@ -10,7 +10,7 @@ import (
 // liveMove is a live move in flight.
 type liveMove struct {
 	done func(served.MoveResult)
-	// awaited is set if the operator relied on the client's return when the move began.
+	// awaited is set if the operator relied on the client's return when the eviction began.
 	awaited bool
 }
 

@@ -46,23 +46,23 @@ func TestSimulatedEdgesKeepTheirPromisesWithLiveMoves(t *testing.T) {
 
 func TestSimulatedReloadsAndUpgradesChangeNoOutcome(t *testing.T) {
 	runSeeds(t, seeds()/4, func(seed uint64, tracing bool) *world {
-		plain, disturbed := oneMove(seed, tracing, false), oneMove(seed, tracing, true)
+		plain, disturbed := oneEviction(seed, tracing, false), oneEviction(seed, tracing, true)
 		if plain.violation != "" {
 			return plain
 		}
 		if want, got := plain.outcome(), disturbed.outcome(); got != want {
 			disturbed.violate(sameOutcome, "the outcome is\n%s\nbut without the disturbance it is\n%s", got, want)
 		}
-		// The time of a move stands still during an upgrade. It neither begins again nor runs out.
-		if delay := disturbed.lastMove.Sub(plain.lastMove); delay < -3*tickLength || delay > disturbed.upgradeTime+3*tickLength {
-			disturbed.violate(sameOutcome, "the move has ended %v later, although the upgrade took %v", delay, disturbed.upgradeTime)
+		// The time of an eviction stands still during an upgrade. It neither begins again nor runs out.
+		if delay := disturbed.lastEviction.Sub(plain.lastEviction); delay < -3*tickLength || delay > disturbed.upgradeTime+3*tickLength {
+			disturbed.violate(sameOutcome, "the eviction has ended %v later, although the upgrade took %v", delay, disturbed.upgradeTime)
 		}
 		return disturbed
 	})
 }
 
-func TestSimulatedMovesPauseWhileTheirClientsAreRefused(t *testing.T) {
-	if seen := runSeeds(t, seeds()/20, refusedMove); seen["paused"] == 0 && *onlySeed == 0 {
+func TestSimulatedEvictionsPauseWhileTheirClientsAreRefused(t *testing.T) {
+	if seen := runSeeds(t, seeds()/20, refusedEviction); seen["paused"] == 0 && *onlySeed == 0 {
 		t.Error("no seed has led to a pause")
 	}
 }
@@ -99,8 +99,8 @@ func (w *world) chaos() *world {
 	return w
 }
 
-// oneMove has some events and lets the edges settle. Then it has one more, whose move may be disturbed by reloads and upgrades.
-func oneMove(seed uint64, tracing, disturb bool) *world {
+// oneEviction has some events and lets the edges settle. Then it has one more, whose eviction may be disturbed by reloads and upgrades.
+func oneEviction(seed uint64, tracing, disturb bool) *world {
 	w := newWorld(seed, tracing)
 	for range 3 {
 		w.happen(operatorEvents())
@@ -123,9 +123,9 @@ func oneMove(seed uint64, tracing, disturb bool) *world {
 	return w
 }
 
-// refusedMove moves all clients to a cluster that refuses them for a while.
-func refusedMove(seed uint64, tracing bool) *world {
-	const enough = 5 // So many refused clients pause a move.
+// refusedEviction sends all clients to a cluster that refuses them for a while.
+func refusedEviction(seed uint64, tracing bool) *world {
+	const enough = 5 // So many refused clients pause an eviction.
 	w := newWorld(seed, tracing)
 	e := w.edges[0]
 	w.refusing[green] = true
@@ -136,13 +136,13 @@ func refusedMove(seed uint64, tracing bool) *world {
 		}
 		refused := 0
 		for _, c := range w.clients {
-			if c.moves > 0 && c.refusedBy[e.index] {
+			if c.evictions > 0 && c.refusedBy[e.index] {
 				refused++
 			}
 		}
 		before := w.lastClose
 		if w.tick(); refused >= enough && w.lastClose.After(before) {
-			w.violate(closesAreGuarded, "the move goes on after %d clients were refused", refused)
+			w.violate(closesAreGuarded, "the eviction goes on after %d clients were refused", refused)
 		} else if refused >= enough && w.unmetGoal() != "" {
 			w.seen["paused"]++
 		}
@@ -152,16 +152,16 @@ func refusedMove(seed uint64, tracing bool) *world {
 	return w
 }
 
-// outcome describes what is in force on each edge, how the waits have ended, and how often each client was moved. A rebalance is free to choose its clients, so
+// outcome describes what is in force on each edge, how the waits have ended, and how often each client was evicted. A rebalance is free to choose its clients, so
 // only its result counts, which settle has checked.
 func (w *world) outcome() string {
 	var text strings.Builder
 	for _, e := range w.edges {
 		fmt.Fprintf(&text, "%s: drained %v, share %d, %d bans; ", e.host, e.process.drained, e.process.share, len(e.process.coordinator.Bans(e.now())))
 	}
-	fmt.Fprintf(&text, "waits: %q; moves by client:", w.verdicts)
+	fmt.Fprintf(&text, "waits: %q; evictions by client:", w.verdicts)
 	for _, c := range w.clients {
-		fmt.Fprint(&text, " ", c.moves)
+		fmt.Fprint(&text, " ", c.evictions)
 	}
 	return text.String()
 }

@@ -15,7 +15,7 @@ const (
 	maxSkew = 3 * time.Second
 	// maxDelay is the longest time that a client takes to connect again.
 	maxDelay = 10 * time.Second
-	// withdrawalMemory is how long gossip remembers a withdrawal. It is shorter than in reality, so that moves outlast it.
+	// withdrawalMemory is how long gossip remembers a withdrawal. It is shorter than in reality, so that evictions outlast it.
 	withdrawalMemory = 8 * time.Second
 )
 
@@ -71,7 +71,7 @@ type world struct {
 	waits       []*wait
 
 	lastClose       time.Time
-	lastMove        time.Time      // The latest close that was not part of a rebalance.
+	lastEviction    time.Time      // The latest close that was not part of a rebalance.
 	verdicts        []string       // Of the waits that have ended.
 	upgradeTime     time.Duration  // How long any edge has been upgrading.
 	rebalancesEnded bool           // All rebalances are long past.

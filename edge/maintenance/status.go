@@ -12,11 +12,11 @@ import (
 
 // Drains is the response of /api/v1/drains: which edges a drain by hand affects, and what is drained now.
 type Drains struct {
-	On      string            `json:"on"`             // Where drains apply, for people. It is empty if this process is not a member of gossip.
-	Edges   []string          `json:"edges"`          // Their hosts, this one first. It is empty if this process is not a member of gossip.
-	Drained []DrainedEndpoint `json:"drained"`        // On this edge.
-	Moves   []Move            `json:"moves"`          // Of this edge, for any reason.
-	Live    []LiveMoves       `json:"live,omitempty"` // Of this edge, for each upstream with `move: live`.
+	On        string            `json:"on"`             // Where drains apply, for people. It is empty if this process is not a member of gossip.
+	Edges     []string          `json:"edges"`          // Their hosts, this one first. It is empty if this process is not a member of gossip.
+	Drained   []DrainedEndpoint `json:"drained"`        // On this edge.
+	Evictions []Eviction        `json:"moves"`          // Of this edge, for any reason.
+	Live      []LiveMoves       `json:"live,omitempty"` // Of this edge, for each upstream with `move: live`.
 }
 
 // DrainedEndpoint is an endpoint that was drained by hand.
@@ -36,26 +36,26 @@ type EdgeLoad struct {
 	Connections int    `json:"connections"`
 }
 
-// Move is a move of clients that has connections left, or is paused.
-type Move struct {
+// Eviction describes an eviction that has connections left, or is paused.
+type Eviction struct {
 	Reason    string  `json:"reason"`             // As in the access log.
 	Listener  string  `json:"listener,omitempty"` // Of a changed share.
 	Upstream  string  `json:"upstream,omitempty"`
 	Endpoint  string  `json:"endpoint,omitempty"`
 	Left      int     `json:"left"`
-	Moved     int     `json:"moved"`
-	Live      int     `json:"live,omitempty"` // Those of Moved that stayed connected.
+	Evicted   int     `json:"moved"`
+	Live      int     `json:"live,omitempty"` // Those of Evicted that stayed connected.
 	Remaining float64 `json:"remaining_seconds"`
 	Paused    string  `json:"paused,omitempty"` // Why.
 }
 
-// Drains returns the drains that are in force here, and the moves.
+// Drains returns the drains that are in force here, and the evictions.
 func (c *Coordinator) Drains(now time.Time) Drains {
 	if c.latest.Load().process.Upgrading && !c.o.Process().Upgrading {
 		c.Step(now) // The latest step has seen only some of the connections.
 	}
 	s := cmp.Or(c.settled.Load(), c.latest.Load())
-	d := Drains{On: scope(&s.view, false), Edges: []string{}, Drained: []DrainedEndpoint{}, Moves: []Move{}, Live: s.live}
+	d := Drains{On: scope(&s.view, false), Edges: []string{}, Drained: []DrainedEndpoint{}, Evictions: []Eviction{}, Live: s.live}
 	if members := c.o.Peers.Members(); len(members) > 0 {
 		d.Edges = append(d.Edges, members[0].Host)
 	}
@@ -78,29 +78,29 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 	slices.SortFunc(d.Drained, func(a, b DrainedEndpoint) int {
 		return cmp.Or(strings.Compare(a.Upstream, b.Upstream), strings.Compare(a.Endpoint, b.Endpoint))
 	})
-	for _, m := range s.moves {
-		if m.Queued > 0 || m.Paused != "" && m.Rebalance != nil && m.Rebalance.Rate == 0 {
-			d.Moves = append(d.Moves, describe(m))
+	for _, ev := range s.evictions {
+		if ev.Queued > 0 || ev.Paused != "" && ev.Rebalance != nil && ev.Rebalance.Rate == 0 {
+			d.Evictions = append(d.Evictions, describe(ev))
 		}
 	}
 	return d
 }
 
-func describe(m evict.Status) Move {
-	move := Move{Reason: m.Reason, Upstream: m.Place.Upstream, Endpoint: m.Place.Address, Left: m.Queued, Moved: m.Closed + m.Results.Moved, Live: m.Results.Moved, Remaining: m.Remaining.Seconds(), Paused: m.Paused}
-	if m.Reroute != nil {
-		move.Listener = m.Reroute.Listener
+func describe(e evict.Status) Eviction {
+	eviction := Eviction{Reason: e.Reason, Upstream: e.Place.Upstream, Endpoint: e.Place.Address, Left: e.Queued, Evicted: e.Closed + e.Results.Moved, Live: e.Results.Moved, Remaining: e.Remaining.Seconds(), Paused: e.Paused}
+	if e.Reroute != nil {
+		eviction.Listener = e.Reroute.Listener
 	}
-	if m.Rebalance != nil {
-		move.Upstream = m.Rebalance.Upstream
+	if e.Rebalance != nil {
+		eviction.Upstream = e.Rebalance.Upstream
 	}
-	return move
+	return eviction
 }
 
-// Shares says which shares of a listener were set by hand, and how far its clients have moved since the latest change.
+// Shares says which shares of a listener were set by hand, and how far the eviction of its clients is since the latest change.
 type Shares struct {
-	ByHand []ByHand   `json:"by_hand"`        // Never nil.
-	Move   *ShareMove `json:"move,omitempty"` // Nil if no client had to move.
+	ByHand   []ByHand       `json:"by_hand"`        // Never nil.
+	Eviction *ShareEviction `json:"move,omitempty"` // Nil if no client had to leave.
 }
 
 // ByHand is a share that was set by hand.
@@ -112,18 +112,18 @@ type ByHand struct {
 	Since    time.Time `json:"since"`
 }
 
-// ShareMove is how far the clients of a listener have moved.
-type ShareMove struct {
-	Clients int       `json:"clients"` // To be moved.
-	Moved   int       `json:"moved"`   // Of Clients.
+// ShareEviction is the progress of the eviction that a changed share has caused.
+type ShareEviction struct {
+	Clients int       `json:"clients"` // To be evicted.
+	Evicted int       `json:"moved"`   // Of Clients.
 	Began   time.Time `json:"began"`
 	Over    float64   `json:"over_seconds"`
 	Ended   bool      `json:"ended"`
-	Waiting []string  `json:"waiting_for,omitempty"` // The upstreams for which the move is paused.
+	Waiting []string  `json:"waiting_for,omitempty"` // The upstreams for which the eviction is paused.
 	Paused  string    `json:"paused,omitempty"`      // Why.
 }
 
-// Shares returns the shares of a listener, or nil if its routes have none and no client has moved.
+// Shares returns the shares of a listener, or nil if its routes have none and no client was evicted.
 func (c *Coordinator) Shares(listener string) *Shares {
 	s := c.latest.Load()
 	i := slices.IndexFunc(s.view.Listeners, func(l intent.Listener) bool { return l.Name == listener })
@@ -137,20 +137,20 @@ func (c *Coordinator) Shares(listener string) *Shares {
 		}
 	}
 	slices.SortFunc(shares.ByHand, func(a, b ByHand) int { return strings.Compare(a.Upstream, b.Upstream) })
-	if m := s.reroute(listener); m.Closed+m.Queued > 0 {
-		shares.Move = &ShareMove{m.Closed + m.Queued, m.Closed, m.Began, m.Over.Seconds(), m.Done, m.Waiting, m.Paused}
+	if e := s.reroute(listener); e.Closed+e.Queued > 0 {
+		shares.Eviction = &ShareEviction{e.Closed + e.Queued, e.Closed, e.Began, e.Over.Seconds(), e.Done, e.Waiting, e.Paused}
 	}
-	if len(routes) == 0 && shares.Move == nil {
+	if len(routes) == 0 && shares.Eviction == nil {
 		return nil
 	}
 	return shares
 }
 
-// reroute returns the latest move of a listener's shares. It is zero if there was none.
+// reroute returns the latest eviction of a listener's shares. It is zero if there was none.
 func (s *snapshot) reroute(listener string) evict.Status {
-	for _, m := range s.moves {
-		if m.Reroute != nil && m.Reroute.Listener == listener {
-			return m
+	for _, e := range s.evictions {
+		if e.Reroute != nil && e.Reroute.Listener == listener {
+			return e
 		}
 	}
 	return s.finished[listener]

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// DefaultReturnTime is how long moved clients may take to come back. The reconnect delay of most client libraries stays below it.
+	// DefaultReturnTime is how long evicted clients may take to come back. The reconnect delay of most client libraries stays below it.
 	DefaultReturnTime = time.Minute
 	// maxSilence is how long an edge may fail to report once all others are done.
 	maxSilence = 5 * time.Second
@@ -27,7 +27,7 @@ const (
 
 // Wait decides when a drain is finished.
 type Wait struct {
-	// ReturnTime is how long moved clients may take to come back once the endpoints are empty.
+	// ReturnTime is how long evicted clients may take to come back once the endpoints are empty.
 	ReturnTime time.Duration
 
 	unfinished map[string]string // The hosts of the edges whose latest report was not complete and empty, by member.
@@ -40,7 +40,7 @@ type Wait struct {
 type Summary struct {
 	Connections, Away, Stranded, Opaque int
 	Paused                              string
-	Moved                               Clients
+	Evicted                             Clients
 	// Hosts are the edges whose report is not complete, by its state.
 	Hosts map[ReportState][]string
 }
@@ -50,7 +50,7 @@ func (p Progress) Sum() Summary {
 	s := Summary{Hosts: make(map[ReportState][]string)}
 	for _, e := range p.Edges {
 		s.Connections, s.Away, s.Stranded, s.Opaque = s.Connections+e.Connections, s.Away+e.Away, s.Stranded+e.Stranded, s.Opaque+e.Opaque
-		s.Moved.addAll(e.Moved.Live, e.Moved.Reasons)
+		s.Evicted.addAll(e.Evicted.Live, e.Evicted.Reasons)
 		s.Paused = cmp.Or(s.Paused, e.Paused)
 		if e.State != Complete {
 			s.Hosts[e.State] = append(s.Hosts[e.State], e.Edge)
