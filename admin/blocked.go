@@ -31,11 +31,7 @@ func (s *Server) block(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	result, err := s.o.Control.Block(q.Get("client_id"), lasts, local)
-	if err != nil {
-		fail(w, http.StatusConflict, err.Error())
-		return
-	}
-	answer(w, http.StatusOK, result)
+	conclude(w, result, err)
 }
 
 func (s *Server) unblock(w http.ResponseWriter, r *http.Request) {
@@ -50,13 +46,12 @@ func (s *Server) unblock(w http.ResponseWriter, r *http.Request) {
 }
 
 // Block closes the connections of an MQTT client, and keeps it out for a time.
-func (c *Client) Block(ctx context.Context, clientID string, lasts time.Duration, local bool) (result Blocking, err error) {
+func (c *Client) Block(ctx context.Context, clientID string, lasts time.Duration, local bool) (Blocking, error) {
 	q := url.Values{"client_id": {clientID}, "for": {lasts.String()}}
 	if local {
 		q.Set("local", "true")
 	}
-	err = c.call(ctx, http.MethodPost, "/api/v1/blocked?"+q.Encode(), &result)
-	return result, err
+	return request[Blocking](ctx, c, http.MethodPost, "/api/v1/blocked?"+q.Encode())
 }
 
 // Unblock lets a client in again.

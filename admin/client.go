@@ -47,11 +47,7 @@ func NewClient(addr string) *Client {
 
 // Status requests all that one screen shows.
 func (c *Client) Status(ctx context.Context) (Status, error) {
-	var s Status
-	if err := c.call(ctx, http.MethodGet, "/api/v1/status", &s); err != nil {
-		return Status{}, err
-	}
-	return s, nil
+	return request[Status](ctx, c, http.MethodGet, "/api/v1/status")
 }
 
 // Members requests the members of the gossip cluster. There are none if gossip is not configured.
@@ -107,11 +103,19 @@ func (c *Client) Live(ctx context.Context) error {
 }
 
 // Reload makes the process load its configuration again. After an error, which lists the mistakes, nothing has changed.
-func (c *Client) Reload(ctx context.Context) (result Reload, err error) {
+func (c *Client) Reload(ctx context.Context) (Reload, error) {
 	slow := *c // it binds, reads certificates and resolves names
 	slow.http = &http.Client{Timeout: reloadTimeout, Transport: c.http.Transport}
-	err = slow.call(ctx, http.MethodPost, "/api/v1/reload", &result)
-	return result, err
+	return request[Reload](ctx, &slow, http.MethodPost, "/api/v1/reload")
+}
+
+// request returns the decoded response, or the zero value and an error.
+func request[T any](ctx context.Context, c *Client, method, path string) (none T, err error) {
+	var result T
+	if err := c.call(ctx, method, path, &result); err != nil {
+		return none, err
+	}
+	return result, nil
 }
 
 // call decodes the answer into out, unless that is nil. An answer other than 200 is an error.

@@ -15,27 +15,15 @@ const stopInterval = 200 * time.Millisecond
 type UnansweredError struct{ error }
 
 func (s *Server) upgrade(w http.ResponseWriter, r *http.Request) {
-	if err := s.o.Control.Upgrade(r.Context()); err != nil {
-		fail(w, http.StatusConflict, err.Error())
-		return
-	}
-	answer(w, http.StatusOK, map[string]bool{"upgrading": true})
+	conclude(w, map[string]bool{"upgrading": true}, s.o.Control.Upgrade(r.Context()))
 }
 
 func (s *Server) reopen(w http.ResponseWriter, r *http.Request) {
-	if err := s.o.Control.Reopen(r.Context()); err != nil {
-		fail(w, http.StatusConflict, err.Error())
-		return
-	}
-	answer(w, http.StatusOK, map[string]bool{"reopened": true})
+	conclude(w, map[string]bool{"reopened": true}, s.o.Control.Reopen(r.Context()))
 }
 
 func (s *Server) stop(w http.ResponseWriter, r *http.Request) {
-	if err := s.o.Control.Stop(r.Context()); err != nil {
-		fail(w, http.StatusConflict, err.Error())
-		return
-	}
-	answer(w, http.StatusOK, map[string]bool{"stopping": true})
+	conclude(w, map[string]bool{"stopping": true}, s.o.Control.Stop(r.Context()))
 }
 
 // command makes a changing call that versions before may not know.

@@ -98,7 +98,7 @@ func parseConnectionFilter(q url.Values) (f ConnectionFilter, err error) {
 	for name, value := range f.parameters() {
 		*value = q.Get(name)
 	}
-	f.TLSCipher, f.Limit = strings.ToUpper(f.TLSCipher), defaultConnections
+	f.TLSCipher, f.Limit = strings.ToUpper(f.TLSCipher), defaultLimit
 	if text := q.Get("address"); text != "" {
 		if f.Network, err = ParseNetwork(text); err != nil {
 			return f, err

@@ -15,9 +15,7 @@ import (
 )
 
 const (
-	// defaultConnections is the limit of a list if the request has none.
-	defaultConnections = 1000
-	maxConnections     = 1_000_000
+	maxConnections = 1_000_000
 
 	// totalHeader has the number of connections that match. moreHeader is set if the list is incomplete.
 	totalHeader = "X-Total-Count"
@@ -128,7 +126,7 @@ func (c *Client) Connections(ctx context.Context, f ConnectionFilter) (Connectio
 	if f.isReleased() && !slices.ContainsFunc(list.Connections, mismatch) {
 		return list, nil
 	}
-	limit := cmp.Or(f.Limit, defaultConnections)
+	limit := cmp.Or(f.Limit, defaultLimit)
 	if len(list.Connections) < list.Total && list.Total <= maxFilteredHere {
 		f.Limit = maxFilteredHere
 		if list, _, err = c.connections(ctx, f); err != nil {

@@ -105,7 +105,7 @@ func TestTheClientListsAndKicksByTheBytesOfAnID(t *testing.T) {
 	if err != nil || len(list.Connections) != 2 || list.Connections[1].ClientID != "\xff<ü>" {
 		t.Errorf("%+v %v", list, err)
 	}
-	if want := []ConnectionFilter{filter, {Limit: defaultConnections}}; !reflect.DeepEqual(p.filters, want) {
+	if want := []ConnectionFilter{filter, {Limit: defaultLimit}}; !reflect.DeepEqual(p.filters, want) {
 		t.Errorf("asked for %+v", p.filters)
 	}
 	if n, err := c.Kick(ctx, filter.ClientID); err != nil || n != 2 || p.kicked[0] != filter.ClientID {

@@ -121,9 +121,8 @@ func (c *Client) PreviewDrain(ctx context.Context, t intent.Target, local bool) 
 }
 
 // ForecastDrain returns how the clients would leave in a drain. The error is [ErrUnknownPath] for a server that is too old to tell.
-func (c *Client) ForecastDrain(ctx context.Context, t intent.Target, local bool) (f maintenance.Forecast, err error) {
-	err = c.call(ctx, http.MethodGet, pathOf(t)+"/drain/forecast"+drainQuery(Drain{Local: local}), &f)
-	return f, err
+func (c *Client) ForecastDrain(ctx context.Context, t intent.Target, local bool) (maintenance.Forecast, error) {
+	return request[maintenance.Forecast](ctx, c, http.MethodGet, pathOf(t)+"/drain/forecast"+drainQuery(Drain{Local: local}))
 }
 
 // Enable puts an endpoint or a host back into use.
@@ -154,9 +153,8 @@ func (c *Client) change(ctx context.Context, method string, t intent.Target, act
 }
 
 // Drains requests what is drained by hand.
-func (c *Client) Drains(ctx context.Context) (d Drains, err error) {
-	err = c.call(ctx, http.MethodGet, "/api/v1/drains", &d)
-	return d, err
+func (c *Client) Drains(ctx context.Context) (Drains, error) {
+	return request[Drains](ctx, c, http.MethodGet, "/api/v1/drains")
 }
 
 // DrainWatch requests the progress of one drain.

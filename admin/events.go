@@ -32,9 +32,7 @@ func parseSince(w http.ResponseWriter, r *http.Request) (since uint64, ok bool) 
 // Events requests those after an id. 0 requests all that are kept, and so does an id from the future, which an earlier process
 // may have given.
 func (c *Client) Events(ctx context.Context, since uint64) (journal.EventList, error) {
-	var list journal.EventList
-	err := c.call(ctx, http.MethodGet, "/api/v1/events?since="+strconv.FormatUint(since, 10), &list)
-	return list, err
+	return request[journal.EventList](ctx, c, http.MethodGet, "/api/v1/events?since="+strconv.FormatUint(since, 10))
 }
 
 // EventFollower returns each occurrence of an event once, also across upgrades and restarts of the process.
@@ -97,4 +95,15 @@ func (f *EventFollower) unseen(list journal.EventList, known map[eventKey]uint64
 		f.latest, f.counts[keyOf(e)] = e, e.Count
 	}
 	return list
+}
+
+func (s *Server) history(w http.ResponseWriter, r *http.Request) {
+	if since, ok := parseSince(w, r); ok {
+		answer(w, http.StatusOK, s.o.Source.History(since))
+	}
+}
+
+// History requests the samples after one; 0 requests all that are kept.
+func (c *Client) History(ctx context.Context, since uint64) (journal.History, error) {
+	return request[journal.History](ctx, c, http.MethodGet, "/api/v1/history?since="+strconv.FormatUint(since, 10))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/internal/numtext"
@@ -25,27 +26,19 @@ func (s *Server) rebalance(w http.ResponseWriter, r *http.Request) {
 	}
 	upstream := r.PathValue("upstream")
 	over, outcome, err := s.o.Control.Rebalance(upstream, how)
-	if err != nil {
-		fail(w, http.StatusConflict, err.Error())
-		return
-	}
-	answer(w, http.StatusOK, Rebalance{upstream, over.Seconds(), outcome.On})
+	conclude(w, Rebalance{upstream, over.Seconds(), outcome.On}, err)
 }
 
 // Rebalance spreads the connected clients of an upstream evenly over its endpoints. Keep of how is not used.
-func (c *Client) Rebalance(ctx context.Context, upstream string, how Drain) (result Rebalance, err error) {
-	err = c.call(ctx, http.MethodPost, "/api/v1/upstreams/"+url.PathEscape(upstream)+"/rebalance"+drainQuery(how), &result)
-	return result, err
+func (c *Client) Rebalance(ctx context.Context, upstream string, how Drain) (Rebalance, error) {
+	return request[Rebalance](ctx, c, http.MethodPost, "/api/v1/upstreams/"+url.PathEscape(upstream)+"/rebalance"+drainQuery(how))
 }
 
 // Staying returns the upstreams of these whose connected clients do not move to endpoints that return.
 func Staying(s Status, upstreams ...string) (names []string) {
 	for _, u := range s.Upstreams {
-		for _, name := range upstreams {
-			if u.Name == name && !u.Rebalances && len(u.Endpoints) > 1 {
-				names = append(names, name)
-				break
-			}
+		if slices.Contains(upstreams, u.Name) && !u.Rebalances && len(u.Endpoints) > 1 {
+			names = append(names, u.Name)
 		}
 	}
 	return names

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -10,17 +9,12 @@ import (
 	"github.com/mqedge/mqedge/proxy/reconnect"
 )
 
-// defaultReconnects is the limit of the list if the request has none.
-const defaultReconnects = 1000
-
 func (s *Server) reconnects(w http.ResponseWriter, r *http.Request) {
-	q, limit := r.URL.Query(), defaultReconnects
-	if text := q.Get("limit"); text != "" {
-		var err error
-		if limit, err = strconv.Atoi(text); err != nil || limit < 1 {
-			fail(w, http.StatusBadRequest, fmt.Sprintf("the limit %.20q is invalid: write a number of at least 1", text))
-			return
-		}
+	q := r.URL.Query()
+	limit, err := parseLimit(q)
+	if err != nil {
+		fail(w, http.StatusBadRequest, err.Error())
+		return
 	}
 	report := s.o.Source.Reconnects(q.Get("client_id"))
 	report.Clients = orEmpty(report.Clients[:min(len(report.Clients), limit)])
@@ -36,7 +30,5 @@ func (c *Client) Reconnects(ctx context.Context, clientID string, limit int) (re
 	if limit > 0 {
 		q.Set("limit", strconv.Itoa(limit))
 	}
-	var report reconnect.Report
-	err := c.call(ctx, http.MethodGet, "/api/v1/reconnects?"+q.Encode(), &report)
-	return report, err
+	return request[reconnect.Report](ctx, c, http.MethodGet, "/api/v1/reconnects?"+q.Encode())
 }

@@ -11,9 +11,6 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
-// defaultRefused is the limit of the list if the request has none.
-const defaultRefused = 1000
-
 // RefusedQuery selects clients that were not served. Zero fields match all.
 type RefusedQuery struct {
 	Address  string // an address or a network
@@ -48,7 +45,7 @@ func (s *Server) refused(w http.ResponseWriter, r *http.Request) {
 }
 
 func parseRefused(q url.Values, now time.Time) (f refused.Filter, limit int, err error) {
-	f.ClientID, limit = q.Get("client_id"), defaultRefused
+	f.ClientID = q.Get("client_id")
 	if text := q.Get("address"); text != "" {
 		if f.Network, err = ParseNetwork(text); err != nil {
 			return f, 0, err
@@ -61,12 +58,8 @@ func parseRefused(q url.Values, now time.Time) (f refused.Filter, limit int, err
 		}
 		f.Since = now.Add(-ago)
 	}
-	if text := q.Get("limit"); text != "" {
-		if limit, err = strconv.Atoi(text); err != nil || limit < 1 {
-			return f, 0, fmt.Errorf("the limit %.20q is invalid: write a number of at least 1", text)
-		}
-	}
-	return f, limit, nil
+	limit, err = parseLimit(q)
+	return f, limit, err
 }
 
 // Refused requests the clients that were not served.
@@ -83,7 +76,5 @@ func (c *Client) Refused(ctx context.Context, query RefusedQuery) (RefusedList, 
 	if query.Limit > 0 {
 		q.Set("limit", strconv.Itoa(query.Limit))
 	}
-	var list RefusedList
-	err := c.call(ctx, http.MethodGet, "/api/v1/refused?"+q.Encode(), &list)
-	return list, err
+	return request[RefusedList](ctx, c, http.MethodGet, "/api/v1/refused?"+q.Encode())
 }

@@ -8,6 +8,7 @@ import (
 	"net/http/pprof"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -62,6 +63,9 @@ GET  /api/v1/drains                manual drains, the edges that they affect, an
 GET  /api/v1/drains/COMMAND        the progress of a drain on all edges; COMMAND is in the response to the drain
 GET  /debug/pprof/                 on loopback only
 `
+
+// defaultLimit is the maximum length of a list if the request has none.
+const defaultLimit = 1000
 
 // unknownPath begins the error for a path without a handler, in all versions. Clients recognise an older server by it.
 const unknownPath = "there is nothing at"
@@ -234,6 +238,19 @@ func parseFlag(q url.Values, name string) (bool, error) {
 	}
 }
 
+// parseLimit returns the maximum length of a list.
+func parseLimit(q url.Values) (int, error) {
+	text := q.Get("limit")
+	if text == "" {
+		return defaultLimit, nil
+	}
+	limit, err := strconv.Atoi(text)
+	if err != nil || limit < 1 {
+		return 0, fmt.Errorf("the limit %.20q is invalid: write a number of at least 1", text)
+	}
+	return limit, nil
+}
+
 func known(names []string) string {
 	if len(names) == 0 {
 		return "none"
@@ -253,6 +270,15 @@ func answer(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(status)
 	_, _ = w.Write(append(body, '\n'))
+}
+
+// conclude responds with the result of a command, or with the reason why it was not carried out.
+func conclude(w http.ResponseWriter, result any, err error) {
+	if err != nil {
+		fail(w, http.StatusConflict, err.Error())
+		return
+	}
+	answer(w, http.StatusOK, result)
 }
 
 func fail(w http.ResponseWriter, status int, text string) {

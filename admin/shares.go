@@ -41,11 +41,7 @@ func (s *Server) setShare(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	result, err := s.o.Control.SetShare(r.Context(), r.PathValue("listener"), r.PathValue("upstream"), how)
-	if err != nil {
-		fail(w, http.StatusConflict, err.Error())
-		return
-	}
-	answer(w, http.StatusOK, result)
+	conclude(w, result, err)
 }
 
 // SetShare sets the share of a listener's route to an upstream: a percentage such as 20%, or "file" for what the file says.
@@ -54,10 +50,8 @@ func (c *Client) SetShare(ctx context.Context, listener, upstream, share string,
 	if local {
 		q.Set("local", "true")
 	}
-	var result Rerouting
 	path := "/api/v1/listeners/" + url.PathEscape(listener) + "/routes/" + url.PathEscape(upstream) + "?" + q.Encode()
-	err := c.call(ctx, http.MethodPost, path, &result)
-	return result, err
+	return request[Rerouting](ctx, c, http.MethodPost, path)
 }
 
 // RouteList has where the clients of a listener go.

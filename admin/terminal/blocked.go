@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
@@ -26,6 +25,5 @@ func RenderBlocked(w io.Writer, list []admin.Block, now time.Time, width int) er
 		rows = append(rows, row{cells: []string{keepEnd(visible(b.ClientID), widestClientID), age(b.Until.Sub(now)), by}})
 	}
 	p.table(rows)
-	_, err := io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
-	return err
+	return p.write(w)
 }

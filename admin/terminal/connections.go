@@ -37,8 +37,7 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 		p.text.WriteByte('\n')
 	}
 	p.line(0, sentence(count(list), hint))
-	_, err := io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
-	return err
+	return p.write(w)
 }
 
 // Unidentified explains which connections a filter could not check, or returns "".
@@ -51,7 +50,7 @@ func Unidentified(filter admin.ConnectionFilter, list admin.ConnectionList) stri
 	case n == nil || *n == 0:
 		return ""
 	default:
-		return connections(*n) + " without a known client id could not be checked: " + advice
+		return numtext.Count(*n, "connection") + " without a known client id could not be checked: " + advice
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 func WaitingFor(s maintenance.Summary) string {
 	var left, away string
 	if s.Connections > 0 {
-		left = connections(s.Connections) + " left"
+		left = numtext.Count(s.Connections, "connection") + " left"
 	}
 	if s.Away > 0 {
 		away = withSessions(s.Away) + " not back yet"
@@ -60,7 +60,7 @@ func Drained(p maintenance.Progress) string {
 		lines = append(lines, withSessions(s.Stranded)+" without an endpoint to return to")
 	}
 	if s.Opaque > 0 {
-		lines = append(lines, "sessions behind protocol tcp cannot be followed: "+connections(s.Opaque)+" closed")
+		lines = append(lines, "sessions behind protocol tcp cannot be followed: "+numtext.Count(s.Opaque, "connection")+" closed")
 	}
 	if p.Alone {
 		lines = append(lines, "other edges cannot be seen without gossip; drain each of them")

@@ -20,7 +20,7 @@ func DryRun(f maintenance.Forecast, keep bool) string {
 	lines := []string{howClientsLeave(f.Clients, "can move live", "will reconnect")}
 	switch gain := f.Reasons[served.NotEnabled]; {
 	case keep:
-		lines[0] = clients(f.Live+f.Reconnect) + " will stay connected"
+		lines[0] = numtext.Count(f.Live+f.Reconnect, "client") + " will stay connected"
 	case gain > 0:
 		lines = append(lines, fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", numtext.Grouped(gain)))
 	}
@@ -44,7 +44,7 @@ func Unasked(f maintenance.Forecast) string {
 
 // howClientsLeave describes both kinds of clients, each with its verb.
 func howClientsLeave(c maintenance.Clients, live, reconnect string) string {
-	text := fmt.Sprintf("%s %s; %s %s", clients(c.Live), live, numtext.Grouped(c.Reconnect), reconnect)
+	text := fmt.Sprintf("%s %s; %s %s", numtext.Count(c.Live, "client"), live, numtext.Grouped(c.Reconnect), reconnect)
 	if c.Reconnect > 0 {
 		text += " (" + byReason(c.Reasons, obstacleText) + ")"
 	}

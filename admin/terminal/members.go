@@ -1,8 +1,8 @@
 package terminal
 
 import (
+	"cmp"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/discovery/gossip"
@@ -10,17 +10,13 @@ import (
 
 // RenderMembers writes the members as plain text for a screen of the given width; 0 means 80 columns.
 func RenderMembers(w io.Writer, members []gossip.Member, now time.Time, width int) error {
-	if width <= 0 {
-		width = defaultWidth
-	}
-	p := page{width: width}
+	p := page{width: cmp.Or(max(width, 0), defaultWidth)}
 	if len(members) == 0 {
 		p.line(0, "no members: the configuration has no gossip section")
 	} else {
 		p.members(members, now)
 	}
-	_, err := io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
-	return err
+	return p.write(w)
 }
 
 func (p *page) members(members []gossip.Member, now time.Time) {

@@ -35,8 +35,7 @@ func RenderRefused(w io.Writer, query admin.RefusedQuery, list admin.RefusedList
 	if note := refusedWithoutID(list); query.ClientID != "" && note != "" {
 		p.line(0, note)
 	}
-	_, err := io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
-	return err
+	return p.write(w)
 }
 
 // circumstances returns what may help to find the device.

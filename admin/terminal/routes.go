@@ -26,8 +26,7 @@ func RenderRoutes(w io.Writer, s admin.Status, listener string, width int) error
 	}
 	p := page{width: cmp.Or(max(width, 0), defaultWidth)}
 	p.routes(l, s.Drains.Evictions, s.Time)
-	_, err = io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
-	return err
+	return p.write(w)
 }
 
 // Rerouted says what a new share does, in a sentence.
@@ -50,18 +49,11 @@ func Rerouted(r admin.Rerouting) string {
 	return text + fmt.Sprintf(", on %d edges", r.Edges)
 }
 
-func clients(n int) string {
-	if n == 1 {
-		return "1 client"
-	}
-	return numtext.Grouped(n) + " clients"
-}
-
 func moving(n int) string {
 	if n == 1 {
-		return clients(n) + " moves"
+		return numtext.Count(n, "client") + " moves"
 	}
-	return clients(n) + " move"
+	return numtext.Count(n, "client") + " move"
 }
 
 func percentage(percent float64) string { return strconv.FormatFloat(percent, 'f', -1, 64) + "%" }
@@ -107,7 +99,7 @@ func migration(l admin.Listener, evictions []maintenance.Eviction) string {
 		return ""
 	}
 	m := l.Shares.Eviction
-	text := fmt.Sprintf("%s of %s have moved to their new upstream, %s left to move", numtext.Grouped(m.Evicted), clients(m.Clients), numtext.Grouped(m.Clients-m.Evicted))
+	text := fmt.Sprintf("%s of %s have moved to their new upstream, %s left to move", numtext.Grouped(m.Evicted), numtext.Count(m.Clients, "client"), numtext.Grouped(m.Clients-m.Evicted))
 	switch {
 	case m.Paused != "":
 		return sentence(text, paused(m.Paused))

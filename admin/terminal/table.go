@@ -1,6 +1,7 @@
 package terminal
 
 import (
+	"io"
 	"slices"
 	"strings"
 
@@ -138,4 +139,10 @@ func sum(widths []int) int {
 		total += w
 	}
 	return total
+}
+
+// write writes the page without the empty line that sets off its first table.
+func (p *page) write(w io.Writer) error {
+	_, err := io.WriteString(w, strings.TrimPrefix(p.text.String(), "\n"))
+	return err
 }

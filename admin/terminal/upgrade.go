@@ -91,20 +91,13 @@ func upgradeText(r *upgrade.Report, now time.Time) string {
 func handedOver(r *upgrade.Report) string {
 	text := ""
 	if r.Moved > 0 {
-		text = fmt.Sprintf(": %s moved in %s", connections(r.Moved), duration(r.Took.Seconds()))
+		text = fmt.Sprintf(": %s moved in %s", numtext.Count(r.Moved, "connection"), duration(r.Took.Seconds()))
 	}
 	if r.Draining > 0 {
 		if text == "" {
-			return fmt.Sprintf(": %s draining", connections(r.Draining))
+			return ": " + numtext.Count(r.Draining, "connection") + " draining"
 		}
 		text += fmt.Sprintf(", %s draining", numtext.Grouped(r.Draining))
 	}
 	return text
-}
-
-func connections(n int) string {
-	if n == 1 {
-		return "1 connection"
-	}
-	return numtext.Grouped(n) + " connections"
 }
