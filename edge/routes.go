@@ -125,7 +125,7 @@ type ruleUser struct {
 }
 
 func (u *ruleUser) rule(c *configs.Route) route.Rule {
-	r := route.Rule{
+	return route.Rule{
 		ServerName: useList(u, "sni_file", c.SNI, c.SNIFile, hostList()),
 		ClientID:   useList(u, "client_id_file", c.ClientID, c.ClientIDFile, nameList()),
 		Username:   useList(u, "username_file", c.Username, c.UsernameFile, nameList()),
@@ -136,7 +136,6 @@ func (u *ruleUser) rule(c *configs.Route) route.Rule {
 		Share:      shareOf(c),
 		Group:      c.Group(),
 	}
-	return r
 }
 
 // shareOf returns the share of a route. Routes with other conditions have none unless it is smaller than 100 %.

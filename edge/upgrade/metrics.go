@@ -1,38 +1,44 @@
 package upgrade
 
 import (
-	"sync/atomic"
+	"cmp"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Counts are the upgrades since the first process. Each process passes them to the next.
-type Counts struct {
-	OK     uint64 `json:"ok"`
-	Failed uint64 `json:"failed"`
-}
-
-// Counters count upgrades and implement [prometheus.Collector].
-type Counters struct{ OK, Failed atomic.Uint64 }
-
-// Counts returns the current values.
-func (c *Counters) Counts() Counts { return Counts{c.OK.Load(), c.Failed.Load()} }
-
-// Restore continues from the counts of the old process.
-func (c *Counters) Restore(before Counts) {
-	c.OK.Store(before.OK)
-	c.Failed.Store(before.Failed)
-}
-
-var upgradesDesc = prometheus.NewDesc("mqedge_upgrades_total",
-	"Upgrades by result, counted since the last start that was not an upgrade.", []string{"result"}, nil)
+var (
+	upgradesDesc = prometheus.NewDesc("mqedge_upgrades_total",
+		"Upgrades by result, counted since the last start that was not an upgrade.", []string{"result"}, nil)
+	connectionsDesc = prometheus.NewDesc("mqedge_upgrade_connections",
+		"Connections at the latest upgrade, by result: moved, or the reason why they could not move.", []string{"result"}, nil)
+	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that are still open in the previous process after the latest upgrade.", nil, nil)
+	progressDesc = prometheus.NewDesc("mqedge_upgrade_in_progress", "1 from the start of an upgrade until the old process has no connections.", nil, nil)
+)
 
 // Describe implements [prometheus.Collector].
-func (c *Counters) Describe(out chan<- *prometheus.Desc) { out <- upgradesDesc }
+func (*Tracker) Describe(out chan<- *prometheus.Desc) {
+	out <- upgradesDesc
+	out <- connectionsDesc
+	out <- drainingDesc
+	out <- progressDesc
+}
 
-// Collect implements [prometheus.Collector].
-func (c *Counters) Collect(out chan<- prometheus.Metric) {
-	now := c.Counts()
-	out <- prometheus.MustNewConstMetric(upgradesDesc, prometheus.CounterValue, float64(now.OK), "ok")
-	out <- prometheus.MustNewConstMetric(upgradesDesc, prometheus.CounterValue, float64(now.Failed), "failed")
+// Collect implements [prometheus.Collector]. Without an upgrade it exports zeros.
+func (t *Tracker) Collect(out chan<- prometheus.Metric) {
+	counts, r := t.Counts(), cmp.Or(t.Report(), &Report{})
+	out <- prometheus.MustNewConstMetric(upgradesDesc, prometheus.CounterValue, float64(counts.OK), "ok")
+	out <- prometheus.MustNewConstMetric(upgradesDesc, prometheus.CounterValue, float64(counts.Failed), "failed")
+	gauge := func(desc *prometheus.Desc, n int, labels ...string) {
+		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(n), labels...)
+	}
+	gauge(connectionsDesc, r.Moved, "moved")
+	for reason, n := range r.Reasons {
+		gauge(connectionsDesc, n, reason)
+	}
+	gauge(drainingDesc, r.Draining)
+	inProgress := 0
+	if r.State == Starting || r.State == HandingOver || r.Draining > 0 {
+		inProgress = 1
+	}
+	gauge(progressDesc, inProgress)
 }

@@ -1,24 +1,26 @@
 package upgrade
 
 import (
+	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 )
 
 func TestUpgradesAreCountedAcrossProcesses(t *testing.T) {
-	var before, next Counters
-	before.OK.Add(3)
-	next.Restore(before.Counts())
-	next.Failed.Add(1)
+	before, next := NewTracker("1", nil), NewTracker("2", nil)
+	before.Restore(Counts{OK: 1})
+	next.Restore(before.Counts()) // Each process counts the upgrade that has started it.
+	next.Fail(time.Now(), io.EOF)
 	want := `
 # HELP mqedge_upgrades_total Upgrades by result, counted since the last start that was not an upgrade.
 # TYPE mqedge_upgrades_total counter
 mqedge_upgrades_total{result="failed"} 1
 mqedge_upgrades_total{result="ok"} 3
 `
-	if err := testutil.CollectAndCompare(&next, strings.NewReader(want)); err != nil {
+	if err := testutil.CollectAndCompare(next, strings.NewReader(want), "mqedge_upgrades_total"); err != nil {
 		t.Error(err)
 	}
 }

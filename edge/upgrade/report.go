@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // State is how far an upgrade is.
@@ -101,43 +99,4 @@ func (r *Report) UnmarshalJSON(text []byte) error {
 	*r = Report(v.plainReport)
 	r.Took = time.Duration(v.Seconds * float64(time.Second))
 	return nil
-}
-
-// ReportCollector exports the latest report, which the function returns; nil if there was no upgrade, which exports zeros. It
-// implements [prometheus.Collector].
-type ReportCollector func() *Report
-
-var (
-	connectionsDesc = prometheus.NewDesc("mqedge_upgrade_connections",
-		"Connections at the latest upgrade, by result: moved, or the reason why they could not move.", []string{"result"}, nil)
-	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that are still open in the previous process after the latest upgrade.", nil, nil)
-	progressDesc = prometheus.NewDesc("mqedge_upgrade_in_progress", "1 from the start of an upgrade until the old process has no connections.", nil, nil)
-)
-
-// Describe implements [prometheus.Collector].
-func (ReportCollector) Describe(out chan<- *prometheus.Desc) {
-	out <- connectionsDesc
-	out <- drainingDesc
-	out <- progressDesc
-}
-
-// Collect implements [prometheus.Collector].
-func (latest ReportCollector) Collect(out chan<- prometheus.Metric) {
-	r := latest()
-	if r == nil {
-		r = &Report{}
-	}
-	gauge := func(desc *prometheus.Desc, n int, labels ...string) {
-		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(n), labels...)
-	}
-	gauge(connectionsDesc, r.Moved, "moved")
-	for reason, n := range r.Reasons {
-		gauge(connectionsDesc, n, reason)
-	}
-	gauge(drainingDesc, r.Draining)
-	inProgress := 0
-	if r.State == Starting || r.State == HandingOver || r.Draining > 0 {
-		inProgress = 1
-	}
-	gauge(progressDesc, inProgress)
 }

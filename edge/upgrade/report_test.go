@@ -40,12 +40,11 @@ func TestAReportExplainsWhyConnectionsStay(t *testing.T) {
 }
 
 func TestTheLatestReportIsExported(t *testing.T) {
-	var latest *Report
-	c := ReportCollector(func() *Report { return latest })
-	if n := testutil.CollectAndCount(c); n != 3 {
-		t.Errorf("%d series without an upgrade, want moved and draining connections, and the progress", n)
+	c := NewTracker("1", nil)
+	if n := testutil.CollectAndCount(c); n != 5 {
+		t.Errorf("%d series without an upgrade, want two results, moved and draining connections, and the progress", n)
 	}
-	latest = &Report{Moved: 9950, Draining: 12, Reasons: map[string]int{"tls": 15}}
+	c.Publish(Report{Moved: 9950, Draining: 12, Reasons: map[string]int{"tls": 15}})
 	want := `
 # HELP mqedge_upgrade_connections Connections at the latest upgrade, by result: moved, or the reason why they could not move.
 # TYPE mqedge_upgrade_connections gauge
@@ -68,7 +67,8 @@ mqedge_upgrade_in_progress `
 	for r, want := range map[*Report]string{
 		nil: "0", {State: Starting}: "1", {State: HandingOver}: "1", {State: Done, Draining: 1}: "1", {State: Done}: "0", {State: Failed}: "0",
 	} {
-		c := ReportCollector(func() *Report { return r })
+		c := NewTracker("1", nil)
+		c.report.Store(r)
 		if err := testutil.CollectAndCompare(c, strings.NewReader(head+want+"\n"), "mqedge_upgrade_in_progress"); err != nil {
 			t.Errorf("%+v: %v", r, err)
 		}

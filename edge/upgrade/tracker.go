@@ -4,12 +4,16 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // unknown is the number of the previous process's connections until it has reported one.
 const unknown = -1
+
+// Counts are the upgrades since the first process. Each process passes them to the next.
+type Counts struct {
+	OK     uint64 `json:"ok"`
+	Failed uint64 `json:"failed"`
+}
 
 // Tracker knows where a process stands in the upgrade that started it and in the one that replaces it. Its methods take no locks,
 // and may be called concurrently. It implements [prometheus.Collector].
@@ -19,7 +23,7 @@ type Tracker struct {
 
 	frozen, replaced atomic.Bool
 	remaining        atomic.Int64 // connections of the previous process, or unknown
-	counters         Counters
+	ok, failed       atomic.Uint64
 	report           atomic.Pointer[Report]
 }
 
@@ -76,19 +80,7 @@ func (t *Tracker) PreviousClients() int {
 func (t *Tracker) Report() *Report { return t.report.Load() }
 
 // Counts returns the numbers of upgrades, for the next process.
-func (t *Tracker) Counts() Counts { return t.counters.Counts() }
-
-// Describe implements [prometheus.Collector].
-func (t *Tracker) Describe(out chan<- *prometheus.Desc) {
-	t.counters.Describe(out)
-	ReportCollector(t.Report).Describe(out)
-}
-
-// Collect implements [prometheus.Collector].
-func (t *Tracker) Collect(out chan<- prometheus.Metric) {
-	t.counters.Collect(out)
-	ReportCollector(t.Report).Collect(out)
-}
+func (t *Tracker) Counts() Counts { return Counts{t.ok.Load(), t.failed.Load()} }
 
 // The old process calls the following methods, in this order.
 
@@ -106,13 +98,13 @@ func (t *Tracker) Publish(r Report) {
 
 // Replace records that the new process has taken the place of this one.
 func (t *Tracker) Replace() {
-	t.counters.OK.Add(1)
+	t.ok.Add(1)
 	t.replaced.Store(true)
 }
 
 // Fail records that the upgrade has failed and this process continues.
 func (t *Tracker) Fail(now time.Time, err error) {
-	t.counters.Failed.Add(1)
+	t.failed.Add(1)
 	t.Publish(Report{State: Failed, At: now, Error: err.Error()})
 	t.frozen.Store(false)
 }
@@ -121,8 +113,8 @@ func (t *Tracker) Fail(now time.Time, err error) {
 
 // Restore continues from the counts of the previous process, and counts the upgrade that started this one.
 func (t *Tracker) Restore(before Counts) {
-	before.OK++
-	t.counters.Restore(before)
+	t.ok.Store(before.OK + 1)
+	t.failed.Store(before.Failed)
 }
 
 // Inherit records that this process takes the place of one with that version.

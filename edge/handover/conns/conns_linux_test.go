@@ -158,7 +158,7 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 	var progress []int
 	s, err := Connect(SenderOptions{Channel: old, Kill: func() { t.Error("killed") }, Sent: func(n int) { progress = append(progress, n) }})
 	must.Succeed(t, err)
-	if full, err := s.Send(proxy.NewHandover([]*proxy.Listener{before.listener}, s.Receiver())); full || err != nil {
+	if full, err := s.Send(proxy.NewHandover([]*proxy.Listener{before.listener}, s.receiver)); full || err != nil {
 		t.Fatal(full, err)
 	}
 	if want := []int{batchSize, batchSize + 10}; !slices.Equal(progress, want) {
@@ -168,7 +168,7 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 	if a, b := before.listener.Stats(), after.listener.Stats(); a.Active != 0 || b.Active != len(clients) {
 		t.Errorf("%d connections are in the old process, %d in the new one", a.Active, b.Active)
 	}
-	must.Succeed(t, s.Complete(Final{Moved: s.Sent(), Staying: map[string]int{"tls": 3}}))
+	must.Succeed(t, s.Complete(Final{Moved: s.sent, Staying: map[string]int{"tls": 3}}))
 	if f := <-seen.completed; f.Moved != len(clients) || f.Staying["tls"] != 3 {
 		t.Errorf("%+v", f)
 	}
@@ -190,7 +190,7 @@ func (p *process) greet(t *testing.T, old, next *upgrade.Channel, kill func()) (
 	sent, full = make(chan error, 1), new(bool)
 	go func() {
 		var err error
-		*full, err = s.Send(proxy.NewHandover([]*proxy.Listener{p.listener}, s.Receiver()))
+		*full, err = s.Send(proxy.NewHandover([]*proxy.Listener{p.listener}, s.receiver))
 		sent <- err
 	}()
 	return sent, full

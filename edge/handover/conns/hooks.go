@@ -34,11 +34,7 @@ func (s *Sender) TakesCalls() bool { return len(s.receiver.CallListeners) > 0 }
 
 // Prepare returns when the new process, which must take calls, is ready for them. After an error it is dead.
 func (s *Sender) Prepare(p Preparation) error {
-	if _, err := s.request(message{Kind: prepare, Preparation: p}); err != nil {
-		s.options.Kill()
-		return s.failed(err)
-	}
-	return nil
+	return s.require(message{Kind: prepare, Preparation: p})
 }
 
 // sendCalls hands each gRPC connection over as soon as its open calls have ended, which may take up to within. Its results are those of

@@ -49,12 +49,6 @@ func Connect(o SenderOptions) (*Sender, error) {
 	return &Sender{options: o, receiver: m.Receiver, hooks: m.Hooks}, nil
 }
 
-// Receiver returns what the new process can adopt.
-func (s *Sender) Receiver() proxy.Receiver { return s.receiver }
-
-// Sent returns how many connections the new process has adopted.
-func (s *Sender) Sent() int { return s.sent }
-
 // SendAll hands over the connections of the listeners that are ready now, and for the time of settle those that are still being set up.
 // gRPC connections come last, and may wait as long again for their open calls. Errors are those of [Sender.Send].
 func (s *Sender) SendAll(ctx context.Context, listeners []*proxy.Listener, settle time.Duration) (Final, error) {
@@ -161,8 +155,11 @@ func (s *Sender) offer(b []*proxy.Detached) error {
 
 // Complete tells the new process that no more connections will come. It returns when the new process knows f. After an error the new
 // process is dead.
-func (s *Sender) Complete(f Final) error {
-	if _, err := s.request(message{Kind: complete, Final: f}); err != nil {
+func (s *Sender) Complete(f Final) error { return s.require(message{Kind: complete, Final: f}) }
+
+// require is request for a message without which the upgrade fails. After an error the new process is dead.
+func (s *Sender) require(m message) error {
+	if _, err := s.request(m); err != nil {
 		s.options.Kill()
 		return s.failed(err)
 	}
