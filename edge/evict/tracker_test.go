@@ -2,6 +2,7 @@ package evict
 
 import (
 	"encoding/json"
+	"reflect"
 	"sync"
 	"testing"
 	"time"
@@ -74,16 +75,10 @@ func TestClientsMayArriveDuringALongSweep(t *testing.T) {
 
 func TestTheNextProcessKnowsWhichClientsAreAway(t *testing.T) {
 	r := drainSessions(t)
-	data, err := json.Marshal(r.tracker.Save())
-	var saved SavedTracker
-	if err != nil || json.Unmarshal(data, &saved) != nil {
-		t.Fatalf("%s: %v", data, err)
-	}
-	var next Tracker
-	next.Restore(saved, r.now)
-	wantAway(t, &next, 3)
+	next := handOver(t, r.tracker, r.now)
+	wantAway(t, next, 3)
 	next.Arrived(served.Arrival{Key: 2, At: r.now, Upstream: "emqx", Endpoint: "b:1"})
-	wantAway(t, &next, 2)
+	wantAway(t, next, 2)
 }
 
 func TestClientsAreForgottenSoonAfterTheirEndpointIsNoLongerWatched(t *testing.T) {
@@ -95,4 +90,35 @@ func TestClientsAreForgottenSoonAfterTheirEndpointIsNoLongerWatched(t *testing.T
 	if len(r.tracker.away) != 0 || r.tracker.sessions != 0 {
 		t.Errorf("%d clients and %d sessions are still followed", len(r.tracker.away), r.tracker.sessions)
 	}
+}
+
+func TestTheNextProcessKeepsTheCountsOfADrain(t *testing.T) {
+	var before Tracker
+	now, from := time.Now(), Watched{Place: intent.Place{Upstream: "emqx", Address: "a:1"}, Name: "node1"}
+	before.Watch([]Watched{from}, now)
+	before.evicted(&served.Info{Key: 1, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, now)
+	before.evicted(&served.Info{Key: 2, Upstream: "emqx", Endpoint: "a:1", Opaque: true}, now)
+	before.sessions = maxSessions // The next client is counted, but not followed.
+	before.evicted(&served.Info{Key: 3, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, now)
+	before.count(from.Place, served.MoveResult{Outcome: served.Moved, Pause: time.Millisecond})
+	before.count(from.Place, served.MoveResult{Reason: Suspended})
+
+	results := LiveStats{Moved: 1, Fallbacks: map[string]int{Suspended: 1}, Pauses: [pauseBuckets]int{1}, PauseSum: time.Millisecond, PauseMax: time.Millisecond}
+	want := []Count{{Watched: from, Away: 2, Opaque: 1, Results: &results}}
+	if got := handOver(t, &before, now).Counts(); !reflect.DeepEqual(got, want) {
+		t.Errorf("the counts are %+v, want %+v", got, want)
+	}
+}
+
+// handOver returns the tracker of the next process.
+func handOver(t *testing.T, before *Tracker, now time.Time) *Tracker {
+	t.Helper()
+	data, err := json.Marshal(before.Save())
+	var saved SavedTracker
+	if err != nil || json.Unmarshal(data, &saved) != nil {
+		t.Fatalf("%s: %v", data, err)
+	}
+	var next Tracker
+	next.Restore(saved, now)
+	return &next
 }
