@@ -87,6 +87,21 @@ func drains(t *testing.T, b *browser) {
 	p.clean()
 }
 
+func recognisesManualDrains(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	s.Change("10.0.0.14:1883", func(e *admin.Endpoint) { e.Reason = "taken out for maintenance" })
+	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Draining, e.Reason = true, "draining: the node was drained by hand in EMQX" })
+	s.Now.Drains.Drained = append(s.Now.Drains.Drained, admin.DrainedEndpoint{Upstream: "another", Endpoint: "10.0.0.12:1883"})
+	p, _ := watch(t, b, s)
+	offered := value[[]string](p, `[...document.querySelectorAll("td.action button")].map((b) => b.ariaLabel)`)
+	for _, want := range []string{"Enable 10.0.0.14:1883 of emqx", "Drain 10.0.0.11:1883 of emqx", "Drain 10.0.0.12:1883 of emqx"} {
+		if !slices.Contains(offered, want) {
+			t.Errorf("the buttons are %q, want %q among them", offered, want)
+		}
+	}
+	p.clean()
+}
+
 func reloads(t *testing.T, b *browser) {
 	s := admintest.Busy()
 	s.Refusal = fmt.Errorf("a.yaml:1:2: log: wrong\na.yaml:3:4: drain: wrong")

@@ -71,6 +71,9 @@ func (s control) Drain(t intent.Target, how admin.Drain) (maintenance.Change, er
 	for _, one := range change.Endpoints {
 		s.record("drain", how, one.Upstream, one.Endpoint)
 		s.Change(one.Endpoint, func(e *admin.Endpoint) { e.Draining, e.Reason = true, "drained by hand" })
+		s.Locked(func() {
+			s.Now.Drains.Drained = append(s.drainedExcept(one), admin.DrainedEndpoint{Upstream: one.Upstream, Endpoint: one.Endpoint, Reason: "drained by hand"})
+		})
 		s.Happened("info", "endpoint drained by hand", "upstream", one.Upstream, "endpoint", one.Endpoint)
 	}
 	change.Command = "drain-1"
@@ -82,9 +85,14 @@ func (s control) Enable(t intent.Target, local bool) (maintenance.Change, error)
 	for _, one := range change.Endpoints {
 		s.record("enable", admin.Drain{Local: local}, one.Upstream, one.Endpoint)
 		s.Change(one.Endpoint, func(e *admin.Endpoint) { e.Draining, e.Reason = false, "" })
+		s.Locked(func() { s.Now.Drains.Drained = s.drainedExcept(one) })
 		s.Happened("info", "endpoint enabled by hand", "upstream", one.Upstream, "endpoint", one.Endpoint)
 	}
 	return change, err
+}
+
+func (s control) drainedExcept(e maintenance.Endpoint) []admin.DrainedEndpoint {
+	return slices.DeleteFunc(slices.Clone(s.Now.Drains.Drained), func(d admin.DrainedEndpoint) bool { return d.Upstream == e.Upstream && d.Endpoint == e.Endpoint })
 }
 
 func (s control) DrainProgress(string) (maintenance.Progress, error) {

@@ -26,7 +26,9 @@ func BusyAt(now time.Time) *Scene {
 	s := &Scene{NotServed: Refused(now).Refused, Clients: clients(now)}
 	s.Now.Limits = limits.Usage{Memory: 812 << 20, MemoryLimit: 4 << 30, Files: 102_950, FileLimit: 1 << 20}
 	s.Now.Drains = admin.Drains{On: "all edges", Edges: []string{host, "edge-2"}}
+	s.Now.Drains.Drained = []admin.DrainedEndpoint{{Upstream: "emqx", Endpoint: "10.0.0.14:1883", Name: "node4", Reason: "drained by hand", Connections: 211}}
 	s.Blocks = []admin.Block{{ClientID: "meter-113", Until: now.Add(50 * time.Minute), By: "edge-2"}}
+	s.Now.Drains.Drained = []admin.DrainedEndpoint{{Upstream: "emqx", Endpoint: "10.0.0.14:1883", Name: "node4", Reason: "drained by hand", Connections: 211}}
 	s.Now.Listeners = []admin.Listener{
 		{
 			Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true, Upstream: "emqx", MaxConnections: 100_000,
@@ -204,7 +206,7 @@ func UnderMaintenance() *Scene {
 	s.Now.Upstreams = append(s.Now.Upstreams, admin.Upstream{Name: "old", Protocol: "mqtt", Removed: true, Endpoints: []admin.Endpoint{
 		{EndpointStatus: balancer.EndpointStatus{Address: "10.0.1.1:1883", Connections: 77}, Absent: "its upstream was removed"},
 	}})
-	s.Now.Drains.Drained = []admin.DrainedEndpoint{{Upstream: "emqx", Endpoint: "10.0.0.19:1883", Name: "node9", Reason: "drained by hand", Gone: true}}
+	s.Now.Drains.Drained = append(s.Now.Drains.Drained, admin.DrainedEndpoint{Upstream: "emqx", Endpoint: "10.0.0.19:1883", Name: "node9", Reason: "drained by hand", Gone: true})
 	s.Now.Drains.Evictions = []maintenance.Eviction{
 		{Reason: "drained", Upstream: "emqx", Endpoint: "10.0.0.14:1883", Left: 211, Evicted: 40, Remaining: 25, Paused: "emqx refuses most of the moved clients"},
 	}

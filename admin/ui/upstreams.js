@@ -18,8 +18,6 @@ export function endpointState(e) {
 
 export const downSince = (e) => (e.down_since ? ` since ${clock(new Date(e.down_since))}` : "");
 
-const byHand = (e) => e.draining && e.reason.includes("drained by hand");
-
 export class Upstreams {
   // page has the history, the rates, the drains, whether changes are allowed, and what to call after one.
   constructor(page) {
@@ -107,8 +105,8 @@ class View {
 
   action() {
     return actionColumn((r) => this.page.allowed() && {
-      verb: byHand(r) ? "Enable" : "Drain", object: `${r.address} of ${this.name}`,
-      run: () => (byHand(r) ? actions.enable : actions.drain)(this.page.drains, this.upstream, r, this.page.changed),
+      verb: r.manual ? "Enable" : "Drain", object: `${r.address} of ${this.name}`,
+      run: () => (r.manual ? actions.enable : actions.drain)(this.page.drains, this.upstream, r, this.page.changed),
     });
   }
 
@@ -119,7 +117,8 @@ class View {
     const drained = new Map(this.page.drains.drained?.filter((d) => d.upstream === u.name).map((d) => [d.endpoint, d]));
     this.all = u.endpoints.map((e) => {
       const s = endpointState(e), total = this.calls ? e.provider?.calls || 0 : e.connects_total;
-      return { ...e, ...s, key: e.address, why: why(e, drained.get(e.address)), rate: this.page.polled ? rates.of(`endpoint|${u.name}|${e.address}`, total) : before.get(e.address) ?? null };
+      const manual = drained.get(e.address); // An endpoint also drains if its check or its host says so, and then it cannot be enabled.
+      return { ...e, ...s, manual, key: e.address, why: why(e, manual), rate: this.page.polled ? rates.of(`endpoint|${u.name}|${e.address}`, total) : before.get(e.address) ?? null };
     });
     const shown = this.all
       .filter((r) => (!only || r.rank < 4) && (!filter || `${u.name} ${endpointLabel(r)} ${r.word} ${r.why} ${r.source}`.toLowerCase().includes(filter)))
