@@ -11,9 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/accessibility"
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
@@ -27,10 +29,24 @@ var noon = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 // patience bounds every wait for something that has to happen.
 const patience = 30 * time.Second
 
-// browser is a Chromium with its tabs.
+// heldPolls runs before the scripts of each page. It holds back the timer of the dashboard's next request until [tab.until] waits for something,
+// so that a test neither waits two seconds for a change, nor pays for drawing the page when nothing has changed.
+const heldPolls = `if (window === top) {
+  sessionStorage.clear(); // An earlier test may have had the same port.
+  const { setTimeout: set, clearTimeout: clear } = window, id = -1;
+  let held;
+  window.setTimeout = (f, delay) => (delay === 2000 ? (held = f, id) : set(f, delay));
+  window.clearTimeout = (timer) => (timer === id ? (held = null) : clear(timer));
+  window.firePoll = () => { const f = held; held = null; f?.(); };
+}`
+
+// browser is a Chromium with one tab. The tests use it in turn, because a new tab costs more than most of them.
 type browser struct {
-	t   *testing.T
 	ctx context.Context
+
+	mu       sync.Mutex
+	asked    []string // the addresses that the current page has requested
+	troubles []string // its exceptions, and what its console says
 }
 
 // startBrowser runs the system's Chromium until the test ends. On CI it has to be there.
@@ -39,6 +55,8 @@ func startBrowser(t *testing.T) *browser {
 	path := testneed.Program(t, "chromium", "chromium-browser", "google-chrome")
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.Flag("host-resolver-rules", "MAP evil.example 127.0.0.1"), chromedp.UserDataDir(t.TempDir()))
 	options = append(options, chromedp.WSURLReadTimeout(4*patience)) // it starts slowly on a busy host
+	// Chromium would otherwise emulate a GPU, start a process for each page, and load the pages of its own user interface.
+	options = append(options, chromedp.DisableGPU, chromedp.Flag("disable-software-rasterizer", true), chromedp.Flag("disable-features", unusedFeatures))
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // it refuses to run as root otherwise
 	}
@@ -52,42 +70,52 @@ func startBrowser(t *testing.T) *browser {
 		end()
 		endAllocator()
 	})
-	return &browser{t, ctx}
-}
-
-// tab is a page, and what became of it.
-type tab struct {
-	t   *testing.T
-	ctx context.Context
-
-	mu       sync.Mutex
-	asked    []string // addresses of requests
-	troubles []string // exceptions, and what the console says
-}
-
-// open shows an address in a tab of its own.
-func (b *browser) open(t *testing.T, address string, before ...chromedp.Action[chromedp.Void]) *tab {
-	t.Helper()
-	ctx, end := chromedp.NewContext(b.ctx, chromedp.WithNewBrowserContext())
-	ctx, cancel := context.WithTimeout(ctx, 4*patience)
-	t.Cleanup(func() { end(); cancel() })
-	p := &tab{t: t, ctx: ctx}
-	err := chromedp.Listen(ctx, func(ev any) {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		switch ev := ev.(type) {
-		case *network.EventRequestWillBeSent:
-			p.asked = append(p.asked, ev.Request.URL)
-		case *runtime.EventExceptionThrown:
-			p.troubles = append(p.troubles, fmt.Sprintf("exception: %+v", ev.ExceptionDetails))
-		case *runtime.EventConsoleAPICalled:
-			p.troubles = append(p.troubles, fmt.Sprintf("console.%s %v", ev.Type, ev.Args))
-		}
-	})
-	if err != nil {
+	b := &browser{ctx: ctx}
+	if err := chromedp.Listen(ctx, b.record); err != nil {
 		t.Fatal(err)
 	}
+	p := &tab{b, t, ctx}
 	command(p, network.Enable, network.EnableParams{})
+	command(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: heldPolls})
+	return b
+}
+
+const unusedFeatures = "Translate,BackForwardCache,RenderDocument,SpareRendererForSitePerProcess,OriginKeyedProcessesByDefault,ProactivelySwapBrowsingInstance," +
+	"WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI,PreloadTopChromeWebUI"
+
+func (b *browser) record(event any) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch ev := event.(type) {
+	case *page.EventFrameNavigated:
+		if ev.Frame.ParentID == "" {
+			b.asked, b.troubles = nil, nil
+		}
+	case *network.EventRequestWillBeSent:
+		b.asked = append(b.asked, ev.Request.URL)
+	case *runtime.EventExceptionThrown:
+		b.troubles = append(b.troubles, fmt.Sprintf("exception: %+v", ev.ExceptionDetails))
+	case *runtime.EventConsoleAPICalled:
+		b.troubles = append(b.troubles, fmt.Sprintf("console.%s %v", ev.Type, ev.Args))
+	}
+}
+
+// tab is the browser while it shows a page for one test.
+type tab struct {
+	*browser
+	t   *testing.T
+	ctx context.Context
+}
+
+// open shows an address instead of the previous page, without what an earlier test has emulated.
+func (b *browser) open(t *testing.T, address string, before ...chromedp.Action[chromedp.Void]) *tab {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(b.ctx, 4*patience)
+	t.Cleanup(cancel)
+	p := &tab{b, t, ctx}
+	command(p, accessibility.Disable, cdp.Empty{})
+	command(p, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{})
+	p.do(screen(800, 600, false), scheme("light"))
 	p.do(before...)
 	p.do(chromedp.Navigate(address))
 	return p
@@ -120,14 +148,14 @@ func value[T any](p *tab, expression string) T {
 	return v
 }
 
-// until waits until an expression is true.
+// until waits until an expression is true. Meanwhile the page does not pause between its requests.
 func (p *tab) until(expression string) {
 	p.t.Helper()
 	deadline := time.After(patience)
 	again := time.NewTicker(20 * time.Millisecond)
 	defer again.Stop()
 	for {
-		if value[bool](p, "Boolean("+expression+")") {
+		if value[bool](p, "Boolean("+expression+") || (firePoll(), false)") {
 			return
 		}
 		select {

@@ -51,7 +51,7 @@ func TestTheDashboard(t *testing.T) {
 		"can be read in light and in dark":                           canBeRead,
 		"has a name for everything that can be used, and a landmark": hasNames,
 	} {
-		t.Run(name, func(t *testing.T) { test(t, &browser{t, b.ctx}) })
+		t.Run(name, func(t *testing.T) { test(t, b) })
 	}
 }
 
