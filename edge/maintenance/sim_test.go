@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -18,7 +19,7 @@ import (
 
 var (
 	onlySeed  = flag.Uint64("seed", 0, "run only this seed of the simulation, and print its trace")
-	seedCount = flag.Uint64("seeds", 2000, "how many seeds of the simulation to run")
+	seedCount = flag.Uint64("seeds", 0, "how many seeds of the simulation to run; 0 means 100, or 2000 with MQEDGE_TEST_LONG")
 )
 
 func TestSimulatedEdgesKeepTheirPromises(t *testing.T) {
@@ -62,13 +63,13 @@ func TestSimulatedReloadsAndUpgradesChangeNoOutcome(t *testing.T) {
 }
 
 func TestSimulatedEvictionsPauseWhileTheirClientsAreRefused(t *testing.T) {
-	if seen := runSeeds(t, seeds()/20, refusedEviction); seen["paused"] == 0 && *onlySeed == 0 {
+	if seen := runSeeds(t, max(seeds()/20, 50), refusedEviction); seen["paused"] == 0 && *onlySeed == 0 {
 		t.Error("no seed has led to a pause")
 	}
 }
 
 func TestASeedDecidesTheWholeSimulation(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range min(seeds()/20, 20) {
 		if !slices.Equal(chaos(seed+1, true).trace, chaos(seed+1, true).trace) {
 			t.Errorf("two runs of seed %d differ; the order of a map may have leaked into a decision", seed+1)
 		}
@@ -169,10 +170,15 @@ func (w *world) outcome() string {
 // seeds returns how many seeds to run.
 func seeds() uint64 {
 	info, _ := debug.ReadBuildInfo()
-	if testing.Short() || info != nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		return *seedCount / 10
+	switch {
+	case *seedCount != 0:
+		return *seedCount
+	case !testneed.Long():
+		return 100 // These still lead to everything that the tests require to have happened.
+	case info != nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}):
+		return 200
 	}
-	return *seedCount
+	return 2000
 }
 
 // runSeeds runs a scenario with the seeds from 1 to count, and returns what has happened in them.
@@ -185,7 +191,7 @@ func runSeeds(t *testing.T, count uint64, scenario func(seed uint64, tracing boo
 		}
 		return w.seen
 	}
-	const perSubtest = 250
+	const perSubtest = 50
 	var mu sync.Mutex
 	seen, name := make(map[string]int), t.Name()
 	t.Run("seeds", func(t *testing.T) {
