@@ -31,18 +31,15 @@ var ErrUnknownPath = errors.New("it is too old for this request")
 type Client struct {
 	// Token is sent with changing calls when it is not empty.
 	Token string
+	// Timeout limits each request other than a reload.
+	Timeout time.Duration
 
 	addr string
-	http *http.Client
 }
 
 // NewClient makes a client of addr, host:port. It may be the admin.bind of a server: an empty or unspecified host means this host.
 func NewClient(addr string) *Client {
-	return &Client{
-		addr: dialable(addr),
-		// No proxy from the environment, and no connection left open behind a command that ends.
-		http: &http.Client{Timeout: clientTimeout, Transport: &http.Transport{DisableKeepAlives: true}},
-	}
+	return &Client{Timeout: clientTimeout, addr: dialable(addr)}
 }
 
 // Status requests all that one screen shows.
@@ -105,7 +102,7 @@ func (c *Client) Live(ctx context.Context) error {
 // Reload makes the process load its configuration again. After an error, which lists the mistakes, nothing has changed.
 func (c *Client) Reload(ctx context.Context) (Reload, error) {
 	slow := *c // it binds, reads certificates and resolves names
-	slow.http = &http.Client{Timeout: reloadTimeout, Transport: c.http.Transport}
+	slow.Timeout = reloadTimeout
 	return request[Reload](ctx, &slow, http.MethodPost, "/api/v1/reload")
 }
 
@@ -181,7 +178,9 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 	if c.Token != "" && method != http.MethodGet {
 		r.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	answer, err := c.http.Do(r)
+	// No proxy from the environment, and no connection left open behind a command that ends.
+	client := http.Client{Timeout: c.Timeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	answer, err := client.Do(r)
 	if err != nil {
 		return response{}, c.noAnswer(err)
 	}

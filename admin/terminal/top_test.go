@@ -297,11 +297,12 @@ func TestTopEndsAtOnceThoughAnAnswerIsAwaited(t *testing.T) {
 			Client: admin.NewClient(s.Listener.Addr().String()), Out: w, Interval: time.Millisecond, Keys: keys,
 			Size: func() (int, int) { return 80, 24 },
 		}
+		o.Client.Timeout = time.Hour // Only the key can end the request.
 		go func() { ended <- Top(t.Context(), o) }()
 		<-asked
 		select {
 		case keys <- []byte("q"):
-		case <-time.After(3 * time.Second):
+		case <-time.After(patience):
 			t.Errorf("after %d answers nobody reads the keys", answers)
 		}
 		select {
@@ -309,8 +310,9 @@ func TestTopEndsAtOnceThoughAnAnswerIsAwaited(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-		case <-time.After(3 * time.Second):
+		case <-time.After(patience):
 			t.Errorf("after %d answers it waits for the next", answers)
+			s.CloseClientConnections()
 			<-ended
 		}
 		s.Close()
