@@ -36,9 +36,9 @@ func TestChecksOfAnnouncedAndOfUsedEndpointsHaveDifferentClientIDs(t *testing.T)
 			}
 		}
 	}()
-	const check = "{type: mqtt, interval: 10s, timeout: 10s}"
+	const check = "{type: mqtt, interval: 1h, timeout: 1m}"
 	text, _, _ := strings.Cut(oneListener, "upstreams:")
-	startEdge(t, fmt.Sprintf(text+`upstreams:
+	h := startEdge(t, fmt.Sprintf(text+`upstreams:
   back: {health: {active: %s}, endpoints: [{address: %q}]}
 gossip: {bind: "127.0.0.1:0", announce: [{service: back, address: %[2]q, check: %[1]s}]}
 `, check, broker.Addr()), Options{})
@@ -46,11 +46,12 @@ gossip: {bind: "127.0.0.1:0", announce: [{service: back, address: %[2]q, check: 
 		broker.Close()
 		<-done
 	})
+	h.readiness.ask() // The first regular check of the upstream may be a whole interval away.
 	var packets [2][]byte
 	for i := range packets {
 		select {
 		case packets[i] = <-hello:
-		case <-time.After(20 * time.Second):
+		case <-time.After(testwait.Patience):
 			t.Fatalf("%d of 2 checks came", i)
 		}
 	}

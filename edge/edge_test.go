@@ -70,7 +70,7 @@ func (h *harness) waitEnd() {
 	h.t.Helper()
 	select {
 	case <-h.ended:
-	case <-time.After(20 * time.Second):
+	case <-time.After(testwait.Patience):
 		h.t.Fatal("the edge did not end\n", h.log.String())
 	}
 }
@@ -268,6 +268,7 @@ func TestAStartThatFailsLeavesNothingOpen(t *testing.T) {
 }
 
 func TestTheAdminAddressAndTokenChangeOnReload(t *testing.T) {
+	t.Parallel()
 	h := startEdge(t, oneListener, Options{})
 	first := h.AdminAddress().String()
 	token := filepath.Join(t.TempDir(), "token")
@@ -416,6 +417,7 @@ func TestAnUpstreamThatComesBackKnowsItsConnections(t *testing.T) {
 }
 
 func TestABrokenCAOfAnUpstreamIsShown(t *testing.T) {
+	t.Parallel()
 	authority := testcert.NewCA(t)
 	file := filepath.Join(t.TempDir(), "ca.pem")
 	if err := os.WriteFile(file, authority.PEM(), 0o600); err != nil {

@@ -29,6 +29,7 @@ func (h *harness) awaitProblems(want ...string) {
 }
 
 func TestTheStatusShowsAProblemWhileItLasts(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "files")
 	create := func() {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -63,6 +64,7 @@ upstreams: {echo: {endpoints: [{address: ECHO}]}}
 }
 
 func TestTheStatusShowsAnExpiredCRLUntilItIsReplaced(t *testing.T) {
+	t.Parallel()
 	dir, root := t.TempDir(), testcert.NewCA(t)
 	cert, key := testcert.PEM(t, root, testcert.Loopback())
 	expired := testcert.SignCRL(t, root, x509.RevocationList{ThisUpdate: time.Now().Add(-2 * time.Minute), NextUpdate: time.Now().Add(-time.Minute)})
@@ -77,6 +79,7 @@ func TestTheStatusShowsAnExpiredCRLUntilItIsReplaced(t *testing.T) {
 }
 
 func TestTheStatusShowsAStateFileThatCannotBeWrittenUntilItIsWritten(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "state")
 	must.Succeed(t, os.Mkdir(dir, 0o700))
 	h := startEdge(t, oneListener+"state_file: "+dir+"/state.json", Options{})

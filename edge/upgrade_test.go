@@ -66,7 +66,7 @@ func TestAProcessThatBeginsToDrainBeforeTheNewOneServesIsNotReplaced(t *testing.
 		if !errors.Is(err, errDraining) {
 			t.Errorf("%v; want %v", err, errDraining)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(testwait.Patience):
 		t.Error("the new process is left to itself until the drain is over")
 		h.stop()
 		<-upgraded

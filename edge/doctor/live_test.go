@@ -37,6 +37,7 @@ func parse(t *testing.T, text string) *configs.Config {
 }
 
 func TestTheHolderOfATakenPortIsFoundOnARealHost(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct{ network, holds, wants string }{
 		{"tcp4", "127.0.0.1:PORT", "127.0.0.1:PORT"},
 		{"tcp4", "127.0.0.1:PORT", "0.0.0.0:PORT"},
@@ -66,13 +67,14 @@ func TestAFreePortCanBeBound(t *testing.T) {
 	for _, host := range []string{"127.0.0.1", "0.0.0.0", "[::]", ""} {
 		wants := fmt.Sprintf("%s:%d", host, testport.ReserveAt(t, "::").Port())
 		c := parse(t, `{listeners: {a: {bind: "`+wants+`", upstream: b}}, upstreams: {b: {endpoints: [{address: "127.0.0.1:1"}]}}, admin: {bind: ""}}`)
-		if err := Read(t.Context(), Options{Config: c, Offline: true}).Binds[wants]; err != nil {
+		if err := Read(t.Context(), Options{Config: c, Root: t.TempDir(), Offline: true}).Binds[wants]; err != nil {
 			t.Errorf("%s cannot be bound: %v", wants, err)
 		}
 	}
 }
 
 func TestARealHostIsRead(t *testing.T) {
+	t.Parallel()
 	h := Read(t.Context(), Options{})
 	if h.OpenFiles.Hard == 0 || h.Memory.Total == 0 || h.Release == "" || h.Root != (os.Geteuid() == 0) {
 		t.Errorf("%+v", h)
@@ -179,6 +181,7 @@ upstreams:
 }
 
 func TestAnAnnouncedPortThatAnotherProgramHasIsFound(t *testing.T) {
+	t.Parallel()
 	program := listen(t, "tcp4", fmt.Sprint("127.0.0.1:", testport.ReserveAt(t, "::").Port()))
 	ended := make(chan struct{})
 	go func() {

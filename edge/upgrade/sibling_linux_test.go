@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestUnderSystemdTheNewProcessHasTheSameParent(t *testing.T) {
@@ -54,7 +56,7 @@ func TestTheEndOfAProcessIsNoticedWithoutAHandle(t *testing.T) {
 	}
 	select {
 	case <-ended:
-	case <-time.After(10 * time.Second):
+	case <-time.After(testwait.Patience):
 		t.Error("not noticed")
 	}
 }

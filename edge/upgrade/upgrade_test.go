@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 // TestMain also runs as the new process.
@@ -149,7 +151,7 @@ func TestANewProcessThatFailsReportsTheReasonAndEnds(t *testing.T) {
 			}()
 			select {
 			case <-closed:
-			case <-time.After(10 * time.Second):
+			case <-time.After(testwait.Patience):
 				t.Errorf("%s: the socket blocks", state)
 			}
 		}
@@ -188,7 +190,7 @@ func TestChildrenOfAHangingNewProcessAreNotWaitedFor(t *testing.T) {
 			t.Error(err)
 		}
 		hold.Close()
-	case <-time.After(10 * time.Second):
+	case <-time.After(testwait.Patience):
 		hold.Close()
 		t.Errorf("it waits for what the new process started: %v", <-served)
 	}
