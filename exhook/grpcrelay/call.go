@@ -50,7 +50,6 @@ type Call struct {
 	sendWindow   int64
 	trailers     trailers
 	answered     bool // it is decided what the client gets
-	needsHeader  bool // see Options.NeedsHeader
 	headersSent  bool
 	ended        bool
 	expired      bool
@@ -206,7 +205,7 @@ func (c *Call) end(s status, header *Header) {
 		c.endOwn(Response{Code: s.code, Text: s.text, Unprocessed: c.unprocessed})
 		return
 	}
-	if c.needsHeader && !c.headersSent {
+	if c.header.needsHeader && !c.headersSent {
 		c.sendHeaders(responseHeader)
 	}
 	c.trailers = trailers{ready: true, header: header, status: s}

@@ -163,12 +163,17 @@ func (cl *Client) begin(id uint32, h *Header, end bool) {
 	c.group, c.client, c.id, c.header, c.startedAt = g, cl, id, h, g.now()
 	c.missingBytes, c.recvWindow, c.sendWindow = h.contentLength, int64(g.o.StreamWindow), cl.initialWindow
 	c.requestEnded, c.replayable = end, true
-	c.needsHeader = g.o.NeedsHeader != nil && g.o.NeedsHeader(h.path)
 	cl.streams[id] = c
 	cl.calls++
 	fits := c.take(c.size())
 	if !fits {
 		c.recharge()
+	}
+	if h.buffered == bufferingUnknown {
+		h.buffered, h.needsHeader = bufferingNo, g.o.NeedsHeader != nil && g.o.NeedsHeader(h.path)
+		if g.o.Buffered != nil && g.o.Buffered(h.path) {
+			h.buffered = bufferingYes
+		}
 	}
 	switch {
 	case h.tooLarge:
@@ -180,12 +185,6 @@ func (cl *Client) begin(id uint32, h *Header, end bool) {
 	case h.unsupported != "":
 		c.end(status{codes.Internal, h.unsupported}, nil)
 		return
-	}
-	if h.buffered == bufferingUnknown {
-		h.buffered = bufferingNo
-		if g.o.Buffered != nil && g.o.Buffered(h.path) {
-			h.buffered = bufferingYes
-		}
 	}
 	if !c.admit() {
 		return

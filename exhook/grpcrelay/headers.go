@@ -34,6 +34,7 @@ type Header struct {
 	malformed   string // why the request is malformed
 	unsupported string // why a well-formed request cannot be served
 	buffered    buffering
+	needsHeader bool // caches the result of Options.NeedsHeader, once buffered is known
 }
 
 // buffering caches the result of Options.Buffered.
