@@ -15,7 +15,7 @@ func TestAWebServerAmongTheEndpointsLosesNoClient(t *testing.T) {
 		io.WriteString(c, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n")
 	})
 	broker := startFake(t, acknowledge)
-	e := balanced(t, fmt.Sprintf(`{balance: least_conn, endpoints: %s}`, endpoints(web.address(), broker.address())))
+	e := balanced(t, fmt.Sprintf(`{balance: least_conn, health: {passive: {fail_timeout: 1h}}, endpoints: %s}`, endpoints(web.address(), broker.address())))
 	crowd(t, e, 100)
 	if n := web.came(); n > 5 {
 		t.Errorf("%d connections went to the web server, want 3 and at most two probes", n)

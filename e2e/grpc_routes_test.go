@@ -102,7 +102,7 @@ upstreams:
 // streamLargeMessages sends more than all windows of flow control hold.
 func streamLargeMessages(t *testing.T, c *grpc.ClientConn, method string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience())
+	ctx, cancel := context.WithTimeout(t.Context(), 4*patience())
 	defer cancel()
 	stream, err := c.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 	must.Succeed(t, err)

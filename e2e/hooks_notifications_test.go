@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -26,15 +27,18 @@ const earlyHooks = "session.created, client.connected, client.disconnected, sess
 // notifyAll sends the notifications of clients that connect and disconnect several times. Like EMQX it keeps the order for each client.
 func (n *emqx) notifyAll(clients, times int) {
 	n.t.Helper()
-	for range times {
-		for _, method := range lifecycle {
-			for i := range clients {
+	var all sync.WaitGroup
+	for i := range clients {
+		all.Go(func() {
+			for _, method := range slices.Repeat(lifecycle, times) {
 				if err := n.notify(method, fmt.Sprint("device-", i)); err != nil {
-					n.t.Fatalf("%s: %v", method, err)
+					n.t.Errorf("%s: %v", method, err)
+					return
 				}
 			}
-		}
+		})
 	}
+	all.Wait()
 }
 
 // deliveries returns the notifications about a client, one provider after the other.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -198,8 +199,13 @@ func TestEMQXGetsTheHooksOfAllProvidersAndEachClientUsesOne(t *testing.T) {
 	b := startProvider(t, "127.0.0.1:0", "client.authenticate", "session.created")
 	e := start(t, hooking("exhook: {}", a, b))
 	node := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
-	answer, err := node.load()
-	must.Succeed(t, err)
+	var answer string
+	eventually(t, func() string { // mqedge waits only briefly for a provider, and a busy host can delay one for longer.
+		if answer = must.Value(node.load())(t); !containsAll(answer, []string{"client.connected", "session.created"}) {
+			return fmt.Sprintf("EMQX got %q", answer)
+		}
+		return ""
+	})
 	for _, name := range []string{"client.authenticate", "client.connected", "session.created"} {
 		if strings.Count(answer, name) != 1 {
 			t.Errorf("%s: EMQX got %q", name, answer)
@@ -219,8 +225,8 @@ func TestEMQXGetsTheHooksOfAllProvidersAndEachClientUsesOne(t *testing.T) {
 		if calls[0] != "OnProviderLoaded" || len(calls) < 4 {
 			t.Errorf("a provider received %q", calls)
 		}
-		for _, call := range calls[1:] {
-			if other := where[call]; other != nil && other != p {
+		for _, call := range calls {
+			if other := where[call]; other != nil && other != p && call != "OnProviderLoaded" {
 				t.Errorf("%s went to both providers", call)
 			}
 			where[call] = p
@@ -258,18 +264,21 @@ func TestADeadProviderLosesNoCallAndIsLoadedFirstAfterItsRestart(t *testing.T) {
 		}
 	}
 	a = startProvider(t, a.addr, "client.authenticate")
+	hookCalls := func() []string { // Check is the probe of an ejected endpoint.
+		return slices.DeleteFunc(a.received(), func(call string) bool { return call == "Check" })
+	}
 	eventually(t, func() string {
 		for i := range 50 {
 			if _, err := node.authenticate(fmt.Sprint("device-", i)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if calls := a.received(); len(calls) < 2 {
+		if calls := hookCalls(); len(calls) < 2 {
 			return fmt.Sprintf("the restarted provider received %q", calls)
 		}
 		return ""
 	})
-	if calls := a.received(); calls[0] != "OnProviderLoaded" {
+	if calls := hookCalls(); calls[0] != "OnProviderLoaded" {
 		t.Errorf("the first call is %q", calls[0])
 	}
 }

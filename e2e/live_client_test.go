@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	strictTick   = 25 * time.Millisecond // How often a strict client acknowledges and publishes.
+	strictTick   = 50 * time.Millisecond // How often a strict client acknowledges and publishes.
 	strictWindow = 8                     // How many rounds of messages may be on their way, well below the limits of EMQX.
 
 	awaitsTick = 0xff // In place of a packet type: the broker owes nothing until the client has sent PUBREL.

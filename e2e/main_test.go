@@ -19,7 +19,7 @@ import (
 )
 
 // parallelTests is the default of -parallel. It is far above the number of cores, because most tests wait most of the time.
-const parallelTests = "24"
+const parallelTests = "16"
 
 // mqedge is the path of the program. TestMain builds it.
 var mqedge string
@@ -42,6 +42,8 @@ func TestMain(m *testing.M) {
 		return
 	}
 	flag.Set("test.parallel", parallelTests)                       // A value on the command line is parsed later, and replaces it.
+	// This process has the clients and servers of all tests. With a thread for each core, it would starve beside the programs that it starts.
+	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), 8))
 	dir, err := os.MkdirTemp(os.Getenv("GOTMPDIR"), "mqedge-e2e-") // beside the directories of tests, which link to its programs
 	if err == nil {
 		mqedge = filepath.Join(dir, "mqedge")
