@@ -9,10 +9,12 @@ import (
 	"text/tabwriter"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // The protocol matrix checks each promise (a row) for each protocol and each way in which its clients arrive (a column).
 //
+//	export MQEDGE_TEST_LONG=1                                     # otherwise each promise is checked in one way for each protocol
 //	go test ./e2e -run TestProtocolMatrix -v                      # prints the table
 //	go test ./e2e -run TestProtocolMatrix/memory/grpc/balancer    # one cell
 //
@@ -127,7 +129,15 @@ func protocolKeys(t testing.TB) []string {
 	return keys
 }
 
-func TestProtocolMatrix(t *testing.T) {
+// inSample reports whether a cell is among those that make test runs. The way changes from row to row and from protocol to protocol.
+func inSample(row, col int, c column) bool {
+	if c.notDetected != "" { // It has only two ways.
+		return col%3 == row%2*2
+	}
+	return col%3 == (row+col/3)%3
+}
+
+func TestProtocolMatrixWithSimulatedClients(t *testing.T) {
 	t.Parallel()
 	rows, columns := promises(), columnsOf(protocolKeys(t))
 	results := make([][]string, len(rows))
@@ -138,6 +148,7 @@ func TestProtocolMatrix(t *testing.T) {
 		for j, c := range columns {
 			name, result := fmt.Sprintf("%s/%s/%s", row.name, c.name, c.way), &results[i][j]
 			switch tested, exception := row.cell(c); {
+			case tested && !testneed.Long() && !inSample(i, j, c):
 			case tested:
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
