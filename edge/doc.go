@@ -6,7 +6,7 @@
 // A drain has these steps: report not ready, wait for load balancers to notice, stop accepting clients, close their connections over a time, and the rest at a
 // deadline. Only then gRPC ends, at once, as EMQX needs its hooks until its last client is gone.
 //
-// A process may start while the previous one drains. It serves the addresses that are free and takes over the others later.
+// A process may start while the previous one drains. It serves the addresses that are free and claims the others later.
 //
 // In an upgrade the next process starts with the sockets and the state of this one. Once it serves, this one drains.
 package edge

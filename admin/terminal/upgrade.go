@@ -18,7 +18,7 @@ const (
 )
 
 // Upgrade makes the process start its program again and pass its connections on. It calls progress with each new text about that, waits
-// until the new process has taken over, and returns the result as text. After an error the old process continues, unless the error says
+// until the handover has ended, and returns the result as text. After an error the old process continues, unless the error says
 // otherwise.
 func Upgrade(ctx context.Context, c *admin.Client, progress func(text string)) (string, error) {
 	before, err := c.Status(ctx)

@@ -112,7 +112,7 @@ func (g *Gate) Resolved() map[string][]string {
 	return maps.Clone(g.resolved)
 }
 
-// Restore takes over the result of [Gate.Resolved], so that no client reaches an excluded endpoint before the DNS has answered.
+// Restore continues from the result of [Gate.Resolved], so that no client reaches an excluded endpoint before the DNS has answered.
 func (g *Gate) Restore(resolved map[string][]string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
