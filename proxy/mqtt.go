@@ -58,8 +58,8 @@ func (h *mqttHandler) serve(s *setup) error {
 	}
 	h.keepConnect(s)
 	l := &s.login
-	l.Connect, l.Level, l.Client, l.Buffer = h.first, s.client.connect.level, &h.waiting, h.connackBuffer[:]
-	l.Timeout, l.MaxResponse, l.OneEndpoint = s.decision.Upstream().ConnackTimeout, s.settings.MaxConnectSize, s.settings.OneEndpoint
+	l.Connect, l.Level, l.Client = h.first, s.client.connect.level, &h.waiting
+	l.Buffer, l.MaxResponse = h.connackBuffer[:], s.settings.MaxConnectSize
 	h.waiting.timeout, h.waiting.maxAuth = l.Timeout, l.MaxResponse
 	upstream, response, err := s.reach()
 	if err != nil {

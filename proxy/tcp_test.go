@@ -5,8 +5,10 @@ import (
 	"io"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestTCPHalfClosesBothWays(t *testing.T) {
@@ -68,4 +70,16 @@ func TestAResetOfTheEndpointHasItsOwnReason(t *testing.T) {
 	must.Succeed(t, server.SetLinger(0))
 	hangUp(t, server, client)
 	r.wantClosed(t, "upstream_reset")
+}
+
+// A stalled handshake that takes more than 5 s must not use up the time for all endpoints.
+func TestTCPTriesTheNextEndpointAfterALongTimeout(t *testing.T) {
+	t.Parallel()
+	a, b := newEndpoint(t, nil), newEndpoint(t, nil)
+	s := settings(TCP)
+	s.Route.Dialer.Timeout, s.Route.Dialer.TLS, s.Route.ConnackTimeout = 5200*time.Millisecond, upstreamTLS(t), time.Hour
+	r := newRig(t, s, a.addr, b.addr)
+	r.dial(t)
+	testwait.Until(t, "both endpoints are tried", func() bool { return a.dials.Load() == 1 && b.dials.Load() == 1 })
+	CloseAll([]*Listener{r.Listener}, "test_over")
 }

@@ -107,7 +107,7 @@ func (m *Move) Run() {
 		failure = m.split(&next)
 	case m.ctx.Err() != nil:
 		failure = served.Busy
-	case m.local:
+	case m.local, dial.IsLocal(err):
 		failure = served.LocalLimit
 	case errors.Is(err, balancer.ErrNoEndpoint):
 		failure = served.NoEndpoint

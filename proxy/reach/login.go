@@ -55,19 +55,20 @@ type Login struct {
 	Dialer   *dial.Dialer
 	Header   []byte // The PROXY header, if any. Its spare capacity is used for what is sent with it.
 
+	Timeout     time.Duration // How long each endpoint may take to respond. No attempt begins later than 5 s after that time.
+	OneEndpoint bool          // No other endpoint is tried after one that has been sent anything.
+
 	Upgrade       Upgrade        // nil without WebSocket
 	From          netip.AddrPort // The client's address, for Upgrade.
 	WebSocketPort int            // 0 means the port in the endpoint's address.
 
-	// Without Connect, an endpoint is reached as soon as it has accepted the connection, and the other fields are not used.
+	// Without Connect, an endpoint is reached as soon as it has accepted the connection, and the rest of this group is not used.
 	Connect     []byte // The CONNECT packet, in frames if there is an Upgrade.
 	Level       byte   // The protocol level in Connect.
 	Client      Client
-	ClientKey   balancer.Key  // Identifies a client that chose its own id, and is 0 for others.
-	Timeout     time.Duration // How long each endpoint may take to respond.
-	MaxResponse int           // The maximum size of CONNACK in bytes.
-	Buffer      []byte        // Receives the response if it is large enough. It may be nil.
-	OneEndpoint bool          // No other endpoint is tried after one that may have received CONNECT.
+	ClientKey   balancer.Key // Identifies a client that chose its own id, and is 0 for others.
+	MaxResponse int          // The maximum size of CONNACK in bytes.
+	Buffer      []byte       // Receives the response if it is large enough. It may be nil.
 
 	current        attempt
 	suspects       []suspect
