@@ -17,7 +17,7 @@ import (
 // its own copy, and publishes that.
 type client struct {
 	connect       packedConnect
-	extra         *extra // Never nil. Copies and other clients share it, so it must only be changed through edit.
+	extra         *extra // Never nil. Copies and other clients share it, so it is replaced instead of changed.
 	peerIP        [16]byte
 	peerPort      uint16
 	keepAlive     uint16 // seconds, as agreed with the endpoint; 0 for none
@@ -63,16 +63,26 @@ func (c *client) edit() *extra {
 	return c.extra
 }
 
-// setTLS stores what is known of the client's handshake.
-func (c *client) setTLS(t tlsInfo, shared *tlsExtras) {
+// setExtra replaces extra. It allocates only if x cannot be shared.
+func (c *client) setExtra(x extra, shared *tlsExtras) {
 	if c.tlsVersion == withoutTLS { // else a load balancer has named that of the client
-		c.tlsVersion = tlsVersionOf(t.version)
+		c.tlsVersion = tlsVersionOf(x.tls.version)
 	}
-	if c.extra != noExtra || t.clientCN != "" {
-		c.edit().tls = t
-		return
+	switch {
+	case x == extra{}:
+		c.extra = noExtra
+	case x == extra{tls: x.tls} && x.tls.clientCN == "":
+		c.extra = shared.of(x.tls)
+	default:
+		c.extra = new(x)
 	}
-	c.extra = shared.of(t)
+}
+
+// setTLS stores what is known of the client's handshake. chains may be nil.
+func (c *client) setTLS(t tlsInfo, chains *certs.Chains, shared *tlsExtras) {
+	x := *c.extra
+	x.tls, x.chains = t, chains
+	c.setExtra(x, shared)
 }
 
 // applyConnack stores what an endpoint's response changes of the values in CONNECT.

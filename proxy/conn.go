@@ -22,8 +22,8 @@ type conn struct {
 	packets    mqtt.Follower // unless the protocol is MQTTOverWebSocket; here, because alone it takes three times its size in memory
 	closing    atomic.Bool   // it was told to end, has ended, or was handed over to another process
 
-	// mu guards the remaining fields. Once the connection is served, only phase, byShare, pair and endpoint change. The last two change in
-	// a live move, and never after the connection has ended.
+	// mu guards the remaining fields. Once the connection is served, client and the counts are constant and may be read without it, and
+	// places belongs to whoever ends the connection. A live move changes endpoint, but never after the end.
 	mu       sync.Mutex
 	phase    phase
 	places   places

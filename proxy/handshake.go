@@ -48,7 +48,7 @@ func (s *setup) handshake() error {
 		case isGone(err):
 			why = reason.ClientGone
 		}
-		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, &s.listener.tlsExtras) // as far as they are known
+		s.client.setTLS(tlsInfo{version: state.Version, serverName: state.ServerName}, nil, &s.listener.tlsExtras) // as far as they are known
 		return &refusal{reason: why, status: 400, err: explainHandshake(err), commonName: rejectedName(state, err)}
 	}
 	result := handshakeFull
@@ -65,28 +65,19 @@ func (s *setup) handshake() error {
 		info.verified = true
 		info.clientCN, unidentified = settings.Identity.Of(state.PeerCertificates[0])
 	}
-	s.client.setTLS(info, &s.listener.tlsExtras)
+	var chains *certs.Chains // What later CRLs need to know of the certificate.
+	if store := settings.Certificates; store != nil {
+		chains, err = store.Chains(state)
+	}
+	s.client.setTLS(info, chains, &s.listener.tlsExtras)
+	s.publish()
 	s.stream.conn = secure
 	s.peer.UseTLS(proxyheader.TLS{
 		ALPN: info.alpn, ServerName: info.serverName, Version: info.versionName(), Cipher: cipherName(info.cipher),
 		CommonName: info.clientCN, Verified: info.verified,
 	}, unidentified)
-	defer s.publish()
-	return s.keepChains(state)
-}
-
-// keepChains stores what later CRLs need to know of the client's certificate, if the listener has a CRL.
-func (s *setup) keepChains(state tls.ConnectionState) error {
-	store := s.settings.Certificates
-	if store == nil {
-		return nil
-	}
-	chains, err := store.Chains(state)
 	if err != nil {
 		return &refusal{reason: reason.TLSFailed, status: 400, err: err}
-	}
-	if chains != nil {
-		s.client.edit().chains = chains
 	}
 	return nil
 }

@@ -37,7 +37,7 @@ func TestConnectionsShareWhatTheyKnowOfTLSUntilOneKnowsMore(t *testing.T) {
 	peer := netip.MustParseAddrPort("192.0.2.1:1")
 	a, b := newClient(peer), newClient(peer)
 	for _, c := range []*client{&a, &b} {
-		c.setTLS(tlsInfo{version: tls.VersionTLS13, serverName: "edge.test"}, &shared)
+		c.setTLS(tlsInfo{version: tls.VersionTLS13, serverName: "edge.test"}, nil, &shared)
 	}
 	if a.extra != b.extra {
 		t.Error("each has its own")
@@ -46,7 +46,7 @@ func TestConnectionsShareWhatTheyKnowOfTLSUntilOneKnowsMore(t *testing.T) {
 	if b.extra.proxied.IsValid() || a.tls().serverName != "edge.test" {
 		t.Errorf("got %+v and %+v", a.extra, b.extra)
 	}
-	b.setTLS(tlsInfo{version: tls.VersionTLS13, serverName: "edge.test", clientCN: "device"}, &shared)
+	b.setTLS(tlsInfo{version: tls.VersionTLS13, serverName: "edge.test", clientCN: "device"}, nil, &shared)
 	if c := newClient(peer); c.commonName() != "" || b.commonName() != "device" {
 		t.Errorf("got %+v", b.extra)
 	}

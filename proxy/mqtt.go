@@ -186,7 +186,7 @@ func (h *mqttHandler) follower(s *setup, response []byte) livemove.Packets {
 	return packets
 }
 
-// connectRefusal returns the refusal for an error of readConnect.
+// connectRefusal returns the refusal for an error while CONNECT is read.
 func connectRefusal(err error) *refusal {
 	if r, ok := errors.AsType[*refusal](err); ok {
 		return r

@@ -162,23 +162,18 @@ func (s *SavedConn) client(shared *tlsExtras) client {
 	if s.TLSVersion != "" {
 		c.tlsVersion = tlsVersionNamed(s.TLSVersion)
 	}
-	if s.Client.IsValid() {
-		c.edit().proxied = s.Client
-	}
+	x := extra{proxied: s.Client, zone: c.extra.zone}
 	if r := s.Reported; r != nil {
-		c.edit().reported = &reported{r.Client, r.CommonName, r.ServerName}
+		x.reported = &reported{r.Client, r.CommonName, r.ServerName}
 	}
 	if r := s.Request; r != nil {
-		c.edit().request = &request{r.Host, r.Path}
+		x.request = &request{r.Host, r.Path}
 	}
 	if t := s.TLS; t != nil {
-		c.setTLS(tlsInfo{
-			version: t.Version, cipher: t.Cipher, verified: t.Verified, serverName: t.ServerName, alpn: t.ALPN, clientCN: t.CommonName,
-		}, shared)
-		if chains := t.Chains.Restore(); chains != nil {
-			c.edit().chains = chains
-		}
+		x.tls = tlsInfo{version: t.Version, cipher: t.Cipher, verified: t.Verified, serverName: t.ServerName, alpn: t.ALPN, clientCN: t.CommonName}
+		x.chains = t.Chains.Restore()
 	}
+	c.setExtra(x, shared)
 	if g := s.Connect; g != nil {
 		c.connect = packConnect(mqtt.Connect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,

@@ -23,7 +23,7 @@ type clientStream struct {
 	awaited  awaitedClient
 
 	received, answered uint32
-	scratch            [768]byte // For one read or write at a time.
+	scratch            [768]byte // For peek, then for the PROXY header, and for further packets once no other endpoint can be tried.
 }
 
 // receive reads with a deadline, and counts the bytes.
