@@ -236,7 +236,7 @@ func (r *Route) compared(l *Listener) []condition {
 	for _, cond := range r.conditions(l) {
 		switch cond.key {
 		case "sni", "host":
-			cond.patterns = lower(cond.patterns)
+			cond.patterns = route.HostNames(cond.patterns)
 		case "path":
 			cond.patterns = r.Paths()
 		case "exact_path": // a part of path
@@ -245,14 +245,6 @@ func (r *Route) compared(l *Listener) []condition {
 		if len(cond.patterns) > 0 || cond.file != "" {
 			out = append(out, cond)
 		}
-	}
-	return out
-}
-
-func lower(list []string) []string {
-	out := make([]string, len(list))
-	for i, s := range list {
-		out[i] = route.HostName(s)
 	}
 	return out
 }

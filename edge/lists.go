@@ -24,7 +24,7 @@ func nameList() listFormat[string, string] {
 }
 
 func hostList() listFormat[string, string] {
-	return listFormat[string, string]{"hosts", configs.ParseHosts, func(hosts []string) route.Condition[string] { return route.NewPatterns(lower(hosts)) }}
+	return listFormat[string, string]{"hosts", configs.ParseHosts, func(hosts []string) route.Condition[string] { return route.NewPatterns(route.HostNames(hosts)) }}
 }
 
 func addressList() listFormat[netip.Prefix, netip.Addr] {
@@ -88,14 +88,6 @@ func (f listFormat[V, T]) parser(file string) func([]byte) (lists.Content[T], er
 func listData[T any](l *lists.List[T]) []byte {
 	_, data := l.Data()
 	return data
-}
-
-func lower(list []string) []string {
-	out := make([]string, len(list))
-	for i, s := range list {
-		out[i] = route.HostName(s)
-	}
-	return out
 }
 
 // useAddresses sets who may connect to a listener, and to whom its limits do not apply. Files of addresses become components.

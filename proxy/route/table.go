@@ -137,17 +137,6 @@ func (c *Client) lower() Client {
 	return known
 }
 
-// HostName returns the one spelling in which the names of hosts, and patterns for them, are compared: in lower case, without the
-// dot of the DNS root, and IPv6 addresses as in RFC 5952.
-func HostName(name string) string {
-	if strings.Contains(name, ":") {
-		if a, err := netip.ParseAddr(name); err == nil {
-			return a.Unmap().String()
-		}
-	}
-	return strings.ToLower(strings.TrimRight(name, "."))
-}
-
 func (r *Rule) meets(c *Client) bool {
 	return (len(r.Protocols) == 0 || slices.Contains(r.Protocols, c.Protocol)) &&
 		(r.Source == nil || r.Source.Match(c.Source)) &&
@@ -162,4 +151,24 @@ func (r *Rule) meets(c *Client) bool {
 // meets reports whether a text meets a condition. A client without the text meets none.
 func meets(set Condition[string], text string) bool {
 	return set == nil || text != "" && set.Match(text)
+}
+
+// HostName returns the one spelling in which the names of hosts, and patterns for them, are compared: in lower case, without the
+// dot of the DNS root, and IPv6 addresses as in RFC 5952.
+func HostName(name string) string {
+	if strings.Contains(name, ":") {
+		if a, err := netip.ParseAddr(name); err == nil {
+			return a.Unmap().String()
+		}
+	}
+	return strings.ToLower(strings.TrimRight(name, "."))
+}
+
+// HostNames returns a new list with the [HostName] of each name.
+func HostNames(names []string) []string {
+	out := make([]string, len(names))
+	for i, name := range names {
+		out[i] = HostName(name)
+	}
+	return out
 }
