@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/admit"
+	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -106,7 +107,7 @@ func checkSettings(u *configs.Upstream) endpoints.CheckSettings {
 	a := &u.Health.Active
 	return endpoints.CheckSettings{
 		Type: a.Type, Interval: a.Interval, Timeout: a.Timeout, Rise: a.Rise, Fall: a.Fall,
-		Port: a.Port, Path: a.Path, Username: a.Username, Password: a.Password, SendProxy: sendProxy(u.SendProxy), TLS: u.TLS != nil,
+		Port: a.Port, Path: a.Path, Username: a.Username, Password: a.Password, SendProxy: dial.ProxyVersion(u.SendProxy), TLS: u.TLS != nil,
 		Authorization: a.Authorization,
 	}
 }
@@ -128,16 +129,6 @@ func hashKey(u *configs.Upstream) string {
 		return ""
 	}
 	return u.HashKey
-}
-
-func sendProxy(s string) byte {
-	switch s {
-	case "v1":
-		return 1
-	case "v2":
-		return 2
-	}
-	return 0
 }
 
 func tcpOptions(t configs.TCP) relay.TCP {

@@ -70,7 +70,10 @@ func (p anyProxy) Probe(ctx context.Context, addr string) error {
 }
 
 func (e Endpoint) prober(clientID string) balancer.Prober {
-	c, proxy := e.Check, proxyVersion(e.Facts[FactSendProxy])
+	c, proxy := e.Check, dial.ProxyVersion(e.Facts[FactSendProxy])
+	if e.Facts[FactSendProxy] == AnyProxy {
+		proxy = 2
+	}
 	switch c.Type {
 	case "mqtt":
 		return probe.MQTT{Dialer: dial.Dialer{Proxy: proxy}, ClientID: clientID, Username: c.Username, Password: c.Password}
@@ -87,16 +90,6 @@ func (e Endpoint) prober(clientID string) balancer.Prober {
 		return &probe.EMQX{Path: c.Path, Port: number, Authorization: c.Authorization}
 	}
 	return probe.TCP{Dialer: dial.Dialer{Proxy: proxy}}
-}
-
-func proxyVersion(expects string) byte {
-	switch expects {
-	case "v1":
-		return 1
-	case "v2", AnyProxy:
-		return 2
-	}
-	return 0
 }
 
 // checkedAddr returns the address to check, or "" while that is unknown.

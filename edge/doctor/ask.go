@@ -140,7 +140,7 @@ func newAPI(u upstream, e endpoint) *probe.EMQX {
 
 // newDialer returns a dialler that looks to endpoints like that of a running edge.
 func newDialer(u upstream) (dial.Dialer, error) {
-	d := dial.Dialer{Proxy: proxyVersion(u.config.SendProxy), Sources: ports.New()}
+	d := dial.Dialer{Proxy: dial.ProxyVersion(u.config.SendProxy), Sources: ports.New()}
 	var sources []netip.Addr
 	for _, text := range u.config.SourceAddresses {
 		source, err := netip.ParseAddr(text)
@@ -160,14 +160,4 @@ func newDialer(u upstream) (dial.Dialer, error) {
 		d.TLS = store.ClientConfig
 	}
 	return d, nil
-}
-
-func proxyVersion(sendProxy string) byte {
-	switch sendProxy {
-	case "v1":
-		return 1
-	case "v2":
-		return 2
-	}
-	return 0
 }

@@ -42,6 +42,9 @@ func (d *Dialer) Watched(w balancer.Watch) *Dialer {
 	return &own
 }
 
+// ProxyVersion returns [Dialer].Proxy for a value of send_proxy.
+func ProxyVersion(name string) byte { return map[string]byte{"v1": 1, "v2": 2}[name] }
+
 // Header makes the PROXY header about a client.
 type Header interface {
 	AppendProxyHeader(dst []byte, version byte) ([]byte, error)
