@@ -24,10 +24,7 @@ func (s *setup) admit() error {
 		return err
 	}
 	if s.forwards = s.isForwarder(); !s.forwards {
-		if err := s.identify(nil); err != nil {
-			return err
-		}
-		if err := s.takePlaceByIP(); err != nil {
+		if err := s.admitClient(nil); err != nil {
 			return err
 		}
 	}
@@ -45,10 +42,7 @@ func (s *setup) admitForwarded(fields *forwarded.Fields) error {
 	if !s.forwards {
 		return nil
 	}
-	if err := s.identify(fields); err != nil {
-		return err
-	}
-	if err := s.takePlaceByIP(); err != nil {
+	if err := s.admitClient(fields); err != nil {
 		return err
 	}
 	return s.waitTurn()
@@ -138,8 +132,11 @@ func (s *setup) takePlace() error {
 	return nil
 }
 
-// takePlaceByIP counts the connection towards the limit for the client's address.
-func (s *setup) takePlaceByIP() error {
+// admitClient identifies the client, and counts the connection towards the limit for its address.
+func (s *setup) admitClient(fields *forwarded.Fields) error {
+	if err := s.identify(fields); err != nil {
+		return err
+	}
 	limit, client := s.settings.MaxConnectionsPerIP, s.client.from().Addr()
 	if limit == 0 || !s.settings.Limits(client) || s.places&placedByIP != 0 {
 		return nil

@@ -67,15 +67,8 @@ func (t *tlsInfo) complete() bool { return t.cipher != 0 }
 
 // versionName returns the TLS version as nginx and OpenSSL write it.
 func (t *tlsInfo) versionName() string {
-	switch t.version {
-	case tls.VersionTLS10:
-		return "TLSv1"
-	case tls.VersionTLS11:
-		return "TLSv1.1"
-	case tls.VersionTLS12:
-		return "TLSv1.2"
-	case tls.VersionTLS13:
-		return "TLSv1.3"
+	if t.version >= tls.VersionTLS10 && t.version <= tls.VersionTLS13 {
+		return [...]string{"TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"}[t.version-tls.VersionTLS10]
 	}
 	return fmt.Sprintf("%#04x", t.version)
 }
