@@ -32,7 +32,7 @@ type dispatcher struct {
 	refusalLogged time.Time // last time; once a minute
 }
 
-// call is the state of a client's call, from handler.Call to handler.Ended.
+// call is the state of a client's call, from dispatcher.Call to dispatcher.Ended.
 type call struct {
 	requirements
 	rpc        *grpcrelay.Call

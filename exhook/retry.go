@@ -76,7 +76,8 @@ type verdict struct {
 }
 
 // retry decides whether a call is sent again, and returns its new counts. Nothing else repeats a call, except for one hedge of an
-// idempotent hook. The deadline of the call ends all retries.
+// idempotent hook. The deadline of the call ends all retries. An acknowledged notification has no deadline, and is sent again without limit
+// for as long as no provider processes it.
 func retry(s sends, f setback) (sends, verdict) {
 	unprocessed := f.cause == causeRefused || f.cause == causeUnsent
 	switch {
