@@ -25,7 +25,8 @@ GO_TEST    = $(GO) run ./e2e/gotest -vet=off -timeout 30m -p $(TEST_JOBS)
 TEST_JOBS ?= 6
 
 # Packages start in the order of the arguments, so those that take longest come first.
-LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./proxy/relay ./admin ./demo ./proxy ./exhook
+LONGEST_UNITS    = ./edge ./balancer/probe ./proxy/relay ./certs ./proxy ./certs/acme ./exhook
+LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./admin ./demo $(LONGEST_UNITS)
 # What `make unit` leaves to `make test`: packages and tests that start other programs or wait for real timers.
 SLOW_PACKAGES    = /(bench.*|cmd/mqedge|demo|discovery/gossip|e2e)$$
 SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns
@@ -49,7 +50,7 @@ demo: build ## the product at work on loopback, until Ctrl-C
 	./mqedge demo
 
 unit: ## the quick tests, for use while working: under a minute once they are compiled
-	$(GO_TEST) -skip '$(SLOW_TESTS)' $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
+	$(GO_TEST) -skip '$(SLOW_TESTS)' $(LONGEST_UNITS) $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
 
 test: build ## every test, end to end too; lists at the end what this host could not test
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 $(LONGEST_PACKAGES) ./...
