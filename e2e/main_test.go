@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 		fmt.Println("e2e: NOT TESTED: the tests need Linux, for /proc and for all of 127.0.0.0/8")
 		return
 	}
-	flag.Set("test.parallel", parallelTests)                       // A value on the command line is parsed later, and replaces it.
+	flag.Set("test.parallel", parallelTests) // A value on the command line is parsed later, and replaces it.
 	// This process has the clients and servers of all tests. With a thread for each core, it would starve beside the programs that it starts.
 	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), 8))
 	dir, err := os.MkdirTemp(os.Getenv("GOTMPDIR"), "mqedge-e2e-") // beside the directories of tests, which link to its programs

@@ -134,7 +134,6 @@ upstreams:
 `, listener, endpoints(node))
 }
 
-
 func TestSoakManySimultaneousClientsArePacedAndAllServed(t *testing.T) {
 	t.Parallel()
 	clients, perSecond, burst := soakSize(1000, 5000), soakSize(400, 2000), soakSize(40, 200)
