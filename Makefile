@@ -6,6 +6,8 @@ GO_FLAGS    = -trimpath -gcflags=all=-dwarf=false
 CGO         = 0
 GO          = CGO_ENABLED=$(CGO) GOFLAGS="$$(go env GOFLAGS) $(GO_FLAGS)" go
 GO_BUILD    = $(GO) build -ldflags "-s -w -X main.release=$(VERSION)"
+# Code for other systems is compiled only to find errors, which is faster without optimisation.
+CHECK_ONLY  = -gcflags='all=-N -l -dwarf=false'
 LINT        = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 ACTIONLINT  = $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 FUZZ_TIME  ?= 20s
@@ -74,8 +76,8 @@ lint: ## format and mistakes, in all modules; .golangci.yml says which
 
 check: lint ## lint, that go.mod is tidy, and that other systems build
 	go mod tidy -diff
-	GOARCH=arm64 $(GO) vet -tags libcrypto ./certs/rsasign
-	GOARCH=arm64 $(GO) vet ./... && GOOS=darwin $(GO) build -o /dev/null ./cmd/mqedge
+	GOARCH=arm64 $(GO) vet $(CHECK_ONLY) -tags libcrypto ./certs/rsasign
+	GOARCH=arm64 $(GO) vet $(CHECK_ONLY) ./... && GOOS=darwin $(GO) build $(CHECK_ONLY) -o /dev/null ./cmd/mqedge
 
 check-deploy: ## what deploy has, against the types of Kubernetes, Compose and Prometheus
 	cd deploy/validate && $(GO) test -vet=off -count=1 ./...
