@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -47,6 +48,7 @@ type browser struct {
 	mu       sync.Mutex
 	asked    []string // the addresses that the current page has requested
 	troubles []string // its exceptions, and what its console says
+	offline  bool     // one of its requests has failed because an address of the host has changed
 }
 
 // startBrowser runs the system's Chromium until the test ends. On CI it has to be there.
@@ -89,10 +91,12 @@ func (b *browser) record(event any) {
 	switch ev := event.(type) {
 	case *page.EventFrameNavigated:
 		if ev.Frame.ParentID == "" {
-			b.asked, b.troubles = nil, nil
+			b.asked, b.troubles, b.offline = nil, nil, false
 		}
 	case *network.EventRequestWillBeSent:
 		b.asked = append(b.asked, ev.Request.URL)
+	case *network.EventLoadingFailed:
+		b.offline = b.offline || strings.Contains(ev.ErrorText, networkChanged)
 	case *runtime.EventExceptionThrown:
 		b.troubles = append(b.troubles, fmt.Sprintf("exception: %+v", ev.ExceptionDetails))
 	case *runtime.EventConsoleAPICalled:
@@ -117,8 +121,25 @@ func (b *browser) open(t *testing.T, address string, before ...chromedp.Action[c
 	command(p, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{})
 	p.do(screen(800, 600, false), scheme("light"))
 	p.do(before...)
-	p.do(chromedp.Navigate(address))
-	return p
+	for { // The context ends it.
+		err := chromedp.Do(ctx, chromedp.Navigate(address))
+		if err == nil && !b.wasOffline() {
+			return p
+		}
+		if err != nil && !strings.Contains(err.Error(), networkChanged) {
+			t.Fatal(err)
+		}
+	}
+}
+
+// networkChanged is the error with which Chromium aborts all requests when the host gets or loses an address, as it does whenever a test
+// of another package starts a container. A page whose scripts were aborted has to be loaded again.
+const networkChanged = "ERR_NETWORK_CHANGED"
+
+func (b *browser) wasOffline() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.offline
 }
 
 // command is one of the protocol.
