@@ -17,7 +17,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -40,34 +39,27 @@ type Authority struct {
 	Directory string // its URL
 	CAFile    string // the CA of its URL
 
-	t          testing.TB
-	config     string
-	names      *names
-	client     *http.Client
-	management string
+	t               testing.TB
+	program, config string
+	names           *names
+	client          *http.Client
+	management      string
 
 	process *exec.Cmd
 	output  *testlog.Buffer
 	ended   chan struct{}
 }
 
-// program builds Pebble once. Go keeps it in its cache.
-var program = sync.OnceValues(func() (string, error) {
-	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/mqedge/mqedge").Output()
-	if err != nil {
-		return "", fmt.Errorf("find the module: %w", err)
-	}
-	build := exec.Command("go", "tool", "-n", "pebble")
+// build writes Pebble to a file. With the flags of the Makefile, the standard library is in the build cache already.
+func build(t testing.TB, file string) {
+	root := must.Value(exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/mqedge/mqedge").Output())(t)
+	build := exec.Command("go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags=-s -w", "-o", file, "tool")
 	build.Dir = filepath.Join(strings.TrimSpace(string(root)), "certs", "acme", "pebble", "program")
-	build.Env = append(os.Environ(), "GOFLAGS=", "GOWORK=off")
-	var problem bytes.Buffer
-	build.Stderr = &problem
-	path, err := build.Output()
-	if err != nil {
-		return "", fmt.Errorf("build Pebble: %w\n%s", err, problem.String())
+	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("cannot build Pebble: %v\n%s", err, out)
 	}
-	return strings.TrimSpace(string(path)), nil
-})
+}
 
 // Start runs a CA until the end of the test.
 func Start(t testing.TB, o Options) *Authority {
@@ -82,7 +74,8 @@ func Start(t testing.TB, o Options) *Authority {
 	host := net.IPv4(127, 200, byte(rand.N(256)), byte(1+rand.N(254)))
 	root := testcert.NewCA(t)
 	cert, key := testcert.PEM(t, root, ca.Leaf{CommonName: "authority", IPs: []net.IP{host}})
-	a := &Authority{t: t, config: filepath.Join(dir, "config.json"), CAFile: filepath.Join(dir, "ca.pem"), names: startNames(t, o.Addresses)}
+	a := &Authority{t: t, program: filepath.Join(dir, "pebble"), config: filepath.Join(dir, "config.json"), CAFile: filepath.Join(dir, "ca.pem"), names: startNames(t, o.Addresses)}
+	build(t, a.program)
 	must.Succeed(t, os.WriteFile(a.CAFile, root.PEM(), 0o600))
 	must.Succeed(t, os.WriteFile(filepath.Join(dir, "cert.pem"), cert, 0o600))
 	must.Succeed(t, os.WriteFile(filepath.Join(dir, "key.pem"), key, 0o600))
@@ -110,7 +103,7 @@ func Start(t testing.TB, o Options) *Authority {
 // Run starts the CA again after Stop, at the same address.
 func (a *Authority) Run() {
 	a.t.Helper()
-	a.process = exec.Command(must.Value(program())(a.t), "-config", a.config, "-dnsserver", a.names.Addr().String())
+	a.process = exec.Command(a.program, "-config", a.config, "-dnsserver", a.names.Addr().String())
 	a.process.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_AUTHZREUSE=0", "PEBBLE_VA_ALWAYS_VALID=0")
 	a.output, a.ended = new(testlog.Buffer), make(chan struct{})
 	a.process.Stdout, a.process.Stderr = a.output, a.output
