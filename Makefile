@@ -32,6 +32,8 @@ LONGEST_PACKAGES = ./e2e ./docs ./discovery/gossip ./admin ./demo $(LONGEST_UNIT
 # What `make unit` leaves to `make test`: packages and tests that start other programs or wait for real timers.
 SLOW_PACKAGES    = /(bench.*|cmd/mqedge|demo|discovery/gossip|e2e)$$
 SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns
+# The tests that run released versions. Building those takes a fifth of the time of all tests, so they are left to `make test-long`.
+COMPAT_TESTS     = TestCompat
 # The tests whose size depends on MQEDGE_TEST_LONG, and their packages.
 LONG_TESTS       = Soak|Simulat
 LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func Test[A-Za-z0-9]*($(LONG_TESTS))' .)))
@@ -54,11 +56,11 @@ demo: build ## the product at work on loopback, until Ctrl-C
 unit: ## the quick tests, for use while working: under a minute once they are compiled
 	$(GO_TEST) -skip '$(SLOW_TESTS)' $(LONGEST_UNITS) $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
 
-test: build ## every test, end to end too; lists at the end what this host could not test
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 $(LONGEST_PACKAGES) ./...
+test: build ## every test of the current version, end to end too; lists at the end what this host could not test
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^$(COMPAT_TESTS)' $(LONGEST_PACKAGES) ./...
 
-test-long: build ## the soaks and simulations at their full size
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(LONG_TESTS)' $(LONG_PACKAGES)
+test-long: build ## the soaks and simulations at their full size, and the tests with released versions
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(LONG_TESTS)|^$(COMPAT_TESTS)' ./e2e $(LONG_PACKAGES)
 
 test-libcrypto: ## the signer of build-libcrypto, against this host's library
 	$(GO) test -vet=off -count=1 -tags libcrypto ./certs/rsasign ./certs

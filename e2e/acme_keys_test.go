@@ -85,7 +85,7 @@ func TestAStolenKeyIsReplacedOnAllEdgesAndNeverReachesAnAgent(t *testing.T) {
 	}
 }
 
-func TestAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *testing.T) {
+func TestCompatAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *testing.T) {
 	t.Parallel()
 	released := secondRelease.program(t)
 	c := newACMECluster(t, released)

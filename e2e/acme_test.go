@@ -59,31 +59,44 @@ func freePortAt(t *testing.T, host string) int {
 	return int(testport.ReserveAt(t, host).Port())
 }
 
-func TestEdgesShareTheCertificateOfACA(t *testing.T) {
+func TestEdgesShareTheCertificateOfACAThroughADirectory(t *testing.T) {
 	t.Parallel()
-	for by, challenge := range map[string]string{"gossip": "tls-alpn-01", "folder": "http-01"} {
-		t.Run(by, func(t *testing.T) {
-			t.Parallel()
-			c, node := newCluster(t), startBroker(t)
-			if by == "gossip" { // the edges know each other only through a member that knows no certificates
-				old := c.prepare(c.section(announced(node.Addr()))).withProgram(firstRelease.program(t))
-				old.launch()
-				old.awaitReady()
-			}
-			port, web := freePortAt(t, c.net+"11"), freePortAt(t, c.net+"12") // all edges have them, at addresses of their own
-			a := pebble.Start(t, pebble.Options{Addresses: []string{c.net + "11", c.net + "12"}, TLSPort: port, HTTPPort: web})
+	edgesShareCertificate(t, "http-01", "")
+}
 
-			var edges []*acmeEdge
-			dirs := []string{filepath.Join(t.TempDir(), "acme"), filepath.Join(t.TempDir(), "acme")}
-			for i := range dirs {
-				host, section := fmt.Sprintf("%s%d", c.net, i+11), ""
-				bind := fmt.Sprintf("%s:%d", host, port)
-				if by == "gossip" {
-					section = c.section("")
-				} else {
-					dirs[i] = dirs[0]
-				}
-				edges = append(edges, &acmeEdge{c.prepare(fmt.Sprintf(`
+func TestEdgesShareTheCertificateOfACAByGossip(t *testing.T) {
+	t.Parallel()
+	edgesShareCertificate(t, "tls-alpn-01", mqedge)
+}
+
+func TestCompatEdgesShareTheCertificateOfACAThroughAReleasedMember(t *testing.T) {
+	t.Parallel()
+	edgesShareCertificate(t, "tls-alpn-01", firstRelease.program(t))
+}
+
+// edgesShareCertificate starts two edges that know each other only through a member without certificates, which runs the given program.
+// Without one, they share a directory.
+func edgesShareCertificate(t *testing.T, challenge, member string) {
+	c, node := newCluster(t), startBroker(t)
+	if member != "" {
+		agent := c.prepare(c.section(announced(node.Addr()))).withProgram(member)
+		agent.launch()
+		agent.awaitReady()
+	}
+	port, web := freePortAt(t, c.net+"11"), freePortAt(t, c.net+"12") // all edges have them, at addresses of their own
+	a := pebble.Start(t, pebble.Options{Addresses: []string{c.net + "11", c.net + "12"}, TLSPort: port, HTTPPort: web})
+
+	var edges []*acmeEdge
+	dirs := []string{filepath.Join(t.TempDir(), "acme"), filepath.Join(t.TempDir(), "acme")}
+	for i := range dirs {
+		host, section := fmt.Sprintf("%s%d", c.net, i+11), ""
+		bind := fmt.Sprintf("%s:%d", host, port)
+		if member != "" {
+			section = c.section("")
+		} else {
+			dirs[i] = dirs[0]
+		}
+		edges = append(edges, &acmeEdge{c.prepare(fmt.Sprintf(`
 listeners:
   mqtts:
     bind: %s
@@ -93,57 +106,55 @@ listeners:
 upstreams:
   emqx: {send_proxy: v2, endpoints: %s}
 %s`, bind, hostOfEdges, a.Directory, a.CAFile, challenge, dirs[i], host, web, endpoints(node.Addr()), section)), bind})
-			}
-			for _, e := range edges {
-				e.launch()
-			}
-			for _, e := range edges {
-				e.awaitReady()
-			}
+	}
+	for _, e := range edges {
+		e.launch()
+	}
+	for _, e := range edges {
+		e.awaitReady()
+	}
 
-			first := awaitSame(t, a, "", edges...)
-			if n := strings.Count(a.Log(), "Issued certificate"); n != 1 {
-				t.Errorf("%d certificates were issued, want one for both", n)
+	first := awaitSame(t, a, "", edges...)
+	if n := strings.Count(a.Log(), "Issued certificate"); n != 1 {
+		t.Errorf("%d certificates were issued, want one for both", n)
+	}
+	for _, e := range edges { // the authority has asked them in turn
+		eventually(t, func() string {
+			if !strings.Contains(e.stdout.String(), "acme_challenge") {
+				return "the authority has not asked " + e.bind
 			}
-			for _, e := range edges { // the authority has asked them in turn
-				eventually(t, func() string {
-					if !strings.Contains(e.stdout.String(), "acme_challenge") {
-						return "the authority has not asked " + e.bind
-					}
-					return ""
-				})
-			}
-			client := &tls.Config{RootCAs: a.Roots(), ServerName: hostOfEdges}
-			device := mustConnect(t, edges[0].bind, client, "stays")
-
-			// The authority may want a renewal at any time.
-			files, err := filepath.Glob(filepath.Join(dirs[1], hostOfEdges+"-*.pem"))
-			if must.Succeed(t, err); len(files) != 1 {
-				t.Fatalf("files of certificates: %v", files)
-			}
-			pair, err := tls.LoadX509KeyPair(files[0], files[0])
-			must.Succeed(t, err)
-			a.WantsRenewal(pair.Leaf)
-			if !edges[1].hup() { // otherwise it asks within 6 hours
-				t.Fatal("the reload failed")
-			}
-			awaitSame(t, a, first, edges...)
-			must.Succeed(t, device.ping())
-
-			// Without the authority everything goes on, also after a restart.
-			a.Stop()
-			edges[1].signal(syscall.SIGTERM)
-			edges[1].exit()
-			again := c.prepare(string(mustRead(t, edges[1].path("mqedge.yaml"))))
-			again.launch()
-			again.awaitReady()
-			mustConnect(t, edges[1].bind, client, "comes")
-			if out, _, code := run(t, "status", "--admin", again.admin); code != 0 || !strings.Contains(out, hostOfEdges) || strings.Contains(out, "ERROR") {
-				t.Errorf("status: %d\n%s", code, out)
-			}
-			must.Succeed(t, device.ping())
+			return ""
 		})
 	}
+	client := &tls.Config{RootCAs: a.Roots(), ServerName: hostOfEdges}
+	device := mustConnect(t, edges[0].bind, client, "stays")
+
+	// The authority may want a renewal at any time.
+	files, err := filepath.Glob(filepath.Join(dirs[1], hostOfEdges+"-*.pem"))
+	if must.Succeed(t, err); len(files) != 1 {
+		t.Fatalf("files of certificates: %v", files)
+	}
+	pair, err := tls.LoadX509KeyPair(files[0], files[0])
+	must.Succeed(t, err)
+	a.WantsRenewal(pair.Leaf)
+	if !edges[1].hup() { // otherwise it asks within 6 hours
+		t.Fatal("the reload failed")
+	}
+	awaitSame(t, a, first, edges...)
+	must.Succeed(t, device.ping())
+
+	// Without the authority everything goes on, also after a restart.
+	a.Stop()
+	edges[1].signal(syscall.SIGTERM)
+	edges[1].exit()
+	again := c.prepare(string(mustRead(t, edges[1].path("mqedge.yaml"))))
+	again.launch()
+	again.awaitReady()
+	mustConnect(t, edges[1].bind, client, "comes")
+	if out, _, code := run(t, "status", "--admin", again.admin); code != 0 || !strings.Contains(out, hostOfEdges) || strings.Contains(out, "ERROR") {
+		t.Errorf("status: %d\n%s", code, out)
+	}
+	must.Succeed(t, device.ping())
 }
 
 func TestAnEdgeStartsWithoutTheCAAndTellsWhy(t *testing.T) {

@@ -180,7 +180,7 @@ func TestWithoutAnyHooksClientsAreServedUnlessTheyAreToBeRefused(t *testing.T) {
 	e.wantNewClientsAt(g.bad, 2)
 }
 
-func TestASidecarTellsTheEdgesWhichNodeLacksItsHooksBesideAReleasedMember(t *testing.T) {
+func TestCompatASidecarTellsTheEdgesWhichNodeLacksItsHooksBesideAReleasedMember(t *testing.T) {
 	eachRelease(t, sidecarTellsEdges)
 }
 

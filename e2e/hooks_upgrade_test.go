@@ -167,7 +167,7 @@ func notificationsStayInOrder(t *testing.T, first string, others ...string) {
 	checkOrder(t, clients, 1+len(others), p.provider)
 }
 
-func TestHooksFallBackToReconnectingWithEarlyReleases(t *testing.T) {
+func TestCompatHooksFallBackToReconnectingWithEarlyReleases(t *testing.T) {
 	eachEarlyRelease(t, func(t *testing.T, r release) {
 		p := startGate(t, strings.Split(earlyHooks, ", ")...)
 		close(p.open)

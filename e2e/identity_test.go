@@ -112,7 +112,7 @@ func TestRevocationClosesConnectionsAfterAReloadAndAnUpgrade(t *testing.T) {
 	must.Succeed(t, devices["good"].ping())
 }
 
-func TestTicketsAndConnectionsOfAReleasedVersionWorkWithIdentityAndRevocation(t *testing.T) {
+func TestCompatTicketsAndConnectionsOfAReleasedVersionWorkWithIdentityAndRevocation(t *testing.T) {
 	t.Parallel()
 	pki, node := newAuthority(t), startBroker(t)
 	pair, crl := pki.issue("meter", ca.Leaf{CommonName: "meter", Client: true}), filepath.Join(pki.dir, "crl.pem")

@@ -42,7 +42,7 @@ func TestLiveMovesApplyOnlyToClientsThatConnectedWithThem(t *testing.T) {
 	r.awaitFallbacks("emqx", "connect_not_kept", 1)
 }
 
-func TestLiveMovesCoexistWithUpgradesFromAndToAReleaseWithoutThem(t *testing.T) {
+func TestCompatLiveMovesCoexistWithUpgradesFromAndToAReleaseWithoutThem(t *testing.T) {
 	t.Parallel()
 	released := secondRelease.program(t)
 	a, b := liveNodes(t)

@@ -121,7 +121,7 @@ func inBothDirections(t *testing.T, r release, test func(t *testing.T, s *site, 
 	})
 }
 
-func TestADrainEvictsTheClientsOfReleasedAndCurrentEdges(t *testing.T) {
+func TestCompatADrainEvictsTheClientsOfReleasedAndCurrentEdges(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		inBothDirections(t, r, func(t *testing.T, s *site, from, to *edge, reason string) {
 			crowd(t, to, 6)
@@ -140,7 +140,7 @@ func TestADrainEvictsTheClientsOfReleasedAndCurrentEdges(t *testing.T) {
 	})
 }
 
-func TestADryRunNamesAReleasedEdgeThatItCannotAsk(t *testing.T) {
+func TestCompatADryRunNamesAReleasedEdgeThatItCannotAsk(t *testing.T) {
 	eachEarlyRelease(t, func(t *testing.T, r release) {
 		s := newSite(t, r)
 		old, current := s.mixedEdges()
@@ -161,7 +161,7 @@ func TestADryRunNamesAReleasedEdgeThatItCannotAsk(t *testing.T) {
 	})
 }
 
-func TestAReleasedEdgeObeysAndEndsTheDrainOfAHost(t *testing.T) {
+func TestCompatAReleasedEdgeObeysAndEndsTheDrainOfAHost(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		const reason = "drained by hand on host-2"
 		s := newSite(t, r)
@@ -186,7 +186,7 @@ func TestAReleasedEdgeObeysAndEndsTheDrainOfAHost(t *testing.T) {
 	})
 }
 
-func TestHostDrainsSharesAndBlocksReachReleasedAndCurrentEdges(t *testing.T) {
+func TestCompatHostDrainsSharesAndBlocksReachReleasedAndCurrentEdges(t *testing.T) {
 	withReleases(t, commandsReachBothVersions, secondRelease, thirdRelease)
 }
 
@@ -213,7 +213,7 @@ func commandsReachBothVersions(t *testing.T, r release) {
 	})
 }
 
-func TestAShortenedBlockEndsOnReleasedAndCurrentEdges(t *testing.T) {
+func TestCompatAShortenedBlockEndsOnReleasedAndCurrentEdges(t *testing.T) {
 	withReleases(t, shortenedBlockEnds, secondRelease, thirdRelease)
 }
 

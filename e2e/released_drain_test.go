@@ -17,7 +17,7 @@ func (e *edge) restart(program string) *edge {
 	return next
 }
 
-func TestSharedCommandsSurviveRestartsWithAnotherVersion(t *testing.T) {
+func TestCompatSharedCommandsSurviveRestartsWithAnotherVersion(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		const reason = "drained by hand on host-1"
 		s := newSite(t, r)
@@ -80,7 +80,7 @@ func (l *upgradable) upgradeTo(program string) {
 	}
 }
 
-func TestCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
+func TestCompatCommandsSurviveUpgradesToAnotherVersionAndBack(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		for _, test := range []struct {
 			name, first, second string

@@ -20,15 +20,15 @@ func inBothOrders(t *testing.T, test func(t *testing.T, first, second string)) {
 	})
 }
 
-func TestBusyHookConnectionsAreHandedOverBetweenReleasedAndCurrentVersions(t *testing.T) {
+func TestCompatBusyHookConnectionsAreHandedOverBetweenReleasedAndCurrentVersions(t *testing.T) {
 	inBothOrders(t, func(t *testing.T, first, second string) { busyHookConnectionsSurvive(t, first, second, first) })
 }
 
-func TestNotificationsStayInOrderBetweenReleasedAndCurrentVersions(t *testing.T) {
+func TestCompatNotificationsStayInOrderBetweenReleasedAndCurrentVersions(t *testing.T) {
 	inBothOrders(t, func(t *testing.T, first, second string) { notificationsStayInOrder(t, first, second, first) })
 }
 
-func TestClientsMoveLiveAfterAHandoverBetweenReleasedAndCurrentVersions(t *testing.T) {
+func TestCompatClientsMoveLiveAfterAHandoverBetweenReleasedAndCurrentVersions(t *testing.T) {
 	inBothOrders(t, func(t *testing.T, first, second string) {
 		a, b := liveNodes(t)
 		r := newLiveRig(t, a, b)
@@ -58,7 +58,7 @@ func TestClientsMoveLiveAfterAHandoverBetweenReleasedAndCurrentVersions(t *testi
 	})
 }
 
-func TestTheStateFileWorksInReleasedAndCurrentVersions(t *testing.T) {
+func TestCompatTheStateFileWorksInReleasedAndCurrentVersions(t *testing.T) {
 	inBothOrders(t, func(t *testing.T, first, second string) {
 		const reason = "drained by hand"
 		s := newSite(t, thirdRelease)

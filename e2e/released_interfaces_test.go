@@ -35,7 +35,7 @@ func missing(before, now map[string]bool) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return now[name] })
 }
 
-func TestReleasedCommandsAndFlagsStillExist(t *testing.T) {
+func TestCompatReleasedCommandsAndFlagsStillExist(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		checkAllExist(t, commands(t, r.program(t)), commands(t, mqedge), 50)
 	})
@@ -66,7 +66,7 @@ func commands(t *testing.T, program string, path ...string) map[string]bool {
 	return found
 }
 
-func TestReleasedConfigurationKeysStillExist(t *testing.T) {
+func TestCompatReleasedConfigurationKeysStillExist(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		keys := func(program string) map[string]bool {
 			out, err := exec.Command(program, "schema").Output()
@@ -108,7 +108,7 @@ func paths(t testing.TB, text []byte, wanted func(path string) bool) map[string]
 	return found
 }
 
-func TestReleasedMetricsAndAPIFieldsStillExist(t *testing.T) {
+func TestCompatReleasedMetricsAndAPIFieldsStillExist(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		node, dead := startFake(t, acknowledge), deadAddress(t)
 		p := startProvider(t, "127.0.0.1:0", "client.authenticate")
@@ -178,7 +178,7 @@ func (e *edge) interfaces() map[string]bool {
 var aValue = regexp.MustCompile(`="[^"]*"`)
 
 // This finds reasons and metrics that the tests above do not cause. Other tests compare the current pages with the program.
-func TestReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
+func TestCompatReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		first := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|")
 		for page, atLeast := range map[string]int{"troubleshooting.md": 30, "metrics.md": 50} {

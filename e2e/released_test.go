@@ -85,6 +85,9 @@ func buildCommit(commit string) (dir string, err error) {
 // source returns the directory with the source and the program. It skips the test if they are not available.
 func (r release) source(t testing.TB) string {
 	t.Helper()
+	if !strings.HasPrefix(t.Name(), "TestCompat") {
+		t.Fatal("begin the name of this test with TestCompat, so that `make test-long` runs it and `make test` builds no released version")
+	}
 	dir, err := r.build()
 	if err != nil {
 		testneed.Missing(t, "releases", err.Error())
@@ -100,7 +103,7 @@ func (e *edge) withProgram(program string) *edge {
 	return e
 }
 
-func TestAnUpgradeFromTheReleasedVersionAndBackLosesNothing(t *testing.T) {
+func TestCompatAnUpgradeFromTheReleasedVersionAndBackLosesNothing(t *testing.T) {
 	eachRelease(t, upgradeLosesNothing)
 }
 
@@ -154,7 +157,7 @@ upstreams:
 	}
 }
 
-func TestReleasedAndCurrentVersionsFormOneCluster(t *testing.T) {
+func TestCompatReleasedAndCurrentVersionsFormOneCluster(t *testing.T) {
 	eachRelease(t, versionsFormOneCluster)
 }
 
@@ -195,7 +198,7 @@ func versionsFormOneCluster(t *testing.T, r release) {
 	}
 }
 
-func TestStateFilesWorkInTheReleasedAndTheCurrentVersion(t *testing.T) {
+func TestCompatStateFilesWorkInTheReleasedAndTheCurrentVersion(t *testing.T) {
 	eachRelease(t, stateFilesWorkInBothVersions)
 }
 

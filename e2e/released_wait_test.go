@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestAWaitNamesAReleasedEdgeUntilItHasLeft(t *testing.T) {
+func TestCompatAWaitNamesAReleasedEdgeUntilItHasLeft(t *testing.T) {
 	eachEarlyRelease(t, func(t *testing.T, r release) {
 		s := newSite(t, r)
 		old, current := s.mixedEdges()
@@ -22,7 +22,7 @@ func TestAWaitNamesAReleasedEdgeUntilItHasLeft(t *testing.T) {
 	})
 }
 
-func TestAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
+func TestCompatAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
 	eachEarlyRelease(t, func(t *testing.T, r release) {
 		s := newSite(t, r)
 		agent := s.prepare(s.section(announced(s.plain) + ", " + announced(s.spare))).withProgram(r.program(t))
@@ -42,7 +42,7 @@ func TestAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
 	})
 }
 
-func TestWaitsAndDryRunsCountTheClientsOfBothVersions(t *testing.T) {
+func TestCompatWaitsAndDryRunsCountTheClientsOfBothVersions(t *testing.T) {
 	t.Parallel()
 	inBothDirections(t, thirdRelease, func(t *testing.T, s *site, from, to *edge, _ string) {
 		crowd(t, to, 6)
