@@ -248,10 +248,10 @@ func TestOnlyFullHandshakesArePaced(t *testing.T) {
 	addr := e.addr("mqtt")
 	resuming := pki.trusting()
 	resuming.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+	began := time.Now()
 	first := mustConnect(t, addr, resuming, "first") // gets a session ticket
 	must.Succeed(t, first.leave())
 
-	began := time.Now()
 	results := make(chan map[fate]int, 1)
 	go func() {
 		results <- storm(t, clients, func(i int) (fate, net.Conn) {
