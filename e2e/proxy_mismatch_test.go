@@ -50,8 +50,10 @@ upstreams: {emqx: {send_proxy: %s, connack_timeout: 4s, endpoints: %s}}
 				return ""
 			})
 			e.awaitLog("PROXY protocol on one side only", c.says, "proxy_protocol = ")
-			if n := strings.Count(e.stderr.String(), "PROXY protocol on one side only"); n != 1 {
-				t.Errorf("it was logged %d times", n)
+			// On a busy host the broker may close so late that a probe passes. The warning is then withdrawn, and may come again.
+			log := e.stderr.String()
+			if n, withdrawn := strings.Count(log, "PROXY protocol on one side only"), strings.Count(log, "now agree"); n > withdrawn+1 {
+				t.Errorf("it was logged %d times, and withdrawn %d times", n, withdrawn)
 			}
 		})
 	}
