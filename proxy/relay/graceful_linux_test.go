@@ -104,8 +104,8 @@ func TestTheFinalPacketFollowsWhatIsInThePipe(t *testing.T) {
 	g.leave(t, "drained", bye)
 }
 
+// It is not parallel, because the client has only the second of a graceful close to read the final packet.
 func TestAnEmptyPipeDoesNotDelayTheFinalPacket(t *testing.T) {
-	t.Parallel()
 	g := newRig(t, variant{loops: 1}, Options{Follow: anywhere{}})
 	p, final := g.pair.(*loopPair), stream(1, 0, 900<<10)
 	ready := make(chan struct{})

@@ -331,8 +331,9 @@ func TestCloseEndsAPairWhoseClientReadsNothing(t *testing.T) {
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			g := newRig(t, v.narrowed(), Options{})
-			g.flood(t, g.server)
+			g := newRig(t, v, Options{})
+			go io.Copy(g.server, neverEnding{})
+			g.stuck(t)
 			g.pair.Close("kicked")
 			if res := g.wait(t); res.Reason != "kicked" || res.ToClient >= res.FromUpstream {
 				t.Errorf("result %+v", res)
