@@ -331,13 +331,17 @@ func TestCloseEndsAPairWhoseClientReadsNothing(t *testing.T) {
 	for _, v := range variants {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
-			g := newRig(t, v, Options{})
-			go io.Copy(g.server, neverEnding{})
-			g.stuck(t)
-			g.pair.Close("kicked")
-			if res := g.wait(t); res.Reason != "kicked" || res.ToClient >= res.FromUpstream {
-				t.Errorf("result %+v", res)
-			}
+			// On a busy host the kernel may still take the backlog. Such an attempt shows nothing, and is repeated.
+			testwait.Until(t, "a pair ends with bytes that its client has not taken", func() bool {
+				g := newRig(t, v.narrowed(), Options{})
+				g.flood(t, g.server)
+				g.pair.Close("kicked")
+				res := g.wait(t)
+				if res.Reason != "kicked" || res.ToClient > res.FromUpstream {
+					t.Fatalf("result %+v", res)
+				}
+				return res.ToClient < res.FromUpstream
+			})
 		})
 	}
 }
