@@ -44,8 +44,8 @@ func (e *edge) peak() int {
 	return n << 10
 }
 
+// It is not parallel, because it needs the whole machine.
 func TestSoakManyHandshakesStayWithinTheMemoryLimit(t *testing.T) {
-	t.Parallel()
 	if underRace {
 		testneed.Skip(t, "the race detector needs more memory than the limit")
 	}

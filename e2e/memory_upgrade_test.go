@@ -68,8 +68,8 @@ func each(n int, f func(i int)) {
 	all.Wait()
 }
 
+// It is not parallel, because it needs the whole machine.
 func TestAnUpgradeHappensOnlyIfTwoProcessesFitIntoTheControlGroup(t *testing.T) {
-	t.Parallel()
 	if underRace {
 		testneed.Skip(t, "the race detector needs more memory than the limit")
 	}

@@ -134,8 +134,9 @@ upstreams:
 `, listener, endpoints(node))
 }
 
+// These tests are not parallel, because each needs the whole machine.
+
 func TestSoakManySimultaneousClientsArePacedAndAllServed(t *testing.T) {
-	t.Parallel()
 	clients, perSecond, burst := soakSize(1000, 5000), soakSize(400, 2000), soakSize(40, 200)
 	node := startArrivals(t)
 	e := startPaced(t, fmt.Sprintf("connect_rate: {per_second: %d, burst: %d, queue: 8192, wait: 30s}", perSecond, burst), node.address())
@@ -162,7 +163,6 @@ func TestSoakManySimultaneousClientsArePacedAndAllServed(t *testing.T) {
 }
 
 func TestClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
-	t.Parallel()
 	const clients, perSecond, burst, queue = 1500, 100, 50, 300
 	node := startArrivals(t)
 	e := startPaced(t, fmt.Sprintf("connect_rate: {per_second: %d, burst: %d, queue: %d, wait: 30s}", perSecond, burst, queue), node.address())
@@ -196,7 +196,6 @@ func TestClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
 }
 
 func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
-	t.Parallel()
 	const flood, queue = 800, 500
 	node := startFake(t, acknowledge)
 	const listener = "connect_rate: {per_second: %d, burst: 1, queue: 500, wait: 60s}"
@@ -237,7 +236,6 @@ func TestAFloodFromOneNetworkDoesNotDelayAnother(t *testing.T) {
 }
 
 func TestOnlyFullHandshakesArePaced(t *testing.T) {
-	t.Parallel()
 	const clients, perSecond, burst = 300, 100, 10
 	pki, node := newAuthority(t), startArrivals(t)
 	pair := pki.server()
