@@ -16,7 +16,7 @@
 // An endpoint is available unless it is drained manually, has its MaxConnections, is one that the caller avoids, is unhealthy, is in backoff
 // while the client retries, is silent, or is at the limit of its slow start. The first three also hold in step 5.
 //
-// [Pool.Exclude] keeps endpoints out of all five steps. Unless it is strict, it has no effect while all other endpoints are down.
+// [Pool.Exclude] keeps endpoints out of all five steps, for as long as its [Firmness] says.
 //
 // # Hash
 //

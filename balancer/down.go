@@ -40,8 +40,11 @@ func (p *Pool) Down() []string {
 }
 
 func (m *member) takes() bool {
-	return !m.draining && !m.Terminating && m.excluded == "" && !m.node.unhealthy() && !m.node.full(m.node.active.Load())
+	return m.serves() && m.excluded == "" && !m.node.full(m.node.active.Load())
 }
+
+// serves reports whether the endpoint is healthy, and neither drained nor terminating.
+func (m *member) serves() bool { return !m.draining && !m.Terminating && !m.node.unhealthy() }
 
 // takingSince returns the earliest pool time since which one of the endpoints that take clients has been up, or 0 if none takes clients.
 func (s *snapshot) takingSince() time.Duration {

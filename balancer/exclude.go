@@ -1,40 +1,84 @@
 package balancer
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
-// Exclusions are endpoints that work, but must get no new connections. They keep the connections that they have.
-type Exclusions struct {
-	// Reasons has the text that Status shows, by address.
-	Reasons map[string]string
-	// Strict keeps them out of use even if all other endpoints are down. Without it, they are then used as a last resort. An endpoint
-	// that is only drained or full, or that has refused one client, is not down.
-	Strict bool
+// Exclusion keeps new connections from endpoints that work. They keep the connections that they have. The zero value excludes nothing.
+type Exclusion struct {
+	// Reason returns the text that Status shows, or "" if the endpoint is not excluded. It also applies to endpoints that appear later, before
+	// they get their first connection. It is called with a lock of the pool held.
+	Reason func(Endpoint) string
+	Holds  Firmness
 }
 
-// Exclude replaces the exclusions. The pool keeps e.Reasons, so the caller must not change it afterwards.
-func (p *Pool) Exclude(e Exclusions) {
+// Firmness says when an excluded endpoint is used as a last resort. An endpoint that is full, or has refused one client, never causes that.
+type Firmness uint8
+
+const (
+	WhileOthersServe Firmness = iota // It is used once all other endpoints are down, drained or terminating.
+	WhileOthersAreUp                 // It is used once all other endpoints are down.
+	Always                           // It is never used.
+)
+
+// excluded is the firmest exclusion of an endpoint.
+type excluded struct {
+	reason string
+	holds  Firmness
+}
+
+// Exclude replaces the exclusion of one owner. An endpoint is excluded as long as any owner says so.
+func (p *Pool) Exclude(owner string, e Exclusion) {
 	p.mu.Lock()
+	if p.exclusions[owner] = e; e.Reason == nil {
+		delete(p.exclusions, owner)
+	}
 	var changes []Change
-	if before := p.exclusions; before.Strict != e.Strict || !maps.Equal(before.Reasons, e.Reasons) {
-		p.exclusions = e
-		changes = p.republish(before.Reasons, e.Reasons)
+	if before, now := p.excluded, p.exclude(p.current.Load().members); !maps.Equal(before, now) {
+		p.excluded = now
+		changes = republish(p, before, now)
 	}
 	p.mu.Unlock()
 	p.notify(changes)
 }
 
-// usesExcluded reports whether the excluded endpoints are in use as a last resort.
-func (s *snapshot) usesExcluded() bool {
-	if s.lastResort == nil {
-		return false
-	}
-	for i := range s.members {
-		if m := &s.members[i]; m.excluded == "" && m.node.up() {
-			return false
+// exclude applies the exclusions to some members. p.mu is held.
+func (p *Pool) exclude(members []member) map[string]excluded {
+	all := make(map[string]excluded)
+	for _, owner := range slices.Sorted(maps.Keys(p.exclusions)) {
+		e := p.exclusions[owner]
+		for _, m := range members {
+			if other, found := all[m.Addr]; found && other.holds >= e.Holds {
+				continue
+			}
+			if reason := e.Reason(m.Endpoint); reason != "" {
+				all[m.Addr] = excluded{reason, e.Holds}
+			}
 		}
 	}
-	return true
+	return all
+}
+
+// inUse returns the snapshot whose exclusions hold now.
+func (s *snapshot) inUse() *snapshot {
+	for s.lastResort != nil && !s.hasAlternative() {
+		s = s.lastResort
+	}
+	return s
+}
+
+// hasAlternative reports whether an endpoint that is not excluded lets the weakest exclusions hold.
+func (s *snapshot) hasAlternative() bool {
+	for i := range s.members {
+		if m := &s.members[i]; m.excluded == "" && m.node.up() && (s.weakest == WhileOthersAreUp || m.serves()) {
+			return true
+		}
+	}
+	return false
 }
 
 // keepsOut reports whether an exclusion keeps new connections from a member now.
-func (s *snapshot) keepsOut(m member) bool { return m.excluded != "" && !s.usesExcluded() }
+func (s *snapshot) keepsOut(m member) bool {
+	return m.excluded != "" && s.inUse().member(m.node.id).excluded != ""
+}

@@ -2,24 +2,26 @@ package balancer_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
 )
 
-func excluding(strict bool, addrs ...string) balancer.Exclusions {
-	e := balancer.Exclusions{Reasons: make(map[string]string), Strict: strict}
-	for _, addr := range addrs {
-		e.Reasons[addr] = "no hooks"
-	}
-	return e
+func excluding(holds balancer.Firmness, addrs ...string) balancer.Exclusion {
+	return balancer.Exclusion{Holds: holds, Reason: func(e balancer.Endpoint) string {
+		if slices.Contains(addrs, e.Addr) {
+			return "no hooks"
+		}
+		return ""
+	}}
 }
 
 func TestAnExcludedEndpointGetsNoConnectionsUntilItIsRestored(t *testing.T) {
 	eachPolicy(t, func(t *testing.T, policy balancer.Policy) {
 		p := newPool(balancer.Options{Policy: policy}, endpoints(1, 1))
-		p.Exclude(excluding(false, "B"))
+		p.Exclude("hooks", excluding(balancer.WhileOthersAreUp, "B"))
 		p.Update(endpoints(1, 1))
 		if got := serve(t, p, 100); got["B"] != 0 {
 			t.Errorf("served %v", got)
@@ -27,7 +29,7 @@ func TestAnExcludedEndpointGetsNoConnectionsUntilItIsRestored(t *testing.T) {
 		if s := status(t, p, "B"); !s.Excluded || !s.Draining || !s.Up || s.Reason != "no hooks" || len(p.Down()) > 0 {
 			t.Errorf("status %+v, down %v", s, p.Down())
 		}
-		p.Exclude(balancer.Exclusions{})
+		p.Exclude("hooks", balancer.Exclusion{})
 		if got := serve(t, p, 100); got["B"] == 0 {
 			t.Errorf("served %v after the end", got)
 		}
@@ -38,7 +40,7 @@ func TestAnExcludedEndpointIsNoAlternativeToOneThatWorks(t *testing.T) {
 	set := endpoints(1, 1)
 	set[0].MaxConnections = 1
 	p := newPool(balancer.Options{}, set)
-	p.Exclude(excluding(false, "B"))
+	p.Exclude("hooks", excluding(balancer.WhileOthersAreUp, "B"))
 	mustFindNone(t, p, p.Members()[0].ID) // A has refused this client.
 	l := pick(t, p)
 	mustFindNone(t, p) // A is full.
@@ -53,21 +55,47 @@ func TestAnExcludedEndpointIsNoAlternativeToOneThatWorks(t *testing.T) {
 	}
 }
 
-func TestExcludedEndpointsAreTheLastResortUnlessTheExclusionIsStrict(t *testing.T) {
+func TestExcludedEndpointsAreTheLastResortUnlessTheExclusionAlwaysHolds(t *testing.T) {
 	p := newPool(balancer.Options{MaxFails: 1}, endpoints(1, 1))
-	p.Exclude(excluding(true, "A", "B"))
+	p.Exclude("hooks", excluding(balancer.Always, "A", "B"))
 	mustFindNone(t, p)
-	p.Exclude(excluding(false, "A", "B"))
+	p.Exclude("hooks", excluding(balancer.WhileOthersAreUp, "A", "B"))
 	if got := serve(t, p, 10); got["A"] == 0 || got["B"] == 0 || p.Takes() {
 		t.Errorf("served %v; takes moved clients: %v", got, p.Takes())
 	}
 
-	p.Exclude(excluding(false, "B"))
+	p.Exclude("hooks", excluding(balancer.WhileOthersAreUp, "B"))
 	failAt(t, p, "A", 1, errors.New("refused"))
 	if got, s := serve(t, p, 10), status(t, p, "B"); got["B"] != 10 || s.Excluded || !strings.Contains(s.Reason, "no alternative") {
 		t.Errorf("served %v while A is down; status %+v", got, s)
 	}
-	p.Exclude(excluding(true, "B"))
+	p.Exclude("hooks", excluding(balancer.Always, "B"))
+	if got := serve(t, p, 10); got["B"] != 0 {
+		t.Errorf("served %v", got)
+	}
+}
+
+func TestTheWeakestExclusionsYieldFirst(t *testing.T) {
+	p := newPool(balancer.Options{}, endpoints(1, 1, 1))
+	p.Exclude("hooks", excluding(balancer.WhileOthersAreUp, "B"))
+	p.Exclude("delivery", excluding(balancer.WhileOthersServe, "B", "C"))
+	if got := serve(t, p, 10); got["A"] != 10 {
+		t.Errorf("served %v", got)
+	}
+	drain(p, "A")
+	if got := serve(t, p, 10); got["C"] != 10 || p.Takes() || status(t, p, "C").Excluded || !status(t, p, "B").Excluded {
+		t.Errorf("served %v while A is drained; takes moved clients: %v", got, p.Takes())
+	}
+	p.Exclude("delivery", balancer.Exclusion{})
+	if !status(t, p, "B").Excluded || !p.Takes() {
+		t.Error("the end of one owner's exclusion has ended that of the other, or has not restored C")
+	}
+}
+
+func TestAnExclusionAppliesToAnEndpointThatAppearsLater(t *testing.T) {
+	p := newPool(balancer.Options{}, endpoints(1))
+	p.Exclude("delivery", excluding(balancer.WhileOthersServe, "B"))
+	p.Update(endpoints(1, 1))
 	if got := serve(t, p, 10); got["B"] != 0 {
 		t.Errorf("served %v", got)
 	}

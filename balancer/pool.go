@@ -34,7 +34,8 @@ type Pool struct {
 	lastID NodeID
 	began  time.Duration // when it got its first endpoints; 0 before
 
-	exclusions Exclusions // guarded by mu
+	exclusions map[string]Exclusion // by owner
+	excluded   map[string]excluded  // what they say of the endpoints, by address
 }
 
 // PickInfo is the input of a policy for one connection. The zero value accepts any endpoint.
@@ -58,7 +59,7 @@ type Member struct {
 // New returns an empty pool. The name is that of the upstream.
 func New(name string, o Options) *Pool {
 	p := &Pool{
-		name: name, started: time.Now(), known: make(map[string]*node),
+		name: name, started: time.Now(), known: make(map[string]*node), exclusions: make(map[string]Exclusion),
 		updated: make(chan struct{}, 1), probeRequests: make(chan struct{}, 1), failures: make(chan struct{}, 1),
 	}
 	for i := range p.turns {
@@ -99,7 +100,7 @@ func (p *Pool) Take(id NodeID) (Lease, error) {
 // InUse reports whether an endpoint is in the pool, healthy, and neither drained nor terminating.
 func (p *Pool) InUse(id NodeID) bool {
 	m := p.current.Load().member(id)
-	return m != nil && !m.draining && !m.Terminating && !m.node.unhealthy()
+	return m != nil && m.serves()
 }
 
 // AdoptConnection counts a connection to the endpoint at addr that another process made, regardless of limits. The endpoint may have left the
@@ -154,7 +155,7 @@ func (p *Pool) Update(endpoints []Endpoint) {
 		n.setName(e.Name)
 		members = append(members, member{node: n, Endpoint: e})
 	}
-	p.drains = p.drained()
+	p.drains, p.excluded = p.drained(), p.exclude(members)
 	for addr, n := range p.known {
 		if present[addr] {
 			n.present.Store(true)
@@ -207,7 +208,7 @@ func (p *Pool) SetDrains(rule DrainRule) {
 	if drains := p.drained(); !maps.Equal(drains, p.drains) {
 		before := p.drains
 		p.drains = drains
-		changes = p.republish(before, drains)
+		changes = republish(p, before, drains)
 	}
 	p.mu.Unlock()
 	p.notify(changes)
@@ -228,7 +229,7 @@ func (p *Pool) drained() map[string]string {
 }
 
 // republish makes a new snapshot after the drains or the exclusions have changed. The endpoints that return start slowly. p.mu is held.
-func (p *Pool) republish(before, after map[string]string) []Change {
+func republish[T any](p *Pool, before, after map[string]T) []Change {
 	for addr := range before {
 		if _, still := after[addr]; still {
 			continue

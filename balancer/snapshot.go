@@ -10,7 +10,8 @@ type snapshot struct {
 
 	terminating []candidate // not in the tiers; see [Endpoint.Terminating]
 
-	lastResort *snapshot // the same without exclusions; nil if there are none, or if they are strict
+	weakest    Firmness  // of the exclusions
+	lastResort *snapshot // the same without the weakest exclusions; nil if all of them always hold
 }
 
 // member is a node with the properties that may change from one snapshot to the next.
@@ -30,19 +31,19 @@ type tier struct {
 
 // newSnapshot reads the drains and exclusions of p. p.mu is held, or p is not shared yet.
 func newSnapshot(p *Pool, o Options, members []member) *snapshot {
-	s := snapshotWithout(p.exclusions.Reasons, p, o, members)
-	if len(p.exclusions.Reasons) > 0 && !p.exclusions.Strict {
-		s.lastResort = snapshotWithout(nil, p, o, members)
-	}
-	return s
+	return snapshotFrom(WhileOthersServe, p, o, members)
 }
 
-func snapshotWithout(excluded map[string]string, p *Pool, o Options, members []member) *snapshot {
-	s := &snapshot{Options: o, members: make([]member, len(members)), public: make([]Member, len(members)), single: len(members) == 1}
+// snapshotFrom ignores the exclusions that are less firm than minimum.
+func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snapshot {
+	s := &snapshot{Options: o, members: make([]member, len(members)), public: make([]Member, len(members)), single: len(members) == 1, weakest: Always}
 	var primary, backup []candidate
 	for i, m := range members {
 		m.drained, m.draining = p.drains[m.Addr]
-		m.excluded = excluded[m.Addr]
+		m.excluded = ""
+		if e, found := p.excluded[m.Addr]; found && e.holds >= minimum {
+			m.excluded, s.weakest = e.reason, min(s.weakest, e.holds)
+		}
 		s.members[i], s.public[i] = m, Member{m.node.id, m.Addr}
 		c := candidate{node: m.node, weight: m.Weight}
 		switch {
@@ -60,6 +61,9 @@ func snapshotWithout(excluded map[string]string, p *Pool, o Options, members []m
 			s.tiers = append(s.tiers, tier{candidates, newPicker(o.Policy, candidates, &p.turns[i])})
 		}
 	}
+	if s.weakest < Always {
+		s.lastResort = snapshotFrom(s.weakest+1, p, o, members)
+	}
 	return s
 }
 
@@ -75,9 +79,7 @@ func (s *snapshot) member(id NodeID) *member {
 
 // pick reserves a connection on a node, or returns nil.
 func (s *snapshot) pick(q query) *node {
-	if s.usesExcluded() {
-		s = s.lastResort
-	}
+	s = s.inUse()
 	q.snapshot = s
 	for _, ignoreBackoff := range [...]bool{false, true} {
 		q.ignoreBackoff, q.ignoreSlowStart = ignoreBackoff, false

@@ -26,7 +26,7 @@ type EndpointStatus struct {
 	Ejected  bool   `json:"ejected"`  // by passive health
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
 
-	Excluded bool `json:"excluded,omitempty"` // it gets no new connections because its EMQX node lacks its hooks
+	Excluded bool `json:"excluded,omitempty"` // it gets no new connections because its node lacks its hooks or is outside its cluster
 
 	DownSince time.Time `json:"down_since,omitzero"` // zero if it is up
 

@@ -88,7 +88,7 @@ func (g *Gate) Configure(c Config) {
 	defer g.mu.Unlock()
 	for name, u := range g.config.Upstreams {
 		if c.Upstreams[name].Pool != u.Pool {
-			u.Pool.Exclude(balancer.Exclusions{})
+			u.Pool.Exclude(Kind, balancer.Exclusion{})
 		}
 	}
 	g.config = c
@@ -226,7 +226,11 @@ func (g *Gate) exclude(places map[subject][]place, now time.Time) {
 				reasons[p.address] = reason
 			}
 		}
-		u.Pool.Exclude(balancer.Exclusions{Reasons: reasons, Strict: u.Policy == Refuse})
+		e := balancer.Exclusion{Reason: func(e balancer.Endpoint) string { return reasons[e.Addr] }, Holds: balancer.WhileOthersAreUp}
+		if u.Policy == Refuse {
+			e.Holds = balancer.Always
+		}
+		u.Pool.Exclude(Kind, e)
 	}
 	for p, reason := range g.excluded {
 		if before[p] == "" {
