@@ -16,12 +16,17 @@ const defaultExpiry = 2 * time.Hour
 
 // Cluster has the sessions of all its nodes.
 type Cluster struct {
-	mu       sync.Mutex
-	sessions map[string]*session
+	mu           sync.Mutex
+	faultChanged sync.Cond
+	sessions     map[string][]*session // By client id. An id has several if a node is alone.
 }
 
 // New returns a cluster without nodes.
-func New() *Cluster { return &Cluster{sessions: make(map[string]*session)} }
+func New() *Cluster {
+	c := &Cluster{sessions: make(map[string][]*session)}
+	c.faultChanged.L = &c.mu
+	return c
+}
 
 // open gives an authenticated connection its session and its CONNACK.
 func (c *Cluster) open(conn *conn, connect packets.Packet) {
@@ -37,14 +42,15 @@ func (c *Cluster) open(conn *conn, connect packets.Packet) {
 		id = rand.Text()
 		ack.Properties.AssignedClientID = id
 	}
-	s := c.sessions[id]
-	if s != nil {
+	var s *session
+	if i := slices.IndexFunc(c.sessions[id], func(s *session) bool { return conn.node.sharesSessions(s.node) }); i >= 0 {
+		s = c.sessions[id][i]
 		ack.SessionPresent = !connect.Connect.Clean
 		c.displace(s, connect.Connect.Clean)
 	}
 	if !ack.SessionPresent {
 		s = &session{id: id, subscriptions: make(map[string]byte), awaitingRel: make(map[uint16]bool)}
-		c.sessions[id] = s
+		c.sessions[id] = append(c.sessions[id], s)
 	}
 	s.node, s.conn, conn.session = conn.node, conn, s
 	s.expiry = seconds(connect.Properties.SessionExpiryInterval)
@@ -116,24 +122,26 @@ func (c *Cluster) published(s *session, pk packets.Packet) {
 	case pk.TopicName == "":
 		c.protocolError(s)
 	case qos == 0:
-		c.route(pk)
+		c.route(s.node, pk)
 	case qos == 1:
-		conn.reply(packets.Puback, pk.PacketID, c.route(pk))
+		conn.reply(packets.Puback, pk.PacketID, c.route(s.node, pk))
 	case s.awaitingRel[pk.PacketID]:
 		conn.reply(packets.Pubrec, pk.PacketID, packets.ErrPacketIdentifierInUse)
 	default:
 		s.awaitingRel[pk.PacketID] = true
-		conn.reply(packets.Pubrec, pk.PacketID, c.route(pk))
+		conn.reply(packets.Pubrec, pk.PacketID, c.route(s.node, pk))
 	}
 }
 
 // route delivers a message, and returns the code for its acknowledgement.
-func (c *Cluster) route(pk packets.Packet) packets.Code {
+func (c *Cluster) route(from *Node, pk packets.Packet) packets.Code {
 	code := packets.CodeNoMatchingSubscribers
-	for _, s := range c.sessions {
-		if qos, ok := s.subscriptions[pk.TopicName]; ok {
-			s.deliver(pk.TopicName, pk.Payload, min(qos, pk.FixedHeader.Qos))
-			code = packets.CodeSuccess
+	for _, sessions := range c.sessions {
+		for _, s := range sessions {
+			if qos, ok := s.subscriptions[pk.TopicName]; ok && from.deliversTo(s.node) {
+				s.deliver(pk.TopicName, pk.Payload, min(qos, pk.FixedHeader.Qos))
+				code = packets.CodeSuccess
+			}
 		}
 	}
 	return code
@@ -187,24 +195,27 @@ func (c *Cluster) after(s *session, d time.Duration, f func(*session)) {
 
 func (c *Cluster) end(s *session) {
 	s.detach()
-	delete(c.sessions, s.id)
+	// The slice is copied, because dropSessionsOf is ranging over it.
+	if c.sessions[s.id] = slices.DeleteFunc(slices.Clone(c.sessions[s.id]), func(other *session) bool { return other == s }); len(c.sessions[s.id]) == 0 {
+		delete(c.sessions, s.id)
+	}
 	c.publishWill(s)
 }
 
 func (c *Cluster) publishWill(s *session) {
 	if will := s.will; will != nil {
 		s.will = nil
-		c.route(*will)
+		c.route(s.node, *will)
 	}
 }
 
 func (c *Cluster) dropSessionsOf(n *Node) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, s := range c.sessions {
-		if s.node == n {
-			s.will = nil
-			c.end(s)
+	for _, sessions := range c.sessions {
+		for _, s := range sessions {
+			if s.node == n {
+				s.will = nil
+				c.end(s)
+			}
 		}
 	}
 }

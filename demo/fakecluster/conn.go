@@ -37,6 +37,7 @@ func newConn(n *Node, connect packets.Packet, webSocket bool) *conn {
 func (c *conn) write(stream io.WriteCloser) {
 	defer stream.Close()
 	for pk := range c.out {
+		c.node.awaitRunning()
 		if codec.Write(stream, c.version, pk) != nil {
 			return
 		}

@@ -1,4 +1,4 @@
-// Package fakecluster stands in for an EMQX cluster in the demo and in the tests of live moves. Its nodes share their sessions, and treat
+// Package fakecluster stands in for an EMQX cluster in the demo and in tests. Its nodes share their sessions, and treat
 // them as EMQX 5.8.9 does (emqx_channel.erl, emqx_session_mem.erl):
 //
 //   - A CONNECT is authenticated first. A refusal leaves an existing connection of the client as it is.
@@ -8,6 +8,8 @@
 //     DISCONNECT clears it. A delayed will is lost if the session ends with a WebSocket connection.
 //   - The latest CONNECT decides how long a session outlives its connection. For MQTT 3.1.1 without a clean session it is two hours.
 //   - Topic aliases belong to a connection.
+//
+// A node can have a [Fault], or be slow to log clients in.
 //
 // Every connection must begin with a PROXY header. Topic filters match only the identical topic. There are no retained messages and no
 // keep-alive timeouts.

@@ -8,7 +8,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/gorilla/websocket"
 	"github.com/mochi-mqtt/server/v2/packets"
@@ -20,6 +23,7 @@ import (
 // Options configure a node.
 type Options struct {
 	Host          string // The address to listen on, with free ports.
+	Port          int    // The port for MQTT over TCP, if it is not to be a free one.
 	MaxPacketSize uint32 // The limit that CONNACK announces; 0 is EMQX's default of 1 MiB.
 
 	// Authenticate returns the code for the CONNACK of a client, whose address is from the PROXY header. It may block until ctx ends,
@@ -35,6 +39,9 @@ type Node struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+
+	fault      Fault // The lock of the cluster guards it.
+	loginDelay atomic.Int64
 }
 
 // Start adds a node to the cluster. End it with Close.
@@ -42,10 +49,10 @@ func (c *Cluster) Start(opts Options) (*Node, error) {
 	opts.MaxPacketSize = cmp.Or(opts.MaxPacketSize, 1<<20)
 	n := &Node{cluster: c, opts: opts}
 	var err error
-	if n.tcp, err = listen(opts.Host); err != nil {
+	if n.tcp, err = listen(opts.Host, opts.Port); err != nil {
 		return nil, err
 	}
-	if n.ws, err = listen(opts.Host); err != nil {
+	if n.ws, err = listen(opts.Host, 0); err != nil {
 		_ = n.tcp.Close()
 		return nil, err
 	}
@@ -66,12 +73,15 @@ func (n *Node) Close() {
 	n.cancel()
 	_ = n.tcp.Close()
 	_ = n.ws.Close()
+	n.SetFault(Healthy)
 	n.running.Wait()
+	n.cluster.mu.Lock()
+	defer n.cluster.mu.Unlock()
 	n.cluster.dropSessionsOf(n)
 }
 
-func listen(host string) (net.Listener, error) {
-	l, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+func listen(host string, port int) (net.Listener, error) {
+	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
 		return nil, fmt.Errorf("start node: %w", err)
 	}
@@ -87,7 +97,9 @@ func (n *Node) accept(l net.Listener, serve func(net.Conn)) {
 		n.running.Go(func() {
 			defer c.Close()
 			defer context.AfterFunc(n.ctx, func() { _ = c.Close() })()
-			serve(proxyproto.NewConn(c, proxyproto.WithPolicy(proxyproto.REQUIRE)))
+			if n.awaitRunning() != Full {
+				serve(proxyproto.NewConn(c, proxyproto.WithPolicy(proxyproto.REQUIRE)))
+			}
 		})
 	}
 }
@@ -125,6 +137,11 @@ func (n *Node) serve(stream io.ReadWriteCloser, client net.Addr, webSocket bool)
 	if err != nil || connect.FixedHeader.Type != packets.Connect {
 		return
 	}
+	select {
+	case <-time.After(time.Duration(n.loginDelay.Load())):
+	case <-n.ctx.Done():
+		return
+	}
 	if n.opts.Authenticate != nil {
 		refusal := codec.New(packets.Connack, 0)
 		refusal.ReasonCode = n.opts.Authenticate(n.ctx, connect.Connect, client)
@@ -144,7 +161,7 @@ func (n *Node) serve(stream io.ReadWriteCloser, client net.Addr, webSocket bool)
 	defer n.cluster.closed(c)
 	for {
 		pk, err := codec.Read(r, c.version)
-		if err != nil {
+		if n.awaitRunning(); err != nil {
 			return
 		}
 		n.cluster.receive(c, pk)

@@ -1,0 +1,55 @@
+package fakecluster
+
+import "time"
+
+// Fault is what is wrong with a node.
+type Fault int
+
+const (
+	// Healthy is the absence of a fault. A node that was alone joins the cluster, which disconnects its clients and ends its sessions.
+	Healthy Fault = iota
+	// Alone is a node that is not part of the cluster. It has its own sessions, and its messages stay on it.
+	Alone
+	// NotDelivering is a node whose RPC port is blocked. Sessions move to and from it, but messages do not, although they are acknowledged.
+	NotDelivering
+	// Full is a node at max_connections. It closes each new connection at once.
+	Full
+	// Hung is a node whose process does not run. Its kernel accepts connections, and it reads and sends nothing until it has another fault.
+	Hung
+)
+
+// SetFault replaces the fault of the node.
+func (n *Node) SetFault(f Fault) {
+	c := n.cluster
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if n.fault == Alone && f != Alone {
+		c.dropSessionsOf(n)
+	}
+	n.fault = f
+	c.faultChanged.Broadcast()
+}
+
+// SetLoginDelay makes each login take this long. As in EMQX, a login is completed even if its connection has been closed meanwhile.
+func (n *Node) SetLoginDelay(d time.Duration) { n.loginDelay.Store(int64(d)) }
+
+// awaitRunning waits while the node hangs, and returns its fault.
+func (n *Node) awaitRunning() Fault {
+	c := n.cluster
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for n.fault == Hung && n.ctx.Err() == nil {
+		c.faultChanged.Wait()
+	}
+	return n.fault
+}
+
+// sharesSessions reports whether a client of one node can take over a session on the other. The lock of the cluster is held.
+func (n *Node) sharesSessions(other *Node) bool {
+	return n == other || n.fault != Alone && other.fault != Alone
+}
+
+// deliversTo reports whether messages that are published on the node reach the other. The lock of the cluster is held.
+func (n *Node) deliversTo(other *Node) bool {
+	return n == other || n.sharesSessions(other) && n.fault != NotDelivering && other.fault != NotDelivering
+}
