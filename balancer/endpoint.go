@@ -11,6 +11,9 @@ type Endpoint struct {
 	Backup         bool   // used only when no endpoint without it is available
 	Source         string // where it comes from, for people: "static"
 
+	// Node is the server that the endpoint belongs to. Its other ports have the same Node, in any upstream. "" means that the endpoint is its own node.
+	Node string `json:",omitempty"`
+
 	// Terminating means that the endpoint still works but is about to end. It is picked only if no other endpoint can be, not even a backup.
 	Terminating bool `json:",omitempty"`
 }

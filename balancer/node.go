@@ -41,6 +41,8 @@ type node struct {
 	seed uint64                 // a hash of addr
 	pool *Pool
 
+	owner string // the latest Endpoint.Node; guarded by pool.mu
+
 	workedAt atomic.Int64 // the pool time at which it last worked; 0 before
 	failedAt atomic.Int64 // the pool time at which it last failed; 0 before
 	upAt     atomic.Int64 // the pool time at which it joined the pool or last came up again

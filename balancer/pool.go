@@ -153,6 +153,7 @@ func (p *Pool) Update(endpoints []Endpoint) {
 		}
 		n.limit.Store(int64(max(e.MaxConnections, 0)))
 		n.setName(e.Name)
+		n.owner = e.Node
 		members = append(members, member{node: n, Endpoint: e})
 	}
 	p.drains, p.excluded = p.drained(), p.exclude(members)

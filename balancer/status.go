@@ -18,6 +18,7 @@ type Status struct {
 type EndpointStatus struct {
 	Address  string `json:"address"`
 	Name     string `json:"name,omitempty"`
+	Node     string `json:"node,omitempty"`
 	Weight   uint32 `json:"weight"`
 	Source   string `json:"source"`
 	Backup   bool   `json:"backup"`
@@ -50,7 +51,7 @@ func (p *Pool) Status() Status {
 }
 
 // Absent describes the endpoints that are not in the pool any more but still have connections, ordered by address. Only their addresses,
-// names, counters and drains are known.
+// names, nodes, counters and drains are known.
 func (p *Pool) Absent() []EndpointStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -65,7 +66,7 @@ func (p *Pool) Absent() []EndpointStatus {
 		}
 		why, drained := p.drains[addr]
 		absent = append(absent, EndpointStatus{
-			Address: addr, Name: n.nameOrNone(), Up: true, Draining: drained, Reason: why, Connections: active,
+			Address: addr, Name: n.nameOrNone(), Node: n.owner, Up: true, Draining: drained, Reason: why, Connections: active,
 			ConnectsTotal: n.connects.Load(), FailuresTotal: n.failures.Load(), RetriesTotal: n.retries.Load(),
 		})
 	}
@@ -122,6 +123,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	return EndpointStatus{
 		Address:        m.Addr,
 		Name:           m.Name,
+		Node:           m.Node,
 		Weight:         m.Weight,
 		Source:         m.Source,
 		Backup:         m.Backup,

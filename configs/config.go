@@ -203,6 +203,7 @@ type Rebalance struct {
 type Endpoint struct {
 	Address        string `yaml:"address" kind:"address" required:"write host:port"`
 	Name           string `yaml:"name" kind:"endpoint"` // "": none
+	Node           string `yaml:"node" kind:"endpoint"` // "": the endpoint is its own node
 	Weight         int    `yaml:"weight" default:"1" min:"1" max:"65535"`
 	MaxConnections int    `yaml:"max_connections" min:"0"`
 	Backup         bool   `yaml:"backup"`

@@ -285,6 +285,9 @@ upstreams:
     endpoints:
       - address: 127.0.0.1:1883     # The server's address. A host name is resolved again after a second, or if none of its addresses works.
         name: ""                    # A name such as node2. Commands and the API accept it instead of the address.
+        # The EMQX node that this endpoint belongs to, such as node2. Give all ports of a node the same value, in all upstreams, and
+        # `mqedge drain node2` drains them all. "" makes the endpoint a node of its own.
+        node: ""
         weight: 1                   # An endpoint with weight 2 gets twice as many connections as one with weight 1.
         # The maximum number of connections to this endpoint. 0 means no limit. If all endpoints are full, clients are refused with the
         # reason no_endpoint.

@@ -86,7 +86,7 @@ func staticEndpoints(list []configs.Endpoint) []balancer.Endpoint {
 	out := make([]balancer.Endpoint, len(list))
 	for i, e := range list {
 		out[i] = balancer.Endpoint{
-			Addr: e.Address, Name: e.Name, Weight: uint32(e.Weight), MaxConnections: e.MaxConnections,
+			Addr: e.Address, Name: e.Name, Node: e.Node, Weight: uint32(e.Weight), MaxConnections: e.MaxConnections,
 			Backup: e.Backup, Source: "static",
 		}
 	}
