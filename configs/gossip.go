@@ -34,6 +34,7 @@ type Announcement struct {
 	Service   string            `yaml:"service" kind:"service" required:"write the service name that the edges use in upstreams.NAME.gossip"`
 	Address   string            `yaml:"address" kind:"announced" required:"write :PORT, or IP:PORT"`
 	Name      string            `yaml:"name" kind:"endpoint"` // "": none
+	Node      string            `yaml:"node" kind:"endpoint"` // "": the endpoint is its own node
 	Weight    int               `yaml:"weight" default:"1" min:"1" max:"65535"`
 	Tags      map[string]string `yaml:"tags"`
 	SendProxy string            `yaml:"send_proxy" one_of:"- off v1 v2"` // "": not known

@@ -415,6 +415,7 @@ upstreams:
     #- service: emqx                # The service name, which edges refer to in upstreams.NAME.gossip.
       #address: ":1883"             # The endpoint's address. The host defaults to the address at which other members reach this host.
       #name: ""                     # The endpoint's name, such as node2.
+      #node: ""                     # The EMQX node that the endpoint belongs to. Other nodes must have other values, also on other hosts.
       #weight: 1                    # The endpoint's weight.
       #tags: {}                     # Free-form labels for operators, such as zone: b.
       # The PROXY protocol version that the server expects. The check uses it, and an edge logs a warning if its own send_proxy differs. ""

@@ -209,7 +209,7 @@ func announcedEndpoint(c configs.Announcement) announce.Endpoint {
 			Interval: c.Check.Interval, Timeout: c.Check.Timeout, Rise: c.Check.Rise, Fall: c.Check.Fall,
 		},
 	}
-	for fact, value := range map[string]string{announce.FactSendProxy: c.SendProxy, announce.FactName: c.Name} {
+	for fact, value := range map[string]string{announce.FactSendProxy: c.SendProxy, announce.FactName: c.Name, announce.FactNode: c.Node} {
 		if value == "" {
 			continue
 		}

@@ -96,7 +96,7 @@ func (s *status) Upstreams() []admin.Upstream {
 	return out
 }
 
-// absentEndpoint describes an endpoint that gets no new connections but still has some, or a pod that does not serve.
+// absentEndpoint describes an endpoint that gets no new connections but still has some, or that its source reports as unready.
 func absentEndpoint(ep balancer.EndpointStatus, why string) admin.Endpoint {
 	ep.Up, ep.Reason = false, strings.TrimSuffix(why+"; "+ep.Reason, "; ")
 	return admin.Endpoint{EndpointStatus: ep, Absent: why}

@@ -14,6 +14,7 @@ const (
 	FactSendProxy = "send_proxy" // the PROXY header that the endpoint expects: off, v1, v2 or [AnyProxy]; absent if unknown
 	FactContainer = "container"  // the name of the endpoint's container
 	FactName      = "name"       // the name of the endpoint; without it that of its container is used
+	FactNode      = "node"       // the node of an endpoint from the file
 )
 
 // AnyProxy is the value of [FactSendProxy] for an endpoint that accepts a PROXY header of either version.
@@ -21,6 +22,15 @@ const AnyProxy = "on"
 
 // NameOf returns the name of an announced endpoint, or "".
 func NameOf(facts map[string]string) string { return cmp.Or(facts[FactName], facts[FactContainer]) }
+
+// NodeOf returns the node of an announced endpoint, or "". That of a container is CONTAINER@HOST, because containers on different hosts may
+// have the same name. The edge derives it, so it does not depend on the version of the agent.
+func NodeOf(e gossip.Endpoint) string {
+	if container := e.Facts[FactContainer]; container != "" {
+		return container + "@" + e.Host
+	}
+	return e.Facts[FactNode]
+}
 
 // Endpoint is an endpoint of this host: its announcement, and how to check it. Its Health is ignored, because the check determines it.
 type Endpoint struct {

@@ -53,6 +53,7 @@ type Endpoint struct {
 	Tags      map[string]string
 	Facts     map[string]string
 	Announced []string // names of the members that announce or announced it; sorted
+	Host      string   // of the member whose announcement counts
 
 	addr netip.AddrPort
 }
@@ -61,7 +62,7 @@ type Endpoint struct {
 func (e Endpoint) Suspect() bool { return e.State == Suspected }
 
 func (e Endpoint) equal(o Endpoint) bool {
-	return e.Endpoint == o.Endpoint && e.State == o.State && e.Health == o.Health && e.Held == o.Held &&
+	return e.Endpoint == o.Endpoint && e.State == o.State && e.Health == o.Health && e.Held == o.Held && e.Host == o.Host &&
 		maps.Equal(e.Tags, o.Tags) && maps.Equal(e.Facts, o.Facts) && slices.Equal(e.Announced, o.Announced)
 }
 
@@ -250,6 +251,7 @@ func merge(c *catalog, service string) map[netip.AddrPort]mergedEndpoint {
 		m := b.mergedEndpoint
 		m.Endpoint.Endpoint = balancer.Endpoint{Addr: addr.String(), Weight: b.announcement.weight, Source: "gossip"}
 		m.addr = addr
+		m.Host, _, _ = cutName(b.origin)
 		m.Health, m.Tags, m.Facts = b.announcement.health, b.announcement.tags, b.announcement.facts
 		slices.Sort(m.Announced)
 		merged[addr] = m

@@ -18,6 +18,15 @@ type Pod struct {
 	UID         string `json:"uid,omitempty"` // Unlike the address and the name, it is never given to another pod.
 	Serving     bool   `json:"serving,omitempty"`
 	Terminating bool   `json:"terminating,omitempty"`
+	Namespace   string `json:"namespace,omitempty"` // It is empty for the namespace of mqedge's own pod.
+}
+
+// Node returns the name of the pod as a node, such as emqx-0. Names are unique only in a namespace, so another one is appended: emqx-0.green.
+func (p Pod) Node() string {
+	if p.Name == "" || p.Namespace == "" {
+		return p.Name
+	}
+	return p.Name + "." + p.Namespace
 }
 
 // slice is the part of an EndpointSlice that mqedge uses.

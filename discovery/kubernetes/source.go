@@ -31,6 +31,7 @@ type Options struct {
 type Source struct {
 	o       Options
 	cluster cluster
+	foreign string // The namespace of the Service, unless it is that of the service account.
 	// preferIPv6 is set if the API server has an IPv6 address. That is the cluster's primary family, which this pod has for certain.
 	preferIPv6 bool
 	trouble    atomic.Value // A string; see Trouble.
@@ -51,12 +52,16 @@ func New(o Options) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
+	foreign := o.Namespace
+	if own, _ := cluster.read("namespace"); own == foreign { // The file is needed only if the options have no namespace.
+		foreign = ""
+	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	o.Log = o.Log.With("service", o.Namespace+"/"+o.Service)
 	server, _ := netip.ParseAddrPort(cluster.address) // A host name means IPv4.
-	return &Source{o: o, cluster: cluster, preferIPv6: server.Addr().Is6()}, nil
+	return &Source{o: o, cluster: cluster, foreign: foreign, preferIPv6: server.Addr().Is6()}, nil
 }
 
 // Run watches the Service until ctx ends, and calls update with all pods whenever they change. It does not call update before the first
@@ -116,7 +121,11 @@ func (s *Source) pods(all map[string]slice) ([]Pod, error) {
 	if len(all) == 0 { // Even a Service without pods has an empty slice.
 		return nil, fmt.Errorf("%w: check that namespace %s has a Service named %s", errNoSlices, s.o.Namespace, s.o.Service)
 	}
-	return podsOf(all, s.o.Port, s.preferIPv6)
+	pods, err := podsOf(all, s.o.Port, s.preferIPv6)
+	for i := range pods {
+		pods[i].Namespace = s.foreign
+	}
+	return pods, err
 }
 
 // nextPause returns the pause after an attempt that has lasted for some time.

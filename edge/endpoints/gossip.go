@@ -25,8 +25,8 @@ type Gossip struct {
 	options GossipOptions
 
 	mu        sync.Mutex
-	current   []balancer.Endpoint // the usable ones of the latest update
-	kept      []balancer.Endpoint // known to the node before and not yet to this one
+	current   offered // by the latest update
+	kept      offered // known to the node before and not yet to this one
 	keptUntil time.Time
 
 	announced map[string]gossip.Endpoint // all of the latest update, by address
@@ -34,6 +34,11 @@ type Gossip struct {
 	// Of update alone, by address.
 	differ map[string]bool // endpoints that expect another PROXY header than they get
 }
+
+// offered are the endpoints that are announced: those for the pool, and the others.
+type offered struct{ usable, unready []balancer.Endpoint }
+
+func (o offered) len() int { return len(o.usable) + len(o.unready) }
 
 // GossipSettings say what a [Gossip] does. They are comparable: with other settings it is another one.
 type GossipSettings struct {
@@ -74,7 +79,7 @@ func (g *Gossip) Run(ctx context.Context) {
 func (g *Gossip) update(endpoints []gossip.Endpoint) {
 	endpoints = slices.Clone(endpoints)
 	for i := range endpoints {
-		endpoints[i].Name = announce.NameOf(endpoints[i].Facts)
+		endpoints[i].Name, endpoints[i].Node = announce.NameOf(endpoints[i].Facts), announce.NodeOf(endpoints[i])
 	}
 	g.merge(endpoints)
 	g.noteWithdrawals(endpoints)
@@ -86,18 +91,26 @@ func (g *Gossip) update(endpoints []gossip.Endpoint) {
 func (g *Gossip) merge(endpoints []gossip.Endpoint) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	before := len(g.kept)
-	g.kept = slices.DeleteFunc(g.kept, func(k balancer.Endpoint) bool {
+	before := g.kept.len()
+	learnt := func(k balancer.Endpoint) bool {
 		return slices.ContainsFunc(endpoints, func(ep gossip.Endpoint) bool { return ep.Addr == k.Addr })
-	})
-	if next := gossip.Usable(endpoints); !slices.Equal(next, g.current) || len(g.kept) != before {
+	}
+	g.kept = offered{slices.DeleteFunc(g.kept.usable, learnt), slices.DeleteFunc(g.kept.unready, learnt)}
+	next := offered{usable: gossip.Usable(endpoints)}
+	for _, ep := range endpoints {
+		if ep.State != gossip.Left && !slices.Contains(next.usable, ep.Endpoint) {
+			next.unready = append(next.unready, ep.Endpoint)
+		}
+	}
+	if !slices.Equal(next.usable, g.current.usable) || !slices.Equal(next.unready, g.current.unready) || g.kept.len() != before {
 		g.current = next
 		g.updateMerger()
 	}
 }
 
 func (g *Gossip) keepKnown() {
-	g.kept, g.keptUntil = slices.Clone(g.options.Merger.Handover().Gossip), time.Now().Add(learnTime)
+	known := g.options.Merger.Handover()
+	g.kept, g.keptUntil = offered{slices.Clone(known.Gossip), slices.Clone(known.Unready)}, time.Now().Add(learnTime)
 }
 
 // endKeeping gives up endpoints that nobody announced in time.
@@ -109,17 +122,17 @@ func (g *Gossip) endKeeping(ctx context.Context) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(g.kept) > 0 && len(g.current) > 0 {
+	if g.kept.len() > 0 && len(g.current.usable) > 0 {
 		g.updateMerger()
 	}
 }
 
 // updateMerger needs g.mu.
 func (g *Gossip) updateMerger() {
-	if len(g.current) > 0 && !time.Now().Before(g.keptUntil) {
-		g.kept = nil
+	if len(g.current.usable) > 0 && !time.Now().Before(g.keptUntil) {
+		g.kept = offered{}
 	}
-	g.options.Merger.Update(FromGossip, discovery.Merge(g.current, g.kept))
+	g.options.Merger.updateAnnounced(discovery.Merge(g.current.usable, g.kept.usable), discovery.Merge(g.current.unready, g.kept.unready))
 }
 
 // noteWithdrawals keeps the announcements, and logs those that were withdrawn or are back.

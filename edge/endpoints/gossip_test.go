@@ -162,3 +162,38 @@ func TestAnnouncedEndpointsHaveTheNameOfTheAnnouncementOrOfTheirContainer(t *tes
 		t.Errorf("names %q, want %q, although the file has the first address", names, want)
 	}
 }
+
+func TestContainersWithOneNameOnTwoHostsAreTwoNodes(t *testing.T) {
+	g, pool := newGossip(&testlog.Buffer{})
+	a, b, c := announced("a:1", gossip.Present), announced("b:1", gossip.Present), announced("c:1", gossip.Present)
+	a.Host, a.Facts = "one", map[string]string{announce.FactContainer: "emqx"}
+	b.Host, b.Facts = "two", a.Facts
+	c.Host, c.Facts = "two", map[string]string{announce.FactNode: "node3"}
+	g.update([]gossip.Endpoint{a, b, c, announced("d:1", gossip.Present)})
+	var nodes []string
+	for _, ep := range pool.Status().Endpoints {
+		nodes = append(nodes, ep.Node)
+	}
+	if want := []string{"emqx@one", "emqx@two", "node3", ""}; !slices.Equal(nodes, want) {
+		t.Errorf("nodes %q, want %q", nodes, want)
+	}
+}
+
+func TestUnreadyEndpointsAreKnownAlsoToTheNextProcessAndWithdrawnOnesAreNot(t *testing.T) {
+	log := &testlog.Buffer{}
+	g, pool := newGossip(log)
+	m := g.options.Merger
+	m.Configure(nil, FromKubernetes, FromGossip)
+	m.UpdatePods(Pods{{Address: "p:1", Name: "emqx-0", Namespace: "green"}, {Address: "q:1", Terminating: true}}, log.Logger())
+	down := announced("b:1", gossip.Present)
+	down.Health = gossip.Down
+	g.update([]gossip.Endpoint{announced("a:1", gossip.Present), down, announced("c:1", gossip.Left)})
+	wantPool(t, pool, "only one is ready", "a:1")
+
+	want := []balancer.Endpoint{{Addr: "a:1"}, {Addr: "p:1", Name: "emqx-0", Node: "emqx-0.green", Source: "kubernetes"}, {Addr: "b:1"}}
+	for _, m := range []*Merger{m, NewMerger(pool, m.Handover())} {
+		if got := m.Known(); !slices.Equal(got, want) {
+			t.Errorf("known are %+v, want %+v", got, want)
+		}
+	}
+}

@@ -20,7 +20,8 @@ type Merger struct {
 	used     []Source      // besides the file
 	answered [sources]bool // since the source is used
 	pods     Pods
-	changed  time.Time // see Changed
+	unready  []balancer.Endpoint // announced, but not fit for the pool
+	changed  time.Time           // see Changed
 }
 
 // Source is where endpoints come from. If several sources have an endpoint, the first one's settings count.
@@ -38,6 +39,7 @@ const (
 type Handover struct {
 	DNS     []balancer.Endpoint `json:"dns,omitempty"`
 	Gossip  []balancer.Endpoint `json:"gossip,omitempty"`
+	Unready []balancer.Endpoint `json:"unready,omitempty"` // from gossip
 	Pods    Pods                `json:"pods,omitempty"`
 	Changed time.Time           `json:"endpoints_changed,omitzero"`
 }
@@ -45,8 +47,8 @@ type Handover struct {
 // NewMerger returns a merger that knows what the process before did. The pool gets it with the first call of Configure.
 func NewMerger(pool *balancer.Pool, before Handover) *Merger {
 	return &Merger{
-		pool: pool, pods: before.Pods, changed: before.Changed,
-		reported: [sources][]balancer.Endpoint{FromKubernetes: servingEndpoints(before.Pods), FromDNS: before.DNS, FromGossip: before.Gossip},
+		pool: pool, pods: before.Pods, unready: before.Unready, changed: before.Changed,
+		reported: [sources][]balancer.Endpoint{FromKubernetes: before.Pods.endpoints(true), FromDNS: before.DNS, FromGossip: before.Gossip},
 	}
 }
 
@@ -73,8 +75,11 @@ func (m *Merger) forgetUnused() {
 			continue
 		}
 		m.reported[source] = nil
-		if source == FromKubernetes {
+		switch source {
+		case FromKubernetes:
 			m.pods = nil
+		case FromGossip:
+			m.unready = nil
 		}
 	}
 }
@@ -86,6 +91,14 @@ func (m *Merger) Update(from Source, endpoints []balancer.Endpoint) {
 	m.update(from, slices.Clone(endpoints))
 }
 
+// updateAnnounced sets all endpoints that gossip has now. The merger keeps both slices.
+func (m *Merger) updateAnnounced(usable, unready []balancer.Endpoint) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.unready = unready
+	m.update(FromGossip, usable)
+}
+
 // update needs m.mu.
 func (m *Merger) update(from Source, endpoints []balancer.Endpoint) {
 	if before := m.reported[from]; (from == FromKubernetes || from == FromDNS) && len(before) > 0 && !slices.Equal(before, endpoints) {
@@ -94,6 +107,33 @@ func (m *Merger) update(from Source, endpoints []balancer.Endpoint) {
 	m.reported[from], m.answered[from] = endpoints, true
 	m.forgetUnused()
 	m.pool.Update(discovery.Merge(m.reported[:]...))
+}
+
+// Known returns every endpoint that exists: those of the pool, followed by pods that do not serve and announced endpoints that are down,
+// draining or held back. An endpoint that was removed or withdrawn does not exist, even if it still has connections.
+func (m *Merger) Known() []balancer.Endpoint {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	unreadyPods := slices.DeleteFunc(m.pods.endpoints(false), func(e balancer.Endpoint) bool { return e.Terminating })
+	return discovery.Merge(append(m.reported[:], unreadyPods, m.unready)...)
+}
+
+// Absent is like [balancer.Pool.Absent], but also has the endpoints without connections that a source lists and keeps out of the pool.
+func (m *Merger) Absent() []balancer.EndpointStatus {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	absent, members := m.pool.Absent(), m.pool.Members()
+	for _, e := range append(m.pods.endpoints(false), m.unready...) {
+		if slices.ContainsFunc(members, func(other balancer.Member) bool { return other.Addr == e.Addr }) {
+			continue
+		}
+		i := slices.IndexFunc(absent, func(other balancer.EndpointStatus) bool { return other.Address == e.Addr })
+		if i < 0 {
+			i, absent = len(absent), append(absent, balancer.EndpointStatus{Address: e.Addr})
+		}
+		absent[i].Name, absent[i].Node, absent[i].Source = e.Name, e.Node, e.Source
+	}
+	return absent
 }
 
 // Changed returns when the endpoints from Kubernetes or the DNS last changed, or zero if they never have. These are the sources that
@@ -108,5 +148,5 @@ func (m *Merger) Changed() time.Time {
 func (m *Merger) Handover() Handover {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return Handover{DNS: m.reported[FromDNS], Gossip: m.reported[FromGossip], Pods: m.pods, Changed: m.changed}
+	return Handover{DNS: m.reported[FromDNS], Gossip: m.reported[FromGossip], Unready: m.unready, Pods: m.pods, Changed: m.changed}
 }

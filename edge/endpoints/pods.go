@@ -14,7 +14,7 @@ func (m *Merger) UpdatePods(pods []kubernetes.Pod, log *slog.Logger) {
 	defer m.mu.Unlock()
 	m.logPods(pods, log)
 	m.pods = pods
-	m.update(FromKubernetes, servingEndpoints(pods))
+	m.update(FromKubernetes, m.pods.endpoints(true))
 }
 
 // Pods returns the pods that Kubernetes has listed last, including those that do not serve. Do not change them.
@@ -35,24 +35,6 @@ func (pods Pods) At(address string) (kubernetes.Pod, bool) {
 	return kubernetes.Pod{}, false
 }
 
-// Absent is like [balancer.Pool.Absent], but also has the pods that do not serve and have no connections.
-func (m *Merger) Absent() []balancer.EndpointStatus {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	absent, members := m.pool.Absent(), m.pool.Members()
-	for _, p := range m.pods {
-		if p.Serving || slices.ContainsFunc(members, func(other balancer.Member) bool { return other.Addr == p.Address }) {
-			continue
-		}
-		i := slices.IndexFunc(absent, func(e balancer.EndpointStatus) bool { return e.Address == p.Address })
-		if i < 0 {
-			i, absent = len(absent), append(absent, balancer.EndpointStatus{Address: p.Address})
-		}
-		absent[i].Name, absent[i].Source = p.Name, podSource
-	}
-	return absent
-}
-
 // Absence says why a listed pod is not in the pool. It is empty for other addresses.
 func (pods Pods) Absence(address string) string {
 	switch p, listed := pods.At(address); {
@@ -64,15 +46,14 @@ func (pods Pods) Absence(address string) string {
 	return "pod is not serving"
 }
 
-const podSource = "kubernetes"
-
-func servingEndpoints(pods []kubernetes.Pod) (serving []balancer.Endpoint) {
+// endpoints returns the pods that serve, or those that do not.
+func (pods Pods) endpoints(serving bool) (found []balancer.Endpoint) {
 	for _, p := range pods {
-		if p.Serving {
-			serving = append(serving, balancer.Endpoint{Addr: p.Address, Name: p.Name, Source: podSource, Terminating: p.Terminating})
+		if p.Serving == serving {
+			found = append(found, balancer.Endpoint{Addr: p.Address, Name: p.Name, Node: p.Node(), Source: "kubernetes", Terminating: p.Terminating})
 		}
 	}
-	return serving
+	return found
 }
 
 // logPods logs how the next pods differ from the present ones. The first answer is not a change. It needs m.mu.
