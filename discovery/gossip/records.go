@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -55,19 +56,24 @@ func ownerBefore(owner string) string {
 	return string(runes[:max(len(runes)-1, 0)])
 }
 
-// toFacts returns the wire form of records. Shadows of records that still apply are omitted when a message could not hold them all.
+// toFacts returns the wire form of records. Those that apply come first, because ended ones can fill the store of a released version. If a
+// message could not hold everything, it omits the shadows of records that apply, and then the ended records that would be forgotten soonest.
 func toFacts(list []records.Record, now time.Time, secrets bool) []wireFact {
-	facts := make([]wireFact, 0, len(list))
-	spare := maxFacts
+	var applying, ended []records.Record
 	for _, r := range list {
-		if !r.Local {
-			spare--
+		switch {
+		case r.Local, r.Secret && !secrets:
+		case r.Applies(now):
+			applying = append(applying, r)
+		default:
+			ended = append(ended, r)
 		}
 	}
+	slices.SortStableFunc(ended, func(a, b records.Record) int { return b.Remembered.Compare(a.Remembered) })
+	list = append(applying, ended...)
+	list = list[:min(len(list), maxFacts)]
+	facts, spare := make([]wireFact, 0, len(list)), maxFacts-len(list)
 	for _, r := range list {
-		if r.Secret && !secrets {
-			continue
-		}
 		fact, shadow := wireForm(r, now)
 		if fact != nil {
 			facts = append(facts, *fact)

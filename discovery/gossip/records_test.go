@@ -215,6 +215,19 @@ func TestTheStateOfAFullStoreCanBeDecoded(t *testing.T) {
 	}
 }
 
+func TestEndedRecordsDoNotCrowdOthersOutOfTheState(t *testing.T) {
+	a, b := idle(t, "a"), idle(t, "b")
+	write(t, b, drain("undone", "1"), 24*time.Hour)
+	sendState(b, a)
+	write(t, a, records.Record{Kind: "drain", Key: "undone", Deleted: true}, 0)
+	for i := range records.MaxRecords - 1 {
+		write(t, a, records.Record{Kind: "block", Key: fmt.Sprint(i), Deleted: true}, 0)
+	}
+	write(t, a, drain("x", "1"), time.Hour)
+	sendState(a, b)
+	wantDrains(t, b, "x=1")
+}
+
 func TestANewNodeSendsTheRecordsOfAnExistingStore(t *testing.T) {
 	store := records.New("edge~1")
 	old := start(t, Options{Name: "edge", Records: store})

@@ -13,5 +13,8 @@
 // A record applies until [Record].Until. It is kept until [Record].Remembered, which is never earlier than that of a record that it
 // replaced. So a ban of a minute that replaces a ban of a day still defeats the longer ban when a member brings that back an hour later.
 //
+// A record that is deleted or has ended counts against no limit, so it never makes the store refuse another. The store remembers 16,384
+// such records that are shared, and as many local ones. Beyond that it forgets those whose time is nearest, of the kind that has the most.
+//
 // The package reads no clock and starts no goroutine.
 package records

@@ -107,18 +107,17 @@ func (s *Store) Accept(r Record, now time.Time) (changed bool, err error) {
 func (s *Store) Prolong(kind, key string, local bool, until time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	entries := s.table(local).kinds[kind]
-	e, known := entries[key]
+	e, known := s.table(local).kinds[kind][key]
 	if !known || !until.After(e.Until) || e.Deleted && !until.After(e.Remembered) {
 		return
 	}
 	if !e.Deleted {
-		e.Until = until
+		e.Until, e.ended = until, false
 	}
 	e.Remembered = later(e.Remembered, until)
 	s.revision++
 	e.revision = s.revision
-	entries[key] = e
+	s.table(local).set(e)
 	s.notify(kind)
 }
 
@@ -214,7 +213,7 @@ func (s *Store) table(local bool) *table {
 
 // put stores a record and notifies the subscribers. s.mu is held.
 func (s *Store) put(r Record, now time.Time) error {
-	if err := s.table(r.Local).put(entry{r, s.revision + 1}, now); err != nil {
+	if err := s.table(r.Local).put(entry{Record: r, revision: s.revision + 1}, now); err != nil {
 		return err
 	}
 	s.revision++

@@ -221,6 +221,29 @@ func TestAFullStoreAcceptsLocalRecordsAndFreesExpiredOnes(t *testing.T) {
 	}
 }
 
+func TestEndedRecordsCountAgainstNoLimitAndStillDefeatOlderOnes(t *testing.T) {
+	s, now := New("a~1"), noon
+	replaced := []Record{write(t, s, ban("long", noon.Add(24*time.Hour)), now), write(t, s, Record{Kind: "drain", Until: noon.Add(time.Hour)}, now)}
+	write(t, s, ban("long", noon.Add(time.Second)), now)
+	write(t, s, Record{Kind: "drain", Deleted: true}, now)
+	for i := range 3 * maxEnded {
+		if i%1000 == 0 {
+			now = now.Add(time.Second)
+		}
+		r := ban(fmt.Sprint(i), now.Add(time.Second))
+		r.Value, r.Remembered, r.Deleted = make([]byte, MaxSharedValue), now.Add(time.Hour), i%2 == 0
+		write(t, s, r, now)
+	}
+	for _, r := range replaced {
+		if s.Merge(r, now) {
+			t.Errorf("%+v has returned", r)
+		}
+	}
+	if n := len(all(s, now)); n > maxEnded+MaxOfKind {
+		t.Errorf("the store holds %d records", n)
+	}
+}
+
 func TestSubscribersAreSignalledForTheirKinds(t *testing.T) {
 	s := New("a~1")
 	changed, stop := s.Subscribe("ban")
