@@ -2,6 +2,7 @@ package intent
 
 import (
 	"encoding/json"
+	"errors"
 	"slices"
 	"time"
 
@@ -55,7 +56,8 @@ func (b *Book) Configured() error {
 	if err != nil {
 		return err
 	}
-	return b.noteNames()
+	err = b.noteNames()
+	return errors.Join(err, b.endShares(b.names(kindUpstream), true))
 }
 
 // KeepShared makes local copies of the shared intents, so that they stay in force when the edge stops sharing them or joins another cluster.

@@ -7,6 +7,14 @@
 //   - [Book.Desired] turns the records into the desired [State]. It changes nothing, and depends on nothing else.
 //   - [Book.Configured], [Book.Follow] and [Book.Prolong] write what the edge has to remember of its own past, such as a former name of an upstream.
 //
+// # When a record ends
+//
+//   - A share ends on an edge, for good, when that edge loads a file that lacks the route or has another share for it. It stays on the other edges. An edge
+//     that joins later, or gets the route later, takes it up unless it has ended on all edges that used it.
+//   - A ban ends at its time or with a command, and then counts against no limit.
+//   - A rebalance ends when it is done, or when its upstream leaves the configuration.
+//   - A withdrawal ends when its endpoint is offered again or has no connections left.
+//
 // # Shared and local records
 //
 // A command writes shared records if the edge shares drains, and local ones otherwise or with --local. Such a local record is pinned: it holds whatever

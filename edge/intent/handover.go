@@ -73,7 +73,7 @@ func (b *Book) Handover() Handover {
 	}
 	for _, r := range b.notes(kindEndedShare) {
 		if route, ok := parseRoute(r.Key); ok {
-			h.EndedShares = append(h.EndedShares, handedEnd{route, decode[endedShare](r).Stamp})
+			h.EndedShares = append(h.EndedShares, handedEnd{route, decode[unusedShare](r).Stamp})
 		}
 	}
 	for _, ban := range s.Bans {
@@ -123,7 +123,7 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 		restore(r, sh.Stamp, sh.Shared, strings.TrimPrefix(sh.By, "by hand on "))
 	}
 	for _, x := range h.EndedShares {
-		err = errors.Join(err, b.writeNote(kindEndedShare, x.Key(), endedShare{x.Stamp}))
+		err = errors.Join(err, b.writeNote(kindEndedShare, x.Key(), unusedShare{Stamp: x.Stamp}))
 	}
 	for _, x := range h.Bans {
 		if x.Ban.Until.After(now) {

@@ -48,11 +48,11 @@ func (b *Book) Rebalance(upstream string, over time.Duration, local bool) error 
 	return withRemedy(err, "rebalance", local)
 }
 
-// followRebalances begins the rebalances that are new.
+// followRebalances begins the rebalances that are new, and ends those whose upstream is not in the configuration.
 func (b *Book) followRebalances(upstreams names) (err error) {
 	for _, r := range b.list(KindRebalance) {
 		begun, _ := note[rebalancing](b, kindRebalancing, r.Key)
-		if !r.Applies(b.Now) || r.Stamp <= begun.Stamp || b.upstreamNamed(r.Key, upstreams) == nil {
+		if !r.Applies(b.Now) || r.Stamp <= begun.Stamp {
 			continue
 		}
 		over, invalid := time.ParseDuration(decode[rebalanceValue](r).Over)
@@ -60,6 +60,11 @@ func (b *Book) followRebalances(upstreams names) (err error) {
 			over = b.View.Over
 		}
 		err = errors.Join(err, b.writeRebalancing(r.Key, rebalancing{Stamp: r.Stamp, Over: over}))
+	}
+	for _, r := range b.notes(kindRebalancing) {
+		if v := decode[rebalancing](r); !v.Done && b.upstreamNamed(r.Key, upstreams) == nil {
+			err = errors.Join(err, b.FinishRebalance(Rebalance{Stamp: v.Stamp, key: r.Key}))
+		}
 	}
 	return err
 }

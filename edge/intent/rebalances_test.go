@@ -21,3 +21,15 @@ func TestARebalanceOutlastsItsCommandAndARenameAndRunsOnce(t *testing.T) {
 		t.Errorf("rebalances: %+v", left)
 	}
 }
+
+func TestARebalanceDoesNotReturnWithItsUpstream(t *testing.T) {
+	e := newEdge(t, "one")
+	e.must(e.Rebalance("emqx", 10*time.Minute, false))
+	e.state()
+	all := e.View.Upstreams
+	for _, e.View.Upstreams = range [][]Upstream{all[1:], all} {
+		if e.reload(); len(e.state().Rebalances) > 0 {
+			t.Errorf("it runs with %d upstreams", len(e.View.Upstreams))
+		}
+	}
+}

@@ -46,7 +46,7 @@ type routing struct {
 
 // followShares ends the shares that the file has replaced, and begins an eviction for each listener whose shares have changed.
 func (b *Book) followShares(upstreams names) error {
-	err := b.endShares(upstreams)
+	err := b.endShares(upstreams, false)
 	byHand := b.shares(upstreams)
 	for _, l := range b.View.Listeners {
 		before, known := note[routing](b, kindRouting, l.Name)

@@ -13,7 +13,7 @@ import (
 const (
 	// AllClients is the share of all clients, in thousandths of a percent.
 	AllClients = 100_000
-	// shareTTL is how long a shared share lasts after it has ended on the last edge. It is short, because an edge that starts with the old file would use it again.
+	// shareTTL is how long a shared share lasts after the last edge that used it has stopped. It is short, because an edge that starts with the old file would use it again.
 	shareTTL = 24 * time.Hour
 )
 
@@ -33,7 +33,7 @@ func parseRoute(key string) (Route, bool) {
 	return Route{l, u}, err == nil && err2 == nil && l != "" && u != ""
 }
 
-// Share is a share that was set by hand. It replaces the one in the file until the file has another.
+// Share is a share that was set by hand. It replaces the one in the file until the file has another, or lacks the route.
 type Share struct {
 	Size   int    // Thousandths of a percent.
 	InFile int    // What the file said when it was set.
@@ -49,11 +49,6 @@ type shareValue struct {
 	File  int   `json:"file"`
 	Since int64 `json:"since"` // Seconds since the epoch.
 	pin
-}
-
-// endedShare is the value of a local record with the key of a share that has ended here, because the file has another one.
-type endedShare struct {
-	Stamp uint64 `json:"stamp"`
 }
 
 // SetShare sets the share of a route by hand. To set the share of the file ends the one that was set before.
@@ -119,30 +114,8 @@ func (b *Book) holds(r records.Record, inFile int) bool {
 	if !r.Applies(b.Now) || v.Share == nil || *v.Share < 0 || *v.Share > AllClients || v.File != inFile {
 		return false
 	}
-	ended, _ := note[endedShare](b, kindEndedShare, r.Key)
-	return ended.Stamp != r.Stamp
-}
-
-// endShares ends the shares that the file has replaced. A shared one stays for the edges that still have the old file. But if this file returns to the old share,
-// it has to end everywhere, or it would come back here after a restart.
-func (b *Book) endShares(upstreams names) (err error) {
-	b.eachRoute(upstreams, func(_ Route, inFile int, about []records.Record) {
-		for _, r := range about {
-			if !r.Applies(b.Now) {
-				continue
-			}
-			ended, _ := note[endedShare](b, kindEndedShare, r.Key)
-			var failed error
-			switch same := decode[shareValue](r).File == inFile; {
-			case !same && r.Local, same && ended.Stamp == r.Stamp:
-				_, failed = b.Store.Write(deletion(KindShare, r.Key, r.Local, b.Now.Add(shareTTL)), b.Now)
-			case !same && ended.Stamp != r.Stamp:
-				failed = b.writeNote(kindEndedShare, r.Key, endedShare{r.Stamp})
-			}
-			err = errors.Join(err, failed)
-		}
-	})
-	return err
+	unused, _ := note[unusedShare](b, kindEndedShare, r.Key)
+	return unused.Stamp != r.Stamp
 }
 
 // eachRoute calls f for each route whose share can be set and that has records.
@@ -175,5 +148,10 @@ func recordsOfRoute(all []records.Record, route Route, listeners, upstreams name
 func (b *Book) prolongShares() {
 	for _, s := range b.shares(b.names(kindUpstream)) {
 		b.prolong(s.record, ttlOfShare(s.record.Local))
+	}
+	for _, r := range b.notes(kindEndedShare) {
+		if share, found := b.Store.Get(KindShare, r.Key, false, b.Now); found && share.Applies(b.Now) {
+			b.prolong(r, noteTTL) // Other edges may use the share for months.
+		}
 	}
 }

@@ -1,6 +1,11 @@
 package intent
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/records"
+)
 
 func (e *edge) setShare(size int, local bool) {
 	e.t.Helper()
@@ -8,18 +13,124 @@ func (e *edge) setShare(size int, local bool) {
 	e.must(e.SetShare(Route{l.Name, l.Routes[0].Upstream}, size, l.Routes[0].InFile, local))
 }
 
-func TestAShareEndsWithTheFileAndDoesNotReturnWithIt(t *testing.T) {
+// otherFiles are the changes that end a share.
+var otherFiles = map[string]func(*View){
+	"another share": func(v *View) { v.Listeners[0].Routes[0].InFile = 50_000 },
+	"no route":      func(v *View) { v.Listeners[0].Routes = nil },
+	"no listener":   func(v *View) { v.Listeners = nil },
+}
+
+// load loads the file of newEdge with a change, which may be nil.
+func (e *edge) load(change func(*View)) {
+	e.View.Listeners = newEdge(e.t, "file").View.Listeners
+	if change != nil {
+		change(&e.View)
+	}
+	e.reload()
+	e.state()
+}
+
+// join returns an edge that starts without a state file, and learns what this one knows.
+func (e *edge) join(change func(*View)) *edge {
+	other := newEdge(e.t, "further")
+	other.Store, other.Now = records.New("further~1"), e.Now
+	other.load(change)
+	other.learn(e)
+	other.state()
+	return other
+}
+
+func eachOtherFile(t *testing.T, test func(one, two *edge, change func(*View))) {
+	for name, change := range otherFiles {
+		t.Run(name, func(t *testing.T) {
+			one, two := pair(t)
+			test(one, two, change)
+		})
+	}
+}
+
+func TestALocalShareDoesNotReturnWithItsFile(t *testing.T) {
+	eachOtherFile(t, func(one, _ *edge, change func(*View)) {
+		one.setShare(20_000, true)
+		one.load(change)
+		one.load(nil)
+		one.wantShare(-1)
+	})
+}
+
+func TestAFileEndsAShareForGoodAndOnlyOnItsEdge(t *testing.T) {
+	eachOtherFile(t, func(one, two *edge, change func(*View)) {
+		one.setShare(20_000, false)
+		two.learn(one)
+		one.load(change)
+		one.load(nil)
+		for range 2 * noteTTL / (6 * time.Hour) {
+			two.learn(one)
+			two.wantShare(20_000)
+			two.Now = two.Now.Add(6 * time.Hour)
+			two.Prolong()
+			one.learn(two)
+			one.Prolong()
+			one.wantShare(-1)
+		}
+		two.setShare(30_000, false)
+		one.learn(two)
+		one.wantShare(30_000)
+	})
+}
+
+func TestAFurtherEdgeTakesUpAShareOnlyWhileAnotherUsesIt(t *testing.T) {
+	eachOtherFile(t, func(one, two *edge, change func(*View)) {
+		one.setShare(20_000, false)
+		two.learn(one)
+		one.load(change)
+		two.learn(one)
+		two.state()
+		two.join(nil).wantShare(20_000)
+		two.load(change)
+		two.join(nil).wantShare(-1)
+	})
+}
+
+func TestAFurtherEdgeWithAnotherFileEndsAShareOnlyForItself(t *testing.T) {
+	eachOtherFile(t, func(one, _ *edge, change func(*View)) {
+		one.setShare(20_000, false)
+		further := one.join(change)
+		further.load(nil)
+		further.wantShare(-1)
+		further.join(nil).wantShare(20_000)
+		one.learn(further)
+		one.wantShare(20_000)
+	})
+}
+
+func TestAnEdgeThatGetsTheRouteAfterTheCommandFollowsUnlessTheShareIsAbandoned(t *testing.T) {
+	for want, fileOfFirst := range map[int]func(*View){20_000: nil, -1: otherFiles["no route"]} {
+		eachOtherFile(t, func(one, two *edge, change func(*View)) {
+			two.load(change)
+			one.Now = two.Now
+			one.setShare(20_000, false)
+			two.learn(one)
+			two.state()
+			one.load(fileOfFirst)
+			two.learn(one)
+			two.load(nil)
+			two.wantShare(want)
+		})
+	}
+}
+
+func TestAnEdgeKeepsAShareThatOthersAbandonedBeforeItsUpgrade(t *testing.T) {
 	one, two := pair(t)
 	one.setShare(20_000, false)
 	two.learn(one)
-	one.View.Listeners[0].Routes[0].InFile = 50_000
-	one.wantShare(-1)
+	one.load(otherFiles["no route"])
+	handed := two.Handover()
+	two.Store, two.Now = records.New("two~2"), one.Now
+	two.must(handed.Restore(two.Store, two.Now))
+	two.reload()
 	two.learn(one)
 	two.wantShare(20_000)
-	one.View.Listeners[0].Routes[0].InFile = 0
-	one.wantShare(-1)
-	two.learn(one)
-	two.wantShare(-1)
 }
 
 func TestALocalShareOverridesTheSharedOneUntilThisEdgeSetsAnother(t *testing.T) {
