@@ -128,6 +128,31 @@ func TestANodeWithoutHooksStaysExcludedAfterARestartAndIsReportedUntilItStops(t 
 	e.awaitMetric(missingNodes, 0)
 }
 
+func TestAnExclusionEndsWhenASidecarStopsServingHooks(t *testing.T) {
+	t.Parallel()
+	sidecarStopsServingHooks(t, mqedge)
+}
+
+func TestCompatAnExclusionEndsOnAReleasedEdgeWhenASidecarStopsServingHooks(t *testing.T) {
+	withReleases(t, func(t *testing.T, r release) { sidecarStopsServingHooks(t, r.program(t)) }, thirdRelease)
+}
+
+func sidecarStopsServingHooks(t *testing.T, programOfEdge string) {
+	g := newGated(t)
+	e := g.prepare(g.section("") + g.config("")).withProgram(programOfEdge)
+	e.launch()
+	e.awaitReady()
+	gossip := g.section("")
+	sidecar := g.prepare(gossip + hooking("exhook: {}", g.provider))
+	sidecar.launch()
+	sidecar.awaitReady()
+	g.loadedNode(sidecar, g.bad).unloadHooks()
+	e.awaitExcluded(g.bad, true)
+	sidecar.reload(gossip + hooking("", g.provider))
+	e.awaitExcluded(g.bad, false)
+	e.wantNewClientsAt(g.bad, 2)
+}
+
 func TestANodeThatRegainedItsHooksUnnoticedReturnsWithoutClients(t *testing.T) {
 	t.Parallel()
 	g := newGated(t)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/edge/hookgate"
+	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -22,13 +23,14 @@ func (p *planner) useHookGate() error {
 }
 
 func (p *planner) hookGateConfig() hookgate.Config {
-	c := hookgate.Config{Upstreams: make(map[string]hookgate.Upstream)}
+	c := hookgate.Config{Observers: make(map[string]hookgate.Observer), Upstreams: make(map[string]hookgate.Upstream)}
 	if m := p.g.gossip; m != nil && slices.Contains(m.config.Share, "health") {
-		c.Member = func() netip.Addr { return m.node.Addr().Addr() }
+		c.Member = m.node.Addr
+		c.Host = records.Record{Owner: m.node.Name()}.Host()
 	}
 	for name, up := range p.g.upstreams {
 		if up.calls != nil && up.calls.aware {
-			c.Observers = append(c.Observers, up.calls.carrier)
+			c.Observers[name] = up.calls.carrier
 		}
 		if !p.g.config.ServesMQTT(name) {
 			continue

@@ -23,7 +23,7 @@ type node struct {
 	ranAt      time.Time  // when it was last known to run without its hooks
 	stopped    bool       // it has unloaded its hooks, and its endpoints do not respond
 
-	answered     bool
+	answeredAt   time.Time   // zero if this process has not answered its OnProviderLoaded
 	sent         []hook.Spec // the hooks in the latest response, if answered
 	unregistered []*provider // providers whose hooks were unknown then
 

@@ -11,6 +11,7 @@ type Observation struct {
 	Node, Cluster string
 	Source        netip.Addr // The address that the node calls from. It is zero if that is unknown.
 	At            time.Time  // When the state was last seen. It is zero if the node is only remembered from an older version.
+	LoadedAt      time.Time  // When this process last sent it the hooks of all providers. It is zero if the latest list was partial.
 	Missing       bool       // The node has no hooks.
 	Unloaded      bool       // They are missing because it has unloaded them, and not because it failed to load them.
 	HooksKnown    bool       // The upstream knows which hooks the node should have.
@@ -19,6 +20,9 @@ type Observation struct {
 
 // Observations returns one observation for each named node. The slice must not be changed.
 func (u *Upstream) Observations() []Observation { return u.status.Load().observations }
+
+// MayCheckClients reports whether the hooks of the upstream include client.authenticate or client.authorize, or are not known yet.
+func (u *Upstream) MayCheckClients() bool { return !u.status.Load().checksNobody }
 
 // NodeLoadedElsewhere forgets that a node lacks its hooks, if another process saw it load or call them later.
 func (u *Upstream) NodeLoadedElsewhere(o Observation, at time.Time) {

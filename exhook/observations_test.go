@@ -88,6 +88,24 @@ func TestANodeThatHasLoadedItsHooksElsewhereIsNoLongerReported(t *testing.T) {
 	}, "client.authenticate")
 }
 
+func TestObservationsTellALoadFromACallAndWhetherClientsAreChecked(t *testing.T) {
+	for name, checks := range map[string]bool{"client.authorize": true, "client.connected": false} {
+		bubble(t, setup{}, func(t *testing.T, r *rig, p *provider) {
+			if !r.u.MayCheckClients() {
+				t.Error("unknown hooks count as hooks that check nobody")
+			}
+			began := time.Now()
+			r.mustLoad(node1)
+			time.Sleep(time.Minute)
+			r.mustCall(hook.ClientConnected, "later", "")
+			time.Sleep(time.Second)
+			if o := r.observation(false); o.LoadedAt.Before(began) || !o.LoadedAt.Before(o.At) || r.u.MayCheckClients() != checks {
+				t.Errorf("%s: %+v; may check clients: %v", name, o, r.u.MayCheckClients())
+			}
+		}, name)
+	}
+}
+
 func TestARestartDoesNotForgetWhenANodeUnloadedItsHooks(t *testing.T) {
 	simulate(t, func(t *testing.T, in *pipes) {
 		s := setup{settings: exhook.Settings{Hooks: &exhook.Hooks{StateFile: filepath.Join(t.TempDir(), "exhook.json")}}}

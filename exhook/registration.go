@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqedge/mqedge/exhook/hook"
 )
@@ -104,7 +105,7 @@ func (t *hookTable) loadedResponse(v hook.Version) ([]hook.Spec, bool) {
 
 // nodeAnswered records the hooks for a response to EMQX. The node gets those of them that it knows.
 func (t *hookTable) nodeAnswered(n *node, specs []hook.Spec, providers []*provider) {
-	n.answered, n.sent, n.unregistered = true, n.broker.Known(specs), t.unregistered(t.rules.loadedAs(n.version), providers)
+	n.answeredAt, n.sent, n.unregistered = time.Now(), n.broker.Known(specs), t.unregistered(t.rules.loadedAs(n.version), providers)
 	if len(n.unregistered) > 0 {
 		t.log.add(slog.LevelWarn, "an EMQX node is loading its hooks before all hook servers have registered theirs; it will not call the missing hooks",
 			"node", n.broker.Node, "endpoints", addresses(n.unregistered))
@@ -147,7 +148,7 @@ func addresses(providers []*provider) string {
 
 // driftOf compares the hooks that a node was told with those registered now.
 func (t *hookTable) driftOf(n *node) hook.Drift {
-	sent, answered := n.sent, n.answered
+	sent, answered := n.sent, !n.answeredAt.IsZero()
 	if !answered {
 		sent, answered = t.versions[n.version].sent, t.versions[n.version].answered
 	}
@@ -192,28 +193,31 @@ func names(specs []hook.Spec) string {
 	return strings.Join(all, ", ")
 }
 
-// observations returns what [Upstream.Observations] shows.
-func (t *hookTable) observations() (all []Observation) {
-	for v, byName := range t.nodes.byName {
-		if len(byName) == 0 {
-			continue
-		}
-		specs, known := t.loadedResponse(hook.Version(v))
+// observations returns what [Upstream.Observations] shows, and whether the hooks are known not to check clients.
+func (t *hookTable) observations() (all []Observation, checksNobody bool) {
+	anyKnown, anyChecks := false, false
+	for v := hook.V1; v <= hook.V3; v++ {
+		specs, known := t.loadedResponse(v)
 		checks := slices.ContainsFunc(specs, func(s hook.Spec) bool {
-			h, _ := hook.Named(hook.Version(v), s.Name)
+			h, _ := hook.Named(v, s.Name)
 			return h == hook.ClientAuthenticate || h == hook.ClientAuthorize
 		})
-		for name, n := range byName {
+		anyKnown, anyChecks = anyKnown || known, anyChecks || checks
+		for name, n := range t.nodes.byName[v] {
 			if name == "" {
 				continue
 			}
-			all = append(all, Observation{
+			o := Observation{
 				Node: name, Cluster: n.broker.Cluster, Source: n.source, At: n.since, HooksKnown: known, ChecksClients: checks,
 				Missing: n.hooks == HooksMissing && n.problem != answerLost, Unloaded: n.problem == unloadedHooks,
-			})
+			}
+			if state, _ := t.hooksOf(n); state != HooksPartial {
+				o.LoadedAt = n.answeredAt
+			}
+			all = append(all, o)
 		}
 	}
-	return all
+	return all, anyKnown && !anyChecks
 }
 
 // state returns the content of the state file.

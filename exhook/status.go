@@ -23,6 +23,7 @@ type Status struct {
 	Relay grpcrelay.Stats `json:"-"` // what was wrong with connections and calls of clients
 
 	observations []Observation
+	checksNobody bool // The hooks are known, and none of them checks clients.
 }
 
 // ProviderStatus is one provider.
@@ -81,7 +82,7 @@ func (u *Upstream) publish(now time.Time) {
 	for i := range u.dispatcher.waiting {
 		s.Waiting += u.dispatcher.waiting[i].length
 	}
-	s.observations = u.hooks.observations()
+	s.observations, s.checksNobody = u.hooks.observations()
 	loading := slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !n.unloadedAt.IsZero() })
 	for _, p := range u.providers.all {
 		s.Providers = append(s.Providers, p.status(loading, now))

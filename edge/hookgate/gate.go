@@ -36,15 +36,17 @@ type Options struct {
 
 // Config is what a reload can change.
 type Config struct {
-	Observers []Observer
+	Observers map[string]Observer // By the name of their upstream.
 	Upstreams map[string]Upstream // Those whose endpoints may be EMQX nodes.
 	// Member returns the gossip address of this process. It is nil if the process shares no health reports.
-	Member func() netip.Addr
+	Member func() netip.AddrPort
+	Host   string // Its gossip name without the time of its start.
 }
 
 // Observer is an upstream of hooks; see [exhook.Upstream].
 type Observer interface {
 	Observations() []exhook.Observation
+	MayCheckClients() bool
 	NodeLoadedElsewhere(o exhook.Observation, at time.Time)
 	NodeRuns(o exhook.Observation, runs bool)
 }
@@ -138,6 +140,7 @@ func (g *Gate) Run(ctx context.Context) {
 func (g *Gate) step(now time.Time) {
 	g.reports = g.read(now)
 	g.exchange(now)
+	g.retire(now)
 	g.exclude(g.matchAll(), now)
 }
 
@@ -151,15 +154,14 @@ func (g *Gate) matchAll() map[subject][]place {
 	}
 	indexes, m := g.indexes()
 	for s, r := range g.reports {
-		doubts := make(map[string]string)
-		for name, x := range indexes {
-			if found := m.find(r, x); found.address != "" {
-				places[s] = append(places[s], place{name, found.address})
-			} else if found.doubt != "" {
-				doubts[name] = found.doubt
-			}
+		if r.ended() {
+			continue
 		}
-		nowhere := len(places[s]) == 0 && len(doubts) == 0
+		found, doubts := m.findAll(r, indexes)
+		if len(found) > 0 {
+			places[s] = found
+		}
+		nowhere := len(found) == 0 && len(doubts) == 0
 		for name, u := range g.config.Upstreams {
 			if s.Checks && !r.Stopped && u.Policy != Use && (nowhere || doubts[name] != "") {
 				g.unmatched[name] = append(g.unmatched[name], Unmatched{s.Node, cmp.Or(doubts[name], "no endpoint matches the node's name or address")})
@@ -212,21 +214,21 @@ func (g *Gate) indexes() (map[string]index, matcher) {
 func (g *Gate) exclude(places map[subject][]place, now time.Time) {
 	before := g.excluded
 	g.excluded = make(map[place]string)
-	for s, all := range places {
-		for _, p := range all {
-			if r := g.reports[s]; r.excludes(now) && g.config.Upstreams[p.upstream].Policy != Use {
-				g.excluded[p] = r.reason()
-			}
-		}
-	}
 	for name, u := range g.config.Upstreams {
-		reasons := make(map[string]string)
-		for p, reason := range g.excluded {
-			if p.upstream == name {
-				reasons[p.address] = reason
+		byAddress, byNode := make(map[string]string), make(map[string]string)
+		if u.Policy == Refuse || u.Policy == Avoid && !g.runsWithoutHooks(name, places, now) {
+			for s, all := range places {
+				for _, p := range all {
+					if r := g.reports[s]; p.upstream == name && r.excludes(now) {
+						g.excluded[p], byAddress[p.address], byNode[p.node] = r.reason(), r.reason(), r.reason()
+					}
+				}
 			}
 		}
-		e := balancer.Exclusion{Reason: func(e balancer.Endpoint) string { return reasons[e.Addr] }, Holds: balancer.WhileOthersAreUp}
+		delete(byNode, "")
+		// By its node, an endpoint that discovery adds later is excluded before its first client.
+		reason := func(e balancer.Endpoint) string { return cmp.Or(byAddress[e.Addr], byNode[e.Node]) }
+		e := balancer.Exclusion{Reason: reason, Holds: balancer.WhileOthersAreUp}
 		if u.Policy == Refuse {
 			e.Holds = balancer.Always
 		}
@@ -245,9 +247,9 @@ func (g *Gate) exclude(places map[subject][]place, now time.Time) {
 }
 
 // member returns the gossip address of this process, or zero if it shares no reports or does not listen yet.
-func (g *Gate) member() netip.Addr {
+func (g *Gate) member() netip.AddrPort {
 	if g.config.Member == nil {
-		return netip.Addr{}
+		return netip.AddrPort{}
 	}
 	return g.config.Member()
 }

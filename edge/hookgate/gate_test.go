@@ -2,6 +2,7 @@ package hookgate_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -29,6 +30,7 @@ type member struct {
 	*hookgate.Gate
 	t       *testing.T
 	pool    *balancer.Pool
+	config  hookgate.Config
 	stopped atomic.Bool // The endpoints refuse connections.
 
 	mu   sync.Mutex
@@ -54,12 +56,17 @@ func start(t *testing.T, store *records.Store) *member {
 }
 
 func (m *member) configure(policy hookgate.Policy, shares bool) {
-	c := hookgate.Config{Observers: []hookgate.Observer{m}, Upstreams: map[string]hookgate.Upstream{"emqx": {Pool: m.pool, Policy: policy, Prober: m}}}
-	if shares {
-		c.Member = func() netip.Addr { return netip.MustParseAddr("10.0.0.9") }
+	m.config = hookgate.Config{
+		Observers: map[string]hookgate.Observer{"hooks": m}, Host: fmt.Sprintf("%p", m),
+		Upstreams: map[string]hookgate.Upstream{"emqx": {Pool: m.pool, Policy: policy, Prober: m}},
 	}
-	m.Configure(c)
+	if shares {
+		m.config.Member = func() netip.AddrPort { return netip.MustParseAddrPort("10.0.0.9:7946") }
+	}
+	m.Configure(m.config)
 }
+
+func (m *member) MayCheckClients() bool { return true }
 
 func (m *member) Probe(context.Context, string) error {
 	if m.stopped.Load() {
@@ -100,6 +107,9 @@ func (m *member) sees(all ...exhook.Observation) {
 	time.Sleep(time.Millisecond)
 	for i := range all {
 		all[i].At = time.Now()
+		if !all[i].LoadedAt.IsZero() {
+			all[i].LoadedAt = time.Now()
+		}
 	}
 	m.mu.Lock()
 	m.seen = all
@@ -281,6 +291,25 @@ func TestANodeWithALoopbackNameIsNotShared(t *testing.T) {
 		synctest.Wait()
 		if list := store.List(hookgate.Kind, time.Now()); len(list) != 1 || !list[0].Local {
 			t.Errorf("records: %+v", list)
+		}
+	})
+}
+
+func TestAllEndpointsOfAMatchedNodeAreExcludedInEveryUpstream(t *testing.T) {
+	twoMembers(t, func(t *testing.T, a, b *member) {
+		a.pool.Update([]balancer.Endpoint{{Addr: "10.0.0.1:1883"}, {Addr: endpoint, Node: "two"}, {Addr: "10.0.0.2:1884", Node: "two"}})
+		other := []balancer.Endpoint{{Addr: "192.0.2.1:1", Node: "one"}, {Addr: "192.0.2.1:2", Node: "two"}}
+		b.pool.Update(other)
+		b.Configure(hookgate.Config{})
+		a.config.Upstreams = map[string]hookgate.Upstream{"emqx": a.config.Upstreams["emqx"], "ws": b.config.Upstreams["emqx"]}
+		a.Configure(a.config)
+		a.sees(unloaded(node))
+		a.wantExcluded(endpoint, "10.0.0.2:1884")
+		b.wantExcluded("192.0.2.1:2")
+		b.pool.Update(append(other, balancer.Endpoint{Addr: "192.0.2.1:3", Node: "two"}))
+		b.wantExcluded("192.0.2.1:2", "192.0.2.1:3")
+		if got := a.Unmatched("emqx"); len(got) > 0 {
+			t.Errorf("unmatched: %v", got)
 		}
 	})
 }

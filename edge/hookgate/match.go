@@ -18,10 +18,11 @@ type matcher struct {
 	callers  map[string][]string // The names of the nodes, by the address that they call from.
 }
 
-// match is the endpoint of a node in one upstream. It is the zero value if the upstream has nothing that may be the node.
+// match is the endpoint of an EMQX node in one upstream. It is the zero value if the upstream has nothing that may be the node.
 type match struct {
 	address string // It is "" unless the match is certain.
-	doubt   string // Why it is not.
+	node    string // The node of that endpoint, if it has one.
+	doubt   string // Why the match is not certain.
 }
 
 func newMatcher(reports map[subject]report, resolved map[string][]string) matcher {
@@ -32,7 +33,7 @@ func newMatcher(reports map[subject]report, resolved map[string][]string) matche
 		}
 	}
 	for _, r := range reports {
-		if r.Stopped {
+		if r.Stopped || r.ended() {
 			continue // Another node may have got its address.
 		}
 		for _, alias := range m.aliases(r.host()) {
@@ -48,28 +49,59 @@ func newMatcher(reports map[subject]report, resolved map[string][]string) matche
 // aliases returns a host with its addresses.
 func (m matcher) aliases(host string) []string { return append([]string{host}, m.resolved[host]...) }
 
-// index holds the endpoints of an upstream by what a node can be found by.
+// index holds the endpoints of an upstream by what an EMQX node can be found by.
 type index struct {
-	byName, byHost map[string][]balancer.EndpointStatus
+	byName, byHost, byNode map[string][]balancer.EndpointStatus
 }
 
 func (m matcher) index(endpoints []balancer.EndpointStatus) index {
-	x := index{byName: make(map[string][]balancer.EndpointStatus), byHost: make(map[string][]balancer.EndpointStatus)}
+	type table = map[string][]balancer.EndpointStatus
+	x := index{byName: make(table), byHost: make(table), byNode: make(table)}
 	for _, e := range endpoints {
-		if e.Name != "" {
-			x.byName[e.Name] = append(x.byName[e.Name], e)
+		add := func(t table, key string) {
+			if key != "" {
+				t[key] = append(t[key], e)
+			}
 		}
+		add(x.byName, e.Name)
+		add(x.byName, e.Node)
+		add(x.byNode, e.Node)
 		if strings.Contains(e.Name, "@") {
 			continue // The name says which node it is.
 		}
 		for _, alias := range m.aliases(hostOf(e.Address)) {
-			x.byHost[alias] = append(x.byHost[alias], e)
+			add(x.byHost, alias)
 		}
 	}
 	return x
 }
 
-// find returns the endpoint that has the name of the node, or else the only one on its host.
+// findAll returns the endpoints of an EMQX node in all upstreams, and why there is no certain one in the others that may have it. A match
+// in one upstream covers all endpoints of the same node in every upstream.
+func (m matcher) findAll(r report, indexes map[string]index) (places []place, doubts map[string]string) {
+	doubts, nodes := make(map[string]string), make(map[string]bool)
+	for name, x := range indexes {
+		switch found := m.find(r, x); {
+		case found.node != "":
+			nodes[found.node] = true
+		case found.address != "":
+			places = append(places, place{name, found.address, ""})
+		case found.doubt != "":
+			doubts[name] = found.doubt
+		}
+	}
+	for node := range nodes {
+		for name, x := range indexes {
+			for _, e := range x.byNode[node] {
+				places = append(places, place{name, e.Address, node})
+				delete(doubts, name)
+			}
+		}
+	}
+	return places, doubts
+}
+
+// find returns an endpoint that has the name of the EMQX node, or else one of the only node on its host.
 func (m matcher) find(r report, x index) match {
 	if named := x.byName[r.Node]; len(named) > 0 {
 		return only(named, "have its name")
@@ -81,12 +113,12 @@ func (m matcher) find(r report, x index) match {
 			continue
 		}
 		short, _, _ := strings.Cut(r.Node, "@")
-		named := slices.DeleteFunc(slices.Clone(there), func(e balancer.EndpointStatus) bool { return e.Name != short })
+		named := slices.DeleteFunc(slices.Clone(there), func(e balancer.EndpointStatus) bool { return e.Name != short && e.Node != short })
 		switch {
-		case len(caller) > 0 && caller[0].Address != there[0].Address:
+		case len(caller) > 0 && !slices.ContainsFunc(there, func(e balancer.EndpointStatus) bool { return sameNode(e, caller[0]) }):
 			return match{doubt: fmt.Sprintf("the node's name points to %s, but its calls come from the host of %s", there[0].Address, caller[0].Address)}
-		case len(named) == 1 && len(there) > 1:
-			return match{address: named[0].Address}
+		case len(named) > 0:
+			return only(named, "are on "+host)
 		case hasOther(m.onHost[host], r.Node):
 			return match{doubt: "several EMQX nodes are on " + host}
 		}
@@ -113,11 +145,16 @@ func hasOther(nodes []string, node string) bool {
 	return slices.ContainsFunc(nodes, func(other string) bool { return other != node })
 }
 
+// only returns a certain match if all endpoints belong to one node.
 func only(endpoints []balancer.EndpointStatus, predicate string) match {
-	if len(endpoints) > 1 {
+	if slices.ContainsFunc(endpoints, func(e balancer.EndpointStatus) bool { return !sameNode(e, endpoints[0]) }) {
 		return match{doubt: fmt.Sprintf("%d endpoints %s", len(endpoints), predicate)}
 	}
-	return match{address: endpoints[0].Address}
+	return match{address: endpoints[0].Address, node: endpoints[0].Node}
+}
+
+func sameNode(a, b balancer.EndpointStatus) bool {
+	return a.Address == b.Address || a.Node != "" && a.Node == b.Node
 }
 
 func hostOf(address string) string {

@@ -10,7 +10,7 @@ import (
 
 func TestANodeIsMatchedOnlyWhereThatIsCertain(t *testing.T) {
 	resolved := map[string][]string{"n1.example": {"10.0.0.1"}}
-	// A node is "name" or "name source", and an endpoint "address" or "address name". The first node is looked for.
+	// A node is "name" or "name source", and an endpoint "address", "address name" or "address name node". The first node is looked for.
 	for name, test := range map[string]struct{ nodes, endpoints, address, doubt string }{
 		"address":                     {"e@10.0.0.1", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.1:1", ""},
 		"IPv6":                        {"e@fd00:0::1", "[fd00::1]:1", "[fd00::1]:1", ""},
@@ -23,6 +23,11 @@ func TestANodeIsMatchedOnlyWhereThatIsCertain(t *testing.T) {
 		"name of another node":        {"e@10.0.0.1", "10.0.0.1:1 other@10.0.0.1", "", ""},
 		"two endpoints":               {"e@10.0.0.1", "10.0.0.1:1, 10.0.0.1:2", "", "2 endpoints"},
 		"two nodes":                   {"a@10.0.0.1, b@n1.example", "10.0.0.1:1", "", "several EMQX nodes"},
+		"name of the node":            {"e@x", "10.0.0.1:1, 10.0.0.2:1  e@x, 10.0.0.2:2  e@x", "10.0.0.2:1", ""},
+		"short name of the node":      {"b@10.0.0.1, a@10.0.0.1", "10.0.0.1:1  a, 10.0.0.1:2  b, 10.0.0.1:3  b", "10.0.0.1:2", ""},
+		"two endpoints of one node":   {"e@10.0.0.1", "10.0.0.1:1  n, 10.0.0.1:2  n", "10.0.0.1:1", ""},
+		"endpoints of two nodes":      {"e@10.0.0.1", "10.0.0.1:1  n, 10.0.0.1:2  m", "", "2 endpoints"},
+		"node with two addresses":     {"e@10.0.0.1 10.0.0.2", "10.0.0.1:1  n, 10.0.0.2:1  n", "10.0.0.1:1", ""},
 		"source":                      {"e@container 10.0.0.2", "10.0.0.1:1, 10.0.0.2:1", "10.0.0.2:1", ""},
 		"source of several nodes":     {"a@x 10.0.0.2, b@y 10.0.0.2", "10.0.0.2:1", "", ""},
 		"source is another's host":    {"a@x 10.0.0.2, b@10.0.0.2", "10.0.0.2:1", "", ""},
@@ -43,7 +48,8 @@ func TestANodeIsMatchedOnlyWhereThatIsCertain(t *testing.T) {
 		var endpoints []balancer.EndpointStatus
 		for text := range strings.SplitSeq(test.endpoints, ", ") {
 			address, name, _ := strings.Cut(text, " ")
-			endpoints = append(endpoints, balancer.EndpointStatus{Address: address, Name: name})
+			name, node, _ := strings.Cut(name, " ")
+			endpoints = append(endpoints, balancer.EndpointStatus{Address: address, Name: name, Node: node})
 		}
 		m := newMatcher(reports, resolved)
 		got := m.find(first, m.index(endpoints))

@@ -20,8 +20,8 @@ const (
 	maxQueries   = 16              // At a time.
 )
 
-// place is an endpoint of an upstream.
-type place struct{ upstream, address string }
+// place is an endpoint of an upstream. Its node is "" if the endpoint is its own node.
+type place struct{ upstream, address, node string }
 
 // probeAll probes the endpoints of the nodes without hooks.
 func (g *Gate) probeAll(ctx context.Context) {

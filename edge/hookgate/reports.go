@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/records"
 )
@@ -35,6 +37,14 @@ type report struct {
 	Probed   bool       `json:"probed,omitempty"`  // An edge has probed the node's endpoints since the observation.
 	Stopped  bool       `json:"stopped,omitempty"` // None of them accepts connections.
 	Lapses   time.Time  `json:"lapses,omitzero"`   // The node is not excluded after this time. Zero means never.
+
+	// Member and Observer are hashes of who made the observation: see [Gate.self] and [Config]. Older versions leave them out.
+	Member   uint32 `json:"member,omitempty"`
+	Observer uint32 `json:"observer,omitempty"`
+	// FirstLoad is when the node first loaded hooks that check nobody. It is zero if they were first noticed in another way.
+	FirstLoad time.Time `json:"first_load,omitzero"`
+	// Retired means that the hooks are not served any more. Older versions ignore it, so Missing is cleared when the exclusion ends.
+	Retired bool `json:"retired,omitempty"`
 
 	// Properties of the record.
 	until time.Time
@@ -65,6 +75,9 @@ func (s subject) host() string {
 func (r report) excludes(now time.Time) bool {
 	return r.Checks && r.Missing && (r.Lapses.IsZero() || now.Before(r.Lapses))
 }
+
+// ended reports whether the node is neither known to have the hooks nor expected to.
+func (r report) ended() bool { return r.Retired && !r.Missing }
 
 func (r report) reason() string {
 	if r.Unloaded {
@@ -105,13 +118,24 @@ func (g *Gate) write(r report, now time.Time) {
 
 // shares reports whether other members get the reports about a node. A name such as emqx@127.0.0.1 means another node on each host.
 func (g *Gate) shares(s subject) bool {
-	return g.config.Member != nil && (!isLoopback(s.host()) || g.member().IsLoopback())
+	return g.config.Member != nil && (!isLoopback(s.host()) || g.member().Addr().IsLoopback())
 }
+
+// self identifies this member, also after a restart. It is 0 while the process has no gossip address.
+func (g *Gate) self() uint32 {
+	if member := g.member(); member.IsValid() {
+		return hash(g.config.Host + " " + member.String())
+	}
+	return 0
+}
+
+// hash shortens a name, so that a report fits into a record. It is never 0.
+func hash(name string) uint32 { return uint32(xxhash.Sum64String(name)) | 1 }
 
 // exchange writes the observations that are newer than their reports, and tells the observers what the reports add to them.
 func (g *Gate) exchange(now time.Time) {
-	latest := make(map[subject]exhook.Observation)
-	for _, observer := range g.config.Observers {
+	latest := make(map[subject]report)
+	for name, observer := range g.config.Observers {
 		for _, o := range observer.Observations() {
 			s := g.subjectOf(o)
 			switch r := g.reports[s]; {
@@ -124,13 +148,17 @@ func (g *Gate) exchange(now time.Time) {
 			}
 			// A node lacks its hooks as long as one of several upstreams says so.
 			if other, found := latest[s]; !found || o.Missing && !other.Missing || o.Missing == other.Missing && o.At.After(other.At) {
-				latest[s] = o
+				latest[s] = g.reportOf(s, o, name)
 			}
 		}
 	}
-	for s, o := range latest {
-		if r := g.reportOf(s, o); g.isNews(r, now) {
+	for s, r := range latest {
+		switch stored, found := g.reports[s]; {
+		case g.isNews(r, now):
 			g.write(r, now)
+		case found && stored.Member == 0 && r.Member != 0: // Without an owner, nobody could retire it.
+			stored.Member, stored.Observer = r.Member, r.Observer
+			g.write(stored, now)
 		}
 	}
 }
@@ -141,16 +169,22 @@ func (g *Gate) subjectOf(o exhook.Observation) subject {
 	s := subject{Node: o.Node, Checks: o.ChecksClients}
 	if !o.HooksKnown {
 		for _, other := range g.reports {
-			s.Checks = s.Checks || other.Checks && other.Cluster == o.Cluster
+			s.Checks = s.Checks || other.Checks && !other.ended() && other.Cluster == o.Cluster
 		}
 	}
 	return s
 }
 
-func (g *Gate) reportOf(s subject, o exhook.Observation) report {
+func (g *Gate) reportOf(s subject, o exhook.Observation, observer string) report {
 	// The times are compared with those of other processes, so they must not have a monotonic reading.
 	r := report{subject: s, Cluster: o.Cluster, Source: o.Source.Unmap(), At: o.At.Round(0), Missing: o.Missing, Unloaded: o.Unloaded}
-	if member := g.member(); r.Source.IsLoopback() && member.IsValid() && !member.IsLoopback() {
+	r.Member, r.Observer = g.self(), hash(observer)
+	if stored, found := g.reports[s]; found {
+		r.FirstLoad = stored.FirstLoad
+	} else if !o.Missing && !s.Checks {
+		r.FirstLoad = o.LoadedAt.Round(0)
+	}
+	if member := g.member().Addr(); r.Source.IsLoopback() && member.IsValid() && !member.IsLoopback() {
 		r.Source = member // A sidecar has the address of its node.
 	}
 	if r.Missing && !r.Unloaded {
@@ -165,7 +199,7 @@ func (g *Gate) isNews(r report, now time.Time) bool {
 	switch {
 	case !found:
 		return now.Sub(r.At) < reportLifetime
-	case stored.local && g.shares(r.subject): // Sharing has begun since.
+	case stored.Retired, stored.local && g.shares(r.subject): // The hooks are served again, or sharing has begun since.
 		return !r.At.Before(stored.At)
 	case !r.At.After(stored.At):
 		return false

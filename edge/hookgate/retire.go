@@ -1,0 +1,96 @@
+package hookgate
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/exhook"
+)
+
+// retire ends the reports about hooks that are no longer expected of their nodes.
+func (g *Gate) retire(now time.Time) {
+	self := g.self()
+	for _, r := range g.reports {
+		switch own := r.local || self != 0 && r.Member == self; {
+		case !own || r.ended():
+		case r.Checks:
+			g.retireOwn(r, now)
+		case len(g.config.Observers) == 0:
+			g.end(r, r.At, now) // It excludes nothing, but the node would be probed for as long as it runs.
+		}
+	}
+	checking := g.checkingClusters()
+	for _, r := range g.reports {
+		if !r.Checks || !r.Missing || checking[r.Cluster] {
+			continue
+		}
+		// A load of other hooks may belong to a second exhook entry. It replaces the unloaded hooks only if the node never had it before.
+		if other := g.reports[subject{Node: r.Node}]; r.Unloaded && other.FirstLoad.After(r.At) {
+			g.end(r, other.FirstLoad, now)
+		} else if r.Retired {
+			g.end(r, r.At, now)
+		}
+	}
+}
+
+// retireOwn retires a report of this member if its upstream no longer serves hooks that check clients.
+func (g *Gate) retireOwn(r report, now time.Time) {
+	var loadedAt time.Time
+	exists := slices.ContainsFunc(slices.Collect(maps.Keys(g.config.Observers)), func(name string) bool { return hash(name) == r.Observer })
+	for name, observer := range g.config.Observers {
+		if exists && hash(name) != r.Observer {
+			continue // Otherwise any upstream may be the same one under a new name.
+		}
+		all := observer.Observations()
+		i := slices.IndexFunc(all, func(o exhook.Observation) bool { return o.Node == r.Node })
+		switch {
+		case i < 0:
+			if observer.MayCheckClients() {
+				return
+			}
+		case g.subjectOf(all[i]).Checks, r.Missing && all[i].Missing && !all[i].LoadedAt.After(r.At):
+			return // A node that has got no list since it lost its hooks still lacks those of the former one.
+		case exists && !all[i].Missing:
+			loadedAt = all[i].LoadedAt.Round(0)
+		}
+	}
+	switch {
+	case loadedAt.After(r.At):
+		g.end(r, loadedAt, now)
+	case !r.Retired:
+		r.Retired = true
+		g.write(r, now)
+	}
+}
+
+// end replaces a report with one that excludes nothing. A deletion would make a member that still has an older observation report it again.
+func (g *Gate) end(r report, at, now time.Time) {
+	g.write(report{subject: r.subject, Cluster: r.Cluster, Source: r.Source, At: at, Member: r.Member, Observer: r.Observer, Retired: true}, now)
+}
+
+// checkingClusters returns the EMQX clusters in which a node has hooks that check clients.
+func (g *Gate) checkingClusters() map[string]bool {
+	clusters := make(map[string]bool)
+	for _, r := range g.reports {
+		if r.Checks && !r.Missing && !r.Retired {
+			clusters[r.Cluster] = true
+		}
+	}
+	return clusters
+}
+
+// runsWithoutHooks reports whether all nodes of an upstream have been without hooks for so long that ExHook was probably removed from EMQX.
+// EMQX does not tell that apart from a disabled exhook.
+func (g *Gate) runsWithoutHooks(upstream string, places map[subject][]place, now time.Time) bool {
+	checking, without := g.checkingClusters(), make(map[string]bool)
+	for s, all := range places {
+		if r := g.reports[s]; r.Checks && r.Missing && !checking[r.Cluster] && now.Sub(r.At) >= awaitLoad {
+			for _, p := range all {
+				without[p.address] = without[p.address] || p.upstream == upstream
+			}
+		}
+	}
+	return !slices.ContainsFunc(g.config.Upstreams[upstream].Pool.Members(), func(m balancer.Member) bool { return !without[m.Addr] })
+}
