@@ -148,7 +148,7 @@ func sidecarStopsServingHooks(t *testing.T, programOfEdge string) {
 	sidecar.awaitReady()
 	g.loadedNode(sidecar, g.bad).unloadHooks()
 	e.awaitExcluded(g.bad, true)
-	sidecar.reload(gossip + hooking("", g.provider))
+	sidecar.reload(gossip + hooking("hash_metadata: client", g.provider)) // It now balances plain gRPC.
 	e.awaitExcluded(g.bad, false)
 	e.wantNewClientsAt(g.bad, 2)
 }
