@@ -11,6 +11,8 @@ import (
 
 // First bytes of packets whose flags are all 0 (MQTT 5.0 section 2.1.2).
 const (
+	PublishType    = 0x30
+	SubackType     = 0x90
 	PingreqType    = 0xc0
 	PingrespType   = 0xd0
 	DisconnectType = 0xe0
@@ -45,10 +47,50 @@ func AppendConnect(dst []byte, c Connect, password string) ([]byte, error) {
 		if len(s) > math.MaxUint16 {
 			return dst, errors.New("cannot encode CONNECT: the client id, user name or password exceeds the maximum of 65535 bytes")
 		}
-		body = append(binary.BigEndian.AppendUint16(body, uint16(len(s))), s...)
+		body = appendString(body, s)
 	}
+	return appendPacket(dst, connectType, body), nil
+}
+
+// AppendSubscribe appends a SUBSCRIBE packet of MQTT 5.0 for QoS 0, with the packet identifier 1.
+func AppendSubscribe(dst []byte, topics []string) []byte {
+	const subscribeType = 0x82
+	body := []byte{0, 1, 0}
+	for _, topic := range topics {
+		body = append(appendString(body, topic), 0)
+	}
+	return appendPacket(dst, subscribeType, body)
+}
+
+// AppendPublish appends a PUBLISH packet of MQTT 5.0 with QoS 0.
+func AppendPublish(dst []byte, topic, payload string) []byte {
+	return appendPacket(dst, PublishType, append(append(appendString(nil, topic), 0), payload...))
+}
+
+// Payload returns the payload of a PUBLISH packet of MQTT 5.0, or nil if the packet is malformed.
+func Payload(first byte, body []byte) []byte {
+	const qos = 0x06
+	r := reader{body}
+	_, err := r.bytes()
+	if err == nil && first&qos != 0 {
+		_, err = r.uint16()
+	}
+	if err == nil {
+		_, err = r.properties()
+	}
+	if err != nil {
+		return nil
+	}
+	return r.b
+}
+
+func appendString(dst []byte, s string) []byte {
+	return append(binary.BigEndian.AppendUint16(dst, uint16(len(s))), s...)
+}
+
+func appendPacket(dst []byte, first byte, body []byte) []byte {
 	// MQTT's variable byte integer is what encoding/binary calls a varint.
-	return append(binary.AppendUvarint(append(dst, connectType), uint64(len(body))), body...), nil
+	return append(binary.AppendUvarint(append(dst, first), uint64(len(body))), body...)
 }
 
 // ReadPacket reads a packet of any type. body is the part of it that follows the length. A packet of more than max bytes is ErrTooLarge.
