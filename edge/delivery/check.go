@@ -1,0 +1,264 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/proxy/dial"
+)
+
+// Options do not change while a check runs.
+type Options struct {
+	Upstream string
+	ClientID string               // The beginning of the client ids. Each connection adds a random part.
+	Interval time.Duration        // The length of a round. 0 is a second.
+	Before   map[string]Judgement // From [Check.Judgements] of the previous process.
+	Changed  func()               // It is called when nodes are withheld or restored, and must not block. It may be nil.
+	Log      *slog.Logger
+}
+
+// Config is what a reload can change.
+type Config struct {
+	Account
+	Dialer dial.Dialer
+	Policy Policy
+	// Known returns the endpoints of the upstream, including those that are down or not ready.
+	Known func() []balancer.Endpoint
+	// Pool is that of the upstream. Followers are the pools of other upstreams, in which the same nodes are withheld.
+	Pool      *balancer.Pool
+	Followers []*balancer.Pool
+}
+
+// Account says how the check uses a node. The check connects again when it changes.
+type Account struct {
+	Username, Password string
+	Topic              string // The first levels of the topics.
+	WebSocket          bool
+}
+
+// Check is the delivery check of an upstream. It is safe for concurrent use.
+type Check struct {
+	o      Options
+	name   string // The level of the topics that keeps the messages of different checks apart.
+	result atomic.Pointer[Result]
+
+	mu     sync.Mutex
+	config Config
+	nodes  []node
+	links  map[string]*link
+	topics int // Counts the links, so that each has its own topic.
+	rounds rounds
+	judge  judge
+}
+
+// New returns a check that needs [Check.Configure] before it can run.
+func New(o Options) *Check {
+	o.Interval = cmp.Or(o.Interval, time.Second)
+	c := &Check{o: o, name: randomName(), links: make(map[string]*link), judge: judge{nodes: make(map[string]*Judgement)}}
+	for name, j := range o.Before {
+		c.judge.nodes[name] = &j
+	}
+	c.result.Store(new(Result))
+	return c
+}
+
+// Configure replaces the configuration, and returns when the pools have their exclusions. Verdicts and connections are kept.
+func (c *Check) Configure(config Config) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.config.Followers {
+		if !slices.Contains(config.Followers, p) {
+			p.Exclude(c.owner(), balancer.Exclusion{})
+		}
+	}
+	if config.Account != c.config.Account {
+		c.dropLinks(func(*link) bool { return true })
+	}
+	c.config = config
+	c.findNodes()
+	c.apply()
+}
+
+// Run checks the nodes until ctx ends. The exclusions stay until [Check.Close].
+func (c *Check) Run(ctx context.Context) { c.runUntil(ctx, func() bool { return false }) }
+
+// Once runs the check only until it has a verdict for each node.
+func (c *Check) Once(ctx context.Context) *Result {
+	c.runUntil(ctx, func() bool {
+		return !slices.ContainsFunc(c.Result().Nodes, func(n Node) bool { return n.Verdict == Waiting })
+	})
+	return c.Result()
+}
+
+// Close ends the exclusions.
+func (c *Check) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range c.pools() {
+		p.Exclude(c.owner(), balancer.Exclusion{})
+	}
+}
+
+// Result returns the latest result.
+func (c *Check) Result() *Result { return c.result.Load() }
+
+// Problem returns what an operator has to attend to, or nil.
+func (c *Check) Problem() error { return c.Result().problem() }
+
+// Judgements returns the verdicts for [Options].Before of the next process.
+func (c *Check) Judgements() map[string]Judgement {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	all := make(map[string]Judgement)
+	for name, j := range c.judge.nodes {
+		all[name] = *j
+	}
+	return all
+}
+
+func (c *Check) runUntil(ctx context.Context, done func() bool) {
+	var links sync.WaitGroup
+	defer links.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for !done() {
+		c.beginRound(ctx, &links)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(c.o.Interval): // Unlike a ticker, this gives a round its whole time even if the process has been stalled.
+		}
+		c.endRound()
+	}
+}
+
+// beginRound publishes on all nodes, and connects to those that are new.
+func (c *Check) beginRound(ctx context.Context, links *sync.WaitGroup) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.publish(c.links[c.rounds.hub])
+	for _, n := range c.nodes {
+		if c.links[n.name] == nil {
+			c.startLink(ctx, links, n)
+		}
+	}
+}
+
+func (c *Check) endRound() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.findNodes()
+	seen := make(map[string]observation)
+	for _, n := range c.nodes {
+		seen[n.name] = observation{}
+		if l := c.links[n.name]; l != nil {
+			seen[n.name] = l.take()
+		}
+	}
+	c.rounds.end(seen)
+	c.judge.round(&c.rounds, seen)
+	c.apply()
+}
+
+// findNodes follows the endpoints of the upstream. It needs c.mu, as do the following methods.
+func (c *Check) findNodes() {
+	c.nodes = nodesOf(c.config.Known())
+	byName := make(map[string]node)
+	for _, n := range c.nodes {
+		byName[n.name] = n
+	}
+	c.judge.setNodes(slices.Collect(maps.Keys(byName)))
+	c.dropLinks(func(l *link) bool {
+		n, known := byName[l.node]
+		moved := known && !slices.Contains(n.addresses, l.addresses[0])
+		if moved {
+			c.judge.restarted(l.node)
+		}
+		return !known || moved
+	})
+}
+
+// publish tests all pairs of nodes, or only those with the hub.
+func (c *Check) publish(hub *link) {
+	for _, l := range c.links {
+		if hub == nil || l == hub {
+			l.publish(c.topic("all"))
+		} else {
+			l.publish(hub.topic)
+		}
+	}
+}
+
+func (c *Check) startLink(ctx context.Context, links *sync.WaitGroup, n node) {
+	c.topics++
+	l := &link{node: n.name, addresses: n.addresses, topic: c.topic(strconv.Itoa(c.topics)), minPause: c.o.Interval / 2, owner: c}
+	ctx, l.stop = context.WithCancel(ctx)
+	c.links[n.name] = l
+	links.Go(func() { l.run(ctx) })
+}
+
+func (c *Check) dropLinks(drop func(*link) bool) {
+	for name, l := range c.links {
+		if drop(l) {
+			l.stop()
+			delete(c.links, name)
+		}
+	}
+}
+
+func (c *Check) topic(level string) string { return c.config.Topic + "/" + c.name + "/" + level }
+
+func (c *Check) owner() string { return "delivery " + c.o.Upstream }
+
+func (c *Check) pools() []*balancer.Pool {
+	return append([]*balancer.Pool{c.config.Pool}, c.config.Followers...)
+}
+
+// apply publishes a new result, and puts it in force.
+func (c *Check) apply() {
+	r := newResult(c.o.Upstream, &c.config, c.nodes, c.judge.nodes)
+	before := c.result.Swap(r)
+	c.config.Pool.Exclude(c.owner(), balancer.Exclusion{Reason: r.exclusion})
+	for _, p := range c.config.Followers {
+		p.Exclude(c.owner(), balancer.Exclusion{Reason: r.exclusionOfKnown})
+	}
+	if r.logChanges(before, c.o.Log) && c.o.Changed != nil {
+		c.o.Changed()
+	}
+}
+
+// login returns how a link connects now.
+func (c *Check) login() probe.Login {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	a := c.config.Account
+	return probe.Login{
+		Dialer: c.config.Dialer, WebSocket: a.WebSocket, ClientID: c.o.ClientID, Username: a.Username, Password: a.Password, Topics: []string{c.topic("all")},
+	}
+}
+
+// opened tests a node at once, so that it does not have to wait another round for its clients.
+func (c *Check) opened(l *link) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.publish(l)
+}
+
+// lost withholds a node at once, because its clients are reconnecting now, and it may come back alone.
+func (c *Check) lost(l *link) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.links[l.node] == l {
+		c.judge.restarted(l.node)
+		c.apply()
+	}
+}
