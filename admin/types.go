@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
@@ -128,6 +129,8 @@ type Upstream struct {
 	Accepts   []string       `json:"accepts,omitempty"` // by TLS to endpoints, although it is insecure
 	Endpoints []Endpoint     `json:"endpoints"`
 	ExHook    *exhook.Status `json:"exhook,omitempty"` // of an upstream that knows hooks
+
+	Delivery *delivery.Result `json:"delivery,omitempty"` // of an upstream with a delivery check
 
 	// DiscoveryError says why the pods cannot be followed through the Kubernetes API. The endpoints may then be out of date.
 	DiscoveryError string `json:"discovery_error,omitempty"`

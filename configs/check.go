@@ -43,6 +43,7 @@ func (c *checker) run() {
 		c.calls(name, at)
 		c.active(name, at)
 		c.onDown(name, at)
+		c.delivery(name, at)
 		c.requests(name, at)
 		c.liveMove(name, at)
 		c.discovery(c.cfg.Upstreams[name], at)

@@ -60,6 +60,22 @@ func (c *checker) onDown(upstream, path string) {
 	}
 }
 
+// delivery rejects a delivery check of endpoints that do not speak MQTT.
+func (c *checker) delivery(upstream, path string) {
+	if others := c.users(upstream, "http", "grpc"); c.cfg.Upstreams[upstream].Health.Delivery != nil && len(others) > 0 && len(others) == len(c.leading[upstream]) {
+		c.errorf(path+".health.delivery", "needs endpoints that speak MQTT, but listeners.%s sends them %s: move it to the upstream of the MQTT ports",
+			others[0], c.protocols[others[0]][upstream])
+	}
+}
+
+// checkTopicPrefix accepts the first levels of topics to which a client can publish.
+func checkTopicPrefix(text string) error {
+	if text == "" || strings.ContainsAny(text, "+#") || strings.HasPrefix(text, "$") || strings.HasSuffix(text, "/") {
+		return fmt.Errorf("%s cannot begin a topic: write one such as mqedge/delivery, without wildcards, a leading $ or a final /", quote(text))
+	}
+	return checkPrintable(text, 256)
+}
+
 // activePort warns if endpoints do not speak the protocol of the check: they would all be down.
 func (c *checker) activePort(upstream, path string) {
 	u := c.cfg.Upstreams[upstream]

@@ -217,6 +217,19 @@ type Health struct {
 	OnDown  string  `yaml:"on_down" default:"keep" one_of:"keep close"` // what happens to the clients of an endpoint that Active takes out
 
 	WithoutHooks string `yaml:"without_hooks" default:"avoid" one_of:"avoid refuse use"` // whether an EMQX node that lacks its hooks gets new clients
+
+	Delivery *Delivery `yaml:"delivery"` // nil: no delivery check
+}
+
+// DeliveryTopic is the default of [Delivery].Topic.
+const DeliveryTopic = "mqedge/delivery"
+
+// Delivery checks whether the nodes of an upstream deliver each other's messages.
+type Delivery struct {
+	OnSplit  string `yaml:"on_split" default:"avoid" one_of:"report avoid close"` // what happens to a node that is outside its cluster
+	Username string `yaml:"username"`
+	Password string `yaml:"password" kind:"secret"`
+	Topic    string `yaml:"topic" default:"mqedge/delivery" kind:"topic_prefix"`
 }
 
 // Active is a check of the endpoints at an interval.

@@ -342,6 +342,15 @@ upstreams:
       # avoid sends it new clients only if no other node works. refuse never sends it new clients. use treats it like any other node.
       # Clients that are already connected to it always stay.
       without_hooks: avoid
+      # The delivery check finds EMQX nodes that accept clients but are not part of their cluster. It publishes a small message on each node
+      # once a second, and listens on all. An empty section, delivery: {}, is enough if EMQX needs no login.
+      #delivery:
+        # What to do with a node that is outside its cluster. avoid sends it no new or moved clients. close also disconnects its clients,
+        # spread over drain.over. report only names it.
+        #on_split: avoid
+        #username: ""               # The user name with which the check logs in.
+        #password: ""               # Its password. ${file:/path} keeps it out of this file.
+        #topic: mqedge/delivery     # The check publishes and subscribes to topics below this one.
   # An upstream of hook servers, which EMQX calls providers.
   #hooks:
     #balance: hash                  # Sends all hook calls for one client to the same hook server.

@@ -125,6 +125,8 @@ func (d *decoder) text(text string, tag reflect.StructTag, p path) (string, erro
 		return text, checkServicePort(text)
 	case "endpoint":
 		return text, checkEndpointName(text)
+	case "topic_prefix":
+		return text, checkTopicPrefix(text)
 	case "member":
 		return text, checkMember(text)
 	case "metadata":

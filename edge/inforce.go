@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/sampler"
 	"github.com/mqedge/mqedge/exhook"
@@ -47,6 +48,10 @@ func (f *inForce) pools() []*balancer.Pool {
 
 func (f *inForce) checks() []*endpoints.Check {
 	return partsOf(f.Load().upstreams, func(up *upstream) *endpoints.Check { return up.check })
+}
+
+func (f *inForce) deliveryChecks() []*delivery.Check {
+	return partsOf(f.Load().upstreams, func(up *upstream) *delivery.Check { return up.delivery })
 }
 
 func (f *inForce) calls() []*exhook.Upstream {

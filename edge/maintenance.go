@@ -76,7 +76,7 @@ func pathConfig(g *generation) datapath.Config {
 		}
 		c.Upstreams[name] = datapath.Upstream{
 			Pool: up.pool, Merger: up.merger, Calls: calls, Gossip: up.gossip, Sources: sourcesOf(u), CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
-			MoveLive: u.MovesLive(), RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
+			Delivery: up.judgedBy, MoveLive: u.MovesLive(), RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
 		}
 	}
 	for name, l := range g.listeners {

@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/cluster"
+	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
@@ -49,7 +50,7 @@ func (e *Edge) registerMetrics() {
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		info, readiness, e.reloader.metrics.results, e.reloader.metrics.lastSuccess, e.upgrades, e.stalls, reconnecting, journal.NewCollector(e.journal),
 		e.proxyMetrics, accesslog.NewCollector(now.accessLog), ports.NewCollector(now.ports), certs.NewCollector(now.certificates), acme.NewCollector(now.automatic),
-		balancer.NewCollector(now.pools), exhook.NewCollector(now.calls), endpoints.NewCollector(now.checks),
+		balancer.NewCollector(now.pools), exhook.NewCollector(now.calls), endpoints.NewCollector(now.checks), delivery.NewCollector(now.deliveryChecks),
 		gossip.NewCollector(now.node, slices.Concat(maintenance.Kinds(), cluster.Kinds(), []string{hookgate.Kind})...), announce.NewCollector(now.announcer), e.cluster, e.maintenance,
 	)
 }

@@ -69,6 +69,9 @@ func (s *status) Upstreams() []admin.Upstream {
 		if up.certs != nil {
 			u.Accepts = up.certs.Status().Exceptions
 		}
+		if up.delivery != nil {
+			u.Delivery = up.delivery.Result()
+		}
 		u.DiscoveryError = up.kubernetes.Trouble()
 		in := up.gossip.Containers()
 		for _, ep := range up.pool.Status().Endpoints {

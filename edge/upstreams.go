@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/kubernetes"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/datapath"
+	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -33,6 +34,8 @@ type upstream struct {
 	mismatches *endpoints.Mismatches
 	verifier   *endpoints.Verifier
 	check      *endpoints.Check   // nil = no active check
+	delivery   *delivery.Check    // nil = no delivery check
+	judgedBy   []*delivery.Check  // its own delivery check, or else those of other upstreams
 	sources    *ports.Set         // source ports of connections to endpoints; empty where the kernel chooses
 	addresses  []netip.Addr       // of sources
 	certs      *certs.ClientStore // nil = plain TCP to the endpoints

@@ -30,6 +30,8 @@ listeners:
 upstreams:
   emqx:
     send_proxy: v2
+    health:
+      delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
     endpoints:
       - {address: 10.0.32.11:1883}
       - {address: 10.0.32.12:1883}

@@ -15,7 +15,9 @@ upstreams:
   emqx:
     gossip: emqx                              # the value of the containers' label mqedge.service
     send_proxy: v2                            # EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true
-    health: {active: {type: mqtt}}
+    health:
+      active: {type: mqtt}
+      delivery: {}                            # no clients for a node that is outside its cluster; add a login if EMQX needs one
     slow_start: {connects_per_second: 200, for: 30s}
 
 gossip:

@@ -19,6 +19,8 @@ upstreams:
     send_proxy: v2                  # proxy_protocol on
     # Try all endpoints. When an instance is killed, its three endpoints fail at once, which could use up the default of three tries.
     tries: 0
+    health:
+      delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
     # source_addresses: [127.0.1.1, 127.0.1.2]   # each address allows 28,000 more connections to each endpoint
 
 gossip:

@@ -23,6 +23,8 @@ listeners:
 upstreams:
   emqx_ws:
     send_proxy: v2
+    health:
+      delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
     endpoints:
       - {address: 10.0.0.11:8083}
       - {address: 10.0.0.12:8083}

@@ -23,6 +23,8 @@ listeners:
 upstreams:
   emqx:
     send_proxy: v2                            # v1 cannot carry the CN
+    health:
+      delivery: {username: mqedge}            # no clients for a node that is outside its cluster; it logs in without a CN
     endpoints:
       - {address: 10.0.0.11:1883}
       - {address: 10.0.0.12:1883}

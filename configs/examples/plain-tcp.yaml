@@ -13,6 +13,8 @@ listeners:
 
 upstreams:
   emqx:
+    health:
+      delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
     endpoints:
       - {address: 10.0.0.11:1883}
       - {address: 10.0.0.12:1883}

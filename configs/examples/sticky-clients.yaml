@@ -27,6 +27,7 @@ upstreams:
     slow_start: {connects_per_second: 200, for: 60s}   # for a returning node; the other nodes take the rest
     health:
       active: {type: emqx}          # with several nodes on one host use mqtt, which checks each listener directly
+      delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
     endpoints:
       - {address: 10.0.0.11:1883}
       - {address: 10.0.0.12:1883}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/proxy"
@@ -35,6 +36,7 @@ type Upstream struct {
 	Gossip      *endpoints.Gossip            // Nil if no endpoints come from gossip.
 	Sources     []string                     // As in [intent.Upstream].
 	Calls       func() iter.Seq[served.Conn] // It lists the gRPC calls that may never end. It is nil for other protocols.
+	Delivery    []*delivery.Check            // The checks that judge its nodes.
 	CloseOnDown bool
 	MoveLive    bool
 	// RebalanceRate is 0 without automatic rebalancing. Threshold is the percentage by which an endpoint may exceed its share.
@@ -111,10 +113,10 @@ func (u Upstream) endpoints() (all []intent.Endpoint) {
 		down = u.Pool.Down()
 	}
 	for _, e := range u.Pool.Status().Endpoints {
-		all = append(all, intent.Endpoint{Address: e.Address, Name: e.Name, Connections: int(e.Connections), Down: slices.Contains(down, e.Address)})
+		all = append(all, u.judged(e, intent.Endpoint{Address: e.Address, Name: e.Name, Connections: int(e.Connections), Down: slices.Contains(down, e.Address)}))
 	}
 	for _, e := range u.Merger.Absent() {
-		all = append(all, intent.Endpoint{Address: e.Address, Name: e.Name, Connections: int(e.Connections), Absent: true, Discovery: u.announcement(e.Address)})
+		all = append(all, u.judged(e, intent.Endpoint{Address: e.Address, Name: e.Name, Connections: int(e.Connections), Absent: true, Discovery: u.announcement(e.Address)}))
 	}
 	pods := u.Merger.Pods()
 	for i := range all {
@@ -123,6 +125,15 @@ func (u Upstream) endpoints() (all []intent.Endpoint) {
 		}
 	}
 	return all
+}
+
+// judged adds the verdicts of the delivery checks to an endpoint.
+func (u Upstream) judged(s balancer.EndpointStatus, e intent.Endpoint) intent.Endpoint {
+	for _, check := range u.Delivery {
+		outside, evict := check.Result().Outside(s.Node, s.Address)
+		e.Outside, e.Down = e.Outside || outside, e.Down || evict
+	}
+	return e
 }
 
 func (u Upstream) announcement(address string) intent.Announcement {

@@ -21,7 +21,7 @@ type Goal struct {
 	Place       intent.Place
 	Connections int
 	ByHand      bool // The goal is a drain by hand.
-	// Live is set if the clients may move live: they stay in their upstream, and their endpoint is not known to be dead.
+	// Live is set if the clients may move live: they stay in their upstream, and their endpoint is not known to be dead or outside its cluster.
 	Live bool
 
 	Reroute   *intent.Reroute
@@ -36,7 +36,7 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 		if e.Connections == 0 {
 			continue
 		}
-		g := Goal{Reason: reason.EndpointDrained, Time: over, Place: e.Place, Connections: e.Connections, Live: !e.Down}
+		g := Goal{Reason: reason.EndpointDrained, Time: over, Place: e.Place, Connections: e.Connections, Live: !e.Down && !e.Outside}
 		if d := e.Drain; d != nil && !d.Keep {
 			drain := g
 			drain.ID, drain.Time, drain.ByHand = fmt.Sprint("drain ", e.Key(), " ", d.Stamp), d.Over, true
@@ -45,6 +45,9 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 		switch {
 		case e.Withdrawn:
 			g.ID = "withdrawal " + e.Key()
+			goals = append(goals, g)
+		case e.Down && e.Outside:
+			g.ID, g.Reason = "outside "+e.Key(), reason.OutsideCluster
 			goals = append(goals, g)
 		case e.Down:
 			g.ID, g.Reason = "down "+e.Key(), reason.EndpointDown

@@ -36,6 +36,7 @@ type EndpointState struct {
 	Drain     *Drain // Nil unless it is drained by hand.
 	Withdrawn bool
 	Down      bool
+	Outside   bool
 }
 
 // Desired returns the desired state.
@@ -46,7 +47,7 @@ func (b *Book) Desired() State {
 		s.upstreams = append(s.upstreams, u.Name)
 		for _, e := range u.Endpoints {
 			state := EndpointState{Place: Place{u.Name, e.Address}, Name: e.Name, Pod: e.Pod, Connections: e.Connections, Absent: e.Absent, Removed: u.Removed, Down: e.Down}
-			state.Withdrawn = !e.offered() && slices.Contains(withdrawals, state.Place)
+			state.Outside, state.Withdrawn = e.Outside, !e.offered() && slices.Contains(withdrawals, state.Place)
 			if drain, found := s.Drains.Of(state.Place, e.Name); found {
 				state.Drain = &drain
 			}

@@ -33,7 +33,8 @@ type Endpoint struct {
 	Address, Name string
 	Connections   int
 	Absent        bool // It is not in the pool any more.
-	Down          bool // It fails its check, and the configuration says that its clients are to leave then.
+	Down          bool // It fails a check, and the configuration says that its clients are to leave then.
+	Outside       bool // Its node is outside its cluster.
 	Discovery     Announcement
 	Pod           string // The UID of its pod, if Kubernetes lists one at its address.
 }

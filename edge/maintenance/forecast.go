@@ -162,6 +162,8 @@ func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast 
 	emptied := state.EmptiedBy(t)
 	for _, e := range state.Of(t) {
 		switch {
+		case e.Outside:
+			shared[e.Place] = reason.OutsideCluster
 		case e.Down:
 			shared[e.Place] = reason.EndpointDown
 		case slices.Contains(emptied, e.Upstream):

@@ -48,6 +48,7 @@ const (
 	Shutdown        = "shutdown"            // the process ends
 	EndpointDrained = "endpoint_drained"    // its endpoint is drained
 	EndpointDown    = "endpoint_down"       // its endpoint fails the health check
+	OutsideCluster  = "outside_cluster"     // its node fails the delivery check
 	Rebalanced      = "rebalanced"          // its endpoint had too many connections
 	Rerouted        = "rerouted"            // the share of a route changed, and its client belongs to another upstream now
 )

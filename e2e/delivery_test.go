@@ -1,0 +1,207 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testport"
+)
+
+// checkedCluster is three nodes, which the configuration calls n1, n2 and n3.
+type checkedCluster struct {
+	nodes  [3]*fakecluster.Node
+	logins atomic.Int64 // Of delivery checks, with the right password.
+}
+
+func startCheckedCluster(t testing.TB) *checkedCluster {
+	c, cluster := new(checkedCluster), fakecluster.New()
+	for i := range c.nodes {
+		_, c.nodes[i] = startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.2", Authenticate: c.authenticate})
+	}
+	return c
+}
+
+func (c *checkedCluster) authenticate(_ context.Context, connect packets.ConnectParams, _ net.Addr) byte {
+	switch {
+	case !strings.Contains(connect.ClientIdentifier, "-delivery-"):
+	case string(connect.Password) != livePassword:
+		return packets.ErrBadUsernameOrPassword.Code
+	default:
+		c.logins.Add(1)
+	}
+	return 0
+}
+
+// config has the upstreams emqx and ws. One of them has a delivery check with these keys.
+func (c *checkedCluster) config(checked, keys string) string {
+	var tcp, ws []string
+	for i, n := range c.nodes {
+		tcp = append(tcp, fmt.Sprintf("{address: %q, node: n%d}", n.Addr(), i+1))
+		ws = append(ws, fmt.Sprintf("{address: %q, node: n%d}", n.WebSocketAddr(), i+1))
+	}
+	health := map[string]string{checked: fmt.Sprintf("delivery: {username: edge, %s}", keys)}
+	return fmt.Sprintf(`
+admin: {bind: 127.0.0.1:0}
+drain: {over: 0s}
+listeners:
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx, max_connections: 100}
+  ws:   {bind: 127.0.0.5:0, upstream: ws, protocol: mqtt_ws, max_connections: 100}
+upstreams:
+  emqx: {send_proxy: v2, balance: round_robin, move: live, endpoints: [%s], health: {%s}}
+  ws:   {send_proxy: v2, endpoints: [%s], health: {%s}}
+`, strings.Join(tcp, ", "), health["emqx"], strings.Join(ws, ", "), health["ws"])
+}
+
+const checkLogin = "password: " + livePassword
+
+func (e *edge) awaitVerdicts(upstream, verdict string, want int) {
+	e.t.Helper()
+	e.awaitMetric(fmt.Sprintf(`mqedge_upstream_delivery_nodes{upstream=%q,verdict=%q}`, upstream, verdict), float64(want))
+}
+
+// connectSix returns how many of six new clients have gone to a node.
+func (e *edge) connectSix(prefix string, n *fakecluster.Node) int {
+	e.t.Helper()
+	before := e.endpoint("emqx", n.Addr()).Connects
+	for i := range 6 {
+		mustConnect(e.t, e.addr("mqtt"), nil, fmt.Sprint(prefix, i))
+	}
+	return e.endpoint("emqx", n.Addr()).Connects - before
+}
+
+func TestANodeOutsideItsClusterGetsNoClientsAcrossAReloadAndAnUpgrade(t *testing.T) {
+	t.Parallel()
+	for checked, fault := range map[string]fakecluster.Fault{"emqx": fakecluster.Alone, "ws": fakecluster.NotDelivering} {
+		t.Run(checked, func(t *testing.T) {
+			t.Parallel()
+			c := startCheckedCluster(t)
+			lone, config := c.nodes[2], c.config(checked, checkLogin)
+			e := startUpgradable(t, config)
+			e.awaitVerdicts(checked, "passes", 3)
+			lone.SetFault(fault)
+			e.awaitStatus("node n3", "is outside its cluster: messages between it and n1, n2 are lost", "it gets no new clients")
+			e.awaitLog("node is outside its cluster", "n3")
+			wantExcluded := func(when string) {
+				t.Helper()
+				if got, ws := e.connectSix(when, lone), e.endpoint("ws", lone.WebSocketAddr()); got != 0 || !ws.Draining {
+					t.Errorf("%s, the node got %d clients, and its WebSocket port is %+v", when, got, ws)
+				}
+			}
+			wantExcluded("at first")
+
+			logins := c.logins.Load()
+			e.reload(config + "log: {level: debug}\n")
+			wantExcluded("after a reload")
+			if c.logins.Load() != logins {
+				t.Error("the reload has made the check log in again")
+			}
+			e.upgrade()
+			wantExcluded("after an upgrade")
+
+			lone.SetFault(fakecluster.Healthy)
+			e.awaitVerdicts(checked, "passes", 3)
+			if got := e.connectSix("joined", lone); got == 0 {
+				t.Error("the node gets no clients after it has joined")
+			}
+		})
+	}
+}
+
+func TestCloseDisconnectsTheClientsOfANodeOutsideItsCluster(t *testing.T) {
+	t.Parallel()
+	c := startCheckedCluster(t)
+	e := start(t, c.config("emqx", checkLogin+", on_split: close"))
+	e.awaitVerdicts("emqx", "passes", 3)
+	for i := range 6 { // These clients could move live.
+		id := fmt.Sprint("device-", i)
+		connectStrictly(t, dial(t, e.addr("mqtt")), id, plainKind.connect(id, ""))
+	}
+	c.nodes[0].SetFault(fakecluster.NotDelivering)
+	e.awaitMetric(`mqedge_connections_closed_total{listener="mqtt",reason="outside_cluster"}`, 2)
+	e.awaitActive("mqtt", 4)
+}
+
+func TestARefusedDeliveryCheckOnlyReportsWhatToAllow(t *testing.T) {
+	t.Parallel()
+	c := startCheckedCluster(t)
+	c.nodes[2].SetFault(fakecluster.Alone)
+	e := start(t, c.config("emqx", "password: wrong, topic: checks/edge"))
+	e.awaitVerdicts("emqx", "unchecked", 3)
+	e.awaitStatus("the login is refused: Bad User Name or Password", "health.delivery.username", "checks/edge/#")
+	if got := e.connectSix("refused", c.nodes[2]); got != 2 {
+		t.Errorf("the third node got %d of 6 clients", got)
+	}
+	e.reload(c.config("emqx", checkLogin))
+	e.awaitStatus("node n3", "it gets no new clients")
+	e.reload(c.config("", ""))
+	if got := e.connectSix("unchecked", c.nodes[2]); got != 2 {
+		t.Errorf("without the check, the third node got %d of 6 clients", got)
+	}
+}
+
+func TestTwoEdgesCheckOneClusterWithoutDisturbingEachOther(t *testing.T) {
+	t.Parallel()
+	c := startCheckedCluster(t)
+	first, second := start(t, c.config("emqx", checkLogin)), start(t, c.config("emqx", checkLogin))
+	c.nodes[1].SetFault(fakecluster.Hung)
+	for _, e := range []*edge{first, second} {
+		e.awaitStatus("the delivery of node n2", "cannot be checked")
+		e.awaitVerdicts("emqx", "passes", 2)
+	}
+	c.nodes[1].SetFault(fakecluster.Healthy)
+	for _, e := range []*edge{first, second} {
+		e.awaitVerdicts("emqx", "passes", 3)
+	}
+}
+
+func TestARestartedNodeGetsNoClientsBeforeItIsHeard(t *testing.T) {
+	t.Parallel()
+	cluster, at := fakecluster.New(), testport.ReserveAt(t, "127.0.0.3")
+	c := &checkedCluster{}
+	options := fakecluster.Options{Host: "127.0.0.2"}
+	for i := range c.nodes {
+		if i == 2 {
+			options = fakecluster.Options{Host: at.Addr().String(), Port: int(at.Port())}
+		}
+		_, c.nodes[i] = startStandIn(t, cluster, options)
+	}
+	e := start(t, c.config("emqx", checkLogin))
+	e.awaitVerdicts("emqx", "passes", 3)
+	c.nodes[2].Close()
+	e.awaitStatus("node n3", "is down: cannot connect")
+	restarted, err := fakecluster.New().Start(options)
+	must.Succeed(t, err)
+	t.Cleanup(restarted.Close)
+	if got := e.connectSix("device", restarted); got != 0 {
+		t.Errorf("the node got %d clients", got)
+	}
+	e.awaitVerdicts("emqx", "outside", 1)
+}
+
+func TestDoctorFindsANodeOutsideItsCluster(t *testing.T) {
+	t.Parallel()
+	c, root := startCheckedCluster(t), fitHost(t, nil)
+	config := c.config("emqx", checkLogin)
+	out, code := doctorOf(t, config, "--root", root)
+	// The upstream ws has no login for the check, which is worth only a note.
+	if text := strings.Join(strings.Fields(out), " "); code != 0 || !containsAll(text, []string{"upstream ws: the delivery of messages cannot be checked on 3 nodes", "published to mqedge/delivery/#"}) {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+	c.nodes[0].SetFault(fakecluster.NotDelivering)
+	out, code = doctorOf(t, config, "--root", root)
+	if code != 1 || !containsAll(out, []string{"upstream emqx: its 3 nodes do not form one cluster", "n1 (" + c.nodes[0].Addr() + ")"}) || strings.Contains(out, "n2 ("+c.nodes[1].Addr()) {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+	logins := c.logins.Load()
+	if out, code = doctorOf(t, config, "--root", root, "--offline"); code != 0 || strings.Contains(out, "published") || c.logins.Load() != logins {
+		t.Errorf("offline, exit code %d:\n%s", code, out)
+	}
+}

@@ -1,0 +1,54 @@
+package edge
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/delivery"
+	"github.com/mqedge/mqedge/proxy"
+)
+
+// useDelivery adds the delivery checks. They come before the sockets accept clients, so that inherited verdicts apply to the first one.
+func (p *planner) useDelivery() error {
+	var checked []string
+	var followers []*upstream // MQTT upstreams without their own check, such as the one for the WebSocket ports of the same nodes.
+	var pools []*balancer.Pool
+	for _, name := range slices.Sorted(maps.Keys(p.g.upstreams)) {
+		if p.g.config.Upstreams[name].Health.Delivery != nil {
+			checked = append(checked, name)
+		} else if up := p.g.upstreams[name]; slices.Contains([]proxy.Protocol{proxy.MQTT, proxy.MQTTOverWebSocket, proxy.TCP}, proxy.Protocol(p.g.protocols[name])) {
+			followers, pools = append(followers, up), append(pools, up.pool)
+		}
+	}
+	for _, name := range checked {
+		check, err := p.useDeliveryOf(name, pools)
+		if err != nil {
+			return err
+		}
+		p.g.upstreams[name].delivery = check
+		for _, up := range append([]*upstream{p.g.upstreams[name]}, followers...) {
+			up.judgedBy = append(up.judgedBy, check)
+		}
+	}
+	return nil
+}
+
+func (p *planner) useDeliveryOf(name string, followers []*balancer.Pool) (*delivery.Check, error) {
+	up, d := p.g.upstreams[name], p.g.config.Upstreams[name].Health.Delivery
+	o := delivery.Options{Upstream: name, ClientID: p.probeName + "-delivery", Changed: p.maintenance.Wake, Log: p.log}
+	config := delivery.Config{
+		Account: delivery.Account{Username: d.Username, Password: d.Password, Topic: d.Topic, WebSocket: p.g.protocols[name] == string(proxy.MQTTOverWebSocket)},
+		Dialer:  up.dialer, Policy: delivery.Policy(d.OnSplit), Known: up.merger.Known, Pool: up.pool, Followers: followers,
+	}
+	return component.Use(p.plan, component.Spec[*delivery.Check]{
+		Name:      "upstreams." + name + ".health.delivery",
+		State:     component.Carry(&o.Before, (*delivery.Check).Judgements, "upstreams", name, "delivery").Optional(),
+		Open:      func(*delivery.Check) (*delivery.Check, error) { return delivery.New(o), nil },
+		Configure: func(c *delivery.Check) { c.Configure(config) },
+		Run:       func(ctx context.Context, c *delivery.Check) { c.Run(ctx) },
+		Close:     (*delivery.Check).Close,
+	})
+}
