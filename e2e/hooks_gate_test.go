@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -252,50 +250,5 @@ func TestStatusAndDoctorSayWhereAMatchIsNotCertain(t *testing.T) {
 	}
 	if out, _ := doctorOf(t, config, "--json", "--root", root, "--offline"); !strings.Contains(out, "are on one host") {
 		t.Errorf("doctor does not report what the file shows:\n%s", out)
-	}
-}
-
-func TestDoctorReportsASplitCluster(t *testing.T) {
-	t.Parallel()
-	for running, split := range map[int]bool{1: true, 2: false} {
-		g, port := newGated(t), 0
-		for _, host := range []string{"101", "102"} {
-			l, err := net.Listen("tcp", fmt.Sprintf("%s%s:%d", g.net, host, port))
-			must.Succeed(t, err)
-			port = portOf(t, l.Addr().String())
-			api := &httptest.Server{Listener: l, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				fmt.Fprintf(w, "# TYPE emqx_cluster_nodes_running gauge\nemqx_cluster_nodes_running %d\n", running)
-			})}}
-			api.Start()
-			t.Cleanup(api.Close)
-		}
-		out, _ := doctorOf(t, "admin: {bind: '127.0.0.1:0'}"+g.config(fmt.Sprintf("active: {type: emqx, port: %d}", port)), "--json", "--root", fitHost(t, nil))
-		if strings.Contains(out, "do not form one cluster") != split {
-			t.Errorf("each node sees %d:\n%s", running, out)
-		}
-	}
-}
-
-func TestDoctorAsksNodesOnOneHostAtTheirCheckPorts(t *testing.T) {
-	t.Parallel()
-	var nodes []string
-	for range 2 {
-		api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Header.Get("Authorization") == "Basic key" {
-				fmt.Fprint(w, "# TYPE emqx_cluster_nodes_running gauge\nemqx_cluster_nodes_running 1\n")
-			}
-		}))
-		t.Cleanup(api.Close)
-		nodes = append(nodes, fmt.Sprintf("{address: %q, check_port: %d}", startFake(t, acknowledge).address(), portOf(t, api.Listener.Addr().String())))
-	}
-	out, _ := doctorOf(t, fmt.Sprintf(`
-admin: {bind: 127.0.0.1:0}
-listeners:
-  mqtt: {bind: 127.0.0.1:0, upstream: emqx}
-upstreams:
-  emqx: {endpoints: [%s], health: {active: {type: emqx, authorization: Basic key}}}
-`, strings.Join(nodes, ", ")), "--json", "--root", fitHost(t, nil))
-	if !strings.Contains(out, "do not form one cluster") {
-		t.Errorf("each node sees only itself:\n%s", out)
 	}
 }

@@ -19,6 +19,8 @@
 //     unexpected_api_access for the first of them. Only this probe detects an evacuation while clients are still accepted, but it does not
 //     test the MQTT listener.
 //
+// A [Client] is no prober. It stays connected, and publishes and receives for the delivery check.
+//
 // A failed probe may be followed by others, to find out whether PROXY protocol is on at one side only. They only use the opposite setting if
 // the endpoint has rejected a connection, so that a slow endpoint logs no error about a missing header.
 //

@@ -46,12 +46,8 @@ func (e *EMQX) Probe(ctx context.Context, addr string) error {
 	return result(ctx, e.probe(ctx, addr))
 }
 
-func (e *EMQX) api() HTTP {
-	return HTTP{Port: cmp.Or(e.Port, dashboardPort), Dialer: e.Dialer, Authorization: e.Authorization}
-}
-
 func (e *EMQX) probe(ctx context.Context, addr string) error {
-	api := e.api()
+	api := HTTP{Port: cmp.Or(e.Port, dashboardPort), Dialer: e.Dialer, Authorization: e.Authorization}
 	if !e.hasOnlyStatus(addr) {
 		if err := api.get(ctx, addr, cmp.Or(e.Path, availabilityPath), judgeAvailability); err != errNoSuchAPI {
 			return err

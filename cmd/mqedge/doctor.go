@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge"
 	"github.com/mqedge/mqedge/edge/doctor"
@@ -35,6 +36,8 @@ If neither exists, or with -c "", only the host's general settings are checked.
 
 Run it as the user that runs mqedge, to check that user's permissions. Only root can
 see which process uses a port. The endpoints are tested with a short MQTT connection.
+To find nodes that are outside their cluster, doctor publishes a few test messages on
+each node, below the topic mqedge/delivery. --offline skips both.
 
 Exit codes: 0 no problems (there may be notes), 1 errors or warnings, 2 wrong usage or
 an invalid configuration, whose errors are printed as by mqedge check.`,
@@ -54,7 +57,7 @@ an invalid configuration, whose errors are printed as by mqedge check.`,
 	}
 	config.add(cmd)
 	jsonFlag(cmd, &asJSON)
-	cmd.Flags().BoolVar(&o.Offline, "offline", false, "do not resolve names or contact endpoints and the Docker Engine")
+	cmd.Flags().BoolVar(&o.Offline, "offline", false, "do not resolve names, publish messages, or contact endpoints and Docker")
 	cmd.Flags().StringVar(&o.Root, "root", "/", "`DIR` that contains the host's proc and sys, for use in a container")
 	cmd.MarkFlagDirname("root")
 	return cmd
@@ -83,7 +86,9 @@ func examine(ctx context.Context, out io.Writer, file string, o doctor.Options, 
 	h := doctor.Read(ctx, o)
 	if o.Config != nil && !o.Offline {
 		doctor.Ask(ctx, h, o)
-		h.Unmatched = unmatchedNodes(ctx, o.Config)
+		running := runningUpstreams(ctx, o.Config)
+		h.Unmatched = unmatchedNodes(o.Config, running)
+		doctor.CheckDelivery(ctx, h, o.Config, endpointsOf(running))
 	}
 	if err := ctx.Err(); err != nil {
 		return &failure{code: exitFailed, err: errors.New("interrupted")}
@@ -102,20 +107,40 @@ func examine(ctx context.Context, out io.Writer, file string, o doctor.Options, 
 	return nil
 }
 
-// unmatchedNodes asks the edge that runs with this configuration which EMQX nodes it cannot match to endpoints. It returns nil if none runs.
-func unmatchedNodes(ctx context.Context, c *configs.Config) map[string][]string {
-	if c.Admin.Bind == "" || !doctor.LearnsOfHooks(c) {
+// runningUpstreams asks the edge that runs with this configuration. It returns nil if none runs, or if the file says all that doctor needs.
+func runningUpstreams(ctx context.Context, c *configs.Config) []admin.Upstream {
+	if c.Admin.Bind == "" || !doctor.NeedsRunningEdge(c) {
 		return nil
 	}
 	status, err := admin.NewClient(c.Admin.Bind).Status(ctx)
 	if err != nil {
 		return nil
 	}
+	return status.Upstreams
+}
+
+// unmatchedNodes returns the EMQX nodes that a running edge cannot match to endpoints. It returns nil if no edge can know.
+func unmatchedNodes(c *configs.Config, running []admin.Upstream) map[string][]string {
+	if running == nil || !doctor.LearnsOfHooks(c) {
+		return nil
+	}
 	unmatched := make(map[string][]string)
-	for _, u := range status.Upstreams {
+	for _, u := range running {
 		for _, n := range u.UnmatchedNodes {
 			unmatched[u.Name] = append(unmatched[u.Name], fmt.Sprintf("%q  %s", n.Node, n.Reason))
 		}
 	}
 	return unmatched
+}
+
+func endpointsOf(running []admin.Upstream) map[string][]balancer.Endpoint {
+	all := make(map[string][]balancer.Endpoint)
+	for _, u := range running {
+		for _, e := range u.Endpoints {
+			if e.Absent == "" && e.Source != "static" {
+				all[u.Name] = append(all[u.Name], balancer.Endpoint{Addr: e.Address, Name: e.Name, Node: e.Node})
+			}
+		}
+	}
+	return all
 }

@@ -1,15 +1,12 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -29,7 +26,7 @@ const (
 // Ask probes every endpoint in the same way as mqedge, and stores the results in h. For MQTT it connects like a client, which also detects
 // whether only one side uses PROXY protocol.
 func Ask(ctx context.Context, h *Host, o Options) {
-	h.Endpoints, h.RunningNodes = make(map[string]error), make(map[string]map[string]int)
+	h.Endpoints = make(map[string]error)
 	h.Services = make(map[string]Service)
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -51,24 +48,6 @@ func Ask(ctx context.Context, h *Host, o Options) {
 			h.Endpoints[key] = err
 		})
 	}
-	countNodes := func(upstream string, e endpoint, api *probe.EMQX) {
-		inTurn(func(ctx context.Context) {
-			running, err := api.RunningNodes(ctx, e.address)
-			if err != nil {
-				return // EMQX 4 has no such API, and later versions may require credentials
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if h.RunningNodes[upstream] == nil {
-				h.RunningNodes[upstream] = make(map[string]int)
-			}
-			node := e.host // Endpoints on one host that share the API are one node.
-			if e.checkPort != 0 {
-				node = net.JoinHostPort(e.host, strconv.Itoa(e.checkPort))
-			}
-			h.RunningNodes[upstream][node] = running
-		})
-	}
 	name := "mqedge-probe-doctor-" + strings.ToLower(rand.Text()[:6])
 	n := newNeeds(o.Config)
 	for _, u := range n.upstreams {
@@ -87,9 +66,6 @@ func Ask(ctx context.Context, h *Host, o Options) {
 		}
 		for _, e := range u.endpoints {
 			ask(e.key, e.address, prober)
-			if api := newAPI(u, e); api != nil {
-				countNodes(u.name, e, api)
-			}
 		}
 	}
 	for i, e := range n.announced {
@@ -123,19 +99,6 @@ func newProber(u upstream, clientID string) (balancer.Prober, error) {
 		d = d.ForHTTP2()
 	}
 	return probe.TCP{Dialer: d}, nil
-}
-
-// newAPI returns a client of the HTTP API of an EMQX node, or nil unless the health check says where that is.
-func newAPI(u upstream, e endpoint) *probe.EMQX {
-	active := u.config.Health.Active
-	if active.Type != "emqx" {
-		return nil
-	}
-	d, err := newDialer(u)
-	if err != nil {
-		return nil // the probes of the endpoints report it
-	}
-	return &probe.EMQX{Dialer: d.Plain(), Port: cmp.Or(e.checkPort, active.Port), Authorization: active.Authorization}
 }
 
 // newDialer returns a dialler that looks to endpoints like that of a running edge.

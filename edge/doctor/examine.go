@@ -32,7 +32,7 @@ func checks() []check {
 		{"containers", func(s subject) bool { return s.host.Engine != nil }, containers},
 		{"EMQX", nil, emqx},
 		{"nodes without hooks", func(s subject) bool { return configured(s) && (servesHooks(s.config) || s.host.Unmatched != nil) }, unmatchedNodes},
-		{"split clusters", func(s subject) bool { return len(s.host.RunningNodes) > 0 }, splitClusters},
+		{"split clusters", func(s subject) bool { return len(s.host.Delivery) > 0 }, splitClusters},
 		{"open files", nil, openFiles},
 		{"source ports", configured, sourcePorts},
 		{"queues", nil, queues},
@@ -65,6 +65,7 @@ func Examine(c *configs.Config, h *Host) Report {
 		}
 	}
 	r.sort()
+	r.PublishedTo = publishedTo(s)
 	return r
 }
 

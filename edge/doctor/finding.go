@@ -36,6 +36,8 @@ type Report struct {
 	Findings []Finding `json:"findings"` // the worst first
 	Checked  []string  `json:"checked"`  // the names of the checks
 
+	PublishedTo []string `json:"published_to,omitempty"` // the topic filters of the test messages
+
 	RSASigner string `json:"rsa_signer"` // as in `mqedge version`
 }
 

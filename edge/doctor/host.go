@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/rsasign"
+	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/internal/emqxenv"
 )
 
@@ -32,9 +33,9 @@ type Host struct {
 	RSA        rsasign.Status          // The signer that this program uses.
 	Now        time.Time
 
-	RunningNodes map[string]map[string]int // the size of the cluster as each EMQX node sees it, by upstream and host
-	Services     map[string]Service        // the answers of the Kubernetes API, by upstream
-	Unmatched    map[string][]string       // the EMQX nodes that the running edge cannot match to endpoints, with the reasons, by upstream
+	Delivery  map[string]*delivery.Result // the results of the delivery check, by upstream
+	Services  map[string]Service          // the answers of the Kubernetes API, by upstream
+	Unmatched map[string][]string         // the EMQX nodes that the running edge cannot match to endpoints, with the reasons, by upstream
 }
 
 // OpenFiles is the hard limit. mqedge raises the soft limit itself.

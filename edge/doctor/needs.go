@@ -43,7 +43,6 @@ type endpoint struct {
 	port               int
 	maxConnections     int // connections at once; 0: no limit
 	backup             bool
-	checkPort          int // 0: the port of the upstream's check
 }
 
 func newNeeds(c *configs.Config) needs {
@@ -149,7 +148,7 @@ func newUpstream(c *configs.Config, name string) upstream {
 		number, _ := strconv.Atoi(port)
 		u.endpoints = append(u.endpoints, endpoint{
 			key: fmt.Sprintf("upstreams.%s.endpoints[%d].address", name, i), address: e.Address,
-			host: host, port: number, maxConnections: e.MaxConnections, backup: e.Backup, checkPort: e.CheckPort,
+			host: host, port: number, maxConnections: e.MaxConnections, backup: e.Backup,
 		})
 	}
 	return u

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/internal/numtext"
 )
 
 // LearnsOfHooks reports whether an edge can know which EMQX nodes lack their hooks: from their calls, or from other members.
@@ -56,27 +55,4 @@ func sharedHosts(u upstream) (details []string) {
 		}
 	}
 	return details
-}
-
-// splitClusters finds upstreams in which a node is connected to fewer nodes than have answered.
-func splitClusters(s subject) []Finding {
-	var out []Finding
-	for _, name := range slices.Sorted(maps.Keys(s.host.RunningNodes)) {
-		running := s.host.RunningNodes[name]
-		var details []string
-		for _, host := range slices.Sorted(maps.Keys(running)) {
-			if running[host] < len(running) {
-				details = append(details, fmt.Sprintf("%s  is in a cluster of %s", host, numtext.Count(running[host], "running node")))
-			}
-		}
-		if details != nil {
-			out = append(out, Finding{
-				Severity: Warning, What: fmt.Sprintf("upstream %s: its %d EMQX nodes do not form one cluster", name, len(running)),
-				Why: "Each side passes its health checks and acknowledges messages, but subscribers on the other side do not get them. " +
-					"Repair the network between the nodes, or drain the smaller side.",
-				Details: details, Commands: []string{"emqx ctl cluster status"},
-			})
-		}
-	}
-	return out
 }

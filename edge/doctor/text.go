@@ -59,6 +59,9 @@ func (r Report) Text(width int) string {
 		verdict += ", " + numtext.Count(n, "note")
 	}
 	fmt.Fprintln(&b, wordwrap.Indented(verdict+": checked "+strings.Join(r.Checked, ", "), width, ""))
+	if r.PublishedTo != nil {
+		fmt.Fprintln(&b, wordwrap.Indented("Test messages were published to "+strings.Join(r.PublishedTo, ", ")+"; --offline skips that.", width, ""))
+	}
 	if r.RSASigner != "" {
 		fmt.Fprintln(&b, "RSA signer:", r.RSASigner)
 	}

@@ -1,0 +1,122 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/edge/delivery"
+	"github.com/mqedge/mqedge/internal/numtext"
+)
+
+// deliveryTimeout ends a delivery check whose rounds keep contradicting each other.
+const deliveryTimeout = 10 * time.Second
+
+// NeedsRunningEdge reports whether an edge that runs with a configuration knows nodes that the file does not list.
+func NeedsRunningEdge(c *configs.Config) bool {
+	return LearnsOfHooks(c) || slices.ContainsFunc(slices.Collect(maps.Values(c.Upstreams)), func(u *configs.Upstream) bool {
+		return u.DNS != nil || u.Kubernetes != nil
+	})
+}
+
+// CheckDelivery runs the delivery check once for each upstream of MQTT clients with several endpoints, and stores the results in h. It uses the
+// endpoints of the file that [Ask] has found working, and those that a running edge has discovered, by upstream.
+func CheckDelivery(ctx context.Context, h *Host, c *configs.Config, discovered map[string][]balancer.Endpoint) {
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	defer cancel()
+	h.Delivery = make(map[string]*delivery.Result)
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, u := range newNeeds(c).upstreams {
+		endpoints := slices.Clone(discovered[u.name])
+		for i, e := range u.endpoints {
+			if own := u.config.Endpoints[i]; h.Endpoints[e.key] == nil {
+				endpoints = append(endpoints, balancer.Endpoint{Addr: own.Address, Name: own.Name, Node: own.Node})
+			}
+		}
+		dialer, err := newDialer(u)
+		if err != nil || len(endpoints) < 2 || !c.ServesMQTT(u.name) { // The probes of the endpoints report the error.
+			continue
+		}
+		check := delivery.New(delivery.Options{Upstream: u.name, ClientID: "mqedge-probe-doctor-delivery", Log: slog.New(slog.DiscardHandler)})
+		check.Configure(delivery.Config{
+			Account: u.account(), Dialer: dialer, Policy: delivery.Report, Known: func() []balancer.Endpoint { return endpoints },
+			Pool: balancer.New(u.name, balancer.Options{}),
+		})
+		wg.Go(func() {
+			result := check.Once(ctx)
+			mu.Lock()
+			defer mu.Unlock()
+			h.Delivery[u.name] = result
+		})
+	}
+}
+
+// account returns the login of the upstream's delivery check, or else that of its health check.
+func (u upstream) account() delivery.Account {
+	active := u.config.Health.Active
+	a := delivery.Account{Username: active.Username, Password: active.Password, Topic: configs.DeliveryTopic, WebSocket: slices.Contains(u.protocols, "mqtt_ws")}
+	if d := u.config.Health.Delivery; d != nil {
+		a.Username, a.Password, a.Topic = d.Username, d.Password, d.Topic
+	}
+	return a
+}
+
+// splitClusters finds nodes that do not deliver each other's messages.
+func splitClusters(s subject) []Finding {
+	var out []Finding
+	for _, u := range s.needs.upstreams {
+		r := s.host.Delivery[u.name]
+		if r == nil {
+			continue
+		}
+		if apart := describeNodes(r, delivery.Outside, delivery.Split); apart != nil {
+			out = append(out, Finding{
+				Severity: Warning, What: fmt.Sprintf("upstream %s: its %d nodes do not form one cluster", u.name, len(r.Nodes)),
+				Why: "Each side passes its health checks and acknowledges messages, but subscribers on the other side do not get them. " +
+					"Let the nodes join their cluster and reach each other's RPC port, or drain the smaller side.",
+				Details: apart, Commands: []string{"emqx ctl cluster status"},
+			})
+		}
+		if unchecked := describeNodes(r, delivery.Unchecked, delivery.Waiting, delivery.Down); unchecked != nil {
+			f := Finding{
+				Severity: Note, What: fmt.Sprintf("upstream %s: the delivery of messages cannot be checked on %s", u.name, numtext.Count(len(unchecked), "node")),
+				Why: "A node that is outside its cluster would go unnoticed. Set health.delivery.username and password to a login that EMQX allows to publish " +
+					"and subscribe to " + u.topics() + ".",
+				Details: unchecked,
+			}
+			if u.config.Health.Delivery != nil {
+				f.Severity = Warning
+			}
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+func (u upstream) topics() string { return u.account().Topic + "/#" }
+
+func publishedTo(s subject) (topics []string) {
+	for _, u := range s.needs.upstreams {
+		if s.host.Delivery[u.name] != nil && !slices.Contains(topics, u.topics()) {
+			topics = append(topics, u.topics())
+		}
+	}
+	return topics
+}
+
+func describeNodes(r *delivery.Result, verdicts ...delivery.Verdict) (lines []string) {
+	for _, n := range r.Nodes {
+		if slices.Contains(verdicts, n.Verdict) {
+			lines = append(lines, n.Label+"  "+n.Reason)
+		}
+	}
+	return lines
+}
