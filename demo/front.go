@@ -37,9 +37,9 @@ type front struct {
 	caFile string // for mosquitto_sub
 	keys   string // the gossip key file
 
-	maxConnections atomic.Int64             // in the configuration at the next reload
-	newCluster     atomic.Pointer[string]   // likewise: the address of its broker
-	liveNodes      atomic.Pointer[[]string] // likewise: the endpoints of the upstream with move: live
+	maxConnections atomic.Int64                     // in the configuration at the next reload
+	newCluster     atomic.Pointer[string]           // likewise: the address of its broker
+	cluster        atomic.Pointer[configs.Upstream] // likewise: the upstream whose nodes share sessions, or nil
 	plan           plan
 
 	beginDrain, stopNow context.CancelFunc
@@ -57,7 +57,7 @@ func startFront(p plan, version string, loops int) (*front, error) {
 	}
 	f.edge = edge.New(edge.Options{
 		Load: f.load, LogOutput: f.log, Version: version, Loops: loops,
-		Certificates: map[string][]certs.KeyPair{listenerName: {pair}, liveName: {pair}},
+		Certificates: map[string][]certs.KeyPair{listenerName: {pair}, clusterName: {pair}},
 	})
 	if err := f.edge.Start(); err != nil {
 		return nil, errors.Join(err, f.removeFiles())
@@ -136,8 +136,8 @@ func (f *front) load() (*configs.Config, configs.Problems) {
 		c.Upstreams[newClusterName] = &n
 		l.Routes = []configs.Route{{Upstream: newClusterName}} // share 0%
 	}
-	if nodes := f.liveNodes.Load(); nodes != nil && len(*nodes) > 0 {
-		c.Listeners[liveName], c.Upstreams[liveName] = liveSections(*nodes)
+	if u := f.cluster.Load(); u != nil {
+		c.Listeners[clusterName], c.Upstreams[clusterName] = clusterListener(), u
 	}
 	return &c, nil
 }
@@ -188,9 +188,9 @@ func (f *front) reloadWith(ctx context.Context, addr string) error {
 	return f.reloadNow(ctx)
 }
 
-// reloadWithLive reloads with a listener and an upstream for live moves between these nodes, or without them if there are none.
-func (f *front) reloadWithLive(ctx context.Context, nodes []string) error {
-	f.liveNodes.Store(&nodes)
+// reloadWithCluster reloads with a further upstream and its listener, or without them if u is nil.
+func (f *front) reloadWithCluster(ctx context.Context, u *configs.Upstream) error {
+	f.cluster.Store(u)
 	return f.reloadNow(ctx)
 }
 

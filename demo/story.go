@@ -19,7 +19,7 @@ func (d *demo) play(ctx context.Context) {
 		{0, d.connect}, {d.plan.reload, d.reload}, {d.plan.kill, d.kill}, {d.plan.revive, d.revive},
 		{d.plan.add, d.add}, {d.plan.withdraw, d.withdraw},
 		{d.plan.killHooks, d.killProvider}, {d.plan.reviveHooks, d.reviveProvider}, {d.plan.reviveHooks, d.migrate},
-		{d.plan.reviveHooks, d.moveLive}, {d.plan.end, func(context.Context) {}},
+		{d.plan.reviveHooks, d.moveLive}, {d.plan.reviveHooks, d.avoidLoneNode}, {d.plan.end, func(context.Context) {}},
 	}
 	for begin := d.screen.started; ; begin = time.Now() {
 		d.rounds++

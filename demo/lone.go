@@ -1,0 +1,64 @@
+package demo
+
+import (
+	"context"
+	"errors"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/edge/delivery"
+)
+
+// avoidLoneNode shows the delivery check with a node that has not joined its cluster.
+func (d *demo) avoidLoneNode(ctx context.Context) {
+	stray, err := d.connectBesideLoneNode(ctx)
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		d.promises.lone.record(false, "%v", err)
+		d.screen.logf("The lone node is not avoided: %v", err)
+		return
+	}
+	d.promises.lone.record(stray == 0, "it got %d of %d new devices", stray, clusterDevices)
+	d.screen.logf("The delivery check has named the lone node. It is empty, but got %d of %d new devices.", stray, clusterDevices)
+}
+
+// connectBesideLoneNode returns how many devices have gone to the lone node.
+func (d *demo) connectBesideLoneNode(ctx context.Context) (stray int64, err error) {
+	nodes, stop, err := startNodes(3)
+	if err != nil {
+		return 0, err
+	}
+	defer stop()
+	lone := nodes[2]
+	lone.SetFault(fakecluster.Alone)
+	u := clusterUpstream(nodes)
+	u.Health.Delivery = &configs.Delivery{OnSplit: string(delivery.Avoid), Topic: configs.DeliveryTopic}
+	if err := d.front.reloadWithCluster(ctx, u); err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, d.front.reloadWithCluster(context.WithoutCancel(ctx), nil)) }()
+	d.screen.logf("In a cluster of three nodes, one has failed to join. It accepts every client, but their messages would reach nobody else.")
+	if !until(ctx, timeout, func() bool {
+		s, err := d.front.admin.Status(ctx)
+		for _, u := range s.Upstreams {
+			if err == nil && u.Delivery != nil {
+				return u.Delivery.Nodes[2].Verdict == delivery.Outside
+			}
+		}
+		return false
+	}) {
+		return 0, errors.New("the delivery check has not named it")
+	}
+	_, disconnect, err := d.connectToCluster(ctx)
+	defer disconnect()
+	if err != nil {
+		return 0, err
+	}
+	s, err := d.front.admin.Status(ctx)
+	for _, e := range endpoints(s, clusterName, lone.Addr()) {
+		stray += e.Connections
+	}
+	return stray, err
+}

@@ -1,0 +1,76 @@
+package demo
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/demo/fakecluster"
+)
+
+// Some scenes have their own nodes and devices, because the other brokers do not share their sessions.
+const (
+	clusterName    = "cluster" // The name of the listener and of the upstream.
+	clusterDevices = 8
+)
+
+// startNodes starts nodes that share their sessions.
+func startNodes(size int) (nodes []*fakecluster.Node, stop func(), err error) {
+	stop = func() {
+		for _, n := range nodes {
+			n.Close()
+		}
+	}
+	cluster := fakecluster.New()
+	for range size {
+		n, err := cluster.Start(fakecluster.Options{Host: "127.0.0.1"})
+		if err != nil {
+			stop()
+			return nil, nil, err
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes, stop, nil
+}
+
+func clusterListener() *configs.Listener {
+	l, tls := configs.DefaultListener(), configs.DefaultTLS()
+	l.Bind, l.Upstream, l.TLS = []string{"127.0.0.1:0"}, clusterName, &tls
+	return &l
+}
+
+func clusterUpstream(nodes []*fakecluster.Node) *configs.Upstream {
+	u := configs.DefaultUpstream()
+	u.SendProxy, u.Move = "v2", "live"
+	for _, n := range nodes {
+		e := configs.DefaultEndpoint()
+		e.Address = n.Addr()
+		u.Endpoints = append(u.Endpoints, e)
+	}
+	return &u
+}
+
+// connectToCluster returns devices by the topic that each subscribes to. The caller calls disconnect, even after an error.
+func (d *demo) connectToCluster(ctx context.Context) (devices map[string]*client, disconnect func(), err error) {
+	devices = make(map[string]*client)
+	disconnect = func() {
+		for _, c := range devices {
+			c.close()
+		}
+	}
+	address := d.front.edge.Addresses(clusterName)[0].(*net.TCPAddr)
+	for i := range clusterDevices {
+		c, err := dial(ctx, address, nil, &tls.Config{RootCAs: d.front.roots, ServerName: "localhost"}, 5)
+		if err != nil {
+			return devices, disconnect, err
+		}
+		id := fmt.Sprintf("meter-%d", i+1)
+		devices[id] = c
+		if err := c.connect(id, id); err != nil {
+			return devices, disconnect, err
+		}
+	}
+	return devices, disconnect, nil
+}
