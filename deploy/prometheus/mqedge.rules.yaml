@@ -114,6 +114,24 @@ groups:
           description: Each time the endpoint fails, its clients may have to reconnect to other endpoints.
           runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeendpointflapping
 
+      - alert: MqedgeNodeOutsideCluster
+        expr: sum by (job, instance, upstream) (mqedge_upstream_delivery_nodes{verdict=~"outside|split"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $value }} nodes of {{ $labels.upstream }} do not deliver the messages of their cluster"
+          description: Messages between these nodes and the others are acknowledged and lost.
+          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgenodeoutsidecluster
+
+      - alert: MqedgeNodeUnchecked
+        expr: sum by (job, instance, upstream) (mqedge_upstream_delivery_nodes{verdict=~"unchecked|down"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the delivery check cannot check {{ $value }} nodes of {{ $labels.upstream }}"
+          description: These nodes are down, or refuse the check's login or topic.
+          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgenodeunchecked
+
       - alert: MqedgeProxyProtocolMismatch
         expr: mqedge_upstream_proxy_mismatch == 1
         for: 1m

@@ -16,6 +16,8 @@ tests:
       - {series: 'mqedge_mqtt_connacks_total{job="mqedge",instance="edge-1",listener="mqtts",code="0"}', values: '0+60x150'}
       - {series: 'mqedge_mqtt_connacks_total{job="mqedge",instance="edge-1",listener="mqtts",code="135"}', values: '0+20x150'}
       - {series: 'mqedge_upstream_proxy_mismatch{job="mqedge",instance="edge-1",upstream="emqx",endpoint="a"}', values: '1x150'}
+      - {series: 'mqedge_upstream_delivery_nodes{job="mqedge",instance="edge-1",upstream="emqx",verdict="outside"}', values: '1x150'}
+      - {series: 'mqedge_upstream_delivery_nodes{job="mqedge",instance="edge-1",upstream="emqx",verdict="unchecked"}', values: '1x150'}
       - {series: 'mqedge_upstream_source_ports_used{job="mqedge",instance="edge-1",upstream="emqx",endpoint="a",source="10.0.0.1"}', values: '28000x150'}
       - {series: 'mqedge_upstream_source_ports{job="mqedge",instance="edge-1",upstream="emqx"}', values: '28232x150'}
       - {series: 'mqedge_exhook_provider_loaded{job="mqedge",instance="edge-1",upstream="hooks",endpoint="p"}', values: '0x150'}
@@ -75,6 +77,8 @@ tests:
           - {labels: '{alertname="MqedgeMemoryShort"}', value: 1}
           - {labels: '{alertname="MqedgeNoEndpointUp"}', value: 1}
           - {labels: '{alertname="MqedgeNoProvider"}', value: 1}
+          - {labels: '{alertname="MqedgeNodeOutsideCluster"}', value: 1}
+          - {labels: '{alertname="MqedgeNodeUnchecked"}', value: 1}
           - {labels: '{alertname="MqedgeNodeWithoutHooks"}', value: 1}
           - {labels: '{alertname="MqedgeOpenFilesLow"}', value: 1}
           - {labels: '{alertname="MqedgeProviderDown"}', value: 1}
@@ -108,6 +112,8 @@ tests:
       - {series: 'mqedge_mqtt_connacks_total{job="mqedge",instance="edge-1",listener="mqtts",code="0"}', values: '0+60x150'}
       - {series: 'mqedge_mqtt_connacks_total{job="mqedge",instance="edge-1",listener="mqtts",code="135"}', values: '0+2x150'}
       - {series: 'mqedge_upstream_proxy_mismatch{job="mqedge",instance="edge-1",upstream="emqx",endpoint="a"}', values: '0x150'}
+      - {series: 'mqedge_upstream_delivery_nodes{job="mqedge",instance="edge-1",upstream="emqx",verdict="outside"}', values: '0x150'}
+      - {series: 'mqedge_upstream_delivery_nodes{job="mqedge",instance="edge-1",upstream="emqx",verdict="down"}', values: '0x60 1x5 0x85'}
       - {series: 'mqedge_upstream_source_ports_used{job="mqedge",instance="edge-1",upstream="emqx",endpoint="a",source="10.0.0.1"}', values: '20000x150'}
       - {series: 'mqedge_upstream_source_ports{job="mqedge",instance="edge-1",upstream="emqx"}', values: '28232x150'}
       - {series: 'mqedge_exhook_provider_loaded{job="mqedge",instance="edge-1",upstream="hooks",endpoint="p"}', values: '1x150'}
