@@ -28,7 +28,7 @@ func unmatchedNodes(s subject) []Finding {
 		f := Finding{
 			Severity: Warning, What: fmt.Sprintf("upstream %s: some EMQX nodes cannot be matched to endpoints", u.name),
 			Why: "A node that loses its hooks would still get new clients, and accept every password. " +
-				"Give each endpoint the name of its node, such as emqx1@10.0.0.5.",
+				"Set each endpoint's node to the name of its EMQX node, such as emqx1@10.0.0.5.",
 			Details: s.host.Unmatched[u.name],
 		}
 		if f.Details == nil && servesHooks(s.config) {
@@ -41,11 +41,11 @@ func unmatchedNodes(s subject) []Finding {
 	return out
 }
 
-// sharedHosts describes the hosts with several endpoints that have no names.
+// sharedHosts describes the hosts with several endpoints that have neither a name nor a node.
 func sharedHosts(u upstream) (details []string) {
 	onHost := make(map[string][]string)
 	for _, e := range u.config.Endpoints {
-		if host, _, err := net.SplitHostPort(e.Address); err == nil && e.Name == "" {
+		if host, _, err := net.SplitHostPort(e.Address); err == nil && e.Name == "" && e.Node == "" {
 			onHost[host] = append(onHost[host], e.Address)
 		}
 	}
