@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // Adoption is a connection of another process, with what it needs in this one.
@@ -52,7 +53,7 @@ func (l *Listener) Adopt(a Adoption) error {
 		})
 		return fmt.Errorf("cannot adopt the connection from %s to listener %s: %w", c.client.from(), l.name, err)
 	}
-	c.reportArrival(lease.Upstream(), lease.Addr())
+	c.reportArrival(lease.Upstream(), lease, served.Untold)
 	return nil
 }
 

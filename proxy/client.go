@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"cmp"
+	"math"
 	"net/netip"
 	"sync"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/route"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // client is what is known about a client. It is compact, because there may be a million. It is a value without a lock: the setup changes
@@ -93,10 +96,10 @@ func (c *client) applyConnack(r *reach.Response) {
 	}
 	c.connackCode = int16(r.ReasonCode)
 	if id := r.AssignedClientID; g.idSize == 0 && id != "" {
-		g.names, g.idSize, g.assigned = id+g.names, uint16(len(id)), true
+		g.names, g.idSize, g.flags = id+g.names, uint16(len(id)), g.flags|assignedID
 	}
 	if r.HasSessionExpiry { // MQTT 5.0 section 3.2.2.3.2
-		g.persistent = r.SessionExpiry > 0
+		g.expiry = packExpiry(r.SessionExpiry)
 	}
 	if r.HasServerKeepAlive { // MQTT-3.2.2-21
 		c.keepAlive = r.ServerKeepAlive
@@ -161,7 +164,18 @@ func (c *client) serverName() string {
 }
 
 // isPersistent reports whether the client can return to its MQTT session.
-func (c *client) isPersistent() bool { return c.connect.persistent && c.connect.chosenID() != "" }
+func (c *client) isPersistent() bool { return c.connect.expiry > 0 && c.connect.chosenID() != "" }
+
+// sessionIn returns what a response, which has been applied, says about the client's session.
+func (c *client) sessionIn(r *reach.Response) served.Session {
+	switch {
+	case c.connackCode != 0, !c.isPersistent(), c.connect.flags&cleanStart != 0, c.connect.level == mqtt.Level31: // MQTT 3.1 has no Session Present.
+		return served.Untold
+	case r.SessionPresent:
+		return served.Resumed
+	}
+	return served.Missing
+}
 
 // key identifies a client that chose its own id; it is 0 for others.
 func (c *client) key() balancer.Key { return balancer.KeyOf(c.connect.chosenID()) }
@@ -222,34 +236,58 @@ func (c *client) refusedEntry(listener, why string, x refused.Explanation) refus
 
 // packedConnect is the content of a CONNECT packet.
 type packedConnect struct {
-	names      string // client id and user name, 65,535 bytes each at most
-	idSize     uint16
-	keepAlive  uint16
-	level      byte // 0 without CONNECT
-	cleanStart bool
-	assigned   bool // the endpoint chose the client id in its CONNACK
-	persistent bool // the session outlives the connection, as the client asked for or the CONNACK says
+	names     string // client id and user name, 65,535 bytes each at most
+	idSize    uint16
+	keepAlive uint16
+	expiry    uint16 // seconds for which the session outlives the connection, as the client asked for or the CONNACK says
+	level     byte   // 0 without CONNECT
+	flags     byte
+}
+
+// The flags of a packedConnect.
+const (
+	cleanStart = 1 << iota
+	assignedID // the endpoint chose the client id in its CONNACK
+)
+
+// noExpiry stands for an expiry that is unknown, or longer than the 18 hours that fit, which nobody waits for.
+const noExpiry = math.MaxUint16
+
+func packExpiry(seconds uint32) uint16 { return uint16(min(seconds, noExpiry)) }
+
+func (g *packedConnect) assigned() bool { return g.flags&assignedID != 0 }
+
+// expiresAfter returns the Expiry of [served.Info].
+func (g *packedConnect) expiresAfter() time.Duration {
+	if g.expiry == noExpiry {
+		return 0
+	}
+	return time.Duration(g.expiry) * time.Second
 }
 
 // chosenID returns the client id if the client chose it, and otherwise "".
 func (g *packedConnect) chosenID() string {
-	if g.assigned {
+	if g.assigned() {
 		return ""
 	}
 	return g.names[:g.idSize]
 }
 
 func packConnect(c mqtt.Connect) packedConnect {
-	return packedConnect{
-		names: c.ClientID + c.Username, idSize: uint16(len(c.ClientID)),
-		keepAlive: c.KeepAlive, level: c.Level, cleanStart: c.CleanStart, persistent: c.Persistent(),
+	g := packedConnect{names: c.ClientID + c.Username, idSize: uint16(len(c.ClientID)), keepAlive: c.KeepAlive, level: c.Level}
+	if c.CleanStart {
+		g.flags = cleanStart
 	}
+	if c.Persistent() {
+		g.expiry = cmp.Or(packExpiry(c.SessionExpiry), noExpiry)
+	}
+	return g
 }
 
 func (g *packedConnect) unpack() mqtt.Connect {
 	return mqtt.Connect{
 		ClientID: g.names[:g.idSize], Username: g.names[g.idSize:],
-		KeepAlive: g.keepAlive, Level: g.level, CleanStart: g.cleanStart,
+		KeepAlive: g.keepAlive, Level: g.level, CleanStart: g.flags&cleanStart != 0,
 	}
 }
 

@@ -57,7 +57,8 @@ func (c *conn) Info() served.Info {
 	p, connect := c.client.protocol(), &c.client.connect
 	info := served.Info{
 		Listener: c.listener.name, Since: c.since(), Calls: c.mayCall(), Opaque: p.opaque,
-		ClientID: connect.unpack().ClientID, Assigned: connect.assigned, Persistent: c.client.isPersistent(), Key: c.client.identity(),
+		ClientID: connect.unpack().ClientID, Assigned: connect.assigned(), Persistent: c.client.isPersistent(), Key: c.client.identity(),
+		Expiry: connect.expiresAfter(),
 	}
 	if lease, own := c.traffic().lease(); own {
 		info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), !p.mqtt()
@@ -108,15 +109,18 @@ func (c *conn) Revoked() bool {
 	return s.Certificates != nil && s.Certificates.Revoked(chains)
 }
 
-// reportArrival calls [Settings].Arrived. The endpoint is empty if the upstream has not accepted the client. A CONNACK with an error is
+// reportArrival calls [Settings].Arrived. The lease is zero if the upstream has not accepted the client. A CONNACK with an error is
 // relayed, and counts as that too.
-func (c *conn) reportArrival(upstream, endpoint string) {
-	if c.client.connackCode > 0 {
-		endpoint = ""
+func (c *conn) reportArrival(upstream string, lease balancer.Lease, found served.Session) {
+	arrived := c.listener.settings.Load().Arrived
+	if arrived == nil {
+		return
 	}
-	if arrived := c.listener.settings.Load().Arrived; arrived != nil {
-		arrived(served.Arrival{Key: c.client.identity(), Persistent: c.client.isPersistent(), At: c.since(), Upstream: upstream, Endpoint: endpoint})
+	a := served.Arrival{Key: c.client.identity(), HasID: c.client.connect.chosenID() != "", Persistent: c.client.isPersistent(), At: c.since(), Upstream: upstream}
+	if c.client.connackCode <= 0 {
+		a.Endpoint, a.Name, a.Session = lease.Addr(), lease.Name(), found
 	}
+	arrived(a)
 }
 
 // oneEndpoint is the [traffic] of a connection that has at most one endpoint at a time.

@@ -222,7 +222,7 @@ func TestArrivalsSayWhetherTheUpstreamAcceptedTheClient(t *testing.T) {
 			r := newRig(t, s, c.endpoints...)
 			send(t, r.dial(t), connects("device")["5"])
 			got := nextArrival(t, reported)
-			want := served.Arrival{Key: uint64(balancer.KeyOf("device")), Persistent: true, At: got.At, Upstream: "test", Endpoint: c.want}
+			want := served.Arrival{Key: uint64(balancer.KeyOf("device")), HasID: true, Persistent: true, At: got.At, Upstream: "test", Endpoint: c.want}
 			if got != want || got.At.IsZero() {
 				t.Errorf("got %+v, want %+v", got, want)
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/mqedge/mqedge/proxy/livemove"
+	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -64,6 +65,7 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 				c.pair, c.phase = pair, phaseServed
 				c.mu.Unlock()
 			}
+			result.LeftEmpty = result.Reason == served.SessionMissing && c.client.connect.level != mqtt.Level5
 			done(result)
 		},
 	})

@@ -37,7 +37,7 @@ func (c *conn) describe(r *pooledRecord) {
 	r.ClientCN, r.ServerName = c.client.commonName(), c.client.serverName()
 	connect := c.client.connect.unpack()
 	r.MQTTClientID, r.MQTTUsername = connect.ClientID, connect.Username
-	if c.client.connect.assigned {
+	if c.client.connect.assigned() {
 		r.MQTTClientID = "" // the log has the client id of the CONNECT
 	}
 	r.MQTTVersion, r.MQTTKeepalive = connect.Version(), connect.KeepAlive

@@ -66,6 +66,7 @@ func (h *mqttHandler) serve(s *setup) error {
 		return err
 	}
 	s.client.applyConnack(&response)
+	s.session = s.client.sessionIn(&response)
 	s.publish()
 	packets, err := h.sendConnack(s, upstream, response.Bytes)
 	if err != nil {
@@ -144,7 +145,7 @@ func (h *mqttHandler) sendConnack(s *setup, upstream net.Conn, response []byte) 
 	if s.pending.Canceled() {
 		return nil, &refusal{status: 503}
 	}
-	if connect := &s.client.connect; connect.assigned && s.settings.Bans(connect.unpack().ClientID) { // the id was not known at the decision
+	if connect := &s.client.connect; connect.assigned() && s.settings.Bans(connect.unpack().ClientID) { // the id was not known at the decision
 		return nil, refusalOf(access.ErrBanned)
 	}
 	l, packets, forwarded := s.listener, h.follower(s, response), false

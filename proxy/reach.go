@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // reach runs the login that decide has prepared. After it the setup must call relay or giveUp, unless there is an error.
@@ -25,7 +26,7 @@ func (s *setup) reach() (upstream net.Conn, response reach.Response, err error) 
 	}
 	r := notReached(err)
 	if r.reason == reason.NoEndpoint || r.reason == reason.UpstreamFailed || r.reason == reason.UpstreamDeclined {
-		s.conn.reportArrival(s.decision.Upstream().Name, "")
+		s.conn.reportArrival(s.decision.Upstream().Name, balancer.Lease{}, served.Untold)
 	}
 	return nil, response, r
 }
@@ -60,7 +61,7 @@ func (s *setup) relay(upstream net.Conn, o relay.Options) error {
 		s.giveUp(upstream)
 		return err
 	}
-	s.conn.reportArrival(s.endpoint.lease.Upstream(), s.endpoint.lease.Addr())
+	s.conn.reportArrival(s.endpoint.lease.Upstream(), s.endpoint.lease, s.session)
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"net/netip"
 	"time"
 
@@ -94,8 +95,10 @@ type SavedConnect struct {
 	Agreed     uint16 // the keep alive that the endpoint wants
 	Code       int16  // of the CONNACK that the client got; -1 for none
 
-	// Whether the session outlives the connection. An older version sets neither; then a session without CleanStart is assumed to.
+	// Whether the session outlives the connection. An older version sets neither; then every session that can is assumed to.
 	Persistent, Transient bool
+
+	Expiry uint16 // of a persistent session, in seconds; 65,535 if no end is known, and 0 from an older version
 
 	Obstacle string // why this kind of client cannot move live; "" if it can, or from an older version
 }
@@ -126,8 +129,9 @@ func (c *conn) save(d *relay.Detached) SavedConn {
 		g := client.connect.unpack()
 		s.Connect = &SavedConnect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,
-			Assigned: client.connect.assigned, Agreed: client.keepAlive, Code: client.connackCode,
-			Persistent: client.connect.persistent, Transient: !client.connect.persistent, Obstacle: c.kind.String(),
+			Assigned: client.connect.assigned(), Agreed: client.keepAlive, Code: client.connackCode,
+			Persistent: client.connect.expiry > 0, Transient: client.connect.expiry == 0, Obstacle: c.kind.String(),
+			Expiry: client.connect.expiry,
 		}
 	}
 	follow, live := livemove.Unwrap(d.Follow)
@@ -178,8 +182,13 @@ func (s *SavedConn) client(shared *tlsExtras) client {
 		c.connect = packConnect(mqtt.Connect{
 			ClientID: g.ClientID, Username: g.Username, Level: g.Level, CleanStart: g.CleanStart, KeepAlive: g.KeepAlive,
 		})
-		c.connect.assigned, c.keepAlive, c.connackCode = g.Assigned, g.Agreed, g.Code
-		c.connect.persistent = g.Persistent || !g.Transient && !g.CleanStart
+		c.keepAlive, c.connackCode, c.connect.expiry = g.Agreed, g.Code, 0
+		if g.Assigned {
+			c.connect.flags |= assignedID
+		}
+		if g.Persistent || !g.Transient && (!g.CleanStart || g.Level == mqtt.Level5) {
+			c.connect.expiry = cmp.Or(g.Expiry, noExpiry)
+		}
 	}
 	return c
 }

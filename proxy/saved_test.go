@@ -49,7 +49,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 		endpoint: linkTo(&reach.Endpoint{Lease: lease, Source: use, ConnectTime: 8 * time.Microsecond, Sent: 9},
 			[]accesslog.Attempt{{Addr: "10.0.0.8:1883", ConnectTime: time.Second, Failed: true}}),
 	}
-	c.client.connect.assigned = true
+	c.client.connect.flags |= assignedID
 	x := c.client.extra
 	for name, v := range map[string]reflect.Value{
 		"client": reflect.ValueOf(c.client), "connect": reflect.ValueOf(c.client.connect), "extra": reflect.ValueOf(*x),
@@ -118,11 +118,12 @@ func TestAConnectionOfTheFirstVersionIsStillUnderstood(t *testing.T) {
 	}
 }
 
-func TestASessionFromAnOlderVersionIsPersistentWithoutCleanStart(t *testing.T) {
+func TestASessionFromAnOlderVersionIsPersistentIfItMayBe(t *testing.T) {
 	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
 	for saved, want := range map[SavedConnect]bool{
 		{ClientID: "d", Level: 5}:                   true,
-		{ClientID: "d", Level: 5, CleanStart: true}: false,
+		{ClientID: "d", Level: 5, CleanStart: true}: true,
+		{ClientID: "d", Level: 4, CleanStart: true}: false,
 		{ClientID: "d", Level: 5, Transient: true}:  false,
 	} {
 		m := SavedConn{Protocol: MQTT, Connect: &saved}

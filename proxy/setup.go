@@ -7,6 +7,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/takeover"
 )
 
@@ -26,6 +27,7 @@ type setup struct {
 	peer     access.Peer
 	decision access.Decision[Route]
 	login    reach.Login
+	session  served.Session
 
 	// These have the same meaning in conn, and publish copies them there.
 	client   client

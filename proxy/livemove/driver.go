@@ -177,7 +177,9 @@ func (d *driver) redial() {
 // conclude acts on the result of the state machine.
 func (d *driver) conclude(r takeover.Result) {
 	client, old, next := d.legs[takeover.Client], d.legs[takeover.Old], d.legs[takeover.New]
-	d.result.Reason = r.Reason.String()
+	if d.result.Reason = r.Reason.String(); r.Reason == takeover.SessionMissing {
+		d.result.Endpoint = next.endpoint.Lease.Addr()
+	}
 	switch r.Outcome {
 	case takeover.Moved:
 		previous := d.options.Replace(next.endpoint, d.saved.ToUpstream+old.sent, d.saved.FromUpstream+old.read)
@@ -247,7 +249,7 @@ func (d *driver) closeAll() {
 	default:
 		d.end.Reason = d.options.Reason
 	}
-	d.result = served.MoveResult{Outcome: served.Ended, Reason: cmp.Or(d.result.Reason, takeover.Closing.String())}
+	d.result = served.MoveResult{Outcome: served.Ended, Reason: cmp.Or(d.result.Reason, takeover.Closing.String()), Endpoint: d.result.Endpoint}
 	d.cancel()
 	for _, l := range d.legs {
 		l.close()

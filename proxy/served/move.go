@@ -13,6 +13,9 @@ const (
 	LocalLimit  = "local_limit"      // This process is short of memory or open files.
 )
 
+// SessionMissing is the reason of package takeover for a new endpoint that has not found the client's session.
+const SessionMissing = "session_missing"
+
 // MoveOutcome is what became of a client in [Conn].Move.
 type MoveOutcome uint8
 
@@ -26,9 +29,11 @@ const (
 // MoveResult is the result of [Conn].Move.
 type MoveResult struct {
 	Outcome  MoveOutcome
-	Reason   string        // Why the client did not move; empty if it did.
-	Endpoint string        // The address of the new endpoint, if the client moved.
-	Pause    time.Duration // How long the client's packets were held.
+	Reason   string // Why the client did not move; empty if it did.
+	Endpoint string // The address of the new endpoint, if the client moved or the reason is [SessionMissing].
+	// LeftEmpty is set if the attempt has left an empty session on that endpoint, which only MQTT 5 can discard.
+	LeftEmpty bool
+	Pause     time.Duration // How long the client's packets were held.
 }
 
 // Immovable has the methods Obstacle and Move of a [Conn] that is not an MQTT connection.

@@ -57,6 +57,8 @@ type Info struct {
 	Assigned bool   // The endpoint chose the client id.
 	// Persistent is set if the client chose its id and its MQTT session outlives the connection.
 	Persistent bool
+	// Expiry is how long that session outlives the connection. It is zero if no end is known.
+	Expiry time.Duration
 	// Key recognises the client when it connects again. It is a hash of the client id that it chose, or else of its IP address. All edges compute
 	// the same key.
 	Key uint64
@@ -65,8 +67,21 @@ type Info struct {
 // Arrival is the outcome of a client's attempt to reach an upstream.
 type Arrival struct {
 	Key        uint64 // As in [Info].
+	HasID      bool   // The client chose its id.
 	Persistent bool   // As in [Info].
 	At         time.Time
 	Upstream   string
 	Endpoint   string // The address of the endpoint that accepted the client. It is empty if the client was refused.
+	Name       string // The name of that endpoint, if it has one.
+	Session    Session
 }
+
+// Session is what an endpoint has told a client that asked for its persistent session. The values pass between processes and edges.
+type Session uint8
+
+// An endpoint says nothing to a client that asks for a clean start, or that speaks MQTT 3.1. An adopted connection is Untold too.
+const (
+	Untold Session = iota
+	Resumed
+	Missing
+)
