@@ -167,6 +167,7 @@ type Upstream struct {
 	SlowStart       SlowStart     `yaml:"slow_start"`
 	Rebalance       Rebalance     `yaml:"rebalance"`
 	Move            string        `yaml:"move" default:"reconnect" one_of:"reconnect live"` // how clients get to another endpoint
+	SharedSessions  bool          `yaml:"shared_sessions" default:"true"`                   // an endpoint finds the sessions of the others
 	Endpoints       []Endpoint    `yaml:"endpoints"`
 	Gossip          string        `yaml:"gossip" kind:"service"` // the service whose endpoints are used too; "": none
 	DNS             *DNS          `yaml:"dns"`                   // nil: none

@@ -281,6 +281,9 @@ upstreams:
     # connect again. live keeps them connected where that is safe. For live, the endpoints must be nodes of one EMQX cluster, and mqedge
     # keeps each client's CONNECT packet, including its password, in memory.
     move: reconnect
+    # Whether a client finds its persistent MQTT session on every endpoint, as in an EMQX cluster. If moved clients do not, the move pauses and
+    # drain --wait fails. Set it to false for independent brokers, such as several Mosquitto servers, where every move starts a new session.
+    shared_sessions: true
     # The servers. Required unless gossip, dns or kubernetes discovers them.
     endpoints:
       - address: 127.0.0.1:1883     # The server's address. A host name is resolved again after a second, or if none of its addresses works.

@@ -59,8 +59,9 @@ func connectWithSession(t *testing.T, e *edge, id string) net.Conn {
 
 func TestAWaitSucceedsOnlyWhenAnEvictedClientIsBackOnAnyEdge(t *testing.T) {
 	t.Parallel()
-	a, b := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
-	all := newCluster(t).edges(2, "endpoints: "+endpoints(a, b), "")
+	nodeA, nodeB := liveNodes(t)
+	a, b := nodeA.tcp, nodeB.tcp
+	all := newCluster(t).edges(2, "send_proxy: v2, endpoints: "+endpoints(a, b), "")
 	all[1].command("drain", "emqx", b)
 	client := connectWithSession(t, all[1], "dev")
 	all[1].command("enable", "emqx", b)

@@ -1,12 +1,14 @@
 package edge
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"iter"
 	"slices"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/datapath"
@@ -56,6 +58,19 @@ func maintenanceState(c *maintenance.Coordinator, store *records.Store) componen
 	}
 }
 
+// missingSessionsState passes on the clients that have found no session. They go on arriving while the connections are handed over.
+func missingSessionsState(c *maintenance.Coordinator) component.State[any] {
+	return component.State[any]{
+		Save: func(_ any, h *handover.State) error { return h.Put(c.MissingSessions(), "missing_sessions") },
+		Restore: func(h *handover.State) error {
+			var missing []served.Arrival
+			_, err := h.Get(&missing, "missing_sessions")
+			c.RestoreMissingSessions(missing, time.Now())
+			return err
+		},
+	}
+}
+
 // useMaintenance adds the step that gives the listeners their settings, after the pools have got their drains. It comes before the sockets accept clients.
 func (p *planner) useMaintenance() error {
 	p.plan.Then(func() { p.maintenance.Configure(func() { p.path.Configure(pathConfig(p.g)) }, time.Now()) })
@@ -75,8 +90,9 @@ func pathConfig(g *generation) datapath.Config {
 			calls = up.calls.carrier.LongCalls
 		}
 		c.Upstreams[name] = datapath.Upstream{
-			Pool: up.pool, Merger: up.merger, Calls: calls, Gossip: up.gossip, Sources: sourcesOf(u), CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
-			Delivery: up.judgedBy, MoveLive: u.MovesLive(), RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
+			KeepsNoSessions: probe.MQTT{Dialer: up.dialer, ClientID: "mqedge-sessions-" + rand.Text()[:8]}.KeepsNoSessions,
+			Pool:            up.pool, Merger: up.merger, Calls: calls, Gossip: up.gossip, Sources: sourcesOf(u), CloseOnDown: u.Health.OnDown == "close" && up.check != nil,
+			Delivery: up.judgedBy, MoveLive: u.MovesLive(), SharedSessions: u.SharedSessions, RebalanceRate: u.Rebalance.DisconnectsPerSecond, Threshold: u.Rebalance.ThresholdPercent,
 		}
 	}
 	for name, l := range g.listeners {

@@ -61,6 +61,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "inherited sockets", Value: &r.inheritedSockets, State: component.State[any]{Save: func(_ any, h *handover.State) error { return r.inheritedSockets.Save(h) }}},
 		{Name: "records", Value: r.records, State: recordsState(r.records)},
 		{Name: "maintenance", Value: r.maintenance, State: maintenanceState(r.maintenance, r.records), Resume: r.maintenance.Resume},
+		{Name: "missing sessions", Value: r.maintenance, State: missingSessionsState(r.maintenance).Optional(), Refresh: true},
 		{Name: "hook gate", Value: r.hookGate, State: component.Keep(r.hookGate.Resolved, r.hookGate.Restore, "hook_gate").Optional()},
 		{Name: "readiness", Value: r.readiness, State: component.Keep(r.readiness.hasBeenReady, r.readiness.restore, "ready").Optional()},
 		{Name: "reconnects", Value: &r.reconnects, State: component.Keep(reconnects, restoreReconnects, "reconnects").Optional(), Refresh: true},

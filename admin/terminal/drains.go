@@ -19,10 +19,18 @@ func WaitingFor(s maintenance.Summary) string {
 	if s.Connections > 0 {
 		left = numtext.Count(s.Connections, "connection") + " left"
 	}
-	if s.Away > 0 {
-		away = withSessions(s.Away) + " not back yet"
+	if s.Absent > 0 {
+		away = withSessions(s.Absent) + " not back yet"
 	}
-	return admin.Printable(sentence(left, paused(s.Paused), away, Unreported(s)))
+	return admin.Printable(sentence(left, paused(s.Paused), away, Lost(s), Unreported(s)))
+}
+
+// Lost says how many sessions were lost, and which endpoints lacked them. It is empty if there are none.
+func Lost(s maintenance.Summary) string {
+	if s.Lost == 0 {
+		return ""
+	}
+	return admin.Printable(numtext.Count(s.Lost, "persistent session") + " lost, because moved clients found none on " + strings.Join(slices.Sorted(maps.Keys(s.LostAt)), ", "))
 }
 
 // Unreported names each edge whose report is missing or incomplete, with the reason.
@@ -31,6 +39,7 @@ func Unreported(s maintenance.Summary) string {
 		maintenance.Upgrading: "is being upgraded",
 		maintenance.Unaware:   "has not received the command",
 		maintenance.Enabled:   "has enabled an endpoint",
+		maintenance.Checking:  "cannot tell yet whether sessions were lost",
 		maintenance.Silent:    "is silent",
 		maintenance.TooOld:    "is too old to report",
 	}
@@ -51,9 +60,9 @@ func Drained(p maintenance.Progress) string {
 		lines = append(lines, howClientsLeave(s.Evicted, "moved live", "had to reconnect"))
 	}
 	switch {
-	case s.Away > 0:
-		lines = append(lines, withSessions(s.Away)+" not back")
-	case s.Stranded == 0 && len(s.Hosts) == 0:
+	case s.Absent > 0:
+		lines = append(lines, withSessions(s.Absent)+" not back")
+	case s.Lost == 0 && s.Stranded == 0 && len(s.Hosts) == 0:
 		lines = append(lines, "all moved clients with persistent sessions are back")
 	}
 	if s.Stranded > 0 {

@@ -15,6 +15,8 @@ type connack struct {
 	code  byte
 	level byte // of the answer; a broker that does not know MQTT 5.0 refuses it in 3.1.1
 	asked byte // level of the CONNECT
+
+	present bool // Session Present
 }
 
 func readConnack(r *bufio.Reader, asked byte) (connack, error) {
@@ -37,7 +39,7 @@ func readConnack(r *bufio.Reader, asked byte) (connack, error) {
 	if len(packet) == 4 {
 		level = mqtt.Level311
 	}
-	return connack{code: answer.ReasonCode, level: level, asked: asked}, nil
+	return connack{code: answer.ReasonCode, level: level, asked: asked, present: answer.SessionPresent}, nil
 }
 
 func (a connack) accepted() bool { return a.code == 0 }

@@ -56,7 +56,7 @@ func (m MQTT) probe(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	parsed, err := m.exchange(ctx, addr, packet)
+	parsed, err := m.exchange(ctx, addr, packet, new(connack))
 	switch {
 	case parsed, err == nil:
 		return err
@@ -75,13 +75,13 @@ func (m MQTT) answers(ctx context.Context, addr string) bool {
 	if err != nil {
 		return false
 	}
-	parsed, _ := m.exchange(ctx, addr, packet)
+	parsed, _ := m.exchange(ctx, addr, packet, new(connack))
 	return parsed
 }
 
 // exchange is a whole connection. It reports whether the endpoint could parse CONNECT: a later failure has nothing to do with PROXY
-// protocol.
-func (m MQTT) exchange(ctx context.Context, addr string, packet []byte) (parsed bool, err error) {
+// protocol. It stores the CONNACK in answer.
+func (m MQTT) exchange(ctx context.Context, addr string, packet []byte, answer *connack) (parsed bool, err error) {
 	c, err := connect(ctx, m.Dialer, addr)
 	if err != nil {
 		return false, err
@@ -103,7 +103,7 @@ func (m MQTT) exchange(ctx context.Context, addr string, packet []byte) (parsed 
 	r := bufio.NewReader(io.LimitReader(c, maxAnswer))
 	deadline, _ := ctx.Deadline()
 	c.allow(time.Until(deadline) * 3 / 4) // the rest is for a Ping
-	answer, err := readConnack(r, m.level())
+	*answer, err = readConnack(r, m.level())
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		c.Reset() // a node that runs again would otherwise let this CONNECT take over the session of a later probe
 	}

@@ -47,7 +47,8 @@ Exit codes:
   1  mqedge did not respond, the endpoint does not exist, or the drain was ended
   3  the drain was not finished after --timeout
   4  an edge does not respond, or is too old to report
-  5  the node is empty, but some clients have not reconnected
+  5  some clients have not reconnected within --return-timeout, or have lost
+     their sessions; after a loss, the node may still have clients
 
 The drain continues after exit codes 3, 4 and 5.`,
 		SuggestFor:        []string{"disable", "evacuate"},
@@ -82,7 +83,7 @@ The drain continues after exit codes 3, 4 and 5.`,
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask before leaving an upstream without any endpoint")
 	cmd.Flags().BoolVar(&d.wait.on, "wait", false, "wait until no edge has a client on the endpoint, and the moved clients have reconnected")
 	cmd.Flags().Var(seconds{&d.wait.timeout}, "timeout", "wait no longer than this `TIME`")
-	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", "once the endpoint is empty, wait this `TIME` for moved clients to reconnect; 0 does not wait")
+	cmd.Flags().Var(seconds{&d.wait.returnTime}, "return-timeout", "once the endpoint is empty, wait this `TIME` for moved clients to reconnect; with 0, only a lost session fails the command")
 	cmd.Flags().BoolVar(&d.dryRun, "dry-run", false, "change nothing, and say how many clients would move live or reconnect")
 	jsonFlag(cmd, &d.asJSON)
 	cmd.PreRunE = exclusive("over", "keep")

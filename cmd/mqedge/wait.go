@@ -35,6 +35,7 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 		timeout = time.After(w.timeout)
 	}
 	judge := maintenance.Wait{ReturnTime: w.returnTime}
+	timeoutCode := exitTimeout
 	for responded := time.Now(); ; {
 		var waitingFor string
 		switch p, err := progress(ctx); {
@@ -44,7 +45,10 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 				line.show("")
 				return conclude(verdict, p, out)
 			}
-			waitingFor = terminal.WaitingFor(p.Sum())
+			s := p.Sum()
+			if waitingFor = terminal.WaitingFor(s); s.Lost > 0 {
+				timeoutCode = exitNotBack // More time would not help.
+			}
 		case errors.Is(err, admin.ErrUnknownPath):
 			return &failure{exitUnreported, errors.New("this edge is too old to report; the drain continues")}
 		case ctx.Err() != nil || time.Since(responded) > waitSilence:
@@ -57,7 +61,7 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 		case <-ctx.Done():
 			return errors.New("interrupted; the drain continues")
 		case <-timeout:
-			return &failure{exitTimeout, fmt.Errorf("not finished after %s: %s; the drain continues", numtext.Duration(w.timeout), waitingFor)}
+			return &failure{timeoutCode, fmt.Errorf("not finished after %s: %s; the drain continues", numtext.Duration(w.timeout), waitingFor)}
 		case <-time.After(waitInterval):
 		}
 	}
@@ -68,12 +72,19 @@ func conclude(verdict maintenance.Verdict, p maintenance.Progress, out io.Writer
 	if verdict == maintenance.Ended {
 		return errors.New("the drain was ended by another command, or by a restart")
 	}
+	s := p.Sum()
+	if s.Connections > 0 {
+		return &failure{exitNotBack, fmt.Errorf("do not stop the node: %s", terminal.WaitingFor(s))}
+	}
 	_, err := io.WriteString(out, terminal.Drained(p))
-	switch s := p.Sum(); verdict {
+	switch verdict {
 	case maintenance.Done:
 		return err
 	case maintenance.NotBack:
-		return &failure{exitNotBack, fmt.Errorf("%s did not come back in time: stopping the node now loses persistent sessions", count(s.Away, "moved client"))}
+		return &failure{exitNotBack, fmt.Errorf("%s did not come back in time: stopping the node now loses persistent sessions; "+
+			"--return-timeout sets that time, and with 0 absent clients do not fail the command", count(s.Absent, "moved client"))}
+	case maintenance.Lost:
+		return &failure{exitNotBack, fmt.Errorf("%s; that node may be outside its cluster, and --return-timeout does not excuse a lost session", terminal.Lost(s))}
 	default:
 		return &failure{exitUnreported, fmt.Errorf("the drain cannot be confirmed: %s", terminal.Unreported(s))}
 	}

@@ -28,6 +28,7 @@ func exitCode(err error) int {
 func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 	type report = maintenance.Report
 	const complete, minute = maintenance.Complete, time.Minute
+	lost := map[string]int{"node2": 2}
 	for _, test := range []struct {
 		name   string
 		wait   wait
@@ -41,7 +42,13 @@ func TestTheExitCodeOfAWaitSaysWhatWasSeen(t *testing.T) {
 		{name: "connections end", report: report{State: complete, Connections: 2}, lasts: time.Hour, took: time.Hour, says: "nor on the others"},
 		{name: "clients return", wait: wait{returnTime: minute}, report: report{State: complete, Away: 2}, lasts: 10 * time.Second, took: 10 * time.Second, says: "are back"},
 		{name: "clients stay away", wait: wait{returnTime: minute}, report: report{State: complete, Away: 2}, code: 5, took: minute, says: "2 moved clients did not come back"},
-		{name: "no time to return", report: report{State: complete, Away: 2}, code: 5, says: "2 moved clients"},
+		{name: "the flag is named", wait: wait{returnTime: minute}, report: report{State: complete, Away: 2}, code: 5, took: minute, says: "--return-timeout"},
+		{name: "no time to return", report: report{State: complete, Away: 2}, says: "2 clients with persistent sessions are not back"},
+		{name: "lost without time to return", report: report{State: complete, Away: 3, Lost: lost}, code: 5, says: "2 persistent sessions lost, because moved clients found none on node2"},
+		{name: "lost and paused", report: report{State: complete, Connections: 9, Away: 2, Lost: lost, Losing: true}, code: 5, says: "do not stop the node: 9 connections left"},
+		{name: "lost at the timeout", wait: wait{timeout: minute}, report: report{State: complete, Connections: 9, Away: 2, Lost: lost}, code: 5, took: minute, says: "node2"},
+		{name: "paused without a loss", report: report{State: complete, Connections: 9, Losing: true}, lasts: time.Hour, took: time.Hour, says: "are back"},
+		{name: "checking", report: report{State: maintenance.Checking}, lasts: time.Second, took: time.Second, says: "are back"},
 		{name: "enabled", report: report{State: maintenance.Enabled}, code: 1, says: "ended by another command"},
 		{name: "silent", report: report{State: maintenance.Silent}, code: 4, took: 5 * time.Second, says: "edge-2 is silent"},
 		{name: "too old", report: report{State: maintenance.TooOld}, code: 4, took: 5 * time.Second, says: "edge-2 is too old to report"},

@@ -2,6 +2,8 @@
 package datapath
 
 import (
+	"cmp"
+	"context"
 	"iter"
 	"maps"
 	"slices"
@@ -31,14 +33,17 @@ type Config struct {
 
 // Upstream is an upstream of the configuration.
 type Upstream struct {
-	Pool        *balancer.Pool
-	Merger      *endpoints.Merger
-	Gossip      *endpoints.Gossip            // Nil if no endpoints come from gossip.
-	Sources     []string                     // As in [intent.Upstream].
-	Calls       func() iter.Seq[served.Conn] // It lists the gRPC calls that may never end. It is nil for other protocols.
-	Delivery    []*delivery.Check            // The checks that judge its nodes.
-	CloseOnDown bool
-	MoveLive    bool
+	Pool           *balancer.Pool
+	Merger         *endpoints.Merger
+	Gossip         *endpoints.Gossip            // Nil if no endpoints come from gossip.
+	Sources        []string                     // As in [intent.Upstream].
+	Calls          func() iter.Seq[served.Conn] // It lists the gRPC calls that may never end. It is nil for other protocols.
+	Delivery       []*delivery.Check            // The checks that judge its nodes.
+	CloseOnDown    bool
+	MoveLive       bool
+	SharedSessions bool
+	// KeepsNoSessions tests an endpoint, and blocks meanwhile. It may be nil.
+	KeepsNoSessions func(ctx context.Context, address string) bool
 	// RebalanceRate is 0 without automatic rebalancing. Threshold is the percentage by which an endpoint may exceed its share.
 	RebalanceRate, Threshold int
 }
@@ -57,7 +62,8 @@ type Path struct {
 	removedPools     []*balancer.Pool
 	removedListeners []*proxy.Listener
 	shares           map[string][]route.Share // Those that the listeners have, by name.
-	routes           uint64                   // Counts the changes of routes.
+	sessionTests     map[intent.Place]*sessionTest
+	routes           uint64 // Counts the changes of routes.
 }
 
 // Configure replaces the configuration. The listeners get their settings with the next call of [Path.Apply], together with the shares that were set by hand.
@@ -70,6 +76,7 @@ func (p *Path) Configure(c Config) {
 		listeners = append(listeners, l.Proxy)
 	}
 	p.config, p.shares = c, make(map[string][]route.Share)
+	p.sessionTests = make(map[intent.Place]*sessionTest)
 	p.SetRemoved(pools, listeners)
 }
 
@@ -279,6 +286,18 @@ func (p *Path) Takes(upstream string) bool {
 
 // MovesLive reports whether an upstream is configured to move its clients live.
 func (p *Path) MovesLive(upstream string) bool { return p.config.Upstreams[upstream].MoveLive }
+
+// Offers reports whether an endpoint works and gets new clients. It also returns its name, or else its address.
+func (p *Path) Offers(place intent.Place) (name string, offered bool) {
+	if u, found := p.config.Upstreams[place.Upstream]; found {
+		for _, e := range u.Pool.Status().Endpoints {
+			if e.Address == place.Address {
+				return cmp.Or(e.Name, e.Address), e.Up && !e.Draining
+			}
+		}
+	}
+	return place.Address, false
+}
 
 // Surplus returns by how many connections the endpoints of an upstream exceed their fair share.
 func (p *Path) Surplus(upstream string, threshold bool) (surplus map[string]int, waitsFor string) {

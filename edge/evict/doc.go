@@ -9,10 +9,10 @@
 // If an upstream moves clients live, a connection of a drain, a withdrawal or a rebalance is not closed at its turn, but gets another endpoint. One that
 // cannot do that is closed. One whose attempt fails goes to the end of the queue, and is not tried again.
 //
-// One guard pauses an eviction while its clients would have nowhere to go. The time of a paused eviction stands still.
+// One guard pauses an eviction while its clients would have nowhere to go, or would not find their sessions there. The time of a paused eviction stands still.
 //
-// A [Tracker] follows the evicted clients until they are back. The guard learns from it that they are being refused, and `mqedge drain --wait` that their
-// sessions have left the drained node.
+// A [Tracker] follows the evicted clients until they are back. The guard learns from it that they are being refused or lose their sessions, and
+// `mqedge drain --wait` whether their sessions have left the drained node.
 //
 // The package reads no clock and starts no goroutine, so that a simulation can drive it.
 package evict

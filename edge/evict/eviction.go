@@ -36,6 +36,7 @@ type Status struct {
 	Assigned int      // Closed connections whose client id came from their endpoint.
 	Paused   string   // Why it is paused, or "".
 	Waiting  []string // The upstreams for which it is paused.
+	Losing   bool     // It is paused because sessions are being lost.
 	Done     bool     // A share or a rebalance needs nothing more. The other goals end when the state does not have them any more.
 }
 
@@ -44,7 +45,9 @@ type eviction struct {
 	goal Goal
 	Progress
 	lanes    []*lane
-	paused   string // Why the whole eviction is paused, or "".
+	sample   *sample // Nil unless it pauses for lost sessions.
+	losing   string  // Why the sample pauses it, or "".
+	paused   string  // Why the whole eviction is paused, or "".
 	assigned int
 	done     bool
 
@@ -62,6 +65,14 @@ func (e *eviction) queued() (n int) {
 		n += len(l.queue)
 	}
 	return n
+}
+
+// sampleFor returns the sample to which the clients that go to an upstream belong, or nil.
+func (e *eviction) sampleFor(destination string) *sample {
+	if destination != e.goal.Cluster {
+		return nil
+	}
+	return e.sample
 }
 
 // elapse lets time pass for everything that is not paused.
@@ -133,6 +144,7 @@ func (e *eviction) status() Status {
 	for _, l := range e.lanes {
 		if l.paused != "" {
 			s.Paused, s.Waiting = l.paused, append(s.Waiting, l.destination)
+			s.Losing = s.Losing || l.paused == e.losing
 		}
 	}
 	return s

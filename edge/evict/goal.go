@@ -23,6 +23,9 @@ type Goal struct {
 	ByHand      bool // The goal is a drain by hand.
 	// Live is set if the clients may move live: they stay in their upstream, and their endpoint is not known to be dead or outside its cluster.
 	Live bool
+	// Cluster is the upstream whose other endpoints should find the sessions of the clients. It is empty if a pause would save no session, because
+	// the endpoint is about to stop.
+	Cluster string
 
 	Reroute   *intent.Reroute
 	Rebalance *intent.Rebalance
@@ -37,6 +40,9 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 			continue
 		}
 		g := Goal{Reason: reason.EndpointDrained, Time: over, Place: e.Place, Connections: e.Connections, Live: !e.Down && !e.Outside}
+		if !e.Withdrawn {
+			g.Cluster = clusterOf(s, e)
+		}
 		if d := e.Drain; d != nil && !d.Keep {
 			drain := g
 			drain.ID, drain.Time, drain.ByHand = fmt.Sprint("drain ", e.Key(), " ", d.Stamp), d.Over, true
@@ -58,12 +64,23 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 		goals = append(goals, Goal{ID: fmt.Sprint("share ", r.Listener, " ", r.Stamp), Reason: reason.Rerouted, Time: over, Reroute: &s.Reroutes[i]})
 	}
 	for i, r := range s.Rebalances {
-		goals = append(goals, Goal{ID: fmt.Sprint("rebalance ", r.Stamp, " ", r.Upstream), Reason: reason.Rebalanced, Time: r.Over, Rebalance: &s.Rebalances[i], Live: true})
+		goals = append(goals, Goal{ID: fmt.Sprint("rebalance ", r.Stamp, " ", r.Upstream), Reason: reason.Rebalanced, Time: r.Over, Rebalance: &s.Rebalances[i], Live: true, Cluster: r.Upstream})
 	}
 	if len(s.Bans) > 0 {
 		goals = append(goals, Goal{ID: "bans", Reason: reason.Kicked, bans: s.Bans})
 	}
 	return goals
+}
+
+// clusterOf returns the upstream of an endpoint. Connections keep the name of an upstream that was renamed, so for them it is the one that has the
+// endpoint now.
+func clusterOf(s *intent.State, e intent.EndpointState) string {
+	for _, other := range s.Endpoints {
+		if e.Removed && !other.Removed && !other.Gone && other.Address == e.Address {
+			return other.Upstream
+		}
+	}
+	return e.Upstream
 }
 
 // Revocations returns the goal of closing clients whose certificates are revoked. Their connections are searched for whenever the version of

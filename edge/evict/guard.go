@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -15,6 +16,13 @@ type DataPath interface {
 	Takes(upstream string) bool
 	// MovesLive reports whether an upstream is configured to move its clients live.
 	MovesLive(upstream string) bool
+	// Offers reports whether an endpoint of an upstream works and gets new clients. It also returns its name, or else its address.
+	Offers(intent.Place) (name string, offered bool)
+	// SharesSessions reports whether the configuration expects the endpoints of an upstream to find each other's sessions.
+	SharesSessions(upstream string) bool
+	// KeepsSessions reports whether an endpoint keeps sessions at all, so that its clients can lose any. That takes logins and some time, so it is
+	// to be called only after a session was missing. Until the result is known, keeps is true.
+	KeepsSessions(intent.Place) (keeps, known bool)
 	// Surplus returns by how many connections the endpoints of an upstream exceed their fair share. With threshold, it lists only those that exceed it by
 	// more than the configuration allows. If the shares cannot be judged now, waitsFor says why.
 	Surplus(upstream string, threshold bool) (surplus map[string]int, waitsFor string)
@@ -30,6 +38,15 @@ type Conditions struct {
 	Emptied []string
 	// Routes changes whenever a client may have got another destination.
 	Routes uint64
+}
+
+// guardLane is like guard, but also considers what has become of the sessions that an eviction has moved.
+func (r *Reconciler) guardLane(e *eviction, destination string) string {
+	why := r.guard(&e.goal, destination)
+	if why == "" && e.sampleFor(destination) != nil {
+		return e.losing
+	}
+	return why
 }
 
 // guard returns why the clients of a goal must not be sent to an upstream now, or "" if they may.

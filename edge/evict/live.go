@@ -41,6 +41,7 @@ type attempt struct {
 	id       connID
 	from     intent.Place
 	eviction *eviction
+	sample   *sample // Nil unless the eviction pauses for lost sessions.
 	began    time.Time
 	result   served.MoveResult
 }
@@ -108,9 +109,9 @@ func (r *Reconciler) moveLive(e *eviction, c served.Conn, i *served.Info, destin
 		r.count(e, from, served.MoveResult{Reason: obstacle})
 		return false
 	}
-	a := attempt{conn: c, id: id, from: from, eviction: e, began: now}
+	a := attempt{conn: c, id: id, from: from, eviction: e, sample: e.sampleFor(destination), began: now}
 	r.live.inFlight[id] = a.from
-	r.tracker.movingLive(i, now) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
+	r.tracker.movingLive(i, a.sample, now) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
 	c.Move(e.goal.Reason, func(result served.MoveResult) {
 		a.result = result
 		r.live.finished <- a
@@ -153,7 +154,7 @@ func (r *Reconciler) collect(now time.Time) {
 		upstream := a.from.Upstream
 		delete(r.live.inFlight, a.id)
 		r.count(a.eviction, a.from, a.result)
-		r.tracker.settled(a.id, a.result.Outcome != served.Ended)
+		r.tracker.settled(a.id, a.sample, a.result, now)
 		if a.result.Outcome == served.Moved {
 			delete(r.live.streaks, upstream)
 			continue
@@ -181,7 +182,7 @@ func (r *Reconciler) requeue(e *eviction, c served.Conn, destination string) {
 	at := slices.IndexFunc(e.lanes, func(l *lane) bool { return l.destination == destination })
 	if at < 0 {
 		at = len(e.lanes)
-		e.lanes = append(e.lanes, &lane{destination: destination, wait: e.Remaining, paused: r.guard(&e.goal, destination)})
+		e.lanes = append(e.lanes, &lane{destination: destination, wait: e.Remaining, paused: r.guardLane(e, destination)})
 	}
 	l := e.lanes[at]
 	remaining := l.remaining()

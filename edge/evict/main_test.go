@@ -66,7 +66,9 @@ type rig struct {
 
 	conns      []*conn
 	scans      int
-	broken     map[string]bool // Upstreams without an endpoint that works.
+	broken     map[string]bool // Upstreams without an endpoint that works, and endpoints that do not work.
+	separate   bool            // The endpoints share no sessions.
+	stateless  bool            // They keep none.
 	share      int             // The fair share of each endpoint.
 	goals      []Goal
 	conditions Conditions
@@ -94,6 +96,12 @@ func (r *rig) Conns() iter.Seq[served.Conn] {
 }
 
 func (r *rig) Takes(upstream string) bool { return !r.broken[upstream] }
+
+func (r *rig) Offers(p intent.Place) (string, bool) { return p.Address, !r.broken[p.Address] }
+
+func (r *rig) SharesSessions(string) bool { return !r.separate }
+
+func (r *rig) KeepsSessions(intent.Place) (keeps, known bool) { return !r.stateless, true }
 
 func (r *rig) MovesLive(string) bool { return r.moveLive }
 
@@ -158,7 +166,7 @@ func (r *rig) arrive(address string) {
 }
 
 func drainOf(address string, over time.Duration) Goal {
-	return Goal{ID: "drain " + address, Reason: reason.EndpointDrained, Time: over, Place: intent.Place{Upstream: "emqx", Address: address}, ByHand: true, Live: true}
+	return Goal{ID: "drain " + address, Reason: reason.EndpointDrained, Time: over, Place: intent.Place{Upstream: "emqx", Address: address}, ByHand: true, Live: true, Cluster: "emqx"}
 }
 
 func rebalanceOf(r intent.Rebalance) Goal {

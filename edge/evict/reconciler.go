@@ -59,6 +59,7 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 	}
 	if !c.Upgrading {
 		r.tracker.forgetRefusals(r.hasLaneTo)
+		r.tracker.forgetSamples(r.hasGoal)
 		r.forgetFailures(now)
 	}
 	r.Advance(now)
@@ -70,7 +71,7 @@ func (r *Reconciler) Advance(now time.Time) {
 	r.collect(now)
 	for _, e := range r.evictions {
 		for _, l := range e.lanes {
-			for l.paused == "" && l.wait <= 0 && len(l.queue) > 0 && !r.saturated(e, l) {
+			for l.paused == "" && l.wait <= 0 && len(l.queue) > 0 && !r.saturated(e, l) && !r.awaitsSample(e, l, now) {
 				l.wait += l.interval
 				r.evict(e, l, now)
 			}
@@ -78,6 +79,9 @@ func (r *Reconciler) Advance(now time.Time) {
 				for len(l.queue) > 0 && !r.evict(e, l, now) {
 					continue // The trial needs a client that is still connected.
 				}
+			}
+			if l.paused != "" && l.paused == e.losing && !r.saturated(e, l) {
+				r.trySession(e, l, now)
 			}
 		}
 		e.lanes = slices.DeleteFunc(e.lanes, func(l *lane) bool { return len(l.queue) == 0 })
@@ -146,7 +150,9 @@ func (r *Reconciler) adopt(goals []Goal, c Conditions, now time.Time) {
 			e = r.begin(g, now)
 		}
 		e.stale = e.stale || changed || e.goal.crls != g.crls || hasNewBan(e.goal.bans, g.bans)
-		e.goal = g
+		if e.goal, e.sample = g, nil; g.Live && g.Cluster != "" && r.path.SharesSessions(g.Cluster) {
+			e.sample = r.tracker.sampleOf(g.ID)
+		}
 		r.evictions = append(r.evictions, e)
 		delete(before, g.ID)
 	}
@@ -176,15 +182,19 @@ func hasNewBan(before, now map[string]intent.Ban) bool {
 }
 
 func (r *Reconciler) applyGuard(e *eviction) {
-	e.paused = r.guard(&e.goal, "")
+	e.paused, e.losing = r.guard(&e.goal, ""), r.judgeSample(e)
 	for _, l := range e.lanes {
-		l.paused = r.guard(&e.goal, l.destination)
+		l.paused = r.guardLane(e, l.destination)
 	}
 }
 
 // isOnlyRefusing reports whether a paused lane waits for nothing but the end of refusals.
 func (r *Reconciler) isOnlyRefusing(e *eviction, l *lane) bool {
 	return e.paused == "" && r.tracker.refusing(l.destination) && r.path.Takes(l.destination)
+}
+
+func (r *Reconciler) hasGoal(id string) bool {
+	return slices.ContainsFunc(r.evictions, func(e *eviction) bool { return e.goal.ID == id })
 }
 
 func (r *Reconciler) hasLaneTo(upstream string) bool {
@@ -208,7 +218,7 @@ func (r *Reconciler) evict(e *eviction, l *lane, now time.Time) bool {
 		return true
 	}
 	if !e.goal.keepsOut() && i.State == served.Open {
-		r.tracker.evicted(&i, now) // This comes first, because the client may be back at once.
+		r.tracker.evicted(&i, e.sampleFor(destination), now) // This comes first, because the client may be back at once.
 	}
 	c.Close(e.goal.Reason, l.remaining())
 	e.Closed++

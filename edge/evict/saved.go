@@ -2,44 +2,72 @@ package evict
 
 import (
 	"encoding/binary"
+	"iter"
+	"maps"
 	"slices"
 	"time"
 )
 
-// absenceSize is the size of an encoded absence: the key of the client, and when its connection was accepted.
-const absenceSize = 16
+// pairSize is the size of the key of a client with a time. For an absence, that is when its connection was accepted.
+const pairSize = 16
 
 // SavedTracker is the state of a [Tracker] for the next process.
 type SavedTracker struct {
-	Endpoints []savedTally         `json:"endpoints,omitempty"`
-	Others    []byte               `json:"others,omitempty"` // The absences without a session.
-	Live      []uint64             `json:"live,omitempty"`   // The keys of the absences that are live moves.
-	Refusals  map[string]*refusals `json:"refusals,omitempty"`
+	Endpoints []savedTally            `json:"endpoints,omitempty"`
+	Others    []byte                  `json:"others,omitempty"` // The absences without a session.
+	Live      []uint64                `json:"live,omitempty"`   // The keys of the absences that are live moves.
+	Refusals  map[string]*refusals    `json:"refusals,omitempty"`
+	Samples   []savedSample           `json:"samples,omitempty"`
+	Empty     map[uint64]emptySession `json:"empty,omitempty"`
+	// Expiries has the key and the end of each session that expires.
+	Expiries []byte `json:"expiries,omitempty"`
+}
+
+type savedSample struct {
+	sample
+	Goal string `json:"goal"`
+	Keys []byte `json:"keys,omitempty"` // Of some of its absences, in the form of Absences.
 }
 
 type savedTally struct {
 	Count
 	Absences []byte `json:"absences,omitempty"` // They are binary, because there may be a million.
+	Back     []byte `json:"back,omitempty"`     // Those that are back. They are apart, because older versions would wait for them.
 }
 
 // Save returns the state of the tracker.
 func (t *Tracker) Save() SavedTracker {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	absences := make(map[*tally][]byte)
-	var live []uint64
+	s := SavedTracker{Refusals: make(map[string]*refusals), Empty: maps.Clone(t.empty)}
+	absences, back, sampled := make(map[*tally][]byte), make(map[*tally][]byte), make(map[*sample][]byte)
 	for key, a := range t.away {
-		if a.live {
-			live = append(live, key)
+		if a.back {
+			back[a.from] = appendPair(back[a.from], key, a.accepted)
+		} else {
+			absences[a.from] = appendPair(absences[a.from], key, a.accepted)
 		}
-		absences[a.from] = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(absences[a.from], key), uint64(a.accepted))
+		if a.live {
+			s.Live = append(s.Live, key)
+		}
+		if a.expires != 0 {
+			s.Expiries = appendPair(s.Expiries, key, a.expires)
+		}
+		if a.sample != nil && !a.back && len(sampled[a.sample]) < maxOthers*pairSize {
+			sampled[a.sample] = appendPair(sampled[a.sample], key, a.accepted)
+		}
 	}
-	s := SavedTracker{Others: absences[nil], Live: live, Refusals: make(map[string]*refusals)}
+	s.Others = absences[nil]
 	for _, counts := range t.watched {
-		s.Endpoints = append(s.Endpoints, savedTally{counts.Count, absences[counts]})
+		s.Endpoints = append(s.Endpoints, savedTally{counts.snapshot(), absences[counts], back[counts]})
 	}
 	for upstream, r := range t.refusals {
 		s.Refusals[upstream] = &refusals{slices.Clone(r.Outcomes), r.Trial}
+	}
+	for goal, one := range t.samples {
+		saved := savedSample{*one, goal, sampled[one]}
+		saved.Misses = maps.Clone(one.Misses)
+		s.Samples = append(s.Samples, saved)
 	}
 	return s
 }
@@ -48,21 +76,41 @@ func (t *Tracker) Save() SavedTracker {
 func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	restore := func(from *tally, absences []byte) {
-		for ; len(absences) >= absenceSize; absences = absences[absenceSize:] {
-			key := binary.BigEndian.Uint64(absences)
-			t.add(key, absence{from, int64(binary.BigEndian.Uint64(absences[8:])), now.UnixNano(), slices.Contains(s.Live, key)})
+	expiries, samples := maps.Collect(pairs(s.Expiries)), make(map[uint64]*sample)
+	t.empty, t.samples = s.Empty, make(map[string]*sample)
+	for _, saved := range s.Samples {
+		t.samples[saved.Goal] = &saved.sample
+		for key := range pairs(saved.Keys) {
+			samples[key] = &saved.sample
+		}
+	}
+	restore := func(from *tally, absences []byte, back bool) {
+		for key, accepted := range pairs(absences) {
+			t.add(key, absence{from, samples[key], accepted, now.UnixNano(), expiries[key], slices.Contains(s.Live, key), back})
 		}
 	}
 	for _, saved := range s.Endpoints {
 		counts := t.watch(saved.Watched, nil)
-		restore(counts, saved.Absences)
+		restore(counts, saved.Absences, false)
+		restore(counts, saved.Back, true)
 		counts.Count = saved.Count // It includes the clients beyond the limit.
 	}
-	restore(nil, s.Others)
+	restore(nil, s.Others, false)
 	for upstream, r := range s.Refusals {
 		if r != nil {
 			*t.refusalsOf(upstream) = *r
+		}
+	}
+}
+
+func appendPair(b []byte, key uint64, at int64) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, key), uint64(at))
+}
+
+func pairs(b []byte) iter.Seq2[uint64, int64] {
+	return func(yield func(uint64, int64) bool) {
+		for ; len(b) >= pairSize && yield(binary.BigEndian.Uint64(b), int64(binary.BigEndian.Uint64(b[8:]))); b = b[pairSize:] {
+			continue
 		}
 	}
 }

@@ -2,6 +2,7 @@ package evict
 
 import (
 	"cmp"
+	"maps"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -12,14 +13,16 @@ import (
 )
 
 const (
-	// maxSessions limits the evicted clients with a session that are away at one time, to about 60 MB. More of them count as never having come back.
+	// maxSessions limits the evicted clients with a session that are away at one time, to about 90 MB. More of them count as never having come back.
 	maxSessions = 1 << 20
 	// maxOthers limits the other evicted clients. They are followed only to notice refusals, for which a sample is enough.
 	maxOthers = 1 << 14
-	// otherMemory is how long those are followed after their latest attempt to connect.
+	// otherMemory is how long those are followed after their latest attempt to connect, and how long a client that is back is remembered.
 	otherMemory = 2 * time.Minute
 	// sweepInterval is how often they are forgotten.
 	sweepInterval = 30 * time.Second
+	// expiryInterval is the minimum time between two sweeps while sessions expire.
+	expiryInterval = time.Second
 	// sweepBatch is how many clients a sweep visits with the lock held. Event loops need the lock for every client that connects.
 	sweepBatch = 1024
 )
@@ -31,20 +34,29 @@ const (
 type Tracker struct {
 	following atomic.Bool // It keeps the lock off the path of connections while no client is away.
 
-	mu        sync.Mutex
-	away      map[uint64]absence // By the key of the client.
-	sessions  int                // How many of those belong to a watched endpoint.
-	watched   map[intent.Place]*tally
-	refusals  map[string]*refusals // By upstream.
-	nextSweep time.Time
+	mu         sync.Mutex
+	away       map[uint64]absence // By the key of the client.
+	sessions   int                // How many of those belong to a watched endpoint.
+	watched    map[intent.Place]*tally
+	refusals   map[string]*refusals    // By upstream.
+	samples    map[string]*sample      // By the ID of the goal.
+	empty      map[uint64]emptySession // By the key of the client.
+	nextSweep  time.Time
+	swept      time.Time
+	nextExpiry int64 // Of any absence, or 0.
 }
 
-// absence is an evicted client that is not back yet.
+// absence is an evicted client. Its times are in nanoseconds since the epoch.
 type absence struct {
-	from     *tally // Nil unless it has left a session on a watched endpoint.
-	accepted int64  // When its closed connection had been accepted, in nanoseconds since the epoch.
-	seen     int64  // When it was evicted, or last refused.
-	live     bool   // It is in a live move, so it may still have that connection.
+	from     *tally  // Nil unless it has left a session on a watched endpoint.
+	sample   *sample // Nil unless its eviction pauses for lost sessions.
+	accepted int64   // When its closed connection had been accepted.
+	seen     int64   // When it was evicted, last refused, or known to be back.
+	expires  int64   // When its session expires, or 0.
+	live     bool    // It is in a live move, so it may still have that connection.
+	// back is set if it has returned or its session has expired. It is remembered, because another edge may yet report an earlier return without
+	// the session. That return has created an empty session, which every later one finds.
+	back bool
 }
 
 // Watched is an endpoint whose sessions are counted.
@@ -58,6 +70,10 @@ type Count struct {
 	Watched
 	// Away is the number of clients with a persistent session that have not been seen at another endpoint.
 	Away int `json:"away,omitempty"`
+	// Lost is the number of clients that have returned without their session, by the endpoint that lacked it. They are not part of Away.
+	Lost map[string]int `json:"lost,omitempty"`
+	// Returned is when the latest client became known to be back. Other edges have to be asked about the time until then.
+	Returned time.Time `json:"returned,omitzero"`
 	// Opaque is the number of closed connections of which it is unknown whether they had a session.
 	Opaque int `json:"opaque,omitempty"`
 	// Results are those of the live moves from the endpoint. It is nil if none was considered.
@@ -80,12 +96,13 @@ func (t *Tracker) Watch(places []Watched, now time.Time) {
 	for _, p := range places {
 		t.watch(p, before[p.Place]).wanted = now
 	}
-	sweep := now.After(t.nextSweep)
+	sweep := now.After(t.nextSweep) || t.nextExpiry != 0 && t.nextExpiry <= now.UnixNano() && now.Sub(t.swept) >= expiryInterval
 	for p, counts := range before {
 		switch {
 		case t.watched[p] != nil:
 		case counts.Away > 0 && now.Sub(counts.wanted) < otherMemory:
-			t.watch(counts.Watched, counts).Results = nil // A later drain reports only its own.
+			t.watch(counts.Watched, counts)
+			counts.Results, counts.Lost = nil, nil // A later drain reports only its own.
 		default:
 			counts.dropped, sweep = true, true
 		}
@@ -109,16 +126,19 @@ func (t *Tracker) watch(p Watched, counts *tally) *tally {
 
 // sweep forgets the clients that nobody waits for. t.mu is held, but released in between.
 func (t *Tracker) sweep(now time.Time) {
-	t.nextSweep = now.Add(sweepInterval)
+	t.swept, t.nextSweep, t.nextExpiry = now, now.Add(sweepInterval), 0
+	maps.DeleteFunc(t.empty, func(_ uint64, e emptySession) bool { return now.Sub(e.At) > emptyMemory })
 	oldest := now.Add(-otherMemory).UnixNano()
 	visited := 0
 	for key, a := range t.away {
 		switch {
-		case a.from != nil && a.from.dropped:
-			t.sessions--
-			delete(t.away, key)
-		case a.from == nil && a.seen < oldest:
-			delete(t.away, key)
+		case a.from != nil && a.from.dropped, (a.from == nil || a.back) && a.seen < oldest:
+			t.remove(key, a)
+		case a.back, a.live, a.expires == 0:
+		case a.expires <= now.UnixNano():
+			t.markBack(key, a, now)
+		default:
+			t.expectExpiry(a)
 		}
 		if visited++; visited%sweepBatch == 0 { // A map may change during its iteration.
 			t.mu.Unlock()
@@ -132,20 +152,44 @@ func (t *Tracker) sweep(now time.Time) {
 	}
 }
 
+// Expects reports whether a client is away whose session matters, to a watched endpoint or to the guard.
+func (t *Tracker) Expects() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, s := range t.samples {
+		if s.Pending > 0 && len(t.away) > 0 {
+			return true
+		}
+	}
+	for _, c := range t.watched {
+		if c.Away > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // Counts returns the counts of the watched endpoints that have any, in no particular order.
 func (t *Tracker) Counts() (counts []Count) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, c := range t.watched {
-		if c.Away+c.Opaque > 0 || c.Results != nil {
-			counts = append(counts, c.Count)
+		if c.Away+c.Opaque+len(c.Lost) > 0 || c.Results != nil || !c.Returned.IsZero() {
+			counts = append(counts, c.snapshot())
 		}
 	}
 	return counts
 }
 
-// evicted is called before a client's connection is closed.
-func (t *Tracker) evicted(i *served.Info, now time.Time) { t.follow(i, false, now) }
+// snapshot returns a copy that shares nothing which may change. The lock of the tracker is held.
+func (c *tally) snapshot() Count {
+	count := c.Count
+	count.Lost = maps.Clone(c.Lost)
+	return count
+}
+
+// evicted is called before a client's connection is closed. The sample may be nil.
+func (t *Tracker) evicted(i *served.Info, s *sample, now time.Time) { t.follow(i, s, false, now) }
 
 // count adds the result of a live move to its endpoint, if that is watched.
 func (t *Tracker) count(from intent.Place, result served.MoveResult) {
@@ -157,100 +201,93 @@ func (t *Tracker) count(from intent.Place, result served.MoveResult) {
 }
 
 // movingLive is called before a live move. The client counts as away until [Tracker.settled] is called.
-func (t *Tracker) movingLive(i *served.Info, now time.Time) { t.follow(i, true, now) }
+func (t *Tracker) movingLive(i *served.Info, s *sample, now time.Time) { t.follow(i, s, true, now) }
 
 // settled is called after a live move. A client that has lost its connection stays away until it is back.
-func (t *Tracker) settled(id connID, connected bool) {
+func (t *Tracker) settled(id connID, s *sample, result served.MoveResult, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	switch {
+	case result.Outcome == served.Moved:
+		delete(t.empty, id.key)
+		t.observe(s, result.Endpoint, served.Resumed, now)
+	case result.Reason == served.SessionMissing:
+		if result.LeftEmpty {
+			t.leftEmpty(id.key, result.Endpoint, now)
+		}
+		t.observe(s, result.Endpoint, served.Missing, now)
+	case result.Outcome == served.Stayed:
+		t.observe(s, "", served.Untold, now)
+	}
 	switch a := t.away[id.key]; {
 	case !a.live || a.accepted != id.accepted:
-	case connected:
+	case result.Outcome != served.Ended:
 		t.remove(id.key, a)
 	default:
-		a.live = false
+		if a.live = false; a.expires != 0 {
+			a.expires += now.UnixNano() - a.seen // The connection has only just ended.
+		}
 		t.away[id.key] = a
+		t.expectExpiry(a)
 	}
 }
 
-func (t *Tracker) follow(i *served.Info, live bool, now time.Time) {
+func (t *Tracker) follow(i *served.Info, s *sample, live bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	from := t.watched[intent.Place{Upstream: i.Upstream, Address: i.Endpoint}]
 	if from != nil && i.Opaque {
 		from.Opaque++
 	}
-	if !i.Persistent {
-		from = nil
+	a := absence{accepted: i.Since.UnixNano(), seen: now.UnixNano(), live: live}
+	if i.Persistent {
+		a.from, a.sample = from, s
+		s.sent(i, now)
 	}
-	t.add(i.Key, absence{from, i.Since.UnixNano(), now.UnixNano(), live})
+	if i.Persistent && i.Expiry > 0 {
+		a.expires = now.Add(i.Expiry).UnixNano()
+	}
+	t.add(i.Key, a)
 }
 
 // add begins to follow a client. t.mu is held.
 func (t *Tracker) add(key uint64, a absence) {
 	before, known := t.away[key]
-	switch {
-	case a.from == nil && (before.from != nil || !known && len(t.away)-t.sessions >= maxOthers):
+	if a.from == nil && (before.from != nil && !before.back || !known && len(t.away)-t.sessions >= maxOthers) {
 		return
-	case a.from == nil:
-	case before.from != nil: // It has returned to a watched endpoint, and its session with it.
-		before.from.Away--
-		a.from.Away++
-	case t.sessions >= maxSessions:
-		a.from.Away++
-		return
-	default:
-		a.from.Away++
+	}
+	t.remove(key, before) // If it was away, it has returned to a watched endpoint, and its session with it.
+	if a.from != nil {
+		if !a.back {
+			a.from.Away++
+		}
+		if t.sessions >= maxSessions {
+			return
+		}
 		t.sessions++
 	}
 	if t.away == nil {
 		t.away = make(map[uint64]absence)
 	}
 	t.away[key] = a
+	t.expectExpiry(a)
 	t.following.Store(true)
 }
 
-// Arrived takes note of a client that an upstream of this edge has accepted or refused.
-func (t *Tracker) Arrived(arrival served.Arrival) {
-	if !t.following.Load() {
-		return
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	a, known := t.away[arrival.Key]
-	// The previous process may have passed on a connection that was in a live move. Wherever it is now, the pool of that endpoint counts it.
-	if a.live && arrival.Endpoint != "" {
-		t.remove(arrival.Key, a)
-		return
-	}
-	if !known || arrival.At.UnixNano() <= a.accepted {
-		return
-	}
-	t.refusalsOf(arrival.Upstream).add(arrival)
-	switch {
-	case arrival.Endpoint == "":
-		a.seen = arrival.At.UnixNano()
-		t.away[arrival.Key] = a
-	case a.from == nil || a.from.Address != arrival.Endpoint:
-		t.remove(arrival.Key, a)
+// expectExpiry makes a sweep due when the session of a client expires. t.mu is held.
+func (t *Tracker) expectExpiry(a absence) {
+	if a.expires != 0 && (t.nextExpiry == 0 || a.expires < t.nextExpiry) {
+		t.nextExpiry = a.expires
 	}
 }
 
-// ArrivedElsewhere takes note of a client that another edge has connected at a time or later.
-func (t *Tracker) ArrivedElsewhere(key uint64, at time.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	// An arrival before the closed connection says nothing, because that connection has taken the session over since.
-	if a, known := t.away[key]; known && at.UnixNano() > a.accepted {
-		t.remove(key, a)
-	}
-}
-
-// remove ends the absence of a client. t.mu is held.
+// remove stops following a client. t.mu is held.
 func (t *Tracker) remove(key uint64, a absence) {
 	delete(t.away, key)
-	if a.from != nil {
+	if a.from == nil {
+		return
+	}
+	if t.sessions--; !a.back {
 		a.from.Away--
-		t.sessions--
 	}
 }

@@ -39,11 +39,11 @@ func TestAClientWithASessionIsAwayUntilAnotherEndpointAcceptsIt(t *testing.T) {
 	wantAway(t, r.tracker, 3)
 	r.arrive("")
 	r.arrive("a:1")
-	r.tracker.ArrivedElsewhere(1, r.conns[0].info.Since.Add(-time.Second))
-	r.tracker.ArrivedElsewhere(99, r.now)
+	r.tracker.ArrivedElsewhere(served.Arrival{Key: 1, At: r.conns[0].info.Since.Add(-time.Second)}, r.now)
+	r.tracker.ArrivedElsewhere(served.Arrival{Key: 99, At: r.now}, r.now)
 	wantAway(t, r.tracker, 3)
 	for range 2 {
-		r.tracker.ArrivedElsewhere(1, r.now)
+		r.tracker.ArrivedElsewhere(served.Arrival{Key: 1, At: r.now}, r.now)
 	}
 	wantAway(t, r.tracker, 2)
 	r.arrive("b:1")
@@ -57,7 +57,7 @@ func TestClientsMayArriveDuringALongSweep(t *testing.T) {
 	kept, dropped := Watched{Place: intent.Place{Address: "a:1"}}, Watched{Place: intent.Place{Address: "b:1"}}
 	tracker.Watch([]Watched{kept, dropped}, now)
 	for key := range uint64(clients) {
-		tracker.evicted(&served.Info{Key: key, Endpoint: []string{"a:1", "b:1"}[key%2], Persistent: true, Since: now}, now)
+		tracker.evicted(&served.Info{Key: key, Endpoint: []string{"a:1", "b:1"}[key%2], Persistent: true, Since: now}, nil, now)
 	}
 	var arrivals sync.WaitGroup
 	arrivals.Go(func() {
@@ -68,6 +68,7 @@ func TestClientsMayArriveDuringALongSweep(t *testing.T) {
 	tracker.Watch([]Watched{kept}, now.Add(otherMemory))
 	arrivals.Wait()
 	wantAway(t, &tracker, clients/4)
+	tracker.Watch([]Watched{kept}, now.Add(2*otherMemory))
 	if tracker.sessions != clients/4 || len(tracker.away) != clients/4 {
 		t.Errorf("%d sessions of %d clients are followed, want %d", tracker.sessions, len(tracker.away), clients/4)
 	}
@@ -96,10 +97,10 @@ func TestTheNextProcessKeepsTheCountsOfADrain(t *testing.T) {
 	var before Tracker
 	now, from := time.Now(), Watched{Place: intent.Place{Upstream: "emqx", Address: "a:1"}, Name: "node1"}
 	before.Watch([]Watched{from}, now)
-	before.evicted(&served.Info{Key: 1, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, now)
-	before.evicted(&served.Info{Key: 2, Upstream: "emqx", Endpoint: "a:1", Opaque: true}, now)
+	before.evicted(&served.Info{Key: 1, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, now)
+	before.evicted(&served.Info{Key: 2, Upstream: "emqx", Endpoint: "a:1", Opaque: true}, nil, now)
 	before.sessions = maxSessions // The next client is counted, but not followed.
-	before.evicted(&served.Info{Key: 3, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, now)
+	before.evicted(&served.Info{Key: 3, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, now)
 	before.count(from.Place, served.MoveResult{Outcome: served.Moved, Pause: time.Millisecond})
 	before.count(from.Place, served.MoveResult{Reason: Suspended})
 

@@ -12,7 +12,6 @@ import (
 	"github.com/mqedge/mqedge/edge/evict"
 	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/internal/records"
-	"github.com/mqedge/mqedge/proxy/served"
 )
 
 const (
@@ -85,6 +84,7 @@ type snapshot struct {
 	finished  map[string]evict.Status // The latest eviction of each listener's shares, after it has ended.
 	live      []LiveMoves             // In the order of their upstreams' names.
 	process   Process
+	draining  bool // An endpoint is drained by hand.
 }
 
 // New returns a coordinator that does nothing until [Coordinator.Configure] is called.
@@ -180,14 +180,6 @@ func (c *Coordinator) Banned(clientID string, now time.Time) bool {
 	return found && now.Before(ban.Until)
 }
 
-// Arrived takes note of a client that an upstream has accepted or refused.
-func (c *Coordinator) Arrived(a served.Arrival, now time.Time) {
-	c.tracker.Arrived(a)
-	if a.Persistent && a.Endpoint != "" && now.Sub(a.At) < maxArrivalAge && c.latest.Load().view.Member {
-		c.arrivals.add(a.Key, a.At)
-	}
-}
-
 func (c *Coordinator) book(now time.Time) *intent.Book {
 	return &intent.Book{Store: c.o.Store, View: c.o.Path.View(), Now: now}
 }
@@ -210,6 +202,7 @@ func (c *Coordinator) step(now time.Time) {
 	inFlight := c.reconciler.InFlight()
 	for i, e := range next.state.Endpoints {
 		next.state.Endpoints[i].Connections = max(e.Connections, inFlight[e.Place])
+		next.draining = next.draining || e.Drain != nil
 	}
 	// New connections come first, so that no evicted client returns to where it was.
 	routes := c.o.Path.Apply(&next.state)
@@ -233,7 +226,7 @@ func (c *Coordinator) step(now time.Time) {
 	}
 	c.logChanges(before, next)
 	c.publish(next, now)
-	c.fetchArrivals(now)
+	c.fetchArrivals(next, now)
 }
 
 // watched returns the endpoints whose sessions are counted. One that is drained stays among them after its last connection has ended.

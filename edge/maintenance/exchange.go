@@ -50,7 +50,7 @@ type exchange struct {
 	waits    map[intent.Command]*waiting
 	queried  time.Time         // When a command has last asked for the report of this edge.
 	fetched  time.Time         // When this edge has last asked the others for arrivals.
-	cursors  map[string]uint64 // How far it has read their logs, by member.
+	cursors  map[string]cursor // How far it has read their logs, by member.
 	followed map[string]uint64 // The stamps of the shares that it has reported on, by key.
 
 	forecasts map[uint64]chan<- forecastResponse // The dry runs that wait for other edges, by the ID of their request.
@@ -64,7 +64,7 @@ type waiting struct {
 
 func newExchange() exchange {
 	return exchange{
-		waits: make(map[intent.Command]*waiting), cursors: make(map[string]uint64), followed: make(map[string]uint64),
+		waits: make(map[intent.Command]*waiting), cursors: make(map[string]cursor), followed: make(map[string]uint64),
 		forecasts: make(map[uint64]chan<- forecastResponse),
 	}
 }

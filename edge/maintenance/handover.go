@@ -6,7 +6,11 @@ import (
 
 	"github.com/mqedge/mqedge/edge/evict"
 	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/served"
 )
+
+// handoverError is more than the time of a connection's accept changes when it passes to another process.
+const handoverError = 100 * time.Millisecond
 
 // Handover is the progress of the evictions, for the next process. The intents are part of the snapshot of the store.
 type Handover struct {
@@ -24,6 +28,19 @@ func (c *Coordinator) HandOver(now time.Time) (Handover, intent.Handover) {
 	c.frozen = true
 	c.step(now)
 	return Handover{c.reconciler.Save(), c.tracker.Save(), c.run, c.reconciler.LiveTotals()}, c.book(now).Handover()
+}
+
+// MissingSessions returns the latest clients that have found no session, for the next process. Their connections do not say so, and may
+// have ended since.
+func (c *Coordinator) MissingSessions() []served.Arrival { return c.arrivals.missing() }
+
+// RestoreMissingSessions takes the result of [Coordinator.MissingSessions] from the previous process. It may be called again with a later one.
+func (c *Coordinator) RestoreMissingSessions(missing []served.Arrival, now time.Time) {
+	for _, a := range missing {
+		c.arrivals.add(a)
+		a.At = a.At.Add(-handoverError) // The arrival of an evicted connection must not pass for the return of its client.
+		c.tracker.ArrivedElsewhere(a, now)
+	}
 }
 
 // Resume is called when the upgrade has failed and this process continues.

@@ -19,6 +19,7 @@ func drainLive(t *testing.T) (*world, string) {
 	e := w.edges[0]
 	for _, c := range w.clients { // All clients are on that edge and broker, and can move live.
 		w.disconnect(c)
+		c.persistent = c.key < 4 // More sessions would not all move at once.
 		if c.key%4 != 0 {
 			c.conn = &conn{client: c, process: e.process, broker: w.brokers[0], since: e.now(), state: served.Open}
 			c.position, e.process.conns = intent.AllClients, append(e.process.conns, c.conn)
@@ -45,7 +46,7 @@ func TestADrainIsNotFinishedWhileALiveMoveIsInFlight(t *testing.T) {
 		c.finish(served.MoveResult{Outcome: served.Moved})
 	}
 	e.process.coordinator.Step(e.now())
-	if p, err := e.process.coordinator.Progress(command, e.now()); err != nil || p.Sum().Connections+p.Sum().Away != 0 || p.Sum().Evicted.Live != len(e.process.conns) {
+	if p, err := e.process.coordinator.Progress(command, e.now()); err != nil || p.Sum().Connections+p.Sum().Absent != 0 || p.Sum().Evicted.Live != len(e.process.conns) {
 		t.Errorf("after the moves, the progress is %+v, %v", p, err)
 	}
 }

@@ -32,13 +32,17 @@ type EdgeProgress struct {
 type Report struct {
 	State       ReportState `json:"state"`
 	Connections int         `json:"connections"` // At the endpoints of the command.
-	// Away are the evicted clients with a persistent session that no edge has connected to another endpoint yet.
+	// Away are the evicted clients with a persistent session that are not back: no edge has connected them to another endpoint yet, or they are lost.
 	Away int `json:"away"`
+	// Lost are those of Away that have returned without their session, by the endpoint that lacked it.
+	Lost map[string]int `json:"lost,omitempty"`
 	// Stranded are the evicted clients with a persistent session whose upstream has no endpoint left. They are not part of Away.
 	Stranded int `json:"stranded"`
 	// Opaque are the closed connections of protocol tcp. It is unknown whether they had a session.
 	Opaque int    `json:"opaque"`
 	Paused string `json:"paused,omitempty"` // Why the eviction is paused.
+	// Losing is set if the eviction is paused because sessions are being lost.
+	Losing bool `json:"losing,omitempty"`
 	// Evicted says how the clients of upstreams with `move: live` have left so far.
 	Evicted Clients `json:"moved,omitzero"`
 	// Run identifies the memory from which Away is counted. An upgrade keeps it, and a restart changes it.
@@ -56,6 +60,7 @@ const (
 	Upgrading ReportState = "upgrading" // Another process of the edge may have connections.
 	Unaware   ReportState = "unaware"   // The command has not reached the edge.
 	Enabled   ReportState = "enabled"   // A later command has enabled an endpoint on the edge.
+	Checking  ReportState = "checking"  // The edge has yet to find out whether its clients have lost their sessions.
 	Silent    ReportState = "silent"    // The edge has not responded lately.
 	TooOld    ReportState = "too_old"   // Its version cannot report. Connections is what it has last published, if anything.
 )
@@ -151,9 +156,10 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 	}
 	for _, ev := range s.evictions {
 		if ev.ByHand && s.state.Drains.Means(command.Target, ev.Place, s.nameOf(ev.Place)) {
-			r.Paused = cmp.Or(r.Paused, ev.Paused)
+			r.Paused, r.Losing = cmp.Or(r.Paused, ev.Paused), r.Losing || ev.Losing
 		}
 	}
+	checking := false
 	for _, count := range c.tracker.Counts() {
 		if !s.state.Drains.Means(command.Target, count.Place, count.Name) {
 			continue
@@ -165,6 +171,16 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 			r.Stranded += count.Away
 		} else {
 			r.Away += count.Away
+			checking = checking || count.Away > 0 && !c.hasRead(now.Add(-reportLifetime), now)
+		}
+		checking = checking || !c.hasRead(count.Returned, now)
+		if len(count.Lost) == 0 || !c.o.Path.SharesSessions(count.Upstream) {
+			continue
+		}
+		if keeps, known := c.o.Path.KeepsSessions(count.Place); !known {
+			checking = true
+		} else if keeps {
+			r.Lost, r.Away = addCounts(r.Lost, count.Lost), r.Away+total(count.Lost)
 		}
 	}
 	switch {
@@ -174,6 +190,8 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 		r.State = Enabled
 	case r.State == Complete && (s.process.Upgrading || s.process.Predecessor || c.o.Process().Upgrading):
 		r.State = Upgrading
+	case r.State == Complete && checking:
+		r.State = Checking
 	}
 	return r
 }

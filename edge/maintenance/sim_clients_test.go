@@ -12,6 +12,8 @@ type client struct {
 	id         string
 	key        uint64
 	persistent bool
+	cleanStart bool          // It has a persistent session, but never asks for the previous one.
+	expiry     time.Duration // Of its session; 0 means never.
 	oldTLS     bool          // An upgrade cannot pass its connection on.
 	position   int           // It goes to green if the share is larger.
 	delay      time.Duration // Before each attempt to connect again.
@@ -19,6 +21,10 @@ type client struct {
 	edge  *modelEdge // The one that it tries next.
 	conn  *conn      // Nil while it is away.
 	retry time.Time
+	// accepted is when its slow login began, or zero.
+	accepted, evicted, disconnected time.Time
+	// session is the broker that has its session, and emptyOn one on which a live move has left an empty session.
+	session, emptyOn *broker
 	// left is the connection that a drain has closed, for as long as the session is still on its broker and the operator relies on its return.
 	left      *conn
 	refusedBy [edgeCount]bool
@@ -41,6 +47,7 @@ type conn struct {
 	renames int // Of its upstream, when it connected.
 	since   time.Time
 	state   served.State
+	found   served.Session
 
 	live     *liveMove // Nil unless one is in flight.
 	released bool      // During a live move, the pool does not count the connection any more.
@@ -51,7 +58,7 @@ type conn struct {
 func (c *conn) Info() served.Info {
 	return served.Info{
 		State: c.state, Listener: listener, Since: c.since, Upstream: c.broker.side.name(c.renames), Endpoint: c.broker.address,
-		ClientID: c.client.id, Persistent: c.client.persistent, Key: c.client.key,
+		ClientID: c.client.id, Persistent: c.client.persistent, Expiry: c.client.expiry, Key: c.client.key,
 	}
 }
 
@@ -71,12 +78,12 @@ func (c *conn) Close(why string, _ time.Duration) {
 	w := c.process.edge.w
 	w.logf("%s closes %s at %s: %s", c.process.name, c.client.id, c.broker.name, why)
 	w.checkClose(c, why)
-	c.state = served.Closing
+	c.state, c.client.evicted = served.Closing, w.now
 }
 
 func (c *conn) arrival() served.Arrival {
 	i := c.Info()
-	return served.Arrival{Key: i.Key, Persistent: i.Persistent, At: i.Since, Upstream: i.Upstream, Endpoint: i.Endpoint}
+	return served.Arrival{Key: i.Key, HasID: true, Persistent: i.Persistent, At: i.Since, Upstream: i.Upstream, Endpoint: i.Endpoint, Session: c.found}
 }
 
 func (w *world) runClients() {
@@ -103,7 +110,7 @@ func (w *world) disconnect(c *client) {
 	c.conn.finish(served.MoveResult{Outcome: served.Ended, Reason: "closing"})
 	p.conns = slices.DeleteFunc(p.conns, func(other *conn) bool { return other == c.conn })
 	c.conn.state = served.Closing
-	c.conn, c.retry = nil, w.now.Add(c.delay)
+	c.conn, c.retry, c.disconnected = nil, w.now.Add(c.delay), w.now
 	if c.key%3 == 0 { // These clients go through the addresses of the edges in turn.
 		c.edge = w.edges[(c.edge.index+1)%edgeCount]
 	}
@@ -118,13 +125,20 @@ func (w *world) connect(c *client) {
 		return
 	}
 	s := c.side(p.share)
-	b := p.pick(s)
-	if b == nil || w.refusing[s] {
+	b, waited := p.reach(c, s), min(w.now.Sub(c.accepted), slowLogin)
+	if c.accepted.IsZero() {
+		if waited = 0; b != nil && b.fault == slow {
+			c.accepted, c.retry = w.now, w.now.Add(slowLogin)
+			return
+		}
+	}
+	if c.accepted = (time.Time{}); b == nil {
 		c.refusedBy[c.edge.index] = true
 		p.coordinator.Arrived(served.Arrival{Key: c.key, Persistent: c.persistent, At: now, Upstream: s.name(p.renames)}, now)
 		return
 	}
-	c.conn, c.left = &conn{client: c, process: p, broker: b, renames: p.renames, since: now, state: served.Open}, nil
+	c.conn = &conn{client: c, process: p, broker: b, renames: p.renames, since: now.Add(-waited), state: served.Open, found: w.login(c, b, c.edge)}
+	c.left = nil
 	p.conns = append(p.conns, c.conn)
 	p.coordinator.Arrived(c.conn.arrival(), now)
 	w.logf("%s connects through %s to %s", c.id, p.name, b.name)

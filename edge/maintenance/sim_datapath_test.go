@@ -87,6 +87,14 @@ func (p *process) Takes(upstream string) bool {
 	return upstream == s.name(p.renames) && p.pick(s) != nil
 }
 
+func (p *process) Offers(place intent.Place) (name string, offered bool) {
+	return place.Address, slices.ContainsFunc(p.pool(sideOf(place.Upstream)), func(b *broker) bool { return b.address == place.Address })
+}
+
+func (p *process) SharesSessions(string) bool { return true }
+
+func (p *process) KeepsSessions(intent.Place) (keeps, known bool) { return true, true }
+
 func (p *process) MovesLive(upstream string) bool {
 	return p.edge.w.moveLive && upstream == sideOf(upstream).name(p.renames)
 }
@@ -126,8 +134,10 @@ func (p *process) pool(s side) []*broker {
 }
 
 // pick returns the broker with the fewest connections, or nil.
-func (p *process) pick(s side) *broker {
-	pool, load := p.pool(s), p.load(p.renames)
+func (p *process) pick(s side) *broker { return p.leastLoaded(p.pool(s)) }
+
+func (p *process) leastLoaded(pool []*broker) *broker {
+	load := p.load(p.renames)
 	if len(pool) == 0 {
 		return nil
 	}

@@ -114,6 +114,7 @@ func (e *modelEdge) restart(crash bool) {
 			c.left = nil
 		}
 	}
+	w.losses = slices.DeleteFunc(w.losses, func(l loss) bool { return l.left.process.edge == e || l.witness == e })
 	w.waits = slices.DeleteFunc(w.waits, func(x *wait) bool { return x.command.edge == e })
 	e.boot()
 }
@@ -154,6 +155,7 @@ func (e *modelEdge) upgrade() {
 	e.previous, e.upgraded = old, w.now
 	p := e.start(old.store.Snapshot(e.now(), true), old.knows)
 	p.coordinator.Restore(received, e.now())
+	p.coordinator.RestoreMissingSessions(old.coordinator.MissingSessions(), e.now())
 	p.configure(func() {})
 }
 
@@ -198,7 +200,7 @@ func (e *modelEdge) passConnections() {
 			c.finish(served.MoveResult{Reason: served.Busy})
 		}
 		capacity--
-		c.process, p.conns = p, append(p.conns, c)
+		c.process, c.found, p.conns = p, served.Untold, append(p.conns, c)
 		p.coordinator.Arrived(c.arrival(), e.now())
 		return true
 	})
@@ -206,6 +208,7 @@ func (e *modelEdge) passConnections() {
 		return
 	}
 	e.w.logf("%s has finished its upgrade; %d connections stay behind", e.host, len(old.conns))
+	p.coordinator.RestoreMissingSessions(old.coordinator.MissingSessions(), e.now())
 	if e.previous = nil; len(old.conns) > 0 {
 		e.leaving = old
 		old.coordinator.CloseClients(e.w.over, e.now())

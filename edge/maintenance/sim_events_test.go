@@ -32,6 +32,7 @@ func harmlessEvents() []event {
 func faultEvents() []event {
 	return []event{
 		(*world).togglePartition, (*world).togglePartition, (*world).toggleFailure, (*world).toggleRefusal, (*world).toggleShortage,
+		(*world).toggleFault, (*world).toggleFault, (*world).toggleFault,
 		func(w *world, e *modelEdge) { e.restart(w.chance(50)) },
 	}
 }
@@ -242,12 +243,15 @@ func (w *world) toggleShortage(e *modelEdge) {
 	w.logf("%s is short of memory: %t", e.host, e.short)
 }
 
-// heal ends all faults but those of brokers, which the goals have to cope with.
+// heal ends all faults but failed checks and withdrawals, which the goals have to cope with.
 func (w *world) heal() {
 	w.logf("the network, the clusters and the memory recover")
 	w.network.isolated, w.network.lossy, w.refusing = nil, false, [2]bool{}
 	for _, e := range w.edges {
 		e.short = false
+	}
+	for _, b := range w.brokers {
+		w.setFault(b, healthy)
 	}
 	w.meet()
 }

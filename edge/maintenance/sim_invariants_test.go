@@ -18,6 +18,7 @@ const (
 	goalsAreMet      = "goals are met once a destination works"
 	closesStop       = "closes stop when the goals are met"
 	waitIsTruthful   = "--wait never succeeds falsely"
+	lossIsTold       = "--wait never succeeds after an edge has seen that a session was lost"
 	waitSucceeds     = "without faults, --wait sees all clients return"
 	sameOutcome      = "a reload or an upgrade changes no outcome"
 	liveIsAllowed    = "only drains, withdrawals and rebalances move a client live, and only within its upstream"
@@ -59,6 +60,12 @@ func (p *process) releaseDuties() {
 			c.left = nil
 		}
 	}
+	// An edge cannot tell what it has seen to one that takes it for dead, or has not heard of it yet.
+	w.losses = slices.DeleteFunc(w.losses, func(l loss) bool {
+		m := e.members[l.witness.index]
+		unheard := l.witness != e && (m.Dead || m.boots != l.boots)
+		return l.left.process.edge == e && (!p.awaits(l.left.broker) || unheard)
+	})
 }
 
 // awaits reports whether the operator relies on the return of the clients that were evicted from a broker. Nobody does if no broker is left for them.
@@ -105,11 +112,16 @@ func (w *world) checkClose(c *conn, why string) {
 
 // checkSuccess is called when a wait has succeeded, after which the operator switches the brokers off.
 func (w *world) checkSuccess(drain *command) {
+	for _, l := range w.losses {
+		if w.vouchesFor(drain, l.left) {
+			w.violate(lossIsTold, "%s has seen that the session of %s stayed on %s", l.witness.host, l.left.client.id, l.left.broker.name)
+		}
+	}
 	for _, c := range w.clients {
 		if c.conn != nil && w.vouchesFor(drain, c.conn) {
 			w.violate(waitIsTruthful, "%s is still connected to %s through %s", c.id, c.conn.broker.name, c.conn.process.name)
 		}
-		if c.left != nil && w.vouchesFor(drain, c.left) {
+		if c.left != nil && (c.expiry == 0 || w.now.Sub(c.evicted) < c.expiry) && w.vouchesFor(drain, c.left) {
 			w.violate(waitIsTruthful, "%s, which %s has evicted, still has its session on %s", c.id, c.left.process.name, c.left.broker.name)
 		}
 	}
@@ -181,7 +193,7 @@ func (w *world) pollWaits() {
 		w.must(err)
 		progress = x.judge.Complete(progress)
 		verdict := x.judge.Judge(progress, e.now())
-		name := [...]string{"waiting", "done", "ended", "unreported", "not back"}[verdict]
+		name := [...]string{"waiting", "done", "ended", "unreported", "not back", "session lost"}[verdict]
 		w.logf("command %d is %s: %v", x.command.index, name, progress)
 		w.seen[name]++
 		switch verdict {
@@ -189,6 +201,10 @@ func (w *world) pollWaits() {
 			return w.now.Sub(x.command.at) > timeout
 		case maintenance.Done:
 			w.checkSuccess(x.command)
+		case maintenance.Lost:
+			if !w.sessionMissed {
+				w.violate(waitSucceeds, "command %d has found a lost session, although every client has found its own", x.command.index)
+			}
 		case maintenance.NotBack, maintenance.Unreported:
 			if !w.chaotic && !slices.ContainsFunc(w.clients, func(c *client) bool { return c.conn == nil }) {
 				w.violate(waitSucceeds, "command %d is %s, although all clients are connected", x.command.index, name)

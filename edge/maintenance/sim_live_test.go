@@ -36,6 +36,7 @@ func (c *conn) Move(why string, done func(served.MoveResult)) {
 		w.violate(noFlapping, "%s has tried %s again after %v", p.name, c.client.id, w.now.Sub(c.failedAt))
 	}
 	w.seen["live "+why]++
+	c.client.evicted = w.now
 	c.live, c.released = &liveMove{done, p.awaits(c.broker) && p == p.edge.process}, w.chance(30)
 }
 
@@ -68,14 +69,20 @@ func (w *world) finishLiveMoves() {
 			continue
 		}
 		switch to := c.process.pick(c.broker.side); {
-		case c.state == served.Closing || w.chance(10):
+		case c.state == served.Closing || w.chance(10) || c.broker.fault == hung || to != nil && to.fault == hung:
 			w.disconnect(client)
 		case to == nil || to == c.broker || c.renames != c.process.renames:
 			c.finish(served.MoveResult{Reason: served.NoEndpoint})
-		case w.refusing[to.side] || w.chance(15):
+		case w.refusing[to.side] || to.fault == full || w.chance(15):
 			c.finish(served.MoveResult{Reason: "refused"})
+		case to.fault == slow && w.chance(50): // The login goes on.
+		case !to.sharesSessions(c.broker):
+			if !client.cleanStart && client.expiry == 0 { // The others speak MQTT 5.
+				client.emptyOn = to
+			}
+			c.finish(served.MoveResult{Reason: served.SessionMissing, Endpoint: to.address, LeftEmpty: client.emptyOn == to})
 		default:
-			c.broker = to
+			c.broker, client.session, client.emptyOn = to, to, nil
 			c.finish(served.MoveResult{Outcome: served.Moved, Endpoint: to.address})
 		}
 	}

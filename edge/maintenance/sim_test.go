@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // The simulation runs three edges with the real store, intents, reconciler and coordinator. Their data paths, the network, the brokers and the clients are
@@ -25,7 +26,8 @@ var (
 func TestSimulatedEdgesKeepTheirPromises(t *testing.T) {
 	seen := runSeeds(t, seeds(), chaos)
 	// A model that no longer gets to these would pass without checking anything.
-	for _, what := range []string{reason.EndpointDrained, reason.EndpointDown, reason.Rerouted, reason.Rebalanced, reason.Kicked, reason.Shutdown, "done", "ended", "unreported", "not back"} {
+	for _, what := range []string{reason.EndpointDrained, reason.EndpointDown, reason.Rerouted, reason.Rebalanced, reason.Kicked, reason.Shutdown, "done", "ended", "unreported", "not back",
+		"session lost", string(alone), string(notDelivering), string(full), string(slow), string(hung)} {
 		if seen[what] == 0 && *onlySeed == 0 {
 			t.Errorf("no seed has led to %q", what)
 		}
@@ -65,6 +67,12 @@ func TestSimulatedReloadsAndUpgradesChangeNoOutcome(t *testing.T) {
 func TestSimulatedEvictionsPauseWhileTheirClientsAreRefused(t *testing.T) {
 	if seen := runSeeds(t, max(seeds()/20, 50), refusedEviction); seen["paused"] == 0 && *onlySeed == 0 {
 		t.Error("no seed has led to a pause")
+	}
+}
+
+func TestSimulatedWaitsFailIfANodeIsAlone(t *testing.T) {
+	if seen := runSeeds(t, max(seeds()/2, 100), drainToLoneNode); seen["session lost"] == 0 && *onlySeed == 0 {
+		t.Error("no seed has led to a lost session")
 	}
 }
 
@@ -146,6 +154,31 @@ func refusedEviction(seed uint64, tracing bool) *world {
 			w.violate(closesAreGuarded, "the eviction goes on after %d clients were refused", refused)
 		} else if refused >= enough && w.unmetGoal() != "" {
 			w.seen["paused"]++
+		}
+	}
+	w.heal()
+	w.settle()
+	return w
+}
+
+// drainToLoneNode drains a broker while another is outside the cluster. Some clients that get there connect again at once, and find their new session.
+func drainToLoneNode(seed uint64, tracing bool) *world {
+	w := newWorld(seed, tracing)
+	w.chaotic, w.network.lossy, w.moveLive = true, w.chance(50), w.chance(50)
+	lone := w.brokers[1]
+	w.setFault(lone, alone)
+	w.drain(w.edges[0])
+	for range 30 {
+		if w.chance(15) {
+			w.happen(harmlessEvents())
+		}
+		w.tick()
+		for _, c := range w.clients {
+			if c.conn != nil && c.conn.broker == lone && c.conn.found == served.Missing && c.evictions > 0 {
+				w.disconnect(c)
+				c.edge = oneOf(w, w.edges...)
+				w.connect(c)
+			}
 		}
 	}
 	w.heal()

@@ -39,7 +39,8 @@ type broker struct {
 	index               int
 	side                side
 	host, address, name string
-	failing             bool      // It fails its check, but its connections stay open.
+	failing             bool // It fails its check, but its connections stay open.
+	fault               fault
 	withdrawn           time.Time // Zero while it is announced.
 }
 
@@ -69,11 +70,13 @@ type world struct {
 	network     network
 	commands    []*command // In the order in which they were given.
 	waits       []*wait
+	losses      []loss // Those on which the operator relies to be told.
 
 	lastClose       time.Time
 	lastEviction    time.Time      // The latest close that was not part of a rebalance.
 	verdicts        []string       // Of the waits that have ended.
 	upgradeTime     time.Duration  // How long any edge has been upgrading.
+	sessionMissed   bool           // A client has not found a session that had not expired.
 	rebalancesEnded bool           // All rebalances are long past.
 	seen            map[string]int // How often each noteworthy thing has happened.
 	tracing         bool
@@ -102,6 +105,9 @@ func newWorld(seed uint64, tracing bool) *world {
 	crowded := w.chance(30)          // The guard reacts to refusals only if one edge has many clients.
 	for i := range clientCount {
 		c := &client{id: fmt.Sprint("client", i), key: uint64(i + 1), persistent: w.chance(70), oldTLS: w.chance(oldTLS), position: w.random.IntN(100_000), delay: oneOf(w, 0, 0, time.Second, 2*time.Second, maxDelay/2, maxDelay)}
+		if c.cleanStart = i%7 == 6; i%5 == 4 {
+			c.expiry = maxDelay / 3
+		}
 		if c.edge = oneOf(w, w.edges...); crowded && w.chance(80) {
 			c.edge = w.edges[0]
 		}

@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 )
@@ -23,24 +24,29 @@ const (
 	Ended              // Another command has enabled an endpoint.
 	Unreported         // The edges that report are done, but another one is silent or too old to report.
 	NotBack            // The endpoints are empty, but some clients have not come back in time.
+	Lost               // Clients have returned without their sessions. The endpoints are empty, or the eviction has paused for that reason.
 )
 
 // Wait decides when a drain is finished.
 type Wait struct {
-	// ReturnTime is how long evicted clients may take to come back once the endpoints are empty.
+	// ReturnTime is how long evicted clients may take to come back once the endpoints are empty. With zero, only a lost session counts against
+	// the drain.
 	ReturnTime time.Duration
 
 	unfinished map[string]string // The hosts of the edges whose latest report was not complete and empty, by member.
-	away       map[uint32]int    // The latest number of absent clients, by the run of their edge.
+	latest     map[uint32]Report // By the run of their edge.
 	empty      time.Time         // Since when no edge has reported a connection.
 	silent     time.Time         // Since when only silent edges have been in the way.
 }
 
 // Summary adds up the reports of all edges.
 type Summary struct {
-	Connections, Away, Stranded, Opaque int
-	Paused                              string
-	Evicted                             Clients
+	Connections, Stranded, Opaque int
+	Absent, Lost                  int            // The two parts of [Report].Away.
+	LostAt                        map[string]int // As [Report].Lost.
+	Losing                        bool
+	Paused                        string
+	Evicted                       Clients
 	// Hosts are the edges whose report is not complete, by its state.
 	Hosts map[ReportState][]string
 }
@@ -49,7 +55,9 @@ type Summary struct {
 func (p Progress) Sum() Summary {
 	s := Summary{Hosts: make(map[ReportState][]string)}
 	for _, e := range p.Edges {
-		s.Connections, s.Away, s.Stranded, s.Opaque = s.Connections+e.Connections, s.Away+e.Away, s.Stranded+e.Stranded, s.Opaque+e.Opaque
+		s.Connections, s.Stranded, s.Opaque = s.Connections+e.Connections, s.Stranded+e.Stranded, s.Opaque+e.Opaque
+		lost := total(e.Lost)
+		s.Absent, s.Lost, s.LostAt, s.Losing = s.Absent+e.Away-lost, s.Lost+lost, addCounts(s.LostAt, e.Lost), s.Losing || e.Losing
 		s.Evicted.addAll(e.Evicted.Live, e.Evicted.Reasons)
 		s.Paused = cmp.Or(s.Paused, e.Paused)
 		if e.State != Complete {
@@ -67,8 +75,8 @@ func (w *Wait) Complete(p Progress) Progress {
 	if len(p.Edges) == 0 {
 		return p
 	}
-	if w.away == nil {
-		w.away, w.unfinished = make(map[uint32]int), make(map[string]string)
+	if w.latest == nil {
+		w.latest, w.unfinished = make(map[uint32]Report), make(map[string]string)
 	}
 	p.Edges = slices.Clone(p.Edges)
 	for _, e := range p.Edges {
@@ -76,7 +84,7 @@ func (w *Wait) Complete(p Progress) Progress {
 			delete(w.unfinished, e.Member)
 		}
 		if e.Run != 0 {
-			w.away[e.Run] = e.Away
+			w.latest[e.Run] = e.Report
 		}
 	}
 	for _, member := range p.Dead {
@@ -85,9 +93,10 @@ func (w *Wait) Complete(p Progress) Progress {
 			p.Uncounted = slices.DeleteFunc(slices.Clone(p.Uncounted), func(other string) bool { return other == host })
 		}
 	}
-	for run, away := range w.away {
+	for run, r := range w.latest {
 		if !slices.ContainsFunc(p.Edges, func(e EdgeProgress) bool { return e.Run == run }) {
-			p.Edges[0].Away += away
+			p.Edges[0].Away += r.Away
+			p.Edges[0].Lost = addCounts(p.Edges[0].Lost, r.Lost)
 		}
 	}
 	return p
@@ -99,12 +108,19 @@ func (w *Wait) Judge(p Progress, now time.Time) Verdict {
 	if len(s.Hosts[Enabled]) > 0 {
 		return Ended
 	}
+	if s.Losing && s.Lost > 0 { // Success is impossible, and the pause may need the operator.
+		return Lost
+	}
 	if len(p.Edges) == 0 || s.Connections > 0 || len(s.Hosts[Upgrading]) > 0 {
 		w.empty, w.silent = time.Time{}, time.Time{}
 		return Waiting
 	}
 	if w.empty.IsZero() {
 		w.empty = now
+	}
+	if s.Absent > 0 && now.Sub(w.empty) < w.ReturnTime {
+		w.silent = time.Time{}
+		return Waiting
 	}
 	// A state that a later version has added counts as silence.
 	if slices.ContainsFunc(p.Edges, func(e EdgeProgress) bool { return e.State != Complete && e.State != TooOld }) {
@@ -118,16 +134,35 @@ func (w *Wait) Judge(p Progress, now time.Time) Verdict {
 		w.silent = time.Time{}
 	}
 	switch {
-	case s.Away > 0 && now.Sub(w.empty) < w.ReturnTime:
-		return Waiting
+	case s.Lost > 0:
+		return Lost
 	case len(s.Hosts) > 0:
 		// An edge of a released version publishes its connections every two seconds, so it may not have published any for this drain yet.
 		if now.Sub(w.empty) < maxSilence {
 			return Waiting
 		}
 		return Unreported
-	case s.Away > 0:
+	case s.Absent > 0 && w.ReturnTime > 0:
 		return NotBack
 	}
 	return Done
+}
+
+// addCounts returns the sums by key. It changes neither map.
+func addCounts(a, b map[string]int) map[string]int {
+	if len(b) == 0 {
+		return a
+	}
+	sums := maps.Clone(b)
+	for key, n := range a {
+		sums[key] += n
+	}
+	return sums
+}
+
+func total(counts map[string]int) (sum int) {
+	for _, n := range counts {
+		sum += n
+	}
+	return sum
 }

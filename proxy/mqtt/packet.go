@@ -40,7 +40,10 @@ func AppendConnect(dst []byte, c Connect, password string) ([]byte, error) {
 	}
 	body := append([]byte("\x00\x04MQTT"), c.Level, flags)
 	body = binary.BigEndian.AppendUint16(body, c.KeepAlive)
-	if c.Level == Level5 {
+	switch {
+	case c.Level == Level5 && c.SessionExpiry > 0:
+		body = binary.BigEndian.AppendUint32(append(body, 5, byte(SessionExpiry)), c.SessionExpiry)
+	case c.Level == Level5:
 		body = append(body, 0) // no properties
 	}
 	for _, s := range payload {

@@ -1,0 +1,119 @@
+package evict
+
+import (
+	"cmp"
+	"maps"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+// emptyMemory is how long EMQX keeps the session of an MQTT 3.1.1 client by default.
+const emptyMemory = 2 * time.Hour
+
+// emptySession is what a live move has left on an endpoint that lacked the client's session. That endpoint will
+// tell the client that its session is present.
+type emptySession struct {
+	Endpoint string    `json:"endpoint"`
+	At       time.Time `json:"at"`
+}
+
+// Arrived takes note of a client that an upstream of this edge has accepted or refused.
+func (t *Tracker) Arrived(arrival served.Arrival) {
+	if !t.following.Load() {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a, known := t.away[arrival.Key]
+	later, moved := arrival.At.UnixNano() > a.accepted, a.from == nil || a.from.Address != arrival.Endpoint
+	// The previous process may have passed on a connection that was in a live move. Wherever it is now, the pool of that endpoint counts it.
+	if a.live && arrival.Endpoint != "" && (!later || !moved) {
+		t.remove(arrival.Key, a)
+		return
+	}
+	if !known || !later {
+		return
+	}
+	if !a.back {
+		t.refusalsOf(arrival.Upstream).add(arrival)
+	}
+	switch {
+	case arrival.Endpoint != "" && moved:
+		t.returned(a, arrival, arrival.At)
+	case arrival.Endpoint == "" && !a.back:
+		a.seen = arrival.At.UnixNano()
+		t.away[arrival.Key] = a
+	}
+}
+
+// ArrivedElsewhere takes note of a client that another edge or process has connected, at the time of the arrival or later.
+func (t *Tracker) ArrivedElsewhere(arrival served.Arrival, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	// An arrival before the closed connection says nothing, because that connection has taken the session over since.
+	if a, known := t.away[arrival.Key]; known && arrival.At.UnixNano() > a.accepted {
+		t.returned(a, arrival, now)
+	}
+}
+
+// returned decides whether a client is back or has lost its session. It has arrived no later than latest. t.mu is held.
+func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) {
+	key, at, found := arrival.Key, arrival.At.UnixNano(), arrival.Session
+	switch empty, left := t.empty[key]; {
+	case a.expires != 0 && at >= a.expires:
+		found = served.Untold
+	case left && empty.Endpoint == arrival.Endpoint:
+		found = served.Missing
+	}
+	if a.back && (found != served.Missing || at > a.seen) {
+		return
+	}
+	delete(t.empty, key)
+	t.observe(a.sample, arrival.Endpoint, found, latest)
+	if found != served.Missing {
+		t.markBack(key, a, latest)
+		return
+	}
+	t.remove(key, a)
+	if a.from != nil {
+		if a.from.Lost == nil {
+			a.from.Lost = make(map[string]int)
+		}
+		a.from.Lost[cmp.Or(arrival.Name, arrival.Endpoint)]++
+	}
+}
+
+// markBack ends the wait for a client. t.mu is held.
+func (t *Tracker) markBack(key uint64, a absence, at time.Time) {
+	if a.from == nil {
+		t.remove(key, a)
+		return
+	}
+	a.back, a.live, a.seen = true, false, at.UnixNano()
+	t.away[key] = a
+	if a.from.Away--; at.After(a.from.Returned) {
+		a.from.Returned = at
+	}
+}
+
+// leftEmpty notes that a live move has left an empty session. t.mu is held.
+func (t *Tracker) leftEmpty(key uint64, endpoint string, now time.Time) {
+	if t.empty == nil {
+		t.empty = make(map[uint64]emptySession)
+	}
+	if len(t.empty) < maxOthers {
+		t.empty[key] = emptySession{endpoint, now}
+	}
+}
+
+// observe takes note of what an endpoint has told a moved client. The sample may be nil. t.mu is held.
+func (t *Tracker) observe(s *sample, endpoint string, found served.Session, now time.Time) {
+	if s == nil {
+		return
+	}
+	if found == served.Resumed && s.Misses[endpoint] >= minMisses { // EMQX drops the sessions of a node when it joins its cluster.
+		maps.DeleteFunc(t.empty, func(_ uint64, e emptySession) bool { return e.Endpoint == endpoint })
+	}
+	s.add(endpoint, found, now)
+}

@@ -1,0 +1,177 @@
+package evict
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+const (
+	// minMisses is how many sessions in a row an endpoint has to lack before an eviction pauses.
+	minMisses = 3
+	// A fast eviction would be over before its first client is back. So it begins with firstSessions of them under way, and allows sessionsPerReturn
+	// more for each that is back. That ends after sampleTime, because clients may return slowly, or where this edge cannot see them.
+	firstSessions     = 5
+	sessionsPerReturn = 3
+	sampleTime        = 5 * time.Second
+	// maxDoublings limits how often the time between two trials doubles. Each trial that fails may cost a session.
+	maxDoublings = 4
+)
+
+// sample is what has become of the sessions that one eviction has moved. A repeated command is another eviction, and so begins afresh. The lock of
+// the tracker guards it. Its JSON is part of the handover state.
+type sample struct {
+	Began   time.Time      `json:"began,omitzero"`
+	From    intent.Place   `json:"from,omitzero"` // Where the latest session came from.
+	Pending int            `json:"pending,omitempty"`
+	Back    int            `json:"back,omitempty"`
+	Misses  map[string]int `json:"misses,omitempty"` // Since the latest session that it has found, by endpoint.
+
+	NextTrial    time.Time `json:"next_trial,omitzero"`
+	OnTrial      bool      `json:"on_trial,omitempty"` // The result of the latest trial is unknown.
+	FailedTrials int       `json:"failed_trials,omitempty"`
+}
+
+// sent counts a client with a session that is about to leave. s may be nil.
+func (s *sample) sent(i *served.Info, now time.Time) {
+	if s == nil {
+		return
+	}
+	if s.Began.IsZero() {
+		s.Began = now
+	}
+	s.From = intent.Place{Upstream: i.Upstream, Address: i.Endpoint}
+	s.Pending++
+}
+
+func (s *sample) add(endpoint string, found served.Session, now time.Time) {
+	trial := s.OnTrial
+	s.Pending, s.OnTrial = max(s.Pending-1, 0), false
+	if found == served.Missing {
+		if s.Misses == nil {
+			s.Misses = make(map[string]int)
+		}
+		if s.Misses[endpoint]++; trial {
+			s.FailedTrials++
+		}
+		s.postponeTrial(now)
+		return
+	}
+	if s.Back++; found == served.Resumed {
+		delete(s.Misses, endpoint)
+	}
+	if trial { // It has cost nothing, but it may have tested another endpoint.
+		s.NextTrial = now.Add(time.Second)
+	}
+}
+
+func (s *sample) postponeTrial(now time.Time) {
+	s.NextTrial = now.Add(trialInterval << min(s.FailedTrials, maxDoublings))
+}
+
+// sampleOf returns the sample of a goal.
+func (t *Tracker) sampleOf(goal string) *sample {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.samples[goal] == nil {
+		if t.samples == nil {
+			t.samples = make(map[string]*sample)
+		}
+		t.samples[goal] = &sample{}
+	}
+	return t.samples[goal]
+}
+
+func (t *Tracker) forgetSamples(needed func(goal string) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	maps.DeleteFunc(t.samples, func(goal string, _ *sample) bool { return !needed(goal) })
+}
+
+// change calls f with the lock that guards the samples.
+func (t *Tracker) change(f func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	f()
+}
+
+// judgeSample returns why an eviction has to pause to save sessions, or "".
+func (r *Reconciler) judgeSample(e *eviction) string {
+	s := e.sample
+	if s == nil {
+		return ""
+	}
+	var misses map[string]int
+	var from intent.Place
+	r.tracker.change(func() { misses, from = maps.Clone(s.Misses), s.From })
+	var lacking []string
+	for endpoint, n := range misses {
+		switch name, offered := r.path.Offers(intent.Place{Upstream: e.goal.Cluster, Address: endpoint}); {
+		case !offered: // It does no more harm, and may have been repaired when it returns.
+			r.tracker.change(func() { delete(s.Misses, endpoint) })
+		case n >= minMisses:
+			lacking = append(lacking, name)
+		}
+	}
+	if len(lacking) == 0 {
+		return ""
+	}
+	if keeps, _ := r.path.KeepsSessions(from); !keeps {
+		r.tracker.change(func() { clear(s.Misses) })
+		return ""
+	}
+	slices.Sort(lacking)
+	return fmt.Sprintf("the sessions of moved clients are missing on %s; drain that node if it is outside its cluster, "+
+		"or set upstreams.%s.shared_sessions to false if the brokers share no sessions", strings.Join(lacking, ", "), e.goal.Cluster)
+}
+
+// awaitsSample reports whether a lane has to wait for its first clients to return. Its time runs on, so the later clients follow each other faster.
+func (r *Reconciler) awaitsSample(e *eviction, l *lane, now time.Time) (waits bool) {
+	s := e.sampleFor(l.destination)
+	if s == nil {
+		return false
+	}
+	r.tracker.change(func() {
+		limit := firstSessions
+		if len(s.Misses) == 0 {
+			limit += sessionsPerReturn * s.Back
+		}
+		waits = s.Pending >= limit && now.Sub(s.Began) < sampleTime
+		for _, n := range s.Misses {
+			waits = waits || n >= minMisses // The guard has not seen them yet.
+		}
+	})
+	if waits {
+		l.spread(l.remaining())
+	}
+	return waits
+}
+
+// trySession evicts one client with a session from a lane that its sample has paused, if a trial is due. Nothing else would show that a node has
+// joined its cluster.
+func (r *Reconciler) trySession(e *eviction, l *lane, now time.Time) {
+	s, due := e.sample, false
+	r.tracker.change(func() {
+		if due = !now.Before(s.NextTrial); due {
+			s.OnTrial = true
+			s.postponeTrial(now)
+		}
+	})
+	for due {
+		at := slices.IndexFunc(l.queue, func(c served.Conn) bool {
+			i := c.Info()
+			return i.Persistent && i.State == served.Open
+		})
+		if at < 0 { // No session is left to save.
+			r.tracker.change(func() { clear(s.Misses) })
+			return
+		}
+		l.queue[0], l.queue[at] = l.queue[at], l.queue[0]
+		due = !r.evict(e, l, now)
+	}
+}
