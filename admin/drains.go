@@ -13,7 +13,8 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 )
 
-// Change is the response to a drain, to its preview, and to its end. It has either Host, or Upstream and Endpoint.
+// Change is the response to a drain, to its preview, and to its end. It has Host, or Node, or Upstream and Endpoint. A request for an endpoint that
+// means a node has all of the last three.
 type Change struct {
 	intent.Target      // With the address of an endpoint, even if the request had its name.
 	Draining      bool `json:"draining"` // It is false in a preview.
@@ -50,7 +51,7 @@ func (s *Server) enable(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// changeTarget runs a command for the host or the endpoint that the request names.
+// changeTarget runs a command for the target that the request names.
 func changeTarget(w http.ResponseWriter, r *http.Request, draining bool, do func(intent.Target, Drain) (maintenance.Change, error)) {
 	how, err := parseDrain(r.URL.Query())
 	if err != nil {
@@ -63,7 +64,7 @@ func changeTarget(w http.ResponseWriter, r *http.Request, draining bool, do func
 		failTarget(w, err)
 		return
 	}
-	if t.Host == "" && len(change.Endpoints) > 0 {
+	if t.Node = change.OfNode; t.Endpoint != "" && len(change.Endpoints) > 0 {
 		// A renamed upstream can have the endpoint under both names. The one of the request takes precedence.
 		at := max(slices.IndexFunc(change.Endpoints, func(e maintenance.Endpoint) bool { return e.Upstream == t.Upstream }), 0)
 		t.Upstream, t.Endpoint = change.Endpoints[at].Upstream, change.Endpoints[at].Endpoint
@@ -73,10 +74,10 @@ func changeTarget(w http.ResponseWriter, r *http.Request, draining bool, do func
 }
 
 func targetOf(r *http.Request) intent.Target {
-	return intent.Target{Host: r.PathValue("host"), Upstream: r.PathValue("upstream"), Endpoint: r.PathValue("endpoint")}
+	return intent.Target{Host: r.PathValue("host"), Node: r.PathValue("node"), Upstream: r.PathValue("upstream"), Endpoint: r.PathValue("endpoint")}
 }
 
-// failTarget responds with the error of a command for a host or an endpoint.
+// failTarget responds with the error of a command for a target.
 func failTarget(w http.ResponseWriter, err error) {
 	status := http.StatusConflict
 	if _, missing := errors.AsType[intent.NotFoundError](err); missing {
@@ -109,7 +110,7 @@ func parseDrain(q url.Values) (how Drain, err error) {
 	return how, err
 }
 
-// Drain stops new connections to an endpoint or a host, and begins to evict its clients.
+// Drain stops new connections to an endpoint, a node or a host, and begins to evict its clients.
 func (c *Client) Drain(ctx context.Context, t intent.Target, how Drain) (Change, error) {
 	return c.change(ctx, http.MethodPost, t, "/drain"+drainQuery(how))
 }
@@ -125,7 +126,7 @@ func (c *Client) ForecastDrain(ctx context.Context, t intent.Target, local bool)
 	return request[maintenance.Forecast](ctx, c, http.MethodGet, pathOf(t)+"/drain/forecast"+drainQuery(Drain{Local: local}))
 }
 
-// Enable puts an endpoint or a host back into use.
+// Enable puts an endpoint, a node or a host back into use.
 func (c *Client) Enable(ctx context.Context, t intent.Target, local bool) (Change, error) {
 	return c.change(ctx, http.MethodPost, t, "/enable"+drainQuery(Drain{Local: local}))
 }
@@ -135,6 +136,8 @@ func pathOf(t intent.Target) string {
 	switch {
 	case t.Host != "":
 		path = "/hosts/" + url.PathEscape(t.Host)
+	case t.Node != "":
+		path = "/nodes/" + url.PathEscape(t.Node)
 	case t.Upstream != "":
 		path = "/upstreams/" + url.PathEscape(t.Upstream) + path
 	}
@@ -144,7 +147,7 @@ func pathOf(t intent.Target) string {
 func (c *Client) change(ctx context.Context, method string, t intent.Target, action string) (result Change, err error) {
 	err = c.call(ctx, method, pathOf(t)+action, &result)
 	switch {
-	case errors.Is(err, ErrUnknownPath) && t.Host == "" && t.Upstream == "":
+	case errors.Is(err, ErrUnknownPath) && t.Endpoint != "" && t.Upstream == "":
 		return result, fmt.Errorf("%w: write the upstream before the endpoint", err)
 	case err == nil && result.Endpoints == nil: // Older servers have this list only for a host.
 		result.Endpoints = []maintenance.Endpoint{{Upstream: result.Upstream, Endpoint: result.Endpoint}}

@@ -51,13 +51,17 @@ POST /api/v1/upstreams/NAME/endpoints/ADDR/enable  ?local=true
 POST /api/v1/upstreams/NAME/rebalance   ?over=30s &local=true
 POST /api/v1/hosts/HOST/drain      the same for all endpoints of a host
 POST /api/v1/hosts/HOST/enable
+POST /api/v1/nodes/NODE/drain      the same for all endpoints of a node
+POST /api/v1/nodes/NODE/enable
 POST /api/v1/endpoints/ADDR/drain  the same for an endpoint that only one upstream has
 POST /api/v1/endpoints/ADDR/enable
 GET  /api/v1/upstreams/NAME/endpoints/ADDR/drain/preview   what the drain would change: ?local=true
 GET  /api/v1/hosts/HOST/drain/preview
+GET  /api/v1/nodes/NODE/drain/preview
 GET  /api/v1/endpoints/ADDR/drain/preview
 GET  /api/v1/upstreams/NAME/endpoints/ADDR/drain/forecast  how many clients of all edges would move live, and why the others would not: ?local=true
 GET  /api/v1/hosts/HOST/drain/forecast
+GET  /api/v1/nodes/NODE/drain/forecast
 GET  /api/v1/endpoints/ADDR/drain/forecast
 GET  /api/v1/drains                manual drains, the edges that they affect, and the clients that are being moved
 GET  /api/v1/drains/COMMAND        the progress of a drain on all edges; COMMAND is in the response to the drain
@@ -119,7 +123,7 @@ func (s *Server) handler(loopback bool) http.Handler {
 	})
 	route("/api/v1/drains/{command}", methods{http.MethodGet: s.drainProgress})
 	route("/api/v1/upstreams/{upstream}/rebalance", methods{http.MethodPost: s.rebalance})
-	for _, target := range []string{"/api/v1/hosts/{host}", "/api/v1/upstreams/{upstream}/endpoints/{endpoint}", "/api/v1/endpoints/{endpoint}"} {
+	for _, target := range []string{"/api/v1/hosts/{host}", "/api/v1/nodes/{node}", "/api/v1/upstreams/{upstream}/endpoints/{endpoint}", "/api/v1/endpoints/{endpoint}"} {
 		route(target+"/drain", methods{http.MethodPost: s.drain})
 		route(target+"/drain/preview", methods{http.MethodGet: s.previewDrain})
 		route(target+"/drain/forecast", methods{http.MethodGet: s.forecastDrain})

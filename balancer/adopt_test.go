@@ -9,7 +9,7 @@ import (
 
 func TestAnAdoptedConnectionCountsLikeOthers(t *testing.T) {
 	p := newPool(balancer.Options{Policy: balancer.LeastConn}, endpoints(1, 1))
-	adopted := p.AdoptConnection("A", "")
+	adopted := p.AdoptConnection("A", "", "")
 	if l := pick(t, p); l.Addr() != "B" {
 		t.Errorf("%s was picked, though it has more connections", l.Addr())
 	}
@@ -28,7 +28,7 @@ func TestAnAdoptedConnectionCountsLikeOthers(t *testing.T) {
 func TestAConnectionIsAdoptedAboveTheLimitOfItsEndpoint(t *testing.T) {
 	p := newPool(balancer.Options{}, []balancer.Endpoint{{Addr: "A", MaxConnections: 1}})
 	pick(t, p)
-	p.AdoptConnection("A", "")
+	p.AdoptConnection("A", "", "")
 	if a := status(t, p, "A"); a.Connections != 2 {
 		t.Errorf("%d connections, want 2", a.Connections)
 	}
@@ -37,7 +37,7 @@ func TestAConnectionIsAdoptedAboveTheLimitOfItsEndpoint(t *testing.T) {
 
 func TestAConnectionMayBeAdoptedBeforeItsEndpointIsFound(t *testing.T) {
 	p := balancer.New("emqx", balancer.Options{})
-	adopted := p.AdoptConnection("A", "")
+	adopted := p.AdoptConnection("A", "", "")
 	mustFindNone(t, p)
 	if n := p.Connections("A"); n != 1 {
 		t.Errorf("%d connections, want 1", n)
@@ -52,7 +52,7 @@ func TestAConnectionMayBeAdoptedBeforeItsEndpointIsFound(t *testing.T) {
 func TestTheEndOfAnAdoptedConnectionDoesNotRestoreItsEndpoint(t *testing.T) {
 	p := newPool(balancer.Options{MaxFails: 1}, endpoints(1, 1))
 	p.Adopt([]balancer.HealthState{{Addr: "A", Ejected: true, Cause: "refused clients"}}, false)
-	l := p.AdoptConnection("A", "")
+	l := p.AdoptConnection("A", "", "")
 	l.Done(balancer.Served)
 	if a := status(t, p, "A"); !a.Ejected {
 		t.Errorf("%+v, want it ejected: the connection was made before", a)
@@ -63,7 +63,7 @@ func TestRemovedEndpointsAreListedWhileTheyHaveConnections(t *testing.T) {
 	p := newPool(balancer.Options{}, []balancer.Endpoint{{Addr: "A"}, {Addr: "C", Name: "node3"}, {Addr: "D"}})
 	takeAt(t, p, "A")
 	last := takeAt(t, p, "C")
-	p.AdoptConnection("B", "node2")
+	p.AdoptConnection("B", "node2", "")
 	drain(p, "C", "D")
 	p.Update(endpoints(1))
 	want := []balancer.EndpointStatus{

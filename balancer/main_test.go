@@ -132,7 +132,7 @@ func status(t testing.TB, p *balancer.Pool, addr string) balancer.EndpointStatus
 
 // ruleOf drains the endpoints that have a reason in the map, by address.
 func ruleOf(reasons map[string]string) balancer.DrainRule {
-	return func(addr, _ string) (string, bool) {
+	return func(addr, _, _ string) (string, bool) {
 		reason, drained := reasons[addr]
 		return reason, drained
 	}

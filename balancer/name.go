@@ -14,21 +14,34 @@ func (l *Lease) Name() string {
 	return l.node.nameOrNone()
 }
 
-// Is reports whether a text means the endpoint of the lease: its address, its name, or its host.
-func (l *Lease) Is(text string) bool {
-	return l.node != nil && (l.node.addr == text || l.node.nameOrNone() == text && text != "" || IsOnHost(l.node.addr, text))
-}
-
-func (n *node) nameOrNone() string {
-	if name := n.name.Load(); name != nil {
-		return *name
+// Node returns the endpoint's node, or "" if it is its own. It stays valid after Done.
+func (l *Lease) Node() string {
+	if l.node == nil {
+		return ""
 	}
-	return ""
+	return l.node.labelOrNone().node
 }
 
-func (n *node) setName(name string) {
-	if name != n.nameOrNone() {
-		n.name.Store(&name)
+// Is reports whether a text means the endpoint of the lease: its address, its name, its node, or its host.
+func (l *Lease) Is(text string) bool {
+	return l.node != nil && text != "" && (l.node.addr == text || l.Name() == text || l.Node() == text || IsOnHost(l.node.addr, text))
+}
+
+// label is the latest Name and Node of an [Endpoint].
+type label struct{ name, node string }
+
+func (n *node) labelOrNone() label {
+	if l := n.label.Load(); l != nil {
+		return *l
+	}
+	return label{}
+}
+
+func (n *node) nameOrNone() string { return n.labelOrNone().name }
+
+func (n *node) setLabel(l label) {
+	if l != n.labelOrNone() {
+		n.label.Store(&l)
 	}
 }
 

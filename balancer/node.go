@@ -35,13 +35,11 @@ type node struct {
 	ownPort, otherPort portState
 	reachAt            atomic.Int64 // the pool time from which Reach may probe the node
 
-	id   NodeID
-	addr string
-	name atomic.Pointer[string] // nil = none
-	seed uint64                 // a hash of addr
-	pool *Pool
-
-	owner string // the latest Endpoint.Node; guarded by pool.mu
+	id    NodeID
+	addr  string
+	label atomic.Pointer[label] // nil = none
+	seed  uint64                // a hash of addr
+	pool  *Pool
 
 	workedAt atomic.Int64 // the pool time at which it last worked; 0 before
 	failedAt atomic.Int64 // the pool time at which it last failed; 0 before

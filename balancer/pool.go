@@ -104,13 +104,14 @@ func (p *Pool) InUse(id NodeID) bool {
 }
 
 // AdoptConnection counts a connection to the endpoint at addr that another process made, regardless of limits. The endpoint may have left the
-// pool, or not be in it yet; then it gets the name that it had in the other process. The caller must call [Lease.Done] once.
-func (p *Pool) AdoptConnection(addr, name string) Lease {
+// pool, or not be in it yet; then it gets the name and the node that it had in the other process. The caller must call
+// [Lease.Done] once.
+func (p *Pool) AdoptConnection(addr, name, node string) Lease {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := p.node(addr)
-	if !n.present.Load() && name != "" {
-		n.setName(name)
+	if !n.present.Load() && name+node != "" {
+		n.setLabel(label{name, node})
 	}
 	n.workedBefore.Store(true)
 	p.worked.Store(true)
@@ -152,8 +153,7 @@ func (p *Pool) Update(endpoints []Endpoint) {
 			}
 		}
 		n.limit.Store(int64(max(e.MaxConnections, 0)))
-		n.setName(e.Name)
-		n.owner = e.Node
+		n.setLabel(label{e.Name, e.Node})
 		members = append(members, member{node: n, Endpoint: e})
 	}
 	p.drains, p.excluded = p.drained(), p.exclude(members)
@@ -198,7 +198,7 @@ func (p *Pool) Configure(o Options) {
 }
 
 // DrainRule reports whether an endpoint is drained manually, with the reason that Status shows. It is called with a lock of the pool held.
-type DrainRule func(addr, name string) (reason string, drained bool)
+type DrainRule func(addr, name, node string) (reason string, drained bool)
 
 // SetDrains replaces the rule for manual drains. Drained endpoints get no new connections, but keep those that they have. The rule also
 // applies to endpoints that appear later, before they get their first connection.
@@ -222,7 +222,7 @@ func (p *Pool) drained() map[string]string {
 	}
 	drains := make(map[string]string)
 	for addr, n := range p.known {
-		if reason, drained := p.rule(addr, n.nameOrNone()); drained {
+		if reason, drained := p.rule(addr, n.nameOrNone(), n.labelOrNone().node); drained {
 			drains[addr] = reason
 		}
 	}

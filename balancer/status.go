@@ -66,7 +66,7 @@ func (p *Pool) Absent() []EndpointStatus {
 		}
 		why, drained := p.drains[addr]
 		absent = append(absent, EndpointStatus{
-			Address: addr, Name: n.nameOrNone(), Node: n.owner, Up: true, Draining: drained, Reason: why, Connections: active,
+			Address: addr, Name: n.nameOrNone(), Node: n.labelOrNone().node, Up: true, Draining: drained, Reason: why, Connections: active,
 			ConnectsTotal: n.connects.Load(), FailuresTotal: n.failures.Load(), RetriesTotal: n.retries.Load(),
 		})
 	}

@@ -106,7 +106,7 @@ func TestAnEndpointThatNeverWorkedHasNoShareEvenAfterAnUpgrade(t *testing.T) {
 		after := newPool(o, endpoints(1, 1, 1, 1))
 		after.Adopt(before.HealthStates(), false)
 		for range 30 {
-			after.AdoptConnection("A", "")
+			after.AdoptConnection("A", "", "")
 		}
 		wantSurplus(t, after, true, map[string]int{"A": 20}, "")
 	}

@@ -217,7 +217,7 @@ func TestAProviderThatIsBackGetsCallsWithinASecondIfNoOtherCanTakeThem(t *testin
 			bubble(t, s, func(t *testing.T, r *rig, p *provider) {
 				if c.otherHook != "" {
 					r.endpoints(p.addr, aProviderIn(t, r.net, "other", c.otherHook).addr)
-					r.pool.SetDrains(func(addr, _ string) (string, bool) { return "test", c.drained && addr == "other" })
+					r.pool.SetDrains(func(addr, _, _ string) (string, bool) { return "test", c.drained && addr == "other" })
 					time.Sleep(time.Second)
 				}
 				r.mustLoad(node1)

@@ -28,7 +28,7 @@ func (l *Listener) Adopt(a Adoption) error {
 	var lease balancer.Lease
 	var source ports.Use
 	if saved.Calls == nil {
-		lease = a.Pool.AdoptConnection(saved.Endpoint, saved.EndpointName)
+		lease = a.Pool.AdoptConnection(saved.Endpoint, saved.EndpointName, saved.EndpointNode)
 	}
 	if a.Sources != nil && saved.Source.IsValid() {
 		source = a.Sources.Adopt(saved.Source, saved.SourceEndpoint)

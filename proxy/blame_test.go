@@ -310,5 +310,5 @@ func TestASilentEndpointIsNotBlamedIfTheOthersAreSilentToo(t *testing.T) {
 
 // drainOf drains one endpoint by hand.
 func drainOf(drained string) balancer.DrainRule {
-	return func(addr, _ string) (string, bool) { return "drained by hand", addr == drained }
+	return func(addr, _, _ string) (string, bool) { return "drained by hand", addr == drained }
 }

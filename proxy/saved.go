@@ -26,6 +26,7 @@ type SavedConn struct {
 	Endpoint string // the address of the endpoint
 
 	EndpointName string // "" if it has none, or from an older version
+	EndpointNode string // the same
 	ByShare      bool   // a share has taken part in where the client belongs
 
 	ID       uint64
@@ -110,7 +111,7 @@ func (c *conn) save(d *relay.Detached) SavedConn {
 	client, e, now := &c.client, &c.endpoint, time.Now()
 	x, source := client.extra, e.source()
 	s := SavedConn{
-		Listener: c.listener.name, Upstream: e.lease.Upstream(), Endpoint: e.lease.Addr(), EndpointName: e.lease.Name(),
+		Listener: c.listener.name, Upstream: e.lease.Upstream(), Endpoint: e.lease.Addr(), EndpointName: e.lease.Name(), EndpointNode: e.lease.Node(),
 		ID: c.id, Saved: now, Age: now.Sub(c.since()), Protocol: client.protocol().name, Peer: client.peer(), Client: x.proxied,
 		Source: source.Source(), SourceEndpoint: source.Endpoint(), ConnectTime: e.connectTime.duration(), Failed: e.earlier(),
 		SentBefore: e.sent, ReceivedBefore: c.received, AnsweredBefore: c.answered,

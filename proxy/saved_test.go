@@ -29,7 +29,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 	must.Succeed(t, err)
 	pool := newPool("10.0.0.9:1883")
 	l := NewListener("test", carrier, nil, quiet, settings(MQTT))
-	lease := pool.AdoptConnection("10.0.0.9:1883", "")
+	lease := pool.AdoptConnection("10.0.0.9:1883", "", "")
 	defer lease.Done(balancer.Served)
 	c := &conn{
 		listener: l, id: 7, accepted: -time.Hour, kind: takeover.TopicAliases, byShare: true, received: 10, answered: 11,

@@ -34,7 +34,7 @@ func (s control) Upgrade(context.Context) error {
 
 // find resolves a target as a real edge does.
 func (s control) find(t intent.Target) (change maintenance.Change, err error) {
-	var state intent.State
+	state := intent.State{Drains: new(intent.Drains)}
 	upstreams := s.Source().Upstreams()
 	for _, u := range upstreams {
 		for _, e := range u.Endpoints {

@@ -144,7 +144,7 @@ func (p *page) drains(d admin.Drains) {
 	gone := []row{{cells: []string{"DRAINED AND GONE", "UPSTREAM"}, note: "the drain applies again if the endpoint returns", style: styleHead}}
 	for _, e := range d.Drained {
 		if e.Gone {
-			gone = append(gone, row{cells: []string{strings.TrimSpace(e.Name + " " + e.Endpoint), e.Upstream}, note: e.Reason})
+			gone = append(gone, row{cells: []string{strings.TrimSpace(e.Name + " " + e.Endpoint), e.Upstream}, note: sentence(ofNode(e.Name, e.Node), e.Reason)})
 		}
 	}
 	for _, rows := range [][]row{evictions, liveRows(d.Live), gone} {

@@ -144,7 +144,7 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 				e.Label(), e.State(), strconv.FormatUint(uint64(e.Weight), 10), strconv.FormatInt(e.Connections, 10),
 				strconv.FormatUint(e.ConnectsTotal, 10), strconv.FormatUint(e.FailuresTotal, 10),
 			},
-			note: sentence(inContainer(e), downFor(e, now), e.Reason, slowness(e), provider(e.Provider)),
+			note: sentence(cmp.Or(ofNode(e.Name, e.Node), inContainer(e)), downFor(e, now), e.Reason, slowness(e), provider(e.Provider)),
 		})
 	}
 	if fullWidth(rows) > p.width { // commands need the whole name
@@ -279,6 +279,15 @@ func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
 // slow is from how many seconds on the answer time of an endpoint is noted.
 const slow = 0.5
 
+// ofNode names the node of an endpoint, unless its name does.
+func ofNode(name, node string) string {
+	if node == "" || node == name {
+		return ""
+	}
+	return "node " + node
+}
+
+// inContainer is for older servers, which know no nodes.
 func inContainer(e admin.Endpoint) string {
 	if e.Container == "" || e.Container == e.Name {
 		return ""

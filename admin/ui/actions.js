@@ -1,38 +1,45 @@
 // What an operator can change. Each function asks first, and calls done after the change.
 
-import { access, change, endpointPath, get, token } from "./api.js";
+import { access, change, endpointPath, get, nodePath, token } from "./api.js";
 import { idOf, idQuery } from "./clientid.js";
 import { ask, choice, edgeChoice, timeField } from "./dialog.js";
 import { el } from "./dom.js";
 import { clock, endpointLabel, plural } from "./format.js";
 
+// targetChoice offers the whole node of an endpoint that has one.
+function targetChoice(u, e) {
+  const which = e.node && choice("Affected endpoints", { node: [`all endpoints of node ${e.node}, in all upstreams`], one: ["this endpoint only"] });
+  return { element: which?.element, path: (action) => (which && which.is("node") ? nodePath(e.node, action) : endpointPath(u.name, e.address, action)) };
+}
+
 export function drain(drains, u, e, done) {
-  const calls = u.protocol === "grpc", over = drainTime(), edges = edgeChoice(drains);
+  const calls = u.protocol === "grpc", over = drainTime(), edges = edgeChoice(drains), target = targetChoice(u, e);
   const clients = choice("Connected clients", { move: ["move them to other endpoints over ", over.element], keep: ["keep them until they disconnect"] });
-  const last = !u.removed && !u.endpoints.some((o) => o.address !== e.address && o.up && !o.draining && !o.absent);
+  const last = !u.removed && !u.endpoints.some((o) => o.address !== e.address && !(e.node && o.node === e.node) && o.up && !o.draining && !o.absent);
   ask({
     title: `Drain ${endpointLabel(e)}?`,
     parts: [
       calls ? `Upstream ${u.name} will send no new calls to this endpoint. Open calls will finish.`
         : `Upstream ${u.name} will send no new connections to this endpoint, which has ${plural(e.connections, "connection")} from this edge.`,
-      last && el("p", { class: "warn" }, `▲ No other endpoint of this upstream is in use, so ${calls ? "no hook server will get the calls" : "clients will be refused"}.`),
+      last && el("p", { class: "warn" }, `▲ No other ${e.node ? "node" : "endpoint"} of this upstream is in use, so ${calls ? "no hook server will get the calls" : "clients will be refused"}.`),
+      target.element,
       edges.element,
       !calls && clients.element,
       "To end the drain, press Enable. " + howTheyReturn(u),
     ],
     button: () => (calls || clients.is("keep") ? "Drain" : "Drain and move clients"),
-    submit: () => change("POST", `${endpointPath(u.name, e.address, "drain")}?local=${edges.local()}&${clients.is("keep") ? "keep=true" : "over=" + over.read()}`),
+    submit: () => change("POST", `${target.path("drain")}?local=${edges.local()}&${clients.is("keep") ? "keep=true" : "over=" + over.read()}`),
     done,
   });
 }
 
 export function enable(drains, u, e, done) {
-  const edges = edgeChoice(drains);
+  const edges = edgeChoice(drains), target = targetChoice(u, e);
   ask({
     title: `Enable ${endpointLabel(e)}?`,
-    parts: [`Upstream ${u.name} will use this endpoint again. ${howTheyReturn(u)}`, edges.element],
+    parts: [`Upstream ${u.name} will use this endpoint again. ${howTheyReturn(u)}`, target.element, edges.element],
     button: () => "Enable",
-    submit: () => change("POST", `${endpointPath(u.name, e.address, "enable")}?local=${edges.local()}`),
+    submit: () => change("POST", `${target.path("enable")}?local=${edges.local()}`),
     done,
   });
 }

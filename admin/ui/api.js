@@ -56,6 +56,8 @@ export async function change(method, path) {
   }
 }
 
+export const nodePath = (node, action) => `api/v1/nodes/${encodeURIComponent(node)}/${action}`;
+
 export function endpointPath(upstream, address, action) {
   return `api/v1/upstreams/${encodeURIComponent(upstream)}/endpoints/${encodeURIComponent(address)}/${action}`;
 }

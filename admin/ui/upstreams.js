@@ -114,7 +114,7 @@ class View {
     this.upstream = u;
     this.rebalance.hidden = !this.page.allowed() || u.rebalances || u.removed || u.endpoints.length < 2;
     const rates = this.page.rates, before = new Map(this.all?.map((r) => [r.address, r.rate]));
-    const drained = new Map(this.page.drains.drained?.filter((d) => d.upstream === u.name).map((d) => [d.endpoint, d]));
+    const drained = new Map(this.page.drains.drained?.filter((d) => d.upstream === u.name && !d.gone).map((d) => [d.endpoint, d]));
     this.all = u.endpoints.map((e) => {
       const s = endpointState(e), total = this.calls ? e.provider?.calls || 0 : e.connects_total;
       const manual = drained.get(e.address); // An endpoint also drains if its check or its host says so, and then it cannot be enabled.
@@ -173,7 +173,7 @@ class View {
 }
 
 function why(e, drained) {
-  const parts = e.reason ? [e.reason] : [];
+  const parts = [e.node && e.node !== e.name && `node ${e.node}`, e.reason].filter(Boolean);
   for (const other of drained?.elsewhere || []) parts.push(`${plural(other.connections, "connection")} left on ${other.edge}`);
   const p = e.provider;
   if (p) {

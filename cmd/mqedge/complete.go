@@ -122,6 +122,19 @@ func upstreamNames(ctx context.Context, c *admin.Client, _ []string, _ string) (
 	return names, err
 }
 
+// upstreamsAndNodes returns what the first argument of drain and enable may be, except for endpoints.
+func upstreamsAndNodes(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
+	s, err := c.Status(ctx)
+	var names []candidate
+	for _, u := range s.Upstreams {
+		names = append(names, candidate{u.Name, count(len(u.Endpoints), "endpoint")})
+		for _, e := range u.Endpoints {
+			names = append(names, candidate{e.Node, "node"})
+		}
+	}
+	return names, err
+}
+
 // endpointNames returns the endpoints of the upstream in args, or all.
 func endpointNames(ctx context.Context, c *admin.Client, args []string, _ string) ([]candidate, error) {
 	s, err := c.Status(ctx)

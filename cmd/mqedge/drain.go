@@ -24,14 +24,16 @@ func newDrain() *cobra.Command {
 	var host string
 	d := drain{wait: wait{returnTime: maintenance.DefaultReturnTime}}
 	cmd := &cobra.Command{
-		Use:   "drain [UPSTREAM] ENDPOINT | --host HOST",
-		Short: "Move clients away from an endpoint or a host",
+		Use:   "drain NODE | [UPSTREAM] ENDPOINT | --host HOST",
+		Short: "Move clients away from a node, an endpoint or a host",
 		Long: `Stop new connections to an endpoint, and disconnect its clients gradually, so that
-they reconnect to the other endpoints. ENDPOINT is an address or a name. You can omit
-UPSTREAM if only one upstream has that endpoint. With --host, the command drains all
-endpoints of a host in all upstreams. HOST is an IP address, a host name from the
-endpoints' addresses, or an endpoint's name. On a terminal, the command asks for
-confirmation before it leaves an upstream without any endpoint.
+they reconnect to the other endpoints. NODE means all endpoints of a node in all
+upstreams; mqedge status shows the nodes. ENDPOINT is an address or a name. You can
+omit UPSTREAM if only one upstream has that endpoint. With --host, the command drains
+all endpoints of a host in all upstreams. HOST is an IP address, a host name from the
+endpoints' addresses, or the name of an endpoint or a node. A name also covers the
+unnamed endpoints at its address, unless another named node is there. On a terminal,
+the command asks for confirmation before it leaves an upstream without any endpoint.
 
 If the upstream has move: live, MQTT clients stay connected while they move, as far
 as that is safe. --dry-run changes nothing. It says how many clients of all edges
@@ -54,7 +56,7 @@ The drain continues after exit codes 3, 4 and 5.`,
 		SuggestFor:        []string{"disable", "evacuate"},
 		Example:           "  mqedge drain emqx node2\n  mqedge drain node2 --wait\n  mqedge drain --host node2 --dry-run\n  mqedge drain --host 10.0.0.12 --over 5m --wait\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
-		ValidArgsFunction: f.complete(upstreamNames, endpointNames),
+		ValidArgsFunction: f.complete(upstreamsAndNodes, endpointNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("over") {
 				d.how.Over = &over
@@ -113,6 +115,7 @@ func (d *drain) forecast(ctx context.Context, cmd *cobra.Command, c *admin.Clien
 		err = printJSON(out, f)
 	} else {
 		_, err = io.WriteString(out, terminal.DryRun(f, d.how.Keep))
+		warnLeftOut(out, f.LeftOut)
 		for _, upstream := range f.Emptied {
 			fmt.Fprintf(out, "warning: no endpoint would be left in %s; clients would be refused\n", admin.Printable(upstream))
 		}
@@ -135,6 +138,7 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 		return err
 	}
 	printChange(out, t, change, "draining")
+	warnLeftOut(out, change.LeftOut)
 	warnUnsaved(errs, change.Unsaved)
 	if d.wait.on {
 		err = d.wait.until(ctx, c.Watch(change).Progress, out, errs)
@@ -178,12 +182,12 @@ func newEnable() *cobra.Command {
 	var local bool
 	var host string
 	cmd := &cobra.Command{
-		Use:               "enable [UPSTREAM] ENDPOINT | --host HOST",
+		Use:               "enable NODE | [UPSTREAM] ENDPOINT | --host HOST",
 		SuggestFor:        []string{"undrain", "resume", "restore"},
-		Short:             "End the drain of an endpoint or a host",
+		Short:             "End the drain of a node, an endpoint or a host",
 		Example:           "  mqedge enable emqx node2\n  mqedge enable --host 10.0.0.12",
 		Args:              endpointOrHost(&host),
-		ValidArgsFunction: f.complete(upstreamNames, endpointNames),
+		ValidArgsFunction: f.complete(upstreamsAndNodes, endpointNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				t := targetOf(host, args)
@@ -242,12 +246,12 @@ func scope(on string) string {
 	return " on " + on
 }
 
-// printChange writes one line for an endpoint, as it was typed, or one for each endpoint of a host.
+// printChange writes one line for an endpoint, as it was typed, or one for each endpoint of a node or a host.
 func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) {
 	line := func(upstream, endpoint string) {
 		fmt.Fprintln(w, admin.Printable(fmt.Sprintf("%s %s: %s%s", upstream, endpoint, done, scope(c.On))))
 	}
-	if typed.Host == "" {
+	if typed.Host == "" && (c.Node == "" || len(c.Endpoints) == 1) {
 		line(c.Upstream, typed.Endpoint)
 		return
 	}
@@ -256,5 +260,11 @@ func printChange(w io.Writer, typed intent.Target, c admin.Change, done string) 
 			e.Endpoint += " (" + e.Name + ")"
 		}
 		line(e.Upstream, e.Endpoint)
+	}
+}
+
+func warnLeftOut(w io.Writer, endpoints []maintenance.Endpoint) {
+	for _, e := range endpoints {
+		fmt.Fprintln(w, admin.Printable(fmt.Sprintf("warning: %s %s is left out, because several nodes have that address; set its key node", e.Upstream, e.Endpoint)))
 	}
 }

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../mqedge.schema.json
 # The agent for a host whose EMQX instances share the host's network, as with `docker run --network host`. Each instance listens on
 # three ports, whose last digit is its number: instance 1 uses 61881, 61891 and 61871. The matching edge is host-network-edge.yaml.
+# The key node joins the ports of an instance, so that `mqedge drain emqx1` drains all three. Use other names on each host.
 #
 # To add a sixth instance, add three lines and send SIGHUP to this process. The edge needs no change. You can add the lines before
 # the instance exists, because it is announced only once it responds.
@@ -21,18 +22,18 @@ gossip:
   join: ["127.0.0.1:7946"]          # the edges, or some of them
   key_file: gossip.keys             # create it with mqedge keygen gossip.keys, and copy it to every host
   announce:                         # without a host, the address at which other members reach this host is used
-    - {service: emqx, address: ":61881", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61891", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61871", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61882", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61892", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61872", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61883", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61893", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61873", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61884", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61894", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61874", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61885", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61895", send_proxy: v2, check: {type: mqtt}}
-    - {service: emqx, address: ":61875", send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61881", node: emqx1, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61891", node: emqx1, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61871", node: emqx1, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61882", node: emqx2, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61892", node: emqx2, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61872", node: emqx2, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61883", node: emqx3, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61893", node: emqx3, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61873", node: emqx3, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61884", node: emqx4, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61894", node: emqx4, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61874", node: emqx4, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61885", node: emqx5, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61895", node: emqx5, send_proxy: v2, check: {type: mqtt}}
+    - {service: emqx, address: ":61875", node: emqx5, send_proxy: v2, check: {type: mqtt}}

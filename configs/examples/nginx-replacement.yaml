@@ -46,19 +46,19 @@ upstreams:
     tries: 0                        # proxy_next_upstream on: try all endpoints
     health:
       passive: {max_fails: 1, fail_timeout: 10s}   # nginx's defaults
-    endpoints:
-      - {address: 127.0.0.1:21871}
-      - {address: 127.0.0.1:21872}
-      - {address: 127.0.0.1:21873}
-      - {address: 127.0.0.1:21874}
-      - {address: 127.0.0.1:21875}
-      - {address: 127.0.0.1:21881}
-      - {address: 127.0.0.1:21891}
-      - {address: 127.0.0.1:21882}
-      - {address: 127.0.0.1:21892}
-      - {address: 127.0.0.1:21883}
-      - {address: 127.0.0.1:21893}
-      - {address: 127.0.0.1:21884}
-      - {address: 127.0.0.1:21894}
-      - {address: 127.0.0.1:21885}
-      - {address: 127.0.0.1:21895}
+    endpoints:                      # node joins the ports of an instance, so that `mqedge drain emqx2` drains all three
+      - {address: 127.0.0.1:21871, node: emqx1}
+      - {address: 127.0.0.1:21872, node: emqx2}
+      - {address: 127.0.0.1:21873, node: emqx3}
+      - {address: 127.0.0.1:21874, node: emqx4}
+      - {address: 127.0.0.1:21875, node: emqx5}
+      - {address: 127.0.0.1:21881, node: emqx1}
+      - {address: 127.0.0.1:21891, node: emqx1}
+      - {address: 127.0.0.1:21882, node: emqx2}
+      - {address: 127.0.0.1:21892, node: emqx2}
+      - {address: 127.0.0.1:21883, node: emqx3}
+      - {address: 127.0.0.1:21893, node: emqx3}
+      - {address: 127.0.0.1:21884, node: emqx4}
+      - {address: 127.0.0.1:21894, node: emqx4}
+      - {address: 127.0.0.1:21885, node: emqx5}
+      - {address: 127.0.0.1:21895, node: emqx5}

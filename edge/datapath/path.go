@@ -96,7 +96,8 @@ func (p *Path) View() intent.View {
 		u := intent.Upstream{Name: pool.Name(), Removed: true}
 		for _, e := range Connected(pool) {
 			u.Endpoints = append(u.Endpoints, intent.Endpoint{
-				Address: e.Address, Name: e.Name, Connections: int(e.Connections), Absent: true, Down: isDown(v.Upstreams, e.Address), Discovery: p.anyAnnouncement(e.Address),
+				Address: e.Address, Name: e.Name, Node: e.Node, Connections: int(e.Connections), Absent: true,
+				Down: isDown(v.Upstreams, e.Address), Discovery: p.anyAnnouncement(e.Address),
 			})
 		}
 		v.Upstreams = append(v.Upstreams, u)
@@ -119,11 +120,21 @@ func (u Upstream) endpoints() (all []intent.Endpoint) {
 	if u.CloseOnDown {
 		down = u.Pool.Down()
 	}
+	add := func(e balancer.EndpointStatus, absent bool, a intent.Announcement) {
+		all = append(all, u.judged(e, intent.Endpoint{
+			Address: e.Address, Name: e.Name, Node: e.Node, Source: e.Source, Connections: int(e.Connections),
+			Absent: absent, Down: slices.Contains(down, e.Address), Discovery: a,
+		}))
+	}
 	for _, e := range u.Pool.Status().Endpoints {
-		all = append(all, u.judged(e, intent.Endpoint{Address: e.Address, Name: e.Name, Connections: int(e.Connections), Down: slices.Contains(down, e.Address)}))
+		add(e, false, intent.Unknown)
 	}
 	for _, e := range u.Merger.Absent() {
-		all = append(all, u.judged(e, intent.Endpoint{Address: e.Address, Name: e.Name, Connections: int(e.Connections), Absent: true, Discovery: u.announcement(e.Address)}))
+		a := u.announcement(e.Address)
+		if a == intent.Unknown && e.Source != "" { // It was unready before a reload or an upgrade, and gossip has yet to learn of it again.
+			a = intent.Announced
+		}
+		add(e, true, a)
 	}
 	pods := u.Merger.Pods()
 	for i := range all {
@@ -219,8 +230,8 @@ func (p *Path) Apply(s *intent.State) (routes uint64) {
 }
 
 func drain(pool *balancer.Pool, drains *intent.Drains) {
-	pool.SetDrains(func(address, name string) (string, bool) {
-		d, drained := drains.Of(intent.Place{Upstream: pool.Name(), Address: address}, name)
+	pool.SetDrains(func(address, name, node string) (string, bool) {
+		d, drained := drains.Of(intent.Subject{Place: intent.Place{Upstream: pool.Name(), Address: address}, Name: name, Node: node})
 		return d.Reason, drained
 	})
 }

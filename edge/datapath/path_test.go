@@ -27,7 +27,7 @@ func TestAutomaticRebalancingWaitsUntilThePodsAreStable(t *testing.T) {
 		a, b, c := kubernetes.Pod{Address: "a:1", Serving: true}, kubernetes.Pod{Address: "b:1", Serving: true}, kubernetes.Pod{Address: "c:1", Serving: true}
 		merger.UpdatePods([]kubernetes.Pod{a}, log)
 		for range 30 {
-			pool.AdoptConnection("a:1", "")
+			pool.AdoptConnection("a:1", "", "")
 		}
 		merger.UpdatePods([]kubernetes.Pod{a, b}, log)
 		want("with the command", 0, 15)

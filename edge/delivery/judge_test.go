@@ -57,7 +57,7 @@ func (m *model) resize(nodes int) {
 }
 
 func (m *model) drain(names ...string) {
-	m.config.Pool.SetDrains(func(addr, _ string) (string, bool) { return "drained", slices.Contains(names, addr) })
+	m.config.Pool.SetDrains(func(addr, _, _ string) (string, bool) { return "drained", slices.Contains(names, addr) })
 }
 
 // isolating loses the messages between some nodes and the others.

@@ -34,7 +34,7 @@ type Conditions struct {
 	Upgrading bool
 	// Shortage says what keeps the process from accepting connections. It is empty if there is nothing.
 	Shortage string
-	// Emptied are the upstreams in which every endpoint is drained by hand.
+	// Emptied are the upstreams in which the operator has knowingly drained every endpoint that exists.
 	Emptied []string
 	// Routes changes whenever a client may have got another destination.
 	Routes uint64

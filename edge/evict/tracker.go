@@ -63,6 +63,12 @@ type absence struct {
 type Watched struct {
 	intent.Place
 	Name string `json:"name,omitempty"` // The pool forgets it with the last connection.
+	Node string `json:"node,omitempty"`
+}
+
+// Subject returns what identifies the endpoint.
+func (w Watched) Subject() intent.Subject {
+	return intent.Subject{Place: w.Place, Name: w.Name, Node: w.Node}
 }
 
 // Count is what has become of the clients that were evicted from an endpoint.

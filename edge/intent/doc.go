@@ -1,4 +1,4 @@
-// Package intent says what operators have asked for: drains of endpoints and hosts, shares of routes, bans and rebalances. Withdrawals by gossip and
+// Package intent says what operators have asked for: drains of endpoints, nodes and hosts, shares of routes, bans and rebalances. Withdrawals by gossip and
 // terminating pods are intents too.
 //
 // Intents are kept as records of a [records.Store]. A [Book] joins the store with a [View] of the edge and a time, and has three kinds of methods:
@@ -9,6 +9,8 @@
 //
 // # When a record ends
 //
+//   - A drain belongs to the endpoint, node or host that it was given for, whatever its address or the name of its upstream is later. It ends with a command,
+//     with its pod, or a week after the last edge has lost its endpoint. scope.go decides which endpoints that means.
 //   - A share ends on an edge, for good, when that edge loads a file that lacks the route or has another share for it. It stays on the other edges. An edge
 //     that joins later, or gets the route later, takes it up unless it has ended on all edges that used it.
 //   - A ban ends at its time or with a command, and then counts against no limit.

@@ -3,13 +3,15 @@ package intent
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
 const (
-	maxHostsOfDrain = 3
+	maxGroupsOfDrain = 3
 	// maxDrainValue is the size of a value that gossip carries.
 	maxDrainValue = 512
 )
@@ -43,15 +45,20 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 		}
 		return err
 	}
-	// The host comes first, so that an edge that enables one of its endpoints always writes a later stamp than the host has.
-	if t.Host != "" {
-		if err := write(KindHostDrain, t.Host, value); err != nil {
+	// The group comes first, so that an edge that enables one of its endpoints always writes a later stamp than the group has.
+	if t.group() != "" {
+		own := value
+		own.Addresses = t.Addresses
+		if err := write(KindHostDrain, t.group(), own); err != nil {
 			return c, withRemedy(err, "drain", c.Local)
 		}
 	}
-	for _, e := range s.Of(t) {
+	endpoints, emptied := s.Of(t), s.EmptiedBy(t)
+	for _, e := range endpoints {
 		own := value
-		own.Name, own.Pod, own.Former, own.Hosts = e.Name, e.Pod, s.Drains.former[e.Upstream], b.hostsOf(e.Place, t.Host, c.Local)
+		own.Guarded = !slices.Contains(emptied, e.Upstream)
+		own.Hosts = s.Drains.groupsOf(e.Subject(), t.group(), c.Local)
+		s.describe(&own, e, t, endpoints)
 		if err := write(KindDrain, e.Key(), own); err != nil {
 			return c, withRemedy(err, "drain", c.Local)
 		}
@@ -60,21 +67,41 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 	return c, nil
 }
 
-// hostsOf returns the hosts that a new drain of an endpoint is part of: that of its command, and those of the drain that it replaces.
-func (b *Book) hostsOf(p Place, host string, local bool) (hosts []string) {
-	if r, found := b.Store.Get(KindDrain, p.Key(), local, b.Now); found && r.Applies(b.Now) {
-		hosts = decode[drainValue](r).Hosts
+// describe adds to the drain of an endpoint what is needed to recognise it later. All are the endpoints of the target.
+func (s *State) describe(v *drainValue, e EndpointState, t Target, all []EndpointState) {
+	v.Name, v.Node, v.Pod, v.Source, v.Former = e.Name, e.Node, e.Pod, s.Drains.listed[e.Place].Source, s.Drains.former[e.Upstream]
+	if unnamedOn(e.Subject(), strings.Fields(t.Addresses)) {
+		v.Beside = t.Host
 	}
-	if host != "" && !slices.Contains(hosts, host) {
-		hosts = append([]string{host}, hosts...)
+	v.Unique, v.Spared = e.Name+e.Node != "" && !balancer.IsOnHost(e.Address, t.Host), []string{}
+	for _, other := range s.Endpoints {
+		switch {
+		case other.Place == e.Place, other.Gone, other.Removed:
+		case other.Upstream == e.Upstream:
+			v.Unique = v.Unique && other.Subject().label() != e.Subject().label()
+		case other.Address == e.Address && !slices.ContainsFunc(all, func(own EndpointState) bool { return own.Place == other.Place }):
+			v.Spared = append(v.Spared, other.Upstream)
+		}
 	}
-	return hosts[:min(len(hosts), maxHostsOfDrain)]
+}
+
+// groupsOf returns the groups that a new drain of an endpoint is part of: that of its command, and those of the drain that it replaces.
+func (d *Drains) groupsOf(e Subject, group string, local bool) (groups []string) {
+	for _, r := range d.about(e) {
+		if r.live && r.place == e.Place && r.Local == local {
+			groups = r.Hosts
+		}
+	}
+	if group != "" && !slices.Contains(groups, group) {
+		groups = append([]string{group}, groups...)
+	}
+	return groups[:min(len(groups), maxGroupsOfDrain)]
 }
 
 // encode leaves out the optional parts of a value that is too large.
 func (v drainValue) encode() []byte {
 	if len(encode(v)) > maxDrainValue {
-		v.Name, v.Former, v.Hosts = "", nil, v.Hosts[:min(len(v.Hosts), 1)]
+		v = drainValue{Over: v.Over, Keep: v.Keep, Guarded: v.Guarded, Pod: v.Pod, Hosts: v.Hosts[:min(len(v.Hosts), 1)], pin: v.pin}
 	}
 	return encode(v)
 }
@@ -87,18 +114,35 @@ func (b *Book) Enable(t Target, local bool) error {
 		_, err := b.command(deletion(kind, key, local, b.Now.Add(drainTTL)))
 		return withRemedy(err, "enable", local)
 	}
-	if t.Host != "" {
-		if err := write(KindHostDrain, t.Host); err != nil {
+	if t.group() != "" {
+		if err := write(KindHostDrain, t.group()); err != nil {
 			return err
 		}
 	}
-	for _, e := range s.Of(t) {
-		// Other edges may still use a former name of the upstream, and a deletion has no value that could tell them of the rename.
+	// A drain may have been given under another name of the upstream, or at another address. Other edges may still use those, and a deletion has no value
+	// that could tell them of the change.
+	var keys []string
+	endpoints := s.Of(t)
+	for _, e := range endpoints {
 		for _, name := range s.Drains.former.all(e.Upstream) {
-			if err := write(KindDrain, Place{name, e.Address}.Key()); err != nil {
-				return err
+			keys = append(keys, Place{name, e.Address}.Key())
+		}
+		for _, r := range s.Drains.about(e.Subject()) {
+			if r.live && r.Kind == KindDrain {
+				keys = append(keys, r.Key)
 			}
 		}
+	}
+	for _, r := range s.Drains.partsOf(records.Record{Key: t.group(), Local: local}) {
+		keys = append(keys, r.Key)
+	}
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		if err := write(KindDrain, key); err != nil {
+			return err
+		}
+	}
+	for _, e := range endpoints {
 		b.overridePin(e, local)
 	}
 	return nil

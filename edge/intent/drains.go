@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -29,18 +28,29 @@ func parsePlace(key string) (Place, bool) {
 	return Place{key[:i], key[i+1:]}, true
 }
 
-// drainValue is the value of a [KindDrain] record, whose key is a [Place], and of a [KindHostDrain] record, whose key is the host.
+// drainValue is the value of a [KindDrain] record, whose key is a [Place], and of a [KindHostDrain] record, which drains a group: a host or a node.
 //
-// The drain of a host is also written as a drain of each endpoint that the commanding edge has there, because released versions know only those. It holds for as
-// long as one of them does. So it ends when an edge of any version has enabled them all.
+// The drain of a group is also written as a drain of each endpoint that the commanding edge has there, because released versions know only those. It holds for as
+// long as one of these parts does. So it ends when an edge of any version has enabled them all.
 type drainValue struct {
 	Over string `json:"over,omitempty"` // Without it, each edge uses its own drain.over.
 	Keep bool   `json:"keep,omitempty"`
+	// Guarded is set if the command has left its upstream another endpoint. The clients then wait for one that works, even if that one disappears.
+	Guarded bool `json:"guarded,omitempty"`
 
-	Name   string   `json:"name,omitempty"`   // The endpoint's name, by which it can be enabled after it has gone.
-	Pod    string   `json:"pod,omitempty"`    // The UID of the endpoint's pod. The drain does not apply to another pod with its address or name.
-	Hosts  []string `json:"hosts,omitempty"`  // The drains of hosts that this one is part of.
+	// These describe the endpoint as the command has found it.
+	Name   string `json:"name,omitempty"`
+	Node   string `json:"node,omitempty"`
+	Pod    string `json:"pod,omitempty"` // Its UID.
+	Source string `json:"source,omitempty"`
+	Unique bool   `json:"unique,omitempty"` // The name and the node identify it in its upstream, so the drain can follow it to another address.
+	Beside string `json:"beside,omitempty"` // It has no name, and is drained because it has the address of the host with this name.
+
+	Hosts  []string `json:"hosts,omitempty"`  // The keys of the groups that this drain is part of.
 	Former []string `json:"former,omitempty"` // Former names of the upstream, which other edges may still use.
+	Spared []string `json:"spared,omitzero"`  // The other upstreams that had the address. It is nil in the records of released versions.
+
+	Addresses string `json:"addresses,omitempty"` // For a host, as in [Target].
 	pin
 }
 
@@ -48,15 +58,18 @@ type drainValue struct {
 type drainRecord struct {
 	records.Record
 	drainValue
-	place Place // Zero for the drain of a host.
-	live  bool
-	pods  []string // For the drain of a host: the pods that the command has found there.
+	live bool
+
+	// For the drain of an endpoint.
+	place Place
+	moved bool // The endpoint has another address now.
+
+	// For the drain of a group.
+	includes func(Subject) bool
+	pods     []string // The pods that the command has found there.
 }
 
-// excludes reports whether the drain belongs to other pods than this one. An endpoint whose pod is not known is never excluded.
-func (r *drainRecord) excludes(pod string) bool {
-	return pod != "" && (r.Pod != "" && r.Pod != pod || r.pods != nil && !slices.Contains(r.pods, pod))
-}
+func (r *drainRecord) subject() Subject { return Subject{r.place, r.Name, r.Node} }
 
 // Drain is a drain by hand.
 type Drain struct {
@@ -70,51 +83,57 @@ type Drain struct {
 
 // Drains decides which endpoints are drained by hand, including endpoints that appear later. It is immutable.
 type Drains struct {
-	endpoints []drainRecord
-	byAddress map[string][]*drainRecord
-	byPod     map[string][]*drainRecord
-	pods      map[Place]string // The UID of the pod that is at each place now.
-	hosts     []drainRecord
-	former    names
-	book      Book // Without the store and the pools.
+	endpoints, groups []drainRecord
+	byAddress         map[string][]*drainRecord
+	byPod             map[string][]*drainRecord
+	away              map[label][]*drainRecord // Those whose endpoint is not at its address.
+
+	listed map[Place]Endpoint // The endpoints of the view.
+	former names
+	added  map[string]uint64 // As in [nameValue], by upstream.
+	book   Book              // Without the store and the pools.
 }
 
 func (b *Book) drains() *Drains {
-	d := &Drains{former: b.names(kindUpstream), book: Book{View: View{Member: b.View.Member, Over: b.View.Over}}}
+	d := &Drains{listed: b.View.endpoints(), former: b.names(kindUpstream), book: Book{View: View{Member: b.View.Member, Over: b.View.Over}}}
 	for _, r := range b.list(KindDrain) {
 		if place, ok := parsePlace(r.Key); ok {
 			d.endpoints = append(d.endpoints, drainRecord{Record: r, drainValue: decode[drainValue](r), place: place, live: r.Applies(b.Now)})
 		}
 	}
 	if len(d.endpoints) > 0 {
-		d.byAddress, d.byPod, d.pods = make(map[string][]*drainRecord), make(map[string][]*drainRecord), b.View.pods()
+		d.byAddress, d.byPod, d.away = make(map[string][]*drainRecord), make(map[string][]*drainRecord), make(map[label][]*drainRecord)
+		d.added = b.added()
 	}
 	for i := range d.endpoints {
 		r := &d.endpoints[i]
 		d.byAddress[r.place.Address] = append(d.byAddress[r.place.Address], r)
 		if r.Pod != "" {
 			d.byPod[r.Pod] = append(d.byPod[r.Pod], r)
+		} else if r.live {
+			d.locate(r)
 		}
 	}
 	for _, r := range b.list(KindHostDrain) {
-		host := drainRecord{Record: r, drainValue: decode[drainValue](r), live: r.Applies(b.Now)}
+		group := drainRecord{Record: r, drainValue: decode[drainValue](r), live: r.Applies(b.Now)}
 		parts := d.partsOf(r)
 		for _, part := range parts {
-			if pod := decode[drainValue](part).Pod; pod != "" && host.live {
-				host.pods = append(host.pods, pod)
+			if pod := decode[drainValue](part).Pod; pod != "" && group.live {
+				group.pods = append(group.pods, pod)
 			}
 		}
-		if !host.live || len(parts) > 0 {
-			d.hosts = append(d.hosts, host)
+		if !group.live || len(parts) > 0 {
+			group.includes = d.members(groupOf(r.Key, group.Addresses))
+			d.groups = append(d.groups, group)
 		}
 	}
 	return d
 }
 
-// partsOf returns the drains of endpoints that keep the drain of a host in force.
-func (d *Drains) partsOf(host records.Record) (parts []records.Record) {
+// partsOf returns the drains of endpoints that keep the drain of a group in force.
+func (d *Drains) partsOf(group records.Record) (parts []records.Record) {
 	for _, r := range d.endpoints {
-		if r.live && r.Local == host.Local && slices.Contains(r.Hosts, host.Key) {
+		if r.live && r.Local == group.Local && slices.Contains(r.Hosts, group.Key) {
 			parts = append(parts, r.Record)
 		}
 	}
@@ -122,8 +141,8 @@ func (d *Drains) partsOf(host records.Record) (parts []records.Record) {
 }
 
 // Of returns the drain of an endpoint.
-func (d *Drains) Of(p Place, name string) (Drain, bool) {
-	r := d.deciding(p, name)
+func (d *Drains) Of(e Subject) (Drain, bool) {
+	r := d.deciding(e)
 	if r == nil || !r.live {
 		return Drain{}, false
 	}
@@ -136,23 +155,23 @@ func (d *Drains) Of(p Place, name string) (Drain, bool) {
 }
 
 // EnabledAfter reports whether a command with a later stamp has enabled an endpoint.
-func (d *Drains) EnabledAfter(p Place, name string, stamp uint64) bool {
-	r := d.deciding(p, name)
+func (d *Drains) EnabledAfter(e Subject, stamp uint64) bool {
+	r := d.deciding(e)
 	return r != nil && !r.live && r.Stamp > stamp
 }
 
-// ForAnotherPod reports whether a command has drained other pods than this one, which has got the address or the name of one of them.
-func (d *Drains) ForAnotherPod(c Command, pod string) bool {
+// ForAnother reports whether an endpoint has only taken the address or the name of one that a command has drained.
+func (d *Drains) ForAnother(c Command, e Subject) bool {
 	kind, key := c.Target.record()
-	return slices.ContainsFunc(slices.Concat(d.endpoints, d.hosts), func(r drainRecord) bool {
-		return r.Kind == kind && r.Key == key && r.Stamp >= c.Stamp && r.excludes(pod)
+	return slices.ContainsFunc(slices.Concat(d.endpoints, d.groups), func(r drainRecord) bool {
+		return r.Kind == kind && r.Key == key && r.Stamp >= c.Stamp && d.excludes(&r, e)
 	})
 }
 
 // deciding returns the latest command about an endpoint, unless this edge has a pinned drain of it. It returns nil if there is no command.
-func (d *Drains) deciding(p Place, name string) *drainRecord {
+func (d *Drains) deciding(e Subject) *drainRecord {
 	var local, shared *drainRecord
-	for _, r := range d.about(p, name) {
+	for _, r := range d.about(e) {
 		latest := &shared
 		if r.Local {
 			latest = &local
@@ -167,37 +186,7 @@ func (d *Drains) deciding(p Place, name string) *drainRecord {
 	return shared
 }
 
-// about returns all records that concern an endpoint.
-func (d *Drains) about(p Place, name string) (found []*drainRecord) {
-	// The connections of a removed upstream can belong to any other now, so only their address counts.
-	former, configured := d.former[p.Upstream]
-	pod := d.pods[p]
-	for _, r := range slices.Concat(d.byAddress[p.Address], d.movedWith(pod, p.Address)) {
-		if r.excludes(pod) {
-			continue
-		}
-		if !configured || r.place.Upstream == p.Upstream || slices.Contains(former, r.place.Upstream) || slices.Contains(r.Former, p.Upstream) {
-			found = append(found, r)
-		}
-	}
-	for i := range d.hosts {
-		host := &d.hosts[i]
-		if onHost(p.Address, name, host.Key) && !host.excludes(pod) {
-			found = append(found, host)
-		}
-	}
-	return found
-}
-
-// movedWith returns the drains that a pod got while it had another address. Its address changes if its node restarts.
-func (d *Drains) movedWith(pod, address string) []*drainRecord {
-	return slices.DeleteFunc(slices.Clone(d.byPod[pod]), func(r *drainRecord) bool { return r.place.Address == address })
-}
-
-// onHost reports whether an endpoint has this host in its address, or as its name.
-func onHost(address, name, host string) bool { return name == host || balancer.IsOnHost(address, host) }
-
-// gone returns the drains whose endpoint is neither in a pool nor has connections. It leaves out those of pods, because a pod never returns.
+// gone returns the drains whose endpoint is not in the view. It leaves out those of pods, because a pod never returns.
 func (d *Drains) gone(v *View) (gone []EndpointState) {
 	if len(d.endpoints) == 0 || len(v.Upstreams) == 0 {
 		return nil // A process without upstreams only announces endpoints.
@@ -205,7 +194,7 @@ func (d *Drains) gone(v *View) (gone []EndpointState) {
 	present := make(map[*drainRecord]bool)
 	for _, u := range v.Upstreams {
 		for _, e := range u.Endpoints {
-			for _, r := range d.about(Place{u.Name, e.Address}, e.Name) {
+			for _, r := range d.about(e.subject(u.Name)) {
 				present[r] = true
 			}
 		}
@@ -216,8 +205,8 @@ func (d *Drains) gone(v *View) (gone []EndpointState) {
 		if !r.live || r.Pod != "" || present[r] || listed {
 			continue
 		}
-		if drain, drained := d.Of(r.place, r.Name); drained {
-			gone = append(gone, EndpointState{Place: r.place, Name: r.Name, Gone: true, Drain: &drain})
+		if drain, drained := d.Of(r.subject()); drained {
+			gone = append(gone, EndpointState{Place: r.place, Name: r.Name, Node: r.Node, Gone: true, Drain: &drain})
 		}
 	}
 	return gone
@@ -228,7 +217,7 @@ func (b *Book) prolongDrains() {
 	d := b.drains()
 	for _, u := range b.View.Upstreams {
 		for _, e := range u.Endpoints {
-			about := d.about(Place{u.Name, e.Address}, e.Name)
+			about := d.about(e.subject(u.Name))
 			if !slices.ContainsFunc(about, func(r *drainRecord) bool { return r.live }) {
 				continue
 			}

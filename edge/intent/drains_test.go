@@ -28,7 +28,7 @@ func TestEachEdgeExpandsAHostItself(t *testing.T) {
 	one.drain(Target{Host: "a"}, false)
 	two.learn(one)
 	two.wantDrained("emqx a:1", "partner a:2")
-	if _, drained := two.state().Drains.Of(Place{"emqx", "a:3"}, ""); !drained {
+	if _, drained := two.state().Drains.Of(Subject{Place: Place{"emqx", "a:3"}}); !drained {
 		t.Error("an endpoint that appears on the host later is not drained")
 	}
 	two.enable(Target{Upstream: "partner", Endpoint: "a:2"}, false)

@@ -64,7 +64,7 @@ func (b *Book) Handover() Handover {
 		}
 	}
 	for _, r := range s.Drains.endpoints {
-		if _, drained := s.Drains.Of(r.place, r.Name); r.live && !r.Local && !drained {
+		if _, drained := s.Drains.Of(r.subject()); r.live && !r.Local && !drained {
 			h.Exemptions = append(h.Exemptions, handedExemption{r.place, r.Stamp})
 		}
 	}

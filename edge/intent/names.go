@@ -17,6 +17,8 @@ const (
 type nameValue struct {
 	Sources []uint32 `json:"sources,omitempty"` // Hashes, in ascending order.
 	Former  []string `json:"former,omitempty"`  // The latest first.
+	// Added is the stamp of the latest drain at the time when the name was added to the configuration. It is 0 for the names of the first configuration.
+	Added uint64 `json:"added,omitempty"`
 }
 
 // noteNames records the names of upstreams and listeners, and which earlier ones they continue. Intents are kept by name, and a rename must not end them.
@@ -49,6 +51,11 @@ func (b *Book) noteNamesOf(kind string, current []named) (err error) {
 			continue
 		}
 		value.Sources = n.sources
+		if !known && len(before) > 0 {
+			for _, r := range b.list(KindDrain) {
+				value.Added = max(value.Added, r.Stamp)
+			}
+		}
 		for _, r := range before {
 			if known || isCurrent(r.Key) {
 				continue
@@ -85,6 +92,15 @@ func (b *Book) names(kind string) names {
 	all := make(names)
 	for _, r := range b.notes(kind) {
 		all[r.Key] = decode[nameValue](r).Former
+	}
+	return all
+}
+
+// added returns [nameValue].Added of each upstream.
+func (b *Book) added() map[string]uint64 {
+	all := make(map[string]uint64)
+	for _, r := range b.notes(kindUpstream) {
+		all[r.Key] = decode[nameValue](r).Added
 	}
 	return all
 }

@@ -21,9 +21,11 @@ func TestADrainDoesNotPassToAPodWithTheSameAddressAndName(t *testing.T) {
 		two.learn(one)
 		for _, e := range []*edge{one, two} {
 			e.wantDrained("emqx a:1")
+			subject := e.first().subject("emqx")
+			before := e.state().Drains
 			e.first().Pod = "uid-successor"
 			e.wantDrained()
-			if d := e.state().Drains; d.ForAnotherPod(command, "uid-a") || !d.ForAnotherPod(command, "uid-successor") {
+			if before.ForAnother(command, subject) || !e.state().Drains.ForAnother(command, subject) {
 				t.Errorf("%+v: a wait would not tell the pod from its successor", target)
 			}
 		}

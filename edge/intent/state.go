@@ -1,6 +1,7 @@
 package intent
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 )
@@ -10,7 +11,7 @@ type State struct {
 	Drains *Drains
 	// Endpoints are those of the view, in its order, followed by drained ones that are gone.
 	Endpoints []EndpointState
-	// Emptied are the upstreams in which every endpoint is drained by hand.
+	// Emptied are the upstreams in which the operator has knowingly drained every endpoint that exists.
 	Emptied []string
 
 	Shares     map[Route]Share // The shares set by hand that replace those in the file.
@@ -26,18 +27,21 @@ type State struct {
 // EndpointState is an endpoint with the reasons for its clients to leave.
 type EndpointState struct {
 	Place
-	Name        string
+	Name, Node  string
 	Pod         string // As in [Endpoint].
 	Connections int
 	Absent      bool // It is not in its pool any more.
 	Removed     bool // Its upstream is not in the configuration any more.
-	Gone        bool // It is in no pool and has no connections.
+	Gone        bool // No source has it, and it has no connections.
 
 	Drain     *Drain // Nil unless it is drained by hand.
 	Withdrawn bool
 	Down      bool
 	Outside   bool
 }
+
+// Subject returns what identifies the endpoint.
+func (e EndpointState) Subject() Subject { return Subject{e.Place, e.Name, e.Node} }
 
 // Desired returns the desired state.
 func (b *Book) Desired() State {
@@ -46,16 +50,16 @@ func (b *Book) Desired() State {
 	for _, u := range b.View.Upstreams {
 		s.upstreams = append(s.upstreams, u.Name)
 		for _, e := range u.Endpoints {
-			state := EndpointState{Place: Place{u.Name, e.Address}, Name: e.Name, Pod: e.Pod, Connections: e.Connections, Absent: e.Absent, Removed: u.Removed, Down: e.Down}
+			state := EndpointState{Place: Place{u.Name, e.Address}, Name: e.Name, Node: e.Node, Pod: e.Pod, Connections: e.Connections, Absent: e.Absent, Removed: u.Removed, Down: e.Down}
 			state.Outside, state.Withdrawn = e.Outside, !e.offered() && slices.Contains(withdrawals, state.Place)
-			if drain, found := s.Drains.Of(state.Place, e.Name); found {
+			if drain, found := s.Drains.Of(state.Subject()); found {
 				state.Drain = &drain
 			}
 			s.Endpoints = append(s.Endpoints, state)
 		}
 	}
 	s.Endpoints = append(s.Endpoints, s.Drains.gone(&b.View)...)
-	s.Emptied = s.emptied(func(e EndpointState) bool { return e.Drain != nil })
+	s.Emptied = s.emptied(func(e EndpointState) bool { return e.Drain != nil && !e.Drain.record.Guarded })
 	s.Shares = b.shares(s.Drains.former)
 	s.RenamedListeners = b.names(kindListener).current()
 	s.Reroutes = b.reroutes(s.Drains.former, s.RenamedListeners)
@@ -65,19 +69,23 @@ func (b *Book) Desired() State {
 
 // EmptiedBy returns the upstreams that have no endpoint left once a target is drained.
 func (s *State) EmptiedBy(t Target) []string {
-	return s.emptied(func(e EndpointState) bool { return s.Drains.Means(t, e.Place, e.Name) })
+	means := s.Drains.Means(t)
+	return s.emptied(func(e EndpointState) bool { return means(e.Subject()) })
 }
 
-// emptied returns the upstreams of the configuration that have a drained endpoint, and no other that is in the pool and in use.
-func (s *State) emptied(drained func(EndpointState) bool) (upstreams []string) {
+// emptied returns the upstreams of the configuration in which a command has drained the last endpoint, and no other exists that is not drained. One that is
+// unready or down exists, because the clients can wait for it.
+func (s *State) emptied(last func(EndpointState) bool) (upstreams []string) {
+	renamed := s.Drains.former.current()
 	for _, e := range s.Endpoints {
-		if _, configured := s.Drains.former[e.Upstream]; !configured || !drained(e) || slices.Contains(upstreams, e.Upstream) {
+		upstream := cmp.Or(renamed[e.Upstream], e.Upstream)
+		if _, configured := s.Drains.former[upstream]; !configured || !last(e) || slices.Contains(upstreams, upstream) {
 			continue
 		}
 		if !slices.ContainsFunc(s.Endpoints, func(other EndpointState) bool {
-			return other.Upstream == e.Upstream && !other.Absent && other.Drain == nil && !drained(other)
+			return other.Upstream == upstream && other.Drain == nil && s.Drains.listed[other.Place].exists() && !last(other)
 		}) {
-			upstreams = append(upstreams, e.Upstream)
+			upstreams = append(upstreams, upstream)
 		}
 	}
 	return upstreams

@@ -7,17 +7,40 @@ import (
 	"strings"
 )
 
-// Target is what a drain is about: a host, or an endpoint of an upstream.
+// Target is what a drain is about: a host, a node, or an endpoint of an upstream.
 type Target struct {
-	Host     string `json:"host,omitempty"`     // An IP address, a host name, or a name of endpoints.
+	Host     string `json:"host,omitempty"` // An IP address, a host name, or a name of endpoints or of a node.
+	Node     string `json:"node,omitempty"`
 	Upstream string `json:"upstream,omitempty"` // It may be left out if only one upstream has the endpoint.
-	Endpoint string `json:"endpoint,omitempty"` // An address or a name.
+	Endpoint string `json:"endpoint,omitempty"` // An address or a name. Without Upstream, [State.Find] also accepts a node here.
+
+	// Addresses are those at which Host also means the unnamed endpoints. [State.Find] sets them. They are separated by spaces, so that targets are comparable.
+	Addresses string `json:"addresses,omitempty"`
+}
+
+// nodePrefix begins the key of a node's record. No host has a space, so released versions keep the record without applying it.
+const nodePrefix = "node "
+
+// group returns the key of the record of a host or a node, or "" for an endpoint.
+func (t Target) group() string {
+	if t.Node != "" {
+		return nodePrefix + t.Node
+	}
+	return t.Host
+}
+
+// groupOf is the reverse of [Target.group].
+func groupOf(key, addresses string) Target {
+	if node, found := strings.CutPrefix(key, nodePrefix); found {
+		return Target{Node: node}
+	}
+	return Target{Host: key, Addresses: addresses}
 }
 
 // record returns the kind and the key of the target's record.
 func (t Target) record() (kind, key string) {
-	if t.Host != "" {
-		return KindHostDrain, t.Host
+	if t.group() != "" {
+		return KindHostDrain, t.group()
 	}
 	return KindDrain, Place{t.Upstream, t.Endpoint}.Key()
 }
@@ -29,33 +52,40 @@ func (e NotFoundError) Error() string { return string(e) }
 
 func notFound(format string, args ...any) error { return NotFoundError(fmt.Sprintf(format, args...)) }
 
-// Find checks what an operator has typed, and returns it with the upstream and the address of an endpoint, or with the usual notation of a host. The error is a
-// [NotFoundError].
+// Find checks what an operator has typed, and returns it with the upstream and the address of an endpoint, with the full name of a node, or with the usual
+// notation of a host. The error is a [NotFoundError].
 func (s *State) Find(t Target) (Target, error) {
-	if t.Endpoint == "" {
+	switch {
+	case t.Node != "":
+		return s.findNode(t.Node)
+	case t.Endpoint == "":
 		return s.findHost(t.Host)
+	case t.Upstream == "" && s.meansNode(t.Endpoint):
+		return s.findNode(t.Endpoint)
 	}
 	candidates := slices.DeleteFunc(slices.Clone(s.Endpoints), func(e EndpointState) bool { return t.Upstream != "" && e.Upstream != t.Upstream })
 	if t.Upstream != "" && len(candidates) == 0 && !slices.Contains(s.upstreams, t.Upstream) {
 		return t, notFound("there is no upstream %.80q (upstreams: %s)", t.Upstream, listOf(s.upstreams))
 	}
 	switch found := match(candidates, t.Endpoint); {
+	case len(found) == 1 && found[0].Gone && s.Drains.listed[found[0].Place].Address != "": // Its address would mean the endpoint that has it now.
+		return Target{Host: t.Endpoint}, nil
 	case len(found) == 1:
 		return Target{Upstream: found[0].Upstream, Endpoint: found[0].Address}, nil
 	case len(found) == 0 && t.Upstream == "":
-		return t, notFound("there is no endpoint %.80q (endpoints: %s)", t.Endpoint, listOf(describe(candidates, EndpointState.label)))
+		return t, notFound("there is no endpoint %.80q (endpoints: %s)%s", t.Endpoint, listOf(describe(candidates, EndpointState.label)), orNode(candidates))
 	case len(found) == 0:
 		return t, notFound("upstream %s has no endpoint %.80q (endpoints: %s)", t.Upstream, t.Endpoint, listOf(describe(candidates, EndpointState.label)))
 	case t.Upstream == "":
-		return t, notFound("%.80q matches %d endpoints: specify %s, or use --host for all endpoints of a host", t.Endpoint, len(found),
-			strings.Join(describe(found, EndpointState.Key), " or "))
+		return t, notFound("%.80q matches %d endpoints: specify %s, or use --host for all endpoints of a host%s", t.Endpoint, len(found),
+			strings.Join(describe(found, EndpointState.Key), " or "), orNode(found))
 	default:
 		return t, notFound("%d endpoints of upstream %s have the name %.80q: specify an address (%s), or use `--host %s` for all of them", len(found), t.Upstream, t.Endpoint,
 			strings.Join(describe(found, func(e EndpointState) string { return e.Address }), " or "), t.Endpoint)
 	}
 }
 
-// match returns the endpoints with this address, or else with this name. It prefers those that are still part of the configuration.
+// match returns the endpoints with this address, or else with this name or node. It prefers those that are still part of the configuration.
 func match(candidates []EndpointState, text string) []EndpointState {
 	continued := func(removed EndpointState) bool {
 		return slices.ContainsFunc(candidates, func(e EndpointState) bool { return e.Address == removed.Address && !e.Gone && !e.Removed })
@@ -65,6 +95,7 @@ func match(candidates []EndpointState, text string) []EndpointState {
 		func(e EndpointState) bool { return e.Address == text },
 		func(e EndpointState) bool { return e.Name == text && !e.Gone && (!e.Removed || !continued(e)) },
 		func(e EndpointState) bool { return e.Name == text },
+		func(e EndpointState) bool { return e.Node == text && !e.Gone && !e.Removed },
 	} {
 		if found := slices.DeleteFunc(slices.Clone(candidates), func(e EndpointState) bool { return !is(e) }); len(found) > 0 {
 			return found
@@ -73,39 +104,100 @@ func match(candidates []EndpointState, text string) []EndpointState {
 	return nil
 }
 
+// meansNode reports whether a single argument is the name of a node. It is not if that would change what it means as the name of an endpoint.
+func (s *State) meansNode(text string) bool {
+	node, err := s.findNode(text)
+	if err != nil {
+		return false
+	}
+	found := slices.DeleteFunc(match(s.Endpoints, text), func(e EndpointState) bool { return e.Gone })
+	if slices.ContainsFunc(found, func(e EndpointState) bool { return e.Node != node.Node }) {
+		return false
+	}
+	return text == node.Node || len(found) != 1 || len(s.Of(node)) == 1
+}
+
+// findNode also accepts the name of a container without its host, if only one host has such a container.
+func (s *State) findNode(name string) (Target, error) {
+	all := nodesOf(s.Endpoints)
+	if slices.Contains(all, name) {
+		return Target{Node: name}, nil
+	}
+	switch found := slices.DeleteFunc(slices.Clone(all), func(node string) bool { return shortNode(node) != name }); len(found) {
+	case 0:
+		return Target{}, notFound("there is no node %.80q (nodes: %s)", name, listOf(all))
+	case 1:
+		return Target{Node: found[0]}, nil
+	default:
+		return Target{}, notFound("several hosts have a container %.80q: specify one of %s", name, listOf(found))
+	}
+}
+
+func nodesOf(endpoints []EndpointState) []string {
+	return slices.DeleteFunc(describe(endpoints, func(e EndpointState) string { return e.Node }), func(node string) bool { return node == "" })
+}
+
+// orNode offers the nodes of some endpoints at the end of an error.
+func orNode(endpoints []EndpointState) string {
+	if nodes := nodesOf(endpoints); len(nodes) > 0 {
+		return "; you can also name a node: " + listOf(nodes)
+	}
+	return ""
+}
+
 func (s *State) findHost(host string) (Target, error) {
 	t := Target{Host: host}
 	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil {
 		t.Host = ip.Unmap().String()
 	}
-	if host == "" || len(s.Of(t)) == 0 {
-		hosts := describe(s.Endpoints, func(e EndpointState) string { return e.Address[:max(strings.LastIndexByte(e.Address, ':'), 0)] })
-		return t, notFound("no endpoint is on host %.80q (hosts: %s)", host, listOf(hosts))
+	if host == "" || strings.HasPrefix(host, nodePrefix) || len(s.Of(t)) == 0 {
+		return t, notFound("no endpoint is on host %.80q (hosts: %s)", host, listOf(describe(s.Endpoints, func(e EndpointState) string { return hostOf(e.Address) })))
 	}
+	named := s.Drains.members(t)
+	t.Addresses = strings.Join(slices.DeleteFunc(s.Drains.hostsOf(host), func(address string) bool { return s.Drains.shares(address, named) }), " ")
 	return t, nil
 }
 
 // Of returns the endpoints that a target from [State.Find] means on this edge. The target may come from an edge that has another name for the upstream.
 func (s *State) Of(t Target) (found []EndpointState) {
+	means := s.Drains.Means(t)
 	for _, e := range s.Endpoints {
-		if s.Drains.Means(t, e.Place, e.Name) {
+		// A gone endpoint gives way to the one that has its place now, because both have the same key.
+		if means(e.Subject()) && !(e.Gone && slices.ContainsFunc(found, func(other EndpointState) bool { return other.Place == e.Place })) {
 			found = append(found, e)
 		}
 	}
 	return found
 }
 
-// Means reports whether a target from [State.Find] includes an endpoint.
-func (d *Drains) Means(t Target, p Place, name string) bool {
-	switch {
-	case t.Host != "":
-		return onHost(p.Address, name, t.Host)
-	case p.Address != t.Endpoint:
-		return false
+// LeftOut returns the unnamed endpoints at the address of a host that its target does not include, because they may belong to another node there.
+func (s *State) LeftOut(t Target) (found []EndpointState) {
+	if t.Host == "" {
+		return nil
 	}
-	former, configured := d.former[p.Upstream]
-	return !configured || p.Upstream == t.Upstream || slices.Contains(former, t.Upstream) ||
-		slices.ContainsFunc(d.about(p, name), func(r *drainRecord) bool { return r.place.Upstream == t.Upstream })
+	means, addresses := s.Drains.Means(t), s.Drains.hostsOf(t.Host)
+	for _, e := range s.Endpoints {
+		if !e.Gone && unnamedOn(e.Subject(), addresses) && !means(e.Subject()) {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// WithoutNodes returns targets that together mean the same as t, for an edge whose version knows neither nodes nor the unnamed endpoints of a host.
+func (s *State) WithoutNodes(t Target) (targets []Target) {
+	if t.group() == "" {
+		return []Target{t}
+	}
+	if t.Host != "" {
+		targets = append(targets, Target{Host: t.Host})
+	}
+	for _, e := range s.Of(t) {
+		if t.Host == "" || !onHost(e.Subject(), t.Host) {
+			targets = append(targets, Target{Upstream: e.Upstream, Endpoint: e.Address})
+		}
+	}
+	return targets
 }
 
 func (e EndpointState) label() string { return strings.TrimSpace(e.Name + " " + e.Address) }

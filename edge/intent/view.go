@@ -28,15 +28,26 @@ type Upstream struct {
 	Endpoints     []Endpoint
 }
 
-// Endpoint is an endpoint that is in a pool, still has connections, or is a pod that does not serve.
+// Endpoint is an endpoint that is in a pool, still has connections, or is unready.
 type Endpoint struct {
 	Address, Name string
+	Node          string
+	Source        string // Where it comes from, as in the status. It is empty if no source has it any more.
 	Connections   int
 	Absent        bool // It is not in the pool any more.
 	Down          bool // It fails a check, and the configuration says that its clients are to leave then.
 	Outside       bool // Its node is outside its cluster.
 	Discovery     Announcement
 	Pod           string // The UID of its pod, if Kubernetes lists one at its address.
+}
+
+// exists reports whether the endpoint is in the pool, or can return to it because it is only unready.
+func (e Endpoint) exists() bool { return !e.Absent || e.Discovery == Announced }
+
+func (e Endpoint) label() label { return label{e.Name, e.Node} }
+
+func (e Endpoint) subject(upstream string) Subject {
+	return Subject{Place{upstream, e.Address}, e.Name, e.Node}
 }
 
 // Announcement is what gossip or Kubernetes knows of an endpoint. A terminating pod counts as withdrawn.
@@ -73,15 +84,16 @@ func (v *View) Upstream(name string) *Upstream {
 	return nil
 }
 
-// pods returns the UIDs of the endpoints that are pods.
-func (v *View) pods() map[Place]string {
-	pods := make(map[Place]string)
+// endpoints returns all endpoints. Those of a removed upstream do not exist, even if discovery offers their address to another one.
+func (v *View) endpoints() map[Place]Endpoint {
+	all := make(map[Place]Endpoint)
 	for _, u := range v.Upstreams {
 		for _, e := range u.Endpoints {
-			if e.Pod != "" {
-				pods[Place{u.Name, e.Address}] = e.Pod
+			if u.Removed {
+				e.Absent, e.Discovery = true, Unknown
 			}
+			all[Place{u.Name, e.Address}] = e
 		}
 	}
-	return pods
+	return all
 }

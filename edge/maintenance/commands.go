@@ -31,6 +31,10 @@ type Change struct {
 	Command string `json:"command,omitempty"`
 	// Emptied are the upstreams of these endpoints in which no endpoint is left for clients.
 	Emptied []string `json:"emptied,omitempty"`
+	// LeftOut are the unnamed endpoints at the address of a host that may belong to another node.
+	LeftOut []Endpoint `json:"left_out,omitempty"`
+	// OfNode is the full name of the node, if the command means one.
+	OfNode string `json:"-"`
 }
 
 // Endpoint is an endpoint that a command names.
@@ -38,6 +42,7 @@ type Endpoint struct {
 	Upstream string `json:"upstream"`
 	Endpoint string `json:"endpoint"` // Its address.
 	Name     string `json:"name,omitempty"`
+	Node     string `json:"node,omitempty"`
 }
 
 // command runs write, puts its result in force, and saves it. After is called with the state that results.
@@ -98,15 +103,17 @@ func find(b *intent.Book, t intent.Target) (intent.Target, Change, error) {
 	if err != nil {
 		return t, Change{}, err
 	}
-	var change Change
-	for _, e := range s.Of(t) {
-		change.Endpoints = append(change.Endpoints, Endpoint{e.Upstream, e.Address, e.Name})
-	}
-	change.Emptied = s.EmptiedBy(t)
-	return t, change, nil
+	return t, Change{Endpoints: endpointsOf(s.Of(t)), Emptied: s.EmptiedBy(t), LeftOut: endpointsOf(s.LeftOut(t)), OfNode: t.Node}, nil
 }
 
-// Drain stops new connections to an endpoint or a host, and evicts its clients unless they are to stay.
+func endpointsOf(states []intent.EndpointState) (endpoints []Endpoint) {
+	for _, e := range states {
+		endpoints = append(endpoints, Endpoint{e.Upstream, e.Address, e.Name, e.Node})
+	}
+	return endpoints
+}
+
+// Drain stops new connections to an endpoint, a node or a host, and evicts its clients unless they are to stay.
 func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (change Change, err error) {
 	o, err := c.command(how.Local, now, func(b *intent.Book) (err error) {
 		if t, change, err = find(b, t); err != nil {
@@ -120,13 +127,13 @@ func (c *Coordinator) Drain(t intent.Target, how intent.How, now time.Time) (cha
 	return change, err
 }
 
-// Enable ends the drain of an endpoint or a host. Clients that have not been evicted yet stay.
+// Enable ends the drain of an endpoint, a node or a host. Clients that have not been evicted yet stay.
 func (c *Coordinator) Enable(t intent.Target, local bool, now time.Time) (change Change, err error) {
 	o, err := c.command(local, now, func(b *intent.Book) (err error) {
 		if t, change, err = find(b, t); err != nil {
 			return err
 		}
-		change.Emptied = nil
+		change.Emptied, change.LeftOut = nil, nil
 		return b.Enable(t, local)
 	}, nil)
 	change.Outcome = o

@@ -233,11 +233,11 @@ func (c *Coordinator) step(now time.Time) {
 func (c *Coordinator) watched(s *intent.State, p Process) (places []evict.Watched) {
 	for _, e := range s.Endpoints {
 		if e.Drain != nil || e.Withdrawn || e.Down {
-			places = append(places, evict.Watched{Place: e.Place, Name: e.Name})
+			places = append(places, evict.Watched{Place: e.Place, Name: e.Name, Node: e.Node})
 		}
 	}
 	for _, count := range c.tracker.Counts() {
-		if _, drained := s.Drains.Of(count.Place, count.Name); drained || p.Upgrading {
+		if _, drained := s.Drains.Of(count.Subject()); drained || p.Upgrading {
 			places = append(places, count.Watched)
 		}
 	}

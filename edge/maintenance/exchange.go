@@ -102,7 +102,7 @@ func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
 	case m.Arrivals != nil:
 		c.takeArrivals(from, m.Arrivals, now)
 	case m.Forecast != nil:
-		c.takeForecast(from, *m.Forecast)
+		c.takeForecast(*m.Forecast)
 	}
 }
 

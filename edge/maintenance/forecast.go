@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -70,7 +71,6 @@ type forecastRequest struct {
 type forecastResponse struct {
 	ID uint64 `json:"id"` // That of the request.
 	EdgeForecast
-	member string // Who has sent it.
 }
 
 // Forecast returns what [Coordinator.Drain] would do to the clients, and changes nothing. It waits for the other edges, but not for long.
@@ -111,30 +111,50 @@ func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool,
 
 // askForecasts returns a part for each of the peers, also for those that do not respond.
 func (c *Coordinator) askForecasts(ctx context.Context, t intent.Target, peers []peer) []EdgeForecast {
-	responses := make(chan forecastResponse, len(peers))
+	type request struct {
+		peer   int
+		target intent.Target
+	}
+	open := make(map[uint64]request) // By ID.
 	c.mu.Lock()
-	id := c.o.Random.Uint64()
-	c.exchange.forecasts[id] = responses
+	for i, p := range peers {
+		for _, target := range targetsFor(p, &c.latest.Load().state, t) {
+			open[c.o.Random.Uint64()] = request{i, target}
+		}
+	}
+	responses := make(chan forecastResponse, len(open))
+	for id := range open {
+		c.exchange.forecasts[id] = responses
+	}
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		delete(c.exchange.forecasts, id)
+		maps.DeleteFunc(c.exchange.forecasts, func(_ uint64, to chan<- forecastResponse) bool { return to == responses })
 	}()
 	parts := make([]EdgeForecast, len(peers))
 	for i, p := range peers {
-		parts[i] = EdgeForecast{Edge: p.Host, State: Silent}
-		c.send(p.Name, message{Count: &forecastRequest{id, t}})
+		parts[i] = EdgeForecast{Edge: p.Host, State: Complete}
+	}
+	for id, r := range open {
+		c.send(peers[r.peer].Name, message{Count: &forecastRequest{id, r.target}})
 	}
 	ctx, cancel := context.WithTimeout(ctx, forecastTimeout)
 	defer cancel()
-	for range peers {
+	for len(open) > 0 {
 		select {
 		case r := <-responses:
-			if i := slices.IndexFunc(peers, func(p peer) bool { return p.Name == r.member }); i >= 0 {
-				parts[i].State, parts[i].Clients = r.State, r.Clients
+			if asked, found := open[r.ID]; found {
+				delete(open, r.ID)
+				parts[asked.peer].addAll(r.Live, r.Reasons)
+				if r.State != Complete {
+					parts[asked.peer].State = r.State
+				}
 			}
 		case <-ctx.Done():
+			for _, r := range open {
+				parts[r.peer].State = Silent
+			}
 			return parts
 		}
 	}
@@ -142,8 +162,7 @@ func (c *Coordinator) askForecasts(ctx context.Context, t intent.Target, peers [
 }
 
 // takeForecast passes the response of another edge to the command that waits for it. c.mu is held.
-func (c *Coordinator) takeForecast(from string, r forecastResponse) {
-	r.member = from
+func (c *Coordinator) takeForecast(r forecastResponse) {
 	select {
 	case c.exchange.forecasts[r.ID] <- r:
 	default: // The command has given up.

@@ -58,6 +58,7 @@ type Member struct {
 type roleValue struct {
 	Edge   bool `json:"edge"`   // It has upstreams.
 	Shares bool `json:"shares"` // It obeys the commands of other edges.
+	Nodes  bool `json:"nodes"`  // Its version knows nodes.
 }
 
 type edgeValue struct {
@@ -85,6 +86,8 @@ type peer struct {
 	Member
 	role role
 	left map[string]int // From its record of kind edge. It is nil without one.
+
+	knowsNodes bool
 }
 
 // peers returns the other members that are edges, or may be.
@@ -100,7 +103,7 @@ func (c *Coordinator) peers(now time.Time) (peers []peer) {
 		case known && !r.Edge:
 			continue
 		case known && r.Shares:
-			p.role = reporting
+			p.role, p.knowsNodes = reporting, r.Nodes
 		case known:
 			p.role = independent
 		case now.Sub(m.Since) < newMemberGrace:
@@ -135,7 +138,7 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 		return
 	}
 	self, isEdge := members[0].Name, len(s.view.Upstreams) > 0
-	c.share(kindRole, self, roleValue{isEdge, s.view.Shared}, 0, now)
+	c.share(kindRole, self, roleValue{isEdge, s.view.Shared, true}, 0, now)
 	if !isEdge || !s.view.Shared || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
 		return
 	}

@@ -83,9 +83,9 @@ func (c *Coordinator) Progress(commandText string, now time.Time) (Progress, err
 	}
 	p := Progress{Edges: []EdgeProgress{own}, Alone: !s.view.Member, Uncounted: []string{}}
 	peers := c.peers(now)
-	var responses map[string]queryResponse
+	var reports map[string]Report
 	if !command.Local {
-		responses = c.ask(command, peers, now)
+		reports = c.reports(command, peers, now)
 	}
 	for _, other := range peers {
 		if other.role == presumedAgent {
@@ -101,11 +101,8 @@ func (c *Coordinator) Progress(commandText string, now time.Time) (Progress, err
 			p.Uncounted = append(p.Uncounted, other.Host)
 			continue
 		}
-		report := Report{State: Silent}
-		if r, found := responses[other.Name]; found && now.Sub(r.Sent) <= reportLifetime {
-			report = r.Report
-		}
-		if other.role == released {
+		report, asked := reports[other.Name]
+		if !asked || other.role == released {
 			report = Report{State: TooOld}
 			for _, e := range s.state.Of(command.Target) {
 				report.Connections += other.left[leftKey(e.Place)]
@@ -119,11 +116,11 @@ func (c *Coordinator) Progress(commandText string, now time.Time) (Progress, err
 
 // underAnotherName finds connections to the endpoint of a target on an edge that does not know its upstream. They are not drained, but they are on the node.
 func underAnotherName(s *snapshot, t intent.Target) (intent.EndpointState, bool) {
-	if t.Host != "" || s.view.Upstream(t.Upstream) != nil {
+	if t.Endpoint == "" || s.view.Upstream(t.Upstream) != nil {
 		return intent.EndpointState{}, false
 	}
 	for _, e := range s.state.Endpoints {
-		if e.Address == t.Endpoint && e.Connections > 0 && !s.state.Drains.Means(t, e.Place, e.Name) {
+		if e.Address == t.Endpoint && e.Connections > 0 && !s.state.Drains.Means(t)(e.Subject()) {
 			return e, true
 		}
 	}
@@ -138,13 +135,13 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 	s := c.latest.Load()
 	r := Report{State: Complete, Run: c.run}
 	for _, e := range s.state.Of(command.Target) {
-		if s.state.Drains.ForAnotherPod(command, e.Pod) {
+		if s.state.Drains.ForAnother(command, e.Subject()) {
 			continue
 		}
 		r.Connections += e.Connections
 		switch {
 		case e.Drain != nil:
-		case s.state.Drains.EnabledAfter(e.Place, e.Name, command.Stamp):
+		case s.state.Drains.EnabledAfter(e.Subject(), command.Stamp):
 			r.State = Enabled
 		case r.State != Enabled:
 			r.State = Unaware // The records of its endpoints are still on their way.
@@ -154,14 +151,15 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 		r.Connections += e.Connections
 		r.Paused = "another edge has " + e.Address + " in the upstream " + e.Upstream + ", which is not drained; use --host"
 	}
+	means := s.state.Drains.Means(command.Target)
 	for _, ev := range s.evictions {
-		if ev.ByHand && s.state.Drains.Means(command.Target, ev.Place, s.nameOf(ev.Place)) {
+		if ev.ByHand && means(s.subjectAt(ev.Place)) {
 			r.Paused, r.Losing = cmp.Or(r.Paused, ev.Paused), r.Losing || ev.Losing
 		}
 	}
 	checking := false
 	for _, count := range c.tracker.Counts() {
-		if !s.state.Drains.Means(command.Target, count.Place, count.Name) {
+		if !means(count.Subject()) {
 			continue
 		}
 		if count.Results != nil {

@@ -38,8 +38,10 @@ func (p *process) upstream(s side, renames int) intent.Upstream {
 		if b.side != s || e.Connections == 0 && (e.Absent || u.Removed) {
 			continue
 		}
-		e.Down = w.onDown && b.failing && !e.Absent && !u.Removed
+		e.Down = w.onDown && b.failing && !b.unready && !e.Absent && !u.Removed
 		switch {
+		case b.unready && !e.Absent:
+			e.Absent, e.Discovery = true, intent.Announced
 		case b.index != announcedBroker:
 		case !e.Absent:
 			e.Discovery = intent.Announced
@@ -54,7 +56,7 @@ func (p *process) upstream(s side, renames int) intent.Upstream {
 func (p *process) Apply(s *intent.State) (routes uint64) {
 	w := p.edge.w
 	for _, b := range w.brokers {
-		_, p.drained[b.index] = s.Drains.Of(intent.Place{Upstream: b.side.name(p.renames), Address: b.address}, b.name)
+		_, p.drained[b.index] = s.Drains.Of(intent.Subject{Place: intent.Place{Upstream: b.side.name(p.renames), Address: b.address}, Name: b.name})
 	}
 	share := w.shareInFile
 	if set, found := s.Shares[intent.Route{Listener: listener, Upstream: green.name(p.renames)}]; found {
@@ -129,7 +131,7 @@ func (p *process) load(renames int) (load [brokerCount]int) {
 // pool returns the brokers that take new clients.
 func (p *process) pool(s side) []*broker {
 	return slices.DeleteFunc(slices.Clone(p.edge.w.brokers), func(b *broker) bool {
-		return b.side != s || b.failing || !b.withdrawn.IsZero() || p.drained[b.index]
+		return b.side != s || b.failing || b.unready || !b.withdrawn.IsZero() || p.drained[b.index]
 	})
 }
 

@@ -32,7 +32,7 @@ func harmlessEvents() []event {
 func faultEvents() []event {
 	return []event{
 		(*world).togglePartition, (*world).togglePartition, (*world).toggleFailure, (*world).toggleRefusal, (*world).toggleShortage,
-		(*world).toggleFault, (*world).toggleFault, (*world).toggleFault,
+		(*world).toggleReadiness, (*world).toggleFault, (*world).toggleFault, (*world).toggleFault,
 		func(w *world, e *modelEdge) { e.restart(w.chance(50)) },
 	}
 }
@@ -55,6 +55,7 @@ func (w *world) give(c *command, run func(*maintenance.Coordinator, time.Time) e
 	p := c.edge.process
 	w.commands = append(w.commands, c)
 	p.learn(c)
+	c.last = [2]bool{p.drainsAll(blue), p.drainsAll(green)}
 	w.must(run(p.coordinator, c.edge.now()))
 	w.logf("(that was command %d)", c.index)
 	p.checkIntents()
@@ -232,6 +233,12 @@ func (w *world) toggleFailure(*modelEdge) {
 	w.logf("%s fails: %t", b.name, b.failing)
 }
 
+func (w *world) toggleReadiness(*modelEdge) {
+	b := oneOf(w, w.brokers...)
+	b.unready = !b.unready
+	w.logf("%s is unready: %t", b.name, b.unready)
+}
+
 func (w *world) toggleRefusal(*modelEdge) {
 	s := oneOf(w, blue, green)
 	w.refusing[s] = !w.refusing[s]
@@ -270,6 +277,6 @@ func (w *world) age() {
 func (w *world) restoreBrokers() {
 	w.logf("all brokers work and are announced")
 	for _, b := range w.brokers {
-		b.failing, b.withdrawn = false, time.Time{}
+		b.failing, b.unready, b.withdrawn = false, false, time.Time{}
 	}
 }

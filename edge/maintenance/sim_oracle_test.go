@@ -27,6 +27,7 @@ type command struct {
 	subjects uint32
 
 	enable, keep  bool
+	last          [2]bool // By side: no broker that exists was left undrained on its edge.
 	share, inFile int
 	until         time.Time // The end of a ban, by the clock of its edge.
 }
@@ -101,15 +102,26 @@ func (p *process) wantsBanned(client *client) bool {
 	return p.edge.now().Before(own) || p.edge.now().Before(shared)
 }
 
-// destination says whether a side has a broker for another client, and whether the operator has drained all of its brokers.
+// drainsAll reports whether every broker of a side is drained. One that is unready counts, and one that is withdrawn does not.
+func (p *process) drainsAll(s side) bool {
+	return !slices.ContainsFunc(p.edge.w.brokers, func(b *broker) bool {
+		drained, _ := p.wantsDrained(b)
+		return b.side == s && b.withdrawn.IsZero() && !drained
+	})
+}
+
+// destination says whether a side has a broker for another client, and whether the operator has knowingly drained all of its brokers.
 func (p *process) destination(s side) (works, allDrained bool) {
-	allDrained = true
 	for _, b := range p.edge.w.brokers {
-		if drained, _ := p.wantsDrained(b); b.side == s && b.withdrawn.IsZero() && !drained {
-			works, allDrained = works || !b.failing, false
+		switch drained, _ := p.wantsDrained(b); {
+		case b.side != s:
+		case drained:
+			allDrained = allDrained || p.latest(drainVerb, b.index).last[s]
+		case b.withdrawn.IsZero() && !b.failing && !b.unready:
+			works = true
 		}
 	}
-	return works, allDrained
+	return works, allDrained && p.drainsAll(s)
 }
 
 // demands is why a connection has to leave.
@@ -120,7 +132,7 @@ func (c *conn) demands() (d demands) {
 	d.ban = p.wantsBanned(c.client)
 	_, d.drain = p.wantsDrained(b)
 	d.withdrawal = !b.withdrawn.IsZero()
-	d.down = p.edge.w.onDown && b.failing && c.renames == p.renames // A removed upstream has no checks.
+	d.down = p.edge.w.onDown && b.failing && !b.unready && c.renames == p.renames // A removed upstream has no checks.
 	d.share = c.client.side(p.wantsShare()) != b.side
 	return d
 }

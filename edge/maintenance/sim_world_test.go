@@ -40,6 +40,7 @@ type broker struct {
 	side                side
 	host, address, name string
 	failing             bool // It fails its check, but its connections stay open.
+	unready             bool // Discovery keeps it out of the pool, but it exists and its connections stay open.
 	fault               fault
 	withdrawn           time.Time // Zero while it is announced.
 }

@@ -24,6 +24,7 @@ type DrainedEndpoint struct {
 	Upstream    string     `json:"upstream"`
 	Endpoint    string     `json:"endpoint"`
 	Name        string     `json:"name,omitempty"`
+	Node        string     `json:"node,omitempty"`
 	Reason      string     `json:"reason"`
 	Gone        bool       `json:"gone,omitempty"` // No upstream has the endpoint now. The drain applies again if it returns.
 	Connections int64      `json:"connections"`    // Of this edge.
@@ -67,7 +68,7 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 		if e.Drain == nil {
 			continue
 		}
-		one := DrainedEndpoint{Upstream: e.Upstream, Endpoint: e.Address, Name: e.Name, Reason: e.Drain.Reason, Gone: e.Gone, Connections: int64(e.Connections), Elsewhere: []EdgeLoad{}}
+		one := DrainedEndpoint{Upstream: e.Upstream, Endpoint: e.Address, Name: e.Name, Node: e.Node, Reason: e.Drain.Reason, Gone: e.Gone, Connections: int64(e.Connections), Elsewhere: []EdgeLoad{}}
 		for _, p := range others {
 			if n, published := p.left[leftKey(e.Place)]; published {
 				one.Elsewhere = append(one.Elsewhere, EdgeLoad{p.Host, n})
@@ -156,9 +157,9 @@ func (s *snapshot) reroute(listener string) evict.Status {
 	return s.finished[listener]
 }
 
-func (s *snapshot) nameOf(p intent.Place) string {
+func (s *snapshot) subjectAt(p intent.Place) intent.Subject {
 	if i := slices.IndexFunc(s.state.Endpoints, func(e intent.EndpointState) bool { return e.Place == p }); i >= 0 {
-		return s.state.Endpoints[i].Name
+		return s.state.Endpoints[i].Subject()
 	}
-	return ""
+	return intent.Subject{Place: p}
 }

@@ -1,0 +1,74 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// withNode returns the configuration of a new member, in which the endpoints plain and nextPlain are the node n1.
+func (s *site) withNode() string {
+	config := s.config()
+	for _, address := range []string{s.plain, s.nextPlain} {
+		one := strings.Trim(endpoints(address), "[]")
+		config = strings.Replace(config, one, fmt.Sprintf("{address: %q, node: n1}", address), 1)
+	}
+	return config
+}
+
+// drainNode drains n1 from a new edge, while the other one has the clients.
+func (s *site) drainNode(other *edge) {
+	t := s.t
+	e := s.prepare(s.withNode())
+	e.launch()
+	e.awaitReady()
+	e.awaitMetric("mqedge_gossip_members", 2)
+	crowd(t, other, 6)
+	eventually(t, func() string { // An edge is known to report only some time after it has joined.
+		if out, errs, code := run(t, "drain", "--admin", e.admin, "--dry-run", "n1"); code != 0 || !strings.Contains(out, "; 2 will reconnect") {
+			return fmt.Sprintf("the dry run exits with %d: %s%s", code, out, errs)
+		}
+		return ""
+	})
+	out, errs, code := run(t, "drain", "--admin", e.admin, "n1", "--over", "1s", "--wait")
+	if code != 0 || !strings.Contains(out, "emqx "+s.plain+": draining") || !strings.Contains(out, "next "+s.nextPlain+": draining") {
+		t.Fatalf("mqedge drain: %d %s%s", code, out, errs)
+	}
+	if ep := other.endpoint("emqx", s.plain); ep.Connections != 0 {
+		t.Errorf("after the wait: %+v", ep)
+	}
+	other.awaitDrain("next", s.nextPlain, "drained by hand on host-2")
+	if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(out, "node n1") {
+		t.Errorf("the status does not name the node:\n%s", out)
+	}
+	e.ownCommand("enable", "n1")
+	other.awaitDrain("emqx", s.plain, "")
+	other.awaitDrain("next", s.nextPlain, "")
+}
+
+func TestANodeIsDrainedInAllUpstreamsOnAllEdges(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, thirdRelease)
+	other := s.prepare(s.withNode())
+	other.launch()
+	other.awaitReady()
+	s.drainNode(other)
+}
+
+func TestCompatTheDrainOfANodeCountsTheClientsOfAnEdgeThatKnowsNoNodes(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, thirdRelease)
+	s.drainNode(s.edge(thirdRelease.program(t)))
+}
+
+func TestADrainByTheNameOfAHostListsWhatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, thirdRelease)
+	e := s.prepare(strings.Replace(s.withNode(), "node: n1", "name: n2", 1))
+	e.launch()
+	e.awaitReady()
+	out, errs, code := run(t, "drain", "--admin", e.admin, "--host", "n1")
+	if code != 0 || !strings.Contains(out, "emqx "+s.spare+" is left out") {
+		t.Errorf("mqedge drain: %d %s%s", code, out, errs)
+	}
+}
