@@ -125,6 +125,7 @@ func (r *Reconciler) judgeSample(e *eviction) string {
 		r.tracker.change(func() { clear(s.Misses) })
 		return ""
 	}
+	r.tracker.change(func() { s.Began, s.Back = time.Time{}, 0 }) // It is to begin slowly again after the pause.
 	slices.Sort(lacking)
 	return fmt.Sprintf("the sessions of moved clients are missing on %s; drain that node if it is outside its cluster, "+
 		"or set upstreams.%s.shared_sessions to false if the brokers share no sessions", strings.Join(lacking, ", "), e.goal.Cluster)

@@ -94,7 +94,7 @@ func TestAPauseForLostSessionsEnds(t *testing.T) {
 		within time.Duration
 	}{
 		"the node has joined":     {func(*rig) {}, "b:1", trialInterval},
-		"the node is drained":     {func(r *rig) { r.broken["b:1"] = true }, "c:1", time.Second},
+		"the node is drained":     {func(r *rig) { r.broken["b:1"] = true }, "c:1", 2 * time.Second},
 		"the command is repeated": {func(r *rig) { r.goals[0].ID += " again" }, "b:1", 2 * time.Second},
 		"no sessions are kept":    {func(r *rig) { r.stateless = true }, "b:1", 2 * time.Second},
 		"the key is set":          {func(r *rig) { r.separate = true }, "b:1", time.Second},
@@ -108,6 +108,14 @@ func TestAPauseForLostSessionsEnds(t *testing.T) {
 			wantLost(t, r.tracker, map[string]int{"b:1": firstSessions})
 		})
 	}
+}
+
+func TestADrainPausesAgainIfTheNextNodeLacksTheSessionsToo(t *testing.T) {
+	r := sessionRig(t, 20, 0)
+	r.runReturning(10*time.Second, "b:1", served.Missing)
+	r.broken["b:1"] = true
+	r.runReturning(10*time.Second, "c:1", served.Missing)
+	wantLost(t, r.tracker, map[string]int{"b:1": firstSessions, "c:1": firstSessions})
 }
 
 func TestAPauseForLostSessionsSurvivesARenameAndAnUpgradeAndMakesFewTrials(t *testing.T) {
