@@ -35,9 +35,7 @@ func (t *Tracker) Arrived(arrival served.Arrival) {
 	if !known || !later {
 		return
 	}
-	if !a.back {
-		t.refusalsOf(arrival.Upstream).add(arrival)
-	}
+	t.refusalsOf(arrival.Upstream).add(arrival)
 	switch {
 	case arrival.Endpoint != "" && moved:
 		t.returned(a, arrival, arrival.At)

@@ -189,3 +189,15 @@ func TestLiveMovesThatFindNoSessionPauseADrainBeforeAnyIsLost(t *testing.T) {
 	r.run(time.Minute)
 	r.wantOpen("a:1", 20)
 }
+
+func TestRefusalsCountAfterTheSessionsHaveExpired(t *testing.T) {
+	r := sessionRig(t, 100, 100*time.Second)
+	for _, c := range r.conns {
+		c.info.Expiry = time.Second
+	}
+	r.run(10 * time.Second)
+	r.watch()
+	r.arrive("")
+	r.run(10 * time.Second)
+	r.wantOpen("a:1", 90)
+}

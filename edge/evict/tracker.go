@@ -140,7 +140,7 @@ func (t *Tracker) sweep(now time.Time) {
 		switch {
 		case a.from != nil && a.from.dropped, (a.from == nil || a.back) && a.seen < oldest:
 			t.remove(key, a)
-		case a.back, a.live, a.expires == 0:
+		case a.from == nil, a.back, a.live, a.expires == 0:
 		case a.expires <= now.UnixNano():
 			t.markBack(key, a, now)
 		default:
@@ -282,7 +282,7 @@ func (t *Tracker) add(key uint64, a absence) {
 
 // expectExpiry makes a sweep due when the session of a client expires. t.mu is held.
 func (t *Tracker) expectExpiry(a absence) {
-	if a.expires != 0 && (t.nextExpiry == 0 || a.expires < t.nextExpiry) {
+	if a.from != nil && a.expires != 0 && (t.nextExpiry == 0 || a.expires < t.nextExpiry) {
 		t.nextExpiry = a.expires
 	}
 }
