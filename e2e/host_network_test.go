@@ -66,11 +66,11 @@ func TestTheHostNetworkExampleServesInstancesThatStartAndDie(t *testing.T) {
 
 	// Add a sixth instance. Only the configuration of the agent changes.
 	sixth := startInstance(t, addresses(6)...)
-	const line = `    - {service: emqx, address: ":%s", send_proxy: v2, check: {type: mqtt}}` + "\n"
+	const line = `    - {service: emqx, address: ":%s", node: emqx%d, send_proxy: v2, check: {type: mqtt}}` + "\n"
 	for _, port := range instancePorts(6) {
-		agentConfig = strings.TrimRight(agentConfig, "\n") + "\n" + fmt.Sprintf(line, port)
+		agentConfig = strings.TrimRight(agentConfig, "\n") + "\n" + fmt.Sprintf(line, port, 6)
 	}
-	if !strings.Contains(agentConfig, fmt.Sprintf(line, instancePorts(5)[2])) {
+	if !strings.Contains(agentConfig, fmt.Sprintf(line, instancePorts(5)[2], 5)) {
 		t.Fatal("the example has other lines")
 	}
 	agent.reload(agentConfig)

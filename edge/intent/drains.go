@@ -88,10 +88,11 @@ type Drains struct {
 	byPod             map[string][]*drainRecord
 	away              map[label][]*drainRecord // Those whose endpoint is not at its address.
 
-	listed map[Place]Endpoint // The endpoints of the view.
-	former names
-	added  map[string]uint64 // As in [nameValue], by upstream.
-	book   Book              // Without the store and the pools.
+	listed  map[Place]Endpoint // The endpoints of the view.
+	former  names
+	added   map[string]uint64 // As in [nameValue], by upstream.
+	changed uint64            // The stamp of the latest change of the upstreams.
+	book    Book              // Without the store and the pools.
 }
 
 func (b *Book) drains() *Drains {
@@ -103,7 +104,7 @@ func (b *Book) drains() *Drains {
 	}
 	if len(d.endpoints) > 0 {
 		d.byAddress, d.byPod, d.away = make(map[string][]*drainRecord), make(map[string][]*drainRecord), make(map[label][]*drainRecord)
-		d.added = b.added()
+		d.added, d.changed = b.upstreamChanges()
 	}
 	for i := range d.endpoints {
 		r := &d.endpoints[i]

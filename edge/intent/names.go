@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 const (
@@ -45,9 +47,11 @@ func (b *Book) noteNamesOf(kind string, current []named) (err error) {
 	isCurrent := func(name string) bool {
 		return slices.ContainsFunc(current, func(n named) bool { return n.name == name })
 	}
+	// A removal renews the other records, so that their stamps tell when the configuration has last changed.
+	removal := slices.ContainsFunc(before, func(r records.Record) bool { return !isCurrent(r.Key) })
 	for _, n := range current {
 		value, known := note[nameValue](b, kind, n.name)
-		if known && slices.Equal(value.Sources, n.sources) {
+		if known && !removal && slices.Equal(value.Sources, n.sources) {
 			continue
 		}
 		value.Sources = n.sources
@@ -96,13 +100,13 @@ func (b *Book) names(kind string) names {
 	return all
 }
 
-// added returns [nameValue].Added of each upstream.
-func (b *Book) added() map[string]uint64 {
-	all := make(map[string]uint64)
+// upstreamChanges returns [nameValue].Added of each upstream, and the stamp of the latest change of their names or sources.
+func (b *Book) upstreamChanges() (added map[string]uint64, latest uint64) {
+	added = make(map[string]uint64)
 	for _, r := range b.notes(kindUpstream) {
-		all[r.Key] = decode[nameValue](r).Added
+		added[r.Key], latest = decode[nameValue](r).Added, max(latest, r.Stamp)
 	}
-	return all
+	return added, latest
 }
 
 // current returns the current names by the former ones.

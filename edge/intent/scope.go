@@ -71,7 +71,8 @@ func (d *Drains) names(r *drainRecord, upstream string) bool {
 }
 
 // reaches reports whether a record concerns its address in an upstream. A drain passes to every upstream that may be the successor of its own: one that was
-// added later, and any other once its own has lost the address. It never passes to one that the command could have named, and did not.
+// added later, and any other once a later configuration leaves its own without the address. It never passes to one that the command could have
+// named, and did not.
 func (d *Drains) reaches(r *drainRecord, upstream string) bool {
 	if d.names(r, upstream) {
 		return true
@@ -80,7 +81,7 @@ func (d *Drains) reaches(r *drainRecord, upstream string) bool {
 		return false
 	}
 	own, listed := d.listed[r.place]
-	return r.Stamp <= d.added[upstream] || r.Spared != nil && !(listed && own.exists())
+	return r.Stamp <= d.added[upstream] || r.Spared != nil && r.Stamp < d.changed && !(listed && own.exists())
 }
 
 // excludes reports whether an endpoint has only taken the address or the name of the one that was drained.

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/records"
 )
 
 // configure replaces the upstreams. Each is written as its name followed by endpoints in the form ADDRESS,NAME,NODE. Source is that of all endpoints.
@@ -146,8 +148,7 @@ func TestADrainSurvivesEveryRenameOfItsUpstream(t *testing.T) {
 					one.drain(Target{Upstream: "emqx", Endpoint: "a:1"}, false)
 				}
 			}
-			late.View.Upstreams = nil
-			late.reload()
+			late.Store, late.Now = records.New("late~1"), one.Now // It starts after the rename.
 			late.configure("static", test.steps[len(test.steps)-1]...)
 			late.learn(one)
 			one.wantDrained(test.want)
@@ -159,6 +160,16 @@ func TestADrainSurvivesEveryRenameOfItsUpstream(t *testing.T) {
 			one.wantDrained()
 		})
 	}
+}
+
+func TestADrainSurvivesARenameThatAnotherEdgeHasBegun(t *testing.T) {
+	one, two := pair(t)
+	two.configure("static", "brokers a:1", "emqx a:1")
+	one.learn(two)
+	one.drain(Target{Upstream: "emqx", Endpoint: "a:1"}, false)
+	two.learn(one)
+	two.configure("static", "brokers a:1")
+	two.wantDrained("brokers a:1")
 }
 
 func TestADrainSparesAnotherUpstreamThatHasItsAddress(t *testing.T) {
