@@ -32,6 +32,23 @@ func maintained(t *testing.T, b *browser) {
 	p.says("Enable node9")
 }
 
+func drainsNode(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	for _, address := range []string{"10.0.0.11:1883", "10.0.0.12:1883"} {
+		s.Change(address, func(e *admin.Endpoint) { e.Node = "emqx@one" })
+	}
+	p, _ := watch(t, b, s)
+	p.says("node emqx@one")
+	p.press("Drain 10.0.0.11:1883 of emqx")
+	p.says("all endpoints of node emqx@one")
+	p.press("Drain and move clients")
+	p.until(`!document.querySelector("dialog[open]")`)
+	p.press("Enable 10.0.0.12:1883 of emqx")
+	p.says("Enable 10.0.0.12:1883")
+	p.press("Enable")
+	p.until(`document.querySelector("[aria-label='Drain 10.0.0.11:1883 of emqx']")`)
+}
+
 func drains(t *testing.T, b *browser) {
 	s := admintest.Busy()
 	p, _ := watch(t, b, s)

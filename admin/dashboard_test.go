@@ -30,6 +30,7 @@ func TestTheDashboard(t *testing.T) {
 		"shows an endpoint that goes down, and why":                  showsChanges,
 		"shows moves, and endpoints that are absent or gone":         maintained,
 		"drains and enables after asking":                            drains,
+		"drains and enables a whole node":                            drainsNode,
 		"recognises a manual drain whatever its reason says":         recognisesManualDrains,
 		"says what is wrong with a file that cannot be loaded":       reloads,
 		"finds, disconnects and keeps out a client":                  handlesClients,

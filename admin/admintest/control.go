@@ -39,7 +39,7 @@ func (s control) find(t intent.Target) (change maintenance.Change, err error) {
 	for _, u := range upstreams {
 		for _, e := range u.Endpoints {
 			var one intent.EndpointState
-			one.Upstream, one.Address, one.Name = u.Name, e.Address, e.Name
+			one.Upstream, one.Address, one.Name, one.Node = u.Name, e.Address, e.Name, e.Node
 			state.Endpoints = append(state.Endpoints, one)
 		}
 	}
@@ -47,7 +47,7 @@ func (s control) find(t intent.Target) (change maintenance.Change, err error) {
 		return change, err
 	}
 	for _, e := range state.Endpoints {
-		if t.Host == e.Name && t.Host != "" || balancer.IsOnHost(e.Address, t.Host) || t.Upstream == e.Upstream && t.Endpoint == e.Address {
+		if t.Node == e.Node && t.Node != "" || t.Host == e.Name && t.Host != "" || balancer.IsOnHost(e.Address, t.Host) || t.Upstream == e.Upstream && t.Endpoint == e.Address {
 			change.Endpoints = append(change.Endpoints, maintenance.Endpoint{Upstream: e.Upstream, Endpoint: e.Address, Name: e.Name})
 		}
 	}
