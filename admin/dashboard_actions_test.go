@@ -44,7 +44,7 @@ func drainsNode(t *testing.T, b *browser) {
 	p.press("Drain and move clients")
 	p.until(`!document.querySelector("dialog[open]")`)
 	p.press("Enable 10.0.0.12:1883 of emqx")
-	p.says("Enable 10.0.0.12:1883")
+	p.says("will use this endpoint again")
 	p.press("Enable")
 	p.until(`document.querySelector("[aria-label='Drain 10.0.0.11:1883 of emqx']")`)
 }
