@@ -62,7 +62,8 @@ func (w *world) login(c *client, b *broker, through *modelEdge) served.Session {
 	expired := c.expiry > 0 && w.now.Sub(c.disconnected) >= c.expiry
 	found := c.session != nil && b.sharesSessions(c.session) && !expired
 	present := found || c.emptyOn == b && !expired
-	w.sessionMissed = w.sessionMissed || c.session != nil && !found && (!expired || w.seen[string(slow)] > 0) || c.emptyOn == b
+	// After a slow login or a late message, an edge cannot be sure that a client came after its session had expired, and so reports a loss.
+	w.sessionMissed = w.sessionMissed || c.session != nil && !found && (!expired || w.chaotic) || c.emptyOn == b
 	c.session, c.emptyOn = b, nil
 	if !c.persistent || c.cleanStart {
 		return served.Untold
