@@ -89,7 +89,7 @@ func TestAConnectionIsDescribedInEachState(t *testing.T) {
 	send(t, client, connects("device")["5"])
 	node := e.next(t)
 	c := slices.Collect(r.Conns())[0]
-	want := served.Info{Listener: "test", Since: c.Info().Since, ClientID: "device", Persistent: true, Key: uint64(balancer.KeyOf("device"))}
+	want := served.Info{Listener: "test", Since: c.Info().Since, ClientID: "device", Persistent: true, Expiry: time.Minute, Key: uint64(balancer.KeyOf("device"))}
 	if got := c.Info(); got != want {
 		t.Errorf("before the CONNACK: %+v, want %+v", got, want)
 	}
