@@ -9,7 +9,16 @@ import (
 const (
 	CleanStartFlag = 0x02
 	WillFlag       = 0x04
+
+	hasPassword = 0x40
+	hasUsername = 0x80
 )
+
+// MaxLength is the largest length of a packet without its fixed header (MQTT 5.0 section 1.5.5).
+const MaxLength = 1<<28 - 1
+
+// bridgeBit is set in the protocol level by a broker that connects to another one.
+const bridgeBit = 0x80
 
 // ConnectFields is a CONNECT packet that is split so that it can be changed and encoded again. The slices point into the packet.
 type ConnectFields struct {
@@ -82,6 +91,26 @@ func (f *ConnectFields) split(body []byte) error {
 	return err
 }
 
+// Bridge reports whether the client says that it is a broker.
+func (f *ConnectFields) Bridge() bool { return f.protocol[len(f.protocol)-1]&bridgeBit != 0 }
+
+// ToLevel5 makes a CONNECT of MQTT 3.1 or 3.1.1 one of MQTT 5.0. It returns false for a packet that a broker might accept only after that change.
+func (f *ConnectFields) ToLevel5() bool {
+	last := len(f.protocol) - 1
+	name, level := string(f.protocol[2:last]), f.protocol[last]&^bridgeBit
+	switch {
+	case level == Level31 && name == "MQIsdp" && len(f.ClientID) > 0:
+	case level == Level311 && name == "MQTT" && (len(f.ClientID) > 0 || f.Flags&CleanStartFlag != 0):
+	default:
+		return false
+	}
+	if f.Flags&(hasUsername|hasPassword) == hasPassword {
+		return false
+	}
+	f.protocol, f.Level = append([]byte("\x00\x04MQTT"), Level5|f.protocol[last]&bridgeBit), Level5
+	return true
+}
+
 // Append appends the packet. It makes no garbage for a short one, because garbage between the small objects of long-lived connections
 // keeps their pages from being released.
 func (f *ConnectFields) Append(dst []byte) []byte {
@@ -110,4 +139,20 @@ func ConnackProperties(b []byte) (Properties, error) {
 	}
 	r := reader{body[2:]}
 	return r.validProperties()
+}
+
+// SplitDisconnect returns the fields in the body of a DISCONNECT of MQTT 5.0, which may omit them (section 3.14.2).
+func SplitDisconnect(body []byte) (code byte, properties Properties, ok bool) {
+	r := reader{body}
+	code, _ = r.byte()
+	if len(r.b) == 0 {
+		return code, nil, true
+	}
+	properties, err := r.validProperties()
+	return code, properties, err == nil && len(r.b) == 0
+}
+
+// AppendDisconnectWith is the inverse of [SplitDisconnect], for a whole packet.
+func AppendDisconnectWith(dst []byte, code byte, properties Properties) []byte {
+	return appendPacket(dst, DisconnectType, appendSized([]byte{code}, properties))
 }

@@ -21,10 +21,6 @@ const (
 // AppendConnect appends a CONNECT packet without a will, of Level311 or Level5. "" means no user name or no password, except that a
 // password always comes with a user name, as 3.1.1 requires.
 func AppendConnect(dst []byte, c Connect, password string) ([]byte, error) {
-	const (
-		hasPassword = 0x40
-		hasUsername = 0x80
-	)
 	var flags byte
 	if c.CleanStart {
 		flags |= CleanStartFlag
@@ -92,8 +88,7 @@ func appendString(dst []byte, s string) []byte {
 }
 
 func appendPacket(dst []byte, first byte, body []byte) []byte {
-	// MQTT's variable byte integer is what encoding/binary calls a varint.
-	return append(binary.AppendUvarint(append(dst, first), uint64(len(body))), body...)
+	return appendSized(append(dst, first), body)
 }
 
 // ReadPacket reads a packet of any type. body is the part of it that follows the length. A packet of more than max bytes is ErrTooLarge.

@@ -23,35 +23,62 @@ func NewDecoder(ofClient bool) *Decoder {
 // Decode returns the payload in the next bytes, and the pong frames that their sender must get. ok is false after a close frame or an
 // invalid frame.
 func (d *Decoder) Decode(p []byte) (payload, pongs []byte, ok bool) {
+	for len(p) > 0 && d.frames.state < closed {
+		var control []byte
+		if payload, control, p = d.next(payload, p); len(control) > 0 && control[0]&0x0f == opPing {
+			pongs = d.appendPong(pongs, control)
+		}
+	}
+	return payload, pongs, d.frames.state < closed
+}
+
+// Rewrite appends the next bytes of a client to dst, with their payload replaced by the result of edit. Control frames keep their place. From an
+// invalid frame on, everything is passed on unchanged, so that the receiver sees the fault.
+func (d *Decoder) Rewrite(dst, p []byte, edit func(payload []byte) []byte) []byte {
+	var payload, control []byte
+	for len(p) > 0 && d.frames.state < closed {
+		payload, control, p = d.next(payload, p)
+		if len(control) == 0 && len(p) > 0 && d.frames.state < closed {
+			continue
+		}
+		if edited := edit(payload); len(edited) > 0 {
+			dst = AppendClientFrame(dst, edited)
+		}
+		dst, payload = append(dst, control...), payload[:0]
+	}
+	if d.frames.broken() {
+		dst, d.partial = append(dst, d.partial...), nil
+	}
+	return append(dst, p...)
+}
+
+// next reads a part of a message and appends it to payload, or else reads one byte. It returns a control frame that ends with that byte, which is
+// valid until the next call, and the rest of p.
+func (d *Decoder) next(payload, p []byte) (_, controlFrame, rest []byte) {
 	f := &d.frames
-	for len(p) > 0 && f.state < closed {
-		if f.messageLeft() > 0 {
-			var part []byte
-			part, p = f.next(p)
-			payload = append(payload, part...)
-			f.unmask(payload[len(payload)-len(part):], part)
-			continue
-		}
-		if len(d.partial) == 0 {
-			d.wasOpen = f.flags&open != 0
-		}
-		d.partial = append(d.partial, p[0])
-		f.next(p[:1])
-		p = p[1:]
-		if f.state != inPayload || f.flags&control != 0 && f.left > 0 {
-			continue
-		}
-		if d.partial[0]&0x0f == opPing {
-			pongs = d.appendPong(pongs)
+	if f.messageLeft() > 0 {
+		part, rest := f.next(p)
+		payload = append(payload, part...)
+		f.unmask(payload[len(payload)-len(part):], part)
+		return payload, nil, rest
+	}
+	if len(d.partial) == 0 {
+		d.wasOpen = f.flags&open != 0
+	}
+	d.partial = append(d.partial, p[0])
+	f.next(p[:1])
+	if f.state == closed || f.state == inPayload && (f.flags&control == 0 || f.left == 0) {
+		if f.flags&control != 0 {
+			controlFrame = d.partial
 		}
 		d.partial = d.partial[:0]
 	}
-	return payload, pongs, f.state < closed
+	return payload, controlFrame, p[1:]
 }
 
-// appendPong answers the ping in d.partial (RFC 6455 section 5.5.3).
-func (d *Decoder) appendPong(dst []byte) []byte {
-	data := d.partial[len(d.partial)-int(d.partial[1]&0x7f):]
+// appendPong answers the ping that has just ended (RFC 6455 section 5.5.3).
+func (d *Decoder) appendPong(dst, ping []byte) []byte {
+	data := ping[len(ping)-int(ping[1]&0x7f):]
 	d.frames.unmask(data, data)
 	if d.frames.flags&masked == 0 {
 		return appendMasked(dst, opPong, data)

@@ -19,6 +19,19 @@ type SavedFrames struct {
 	Left  uint64  // bytes of the payload to come, or its length as far as it is read
 }
 
+// SavedDecoder is like [SavedFollower] for a [Decoder].
+type SavedDecoder struct {
+	Frames  SavedFrames
+	Partial []byte
+	WasOpen bool
+}
+
+// Save returns the state of d. It shares memory with d.
+func (d *Decoder) Save() SavedDecoder { return SavedDecoder{d.frames.save(), d.partial, d.wasOpen} }
+
+// Restore returns a Decoder that goes on where the saved one was.
+func (s *SavedDecoder) Restore() *Decoder { return &Decoder{s.Frames.restore(), s.Partial, s.WasOpen} }
+
 // Save returns the state of f.
 func (f *Follower) Save() SavedFollower {
 	return SavedFollower{Client: f.client.save(), Server: f.server.save(), Packets: f.packets.Save()}

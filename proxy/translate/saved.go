@@ -1,0 +1,28 @@
+package translate
+
+import "github.com/mqedge/mqedge/proxy/ws"
+
+// Saved is a [Translator] on its way to another process, which may have a newer version. So fields are only added, and keep their meaning.
+type Saved struct {
+	Up, Down direction
+	Terms    terms
+	Frames   *ws.SavedDecoder // Nil without WebSocket.
+}
+
+// Save returns the state of t. It shares memory with t.
+func (t *Translator) Save() *Saved {
+	s := &Saved{Up: t.up, Down: t.down, Terms: t.terms}
+	if t.frames != nil {
+		s.Frames = new(t.frames.Save())
+	}
+	return s
+}
+
+// Restore returns a translator that goes on where the saved one was.
+func (s *Saved) Restore() *Translator {
+	t := &Translator{up: s.Up, down: s.Down, terms: s.Terms}
+	if s.Frames != nil {
+		t.frames = s.Frames.Restore()
+	}
+	return t
+}

@@ -1,0 +1,208 @@
+package translate
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/ws"
+)
+
+// MaxHeld is the size of the largest header: the fixed one, a topic, a packet identifier and the length of the properties.
+const MaxHeld = 5 + 2 + 65535 + 2 + 4
+
+// ErrMalformed is part of the error for bytes that cannot be translated.
+var ErrMalformed = errors.New("cannot translate a malformed MQTT packet")
+
+// Packet types (MQTT 5.0 section 2.1.2).
+const (
+	connack     = 2
+	publish     = 3
+	puback      = 4
+	pubrec      = 5
+	pubrel      = 6
+	pubcomp     = 7
+	subscribe   = 8
+	suback      = 9
+	unsubscribe = 10
+	unsuback    = 11
+	pingresp    = 13
+	disconnect  = 14
+	auth        = 15
+)
+
+// Translator rewrites the bytes of one connection after the client's CONNECT. It is not safe for concurrent use.
+type Translator struct {
+	up, down direction
+	terms    terms
+	frames   *ws.Decoder // Those of the client. It is nil without WebSocket.
+}
+
+// terms are what is remembered of CONNECT.
+type terms struct {
+	Grace  uint32
+	Expiry uint32 // The session expiry that the client would have without the grace.
+	Level  byte   // Of the client.
+	Bridge bool
+}
+
+// direction is the position in the packets of one sender. The fields are exported because they are saved for an upgrade.
+type direction struct {
+	Held    []byte // The beginning of a header.
+	Drop    uint32 // How many of the next bytes are left out,
+	Copy    uint32 // and how many after those are passed on.
+	Filters uint32 // The bytes of a SUBSCRIBE that follow.
+	Codes   bool   // The bytes to pass on are the reason codes of a SUBACK.
+	Ended   bool   // Nothing more is passed on.
+}
+
+// Translates reports whether the client and the endpoint speak different versions.
+func (t *Translator) Translates() bool { return t.terms.Level != mqtt.Level5 }
+
+// FromClient appends to dst what the endpoint gets for the next bytes of the client. After an error, that is what came before the fault, and
+// later bytes are dropped.
+func (t *Translator) FromClient(dst, p []byte) (out []byte, err error) {
+	if t.frames == nil {
+		return t.rewrite(&t.up, dst, p)
+	}
+	out = t.frames.Rewrite(dst, p, func(payload []byte) (packets []byte) {
+		if err == nil {
+			packets, err = t.rewrite(&t.up, nil, payload)
+		}
+		return packets
+	})
+	return out, err
+}
+
+// FromServer is like FromClient for the bytes of the endpoint, beginning with CONNACK. The result may be p itself. The error is [io.EOF] after
+// the endpoint's DISCONNECT, which the client cannot be sent.
+func (t *Translator) FromServer(dst, p []byte) ([]byte, error) {
+	if !t.Translates() {
+		return p, nil
+	}
+	return t.rewrite(&t.down, dst, p)
+}
+
+// Buffered returns the memory that incomplete headers take.
+func (t *Translator) Buffered() int { return cap(t.up.Held) + cap(t.down.Held) }
+
+func (t *Translator) rewrite(d *direction, dst, p []byte) (_ []byte, err error) {
+	for len(p) > 0 && !d.Ended {
+		var n int
+		switch {
+		case d.Drop > 0:
+			n = min(len(p), int(d.Drop))
+			d.Drop -= uint32(n)
+		case d.Copy > 0:
+			n = min(len(p), int(d.Copy))
+			d.Copy -= uint32(n)
+			if dst = append(dst, p[:n]...); d.Codes {
+				simplifyCodes(dst[len(dst)-n:])
+			}
+		case len(d.Held) == 0:
+			if dst, n, err = t.header(d, dst, p); n > len(p) {
+				d.Held, n = append(d.Held, p...), len(p)
+			}
+		default:
+			dst, n, err = t.completeHeader(d, dst, p)
+		}
+		p, d.Ended = p[n:], err != nil
+	}
+	return dst, err
+}
+
+// completeHeader adds as much of p to the held bytes as the header needs next. It returns how many bytes that were.
+func (t *Translator) completeHeader(d *direction, dst, p []byte) (_ []byte, taken int, err error) {
+	for {
+		var need int
+		if dst, need, err = t.header(d, dst, d.Held); need <= len(d.Held) {
+			d.Held = nil // An idle connection holds no buffer.
+			return dst, taken, err
+		}
+		if taken == len(p) {
+			return dst, taken, nil
+		}
+		n := min(need-len(d.Held), len(p)-taken)
+		d.Held, taken = append(d.Held, p[taken:taken+n]...), taken+n
+	}
+}
+
+// header appends the translation of the header at the start of b, sets what happens to the bytes after it, and returns its size. If b is too
+// short, it changes nothing, and returns a size beyond b that the header has at least.
+func (t *Translator) header(d *direction, dst, b []byte) (_ []byte, size int, err error) {
+	if d.Filters > 0 {
+		return t.filter(dst, b)
+	}
+	h := header{bytes: b, at: 1, end: MaxHeld}
+	length := h.length()
+	h.body, h.end = h.at, h.at+length
+	if h.complete() {
+		if d == &t.up {
+			dst = t.fromClient(dst, &h)
+		} else {
+			dst, err = t.fromServer(dst, &h)
+		}
+	}
+	switch {
+	case h.malformed:
+		return dst, 0, fmt.Errorf("%w of type %d", ErrMalformed, b[0]>>4)
+	case err == io.EOF:
+		return dst, 0, err
+	}
+	return dst, h.at, nil
+}
+
+// header reads the fields at the start of a packet. Once it is not complete, further reads do nothing.
+type header struct {
+	bytes     []byte // They may end before or after the packet.
+	at        int    // The end of the fields that were read. It may be beyond bytes.
+	body, end int    // Where the fixed header and the packet end.
+	malformed bool
+}
+
+func (h *header) complete() bool { return !h.malformed && h.at <= len(h.bytes) }
+
+// left returns the number of bytes of the packet that have not been read.
+func (h *header) left() int { return h.end - h.at }
+
+// skip reads n bytes, and reports whether they are there.
+func (h *header) skip(n int) bool {
+	if h.complete() {
+		h.malformed = n > h.left()
+		h.at += n
+	}
+	return h.complete()
+}
+
+// text skips a string (MQTT 5.0 section 1.5.4).
+func (h *header) text() bool {
+	return h.skip(2) && h.skip(int(h.bytes[h.at-2])<<8|int(h.bytes[h.at-1]))
+}
+
+// length reads a variable byte integer (MQTT 5.0 section 1.5.5).
+func (h *header) length() (value int) {
+	for shift := 0; h.skip(1); shift += 7 {
+		b := h.bytes[h.at-1]
+		if value |= int(b&0x7f) << shift; b < 0x80 {
+			break
+		}
+		h.malformed = shift == 21
+	}
+	return value
+}
+
+// topicAndID reads the fields of a PUBLISH that precede its properties.
+func (h *header) topicAndID() bool {
+	const qos = 0x06
+	return h.text() && (h.bytes[0]&qos == 0 || h.skip(2))
+}
+
+// append appends the fixed header with another length, and the fields up to a position.
+func (h *header) append(dst []byte, length, upTo int) []byte {
+	dst = append(dst, h.bytes[0])
+	for ; length >= 0x80; length >>= 7 {
+		dst = append(dst, byte(length)|0x80)
+	}
+	return append(append(dst, byte(length)), h.bytes[h.body:upTo]...)
+}
