@@ -50,7 +50,9 @@ type loop struct {
 	in     []byte // buffer for reads
 	plain  []byte // buffer for decrypted bytes
 	staged []byte // buffer for encrypted bytes
-	work   record.Work
+
+	rewritten []byte // buffer for the results of rewriters; nil until one needs it
+	work      record.Work
 
 	added  []message // pairs added by coroutines in this turn
 	read   []message // the previous inbox, for reuse

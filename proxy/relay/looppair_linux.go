@@ -176,9 +176,7 @@ func (p *loopPair) take(i int, b []byte, end error) {
 	switch {
 	case end == nil:
 	case errors.Is(end, io.EOF):
-		src.over = true
-		p.setEnding(ending{reason: closedBy(i), clientSilence: p.clientSilence()})
-		p.lingerFor(p.options.linger)
+		p.sideEnded(i)
 	default:
 		p.sideFailed(i, end)
 	}
@@ -203,6 +201,10 @@ func (p *loopPair) forward(i int, b []byte) {
 		return
 	}
 	if p.follow != nil && !dst.shut {
+		if r := p.rewriting(); r != nil {
+			p.forwardRewritten(r, i, b)
+			return
+		}
 		b = p.show(i, b)
 	}
 	size := uint64(len(b))
@@ -240,6 +242,13 @@ func (p *loopPair) countReceived(i int, n uint64) {
 	if c := p.options.counters; c != nil {
 		c.FromClient.addTo(partOf(p.at().index), n)
 	}
+}
+
+// sideEnded notes that side i has ended its stream.
+func (p *loopPair) sideEnded(i int) {
+	p.sides[i].over = true
+	p.setEnding(ending{reason: closedBy(i), clientSilence: p.clientSilence()})
+	p.lingerFor(p.options.linger)
 }
 
 // sideFailed stops reading side i.

@@ -89,7 +89,7 @@ func (p *loopPair) splices(i int) bool {
 // skippable returns how many of the next bytes of side i nobody here has to see.
 func (p *loopPair) skippable(i int) int {
 	switch {
-	case p.ended:
+	case p.ended, p.rewriting() != nil:
 		return 0
 	case p.follow == nil || p.lost[i]:
 		return math.MaxInt

@@ -35,6 +35,9 @@ func (l *loop) charge(charged *int32, size int) {
 
 // chargeBuffers charges the buffers of a pair that comes to the loop.
 func (l *loop) chargeBuffers(p *loopPair) {
+	if r := p.rewriting(); r != nil {
+		l.charge(&r.charged, r.Rewriter.Buffered())
+	}
 	for i := range p.sides {
 		s := &p.sides[i]
 		if s.backlog != nil {
@@ -48,6 +51,9 @@ func (l *loop) chargeBuffers(p *loopPair) {
 
 // releaseBuffers ends the charges of a pair that leaves the loop.
 func (l *loop) releaseBuffers(p *loopPair) {
+	if r := p.rewriting(); r != nil {
+		l.charge(&r.charged, 0)
+	}
 	for i := range p.sides {
 		s := &p.sides[i]
 		if s.backlog != nil {
