@@ -19,6 +19,8 @@ type node struct {
 
 	between atomic.Int64 // time between the last two probes of Check if that was too long; else 0
 
+	translation atomic.Int64 // the pool time of Lease.SetTranslation, with the sign of its value
+
 	connects   atomic.Uint64
 	failures   atomic.Uint64
 	retries    atomic.Uint64

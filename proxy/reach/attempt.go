@@ -19,25 +19,29 @@ type Response struct {
 	mqtt.Connack
 	Complete bool   // Connack is valid. A packet that exceeds the maximum is passed on without being parsed.
 	Bytes    []byte // All that was read, for the client.
+
+	Translated bool // The endpoint has got [Login].Translated, so Bytes are MQTT 5.
 }
 
 // attempt is the connection to the endpoint that is being tried.
 type attempt struct {
-	conn   dial.Conn
-	lease  balancer.Lease
-	client Client
-	took   time.Duration // Until CONNECT was sent, or that failed.
-	sent   int
-	unread []byte    // as in [Endpoint]
-	until  time.Time // When Read gives up.
+	conn    dial.Conn
+	lease   balancer.Lease
+	client  Client
+	connect []byte        // The CONNECT that it gets,
+	level   byte          // and its protocol level.
+	took    time.Duration // Until CONNECT was sent, or that failed.
+	sent    int
+	unread  []byte    // as in [Endpoint]
+	until   time.Time // When Read gives up.
 }
 
 // awaitConnack reads the endpoint's response to CONNECT. The client does not get it while another endpoint may accept.
 func (l *Login) awaitConnack() (Response, error) {
-	if len(l.Connect) == 0 {
+	a, asked := &l.current, time.Now()
+	if len(a.connect) == 0 {
 		return Response{}, nil
 	}
-	a, asked := &l.current, time.Now()
 	r, err := l.readConnack()
 	for errors.Is(err, mqtt.ErrAuthFirst) {
 		a.lease.Answered(time.Since(asked))
@@ -54,8 +58,8 @@ func (l *Login) awaitConnack() (Response, error) {
 		return Response{}, err
 	case err != nil:
 		return Response{}, closedEarly(err)
-	case mqtt.Retryable(l.Level, r.ReasonCode):
-		d := &Declined{l.Level, r.ReasonCode, r.Bytes}
+	case mqtt.Retryable(a.level, r.ReasonCode):
+		d := &Declined{a.level, r.ReasonCode, r.Bytes}
 		if !l.OneEndpoint && !l.authenticating {
 			return Response{}, d
 		}
@@ -73,9 +77,9 @@ func (l *Login) readConnack() (r Response, err error) {
 	a := &l.current
 	a.until = time.Now().Add(l.Timeout)
 	if l.Upgrade == nil {
-		r.Connack, r.Bytes, err = mqtt.ReadConnack(a, l.Buffer, l.Level, l.MaxResponse)
+		r.Connack, r.Bytes, err = mqtt.ReadConnack(a, l.Buffer, a.level, l.MaxResponse)
 	} else {
-		r.Connack, r.Bytes, err = ws.ReadConnack(a, a.unread, l.Level, l.MaxResponse)
+		r.Connack, r.Bytes, err = ws.ReadConnack(a, a.unread, a.level, l.MaxResponse)
 	}
 	a.unread, r.Complete = nil, err == nil
 	return r, err

@@ -20,6 +20,7 @@ var (
 var (
 	errNoConnack = errors.New("no CONNACK")
 	errSilent    = fmt.Errorf("%w in time", errNoConnack)
+	errClosed    = fmt.Errorf("%w, it closed the connection", errNoConnack)
 	errEjected   = errors.New("ejected before it answered CONNECT")
 )
 

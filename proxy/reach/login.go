@@ -65,6 +65,7 @@ type Login struct {
 	// Without Connect, an endpoint is reached as soon as it has accepted the connection, and the rest of this group is not used.
 	Connect     []byte // The CONNECT packet, in frames if there is an Upgrade.
 	Level       byte   // The protocol level in Connect.
+	Translated  []byte // Connect in MQTT 5, for the endpoints that treat both alike. It may be nil.
 	Client      Client
 	ClientKey   balancer.Key // Identifies a client that chose its own id, and is 0 for others.
 	MaxResponse int          // The maximum size of CONNACK in bytes.
@@ -108,7 +109,7 @@ func (l *Login) Failed() []accesslog.Attempt { return l.failed }
 
 // Redial connects to the endpoint of a lease that the caller holds already. It does not send CONNECT, and does not judge the endpoint.
 func (l Login) Redial(held balancer.Lease) (Endpoint, error) {
-	l.Connect, l.current = nil, attempt{lease: held}
+	l.current = attempt{lease: held}
 	if err := l.connect(l.Dialer, l.address(), time.Now()); err != nil {
 		return Endpoint{}, err
 	}
@@ -131,14 +132,10 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 			l.suspects[i].compare(&lease)
 		}
 		*a = attempt{lease: lease, client: l.Client}
-		start, addr := time.Now(), l.address()
-		if err = l.connect(l.Dialer.Watched(l.Search.Watch(&a.lease)), addr, began); err == nil {
-			a.lease.Established(a.took)
-			var r Response
-			if r, err = l.awaitConnack(); err == nil {
-				return a.commit(), r, nil
-			}
-			a.abandon(err)
+		start := time.Now()
+		r, err := l.try(began)
+		if err == nil {
+			return a.commit(), r, nil
 		}
 		l.failed = append(l.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: a.took, Failed: true})
 		if err == ErrClientLeft || err == ErrClientSilent {
@@ -158,6 +155,20 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 		}
 	}
 	return Endpoint{}, Response{}, ErrCanceled
+}
+
+// logIn connects to the endpoint of the current attempt, and waits for the response to a CONNECT, if there is one.
+func (l *Login) logIn(connect []byte, level byte, began time.Time) (r Response, err error) {
+	a, addr := &l.current, l.address()
+	a.connect, a.level = connect, level
+	if err = l.connect(l.Dialer.Watched(l.Search.Watch(&a.lease)), addr, began); err != nil {
+		return r, err
+	}
+	a.lease.Established(a.took)
+	if r, err = l.awaitConnack(); err != nil {
+		a.abandon(err)
+	}
+	return r, err
 }
 
 // address returns where to connect in the current attempt. What happens at an endpoint's WebSocket port says nothing about its MQTT port, so
@@ -187,12 +198,12 @@ func (l *Login) connect(d *dial.Dialer, addr string, began time.Time) (err error
 	if l.Upgrade != nil {
 		err, unsent = l.upgrade(unsent), nil
 	}
-	if err == nil && len(l.Connect) > 0 && time.Since(began) > StaleAfter && l.Client.Left() {
+	if err == nil && len(a.connect) > 0 && time.Since(began) > StaleAfter && l.Client.Left() {
 		a.conn.Close() // The endpoint has nothing to act on.
 		return ErrClientLeft
 	}
 	if err == nil {
-		if _, err = a.Write(append(unsent, l.Connect...)); err != nil && len(l.Connect) > 0 { // CONNECT may be the cause.
+		if _, err = a.Write(append(unsent, a.connect...)); err != nil && len(a.connect) > 0 { // CONNECT may be the cause.
 			err = closedEarly(err)
 		}
 	}
@@ -213,5 +224,5 @@ func (l *Login) upgrade(header []byte) (err error) {
 }
 
 func closedEarly(err error) error {
-	return fmt.Errorf("%w, it closed the connection: %w", errNoConnack, err)
+	return fmt.Errorf("%w: %w", errClosed, err)
 }
