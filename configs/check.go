@@ -226,8 +226,14 @@ func (c *checker) users(upstream string, protocols ...string) []string {
 	return names
 }
 
-// liveMove warns about live moves in an upstream whose clients mqedge does not read as MQTT.
+// liveMove warns about settings for live moves that have no effect.
 func (c *checker) liveMove(upstream, path string) {
+	switch u := c.cfg.Upstreams[upstream]; {
+	case u.LiveMove != LiveMove{} && !u.MovesLive() && !c.failed(path+".move"):
+		c.warnf(path+".live_move", "has no effect with move: reconnect: set move to live, or remove this section")
+	case u.LiveMove.SessionExpiry != 0 && !u.LiveMove.Translate:
+		c.warnf(path+".live_move.session_expiry", "has no effect without translation: set translate to true, or remove this key")
+	}
 	others := c.users(upstream, "tcp", "http", "grpc")
 	if c.cfg.Upstreams[upstream].MovesLive() && len(others) > 0 && len(others) == len(c.leading[upstream]) {
 		c.warnf(path+".move", "has no effect, because only clients of the protocols mqtt and mqtt_ws can move live: remove it, or change the protocol of listener %s", others[0])

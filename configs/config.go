@@ -167,7 +167,8 @@ type Upstream struct {
 	SlowStart       SlowStart     `yaml:"slow_start"`
 	Rebalance       Rebalance     `yaml:"rebalance"`
 	Move            string        `yaml:"move" default:"reconnect" one_of:"reconnect live"` // how clients get to another endpoint
-	SharedSessions  bool          `yaml:"shared_sessions" default:"true"`                   // an endpoint finds the sessions of the others
+	LiveMove        LiveMove      `yaml:"live_move"`
+	SharedSessions  bool          `yaml:"shared_sessions" default:"true"` // an endpoint finds the sessions of the others
 	Endpoints       []Endpoint    `yaml:"endpoints"`
 	Gossip          string        `yaml:"gossip" kind:"service"` // the service whose endpoints are used too; "": none
 	DNS             *DNS          `yaml:"dns"`                   // nil: none
@@ -178,6 +179,13 @@ type Upstream struct {
 
 // MovesLive reports whether MQTT clients get another endpoint without being disconnected.
 func (u *Upstream) MovesLive() bool { return u.Move == "live" }
+
+// LiveMove says how clients are changed that could not move live otherwise.
+type LiveMove struct {
+	Grace         time.Duration `yaml:"grace" max:"1h"` // 0: none, unless Translate is set
+	Translate     bool          `yaml:"translate"`
+	SessionExpiry time.Duration `yaml:"session_expiry"` // 0: persistent clients are not translated
+}
 
 // UpstreamTLS is how the edge verifies endpoints, and identifies itself to them.
 type UpstreamTLS struct {

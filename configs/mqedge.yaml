@@ -281,6 +281,16 @@ upstreams:
     # connect again. live keeps them connected where that is safe. For live, the endpoints must be nodes of one EMQX cluster, and mqedge
     # keeps each client's CONNECT packet, including its password, in memory.
     move: reconnect
+    # Lets more kinds of clients move live, by changing what EMQX sees of them. It applies to clients that connect afterwards.
+    live_move:
+      # EMQX keeps the session and the will of a lost MQTT 5 client for at least this long, rounded up to seconds. Then clients can move
+      # whatever their session expiry and will. 0s changes nothing.
+      grace: 0s
+      # Speaks MQTT 5 to EMQX for those clients of MQTT 3.1 and 3.1.1 that could not move otherwise, except over WebSocket. It implies a
+      # grace of 1s.
+      translate: false
+      # EMQX's mqtt.session_expiry_interval, by default 2h. Only with this key are clients with a persistent session translated.
+      session_expiry: 0s
     # Whether a client finds its persistent MQTT session on every endpoint, as in an EMQX cluster. If moved clients do not, the move pauses and
     # drain --wait fails. Set it to false for independent brokers, such as several Mosquitto servers, where every move starts a new session.
     shared_sessions: true

@@ -29,10 +29,10 @@ func startCheckedCluster(t testing.TB) *checkedCluster {
 	return c
 }
 
-func (c *checkedCluster) authenticate(_ context.Context, connect packets.ConnectParams, _ net.Addr) byte {
+func (c *checkedCluster) authenticate(_ context.Context, connect packets.Packet, _ net.Addr) byte {
 	switch {
-	case !strings.Contains(connect.ClientIdentifier, "-delivery-"):
-	case string(connect.Password) != livePassword:
+	case !strings.Contains(connect.Connect.ClientIdentifier, "-delivery-"):
+	case string(connect.Connect.Password) != livePassword:
 		return packets.ErrBadUsernameOrPassword.Code
 	default:
 		c.logins.Add(1)

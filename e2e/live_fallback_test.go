@@ -99,8 +99,8 @@ func startControlledRig(t testing.TB, o fakecluster.Options) (*liveRig, *fakeclu
 // authenticateOnCue returns options for a node that reports the address of each client, and then waits for the code of its CONNACK.
 func authenticateOnCue() (o fakecluster.Options, clients <-chan string, codes chan<- byte) {
 	arrived, cue := make(chan string, 16), make(chan byte, 16)
-	o.Authenticate = func(ctx context.Context, connect packets.ConnectParams, client net.Addr) byte {
-		if string(connect.Password) != livePassword {
+	o.Authenticate = func(ctx context.Context, connect packets.Packet, client net.Addr) byte {
+		if string(connect.Connect.Password) != livePassword {
 			return packets.ErrBadUsernameOrPassword.Code
 		}
 		arrived <- client.String()
@@ -127,7 +127,7 @@ func TestLiveMovesThatAreRefusedLeaveTheOldConnection(t *testing.T) {
 	t.Parallel()
 	for transport, upstream := range map[string]string{"tls": "emqx", "ws": "emqx-ws"} {
 		refused := make(chan struct{}, 16)
-		r, _ := startControlledRig(t, fakecluster.Options{Authenticate: func(context.Context, packets.ConnectParams, net.Addr) byte {
+		r, _ := startControlledRig(t, fakecluster.Options{Authenticate: func(context.Context, packets.Packet, net.Addr) byte {
 			refused <- struct{}{}
 			return packets.ErrNotAuthorized.Code
 		}})

@@ -3,8 +3,10 @@ package edge
 import (
 	"crypto/tls"
 	"fmt"
+	"math"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
@@ -15,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/translate"
 )
 
 // The functions here translate a checked configuration into the options of other packages.
@@ -157,7 +160,15 @@ func sourceAddresses(upstream string, texts []string) ([]netip.Addr, error) {
 
 // routeTo translates all but the pool, the dialler and the calls.
 func routeTo(u *configs.Upstream) *proxy.Route {
-	return &proxy.Route{ConnackTimeout: u.ConnackTimeout, Tries: u.Tries, HashKey: hashKey(u), MoveLive: u.MovesLive()}
+	m := u.LiveMove
+	if m.Translate {
+		m.Grace = max(m.Grace, time.Second)
+	}
+	seconds := func(d time.Duration) uint32 { return uint32(min((d+time.Second-1)/time.Second, math.MaxUint32)) }
+	return &proxy.Route{
+		ConnackTimeout: u.ConnackTimeout, Tries: u.Tries, HashKey: hashKey(u), MoveLive: u.MovesLive(),
+		LiveMove: translate.Settings{Grace: seconds(m.Grace), Translate: m.Translate, SessionExpiry: seconds(m.SessionExpiry)},
+	}
 }
 
 // settings translates all but TLS, the addresses of clients, the limit for slow ones, and the routes.

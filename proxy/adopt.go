@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -70,6 +71,9 @@ func (c *conn) carry(saved *SavedConn, files []int) (err error) {
 			packets = saved.Live.Restore(packets)
 		}
 		o := relay.Options{Counters: &c.listener.bytes, Follow: packets}
+		if saved.Translator != nil { // The endpoint expects it, whatever the configuration says now.
+			o.Follow = livemove.Translating(packets, saved.Translator.Restore())
+		}
 		c.pair, err = c.listener.relay.Adopt(saved.Pair, files[0], files[1], o, c.done)
 	}
 	if err != nil {

@@ -16,6 +16,8 @@ type framing interface {
 	newFollower(spare *mqtt.Follower) livemove.Packets
 	// packets returns the MQTT bytes in the first bytes of the client, or else of the endpoint.
 	packets(b []byte, ofClient bool) []byte
+	// frameFirst returns a CONNECT packet as the endpoint expects it.
+	frameFirst(packet []byte) []byte
 	// frameLast returns the last packet of a connection, which may be nil, as the client expects it. closeCode is for WebSocket.
 	frameLast(packet []byte, closeCode uint16) []byte
 }
@@ -38,6 +40,8 @@ func (plainFraming) newFollower(spare *mqtt.Follower) livemove.Packets { return 
 
 func (plainFraming) packets(b []byte, _ bool) []byte { return b }
 
+func (plainFraming) frameFirst(packet []byte) []byte { return packet }
+
 func (plainFraming) frameLast(packet []byte, _ uint16) []byte { return packet }
 
 // webSocketFraming is MQTT over WebSocket (MQTT 5.0 section 6).
@@ -55,6 +59,8 @@ func (webSocketFraming) packets(b []byte, ofClient bool) []byte {
 	payload, _, _ := ws.NewDecoder(ofClient).Decode(b)
 	return payload
 }
+
+func (webSocketFraming) frameFirst(packet []byte) []byte { return ws.AppendClientFrame(nil, packet) }
 
 func (webSocketFraming) frameLast(packet []byte, closeCode uint16) []byte {
 	if packet != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -15,6 +16,7 @@ const (
 	staysCalls      = "calls"      // it is for gRPC, and was not detached with [Handover.NextCalls]: it is closed between two calls
 	staysRequests   = "requests"   // it is for HTTP: the next process gets the requests after the current one
 	staysRemoved    = "removed"    // the next process does not have its listener or its upstream
+	staysTranslated = "translated" // its packets are rewritten, and the next process cannot do that
 )
 
 // Receiver describes what the next process can adopt.
@@ -23,6 +25,7 @@ type Receiver struct {
 	Upstreams []string // names
 
 	CallListeners []string // those of Listeners that adopt gRPC connections; none from an older version
+	Translates    bool     // It knows [SavedConn].Translator, which an older version would ignore.
 }
 
 // Handover passes the connections of listeners to another process, in batches. Its methods must not be called concurrently.
@@ -106,6 +109,8 @@ func (h *Handover) pairOf(c *conn) (pair relay.Pair, stays string) {
 		return nil, staysConnecting
 	case !slices.Contains(h.to.Listeners, c.listener.name), !slices.Contains(h.to.Upstreams, c.endpoint.lease.Upstream()):
 		return nil, staysRemoved
+	case !h.to.Translates && livemove.TranslatorOf(relay.FollowerOf(c.pair)) != nil:
+		return nil, staysTranslated
 	}
 	return c.pair, ""
 }

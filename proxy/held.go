@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
+	"github.com/mqedge/mqedge/proxy/translate"
 )
 
 // A client need not wait for its CONNACK (MQTT 3.1.1 section 3.1.4): a device may connect, publish, disconnect and
@@ -95,23 +96,27 @@ func (w *waitingClient) Authenticate(endpoint io.ReadWriter, b []byte) (err erro
 
 // forward sends the endpoint what the client has sent after CONNECT, up to the end of a packet. It reports whether there was anything, and
 // how many bytes the endpoint took. An error is left to the relay, which will see it too.
-func (w *waitingClient) forward(upstream net.Conn, f livemove.Packets, closing func() bool) (any bool, sent int) {
+func (w *waitingClient) forward(upstream net.Conn, f livemove.Packets, t *translate.Translator, closing func() bool) (any bool, sent int) {
 	until := time.Now().Add(w.timeout)
 	upstream.SetWriteDeadline(until)
 	b, buf, messages := w.held, w.stream.scratch[:], 0
 	for {
 		if len(b) > 0 {
-			began, ok := f.FromClient(b)
+			packets, malformed := b, error(nil)
+			if t != nil {
+				packets, malformed = t.FromClient(nil, b)
+			}
+			began, ok := f.FromClient(packets)
 			w.stream.counters.MessagesFromClient.Add(uint64(began))
 			messages += began
-			n, err := upstream.Write(b)
-			if sent += n; err != nil || !ok || sent/heldShare != (sent-n)/heldShare && w.yield() != nil {
+			n, err := upstream.Write(packets)
+			if sent += n; err != nil || malformed != nil || !ok || sent/heldShare != (sent-n)/heldShare && w.yield() != nil {
 				return true, sent
 			}
 		}
 		wait := noWait
 		switch {
-		case !f.AtClientBoundary():
+		case !f.AtClientBoundary(), t != nil && t.Buffered() > 0:
 			wait = until
 		case sent > maxHeld || closing():
 			return true, sent

@@ -15,14 +15,16 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/takeover"
+	"github.com/mqedge/mqedge/proxy/translate"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 // mqttHandler reads CONNECT, tries endpoints until one accepts it, and relays the rest.
 type mqttHandler struct {
-	upgrade     *ws.Upgrade // The request for a WebSocket; nil without one.
-	first       []byte      // CONNECT, as the endpoint gets it.
-	kept        []byte      // The packet in first; nil unless the client may move live.
+	upgrade     *ws.Upgrade           // The request for a WebSocket; nil without one.
+	first       []byte                // CONNECT, as the endpoint gets it.
+	kept        []byte                // The packet in first; nil unless the client may move live.
+	translator  *translate.Translator // nil unless the endpoint gets other packets than the client sends.
 	waiting     waitingClient
 	connackSent bool
 
@@ -65,6 +67,7 @@ func (h *mqttHandler) serve(s *setup) error {
 	if err != nil {
 		return err
 	}
+	h.followResponse(s, &response)
 	s.client.applyConnack(&response)
 	s.session = s.client.sessionIn(&response)
 	s.publish()
@@ -73,7 +76,7 @@ func (h *mqttHandler) serve(s *setup) error {
 		s.giveUp(upstream)
 		return err
 	}
-	o := relay.Options{Idle: s.settings.IdleTimeout, Linger: mqttLinger, Follow: packets}
+	o := relay.Options{Idle: s.settings.IdleTimeout, Linger: mqttLinger, Follow: livemove.Translating(packets, h.translator)}
 	if s.client.keepAlive > 0 {
 		o.Idle, o.IdleClient = s.settings.keepAliveTimeout(s.client.keepAlive), true
 	}
@@ -88,6 +91,10 @@ func (h *mqttHandler) answer(s *setup, r *refusal) (packet []byte) {
 	c := &s.client
 	defer s.listener.countConnack(c) // before it is sent, because a client that has it may read the counters at once
 	if d, ok := errors.AsType[*reach.Declined](r.err); ok {
+		if d.Level != c.connect.level {
+			c.connackCode = int16(translate.ReturnCode(d.Code))
+			return []byte{d.Response[0], 2, 0, byte(c.connackCode)}
+		}
 		c.connackCode = int16(d.Code)
 		return d.Response
 	}
@@ -129,13 +136,34 @@ func (h *mqttHandler) decide(s *setup) error {
 
 // keepConnect notes whether this kind of client can move live. If it can and its upstream asks for it, CONNECT is prepared and kept.
 func (h *mqttHandler) keepConnect(s *setup) {
-	packet := h.waiting.framing.packets(h.first, true)
-	s.kind = takeover.Classify(packet, h.upgrade != nil)
-	if s.kind != takeover.None || !s.decision.Upstream().MoveLive || !canSplit(s.listener.relay, &s.client) {
+	f, route, webSocket := h.waiting.framing, s.decision.Upstream(), h.upgrade != nil
+	packet := f.packets(h.first, true)
+	s.kind = takeover.Classify(packet, webSocket)
+	if !route.MoveLive || !canSplit(s.listener.relay, &s.client) {
 		return
 	}
-	if h.kept = takeover.Prepare(packet); !bytes.Equal(h.kept, packet) {
-		h.first = h.kept // It needs no frame, because a CONNECT over WebSocket is never changed.
+	h.kept, h.translator = route.LiveMove.Prepare(packet, webSocket)
+	if h.translator == nil && s.kind == takeover.None {
+		h.kept = takeover.Prepare(packet)
+	}
+	switch {
+	case h.translator != nil && h.translator.Translates(): // The endpoint decides which CONNECT counts.
+		s.login.Translated = h.kept
+	case h.kept != nil && !bytes.Equal(h.kept, packet):
+		h.first = f.frameFirst(h.kept)
+	}
+}
+
+// followResponse makes the rest of the setup match the CONNECT that the endpoint has got, and makes the response what the client would have got.
+func (h *mqttHandler) followResponse(s *setup, r *reach.Response) {
+	switch {
+	case r.Translated:
+		h.first, r.ReasonCode = h.kept, translate.ReturnCode(r.ReasonCode)
+	case s.login.Translated != nil:
+		h.kept, h.translator = nil, nil
+	}
+	if h.translator != nil && s.client.connect.expiry == 0 {
+		r.HasSessionExpiry = false // The grace does not make a session one that a drain has to wait for.
 	}
 }
 
@@ -155,8 +183,11 @@ func (h *mqttHandler) sendConnack(s *setup, upstream net.Conn, response []byte) 
 	l.bytes.MessagesToClient.Add(uint64(out))
 	if s.client.connackCode <= 0 {
 		var sent int
-		forwarded, sent = h.waiting.forward(upstream, packets, s.pending.Canceled)
+		forwarded, sent = h.waiting.forward(upstream, packets, h.translator, s.pending.Canceled)
 		s.endpoint.sent += uint32(sent)
+	}
+	if h.translator != nil {
+		response, _ = h.translator.FromServer(nil, response) // After an error, the endpoint closes or the keepalive ends the connection.
 	}
 	h.connackSent = true
 	s.conn.enter(phaseAnswered)

@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/takeover"
+	"github.com/mqedge/mqedge/proxy/translate"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
@@ -52,6 +53,8 @@ type SavedConn struct {
 	AnsweredBefore uint32 // the same, from the endpoint
 
 	Live *livemove.Saved // nil unless the client may move to another endpoint, or from an older version
+
+	Translator *translate.Saved // nil unless the bytes are rewritten. Only a [Receiver] that Translates gets such a connection
 
 	Pair      relay.Saved
 	Calls     *SavedCalls         // with protocol grpc, which has no Pair, Upstream and Endpoint
@@ -138,6 +141,9 @@ func (c *conn) save(d *relay.Detached) SavedConn {
 	follow, live := livemove.Unwrap(d.Follow)
 	if live != nil {
 		s.Live = live.Save()
+	}
+	if t := livemove.TranslatorOf(d.Follow); t != nil {
+		s.Translator = t.Save()
 	}
 	switch f := follow.(type) {
 	case *mqtt.Follower:

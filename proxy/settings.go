@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
+	"github.com/mqedge/mqedge/proxy/translate"
 	"github.com/mqedge/mqedge/proxy/web"
 )
 
@@ -42,12 +43,13 @@ type Route struct {
 	Calls          Calls         // for GRPC, which uses no other field
 	Requests       *web.Upstream // for HTTP, which uses no other field; may be nil with RedirectHTTPS
 	Upstream       Upstream
-	Dialer         dial.Dialer   // how the endpoints of Upstream are reached
-	WebSocketPort  int           // with Auto: of the endpoints, for MQTTOverWebSocket; 0 = the port in their address
-	ConnackTimeout time.Duration // for the answer to CONNECT; it also limits how long further endpoints are tried
-	Tries          int           // different endpoints tried for one connection; 0 = all
-	HashKey        string        // by what the pool keeps clients together: client_id, username, source_ip, sni; "" = nothing
-	MoveLive       bool          // MQTT: CONNECT is kept, so that clients can move to another endpoint while they stay connected
+	Dialer         dial.Dialer        // how the endpoints of Upstream are reached
+	WebSocketPort  int                // with Auto: of the endpoints, for MQTTOverWebSocket; 0 = the port in their address
+	ConnackTimeout time.Duration      // for the answer to CONNECT; it also limits how long further endpoints are tried
+	Tries          int                // different endpoints tried for one connection; 0 = all
+	HashKey        string             // by what the pool keeps clients together: client_id, username, source_ip, sni; "" = nothing
+	MoveLive       bool               // MQTT: CONNECT is kept, so that clients can move to another endpoint while they stay connected
+	LiveMove       translate.Settings // with MoveLive: how clients are changed that could not move otherwise
 }
 
 // login returns the search for a client's endpoint, without the parts for WebSocket and CONNECT.

@@ -35,6 +35,7 @@ func (c *Cluster) open(conn *conn, connect packets.Packet) {
 	ack := codec.New(packets.Connack, 0)
 	ack.Properties = packets.Properties{
 		ReceiveMaximum: maxInflight, MaximumPacketSize: conn.node.opts.MaxPacketSize, TopicAliasMaximum: 65535,
+		ServerKeepAlive: conn.node.opts.ServerKeepAlive, ServerKeepAliveFlag: conn.node.opts.ServerKeepAlive != 0,
 		AuthenticationMethod: connect.Properties.AuthenticationMethod,
 	}
 	id := connect.Connect.ClientIdentifier

@@ -22,13 +22,14 @@ import (
 
 // Options configure a node.
 type Options struct {
-	Host          string // The address to listen on, with free ports.
-	Port          int    // The port for MQTT over TCP, if it is not to be a free one.
-	MaxPacketSize uint32 // The limit that CONNACK announces; 0 is EMQX's default of 1 MiB.
+	Host            string // The address to listen on, with free ports.
+	Port            int    // The port for MQTT over TCP, if it is not to be a free one.
+	ServerKeepAlive uint16 // The keepalive that CONNACK sets in MQTT 5; 0 is none.
+	MaxPacketSize   uint32 // The limit that CONNACK announces; 0 is EMQX's default of 1 MiB.
 
 	// Authenticate returns the code for the CONNACK of a client, whose address is from the PROXY header. It may block until ctx ends,
 	// and is called concurrently. Without it all clients are accepted.
-	Authenticate func(ctx context.Context, connect packets.ConnectParams, client net.Addr) byte
+	Authenticate func(ctx context.Context, connect packets.Packet, client net.Addr) byte
 }
 
 // Node is a running node.
@@ -144,7 +145,7 @@ func (n *Node) serve(stream io.ReadWriteCloser, client net.Addr, webSocket bool)
 	}
 	if n.opts.Authenticate != nil {
 		refusal := codec.New(packets.Connack, 0)
-		refusal.ReasonCode = n.opts.Authenticate(n.ctx, connect.Connect, client)
+		refusal.ReasonCode = n.opts.Authenticate(n.ctx, connect, client)
 		if n.ctx.Err() != nil {
 			return // A killed node does not respond.
 		}

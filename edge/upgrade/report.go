@@ -63,6 +63,8 @@ func explain(reason string) string {
 		return "of HTTP clients, whose next request goes to the new process"
 	case "removed":
 		return "of a listener or upstream that is not in the new configuration"
+	case "translated":
+		return "whose packets are rewritten for live_move, which the new version cannot do"
 	case "system":
 		return "on a system other than Linux"
 	case "files":

@@ -214,7 +214,7 @@ func (d *driver) rejoin() {
 		d.closeAll()
 		return
 	}
-	o := relay.Options{Counters: d.options.Counters, Follow: d.follower}
+	o := relay.Options{Counters: d.options.Counters, Follow: Translating(d.follower, d.translator)}
 	switch pair := d.options.Relay.Join(client.stream, d.server.stream, d.counts(), o, d.options.Done); {
 	case pair != nil:
 		d.result.Pause = time.Since(d.began)

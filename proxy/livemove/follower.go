@@ -66,8 +66,11 @@ func (s *Saved) Restore(packets Packets) Packets {
 	return f
 }
 
-// Unwrap returns the packets of a [Follower] and the follower. It returns any other f as it is, with nil.
+// Unwrap returns the packets of a [Follower] and the follower. It returns any other f with nil. It looks through [Translating].
 func Unwrap(f relay.Follower) (relay.Follower, *Follower) {
+	if r, ok := f.(*relay.Rewriting); ok {
+		f = r.Follower
+	}
 	if live, ok := f.(*Follower); ok {
 		return live.packets, live
 	}

@@ -57,10 +57,19 @@ func (l *leg) begin(s relay.Stream) relay.Handler {
 }
 
 func (l *leg) Receive(b []byte) {
-	l.received = append(l.received, b...)
 	l.read += uint64(len(b))
 	if l.peer == takeover.Client {
 		l.counters().FromClient.Add(uint64(len(b)))
+	}
+	t := l.driver.translator
+	if l.peer != takeover.Client || t == nil {
+		l.received = append(l.received, b...)
+		return
+	}
+	var err error
+	if l.received, err = t.FromClient(l.received, b); err != nil && !l.closed {
+		l.err = err
+		l.close()
 	}
 }
 
@@ -97,7 +106,11 @@ func (l *leg) ending(closed, reset relay.Reason) relay.Result {
 	return relay.Result{Reason: reset, Err: l.err}
 }
 
+// write sends bytes. If the translator ends the stream to the client, the endpoint has disconnected it and closes too.
 func (l *leg) write(b []byte) {
+	if t := l.driver.translator; t != nil && l.peer == takeover.Client {
+		b, _ = t.FromServer(nil, b)
+	}
 	if len(b) == 0 || l.closed || l.stream == nil {
 		return
 	}

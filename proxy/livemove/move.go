@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/takeover"
+	"github.com/mqedge/mqedge/proxy/translate"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
@@ -57,9 +58,10 @@ type Options struct {
 
 // Move is one attempt to move a client. It stands in for the connection's pair meanwhile.
 type Move struct {
-	options  Options
-	follower *Follower
-	local    bool // A dial has failed for lack of a resource of this host.
+	options    Options
+	follower   *Follower
+	translator *translate.Translator // nil for most clients
+	local      bool                  // A dial has failed for lack of a resource of this host.
 
 	ctx    context.Context // for dials
 	cancel context.CancelFunc
@@ -78,7 +80,7 @@ func New(o Options) (*Move, string) {
 		return nil, served.NotEnabled
 	}
 	o.StageTimeout = cmp.Or(o.StageTimeout, defaultStageTimeout)
-	m := &Move{options: o, follower: follower, pair: o.Pair}
+	m := &Move{options: o, follower: follower, translator: TranslatorOf(relay.FollowerOf(o.Pair)), pair: o.Pair}
 	login, opening := &m.options.Login, follower.opening.Value()
 	opening.Header.Source = login.From
 	if opening.OwnName {
