@@ -11,10 +11,14 @@ const (
 	Busy        = "busy"             // The connection is being set up, moved, closed or passed to another process.
 	NoEndpoint  = "no_endpoint"      // No other endpoint is available.
 	LocalLimit  = "local_limit"      // This process is short of memory or open files.
+	MidPacket   = "mid_packet"       // A long packet is passing. No endpoint has got the client's CONNECT, so a later attempt may succeed.
 )
 
-// SessionMissing is the reason of package takeover for a new endpoint that has not found the client's session.
-const SessionMissing = "session_missing"
+// Reasons of package takeover that decide about other clients.
+const (
+	SessionMissing = "session_missing" // No endpoint has taken the client, and at least one has not found its session.
+	SessionEnded   = "session_ended"   // The takeover has ended a session with expiry 0, as it does in EMQX 6.
+)
 
 // MoveOutcome is what became of a client in [Conn].Move.
 type MoveOutcome uint8
@@ -26,14 +30,17 @@ const (
 	Ended                     // Its connection has ended.
 )
 
-// MoveResult is the result of [Conn].Move.
+// MoveResult is the result of [Conn].Move. An endpoint's failure counts against that endpoint and leads to the next one, so there is a
+// Reason only if none has taken the client.
 type MoveResult struct {
 	Outcome  MoveOutcome
 	Reason   string // Why the client did not move; empty if it did.
 	Endpoint string // The address of the new endpoint, if the client moved or the reason is [SessionMissing].
 	// LeftEmpty is set if the attempt has left an empty session on that endpoint, which only MQTT 5 can discard.
 	LeftEmpty bool
-	Pause     time.Duration // How long the client's packets were held.
+	// ClientFault is set if the failure says nothing about other clients, as when this one has left or its token has expired.
+	ClientFault bool
+	Pause       time.Duration // How long the client's packets were held.
 }
 
 // Immovable has the methods Obstacle and Move of a [Conn] that is not an MQTT connection.
