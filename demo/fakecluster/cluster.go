@@ -38,6 +38,9 @@ func (c *Cluster) open(conn *conn, connect packets.Packet) {
 		ServerKeepAlive: conn.node.opts.ServerKeepAlive, ServerKeepAliveFlag: conn.node.opts.ServerKeepAlive != 0,
 		AuthenticationMethod: connect.Properties.AuthenticationMethod,
 	}
+	if conn.node.opts.Version == EMQX44 {
+		ack.Properties.ReceiveMaximum = 0
+	}
 	id := connect.Connect.ClientIdentifier
 	if id == "" {
 		id = rand.Text()
@@ -46,8 +49,7 @@ func (c *Cluster) open(conn *conn, connect packets.Packet) {
 	var s *session
 	if i := slices.IndexFunc(c.sessions[id], func(s *session) bool { return conn.node.sharesSessions(s.node) }); i >= 0 {
 		s = c.sessions[id][i]
-		ack.SessionPresent = !connect.Connect.Clean
-		c.displace(s, connect.Connect.Clean)
+		ack.SessionPresent = c.displace(s, connect.Connect.Clean)
 	}
 	if !ack.SessionPresent {
 		s = &session{id: id, subscriptions: make(map[string]byte), awaitingRel: make(map[uint16]bool)}
@@ -67,17 +69,24 @@ func (c *Cluster) open(conn *conn, connect packets.Packet) {
 	s.resume()
 }
 
-// displace ends the previous connection of a session, and with clean start also the session.
-func (c *Cluster) displace(s *session, cleanStart bool) {
+// displace ends the previous connection of a session, and reports whether the session goes on. The node that has the session decides.
+func (c *Cluster) displace(s *session, cleanStart bool) (present bool) {
+	version := s.node.opts.Version
+	if s.conn != nil && version == EMQX44 {
+		s.will = nil
+	}
 	if s.conn != nil {
 		s.conn.disconnect(packets.ErrSessionTakenOver)
 	}
 	s.detach()
-	if cleanStart {
+	if cleanStart || s.expiry == 0 && version == EMQX63 {
 		c.end(s)
-	} else if s.willDelay == 0 {
+		return false
+	}
+	if s.willDelay == 0 {
 		c.publishWill(s)
 	}
+	return true
 }
 
 // receive handles a packet after CONNECT.
@@ -100,11 +109,12 @@ func (c *Cluster) receive(conn *conn, pk packets.Packet) {
 	case packets.Pingreq:
 		conn.send(codec.New(packets.Pingresp, 0))
 	case packets.Disconnect:
-		if pk.ReasonCode == 0 {
-			s.will = nil
-		}
+		before := s.expiry
 		if pk.Properties.SessionExpiryIntervalFlag {
 			s.expiry = seconds(pk.Properties.SessionExpiryInterval)
+		}
+		if pk.ReasonCode == 0 || before > 0 && s.expiry == 0 && s.willDelay > 0 { // In the second case EMQX loses the will.
+			s.will = nil
 		}
 		c.offline(s)
 	default:

@@ -20,8 +20,21 @@ import (
 	"github.com/mqedge/mqedge/demo/codec"
 )
 
+// Version is the EMQX that a node behaves as. The nodes of a cluster may differ, as they do during a rolling upgrade.
+type Version int
+
+const (
+	// EMQX58 is the default, which the comment of the package describes.
+	EMQX58 Version = iota
+	// EMQX44 publishes no will when a new connection displaces one of its clients, and its CONNACK has no Receive Maximum.
+	EMQX44
+	// EMQX63 does not hand over a session that ends with its connection. It ends that session and publishes its will.
+	EMQX63
+)
+
 // Options configure a node.
 type Options struct {
+	Version         Version
 	Host            string // The address to listen on, with free ports.
 	Port            int    // The port for MQTT over TCP, if it is not to be a free one.
 	ServerKeepAlive uint16 // The keepalive that CONNACK sets in MQTT 5; 0 is none.
