@@ -25,8 +25,15 @@ func IsEndpointName(text string) bool { return text != "" && checkEndpointName(t
 
 // endpointNames checks that no two endpoints of an upstream have one name, since commands accept it in place of the address.
 func (c *checker) endpointNames(endpoints []Endpoint, path string) {
-	first := map[string]int{}
+	first, hosts := map[string]int{}, map[string]string{}
 	for i, endpoint := range endpoints {
+		if address, err := splitAddress(endpoint.Address); err == nil && endpoint.Node != "" {
+			if other, seen := hosts[endpoint.Node]; seen && other != address.host {
+				c.warnf(fmt.Sprintf("%s.endpoints[%d].node", path, i), "%s is also the node of an endpoint on %s, so both are drained and checked as one: "+
+					"choose another name if they are different servers", quote(endpoint.Node), other)
+			}
+			hosts[endpoint.Node] = address.host
+		}
 		if number := first[endpoint.Name]; endpoint.Name != "" && number > 0 {
 			c.errorf(fmt.Sprintf("%s.endpoints[%d].name", path, i), "%s is already the name of endpoint number %d: choose another name",
 				quote(endpoint.Name), number)
