@@ -41,7 +41,7 @@ listeners:
     upstream: emqx
     tls: {acme: {names: [mqtt.example.com], accept_terms: true, directory: "https://%s/", state_dir: acme}}
 upstreams:
-  emqx: {move: live, send_proxy: v2, source_addresses: [127.0.0.1], gossip: emqx, endpoints: %s, health: {active: %s}}
+  emqx: {move: live, send_proxy: v2, source_addresses: [127.0.0.1], gossip: emqx, endpoints: %s, health: {active: %s, delivery: {on_split: report}}}
   next: {endpoints: %s}
   hooks: {balance: hash, endpoints: %s, exhook: {early_ack: [client.connected]}}
 `, pki.server().yaml(), deadAddress(t), endpoints(node.Addr()), mqttCheck, endpoints(node.Addr()), endpoints(hook.addr)) +

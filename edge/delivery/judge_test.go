@@ -197,6 +197,12 @@ func TestDrainedNodesBelongToTheMajority(t *testing.T) {
 	m.loses = isolating("3")
 	m.play(3)
 	m.want("3:outside**")
+	m.drain("1", "2")
+	m.play(1)
+	m.want("3:outside**") // The pool uses it as a last resort, and evictions pause.
+	if err := m.result.problem(); !strings.Contains(err.Error(), "it gets new clients because no other node is in service") {
+		t.Errorf("the problem is %v", err)
+	}
 }
 
 func TestTheLossOfTheMajorityEndsAnExclusionAtOnce(t *testing.T) {

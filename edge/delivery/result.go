@@ -156,38 +156,45 @@ func (r *Result) exclusionOfKnown(e balancer.Endpoint) string {
 	return unheard
 }
 
-// trouble returns a sentence about a node that does not pass, with the remedy. It is empty if there is nothing to do.
-func (r *Result) trouble(n Node) string {
-	switch n.Verdict {
-	case Outside:
-		return fmt.Sprintf("node %s is outside its cluster: %s; check `emqx ctl cluster status` and the node's RPC port", n.Label, n.Reason)
-	case Split:
-		return fmt.Sprintf("node %s may be outside its cluster: %s; check `emqx ctl cluster status` and the RPC ports", n.Label, n.Reason)
-	case Unchecked:
-		return fmt.Sprintf("the delivery of node %s cannot be checked: %s; set health.delivery.username and password to a login "+
-			"that EMQX allows to publish and subscribe to %s/#", n.Label, n.Reason, r.topic)
-	}
-	return ""
-}
-
+// problem has a line for each node that does not pass. The first line of each kind has the remedy.
 func (r *Result) problem() error {
 	var all []error
+	given := make(map[string]bool)
 	for _, n := range r.Nodes {
-		text := r.trouble(n)
-		switch {
-		case n.Verdict == Down && n.serves: // No client finds that out while the node is withheld.
-			text = fmt.Sprintf("node %s is down: %s", n.Label, n.Reason)
-		case n.Verdict != Outside && n.Verdict != Split:
-		case n.Withheld:
-			text += "; it gets no new clients"
-		case n.serves:
-			text += "; it still gets clients"
+		var text, remedy string
+		switch n.Verdict {
+		case Outside, Split:
+			text = fmt.Sprintf("node %s %s outside its cluster: %s%s", n.Label, map[Verdict]string{Outside: "is", Split: "may be"}[n.Verdict], n.Reason, r.effectOn(n))
+			remedy = "; check `emqx ctl cluster status` and the RPC ports"
+		case Unchecked:
+			text = fmt.Sprintf("the delivery of node %s cannot be checked: %s", n.Label, n.Reason)
+			remedy = "; unless a node hangs, set health.delivery.username and password to a login that EMQX allows to publish and subscribe to " + r.topic + "/#"
+		case Down:
+			if n.serves { // No client finds that out while the node is withheld.
+				text = fmt.Sprintf("node %s is down: %s", n.Label, n.Reason)
+			}
+		}
+		if !given[remedy] {
+			text, given[remedy] = text+remedy, true
 		}
 		if text != "" {
 			all = append(all, fmt.Errorf("upstream %s: %s", r.upstream, text))
 		}
 	}
 	return errors.Join(all...)
+}
+
+// effectOn says what a node that is apart from others still gets.
+func (r *Result) effectOn(n Node) string {
+	switch {
+	case !n.serves:
+		return ""
+	case !n.Withheld:
+		return "; it still gets clients"
+	case !slices.ContainsFunc(r.Nodes, func(other Node) bool { return other.serves && !other.Withheld }):
+		return "; it gets new clients because no other node is in service, but no moved ones"
+	}
+	return "; it gets no new clients"
 }
 
 // logChanges logs the nodes whose verdict differs from an earlier result, and reports whether any is withheld or restored.
