@@ -118,7 +118,7 @@ func (c *conn) reportArrival(upstream string, lease balancer.Lease, found served
 	}
 	a := served.Arrival{Key: c.client.identity(), HasID: c.client.connect.chosenID() != "", Persistent: c.client.isPersistent(), At: c.since(), Upstream: upstream}
 	if c.client.connackCode <= 0 {
-		a.Endpoint, a.Name, a.Session = lease.Addr(), lease.Name(), found
+		a.Endpoint, a.Name, a.Session = lease.Addr(), cmp.Or(lease.Node(), lease.Name()), found
 	}
 	arrived(a)
 }

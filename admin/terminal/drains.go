@@ -59,11 +59,20 @@ func Drained(p maintenance.Progress) string {
 	if s.Evicted.Live+s.Evicted.Reconnect > 0 {
 		lines = append(lines, howClientsLeave(s.Evicted, "moved live", "had to reconnect"))
 	}
+	var blind []string
+	for _, e := range p.Edges {
+		if e.Run != 0 && !e.NoticesLosses { // An edge without a run has counted no clients at all.
+			blind = append(blind, cmp.Or(e.Edge, "this edge"))
+		}
+	}
 	switch {
 	case s.Absent > 0:
 		lines = append(lines, withSessions(s.Absent)+" not back")
 	case s.Lost == 0 && s.Stranded == 0 && len(s.Hosts) == 0:
 		lines = append(lines, "all moved clients with persistent sessions are back")
+	}
+	if blind != nil {
+		lines = append(lines, "these edges are too old to notice a client that is back without its session: "+strings.Join(blind, ", "))
 	}
 	if s.Stranded > 0 {
 		lines = append(lines, withSessions(s.Stranded)+" without an endpoint to return to")

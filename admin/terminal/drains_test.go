@@ -63,3 +63,13 @@ func TestTheResultOfADrainClaimsOnlyWhatWasReported(t *testing.T) {
 		}
 	}
 }
+
+func TestTheResultOfADrainNamesEdgesThatCannotNoticeLostSessions(t *testing.T) {
+	got := Drained(maintenance.Progress{Edges: []maintenance.EdgeProgress{
+		{Edge: "new", Report: maintenance.Report{State: maintenance.Complete, Run: 1, NoticesLosses: true}},
+		{Edge: "old", Report: maintenance.Report{State: maintenance.Complete, Run: 2}},
+	}})
+	if !strings.Contains(got, "too old to notice a client that is back without its session: old\n") {
+		t.Error(got)
+	}
+}

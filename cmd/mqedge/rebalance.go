@@ -59,7 +59,10 @@ func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, e
 			returning = append(returning, one.Upstream)
 		}
 	}
-	for _, name := range admin.Staying(s, returning...) {
-		fmt.Fprintf(errs, "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance %s\n", name)
+	for i, name := range admin.Staying(s, returning...) {
+		if i == 0 {
+			fmt.Fprintln(errs, "The endpoint gets clients as they reconnect.")
+		}
+		fmt.Fprintf(errs, "To move connected clients now: mqedge rebalance %s\n", name)
 	}
 }

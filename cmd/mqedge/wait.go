@@ -84,7 +84,8 @@ func conclude(verdict maintenance.Verdict, p maintenance.Progress, out io.Writer
 		return &failure{exitNotBack, fmt.Errorf("%s did not come back in time: stopping the node now loses persistent sessions; "+
 			"--return-timeout sets that time, and with 0 absent clients do not fail the command", count(s.Absent, "moved client"))}
 	case maintenance.Lost:
-		return &failure{exitNotBack, fmt.Errorf("%s; that node may be outside its cluster, and --return-timeout does not excuse a lost session", terminal.Lost(s))}
+		return &failure{exitNotBack, fmt.Errorf("%s; check that all nodes, including the drained one, are in the cluster; "+
+			"--wait fails until the node is enabled again, whatever --return-timeout says", terminal.Lost(s))}
 	default:
 		return &failure{exitUnreported, fmt.Errorf("the drain cannot be confirmed: %s", terminal.Unreported(s))}
 	}

@@ -303,7 +303,7 @@ func (p *Path) Offers(place intent.Place) (name string, offered bool) {
 	if u, found := p.config.Upstreams[place.Upstream]; found {
 		for _, e := range u.Pool.Status().Endpoints {
 			if e.Address == place.Address {
-				return cmp.Or(e.Name, e.Address), e.Up && !e.Draining
+				return cmp.Or(e.Node, e.Name, e.Address), e.Up && !e.Draining
 			}
 		}
 	}

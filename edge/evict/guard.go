@@ -16,7 +16,7 @@ type DataPath interface {
 	Takes(upstream string) bool
 	// MovesLive reports whether an upstream is configured to move its clients live.
 	MovesLive(upstream string) bool
-	// Offers reports whether an endpoint of an upstream works and gets new clients. It also returns its name, or else its address.
+	// Offers reports whether an endpoint of an upstream works and gets new clients. It also returns its node, or else its name or address.
 	Offers(intent.Place) (name string, offered bool)
 	// SharesSessions reports whether the configuration expects the endpoints of an upstream to find each other's sessions.
 	SharesSessions(upstream string) bool

@@ -127,8 +127,12 @@ func (r *Reconciler) judgeSample(e *eviction) string {
 	}
 	r.tracker.change(func() { s.Began, s.Back = time.Time{}, 0 }) // It is to begin slowly again after the pause.
 	slices.Sort(lacking)
-	return fmt.Sprintf("the sessions of moved clients are missing on %s; drain that node if it is outside its cluster, "+
-		"or set upstreams.%s.shared_sessions to false if the brokers share no sessions", strings.Join(lacking, ", "), e.goal.Cluster)
+	remedy := "drain that node if it is outside its cluster"
+	if len(lacking) > 1 { // One lone node is likelier than several.
+		remedy = "turn on health.delivery if the node that they leave may be outside its cluster"
+	}
+	return fmt.Sprintf("the sessions of moved clients are missing on %s; %s, or set upstreams.%s.shared_sessions to false if the brokers share no sessions",
+		strings.Join(lacking, ", "), remedy, e.goal.Cluster)
 }
 
 // awaitsSample reports whether a lane has to wait for its first clients to return. Its time runs on, so the later clients follow each other faster.

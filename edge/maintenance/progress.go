@@ -36,6 +36,8 @@ type Report struct {
 	Away int `json:"away"`
 	// Lost are those of Away that have returned without their session, by the endpoint that lacked it.
 	Lost map[string]int `json:"lost,omitempty"`
+	// NoticesLosses is set by the versions that fill Lost. Older ones take every client that reconnects as back.
+	NoticesLosses bool `json:"notices_losses,omitempty"`
 	// Stranded are the evicted clients with a persistent session whose upstream has no endpoint left. They are not part of Away.
 	Stranded int `json:"stranded"`
 	// Opaque are the closed connections of protocol tcp. It is unknown whether they had a session.
@@ -133,7 +135,7 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 	knows, ended := c.book(now).Knows(command) // This comes first, so that the step has applied the command if it is known.
 	c.step(now)
 	s := c.latest.Load()
-	r := Report{State: Complete, Run: c.run}
+	r := Report{State: Complete, Run: c.run, NoticesLosses: true}
 	for _, e := range s.state.Of(command.Target) {
 		if s.state.Drains.ForAnother(command, e.Subject()) {
 			continue

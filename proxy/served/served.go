@@ -75,7 +75,7 @@ type Arrival struct {
 	At         time.Time
 	Upstream   string
 	Endpoint   string // The address of the endpoint that accepted the client. It is empty if the client was refused.
-	Name       string // The name of that endpoint, if it has one.
+	Name       string // The node or else the name of that endpoint, if it has one.
 	Session    Session
 }
 
