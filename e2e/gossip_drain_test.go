@@ -33,11 +33,13 @@ func (c *cluster) edgeConfig(upstream, more string) string {
 }
 
 // command runs a command such as drain with the admin address of e.
-func (e *edge) command(args ...string) {
+func (e *edge) command(args ...string) (out string) {
 	e.t.Helper()
-	if out, errs, code := run(e.t, append(args[:1:1], append([]string{"--admin", e.admin}, args[1:]...)...)...); code != 0 {
+	out, errs, code := run(e.t, append(args[:1:1], append([]string{"--admin", e.admin}, args[1:]...)...)...)
+	if code != 0 {
 		e.t.Fatalf("mqedge %v: %d %s%s", args, code, out, errs)
 	}
+	return out
 }
 
 // awaitDrain waits until an endpoint is drained for a reason that contains these words. With "" it waits for the end of the drain.

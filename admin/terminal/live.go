@@ -24,11 +24,41 @@ func DryRun(f maintenance.Forecast, keep bool) string {
 	case gain > 0:
 		lines = append(lines, fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", numtext.Grouped(gain)))
 	}
+	if !keep {
+		lines = append(lines, gains(f)...)
+	}
 	if len(f.Edges) > 1 && Unasked(f) == "" {
 		lines = append(lines, fmt.Sprintf("these are the clients of %d edges", len(f.Edges)))
 	}
 	lines = append(lines, notCounted(f.Uncounted, f.PresumedAgents)...)
 	return admin.PrintableLines(lines...) + "\n"
+}
+
+// gains says what each key of live_move would gain.
+func gains(f maintenance.Forecast) (lines []string) {
+	count := "%s"
+	if len(f.GainsUnknown) > 0 {
+		count = "at least %s"
+	}
+	for _, g := range []struct {
+		keys    string
+		clients int
+	}{
+		{"live_move.grace", f.Gains.Grace},
+		{"live_move.translate", f.Gains.Translate},
+		{"live_move.translate and live_move.session_expiry", f.Gains.SessionExpiry},
+	} {
+		if g.clients > 0 {
+			lines = append(lines, fmt.Sprintf("with %s, "+count+" more could move live", g.keys, numtext.Grouped(g.clients)))
+		}
+	}
+	if len(lines) > 0 {
+		lines = append(lines, "the keys of live_move need move: live, and apply to clients that connect after they are set")
+	}
+	for _, host := range f.GainsUnknown {
+		lines = append(lines, host+" is too old to say what the keys of live_move would gain")
+	}
+	return lines
 }
 
 // Unasked names each edge whose clients are missing from a forecast, with the reason. It returns "" if there is none.
@@ -69,6 +99,8 @@ func obstacleText(why string) string {
 		return "connected before move: live"
 	case served.NotMQTT:
 		return "not MQTT"
+	case served.SessionEnded:
+		return "session expiry 0, which this EMQX hands over only with live_move.grace"
 	case served.NoEndpoint:
 		return "without another endpoint"
 	}

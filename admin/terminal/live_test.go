@@ -33,6 +33,22 @@ func TestADryRunSaysHowClientsWouldLeave(t *testing.T) {
 	}
 }
 
+func TestADryRunSaysWhatEachKeyWouldGain(t *testing.T) {
+	f := maintenance.Forecast{Gains: maintenance.Gains{Grace: 2, Translate: 1850, SessionExpiry: 7}}
+	const want = `with live_move.grace, 2 more could move live
+with live_move.translate, 1,850 more could move live
+with live_move.translate and live_move.session_expiry, 7 more could move live
+the keys of live_move need move: live, and apply to clients that connect after they are set
+`
+	if got := DryRun(f, false); !strings.HasSuffix(got, want) || strings.Contains(DryRun(f, true), "live_move") {
+		t.Errorf("got\n%s", got)
+	}
+	f.GainsUnknown = []string{"edge-2"}
+	if got := DryRun(f, false); !strings.Contains(got, "at least 1,850 more") || !strings.Contains(got, "edge-2 is too old to say") {
+		t.Errorf("with an older edge, got\n%s", got)
+	}
+}
+
 func TestADryRunNamesTheEdgesThatItCouldNotAsk(t *testing.T) {
 	f := maintenance.Forecast{Edges: []maintenance.EdgeForecast{
 		{Edge: "edge-1", State: maintenance.Complete}, {Edge: "edge-2", State: maintenance.TooOld}, {Edge: "edge-3", State: maintenance.Silent},

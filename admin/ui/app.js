@@ -4,7 +4,7 @@ import { access, get, token } from "./api.js";
 import * as actions from "./actions.js";
 import { Clients } from "./clients.js";
 import { $, className, text } from "./dom.js";
-import { fallbacksOf, evictedFrom } from "./drains.js";
+import { evictedFrom } from "./drains.js";
 import { bytes, clock, count, dateTime, endpointLabel, plural, rate, seconds, span, zone } from "./format.js";
 import { History, Rates } from "./history.js";
 import { Limits, nearLimits } from "./limits.js";
@@ -171,9 +171,6 @@ function problemsOf(s, now) {
   }
   for (const m of s.drains.moves || []) {
     if (m.paused) found.push({ level: "warn", what: `the move from ${evictedFrom(m)} is paused`, why: m.paused, where: "upstreams" });
-  }
-  for (const l of s.drains.live || []) {
-    if (l.suspended) found.push({ level: "warn", what: `live moves in upstream ${l.upstream} are suspended, so moved clients have to reconnect`, why: fallbacksOf(l), where: "upstreams" });
   }
   for (const c of s.certificates) {
     const x = expiry(c, now);

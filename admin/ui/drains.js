@@ -9,7 +9,7 @@ export const evictedFrom = (m) => (m.listener ? `listener ${m.listener}` : [m.up
 
 const pause = (seconds) => (seconds ? `${count(Math.max(Math.round(seconds * 1000), 1))} ms` : "–");
 
-export const fallbacksOf = (l) => Object.entries(l.fallbacks || {}).sort((a, b) => b[1] - a[1]).map(([why, n]) => `${count(n)} ${why}`).join(", ");
+const fallbacksOf = (l) => Object.entries(l.fallbacks || {}).sort((a, b) => b[1] - a[1]).map(([why, n]) => `${count(n)} ${why}`).join(", ");
 
 export class DrainTables {
   constructor(page) {
@@ -25,7 +25,6 @@ export class DrainTables {
     ]);
     this.live = this.section("Live moves", [
       { label: "Upstream", kind: "name", value: (l) => l.upstream },
-      { label: "State", kind: "state", value: (l) => (l.suspended ? state("warn", "suspended", "after repeated failures") : state("plain", "enabled", "")) },
       { label: "Fallbacks", kind: "text", value: (l) => fallbacksOf(l) || "none" },
       { label: "Moved", kind: "number", value: (l) => count(l.moved) },
       { label: "Median pause", kind: "number", value: (l) => pause(l.pause_p50_seconds) },

@@ -22,7 +22,8 @@ const (
 type Progress struct {
 	Began     time.Time     `json:"began"`
 	Over      time.Duration `json:"over"`
-	Remaining time.Duration `json:"remaining"` // It stands still during a pause.
+	Remaining time.Duration `json:"remaining"`          // It stands still during a pause.
+	Overtime  time.Duration `json:"overtime,omitempty"` // Since Remaining has reached 0, without pauses.
 	Closed    int           `json:"closed"`
 	Results   LiveStats     `json:"live,omitzero"` // Of its live moves.
 	Rounds    rounds        `json:"rounds,omitzero"`
@@ -51,6 +52,8 @@ type eviction struct {
 	assigned int
 	done     bool
 
+	moveTimes [4]time.Duration // Of its latest live moves.
+
 	stale     bool      // The queues may lack connections.
 	scanned   time.Time // Zero before the first scan.
 	seen      int       // The goal's number of connections at that time.
@@ -62,9 +65,29 @@ type eviction struct {
 
 func (e *eviction) queued() (n int) {
 	for _, l := range e.lanes {
-		n += len(l.queue)
+		n += l.size()
 	}
 	return n
+}
+
+// laneTo returns nil if no connection is queued for an upstream.
+func (e *eviction) laneTo(destination string) *lane {
+	if i := slices.IndexFunc(e.lanes, func(l *lane) bool { return l.destination == destination }); i >= 0 {
+		return e.lanes[i]
+	}
+	return nil
+}
+
+// hasTimeToMove reports whether a live move that begins now can be expected to end before the deadline. It judges by the fastest of the latest
+// moves, because a single slow one must not end all attempts.
+func (e *eviction) hasTimeToMove() bool {
+	return !e.goal.hasDeadline() || e.Remaining+e.goal.Overtime-e.Overtime > max(slices.Min(e.moveTimes[:]), minMoveTime)
+}
+
+// hasTimeToRetry reports whether a client that was in the middle of a packet gets another attempt. One that never pauses must not delay the
+// eviction until its deadline.
+func (e *eviction) hasTimeToRetry() bool {
+	return e.goal.hasDeadline() && e.Overtime < e.goal.Overtime/3
 }
 
 // sampleFor returns the sample to which the clients that go to an upstream belong, or nil.
@@ -75,8 +98,11 @@ func (e *eviction) sampleFor(destination string) *sample {
 	return e.sample
 }
 
-// elapse lets time pass for everything that is not paused.
-func (e *eviction) elapse(d time.Duration) {
+// elapse lets time pass for everything that is not paused. slow says whether live moves were slow meanwhile.
+func (e *eviction) elapse(d time.Duration, slow bool) {
+	if e.goal.hasDeadline() && (e.running() || len(e.lanes) == 0 && e.paused == "") {
+		e.Overtime += max(d-e.Remaining, 0)
+	}
 	if len(e.lanes) == 0 {
 		if e.paused == "" {
 			e.Remaining = max(e.Remaining-d, 0)
@@ -87,7 +113,9 @@ func (e *eviction) elapse(d time.Duration) {
 	e.Remaining = 0
 	for _, l := range e.lanes {
 		if l.paused == "" {
-			l.wait -= d
+			if l.wait -= d; slow {
+				l.stalled += d
+			}
 		}
 		e.Remaining = max(e.Remaining, l.remaining())
 	}
@@ -116,17 +144,17 @@ func (e *eviction) needsScan(now time.Time) bool {
 
 // refill replaces the queues by the connections that a scan has found, by destination. Each lane keeps the time that it has left.
 func (e *eviction) refill(found map[string][]served.Conn, now time.Time) {
-	before := e.lanes
-	e.lanes = nil
+	var lanes []*lane
 	for destination, queue := range found {
 		l, remaining := &lane{destination: destination, queue: queue}, e.Remaining
-		if i := slices.IndexFunc(before, func(l *lane) bool { return l.destination == destination }); i >= 0 {
-			l.wait, remaining = before[i].wait, before[i].remaining()
+		if before := e.laneTo(destination); before != nil {
+			l.wait, remaining = before.wait, before.remaining()
 		}
 		l.spread(remaining)
-		e.lanes = append(e.lanes, l)
+		lanes = append(lanes, l)
 	}
-	slices.SortFunc(e.lanes, func(a, b *lane) int { return strings.Compare(a.destination, b.destination) })
+	slices.SortFunc(lanes, func(a, b *lane) int { return strings.Compare(a.destination, b.destination) })
+	e.lanes = lanes
 	e.backoff = min(max(2*e.backoff, minRescan), maxRescan)
 	if len(found) > 0 {
 		e.backoff = minRescan

@@ -10,6 +10,15 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
+const (
+	// withdrawalOvertime ends the live moves from a terminating pod. It is stopped 10 s after drain.over, and its clients need the rest to fetch
+	// their sessions.
+	withdrawalOvertime = 6 * time.Second
+	// drainOvertime is longer, because an operator stops the node only afterwards, and an abandoned login can still displace the client. It is the
+	// default of connack_timeout.
+	drainOvertime = 30 * time.Second
+)
+
 // Goal is a set of connections that have to leave.
 type Goal struct {
 	// ID is the same for as long as the goal is, also in the next process. A goal with a new ID gets its whole time again.
@@ -23,6 +32,8 @@ type Goal struct {
 	ByHand      bool // The goal is a drain by hand.
 	// Live is set if the clients may move live: they stay in their upstream, and their endpoint is not known to be dead or outside its cluster.
 	Live bool
+	// Overtime is how long after Time the live moves from Place are ended. It is 0 if they have no deadline.
+	Overtime time.Duration
 	// Cluster is the upstream whose other endpoints should find the sessions of the clients. It is empty if a pause would save no session, because
 	// the endpoint is about to stop.
 	Cluster string
@@ -46,11 +57,12 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 		if d := e.Drain; d != nil && !d.Keep {
 			drain := g
 			drain.ID, drain.Time, drain.ByHand = fmt.Sprint("drain ", e.Key(), " ", d.Stamp), d.Over, true
+			drain.Overtime = drainOvertime
 			goals = append(goals, drain)
 		}
 		switch {
 		case e.Withdrawn:
-			g.ID = "withdrawal " + e.Key()
+			g.ID, g.Overtime = "withdrawal "+e.Key(), withdrawalOvertime
 			goals = append(goals, g)
 		case e.Down && e.Outside:
 			g.ID, g.Reason = "outside "+e.Key(), reason.OutsideCluster
@@ -101,6 +113,8 @@ func Stopping(goals []Goal, over *time.Duration) []Goal {
 	}
 	return append(goals, Goal{ID: "shutdown", Reason: reason.Shutdown, Time: *over})
 }
+
+func (g *Goal) hasDeadline() bool { return g.Overtime > 0 }
 
 // unconditional reports whether the clients of a goal have to leave even if they have nowhere to go.
 func (g *Goal) unconditional() bool { return g.keepsOut() || g.Reason == reason.Shutdown }

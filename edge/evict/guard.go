@@ -36,6 +36,8 @@ type Conditions struct {
 	Shortage string
 	// Emptied are the upstreams in which the operator has knowingly drained every endpoint that exists.
 	Emptied []string
+	// Endpoints are those of the desired state.
+	Endpoints []intent.EndpointState
 	// Routes changes whenever a client may have got another destination.
 	Routes uint64
 }

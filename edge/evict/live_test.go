@@ -21,6 +21,7 @@ func refused(*conn) served.MoveResult { return served.MoveResult{Reason: "refuse
 func newLiveRig(t *testing.T, over time.Duration, onMove func(*conn) served.MoveResult) *rig {
 	r := newRig(t)
 	r.moveLive, r.onMove, r.goals = true, onMove, []Goal{drainOf("a:1", over)}
+	r.conditions.Endpoints = []intent.EndpointState{{Place: r.goals[0].Place}}
 	r.tracker.Watch([]Watched{{Place: r.goals[0].Place}}, r.now)
 	return r
 }
@@ -70,6 +71,7 @@ func TestSomeEvictionsAreNeverLive(t *testing.T) {
 	for name, prepare := range map[string]func(*rig, *conn){
 		"without move: live":  func(r *rig, _ *conn) { r.moveLive = false },
 		"from a dead node":    func(r *rig, _ *conn) { r.goals = Goals(&intent.State{Endpoints: []intent.EndpointState{down}}, 0) },
+		"with on_down: keep":  func(r *rig, _ *conn) { r.conditions.Endpoints[0].Failing = true },
 		"to another upstream": func(_ *rig, c *conn) { c.destination = "green" },
 		"in a shutdown":       func(r *rig, _ *conn) { r.goals = Stopping(r.goals, nil) },
 		"from the last node":  func(r *rig, _ *conn) { r.broken["emqx"], r.conditions.Emptied = true, []string{"emqx"} },
@@ -97,25 +99,23 @@ func TestARefusedClientStaysUntilTheLastTurn(t *testing.T) {
 	r.wantResults(0, map[string]int{"refused": 1})
 }
 
-func TestRepeatedFailuresSuspendLiveMovesUntilOneSucceeds(t *testing.T) {
-	r := newLiveRig(t, 20*time.Second, refused)
+func TestFailuresDoNotKeepOtherClientsFromMovingLive(t *testing.T) {
+	r := newLiveRig(t, 20*time.Second, func(c *conn) served.MoveResult {
+		if c.info.Key%20 == 0 {
+			return accepted(c)
+		}
+		return refused(c)
+	})
 	r.connect("a:1", 200)
-	r.run(5 * time.Second)
-	if n := r.attempts(); !r.IsSuspended("emqx") || n > maxFailures+6 {
-		t.Errorf("%d attempts were made in 5 s; suspended: %t", n, r.IsSuspended("emqx"))
-	}
-	r.onMove = accepted
-	r.run(16 * time.Second)
+	r.run(21 * time.Second)
 	r.wantOpen("a:1", 0)
-	if r.attempts(); r.open("b:1") < 130 {
-		t.Errorf("only %d clients have moved live after the refusals had ended", r.open("b:1"))
-	}
+	r.wantResults(10, map[string]int{"refused": 190})
 }
 
-func TestLiveMovesAreBoundedAndFailTogetherWithoutASuspension(t *testing.T) {
+func TestLiveMovesAreBounded(t *testing.T) {
 	r := newLiveRig(t, 0, nil)
 	r.connect("a:1", 3*maxInFlight)
-	r.run(5 * time.Second)
+	r.run(2 * time.Second)
 	if n := r.attempts(); n != maxInFlight || r.InFlight()[r.goals[0].Place] != n {
 		t.Fatalf("%d moves have begun, and %v are in flight", n, r.InFlight())
 	}

@@ -21,9 +21,11 @@ type conn struct {
 	reason      string
 	rig         *rig
 
-	obstacle string
-	attempts int                     // Of live moves.
-	done     func(served.MoveResult) // Set during one.
+	obstacle  string
+	transient bool
+	began     time.Time               // Of its latest live move.
+	attempts  int                     // Of live moves.
+	done      func(served.MoveResult) // Set during one.
 }
 
 func (c *conn) Info() served.Info           { return c.info }
@@ -32,8 +34,11 @@ func (c *conn) Misplaced() bool             { return true }
 func (c *conn) Revoked() bool               { return c.revoked }
 func (c *conn) Obstacle() string            { return c.obstacle }
 
+func (c *conn) Prospect() served.Prospect { return served.Prospect{Transient: c.transient} }
+
 func (c *conn) Move(_ string, done func(served.MoveResult)) {
 	c.attempts++
+	c.began = c.rig.now
 	if c.done = done; c.rig.onMove != nil {
 		c.finish(c.rig.onMove(c))
 	}
@@ -166,7 +171,7 @@ func (r *rig) arrive(address string) {
 }
 
 func drainOf(address string, over time.Duration) Goal {
-	return Goal{ID: "drain " + address, Reason: reason.EndpointDrained, Time: over, Place: intent.Place{Upstream: "emqx", Address: address}, ByHand: true, Live: true, Cluster: "emqx"}
+	return Goal{ID: "drain " + address, Reason: reason.EndpointDrained, Time: over, Place: intent.Place{Upstream: "emqx", Address: address}, ByHand: true, Live: true, Overtime: drainOvertime, Cluster: "emqx"}
 }
 
 func rebalanceOf(r intent.Rebalance) Goal {

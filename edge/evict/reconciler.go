@@ -23,6 +23,7 @@ type Reconciler struct {
 	evictions  []*eviction // In the order of their goals.
 	ended      []Status    // The evictions whose goals the latest call of Reconcile did not have any more.
 	live       liveMoves
+	origins    origins
 	conditions Conditions
 	clock      time.Time // The time up to which the evictions have advanced.
 
@@ -32,13 +33,14 @@ type Reconciler struct {
 
 // New returns a reconciler without goals. It tells the tracker of each client that it evicts.
 func New(path DataPath, tracker *Tracker, random *rand.Rand) *Reconciler {
-	return &Reconciler{path: path, tracker: tracker, random: random, live: newLiveMoves()}
+	return &Reconciler{path: path, tracker: tracker, random: random, live: newLiveMoves(), origins: origins{nodes: make(map[string]*origin)}}
 }
 
 // Reconcile replaces the goals, and closes the connections that are due. Call it after every change, and at least once a second.
 func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 	r.elapse(now)
 	r.collect(now)
+	r.origins.update(c.Endpoints, now)
 	r.adopt(goals, c, now)
 	var searches []*search
 	for _, e := range r.evictions {
@@ -70,8 +72,10 @@ func (r *Reconciler) Advance(now time.Time) {
 	r.elapse(now)
 	r.collect(now)
 	for _, e := range r.evictions {
+		r.endOverdue(e)
 		for _, l := range e.lanes {
-			for l.paused == "" && l.wait <= 0 && len(l.queue) > 0 && !r.saturated(e, l) && !r.awaitsSample(e, l, now) {
+			r.serveWaiting(e, l, now)
+			for l.paused == "" && l.wait <= 0 && len(l.queue) > 0 && !r.awaitsSample(e, l, now) {
 				l.wait += l.interval
 				r.evict(e, l, now)
 			}
@@ -84,7 +88,7 @@ func (r *Reconciler) Advance(now time.Time) {
 				r.trySession(e, l, now)
 			}
 		}
-		e.lanes = slices.DeleteFunc(e.lanes, func(l *lane) bool { return len(l.queue) == 0 })
+		e.lanes = slices.DeleteFunc(e.lanes, func(l *lane) bool { return l.size() == 0 })
 		if e.goal.Reroute != nil {
 			e.done = len(e.lanes) == 0 && !e.unsettled && !e.stale && !r.conditions.Upgrading
 		}
@@ -124,7 +128,7 @@ func (r *Reconciler) Restore(saved map[string]Progress) { r.inherited = saved }
 func (r *Reconciler) elapse(now time.Time) {
 	if d := now.Sub(r.clock); d > 0 {
 		for _, e := range r.evictions {
-			e.elapse(d)
+			e.elapse(d, r.live.slow(now))
 		}
 		r.clock = now
 	}
@@ -203,27 +207,55 @@ func (r *Reconciler) hasLaneTo(upstream string) bool {
 	})
 }
 
-// evict takes the next connection of a lane, and closes it or moves it live if it still has to leave. It reports whether it did.
+// serveWaiting gives the connections that wait for other live moves their own, or closes them if they have waited too long.
+func (r *Reconciler) serveWaiting(e *eviction, l *lane, now time.Time) {
+	if l.paused != "" {
+		l.recall()
+	}
+	for len(l.waiting) > 0 && !r.awaitsSample(e, l, now) {
+		w := l.waiting[0]
+		if _, waits := r.takeTurn(e, l, w.conn, e.goal.hasDeadline() && l.stalled-w.since >= maxWait, now); waits {
+			return
+		}
+		l.waiting[0], l.waiting = waiter{}, l.waiting[1:]
+	}
+}
+
+// evict takes the next connection of a lane, and reports whether that still had to leave.
 func (r *Reconciler) evict(e *eviction, l *lane, now time.Time) bool {
 	c := l.pop()
+	leaves, waits := r.takeTurn(e, l, c, false, now)
+	if waits {
+		l.waiting = append(l.waiting, waiter{c, l.stalled})
+	}
+	return leaves
+}
+
+// takeTurn closes a connection or moves it live if it still has to leave, unless it waits for other live moves. One that is late does not.
+func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, late bool, now time.Time) (leaves, waits bool) {
 	i := c.Info()
 	destination, selected := e.goal.selects(c, &i)
 	switch {
 	case !selected, e.goal.Rebalance != nil && e.surplus[i.Endpoint] == 0:
-		return false
+		return false, false
 	case destination != l.destination: // A list file has changed its route, and the guard has not judged the new one.
 		e.stale = true
-		return false
-	case r.moveLive(e, c, &i, destination, now):
-		return true
+		return false, false
+	}
+	if next := r.moveLive(e, c, &i, destination, late, now); next != closeNow {
+		return true, next == waitForMove
+	}
+	within := l.remaining()
+	if !e.goal.keepsOut() && r.live.moving(idOf(&i)) { // Its login should not be abandoned.
+		within = max(within, withdrawalOvertime)
 	}
 	if !e.goal.keepsOut() && i.State == served.Open {
 		r.tracker.evicted(&i, e.sampleFor(destination), now) // This comes first, because the client may be back at once.
 	}
-	c.Close(e.goal.Reason, l.remaining())
+	c.Close(e.goal.Reason, within)
 	e.Closed++
 	if i.Assigned {
 		e.assigned++
 	}
-	return true
+	return true, false
 }

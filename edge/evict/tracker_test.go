@@ -102,9 +102,9 @@ func TestTheNextProcessKeepsTheCountsOfADrain(t *testing.T) {
 	before.sessions = maxSessions // The next client is counted, but not followed.
 	before.evicted(&served.Info{Key: 3, Upstream: "emqx", Endpoint: "a:1", Persistent: true}, nil, now)
 	before.count(from.Place, served.MoveResult{Outcome: served.Moved, Pause: time.Millisecond})
-	before.count(from.Place, served.MoveResult{Reason: Suspended})
+	before.count(from.Place, served.MoveResult{Reason: "suspended"})
 
-	results := LiveStats{Moved: 1, Fallbacks: map[string]int{Suspended: 1}, Pauses: [pauseBuckets]int{1}, PauseSum: time.Millisecond, PauseMax: time.Millisecond}
+	results := LiveStats{Moved: 1, Fallbacks: map[string]int{"suspended": 1}, Pauses: [pauseBuckets]int{1}, PauseSum: time.Millisecond, PauseMax: time.Millisecond}
 	want := []Count{{Watched: from, Away: 2, Opaque: 1, Results: &results}}
 	if got := handOver(t, &before, now).Counts(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the counts are %+v, want %+v", got, want)

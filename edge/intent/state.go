@@ -37,6 +37,7 @@ type EndpointState struct {
 	Drain     *Drain // Nil unless it is drained by hand.
 	Withdrawn bool
 	Down      bool
+	Failing   bool
 	Outside   bool
 }
 
@@ -51,7 +52,7 @@ func (b *Book) Desired() State {
 		s.upstreams = append(s.upstreams, u.Name)
 		for _, e := range u.Endpoints {
 			state := EndpointState{Place: Place{u.Name, e.Address}, Name: e.Name, Node: e.Node, Pod: e.Pod, Connections: e.Connections, Absent: e.Absent, Removed: u.Removed, Down: e.Down}
-			state.Outside, state.Withdrawn = e.Outside, !e.offered() && slices.Contains(withdrawals, state.Place)
+			state.Failing, state.Outside, state.Withdrawn = e.Failing, e.Outside, !e.offered() && slices.Contains(withdrawals, state.Place)
 			if drain, found := s.Drains.Of(state.Subject()); found {
 				state.Drain = &drain
 			}

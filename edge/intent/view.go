@@ -36,6 +36,7 @@ type Endpoint struct {
 	Connections   int
 	Absent        bool // It is not in the pool any more.
 	Down          bool // It fails a check, and the configuration says that its clients are to leave then.
+	Failing       bool // It fails an active or a passive check, whatever that means for its clients.
 	Outside       bool // Its node is outside its cluster.
 	Discovery     Announcement
 	Pod           string // The UID of its pod, if Kubernetes lists one at its address.

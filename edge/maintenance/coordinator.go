@@ -217,7 +217,9 @@ func (c *Coordinator) step(now time.Time) {
 	if c.stopping {
 		goals = evict.Stopping(goals, c.stopOver)
 	}
-	c.reconciler.Reconcile(goals, evict.Conditions{Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: next.state.Emptied, Routes: routes}, now)
+	c.reconciler.Reconcile(goals, evict.Conditions{
+		Upgrading: process.Upgrading, Shortage: process.Shortage, Emptied: next.state.Emptied, Endpoints: next.state.Endpoints, Routes: routes,
+	}, now)
 	next.evictions, next.live = c.reconciler.Evictions(), c.liveMoves(&next.view)
 	c.finishEvictions(b, next)
 	c.latest.Store(next)

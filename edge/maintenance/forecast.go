@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -19,6 +20,9 @@ const forecastTimeout = 3 * time.Second
 type Forecast struct {
 	Change
 	Clients
+	// Gains lacks the clients of GainsUnknown, which are the hosts of edges whose version does not report them.
+	Gains        Gains    `json:"gains"`
+	GainsUnknown []string `json:"gains_unknown,omitempty"`
 	// Edges has this edge first, and then the others that the drain concerns.
 	Edges []EdgeForecast `json:"edges"`
 	// These are as in [Progress].
@@ -32,6 +36,18 @@ type EdgeForecast struct {
 	Edge  string      `json:"edge"` // Its host. It is empty without gossip.
 	State ReportState `json:"state"`
 	Clients
+	Gains *Gains `json:"gains,omitempty"` // Nil if the edge has not reported them.
+}
+
+// Gains counts the reconnecting clients that each key of live_move would let move live. A client is counted once, for the first key that suffices.
+type Gains struct {
+	Grace         int `json:"grace"`
+	Translate     int `json:"translate"`
+	SessionExpiry int `json:"session_expiry"` // Together with translate.
+}
+
+func (g Gains) plus(other Gains) Gains {
+	return Gains{g.Grace + other.Grace, g.Translate + other.Translate, g.SessionExpiry + other.SessionExpiry}
 }
 
 // Clients counts the clients of some endpoints by how they leave them.
@@ -104,7 +120,11 @@ func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool,
 	}
 	f.Edges = append(f.Edges, c.askForecasts(ctx, t, asked)...)
 	for _, e := range f.Edges {
-		f.addAll(e.Live, e.Reasons)
+		if f.addAll(e.Live, e.Reasons); e.Gains != nil {
+			f.Gains = f.Gains.plus(*e.Gains)
+		} else if e.Reconnect > 0 {
+			f.GainsUnknown = append(f.GainsUnknown, e.Edge)
+		}
 	}
 	return f, nil
 }
@@ -146,10 +166,7 @@ func (c *Coordinator) askForecasts(ctx context.Context, t intent.Target, peers [
 		case r := <-responses:
 			if asked, found := open[r.ID]; found {
 				delete(open, r.ID)
-				parts[asked.peer].addAll(r.Live, r.Reasons)
-				if r.State != Complete {
-					parts[asked.peer].State = r.State
-				}
+				parts[asked.peer].merge(r.EdgeForecast)
 			}
 		case <-ctx.Done():
 			for _, r := range open {
@@ -159,6 +176,17 @@ func (c *Coordinator) askForecasts(ctx context.Context, t intent.Target, peers [
 		}
 	}
 	return parts
+}
+
+// merge adds the response about one of the targets.
+func (e *EdgeForecast) merge(r EdgeForecast) {
+	e.addAll(r.Live, r.Reasons)
+	if r.Gains != nil {
+		e.Gains = new(cmp.Or(e.Gains, &Gains{}).plus(*r.Gains))
+	}
+	if r.State != Complete {
+		e.State = r.State
+	}
 }
 
 // takeForecast passes the response of another edge to the command that waits for it. c.mu is held.
@@ -177,34 +205,43 @@ func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast 
 	if !c.configured || c.frozen || process.Upgrading || process.Predecessor {
 		part.State = Upgrading
 	}
-	shared := make(map[intent.Place]string) // The obstacle that all clients of an endpoint have, or "".
-	emptied := state.EmptiedBy(t)
+	type origin struct {
+		obstacle     string // That of all its clients, or "".
+		endsSessions bool
+	}
+	origins, emptied := make(map[intent.Place]origin), state.EmptiedBy(t)
 	for _, e := range state.Of(t) {
+		obstacle, endsSessions := c.reconciler.Origin(e.Place, now)
 		switch {
 		case e.Outside:
-			shared[e.Place] = reason.OutsideCluster
-		case e.Down:
-			shared[e.Place] = reason.EndpointDown
+			obstacle = reason.OutsideCluster
+		case e.Down, e.Failing:
+			obstacle = reason.EndpointDown
 		case slices.Contains(emptied, e.Upstream):
-			shared[e.Place] = served.NoEndpoint
+			obstacle = served.NoEndpoint
 		case !c.o.Path.MovesLive(e.Upstream):
-			shared[e.Place] = served.NotEnabled
-		default:
-			shared[e.Place] = ""
+			obstacle = served.NotEnabled
 		}
+		origins[e.Place] = origin{obstacle, endsSessions}
 	}
 	c.mu.Unlock()
+	var remedies [served.SessionExpiry + 1]int
 	for conn := range conns {
 		i := conn.Info()
-		obstacle, concerned := shared[intent.Place{Upstream: i.Upstream, Address: i.Endpoint}]
+		from, concerned := origins[intent.Place{Upstream: i.Upstream, Address: i.Endpoint}]
 		if !concerned || i.State != served.Open {
 			continue
 		}
 		destination, _ := conn.Destination()
-		if own := evict.Obstacle(conn, &i, destination); own != "" {
-			obstacle = own
+		own, prospect := evict.Obstacle(conn, &i, destination), conn.Prospect()
+		if own == "" && prospect.Transient && from.endsSessions {
+			own = served.SessionEnded
 		}
-		part.add(obstacle, 1)
+		part.add(cmp.Or(own, from.obstacle), 1)
+		if own != "" && destination == i.Upstream && (from.obstacle == "" || from.obstacle == served.NotEnabled) {
+			remedies[prospect.Remedy]++
+		}
 	}
+	part.Gains = &Gains{remedies[served.Grace], remedies[served.Translate], remedies[served.SessionExpiry]}
 	return part
 }

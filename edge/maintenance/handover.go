@@ -18,6 +18,7 @@ type Handover struct {
 	Tracker   evict.SavedTracker         `json:"tracker"`
 	Run       uint32                     `json:"run"`
 	Live      map[string]evict.LiveStats `json:"live,omitempty"` // By upstream.
+	Ending    map[string]time.Time       `json:"ending_nodes,omitempty"`
 }
 
 // HandOver returns the state for the next process, and the intents in the form for released versions. From then on commands fail and evictions pause, until
@@ -27,7 +28,7 @@ func (c *Coordinator) HandOver(now time.Time) (Handover, intent.Handover) {
 	defer c.mu.Unlock()
 	c.frozen = true
 	c.step(now)
-	return Handover{c.reconciler.Save(), c.tracker.Save(), c.run, c.reconciler.LiveTotals()}, c.book(now).Handover()
+	return Handover{c.reconciler.Save(), c.tracker.Save(), c.run, c.reconciler.LiveTotals(), c.reconciler.EndingNodes()}, c.book(now).Handover()
 }
 
 // MissingSessions returns the latest clients that have found no session, for the next process. Their connections do not say so, and may
@@ -58,5 +59,6 @@ func (c *Coordinator) Restore(h Handover, now time.Time) {
 	c.run = cmp.Or(h.Run, c.run)
 	c.reconciler.Restore(h.Evictions)
 	c.reconciler.RestoreLiveTotals(h.Live)
+	c.reconciler.RestoreEndingNodes(h.Ending)
 	c.tracker.Restore(h.Tracker, now)
 }

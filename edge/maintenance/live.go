@@ -21,7 +21,7 @@ type LiveMoves struct {
 	PauseP50  float64 `json:"pause_p50_seconds"`
 	PauseP99  float64 `json:"pause_p99_seconds"`
 	PauseMax  float64 `json:"pause_max_seconds"`
-	Suspended bool    `json:"suspended,omitempty"` // So many have failed in a row that only one a second is tried.
+	Suspended bool    `json:"suspended,omitempty"` // Only older versions set it, after many failures in a row.
 
 	stats evict.LiveStats
 }
@@ -32,7 +32,7 @@ func (c *Coordinator) liveMoves(v *intent.View) (all []LiveMoves) {
 	for _, u := range v.Upstreams {
 		if s := totals[u.Name]; c.o.Path.MovesLive(u.Name) {
 			all = append(all, LiveMoves{
-				Upstream: u.Name, Moved: s.Moved, Fallbacks: s.Fallbacks, Suspended: c.reconciler.IsSuspended(u.Name), stats: s,
+				Upstream: u.Name, Moved: s.Moved, Fallbacks: s.Fallbacks, stats: s,
 				PauseP50: s.PauseWithin(50).Seconds(), PauseP99: s.PauseWithin(99).Seconds(), PauseMax: s.PauseMax.Seconds(),
 			})
 		}
@@ -40,12 +40,11 @@ func (c *Coordinator) liveMoves(v *intent.View) (all []LiveMoves) {
 	return all
 }
 
-// logLive logs suspensions, and the result of each eviction that has ended. c.mu is held.
-func (c *Coordinator) logLive(before, next *snapshot) {
-	for _, l := range next.live {
-		if l.Suspended && !slices.ContainsFunc(before.live, func(was LiveMoves) bool { return was.Upstream == l.Upstream && was.Suspended }) {
-			c.o.Log.Warn("live moves suspended after repeated failures; clients reconnect until one succeeds", "upstream", l.Upstream, "fallbacks", listCounts(l.Fallbacks))
-		}
+// logLive logs the nodes that end sessions, and the result of each eviction that has ended. c.mu is held.
+func (c *Coordinator) logLive(next *snapshot) {
+	for _, node := range c.reconciler.NewEndingNodes() {
+		c.o.Log.Warn("node ends sessions with expiry 0 at a takeover, as EMQX 6 does; such clients reconnect unless their upstream has live_move.grace",
+			"node", balancer.LogName(node))
 	}
 	if next.process.Upgrading { // The next process continues the evictions, and logs them.
 		return

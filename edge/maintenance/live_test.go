@@ -19,7 +19,7 @@ func drainLive(t *testing.T) (*world, string) {
 	e := w.edges[0]
 	for _, c := range w.clients { // All clients are on that edge and broker, and can move live.
 		w.disconnect(c)
-		c.persistent = c.key < 4 // More sessions would not all move at once.
+		c.persistent, c.graced = c.key < 4, true // Other sessions would not all move at once.
 		if c.key%4 != 0 {
 			c.conn = &conn{client: c, process: e.process, broker: w.brokers[0], since: e.now(), state: served.Open}
 			c.position, e.process.conns = intent.AllClients, append(e.process.conns, c.conn)

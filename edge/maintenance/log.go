@@ -23,7 +23,7 @@ func (c *Coordinator) logChanges(before, next *snapshot) {
 		}
 		c.logEviction(was, e, next.process.Upgrading)
 	}
-	c.logLive(before, next)
+	c.logLive(next)
 }
 
 func (c *Coordinator) logDrains(before, next *intent.State) {

@@ -14,6 +14,7 @@ type client struct {
 	persistent bool
 	cleanStart bool          // It has a persistent session, but never asks for the previous one.
 	expiry     time.Duration // Of its session; 0 means never.
+	graced     bool          // live_move.grace has raised its session expiry.
 	oldTLS     bool          // An upgrade cannot pass its connection on.
 	position   int           // It goes to green if the share is larger.
 	delay      time.Duration // Before each attempt to connect again.

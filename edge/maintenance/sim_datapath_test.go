@@ -38,7 +38,8 @@ func (p *process) upstream(s side, renames int) intent.Upstream {
 		if b.side != s || e.Connections == 0 && (e.Absent || u.Removed) {
 			continue
 		}
-		e.Down = w.onDown && b.failing && !b.unready && !e.Absent && !u.Removed
+		e.Failing = b.failing && !b.unready && !e.Absent && !u.Removed
+		e.Down = w.onDown && e.Failing
 		switch {
 		case b.unready && !e.Absent:
 			e.Absent, e.Discovery = true, intent.Announced

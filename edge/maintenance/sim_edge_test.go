@@ -39,6 +39,7 @@ type modelEdge struct {
 
 // process has the real store and coordinator, and a model of the rest of mqedge.
 type process struct {
+	found       [brokerCount]findings
 	edge        *modelEdge
 	name        string
 	store       *records.Store

@@ -23,6 +23,8 @@ const (
 	sameOutcome      = "a reload or an upgrade changes no outcome"
 	liveIsAllowed    = "only drains, withdrawals and rebalances move a client live, and only within its upstream"
 	noFlapping       = "a failed live move is not repeated within a minute"
+	originIsFit      = "no client moves live from a node that is known to be down or hung, or to end its session"
+	timeIsKept       = "a drain keeps its time, however slow live moves are"
 	noErrors         = "nothing fails"
 )
 

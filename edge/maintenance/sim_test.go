@@ -38,12 +38,22 @@ func TestSimulatedEdgesKeepTheirPromisesWithLiveMoves(t *testing.T) {
 	seen := runSeeds(t, seeds()/4, func(seed uint64, tracing bool) *world {
 		w := newWorld(seed, tracing)
 		w.moveLive = true
+		for _, b := range w.brokers {
+			b.endsSessions = w.chance(50)
+		}
 		return w.chaos()
 	})
-	for _, what := range []string{"live " + reason.EndpointDrained, "live " + reason.Rebalanced, "moved", "stayed", "lost", reason.EndpointDrained, "done"} {
+	for _, what := range []string{"live " + reason.EndpointDrained, "live " + reason.Rebalanced, "moved", "stayed", "lost", reason.EndpointDrained, "done",
+		served.MidPacket, served.SessionEnded} {
 		if seen[what] == 0 && *onlySeed == 0 {
 			t.Errorf("no seed has led to %q", what)
 		}
+	}
+}
+
+func TestSimulatedDrainsKeepTheirTimeWithSlowLiveMoves(t *testing.T) {
+	if seen := runSeeds(t, seeds()/4, slowDrain); seen["live "+reason.EndpointDrained] == 0 && *onlySeed == 0 {
+		t.Error("no seed has led to a live move")
 	}
 }
 

@@ -42,6 +42,7 @@ type broker struct {
 	failing             bool // It fails its check, but its connections stay open.
 	unready             bool // Discovery keeps it out of the pool, but it exists and its connections stay open.
 	fault               fault
+	endsSessions        bool      // It is EMQX 6.
 	withdrawn           time.Time // Zero while it is announced.
 }
 
@@ -61,6 +62,7 @@ type world struct {
 	over     time.Duration // drain.over
 	onDown   bool          // Clients leave a failing endpoint.
 	moveLive bool          // The upstreams have `move: live`.
+	moveTime time.Duration // The minimum time of a live move.
 	chaotic  bool          // Clients behave randomly, and bans may expire. Without that, two runs can be compared.
 
 	shareInFile int

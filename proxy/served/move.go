@@ -18,6 +18,26 @@ const (
 const (
 	SessionMissing = "session_missing" // No endpoint has taken the client, and at least one has not found its session.
 	SessionEnded   = "session_ended"   // The takeover has ended a session with expiry 0, as it does in EMQX 6.
+	OldNodeSilent  = "old_node_silent" // The old endpoint has not responded, so no other has got the client's CONNECT.
+)
+
+// Prospect is what decides about the live move of a client in addition to its obstacle.
+type Prospect struct {
+	// Transient is set if the client could move, but its endpoint knows its session with expiry 0. See [SessionEnded].
+	Transient bool
+	// Remedy removes the obstacle, or makes the session one that is not transient. It is [NoRemedy] if the upstream has that key already.
+	Remedy Remedy
+}
+
+// Remedy is a key of live_move. Each needs or implies those before it.
+type Remedy uint8
+
+// The remedies.
+const (
+	NoRemedy Remedy = iota
+	Grace
+	Translate
+	SessionExpiry
 )
 
 // MoveOutcome is what became of a client in [Conn].Move.
@@ -43,11 +63,14 @@ type MoveResult struct {
 	Pause       time.Duration // How long the client's packets were held.
 }
 
-// Immovable has the methods Obstacle and Move of a [Conn] that is not an MQTT connection.
+// Immovable has the methods Obstacle, Prospect and Move of a [Conn] that is not an MQTT connection.
 type Immovable struct{}
 
 // Obstacle returns [NotMQTT].
 func (Immovable) Obstacle() string { return NotMQTT }
+
+// Prospect returns none.
+func (Immovable) Prospect() Prospect { return Prospect{} }
 
 // Move reports that the connection stays.
 func (Immovable) Move(_ string, done func(MoveResult)) { done(MoveResult{Reason: NotMQTT}) }

@@ -28,6 +28,8 @@ type Conn interface {
 	// Obstacle returns why the client cannot move to another endpoint without reconnecting, or "" if it can. If its upstream does not move clients
 	// live, the result is what it would otherwise be, as far as that is known.
 	Obstacle() string
+	// Prospect says what else decides whether the client can move.
+	Prospect() Prospect
 	// Move tries to give the client another endpoint of its upstream while it stays connected. It does not wait, and calls done once, possibly
 	// before it returns. done must not block. If the attempt costs the client its connection, the access log has the given reason.
 	Move(reason string, done func(MoveResult))

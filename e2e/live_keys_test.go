@@ -1,0 +1,74 @@
+package e2e
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/must"
+)
+
+// forecast makes a dry run of the drain of a node.
+func (r *liveRig) forecast(n liveNode) (f maintenance.Forecast) {
+	r.t.Helper()
+	must.Succeed(r.t, json.Unmarshal([]byte(r.command("drain", "--host", n.host, "--dry-run", "--json")), &f))
+	return f
+}
+
+func TestADryRunForeseesWhatEachKeyOfLiveMoveGains(t *testing.T) {
+	t.Parallel()
+	a, b := liveNodes(t)
+	r := newLiveRig(t, a, b)
+	r.configure(r.config(""))
+	r.start()
+	// Each kind connects over four transports, of which two are WebSocket.
+	kinds := []clientKind{
+		plainKind, willKind, {name: "5-persistent-will", version: 5, persistent: true, expiry: 60, will: true},
+		cleanWillKind, {name: "311-clean", version: 4}, {name: "31-clean", version: 3},
+		{name: "311-persistent-will", version: 4, persistent: true, will: true}, {name: "31-persistent", version: 3, persistent: true},
+	}
+	for _, c := range []struct {
+		settings string
+		live     int
+		gains    maintenance.Gains
+	}{
+		{"", 0, maintenance.Gains{Grace: 6, Translate: 6, SessionExpiry: 4}},
+		{"move: live", 6, maintenance.Gains{Grace: 6, Translate: 6, SessionExpiry: 4}},
+		{"move: live, live_move: {grace: 1s}", 12, maintenance.Gains{Translate: 6, SessionExpiry: 4}},
+		{"move: live, live_move: {translate: true}", 18, maintenance.Gains{SessionExpiry: 4}},
+		{translating, 22, maintenance.Gains{}},
+	} {
+		r.reload(r.config(c.settings))
+		r.drain(b)
+		devices := r.devices(kinds...)
+		r.enable(b)
+		r.awaitOn(a, len(devices))
+		if f := r.forecast(a); f.Live != c.live || f.Gains != c.gains {
+			t.Errorf("with %q, %d can move live with the gains %+v; want %d and %+v", c.settings, f.Live, f.Gains, c.live, c.gains)
+		}
+		for _, d := range devices {
+			d.stream.Close()
+		}
+		r.awaitOn(a, 0)
+	}
+}
+
+func TestCompatADryRunDoesNotTakeAnOlderEdgeForOneWithoutGains(t *testing.T) {
+	t.Parallel()
+	a, b := liveNodes(t)
+	c, older, current := newCluster(t), newLiveRig(t, a, b), newLiveRig(t, a, b)
+	older.install(thirdRelease.program(t))
+	for _, r := range []*liveRig{older, current} {
+		r.join(c, r.config("move: live"))
+		r.start().device("tcp", cleanWillKind)
+	}
+	current.enable(b)
+	eventually(t, func() string {
+		out, errs, _ := run(t, "drain", "--admin", current.admin, "--host", a.host, "--dry-run")
+		if !strings.Contains(out, "live_move.translate, at least 1 more") || !strings.Contains(out, "too old to say") {
+			return "the dry run says: " + out + errs
+		}
+		return ""
+	})
+}
