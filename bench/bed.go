@@ -22,6 +22,7 @@ type bed struct {
 	ca    []byte // nil is plain TCP
 	tls12 bool   // instead of TLS 1.3
 	http  bool   // the clients do not speak MQTT
+	clean bool   // the clients have clean sessions, which mqedge translates
 	seed  uint64
 }
 
@@ -37,7 +38,7 @@ type bedOptions struct {
 
 // newBed starts the three processes. Call close even after an error.
 func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
-	b := &bed{tls12: opts.tls12, http: opts.http, seed: opts.seed}
+	b := &bed{clean: opts.peer.Tuned == "translate", tls12: opts.tls12, http: opts.http, seed: opts.seed}
 	proxied, upstream := peers.Options{Dir: opts.dir, Calls: opts.grpc, HTTP: opts.http}, "sink"
 	switch {
 	case opts.grpc:
@@ -87,7 +88,7 @@ func (b *bed) ask(request load.Request) (reply load.Reply, err error) {
 
 // client returns the options for n connections to the proxy.
 func (b *bed) client(n, firstPublish int) load.Options {
-	return load.Options{Addr: b.proxy.Addr, Conns: n, CA: b.ca, ServerName: serverName, TLS12: b.tls12, HTTP: b.http, FirstPublish: firstPublish}
+	return load.Options{Addr: b.proxy.Addr, Conns: n, CA: b.ca, ServerName: serverName, TLS12: b.tls12, HTTP: b.http, FirstPublish: firstPublish, CleanSession: b.clean}
 }
 
 // connect opens n connections and starts a measurement with the result.

@@ -64,7 +64,7 @@ func (r *runner) present(ctx context.Context, result *report.Report) (present []
 		fmt.Fprintln(r.progress, "skipped:", err)
 	}
 	binary := r.mqedge
-	if binary == "" && (wanted(r.peers, "mqedge") || wanted(r.peers, "mqedge-live")) {
+	if binary == "" && (wanted(r.peers, "mqedge") || wanted(r.peers, "mqedge-live") || wanted(r.peers, "mqedge-translate")) {
 		if binary, err = build(ctx, r.dir); err != nil {
 			leaveOut(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/bench/peers"
@@ -139,6 +140,8 @@ func (s scenario) takes(p peers.Peer, set settings) bool {
 	case p.Name == peers.Libcrypto:
 		return s.key == rsaKey
 	case p.Tuned != "" && (s.http || s.grpc != (p.Tuned == "grpc")):
+		return false
+	case p.Tuned == "translate" && strings.HasPrefix(s.name, "bulk"): // The sink knows the bulk protocol only in MQTT 3.1.1.
 		return false
 	case len(set.peers) > 0:
 		return true

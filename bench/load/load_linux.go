@@ -26,12 +26,13 @@ const (
 type Options struct {
 	Addr         string `json:"addr"`
 	Conns        int    `json:"conns"`
-	CA           []byte `json:"ca"`            // PEM; empty for plain TCP
-	ServerName   string `json:"server_name"`   // in the certificate
-	TLS12        bool   `json:"tls12"`         // instead of TLS 1.3
-	MLKEM        bool   `json:"mlkem"`         // offer X25519MLKEM768 before X25519
-	HTTP         bool   `json:"http"`          // send no CONNECT
-	FirstPublish int    `json:"first_publish"` // payload of a QoS 1 PUBLISH after CONNACK; 0 is none
+	CA           []byte `json:"ca"`                      // PEM; empty for plain TCP
+	ServerName   string `json:"server_name"`             // in the certificate
+	TLS12        bool   `json:"tls12"`                   // instead of TLS 1.3
+	MLKEM        bool   `json:"mlkem"`                   // offer X25519MLKEM768 before X25519
+	HTTP         bool   `json:"http"`                    // send no CONNECT
+	FirstPublish int    `json:"first_publish"`           // payload of a QoS 1 PUBLISH after CONNACK; 0 is none
+	CleanSession bool   `json:"clean_session,omitempty"` // instead of a persistent one
 }
 
 // Outcome has the number of successful clients, and the errors of the others.
@@ -74,7 +75,7 @@ func Connect(ctx context.Context, opts Options) (*Clients, Outcome, error) {
 	each(opts.Conns, dialers, func(_, i int) {
 		c, err := dial(ctx, opts.Addr, config)
 		if err == nil && !opts.HTTP {
-			err = c.greet(fmt.Sprintf("bench-%05d", i), opts.FirstPublish)
+			err = c.greet(fmt.Sprintf("bench-%05d", i), opts)
 		}
 		if err != nil {
 			failed.add(err)
@@ -184,11 +185,14 @@ func newClient(c net.Conn, tcp *net.TCPConn) *client {
 	return &client{Conn: c, tcp: tcp, in: in, packets: mqtt.NewReader(in)}
 }
 
-func (c *client) greet(id string, firstPublish int) error {
-	// A clean session cannot move live, so move: live would cost nothing for it.
-	err := c.exchange(mqtt.AppendPersistentConnect(nil, id, keepalive), mqtt.Connack)
-	if err == nil && firstPublish > 0 {
-		err = c.exchange(mqtt.AppendPublish(nil, topic, 1, 1, make([]byte, firstPublish)), mqtt.Puback)
+func (c *client) greet(id string, o Options) error {
+	connect := mqtt.AppendPersistentConnect // A clean session cannot move live, so move: live would cost nothing for it.
+	if o.CleanSession {
+		connect = mqtt.AppendConnect
+	}
+	err := c.exchange(connect(nil, id, keepalive), mqtt.Connack)
+	if err == nil && o.FirstPublish > 0 {
+		err = c.exchange(mqtt.AppendPublish(nil, topic, 1, 1, make([]byte, o.FirstPublish)), mqtt.Puback)
 	}
 	if err != nil {
 		_ = c.Close()

@@ -51,7 +51,7 @@ func (s *Setups) Run(ctx context.Context, opts SetupOptions) (SetupResult, error
 		began := time.Now()
 		c, err := dial(ctx, opts.Addr, configs[worker])
 		if err == nil {
-			err = c.greet(fmt.Sprintf("bench-%05d", i), opts.FirstPublish)
+			err = c.greet(fmt.Sprintf("bench-%05d", i), opts.Options)
 		}
 		if err != nil {
 			failed.add(err)

@@ -130,7 +130,7 @@ func (s *soak) open(ctx context.Context, id string) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.greet(id, s.FirstPublish); err != nil {
+	if err := c.greet(id, s.Options); err != nil {
 		return nil, err
 	}
 	s.opened.Add(1)

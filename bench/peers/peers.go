@@ -20,7 +20,7 @@ type Peer struct {
 	Name   string
 	Family string // the name of the peer that this is a variant of
 	// Tuned names the purpose of a tuned variant; "" is the default configuration. "4k" and "64k" are sizes of buffers. With 64k,
-	// HAProxy can also splice plain TCP. "grpc" is for calls. "live" is mqedge with move: live.
+	// HAProxy can also splice plain TCP. "grpc" is for calls. "live" is mqedge with move: live, and "translate" adds live_move.translate.
 	Tuned string
 	// OneWorker replaces the two workers of nginx, or the two threads of HAProxy, with one. That often costs less CPU time.
 	OneWorker bool
@@ -54,7 +54,7 @@ func All(mqedge string) []Peer {
 		}
 	}
 	if mqedge != "" {
-		all = append(all, Mqedge(mqedge), Mqedge(mqedge).tuned("live"))
+		all = append(all, Mqedge(mqedge), Mqedge(mqedge).tuned("live"), Mqedge(mqedge).tuned("translate"))
 	}
 	return all
 }
@@ -164,7 +164,8 @@ type settings struct {
 	Addrs           []string // of all listeners
 	BufferSize      int
 	Workers         int
-	Tuned           bool   // for calls, or with move: live
+	Tuned           bool // for calls, or with move: live
+	Translate       bool
 	Module          string // nginx's stream module, unless it is built in
 }
 
@@ -174,7 +175,7 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 			return "", err
 		}
 	}
-	s.BufferSize, s.Tuned = p.bufferSize, p.Tuned != ""
+	s.BufferSize, s.Tuned, s.Translate = p.bufferSize, p.Tuned != "", p.Tuned == "translate"
 	if s.Workers = 2; p.OneWorker {
 		s.Workers = 1
 	}

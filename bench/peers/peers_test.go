@@ -209,8 +209,8 @@ func TestTheConfigurationOfMqedgeForMixedConnectionsIsValid(t *testing.T) {
 	}
 }
 
-func TestOnlyTheLiveVariantOfMqedgeMovesLive(t *testing.T) {
-	for name, want := range map[string]string{"mqedge": "reconnect", "mqedge-live": "live"} {
+func TestOnlyTheLiveVariantsOfMqedgeMoveLive(t *testing.T) {
+	for name, want := range map[string]string{"mqedge": "reconnect", "mqedge-live": "live", "mqedge-translate": "live"} {
 		opts := Options{Dir: t.TempDir(), Endpoints: []string{"127.0.0.2:1", "127.0.0.3:1"}}
 		path, err := named(t, name).writeConfig(t.Context(), settings{Options: opts, Addr: "127.0.0.1:5", AdminAddr: "127.0.0.1:6"})
 		if err != nil {
@@ -220,8 +220,8 @@ func TestOnlyTheLiveVariantOfMqedgeMovesLive(t *testing.T) {
 		if config == nil {
 			t.Fatal(problems)
 		}
-		if got := config.Upstreams["sink"].Move; got != want {
-			t.Errorf("%s has move: %s, want %s", name, got, want)
+		if got := config.Upstreams["sink"]; got.Move != want || got.LiveMove.Translate != (name == "mqedge-translate") {
+			t.Errorf("%s has move: %s and %+v, want %s", name, got.Move, got.LiveMove, want)
 		}
 	}
 }

@@ -18,6 +18,9 @@ upstreams:
 {{- if .Tuned}}
     move: live
 {{- end}}
+{{- if .Translate}}
+    live_move: {translate: true}
+{{- end}}
     endpoints:
 {{- range .Endpoints}}
       - {address: {{.}}}
