@@ -144,6 +144,9 @@ func (l *Lease) Ejected() bool {
 	return l.node != nil && l.ejection == 0 && l.node.retryAt.Load() != 0
 }
 
+// LastResort reports whether the endpoint was picked although it was ejected.
+func (l *Lease) LastResort() bool { return l.ejection != 0 }
+
 // succeed ends the ejection during which the endpoint was picked, if there was one.
 func (l *Lease) succeed(p proof) {
 	if l.ejection != 0 {

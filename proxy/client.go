@@ -166,10 +166,13 @@ func (c *client) serverName() string {
 // isPersistent reports whether the client can return to its MQTT session.
 func (c *client) isPersistent() bool { return c.connect.expiry > 0 && c.connect.chosenID() != "" }
 
+// resumes reports whether the client asks for its MQTT session when it connects.
+func (c *client) resumes() bool { return c.isPersistent() && c.connect.flags&cleanStart == 0 }
+
 // sessionIn returns what a response, which has been applied, says about the client's session.
 func (c *client) sessionIn(r *reach.Response) served.Session {
 	switch {
-	case c.connackCode != 0, !c.isPersistent(), c.connect.flags&cleanStart != 0, c.connect.level == mqtt.Level31: // MQTT 3.1 has no Session Present.
+	case c.connackCode != 0, !c.resumes(), c.connect.level == mqtt.Level31: // MQTT 3.1 has no Session Present.
 		return served.Untold
 	case r.SessionPresent:
 		return served.Resumed

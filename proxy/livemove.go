@@ -2,9 +2,9 @@ package proxy
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/mqedge/mqedge/proxy/livemove"
-	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -55,17 +55,19 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 	if obstacle := c.obstacle(); obstacle != "" || route == nil {
 		return nil, cmp.Or(obstacle, served.NotEnabled)
 	}
+	login := route.login(&c.client)
+	login.Timeout, login.MaxResponse = route.ConnackTimeout, l.settings.Load().MaxConnectSize
 	m, obstacle := livemove.New(livemove.Options{
 		Relay: l.relay, Counters: &l.bytes, StageTimeout: l.stageTimeout,
-		Pair: c.pair, From: c.endpoint.lease, Login: route.login(&c.client), CommonName: c.client.commonName(),
+		Pair: c.pair, From: c.endpoint.lease, Login: login, Resumes: c.client.resumes(), CommonName: c.client.commonName(),
 		Reason: relay.Reason(why), FinalPacket: c.finalPacket(why), Replace: c.replaceEndpoint, Done: c.done,
-		Finished: func(result served.MoveResult, pair relay.Pair) {
+		Finished: func(result served.MoveResult, pair relay.Pair, silence time.Duration) {
 			if pair != nil {
 				c.mu.Lock()
 				c.pair, c.phase = pair, phaseServed
+				c.continueKeepAlive(silence)
 				c.mu.Unlock()
 			}
-			result.LeftEmpty = result.Reason == served.SessionMissing && c.client.connect.level != mqtt.Level5
 			done(result)
 		},
 	})
@@ -73,6 +75,25 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 		c.pair, c.phase = m, phaseMoving
 	}
 	return m, obstacle
+}
+
+// continueKeepAlive closes a client that stays silent when its endpoint would have done so without the move, whose packets have restarted the
+// endpoint's keepalive. c.mu is held.
+func (c *conn) continueKeepAlive(silence time.Duration) {
+	limit := keepAlives(c.client.keepAlive, brokerMultiplier)
+	// EMQX checks only now and then. If it has tolerated more than that explains, the keepalive was lengthened through its API. With a
+	// multiplier, the pair keeps the time itself.
+	if silence == 0 || silence > limit*3/2 || c.listener.settings.Load().KeepAliveMultiplier != 0 {
+		return
+	}
+	before, _ := c.pair.Bytes()
+	time.AfterFunc(max(limit-silence, time.Second), func() { // The pair needs a moment to read what has waited.
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if now, _ := c.pair.Bytes(); now == before && c.phase == phaseServed {
+			c.pair.Close(relay.IdleTimeout)
+		}
+	})
 }
 
 // replaceEndpoint implements [livemove.Options].Replace.

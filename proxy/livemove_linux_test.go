@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 	"unsafe"
@@ -135,10 +136,13 @@ func TestARefusedClientStaysWithItsNode(t *testing.T) {
 		next := l.beginMove()
 		send(t, l.client, message("held"))
 		send(t, next, badPassword)
-		l.wantResult(served.Stayed, takeover.Refused.String())
 		receiveEnd(t, next)
 		next.Close()
-		l.expect(l.old, message("held"))
+		l.expect(l.old, pingreq, message("held"))
+		send(t, l.old, pingresp)
+		if r := l.wantResult(served.Stayed, takeover.Refused.String()); !r.ClientFault {
+			t.Errorf("%+v", r)
+		}
 		l.exchange(l.old)
 		l.completeMove(l.beginMove())
 	})
@@ -165,7 +169,7 @@ func TestAClientThatNeverCompletesItsPacketStays(t *testing.T) {
 	l.expect(l.old, message("slow")[:3])
 	l.startMove()
 	next := l.accept()
-	l.wantResult(served.Stayed, takeover.TimedOut.String())
+	l.wantResult(served.Stayed, served.MidPacket)
 	receiveEnd(t, next)
 	next.Close()
 	send(t, l.client, message("slow")[3:])
@@ -207,9 +211,7 @@ func TestConnectionsEndDuringALiveMove(t *testing.T) {
 	t.Parallel()
 	for why, end := range map[string]func(l *liveRig){
 		"client_closed": func(l *liveRig) { l.client.Close() },
-		reason.Kicked:   func(l *liveRig) { l.Kick("device") },
-		reason.Revoked:  func(l *liveRig) { l.conn().Close(reason.Revoked, 0); receiveEnd(l.t, l.client) },
-		reason.Shutdown: func(l *liveRig) { FinishDrain([]*Listener{l.Listener}) },
+		reason.Shutdown: func(l *liveRig) { l.conn().Close(reason.Shutdown, time.Hour) },
 	} {
 		t.Run(why, func(t *testing.T) {
 			l := plainLiveRig(t)
@@ -224,6 +226,35 @@ func TestConnectionsEndDuringALiveMove(t *testing.T) {
 			l.client.Close()
 			l.wantClosed(t, why)
 			testwait.Until(t, "the result of the move", func() bool { return len(l.results) > 0 })
+		})
+	}
+}
+
+func TestACloseResetsAnOutstandingLoginBeforeItReleasesTheClient(t *testing.T) {
+	t.Parallel()
+	for why, end := range map[string]func(l *liveRig){
+		reason.Kicked:   func(l *liveRig) { l.Kick("device") },
+		reason.Revoked:  func(l *liveRig) { l.conn().Close(reason.Revoked, 0) },
+		reason.Shutdown: func(l *liveRig) { FinishDrain([]*Listener{l.Listener}) },
+		reason.EndpointDrained: func(l *liveRig) {
+			c := l.conn()
+			c.Close(reason.EndpointDrained, time.Hour)
+			c.Close(reason.EndpointDrained, time.Millisecond)
+		},
+	} {
+		t.Run(why, func(t *testing.T) {
+			t.Parallel()
+			l := plainLiveRig(t)
+			next := l.beginMove()
+			end(l)
+			receiveEnd(t, l.client)
+			if _, err := next.Write(sessionPresent); !errors.Is(err, syscall.ECONNRESET) {
+				t.Errorf("the login was not reset: %v", err)
+			}
+			l.old.Close()
+			l.client.Close()
+			l.wantClosed(t, why)
+			l.wantResult(served.Ended, takeover.TimedOut.String())
 		})
 	}
 }

@@ -38,6 +38,15 @@ func (c *Conn) Reset() error {
 	return c.tcp.Reset()
 }
 
+// ResetWhen resets the connection when ctx ends, unless stop is called before. The owner still has to end the connection.
+func (c *Conn) ResetWhen(ctx context.Context) (stop func() bool) {
+	tcp := c.tcp
+	return context.AfterFunc(ctx, func() { tcp.Reset() })
+}
+
+// PeerClosed reports whether the endpoint is known to have closed the connection.
+func (c *Conn) PeerClosed() bool { return c.tcp.PeerClosed() }
+
 // Fail ends a connection after an error. It resets the connection if the error means that this side stopped waiting.
 func (c *Conn) Fail(err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) || isAborted(err) {

@@ -155,11 +155,10 @@ func (d *Dialer) dial(ctx context.Context, r *relay.Relay, addr string, header [
 	if err != nil {
 		return nil, err
 	}
-	tcp := c.tcp
-	stop := context.AfterFunc(ctx, func() { tcp.Reset() })
+	stop := c.ResetWhen(ctx)
 	err = c.start(d.TLS, r, header)
 	if !stop() {
-		err = &net.OpError{Op: "handshake", Net: "tcp", Addr: tcp.RemoteAddr(), Err: ctx.Err()}
+		err = &net.OpError{Op: "handshake", Net: "tcp", Addr: c.tcp.RemoteAddr(), Err: ctx.Err()}
 	}
 	if err != nil {
 		c.Fail(err)

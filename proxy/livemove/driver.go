@@ -31,7 +31,11 @@ type driver struct {
 	machine  *takeover.Move
 	stage    stage
 	began    time.Time
-	deadline time.Time // When the current stage times out.
+	deadline time.Time // When the current stage times out, or the state machine gets its next tick.
+
+	ready    chan<- string // Set while the search waits. It gets why no CONNECT may be sent, or "".
+	rescue   chan struct{} // Closed when the search is to publish the will.
+	rescuing bool
 
 	legs   [3]*leg // by takeover.Peer
 	server *leg    // the endpoint that serves the client
@@ -44,28 +48,53 @@ type Error takeover.Reason
 
 func (e Error) Error() string { return "the live move failed: " + takeover.Reason(e).Text() }
 
-// startDriver takes over a detached pair and next. If it returns false, it has taken neither.
-func startDriver(m *Move, detached *relay.Detached, next *reach.Endpoint) bool {
-	if !detached.CanSplit() {
-		return false
-	}
-	d := &driver{Move: m, began: time.Now()}
+// startDriver takes over a detached pair that can be split.
+func startDriver(m *Move, detached *relay.Detached) *driver {
+	d := &driver{Move: m, began: time.Now(), rescue: make(chan struct{})}
 	for peer := range d.legs {
 		d.legs[peer] = d.newLeg(takeover.Peer(peer))
 	}
 	d.server = d.legs[takeover.Old]
 	d.group = m.options.Relay.NewGroup(relay.GroupOptions{Loop: detached.Saved.Loop, Turn: d.step, Tick: func() {}})
-	if err := d.legs[takeover.New].add(d.group, next); err != nil {
-		d.group.Release()
-		return false
-	}
 	d.saved = detached.Split(d.group, d.legs[takeover.Client].begin, d.server.begin)
 	d.group.Do(func() { d.enter(aligning) })
-	return true
+	return d
+}
+
+// add gives the group the endpoint that has taken the session over. It is called from outside the group.
+func (d *driver) add(e *reach.Endpoint) error {
+	return d.group.Add(e.Conn, func(s relay.Stream) relay.Handler {
+		l := d.legs[takeover.New]
+		l.endpoint, l.sent = *e, uint64(e.Sent)
+		l.Receive(e.Unread)
+		d.machine.Accepted()
+		return l.begin(s)
+	})
+}
+
+// giveUp is called when no endpoint has taken the client.
+func (d *driver) giveUp(why string, clientFault bool) {
+	d.result.Reason, d.result.ClientFault, d.ready = why, clientFault, nil
+	if d.machine == nil {
+		d.enter(rejoining)
+		return
+	}
+	d.machine.GiveUp(cmp.Or(takeover.ReasonNamed(why), takeover.Closing))
+}
+
+// stop ends a move that has not finished by itself. No login is outstanding.
+func (d *driver) stop() {
+	if d.stage == moving {
+		d.machine.End()
+	}
+	d.deadline = time.Time{}
 }
 
 func (d *driver) enter(s stage) {
 	d.stage, d.deadline = s, time.Now().Add(d.options.StageTimeout)
+	if s == moving {
+		d.deadline = time.Now().Add(d.options.StageTimeout / takeover.Patience)
+	}
 }
 
 func (d *driver) overdue() bool { return time.Now().After(d.deadline) }
@@ -73,11 +102,6 @@ func (d *driver) overdue() bool { return time.Now().After(d.deadline) }
 func (d *driver) step() {
 	if d.stage == starting || d.stage == over {
 		return
-	}
-	if client, why := d.legs[takeover.Client], d.abortReason(); why != "" && !client.closed {
-		d.end.Reason = why
-		client.received = nil
-		client.close()
 	}
 	if d.stage == aligning {
 		d.align()
@@ -99,26 +123,25 @@ func (d *driver) align() {
 	client.forwardUntil(d.server, f.AtClientBoundary, f.ClientSkippable)
 	d.server.forwardUntil(client, f.AtServerBoundary, f.ServerSkippable)
 	switch {
+	case d.ready == nil:
 	case client.closed || d.server.closed:
-		d.stay(takeover.Closing)
-	case d.legs[takeover.New].closed:
-		d.stay(takeover.Unreachable)
+		d.answer(takeover.Closing.String())
 	case f.AtClientBoundary() && f.AtServerBoundary():
 		d.machine = f.session.Begin()
 		d.enter(moving)
 	case d.overdue():
-		d.stay(takeover.TimedOut)
-	default:
-		client.stream.Pause(f.AtClientBoundary() || d.server.isFull())
-		d.server.stream.Pause(f.AtServerBoundary() || client.isFull())
+		d.answer(served.MidPacket)
 	}
+	client.stream.Pause(f.AtClientBoundary() || d.server.isFull())
+	d.server.stream.Pause(f.AtServerBoundary() || client.isFull())
 }
 
-// stay gives up before the state machine has started.
-func (d *driver) stay(why takeover.Reason) {
-	d.result.Reason = why.String()
-	d.legs[takeover.New].close()
-	d.enter(rejoining)
+// answer tells the search, if it waits, what keeps it from sending CONNECT.
+func (d *driver) answer(obstacle string) {
+	if d.ready != nil {
+		d.ready <- obstacle
+		d.ready = nil
+	}
 }
 
 // move feeds the state machine and does what it asks for.
@@ -129,7 +152,7 @@ func (d *driver) move() {
 		}
 	}
 	if _, done := d.machine.Result(); !done && d.overdue() {
-		d.machine.Timeout()
+		d.machine.Tick()
 		d.enter(moving)
 	}
 	full := false
@@ -141,8 +164,18 @@ func (d *driver) move() {
 		d.conclude(result)
 		return
 	}
-	if d.machine.WantsRedial() {
-		d.redial()
+	d.clientGone.Store(d.legs[takeover.Client].closed)
+	d.deserted.Store(d.machine.Deserted())
+	if obstacle, decided := d.machine.Ready(); decided && d.ready != nil {
+		if obstacle == takeover.TimedOut {
+			d.options.From.Suspect()
+		}
+		d.answer(obstacle.String())
+	}
+	if d.machine.WantsRescue() && !d.rescuing {
+		d.rescuing = true
+		d.legs[takeover.New].close()
+		close(d.rescue)
 	}
 	for _, l := range d.legs {
 		if l.stream != nil {
@@ -151,34 +184,11 @@ func (d *driver) move() {
 	}
 }
 
-// redial connects to the old endpoint again, in the place of the new one.
-func (d *driver) redial() {
-	d.legs[takeover.New].close()
-	l := d.newLeg(takeover.New)
-	d.legs[takeover.New] = l
-	go func() {
-		next, err := d.options.Login.Redial(d.options.From)
-		if err == nil {
-			if err = l.add(d.group, &next); err != nil {
-				next.Conn.Close()
-				next.Release()
-			}
-		}
-		d.group.Do(func() {
-			if d.stage != moving {
-				l.close()
-				return
-			}
-			d.machine.Redialed(err == nil)
-		})
-	}()
-}
-
 // conclude acts on the result of the state machine.
 func (d *driver) conclude(r takeover.Result) {
 	client, old, next := d.legs[takeover.Client], d.legs[takeover.Old], d.legs[takeover.New]
-	if d.result.Reason = r.Reason.String(); r.Reason == takeover.SessionMissing {
-		d.result.Endpoint = next.endpoint.Lease.Addr()
+	if d.result.Reason = r.Reason.String(); r.Reason != takeover.SessionMissing {
+		d.result.Endpoint, d.result.LeftEmpty = "", false
 	}
 	switch r.Outcome {
 	case takeover.Moved:
@@ -188,13 +198,15 @@ func (d *driver) conclude(r takeover.Result) {
 		d.result.Outcome, d.result.Endpoint = served.Moved, next.endpoint.Lease.Addr()
 		d.server, old.endpoint, next.endpoint = next, previous, reach.Endpoint{}
 		old.close()
-	case takeover.Stayed:
-		next.close()
-	default:
+	case takeover.Ended:
 		if !client.closed {
-			d.end = relay.Result{Reason: d.options.Reason, Err: Error(r.Reason)}
+			c := d.closed()
+			if c.why == "" {
+				c = closing{d.options.Reason, d.options.FinalPacket}
+			}
+			d.end = relay.Result{Reason: c.why, Err: Error(r.Reason)}
 			if d.machine.MayDisconnect() {
-				client.write(d.options.FinalPacket)
+				client.write(c.final)
 			}
 		}
 		d.closeAll()
@@ -232,7 +244,7 @@ func (d *driver) counts() relay.Saved {
 	s, client := d.saved, d.legs[takeover.Client]
 	s.FromClient, s.ToClient = s.FromClient+client.read, s.ToClient+client.sent
 	s.FromUpstream, s.ToUpstream = s.FromUpstream+d.server.read, s.ToUpstream+d.server.sent
-	if client.read > 0 {
+	if s.Client.Silence += time.Since(d.began); client.read > 0 {
 		s.Client.Silence = 0
 	}
 	return s
@@ -247,9 +259,9 @@ func (d *driver) closeAll() {
 	case d.server.closed:
 		d.end = d.server.ending(relay.UpstreamClosed, relay.UpstreamReset)
 	default:
-		d.end.Reason = d.options.Reason
+		d.end.Reason = cmp.Or(d.closed().why, d.options.Reason)
 	}
-	d.result = served.MoveResult{Outcome: served.Ended, Reason: cmp.Or(d.result.Reason, takeover.Closing.String()), Endpoint: d.result.Endpoint}
+	d.result.Outcome, d.result.Reason = served.Ended, cmp.Or(d.result.Reason, takeover.Closing.String())
 	d.cancel()
 	for _, l := range d.legs {
 		l.close()
@@ -271,5 +283,11 @@ func (d *driver) awaitEnd() {
 func (d *driver) leave(pair relay.Pair) {
 	d.stage = over
 	d.group.Release()
-	d.finish(d.result, pair)
+	why := takeover.ReasonNamed(d.result.Reason)
+	d.result.ClientFault = d.result.ClientFault || why.IsObstacle()
+	var silence time.Duration
+	if d.machine != nil {
+		silence = d.counts().Client.Silence
+	}
+	d.finish(d.result, pair, silence)
 }

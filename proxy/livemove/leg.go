@@ -17,7 +17,7 @@ const maxLegBacklog = 256 << 10
 type leg struct {
 	driver   *driver
 	peer     takeover.Peer
-	stream   relay.Stream   // nil while it is being dialled
+	stream   relay.Stream   // nil until an endpoint has taken the session over
 	frames   *ws.Decoder    // nil without WebSocket
 	endpoint reach.Endpoint // what to release when the stream has ended; zero if that belongs to the client's connection
 
@@ -36,15 +36,6 @@ func (d *driver) newLeg(peer takeover.Peer) *leg {
 		l.frames = ws.NewDecoder(peer == takeover.Client)
 	}
 	return l
-}
-
-// add gives a dialled connection to the group. It is called from outside the group.
-func (l *leg) add(g relay.Group, e *reach.Endpoint) error {
-	return g.Add(e.Conn, func(s relay.Stream) relay.Handler {
-		l.endpoint, l.sent = *e, uint64(e.Sent)
-		l.Receive(e.Unread)
-		return l.begin(s)
-	})
 }
 
 func (l *leg) begin(s relay.Stream) relay.Handler {

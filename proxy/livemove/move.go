@@ -1,6 +1,6 @@
-// Package livemove moves a connected MQTT client to another endpoint. A [Move] reaches that endpoint while the client is still relayed, and
-// then takes the pair apart. Its driver runs the state machine of package takeover in the relay's event loop, and joins the client with the
-// endpoint that has its session in the end.
+// Package livemove moves a connected MQTT client to another endpoint. A [Move] logs in as a new client would, in a goroutine, and takes the
+// pair apart just before the first CONNECT. Its driver runs the state machine of package takeover in the relay's event loop, and joins the
+// client with the endpoint that has its session in the end.
 //
 // The package does not decide when a client moves. It knows the client's connection only through [Options].
 package livemove
@@ -8,13 +8,12 @@ package livemove
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/budget"
-	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -24,10 +23,10 @@ import (
 )
 
 const (
-	// dialTimeout limits each attempt to reach an endpoint, with TLS and the WebSocket upgrade.
-	dialTimeout = 5 * time.Second
-	// defaultStageTimeout is how long each stage of the driver may take. The state machine gets up to three such periods.
+	// defaultStageTimeout is how long each stage of the driver may take, and the [takeover.Patience] of the state machine.
 	defaultStageTimeout = 3 * time.Second
+	// minCloseWait lets a move between healthy endpoints finish before a graceful close, so that it does not abandon a login.
+	minCloseWait = 500 * time.Millisecond
 )
 
 // cost is what a move is charged. A new connection has three descriptors for a moment. The buffers of streams are charged as they grow.
@@ -41,7 +40,8 @@ type Options struct {
 
 	Pair       relay.Pair     // Its follower must be a [Follower].
 	From       balancer.Lease // A copy of the lease of the present endpoint.
-	Login      reach.Login    // Where to search. The move adds what the endpoint gets before CONNECT.
+	Login      reach.Login    // Where to search. The move adds what the endpoint is sent.
+	Resumes    bool           // The client asks for its session when it connects.
 	CommonName string         // As for [Follow].
 
 	// If the move costs the client its connection, the client gets FinalPacket, and Done gets Reason.
@@ -52,8 +52,9 @@ type Options struct {
 	Replace func(next reach.Endpoint, sent, received uint64) (previous reach.Endpoint)
 	// Done is called if the connection ends, during the move or afterwards, as by [relay.Relay.Add].
 	Done func(relay.Result)
-	// Finished is called once, with the pair that replaces the move. That is nil if the connection has ended.
-	Finished func(served.MoveResult, relay.Pair)
+	// Finished is called once, with the pair that replaces the move. That is nil if the connection has ended. If the move has restarted
+	// the endpoint's keepalive, silence is how long the client has sent nothing.
+	Finished func(result served.MoveResult, pair relay.Pair, silence time.Duration)
 }
 
 // Move is one attempt to move a client. It stands in for the connection's pair meanwhile.
@@ -61,16 +62,24 @@ type Move struct {
 	options    Options
 	follower   *Follower
 	translator *translate.Translator // nil for most clients
-	local      bool                  // A dial has failed for lack of a resource of this host.
+	search     search
 
-	ctx    context.Context // for dials
+	ctx    context.Context // Its end resets the outstanding login, and then ends the move.
 	cancel context.CancelFunc
+
+	clientGone, deserted atomic.Bool // The driver sets them for the search; see [takeover.Move.Deserted].
 
 	mu                   sync.Mutex
 	pair                 relay.Pair         // nil while the driver has the sockets
 	pending              []func(relay.Pair) // closes for the next pair
-	aborted              relay.Reason       // The reason of the first call of Close while there is no pair.
+	closing              closing            // The first of them.
 	fromClient, toClient uint64             // when the pair was taken apart
+}
+
+// closing is a call of Close or CloseGracefully.
+type closing struct {
+	why   relay.Reason
+	final []byte
 }
 
 // New returns a move whose Run must be called, or nil and the reason why the client stays.
@@ -89,7 +98,10 @@ func New(o Options) (*Move, string) {
 	if opening.WebSocket != (ws.Request{}) {
 		login.Upgrade = opening.WebSocket
 	}
-	login.Caller, login.Search.Unfit = m, []balancer.NodeID{o.From.ID()}
+	m.search.Move = m
+	login.Caller, login.Client, login.Takeover, login.Search.Unfit = &m.search, &m.search, &m.search, []balancer.NodeID{o.From.ID()}
+	connect, level := follower.session.Connect()
+	login.Connect, login.Level = m.frame(connect), level
 	var err error
 	if login.Header, err = login.Dialer.AppendHeader(nil, &opening); err != nil {
 		return nil, takeover.Unreachable.String()
@@ -101,59 +113,32 @@ func New(o Options) (*Move, string) {
 	return m, ""
 }
 
-// Run blocks while it dials. The move may continue in the event loop after Run has returned.
-func (m *Move) Run() {
-	var failure string
-	switch next, _, err := m.options.Login.Run(); {
-	case err == nil:
-		failure = m.split(&next)
-	case m.ctx.Err() != nil:
-		failure = served.Busy
-	case m.local, dial.IsLocal(err):
-		failure = served.LocalLimit
-	case errors.Is(err, balancer.ErrNoEndpoint):
-		failure = served.NoEndpoint
-	default:
-		failure = takeover.Unreachable.String()
+// Run blocks until the move has finished.
+func (m *Move) Run() { m.search.run() }
+
+// frame returns a packet as an endpoint expects it.
+func (m *Move) frame(packet []byte) []byte {
+	if m.options.Login.Upgrade != nil {
+		return ws.AppendClientFrame(nil, packet)
 	}
-	if failure != "" {
-		m.finish(served.MoveResult{Reason: failure}, m.pair)
-	}
+	return packet
 }
 
-// Open implements [reach.Caller].
-func (m *Move) Open(d *dial.Dialer, addr string, header []byte) (dial.Conn, []byte, error) {
-	deadline := time.Now().Add(dialTimeout)
-	ctx, cancel := context.WithDeadline(m.ctx, deadline)
-	defer cancel()
-	c, err := d.DialFor(ctx, m.options.Relay, addr, header)
-	if m.local = dial.IsLocal(err); err != nil {
-		return dial.Conn{}, nil, err
-	}
-	c.SetDeadline(deadline)
-	return *c, nil, nil
-}
-
-// Canceled implements [reach.Caller].
-func (m *Move) Canceled() bool { return m.local || m.ctx.Err() != nil }
-
-// split takes the pair apart and starts the driver. If it cannot, it closes next and returns the reason.
-func (m *Move) split(next *reach.Endpoint) (failure string) {
+// split takes the pair apart and starts the driver. If it cannot, it returns the reason.
+func (m *Move) split() (_ *driver, failure string) {
 	pair := m.takePair()
 	res := m.options.Relay.Detach([]relay.Pair{pair})[0]
 	if d := res.Detached; d != nil {
-		if startDriver(m, d, next) {
-			return ""
+		if d.CanSplit() {
+			return startDriver(m, d), ""
 		}
 		d.Resume()
 	}
 	m.setPair(pair)
-	next.Conn.Close()
-	next.Release()
 	if res.Stays == relay.StaysTLS {
-		return served.Unsupported
+		return nil, served.Unsupported
 	}
-	return served.Busy
+	return nil, served.Busy
 }
 
 // takePair makes all closes wait for the next pair.
@@ -176,13 +161,13 @@ func (m *Move) setPair(pair relay.Pair) {
 }
 
 // finish ends the attempt. pair is nil if the connection has ended.
-func (m *Move) finish(result served.MoveResult, pair relay.Pair) {
+func (m *Move) finish(result served.MoveResult, pair relay.Pair, silence time.Duration) {
 	m.cancel()
 	if pair != nil {
 		m.setPair(pair)
 	}
 	m.options.Relay.Budget().Release(budget.Backlog, cost())
-	m.options.Finished(result, pair)
+	m.options.Finished(result, pair, silence)
 }
 
 // Bytes implements [relay.Pair].
@@ -195,33 +180,35 @@ func (m *Move) Bytes() (fromClient, toClient uint64) {
 	return m.fromClient, m.toClient
 }
 
-// Close implements [relay.Pair]. The driver sees it within a tick, and continues as if the client had closed.
+// Close implements [relay.Pair].
 func (m *Move) Close(why relay.Reason) {
-	m.close(func(p relay.Pair) { p.Close(why) }, why)
+	m.close(func(p relay.Pair) { p.Close(why) }, closing{why: why}, 0)
 }
 
-// CloseGracefully implements [relay.Pair]. It lets the driver finish first, which takes a limited time.
+// CloseGracefully implements [relay.Pair]. The move may go on for maxWait, but sends no further CONNECT.
 func (m *Move) CloseGracefully(why relay.Reason, final []byte, maxWait time.Duration) {
-	m.close(func(p relay.Pair) { p.CloseGracefully(why, final, maxWait) }, "")
+	until := time.Now().Add(maxWait)
+	m.close(func(p relay.Pair) { p.CloseGracefully(why, final, max(time.Until(until), 0)) }, closing{why, final}, max(maxWait, minCloseWait))
 }
 
-func (m *Move) close(apply func(relay.Pair), abort relay.Reason) {
+func (m *Move) close(apply func(relay.Pair), c closing, wait time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.closing.why == "" {
+		m.closing = c
+	}
 	if m.pair != nil {
 		m.cancel()
 		apply(m.pair)
 		return
 	}
 	m.pending = append(m.pending, apply)
-	if m.aborted == "" {
-		m.aborted = abort
-	}
+	time.AfterFunc(wait, m.cancel)
 }
 
-// abortReason returns the reason of Close, or "".
-func (m *Move) abortReason() relay.Reason {
+// closed returns the first close, which is zero if there was none.
+func (m *Move) closed() closing {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.aborted
+	return m.closing
 }

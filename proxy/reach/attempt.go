@@ -31,6 +31,8 @@ type attempt struct {
 	connect []byte        // The CONNECT that it gets,
 	level   byte          // and its protocol level.
 	took    time.Duration // Until CONNECT was sent, or that failed.
+	held    time.Duration // Not part of that: how long [Takeover].Hold was awaited.
+	asked   bool          // The endpoint may have received CONNECT.
 	sent    int
 	unread  []byte    // as in [Endpoint]
 	until   time.Time // When Read gives up.
@@ -67,6 +69,8 @@ func (l *Login) awaitConnack() (Response, error) {
 			a.lease.Suspect()
 		}
 		return r, nil
+	case l.Takeover != nil && r.ReasonCode == 0 && !r.SessionPresent:
+		return Response{}, errNoSession
 	}
 	a.lease.Answered(time.Since(asked))
 	return r, nil

@@ -58,7 +58,7 @@ func isClientFault(d *Declined) bool {
 func hasAnswered(err error) bool {
 	_, refused := errors.AsType[*Declined](err)
 	_, notUpgraded := errors.AsType[*ws.StatusError](err)
-	return refused || notUpgraded
+	return refused || notUpgraded || err == errNoSession
 }
 
 // outcomeOf returns the outcome of an attempt that is not kept until the next endpoint has answered.

@@ -67,6 +67,7 @@ type Login struct {
 	Level       byte   // The protocol level in Connect.
 	Translated  []byte // Connect in MQTT 5, for the endpoints that treat both alike. It may be nil.
 	Client      Client
+	Takeover    Takeover     // nil unless the client is connected to another endpoint.
 	ClientKey   balancer.Key // Identifies a client that chose its own id, and is 0 for others.
 	MaxResponse int          // The maximum size of CONNACK in bytes.
 	Buffer      []byte       // Receives the response if it is large enough. It may be nil.
@@ -80,7 +81,7 @@ type Login struct {
 // Endpoint is a connection to an endpoint that has accepted a client. Its owner ends the lease and releases the source port.
 type Endpoint struct {
 	Conn        net.Conn
-	Lease       balancer.Lease // zero after [Login.Redial]
+	Lease       balancer.Lease
 	Source      ports.Use
 	ConnectTime time.Duration
 	Sent        int    // The number of bytes that the endpoint has been sent.
@@ -107,16 +108,6 @@ func (l *Login) Run() (Endpoint, Response, error) {
 // Failed returns the attempts of Run that have failed.
 func (l *Login) Failed() []accesslog.Attempt { return l.failed }
 
-// Redial connects to the endpoint of a lease that the caller holds already. It does not send CONNECT, and does not judge the endpoint.
-func (l Login) Redial(held balancer.Lease) (Endpoint, error) {
-	l.current = attempt{lease: held}
-	if err := l.connect(l.Dialer, l.address(), time.Now()); err != nil {
-		return Endpoint{}, err
-	}
-	l.current.lease = balancer.Lease{}
-	return l.current.commit(), nil
-}
-
 func (l *Login) tryEach() (Endpoint, Response, error) {
 	a, began := &l.current, time.Now()
 	var last *Error
@@ -138,14 +129,14 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 			return a.commit(), r, nil
 		}
 		l.failed = append(l.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: a.took, Failed: true})
-		if err == ErrClientLeft || err == ErrClientSilent {
+		if err == ErrClientLeft || err == ErrClientSilent || err == ErrCanceled {
 			a.lease.Done(balancer.Broken)
 			return Endpoint{}, Response{}, err
 		}
 		last = last.next(&lease, err)
 		l.Search.Failed(&lease, err)
 		if len(l.Connect) > 0 && mayBeClientFault(err) {
-			l.suspects = append(l.suspects, suspect{lease: a.lease, err: err, waited: time.Since(start) - a.took})
+			l.suspects = append(l.suspects, suspect{lease: a.lease, err: err, waited: time.Since(start) - a.took - a.held})
 		} else {
 			a.lease.DoneError(outcomeOf(err), err)
 		}
@@ -165,7 +156,7 @@ func (l *Login) logIn(connect []byte, level byte, began time.Time) (r Response, 
 		return r, err
 	}
 	a.lease.Established(a.took)
-	if r, err = l.awaitConnack(); err != nil {
+	if r, err = l.awaitConnack(); err != nil && err != errNoSession {
 		a.abandon(err)
 	}
 	return r, err
@@ -189,7 +180,7 @@ func (l *Login) address() string {
 // connect dials addr, and sends the PROXY header, the request for a WebSocket and CONNECT. The client has waited since began.
 func (l *Login) connect(d *dial.Dialer, addr string, began time.Time) (err error) {
 	a, start := &l.current, time.Now()
-	defer func() { a.took = time.Since(start) }()
+	defer func() { a.took = time.Since(start) - a.held }()
 	var unsent []byte
 	if a.conn, unsent, err = l.Caller.Open(d, addr, l.Header); err != nil {
 		return err
@@ -198,11 +189,18 @@ func (l *Login) connect(d *dial.Dialer, addr string, began time.Time) (err error
 	if l.Upgrade != nil {
 		err, unsent = l.upgrade(unsent), nil
 	}
+	if err == nil && l.Takeover != nil {
+		if err = l.hold(); err != nil {
+			a.conn.Close()
+			return err
+		}
+	}
 	if err == nil && len(a.connect) > 0 && time.Since(began) > StaleAfter && l.Client.Left() {
 		a.conn.Close() // The endpoint has nothing to act on.
 		return ErrClientLeft
 	}
 	if err == nil {
+		a.asked = true
 		if _, err = a.Write(append(unsent, a.connect...)); err != nil && len(a.connect) > 0 { // CONNECT may be the cause.
 			err = closedEarly(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/translate"
+	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 // logoutTimeout is how long an endpoint may take to close after a DISCONNECT.
@@ -16,6 +17,9 @@ const logoutTimeout = time.Second
 // try logs in at the endpoint of the current attempt. The client has waited since began.
 func (l *Login) try(began time.Time) (Response, error) {
 	a := &l.current
+	if l.Takeover != nil {
+		return l.takeOver(began)
+	}
 	if l.Translated == nil || a.lease.Translation() == balancer.Untranslated {
 		return l.logIn(l.Connect, l.Level, began)
 	}
@@ -27,7 +31,7 @@ func (l *Login) try(began time.Time) (Response, error) {
 		return r, err
 	}
 	if err == nil {
-		a.logOut(r)
+		l.logOut(r)
 	}
 	*a = attempt{lease: a.lease, client: a.client}
 	// The endpoint is remembered only if that was the cause, and not this client.
@@ -50,17 +54,21 @@ func (l *Login) needsOriginal(r Response, err error) bool {
 }
 
 // logOut ends a login so that no will is published. It discards a new session, or the next login would be told that its session is present.
-func (a *attempt) logOut(r Response) {
+func (l *Login) logOut(r Response) {
+	a := &l.current
 	defer a.conn.Close()
 	if r.ReasonCode != 0 {
 		return
 	}
-	var properties mqtt.Properties
-	if !r.SessionPresent {
-		properties = properties.With(mqtt.SessionExpiry, 0)
+	packet := []byte{mqtt.DisconnectType, 0}
+	if a.level == mqtt.Level5 && !r.SessionPresent {
+		packet = mqtt.AppendDisconnectWith(nil, 0, mqtt.Properties(nil).With(mqtt.SessionExpiry, 0))
+	}
+	if l.Upgrade != nil {
+		packet = ws.AppendClientFrame(nil, packet)
 	}
 	a.conn.SetDeadline(time.Now().Add(logoutTimeout))
-	if _, err := a.Write(mqtt.AppendDisconnectWith(nil, 0, properties)); err == nil {
+	if _, err := a.Write(packet); err == nil {
 		io.Copy(io.Discard, a.conn) // Otherwise the next login could take this connection over.
 	}
 }

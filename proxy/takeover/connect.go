@@ -91,10 +91,11 @@ func newTerms(connect *mqtt.ConnectFields, connack mqtt.Properties) terms {
 	}
 }
 
-// honours reports whether a client that keeps to the agreed terms also keeps to t.
+// honours reports whether a client that keeps to the agreed terms also keeps to t. Receive Maximum is left out: EMQX states it from 5.6 on,
+// but does not enforce it.
 func (t terms) honours(agreed terms) bool {
 	for i, limit := range t.Limits {
-		if limit < agreed.Limits[i] {
+		if i > 0 && limit < agreed.Limits[i] {
 			return false
 		}
 	}

@@ -6,8 +6,9 @@
 //
 //  1. It holds back the client's packets, from the next packet boundary on.
 //  2. It sends PINGREQ to the old node. The response shows that the node has processed everything that the client sent.
-//  3. It sends the CONNECT to the new node with clean start off, so that the node takes the session over.
-//  4. It requires Session Present and compatible limits, and passes on what the old node sends until that connection ends.
+//  3. Its caller logs in at other nodes with clean start off, until one takes the session over. That may take long, so the Move answers
+//     the client's PINGREQs, and keeps the old connection alive.
+//  4. It requires compatible limits, and passes on what the old node sends until that connection ends.
 //  5. It sends PINGREQ to the new node. Before the response, the node repeats everything unacknowledged. The Move drops what the
 //     client already has, and passes on the rest.
 //  6. It releases the client's packets to the new node.
@@ -24,6 +25,7 @@
 //
 // # Unknown outcomes
 //
-// If the new node has received the CONNECT and does not respond, the client's connection ends. It cannot go on with the old node: EMQX
-// stops delivering messages when a takeover begins, and does not resume if the new node dies before the takeover is complete.
+// If a node has received the CONNECT and does not respond, another node can still take the session over. If none does, the client's
+// connection ends. It cannot go on with the old node: EMQX stops delivering messages when a takeover begins, and does not resume if the new
+// node dies before the takeover is complete.
 package takeover

@@ -9,31 +9,39 @@ func (m *Move) resume(node Peer, result Result) {
 	m.result, m.phase = result, finished
 }
 
-// stay finishes the move with the old node, if that is still connected.
-func (m *Move) stay(reason Reason) {
-	if m.closed[Old] {
+// goBack gives the client back to the old node. It waits for that node's PINGRESPs, to keep them from the client.
+func (m *Move) goBack() {
+	switch reason := m.result.Reason; {
+	case m.closed[Old] && m.unsure:
+		m.fail(reason, m.died)
+	case m.closed[Old] && reason == SessionMissing && m.takenOver && m.session.terms.Value().SessionExpiry == 0:
+		m.unsure = true
+		m.end(SessionEnded)
+	case m.closed[Old] && reason != SessionMissing && reason != PacketTooLarge && reason != UnexpectedPacket:
 		m.end(OldNodeClosed)
-		return
+	case m.closed[Old], m.pings > 0 && m.ticks >= 3*Patience, m.pings == 0 && m.unsure:
+		m.end(reason)
+	case m.pings == 0:
+		m.resume(Old, Result{Stayed, reason})
+	case !m.unsure:
+		m.release(Old)
 	}
-	m.resume(Old, Result{Stayed, reason})
 }
 
-// fail ends a connection that no node can serve any more. A new node that has closed or is silent may have died with the only copy of
-// the will. In that case the will is first given to the old node again. The client stays connected until then, so that this CONNECT
-// cannot take over its next connection.
-func (m *Move) fail(reason Reason) {
-	suspect := m.closed[New] || m.timeouts >= timeoutsToFail
-	if !m.connectSent || !suspect || !m.session.terms.Value().Will || m.goodbye() != nil {
+// fail ends a connection that no node can serve any more. If the new node may have died, the will is rescued first. The client stays
+// connected until then, so that the CONNECT for that cannot take over its next connection.
+func (m *Move) fail(reason Reason, died bool) {
+	if !died || !m.session.terms.Value().Will || m.goodbye() != nil {
 		m.end(reason)
 		return
 	}
-	m.result.Reason, m.phase, m.redial = reason, rescuing, true
+	m.result.Reason, m.phase = reason, rescuing
 	m.out[New], m.closed[New] = nil, true
 }
 
 // end finishes the move and the client's connection.
 func (m *Move) end(reason Reason) {
-	if m.connectSent {
+	if m.unsure {
 		// Either node may have the session, so the client's packets are lost, as on any broken connection. Both nodes must hear of
 		// a DISCONNECT, however, or one of them would publish the will.
 		goodbye := m.goodbye()
@@ -43,7 +51,7 @@ func (m *Move) end(reason Reason) {
 		m.release(Old)
 	}
 	// A client that hears of a takeover concludes that its id is used twice, and may not reconnect.
-	if m.connectSent && m.takenOver {
+	if m.unsure && m.takenOver {
 		m.farewell = nil
 	}
 	m.deliver(m.farewell)

@@ -2,6 +2,7 @@ package takeover
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -45,10 +46,27 @@ func (k kind) connect() []byte {
 
 // fault is a bug that is injected to show that the model notices it.
 type fault struct {
+	impatient  bool                // the client is released while a login is outstanding
 	unprepared bool                // the first CONNECT is sent as it is
 	begin      func(*Session)      // runs before each move
 	event      func(*Move, *model) // runs after each event of a move
 }
+
+// search is the caller's part of a move, as packages livemove and reach play it.
+type search struct {
+	step  searchStep
+	tries int
+}
+
+type searchStep int
+
+const (
+	awaitsReady searchStep = iota
+	awaitsConnack
+	awaitsLogout  // of a node that has found no session
+	awaitsMove    // No login is outstanding.
+	awaitsDeposit // of the will
+)
 
 // model relays one client as the edge does, moves it now and then, and lets everything else happen in a random order.
 type model struct {
@@ -64,7 +82,7 @@ type model struct {
 	peers   [3]*link
 	old     *channel
 	next    *channel
-	dialing bool
+	search  search
 	ended   bool
 	results []Result
 
@@ -81,6 +99,7 @@ func newModel(seed uint64, f fault) *model {
 	m.device = device{level: level, incoming: map[uint16]byte{}, outgoing: map[uint16]byte{}}
 	m.cluster = cluster{rand: r, level: level, persistent: level == 4 || bytes.Contains(m.kind.props, expiry), lossy: m.stormy && r.IntN(3) == 0}
 	m.cluster.earlyConnack = m.oneIn(2)
+	m.cluster.endsSessions = m.stormy && !m.cluster.persistent && m.oneIn(8)
 
 	first := m.kind.connect()
 	if !f.unprepared {
@@ -90,7 +109,7 @@ func newModel(seed uint64, f fault) *model {
 	m.old.connect, _ = mqtt.SplitConnect(first)
 	m.old.online, m.old.will, m.old.session.nextID = true, m.kind.will, uint16(65536-r.IntN(40))
 	m.cluster.owner = m.old
-	m.session, _ = newSession(m.kind.connect(), m.cluster.connack(0, 0, receiveMaximum))
+	m.session, _ = newSession(m.kind.connect(), m.cluster.connack(0, 0, aliasMaximum))
 	m.peers = [3]*link{&m.device.link, &m.old.link}
 	return m
 }
@@ -139,6 +158,11 @@ func (m *model) act() {
 		d.toEdge.write(packet(mqtt.PingreqType))
 	case 6, 7:
 		m.begin()
+	case 10:
+		if m.move != nil && m.search.step == awaitsConnack { // A login may take any time.
+			m.tick(1)
+			m.move.ticks = 0
+		}
 	case 8:
 		if m.move == nil {
 			m.session = restore(m.session.Save())
@@ -154,12 +178,7 @@ func (m *model) begin() {
 	if m.move != nil || m.ended || m.device.eofSeen || m.session.Obstacle() != None {
 		return
 	}
-	b := accepts
-	if m.stormy && m.oneIn(3) {
-		b = behaviour(m.rand.IntN(int(lowersLimits) + 1))
-	}
-	m.next = m.dial(b)
-	m.peers[New] = &m.next.link
+	m.search, m.next = search{tries: 1 + m.rand.IntN(3)}, &channel{dead: true}
 	if m.fault.begin != nil {
 		m.fault.begin(m.session)
 	}
@@ -179,7 +198,7 @@ func (m *model) mishap() {
 		d.toEdge.write(packet(mqtt.DisconnectType))
 		d.toEdge.closed = true
 	case 2, 3:
-		if m.move.phase < rescuing {
+		if m.move.phase < returning && m.search.step != awaitsLogout {
 			m.cluster.kill(m.next)
 			m.next.toEdge.bytes = m.next.toEdge.bytes[:m.rand.IntN(len(m.next.toEdge.bytes)+1)]
 		}
@@ -189,9 +208,13 @@ func (m *model) mishap() {
 			m.kicked = true
 		}
 	default:
-		m.excused = m.excused || m.move.phase >= rescuing || m.move.timeouts >= timeoutsToFail
-		m.move.Timeout()
-		require(m.move.timeouts < 3 || m.move.phase == finished, "a move outlasted three timeouts")
+		m.tick(1 + m.rand.IntN(Patience))
+	}
+}
+
+func (m *model) tick(n int) {
+	for ; n > 0 && m.move != nil; n-- {
+		m.move.Tick()
 		m.obey()
 	}
 }
@@ -211,7 +234,10 @@ func (m *model) progress() {
 			d.respond(0)
 		}
 	case 5:
-		m.redial()
+		if m.move != nil {
+			m.logIn()
+			m.obey()
+		}
 	default:
 		if m.nodes = slices.DeleteFunc(m.nodes, func(ch *channel) bool { return ch.dead }); len(m.nodes) > 0 {
 			m.cluster.step(m.nodes[m.rand.IntN(len(m.nodes))])
@@ -222,14 +248,68 @@ func (m *model) progress() {
 
 func (m *model) serving() bool { return !m.ended && !m.device.toEdge.closed }
 
-func (m *model) redial() {
-	if m.dialing && m.move != nil {
-		m.dialing = false
-		m.next = m.dial(accepts)
-		m.peers[New] = &m.next.link
-		m.move.Redialed(true)
-		m.obey()
+// logIn takes the next step of the search.
+func (m *model) logIn() {
+	s, ch := &m.search, m.next
+	connack, _, _ := mqtt.SplitPacket(ch.toEdge.bytes)
+	response, _, _ := parseConnack(connack, m.kind.level)
+	switch s.step {
+	case awaitsReady:
+		switch obstacle, decided := m.move.Ready(); {
+		case obstacle != None || s.tries == 0:
+			s.step = awaitsMove
+			m.move.GiveUp(cmp.Or(obstacle, Unreachable))
+		case decided && m.stormy && m.oneIn(3):
+			m.connect(behaviour(m.rand.IntN(int(lowersLimits)+1)), awaitsConnack)
+		case decided:
+			m.connect(accepts, awaitsConnack)
+		}
+	case awaitsConnack:
+		switch {
+		case m.fault.impatient && m.oneIn(4):
+			s.step = awaitsMove
+			m.move.GiveUp(TimedOut)
+		case ch.behaviour == hangs && m.oneIn(8): // The reset keeps it from reading the CONNECT.
+			m.cluster.kill(ch)
+			m.failed(TimedOut)
+		case connack == nil && ch.dead:
+			m.failed(NewNodeClosed)
+		case connack == nil:
+		case response.ReasonCode != 0:
+			m.failed(Refused)
+		case !response.SessionPresent:
+			ch.fromEdge.write(packet(mqtt.DisconnectType))
+			s.step = awaitsLogout
+		default:
+			s.step, m.peers[New] = awaitsMove, &ch.link
+			m.move.Accepted()
+		}
+	case awaitsLogout:
+		if ch.dead {
+			m.failed(SessionMissing)
+		}
+	case awaitsMove:
+		if m.move.WantsRescue() {
+			ch.fromEdge.closed, m.peers[New] = true, nil
+			m.connect(accepts, awaitsDeposit)
+		}
+	case awaitsDeposit:
+		if connack != nil {
+			s.step = awaitsMove
+			m.move.End()
+		}
 	}
+}
+
+func (m *model) connect(b behaviour, then searchStep) {
+	connect, _ := m.session.Connect()
+	m.next, m.search.step = m.dial(b), then
+	m.next.fromEdge.write(connect)
+}
+
+func (m *model) failed(why Reason) {
+	m.search = search{awaitsReady, m.search.tries - 1}
+	m.move.Failed(why)
 }
 
 // read lets the edge read some bytes of a peer, or its close.
@@ -274,13 +354,12 @@ func (m *model) obey() {
 			l.fromEdge.write(p)
 		}
 	}
-	if m.move.WantsRedial() {
-		m.next.fromEdge.closed, m.peers[New], m.dialing = true, nil, true
-	}
 	result, done := m.move.Result()
 	if !done {
 		return
 	}
+	require(m.next.dead || len(m.next.toEdge.bytes) > 0 || m.peers[New] != nil, "the client was released while a login was outstanding")
+	require(result.Reason != SessionEnded || m.cluster.endsSessions && m.cluster.wills <= 1, "a session has ended with %d wills", m.cluster.wills)
 	require(m.stormy || result.Outcome == Moved, "a move failed without a cause: %v", result.Reason)
 	require((result.Outcome == Moved) == (result.Reason == None), "the outcome %d has the reason %q", result.Outcome, result.Reason)
 	switch result.Outcome {
@@ -293,14 +372,14 @@ func (m *model) obey() {
 		require(!m.old.frozen, "the client stayed with a node that delivers nothing")
 	case Ended:
 		m.ended, m.old.fromEdge.closed = true, true
-		m.excused = m.excused || m.next.dead && !m.move.closed[New]
+		m.excused = m.excused || m.peers[New] != nil && m.next.dead && !m.move.closed[New]
 		if m.kind.level == mqtt.Level5 && m.move.MayDisconnect() {
 			m.device.fromEdge.write(mqtt.AppendDisconnect(nil, mqtt.UseAnotherServer))
 		}
 	}
 	m.next.fromEdge.closed = true
 	m.old.fromEdge.closed = m.old.fromEdge.closed || m.device.eofSeen
-	m.peers[Old], m.peers[New], m.move, m.dialing = &m.old.link, nil, nil, false
+	m.peers[Old], m.peers[New], m.move = &m.old.link, nil, nil
 	m.results = append(m.results, result)
 }
 
@@ -357,7 +436,7 @@ func TestMovesKeepEveryRuleInAnyOrderOfEvents(t *testing.T) {
 	}
 	t.Log(seen)
 	for _, want := range []Result{
-		{Moved, None}, {Stayed, Refused}, {Stayed, SessionMissing}, {Stayed, TimedOut}, {Stayed, NewNodeClosed}, {Stayed, Closing},
+		{Moved, None}, {Stayed, Refused}, {Stayed, SessionMissing}, {Stayed, TimedOut}, {Ended, SessionEnded}, {Stayed, Closing},
 		{Stayed, TopicAliases}, {Ended, LimitsDiffer}, {Ended, OldNodeClosed}, {Ended, NewNodeClosed}, {Ended, TimedOut}, {Ended, SessionMissing},
 	} {
 		if seen[want] == 0 {
@@ -383,11 +462,11 @@ func TestTheModelNoticesInjectedFaults(t *testing.T) {
 		"topic aliases overlooked": {fault{event: func(m *Move, _ *model) { m.session.obstacle.CompareAndSwap(uint32(TopicAliases), 0) }}, "topic alias"},
 		"a ping too many awaited":  {fault{begin: func(s *Session) { s.pings++ }}, "extra PINGRESP"},
 		"every repetition dropped": {fault{event: assumeDelivered}, "for the client was lost"},
-		"client not held back":     {during(connecting, releaseWholePacket), "cannot use"},
+		"client not held back":     {during(holding, releaseWholePacket), "cannot use"},
 		"old node's tail dropped":  {during(draining, func(m *Move) { m.closed[Old], m.takenOver = true, true }), "lost"},
 		"will not rescued":         {during(rescuing, func(m *Move) { m.end(NewNodeClosed) }), "will was lost"},
-		"second will not cleared":  {during(leaving, func(m *Move) { m.out[New] = nil; m.stay(SessionMissing) }), "false will"},
-		"stays on unknown outcome": {during(rescuing, func(m *Move) { m.stay(TimedOut) }), "delivers nothing"},
+		"login abandoned":          {fault{impatient: true}, "outstanding"},
+		"stays on unknown outcome": {during(returning, func(m *Move) { m.unsure = false }), "delivers nothing"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(modelSeeds) {

@@ -1,19 +1,21 @@
 package takeover
 
+import "cmp"
+
 // Peer is one of the three connections of a move.
 type Peer uint8
 
 const (
 	Client Peer = iota
 	Old         // the node that has the session
-	New         // the node that is to take it over
+	New         // the node that has accepted the CONNECT
 )
 
 // Outcome tells the caller how to go on after a move.
 type Outcome uint8
 
 const (
-	// Stayed means: close New, and relay between Client and Old.
+	// Stayed means: relay between Client and Old.
 	Stayed Outcome = iota
 	// Moved means: close Old, and relay between Client and New.
 	Moved
@@ -34,39 +36,92 @@ const (
 	maxPacket = 16 << 20
 )
 
-// Move is one attempt to move a client. The caller reports events with Receive, Closed, Timeout and Redialed. After Begin and after
-// each event, it writes the Output of all three peers and looks at WantsRedial and Result. Write errors need not be reported.
+// Move is one attempt to move a client. The caller logs in at other nodes, each time when Ready allows it, and reports each login with Failed or
+// Accepted. If none is accepted, it calls GiveUp. A Move does not finish before that, so a client is never released while a CONNECT is
+// outstanding. The caller reports all other events with Receive, Closed and Tick. After each call it writes the Output of all peers, and
+// looks at WantsRescue and Result. Write errors need not be reported.
 //
 // A Move shows the bytes that it passes on to its Session. It is not safe for concurrent use.
 type Move struct {
 	session *Session
 	phase   phase
-	result  Result // its Reason is set as soon as the move is given up
+	result  Result // its Reason is set as soon as the move cannot succeed
 
 	in, out [3][]byte // by Peer
 	closed  [3]bool
 
-	timeouts    int
-	pingsAhead  uint16 // PINGRESPs that the old node owes the client before the one that is meant for the Move
-	connectSent bool
-	farewell    []byte // a node's DISCONNECT, which the client gets only if its connection ends
-	takenOver   bool   // the old node has said so
-	closing     bool   // a DISCONNECT may have passed before the move
-	redial      bool
+	ticks      int    // since the present wait began
+	pingsAhead uint16 // PINGRESPs that the old node owes the client before those that are meant for the Move
+	pings      int    // PINGRESPs that it owes the Move
+	heard      bool   // the client has sent something since the last tick
+
+	failure   Reason // the most telling one of the logins
+	unsure    bool   // a node may have begun a takeover
+	died      bool   // it has closed without a response
+	farewell  []byte // a node's DISCONNECT, which the client gets only if its connection ends
+	takenOver bool   // the old node has said so
+	closing   bool   // a DISCONNECT may have passed before the move
 }
 
-// Begin starts a move. The caller has connected to the new node, and has sent it everything that precedes a CONNECT. Both directions
-// may be in the middle of a packet.
+// Begin starts a move. Both directions may be in the middle of a packet.
 func (s *Session) Begin() *Move {
 	m := &Move{session: s, closing: s.Obstacle() == Closing}
 	m.run()
 	return m
 }
 
+// Ready reports whether it is decided if a CONNECT may be sent now, and the reason if it may not.
+func (m *Move) Ready() (obstacle Reason, decided bool) {
+	settled := m.phase == holding && m.pings == 0
+	switch {
+	case m.closed[Old]:
+		return OldNodeClosed, true
+	case m.session.Obstacle() != None:
+		return m.session.Obstacle(), true
+	case m.closed[Client] || m.goodbye() != nil:
+		return Closing, true
+	case !settled && m.ticks >= Patience:
+		return TimedOut, true
+	}
+	return None, settled
+}
+
+// Failed reports that a node has got the CONNECT and does not serve the client. The caller has closed that connection. With Refused and
+// SessionMissing, the node has responded and keeps nothing of the client. All other reasons leave open what it has done.
+func (m *Move) Failed(why Reason) {
+	if why == SessionMissing || m.failure != SessionMissing && !m.unsure {
+		m.failure = why
+	}
+	m.unsure = m.unsure || why != Refused && why != SessionMissing // Authentication precedes the takeover.
+	m.died = m.died || why == NewNodeClosed
+	m.pingOld() // The response shows that the old connection is intact.
+}
+
+// Accepted reports that a node has responded with Session Present. It is the peer New from now on, and its bytes begin with that CONNACK.
+func (m *Move) Accepted() {
+	if m.phase == holding {
+		m.phase, m.ticks, m.unsure = accepted, 0, true
+	}
+}
+
+// GiveUp reports that no further login will be tried. The reason counts only if none has failed.
+func (m *Move) GiveUp(why Reason) {
+	m.result.Reason, m.phase = cmp.Or(m.result.Reason, m.failure, why), returning
+	m.run()
+}
+
+// End ends the client's connection without further waiting. The caller has closed all logins.
+func (m *Move) End() {
+	if m.phase != finished {
+		m.end(cmp.Or(m.result.Reason, TimedOut))
+	}
+}
+
 // Receive reports bytes from a peer, in pieces of any size. It copies them.
 func (m *Move) Receive(from Peer, p []byte) {
 	if m.phase != finished && !m.closed[from] {
 		m.in[from] = append(m.in[from], p...)
+		m.heard = m.heard || from == Client
 		m.run()
 	}
 }
@@ -78,9 +133,10 @@ func (m *Move) Closed(p Peer) {
 	m.run()
 }
 
-// Timeout reports that another interval of a few seconds has passed since Begin. The third call finishes any move.
-func (m *Move) Timeout() {
-	m.timeouts++
+// Tick reports that about half a second has passed, which is shorter than any keepalive.
+func (m *Move) Tick() {
+	m.ticks++
+	m.keepAlive()
 	m.run()
 }
 
@@ -97,24 +153,13 @@ func (m *Move) Reads(p Peer) bool {
 	return m.phase != finished && !m.closed[p] && (needed || len(m.in[p]) < maxHeld)
 }
 
-// WantsRedial returns true at most once. The caller then closes New, connects to the old node in its place, and calls Redialed.
-func (m *Move) WantsRedial() bool {
-	wanted := m.redial && m.phase == rescuing
-	m.redial = false
-	return wanted
-}
+// WantsRescue reports whether the new node may have died with the only copy of the will. The caller then closes New, logs in at the old node
+// with the same CONNECT, closes that connection so that the will is published, and calls End.
+func (m *Move) WantsRescue() bool { return m.phase == rescuing }
 
-// Redialed reports whether the connection that WantsRedial asked for was made. From now on it is the peer New.
-func (m *Move) Redialed(ok bool) {
-	switch {
-	case m.phase != rescuing:
-	case ok:
-		m.in[New], m.closed[New] = nil, false
-		m.out[New] = []byte(m.session.connect)
-		m.phase = depositing
-	default:
-		m.end(m.result.Reason)
-	}
+// Deserted reports whether the client has closed during a login, and has left nothing that a node should get.
+func (m *Move) Deserted() bool {
+	return m.phase == holding && m.closed[Client] && len(m.in[Client]) == 0
 }
 
 // Result returns the result, and whether the move has finished. The last Output must still be written.

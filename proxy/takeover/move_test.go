@@ -2,18 +2,18 @@ package takeover
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
-// connectingMove returns the move of a client with a will, just after its CONNECT was sent.
+// connectingMove returns the move of a client with a will, when its CONNECT may be sent.
 func connectingMove() *Move {
 	s, _ := newSession(kind{level: 5, id: "a", will: true}.connect(), connack5())
 	m := s.Begin()
 	m.Receive(Old, packet(mqtt.PingrespType))
 	m.Output(Old)
-	m.Output(New)
 	return m
 }
 
@@ -27,10 +27,11 @@ func wantResult(t *testing.T, m *Move, want Result) {
 func TestAFailedMoveTellsBothNodesOfTheClientsDisconnect(t *testing.T) {
 	m, goodbye := connectingMove(), packet(mqtt.DisconnectType)
 	m.Receive(Client, append(packet(mqtt.PingreqType), goodbye...))
-	m.Timeout()
-	m.Timeout()
+	m.Failed(TimedOut)
+	m.GiveUp(Unreachable)
+	m.Receive(Old, packet(mqtt.PingrespType))
 	wantResult(t, m, Result{Ended, TimedOut})
-	if m.WantsRedial() || !bytes.Equal(m.Output(Old), goodbye) || !bytes.Equal(m.Output(New), goodbye) {
+	if !bytes.HasSuffix(m.Output(Old), goodbye) || !bytes.Equal(m.Output(New), goodbye) {
 		t.Error("a node would publish the will")
 	}
 }
@@ -39,6 +40,7 @@ func TestTheClientHearsOfAKickButNotOfTheTakeover(t *testing.T) {
 	for code, hidden := range map[byte]bool{sessionTakenOver: true, mqtt.AdministrativeAction: false} {
 		m := connectingMove()
 		m.Receive(Old, mqtt.AppendDisconnect(nil, code))
+		m.Accepted()
 		m.Receive(New, connack5([]byte{0x24, 0}))
 		wantResult(t, m, Result{Ended, LimitsDiffer})
 		if got := m.Output(Client); (len(got) == 0) != hidden || m.MayDisconnect() != hidden {
@@ -47,19 +49,47 @@ func TestTheClientHearsOfAKickButNotOfTheTakeover(t *testing.T) {
 	}
 }
 
-func TestAMoveEndsIfTheWillCannotBeRescued(t *testing.T) {
-	m := connectingMove()
-	m.Closed(New)
-	if !m.WantsRedial() || m.WantsRedial() {
-		t.Fatal("want exactly one request to redial")
+func TestOnlyANodeThatClosedAfterTheTakeoverMakesAMoveRescueTheWill(t *testing.T) {
+	// After a silence it is more likely that the device has connected again, and the rescue would throw it out.
+	for why, want := range map[Reason]bool{NewNodeClosed: true, TimedOut: false, Closing: false} {
+		m := connectingMove()
+		m.Receive(Old, mqtt.AppendDisconnect(nil, sessionTakenOver))
+		m.Failed(why)
+		m.GiveUp(Unreachable)
+		if m.WantsRescue() != want {
+			t.Errorf("%s: want a rescue: %t", why, want)
+		}
+		m.End()
+		wantResult(t, m, Result{Ended, why})
 	}
-	m.Redialed(false)
-	wantResult(t, m, Result{Ended, NewNodeClosed})
+}
+
+func TestASlowLoginKeepsOnlyALiveClientAlive(t *testing.T) {
+	m, ping, pong, message := connectingMove(), packet(mqtt.PingreqType), packet(mqtt.PingrespType), packet(0x30, str("t"), []byte{0})
+	for range 100 {
+		m.Tick()
+	}
+	if got := m.Output(Old); len(got) > 0 {
+		t.Errorf("the old node got %x for a silent client", got)
+	}
+	m.Receive(Client, slices.Concat(message, ping, message[:2]))
+	m.Tick()
+	m.Receive(Old, pong)
+	if toOld, toClient := m.Output(Old), m.Output(Client); !bytes.Equal(toOld, ping) || !bytes.Equal(toClient, pong) {
+		t.Errorf("the old node got %x, and the client %x", toOld, toClient)
+	}
+	m.Receive(Client, make([]byte, maxHeld))
+	m.Tick()
+	m.Tick()
+	if got := m.Output(Old); !bytes.Equal(got, slices.Concat(ping, ping)) {
+		t.Errorf("the old node got %x for a client that is not read", got)
+	}
 }
 
 func TestAMoveHoldsABoundedNumberOfBytes(t *testing.T) {
 	m := connectingMove()
 	m.Receive(Client, make([]byte, maxHeld))
+	m.Accepted()
 	m.Receive(New, append(connack5(), make([]byte, maxHeld)...))
 	if m.Reads(Client) || m.Reads(New) || !m.Reads(Old) {
 		t.Error("only the old node should be read now")

@@ -1,6 +1,7 @@
 package takeover
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 
@@ -11,27 +12,20 @@ import (
 type phase uint8
 
 const (
-	pausing    phase = iota // the end of the client's current packet
-	settling                // the old node's PINGRESP
-	connecting              // the new node's CONNACK
-	draining                // the end of the old connection
-	replaying               // the new node's PINGRESP
+	pausing   phase = iota // the end of the client's current packet
+	holding                // the old node's PINGRESP, and then the caller's logins
+	accepted               // the bytes of the new node's CONNACK
+	draining               // the end of the old connection
+	replaying              // the new node's PINGRESP
 
-	checking // the new node found no session: the old node's PINGRESP, which shows that the session is still there
-	leaving  // the new node's close, which shows that it has dropped its copy of the will
-
-	rescuing   // the new node may have died with the will: a second connection to the old node
-	depositing // the CONNACK on that connection, whose close then publishes the will
+	returning // no node has taken the client: the old node's PINGRESPs
+	rescuing  // the caller's login with the will
 
 	finished
 )
 
-// How many calls of Timeout a Move waits. It gives up early while the client can still stay, and keeps the last interval for the will.
-const (
-	timeoutsToStay = 1 + iota
-	timeoutsToFail
-	timeoutsToEnd
-)
+// Patience is how many ticks a Move waits for the old node before it gives up. It waits longer where giving up ends the connection.
+const Patience = 6
 
 // sessionTakenOver is a reason code of DISCONNECT (MQTT 5.0 section 3.14.2.1).
 const sessionTakenOver = 0x8e
@@ -49,100 +43,57 @@ func (m *Move) run() {
 func (m *Move) step() {
 	switch m.phase {
 	case pausing:
-		m.pause()
-	case settling:
-		m.settle()
-	case connecting:
-		m.readConnack()
+		m.completePacket(Client, Old, client)
+		if _, decided := m.Ready(); !decided && m.session.atBoundary(client) {
+			m.pingsAhead, m.phase = m.session.pings, holding
+			m.pingOld()
+		}
+	case accepted:
+		m.compareTerms()
 	case draining:
 		m.drain()
 	case replaying:
 		m.replay()
-	case checking:
-		m.check()
-	case leaving:
-		if m.closed[New] || m.timeouts >= timeoutsToEnd {
-			m.stay(SessionMissing)
-		}
-	case rescuing, depositing:
-		if m.timeouts >= timeoutsToEnd || m.phase == depositing && (len(m.in[New]) > 0 || m.closed[New]) {
-			m.end(m.result.Reason)
-		}
+	case returning:
+		m.goBack()
 	}
 }
 
-func (m *Move) pause() {
-	m.completePacket(Client, Old, client)
-	switch reason := m.doubt(); {
-	case reason != None || m.closed[Old]:
-		m.stay(reason)
-	case m.session.atBoundary(client):
-		m.pingOld(settling)
+func (m *Move) pingOld() {
+	if m.pings++; m.pings == 1 {
+		m.ticks = 0
 	}
-}
-
-// settle lets the client go on if the move is given up. The Move must still wait, to keep its PINGRESP from the client.
-func (m *Move) settle() {
-	if m.result.Reason == None {
-		m.result.Reason = m.doubt()
-	}
-	switch {
-	case m.closed[Old]:
-		m.end(OldNodeClosed)
-	case m.timeouts >= timeoutsToEnd:
-		m.end(TimedOut)
-	case m.result.Reason != None:
-		m.release(Old)
-	}
-}
-
-// doubt returns a reason not to send the CONNECT, or None.
-func (m *Move) doubt() Reason {
-	switch {
-	case m.session.Obstacle() != None:
-		return m.session.Obstacle()
-	case m.closed[Client]:
-		return Closing
-	case m.closed[New]:
-		return NewNodeClosed
-	case len(m.in[New]) > 0:
-		return UnexpectedPacket
-	case m.timeouts >= timeoutsToStay:
-		return TimedOut
-	}
-	return None
-}
-
-func (m *Move) pingOld(next phase) {
 	m.out[Old] = append(m.out[Old], mqtt.PingreqType, 0)
-	m.pingsAhead, m.phase = m.session.pings, next
 }
 
-// oldResponded handles the response to pingOld.
-func (m *Move) oldResponded() {
-	switch {
-	case m.phase == settling && m.result.Reason != None:
-		m.stay(m.result.Reason)
-	case m.phase == settling:
-		m.out[New] = []byte(m.session.connect)
-		m.connectSent, m.phase = true, connecting
-	default:
-		m.out[New] = append(m.out[New], m.discard()...)
-		m.phase = leaving
+// keepAlive keeps the client and the old node from giving each other up while the client is held. A PINGREQ does not change the session, so
+// it does no harm in a takeover. The old node gets none for a silent client.
+func (m *Move) keepAlive() {
+	if m.phase == holding && !m.closed[Client] && (m.heard || !m.Reads(Client)) {
+		m.pingOld()
 	}
-}
-
-// discard returns the DISCONNECT that clears the will, and in MQTT 5 also ends the session.
-func (m *Move) discard() []byte {
-	if m.session.level == mqtt.Level5 {
-		return []byte{mqtt.DisconnectType, 7, 0, 5, byte(mqtt.SessionExpiry), 0, 0, 0, 0}
+	m.heard = false
+	if m.phase == finished || m.session.Obstacle() != None || m.session.pings > 0 || !m.session.atBoundary(client) || !m.session.atBoundary(server) {
+		return
 	}
-	return []byte{mqtt.DisconnectType, 0}
+	kept, rest := m.in[Client][:0], m.in[Client]
+	for {
+		packet, _, err := mqtt.SplitPacket(rest)
+		if err != nil {
+			m.in[Client] = append(kept, rest...)
+			return
+		}
+		if rest = rest[len(packet):]; packet[0] == mqtt.PingreqType {
+			m.deliver([]byte{mqtt.PingrespType, 0})
+		} else {
+			kept = append(kept, packet...)
+		}
+	}
 }
 
 // readOld passes on the old node's packets, except for its DISCONNECT and the responses to pingOld.
 func (m *Move) readOld() {
-	if m.phase == rescuing || m.phase == depositing {
+	if m.phase == rescuing {
 		return
 	}
 	m.completePacket(Old, Client, server)
@@ -150,55 +101,47 @@ func (m *Move) readOld() {
 		packet, body, problem := m.next(Old)
 		switch {
 		case problem != None:
-			m.in[Old], m.closed[Old] = nil, true
-			m.fail(problem)
+			m.in[Old], m.closed[Old], m.result.Reason = nil, true, problem
 			return
 		case packet == nil:
 			return
 		case packet[0]>>4 == disconnect:
 			m.farewell, m.takenOver = packet, len(body) > 0 && body[0] == sessionTakenOver
 			m.in[Old], m.closed[Old] = nil, true
-		case packet[0]>>4 != pingresp || m.phase != settling && m.phase != checking:
+		case packet[0]>>4 != pingresp || m.pings == 0:
 			m.deliver(packet)
 		case m.pingsAhead > 0:
 			m.pingsAhead--
 			m.deliver(packet)
 		default:
-			m.oldResponded()
+			m.pings--
 		}
 	}
 }
 
-func (m *Move) readConnack() {
+func (m *Move) compareTerms() {
 	packet, _, problem := m.next(New)
 	if packet == nil {
 		m.awaitNew(problem)
 		return
 	}
-	connack, properties, ok := parseConnack(packet, m.session.level)
-	connect, _ := mqtt.SplitConnect([]byte(m.session.connect)) // The Session has checked it.
-	switch {
-	case !ok:
-		m.fail(UnexpectedPacket)
-	case connack.ReasonCode != 0: // Authentication precedes the takeover, so the old connection is intact.
-		m.stay(Refused)
-	case !connack.SessionPresent:
-		m.pingOld(checking)
-	case !newTerms(&connect, properties).honours(m.session.terms.Value()):
-		m.fail(LimitsDiffer)
-	default:
-		m.out[New] = append(m.out[New], mqtt.PingreqType, 0)
-		m.phase = draining
+	_, properties, _ := parseConnack(packet, m.session.level)  // The caller has checked it,
+	connect, _ := mqtt.SplitConnect([]byte(m.session.connect)) // and the Session this.
+	if !newTerms(&connect, properties).honours(m.session.terms.Value()) {
+		m.end(LimitsDiffer)
+		return
 	}
+	m.out[New] = append(m.out[New], mqtt.PingreqType, 0)
+	m.phase = draining
 }
 
 func (m *Move) drain() {
 	switch {
 	case !m.closed[Old]:
 		m.awaitNew(None) // EMQX 5.10 and 6 send CONNACK before they end the old connection.
-	case !m.session.atBoundary(server), !m.takenOver && (m.farewell != nil || m.session.terms.Value().Will):
+	case m.result.Reason != None, !m.session.atBoundary(server), !m.takenOver && (m.farewell != nil || m.session.terms.Value().Will):
 		// The client has only a part of a packet, or the old node has ended the connection itself and may have published the will.
-		m.fail(OldNodeClosed)
+		m.fail(cmp.Or(m.result.Reason, OldNodeClosed), m.closed[New])
 	default:
 		m.in[Old], m.farewell, m.phase = nil, nil, replaying
 	}
@@ -224,7 +167,7 @@ func (m *Move) replay() {
 			m.farewell, m.takenOver = packet, false
 			m.end(NewNodeClosed)
 		default:
-			m.fail(UnexpectedPacket)
+			m.fail(UnexpectedPacket, m.closed[New])
 		}
 	}
 }
@@ -235,7 +178,7 @@ func (m *Move) deliverOnce(packet, body []byte) {
 	if packet[0]&dupFlag != 0 && packet[0]&qosFlags != 0 {
 		id, ok := packetID(body)
 		if !ok {
-			m.fail(UnexpectedPacket)
+			m.fail(UnexpectedPacket, m.closed[New])
 			return
 		}
 		if m.session.awaits(id) {
@@ -258,22 +201,15 @@ func packetID(body []byte) (uint16, bool) {
 	return binary.BigEndian.Uint16(body[start:]), true
 }
 
-func (m *Move) check() {
-	// If the new node has closed, it may have published its copy of the will, so the client has to announce itself again.
-	if m.closed[Old] || m.closed[New] && m.session.terms.Value().Will || m.timeouts >= timeoutsToFail {
-		m.fail(SessionMissing)
-	}
-}
-
 // awaitNew fails the move if there is no point in waiting for the new node.
 func (m *Move) awaitNew(problem Reason) {
 	switch {
 	case problem != None:
-		m.fail(problem)
+		m.fail(problem, m.closed[New])
 	case m.closed[New]:
-		m.fail(NewNodeClosed)
-	case m.timeouts >= timeoutsToFail:
-		m.fail(TimedOut)
+		m.fail(NewNodeClosed, true)
+	case m.ticks >= 2*Patience:
+		m.fail(TimedOut, true)
 	}
 }
 

@@ -29,6 +29,7 @@ const (
 	NewNodeClosed
 	UnexpectedPacket
 	PacketTooLarge
+	SessionEnded
 )
 
 var reasons = [...]struct{ name, text string }{
@@ -50,6 +51,7 @@ var reasons = [...]struct{ name, text string }{
 	NewNodeClosed:          {"new_node_closed", "closed by the new node"},
 	UnexpectedPacket:       {"unexpected_packet", "unexpected packet from a node"},
 	PacketTooLarge:         {"packet_too_large", "packet too large to hold"},
+	SessionEnded:           {"session_ended", "session ended by the takeover"},
 }
 
 // Reasons returns all reasons except None.
@@ -65,6 +67,9 @@ func Reasons() []Reason {
 func ReasonNamed(name string) Reason {
 	return Reason(max(slices.IndexFunc(reasons[:], func(r struct{ name, text string }) bool { return r.name == name }), 0))
 }
+
+// IsObstacle reports whether the reason lies in the client.
+func (r Reason) IsObstacle() bool { return r != None && r <= Closing }
 
 // String returns the stable name that logs, metrics and the API use. It is "" for None.
 func (r Reason) String() string { return reasons[r].name }

@@ -74,6 +74,17 @@ func parseConnack(packet []byte, level byte) (mqtt.Connack, mqtt.Properties, boo
 // Obstacle returns what keeps the client from moving, or None. An obstacle is permanent.
 func (s *Session) Obstacle() Reason { return Reason(s.obstacle.Load()) }
 
+// Connect returns the CONNECT with which a node takes the session over, and its protocol level.
+func (s *Session) Connect() (packet []byte, level byte) { return []byte(s.connect), s.level }
+
+// CleanConnect returns a CONNECT that discards the client's session, and whose own session ends with its connection.
+func (s *Session) CleanConnect() []byte {
+	f, _ := mqtt.SplitConnect([]byte(s.connect)) // Init has checked it.
+	f.Flags |= mqtt.CleanStartFlag
+	f.Properties = f.Properties.Without(mqtt.SessionExpiry)
+	return f.Append(nil)
+}
+
 // String keeps the password out of anything that prints a Session.
 func (s *Session) String() string { return "takeover.Session" }
 

@@ -84,7 +84,7 @@ func TestOnlyLimitsThatAreNoStricterAreCompatible(t *testing.T) {
 		"":                     true,
 		"\x21\x00\x21":         true,
 		"\x13\x00\x3c":         true,
-		"\x21\x00\x1f":         false,
+		"\x21\x00\x1f":         true,
 		"\x13\x00\x1e":         false,
 		"\x11\x00\x00\x00\x01": false,
 		"\x27\x00\x10\x00\x00": false,
@@ -166,13 +166,18 @@ func FuzzAnyBytesLeaveAMoveThatFinishes(f *testing.F) {
 		s.FromClient(fromClient)
 		m := s.Begin()
 		m.Receive(Old, fromOld)
+		if obstacle, decided := m.Ready(); decided && obstacle == None {
+			m.Accepted()
+		} else {
+			m.GiveUp(TimedOut)
+		}
 		m.Receive(New, fromNew)
 		m.Receive(Client, fromClient)
-		for range 3 {
-			m.Timeout()
+		for range 3 * Patience {
+			m.Tick()
 		}
-		if _, done := m.Result(); !done {
-			panic("the move outlasted three timeouts")
+		if _, done := m.Result(); !done && !m.WantsRescue() {
+			panic("the move outlasted its ticks")
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 const (
 	pubcomp        = 7
 	receiveMaximum = 4
+	aliasMaximum   = 9
 )
 
 var aliasProperty = []byte{0x23, 0, 1}
@@ -189,7 +190,8 @@ type behaviour int
 const (
 	accepts behaviour = iota
 	refuses
-	findsNoSession
+	findsNoSession // It is outside the cluster.
+	hangs
 	lowersLimits
 )
 
@@ -218,14 +220,15 @@ type cluster struct {
 	wills        int
 	aliasKnownBy *channel
 	earlyConnack bool // As in EMQX 5.10 and 6, CONNACK precedes the end of the takeover.
+	endsSessions bool // As in EMQX 6, a takeover ends a session with expiry 0.
 	lossy        bool // a closing connection may lose its last bytes, and with them messages of QoS 0
 }
 
-func (c *cluster) connack(present, code, receiveMax byte) []byte {
+func (c *cluster) connack(present, code, aliases byte) []byte {
 	if c.level != mqtt.Level5 {
 		return packet(0x20, []byte{present, code})
 	}
-	return packet(0x20, []byte{present, code}, properties([]byte{0x21, 0, receiveMax}, []byte{0x22, 0, 9}, []byte{0x12}, str("assigned")))
+	return packet(0x20, []byte{present, code}, properties([]byte{0x21, 0, receiveMaximum}, []byte{0x22, 0, aliases}, []byte{0x12}, str("assigned")))
 }
 
 func (c *cluster) publish() {
@@ -263,7 +266,7 @@ func (c *cluster) send(ch *channel, m message, flags byte) {
 // step lets a channel do one thing.
 func (c *cluster) step(ch *channel) {
 	switch {
-	case ch.dead:
+	case ch.dead, ch.behaviour == hangs:
 	case ch.opening:
 		c.completeTakeover(ch)
 	default:
@@ -354,11 +357,14 @@ func (c *cluster) open(ch *channel, connect []byte) {
 	require(c.level != mqtt.Level5 || c.persistent == ch.connect.Properties.Has(mqtt.SessionExpiry), "the session's lifetime changed")
 	switch {
 	case ch.behaviour == refuses:
-		ch.toEdge.write(c.connack(0, 0x86, receiveMaximum))
+		ch.toEdge.write(c.connack(0, 0x86, aliasMaximum))
 		c.close(ch)
+	case c.endsSessions && ch.behaviour != findsNoSession && c.owner != nil:
+		c.kick(c.owner, sessionTakenOver)
+		fallthrough
 	case ch.behaviour == findsNoSession || c.owner == nil:
 		ch.online, ch.will = true, hasWill(&ch.connect)
-		ch.toEdge.write(c.connack(0, 0, receiveMaximum))
+		ch.toEdge.write(c.connack(0, 0, aliasMaximum))
 	default:
 		// What the old channel processes from now on is missing from this copy.
 		from := c.owner.session
@@ -379,7 +385,7 @@ func (c *cluster) completeTakeover(ch *channel) {
 		if c.earlyConnack {
 			c.close(ch)
 		}
-		ch.toEdge.write(c.connack(0, 0, receiveMaximum))
+		ch.toEdge.write(c.connack(0, 0, aliasMaximum))
 		return
 	}
 	ch.session.queue = old.session.queue
@@ -405,7 +411,7 @@ func (c *cluster) completeTakeover(ch *channel) {
 }
 
 func (c *cluster) accept(ch *channel) {
-	limit := byte(receiveMaximum)
+	limit := byte(aliasMaximum)
 	if ch.behaviour == lowersLimits {
 		limit--
 	}

@@ -1,0 +1,119 @@
+package reach
+
+import (
+	"errors"
+	"io"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/takeover"
+)
+
+// Takeover is a live move: the client has a session on another endpoint, and an endpoint that does not find it has failed.
+type Takeover interface {
+	// Hold is called before each CONNECT. It waits until the session may be taken over, or else returns false, which ends the search.
+	Hold() bool
+	// Failed reports a CONNECT that has not taken the session over, as [takeover.Move.Failed] expects it. leftEmpty means that the endpoint keeps
+	// an empty session.
+	Failed(why takeover.Reason, addr string, leftEmpty bool)
+	// CleanConnect returns the CONNECT that discards the client's session, framed like [Login].Connect. It returns nil if the client has gone,
+	// because that could hit its next connection.
+	CleanConnect() []byte
+}
+
+// takeOver is try for a live move.
+func (l *Login) takeOver(began time.Time) (Response, error) {
+	a := &l.current
+	if a.lease.LastResort() { // This client has a working endpoint.
+		return Response{}, errEjected
+	}
+	r, err := l.logIn(l.Connect, l.Level, began)
+	if err == nil && !r.Complete {
+		err = mqtt.ErrNotConnack
+		a.abandon(err)
+	}
+	if !a.asked || err == nil && r.ReasonCode == 0 {
+		return r, err
+	}
+	why, leftEmpty := takeover.TimedOut, false
+	switch {
+	case err == errNoSession:
+		l.logOut(r)
+		why, leftEmpty = takeover.SessionMissing, l.Level != mqtt.Level5 && !l.discard(a.lease)
+	case err == nil, hasAnswered(err):
+		why = takeover.Refused
+	case err == ErrClientLeft:
+		why = takeover.Closing
+	case l.Client.Left() && l.Caller.Canceled(): // The caller has reset the connection.
+		err = ErrCanceled
+	case errors.Is(err, errClosed):
+		why = takeover.NewNodeClosed
+	case errors.Is(err, mqtt.ErrNotConnack):
+		why = takeover.UnexpectedPacket
+	}
+	l.Takeover.Failed(why, a.lease.Addr(), leftEmpty)
+	if err == errNoSession && !l.Takeover.Hold() { // If the session has ended, the endpoint is right.
+		err = ErrCanceled
+	}
+	return r, err
+}
+
+// hold returns nil when CONNECT may be sent.
+func (l *Login) hold() error {
+	a, start := &l.current, time.Now()
+	ready := l.Takeover.Hold()
+	a.held = time.Since(start)
+	switch {
+	case !ready:
+		return ErrCanceled
+	case a.conn.PeerClosed(): // A full node does that. Without a CONNECT it is certain that no takeover has begun.
+		return errClosed
+	}
+	return a.conn.SetWriteDeadline(time.Now().Add(l.Timeout))
+}
+
+// discard ends the empty session that a login has made, or else the client would later be told that its session is present.
+func (l *Login) discard(at balancer.Lease) bool {
+	connect := l.Takeover.CleanConnect()
+	if connect == nil {
+		return false
+	}
+	v, r, ok := l.visit(at, connect)
+	if ok {
+		v.logOut(r)
+	}
+	return ok
+}
+
+// PublishWill logs in at the endpoint of a lease that the caller holds, and closes without DISCONNECT. resumes says whether the client would ask
+// for its session again.
+func (l *Login) PublishWill(at balancer.Lease, resumes bool) {
+	v, r, ok := l.visit(at, l.Connect)
+	if !ok {
+		return
+	}
+	c := &v.current.conn
+	defer c.Close()
+	if resumes && !r.SessionPresent { // A DISCONNECT that ends the session would lose the will. A clean login publishes it.
+		c.SetDeadline(time.Now().Add(logoutTimeout))
+		c.CloseWrite()
+		io.Copy(io.Discard, c)
+		l.discard(at)
+	}
+}
+
+// visit logs in at one endpoint without judging it. If the endpoint accepts, the caller has to close the connection of the returned Login.
+func (l Login) visit(at balancer.Lease, connect []byte) (_ *Login, r Response, accepted bool) {
+	l.Takeover, l.current = nil, attempt{lease: at, client: l.Client, connect: connect, level: l.Level}
+	err := l.connect(l.Dialer, l.address(), time.Now())
+	if err != nil {
+		return nil, r, false
+	}
+	if r, err = l.readConnack(); err != nil {
+		l.current.abandon(err)
+	} else if r.ReasonCode != 0 {
+		l.current.conn.Close()
+	}
+	return &l, r, err == nil && r.ReasonCode == 0
+}
