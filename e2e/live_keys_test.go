@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/internal/must"
 )
@@ -52,6 +53,34 @@ func TestADryRunForeseesWhatEachKeyOfLiveMoveGains(t *testing.T) {
 		}
 		r.awaitOn(a, 0)
 	}
+}
+
+func TestANodeOfEMQX6IsRecognisedAndRememberedAcrossAnUpgrade(t *testing.T) {
+	t.Parallel()
+	c := fakecluster.New()
+	a, _ := startStandIn(t, c, fakecluster.Options{Host: "127.0.0.2", Version: fakecluster.EMQX63})
+	b, _ := startStandIn(t, c, fakecluster.Options{Host: "127.0.0.3"})
+	r := newLiveRig(t, a, b).start()
+	r.device("tcp", plainKind)
+	r.device("tls", plainKind)
+	underTraffic([]*liveDevice{r.device("tcp", delayedWillKind)}, func() {
+		r.enable(b)
+		if out := r.command("drain", "--host", a.host, "--over", "0s", "--wait"); !strings.Contains(out, "1 client moved live; 2 had to") || !strings.Contains(out, "live_move.grace") {
+			t.Errorf("the drain says: %s", out)
+		}
+	})
+	r.awaitLog("ends sessions with expiry 0", a.tcp, "live_move.grace")
+	r.drainTo(a, b, "--wait")
+	r.device("tcp", plainKind)
+	r.reload(r.config("move: live, live_move: {grace: 1s}"))
+	graced := r.device("tcp", willKind)
+	r.reload(r.config("move: live"))
+	r.upgrade()
+	r.enable(b)
+	if f := r.forecast(a); f.Live != 2 || f.Reasons["session_ended"] != 1 || f.Gains.Grace != 1 {
+		t.Errorf("the dry run says %+v", f)
+	}
+	underTraffic([]*liveDevice{graced}, func() { r.drainTo(b, a, "--wait") })
 }
 
 func TestCompatADryRunDoesNotTakeAnOlderEdgeForOneWithoutGains(t *testing.T) {

@@ -169,6 +169,7 @@ func (d *driver) move() {
 	if obstacle, decided := d.machine.Ready(); decided && d.ready != nil {
 		if obstacle == takeover.TimedOut {
 			d.options.From.Suspect()
+			d.result.OldNodeSilent = true
 		}
 		d.answer(obstacle.String())
 	}
