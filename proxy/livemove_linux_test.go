@@ -191,6 +191,21 @@ func TestAClientThatNeverCompletesItsPacketStays(t *testing.T) {
 	l.exchange(l.old)
 }
 
+func TestAMoveFromASilentNodeSendsNoConnect(t *testing.T) {
+	t.Parallel()
+	l := plainLiveRig(t)
+	l.stageTimeout = time.Millisecond
+	l.startMove()
+	next := l.accept()
+	if got := receiveEnd(t, next); len(got) > 0 {
+		t.Errorf("the new node got %x", got)
+	}
+	receiveEnd(t, l.client)
+	l.client.Close()
+	l.old.Close()
+	l.wantResult(served.Ended, served.OldNodeSilent)
+}
+
 func TestTheOldNodeGetsTheWillIfTheNewOneDies(t *testing.T) {
 	t.Parallel()
 	// Over WebSocket the client must ask for the will delay itself.

@@ -167,7 +167,7 @@ func (d *driver) move() {
 	d.clientGone.Store(d.legs[takeover.Client].closed)
 	d.deserted.Store(d.machine.Deserted())
 	if obstacle, decided := d.machine.Ready(); decided && d.ready != nil {
-		if obstacle == takeover.TimedOut {
+		if obstacle == takeover.OldNodeSilent {
 			d.options.From.Suspect()
 			d.result.OldNodeSilent = true
 		}

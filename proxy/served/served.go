@@ -22,8 +22,9 @@ type Conn interface {
 	// Close ends the connection at the next packet boundary, with one of the reasons of package reason. An unfinished exchange may take the given
 	// time. A revoked client is closed at once. Close does not wait.
 	//
-	// A live move counts as such an exchange, and tries no further endpoint. When the time is up, its outstanding login is reset, and then the
-	// client is disconnected. The earliest time of several calls counts.
+	// A live move counts as such an exchange, and tries no further endpoint. When the time is up, which is after half a second at least,
+	// its outstanding login is reset, and then the client is disconnected.
+	// The earliest time of several calls counts.
 	Close(reason string, within time.Duration)
 	// Obstacle returns why the client cannot move to another endpoint without reconnecting, or "" if it can. If its upstream does not move clients
 	// live, the result is what it would otherwise be, as far as that is known.

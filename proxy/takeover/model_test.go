@@ -436,7 +436,7 @@ func TestMovesKeepEveryRuleInAnyOrderOfEvents(t *testing.T) {
 	}
 	t.Log(seen)
 	for _, want := range []Result{
-		{Moved, None}, {Stayed, Refused}, {Stayed, SessionMissing}, {Stayed, TimedOut}, {Ended, SessionEnded}, {Stayed, Closing},
+		{Moved, None}, {Stayed, Refused}, {Stayed, SessionMissing}, {Stayed, OldNodeSilent}, {Ended, SessionEnded}, {Stayed, Closing},
 		{Stayed, TopicAliases}, {Ended, LimitsDiffer}, {Ended, OldNodeClosed}, {Ended, NewNodeClosed}, {Ended, TimedOut}, {Ended, SessionMissing},
 	} {
 		if seen[want] == 0 {

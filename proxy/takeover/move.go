@@ -81,7 +81,7 @@ func (m *Move) Ready() (obstacle Reason, decided bool) {
 	case m.closed[Client] || m.goodbye() != nil:
 		return Closing, true
 	case !settled && m.ticks >= Patience:
-		return TimedOut, true
+		return OldNodeSilent, true
 	}
 	return None, settled
 }

@@ -30,6 +30,7 @@ const (
 	UnexpectedPacket
 	PacketTooLarge
 	SessionEnded
+	OldNodeSilent
 )
 
 var reasons = [...]struct{ name, text string }{
@@ -52,6 +53,7 @@ var reasons = [...]struct{ name, text string }{
 	UnexpectedPacket:       {"unexpected_packet", "unexpected packet from a node"},
 	PacketTooLarge:         {"packet_too_large", "packet too large to hold"},
 	SessionEnded:           {"session_ended", "session ended by the takeover"},
+	OldNodeSilent:          {"old_node_silent", "no response from the old node"},
 }
 
 // Reasons returns all reasons except None.
