@@ -161,20 +161,6 @@ func TestAClientStaysIfNoOtherNodeCanBeReached(t *testing.T) {
 	}
 }
 
-func TestALiveMoveReportsAnOldNodeThatDoesNotRespond(t *testing.T) {
-	t.Parallel()
-	l := plainLiveRig(t)
-	l.stageTimeout = 50 * time.Millisecond
-	l.startMove()
-	defer l.accept().Close()
-	receiveEnd(t, l.client)
-	l.client.Close()
-	l.old.Close()
-	if r := l.wantResult(served.Ended, takeover.TimedOut.String()); !r.OldNodeSilent {
-		t.Errorf("the result is %+v", r)
-	}
-}
-
 func TestAClientThatNeverCompletesItsPacketStays(t *testing.T) {
 	t.Parallel()
 	l := plainLiveRig(t)

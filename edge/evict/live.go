@@ -28,9 +28,8 @@ const (
 
 // Reasons for fallbacks that the reconciler finds by itself.
 const (
-	OutOfTime     = "out_of_time"     // The live move would not have ended within the time of the eviction.
-	OldNodeSilent = "old_node_silent" // The client's node has not responded in the latest live moves.
-	OtherUpstream = "other_upstream"  // The client's route now leads to another upstream, or to none.
+	OutOfTime     = "out_of_time"    // The live move would not have ended within the time of the eviction.
+	OtherUpstream = "other_upstream" // The client's route now leads to another upstream, or to none.
 )
 
 // connID identifies a connection, also after a live move.

@@ -71,7 +71,7 @@ func (o *origins) obstacle(p intent.Place, now time.Time) string {
 	case o.endpoints[p].Failing:
 		return reason.EndpointDown
 	case n.silences >= maxSilences && now.Sub(n.silent) < resultLifetime:
-		return OldNodeSilent
+		return served.OldNodeSilent
 	}
 	return ""
 }
@@ -87,7 +87,7 @@ func (o *origins) learn(a *attempt, now time.Time) {
 		if n.silences = 0; a.transient {
 			n.ends, n.ended, n.handedOver = false, time.Time{}, now
 		}
-	case a.result.OldNodeSilent:
+	case a.result.Reason == served.OldNodeSilent:
 		n.silences, n.silent = n.silences+1, now
 	case a.result.Reason == served.SessionEnded:
 		if !n.ends {

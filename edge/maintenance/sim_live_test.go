@@ -109,7 +109,7 @@ func (w *world) finishLiveMoves() {
 			w.disconnect(client)
 		case c.broker.fault == hung:
 			found.silences, found.silent = found.silences+1, w.now
-			c.finish(served.MoveResult{Reason: "timeout", OldNodeSilent: true})
+			c.finish(served.MoveResult{Reason: served.OldNodeSilent})
 		case to != nil && to.fault == hung:
 			w.disconnect(client)
 		case w.chance(5):

@@ -169,7 +169,6 @@ func (d *driver) move() {
 	if obstacle, decided := d.machine.Ready(); decided && d.ready != nil {
 		if obstacle == takeover.OldNodeSilent {
 			d.options.From.Suspect()
-			d.result.OldNodeSilent = true
 		}
 		d.answer(obstacle.String())
 	}

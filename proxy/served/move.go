@@ -18,6 +18,7 @@ const (
 const (
 	SessionMissing = "session_missing" // No endpoint has taken the client, and at least one has not found its session.
 	SessionEnded   = "session_ended"   // The takeover has ended a session with expiry 0, as it does in EMQX 6.
+	OldNodeSilent  = "old_node_silent" // The old endpoint has not responded.
 )
 
 // Prospect is what decides about the live move of a client in addition to its obstacle.
@@ -57,8 +58,6 @@ type MoveResult struct {
 	Endpoint string // The address of the new endpoint, if the client moved or the reason is [SessionMissing].
 	// LeftEmpty is set if the attempt has left an empty session on that endpoint, which only MQTT 5 can discard.
 	LeftEmpty bool
-	// OldNodeSilent is set if the old endpoint has not responded in time.
-	OldNodeSilent bool
 	// ClientFault is set if the failure says nothing about other clients, as when this one has left or its token has expired.
 	ClientFault bool
 	Pause       time.Duration // How long the client's packets were held.
