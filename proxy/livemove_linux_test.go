@@ -140,9 +140,7 @@ func TestARefusedClientStaysWithItsNode(t *testing.T) {
 		next.Close()
 		l.expect(l.old, pingreq, message("held"))
 		send(t, l.old, pingresp)
-		if r := l.wantResult(served.Stayed, takeover.Refused.String()); !r.ClientFault {
-			t.Errorf("%+v", r)
-		}
+		l.wantResult(served.Stayed, takeover.Refused.String())
 		l.exchange(l.old)
 		l.completeMove(l.beginMove())
 	})

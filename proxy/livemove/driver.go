@@ -73,8 +73,8 @@ func (d *driver) add(e *reach.Endpoint) error {
 }
 
 // giveUp is called when no endpoint has taken the client.
-func (d *driver) giveUp(why string, clientFault bool) {
-	d.result.Reason, d.result.ClientFault, d.ready = why, clientFault, nil
+func (d *driver) giveUp(why string) {
+	d.result.Reason, d.ready = why, nil
 	if d.machine == nil {
 		d.enter(rejoining)
 		return
@@ -283,8 +283,6 @@ func (d *driver) awaitEnd() {
 func (d *driver) leave(pair relay.Pair) {
 	d.stage = over
 	d.group.Release()
-	why := takeover.ReasonNamed(d.result.Reason)
-	d.result.ClientFault = d.result.ClientFault || why.IsObstacle()
 	var silence time.Duration
 	if d.machine != nil {
 		silence = d.counts().Client.Silence

@@ -12,7 +12,6 @@ import (
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/takeover"
-	"github.com/mqedge/mqedge/proxy/translate"
 )
 
 // search is the part of a move that blocks: its logins. It implements [reach.Caller], [reach.Client] and [reach.Takeover]. The driver does not
@@ -32,7 +31,7 @@ func (s *search) run() {
 		return
 	}
 	if err != nil {
-		d.group.Do(func() { d.giveUp(s.reasonFor(err), false) })
+		d.group.Do(func() { d.giveUp(s.reasonFor(err)) })
 	} else {
 		s.handOver(&next, &response)
 	}
@@ -53,14 +52,10 @@ func (s *search) handOver(next *reach.Endpoint, r *reach.Response) {
 	}
 	next.Conn.Close()
 	next.Release()
-	code := r.ReasonCode
-	if code == 0 {
+	if r.ReasonCode == 0 {
 		s.Failed(takeover.TimedOut, "", false)
-	} else if s.options.Login.Level == mqtt.Level5 {
-		code = translate.ReturnCode(code)
 	}
-	// The return codes 2, 4 and 5 are about the client's id, password and rights (MQTT 3.1.1 section 3.2.2.3).
-	d.group.Do(func() { d.giveUp(takeover.Refused.String(), code == 2 || code == 4 || code == 5) })
+	d.group.Do(func() { d.giveUp(takeover.Refused.String()) })
 }
 
 // reasonFor returns why the client stays after a search that has ended with err.

@@ -58,9 +58,7 @@ type MoveResult struct {
 	Endpoint string // The address of the new endpoint, if the client moved or the reason is [SessionMissing].
 	// LeftEmpty is set if the attempt has left an empty session on that endpoint, which only MQTT 5 can discard.
 	LeftEmpty bool
-	// ClientFault is set if the failure says nothing about other clients, as when this one has left or its token has expired.
-	ClientFault bool
-	Pause       time.Duration // How long the client's packets were held.
+	Pause     time.Duration // How long the client's packets were held.
 }
 
 // Immovable has the methods Obstacle, Prospect and Move of a [Conn] that is not an MQTT connection.

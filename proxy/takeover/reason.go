@@ -70,9 +70,6 @@ func ReasonNamed(name string) Reason {
 	return Reason(max(slices.IndexFunc(reasons[:], func(r struct{ name, text string }) bool { return r.name == name }), 0))
 }
 
-// IsObstacle reports whether the reason lies in the client.
-func (r Reason) IsObstacle() bool { return r != None && r <= Closing }
-
 // String returns the stable name that logs, metrics and the API use. It is "" for None.
 func (r Reason) String() string { return reasons[r].name }
 
