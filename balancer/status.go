@@ -29,6 +29,9 @@ type EndpointStatus struct {
 
 	Excluded bool `json:"excluded,omitempty"` // it gets no new connections because its node lacks its hooks or is outside its cluster
 
+	// Refusing means that it is down only because it has refused new clients, as a full node does. It may still serve those that it has.
+	Refusing bool `json:"-"`
+
 	DownSince time.Time `json:"down_since,omitzero"` // zero if it is up
 
 	Connections    int64   `json:"connections"`
@@ -81,6 +84,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	ejected := n.retryAt.Load() != 0
 	failures := n.reason(s, now)
 	probes := n.check
+	refusing := ejected && n.why == Refused && len(n.recent) > 0 && probes.verdict != failing
 	var downSince time.Time
 	if n.downAt != 0 {
 		downSince = time.Now().Add(time.Duration(n.downAt) - now)
@@ -131,6 +135,7 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Draining:       m.draining || m.Terminating || excluded || probes.verdict == leaving,
 		Excluded:       excluded,
 		Ejected:        ejected,
+		Refusing:       refusing,
 		Reason:         strings.Join(reasons, "; "),
 		DownSince:      downSince,
 		Connections:    active,

@@ -123,7 +123,7 @@ func (u Upstream) endpoints() (all []intent.Endpoint) {
 	add := func(e balancer.EndpointStatus, absent bool, a intent.Announcement) {
 		all = append(all, u.judged(e, intent.Endpoint{
 			Address: e.Address, Name: e.Name, Node: e.Node, Source: e.Source, Connections: int(e.Connections),
-			Absent: absent, Down: slices.Contains(down, e.Address), Failing: !absent && !e.Up, Discovery: a,
+			Absent: absent, Down: slices.Contains(down, e.Address), Failing: !absent && !e.Up && !e.Refusing, Discovery: a,
 		}))
 	}
 	for _, e := range u.Pool.Status().Endpoints {
