@@ -220,8 +220,8 @@ func TestAnOutcomeHasAName(t *testing.T) {
 
 func TestAnEndpointThatOnlyRefusesNewClientsIsToldFromADeadOne(t *testing.T) {
 	p := newPool(balancer.Options{MaxFails: 1}, endpoints(1, 1, 1, 1))
-	l := takeAt(t, p, "A")
-	l.RefusedTo(balancer.KeyOf("client"), nil)
+	refuse(t, p, "A", "first")
+	refuse(t, p, "A", "second")
 	failAt(t, p, "B", 1, nil)
 	if a, b := status(t, p, "A"), status(t, p, "B"); !a.Ejected || !a.Refusing || !b.Ejected || b.Refusing {
 		t.Errorf("%+v\n%+v", a, b)
