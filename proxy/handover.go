@@ -115,6 +115,19 @@ func (h *Handover) pairOf(c *conn) (pair relay.Pair, stays string) {
 	return c.pair, ""
 }
 
+// Moving reports whether a connection that had to stay is in a live move.
+func (h *Handover) Moving() bool {
+	for c := range h.stays {
+		c.mu.Lock()
+		moving := c.phase == phaseMoving
+		c.mu.Unlock()
+		if moving {
+			return true
+		}
+	}
+	return false
+}
+
 // Staying counts the live connections that were not handed over, by reason.
 func (h *Handover) Staying() map[string]int {
 	counts := make(map[string]int)

@@ -64,6 +64,8 @@ const (
 	drainingInterval = time.Second
 	// answerTimeout is how long the other process may take to answer. A busy host can delay it, but it does not wait for anything.
 	answerTimeout = 10 * time.Second
+	// maxMoveWait is how long unfinished live moves are waited for. It is a little more than the default of connack_timeout.
+	maxMoveWait = 35 * time.Second
 )
 
 // expect receives a message of this kind.

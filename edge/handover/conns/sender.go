@@ -70,12 +70,14 @@ func (s *Sender) SendAll(ctx context.Context, listeners []*proxy.Listener, settl
 	return final, nil
 }
 
-// sendSettling repeats [Sender.Send] while connections are being set up, for at most settle.
+// sendSettling repeats [Sender.Send] while connections are being set up, for at most settle. Live moves get longer, because their clients are
+// connected, and no new ones begin during an upgrade.
 func (s *Sender) sendSettling(ctx context.Context, m *proxy.Handover, settle time.Duration) (full bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, settle)
-	defer cancel()
-	for {
-		if full, err = s.Send(m); full || err != nil || m.Staying()["connecting"] == 0 || ctx.Err() != nil {
+	for began, limit := time.Now(), settle; ; {
+		if m.Moving() {
+			limit = max(limit, min(time.Since(began)+time.Second, maxMoveWait))
+		}
+		if full, err = s.Send(m); full || err != nil || m.Staying()["connecting"] == 0 || ctx.Err() != nil || time.Since(began) > limit {
 			return full, err
 		}
 		select {
