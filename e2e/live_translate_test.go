@@ -5,8 +5,10 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
@@ -97,6 +99,22 @@ func TestTranslatedClientsMayPublishBeforeTheirConnack(t *testing.T) {
 	backend.await("the message", func() bool { return backend.wills == 1 })
 }
 
+func TestTranslatedClientsInASlowLiveMoveSurviveAnUpgrade(t *testing.T) {
+	t.Parallel()
+	cluster := fakecluster.New()
+	a, _ := startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.2"})
+	b, slow := startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.3"})
+	r := startTranslatingRig(t, a, b)
+	d := r.device("tcp", cleanWillKind)
+	slow.SetLoginDelay(8 * time.Second) // An upgrade waits only 5 s for other connections.
+	r.drainTo(b, a)
+	r.awaitOn(b, 1)
+	r.upgrade()
+	r.awaitOn(a, 0)
+	r.awaitOn(b, 1)
+	underTraffic([]*liveDevice{d}, func() {})
+}
+
 // versionLog notes the protocol versions of a stand-in's logins.
 type versionLog struct {
 	mu       sync.Mutex
@@ -146,6 +164,9 @@ func TestTranslationIsLeftOutForANodeThatWouldTreatTheClientDifferently(t *testi
 			second := r.device("tcp", cleanWillKind)
 			if got := log.take(); !slices.Equal(got, []byte{5, 4, 4}) {
 				t.Errorf("the node has seen the versions %v", got)
+			}
+			if listed := r.call("GET", "/api/v1/connections"); strings.Count(listed, "not_translated") != 2 {
+				t.Errorf("the connections do not say why they cannot move: %s", listed)
 			}
 			underTraffic([]*liveDevice{second}, func() {})
 			backend.await("no will", func() bool { return backend.wills == 0 })

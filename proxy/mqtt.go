@@ -160,7 +160,7 @@ func (h *mqttHandler) followResponse(s *setup, r *reach.Response) {
 	case r.Translated:
 		h.first, r.ReasonCode = h.kept, translate.ReturnCode(r.ReasonCode)
 	case s.login.Translated != nil:
-		h.kept, h.translator = nil, nil
+		h.kept, h.translator, s.kind = nil, nil, takeover.NotTranslated
 	}
 	if h.translator != nil && s.client.connect.expiry == 0 {
 		r.HasSessionExpiry = false // The grace does not make a session one that a drain has to wait for.

@@ -53,7 +53,7 @@ func gains(f maintenance.Forecast) (lines []string) {
 		}
 	}
 	if len(lines) > 0 {
-		lines = append(lines, "the keys of live_move need move: live, and apply to clients that connect after they are set")
+		lines = append(lines, "these keys apply to clients that connect while they and move: live are set")
 	}
 	for _, host := range f.GainsUnknown {
 		lines = append(lines, host+" is too old to say what the keys of live_move would gain")
@@ -100,7 +100,7 @@ func obstacleText(why string) string {
 	case served.NotMQTT:
 		return "not MQTT"
 	case served.SessionEnded:
-		return "session expiry 0, which this EMQX hands over only with live_move.grace"
+		return "session expiry 0, which this EMQX hands over only if the client connected with live_move.grace set"
 	case served.NoEndpoint:
 		return "without another endpoint"
 	}

@@ -38,7 +38,7 @@ func TestADryRunSaysWhatEachKeyWouldGain(t *testing.T) {
 	const want = `with live_move.grace, 2 more could move live
 with live_move.translate, 1,850 more could move live
 with live_move.translate and live_move.session_expiry, 7 more could move live
-the keys of live_move need move: live, and apply to clients that connect after they are set
+these keys apply to clients that connect while they and move: live are set
 `
 	if got := DryRun(f, false); !strings.HasSuffix(got, want) || strings.Contains(DryRun(f, true), "live_move") {
 		t.Errorf("got\n%s", got)

@@ -31,6 +31,8 @@ const (
 	PacketTooLarge
 	SessionEnded
 	OldNodeSilent
+
+	NotTranslated // It is an obstacle.
 )
 
 var reasons = [...]struct{ name, text string }{
@@ -54,6 +56,7 @@ var reasons = [...]struct{ name, text string }{
 	PacketTooLarge:         {"packet_too_large", "packet too large to hold"},
 	SessionEnded:           {"session_ended", "session ended by the takeover"},
 	OldNodeSilent:          {"old_node_silent", "no response from the old node"},
+	NotTranslated:          {"not_translated", "not translated, because the node sets server_keepalive or refuses MQTT 5"},
 }
 
 // Reasons returns all reasons except None.
