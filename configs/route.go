@@ -124,8 +124,13 @@ func (l *Listener) Protocols() map[string]string {
 
 // ServesMQTT reports whether a listener may send MQTT clients to an upstream: with mqtt, mqtt_ws or tcp, or with auto.
 func (c *Config) ServesMQTT(upstream string) bool {
+	return c.Serves(upstream, "mqtt", "mqtt_ws", "tcp")
+}
+
+// Serves reports whether any listener uses an upstream with one of these protocols.
+func (c *Config) Serves(upstream string, protocols ...string) bool {
 	for _, l := range c.Listeners {
-		if protocol := l.Protocols()[upstream]; protocol == "mqtt" || protocol == "mqtt_ws" || protocol == "tcp" {
+		if slices.Contains(protocols, l.Protocols()[upstream]) {
 			return true
 		}
 	}

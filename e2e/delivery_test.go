@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/mochi-mqtt/server/v2/packets"
 
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testport"
@@ -113,6 +115,37 @@ func TestANodeOutsideItsClusterGetsNoClientsAcrossAReloadAndAnUpgrade(t *testing
 			}
 		})
 	}
+}
+
+func TestTheDeliveryCheckSpeaksTheProtocolOfTheEndpoints(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct{ checked, listener, changed string }{
+		{"emqx", "upstream: emqx,", "upstream: emqx, protocol: tcp,"},
+		{"emqx", "upstream: emqx,", "upstream: emqx, protocol: auto,"},
+		{"ws", "listeners:", "listeners:\n  bytes: {bind: 127.0.0.6:0, upstream: ws, protocol: tcp, max_connections: 100}"},
+	} {
+		t.Run(row.changed, func(t *testing.T) {
+			t.Parallel()
+			c := startCheckedCluster(t)
+			c.nodes[2].SetFault(fakecluster.Alone)
+			e := start(t, strings.NewReplacer(row.listener, row.changed, "move: live,", "").Replace(c.config(row.checked, checkLogin)))
+			e.awaitVerdicts(row.checked, "outside", 1)
+			if got := e.connectSix("device", c.nodes[2]); got != 0 {
+				t.Errorf("the node got %d clients", got)
+			}
+		})
+	}
+}
+
+func TestTheDeliveryCheckUsesTheTLSOfItsUpstream(t *testing.T) {
+	t.Parallel()
+	pki := newAuthority(t)
+	files := pki.server()
+	pair, err := tls.LoadX509KeyPair(files.cert, files.key)
+	must.Succeed(t, err)
+	n := startBrokerWith(t, broker.Options{ProxyProtocol: true, TLS: &tls.Config{Certificates: []tls.Certificate{pair}}})
+	e := balanced(t, fmt.Sprintf(`{send_proxy: v2, tls: {ca_file: %q}, health: {delivery: {}}, endpoints: %s}`, pki.file(), endpoints(n.Addr())))
+	e.awaitVerdicts("emqx", "passes", 1)
 }
 
 func TestCloseDisconnectsTheClientsOfANodeOutsideItsCluster(t *testing.T) {
