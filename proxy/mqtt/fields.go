@@ -119,11 +119,11 @@ func (f *ConnectFields) Append(dst []byte) []byte {
 	if f.Level == Level5 {
 		body = appendSized(body, f.Properties)
 	}
-	body = append(binary.BigEndian.AppendUint16(body, uint16(len(f.ClientID))), f.ClientID...)
+	body = appendString(body, f.ClientID)
 	if f.Level == Level5 && f.Flags&WillFlag != 0 {
 		body = appendSized(body, f.WillProperties)
 	}
-	return appendSized(append(dst, f.first), append(body, f.rest...))
+	return appendPacket(dst, f.first, append(body, f.rest...))
 }
 
 // appendSized appends the length of b as a variable byte integer, and then b.

@@ -83,7 +83,7 @@ func Payload(first byte, body []byte) []byte {
 	return r.b
 }
 
-func appendString(dst []byte, s string) []byte {
+func appendString[S string | []byte](dst []byte, s S) []byte {
 	return append(binary.BigEndian.AppendUint16(dst, uint16(len(s))), s...)
 }
 
