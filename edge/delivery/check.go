@@ -200,7 +200,7 @@ func (c *Check) publish(hub *link) {
 
 func (c *Check) startLink(ctx context.Context, links *sync.WaitGroup, n node) {
 	c.topics++
-	l := &link{node: n.name, addresses: n.addresses, topic: c.topic(strconv.Itoa(c.topics)), minPause: c.o.Interval / 2, owner: c}
+	l := &link{node: n.name, addresses: n.addresses, topic: c.topic(strconv.Itoa(c.topics)), minPause: c.o.Interval / 2, check: c}
 	ctx, l.stop = context.WithCancel(ctx)
 	c.links[n.name] = l
 	links.Go(func() { l.run(ctx) })
@@ -246,14 +246,15 @@ func (c *Check) login() probe.Login {
 	}
 }
 
-// opened tests a node at once, so that it does not have to wait another round for its clients.
+// opened is for a new connection. It tests the node at once, so that it does not have to wait another round for its clients.
 func (c *Check) opened(l *link) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.publish(l)
 }
 
-// lost withholds a node at once, because its clients are reconnecting now, and it may come back alone.
+// lost is for the end of a connection on which the node has heard itself. It withholds the node at once, because its clients are
+// reconnecting now, and it may come back alone.
 func (c *Check) lost(l *link) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

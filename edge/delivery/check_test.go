@@ -1,7 +1,6 @@
 package delivery_test
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -41,13 +40,9 @@ func startCheck(t *testing.T, endpoints []balancer.Endpoint) *delivery.Check {
 		Account: delivery.Account{Topic: "check"}, Dialer: dial.Dialer{Proxy: 2}, Policy: delivery.Avoid, Pool: pool,
 		Known: func() []balancer.Endpoint { return endpoints },
 	})
-	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { c.Run(ctx) })
-	t.Cleanup(func() {
-		cancel()
-		running.Wait()
-	})
+	running.Go(func() { c.Run(t.Context()) })
+	t.Cleanup(running.Wait)
 	return c
 }
 

@@ -39,20 +39,13 @@ type observation struct {
 	heard   map[string]bool // The nodes whose messages have arrived.
 }
 
-// owner is the check of a link.
-type owner interface {
-	login() probe.Login
-	opened(*link) // The link has a new connection.
-	lost(*link)   // A connection has ended on which the node has heard itself.
-}
-
 // link keeps a connection to one node.
 type link struct {
 	node      string
 	addresses []string
 	topic     string        // Only this link subscribes to it.
 	minPause  time.Duration // Between two attempts to connect.
-	owner     owner
+	check     *Check
 	stop      context.CancelFunc
 
 	mu     sync.Mutex
@@ -83,7 +76,7 @@ func (l *link) run(ctx context.Context) {
 		l.seen = observation{contact: result, err: err, lost: l.seen.lost || worked}
 		l.mu.Unlock()
 		if worked {
-			l.owner.lost(l)
+			l.check.lost(l)
 		}
 		select {
 		case <-ctx.Done():
@@ -95,7 +88,7 @@ func (l *link) run(ctx context.Context) {
 
 // connect is the life of one connection. It reports whether the node has heard itself on it.
 func (l *link) connect(ctx context.Context, address string, loginTime time.Duration) (worked bool, err error) {
-	login := l.owner.login()
+	login := l.check.login()
 	login.ClientID += "-" + randomName()
 	login.Topics = append([]string{l.topic}, login.Topics...)
 	opening, cancel := context.WithTimeout(ctx, loginTime)
@@ -108,7 +101,7 @@ func (l *link) connect(ctx context.Context, address string, loginTime time.Durat
 	defer context.AfterFunc(ctx, client.Interrupt)()
 	l.setClient(client)
 	defer l.setClient(nil)
-	l.owner.opened(l)
+	l.check.opened(l)
 	for {
 		from, err := client.Receive()
 		if err != nil {

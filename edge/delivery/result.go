@@ -74,23 +74,25 @@ func newResult(upstream string, c *Config, nodes []node, judgements map[string]*
 			serving = append(serving, m.Addr)
 		}
 	}
-	passing := 0
 	for _, n := range nodes {
 		j := judgements[n.name]
 		serves := slices.ContainsFunc(n.addresses, func(a string) bool { return slices.Contains(serving, a) })
 		r.Nodes = append(r.Nodes, Node{Name: n.name, Verdict: j.Verdict, Reason: j.Reason, Label: n.label, serves: serves})
-		if j.Verdict == Passes {
-			passing++
-		}
 	}
 	if c.Policy != Report {
-		r.withhold(judgements, passing)
+		r.withhold(judgements)
 	}
 	return r
 }
 
 // withhold decides which nodes get no clients.
-func (r *Result) withhold(judgements map[string]*Judgement, passing int) {
+func (r *Result) withhold(judgements map[string]*Judgement) {
+	passing := 0
+	for _, n := range r.Nodes {
+		if n.Verdict == Passes {
+			passing++
+		}
+	}
 	majority := 2*passing > len(r.Nodes)
 	withheld, left, trusted := 0, 0, 0
 	for i := range r.Nodes {
