@@ -130,7 +130,7 @@ type Upstream struct {
 	Endpoints []Endpoint     `json:"endpoints"`
 	ExHook    *exhook.Status `json:"exhook,omitempty"` // of an upstream that knows hooks
 
-	Delivery *delivery.Result `json:"delivery,omitempty"` // of an upstream with a delivery check
+	Delivery *delivery.Result `json:"delivery,omitempty"` // Only an upstream with a delivery check has it.
 
 	// DiscoveryError says why the pods cannot be followed through the Kubernetes API. The endpoints may then be out of date.
 	DiscoveryError string `json:"discovery_error,omitempty"`

@@ -10,7 +10,7 @@ type snapshot struct {
 
 	terminating []candidate // not in the tiers; see [Endpoint.Terminating]
 
-	weakest    Firmness  // of the exclusions
+	weakest    Firmness  // the lowest firmness among the exclusions
 	lastResort *snapshot // the same without the weakest exclusions; nil if all of them always hold
 }
 

@@ -102,7 +102,8 @@ type SavedConnect struct {
 	// Whether the session outlives the connection. An older version sets neither; then every session that can is assumed to.
 	Persistent, Transient bool
 
-	Expiry uint16 // of a persistent session, in seconds; 65,535 if no end is known, and 0 from an older version
+	// Expiry is how many seconds a persistent session lasts. It is 65,535 if no end is known, and 0 from an older version.
+	Expiry uint16
 
 	Obstacle string // why this kind of client cannot move live; "" if it can, or from an older version
 }

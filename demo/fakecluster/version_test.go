@@ -71,7 +71,7 @@ func TestTheOldNodeDecidesAboutTheSessionAndTheWillAtATakeover(t *testing.T) {
 	for name, c := range map[string]struct {
 		from, to      Version
 		first         kind
-		cleanStart    bool // of the second connection
+		cleanStart    bool // The second connection asks for a clean start.
 		present, will bool
 	}{
 		"4.4 without a delay":      {from: EMQX44, to: EMQX58, first: kind{level: 5}, present: true},

@@ -53,7 +53,7 @@ type Endpoint struct {
 	Tags      map[string]string
 	Facts     map[string]string
 	Announced []string // names of the members that announce or announced it; sorted
-	Host      string   // of the member whose announcement counts
+	Host      string   // the host of the member whose announcement counts
 
 	addr netip.AddrPort
 }

@@ -17,7 +17,7 @@ const (
 	shareTTL = 24 * time.Hour
 )
 
-// Route is a route whose share can be set by hand. It leads from a listener to an upstream.
+// Route is a route whose share can be set manually. It leads from a listener to an upstream.
 type Route struct {
 	Listener string `json:"listener"`
 	Upstream string `json:"upstream"`
@@ -33,7 +33,7 @@ func parseRoute(key string) (Route, bool) {
 	return Route{l, u}, err == nil && err2 == nil && l != "" && u != ""
 }
 
-// Share is a share that was set by hand. It replaces the one in the file until the file has another, or lacks the route.
+// Share is a share that was set manually. It replaces the one in the file until the file has another, or lacks the route.
 type Share struct {
 	Size   int    // Thousandths of a percent.
 	InFile int    // What the file said when it was set.

@@ -84,7 +84,7 @@ type snapshot struct {
 	finished  map[string]evict.Status // The latest eviction of each listener's shares, after it has ended.
 	live      []LiveMoves             // In the order of their upstreams' names.
 	process   Process
-	draining  bool // An endpoint is drained by hand.
+	draining  bool // An endpoint is drained manually.
 }
 
 // New returns a coordinator that does nothing until [Coordinator.Configure] is called.

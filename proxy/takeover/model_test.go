@@ -63,9 +63,9 @@ type searchStep int
 const (
 	awaitsReady searchStep = iota
 	awaitsConnack
-	awaitsLogout  // of a node that has found no session
+	awaitsLogout  // A node has found no session.
 	awaitsMove    // No login is outstanding.
-	awaitsDeposit // of the will
+	awaitsDeposit // The will is being deposited.
 )
 
 // model relays one client as the edge does, moves it now and then, and lets everything else happen in a random order.
