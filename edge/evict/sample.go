@@ -45,7 +45,7 @@ func (s *sample) sent(i *served.Info, now time.Time) {
 	if s.Began.IsZero() {
 		s.Began = now
 	}
-	s.From = intent.Place{Upstream: i.Upstream, Address: i.Endpoint}
+	s.From = placeOf(i)
 	s.Pending++
 }
 

@@ -241,7 +241,7 @@ func (t *Tracker) settled(id connID, s *sample, result served.MoveResult, now ti
 func (t *Tracker) follow(i *served.Info, s *sample, live bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	from := t.watched[intent.Place{Upstream: i.Upstream, Address: i.Endpoint}]
+	from := t.watched[placeOf(i)]
 	if from != nil && i.Opaque {
 		from.Opaque++
 	}
