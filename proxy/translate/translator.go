@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -200,9 +201,6 @@ func (h *header) topicAndID() bool {
 
 // append appends the fixed header with another length, and the fields up to a position.
 func (h *header) append(dst []byte, length, upTo int) []byte {
-	dst = append(dst, h.bytes[0])
-	for ; length >= 0x80; length >>= 7 {
-		dst = append(dst, byte(length)|0x80)
-	}
-	return append(append(dst, byte(length)), h.bytes[h.body:upTo]...)
+	dst = binary.AppendUvarint(append(dst, h.bytes[0]), uint64(length))
+	return append(dst, h.bytes[h.body:upTo]...)
 }
