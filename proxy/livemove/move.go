@@ -101,7 +101,7 @@ func New(o Options) (*Move, string) {
 	m.search.Move = m
 	login.Caller, login.Client, login.Takeover, login.Search.Unfit = &m.search, &m.search, &m.search, []balancer.NodeID{o.From.ID()}
 	connect, level := follower.session.Connect()
-	login.Connect, login.Level = m.frame(connect), level
+	login.Connect, login.Level = login.Frame(connect), level
 	var err error
 	if login.Header, err = login.Dialer.AppendHeader(nil, &opening); err != nil {
 		return nil, takeover.Unreachable.String()
@@ -115,14 +115,6 @@ func New(o Options) (*Move, string) {
 
 // Run blocks until the move has finished.
 func (m *Move) Run() { m.search.run() }
-
-// frame returns a packet as an endpoint expects it.
-func (m *Move) frame(packet []byte) []byte {
-	if m.options.Login.Upgrade != nil {
-		return ws.AppendClientFrame(nil, packet)
-	}
-	return packet
-}
 
 // split takes the pair apart and starts the driver. If it cannot, it returns the reason.
 func (m *Move) split() (_ *driver, failure string) {

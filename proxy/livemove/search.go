@@ -123,5 +123,5 @@ func (s *search) CleanConnect() []byte {
 	if s.clientGone.Load() {
 		return nil
 	}
-	return s.frame(s.follower.session.CleanConnect())
+	return s.options.Login.Frame(s.follower.session.CleanConnect())
 }

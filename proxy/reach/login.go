@@ -148,6 +148,14 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 	return Endpoint{}, Response{}, ErrCanceled
 }
 
+// Frame returns a packet as the endpoints expect it.
+func (l *Login) Frame(packet []byte) []byte {
+	if l.Upgrade != nil {
+		return ws.AppendClientFrame(nil, packet)
+	}
+	return packet
+}
+
 // logIn connects to the endpoint of the current attempt, and waits for the response to a CONNECT, if there is one.
 func (l *Login) logIn(connect []byte, level byte, began time.Time) (r Response, err error) {
 	a, addr := &l.current, l.address()

@@ -8,7 +8,6 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/translate"
-	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 // logoutTimeout is how long an endpoint may take to close after a DISCONNECT.
@@ -64,11 +63,8 @@ func (l *Login) logOut(r Response) {
 	if a.level == mqtt.Level5 && !r.SessionPresent {
 		packet = mqtt.AppendDisconnectWith(nil, 0, mqtt.Properties(nil).With(mqtt.SessionExpiry, 0))
 	}
-	if l.Upgrade != nil {
-		packet = ws.AppendClientFrame(nil, packet)
-	}
 	a.conn.SetDeadline(time.Now().Add(logoutTimeout))
-	if _, err := a.Write(packet); err == nil {
+	if _, err := a.Write(l.Frame(packet)); err == nil {
 		io.Copy(io.Discard, a.conn) // Otherwise the next login could take this connection over.
 	}
 }
