@@ -202,10 +202,12 @@ func (c *Conn) closeAfterResponse() {
 	c.closing = true
 }
 
-func (c *Conn) setReason(why relay.Reason) {
+// setReason returns the reason that counts, which is the first.
+func (c *Conn) setReason(why relay.Reason) relay.Reason {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reason = cmp.Or(c.reason, why)
+	return c.reason
 }
 
 // upgrade is called when the connection no longer carries requests.
@@ -279,7 +281,7 @@ func (c *Conn) leave() {
 		return
 	}
 	c.begin()
-	c.setReason(relay.ClientClosed)
+	why := c.setReason(relay.ClientClosed)
 	from, to := c.Bytes()
-	c.client.Owner.Done(relay.Result{Reason: c.reason, FromClient: from, ToClient: to})
+	c.client.Owner.Done(relay.Result{Reason: why, FromClient: from, ToClient: to})
 }
