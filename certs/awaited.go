@@ -27,7 +27,7 @@ func (s *Store) present(pairs []KeyPair) (present []KeyPair) {
 
 // awaits reports whether a certificate does not exist yet. One that was in use must not go: its absence is an error, and it stays in use.
 func (s *Store) awaits(p KeyPair) bool {
-	if !p.Awaited || s.reloader != nil && slices.ContainsFunc(s.current.Load().certificates, func(c CertificateStatus) bool { return c.CertFile == p.CertFile }) {
+	if !p.Awaited || s.reloader != nil && slices.ContainsFunc(s.current.Load().chains, func(c presented) bool { return c.leaf.CertFile == p.CertFile }) {
 		return false
 	}
 	_, err := os.Stat(p.CertFile)

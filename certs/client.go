@@ -38,7 +38,9 @@ type clientMaterial struct {
 	rule     *endpointRule
 	cert     *tls.Certificate // nil: none
 	sessions tls.ClientSessionCache
-	expired  bool // the certificate has expired, and a warning was logged
+
+	chain      presented // of cert
+	caExpiries Expiries
 }
 
 // OpenClient loads all files. An error names the file and a remedy. The name is for logs and Status.
@@ -51,7 +53,6 @@ func OpenClient(name string, o ClientOptions, log *slog.Logger) (*ClientStore, e
 	if s.reloader, err = newReloader(name, log, []string{o.CAFile, o.CertFile, o.KeyFile}, s.load); err != nil {
 		return nil, fmt.Errorf("TLS to %s: %w", name, err)
 	}
-	s.maintain(time.Now())
 	return s, nil
 }
 
@@ -84,22 +85,23 @@ func (s *ClientStore) clientCertificate(*tls.CertificateRequestInfo) (*tls.Certi
 	return s.current.Load().cert, nil
 }
 
-// Run reloads changed files and warns of an expired certificate until ctx ends. Then it returns nil. It may be called once. Without Run, the
-// store never changes.
+// Run reloads changed files until ctx ends. Then it returns nil. It may be called once. Without Run, the store never changes.
 func (s *ClientStore) Run(ctx context.Context) error {
-	s.run(ctx, s.maintain)
+	s.run(ctx, nil)
 	return nil
 }
 
 // Status describes the files that new connections use.
 func (s *ClientStore) Status() Status {
 	m := s.current.Load()
+	now := time.Now()
 	status := Status{Certificates: []CertificateStatus{}, CRLs: []CRLStatus{}}
 	if m.cert != nil {
-		status.Certificates = []CertificateStatus{describe(s.pair(), m.cert)}
+		status.addChain(m.chain, now)
 	}
 	if m.cas != nil {
 		status.CAs = len(m.cas.certs)
+		status.Expiries = append(status.Expiries, m.caExpiries.Relevant(now)...)
 	}
 	if s.options.Legacy {
 		status.Exceptions = []string{legacyException}
@@ -120,24 +122,17 @@ func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 		if m.cas, err = loadAuthorities(s.options.CAFile); err != nil {
 			return nil, err
 		}
+		m.caExpiries = CAExpiries(s.options.CAFile, m.cas.certs, 0, true)
 	}
 	if s.options.CertFile != "" || s.options.KeyFile != "" {
 		if m.cert, err = s.pair().loadForHandshakes(log); err != nil {
 			return nil, err
 		}
+		m.chain = describe(s.pair(), m.cert, true)
 	}
 	m.rule = &endpointRule{legacy: s.options.Legacy, commonName: s.options.ServerName != ""}
 	if (m.rule.legacy || m.rule.commonName) && !fips140.Enabled() {
 		m.rule.verifier = newVerifier(m.cas, x509.ExtKeyUsageServerAuth, m.rule.legacy, 0)
 	}
 	return m, nil
-}
-
-func (s *ClientStore) maintain(now time.Time) {
-	m := s.current.Load()
-	if m.cert != nil && !m.expired && now.After(m.cert.Leaf.NotAfter) {
-		m.expired = true
-		s.log.Warn(fmt.Sprintf("the client certificate of %s expired and stays in use until its file is renewed", m.cert.Leaf.Subject),
-			"name", s.name, "expired", m.cert.Leaf.NotAfter)
-	}
 }

@@ -102,8 +102,9 @@ func TestBrokenClientFilesAreNamedAndKeepTheOld(t *testing.T) {
 		if _, err := dial.ClientConfig("edge.example").GetClientCertificate(&tls.CertificateRequestInfo{}); err != nil {
 			t.Error(err)
 		}
-		if count(&log, "ERROR") != 1 || count(&log, "WARN") != 1 {
-			t.Errorf("one error and one warning of the expiry are due: %s", log.String())
+		if count(&log, "ERROR") != 1 {
+			t.Errorf("one error is due: %s", log.String())
 		}
+		expectConcerns(t, status.Expiries, time.Now(), "urgent: the certificate CN=device in "+device.CertFile+" expired on 2000-01-01 at 00:01 UTC, so endpoints reject")
 	})
 }

@@ -134,13 +134,12 @@ func TestAnExpiredCRLStaysInUseAndIsReported(t *testing.T) {
 		NextUpdate:                time.Now().Add(-time.Hour),
 		RevokedCertificateEntries: []x509.RevocationListEntry{{SerialNumber: pairOf(t, device).Leaf.SerialNumber, RevocationTime: time.Now()}},
 	})
-	var log bytes.Buffer
-	store := must.Value(Open("mqtts", Options{
-		Certificates:  []KeyPair{issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}, NotAfter: time.Now().Add(time.Hour)})},
+	store := open(t, Options{
+		Certificates:  []KeyPair{issue(t, authority, ca.Leaf{DNSNames: []string{"edge.example"}})},
 		ClientAuth:    Require,
 		ClientCAFile:  files.put("ca.pem", authority.PEM()),
 		ClientCRLFile: files.put("crl.der", crl),
-	}, nil, textLog(&log)))(t)
+	}, nil)
 
 	if c := connect(t, store.ServerConfig(), client(t, authority, device)); !errors.Is(c.serverErr, ErrRevoked) {
 		t.Errorf("server: %v, want %v", c.serverErr, ErrRevoked)
@@ -148,17 +147,7 @@ func TestAnExpiredCRLStaysInUseAndIsReported(t *testing.T) {
 	if lists := store.Status().CRLs; !lists[0].Expired {
 		t.Errorf("status: %+v", lists)
 	}
-	if count(&log, "WARN") != 1 || !strings.Contains(log.String(), "client CRL of CN="+authority.Cert.Subject.CommonName+" expired") {
-		t.Errorf("log: %s", log.String())
-	}
-	store.maintain(time.Now())
-	if count(&log, "WARN") != 1 {
-		t.Error("warned of the same twice")
-	}
-	store.maintain(time.Now().Add(2 * time.Hour))
-	if count(&log, "WARN") != 2 || !strings.Contains(log.String(), "the certificate of ") {
-		t.Errorf("no warning of the expired server certificate: %s", log.String())
-	}
+	expectConcerns(t, store.Status().Expiries, time.Now(), "soon: the CRL of CN="+authority.Cert.Subject.CommonName+" in "+files.file("crl.der")+" expired on")
 }
 
 func TestACRLThatCannotBeTrustedOrUnderstoodIsRefused(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 var (
 	expiryDesc = prometheus.NewDesc("mqedge_certificate_expiry_seconds",
 		"Time until a certificate in use expires. Negative once it has expired.", []string{"certificate"}, nil)
+	earliestDesc = prometheus.NewDesc("mqedge_tls_expiry_seconds",
+		"Time until the first certificate, intermediate, CA or CRL of a file expires. Negative once it has expired.", []string{"kind", "file"}, nil)
 	staleDesc = prometheus.NewDesc("mqedge_certificate_reload_failed",
 		"1 while the changed TLS files of a listener or upstream cannot be loaded. The previous files stay in use.", []string{"kind", "name"}, nil)
 )
@@ -26,12 +28,15 @@ func NewCollector(inUse func() (listeners, upstreams []Status)) prometheus.Colle
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {
 	out <- expiryDesc
+	out <- earliestDesc
 	out <- staleDesc
 }
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	listeners, upstreams := c.inUse()
 	seen := make(map[string]bool) // several stores may use one file
+	type series struct{ kind, file string }
+	earliest := make(map[series]time.Time)
 	now := time.Now()
 	collect := func(kind string, s Status) {
 		failed := 0.0
@@ -39,6 +44,12 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 			failed = 1
 		}
 		out <- prometheus.MustNewConstMetric(staleDesc, prometheus.GaugeValue, failed, kind, s.Name)
+		for _, e := range s.Expiries {
+			at := series{string(e.What), cmp.Or(e.File, s.Name)}
+			if end, known := earliest[at]; !known || e.End().Before(end) {
+				earliest[at] = e.End()
+			}
+		}
 		for _, cert := range s.Certificates {
 			name := cmp.Or(cert.CertFile, s.Name)
 			if !seen[name] {
@@ -52,5 +63,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, s := range upstreams {
 		collect("upstream", s)
+	}
+	for at, end := range earliest {
+		out <- prometheus.MustNewConstMetric(earliestDesc, prometheus.GaugeValue, end.Sub(now).Seconds(), at.kind, at.file)
 	}
 }

@@ -3,6 +3,7 @@ package certs
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -29,4 +30,30 @@ mqedge_certificate_reload_failed{kind="upstream",name="b"} 0
 	if err := testutil.CollectAndCompare(c, strings.NewReader(want), "mqedge_certificate_reload_failed"); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestTheEarliestExpiryOfEachKindInAFileIsExported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in := func(what What, file string, left time.Duration) Expiry {
+			return Expiry{What: what, File: file, NotAfter: time.Now().Add(left)}
+		}
+		c := NewCollector(func() (listeners, upstreams []Status) {
+			return []Status{
+				{Name: "a", Expiries: []Expiry{in(Certificate, "chain.pem", time.Hour), in(Intermediate, "chain.pem", time.Minute), in(CA, "ca.pem", time.Hour)}},
+				{Name: "b", Expiries: []Expiry{in(Certificate, "", time.Hour), in(CRL, "crl.pem", -time.Minute)}},
+			}, []Status{{Name: "emqx", Expiries: []Expiry{in(CA, "ca.pem", time.Second)}}}
+		})
+		want := `
+# HELP mqedge_tls_expiry_seconds Time until the first certificate, intermediate, CA or CRL of a file expires. Negative once it has expired.
+# TYPE mqedge_tls_expiry_seconds gauge
+mqedge_tls_expiry_seconds{file="b",kind="certificate"} 3600
+mqedge_tls_expiry_seconds{file="ca.pem",kind="ca"} 1
+mqedge_tls_expiry_seconds{file="chain.pem",kind="certificate"} 3600
+mqedge_tls_expiry_seconds{file="chain.pem",kind="intermediate"} 60
+mqedge_tls_expiry_seconds{file="crl.pem",kind="crl"} -60
+`
+		if err := testutil.CollectAndCompare(c, strings.NewReader(want), "mqedge_tls_expiry_seconds"); err != nil {
+			t.Error(err)
+		}
+	})
 }

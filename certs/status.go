@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -18,6 +19,9 @@ type Status struct {
 	CRLs         []CRLStatus         `json:"crls"`
 	Exceptions   []string            `json:"exceptions,omitempty"` // what is accepted although it is insecure
 	LoadedAt     time.Time           `json:"loaded_at"`            // when what is in use was loaded
+
+	// Expiries has the chains, CAs and CRLs that are in use, without what is obsolete. Most of them are [Fine].
+	Expiries []Expiry `json:"-"`
 
 	// Error says why the files as they are now cannot be used; what was loaded before them is in use. Empty: all is good.
 	Error      string    `json:"error"`
@@ -35,6 +39,9 @@ type CertificateStatus struct {
 	NotBefore time.Time `json:"not_before"`
 	NotAfter  time.Time `json:"not_after"`
 	KeyType   string    `json:"key_type"`
+
+	ChainNotAfter time.Time `json:"chain_not_after,omitzero"` // the earliest end of the leaf and of the certificates that are sent with it
+	Urgency       Urgency   `json:"urgency"`                  // the highest in the chain
 }
 
 // CRLStatus describes one list of the CRL file.
@@ -50,8 +57,27 @@ func (c CRLStatus) expired(now time.Time) bool {
 	return !c.NextUpdate.IsZero() && now.After(c.NextUpdate)
 }
 
-func describe(pair KeyPair, cert *tls.Certificate) CertificateStatus {
-	return CertificateStatus{
+// presented is a chain that a store sends to its peers.
+type presented struct {
+	leaf     CertificateStatus
+	expiries Expiries
+}
+
+// addChain adds a chain as it is at a time.
+func (s *Status) addChain(chain presented, now time.Time) {
+	relevant := chain.expiries.Relevant(now) // never empty, because a leaf does not become obsolete
+	c := chain.leaf
+	c.ChainNotAfter = relevant[0].NotAfter
+	for _, e := range relevant {
+		urgency, _, _ := e.Check(now)
+		c.Urgency = max(c.Urgency, urgency)
+	}
+	s.Certificates, s.Expiries = append(s.Certificates, c), append(s.Expiries, relevant...)
+}
+
+func describe(pair KeyPair, cert *tls.Certificate, upstream bool) presented {
+	chain, _ := x509.ParseCertificates(slices.Concat(cert.Certificate...)) // Load has parsed them before.
+	leaf := CertificateStatus{
 		CertFile:  pair.CertFile,
 		KeyFile:   pair.KeyFile,
 		Subject:   cert.Leaf.Subject.String(),
@@ -62,6 +88,7 @@ func describe(pair KeyPair, cert *tls.Certificate) CertificateStatus {
 		NotAfter:  cert.Leaf.NotAfter,
 		KeyType:   keyType(cert.Leaf.PublicKey),
 	}
+	return presented{leaf, ChainExpiries(pair.CertFile, chain, upstream)}
 }
 
 func allNames(leaf *x509.Certificate) []string {

@@ -61,8 +61,8 @@ func Open(name string, o Options, tickets *Tickets, log *slog.Logger) (*Store, e
 // A client certificate of a finished handshake is valid, although ConnectionState.VerifiedChains may be empty.
 func (s *Store) ServerConfig() *tls.Config { return s.server }
 
-// Run reloads changed files, rotates ticket keys and warns of expired certificates and CRLs until ctx ends. Then it returns nil. It may be
-// called once. Without Run, the store never changes.
+// Run reloads changed files and rotates ticket keys until ctx ends. Then it returns nil. It may be called once. Without Run, the store never
+// changes.
 func (s *Store) Run(ctx context.Context) error {
 	s.run(ctx, s.maintain)
 	return nil
@@ -73,11 +73,15 @@ func (s *Store) Status() Status {
 	m := s.current.Load()
 	now := time.Now()
 	status := Status{
-		Certificates: slices.Clone(m.certificates),
+		Certificates: []CertificateStatus{},
 		CAs:          len(m.cas),
 		CRLs:         append([]CRLStatus{}, m.crls...), // [] rather than null in JSON
 		Exceptions:   s.options.exceptions(),
 	}
+	for _, chain := range m.chains {
+		status.addChain(chain, now)
+	}
+	status.Expiries = slices.Concat(status.Expiries, m.caExpiries.Relevant(now), m.crlExpiries.Relevant(now))
 	for i := range status.CRLs {
 		status.CRLs[i].Expired = status.CRLs[i].expired(now)
 	}
@@ -99,40 +103,30 @@ func (s *Store) Replace(before *Store) {
 	}
 }
 
-// maintain updates ticket keys and logs due warnings.
+// maintain updates ticket keys.
 func (s *Store) maintain(now time.Time) {
 	m := s.current.Load()
 	m.setTicketKeys(m.tickets.at(now))
-	for len(m.expiries) > 0 && now.After(m.expiries[0].at) {
-		s.log.Warn(m.expiries[0].warning, "name", s.name, "expired", m.expiries[0].at)
-		m.expiries = m.expiries[1:]
-	}
 }
 
 // material is the result of loading all files. Connections only use config, whose ticket keys may change while it is in use, and
 // clients. The rest is for Open and Run.
 type material struct {
-	config       *tls.Config
-	unsigned     *tls.Config // for clients for which crypto/tls can sign nothing; nil: config
-	rule         []byte      // for client certificates; tickets are bound to it
-	clients      *clientRule // nil without client CAs
-	tickets      ticketKeys
-	generation   uint64 // of the ticket keys in config
-	expiries     []expiry
-	certificates []CertificateStatus
-	cas          []string // names of the client CAs
-	crls         []CRLStatus
+	config                  *tls.Config
+	unsigned                *tls.Config // for clients for which crypto/tls can sign nothing; nil: config
+	rule                    []byte      // for client certificates; tickets are bound to it
+	clients                 *clientRule // nil without client CAs
+	tickets                 ticketKeys
+	generation              uint64 // of the ticket keys in config
+	chains                  []presented
+	cas                     []string // names of the client CAs
+	crls                    []CRLStatus
+	caExpiries, crlExpiries Expiries
 }
 
 // ticketKeys returns the keys for a time, the encrypting one first, and a number that changes with them.
 type ticketKeys interface {
 	at(now time.Time) ([][32]byte, uint64)
-}
-
-// expiry is a warning with the time at which it is due.
-type expiry struct {
-	at      time.Time
-	warning string
 }
 
 func (m *material) configFor(hello *tls.ClientHelloInfo) *tls.Config {
@@ -179,7 +173,6 @@ func (s *Store) load(log *slog.Logger) (*material, error) {
 		}
 		m.tickets = read
 	}
-	slices.SortFunc(m.expiries, func(a, b expiry) int { return a.at.Compare(b.at) })
 	m.setTicketKeys(m.tickets.at(time.Now()))
 	return m, nil
 }
@@ -192,9 +185,7 @@ func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
 			return err
 		}
 		all[i] = cert
-		m.certificates = append(m.certificates, describe(pair, cert))
-		m.expiries = append(m.expiries, expiry{cert.Leaf.NotAfter,
-			fmt.Sprintf("the certificate of %s expired and stays in use until its file is renewed", cert.Leaf.Subject)})
+		m.chains = append(m.chains, describe(pair, cert, false))
 	}
 	if len(all) == 0 {
 		m.config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, ErrNoCertificate }
@@ -221,6 +212,7 @@ func (m *material) loadClientRule(o Options) error {
 			return fmt.Errorf("%s has too many CAs to list in a TLS handshake, and FIPS mode requires listing them: split the CAs over several listeners", o.ClientCAFile)
 		}
 		m.config.ClientCAs = cas.pool
+		m.caExpiries = CAExpiries(o.ClientCAFile, cas.certs, o.ExpiryGrace, false)
 		m.rule = append(m.rule, cas.digest()...)
 	}
 	rule := &clientRule{legacy: o.Legacy}
@@ -246,12 +238,7 @@ func (m *material) loadClientRule(o Options) error {
 	}
 	rule.revoked = revoked
 	m.crls = revoked.lists
-	for _, list := range m.crls {
-		if !list.NextUpdate.IsZero() {
-			m.expiries = append(m.expiries, expiry{list.NextUpdate,
-				fmt.Sprintf("the client CRL of %s expired and stays in use until its file is renewed", list.Issuer)})
-		}
-	}
+	m.crlExpiries = CRLExpiries(o.ClientCRLFile, m.crls, cas.certs, o.ExpiryGrace)
 	return nil
 }
 

@@ -264,14 +264,17 @@ func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
 		if more != "" {
 			name += fmt.Sprintf(" +%d", len(c.Names)-1)
 		}
+		end := cmp.Or(c.ChainNotAfter, c.NotAfter) // Older edges report only the leaf.
 		problem := c.Error
 		switch {
 		case problem != "":
 			problem = "ERROR: " + problem
+		case end.Before(c.NotAfter):
+			problem = "a CA certificate in the file expires before the certificate itself"
 		case c.ACME != nil && c.ACME.RenewAt.After(now):
 			problem = "will be renewed " + expiry(c.ACME.RenewAt, now)
 		}
-		rows = append(rows, row{cells: []string{c.CertFile, name, expiry(c.NotAfter, now)}, note: problem})
+		rows = append(rows, row{cells: []string{c.CertFile, name, expiry(end, now)}, note: problem})
 	}
 	p.table(rows)
 }

@@ -1,0 +1,122 @@
+package certs
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/x509"
+	"slices"
+	"time"
+)
+
+const (
+	// maxExpiriesOfFile limits what is reported of one file, because each device may have a CA of its own.
+	maxExpiriesOfFile = 10
+
+	// maxPrivateCAs tells the CAs of an upstream from a copy of the system's roots, of which an endpoint needs only one.
+	maxPrivateCAs = 50
+)
+
+// Expiries are those of one file, the earliest first.
+//
+// Files often contain certificates that nobody needs any more, and mqedge cannot know which. Such a doubtful certificate is reported like
+// any other until it has been expired for three weeks. After that, it is obsolete.
+type Expiries []Expiry
+
+// ChainExpiries returns the expiries of a chain that mqedge presents, which begins with the leaf. Every peer needs the leaf and the
+// intermediate CA that issued it. The others are doubtful: a peer may trust its own copy of a root, or a CA below a cross-signature.
+func ChainExpiries(file string, chain []*x509.Certificate, upstream bool) Expiries {
+	leaf := chain[0]
+	all := Expiries{expiryOf(Certificate, file, leaf, upstream)}
+	for _, ca := range withoutRenewed(chain[1:]) {
+		e := expiryOf(Intermediate, file, ca, upstream)
+		if !bytes.Equal(canonicalName(ca.RawSubject), canonicalName(leaf.RawIssuer)) || bytes.Equal(ca.RawSubject, ca.RawIssuer) {
+			e.obsolete = e.End().Add(soonPeriod)
+		}
+		all = append(all, e)
+	}
+	return all.sorted()
+}
+
+// CAExpiries returns the expiries of a file of CAs, which mqedge accepts for a grace after they expire. All but the last are doubtful.
+func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, upstream bool) Expiries {
+	var all Expiries
+	for _, ca := range withoutRenewed(cas) {
+		e := expiryOf(CA, file, ca, upstream)
+		e.grace = grace
+		e.obsolete = e.End().Add(soonPeriod)
+		all = append(all, e)
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	last := len(all) - 1
+	all.sorted()[last].obsolete = time.Time{}
+	if upstream && len(all) > maxPrivateCAs {
+		return all[last:]
+	}
+	return all
+}
+
+// CRLExpiries returns the expiry of the latest list of each issuer. A list is obsolete once its issuer is no longer accepted.
+func CRLExpiries(file string, lists []CRLStatus, cas []*x509.Certificate, grace time.Duration) Expiries {
+	accepted := map[string]time.Time{}
+	for _, ca := range cas {
+		if name, end := ca.Subject.String(), ca.NotAfter.Add(grace); end.After(accepted[name]) {
+			accepted[name] = end
+		}
+	}
+	latest := map[string]CRLStatus{}
+	for _, list := range lists {
+		if list.NextUpdate.After(latest[list.Issuer].NextUpdate) {
+			latest[list.Issuer] = list
+		}
+	}
+	var all Expiries
+	for issuer, list := range latest {
+		all = append(all, Expiry{What: CRL, File: file, Subject: issuer, NotBefore: list.ThisUpdate, NotAfter: list.NextUpdate, obsolete: accepted[issuer]})
+	}
+	return all.sorted()
+}
+
+// Relevant returns the earliest few that are not obsolete. The caller owns the result.
+func (all Expiries) Relevant(now time.Time) []Expiry {
+	var relevant []Expiry
+	for _, e := range all {
+		if !e.isObsolete(now) && len(relevant) < maxExpiriesOfFile {
+			relevant = append(relevant, e)
+		}
+	}
+	return relevant
+}
+
+func (all Expiries) sorted() Expiries {
+	slices.SortStableFunc(all, func(a, b Expiry) int {
+		return cmp.Or(a.NotAfter.Compare(b.NotAfter), cmp.Compare(a.Subject, b.Subject))
+	})
+	return all
+}
+
+func expiryOf(what What, file string, cert *x509.Certificate, upstream bool) Expiry {
+	return Expiry{What: what, File: file, Subject: cert.Subject.String(), NotBefore: cert.NotBefore, NotAfter: cert.NotAfter, Upstream: upstream}
+}
+
+// withoutRenewed returns one certificate for each name and key: a copy that is valid from the first beginning to the last end.
+func withoutRenewed(cas []*x509.Certificate) []*x509.Certificate {
+	var distinct []*x509.Certificate
+	byIdentity := map[string]*x509.Certificate{}
+	for _, ca := range cas {
+		identity := string(canonicalName(ca.RawSubject)) + string(ca.RawSubjectPublicKeyInfo)
+		merged := byIdentity[identity]
+		if merged == nil {
+			merged = new(*ca)
+			byIdentity[identity], distinct = merged, append(distinct, merged)
+		}
+		if ca.NotBefore.Before(merged.NotBefore) {
+			merged.NotBefore = ca.NotBefore
+		}
+		if ca.NotAfter.After(merged.NotAfter) {
+			merged.NotAfter = ca.NotAfter
+		}
+	}
+	return distinct
+}
