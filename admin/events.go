@@ -103,6 +103,10 @@ func (s *Server) history(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+func (s *Server) day(w http.ResponseWriter, _ *http.Request) {
+	answer(w, http.StatusOK, s.o.Source.Day())
+}
+
 // History requests the samples after one; 0 requests all that are kept.
 func (c *Client) History(ctx context.Context, since uint64) (journal.History, error) {
 	return request[journal.History](ctx, c, http.MethodGet, "/api/v1/history?since="+strconv.FormatUint(since, 10))

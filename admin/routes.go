@@ -39,6 +39,7 @@ DELETE /api/v1/blocked             ?client_id=X
 GET  /api/v1/status                everything that mqedge status shows
 GET  /api/v1/events                ?since=ID
 GET  /api/v1/history               ?since=NUMBER
+GET  /api/v1/history/day           the mean, minimum and maximum of every five minutes
 GET  /api/v1/access                whether the sender of this request is allowed to make changes
 GET  /api/v1/config
 POST /api/v1/reload
@@ -107,6 +108,7 @@ func (s *Server) handler(loopback bool) http.Handler {
 	route("/api/v1/status", methods{http.MethodGet: s.status})
 	route("/api/v1/events", methods{http.MethodGet: s.events})
 	route("/api/v1/history", methods{http.MethodGet: s.history})
+	route("/api/v1/history/day", methods{http.MethodGet: s.day})
 	route("/api/v1/access", methods{http.MethodGet: s.access(g)})
 	route("/api/v1/config", methods{http.MethodGet: s.config})
 	route("/api/v1/connections", methods{http.MethodGet: s.connections, http.MethodDelete: s.kick})

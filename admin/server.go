@@ -43,6 +43,7 @@ type Source interface {
 	Reconnecting() int                           // how many of them still do
 	Events(since uint64) journal.EventList       // those with a greater id; all when since is 0 or was never reached
 	History(since uint64) journal.History        // the samples after that number; likewise
+	Day() journal.Day                            // the summary of the samples of the latest day
 	Config() []byte                              // the configuration in effect, as YAML
 	Ready() (bool, string)                       // with the reason why not, or what is missing although it is ready
 }

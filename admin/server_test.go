@@ -105,6 +105,10 @@ func (p *process) Events(since uint64) journal.EventList {
 	return journal.EventList{Last: 7, Events: []journal.Event{{ID: 7, FirstID: 3, Time: noon, FirstTime: noon, Count: 2, Level: "warn", Text: "t"}}[min(since/7, 1):]}
 }
 
+func (p *process) Day() journal.Day {
+	return journal.Day{Mean: p.History(1), Min: p.History(1), Max: p.History(1)}
+}
+
 func (p *process) History(since uint64) journal.History {
 	return journal.History{Seconds: 2, Last: since, Time: noon, Listeners: []journal.ListenerHistory{{Name: "mqtts", Active: journal.Series{float32(math.NaN()), 1048577, 0.33333}}}}
 }

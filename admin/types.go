@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/hookgate"
+	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
@@ -145,6 +146,7 @@ type Upstream struct {
 // Endpoint is one address of an Upstream.
 type Endpoint struct {
 	balancer.EndpointStatus
+	journal.EndpointTotals
 	Absent    string                 `json:"absent,omitempty"`    // Why it is not in the pool any more, although it has connections or is a pod.
 	Container string                 `json:"container,omitempty"` // that it is announced to be in
 	Provider  *exhook.ProviderStatus `json:"provider,omitempty"`  // of gRPC calls

@@ -25,11 +25,23 @@ func TestEventsAndPlotsSurviveAnUpgrade(t *testing.T) {
 	type history struct {
 		Listeners []struct{ Active []float64 }
 	}
+	type upstream struct {
+		Endpoints []struct {
+			Peak  int    `json:"peak_connections"`
+			Since string `json:"counted_since"`
+		}
+	}
+	type listener struct {
+		Served int `json:"served_total"`
+	}
 	node := startFake(t, acknowledge)
 	l := startUpgradable(t, fmt.Sprintf(upgrading, "0s", endpoints(node.address()), ""))
 	plotsTheClient := func() string {
 		if h := fetch[history](l.edge, "/api/v1/history"); len(h.Listeners) != 1 || !slices.Contains(h.Listeners[0].Active, 1) {
 			return fmt.Sprintf("the history lacks the client: %v", h)
+		}
+		if h := fetch[struct{ Max history }](l.edge, "/api/v1/history/day").Max; len(h.Listeners) != 1 || !slices.Contains(h.Listeners[0].Active, 1) {
+			return fmt.Sprintf("the day lacks the client: %v", h)
 		}
 		return ""
 	}
@@ -37,10 +49,17 @@ func TestEventsAndPlotsSurviveAnUpgrade(t *testing.T) {
 	eventually(t, plotsTheClient)
 	device.Close()
 	l.awaitActive("mqtt", 0)
+	if got := fetch[[]listener](l.edge, "/api/v1/listeners")[0].Served; got != 1 {
+		t.Errorf("%d connections were served, want 1", got)
+	}
+	totals := fetch[[]upstream](l.edge, "/api/v1/upstreams")[0].Endpoints[0]
 	before := fetch[events](l.edge, "/api/v1/events")
 
 	l.upgrade()
 	l.exit()
+	if got := fetch[[]upstream](l.edge, "/api/v1/upstreams")[0].Endpoints[0]; got != totals || got.Peak != 1 {
+		t.Errorf("the endpoint has the totals %+v, and had %+v", got, totals)
+	}
 	if complaint := plotsTheClient(); complaint != "" {
 		t.Error(complaint)
 	}

@@ -125,6 +125,11 @@ func (f *inForce) snapshot() sampler.Snapshot {
 		if up.calls != nil {
 			stats := up.calls.carrier.Stats()
 			u.Calls = &stats
+			for _, p := range up.calls.carrier.Status().Providers {
+				if !p.Connected {
+					u.Disconnected = append(u.Disconnected, p.Address)
+				}
+			}
 		}
 		s.Upstreams[name] = u
 	}

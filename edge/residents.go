@@ -56,6 +56,8 @@ func (r *residents) declare() []component.Resident {
 	return []component.Resident{
 		{Name: "events", Value: r.journal, State: component.Keep(events, r.journal.RestoreEvents, "events").Optional(), Refresh: true},
 		{Name: "history", Value: r.journal, State: component.Keep(history, r.journal.RestoreHistory, "history").Optional(), Refresh: true},
+		{Name: "day", Value: r.journal, State: component.Keep(r.journal.Day, r.journal.RestoreDay, "history_day").Optional(), Refresh: true},
+		{Name: "endpoint totals", Value: r.journal, State: component.Keep(r.journal.SaveEndpoints, r.journal.RestoreEndpoints, "endpoint_totals").Optional(), Refresh: true},
 		{Name: "names", Value: r.names, State: component.Keep(r.names.Known, r.names.Restore, "names").Optional()},
 		{Name: "upgrades", Value: r.upgrades, State: component.Keep(r.upgrades.Counts, r.upgrades.Restore, "upgrades")},
 		{Name: "inherited sockets", Value: &r.inheritedSockets, State: component.State[any]{Save: func(_ any, h *handover.State) error { return r.inheritedSockets.Save(h) }}},

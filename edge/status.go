@@ -96,7 +96,21 @@ func (s *status) Upstreams() []admin.Upstream {
 			out = append(out, u)
 		}
 	}
+	s.addTotals(out)
 	return out
+}
+
+// addTotals adds each endpoint's peak and time out of service. The connections may have grown since the latest sample.
+func (s *status) addTotals(upstreams []admin.Upstream) {
+	for _, u := range upstreams {
+		for i := range u.Endpoints {
+			ep := &u.Endpoints[i]
+			ep.EndpointTotals = s.journal.Endpoint(journal.EndpointKey{Upstream: u.Name, Address: ep.Address, Name: ep.Name})
+			if ep.Connections > ep.PeakConnections {
+				ep.PeakConnections, ep.PeakAt = ep.Connections, time.Now()
+			}
+		}
+	}
 }
 
 // absentEndpoint describes an endpoint that gets no new connections but still has some, or that its source reports as unready.
@@ -244,6 +258,8 @@ func (s *status) Refused(f refused.Filter) []refused.Entry {
 func (s *status) Events(since uint64) journal.EventList { return s.journal.Events(since) }
 
 func (s *status) History(since uint64) journal.History { return s.journal.History(since) }
+
+func (s *status) Day() journal.Day { return s.journal.Day() }
 
 func (s *status) Config() []byte { return s.current.Load().config.Public() }
 

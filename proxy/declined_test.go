@@ -29,6 +29,9 @@ func TestEveryRefusingConnackIsReportedAlikeEverywhere(t *testing.T) {
 						status, alerting = 502, 1
 					}
 					r.wantRefused(t, "upstream_declined", status)
+					if s := r.Stats(); s.Accepted != 1 || s.Served != 0 {
+						t.Errorf("%d connections were accepted and %d served, want 1 and 0", s.Accepted, s.Served)
+					}
 					name := mqtt.CodeName(level, code)
 					if s := r.Stats(); s.Declined[strings.ToLower(name)] != 1 || !strings.HasSuffix(s.LastRefusal, name) {
 						t.Errorf("the counters do not name %q: %+v", name, s)

@@ -46,6 +46,7 @@ type Listener struct {
 	web            *web.Server // for HTTP
 
 	accepted       atomic.Uint64
+	served         atomic.Uint64
 	adopted        atomic.Uint64 // from another process
 	handedOver     atomic.Uint64 // to another process
 	acceptErrors   atomic.Uint64

@@ -148,5 +148,9 @@ func (s *setup) renewSettings() {
 func (s *setup) serve(add func() (relay.Pair, error)) error {
 	s.releaseHalfOpen()
 	s.publish()
-	return s.conn.serve(&s.pending, add)
+	err := s.conn.serve(&s.pending, add)
+	if err == nil && s.client.connackCode <= 0 && !s.resumed { // An endpoint's refusal is relayed too, and a resumed connection was counted before.
+		s.listener.served.Add(1)
+	}
+	return err
 }

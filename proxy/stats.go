@@ -16,6 +16,7 @@ type Stats struct {
 	WaitingFull  int               `json:"waiting_full_handshakes"` // of Waiting: because of FullHandshakes
 	WaitingPlace int               `json:"waiting_max_connections"` // of Waiting: because of MaxConnections
 	Accepted     uint64            `json:"accepted_total"`          // by this process; with Adopted, all that it ever had
+	Served       uint64            `json:"served_total"`            // of Accepted: refused neither by mqedge nor by the endpoint
 	Adopted      uint64            `json:"adopted_total"`           // handed over by the previous process, during an upgrade
 	HandedOver   uint64            `json:"moved_total"`             // handed over to the next process, during an upgrade
 	AcceptErrors uint64            `json:"accept_errors_total"`
@@ -60,6 +61,7 @@ func (l *Listener) counters() Stats {
 		WaitingFull:  l.handshakePacer.waiting(),
 		WaitingPlace: int(l.places.waiting.Load()),
 		Accepted:     l.accepted.Load(),
+		Served:       l.served.Load(),
 		Adopted:      l.adopted.Load(),
 		HandedOver:   l.handedOver.Load(),
 		AcceptErrors: l.acceptErrors.Load(),

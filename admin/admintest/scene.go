@@ -20,6 +20,7 @@ type Scene struct {
 	Now       admin.Status
 	List      journal.EventList
 	Samples   journal.History
+	Periods   journal.Day
 	Clients   []proxy.Connection
 	NotServed []refused.Entry
 	Blocks    []admin.Block

@@ -69,6 +69,10 @@ func (s source) History(since uint64) journal.History {
 	})
 }
 
+func (s source) Day() journal.Day {
+	return get(s.Scene, func() journal.Day { return s.Periods })
+}
+
 func (s source) FailedReload() *admin.FailedReload {
 	return get(s.Scene, func() *admin.FailedReload { return s.Now.FailedReload })
 }

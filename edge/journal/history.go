@@ -12,9 +12,9 @@ import (
 const (
 	// SampleEvery is the time between two samples of the history.
 	SampleEvery = 2 * time.Second
-	// samples is the length of each series: ten minutes.
+	// samples is the length of each series: ten minutes of samples, or 25 hours of periods.
 	samples = 300
-	// maxTracks bounds the memory, with 6 to 12 KB for each track. Further listeners share one track, and so do further upstreams.
+	// maxTracks bounds the memory, with about 11 KB for each track in each of the four timelines. Further listeners share one track, and so do further upstreams.
 	maxTracks = 64
 	// others is the name of the shared track.
 	others = "(others)"
@@ -87,12 +87,11 @@ func (ts *tracks) fits(name string) bool {
 
 // put adds the values of one track.
 func (ts *tracks) put(number uint64, name string, values []float32) {
-	i := slices.IndexFunc(*ts, func(t *track) bool { return t.name == name })
-	if i < 0 {
-		*ts = append(*ts, newTrack(name, len(values)))
-		i = len(*ts) - 1
+	t := ts.find(name)
+	if t == nil {
+		t = newTrack(name, len(values))
+		*ts = append(*ts, t)
 	}
-	t := (*ts)[i]
 	t.seen = number
 	for s, v := range values[:min(len(values), len(t.series))] {
 		t.series[s][number%samples] = v
@@ -104,6 +103,24 @@ func (ts *tracks) forget(number uint64) {
 	*ts = slices.DeleteFunc(*ts, func(t *track) bool { return t.seen != number })
 }
 
+// keepOnly removes the tracks that current does not have, and sorts the rest.
+func (ts *tracks) keepOnly(current tracks) {
+	*ts = slices.DeleteFunc(*ts, func(t *track) bool { return current.find(t.name) == nil })
+	ts.sort()
+}
+
+func (ts *tracks) sort() {
+	slices.SortFunc(*ts, func(a, b *track) int { return strings.Compare(a.name, b.name) })
+}
+
+// find returns the track of this name, or nil.
+func (ts *tracks) find(name string) *track {
+	if i := slices.IndexFunc(*ts, func(t *track) bool { return t.name == name }); i >= 0 {
+		return (*ts)[i]
+	}
+	return nil
+}
+
 // tail returns a copy of the last n values of a series.
 func (t *track) tail(series int, last uint64, n int) Series {
 	out := make(Series, n)
@@ -113,9 +130,34 @@ func (t *track) tail(series int, last uint64, n int) Series {
 	return out
 }
 
-// history keeps the latest samples. The zero value is empty.
+// history keeps the latest samples, and a summary of the latest day. The zero value is empty.
 type history struct {
-	mu        sync.Mutex
+	mu     sync.Mutex
+	recent timeline
+	day    day
+}
+
+func (h *history) add(now time.Time, s Sample) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.recent.add(now, s)
+	h.day.update(&h.recent)
+}
+
+func (h *history) since(number uint64) History {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.recent.since(number, SampleEvery)
+}
+
+func (h *history) lastDay() Day {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.day.all()
+}
+
+// timeline has the tracks of all listeners and upstreams at one resolution.
+type timeline struct {
 	last      uint64
 	at        time.Time
 	listeners tracks
@@ -123,57 +165,55 @@ type history struct {
 	calls     tracks
 }
 
-func (h *history) add(now time.Time, s Sample) {
+func (l *timeline) kinds() [3]*tracks { return [...]*tracks{&l.listeners, &l.upstreams, &l.calls} }
+
+func (l *timeline) add(now time.Time, s Sample) {
 	listeners, upstreams, calls := valuesOf(s.Listeners), valuesOf(s.Upstreams), valuesOf(s.Calls)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.last++
-	h.at = now
+	l.last++
+	l.at = now
 	for _, of := range []struct {
 		tracks, owners *tracks
 		values         map[string][]float32
 		times          int // the first series that is a duration: those have a maximum, not a sum
 	}{
-		{&h.listeners, &h.listeners, listeners, listenerSeries},
-		{&h.upstreams, &h.upstreams, upstreams, seriesAnswer},
-		{&h.calls, &h.upstreams, calls, seriesMean},
+		{&l.listeners, &l.listeners, listeners, listenerSeries},
+		{&l.upstreams, &l.upstreams, upstreams, seriesAnswer},
+		{&l.calls, &l.upstreams, calls, seriesMean},
 	} {
 		ts := of.tracks
-		ts.putAll(h.last, of.owners, of.values, func(series int, a, b float32) float32 {
+		ts.putAll(l.last, of.owners, of.values, func(series int, a, b float32) float32 {
 			if series >= of.times {
 				return max(a, b)
 			}
 			return a + b
 		})
-		ts.forget(h.last)
-		slices.SortFunc(*ts, func(a, b *track) int { return strings.Compare(a.name, b.name) })
+		ts.forget(l.last)
+		ts.sort()
 	}
 }
 
 // since returns the samples after a number. A number from the future belongs to an earlier process, so all are returned.
-func (h *history) since(number uint64) History {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if number > h.last {
+func (l *timeline) since(number uint64, every time.Duration) History {
+	if number > l.last {
 		number = 0
 	}
-	n := int(min(h.last-number, samples))
-	out := History{Seconds: SampleEvery.Seconds(), Last: h.last, Time: h.at}
-	for _, t := range h.listeners {
-		of := func(series int) Series { return t.tail(series, h.last, n) }
+	n := int(min(l.last-number, samples))
+	out := History{Seconds: every.Seconds(), Last: l.last, Time: l.at}
+	for _, t := range l.listeners {
+		of := func(series int) Series { return t.tail(series, l.last, n) }
 		out.Listeners = append(out.Listeners, ListenerHistory{
-			Name: t.name, Active: of(seriesActive), Accepted: of(seriesAccepted), Refused: of(seriesRefused),
+			Name: t.name, Active: of(seriesActive), Accepted: of(seriesAccepted), Served: of(seriesServed), Refused: of(seriesRefused),
 			BytesIn: of(seriesIn), BytesOut: of(seriesOut), MessagesIn: of(seriesMessagesIn), MessagesOut: of(seriesMessagesOut), ActiveGRPC: of(seriesActiveGRPC),
 		})
 	}
-	for _, t := range h.upstreams {
-		of := func(series int) Series { return t.tail(series, h.last, n) }
+	for _, t := range l.upstreams {
+		of := func(series int) Series { return t.tail(series, l.last, n) }
 		u := UpstreamHistory{
 			Name: t.name, Connections: of(seriesConnections), Connects: of(seriesConnects), Failures: of(seriesFailures),
 			Answer: of(seriesAnswer), Slowest: of(seriesSlowest),
 		}
-		if i := slices.IndexFunc(h.calls, func(c *track) bool { return c.name == t.name }); i >= 0 {
-			of := func(series int) Series { return h.calls[i].tail(series, h.last, n) }
+		if calls := l.calls.find(t.name); calls != nil {
+			of := func(series int) Series { return calls.tail(series, l.last, n) }
 			u.Calls = &CallHistory{Rate: of(seriesRate), Errors: of(seriesErrors), Mean: of(seriesMean), P99: of(seriesP99)}
 		}
 		out.Upstreams = append(out.Upstreams, u)

@@ -19,6 +19,8 @@ type Journal struct {
 	level   *levelled
 	events  events
 	history history
+
+	endpoints endpoints
 }
 
 // New returns a journal that writes its log to out, as text from level info.
@@ -67,7 +69,16 @@ func (j *Journal) AddEvent(now time.Time, level slog.Level, text string, attrs [
 func (j *Journal) Events(since uint64) EventList { return j.events.since(since) }
 
 // AddSample adds a sample to the history. The next one is due after [SampleEvery].
-func (j *Journal) AddSample(now time.Time, s Sample) { j.history.add(now, s) }
+func (j *Journal) AddSample(now time.Time, s Sample) {
+	j.history.add(now, s)
+	j.endpoints.add(now, s.Endpoints)
+}
 
 // History returns the samples after a number, or all if the number is larger than the latest.
 func (j *Journal) History(since uint64) History { return j.history.since(since) }
+
+// Day returns the summary of the latest day.
+func (j *Journal) Day() Day { return j.history.lastDay() }
+
+// Endpoint returns the totals of an endpoint.
+func (j *Journal) Endpoint(key EndpointKey) EndpointTotals { return j.endpoints.totals(key) }

@@ -16,6 +16,15 @@ func (j *Journal) RestoreEvents(previous EventList) { j.events.restore(previous)
 // RestoreHistory replaces the history by that of the previous process.
 func (j *Journal) RestoreHistory(previous History) { j.history.restore(previous) }
 
+// RestoreDay replaces the summary of the latest day by that of the previous process.
+func (j *Journal) RestoreDay(previous Day) { j.history.restoreDay(previous) }
+
+// SaveEndpoints returns the totals of all endpoints for the next process.
+func (j *Journal) SaveEndpoints() SavedEndpoints { return j.endpoints.save() }
+
+// RestoreEndpoints replaces the totals of all endpoints by those of the previous process.
+func (j *Journal) RestoreEndpoints(previous SavedEndpoints) { j.endpoints.restore(previous) }
+
 func (e *events) restore(previous EventList) {
 	var list []entry
 	for _, event := range previous.Events {
@@ -40,20 +49,32 @@ func (e *events) restore(previous EventList) {
 func (h *history) restore(previous History) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.last, h.at = previous.Last, previous.Time
-	h.listeners, h.upstreams, h.calls = nil, nil, nil
-	for _, l := range previous.Listeners {
-		h.listeners.restore(h.last, l.Name, []Series{
-			seriesActive: l.Active, seriesAccepted: l.Accepted, seriesRefused: l.Refused, seriesIn: l.BytesIn, seriesOut: l.BytesOut,
-			seriesMessagesIn: l.MessagesIn, seriesMessagesOut: l.MessagesOut, seriesActiveGRPC: l.ActiveGRPC,
+	h.recent.restore(previous)
+}
+
+func (h *history) restoreDay(previous Day) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.day.mean.restore(previous.Mean)
+	h.day.min.restore(previous.Min)
+	h.day.max.restore(previous.Max)
+}
+
+func (l *timeline) restore(previous History) {
+	l.last, l.at = previous.Last, previous.Time
+	l.listeners, l.upstreams, l.calls = nil, nil, nil
+	for _, p := range previous.Listeners {
+		l.listeners.restore(l.last, p.Name, []Series{
+			seriesActive: p.Active, seriesAccepted: p.Accepted, seriesServed: p.Served, seriesRefused: p.Refused, seriesIn: p.BytesIn, seriesOut: p.BytesOut,
+			seriesMessagesIn: p.MessagesIn, seriesMessagesOut: p.MessagesOut, seriesActiveGRPC: p.ActiveGRPC,
 		})
 	}
 	for _, u := range previous.Upstreams {
-		h.upstreams.restore(h.last, u.Name, []Series{
+		l.upstreams.restore(l.last, u.Name, []Series{
 			seriesConnections: u.Connections, seriesConnects: u.Connects, seriesFailures: u.Failures, seriesAnswer: u.Answer, seriesSlowest: u.Slowest,
 		})
 		if c := u.Calls; c != nil {
-			h.calls.restore(h.last, u.Name, []Series{seriesRate: c.Rate, seriesErrors: c.Errors, seriesMean: c.Mean, seriesP99: c.P99})
+			l.calls.restore(l.last, u.Name, []Series{seriesRate: c.Rate, seriesErrors: c.Errors, seriesMean: c.Mean, seriesP99: c.P99})
 		}
 	}
 }

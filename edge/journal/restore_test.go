@@ -63,7 +63,7 @@ func TestTheHistoryContinuesInTheNextProcess(t *testing.T) {
 	add := func(j *Journal, i int) {
 		v := float32(i)
 		j.AddSample(time.Unix(int64(i), 0).UTC(), Sample{
-			Listeners: map[string]ListenerSample{"l": {v, v + 1, v + 2, v + 3, v + 4, v + 5, Unknown, v + 7}},
+			Listeners: map[string]ListenerSample{"l": {v, v + 1, v + 2, v + 3, v + 4, v + 5, v + 6, Unknown, v + 8}},
 			Upstreams: map[string]UpstreamSample{"u": {v, v + 1, v + 2, v + 3, v + 4}},
 			Calls:     map[string]CallSample{"u": {v, v + 1, v + 2, v + 3}},
 		})

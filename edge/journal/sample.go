@@ -4,12 +4,13 @@ package journal
 type Sample struct {
 	Listeners map[string]ListenerSample
 	Upstreams map[string]UpstreamSample
-	Calls     map[string]CallSample // of upstreams for gRPC calls
+	Calls     map[string]CallSample          // of upstreams for gRPC calls
+	Endpoints map[EndpointKey]EndpointSample // They have totals, not series, because there may be thousands.
 }
 
 // ListenerSample is one value of each series of [ListenerHistory].
 type ListenerSample struct {
-	Active, Accepted, Refused, BytesIn, BytesOut, MessagesIn, MessagesOut, ActiveGRPC float32
+	Active, Accepted, Served, Refused, BytesIn, BytesOut, MessagesIn, MessagesOut, ActiveGRPC float32
 }
 
 // UpstreamSample is one value of each series of [UpstreamHistory].
@@ -26,6 +27,7 @@ type CallSample struct {
 const (
 	seriesActive = iota
 	seriesAccepted
+	seriesServed
 	seriesRefused
 	seriesIn
 	seriesOut
@@ -52,7 +54,7 @@ const (
 
 func (s ListenerSample) values() []float32 {
 	return []float32{
-		seriesActive: s.Active, seriesAccepted: s.Accepted, seriesRefused: s.Refused, seriesIn: s.BytesIn, seriesOut: s.BytesOut,
+		seriesActive: s.Active, seriesAccepted: s.Accepted, seriesServed: s.Served, seriesRefused: s.Refused, seriesIn: s.BytesIn, seriesOut: s.BytesOut,
 		seriesMessagesIn: s.MessagesIn, seriesMessagesOut: s.MessagesOut, seriesActiveGRPC: s.ActiveGRPC,
 	}
 }

@@ -22,7 +22,8 @@ type History struct {
 type ListenerHistory struct {
 	Name     string `json:"name"`
 	Active   Series `json:"active"`    // connections
-	Accepted Series `json:"accepted"`  // rate
+	Accepted Series `json:"accepted"`  // rate of all new connections, including those that are then refused
+	Served   Series `json:"served"`    // rate
 	Refused  Series `json:"refused"`   // rate
 	BytesIn  Series `json:"bytes_in"`  // rate
 	BytesOut Series `json:"bytes_out"` // rate

@@ -36,8 +36,9 @@ type Listener struct {
 
 // Upstream is an upstream in a [Snapshot].
 type Upstream struct {
-	Endpoints []balancer.EndpointStatus
-	Calls     *exhook.Stats // nil unless it is for gRPC calls
+	Endpoints    []balancer.EndpointStatus
+	Calls        *exhook.Stats // nil unless it is for gRPC calls
+	Disconnected []string      // The addresses of the endpoints that get no calls because there is no connection to them.
 }
 
 // Sampler computes rates from consecutive snapshots.
@@ -78,7 +79,7 @@ func (s *Sampler) take(now time.Time) {
 	}
 	s.at = now
 	snapshot := s.read()
-	sample := journal.Sample{Listeners: s.sampleListeners(snapshot.Listeners, now, seconds)}
+	sample := journal.Sample{Listeners: s.sampleListeners(snapshot.Listeners, now, seconds), Endpoints: sampleEndpoints(snapshot.Upstreams)}
 	sample.Upstreams, sample.Calls = s.sampleUpstreams(snapshot.Upstreams, seconds)
 	s.journal.AddSample(now, sample)
 	s.compareMembers(snapshot.Members, now)
@@ -109,6 +110,7 @@ func (s *Sampler) sampleListeners(listeners map[string]Listener, now time.Time, 
 			Active:     float32(l.Active),
 			ActiveGRPC: float32(l.ActiveGRPC),
 			Accepted:   rate(was.Accepted, l.Accepted, since),
+			Served:     rate(was.Served, l.Served, since),
 			Refused:    rate(total(was.Refused), total(l.Refused), since),
 			BytesIn:    rate(was.BytesIn, l.BytesIn, since),
 			BytesOut:   rate(was.BytesOut, l.BytesOut, since),
@@ -189,6 +191,18 @@ func (s *Sampler) sampleUpstreams(all map[string]Upstream, seconds float64) (ups
 		}
 	}
 	return upstreams, calls
+}
+
+func sampleEndpoints(upstreams map[string]Upstream) map[journal.EndpointKey]journal.EndpointSample {
+	out := make(map[journal.EndpointKey]journal.EndpointSample)
+	for name, up := range upstreams {
+		for _, ep := range up.Endpoints {
+			out[journal.EndpointKey{Upstream: name, Address: ep.Address, Name: ep.Name}] = journal.EndpointSample{
+				Connections: ep.Connections, InService: ep.Up && !ep.Draining && !slices.Contains(up.Disconnected, ep.Address),
+			}
+		}
+	}
+	return out
 }
 
 // rateOfSum is rate for a sum over endpoints, which decreases when an endpoint is removed.

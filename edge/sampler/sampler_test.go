@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
@@ -53,19 +54,31 @@ func sample(snapshots ...Snapshot) *journal.Journal {
 func TestASampleHasRatesOfAListenerAndRefusalsAreEvents(t *testing.T) {
 	listener := func(accepted, refused uint64) Snapshot {
 		return Snapshot{Listeners: map[string]Listener{"in": {Stats: proxy.Stats{
-			Accepted: accepted, Refused: map[string]uint64{"proxy_header_invalid": refused, "tls_handshake_failed": refused},
+			Accepted: accepted, Served: 7, Refused: map[string]uint64{"proxy_header_invalid": refused, "tls_handshake_failed": refused},
 			LastRefusal: "proxy_header_invalid: no signature",
 		}}}}
 	}
 	j := sample(listener(7, 0), listener(10, 3))
 	in := j.History(0).Listeners[0]
-	if in.Accepted[0] == in.Accepted[0] || in.Accepted[1] != 1.5 || in.Refused[1] != 3 || in.MessagesIn[1] == in.MessagesIn[1] {
+	if in.Accepted[0] == in.Accepted[0] || in.Accepted[1] != 1.5 || in.Served[1] != 0 || in.Refused[1] != 3 || in.MessagesIn[1] == in.MessagesIn[1] {
 		t.Errorf("got %+v", in)
 	}
 	events := j.Events(0).Events
 	want := []journal.Attribute{{Name: "listener", Value: "in"}, {Name: "refused", Value: "proxy_header_invalid"}, {Name: "reason", Value: "no signature"}}
 	if len(events) != 1 || events[0].Text != "connections were refused" || events[0].Level != "warn" || !slices.Equal(events[0].Attributes, want) {
 		t.Errorf("got %+v", events)
+	}
+}
+
+func TestOnlyAnEndpointThatIsInUseIsInService(t *testing.T) {
+	s := Snapshot{Upstreams: map[string]Upstream{"u": {Disconnected: []string{"disconnected"}, Endpoints: []balancer.EndpointStatus{
+		{Address: "up", Up: true}, {Address: "down"}, {Address: "draining", Up: true, Draining: true}, {Address: "disconnected", Up: true},
+	}}}}
+	j := sample(s, s, s)
+	for address, want := range map[string]float64{"up": 0, "down": 4, "draining": 4, "disconnected": 4} {
+		if got := j.Endpoint(journal.EndpointKey{Upstream: "u", Address: address}).OutOfServiceSeconds; got != want {
+			t.Errorf("%s: %v seconds out of service, want %v", address, got, want)
+		}
 	}
 }
 
