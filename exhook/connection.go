@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -121,6 +122,9 @@ func (s *providerSet) connectionOpened(d dialRequest, conn *grpcrelay.Provider, 
 
 // dialFailed records that an endpoint could not be connected to.
 func (s *providerSet) dialFailed(d dialRequest, err error) {
+	if strings.Contains(err.Error(), "tls: no application protocol") { // crypto/tls has no exported type for the alerts of a peer.
+		err = fmt.Errorf("the endpoint offers only HTTP/1.1, but gRPC needs HTTP/2 (%w): enable HTTP/2 in it, or use its gRPC port", err)
+	}
 	d.lease.DoneError(dial.Outcome(err), err)
 	d.provider.dialling = false
 	s.backOff(d.provider, err)

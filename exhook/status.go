@@ -136,7 +136,7 @@ func (p *provider) reason(now time.Time) string {
 	switch {
 	case p.ready:
 		return p.trial.reason()
-	case p.conn != nil || p.dialling && p.err == nil:
+	case (p.conn != nil || p.dialling) && p.err == nil: // An earlier error stays until an attempt succeeds.
 		return "connecting"
 	case p.err != nil:
 		text := "not connected: " + p.err.Error()

@@ -145,6 +145,12 @@ func (p *Provider) Receive(b []byte) {
 	if p.closed {
 		return
 	}
+	if !p.hasSent() && len(b) > 0 {
+		if err := p.checkFirstByte(b[0]); err != nil {
+			p.fail(err)
+			return
+		}
+	}
 	p.conn.Receive(b)
 	p.lastReceived = p.group.now()
 	p.pinged = false

@@ -2,6 +2,7 @@ package grpcrelay
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -162,5 +163,30 @@ func TestAProviderThatDoesNotReadHasNoFreeStreams(t *testing.T) {
 	p.Resume()
 	if p.FreeStreams() == 0 || changed != 1 {
 		t.Fatalf("room %d, changed %d", p.FreeStreams(), changed)
+	}
+}
+
+func TestAProviderThatDoesNotSpeakHTTP2IsNamed(t *testing.T) {
+	for _, test := range []struct {
+		response string
+		tls      bool
+		want     string
+	}{
+		{"HTTP/1.1 400 Bad Request\r\n", false, "speaks HTTP/1.1, but gRPC needs HTTP/2: enable HTTP/2 without TLS"},
+		{"H", true, "speaks HTTP/1.1, but gRPC needs HTTP/2: enable HTTP/2 in it"},
+		{"<!DOCTYPE HTML>\n", false, "speaks HTTP/1.1"},
+		{"\x15\x03\x01\x00\x02\x02\x46", false, "the endpoint expects TLS: add tls"},
+		{"SSH-2.0-OpenSSH\r\n", false, "does not speak HTTP/2"},
+		{"", false, "without a response (EOF): if it expects TLS, add tls"},
+		{"", true, "the connection was closed"},
+		{"\x00\x00", false, "the connection was closed"},
+	} {
+		g := NewGroup(Options{Handler: &handler{}})
+		p := g.Provider(newEnd(t, g).m, ProviderOptions{TLS: test.tls})
+		p.Receive([]byte(test.response))
+		p.Ended(nil)
+		if !strings.Contains(p.Err().Error(), test.want) {
+			t.Errorf("%q: got %q, want %q", test.response, p.Err(), test.want)
+		}
 	}
 }
