@@ -58,7 +58,7 @@ func (c *Config) Challenges() []string {
 
 func (c *checker) acme(a *ACME, path string) {
 	if a.CAFile != "" {
-		c.authorities(a.CAFile, path+".ca_file")
+		c.serverCAs(a.CAFile, path+".ca_file")
 	}
 	if x := a.ExternalAccount; x != nil && !c.failed(path+".external_account.mac_key") {
 		if _, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(x.MACKey, "=")); err != nil {

@@ -6,13 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/internal/editdistance"
 )
 
 func (c *checker) tls(t *TLS, path string) {
 	for i, certificate := range t.Certificates {
 		at := fmt.Sprintf("%s.certificates[%d]", path, i)
-		c.keyPair(certificate.CertFile, certificate.KeyFile, at)
+		c.keyPair(certificate.CertFile, certificate.KeyFile, at, false)
 	}
 	switch at := path + ".certificates"; {
 	case t.ACME != nil:
@@ -93,15 +94,18 @@ func (c *checker) clientCertificates(t *TLS, path string) {
 		c.warnf(caPath, "has no effect with client_auth none: set client_auth to request or require")
 	}
 	cas := c.authorities(t.ClientCAFile, caPath)
+	if t.ClientAuth != "none" {
+		c.expiries(caPath, certs.CAExpiries(t.ClientCAFile, cas, t.ClientExpiryGrace, false))
+	}
 	if t.ClientCRLFile != "" {
-		c.revocationList(t.ClientCRLFile, crlPath, cas)
+		c.revocationList(t.ClientCRLFile, crlPath, cas, t.ClientExpiryGrace)
 	}
 }
 
 func (c *checker) upstreamTLS(t *UpstreamTLS, path string) {
 	c.legacy(t.Legacy, path)
 	if t.CAFile != "" {
-		c.authorities(t.CAFile, path+".ca_file")
+		c.serverCAs(t.CAFile, path+".ca_file")
 	}
 	switch {
 	case c.failed(path+".cert_file") || c.failed(path+".key_file"):
@@ -110,7 +114,7 @@ func (c *checker) upstreamTLS(t *UpstreamTLS, path string) {
 	case t.KeyFile != "" && t.CertFile == "":
 		c.errorf(path+".key_file", "needs cert_file: write the path of its certificate")
 	default:
-		c.keyPair(t.CertFile, t.KeyFile, path)
+		c.keyPair(t.CertFile, t.KeyFile, path, true)
 	}
 }
 

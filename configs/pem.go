@@ -9,17 +9,11 @@ import (
 )
 
 // keyPair checks a certificate and its key, which are cert_file and key_file below path. Empty names are ignored.
-func (c *checker) keyPair(certFile, keyFile, path string) {
+func (c *checker) keyPair(certFile, keyFile, path string, upstream bool) {
 	certPath, keyPath := path+".cert_file", path+".key_file"
 	chain := c.certificates(certFile, certPath)
 	if chain != nil {
-		leaf := chain[0]
-		switch {
-		case c.now.After(leaf.NotAfter):
-			c.warnf(certPath, "%s expired on %s, so clients will refuse it: renew the certificate", certFile, date(leaf.NotAfter))
-		case c.now.Before(leaf.NotBefore):
-			c.warnf(certPath, "%s is not valid before %s: clients will refuse it until then", certFile, date(leaf.NotBefore))
-		}
+		c.expiries(certPath, certs.ChainExpiries(certFile, chain, upstream))
 	}
 	if keyFile == "" {
 		return
@@ -55,34 +49,34 @@ func (c *checker) certificates(file, path string) []*x509.Certificate {
 // authorities returns the certificates of a file of CAs.
 func (c *checker) authorities(file, path string) []*x509.Certificate {
 	cas := c.certificates(file, path)
-	var last time.Time
 	for _, ca := range cas {
 		if err := certs.CheckPublicKey(ca); err != nil {
 			c.warnf(path, "%s has a CA whose certificates will be refused: %v", file, err)
 		}
-		if ca.NotAfter.After(last) {
-			last = ca.NotAfter
-		}
-	}
-	if cas != nil && c.now.After(last) {
-		c.warnf(path, "every CA in %s has expired, the last on %s: the certificates that they signed will be refused", file, date(last))
 	}
 	return cas
 }
 
+// serverCAs checks a file of CAs by which mqedge verifies the servers that it connects to.
+func (c *checker) serverCAs(file, path string) {
+	c.expiries(path, certs.CAExpiries(file, c.authorities(file, path), 0, true))
+}
+
 // revocationList checks a file of CRLs. If cas is nil, signatures are not checked.
-func (c *checker) revocationList(file, path string, cas []*x509.Certificate) {
+func (c *checker) revocationList(file, path string, cas []*x509.Certificate, grace time.Duration) {
 	lists, err := certs.ReadCRLs(file, cas)
 	if err != nil {
 		c.errorf(path, "%v", err)
 		return
 	}
-	for _, list := range lists {
-		if !list.NextUpdate.IsZero() && c.now.After(list.NextUpdate) {
-			c.warnf(path, "%s contains a revocation list that was due for an update on %s: fetch a new one from the CA",
-				file, date(list.NextUpdate))
+	c.expiries(path, certs.CRLExpiries(file, lists, cas, grace))
+}
+
+// expiries warns of what has expired in a file, or will do so soon.
+func (c *checker) expiries(path string, all certs.Expiries) {
+	for _, e := range all.Relevant(c.now) {
+		if urgency, message, remedy := e.Check(c.now); urgency != certs.Fine {
+			c.warnf(path, "%s: %s", message, remedy)
 		}
 	}
 }
-
-func date(t time.Time) string { return t.UTC().Format(time.DateOnly) }

@@ -8,9 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
-	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/configs"
 )
@@ -41,9 +39,7 @@ func (h *Host) readAutomatic(c *configs.Config) {
 			dir = filepath.Dir(dir) // mqedge makes the folder in the first one that exists
 		}
 		h.Folders[a.path] = readFolder(filepath.Join(dir, filepath.Base(a.path)))
-		if chain, err := certs.ReadCertificates(a.path); err == nil {
-			h.Files[a.path] = File{Begins: chain[0].NotBefore, Expires: chain[0].NotAfter}
-		}
+		h.readChain(a.path, false)
 	}
 }
 
@@ -60,22 +56,15 @@ func automatic(s subject) []Finding {
 			continue
 		}
 		f, known := s.host.Files[a.path]
-		left, life := f.Expires.Sub(s.host.Now), f.Expires.Sub(f.Begins)
-		switch {
-		case !known:
+		if !known {
 			out = append(out, Finding{
 				Severity: Note, What: fmt.Sprintf("%s: there is no certificate for %s yet", a.key, a.host),
 				Why: "mqedge orders the certificate when it starts. Until it is issued, clients cannot connect with TLS. If that takes longer than a minute, mqedge status shows the reason.", Commands: []string{"mqedge status"},
 			})
-		case left < life/6: // it should have been renewed when a third was left
-			severity, what := Warning, "expires on "
-			if left <= 0 {
-				severity, what = Error, "expired on "
-			}
-			out = append(out, Finding{
-				Severity: severity, What: fmt.Sprintf("%s: the certificate for %s %s%s, and was not renewed", a.key, a.host, what, f.Expires.UTC().Format(time.DateOnly)),
-				Why: "If mqedge is running, mqedge status shows the reason.", Commands: []string{"mqedge status"},
-			})
+		}
+		for _, finding := range expiring(a.key, f, s.host.Now) {
+			finding.Why, finding.Commands = "mqedge has not renewed the certificate. If it is running, mqedge status shows the reason.", []string{"mqedge status"}
+			out = append(out, finding)
 		}
 	}
 	return out

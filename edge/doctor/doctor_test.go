@@ -18,6 +18,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 )
 
@@ -191,16 +192,19 @@ func TestFilesThatOthersMayReadOrWriteAndCertificatesThatEndAreFound(t *testing.
 	}}
 	cert, key := config.Listeners["mqtts"].TLS.Certificates[0].CertFile, config.Listeners["mqtts"].TLS.Certificates[0].KeyFile
 	now := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	ending := func(days int) []certs.Expiry {
+		return []certs.Expiry{{What: certs.Certificate, NotBefore: now.AddDate(-1, 0, 0), NotAfter: now.AddDate(0, 0, days)}}
+	}
 	for _, test := range []struct {
 		cert, key File
 		severity  Severity
 		want      []string
 	}{
-		{File{Mode: 0o644, Expires: now.Add(15 * 24 * time.Hour)}, File{Mode: 0o640}, "", nil},
+		{File{Mode: 0o644, Expiries: ending(30)}, File{Mode: 0o640}, "", nil},
 		{File{Mode: 0o644}, File{Mode: 0o644}, Warning, []string{"certificates[0].key_file", "is readable by all users", "0644", "chmod o-rwx '"}},
 		{File{Mode: 0o666}, File{Mode: 0o600}, Warning, []string{"certificates[0].cert_file", "is writable by all users"}},
-		{File{Mode: 0o644, Expires: now.Add(13 * 24 * time.Hour)}, File{Mode: 0o600}, Warning, []string{"expires on 2026-03-14"}},
-		{File{Mode: 0o644, Expires: now}, File{Mode: 0o600}, Error, []string{"expired on 2026-03-01"}},
+		{File{Mode: 0o644, Expiries: ending(13)}, File{Mode: 0o600}, Warning, []string{"expires on 2026-03-14"}},
+		{File{Mode: 0o644, Expiries: ending(-1)}, File{Mode: 0o600}, Error, []string{"expired on 2026-02-28"}},
 	} {
 		h := &Host{Now: now, Files: map[string]File{cert: test.cert, key: test.key}}
 		found := Examine(config, h).Findings

@@ -8,11 +8,9 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 )
 
@@ -98,26 +96,7 @@ func (h *Host) readFiles(c *configs.Config) {
 		dir := filepath.Dir(file)
 		h.Folders[dir] = Folder{Err: unix.Access(dir, unix.W_OK|unix.X_OK)}
 	}
-	for _, l := range c.Listeners {
-		if l.TLS == nil {
-			continue
-		}
-		for _, pair := range l.TLS.Certificates {
-			if f, known := h.Files[pair.CertFile]; known {
-				f.Expires = expiry(pair.CertFile)
-				h.Files[pair.CertFile] = f
-			}
-		}
-	}
-}
-
-// expiry returns when the first certificate of a file expires.
-func expiry(file string) time.Time {
-	chain, err := certs.ReadCertificates(file)
-	if err != nil {
-		return time.Time{}
-	}
-	return chain[0].NotAfter
+	h.readExpiries(c)
 }
 
 // readFolder checks the folder of a file that will be written.

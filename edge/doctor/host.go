@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/rsasign"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/internal/emqxenv"
@@ -80,9 +81,8 @@ type Processors struct {
 
 // File contains the properties of a file.
 type File struct {
-	Mode    uint32    // permission bits
-	Begins  time.Time // of a certificate that an authority renews; else zero
-	Expires time.Time // of a certificate; else zero
+	Mode     uint32         // permission bits
+	Expiries []certs.Expiry // of the certificates and CRLs in it
 }
 
 // Folder is the folder of a file that will be written.

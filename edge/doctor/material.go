@@ -3,17 +3,14 @@ package doctor
 import (
 	"fmt"
 	"path/filepath"
-	"time"
 )
 
 const (
 	readByAll    = 0o004
 	writtenByAll = 0o002
-
-	expiryWarning = 14 * 24 * time.Hour
 )
 
-// files checks the permissions of keys and other trusted files, and when certificates expire.
+// files checks the permissions of keys and other trusted files, and when certificates and CRLs expire.
 func files(s subject) []Finding {
 	var out []Finding
 	for _, n := range namedFiles(s.config) {
@@ -33,20 +30,7 @@ func files(s subject) []Finding {
 				Why: "The file contains a secret. Only mqedge's user or group should be able to read it.", Commands: []string{"chmod o-rwx " + quoted(n.path)},
 			})
 		}
-		if f.Expires.IsZero() || s.host.Now.Add(expiryWarning).Before(f.Expires) {
-			continue
-		}
-		e := Finding{
-			Severity: Warning, What: fmt.Sprintf("%s: %s expires on %s", n.key, n.path, f.Expires.UTC().Format(time.DateOnly)),
-			Why:      "After that date, clients will reject the certificate. Renew it; mqedge loads the new file automatically.",
-			Commands: []string{"openssl x509 -noout -subject -enddate -in " + quoted(n.path)},
-		}
-		if !s.host.Now.Before(f.Expires) {
-			e.Severity = Error
-			e.What = fmt.Sprintf("%s: %s expired on %s", n.key, n.path, f.Expires.UTC().Format(time.DateOnly))
-			e.Why = "Clients reject the certificate. Renew it; mqedge loads the new file automatically."
-		}
-		out = append(out, e)
+		out = append(out, expiring(n.key, f, s.host.Now)...)
 	}
 	return out
 }
