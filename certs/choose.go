@@ -65,17 +65,31 @@ func ecdsaFirst(a, b *tls.Certificate) int {
 	return rank(a) - rank(b)
 }
 
+// candidates returns the groups of certificates for a server name, the best first.
+func (c *chooser) candidates(serverName string) [3][]*tls.Certificate {
+	name := strings.ToLower(serverName)
+	_, parent, _ := strings.Cut(name, ".")
+	return [...][]*tls.Certificate{c.exact[name], c.wildcard[parent], c.fallback}
+}
+
+// prefers reports whether a certificate is in the best group for a server name.
+func (c *chooser) prefers(serverName string, cert *tls.Certificate) bool {
+	for _, group := range c.candidates(serverName) {
+		if len(group) > 0 {
+			return slices.Contains(group, cert)
+		}
+	}
+	return false
+}
+
 // choose implements tls.Config.GetCertificate.
 func (c *chooser) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	name := strings.ToLower(hello.ServerName)
-	_, parent, _ := strings.Cut(name, ".")
-
 	// The maps match the name, and the fallback does not have to match.
 	nameless := *hello
 	nameless.ServerName = ""
 
 	var best *tls.Certificate
-	for _, group := range [...][]*tls.Certificate{c.exact[name], c.wildcard[parent], c.fallback} {
+	for _, group := range c.candidates(hello.ServerName) {
 		for _, cert := range group {
 			if nameless.SupportsCertificate(cert) == nil {
 				return cert, nil

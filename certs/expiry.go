@@ -56,7 +56,7 @@ func (e Expiry) Check(now time.Time) (urgency Urgency, message, remedy string) {
 	switch {
 	case e.isObsolete(now):
 		return Fine, "", ""
-	case now.Before(e.NotBefore) && e.isPresented() && e.obsolete.IsZero():
+	case e.isEarly(now):
 		return Urgent, fmt.Sprintf("%s is not valid before %s; until then, %s", e.name(), moment(e.NotBefore), e.effect()),
 			"check the clock of this host, or use the previous certificate until then"
 	case left < min(urgentPeriod, life/urgentFraction):
@@ -76,7 +76,10 @@ func (e Expiry) Check(now time.Time) (urgency Urgency, message, remedy string) {
 
 func (e Expiry) isObsolete(now time.Time) bool { return !e.obsolete.IsZero() && now.After(e.obsolete) }
 
-func (e Expiry) isPresented() bool { return e.What == Certificate || e.What == Intermediate }
+// isEarly reports whether every peer needs a certificate that is not valid yet. CAs are often distributed in advance.
+func (e Expiry) isEarly(now time.Time) bool {
+	return now.Before(e.NotBefore) && (e.What == Certificate || e.What == Intermediate) && e.obsolete.IsZero()
+}
 
 func (e Expiry) message(now time.Time) string {
 	ends, link := "expires", "; from then on, "

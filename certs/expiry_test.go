@@ -174,3 +174,16 @@ func TestTheStatusHasTheExpiriesOfAllFiles(t *testing.T) {
 	unused := open(t, Options{Certificates: []KeyPair{pair}, ClientCAFile: cas}, nil).Status()
 	expectConcerns(t, unused.Expiries, time.Now(), "urgent: the CA certificate CN=issuer")
 }
+
+func TestOnlyTheChainForAServerNameCountsAsInvalid(t *testing.T) {
+	root := testcert.NewCA(t)
+	store := open(t, Options{Certificates: []KeyPair{
+		issue(t, root, ca.Leaf{DNSNames: []string{"edge.example"}}),
+		issue(t, root, ca.Leaf{DNSNames: []string{"*.old.example"}, NotAfter: time.Now().Add(-time.Hour)}),
+	}}, nil)
+	for name, want := range map[string]bool{"": false, "edge.example": false, "other.example": false, "a.OLD.example": true} {
+		if got := store.Invalid(name, time.Now()); (got != nil) != want {
+			t.Errorf("%q: %+v", name, got)
+		}
+	}
+}

@@ -59,6 +59,7 @@ func (c CRLStatus) expired(now time.Time) bool {
 
 // presented is a chain that a store sends to its peers.
 type presented struct {
+	cert     *tls.Certificate
 	leaf     CertificateStatus
 	expiries Expiries
 }
@@ -88,7 +89,7 @@ func describe(pair KeyPair, cert *tls.Certificate, upstream bool) presented {
 		NotAfter:  cert.Leaf.NotAfter,
 		KeyType:   keyType(cert.Leaf.PublicKey),
 	}
-	return presented{leaf, ChainExpiries(pair.CertFile, chain, upstream)}
+	return presented{cert, leaf, ChainExpiries(pair.CertFile, chain, upstream)}
 }
 
 func allNames(leaf *x509.Certificate) []string {

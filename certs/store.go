@@ -89,6 +89,22 @@ func (s *Store) Status() Status {
 	return status
 }
 
+// Invalid returns a certificate that is not valid now, from the chains that clients get for a server name. It returns nil if there is none.
+func (s *Store) Invalid(serverName string, now time.Time) *Expiry {
+	m := s.current.Load()
+	for _, chain := range m.chains {
+		if !m.chooser.prefers(serverName, chain.cert) {
+			continue
+		}
+		for _, e := range chain.expiries {
+			if !e.isObsolete(now) && (now.After(e.NotAfter) || e.isEarly(now)) {
+				return &e
+			}
+		}
+	}
+	return nil
+}
+
 // UpdateTicketKeys updates the ticket keys of a store that does not run.
 func (s *Store) UpdateTicketKeys() { s.maintain(time.Now()) }
 
@@ -119,6 +135,7 @@ type material struct {
 	tickets                 ticketKeys
 	generation              uint64 // of the ticket keys in config
 	chains                  []presented
+	chooser                 *chooser // nil without a certificate
 	cas                     []string // names of the client CAs
 	crls                    []CRLStatus
 	caExpiries, crlExpiries Expiries
@@ -191,7 +208,8 @@ func (m *material) loadCertificates(pairs []KeyPair, log *slog.Logger) error {
 		m.config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, ErrNoCertificate }
 		return nil
 	}
-	m.config.GetCertificate = newChooser(all).choose
+	m.chooser = newChooser(all)
+	m.config.GetCertificate = m.chooser.choose
 	return nil
 }
 

@@ -96,6 +96,9 @@ func (s *setup) explain(r *refusal) refused.Explanation {
 	f, t := s.settings.facts(s.client.from().Addr()), s.client.tls()
 	if t != nil {
 		f.TLSVersion = t.version
+		if store := s.settings.Certificates; store != nil && !t.complete() {
+			f.Invalid = store.Invalid(t.serverName, time.Now())
+		}
 	}
 	switch {
 	case errors.Is(r.err, reach.ErrClientLeft), errors.Is(r.err, reach.ErrClientSilent), errors.Is(r.err, errLeftQueue):

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -28,6 +29,7 @@ type Facts struct {
 	MaxConnections, MaxConnectionsPerIP int
 	TLSVersion                          uint16 // the newest that the client has offered; 0 if that is not known
 	Progress                            Progress
+	Invalid                             *certs.Expiry // a certificate that is not valid now in the chain for a client whose handshake has failed, or nil
 }
 
 // Progress is how far a client had come.
@@ -76,7 +78,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.TLSTimeout:
 		return Explanation{"the TLS handshake did not finish in time", "check the client's network and whether it uses TLS, or raise handshake_timeout"}
 	case reason.TLSFailed:
-		return explainTLS(err, f.TLSVersion)
+		return explainTLS(err, f)
 	case reason.Revoked:
 		return revoked
 	case reason.TLSRequired:
@@ -98,6 +100,9 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.ClientTimeout:
 		return Explanation{"the client connected, but sent no complete request in time", "check the client's protocol and network, or raise handshake_timeout"}
 	case reason.ClientGone:
+		if f.Invalid != nil && f.Progress == InHandshake { // Some clients send no alert.
+			return explainInvalid("the client closed the connection during the TLS handshake", f.Invalid)
+		}
 		return explainGone(f.Progress, text)
 	case reason.NoRoute:
 		return Explanation{"the client matches no route, or matches a route that refuses it", remedyNoRoute}

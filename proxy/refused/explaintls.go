@@ -12,14 +12,14 @@ import (
 )
 
 // explainTLS explains a handshake that failed.
-func explainTLS(err error, offered uint16) Explanation {
+func explainTLS(err error, f Facts) Explanation {
 	if errors.Is(err, certs.ErrRevoked) {
 		return revoked
 	}
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return explainCertificate(bad, time.Now())
 	}
-	text := err.Error()
+	text, offered := err.Error(), f.TLSVersion
 	if offered != 0 && strings.Contains(text, "unsupported versions") {
 		remedy := "set tls.min_version"
 		if offered == tls.VersionTLS13 {
@@ -28,9 +28,13 @@ func explainTLS(err error, offered uint16) Explanation {
 		return Explanation{tls.VersionName(offered) + " is not accepted", remedy}
 	}
 	for _, e := range handshakeErrors {
-		if strings.Contains(text, e.part) {
-			return e.Explanation
+		if !strings.Contains(text, e.part) {
+			continue
 		}
+		if f.Invalid != nil && (e.Explanation == untrusted || e.Explanation == outdated) {
+			return explainInvalid("the client rejected the server's certificate", f.Invalid)
+		}
+		return e.Explanation
 	}
 	if _, alert, found := strings.Cut(text, "remote error: tls: "); found {
 		return Explanation{"the client ended the TLS handshake: " + alert, "see the client's log"}
@@ -38,6 +42,12 @@ func explainTLS(err error, offered uint16) Explanation {
 	remedy := certs.Remedy(err)
 	text = strings.TrimSuffix(text, " ("+remedy+")") // added by certs.Explain
 	return Explanation{"the TLS handshake failed: " + strings.TrimPrefix(text, "tls: "), remedy}
+}
+
+// explainInvalid explains what a client did with a chain that is known not to be valid.
+func explainInvalid(event string, invalid *certs.Expiry) Explanation {
+	_, message, remedy := invalid.Check(time.Now())
+	return Explanation{event + ": " + message, remedy}
 }
 
 const remedyUnknownCA = "add that CA, or give the client another certificate. If the CA is already listed, the certificate may encode the CA's name " +
@@ -50,6 +60,11 @@ var untrusted = Explanation{
 	"give the client the CA, put the whole chain into cert_file, and check that the certificate has the name it connects to",
 }
 
+var outdated = Explanation{
+	"the client says that the server's certificate has expired",
+	"correct the client's clock, or check the dates of the CA certificates in cert_file and in the client",
+}
+
 // handshakeErrors are errors of crypto/tls, and alerts that clients send.
 var handshakeErrors = []struct {
 	part string
@@ -58,7 +73,7 @@ var handshakeErrors = []struct {
 	{"remote error: tls: unknown certificate", untrusted}, // also "unknown certificate authority"
 	{"remote error: tls: bad certificate", untrusted},
 	{"bad record MAC", untrusted}, // by OpenSSL, in TLS 1.3
-	{"remote error: tls: expired certificate", Explanation{"the client says that the server's certificate has expired", "correct the client's clock, or renew the certificate"}},
+	{"remote error: tls: expired certificate", outdated},
 	{"first record does not look like a TLS handshake", Explanation{"the client does not use TLS, which this listener requires", "turn on TLS in the client, or let it connect to a port without TLS"}},
 	{"client didn't provide a certificate", Explanation{"the client has no certificate, which tls.client_auth requires", certs.RemedyNoCertificate}},
 	{"unsupported application protocols", Explanation{"the client offers only application protocols (ALPN) that the listener does not have", "add one of the client's protocols to tls.alpn"}},
@@ -85,7 +100,14 @@ func explainCertificate(bad *tls.CertificateVerificationError, now time.Time) Ex
 		}
 		return Explanation{"the client's certificate was issued" + issuer + ", which is not in tls.client_ca_file", remedyUnknownCA}
 	}
-	if invalid, ok := errors.AsType[x509.CertificateInvalidError](bad.Err); ok && invalid.Reason == x509.IncompatibleUsage {
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](bad.Err)
+	if ok && invalid.Reason == x509.Expired && now.After(invalid.Cert.NotAfter) { // The client's own certificates are valid.
+		return Explanation{
+			fmt.Sprintf("the CA %q in tls.client_ca_file has expired", invalid.Cert.Subject.CommonName),
+			"add the CA's renewed certificate to the file, or set tls.client_expiry_grace",
+		}
+	}
+	if ok && invalid.Reason == x509.IncompatibleUsage {
 		return Explanation{"the client's certificate is not for TLS clients", "issue it again with the extended key usage clientAuth"}
 	}
 	return Explanation{"the client's certificate cannot be verified: " + bad.Err.Error(), certs.Remedy(bad)}

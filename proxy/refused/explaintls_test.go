@@ -1,11 +1,16 @@
 package refused
 
 import (
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -22,5 +27,33 @@ func TestAFailedHandshakeHasOneRemedyThatNamesTheCause(t *testing.T) {
 		if !strings.Contains(x.Remedy, cause) || strings.Contains(x.What, cause) {
 			t.Errorf("%s: got %q with the remedy %q, want %q only in the remedy", text, x.What, x.Remedy, cause)
 		}
+	}
+}
+
+func TestAClientThatRejectsAnExpiredChainIsToldApartFromOtherFailures(t *testing.T) {
+	f := Facts{Progress: InHandshake, Invalid: &certs.Expiry{What: certs.Intermediate, File: "chain.pem", NotAfter: time.Now().Add(-time.Hour)}}
+	for _, test := range []struct {
+		why, text string
+		named     bool
+	}{
+		{reason.TLSFailed, "remote error: tls: expired certificate", true},
+		{reason.TLSFailed, "remote error: tls: bad certificate", true},
+		{reason.TLSFailed, "local error: tls: bad record MAC", true},
+		{reason.ClientGone, "EOF", true},
+		{reason.TLSFailed, "tls: first record does not look like a TLS handshake", false},
+	} {
+		if x := Explain(test.why, errors.New(test.text), f); strings.Contains(x.What, "chain.pem expired on") != test.named {
+			t.Errorf("%s: %s", test.text, x)
+		}
+	}
+}
+
+func TestAnExpiredClientCAIsNamed(t *testing.T) {
+	root := testcert.SignCA(t, nil, x509.Certificate{Subject: pkix.Name{CommonName: "fleet"}, NotAfter: time.Now().Add(-time.Hour)})
+	device := testcert.Sign(t, root, x509.Certificate{}, testcert.NewKey(t).Public())
+	_, err := device.Verify(x509.VerifyOptions{Roots: testcert.Pool(root)})
+	x := Explain(reason.TLSFailed, &tls.CertificateVerificationError{UnverifiedCertificates: []*x509.Certificate{device}, Err: err}, Facts{})
+	if want := `the CA "fleet" in tls.client_ca_file has expired`; x.What != want {
+		t.Errorf("got %q, want %q", x.What, want)
 	}
 }
