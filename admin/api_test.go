@@ -20,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -171,7 +172,7 @@ func (*complete) Certificates() []Certificate {
 	}}
 }
 
-func (*complete) Connections(ConnectionFilter) (int, iter.Seq[proxy.Connection]) {
+func (*complete) Connections(group.Filter, int) (int, iter.Seq[proxy.Connection]) {
 	return 1, slices.Values([]proxy.Connection{{
 		ID: 1, Listener: "mqtts", Client: netip.MustParseAddrPort("203.0.113.7:51234"), Peer: netip.MustParseAddrPort("[2001:db8::1]:4000"), ClientID: "\xff", Username: "u", Version: "5", KeepAlive: 60,
 		ServerName: "edge.example.com", Upstream: "emqx", Endpoint: "10.0.0.1:1883", Since: noon, BytesIn: 2, BytesOut: 3,

@@ -20,6 +20,7 @@ import (
 
 const (
 	clientTimeout = 5 * time.Second
+	groupTimeout  = 30 * time.Second
 	reloadTimeout = time.Minute
 	maxAnswer     = 64 << 20
 )

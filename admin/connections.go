@@ -2,16 +2,17 @@ package admin
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"iter"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 const (
@@ -20,16 +21,11 @@ const (
 	// totalHeader has the number of connections that match. moreHeader is set if the list is incomplete.
 	totalHeader = "X-Total-Count"
 	moreHeader  = "X-More"
-	// filtersHeader lists the parameters that the server has applied. Older servers omit it, and ignore parameters that they do not know.
-	filtersHeader = "X-Filters"
 	// unidentifiedHeader has ConnectionList.Unidentified.
 	unidentifiedHeader = "X-Unidentified-Count"
-
-	// maxFilteredHere limits how many connections a client requests in order to filter them in place of an older server.
-	maxFilteredHere = 100_000
 )
 
-// ConnectionList has up to ConnectionFilter.Limit of the connections that match.
+// ConnectionList has some of the connections that match.
 type ConnectionList struct {
 	Total       int                `json:"total"` // that match
 	Connections []proxy.Connection `json:"connections"`
@@ -40,12 +36,12 @@ type ConnectionList struct {
 }
 
 func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
-	filter, err := parseConnectionFilter(r.URL.Query())
+	filter, limit, err := parseConnections(r.URL.Query())
 	if err != nil {
 		fail(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	total, some := s.o.Source.Connections(filter)
+	total, some := s.o.Source.Connections(filter, limit)
 	if total == 0 {
 		if missing := s.unknown(filter); missing != "" {
 			fail(w, http.StatusNotFound, missing)
@@ -53,20 +49,31 @@ func (s *Server) connections(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	w.Header().Set(totalHeader, strconv.Itoa(total))
-	w.Header().Set(filtersHeader, filter.applied())
+	w.Header().Set(filtersHeader, applied(filter.Query()))
 	if filter.NeedsConnect() {
-		n, _ := s.o.Source.Connections(filter.unidentified())
+		n, _ := s.o.Source.Connections(filter.Undecided(), 0)
 		w.Header().Set(unidentifiedHeader, strconv.Itoa(n))
 	}
-	if total > filter.Limit {
+	if total > limit {
 		w.Header().Set(moreHeader, "true")
 	}
 	stream(w, some)
 }
 
+func parseConnections(q url.Values) (f group.Filter, limit int, err error) {
+	if limit, err = parseLimit(q); err != nil || limit > maxConnections {
+		return f, 0, fmt.Errorf("the limit %.20q is invalid: write a number from 1 to %d", q.Get("limit"), maxConnections)
+	}
+	if q.Has("by") {
+		return f, 0, errListBy
+	}
+	f, err = group.Parse(q)
+	return f, limit, err
+}
+
 // unknown describes which name of a filter is not in the configuration, or returns "". It is called only if nothing was found, because
 // a listener or upstream that a reload removed may still have connections.
-func (s *Server) unknown(f ConnectionFilter) string {
+func (s *Server) unknown(f group.Filter) string {
 	var listeners, upstreams []string
 	for _, l := range s.o.Source.Listeners() {
 		listeners = append(listeners, l.Name)
@@ -116,41 +123,19 @@ func (s *Server) kick(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, map[string]int{"kicked": s.o.Control.Kick(id)})
 }
 
-// Connections requests live connections. If the server is too old to know a filter, the client applies it.
-func (c *Client) Connections(ctx context.Context, f ConnectionFilter) (ConnectionList, error) {
-	list, filtered, err := c.connections(ctx, f)
+// Connections requests up to limit live connections; 0 leaves the limit to the server. If the server is too old to know a filter, the
+// client applies it.
+func (c *Client) Connections(ctx context.Context, f group.Filter, limit int) (ConnectionList, error) {
+	list, filtered, err := c.connections(ctx, f, limit)
 	if err != nil || filtered {
 		return list, err
 	}
-	mismatch := func(conn proxy.Connection) bool { return !f.Matches(conn) }
-	if f.isReleased() && !slices.ContainsFunc(list.Connections, mismatch) {
-		return list, nil
-	}
-	limit := cmp.Or(f.Limit, defaultLimit)
-	if len(list.Connections) < list.Total && list.Total <= maxFilteredHere {
-		f.Limit = maxFilteredHere
-		if list, _, err = c.connections(ctx, f); err != nil {
-			return ConnectionList{}, err
-		}
-	}
-	if len(list.Connections) < list.Total {
-		return ConnectionList{}, fmt.Errorf("the mqedge at %s is too old for this filter, and has too many connections to filter them here: "+
-			"upgrade it, or select fewer with --listener or --endpoint", c.addr)
-	}
-	if !f.canJudge(list.Connections) {
-		return ConnectionList{}, fmt.Errorf("the mqedge at %s is too old for this filter: upgrade it", c.addr)
-	}
-	found := slices.DeleteFunc(list.Connections, mismatch)
-	return ConnectionList{Total: len(found), Connections: found[:min(len(found), limit)]}, nil
+	return c.filterHere(ctx, f, limit, list)
 }
 
 // connections sends one request, and reports whether the server confirms that it has applied the whole filter.
-func (c *Client) connections(ctx context.Context, f ConnectionFilter) (list ConnectionList, filtered bool, err error) {
-	q := f.query()
-	if f.Limit > 0 {
-		q.Set("limit", strconv.Itoa(f.Limit))
-	}
-	header, err := c.fetch(ctx, http.MethodGet, "/api/v1/connections?"+q.Encode(), &list.Connections)
+func (c *Client) connections(ctx context.Context, f group.Filter, limit int) (list ConnectionList, filtered bool, err error) {
+	header, err := c.fetch(ctx, http.MethodGet, "/api/v1/connections?"+withLimit(f.Query(), limit), &list.Connections)
 	if err != nil {
 		return ConnectionList{}, false, err
 	}
@@ -160,5 +145,13 @@ func (c *Client) connections(ctx context.Context, f ConnectionFilter) (list Conn
 	if n, err := strconv.Atoi(header.Get(unidentifiedHeader)); err == nil {
 		list.Unidentified = &n
 	}
-	return list, header.Get(filtersHeader) == f.applied(), nil
+	return list, header.Get(filtersHeader) == applied(f.Query()), nil
+}
+
+// withLimit adds a limit to parameters unless it is 0, and encodes them.
+func withLimit(q url.Values, limit int) string {
+	if limit > 0 {
+		q.Set("limit", strconv.Itoa(limit))
+	}
+	return q.Encode()
 }

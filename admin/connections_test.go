@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 func TestConnectionsAreFilteredAndBounded(t *testing.T) {
@@ -22,7 +23,7 @@ func TestConnectionsAreFilteredAndBounded(t *testing.T) {
 	if got.header.Get("X-More") != "true" || got.header.Get("X-Total-Count") != "2" || strings.Contains(got.body, `"id":2`) {
 		t.Errorf("a cut list does not say so: %v %s", got.header, got.body)
 	}
-	want := []ConnectionFilter{{ClientID: "a b\xff", Listener: "mqtts", Upstream: "emqx", Endpoint: "[::1]:1", TLSVersion: "1.0", Version: "5", Protocol: "mqtt", Limit: 1000}, {Limit: 1}}
+	want := []search{{group.Filter{ClientID: "a b\xff", Listener: "mqtts", Upstream: "emqx", Endpoint: "[::1]:1", TLSVersion: "1.0", MQTTVersion: "5", Protocol: "mqtt"}, 1000}, {limit: 1}}
 	if !reflect.DeepEqual(p.filters, want) {
 		t.Errorf("asked for %+v", p.filters)
 	}
@@ -96,22 +97,22 @@ func TestTheClientListsAndKicksByTheBytesOfAnID(t *testing.T) {
 	p := &process{}
 	c := NewClient(serve(t, p, loopback, ""))
 	ctx := context.Background()
-	filter := ConnectionFilter{ClientID: "a/&\xff\n", Listener: "mqtts", Upstream: "emqx", Endpoint: "[::1]:1883", Limit: 1}
-	list, err := c.Connections(ctx, filter)
+	filter := group.Filter{ClientID: "a/&\xff\n", Listener: "mqtts", Upstream: "emqx", Endpoint: "[::1]:1883"}
+	list, err := c.Connections(ctx, filter, 1)
 	if err != nil || list.Total != 2 || len(list.Connections) != 1 {
 		t.Errorf("%+v %v", list, err)
 	}
-	list, err = c.Connections(ctx, ConnectionFilter{})
+	list, err = c.Connections(ctx, group.Filter{}, 0)
 	if err != nil || len(list.Connections) != 2 || list.Connections[1].ClientID != "\xff<ü>" {
 		t.Errorf("%+v %v", list, err)
 	}
-	if want := []ConnectionFilter{filter, {Limit: defaultLimit}}; !reflect.DeepEqual(p.filters, want) {
+	if want := []search{{filter, 1}, {limit: defaultLimit}}; !reflect.DeepEqual(p.filters, want) {
 		t.Errorf("asked for %+v", p.filters)
 	}
 	if n, err := c.Kick(ctx, filter.ClientID); err != nil || n != 2 || p.kicked[0] != filter.ClientID {
 		t.Errorf("%d %v %q", n, err, p.kicked)
 	}
-	if _, err := c.Connections(ctx, ConnectionFilter{ClientID: "nobody", Listener: "x"}); err == nil || err.Error() != `there is no listener "x": there are mqtts` {
+	if _, err := c.Connections(ctx, group.Filter{ClientID: "nobody", Listener: "x"}, 0); err == nil || err.Error() != `there is no listener "x": there are mqtts` {
 		t.Errorf("%v", err)
 	}
 }

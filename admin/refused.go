@@ -5,18 +5,18 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
 // RefusedQuery selects clients that were not served. Zero fields match all.
 type RefusedQuery struct {
-	Address  string // an address or a network
-	ClientID string
-	Since    time.Duration // how long ago the latest attempt may have been
-	Limit    int           // 0 leaves it to the server
+	group.Filter
+	Reason string
+	Since  time.Duration // how long ago the latest attempt may have been
+	Limit  int           // 0 leaves it to the server
 }
 
 // RefusedList is the answer of /api/v1/refused.
@@ -24,57 +24,73 @@ type RefusedList struct {
 	Total   int             `json:"total"`   // that match
 	Refused []refused.Entry `json:"refused"` // the latest first; up to the limit
 
-	// Unidentified is the number of entries without a client id that match the rest of the query. Any of them may be the client that was asked
-	// for. It is nil if the query has no client id, or if the server is too old to tell.
+	// Unidentified is the number of entries that might match too, but whose CONNECT packet was not read. It is nil if the query does not need
+	// that packet, or if the server is too old to tell.
 	Unidentified *int `json:"unidentified,omitempty"`
 }
 
 func (s *Server) refused(w http.ResponseWriter, r *http.Request) {
-	filter, limit, err := parseRefused(r.URL.Query(), time.Now())
+	query, err := parseRefused(r.URL.Query())
+	if err == nil && r.URL.Query().Has("by") {
+		err = errListBy
+	}
 	if err != nil {
 		fail(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	all := orEmpty(s.o.Source.Refused(filter))
-	list := RefusedList{Total: len(all), Refused: all[:min(len(all), limit)]}
-	if filter.ClientID != "" {
-		filter.ClientID, filter.Unidentified = "", true
-		list.Unidentified = new(len(s.o.Source.Refused(filter)))
+	all := orEmpty(s.findRefused(query))
+	list := RefusedList{Total: len(all), Refused: all[:min(len(all), query.Limit)]}
+	w.Header().Set(filtersHeader, applied(query.parameters()))
+	if query.NeedsConnect() {
+		query.Filter = query.Undecided()
+		list.Unidentified = new(len(s.findRefused(query)))
 	}
 	answer(w, http.StatusOK, list)
 }
 
-func parseRefused(q url.Values, now time.Time) (f refused.Filter, limit int, err error) {
-	f.ClientID = q.Get("client_id")
-	if text := q.Get("address"); text != "" {
-		if f.Network, err = ParseNetwork(text); err != nil {
-			return f, 0, err
-		}
+func (s *Server) findRefused(query RefusedQuery) []refused.Entry {
+	f := refused.Filter{Filter: query.Filter, Reason: query.Reason}
+	if query.Since > 0 {
+		f.Since = time.Now().Add(-query.Since)
 	}
-	if text := q.Get("since"); text != "" {
-		ago, err := time.ParseDuration(text)
-		if err != nil || ago <= 0 {
-			return f, 0, fmt.Errorf("since=%.20q is not a positive duration: write for example 10m", text)
-		}
-		f.Since = now.Add(-ago)
-	}
-	limit, err = parseLimit(q)
-	return f, limit, err
+	return s.o.Source.Refused(f)
 }
 
-// Refused requests the clients that were not served.
-func (c *Client) Refused(ctx context.Context, query RefusedQuery) (RefusedList, error) {
-	q := make(url.Values)
-	for key, value := range map[string]string{"address": query.Address, "client_id": query.ClientID} {
-		if value != "" {
-			q.Set(key, value)
+func parseRefused(q url.Values) (query RefusedQuery, err error) {
+	if query.Filter, err = group.Parse(q); err != nil {
+		return query, err
+	}
+	query.Reason = q.Get("reason")
+	if text := q.Get("since"); text != "" {
+		if query.Since, err = time.ParseDuration(text); err != nil || query.Since <= 0 {
+			return query, fmt.Errorf("since=%.20q is not a positive duration: write for example 10m", text)
 		}
+	}
+	query.Limit, err = parseLimit(q)
+	return query, err
+}
+
+// parameters returns those that are set, without the limit.
+func (query RefusedQuery) parameters() url.Values {
+	q := query.Query()
+	if query.Reason != "" {
+		q.Set("reason", query.Reason)
 	}
 	if query.Since > 0 {
 		q.Set("since", query.Since.String())
 	}
-	if query.Limit > 0 {
-		q.Set("limit", strconv.Itoa(query.Limit))
+	return q
+}
+
+// Refused requests the clients that were not served. It fails if the server is too old to know a filter.
+func (c *Client) Refused(ctx context.Context, query RefusedQuery) (list RefusedList, err error) {
+	header, err := c.fetch(ctx, http.MethodGet, "/api/v1/refused?"+withLimit(query.parameters(), query.Limit), &list)
+	if err != nil {
+		return RefusedList{}, err
 	}
-	return request[RefusedList](ctx, c, http.MethodGet, "/api/v1/refused?"+q.Encode())
+	knownToAll := query.Reason == "" && query.Filter == group.Filter{ClientID: query.ClientID, Network: query.Network}
+	if !knownToAll && header.Get(filtersHeader) != applied(query.parameters()) {
+		return RefusedList{}, c.tooOldForFilter()
+	}
+	return list, nil
 }

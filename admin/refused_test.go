@@ -2,11 +2,16 @@ package admin_test
 
 import (
 	"context"
+	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
+	"github.com/mqedge/mqedge/proxy/refused"
 )
 
 func TestRefusedClientsAreFound(t *testing.T) {
@@ -16,10 +21,10 @@ func TestRefusedClientsAreFound(t *testing.T) {
 		want  int
 	}{
 		{admin.RefusedQuery{}, 3},
-		{admin.RefusedQuery{Address: "203.0.113.7"}, 1},
-		{admin.RefusedQuery{Address: "203.0.113.7:51234"}, 1}, // as connections shows it
-		{admin.RefusedQuery{Address: "203.0.113.9/24"}, 2},
-		{admin.RefusedQuery{ClientID: admintest.Refused(noon).Refused[1].ClientID}, 1},
+		{admin.RefusedQuery{Filter: group.Filter{Network: must.Value(group.ParseNetwork("203.0.113.7"))(t)}}, 1},
+		{admin.RefusedQuery{Filter: group.Filter{Network: must.Value(group.ParseNetwork("203.0.113.7:51234"))(t)}}, 1}, // as connections shows it
+		{admin.RefusedQuery{Filter: group.Filter{Network: must.Value(group.ParseNetwork("203.0.113.9/24"))(t)}}, 2},
+		{admin.RefusedQuery{Filter: group.Filter{ClientID: admintest.Refused(noon).Refused[1].ClientID}}, 1},
 		{admin.RefusedQuery{Since: time.Second}, 0},
 	} {
 		list, err := c.Refused(context.Background(), test.query)
@@ -29,5 +34,23 @@ func TestRefusedClientsAreFound(t *testing.T) {
 	}
 	if list, err := c.Refused(context.Background(), admin.RefusedQuery{Limit: 1}); err != nil || list.Total != 3 || len(list.Refused) != 1 || list.Refused[0].Count != 91 {
 		t.Errorf("got %+v, %v", list, err)
+	}
+}
+
+func TestConnectionsAndRefusedClientsAreCountedWithTheSameFilters(t *testing.T) {
+	s := admintest.Busy()
+	s.Clients = []proxy.Connection{{Username: "ann", Version: "5"}, {Username: "bob", Version: "5"}, {Username: "bob", Version: "5"}, {Username: "bob"}, {Protocol: "tcp"}}
+	s.NotServed = nil
+	for i, c := range s.Clients {
+		s.NotServed = append(s.NotServed, refused.Entry{Address: netip.AddrFrom4([4]byte{10, 0, 0, byte(i)}), Username: c.Username, MQTTVersion: c.Version})
+	}
+	c, filter := admin.NewClient(s.Serve(t, "127.0.0.1:0", "")), group.Filter{MQTTVersion: "5"}
+	for _, got := range []admin.Groups{
+		must.Value(c.ConnectionGroups(t.Context(), filter, group.ByUsername, 1))(t),
+		must.Value(c.RefusedGroups(t.Context(), admin.RefusedQuery{Filter: filter, Limit: 1}, group.ByUsername))(t),
+	} {
+		if got.Total != 3 || len(got.Groups) != 1 || got.Groups[0].Value != "bob" || got.Groups[0].Count != 2 || got.MaxUnlisted != 1 || *got.Unidentified != 1 {
+			t.Errorf("got %+v", got)
+		}
 	}
 }

@@ -31,7 +31,9 @@ GET  /api/v1/connections           ?client_id=X &client_id_prefix=X &username=NA
                                    &listener=NAME &upstream=NAME &endpoint=ADDR &limit=N (1000)
                                    &tls_version=1.0 (or none) &tls_cipher=CBC &mqtt_version=3.1.1 &protocol=mqtt
 DELETE /api/v1/connections         ?client_id=X
-GET  /api/v1/refused               clients that were not served, and why: ?address=ADDR_OR_NETWORK &client_id=X &since=10m &limit=N (1000)
+GET  /api/v1/connections/groups    the largest groups: the same filters, and ?by=username (or network, endpoint, mqtt_version, tls_version)
+GET  /api/v1/refused               clients that were not served, and why: the filters of connections, and ?reason=X &since=10m
+GET  /api/v1/refused/groups        the largest groups of them: the same filters, and ?by= as above, or ?by=reason
 GET  /api/v1/reconnects            client ids that reconnect unusually often: ?client_id=X &limit=N (1000)
 GET  /api/v1/blocked               blocked clients
 POST /api/v1/blocked               ?client_id=X &for=1h &local=true
@@ -112,7 +114,9 @@ func (s *Server) handler(loopback bool) http.Handler {
 	route("/api/v1/access", methods{http.MethodGet: s.access(g)})
 	route("/api/v1/config", methods{http.MethodGet: s.config})
 	route("/api/v1/connections", methods{http.MethodGet: s.connections, http.MethodDelete: s.kick})
+	route("/api/v1/connections/groups", methods{http.MethodGet: s.connectionGroups})
 	route("/api/v1/refused", methods{http.MethodGet: s.refused})
+	route("/api/v1/refused/groups", methods{http.MethodGet: s.refusedGroups})
 	route("/api/v1/reconnects", methods{http.MethodGet: s.reconnects})
 	route("/api/v1/reload", methods{http.MethodPost: s.reload})
 	route("/api/v1/upgrade", methods{http.MethodPost: s.upgrade})

@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -36,8 +37,10 @@ type Source interface {
 	Problems() []string             // other failures that last, each with its effect
 	LatestUpgrade() *upgrade.Report // nil if there was none
 	Limits() limits.Usage
-	// Connections returns how many match, and up to the filter's limit of them, each as it is when the iterator reaches it.
-	Connections(ConnectionFilter) (total int, some iter.Seq[proxy.Connection])
+	// Connections returns how many match, and up to limit of them, each as it is when the iterator reaches it.
+	Connections(f group.Filter, limit int) (total int, some iter.Seq[proxy.Connection])
+	// Clients returns what filters compare of each connection. A value is valid until the next one.
+	Clients() iter.Seq[*group.Client]
 	Refused(refused.Filter) []refused.Entry      // clients that were not served, the latest first
 	Reconnects(clientID string) reconnect.Report // client ids that reconnect unusually often; "" matches all
 	Reconnecting() int                           // how many of them still do

@@ -29,6 +29,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -45,7 +46,7 @@ type process struct {
 	drainErr  error
 	kicked    []string
 	drained   []string
-	filters   []ConnectionFilter
+	filters   []search
 	config    string
 	reloading chan struct{} // Reload says that it began, unless nil, and waits for
 	release   chan struct{} // this or for its connection to go
@@ -113,18 +114,28 @@ func (p *process) History(since uint64) journal.History {
 	return journal.History{Seconds: 2, Last: since, Time: noon, Listeners: []journal.ListenerHistory{{Name: "mqtts", Active: journal.Series{float32(math.NaN()), 1048577, 0.33333}}}}
 }
 
-func (p *process) Connections(f ConnectionFilter) (int, iter.Seq[proxy.Connection]) {
+// search has the arguments of a call of Connections.
+type search struct {
+	filter group.Filter
+	limit  int
+}
+
+func (p *process) Clients() iter.Seq[*group.Client] {
+	return slices.Values([]*group.Client{{Username: "ann"}})
+}
+
+func (p *process) Connections(f group.Filter, limit int) (int, iter.Seq[proxy.Connection]) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if f.Unidentified {
 		return 0, nil
 	}
-	p.filters = append(p.filters, f)
+	p.filters = append(p.filters, search{f, limit})
 	if f.ClientID == "nobody" {
 		return 0, slices.Values([]proxy.Connection(nil))
 	}
 	all := []proxy.Connection{{ID: 1, ClientID: "a"}, {ID: 2, ClientID: "\xff<ü>"}}
-	return len(all), slices.Values(all[:min(f.Limit, len(all))])
+	return len(all), slices.Values(all[:min(limit, len(all))])
 }
 
 func (p *process) Limits() limits.Usage {

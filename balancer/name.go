@@ -22,11 +22,6 @@ func (l *Lease) Node() string {
 	return l.node.labelOrNone().node
 }
 
-// Is reports whether a text means the endpoint of the lease: its address, its name, its node, or its host.
-func (l *Lease) Is(text string) bool {
-	return l.node != nil && text != "" && (l.node.addr == text || l.Name() == text || l.Node() == text || IsOnHost(l.node.addr, text))
-}
-
 // label is the latest Name and Node of an [Endpoint].
 type label struct{ name, node string }
 

@@ -6,24 +6,19 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 )
 
-func TestAnEndpointIsKnownByItsAddressItsNameAndItsHost(t *testing.T) {
+func TestALeaseHasTheLatestNameOfItsEndpoint(t *testing.T) {
 	p := newPool(balancer.Options{}, []balancer.Endpoint{{Addr: "10.0.0.12:1883", Name: "node2"}})
 	l, err := p.Pick(balancer.PickInfo{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Done(balancer.Served)
-	for text, want := range map[string]bool{"10.0.0.12:1883": true, "node2": true, "10.0.0.12": true, "node": false, "10.0.0.1": false, "": false} {
-		if l.Is(text) != want {
-			t.Errorf("Is(%q) is not %v", text, want)
-		}
-	}
 	p.Update([]balancer.Endpoint{{Addr: "10.0.0.12:1883", Name: "second"}})
 	if got := p.Status().Endpoints[0].Name; got != "second" || l.Name() != "second" {
 		t.Errorf("after the name has changed: %q in the status, %q of a connection", got, l.Name())
 	}
 	p.Update(nil)
-	if !l.Is("second") {
+	if l.Name() != "second" {
 		t.Error("a connection does not know the name of an endpoint that has left")
 	}
 }

@@ -17,7 +17,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
@@ -25,6 +24,7 @@ import (
 	"github.com/mqedge/mqedge/internal/testlog"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -391,7 +391,7 @@ func TestConnectionsOfAListenerThatIsGoneAreListedAndComeBackWithItsName(t *test
 	if err := h.rewrite("front:", "another:"); err != nil {
 		t.Fatal(err)
 	}
-	if total, _ := h.status().Connections(admin.ConnectionFilter{Listener: "front"}); total != 1 {
+	if total, _ := h.status().Connections(group.Filter{Listener: "front"}, 0); total != 1 {
 		t.Errorf("connections of the listener that is gone: %d", total)
 	}
 	if err := h.rewrite("another:", "front:"); err != nil {

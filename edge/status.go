@@ -24,6 +24,7 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -217,20 +218,16 @@ func (s *status) describeACME(all []admin.Certificate) []admin.Certificate {
 	return all
 }
 
-func (s *status) Connections(f admin.ConnectionFilter) (total int, some iter.Seq[proxy.Connection]) {
+func (s *status) Connections(f group.Filter, limit int) (total int, some iter.Seq[proxy.Connection]) {
 	all := s.current.all()
 	slices.SortFunc(all, func(a, b *proxy.Listener) int { return strings.Compare(a.Name(), b.Name()) })
 	var parts []iter.Seq[proxy.Connection]
-	left := f.Limit
+	left := limit
 	for _, l := range all {
 		if f.Listener != "" && f.Listener != l.Name() {
 			continue
 		}
-		n, conns := l.Connections(proxy.Filter{
-			ClientID: f.ClientID, ClientIDPrefix: f.ClientIDPrefix, Identity: f.Identity, Upstream: f.Upstream, Endpoint: f.Endpoint,
-			Protocol: f.Protocol, TLSVersion: f.TLSVersion, TLSCipher: f.TLSCipher, Version: f.Version,
-			Username: f.Username, Network: f.Network, Unidentified: f.Unidentified,
-		}, left)
+		n, conns := l.Connections(f, left)
 		total += n
 		left = max(left-n, 0)
 		parts = append(parts, conns)
@@ -238,6 +235,18 @@ func (s *status) Connections(f admin.ConnectionFilter) (total int, some iter.Seq
 	return total, func(yield func(proxy.Connection) bool) {
 		for _, part := range parts {
 			for c := range part {
+				if !yield(c) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (s *status) Clients() iter.Seq[*group.Client] {
+	return func(yield func(*group.Client) bool) {
+		for _, l := range s.current.all() {
+			for c := range l.Clients() {
 				if !yield(c) {
 					return
 				}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 func TestOperatorsSeeWhatClientsUse(t *testing.T) {
@@ -39,13 +40,13 @@ func TestOperatorsSeeWhatClientsUse(t *testing.T) {
 	if got := r.Stats(); got.Protocols["mqtt"] != 3 || len(got.TLSCiphers) != 3 || got.TLSCiphers["TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA"] != 1 {
 		t.Errorf("protocols %v, ciphers %v", got.Protocols, got.TLSCiphers)
 	}
-	for _, f := range []Filter{{TLSVersion: "1.0"}, {TLSCipher: "CBC"}, {Version: "3.1"}, {TLSVersion: "1.0", Version: "3.1", Protocol: "mqtt"}} {
+	for _, f := range []group.Filter{{TLSVersion: "1.0"}, {TLSCipher: "CBC"}, {MQTTVersion: "3.1"}, {TLSVersion: "1.0", MQTTVersion: "3.1", Protocol: "mqtt"}} {
 		total, some := r.Connections(f, math.MaxInt)
 		if all := slices.Collect(some); total != 1 || all[0].ClientID != "with 3.1" || all[0].TLSVersion != "1.0" || all[0].TLSCipher == "" || all[0].Protocol != "mqtt" {
 			t.Errorf("%+v: %+v", f, all)
 		}
 	}
-	for _, f := range []Filter{{TLSVersion: "1.1"}, {TLSVersion: "none"}, {TLSCipher: "RC4"}, {Protocol: "tcp"}, {TLSVersion: "1.0", Version: "5"}} {
+	for _, f := range []group.Filter{{TLSVersion: "1.1"}, {TLSVersion: "none"}, {TLSCipher: "RC4"}, {Protocol: "tcp"}, {TLSVersion: "1.0", MQTTVersion: "5"}} {
 		if total, _ := r.Connections(f, 1); total != 0 {
 			t.Errorf("%+v: %d", f, total)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -223,17 +224,21 @@ func (c *client) forRoutes() route.Client {
 	return client
 }
 
-// refusedEntry describes the client, which was not served.
-func (c *client) refusedEntry(listener, why string, x refused.Explanation) refused.Entry {
+// refusedEntry describes the client, which was not served. Attempts are the endpoints that were tried for it.
+func (c *client) refusedEntry(listener, why string, x refused.Explanation, attempts ...accesslog.Attempt) refused.Entry {
 	e := refused.Entry{
 		Time: time.Now(), Listener: listener, Protocol: string(c.protocol().name), Address: c.from().Addr().WithZone(""),
-		CommonName: c.commonName(), ServerName: c.serverName(), TLSVersion: c.tlsVersion.String(),
+		CommonName: c.commonName(), ServerName: c.serverName(), TLSVersion: c.tlsVersion.String(), TLSCipher: cipherName(c.cipher()),
 		Reason: why, Error: x.What, Remedy: x.Remedy,
 	}
 	if e.Protocol == string(Auto) {
 		e.Protocol = ""
 	}
-	e.ClientID, e.Username = c.connect.chosenID(), c.connect.unpack().Username
+	if n := len(attempts); n > 0 {
+		e.Endpoint, e.EndpointName = attempts[n-1].Addr, attempts[n-1].Name
+	}
+	connect := c.connect.unpack()
+	e.ClientID, e.Username, e.MQTTVersion = c.connect.chosenID(), connect.Username, connect.Version()
 	return e
 }
 

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -15,8 +16,9 @@ const qos2Wait = 10 * time.Second
 
 // Kick closes the connections of an MQTT client id, and returns how many there were.
 func (l *Listener) Kick(clientID string) (closed int) {
+	filter := group.Filter{ClientID: clientID}
 	for c := range l.conns.each {
-		if clientID != "" && c.matches(Filter{ClientID: clientID}) {
+		if clientID != "" && c.matches(&filter) {
 			c.Close(reason.Kicked, 0)
 			closed++
 		}

@@ -1,13 +1,14 @@
 package proxy
 
 import (
+	"cmp"
 	"encoding/json"
 	"iter"
 	"net/netip"
-	"strings"
 	"time"
 	"unicode/utf8"
 
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -67,32 +68,25 @@ func (c *Connection) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Filter selects connections. Empty fields match all.
-type Filter struct {
-	ClientID       string       // MQTT
-	ClientIDPrefix string       // what the client id begins with
-	Username       string       // MQTT
-	Network        netip.Prefix // contains the address of Connection.Client
-	Unidentified   bool         // only those that may be MQTT clients whose CONNECT was not read
-	Identity       string       // as in Connection.CommonName
-	Upstream       string
-	Endpoint       string // its address, its name, or its host
-	Protocol       string
-	TLSVersion     string // such as 1.2; "none" and "unknown" also select
-	TLSCipher      string // a part of its name, such as CBC
-	Version        string // of MQTT
+// Traits returns what filters compare of a listed connection.
+func (c *Connection) Traits() *group.Client {
+	return &group.Client{
+		ClientID: c.ClientID, Username: c.Username, MQTTVersion: c.Version, Address: c.Client.Addr().Unmap().WithZone(""),
+		Identity: c.CommonName, TLSVersion: cmp.Or(c.TLSVersion, group.NoTLS), TLSCipher: c.TLSCipher,
+		Listener: c.Listener, Protocol: c.Protocol, Upstream: c.Upstream, Endpoint: c.Endpoint, EndpointName: c.Name,
+	}
 }
 
 // Connections returns the number of live connections that match, and up to limit of them. A small limit is cheap,
 // however many connections there are.
-func (l *Listener) Connections(f Filter, limit int) (total int, some iter.Seq[Connection]) {
+func (l *Listener) Connections(f group.Filter, limit int) (total int, some iter.Seq[Connection]) {
 	var found []*conn
-	all := f == Filter{}
+	all := f == group.Filter{}
 	for c := range l.conns.each {
 		if all && len(found) >= limit {
 			break
 		}
-		if all || c.matches(f) {
+		if all || c.matches(&f) {
 			if total++; len(found) < limit {
 				found = append(found, c)
 			}
@@ -110,22 +104,39 @@ func (l *Listener) Connections(f Filter, limit int) (total int, some iter.Seq[Co
 	}
 }
 
-func (c *conn) matches(f Filter) bool {
+// Clients returns what filters compare of each live connection. The value is valid until the loop body ends, which runs without a lock.
+func (l *Listener) Clients() iter.Seq[*group.Client] {
+	return func(yield func(*group.Client) bool) {
+		var traits group.Client
+		l.conns.each(func(c *conn) bool {
+			traits = c.traits()
+			return yield(&traits)
+		})
+	}
+}
+
+func (c *conn) matches(f *group.Filter) bool {
+	traits := c.traits()
+	return f.Matches(&traits)
+}
+
+// traits does not allocate, because it is called for a million connections at a time.
+func (c *conn) traits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	lease, own := c.traffic().lease()
-	p, connect, isServed := c.client.protocol(), c.client.connect.unpack(), c.phase >= phaseServed
-	return (f.ClientID == "" || f.ClientID == connect.ClientID) && strings.HasPrefix(connect.ClientID, f.ClientIDPrefix) &&
-		(f.Username == "" || f.Username == connect.Username) &&
-		(!f.Network.IsValid() || f.Network.Contains(c.client.from().Addr().WithZone(""))) &&
-		(!f.Unidentified || connect.Level == 0 && (own || !p.requests && !p.calls)) &&
-		(f.Identity == "" || isServed && f.Identity == c.client.commonName()) &&
-		(f.Upstream == "" || f.Upstream == lease.Upstream()) &&
-		(f.Endpoint == "" || lease.Is(f.Endpoint)) &&
-		(f.Protocol == "" || f.Protocol == string(p.name)) &&
-		(f.TLSVersion == "" || f.TLSVersion == tlsVersions[c.client.tlsVersion]) &&
-		(f.TLSCipher == "" || isServed && strings.Contains(cipherName(c.client.cipher()), f.TLSCipher)) &&
-		(f.Version == "" || f.Version == connect.Version())
+	p, connect := c.client.protocol(), c.client.connect.unpack()
+	t := group.Client{
+		ClientID: connect.ClientID, Username: connect.Username, MQTTVersion: connect.Version(),
+		Unidentified: connect.Level == 0 && (own || !p.requests && !p.calls),
+		Address:      c.client.from().Addr().WithZone(""), TLSVersion: tlsVersions[c.client.tlsVersion],
+		Listener: c.listener.name, Protocol: string(p.name), Upstream: lease.Upstream(),
+		Endpoint: lease.Addr(), EndpointName: lease.Name(), Node: lease.Node(),
+	}
+	if c.phase >= phaseServed {
+		t.Identity, t.TLSCipher = c.client.commonName(), cipherName(c.client.cipher())
+	}
+	return t
 }
 
 // snapshot describes the connection.

@@ -90,7 +90,9 @@ func (c *conn) rememberEnd(res relay.Result) string {
 	if c.client.connackCode <= 0 {
 		c.listener.closedEarly.Add(1)
 	}
-	c.listener.unserved.Add(c.client.refusedEntry(c.listener.name, why, x))
+	e := c.client.refusedEntry(c.listener.name, why, x, c.endpoint.attempt())
+	e.Upstream = c.endpoint.lease.Upstream()
+	c.listener.unserved.Add(e)
 	return x.String()
 }
 

@@ -68,7 +68,7 @@ func (c *conn) rememberRequest(r *accesslog.Record, err error) string {
 	}
 	client := cmp.Or(r.ForwardedAddr, c.client.from().Addr())
 	x := refused.ExplainRequest(r, err, c.listener.settings.Load().facts(client))
-	e := c.client.refusedEntry(c.listener.name, r.Reason, x)
+	e := c.client.refusedEntry(c.listener.name, r.Reason, x, r.Attempts...)
 	e.Address = client.WithZone("")
 	c.listener.failedRequests.add(r.Reason)
 	c.listener.unserved.Add(e)

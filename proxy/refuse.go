@@ -79,8 +79,11 @@ func (s *setup) remember(r *refusal) string {
 		return ""
 	}
 	x := s.explain(r)
-	e := s.client.refusedEntry(s.listener.name, r.reason, x)
+	e := s.client.refusedEntry(s.listener.name, r.reason, x, s.endpoint.earlier()...)
 	e.CommonName = cmp.Or(r.commonName, e.CommonName)
+	if to := s.decision.Upstream(); to != nil {
+		e.Upstream = to.Name
+	}
 	s.listener.unserved.Add(e)
 	return x.String()
 }

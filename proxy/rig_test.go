@@ -21,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/route"
 )
@@ -249,7 +250,7 @@ func (r *rig) list(clientID string, limit int) []Connection {
 	if limit == 0 {
 		limit = math.MaxInt
 	}
-	_, some := r.Connections(Filter{ClientID: clientID}, limit)
+	_, some := r.Connections(group.Filter{ClientID: clientID}, limit)
 	return slices.Collect(some)
 }
 

@@ -3,9 +3,12 @@ package proxy
 import (
 	"net/netip"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 // newTable holds connections with the ids from 1 to n.
@@ -116,7 +119,30 @@ func TestEachContinuesWhenTheNeighboursAreRemoved(t *testing.T) {
 
 func BenchmarkFindingOneOfAMillion(b *testing.B) {
 	table, _ := newTable(1_000_000)
+	nobody := &group.Filter{ClientID: "nobody"}
 	for b.Loop() {
-		table.each(func(c *conn) bool { return !c.matches(Filter{ClientID: "nobody"}) })
+		table.each(func(c *conn) bool { return !c.matches(nobody) })
+	}
+}
+
+// BenchmarkCountingAMillion has one user name with 400 connections, among few others or among a million.
+func BenchmarkCountingAMillion(b *testing.B) {
+	for _, names := range []int{10_000, 1_000_000} {
+		l := new(Listener)
+		for i := range 1_000_000 {
+			c := &conn{listener: l, id: uint64(i + 1), client: newClient(netip.AddrPort{})}
+			if c.client.connect.names = strconv.Itoa(i % names); i < 400 {
+				c.client.connect.names = "acme"
+			}
+			l.conns.add(c)
+		}
+		b.Run(strconv.Itoa(names)+" user names", func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if got := group.Count(l.Clients(), group.ByUsername, 100).Groups[0]; got.Value != "acme" || got.Count != 400 {
+					b.Fatalf("the largest group is %+v", got)
+				}
+			}
+		})
 	}
 }

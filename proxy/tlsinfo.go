@@ -6,16 +6,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 // tlsVersion is the version of a client's own TLS connection, which may end at a load balancer. It is an index into tlsVersions.
 type tlsVersion byte
 
 // tlsVersions are also the values of a label.
-var tlsVersions = [...]string{"none", "1.0", "1.1", "1.2", "1.3", "unknown"}
-
-// TLSVersions returns the values of [Filter].TLSVersion.
-func TLSVersions() []string { return slices.Clone(tlsVersions[:]) }
+var tlsVersions = [...]string{group.NoTLS, "1.0", "1.1", "1.2", "1.3", "unknown"}
 
 const (
 	withoutTLS tlsVersion = 0

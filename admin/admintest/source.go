@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
 
@@ -85,12 +86,24 @@ func (s source) LatestUpgrade() *upgrade.Report {
 	return get(s.Scene, func() *upgrade.Report { return s.Now.Upgrade })
 }
 
-func (s source) Connections(f admin.ConnectionFilter) (int, iter.Seq[proxy.Connection]) {
-	found := get(s.Scene, func() []proxy.Connection { return slices.Clone(s.Clients) })
+func (s source) Connections(f group.Filter, limit int) (int, iter.Seq[proxy.Connection]) {
+	found := get(s.Scene, func() []proxy.Connection { return slices.Clone(s.Scene.Clients) })
 	found = slices.DeleteFunc(found, func(c proxy.Connection) bool {
-		return !f.Matches(c) || f.Endpoint != "" && f.Endpoint != c.Endpoint || f.Unidentified && c.Protocol != "tcp"
+		traits := c.Traits()
+		traits.Unidentified = c.Protocol == "tcp"
+		return !f.Matches(traits)
 	})
-	return len(found), slices.Values(found[:min(len(found), f.Limit)])
+	return len(found), slices.Values(found[:min(len(found), limit)])
+}
+
+func (s source) Clients() iter.Seq[*group.Client] {
+	var all []*group.Client
+	s.Locked(func() {
+		for _, c := range s.Scene.Clients {
+			all = append(all, c.Traits())
+		}
+	})
+	return slices.Values(all)
 }
 
 func (s source) Refused(f refused.Filter) []refused.Entry {

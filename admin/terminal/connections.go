@@ -14,6 +14,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -33,7 +34,7 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 		if fullWidth(rows) > width {
 			hint = "--wide shows all columns in full"
 		}
-		p.table(p.without(rows, "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER", "IDENTITY"))
+		p.table(p.without(rows, "CIPHER", "PROTOCOL", ">KEEPALIVE", ">OUT", ">IN", "LISTENER", "USER NAME", "IDENTITY"))
 		p.text.WriteByte('\n')
 	}
 	p.line(0, sentence(count(list), hint))
@@ -41,7 +42,7 @@ func RenderConnections(w io.Writer, list admin.ConnectionList, now time.Time, wi
 }
 
 // Unidentified explains which connections a filter could not check, or returns "".
-func Unidentified(filter admin.ConnectionFilter, list admin.ConnectionList) string {
+func Unidentified(filter group.Filter, list admin.ConnectionList) string {
 	const advice = "mqedge reads no CONNECT packet on tcp listeners or in WebSockets of http listeners, and a new client may not have sent one yet. " +
 		"Search with mqedge connections --address."
 	switch n := list.Unidentified; {
@@ -56,6 +57,10 @@ func Unidentified(filter admin.ConnectionFilter, list admin.ConnectionList) stri
 
 func connectionRows(connections []proxy.Connection, now time.Time) []row {
 	rows := []row{{cells: []string{"CLIENT ID", "ADDRESS", "LISTENER", "ENDPOINT", ">AGE", ">IN", ">OUT", ">KEEPALIVE", "MQTT", "TLS", "PROTOCOL", "CIPHER"}}}
+	usernames := slices.ContainsFunc(connections, func(c proxy.Connection) bool { return c.Username != "" })
+	if usernames {
+		rows[0].cells = append(rows[0].cells, "USER NAME")
+	}
 	identities := slices.ContainsFunc(connections, func(c proxy.Connection) bool { return c.CommonName != "" })
 	if identities {
 		rows[0].cells = append(rows[0].cells, "IDENTITY")
@@ -71,6 +76,9 @@ func connectionRows(connections []proxy.Connection, now time.Time) []row {
 		cells := []string{
 			keepEnd(visible(c.ClientID), widestClientID), c.Client.String(), c.Listener, cmp.Or(c.Name, c.Endpoint), age(now.Sub(c.Since)),
 			size(c.BytesIn), size(c.BytesOut), keepalive(&c), c.Version, c.TLSVersion, c.Protocol, c.TLSCipher,
+		}
+		if usernames {
+			cells = append(cells, keepEnd(visible(c.Username), widestClientID))
 		}
 		if identities {
 			cells = append(cells, keepEnd(visible(c.CommonName), widestClientID))

@@ -102,3 +102,12 @@ func TestAShownIDCannotEndTheQuotingOfAShell(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestAWideTableOfConnectionsHasTheUserName(t *testing.T) {
+	list := exampleConnections()
+	list.Connections[0].Username = "acme\n"
+	var got strings.Builder
+	if err := RenderConnections(&got, list, noon, 0); err != nil || !strings.Contains(got.String(), "USER NAME") || !strings.Contains(got.String(), `acme\x0a`) {
+		t.Errorf("%v:\n%s", err, &got)
+	}
+}

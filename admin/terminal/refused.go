@@ -32,7 +32,7 @@ func RenderRefused(w io.Writer, query admin.RefusedQuery, list admin.RefusedList
 		p.text.WriteByte('\n')
 	}
 	p.line(0, countRefused(query, list))
-	if note := refusedWithoutID(list); query.ClientID != "" && note != "" {
+	if note := refusedWithoutID(query, list); note != "" {
 		p.line(0, note)
 	}
 	return p.write(w)
@@ -54,18 +54,20 @@ func circumstances(e *refused.Entry) string {
 	return " (" + strings.Join(parts, ", ") + ")"
 }
 
-// refusedWithoutID explains what a search by client id cannot find, or returns "".
-func refusedWithoutID(list admin.RefusedList) string {
-	const advice = "A client that fails before its CONNECT packet is read has no known id. Search with --address, or without --client-id."
+// refusedWithoutID explains what a search for a value of the CONNECT packet cannot find, or returns "".
+func refusedWithoutID(query admin.RefusedQuery, list admin.RefusedList) string {
+	const advice = "A client that fails before its CONNECT packet is read has no known id or user name. Search with --address."
+	whose := "these clients"
+	if query.ClientID != "" {
+		whose = "this client"
+	}
 	switch n := list.Unidentified; {
-	case n == nil && list.Total == 0:
+	case n == nil && query.NeedsConnect() && list.Total == 0:
 		return advice
 	case n == nil || *n == 0:
 		return ""
-	case *n == 1:
-		return "1 refusal without a client id may belong to this client. " + advice
 	default:
-		return numtext.Grouped(*n) + " refusals without a client id may belong to this client. " + advice
+		return numtext.Count(*n, "refusal") + " without a client id may belong to " + whose + ". " + advice
 	}
 }
 

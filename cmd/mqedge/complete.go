@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 const (
@@ -181,7 +182,7 @@ func routeNames(ctx context.Context, c *admin.Client, args []string, _ string) (
 }
 
 func clientIDs(ctx context.Context, c *admin.Client, _ []string, typed string) ([]candidate, error) {
-	list, err := c.Connections(ctx, admin.ConnectionFilter{ClientIDPrefix: typed, Limit: maxCompletions})
+	list, err := c.Connections(ctx, group.Filter{ClientIDPrefix: typed}, maxCompletions)
 	var ids []candidate
 	for _, conn := range list.Connections {
 		ids = append(ids, candidate{conn.ClientID, "from " + conn.Client.Addr().String()})
@@ -196,4 +197,24 @@ func refusedIDs(ctx context.Context, c *admin.Client, _ []string, _ string) ([]c
 		ids = append(ids, candidate{word: e.ID()})
 	}
 	return ids, err
+}
+
+func usernames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
+	groups, err := c.ConnectionGroups(ctx, group.Filter{}, group.ByUsername, maxCompletions)
+	return groupValues(groups, "connection"), err
+}
+
+// refusedValues completes what the largest groups of refused clients have in common.
+func refusedValues(by group.By) completer {
+	return func(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {
+		groups, err := c.RefusedGroups(ctx, admin.RefusedQuery{Limit: maxCompletions}, by)
+		return groupValues(groups, "client"), err
+	}
+}
+
+func groupValues(groups admin.Groups, noun string) (values []candidate) {
+	for _, g := range groups.Groups {
+		values = append(values, candidate{g.Text(), count(g.Count, noun)})
+	}
+	return values
 }

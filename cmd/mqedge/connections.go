@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 // defaultConnections is the default of --limit.
@@ -19,15 +20,14 @@ const defaultConnections = 100
 
 func newConnections() *cobra.Command {
 	var f adminFlags
-	var filter admin.ConnectionFilter
-	var address string
-	var asJSON, wide bool
+	var l connectionListing
 	cmd := &cobra.Command{
 		Use:        "connections",
 		Short:      "List the connections of a running mqedge",
 		SuggestFor: []string{"clients", "sessions", "list", "ls"},
 		Long: `List the open connections of one edge that match all given filters: at most --limit
-of them, in no particular order.
+of them, in no particular order. --by counts all of them instead, and shows the
+largest groups.
 
 The client id, the user name and the MQTT version come from the CONNECT packet, which
 listeners with protocol tcp do not read. Find their clients with --address.
@@ -36,76 +36,94 @@ A client id can contain any bytes. The table escapes unprintable bytes as in a s
 $'...' quoting. In JSON, client_id_base64 holds an id that is not valid UTF-8.
 
 Exit codes: 0 success, 1 mqedge did not respond, or --client-id found no client.`,
-		Example: "  mqedge connections --client-id dev-7\n  mqedge connections --address 10.0.0.0/24 --username fleet\n  mqedge connections --client-id-prefix sensor-",
+		Example: "  mqedge connections --client-id dev-7\n  mqedge connections --by username\n  mqedge connections --address 10.0.0.0/24 --username fleet\n  mqedge connections --client-id-prefix sensor-",
 		Args:    takes(0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if filter.Limit < 1 {
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if l.limit < 1 {
 				return errors.New("--limit must be at least 1")
 			}
-			if address != "" {
-				var err error
-				if filter.Network, err = admin.ParseNetwork(address); err != nil {
-					return fmt.Errorf("--address: %w", err)
-				}
+			if l.filter, err = filterOf(cmd); err != nil {
+				return err
+			}
+			if l.by, err = byOf(cmd, false); err != nil {
+				return err
 			}
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
-				list, err := c.Connections(ctx, filter)
-				if err != nil {
-					return err
-				}
-				if list.Total == 0 && filter.Endpoint != "" {
-					noteUnknown(ctx, c, cmd.ErrOrStderr(), filter.Endpoint)
-				}
-				missing := list.Total == 0 && filter.ClientID != ""
-				switch {
-				case asJSON:
-					err = printJSON(cmd.OutOrStdout(), list)
-				case !missing && wide:
-					err = terminal.RenderConnections(cmd.OutOrStdout(), list, time.Now(), 0)
-				case !missing:
-					err = terminal.RenderConnections(cmd.OutOrStdout(), list, time.Now(), terminalWidth())
-				}
-				if missing && err == nil {
-					return notConnected(filter, list)
-				}
-				if note := terminal.Unidentified(filter, list); note != "" && filter.ClientID == "" {
-					fmt.Fprint(cmd.ErrOrStderr(), terminal.Hanging("", note, textWidth()))
-				}
-				return err
+				return l.run(ctx, c, cmd.OutOrStdout(), cmd.ErrOrStderr())
 			})
 		},
 	}
 	f.add(cmd)
-	cmd.Flags().StringVar(&filter.ClientID, "client-id", "", "show only the client with this MQTT client `ID`")
-	cmd.Flags().StringVar(&filter.ClientIDPrefix, "client-id-prefix", "", "show only clients whose MQTT client id begins with this `TEXT`")
-	cmd.Flags().StringVar(&filter.Username, "username", "", "show only clients with this MQTT user `NAME`")
-	cmd.Flags().StringVar(&address, "address", "", "show only clients with this IP `ADDRESS`, or in this network, such as 10.0.0.0/24")
-	cmd.Flags().StringVar(&filter.Identity, "identity", "", "show only clients whose certificate has this `NAME`: its common name, or what tls.identity chooses")
-	cmd.Flags().StringVar(&filter.Listener, "listener", "", "show only connections of the listener `NAME`")
-	cmd.Flags().StringVar(&filter.Upstream, "upstream", "", "show only connections to the upstream `NAME`")
-	cmd.Flags().StringVar(&filter.Endpoint, "endpoint", "", "show only connections to this `ENDPOINT`: its name, or its address with or without the port")
-	cmd.Flags().StringVar(&filter.TLSVersion, "tls-version", "", "show only clients with this `VERSION` of TLS, such as 1.0; none selects clients without TLS")
-	cmd.Flags().StringVar(&filter.TLSCipher, "tls-cipher", "", "show only clients with this `TEXT` in their cipher suite, such as CBC")
-	cmd.Flags().StringVar(&filter.Version, "mqtt-version", "", "show only clients with this `VERSION` of MQTT: 3.1, 3.1.1 or 5")
-	cmd.Flags().StringVar(&filter.Protocol, "protocol", "", "show only connections with this `PROTOCOL`: mqtt, mqtt_ws, tcp, grpc or http")
-	cmd.Flags().IntVar(&filter.Limit, "limit", defaultConnections, "show at most this `NUMBER` of connections")
-	cmd.Flags().BoolVar(&wide, "wide", false, "show all columns, even if the terminal is too narrow")
-	jsonFlag(cmd, &asJSON)
-	cmd.PreRunE = notEmpty("client-id", "client-id-prefix", "username", "address")
-	f.completeFlag(cmd, "client-id", clientIDs)
-	f.completeFlag(cmd, "listener", listenerNames)
-	f.completeFlag(cmd, "upstream", upstreamNames)
-	f.completeFlag(cmd, "endpoint", endpointNames)
-	f.completeFlag(cmd, "tls-version", oneOf("1.0", "1.1", "1.2", "1.3", "none"))
-	f.completeFlag(cmd, "mqtt-version", oneOf("3.1", "3.1.1", "5"))
-	f.completeFlag(cmd, "protocol", oneOf("mqtt", "mqtt_ws", "tcp", "grpc", "http"))
+	f.addFilters(cmd, clientIDs, usernames)
+	f.addBy(cmd, false)
+	cmd.Flags().IntVar(&l.limit, "limit", defaultConnections, "show at most this `NUMBER` of connections or groups")
+	cmd.Flags().BoolVar(&l.wide, "wide", false, "show all columns, such as the user name, even if the terminal is too narrow")
+	jsonFlag(cmd, &l.asJSON)
 	return cmd
 }
 
+type connectionListing struct {
+	filter       group.Filter
+	by           group.By // It is empty for a list of single connections.
+	limit        int
+	asJSON, wide bool
+}
+
+func (l *connectionListing) run(ctx context.Context, c *admin.Client, out, errs io.Writer) error {
+	width := terminalWidth()
+	if l.wide {
+		width = 0
+	}
+	show := l.list
+	if l.by != "" {
+		show = l.count
+	}
+	list, err := show(ctx, c, out, width)
+	if err != nil {
+		return err
+	}
+	if list.Total == 0 && l.filter.Endpoint != "" {
+		noteUnknown(ctx, c, errs, l.filter.Endpoint)
+	}
+	if list.Total == 0 && l.filter.ClientID != "" {
+		return notConnected(l.filter, list)
+	}
+	if note := terminal.Unidentified(l.filter, list); note != "" && l.filter.ClientID == "" {
+		fmt.Fprint(errs, terminal.Hanging("", note, textWidth()))
+	}
+	return nil
+}
+
+func (l *connectionListing) list(ctx context.Context, c *admin.Client, out io.Writer, width int) (admin.ConnectionList, error) {
+	list, err := c.Connections(ctx, l.filter, l.limit)
+	switch {
+	case err != nil:
+		return list, err
+	case l.asJSON:
+		return list, printJSON(out, list)
+	case list.Total == 0 && l.filter.ClientID != "": // The caller's error says so.
+		return list, nil
+	}
+	return list, terminal.RenderConnections(out, list, time.Now(), width)
+}
+
+// count shows the groups, and returns only the numbers of the list.
+func (l *connectionListing) count(ctx context.Context, c *admin.Client, out io.Writer, width int) (admin.ConnectionList, error) {
+	groups, err := c.ConnectionGroups(ctx, l.filter, l.by, l.limit)
+	list := admin.ConnectionList{Total: groups.Total, Unidentified: groups.Unidentified}
+	switch {
+	case err != nil:
+		return list, err
+	case l.asJSON:
+		return list, printJSON(out, groups)
+	}
+	return list, terminal.RenderConnectionGroups(out, groups, width)
+}
+
 // notConnected returns the error for a client id that was not found, with what is known about connections whose id cannot be seen.
-func notConnected(filter admin.ConnectionFilter, list admin.ConnectionList) error {
+func notConnected(filter group.Filter, list admin.ConnectionList) error {
 	text := fmt.Sprintf("no client with the id %q is connected to this edge", filter.ClientID)
-	if filter != (admin.ConnectionFilter{ClientID: filter.ClientID, Limit: filter.Limit}) {
+	if filter != (group.Filter{ClientID: filter.ClientID}) {
 		text += " and matches the other filters"
 	}
 	if note := terminal.Unidentified(filter, list); note != "" {

@@ -41,6 +41,8 @@ func printed() []struct {
 		{"events", journal.EventList{}},
 		{"connections", admin.ConnectionList{}},
 		{"refused", admin.RefusedList{}},
+		{"connections --by FIELD", admin.Groups{}},
+		{"refused --by FIELD", admin.Groups{}},
 		{"reconnects", reconnect.Report{}},
 		{"kick --list", []admin.Block{}},
 		{"drain --dry-run", maintenance.Forecast{}},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 func newKick() *cobra.Command {
@@ -113,8 +114,8 @@ func (k *kick) run(ctx context.Context, c *admin.Client, out, errs io.Writer, id
 			return err
 		}
 		if n == 0 {
-			filter := admin.ConnectionFilter{ClientID: id, Limit: 1}
-			list, _ := c.Connections(ctx, filter) // Without the list, the error has a general note in place of a number.
+			filter := group.Filter{ClientID: id}
+			list, _ := c.Connections(ctx, filter, 1) // Without the list, the error has a general note in place of a number.
 			return notConnected(filter, list)
 		}
 		_, err = fmt.Fprintf(out, "kicked %d\n", n)

@@ -3,12 +3,14 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 func newRefused() *cobra.Command {
@@ -20,21 +22,34 @@ func newRefused() *cobra.Command {
 		Short: "Show which clients could not connect, why, and how to fix it",
 		Long: `Show the clients that a running mqedge did not serve, latest first, with the reason
 and a remedy. Attempts of one client that failed for the same reason share one entry.
+The filters are those of mqedge connections. --by counts the clients instead, and
+shows the largest groups.
 
 A client that fails before its CONNECT packet is read, for example in the TLS
 handshake, has no known client id. Find it with --address.`,
-		Example: `  mqedge refused --address 203.0.113.7
+		Example: `  mqedge refused --by reason
+  mqedge refused --address 203.0.113.7
   mqedge refused --address 10.0.0.0/24 --since 10m
   mqedge refused --client-id dev-7`,
 		Args: takes(0, 0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			switch {
 			case query.Limit < 1:
 				return errors.New("--limit must be at least 1")
 			case cmd.Flags().Changed("since") && query.Since <= 0:
 				return errors.New("--since must be more than 0, such as 10m")
 			}
+			if query.Filter, err = filterOf(cmd); err != nil {
+				return err
+			}
+			by, err := byOf(cmd, true)
+			if err != nil {
+				return err
+			}
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
+				if by != "" {
+					return countRefused(ctx, c, cmd.OutOrStdout(), query, by, asJSON)
+				}
 				list, err := c.Refused(ctx, query)
 				if err != nil {
 					return err
@@ -47,12 +62,24 @@ handshake, has no known client id. Find it with --address.`,
 		},
 	}
 	f.add(cmd)
-	cmd.Flags().StringVar(&query.Address, "address", "", "show only clients with this `ADDRESS`, or in this network")
-	cmd.Flags().StringVar(&query.ClientID, "client-id", "", "show only the client with this MQTT client `ID`")
+	f.addFilters(cmd, refusedIDs, refusedValues(group.ByUsername))
+	f.addBy(cmd, true)
+	cmd.Flags().StringVar(&query.Reason, "reason", "", "select only clients that were refused for this `REASON`, such as tls_failed")
 	cmd.Flags().Var(momentAgo{seconds{&query.Since}}, "since", "show only attempts since this `TIME`: a duration such as 10m, a time of day, or a date")
-	cmd.Flags().IntVar(&query.Limit, "limit", query.Limit, "show at most this `NUMBER` of entries")
-	cmd.PreRunE = notEmpty("address", "client-id")
+	cmd.Flags().IntVar(&query.Limit, "limit", query.Limit, "show at most this `NUMBER` of entries or groups")
+	cmd.PreRunE = notEmpty("reason")
 	jsonFlag(cmd, &asJSON)
-	f.completeFlag(cmd, "client-id", refusedIDs)
+	f.completeFlag(cmd, "reason", refusedValues(group.ByReason))
 	return cmd
+}
+
+func countRefused(ctx context.Context, c *admin.Client, out io.Writer, query admin.RefusedQuery, by group.By, asJSON bool) error {
+	groups, err := c.RefusedGroups(ctx, query, by)
+	if err != nil {
+		return err
+	}
+	if asJSON {
+		return printJSON(out, groups)
+	}
+	return terminal.RenderRefusedGroups(out, query, groups, terminalWidth())
 }

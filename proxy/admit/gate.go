@@ -71,9 +71,9 @@ type network[T any] struct {
 	inSize  *list.Element // of bySize[entries.Len()]
 }
 
-// networkOf returns the network of an address. Its size is what usually belongs to one site or customer (for IPv6 see
+// NetworkOf returns the network of an address. Its size is what usually belongs to one site or customer (for IPv6 see
 // RFC 6177).
-func networkOf(a netip.Addr) netip.Prefix {
+func NetworkOf(a netip.Addr) netip.Prefix {
 	a = a.Unmap()
 	bits := 24
 	if a.Is6() {
@@ -114,7 +114,7 @@ func (g *Gate[T]) take(now time.Time) bool {
 // Enter queues a new entry, for an arrival that Pass did not admit. If the queue is full, either e is refused, or it
 // displaces the latest entry of the network that has the most waiting. Enter returns the displaced entry.
 func (g *Gate[T]) Enter(e *Entry[T], from netip.Addr, now time.Time) (displaced *Entry[T]) {
-	prefix := networkOf(from)
+	prefix := NetworkOf(from)
 	n := g.networks[prefix]
 	if g.Len() >= g.limit.Queue {
 		if n.size()+1 >= g.maxSize {

@@ -254,7 +254,7 @@ func TestANetworkIsASiteOrACustomer(t *testing.T) {
 		{"2001:db8:0:1200::1", "2001:db8:0:1300::1", false},
 		{"fe80::1%eth0", "fe80::2%eth1", true},
 	} {
-		if got := networkOf(netip.MustParseAddr(c.a)) == networkOf(netip.MustParseAddr(c.b)); got != c.same {
+		if got := NetworkOf(netip.MustParseAddr(c.a)) == NetworkOf(netip.MustParseAddr(c.b)); got != c.same {
 			t.Errorf("%s and %s: %v", c.a, c.b, got)
 		}
 	}

@@ -1,12 +1,14 @@
 package refused
 
 import (
+	"cmp"
 	"net/netip"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/internal/safetext"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 // Entry is a client that was not served, with all of its attempts that ended for the same reason. The details are those of the latest.
@@ -26,6 +28,13 @@ type Entry struct {
 	Reason     string     `json:"reason"`                     // as in the access log
 	Error      string     `json:"error"`                      // the reason in plain words
 	Remedy     string     `json:"remedy"`                     // what helps; "" if that is not known
+
+	// Older versions do not report these. Each is empty if the client did not get that far.
+	MQTTVersion  string `json:"mqtt_version"`
+	TLSCipher    string `json:"tls_cipher"`
+	Upstream     string `json:"upstream"` // It is not known for HTTP requests and gRPC calls.
+	Endpoint     string `json:"endpoint"` // The last one that was tried.
+	EndpointName string `json:"endpoint_name,omitempty"`
 }
 
 // ID returns the client id as the client sent it.
@@ -34,6 +43,16 @@ func (e *Entry) ID() string {
 		return string(e.IDBytes)
 	}
 	return e.ClientID
+}
+
+// Traits returns what filters compare of the client.
+func (e *Entry) Traits() *group.Client {
+	return &group.Client{
+		ClientID: e.ID(), Username: e.Username, MQTTVersion: e.MQTTVersion, Unidentified: e.ID() == "" && e.Username == "",
+		Address: e.Address, Identity: e.CommonName, TLSVersion: cmp.Or(e.TLSVersion, group.NoTLS), TLSCipher: e.TLSCipher,
+		Listener: e.Listener, Protocol: e.Protocol, Upstream: e.Upstream, Endpoint: e.Endpoint, EndpointName: e.EndpointName,
+		Reason: e.Reason, Attempts: e.Count,
+	}
 }
 
 // Bounds in bytes for what clients choose, so that they cannot use up the memory.
@@ -61,6 +80,8 @@ func (e *Entry) setDetails(latest *Entry) {
 		}
 	}
 	e.Time, e.TLSVersion, e.Protocol = latest.Time, latest.TLSVersion, latest.Protocol
+	e.MQTTVersion, e.TLSCipher = latest.MQTTVersion, latest.TLSCipher
+	e.Upstream, e.Endpoint, e.EndpointName = latest.Upstream, latest.Endpoint, latest.EndpointName
 	set(&e.Username, cut(latest.Username))
 	set(&e.ServerName, cut(latest.ServerName))
 	set(&e.Error, safetext.Shorten(latest.Error, maxText)) // A long path must not push out the reason after it.
@@ -71,16 +92,16 @@ func cut(name string) string { return name[:min(len(name), maxName)] }
 
 // Filter selects entries. Zero fields match all.
 type Filter struct {
-	Network  netip.Prefix // of the address
-	ClientID string
-	Since    time.Time
+	group.Filter
+	Reason string
+	Since  time.Time
+}
 
-	Unidentified bool // only entries without a client id
+// bound shortens the names as those of entries are.
+func (f *Filter) bound() {
+	f.ClientID, f.ClientIDPrefix, f.Username, f.Identity = cut(f.ClientID), cut(f.ClientIDPrefix), cut(f.Username), cut(f.Identity)
 }
 
 func (f *Filter) matches(e *Entry) bool {
-	return (!f.Network.IsValid() || f.Network.Contains(e.Address)) &&
-		(f.ClientID == "" || cut(f.ClientID) == e.ID()) &&
-		(!f.Unidentified || e.ID() == "") &&
-		!e.Time.Before(f.Since)
+	return (f.Reason == "" || f.Reason == e.Reason) && !e.Time.Before(f.Since) && f.Matches(e.Traits())
 }

@@ -96,6 +96,7 @@ func (h *History) makeRoom() *Entry {
 
 // Find returns the entries that match, the latest first.
 func (h *History) Find(f Filter) []Entry {
+	f.bound()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var found []Entry

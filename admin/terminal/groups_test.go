@@ -1,0 +1,25 @@
+package terminal
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/proxy/group"
+)
+
+func TestATableOfGroupsSaysWhatItLeavesOut(t *testing.T) {
+	counts := group.Counts{By: group.ByUsername, Total: 2000, MaxUnlisted: 30, Groups: []group.Group{{Value: "acme\x1b", Count: 400}, {Count: 100}}}
+	var got strings.Builder
+	must.Succeed(t, RenderConnectionGroups(&got, admin.Groups{Counts: counts}, 80))
+	const want = `USER NAME  CONNECTIONS  SHARE
+acme\x1b           400  20.0%
+-                  100   5.0%
+
+2,000 connections; not shown: 1,500, in groups of at most 30
+`
+	if got.String() != want {
+		t.Errorf("got:\n%s", &got)
+	}
+}

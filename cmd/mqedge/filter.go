@@ -1,0 +1,80 @@
+package main
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/proxy/group"
+)
+
+// filterFlag is a flag that selects clients. Its parameter in the API has underscores in place of the dashes.
+type filterFlag struct {
+	name, usage string
+	values      completer // It may be nil.
+}
+
+// filterFlags returns the flags that connections, refused and kick share. Each usage continues "only".
+func filterFlags(ids, usernames completer) []filterFlag {
+	return []filterFlag{
+		{"client-id", "the client with this MQTT client `ID`", ids},
+		{"client-id-prefix", "clients whose MQTT client id begins with this `TEXT`", nil},
+		{"username", "clients with this MQTT user `NAME`", usernames},
+		{"address", "clients with this IP `ADDRESS`, or in this network, such as 10.0.0.0/24", nil},
+		{"identity", "clients whose certificate has this `NAME`: its common name, or what tls.identity chooses", nil},
+		{"listener", "clients of the listener `NAME`", listenerNames},
+		{"upstream", "clients of the upstream `NAME`", upstreamNames},
+		{"endpoint", "clients of this `ENDPOINT`: its name, or its address with or without the port", endpointNames},
+		{"tls-version", "clients with this `VERSION` of TLS, such as 1.0; none selects clients without TLS", oneOf(group.Values("tls_version")...)},
+		{"tls-cipher", "clients with this `TEXT` in their cipher suite, such as CBC", nil},
+		{"mqtt-version", "clients with this `VERSION` of MQTT: 3.1, 3.1.1 or 5", oneOf(group.Values("mqtt_version")...)},
+		{"protocol", "clients with this `PROTOCOL`: mqtt, mqtt_ws, tcp, grpc or http", oneOf(group.Values("protocol")...)},
+	}
+}
+
+// addFilters adds the flags that select clients. The completers are for --client-id and --username.
+func (f *adminFlags) addFilters(cmd *cobra.Command, ids, usernames completer) {
+	for _, flag := range filterFlags(ids, usernames) {
+		cmd.Flags().String(flag.name, "", "select only "+flag.usage)
+		if flag.values != nil {
+			f.completeFlag(cmd, flag.name, flag.values)
+		}
+	}
+}
+
+// addBy adds --by, which [byOf] reads.
+func (f *adminFlags) addBy(cmd *cobra.Command, refused bool) {
+	choices := group.Choices(refused)
+	cmd.Flags().String("by", "", "count the clients by this `FIELD`, largest group first: "+strings.Join(choices, ", "))
+	f.completeFlag(cmd, "by", oneOf(choices...))
+}
+
+// filterOf returns the filter of a command. It refuses an empty value for what identifies clients, because an unset variable in a script
+// would otherwise select them all.
+func filterOf(cmd *cobra.Command) (group.Filter, error) {
+	if err := notEmpty("client-id", "client-id-prefix", "username", "address")(cmd, nil); err != nil {
+		return group.Filter{}, err
+	}
+	q := make(url.Values)
+	for _, flag := range filterFlags(nil, nil) {
+		q.Set(strings.ReplaceAll(flag.name, "-", "_"), cmd.Flag(flag.name).Value.String())
+		if _, err := group.Parse(q); err != nil { // The flags before this one were valid.
+			return group.Filter{}, fmt.Errorf("--%s: %w", flag.name, err)
+		}
+	}
+	return group.Parse(q)
+}
+
+// byOf returns the value of --by, or "" without that flag.
+func byOf(cmd *cobra.Command, refused bool) (group.By, error) {
+	if !cmd.Flags().Changed("by") {
+		return "", nil
+	}
+	by, err := group.ParseBy(cmd.Flag("by").Value.String(), refused)
+	if err != nil {
+		return "", fmt.Errorf("--by: %w", err)
+	}
+	return by, nil
+}

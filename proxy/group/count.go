@@ -1,0 +1,163 @@
+package group
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/mqedge/mqedge/proxy/admit"
+)
+
+// maxGroups bounds the memory of a count, because clients choose their user names.
+const maxGroups = 1 << 15
+
+// By is what the clients of a group have in common.
+type By string
+
+// The values of [By]. They are part of the API.
+const (
+	ByUsername    By = "username"
+	ByNetwork     By = "network"
+	ByEndpoint    By = "endpoint"
+	ByMQTTVersion By = "mqtt_version"
+	ByTLSVersion  By = "tls_version"
+	ByReason      By = "reason"
+)
+
+// Counts has the largest groups of some clients. Every number in it is exact.
+type Counts struct {
+	By     By      `json:"by"`
+	Total  int     `json:"total"`  // All clients, including those of groups that are not listed.
+	Groups []Group `json:"groups"` // The largest first.
+	// MaxUnlisted is a size that no group exceeds which is not listed. It is 0 if all groups are listed.
+	MaxUnlisted int `json:"max_unlisted"`
+}
+
+// Group is the clients with one value.
+type Group struct {
+	Value    string `json:"value"`                  // It is empty for the clients that have none.
+	Bytes    []byte `json:"value_base64,omitempty"` // It is set if Value is not UTF-8, which JSON cannot have.
+	Count    int    `json:"count"`
+	Attempts uint64 `json:"attempts,omitempty"` // Of refused clients.
+}
+
+// tally is the size of a group during a count.
+type tally struct {
+	count    int
+	attempts uint64
+}
+
+// Choices returns the values of [By]. Only refused clients have a reason.
+func Choices(refused bool) []string {
+	all := []string{string(ByUsername), string(ByNetwork), string(ByEndpoint), string(ByMQTTVersion), string(ByTLSVersion)}
+	if refused {
+		return append(all, string(ByReason))
+	}
+	return all
+}
+
+// ParseBy reads one of [Choices]. A dash may stand for an underscore, as in the names of flags.
+func ParseBy(text string, refused bool) (By, error) {
+	name, choices := strings.ReplaceAll(text, "-", "_"), Choices(refused)
+	if !slices.Contains(choices, name) {
+		return "", fmt.Errorf("cannot count by %.20q: write one of %s", text, strings.Join(choices, ", "))
+	}
+	return By(name), nil
+}
+
+// Count returns up to limit of the largest groups. It may iterate twice, and keeps no pointer that the iterator yields.
+func Count(clients iter.Seq[*Client], by By, limit int) Counts {
+	var c Counts
+	if by == ByNetwork { // A text would cost an allocation for each client.
+		c = count(clients, func(c *Client) netip.Prefix { return admit.NetworkOf(c.Address) }, netip.Prefix.String, limit)
+	} else {
+		c = count(clients, by.valueOf, func(value string) string { return value }, limit)
+	}
+	c.By = by
+	return c
+}
+
+// Text returns the value as the clients have sent it.
+func (g *Group) Text() string {
+	if g.Bytes != nil {
+		return string(g.Bytes)
+	}
+	return g.Value
+}
+
+func (by By) valueOf(c *Client) string {
+	switch by {
+	case ByUsername:
+		return c.Username
+	case ByEndpoint:
+		return cmp.Or(c.EndpointName, c.Endpoint)
+	case ByMQTTVersion:
+		return c.MQTTVersion
+	case ByTLSVersion:
+		return c.TLSVersion
+	}
+	return c.Reason
+}
+
+// count uses the algorithm of Misra and Gries. Whenever the table is full, a round takes one client from every group, and so frees the
+// places of the smallest. A group that has more clients than there were rounds cannot lose its place for good. A second pass then counts
+// the remaining groups exactly.
+func count[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, text func(K) string, limit int) Counts {
+	table := make(map[K]tally)
+	total, rounds := 0, 0
+	for c := range clients {
+		total++
+		key := keyOf(c)
+		if t, known := table[key]; known || len(table) < maxGroups {
+			table[key] = tally{t.count + 1, t.attempts + c.Attempts}
+			continue
+		}
+		rounds++
+		for key, t := range table {
+			if t.count--; t.count == 0 {
+				delete(table, key)
+			} else {
+				table[key] = t
+			}
+		}
+	}
+	if rounds > 0 {
+		total = recount(clients, keyOf, table)
+	}
+	groups := make([]Group, 0, len(table))
+	for key, t := range table {
+		g := Group{Value: text(key), Count: t.count, Attempts: t.attempts}
+		if !utf8.ValidString(g.Value) {
+			g.Bytes = []byte(g.Value)
+		}
+		groups = append(groups, g)
+	}
+	slices.SortFunc(groups, func(a, b Group) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(b.Attempts, a.Attempts), strings.Compare(a.Value, b.Value))
+	})
+	if len(groups) > limit {
+		return Counts{Total: total, Groups: groups[:limit], MaxUnlisted: max(rounds, groups[limit].Count)}
+	}
+	return Counts{Total: total, Groups: groups, MaxUnlisted: rounds}
+}
+
+// recount counts the groups that the table has from the beginning, and returns the number of all clients.
+func recount[K comparable](clients iter.Seq[*Client], keyOf func(*Client) K, table map[K]tally) (total int) {
+	for key := range table {
+		table[key] = tally{}
+	}
+	for c := range clients {
+		total++
+		key := keyOf(c)
+		if t, known := table[key]; known {
+			table[key] = tally{t.count + 1, t.attempts + c.Attempts}
+		}
+	}
+	maps.DeleteFunc(table, func(_ K, t tally) bool { return t.count == 0 }) // Their clients have left since the first pass.
+	return total
+}

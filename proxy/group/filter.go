@@ -1,0 +1,164 @@
+package group
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/balancer"
+)
+
+// NoTLS is the TLS version of a client without TLS.
+const NoTLS = "none"
+
+// Client is what filters compare of a client. Fields that are not known are empty, so the zero value belongs to no group.
+type Client struct {
+	ClientID, Username, MQTTVersion string // From its CONNECT packet.
+	Unidentified                    bool   // It may be an MQTT client, but its CONNECT packet was not read.
+
+	Address               netip.Addr // Without a zone.
+	Identity              string     // The name in its certificate.
+	TLSVersion, TLSCipher string
+
+	Listener, Protocol, Upstream string
+	Endpoint, EndpointName, Node string // Endpoint is an address.
+
+	// These are set only for a refused client.
+	Reason   string
+	Attempts uint64
+}
+
+// Filter selects the clients that match all of its fields. An empty field matches every client.
+type Filter struct {
+	ClientID       string
+	ClientIDPrefix string
+	Username       string
+	MQTTVersion    string
+	Network        netip.Prefix
+	Identity       string
+	TLSVersion     string // Such as 1.2, or none or unknown.
+	TLSCipher      string // A part of its name, in upper case.
+	Listener       string
+	Protocol       string
+	Upstream       string
+	Endpoint       string // Its address, name, node or host.
+
+	// Unidentified selects the clients that have this mark. It has no parameter.
+	Unidentified bool
+}
+
+// Parse reads the parameters of a filter. It ignores others, and those that are empty.
+func Parse(q url.Values) (f Filter, err error) {
+	for name, field := range f.texts() {
+		*field = q.Get(name)
+	}
+	f.TLSCipher = strings.ToUpper(f.TLSCipher)
+	if text := q.Get("address"); text != "" {
+		if f.Network, err = ParseNetwork(text); err != nil {
+			return f, err
+		}
+	}
+	for _, c := range []struct{ parameter, what string }{{"protocol", "protocol"}, {"tls_version", "TLS version"}, {"mqtt_version", "MQTT version"}} {
+		if value, known := q.Get(c.parameter), Values(c.parameter); value != "" && !slices.Contains(known, value) {
+			return f, fmt.Errorf("there is no %s %.20q: there are %s", c.what, value, strings.Join(known, ", "))
+		}
+	}
+	return f, nil
+}
+
+// ParseStrictly is Parse for uses in which an ignored parameter would select too many clients. It refuses parameters that are empty or
+// repeated, and those that belong neither to a filter nor to others.
+func ParseStrictly(q url.Values, others ...string) (Filter, error) {
+	known := slices.AppendSeq(append([]string{"address"}, others...), maps.Keys(new(Filter).texts()))
+	slices.Sort(known)
+	for _, name := range slices.Sorted(maps.Keys(q)) {
+		switch {
+		case !slices.Contains(known, name):
+			return Filter{}, fmt.Errorf("there is no parameter %.40q: there are %s", name, strings.Join(known, ", "))
+		case len(q[name]) != 1 || q.Get(name) == "":
+			return Filter{}, fmt.Errorf("the parameter %s is empty or repeated: give it one value", name)
+		}
+	}
+	return Parse(q)
+}
+
+// Values returns the values that a parameter can have, or nil if it takes any text.
+func Values(parameter string) []string {
+	switch parameter {
+	case "protocol":
+		return []string{"mqtt", "mqtt_ws", "tcp", "grpc", "http"}
+	case "tls_version":
+		return []string{NoTLS, "1.0", "1.1", "1.2", "1.3", "unknown"}
+	case "mqtt_version":
+		return []string{"3.1", "3.1.1", "5"}
+	}
+	return nil
+}
+
+// ParseNetwork reads a network, an address, or an address with a port, which it ignores.
+func ParseNetwork(text string) (netip.Prefix, error) {
+	if network, err := netip.ParsePrefix(text); err == nil {
+		const mappedBits = 96 // The length of the prefix of an IPv4-mapped IPv6 address.
+		if network.Addr().Is4In6() && network.Bits() >= mappedBits {
+			network = netip.PrefixFrom(network.Addr().Unmap(), network.Bits()-mappedBits)
+		}
+		return network.Masked(), nil
+	}
+	address, err := netip.ParseAddr(text)
+	if err != nil {
+		both, err := netip.ParseAddrPort(text)
+		if err != nil {
+			return netip.Prefix{}, fmt.Errorf("%.50q is not an IP address: write an address or a network, such as 10.0.0.7 or 10.0.0.0/24", text)
+		}
+		address = both.Addr()
+	}
+	address = address.Unmap().WithZone("")
+	return netip.PrefixFrom(address, address.BitLen()), nil
+}
+
+// Matches reports whether the filter selects a client.
+func (f *Filter) Matches(c *Client) bool {
+	is := func(wanted, value string) bool { return wanted == "" || wanted == value }
+	return is(f.ClientID, c.ClientID) && strings.HasPrefix(c.ClientID, f.ClientIDPrefix) && is(f.Username, c.Username) &&
+		is(f.MQTTVersion, c.MQTTVersion) && (!f.Unidentified || c.Unidentified) && (!f.Network.IsValid() || f.Network.Contains(c.Address)) &&
+		is(f.Identity, c.Identity) && is(f.TLSVersion, c.TLSVersion) && strings.Contains(c.TLSCipher, f.TLSCipher) &&
+		is(f.Listener, c.Listener) && is(f.Protocol, c.Protocol) && is(f.Upstream, c.Upstream) &&
+		(is(f.Endpoint, c.Endpoint) || f.Endpoint == c.EndpointName || f.Endpoint == c.Node || balancer.IsOnHost(c.Endpoint, f.Endpoint))
+}
+
+// NeedsConnect reports whether the filter compares something that is only known from a client's CONNECT packet.
+func (f Filter) NeedsConnect() bool {
+	return f.ClientID != "" || f.ClientIDPrefix != "" || f.Username != "" || f.MQTTVersion != ""
+}
+
+// Undecided returns the filter for the clients that might match f if their CONNECT packet had been read.
+func (f Filter) Undecided() Filter {
+	f.ClientID, f.ClientIDPrefix, f.Username, f.MQTTVersion, f.Unidentified = "", "", "", "", true
+	return f
+}
+
+// Query returns the parameters from which [Parse] makes the filter.
+func (f Filter) Query() url.Values {
+	q := make(url.Values)
+	for name, field := range f.texts() {
+		if *field != "" {
+			q.Set(name, *field)
+		}
+	}
+	if f.Network.IsValid() {
+		q.Set("address", f.Network.String())
+	}
+	return q
+}
+
+// texts returns the text fields by the names of their parameters.
+func (f *Filter) texts() map[string]*string {
+	return map[string]*string{
+		"client_id": &f.ClientID, "client_id_prefix": &f.ClientIDPrefix, "username": &f.Username, "mqtt_version": &f.MQTTVersion,
+		"identity": &f.Identity, "tls_version": &f.TLSVersion, "tls_cipher": &f.TLSCipher,
+		"listener": &f.Listener, "protocol": &f.Protocol, "upstream": &f.Upstream, "endpoint": &f.Endpoint,
+	}
+}
