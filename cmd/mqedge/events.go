@@ -27,7 +27,8 @@ func newEvents() *cobra.Command {
 		Short:      "List or follow events such as reloads, failures and drains",
 		SuggestFor: []string{"log", "logs", "journal"},
 		Long: `List the latest events of a running mqedge, oldest first. Events are the log messages
-of level info and above. A repeated event is listed once, with a count.
+of level info and above. A repeated event is listed once, at its latest time, with
+a count and the time when it began.
 
 With --follow, the command keeps printing new events until you press Ctrl-C. It
 continues across an upgrade, and waits while mqedge restarts. Together with --json,
