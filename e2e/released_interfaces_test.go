@@ -56,8 +56,8 @@ func commands(t *testing.T, program string, path ...string) map[string]bool {
 	for _, m := range aFlag.FindAllStringSubmatch(string(out), -1) {
 		found[name+" "+m[1]] = true
 	}
-	_, list, _ := strings.Cut(string(out), "Available Commands:\n")
-	list, _, _ = strings.Cut(list, "\n\n")
+	_, list, _ := strings.Cut(string(out), " [command]\n") // The commands follow the usage, in one list or in groups.
+	list, _, _ = strings.Cut(list, "\nFlags:")
 	for _, m := range aCommand.FindAllStringSubmatch(list, -1) {
 		for sub := range commands(t, program, append(slices.Clip(path), m[1])...) {
 			found[sub] = true

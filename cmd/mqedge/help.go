@@ -13,6 +13,15 @@ import (
 	"github.com/mqedge/mqedge/admin/terminal"
 )
 
+// addGroup adds commands that the help lists under a title. Those without a group are listed last.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+	}
+	root.AddCommand(commands...)
+}
+
 // setUpHelp makes all help fit the terminal, and lets `mqedge help` guess a misspelled command.
 func setUpHelp(root *cobra.Command) {
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { fmt.Fprint(cmd.OutOrStdout(), help(cmd, textWidth())) })

@@ -91,11 +91,12 @@ address.`,
 	}
 	// With cobra's own flag, every command would compute the text, and load libcrypto for it.
 	root.Flags().BoolVarP(&showVersion, "version", "v", false, "print the version")
-	root.AddCommand(
-		newRun(), newCheck(), newImport(), newDoctor(), newKeygen(), newDemo(),
-		newStatus(), newTop(), newEvents(), newMembers(), newConnections(), newRefused(), newReconnects(), newKick(), newHealth(), newReload(), newReopen(), newUpgrade(), newStop(), newDrain(), newEnable(), newRebalance(), newRoute(),
-		newExplain(), newSchema(), newVersion(), newCompletion(), newMan(),
-	)
+	addGroup(root, "Set up and run:", newRun(), newDemo(), newCheck(), newDoctor(), newExplain(), newImport(), newKeygen())
+	addGroup(root, "Watch an edge:", newStatus(), newTop(), newEvents(), newMembers(), newHealth())
+	addGroup(root, "Find and disconnect clients:", newConnections(), newRefused(), newReconnects(), newKick())
+	addGroup(root, "Move clients between nodes:", newDrain(), newEnable(), newRebalance(), newRoute())
+	addGroup(root, "Control the process:", newReload(), newReopen(), newUpgrade(), newStop())
+	root.AddCommand(newSchema(), newVersion(), newCompletion(), newMan())
 	root.SetFlagErrorFunc(flagError)
 	root.CompletionOptions.DisableDefaultCmd = true // newCompletion refuses a shell it does not know
 	setUpHelp(root)
