@@ -7,8 +7,9 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 // guard decides which requests may do what.
@@ -61,7 +62,7 @@ func (g *guard) change(r *http.Request) (*refusal, error) {
 
 // token compares with what the file holds now.
 func (g *guard) token(r *http.Request) (*refusal, error) {
-	want, err := os.ReadFile(g.tokenFile)
+	want, err := textfile.Read(g.tokenFile)
 	if err != nil {
 		return nil, fmt.Errorf("admin.token_file: %w", err)
 	}
@@ -70,7 +71,8 @@ func (g *guard) token(r *http.Request) (*refusal, error) {
 		return nil, fmt.Errorf("admin.token_file: %s is empty: write a long random token into it", g.tokenFile)
 	}
 	scheme, got, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare([]byte(strings.TrimSpace(got)), want) != 1 {
+	got = strings.TrimPrefix(strings.TrimSpace(got), "\uFEFF") // Scripts send the file as it is.
+	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare([]byte(got), want) != 1 {
 		return &refusal{http.StatusUnauthorized, "changes need the header Authorization: Bearer TOKEN with the token from admin.token_file; " +
 			"pass that file to a command with --token-file"}, nil
 	}

@@ -62,6 +62,7 @@ func TestATokenIsReplacedByWritingTheFile(t *testing.T) {
 		status        int
 	}{
 		{"one", "one", 200}, {"two\n", "one", 401}, {"two\n", "two", 200}, {" \n", "", 500},
+		{"\uFEFFone\r\n", "one", 200}, {"\uFEFFone", "\uFEFFone", 200}, {"\xff\xfea\x00b\x00", "ab", 200}, {"\uFEFF", "", 500},
 	} {
 		if err := os.WriteFile(tokenFile, []byte(step.content), 0o600); err != nil {
 			t.Fatal(err)

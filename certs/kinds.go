@@ -6,6 +6,8 @@ import (
 	"encoding/asn1"
 	"fmt"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 const byteOrderMark = "\ufeff"
@@ -23,20 +25,20 @@ func (k kind) String() string {
 	return [...]string{"certificate", "private key", "CRL"}[k]
 }
 
-// checkUTF16 refuses UTF-16, which some Windows programs write.
-func (f file) checkUTF16() error {
-	start := string(f.data[:min(len(f.data), 4)])
-	if strings.HasPrefix(start, "\xff\xfe") || strings.HasPrefix(start, "\xfe\xff") || start == "-\x00-\x00" || start == "\x00-\x00-" {
-		return fmt.Errorf("%s is UTF-16 text: convert it with iconv -f UTF-16 -t UTF-8 %s > %s.new", f.name, f.name, f.name)
+// text returns the file in UTF-8 without byte order marks, of which concatenated files have several.
+func (f file) text() (file, error) {
+	if textfile.UTF16Order(f.data) != nil && bytes.Contains(f.data, []byte(pemBegin)) { // The block would be decoded as text between blocks.
+		return file{}, fmt.Errorf("%s mixes UTF-16 and UTF-8: recreate the file in one encoding", f.name)
 	}
-	return nil
+	f.data = textfile.Decode(f.data)
+	if bytes.Contains(f.data, []byte(byteOrderMark)) { // A CRL can be too large for a needless copy.
+		f.data = bytes.ReplaceAll(f.data, []byte(byteOrderMark), nil)
+	}
+	return f, nil
 }
 
 // checkText refuses a file that also contains binary data, in which PEM blocks would be overlooked.
 func (f file) checkText() error {
-	if err := f.checkUTF16(); err != nil {
-		return err
-	}
 	zero := bytes.IndexByte(f.data, 0) // DER and UTF-16 have zero bytes
 	switch {
 	case zero < 0:

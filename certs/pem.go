@@ -33,6 +33,10 @@ func (p place) String() string {
 // blocks returns every PEM block of the file. Text between blocks is allowed. pem.Decode alone would skip blocks that it cannot parse, and
 // with them a CA or a revoked certificate.
 func (f file) blocks() ([]block, error) {
+	f, err := f.text()
+	if err != nil {
+		return nil, err
+	}
 	if err := f.checkText(); err != nil {
 		return nil, err
 	}
@@ -181,8 +185,6 @@ func (r *blockReader) brokenMarker(number int) error {
 		return fmt.Errorf("%s: the -----BEGIN or -----END line of block %d is damaged: copy the file again", at, number)
 	case bytes.ContainsRune(r.text, '\r'):
 		return fmt.Errorf(`%s: the lines end with a carriage return instead of a line feed: convert the file with tr '\r' '\n' < %s > %s.new`, at, r.name, r.name)
-	case bytes.HasPrefix(r.text, []byte(byteOrderMark+pemDashes)):
-		return fmt.Errorf(`%s: there is a byte order mark before block %d: remove it with sed -i 's/^\xEF\xBB\xBF//' %s`, at, number, r.name)
 	case len(found) == 2 && bytes.Contains(r.text, slices.Concat(found[0], found[1])):
 		return fmt.Errorf("%s: blocks %d and %d are joined on one line: put a line break before %s", at, number, number+1, found[1])
 	default:

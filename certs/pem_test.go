@@ -113,6 +113,9 @@ func TestTextAndOtherBlocksMayStandBesideCertificates(t *testing.T) {
 		"a body in one line":         cert + oneLine,
 		"end of file of DOS":         cert + root + "\x1a",
 		"the old label":              cert + strings.ReplaceAll(root, "CERTIFICATE", "X509 CERTIFICATE"),
+		"UTF-16":                     string(inUTF16(cert)) + string(inUTF16(root)),
+		"byte order marks":           byteOrderMark + cert + byteOrderMark + root,
+		"carriage returns":           strings.ReplaceAll(cert+root, "\n", "\r"),
 		"a byte order mark and text": byteOrderMark + "# our chain\n" + cert + root,
 	} {
 		chain, err := file{"f", []byte(text)}.certificates()
@@ -146,8 +149,8 @@ func TestADamagedBlockIsNamedWithItsLineAndTheRemedy(t *testing.T) {
 		"empty":               {one + "-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n", "line %d: block 2 (CERTIFICATE) is empty: copy it again, or remove it"},
 		"indented":            {one + "  " + two, "line %d: -----BEGIN CERTIFICATE----- of block 2 is not on a line of its own"},
 		"without line breaks": {one + strings.ReplaceAll(two, "\n", " "), "line %d: -----BEGIN CERTIFICATE----- of block 2 is not on a line of its own"},
-		"byte order mark":     {one + byteOrderMark + two, `line %d: there is a byte order mark before block 2: remove it with sed -i 's/^\xEF\xBB\xBF//' f`},
 		"carriage returns":    {one + strings.ReplaceAll(two, "\n", "\r"), `line %d: the lines end with a carriage return instead of a line feed: convert the file with tr '\r' '\n' < f > f.new`},
+		"appended to UTF-16":  {string(inUTF16(one)) + two + strings.Repeat("\n", len(two)%2), "f mixes UTF-16 and UTF-8"},
 		"word processor":      {one + strings.ReplaceAll(two, "--", "–"), ": a block without its -----BEGIN line: copy the file again"},
 		"appended as UTF-16":  {one + string(inUTF16(two)), "line %d contains binary data or UTF-16 text (which PowerShell's >> appends): recreate the file with only PEM text"},
 		"appended as DER":     {one + string(authority.Cert.Raw), " contains binary data or UTF-16 text (which PowerShell's >> appends): recreate the file with only PEM text"},
@@ -194,8 +197,6 @@ func TestAFileOfAnotherKindIsNamedWithTheCommandThatConvertsIt(t *testing.T) {
 		{pair.KeyPEM, certificate, "f contains a private key but no certificate: configure a file that contains one"},
 		{pair.KeyPEM, revocationList, "f contains a private key but no CRL: configure a file that contains one"},
 		{block("ENCRYPTED PRIVATE KEY"), privateKey, "f is encrypted, and mqedge cannot ask for a passphrase: decrypt it with openssl pkey -in f -out f.new"},
-		{inUTF16(string(pair.CertPEM)), certificate, "f is UTF-16 text: convert it with iconv -f UTF-16 -t UTF-8 f > f.new"},
-		{inUTF16(string(pair.CertPEM))[2:], certificate, "f is UTF-16 text: convert it with iconv"},
 		{[]byte(" \n"), certificate, "f is empty: it must contain a certificate in PEM format"},
 		{nil, revocationList, "f is empty: it must contain a CRL in PEM format"},
 		{der(crl)[:100], revocationList, "f (DER) cannot be parsed (malformed): copy it again"},

@@ -64,7 +64,7 @@ func loadSecrets(name string) (secrets, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := f.checkUTF16(); err != nil {
+	if f, err = f.text(); err != nil {
 		return nil, err
 	}
 	s, err := parseSecrets(f.data)
@@ -86,8 +86,6 @@ func parseSecrets(data []byte) (secrets, error) {
 		}
 		secret, err := base64.StdEncoding.AppendDecode(nil, line)
 		switch {
-		case bytes.HasPrefix(line, []byte(byteOrderMark)):
-			return nil, fmt.Errorf("line %d begins with a byte order mark", number)
 		case err != nil:
 			return nil, fmt.Errorf("line %d is not base64", number)
 		case len(secret) != secretSize:

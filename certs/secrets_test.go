@@ -245,10 +245,9 @@ func TestAnUnusableTicketKeysFileIsNamedWithLineAndRemedy(t *testing.T) {
 	}
 	const remedy = ": write one secret per line, at most 4; generate each with openssl rand -base64 32"
 	for name, want := range map[string]string{
-		"\n \n":                                                       " contains no secret" + remedy,
-		secretLine(1) + "\r\n" + "a secret\n":                         " line 3 is not base64" + remedy,
-		secretLine(1) + "AAAA":                                        " line 2 decodes to 3 bytes instead of 32" + remedy,
-		byteOrderMark + secretLine(1):                                 " line 1 begins with a byte order mark" + remedy,
+		"\n \n":                               " contains no secret" + remedy,
+		secretLine(1) + "\r\n" + "a secret\n": " line 3 is not base64" + remedy,
+		secretLine(1) + "AAAA":                " line 2 decodes to 3 bytes instead of 32" + remedy,
 		strings.TrimSpace(secretLine(1)) + secretLine(1):              " line 1 is not base64" + remedy,
 		strings.Repeat(secretLine(1), maxSecrets) + secretLine(2):     " line 5 exceeds the maximum number of secrets" + remedy,
 		strings.ReplaceAll(secretLine(255), "/", "_") + secretLine(1): " line 1 is not base64" + remedy,
@@ -276,7 +275,7 @@ func FuzzAFileOfSecretsIsReadAsItSaysOrRefusedWithoutShowingIt(f *testing.F) {
 	f.Add([]byte(secretLine(1) + "\r\n" + secretLine(2)))
 	f.Add([]byte(strings.Repeat(secretLine(3), maxSecrets+1)))
 	f.Add([]byte("AAAA\nnot base64\n"))
-	reasons := regexp.MustCompile(`^(line \d+ (is not base64|decodes to \d+ bytes instead of 32|exceeds the maximum number of secrets|begins with a byte order mark)|contains no secret)$`)
+	reasons := regexp.MustCompile(`^(line \d+ (is not base64|decodes to \d+ bytes instead of 32|exceeds the maximum number of secrets)|contains no secret)$`)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		read, err := parseSecrets(data)
 		if err != nil {

@@ -2,6 +2,7 @@ package configs
 
 import (
 	"encoding/binary"
+	"path/filepath"
 	"testing"
 	"unicode/utf16"
 )
@@ -43,4 +44,15 @@ func replaced(text, end string) string {
 		}
 	}
 	return string(b)
+}
+
+func TestAValueFromAFileIsDecoded(t *testing.T) {
+	dir := t.TempDir()
+	for _, text := range []string{"\uFEFFdebug\r\n", windowsText("debug\r\n")} {
+		write(t, filepath.Join(dir, "level"), []byte(text))
+		c, problems := parseText(dir, "log: {level: '${file:level}'}\nlisteners: {a: {bind: ':1883', upstream: b}}\nupstreams: {b: {endpoints: [{address: '10.0.0.1:1883'}]}}")
+		if c == nil || c.Log.Level != "debug" {
+			t.Errorf("%q: %v", text, problems)
+		}
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 const (
@@ -79,8 +80,8 @@ func (d *decoder) valueFile(file string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if !utf8.Valid(data) {
-		return "", fmt.Errorf("%s is not UTF-8 text: name a text file", file)
+	if data = textfile.Decode(data); !utf8.Valid(data) {
+		return "", fmt.Errorf("%s is not text in UTF-8 or UTF-16: name a text file", file)
 	}
 	return strings.TrimRight(string(data), "\r\n"), nil
 }

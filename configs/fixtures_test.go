@@ -69,7 +69,7 @@ func fixtures(t testing.TB, dir string) {
 		"admin-token":      []byte("secret\n"),
 		"short-secret":     []byte(secretLine(32) + "\n" + secretLine(16)),
 		"five-secrets":     bytes.Repeat([]byte(secretLine(32)), 5),
-		"binary":           {0xff, 0xfe},
+		"binary":           {0xff, 0xff},
 	} {
 		write(t, filepath.Join(dir, "certs", name), data)
 	}

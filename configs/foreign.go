@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 var (
@@ -18,7 +20,7 @@ func Foreign(file string) string {
 	if err != nil {
 		return ""
 	}
-	return foreign(Text(data))
+	return foreign(textfile.Decode(data))
 }
 
 func foreign(data []byte) string {

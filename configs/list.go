@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 const (
@@ -24,7 +26,7 @@ func ReadList(file string) ([]byte, error) { return readRegular(file, maxListFil
 // listLines returns the lines that are not blank, with their numbers and without surrounding spaces. A file that was put together from
 // several others can have different line ends, and byte order marks in the middle.
 func listLines(data []byte) iter.Seq2[int, string] {
-	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n").Replace(string(Text(data)))
+	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n").Replace(string(textfile.Decode(data)))
 	return func(yield func(int, string) bool) {
 		number := 0
 		for line := range strings.Lines(text) {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 // literalLine turns off the warnings about punctuation for the lines after it. It is a comment, so earlier versions accept it too.
@@ -26,7 +28,7 @@ func ParseHosts(file string, data []byte) (names, warnings []string, err error) 
 // parseNames also warns of the mistake that check describes.
 func parseNames(file string, data []byte, check func(name string) string) (names, warnings []string, err error) {
 	errs, doubts := listProblems{file: file}, listProblems{file: file}
-	order, literal := utf16Order(data), false
+	order, literal := textfile.UTF16Order(data), false
 	for number, line := range listLines(data) {
 		if line[0] == '#' {
 			literal = literal || line == literalLine

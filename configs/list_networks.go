@@ -6,13 +6,15 @@ import (
 	"net/netip"
 	"strings"
 	"unicode"
+
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 // ParseNetworks is the [ListParser] for addresses and ranges. Quotes, list markers, comments after the value, empty columns and invisible
 // characters cannot be a part of an address, so they are ignored. Anything else on a line is an error, because it may change the meaning.
 func ParseNetworks(file string, data []byte) (networks []netip.Prefix, warnings []string, err error) {
 	errs, doubts := listProblems{file: file}, listProblems{file: file}
-	order := utf16Order(data)
+	order := textfile.UTF16Order(data)
 	for number, line := range listLines(data) {
 		if mistake := swallowedLines(line, order); mistake != "" {
 			if line[0] == '#' {

@@ -9,11 +9,13 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"gopkg.in/yaml.v3"
 
 	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 const maxFileSize = 4 << 20
@@ -56,8 +58,43 @@ func Parse(name string, data []byte, more ...Check) (*Config, Problems) {
 	return cfg, r.problems
 }
 
+// LoadAdmin returns the admin section of a file, and reports whether its address is known. Mistakes in other sections do not matter, and the
+// files that they name are not checked. TokenFile is empty if it has a mistake.
+func LoadAdmin(file string) (admin Admin, known bool) {
+	data, err := readRegular(file, maxFileSize)
+	if err != nil {
+		return Admin{}, false
+	}
+	r := newReport(file)
+	cfg := decode(r, file, data)
+	if cfg == nil {
+		return Admin{}, false
+	}
+	for path := range r.broken {
+		if path == "admin.token_file" {
+			cfg.Admin.TokenFile = ""
+		} else if path == "admin" || strings.HasPrefix(path, "admin.") {
+			return Admin{}, false
+		}
+	}
+	return cfg.Admin, true
+}
+
 func parse(r *report, name string, data []byte) *Config {
-	data = Text(data)
+	cfg := decode(r, name, data)
+	if cfg == nil {
+		return nil
+	}
+	c := checker{report: r, cfg: cfg, now: time.Now()}
+	decoded := len(r.problems)
+	c.run()
+	r.problems = append(r.problems[:decoded], slices.DeleteFunc(r.problems[decoded:], r.follows)...)
+	return cfg
+}
+
+// decode returns the values of a file, or nil if it is not a YAML document.
+func decode(r *report, name string, data []byte) *Config {
+	data = textfile.Decode(data)
 	if r.foreign(data) {
 		return nil
 	}
@@ -78,11 +115,6 @@ func parse(r *report, name string, data []byte) *Config {
 	v.Set(defaultOf(v.Type()))
 	d.value(root, v, "", path{})
 	cfg := v.Interface().(Config)
-
-	c := checker{report: r, cfg: &cfg, now: time.Now()}
-	decoded := len(r.problems)
-	c.run()
-	r.problems = append(r.problems[:decoded], slices.DeleteFunc(r.problems[decoded:], r.follows)...)
 	return &cfg
 }
 

@@ -27,7 +27,7 @@ func TestADamagedFileIsReportedAtEachKeyThatCanNameIt(t *testing.T) {
 		{"certificates: [{cert_file: cert, key_file: cut-key}]", "", "listeners.a.tls.certificates[0].key_file: DIR/cut-key line 1: block 1 "},
 		{good + ", client_auth: require, client_ca_file: cut-ca", "", "listeners.a.tls.client_ca_file: DIR/cut-ca line "},
 		{good + ", client_auth: require, client_ca_file: ca, client_crl_file: cut-crl", "", "listeners.a.tls.client_crl_file: DIR/cut-crl line "},
-		{good + ", ticket_keys_file: keys", "", "listeners.a.tls.ticket_keys_file: DIR/keys is UTF-16 text"},
+		{good + ", ticket_keys_file: keys", "", "listeners.a.tls.ticket_keys_file: DIR/keys line 1 is not base64"},
 		{good, "ca_file: cut-ca", "upstreams.b.tls.ca_file: DIR/cut-ca line "},
 		{good, "cert_file: cut-cert, key_file: key", "upstreams.b.tls.cert_file: DIR/cut-cert line "},
 		{good, "cert_file: cert, key_file: cut-key", "upstreams.b.tls.key_file: DIR/cut-key line 1: block 1 "},

@@ -15,7 +15,7 @@ const module = "github.com/mqedge/mqedge/"
 // allowed is who may import whom. Code further down knows nothing of code
 // further up, and only edge, the command and the demo see the file format.
 var allowed = map[string][]string{
-	"cmd/mqedge":           {"admin", "admin/terminal", "balancer", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext", "edge/journal", "internal/numtext", "proxy/group"},
+	"cmd/mqedge":           {"admin", "admin/terminal", "balancer", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext", "edge/journal", "internal/numtext", "proxy/group", "internal/textfile"},
 	"demo":                 {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/fakecluster", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/delivery", "edge/intent", "internal/numtext", "internal/wordwrap", "admin/terminal"},
 	"demo/broker":          {},
 	"demo/fakecluster":     {"demo/codec"},
@@ -44,7 +44,7 @@ var allowed = map[string][]string{
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
 	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "edge/delivery", "internal/emqxenv", "internal/freebind", "internal/numtext", "internal/portset", "internal/wordwrap", "proxy/dial", "proxy/ports"},
-	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/delivery", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "internal/numtext", "proxy/group"},
+	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/delivery", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "internal/numtext", "proxy/group", "internal/textfile"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "proxy/group"},
 	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "internal/numtext", "internal/wordwrap", "proxy", "proxy/reconnect", "proxy/refused", "proxy/served", "proxy/takeover", "proxy/group"},
 	"exhook":               {"balancer", "exhook/grpcrelay", "exhook/hook", "internal/problem", "proxy/budget", "proxy/dial", "proxy/served"},
@@ -78,20 +78,20 @@ var allowed = map[string][]string{
 	"exhook/grpcrelay":     {"proxy/budget", "proxy/forwarded"},
 	"balancer":             {},
 	"balancer/probe":       {"balancer", "proxy/dial", "proxy/mqtt", "proxy/ws"},
-	"certs":                {"certs/rsasign", "internal/atomicfile", "internal/fileerror", "internal/watch"},
+	"certs":                {"certs/rsasign", "internal/atomicfile", "internal/fileerror", "internal/watch", "internal/textfile"},
 	"certs/ca":             {},
 	"certs/rsasign":        {},
-	"certs/acme":           {"internal/atomicfile", "internal/fileerror", "internal/watch"},
-	"configs":              {"certs", "internal/editdistance", "internal/fileerror", "internal/wordwrap", "proxy/forwarded", "proxy/route"},
+	"certs/acme":           {"internal/atomicfile", "internal/fileerror", "internal/watch", "certs"},
+	"configs":              {"certs", "internal/editdistance", "internal/fileerror", "internal/wordwrap", "proxy/forwarded", "proxy/route", "internal/textfile"},
 	"configs/convert":      {"configs", "proxy/route"},
 	"configs/golden":       {"certs/ca", "configs", "configs/convert", "internal/must"}, // for tests
-	"configs/haproxy":      {"configs", "configs/convert", "internal/fileerror", "proxy/route"},
-	"configs/nginx":        {"configs", "configs/convert", "internal/fileerror", "proxy/route"},
+	"configs/haproxy":      {"configs", "configs/convert", "internal/fileerror", "proxy/route", "internal/textfile"},
+	"configs/nginx":        {"configs", "configs/convert", "internal/fileerror", "proxy/route", "internal/textfile"},
 	"discovery":            {"balancer"},
 	"discovery/announce":   {"balancer", "balancer/probe", "discovery/docker", "discovery/gossip", "proxy/dial"},
 	"discovery/dns":        {"balancer", "internal/problem"},
 	"discovery/docker":     {"internal/emqxenv"},
-	"discovery/gossip":     {"balancer", "internal/atomicfile", "internal/fileerror", "internal/records", "internal/problem"},
+	"discovery/gossip":     {"balancer", "internal/atomicfile", "internal/fileerror", "internal/records", "internal/problem", "internal/textfile"},
 	"discovery/kubernetes": {},
 	"e2e":                  {}, // tests only
 	"e2e/gotest":           {},
@@ -124,6 +124,7 @@ var allowed = map[string][]string{
 	"internal/testneed":     {},                            // for tests
 	"internal/testport":     {"internal/must"},             // for tests
 	"internal/testwait":     {},                            // for tests
+	"internal/textfile":     {},
 	"internal/watch":        {},
 	"internal/wordwrap":     {},
 	"internal/problem":      {},

@@ -9,13 +9,14 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/mqedge/mqedge/certs"
 )
 
 const (
@@ -34,10 +35,10 @@ func newClient(o Options) *client {
 	c := &client{}
 	transport := http.DefaultTransport.(*http.Transport).Clone() // it honours HTTPS_PROXY
 	if o.CAFile != "" {
-		data, err := os.ReadFile(o.CAFile)
+		cas, err := certs.ReadCertificates(o.CAFile)
 		roots := x509.NewCertPool()
-		if err == nil && !roots.AppendCertsFromPEM(data) {
-			err = fmt.Errorf("%s has no certificates", o.CAFile)
+		for _, ca := range cas {
+			roots.AddCert(ca)
 		}
 		c.err = err
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots}

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 const maxSize = 16 << 20
@@ -73,7 +73,7 @@ func contents(file string) ([]byte, error) {
 		if data, err = io.ReadAll(io.LimitReader(f, maxSize+1)); err == nil && len(data) > maxSize {
 			return nil, fmt.Errorf("%s: the file exceeds the maximum of %d MiB", file, maxSize>>20)
 		} else if err == nil {
-			return configs.Text(data), nil
+			return textfile.Decode(data), nil
 		}
 	}
 	return nil, fmt.Errorf("%s: cannot read the file: %w", file, fileerror.Cause(err))

@@ -13,9 +13,9 @@ import (
 
 	crossplane "github.com/nginxinc/nginx-go-crossplane"
 
-	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 const (
@@ -284,7 +284,7 @@ func (r *reader) read(file string) ([]byte, error) {
 	if r.size += int64(len(data)); r.size > maxSize {
 		return nil, fmt.Errorf("%s: with this file the configuration exceeds the maximum of %d MiB", file, maxSize>>20)
 	}
-	return configs.Text(data), nil
+	return textfile.Decode(data), nil
 }
 
 // wellFormed finds text that is not a tree of directives. The parser misinterprets some of it.

@@ -5,12 +5,12 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/mqedge/mqedge/internal/fileerror"
+	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 const (
@@ -19,7 +19,7 @@ const (
 )
 
 func loadKeys(file string) ([][]byte, error) {
-	data, err := os.ReadFile(file)
+	data, err := textfile.Read(file)
 	if err != nil {
 		return nil, fmt.Errorf("gossip.key_file %s: %w; create the file with: mqedge keygen > %s", file, fileerror.Cause(err), file)
 	}

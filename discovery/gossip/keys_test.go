@@ -178,6 +178,19 @@ func TestTheRingHoldsWhatTheFileSays(t *testing.T) {
 	}
 }
 
+func TestAKeyFileMayHaveAByteOrderMarkOrBeUTF16(t *testing.T) {
+	const line = "YWFhYWFhYWFhYWFhYWFhYQ==\r\n"
+	file := filepath.Join(t.TempDir(), "key")
+	for _, text := range []string{"\uFEFF" + line, "\xff\xfe" + strings.Join(strings.Split(line, ""), "\x00") + "\x00"} {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if keys, err := loadKeys(file); err != nil || string(keys[0]) != strings.Repeat("a", 16) {
+			t.Errorf("%q: %q, %v", text, keys, err)
+		}
+	}
+}
+
 func TestABadKeyFileIsNamedAndChangesNothing(t *testing.T) {
 	file := keyFile(t, key('a'))
 	n := start(t, Options{KeyFile: file})

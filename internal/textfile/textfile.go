@@ -1,15 +1,23 @@
-package configs
+// Package textfile reads text in the encodings in which editors and shells save it.
+package textfile
 
 import (
 	"bytes"
 	"encoding/binary"
+	"os"
 	"unicode/utf16"
 )
 
-// Text returns the text of a file as UTF-8 without a byte order mark, and with line feeds. Editors also save UTF-16, and some end lines with
+// Read returns the content of a file as [Decode] does.
+func Read(name string) ([]byte, error) {
+	data, err := os.ReadFile(name)
+	return Decode(data), err
+}
+
+// Decode returns the text of a file as UTF-8 without a byte order mark, and with line feeds. Editors also save UTF-16, and some end lines with
 // carriage returns alone. Other text is returned as it is.
-func Text(data []byte) []byte {
-	if order := utf16Order(data); order != nil {
+func Decode(data []byte) []byte {
+	if order := UTF16Order(data); order != nil {
 		units := make([]uint16, 0, len(data)/2)
 		for ; len(data) >= 2; data = data[2:] {
 			units = append(units, order.Uint16(data))
@@ -23,9 +31,9 @@ func Text(data []byte) []byte {
 	return data
 }
 
-// utf16Order returns the byte order of UTF-16, or nil for other text. Without a byte order mark, the first character decides: in a
-// configuration it is of ASCII, and NUL is not allowed.
-func utf16Order(data []byte) binary.ByteOrder {
+// UTF16Order returns the byte order of UTF-16, or nil for other text. Without a byte order mark, the first character decides: it is
+// expected to be in ASCII, and not NUL.
+func UTF16Order(data []byte) binary.ByteOrder {
 	switch {
 	case len(data) < 2 || len(data)%2 != 0:
 		return nil
