@@ -4,63 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
-	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/terminal"
-	"github.com/mqedge/mqedge/configs"
 )
-
-// adminFlags are the flags of all commands that contact a running mqedge.
-type adminFlags struct{ addr, tokenFile string }
-
-func (f *adminFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.addr, "admin", configs.Default().Admin.Bind, "the admin `ADDRESS` of the running mqedge, as in admin.bind")
-}
-
-func (f *adminFlags) addToken(cmd *cobra.Command) {
-	f.add(cmd)
-	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "the `FILE` with the token, as in admin.token_file")
-}
-
-func (f *adminFlags) client() (*admin.Client, error) {
-	addr := strings.TrimSuffix(strings.TrimPrefix(f.addr, "http://"), "/") // as copied from the dashboard
-	if _, err := strconv.Atoi(addr); err == nil || strings.Contains(addr, "/") {
-		return nil, &failure{exitUsage, fmt.Errorf("--admin %s: write HOST:PORT, such as %s", f.addr, configs.Default().Admin.Bind)}
-	}
-	c := admin.NewClient(addr)
-	if f.tokenFile != "" {
-		token, err := os.ReadFile(f.tokenFile)
-		if err != nil {
-			return nil, err
-		}
-		c.Token = strings.TrimSpace(string(token))
-	}
-	return c, nil
-}
-
-// ask runs a request until Ctrl-C cancels it.
-func (f *adminFlags) ask(request func(context.Context, *admin.Client) error) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	c, err := f.client()
-	if err == nil {
-		err = request(ctx, c)
-	}
-	if f, ok := errors.AsType[*failure](err); ok {
-		return f
-	}
-	if err != nil {
-		return &failure{code: exitFailed, err: err}
-	}
-	return nil
-}
 
 func newStatus() *cobra.Command {
 	var f adminFlags

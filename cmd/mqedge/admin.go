@@ -1,0 +1,168 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/textfile"
+)
+
+// adminFlags are the flags of all commands that contact a running mqedge.
+type adminFlags struct {
+	cmd             *cobra.Command
+	addr, tokenFile string
+
+	// What the default configuration file has to do with a missing response, and with a missing token.
+	addrNote, tokenNote string
+}
+
+func (f *adminFlags) add(cmd *cobra.Command) {
+	f.cmd = cmd
+	cmd.Flags().StringVar(&f.addr, "admin", "", fmt.Sprintf("the admin `ADDRESS` of the running mqedge (default: admin.bind in ./%s or %s, or else %s)",
+		localConfig, systemConfig, configs.Default().Admin.Bind))
+}
+
+func (f *adminFlags) addToken(cmd *cobra.Command) {
+	f.add(cmd)
+	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "the `FILE` with the token (default without --admin: admin.token_file in the same configuration)")
+}
+
+func (f *adminFlags) client() (*admin.Client, error) {
+	addr, token := strings.TrimSuffix(strings.TrimPrefix(f.addr, "http://"), "/"), "" // as copied from the dashboard
+	if _, err := strconv.Atoi(addr); err == nil || strings.Contains(addr, "/") {
+		return nil, &failure{exitUsage, fmt.Errorf("--admin %s: write HOST:PORT, such as %s", f.addr, configs.Default().Admin.Bind)}
+	}
+	if !f.cmd.Flags().Changed("admin") {
+		addr, token = f.configured(firstConfig(localConfig, systemConfig))
+	}
+	if f.tokenFile != "" {
+		var err error
+		if token, err = readToken(f.tokenFile); err != nil {
+			return nil, err
+		}
+	}
+	c := admin.NewClient(addr)
+	c.Token = token
+	return c, nil
+}
+
+// configured returns the address and the token of a configuration file, which may be "". Nothing in the file can make it fail: it then
+// returns the default address, and no token.
+func (f *adminFlags) configured(file string) (addr, token string) {
+	fallback := configs.Default().Admin.Bind
+	if file == "" {
+		return fallback, ""
+	}
+	section, err := adminSection(file)
+	if err != nil {
+		f.addrNote = fmt.Sprintf("The admin address in %s is not used, because %v.", file, err)
+		return fallback, ""
+	}
+	if section.Bind != fallback {
+		f.addrNote = fmt.Sprintf("The address is admin.bind in %s. Use --admin for another one.", file)
+	}
+	if section.TokenFile == "" || f.cmd.Flags().Lookup("token-file") == nil {
+		return section.Bind, ""
+	}
+	if info, err := os.Stat(section.TokenFile); err == nil && !info.Mode().IsRegular() { // A pipe could block.
+		return section.Bind, ""
+	}
+	if token, err = readToken(section.TokenFile); err != nil {
+		f.tokenNote = fmt.Sprintf("admin.token_file in %s cannot be used: %v", file, err)
+	}
+	return section.Bind, token
+}
+
+// ask runs a request until Ctrl-C cancels it.
+func (f *adminFlags) ask(request func(context.Context, *admin.Client) error) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	c, err := f.client()
+	if err == nil {
+		err = request(ctx, c)
+	}
+	if f, ok := errors.AsType[*failure](err); ok {
+		return f
+	}
+	if err == nil {
+		return nil
+	}
+	if _, unanswered := errors.AsType[*admin.UnansweredError](err); unanswered && f.addrNote != "" {
+		err = fmt.Errorf("%w\n%s", err, f.addrNote)
+	} else if f.tokenNote != "" && strings.Contains(err.Error(), "admin.token_file") {
+		err = fmt.Errorf("%w\n%s", err, f.tokenNote)
+	}
+	return &failure{code: exitFailed, err: err}
+}
+
+// adminSection returns the admin section of a default configuration file, if it describes an edge on this host. The user has not named the
+// file, and it decides which other file is sent to which address.
+func adminSection(file string) (configs.Admin, error) {
+	if file == localConfig && !isOwn(file) {
+		return configs.Admin{}, errors.New("the file belongs to another user")
+	}
+	section, known := configs.LoadAdmin(file)
+	if !known {
+		return configs.Admin{}, errors.New("it cannot be read: mqedge check shows why")
+	}
+	host, port, err := net.SplitHostPort(section.Bind)
+	if err != nil || port == "0" {
+		return configs.Admin{}, errors.New("admin.bind has no fixed port")
+	}
+	if !isLocal(host) {
+		return configs.Admin{}, errors.New("it is not an address of this host")
+	}
+	return section, nil
+}
+
+// isOwn reports whether a file belongs to root, to the user, or to the user who has called sudo.
+func isOwn(file string) bool {
+	info, err := os.Lstat(file)
+	if err != nil {
+		return false
+	}
+	owner := int(info.Sys().(*syscall.Stat_t).Uid)
+	return owner == 0 || owner == os.Geteuid() || strconv.Itoa(owner) == os.Getenv("SUDO_UID")
+}
+
+// isLocal reports whether the host of a bind address is this host.
+func isLocal(host string) bool {
+	ips, err := net.LookupIP(cmp.Or(host, "0.0.0.0"))
+	isRemote := func(ip net.IP) bool {
+		if ip.IsLoopback() || ip.IsUnspecified() {
+			return false
+		}
+		own, _ := net.InterfaceAddrs() // Without them, no other address counts as local.
+		return !slices.ContainsFunc(own, func(a net.Addr) bool {
+			network, ok := a.(*net.IPNet)
+			return ok && network.IP.Equal(ip)
+		})
+	}
+	return err == nil && !slices.ContainsFunc(ips, isRemote)
+}
+
+func readToken(file string) (string, error) {
+	text, err := textfile.Read(file)
+	if err != nil {
+		return "", err
+	}
+	token := strings.TrimSpace(string(text))
+	if strings.ContainsFunc(token, func(r rune) bool { return unicode.IsControl(r) && r != '\t' }) {
+		return "", fmt.Errorf("%s has several lines or is not text: write only the token into it", file)
+	}
+	return token, nil
+}
