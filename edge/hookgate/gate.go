@@ -153,18 +153,25 @@ func (g *Gate) matchAll() map[subject][]place {
 		return places
 	}
 	indexes, m := g.indexes()
+	doubts, claimed := make(map[subject]map[string]string), make(map[[2]string]bool)
 	for s, r := range g.reports {
 		if r.ended() {
 			continue
 		}
-		found, doubts := m.findAll(r, indexes)
-		if len(found) > 0 {
-			places[s] = found
+		found, doubted := m.findAll(r, indexes)
+		for _, p := range found {
+			places[s], claimed[[2]string{p.upstream, p.address}] = found, true
 		}
-		nowhere := len(found) == 0 && len(doubts) == 0
-		for name, u := range g.config.Upstreams {
-			if s.Checks && !r.Stopped && u.Policy != Use && (nowhere || doubts[name] != "") {
-				g.unmatched[name] = append(g.unmatched[name], Unmatched{s.Node, cmp.Or(doubts[name], "no endpoint matches the node's name or address")})
+		if s.Checks && !r.Stopped {
+			doubts[s] = doubted
+		}
+	}
+	for name, u := range g.config.Upstreams {
+		// If all endpoints belong to other nodes, a node without one has been taken out of service and gets no clients.
+		unclaimed := slices.ContainsFunc(u.Pool.Members(), func(e balancer.Member) bool { return !claimed[[2]string{name, e.Addr}] })
+		for s, doubted := range doubts {
+			if nowhere := unclaimed && len(places[s]) == 0 && len(doubted) == 0; u.Policy != Use && (nowhere || doubted[name] != "") {
+				g.unmatched[name] = append(g.unmatched[name], Unmatched{s.Node, cmp.Or(doubted[name], "no endpoint matches the node's name or address")})
 			}
 		}
 	}
