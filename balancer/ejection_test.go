@@ -195,7 +195,7 @@ func TestSlowAnswersEjectNobody(t *testing.T) {
 func TestTheAnswerTimeShownIsTheMedianOfEleven(t *testing.T) {
 	p := newPool(balancer.Options{}, endpoints(1, 1))
 	for i := range 11 {
-		if got := status(t, p, "A").AnswerSeconds; got != 0 {
+		if got := status(t, p, "A").AnswerSeconds; (got != 0) != (i >= 3) {
 			t.Errorf("%v after %d answers", got, i)
 		}
 		l := takeAt(t, p, "A")
