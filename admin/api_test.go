@@ -30,7 +30,7 @@ func TestTheAPIKeepsItsFields(t *testing.T) {
 	addr := serve(t, &complete{process{config: "log: {level: info}\nlisteners: {mqtts: {bind: [127.0.0.1:1]}}\n"}}, loopback, "")
 	answers := make(map[string]any)
 	for _, path := range []string{
-		"listeners", "upstreams", "members", "announcements", "certificates", "connections", "refused", "blocked", "drains", "drains/drain-1", "hosts/node2/drain/preview",
+		"problems", "listeners", "upstreams", "members", "announcements", "certificates", "connections", "refused", "blocked", "drains", "drains/drain-1", "hosts/node2/drain/preview",
 		"version", "events", "events?since=7", "history?since=5", "access", "config",
 	} {
 		got := ask(t, http.MethodGet, addr, "/api/v1/"+path)

@@ -74,11 +74,18 @@ func (s *Server) access(g *guard) http.HandlerFunc {
 // status answers with all that one screen shows.
 func (s *Server) status(w http.ResponseWriter, _ *http.Request) {
 	src := s.o.Source
+	st := StatusOf(src)
+	st.Version, st.Host, st.Problems, st.Attention = s.o.Version, s.o.Host, src.Failures(), orEmpty(src.Problems())
+	answer(w, http.StatusOK, st)
+}
+
+// StatusOf returns the status without the version, the host and the problems, which follow from it.
+func StatusOf(src Source) Status {
 	st := Status{
-		Version: s.o.Version, Host: s.o.Host, Time: time.Now(), Limits: src.Limits(), Listeners: orEmpty(src.Listeners()), Upstreams: orEmpty(src.Upstreams()),
-		Members: orEmpty(src.Members()), Announced: src.Announcements(), Certificates: orEmpty(src.Certificates()), Drains: src.Drains(), Upgrade: src.LatestUpgrade(),
-		FailedReload: src.FailedReload(), Problems: src.Problems(), Reconnecting: src.Reconnecting(),
+		Time: time.Now(), Limits: src.Limits(), Listeners: orEmpty(src.Listeners()), Upstreams: orEmpty(src.Upstreams()),
+		Members: orEmpty(src.Members()), Announced: src.Announcements(), Certificates: orEmpty(src.Certificates()), Drains: src.Drains(),
+		Upgrade: src.LatestUpgrade(), FailedReload: src.FailedReload(), Reconnecting: src.Reconnecting(),
 	}
 	st.Ready, st.Reason = src.Ready()
-	answer(w, http.StatusOK, st)
+	return st
 }

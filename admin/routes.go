@@ -21,6 +21,7 @@ GET  /                             the dashboard
 GET  /metrics                      Prometheus
 GET  /livez                        200 while the process runs
 GET  /readyz                       200 while it accepts connections, otherwise 503 with the reason
+GET  /api/v1/problems              what needs an operator's attention, the most severe first
 GET  /api/v1/listeners
 GET  /api/v1/upstreams
 GET  /api/v1/members
@@ -101,6 +102,7 @@ func (s *Server) handler(loopback bool) http.Handler {
 		MaxRequestsInFlight: 4,
 	}).ServeHTTP})
 
+	list("/api/v1/problems", func() any { return orEmpty(src.Problems()) })
 	list("/api/v1/listeners", func() any { return orEmpty(src.Listeners()) })
 	list("/api/v1/upstreams", func() any { return orEmpty(src.Upstreams()) })
 	list("/api/v1/members", func() any { return orEmpty(src.Members()) })
@@ -227,7 +229,7 @@ func (s *Server) config(w http.ResponseWriter, _ *http.Request) {
 func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
 	result, err := s.o.Control.Reload(r.Context())
 	if err == nil {
-		result.Problems = s.o.Source.Problems()
+		result.Problems = s.o.Source.Failures()
 		answer(w, http.StatusOK, result)
 		return
 	}

@@ -34,7 +34,8 @@ type Source interface {
 	Drains() Drains
 	Blocked() []Block
 	FailedReload() *FailedReload    // nil unless the latest reload has failed
-	Problems() []string             // other failures that last, each with its effect
+	Problems() []Problem            // The list of problems, the most severe first.
+	Failures() []string             // For [Status].Problems.
 	LatestUpgrade() *upgrade.Report // nil if there was none
 	Limits() limits.Usage
 	// Connections returns how many match, and up to limit of them, each as it is when the iterator reaches it.

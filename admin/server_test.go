@@ -163,7 +163,8 @@ func (p *process) Reload(ctx context.Context) (Reload, error) {
 	return Reload{Reloaded: true}, p.reloadErr
 }
 
-func (p *process) Problems() []string { return nil }
+func (p *process) Problems() []Problem { return nil }
+func (p *process) Failures() []string  { return nil }
 
 func (p *process) FailedReload() *FailedReload { return nil }
 

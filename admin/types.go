@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -41,10 +42,14 @@ type Status struct {
 	Certificates []Certificate   `json:"certificates"`
 	Reconnecting int             `json:"reconnecting_clients"`    // client ids that reconnect unusually often
 	FailedReload *FailedReload   `json:"failed_reload,omitempty"` // until a reload succeeds
-	Problems     []string        `json:"problems,omitempty"`      // other failures that last, such as a list file that cannot be used
+	Problems     []string        `json:"problems,omitempty"`      // The failures of components, as text. Attention includes them.
+	Attention    []Problem       `json:"attention,omitzero"`      // The list of problems. It is nil only if the edge is too old to have one.
 	Upgrade      *upgrade.Report `json:"upgrade,omitempty"`       // the latest one
 	Time         time.Time       `json:"time"`                    // of the answer
 }
+
+// Problem is one entry of /api/v1/problems.
+type Problem = problem.Problem
 
 // Reload is the answer of /api/v1/reload.
 type Reload struct {
@@ -148,12 +153,21 @@ type Endpoint struct {
 	balancer.EndpointStatus
 	journal.EndpointTotals
 	Absent    string                 `json:"absent,omitempty"`    // Why it is not in the pool any more, although it has connections or is a pod.
+	Failing   bool                   `json:"-"`                   // It is absent because it does not work, and not on purpose.
 	Container string                 `json:"container,omitempty"` // that it is announced to be in
 	Provider  *exhook.ProviderStatus `json:"provider,omitempty"`  // of gRPC calls
 }
 
 // Label returns the name and the address.
 func (e *Endpoint) Label() string { return strings.TrimSpace(e.Name + " " + e.Address) }
+
+// Responses returns how long the endpoint takes to respond to CONNECT or to calls, and how many of those it has got.
+func (e *Endpoint) Responses() (seconds float64, total uint64) {
+	if e.Provider != nil {
+		return e.Provider.Seconds, e.Provider.Calls
+	}
+	return e.AnswerSeconds, e.ConnectsTotal
+}
 
 // State is absent, draining, ejected, down or up.
 func (e Endpoint) State() string {

@@ -79,17 +79,17 @@ func TestAutoReloadKeepsTheConfigurationUntilTheNewOneWorks(t *testing.T) {
 	e := start(t, good)
 
 	e.configure(strings.Replace(good, "upstream: emqx", "upstraem: emqx", 1))
-	e.awaitStatus("RELOAD FAILED", "upstraem")
+	e.awaitStatus("WARNING reload_failed", "upstraem")
 	mustConnect(t, e.addr("first"), nil, "served")
 	e.configure(good)
 	e.awaitLog("msg=reloaded", "trigger=auto_reload", "changed=false")
-	if status := e.awaitStatus(); strings.Contains(status, "RELOAD FAILED") {
+	if status := e.awaitStatus(); strings.Contains(status, "WARNING reload_failed") {
 		t.Errorf("the failure is still shown after the file was restored:\n%s", status)
 	}
 
 	// A Secret may arrive later than the ConfigMap that names it.
 	e.configure(strings.Replace(reloading(true, "second", node), "upstream: emqx", "upstream: emqx, deny_file: denied", 1))
-	e.awaitStatus("RELOAD FAILED", "deny_file")
+	e.awaitStatus("WARNING reload_failed", "deny_file")
 	mustWrite(t, e.path("denied"), []byte("192.0.2.1\n"))
 	e.awaitListener("second")
 }

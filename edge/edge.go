@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/sampler"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
@@ -73,7 +75,7 @@ type Edge struct {
 	options    Options
 	started    time.Time
 	registry   *prometheus.Registry
-	stalls     prometheus.Counter
+	stalls     atomic.Uint64
 	components *component.Set // Only its methods for residents may be called directly. The others need a turn from life.
 	life       *lifecycle
 	reloader   *reloader
@@ -98,6 +100,7 @@ func New(o Options) *Edge {
 		Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	})
 	e.hookGate = hookgate.New(hookgate.Options{Store: e.records, Resolve: lookUp, Log: e.log})
+	e.problems = problems.New(problems.Options{Facts: e.facts, Paused: e.upgrades.Running, Log: e.log})
 	e.components = component.NewSet(e.log)
 	e.life = newLifecycle(e.components, e.upgrades)
 	e.reloader = &reloader{life: e.life, current: &e.current, upgrades: e.upgrades, read: o.Load, apply: e.apply, log: e.log, metrics: newReloadMetrics()}
@@ -230,6 +233,7 @@ func (e *Edge) Run(drain, stop context.Context) {
 	defer start(sampler.New(e.journal, e.current.snapshot).Run)()
 	defer start(e.maintenance.Run)()
 	defer start(e.hookGate.Run)()
+	defer start(e.problems.Run)()
 	if e.incoming != nil {
 		defer start(e.incoming.run)()
 	}
@@ -259,14 +263,14 @@ func (e *Edge) process() maintenance.Process {
 }
 
 func (e *Edge) loopStalled(loop int, since time.Duration) {
-	e.stalls.Inc()
+	e.stalls.Add(1)
 	e.log.Error("an event loop is stuck, and its connections with it", "loop", loop, "since", since.String())
 }
 
 func (e *Edge) status() *status {
 	return &status{
 		current: &e.current, journal: e.journal, maintenance: e.maintenance, hookGate: e.hookGate, limits: e.limits, names: e.names,
-		reconnects: &e.reconnects, upgrades: e.upgrades, readiness: e.readiness, reloader: e.reloader,
+		reconnects: &e.reconnects, upgrades: e.upgrades, problems: e.problems, readiness: e.readiness, reloader: e.reloader,
 	}
 }
 

@@ -48,7 +48,7 @@ func (c *crowd) byListener() map[string]map[string]float64 {
 
 // gauges returns all gauges of the edge, including future ones, except those that change without clients or remember past ones.
 func (c *crowd) gauges() map[string]float64 {
-	drifting := []string{"mqedge_certificate_expiry_seconds", "mqedge_memory_used_bytes", "mqedge_memory_limit_bytes", "mqedge_reconnecting_clients"}
+	drifting := []string{"mqedge_certificate_expiry_seconds", "mqedge_tls_expiry_seconds", "mqedge_problems", "mqedge_memory_used_bytes", "mqedge_memory_limit_bytes", "mqedge_reconnecting_clients"}
 	gauges := map[string]float64{}
 	for _, s := range c.samples() {
 		if s.gauge && strings.HasPrefix(s.name, "mqedge_") && !slices.Contains(drifting, s.name) {

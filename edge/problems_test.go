@@ -21,7 +21,7 @@ import (
 func (h *harness) awaitProblems(want ...string) {
 	h.t.Helper()
 	testwait.For(h.t, func() string {
-		if got := h.status().Problems(); !slices.EqualFunc(got, want, strings.Contains) {
+		if got := h.status().Failures(); !slices.EqualFunc(got, want, strings.Contains) {
 			return fmt.Sprintf("the problems are %q, want %q", got, want)
 		}
 		return ""

@@ -13,7 +13,6 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/sockets"
 )
 
 const (
@@ -156,10 +155,8 @@ func (r *readiness) restore(hasBeenReady bool) { r.proven.Store(hasBeenReady) }
 // missing names the addresses of listeners that another process still has, or returns "". The edge is ready, as its other listeners serve.
 func (g *generation) missing() string {
 	var all []string
-	for _, a := range g.awaited {
-		if a.Role == sockets.Listener {
-			all = append(all, fmt.Sprintf("another process is using %s (%s)", a.Addr, a.Key))
-		}
+	for _, p := range g.addressesInUse() {
+		all = append(all, p.Message)
 	}
 	return strings.Join(all, "; ")
 }

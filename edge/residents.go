@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/records"
@@ -42,6 +43,7 @@ type residents struct {
 	path             datapath.Path // Only the coordinator uses it.
 	limits           *limits.Limits
 	readiness        *readiness
+	problems         *problems.List
 	upgrades         *upgrade.Tracker
 	inheritedSockets sockets.Set // See [lifecycle].
 	probeName        string      // what the client ids of probes begin with
@@ -67,6 +69,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "hook gate", Value: r.hookGate, State: component.Keep(r.hookGate.Resolved, r.hookGate.Restore, "hook_gate").Optional()},
 		{Name: "readiness", Value: r.readiness, State: component.Keep(r.readiness.hasBeenReady, r.readiness.restore, "ready").Optional()},
 		{Name: "reconnects", Value: &r.reconnects, State: component.Keep(reconnects, restoreReconnects, "reconnects").Optional(), Refresh: true},
+		{Name: "problems", Value: r.problems, State: component.Keep(r.problems.Latest, r.problems.Restore, "problems").Optional()},
 		{Name: "generation", Value: &r.current, Stateless: "the next process reads the configuration itself"},
 		{Name: "data path", Value: &r.path, Stateless: "it only joins the listeners and pools"},
 		{Name: "cluster", Value: r.cluster, Stateless: "what it shares is in the store of records"},

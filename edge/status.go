@@ -2,10 +2,8 @@ package edge
 
 import (
 	"cmp"
-	"fmt"
 	"iter"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -16,10 +14,12 @@ import (
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/datapath"
+	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
@@ -39,6 +39,7 @@ type status struct {
 	names       *dial.Names
 	reconnects  *reconnect.Tracker
 	upgrades    *upgrade.Tracker
+	problems    *problems.List
 	readiness   *readiness
 	reloader    *reloader
 }
@@ -84,7 +85,10 @@ func (s *status) Upstreams() []admin.Upstream {
 		}
 		pods := up.merger.Pods()
 		for _, ep := range up.merger.Absent() {
-			u.Endpoints = append(u.Endpoints, absentEndpoint(ep, cmp.Or(pods.Absence(ep.Address), up.gossip.Absence(ep.Address))))
+			why := cmp.Or(pods.Absence(ep.Address), up.gossip.Absence(ep.Address))
+			absent := absentEndpoint(ep, why)
+			absent.Failing = endpoints.IsFailure(why) && !ep.Draining
+			u.Endpoints = append(u.Endpoints, absent)
 		}
 		out = append(out, u)
 	}
@@ -283,65 +287,3 @@ func (s *status) Reconnects(clientID string) reconnect.Report {
 }
 
 func (s *status) Reconnecting() int { return s.reconnects.Active(time.Now()) }
-
-// maxProblemLines limits how many lines of one problem the status shows. A list file can have a mistake in every line.
-const maxProblemLines = 5
-
-// fallible is a component that continues after a failure, for example with the previous content of a file. The status shows the problem of
-// every component that has this method.
-type fallible interface {
-	// Problem returns what fails and its effect, or nil. It must be safe for concurrent use.
-	Problem() error
-}
-
-// Problems returns the failures that last, and that no listener, endpoint or certificate in the status shows.
-func (s *status) Problems() []string {
-	g := s.current.Load()
-	var all []string
-	for _, c := range append([]fallible{s.journal}, g.fallible...) {
-		if err := c.Problem(); err != nil {
-			all = append(all, oneLine(err))
-		}
-	}
-	all = slices.Concat(all, s.staleNames(g), s.expiredCRLs())
-	slices.Sort(all)
-	return slices.Compact(all)
-}
-
-func oneLine(err error) string {
-	return strings.Join(firstOf(strings.Split(err.Error(), "\n"), maxProblemLines), "; ")
-}
-
-// firstOf returns the first n texts, followed by the number of the others if there are any.
-func firstOf(texts []string, n int) []string {
-	if len(texts) <= n {
-		return texts
-	}
-	return append(texts[:n:n], fmt.Sprintf("and %d more", len(texts)-n))
-}
-
-// staleNames describes the host names of endpoints that can no longer be resolved.
-func (s *status) staleNames(g *generation) (problems []string) {
-	for _, up := range g.upstreams {
-		for _, endpoint := range up.pool.Status().Endpoints {
-			host, _, _ := net.SplitHostPort(endpoint.Address)
-			if err := s.names.Stale(host); err != nil {
-				problems = append(problems, fmt.Sprintf("the name %s cannot be resolved, so its last known addresses stay in use: %v", host, err))
-			}
-		}
-	}
-	return problems
-}
-
-func (s *status) expiredCRLs() (problems []string) {
-	listeners, _ := s.current.certificates()
-	for _, l := range listeners {
-		for _, crl := range l.CRLs {
-			if crl.Expired {
-				problems = append(problems, fmt.Sprintf("listeners.%s.tls.client_crl_file: the revocation list of %s expired on %s and stays in use; replace it with a current one",
-					l.Name, crl.Issuer, crl.NextUpdate.UTC().Format(time.DateOnly)))
-			}
-		}
-	}
-	return problems
-}

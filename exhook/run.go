@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // Run keeps the endpoints connected and writes the state file and the log, until ctx ends. Then it closes the
@@ -141,5 +142,5 @@ func (u *Upstream) Deliver(ctx context.Context) error {
 
 // Problem returns why the state file cannot be written, or nil.
 func (u *Upstream) Problem() error {
-	return u.stateFile.problem.Err("upstreams." + u.name + ".exhook.state_file cannot be written, so a restart will forget the hooks and the EMQX nodes")
+	return u.stateFile.problem.Err(problem.StateNotSaved, "upstream "+u.name, "upstreams."+u.name+".exhook.state_file cannot be written, so a restart will forget the hooks and the EMQX nodes")
 }

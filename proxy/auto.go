@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/proxyheader"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/sniff"
 )
@@ -48,6 +49,8 @@ func (h autoHandler) detect(s *setup) (Protocol, error) {
 	switch found := sniff.Of(first); {
 	case err != nil:
 		return "", incomplete(first, err, reason.ConnectTimeout)
+	case proxyheader.Resembles(first):
+		return "", &refusal{reason: reason.UnknownProtocol, status: 400, err: proxyheader.ErrUnexpected}
 	case found == sniff.TLS:
 		return "", &refusal{reason: reason.UnknownProtocol, status: 400, err: errors.New("the client seems to use TLS, but this listener has no tls settings")}
 	case found == sniff.Unknown:

@@ -97,6 +97,9 @@ func rejectedName(state tls.ConnectionState, err error) string {
 // explainHandshake adds to an error of crypto/tls what it means, if that is not obvious.
 func explainHandshake(err error) error {
 	text := err.Error()
+	if record, ok := errors.AsType[tls.RecordHeaderError](err); ok && proxyheader.Resembles(record.RecordHeader[:]) {
+		return proxyheader.ErrUnexpected
+	}
 	switch {
 	case strings.Contains(text, "bad record MAC"):
 		return fmt.Errorf("%w (OpenSSL and some other clients cause this error when they do not trust the server's certificate)", err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/logins"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/web"
@@ -61,6 +62,7 @@ type Listener struct {
 	connacks       [256]atomic.Uint64
 	lastRefusal    atomic.Pointer[string]
 	unserved       refused.History
+	logins         logins.Log
 	census         tally[usage] // The served connections, so that a scrape need not visit each of them.
 
 	stageTimeout time.Duration // Of live moves; 0 means the default. Tests change it.

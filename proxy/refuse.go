@@ -78,7 +78,9 @@ func (s *setup) remember(r *refusal) string {
 	if r.reason == reason.HealthCheck || r.reason == reason.Challenge && r.err == nil {
 		return ""
 	}
-	x := s.explain(r)
+	f := s.facts(r)
+	x := s.explain(r, f)
+	s.noteRefusal(r, x, f)
 	e := s.client.refusedEntry(s.listener.name, r.reason, x, s.endpoint.earlier()...)
 	e.CommonName = cmp.Or(r.commonName, e.CommonName)
 	if to := s.decision.Upstream(); to != nil {
@@ -89,13 +91,18 @@ func (s *setup) remember(r *refusal) string {
 }
 
 // explain explains a refusal.
-func (s *setup) explain(r *refusal) refused.Explanation {
+func (s *setup) explain(r *refusal, f refused.Facts) refused.Explanation {
 	if r.reason == reason.NoEndpoint {
 		return refused.Explanation{What: "upstream " + s.decision.Upstream().Name + " has no endpoint that accepts new clients", Remedy: "run mqedge status to see why"}
 	}
 	if e, tried := errors.AsType[*reach.Error](r.err); tried && r.reason != reason.LocalLimit { // whose error has a remedy
 		return e.Explain()
 	}
+	return refused.Explain(r.reason, r.err, f)
+}
+
+// facts returns what is known of a client that is refused.
+func (s *setup) facts(r *refusal) refused.Facts {
 	f, t := s.settings.facts(s.client.from().Addr()), s.client.tls()
 	if t != nil {
 		f.TLSVersion = t.version
@@ -113,5 +120,5 @@ func (s *setup) explain(r *refusal) refused.Explanation {
 	case s.stream.received > 0 && (s.settings.TLS == nil || t != nil):
 		f.Progress = refused.InFirstPacket
 	}
-	return refused.Explain(r.reason, r.err, f)
+	return f
 }

@@ -80,6 +80,8 @@ func newSetup(l *Listener, tcp *relay.Conn) *setup {
 func (s *setup) run() {
 	if err := s.steps(); err != nil {
 		s.refuse(err)
+	} else {
+		s.noteRelayed()
 	}
 	pool := &s.listener.setups
 	*s = setup{}

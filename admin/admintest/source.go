@@ -78,7 +78,11 @@ func (s source) FailedReload() *admin.FailedReload {
 	return get(s.Scene, func() *admin.FailedReload { return s.Now.FailedReload })
 }
 
-func (s source) Problems() []string {
+func (s source) Problems() []admin.Problem {
+	return get(s.Scene, func() []admin.Problem { return slices.Clone(s.Now.Attention) })
+}
+
+func (s source) Failures() []string {
 	return get(s.Scene, func() []string { return slices.Clone(s.Now.Problems) })
 }
 

@@ -14,10 +14,7 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 )
 
-const (
-	defaultWidth = 80
-	problemLabel = "PROBLEM: "
-)
+const defaultWidth = 80
 
 // Render writes s as plain text for a screen of the given width; 0 means 80 columns. It writes no colour and no
 // control characters, even if names and reasons contain some.
@@ -27,6 +24,7 @@ func Render(w io.Writer, s admin.Status, width int) error {
 	}
 	p := page{width: width}
 	p.heading(s)
+	p.problems(s)
 	p.listeners(s)
 	for _, u := range s.Upstreams {
 		p.upstream(u, s.Time)
@@ -52,15 +50,6 @@ func (p *page) heading(s admin.Status) {
 		name += " (" + s.Version.Commit[:min(len(s.Version.Commit), 12)] + ")"
 	}
 	p.line(0, fmt.Sprintf("%s, up %s, %s", name, age(s.Time.Sub(s.Version.Started)), state))
-	if r := s.FailedReload; r != nil {
-		p.line(0, failedReloadText(r, s.Time))
-		for _, problem := range r.Problems {
-			p.line(4, problem)
-		}
-	}
-	for _, problem := range s.Problems {
-		p.hanging(problemLabel, problem)
-	}
 	if s.Reconnecting > 0 {
 		p.line(0, reconnectingText(s.Reconnecting))
 	}
@@ -70,10 +59,6 @@ func (p *page) heading(s admin.Status) {
 			p.line(4, "could not move: "+why)
 		}
 	}
-}
-
-func failedReloadText(r *admin.FailedReload, now time.Time) string {
-	return fmt.Sprintf("RELOAD FAILED %s ago; the previous configuration is in force", age(now.Sub(r.At)))
 }
 
 func (p *page) listeners(s admin.Status) {
@@ -144,7 +129,7 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 				e.Label(), e.State(), strconv.FormatUint(uint64(e.Weight), 10), strconv.FormatInt(e.Connections, 10),
 				strconv.FormatUint(e.ConnectsTotal, 10), strconv.FormatUint(e.FailuresTotal, 10),
 			},
-			note: sentence(cmp.Or(ofNode(e.Name, e.Node), inContainer(e)), downFor(e, now), e.Reason, slowness(e), provider(e.Provider)),
+			note: sentence(cmp.Or(ofNode(e.Name, e.Node), inContainer(e)), downFor(e, now), e.Reason, provider(e.Provider)),
 		})
 	}
 	if fullWidth(rows) > p.width { // commands need the whole name
@@ -159,21 +144,9 @@ func (p *page) upstream(u admin.Upstream, now time.Time) {
 		rows[0].note = sentence("no endpoints", rows[0].note)
 	}
 	p.table(rows)
-	if len(u.UnmatchedNodes) > 0 {
-		p.unmatched(u)
-	}
 	if u.ExHook != nil {
 		p.exhook(u.ExHook)
 	}
-}
-
-// unmatched lists the EMQX nodes whose endpoints are not certain.
-func (p *page) unmatched(u admin.Upstream) {
-	rows := []row{{cells: []string{"UNMATCHED NODE"}, note: "could get clients of " + u.Name + " while its hooks are not loaded: name its endpoint after the node"}}
-	for _, n := range u.UnmatchedNodes {
-		rows = append(rows, row{cells: []string{n.Node}, note: "its endpoint cannot be identified: " + n.Reason})
-	}
-	p.table(rows)
 }
 
 // exhook lists the EMQX nodes that call, with the hooks that differ from those of the providers.
@@ -279,9 +252,6 @@ func (p *page) certificates(certificates []admin.Certificate, now time.Time) {
 	p.table(rows)
 }
 
-// slow is from how many seconds on the answer time of an endpoint is noted.
-const slow = 0.5
-
 // ofNode names the node of an endpoint, unless its name does.
 func ofNode(name, node string) string {
 	if node == "" || node == name {
@@ -303,13 +273,6 @@ func downFor(e admin.Endpoint, now time.Time) string {
 		return ""
 	}
 	return "for " + age(now.Sub(e.DownSince))
-}
-
-func slowness(e admin.Endpoint) string {
-	if e.AnswerSeconds < slow {
-		return ""
-	}
-	return fmt.Sprintf("responds in %.1fs", e.AnswerSeconds)
 }
 
 func first(all []string) (one, others string) {

@@ -21,6 +21,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -30,10 +31,11 @@ var noon = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 
 func exampleStatus() admin.Status {
 	return admin.Status{
-		Version: admin.Version{Version: "1.2.0", Commit: "0123456789abcdef", Started: noon.Add(-75 * time.Hour)},
-		Ready:   true,
-		Time:    noon,
-		Drains:  admin.Drains{Evictions: []maintenance.Eviction{{Reason: "rerouted", Listener: "mqtts", Left: 800, Evicted: 700, Remaining: 300}}},
+		Version:   admin.Version{Version: "1.2.0", Commit: "0123456789abcdef", Started: noon.Add(-75 * time.Hour)},
+		Ready:     true,
+		Time:      noon,
+		Attention: []admin.Problem{since(time.Minute, problem.New(problem.NoEndpoint, "upstream hooks", "upstream hooks has no endpoints"))},
+		Drains:    admin.Drains{Evictions: []maintenance.Eviction{{Reason: "rerouted", Listener: "mqtts", Left: 800, Evicted: 700, Remaining: 300}}},
 		Listeners: []admin.Listener{
 			{
 				Name: "mqtts", Addresses: []string{"0.0.0.0:8884", "[::]:8884"}, Protocol: "mqtt", TLS: true,
@@ -130,7 +132,7 @@ func TestStatusFitsOnOneScreen(t *testing.T) {
 			Version: admin.Version{Version: "1.2.0", Started: noon.Add(-75 * time.Hour)}, Time: noon, Ready: true,
 			Upgrade: &upgrade.Report{State: upgrade.Failed, At: noon.Add(-90 * time.Second), Error: "mqedge.yaml:3:20: listeners.mqtt.bindd: unknown key: did you mean \"bind\"?"},
 		}, 80},
-		{"empty", admin.Status{Version: admin.Version{Version: "dev", Started: noon}, Time: noon, Ready: true}, 80},
+		{"empty", admin.Status{Attention: []admin.Problem{}, Version: admin.Version{Version: "dev", Started: noon}, Time: noon, Ready: true}, 80},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var got bytes.Buffer
@@ -193,7 +195,7 @@ func TestAnAgeHasItsTwoLargestUnits(t *testing.T) {
 	}
 }
 
-func TestStatusAndTopSayWhichEMQXNodesRunWithoutHooks(t *testing.T) {
+func TestTheStatusSaysWhichEMQXNodesRunWithoutHooks(t *testing.T) {
 	s := admin.Status{Time: noon, Ready: true, Upstreams: admintest.BusyAt(noon).Now.Upstreams}
 	nodes := s.Upstreams[1].ExHook.Nodes
 	nodes[0].Hooks, nodes[0].Reason = "missing", "no provider answered"
@@ -206,10 +208,6 @@ func TestStatusAndTopSayWhichEMQXNodesRunWithoutHooks(t *testing.T) {
 	const want = "RUNS WITHOUT HOOKS and may accept every client: no provider answered"
 	if text := status.String(); !strings.Contains(text, want) || !strings.Contains(text, "has not called a hook yet") {
 		t.Errorf("status:\n%s", text)
-	}
-	lines, _ := (&top{answered: noon, status: s}).screen(look{width: 200}, noon)
-	if text := strings.Join(lines, "\n"); !strings.Contains(text, "emqx@10.0.0.11 "+want) {
-		t.Errorf("top:\n%s", text)
 	}
 }
 

@@ -79,10 +79,7 @@ func counters(s admin.Status) map[string]uint64 {
 	out := make(map[string]uint64)
 	for _, u := range s.Upstreams {
 		for _, e := range u.Endpoints {
-			out[endpointKey(u, e)] = e.ConnectsTotal
-			if e.Provider != nil {
-				out[endpointKey(u, e)] = e.Provider.Calls
-			}
+			_, out[endpointKey(u, e)] = e.Responses()
 		}
 		if u.ExHook != nil {
 			for _, h := range u.ExHook.Hooks {
@@ -246,14 +243,6 @@ func failures(e admin.Endpoint) uint64 {
 		return e.Provider.Failures
 	}
 	return e.FailuresTotal
-}
-
-// answerTime is that of calls or of CONNACK, in seconds.
-func answerTime(e admin.Endpoint) float64 {
-	if e.Provider != nil {
-		return e.Provider.Seconds
-	}
-	return e.AnswerSeconds
 }
 
 func meanTime(h exhook.HookStatus) float64 { return h.Seconds / max(float64(h.Calls), 1) }

@@ -78,9 +78,10 @@ func (t *top) report() TopReport {
 	for _, u := range s.Upstreams {
 		rates := UpstreamRates{Name: u.Name, Endpoints: []EndpointRates{}, Hooks: []HookRates{}}
 		for _, e := range t.inOrder(u, byState, false) {
+			seconds, _ := e.Responses()
 			rates.Endpoints = append(rates.Endpoints, EndpointRates{
 				Address: e.Address, Name: e.Name, State: e.State(), Reason: e.Reason,
-				Active: load(e), New: orNull(t.rate(endpointKey(u, e))), Failures: failures(e), Answer: answerTime(e),
+				Active: load(e), New: orNull(t.rate(endpointKey(u, e))), Failures: failures(e), Answer: seconds,
 			})
 		}
 		if u.ExHook != nil {

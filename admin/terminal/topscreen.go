@@ -10,7 +10,6 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
-	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
@@ -105,25 +104,9 @@ func (t *top) head(l look, now time.Time) []string {
 	text = keepStart(admin.Printable(text), room)
 	gap := strings.Repeat(" ", max(1, l.width-columns(first)-columns(text)-len(clock)))
 	lines := []string{l.paint(styleHead, admin.Printable(first)) + l.paint(style, text) + gap + clock}
-	if r := s.FailedReload; r != nil {
-		lines = append(lines, l.paint(styleWarn, keepStart(failedReloadText(r, s.Time), l.width)))
-	}
-	if n := len(s.Problems); n > 0 { // The head does not scroll, so it has one line for all of them.
-		text := problemLabel + s.Problems[0]
-		if n > 1 {
-			text = fmt.Sprintf("%d PROBLEMS (see mqedge status): %s", n, s.Problems[0])
-		}
-		lines = append(lines, l.paint(styleWarn, keepStart(admin.Printable(text), l.width)))
-	}
-	if s.Reconnecting > 0 {
-		lines = append(lines, l.paint(styleWarn, keepStart(reconnectingText(s.Reconnecting), l.width)))
-	}
+	lines = append(lines, problemLines(s, l)...)
 	if r := latestUpgrade(s); r != nil {
-		style := ""
-		if r.State == upgrade.Failed {
-			style = styleBad
-		}
-		lines = append(lines, l.paint(style, keepStart(admin.Printable(upgradeText(r, s.Time)), l.width)))
+		lines = append(lines, keepStart(admin.Printable(upgradeText(r, s.Time)), l.width))
 	}
 	if len(s.Listeners) == 0 {
 		return lines
@@ -274,8 +257,9 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 		if l.problems && word == "up" && e.Reason == "" {
 			continue
 		}
+		seconds, _ := e.Responses()
 		rows = append(rows, row{
-			cells: []string{e.Label(), word, numtext.Grouped(int(load(e))), perSecond(t.rate(endpointKey(u, e))), strconv.FormatUint(failures(e), 10), duration(answerTime(e))},
+			cells: []string{e.Label(), word, numtext.Grouped(int(load(e))), perSecond(t.rate(endpointKey(u, e))), strconv.FormatUint(failures(e), 10), duration(seconds)},
 			note:  sentence(downFor(e, t.status.Time), e.Reason),
 			style: map[string]string{"down": styleBad, "ejected": styleWarn, "draining": styleDrain, "absent": styleDrain}[word],
 		})
@@ -287,15 +271,7 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 	}
 	rows[0].note = sentence(removed(u), rows[0].note, discoveryError(u))
 	p.table(rows)
-	if u.ExHook == nil {
-		return
-	}
-	for _, n := range u.ExHook.Nodes {
-		if n.Reason != "" {
-			p.line(0, nameOf(n)+" "+hooksOf(n))
-		}
-	}
-	if len(u.ExHook.Hooks) == 0 {
+	if u.ExHook == nil || len(u.ExHook.Hooks) == 0 {
 		return
 	}
 	rows = []row{{cells: []string{"HOOK", ">PROVIDERS", ">CALLS/S", ">MEAN", ">ERRORS", ">FALLBACKS", ">DROPPED"}, style: styleHead}}
@@ -306,9 +282,6 @@ func (p *page) topUpstream(t *top, u admin.Upstream, l look) {
 		}})
 	}
 	p.table(p.without(rows, ">PROVIDERS"))
-	for _, d := range u.ExHook.Drift {
-		p.line(0, "the hooks of "+d.Node+" differ: "+sentence(listed("registered but not called: ", d.Unknown), listed("called but not registered: ", d.Unserved)))
-	}
 }
 
 // foot returns the latest events and the keys.

@@ -66,9 +66,9 @@ func awaitUpgrade(ctx context.Context, c *admin.Client, before admin.Status, pro
 	}
 }
 
-// latestUpgrade returns the upgrade that the status shows, or nil.
+// latestUpgrade returns the upgrade that the status shows, or nil. One that has failed is in the list of problems, if there is a list.
 func latestUpgrade(s admin.Status) *upgrade.Report {
-	if r := s.Upgrade; r != nil && (r.Draining > 0 || s.Time.Sub(r.At) < upgradeShown) {
+	if r := s.Upgrade; r != nil && (r.State != upgrade.Failed || s.Attention == nil) && (r.Draining > 0 || s.Time.Sub(r.At) < upgradeShown) {
 		return r
 	}
 	return nil

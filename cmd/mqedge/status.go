@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,18 +15,23 @@ import (
 
 func newStatus() *cobra.Command {
 	var f adminFlags
-	var asJSON bool
+	var asJSON, check bool
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the state of a running mqedge",
-		Long: `Show the listeners, endpoints, gossip members and certificates of a running mqedge,
-and how many clients were refused and why. The first lines report a failed reload or
-upgrade, and other lasting problems such as a list file that cannot be used.`,
+		Long: `Show what needs attention in a running mqedge, and then its listeners, endpoints, gossip
+members and certificates. Each problem has a kind, the time that it has lasted, and a remedy.
+
+With --check, print only the problems and exit as a monitoring plugin does: with 0 if there
+are none, with 1 for warnings, and with 2 if one is critical or mqedge does not respond.`,
 		SuggestFor: []string{"show", "info", "ps"},
 		Args:       takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return f.ask(func(ctx context.Context, c *admin.Client) error {
 				s, err := c.Status(ctx)
+				if check {
+					return checkStatus(cmd.OutOrStdout(), s, err)
+				}
 				if err != nil {
 					return err
 				}
@@ -38,7 +44,21 @@ upgrade, and other lasting problems such as a list file that cannot be used.`,
 	}
 	f.add(cmd)
 	jsonFlag(cmd, &asJSON)
+	cmd.Flags().BoolVar(&check, "check", false, "print only the problems, and exit with 0 (none), 1 (warnings) or 2 (critical)")
+	cmd.MarkFlagsMutuallyExclusive("check", "json")
 	return cmd
+}
+
+// checkStatus reports a status, or the error of requesting it, as a monitoring plugin does. Monitoring systems read only standard output.
+func checkStatus(out io.Writer, s admin.Status, failed error) error {
+	text, result := terminal.Check(s)
+	if failed != nil {
+		text, result = terminal.CheckLine("MQEDGE CRITICAL - "+failed.Error()), terminal.CheckCritical
+	}
+	if _, err := io.WriteString(out, text); err != nil || result == terminal.CheckOK {
+		return err
+	}
+	return &failure{code: result}
 }
 
 func newHealth() *cobra.Command {

@@ -253,12 +253,12 @@ func (n *Node) Reload() error {
 func (n *Node) Problem() error {
 	var alone error
 	if n.aliveCount.Load() == 0 { // Any one member is enough to learn of all others.
-		alone = n.joinTried.Err("no other gossip member can be reached, so endpoints and commands such as drain are not shared")
+		alone = n.joinTried.Err(problem.MemberUnreachable, "gossip", "no other gossip member can be reached, so endpoints and commands such as drain are not shared")
 	}
 	return errors.Join(
 		alone,
-		n.keysLoaded.Err("gossip.key_file could not be reloaded, so the previous keys stay in use"),
-		n.stateSaved.Err("gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
+		n.keysLoaded.Err(problem.FileUnusable, "gossip key_file", "gossip.key_file could not be reloaded, so the previous keys stay in use"),
+		n.stateSaved.Err(problem.StateNotSaved, "gossip state_file", "gossip.state_file cannot be written, so endpoints will be unknown after a restart"),
 	)
 }
 

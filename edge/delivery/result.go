@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // Policy is what happens to a node that is outside its cluster. The values are those of health.delivery.on_split.
@@ -158,29 +159,25 @@ func (r *Result) exclusionOfKnown(e balancer.Endpoint) string {
 	return unheard
 }
 
-// problem has a line for each node that does not pass. The first line of each kind has the remedy.
+// problem has a problem for each node that does not pass.
 func (r *Result) problem() error {
 	var all []error
-	given := make(map[string]bool)
 	for _, n := range r.Nodes {
-		var text, remedy string
+		about := func(kind problem.Kind, format string, args ...any) problem.Problem {
+			return problem.New(kind, "node "+n.Name+" of "+r.upstream, "upstream "+r.upstream+": "+fmt.Sprintf(format, args...))
+		}
 		switch n.Verdict {
-		case Outside, Split:
-			text = fmt.Sprintf("node %s %s outside its cluster: %s%s", n.Label, map[Verdict]string{Outside: "is", Split: "may be"}[n.Verdict], n.Reason, r.effectOn(n))
-			remedy = "; check `emqx ctl cluster status` and the RPC ports"
+		case Outside:
+			all = append(all, about(problem.NodeOutsideCluster, "node %s is outside its cluster: %s%s", n.Label, n.Reason, r.effectOn(n)))
+		case Split:
+			all = append(all, about(problem.NodeOutsideCluster, "node %s may be outside its cluster: %s%s", n.Label, n.Reason, r.effectOn(n)))
 		case Unchecked:
-			text = fmt.Sprintf("the delivery of node %s cannot be checked: %s", n.Label, n.Reason)
-			remedy = "; unless a node hangs, set health.delivery.username and password to a login that EMQX allows to publish and subscribe to " + r.topic + "/#"
+			remedy := "unless the node hangs, set health.delivery.username and password to a login that EMQX allows to publish and subscribe to " + r.topic + "/#"
+			all = append(all, about(problem.NodeUnchecked, "the delivery of node %s cannot be checked: %s", n.Label, n.Reason).WithRemedy(remedy))
 		case Down:
 			if n.serves { // No client finds that out while the node is withheld.
-				text = fmt.Sprintf("node %s is down: %s", n.Label, n.Reason)
+				all = append(all, about(problem.NodeUnchecked, "node %s is down: %s", n.Label, n.Reason))
 			}
-		}
-		if !given[remedy] {
-			text, given[remedy] = text+remedy, true
-		}
-		if text != "" {
-			all = append(all, fmt.Errorf("upstream %s: %s", r.upstream, text))
 		}
 	}
 	return errors.Join(all...)

@@ -180,9 +180,9 @@ func (g *Gossip) Absence(addr string) string {
 	case ep.Health == gossip.Draining:
 		return "its agent reports that it is draining"
 	case ep.Health == gossip.Down:
-		return "its agent reports that it is down"
+		return reportedDown
 	}
-	return "held back, because it was announced and withdrawn too often"
+	return heldBack
 }
 
 func (g *Gossip) announcement(addr string) (gossip.Endpoint, bool) {

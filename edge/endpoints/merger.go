@@ -136,6 +136,18 @@ func (m *Merger) Absent() []balancer.EndpointStatus {
 	return absent
 }
 
+// These absences are not intended.
+const (
+	podNotServing = "pod is not serving"
+	reportedDown  = "its agent reports that it is down"
+	heldBack      = "held back, because it was announced and withdrawn too often"
+)
+
+// IsFailure reports whether a text of [Pods.Absence] or [Gossip.Absence] means that the endpoint should serve, but does not.
+func IsFailure(absence string) bool {
+	return absence == podNotServing || absence == reportedDown || absence == heldBack
+}
+
 // Changed returns when the endpoints from Kubernetes or the DNS last changed, or zero if they never have. These are the sources that
 // report a rollout, in which one change is soon followed by the next.
 func (m *Merger) Changed() time.Time {

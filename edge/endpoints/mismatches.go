@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // Mismatches are the endpoints of an upstream that do not agree with its send_proxy about PROXY protocol, as probes of any
@@ -55,6 +56,20 @@ func (m *Mismatches) Explain(addr, reason string, now time.Time) string {
 		reason += "; "
 	}
 	return reason + seen.mismatch.Error()
+}
+
+// Problems returns the recent mismatches of the endpoints that are in the pool.
+func (m *Mismatches) Problems(pool *balancer.Pool, now time.Time) (all []problem.Problem) {
+	members := pool.Members()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, e := range members {
+		if seen := m.found[e.Addr]; seen.mismatch != nil && now.Sub(seen.at) <= recent {
+			text := "the PROXY protocol is enabled on only one side of endpoint " + e.Addr + " of upstream " + m.upstream + ": " + seen.mismatch.What()
+			all = append(all, problem.New(problem.ProxyMismatch, "endpoint "+e.Addr+" of "+m.upstream, text).WithRemedy(seen.mismatch.Remedy()))
+		}
+	}
+	return all
 }
 
 // watch returns prober such that m learns from its results.

@@ -43,7 +43,7 @@ func (pods Pods) Absence(address string) string {
 	case p.Terminating:
 		return "pod is terminating"
 	}
-	return "pod is not serving"
+	return podNotServing
 }
 
 // endpoints returns the pods that serve, or those that do not.

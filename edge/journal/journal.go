@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/syslog"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // maxLine bounds the memory of queued lines, which can contain text from clients. All mistakes of a configuration still fit into one.
@@ -57,8 +58,11 @@ func (j *Journal) Problem() error {
 	if j.syslog.server.Load() == nil {
 		return nil
 	}
-	return j.syslog.sent.Err("log.syslog: the log cannot be sent to the syslog server")
+	return j.syslog.sent.Err(problem.LogFailing, "edge log.syslog", "log.syslog: the log cannot be sent to the syslog server")
 }
+
+// Lost returns the number of lines that were dropped, because their reader was too slow.
+func (j *Journal) Lost() uint64 { return j.writer.lost.Load() + j.syslog.lost.Load() }
 
 // AddEvent adds an event that happened n times and is not logged.
 func (j *Journal) AddEvent(now time.Time, level slog.Level, text string, attrs []Attribute, n uint64) {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/watch"
 	"github.com/mqedge/mqedge/proxy/route"
 )
@@ -81,7 +81,7 @@ func (l *List[T]) Problem() error {
 	if l.failure == nil {
 		return nil
 	}
-	return fmt.Errorf("%s: the list file cannot be used, so the previous list stays in use: %w", l.key, l.failure)
+	return problem.Caused(problem.FileUnusable, "edge "+l.key, l.key+": the list file cannot be used, so the previous list stays in use", l.failure)
 }
 
 // Reload reads the file at once, for a new configuration that names it with this key.

@@ -135,11 +135,11 @@ func (f *File) Run(ctx context.Context) {
 
 // Problem returns why the file cannot be written or could not be restored, or nil. The operator ends the latter by removing the kept file.
 func (f *File) Problem() error {
-	if err := f.written.Err("the state file " + f.o.Path + " cannot be written, so a restart will forget commands such as drain"); err != nil {
+	if err := f.written.Err(problem.StateNotSaved, "edge state_file", "the state file "+f.o.Path+" cannot be written, so a restart will forget commands such as drain"); err != nil {
 		return err
 	}
 	kept := f.o.Path + unusableSuffix
-	err := f.restored.Err("the state file could not be restored, so commands such as drain may be missing; repeat them, then remove " + kept)
+	err := f.restored.Err(problem.FileUnusable, "edge state_file", "the state file could not be restored, so commands such as drain may be missing; repeat them, then remove "+kept)
 	if err == nil {
 		return nil
 	}

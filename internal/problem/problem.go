@@ -1,24 +1,72 @@
-// Package problem keeps the latest result of something that is tried repeatedly, so that the status can show a failure while it lasts.
+// Package problem defines what needs an operator's attention. Components report their lasting failures in these terms, and package
+// edge/problems keeps the list of a process.
 package problem
 
-import (
-	"fmt"
-	"sync/atomic"
+import "time"
+
+// Severity is how urgent a problem is.
+type Severity string
+
+const (
+	// Critical means that clients are not served, or are served without their checks, or soon will be.
+	Critical Severity = "critical"
+	// Warning means that clients are served, but more slowly or at a higher risk.
+	Warning Severity = "warning"
 )
 
-// Latest is the result of the latest attempt. The zero value means success. It is safe for concurrent use.
-type Latest struct{ err atomic.Pointer[error] }
+// Problem is an entry of /api/v1/problems. Its kind and subject identify it. It is also an error, so that a component can return several
+// with [errors.Join].
+type Problem struct {
+	Kind     Kind      `json:"kind"`
+	Severity Severity  `json:"severity"` // That of the kind.
+	Subject  string    `json:"subject"`  // It begins with edge, listener, upstream, endpoint, node, certificate or gossip.
+	Since    time.Time `json:"since"`    // It is zero until the problem is in the list.
+	Message  string    `json:"message"`  // It can be understood without the subject, and may change while the problem lasts.
+	Remedy   string    `json:"remedy"`
 
-// Set records the result of an attempt, which is nil after a success, and returns it.
-func (l *Latest) Set(err error) error {
-	l.err.Store(&err)
-	return err
+	cause error
 }
 
-// Err returns nil if the latest attempt succeeded. Otherwise it returns the error after a description of its effect.
-func (l *Latest) Err(effect string) error {
-	if err := l.err.Load(); err != nil && *err != nil {
-		return fmt.Errorf("%s: %w", effect, *err)
+// New returns a problem with the usual remedy of its kind.
+func New(kind Kind, subject, message string) Problem {
+	return Problem{Kind: kind, Severity: kind.Severity(), Subject: subject, Message: message, Remedy: kinds[kind].remedy}
+}
+
+// Caused returns a problem whose message is the effect followed by the error.
+func Caused(kind Kind, subject, effect string, err error) Problem {
+	p := New(kind, subject, effect+": "+err.Error())
+	p.cause = err
+	return p
+}
+
+// Unwrap returns the error that was passed to [Caused], or nil.
+func (p Problem) Unwrap() error { return p.cause }
+
+// WithRemedy returns the problem with a more specific remedy, unless that is empty.
+func (p Problem) WithRemedy(remedy string) Problem {
+	if remedy != "" {
+		p.Remedy = remedy
 	}
-	return nil
+	return p
+}
+
+// Error returns the message, followed by the remedy if that is not the usual one.
+func (p Problem) Error() string {
+	if p.Remedy == kinds[p.Kind].remedy {
+		return p.Message
+	}
+	return p.Message + "; " + p.Remedy
+}
+
+// In returns the problems that an error consists of. It must be nil, a [Problem], or joined from such errors.
+func In(err error) (all []Problem) {
+	switch err := err.(type) { //nolint:errorlint // Every part is needed, not only the first.
+	case Problem:
+		all = append(all, err)
+	case interface{ Unwrap() []error }:
+		for _, part := range err.Unwrap() {
+			all = append(all, In(part)...)
+		}
+	}
+	return all
 }

@@ -135,10 +135,14 @@ func (l *Log) Problem() error {
 	l.mu.Lock()
 	err := l.writeErr
 	l.mu.Unlock()
+	const subject = "edge access_log"
 	if err != nil {
-		return fmt.Errorf("the access log cannot be written: %w", err)
+		return problem.Caused(problem.LogFailing, subject, "the access log cannot be written", err)
 	}
-	return cmp.Or(l.reopened.Err("the access log could not be reopened, so lines still go to the previous file"), l.keptUp.Err("the access log loses lines"))
+	return cmp.Or(
+		l.reopened.Err(problem.LogFailing, subject, "the access log could not be reopened, so lines still go to the previous file"),
+		l.keptUp.Err(problem.LogFailing, subject, "the access log loses lines"),
+	)
 }
 
 // Reopen opens the path again, after a rotation has moved the file. Earlier lines go to the old file, later ones to

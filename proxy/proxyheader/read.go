@@ -37,6 +37,15 @@ func Read(r io.Reader) (Header, []byte, error) {
 	return h, rest, nil
 }
 
+// ErrUnexpected describes a header where the listener expects something else.
+var ErrUnexpected = errors.New("it looks like a PROXY protocol header from a peer that is not in proxy_protocol.trust")
+
+// Resembles reports whether a stream that starts with b has at least five bytes of a header, which is as many as TLS reads at first.
+func Resembles(b []byte) bool {
+	begins, known := Begins(b)
+	return begins || !known && len(b) >= 5
+}
+
 // Begins reports whether a stream that starts with b begins with a header. known is false if more bytes are needed to tell.
 func Begins(b []byte) (begins, known bool) {
 	if bytes.HasPrefix(b, []byte(signatureV1)) || bytes.HasPrefix(b, []byte(signatureV2)) {

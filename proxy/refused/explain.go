@@ -139,6 +139,14 @@ func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 	return x
 }
 
+// IsDeliberate reports whether an error shows a peer that was set up to use the listener, although it has not sent CONNECT: a load balancer
+// with a PROXY header, or a device that checks the server's certificate. Scanners do neither. err may be nil.
+func IsDeliberate(err error) bool {
+	text := Text("", err)
+	return strings.Contains(text, "PROXY protocol header") || strings.Contains(text, "bad record MAC") ||
+		strings.Contains(text, "remote error: tls:") && strings.Contains(text, "certificate")
+}
+
 // Text returns the details of a refusal, or its reason in words if there are none.
 func Text(why string, err error) string {
 	if err == nil {

@@ -1,0 +1,71 @@
+package problems
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/proxy/logins"
+	"github.com/mqedge/mqedge/proxy/ports"
+)
+
+// Facts are the state of an edge at one moment.
+type Facts struct {
+	admin.Status // Without the version, the host and the problems.
+
+	// Reported are the problems that components know by themselves, such as a file that cannot be written.
+	Reported []problem.Problem
+
+	Stopping     bool
+	Shortage     string                   // Why the process accepts no connections for lack of memory or files, or "".
+	Logins       map[string]logins.Sample // By listener.
+	Ports        map[string]*ports.Set    // By upstream.
+	Stalls       uint64                   // Of the event loops, in total.
+	LostLogLines uint64                   // Of the program's log, in total.
+}
+
+// finder collects the problems of one moment.
+type finder struct {
+	Facts
+	trends *trends
+	now    time.Time
+	found  []problem.Problem
+}
+
+// find applies all rules.
+func find(facts Facts, t *trends, now time.Time) []problem.Problem {
+	t.advance(now)
+	f := &finder{Facts: facts, trends: t, now: now, found: slices.Clone(facts.Reported)}
+	f.process()
+	f.discovery()
+	f.certificates()
+	f.clients()
+	f.upstreams()
+	// Everything that makes an edge unready should have a more specific kind.
+	if !f.Ready && !f.Stopping && !slices.ContainsFunc(f.found, func(p problem.Problem) bool { return p.Severity == problem.Critical }) {
+		f.add(problem.NotReady, "edge", "the edge is not ready: %s", f.Reason)
+	}
+	return f.found
+}
+
+func (f *finder) add(kind problem.Kind, subject, format string, args ...any) {
+	f.found = append(f.found, problem.New(kind, subject, fmt.Sprintf(format, args...)))
+}
+
+// advise replaces the remedy of the problem that was added last, unless the new one is empty.
+func (f *finder) advise(remedy string) {
+	last := &f.found[len(f.found)-1]
+	*last = last.WithRemedy(remedy)
+}
+
+// nearPercent is the part of a limit from which an operator should plan for more.
+const nearPercent = 80
+
+// limit reports the use of something that is limited. A limit of 0 means none.
+func (f *finder) limit(subject, what string, used, limit int64) {
+	if limit > 0 && 100*used >= nearPercent*limit {
+		f.add(problem.NearLimit, subject, "%s: %d %% of the limit are in use", what, 100*used/limit)
+	}
+}

@@ -1,0 +1,116 @@
+package problems
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/certs/acme"
+	"github.com/mqedge/mqedge/discovery/announce"
+	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/edge/hookgate"
+	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/proxy"
+)
+
+func healthy() (f Facts) {
+	endpoint := func(addr string) admin.Endpoint {
+		return admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: addr, Up: true, Connections: 500, AnswerSeconds: 0.002}}
+	}
+	f.Ready = true
+	f.Listeners = []admin.Listener{{Name: "mqtt", Stats: proxy.Stats{Active: 1000}}}
+	f.Upstreams = []admin.Upstream{{
+		Name: "emqx", Protocol: "mqtt", Endpoints: []admin.Endpoint{endpoint("a:1"), endpoint("b:1")},
+		ExHook: &exhook.Status{Hooks: []exhook.HookStatus{{Name: "client.authenticate"}}},
+	}}
+	return f
+}
+
+// The faults that stand-ins can produce are tested with the whole program, in e2e/problems_test.go. This table has the others, and what
+// must not be a problem.
+func TestEachStateHasItsKindOrNone(t *testing.T) {
+	type parts struct {
+		*Facts
+		listener *admin.Listener
+		a, b     *admin.Endpoint
+		hooks    *exhook.Status
+	}
+	slow := func(e *admin.Endpoint, seconds float64) { e.AnswerSeconds, e.ConnectsTotal = seconds, 10 }
+	automatic := func(notAfter time.Time) []admin.Certificate {
+		return []admin.Certificate{{CertificateStatus: certs.CertificateStatus{NotAfter: notAfter}, Error: "refused", ACME: &acme.Status{Error: "refused"}}}
+	}
+	for name, c := range map[string]struct {
+		change func(p parts)
+		want   string
+		ends   bool // It ends by itself within a minute.
+	}{
+		"a drained endpoint that was stopped": {func(p parts) { p.a.Draining, p.a.Up = true, false }, "", false},
+		"all endpoints drained":               {func(p parts) { p.a.Draining, p.b.Draining = true, true }, "no_endpoint", false},
+		"all endpoints full":                  {func(p parts) { p.a.MaxConnections, p.b.Draining = 500, true }, "no_endpoint near_limit", false},
+		"a removed endpoint":                  {func(p parts) { p.a.Absent, p.a.Up = "removed", false }, "", false},
+		"an unready pod":                      {func(p parts) { p.a.Absent, p.a.Failing = "pod is not serving", true }, "endpoint_down", false},
+		"an upstream that nothing uses":       {func(p parts) { p.Upstreams[0].Protocol, p.a.Up = "", false }, "", false},
+		"a distant node":                      {func(p parts) { slow(p.a, 0.2) }, "", false},
+		"a much slower node":                  {func(p parts) { slow(p.a, 0.3) }, "endpoint_slow", true},
+		"equally distant nodes":               {func(p parts) { slow(p.a, 0.3); slow(p.b, 0.3) }, "", false},
+		"all nodes slow":                      {func(p parts) { slow(p.a, 2); slow(p.b, 2) }, "endpoint_slow endpoint_slow", true},
+		"a few reconnecting devices":          {func(p parts) { p.Reconnecting = 9 }, "", false},
+		"many reconnecting devices":           {func(p parts) { p.Reconnecting = 10 }, "clients_reconnecting", false},
+		"accept fails":                        {func(p parts) { p.listener.AcceptErrors = 1 }, "at_limit", true},
+		"memory is low":                       {func(p parts) { p.Limits.Memory, p.Limits.MemoryLimit = 80, 100 }, "near_limit", false},
+		"memory is short":                     {func(p parts) { p.Ready, p.Shortage = false, "memory is short" }, "at_limit", false},
+		"not ready for another reason":        {func(p parts) { p.Ready = false }, "not_ready", false},
+		"stopping":                            {func(p parts) { p.Ready, p.Stopping = false, true }, "stopping", false},
+		"one stall":                           {func(p parts) { p.Stalls = 1 }, "", false},
+		"stalls":                              {func(p parts) { p.Stalls = 3 }, "relay_stalled", true},
+		"lost log lines":                      {func(p parts) { p.LostLogLines = 1 }, "log_failing", true},
+		"a failed upgrade":                    {func(p parts) { p.Upgrade = &upgrade.Report{State: upgrade.Failed, At: time.Now()} }, "upgrade_failed", false},
+		"a member that has left":              {func(p parts) { p.Members = []gossip.Member{{Left: true}} }, "", false},
+		"a dead member":                       {func(p parts) { p.Members = []gossip.Member{{}} }, "member_unreachable", false},
+		"Docker does not respond":             {func(p parts) { p.Announced.Docker = &announce.EngineStatus{Error: "refused"} }, "discovery_failing", false},
+		"Kubernetes does not respond":         {func(p parts) { p.Upstreams[0].DiscoveryError = "refused" }, "discovery_failing", false},
+		"no automatic certificate":            {func(p parts) { p.Certificates = automatic(time.Time{}) }, "certificate_urgent", false},
+		"a failed renewal":                    {func(p parts) { p.Certificates = automatic(time.Now()) }, "certificate_not_renewed", false},
+		"a node without hooks":                {func(p parts) { p.hooks.Nodes = []exhook.NodeStatus{{Hooks: exhook.HooksMissing}} }, "hooks_missing", false},
+		"a hook that is not called":           {func(p parts) { p.hooks.Drift = []exhook.DriftStatus{{Unknown: []string{"a"}}} }, "hooks_differ", false},
+		"an unmatched node":                   {func(p parts) { p.Upstreams[0].UnmatchedNodes = []hookgate.Unmatched{{}} }, "node_unmatched", false},
+		"one failed call":                     {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Errors = 100, 1 }, "", false},
+		"some failed calls":                   {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Fallbacks = 100, 5 }, "hook_calls_lost", true},
+		"lost notifications":                  {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].EarlyDropped = 100, 5 }, "hook_calls_lost", true},
+		"most calls fail":                     {func(p parts) { p.hooks.Hooks[0].Calls, p.hooks.Hooks[0].Fallbacks = 100, 51 }, "hook_calls_failing", true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newProcess()
+			if got := p.after(time.Minute); got != "" {
+				t.Fatalf("a healthy edge has %s", got)
+			}
+			u := &p.facts.Upstreams[0]
+			c.change(parts{&p.facts, &p.facts.Listeners[0], &u.Endpoints[0], &u.Endpoints[1], u.ExHook})
+			if got := p.after(5 * time.Second); got != c.want {
+				t.Errorf("%s: got %q, want %q", name, got, c.want)
+			}
+			if got := p.after(time.Minute); c.want != "" && (got == "") != c.ends {
+				t.Errorf("%s: a minute later: %q", name, got)
+			}
+		})
+	}
+}
+
+func TestWaitingAndDrainingAreProblemsOnlyIfTheyLast(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProcess()
+		p.facts.Listeners[0].Waiting, p.facts.Upgrade = 100, &upgrade.Report{State: upgrade.Done, Draining: 1}
+		for _, step := range []struct {
+			wait time.Duration
+			want string
+		}{{20 * time.Second, ""}, {time.Minute, "clients_waiting"}, {15 * time.Minute, "clients_waiting upgrade_stuck"}} {
+			if got := p.after(step.wait); got != step.want {
+				t.Errorf("after another %v: %q", step.wait, got)
+			}
+		}
+	})
+}

@@ -1,0 +1,23 @@
+package problems
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/mqedge/mqedge/internal/problem"
+)
+
+var problemsDesc = prometheus.NewDesc("mqedge_problems", "Problems that need an operator's attention, as mqedge status lists them.", []string{"kind", "severity"}, nil)
+
+// Describe implements [prometheus.Collector].
+func (l *List) Describe(out chan<- *prometheus.Desc) { out <- problemsDesc }
+
+// Collect implements [prometheus.Collector]. It exports every kind, so that no series means an edge without the list.
+func (l *List) Collect(out chan<- prometheus.Metric) {
+	counts := make(map[problem.Kind]float64)
+	for _, p := range l.Latest() {
+		counts[p.Kind]++
+	}
+	for _, kind := range problem.Kinds() {
+		out <- prometheus.MustNewConstMetric(problemsDesc, prometheus.GaugeValue, counts[kind], string(kind), string(kind.Severity()))
+	}
+}

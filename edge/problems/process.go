@@ -1,0 +1,83 @@
+package problems
+
+import (
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/numtext"
+	"github.com/mqedge/mqedge/internal/problem"
+)
+
+const (
+	// failedUpgradeFor is how long a failed upgrade is a problem, unless another one is started.
+	failedUpgradeFor = time.Hour
+	// minStalls leaves out a single pause of the host, which is only logged.
+	minStalls = 3
+)
+
+// process has the rules for the process itself.
+func (f *finder) process() {
+	if f.Stopping {
+		f.add(problem.Stopping, "edge", "the process is stopping, and accepts no new clients")
+	}
+	if f.Shortage != "" {
+		f.add(problem.AtLimit, "edge", "the edge accepts no new clients: %s", f.Shortage)
+	} else {
+		f.limit("edge memory", "memory", int64(f.Limits.Memory), int64(f.Limits.MemoryLimit))
+		f.limit("edge open files", "open files", int64(f.Limits.Files), int64(f.Limits.FileLimit))
+	}
+	if n := f.trends.increase("edge", "stalls", f.Stalls); n >= minStalls {
+		f.add(problem.RelayStalled, "edge", "event loops were blocked %d times for more than a second, and relayed nothing meanwhile", n)
+	}
+	if n := f.trends.increase("edge", "log", f.LostLogLines); n > 0 {
+		f.add(problem.LogFailing, "edge log", "the log has lost %s, because its reader is too slow", numtext.Count(int(n), "line"))
+	}
+	if r := f.FailedReload; r != nil {
+		f.add(problem.ReloadFailed, "edge", "the latest reload failed, and the previous configuration is in force: %s", strings.Join(r.Problems, "; "))
+	}
+	switch r := f.Upgrade; {
+	case r == nil:
+	case r.State == upgrade.Failed && f.now.Sub(r.At) < failedUpgradeFor:
+		f.add(problem.UpgradeFailed, "edge", "the upgrade failed, and the previous version continues: %s", r.Error)
+	case r.Draining > 0:
+		f.add(problem.UpgradeStuck, "edge", "the previous process still has %s after the upgrade", numtext.Count(r.Draining, "connection"))
+	}
+}
+
+// discovery has the rules for gossip and for what this process announces.
+func (f *finder) discovery() {
+	for _, m := range f.Members {
+		if !m.Alive && !m.Left && !m.Unconfirmed {
+			f.add(problem.MemberUnreachable, "gossip member "+m.Host, "gossip member %s (%s) is unreachable; its endpoints stay in use while they respond", m.Host, m.Addr)
+		}
+	}
+	if d := f.Announced.Docker; d != nil && d.Error != "" {
+		f.add(problem.DiscoveryFailing, "gossip docker", "the Docker Engine does not respond, so the last known containers stay announced: %s", d.Error)
+	}
+	for _, a := range f.Announced.Announcements {
+		switch subject := "gossip announcement " + a.Address + " of " + a.Service; a.State {
+		case "refused":
+			f.add(problem.DiscoveryFailing, subject, "%s of service %s cannot be announced: %s", a.Address, a.Service, a.Reason)
+			f.advise("correct the labels of the container, or gossip.announce")
+		case "down":
+			f.add(problem.EndpointDown, subject, "%s of service %s is announced as down: %s", a.Address, a.Service, a.Reason)
+		}
+	}
+}
+
+// certificates has the rules for certificates that cannot be loaded or obtained. Their stores report the expiry.
+func (f *finder) certificates() {
+	for _, c := range f.Certificates {
+		switch subject := "certificate " + c.CertFile; {
+		case c.Error == "":
+		case c.ACME == nil:
+			f.add(problem.FileUnusable, subject, "the changed TLS files of %s cannot be used, so the previous ones stay in use: %s", strings.Join(c.Listeners, ", "), c.Error)
+		case !c.NotAfter.IsZero():
+			f.add(problem.CertificateNotRenewed, subject, "the certificate for %s was %s", strings.Join(c.Names, ", "), c.Error)
+		case c.ACME.Error != "":
+			f.add(problem.CertificateUrgent, subject, "clients cannot connect to %s: %s", strings.Join(c.Names, ", "), c.Error)
+			f.advise("remove the cause, then run mqedge reload to try again at once")
+		}
+	}
+}

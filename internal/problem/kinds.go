@@ -1,0 +1,126 @@
+package problem
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// Kind says what sort of problem it is. The values appear in the API, the metrics and the log, so they never change. docs/alerts.md
+// explains each.
+type Kind string
+
+// Problems of clients.
+const (
+	LoginsFailing       Kind = "logins_failing"
+	RequestsFailing     Kind = "requests_failing"
+	ClientsWaiting      Kind = "clients_waiting"
+	ClientsReconnecting Kind = "clients_reconnecting"
+)
+
+// Problems of endpoints and nodes.
+const (
+	NoEndpoint            Kind = "no_endpoint"
+	EndpointDown          Kind = "endpoint_down"
+	EndpointLoginsFailing Kind = "endpoint_logins_failing"
+	EndpointSlow          Kind = "endpoint_slow"
+	ProxyMismatch         Kind = "proxy_mismatch"
+	NodeOutsideCluster    Kind = "node_outside_cluster"
+	NodeUnchecked         Kind = "node_unchecked"
+	DrainPaused           Kind = "drain_paused"
+)
+
+// Problems of hooks.
+const (
+	HooksMissing     Kind = "hooks_missing"
+	HooksDiffer      Kind = "hooks_differ"
+	HookCallsFailing Kind = "hook_calls_failing"
+	HookCallsLost    Kind = "hook_calls_lost"
+	NodeUnmatched    Kind = "node_unmatched"
+)
+
+// Problems of discovery and certificates.
+const (
+	DiscoveryFailing      Kind = "discovery_failing"
+	MemberUnreachable     Kind = "member_unreachable"
+	CertificateUrgent     Kind = "certificate_urgent"
+	CertificateExpiring   Kind = "certificate_expiring"
+	CertificateNotRenewed Kind = "certificate_not_renewed"
+)
+
+// Problems of the process.
+const (
+	NotReady      Kind = "not_ready"
+	Stopping      Kind = "stopping"
+	AddressInUse  Kind = "address_in_use"
+	AtLimit       Kind = "at_limit"
+	NearLimit     Kind = "near_limit"
+	RelayStalled  Kind = "relay_stalled"
+	ReloadFailed  Kind = "reload_failed"
+	UpgradeFailed Kind = "upgrade_failed"
+	UpgradeStuck  Kind = "upgrade_stuck"
+	FileUnusable  Kind = "file_unusable"
+	StateNotSaved Kind = "state_not_saved"
+	LogFailing    Kind = "log_failing"
+)
+
+// Delays for conditions that also occur for a moment in normal operation, such as at the start or while a node restarts.
+const (
+	brief  = 3 * time.Second
+	steady = 30 * time.Second
+)
+
+// kinds is never changed.
+var kinds = map[Kind]struct {
+	severity Severity
+	delay    time.Duration
+	remedy   string
+}{
+	LoginsFailing:       {Critical, brief, "mqedge refused lists the clients and their reasons"},
+	RequestsFailing:     {Critical, brief, "see mqedge refused and the application's log"},
+	ClientsWaiting:      {Warning, steady, "if the endpoints can take more, raise connect_rate or tls.full_handshakes"},
+	ClientsReconnecting: {Warning, 0, "mqedge reconnects lists them, and shows whether devices share a client id"},
+
+	NoEndpoint:            {Critical, brief, "start an endpoint, check the network and the discovery, or end a drain with mqedge enable"},
+	EndpointDown:          {Warning, brief, "check the server and the network to it, or remove the endpoint if it was retired"},
+	EndpointLoginsFailing: {Critical, brief, "take it out of service with mqedge drain, and compare its configuration and log with those of the others"},
+	EndpointSlow:          {Warning, brief, "check its CPU load and what it waits for, such as a database or a hook"},
+	ProxyMismatch:         {Critical, 0, "make send_proxy agree with proxy_protocol of EMQX's listener"},
+	NodeOutsideCluster:    {Critical, 0, "check `emqx ctl cluster status` and the RPC ports"},
+	NodeUnchecked:         {Warning, brief, "check the node and the network to it"},
+	DrainPaused:           {Warning, brief, "remove the cause, and it continues by itself; mqedge enable ends a drain"},
+
+	HooksMissing:     {Critical, 0, "start a hook server, or enable the exhook on that node"},
+	HooksDiffer:      {Warning, brief, "list all hooks in exhook.hooks, then disable and enable the exhook in EMQX, which admits every client in between"},
+	HookCallsFailing: {Critical, brief, "check the log and the load of the hook servers"},
+	HookCallsLost:    {Warning, 0, "check the log and the load of the hook servers, or add more of them"},
+	NodeUnmatched:    {Warning, brief, "set the node of its endpoint to the name of the EMQX node"},
+
+	DiscoveryFailing:      {Warning, 0, "restore the source of the endpoints; those that are known stay in use"},
+	MemberUnreachable:     {Warning, brief, "check the other host, the gossip keys, and that the gossip port is open for TCP and UDP"},
+	CertificateUrgent:     {Critical, 0, "replace the file now"},
+	CertificateExpiring:   {Warning, 0, "replace the file; mqedge loads it without a reload"},
+	CertificateNotRenewed: {Warning, 0, "remove the cause, then run mqedge reload to try again at once"},
+
+	NotReady:      {Critical, brief, "load balancers send no clients to this edge until the cause is removed"},
+	Stopping:      {Warning, 0, "wait until the process has ended, and start it again"},
+	AddressInUse:  {Critical, brief, "stop that process, or change the address"},
+	AtLimit:       {Critical, brief, "raise the limit, or add an edge"},
+	NearLimit:     {Warning, brief, "raise the limit, or add an edge"},
+	RelayStalled:  {Warning, 0, "check the host's CPU load and the CPU quota of the process"},
+	ReloadFailed:  {Warning, 0, "correct the file and reload; until then a restart would probably fail"},
+	UpgradeFailed: {Warning, 0, "remove the cause and upgrade again; a restart may fail in the same way"},
+	UpgradeStuck:  {Warning, 15 * time.Minute, "check the log of the previous process, and drain.deadline"},
+	FileUnusable:  {Warning, 0, "correct the file"},
+	StateNotSaved: {Warning, 0, "check the permissions of the directory and the free space"},
+	LogFailing:    {Warning, 0, "check the disk or the server that gets the log"},
+}
+
+// Kinds returns all kinds in alphabetical order.
+func Kinds() []Kind { return slices.Sorted(maps.Keys(kinds)) }
+
+// Severity returns the severity that all problems of the kind have.
+func (k Kind) Severity() Severity { return kinds[k].severity }
+
+// Delay returns how long the condition must last until it is a problem.
+func (k Kind) Delay() time.Duration { return kinds[k].delay }

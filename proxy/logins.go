@@ -1,0 +1,53 @@
+package proxy
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/logins"
+	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/refused"
+)
+
+// Logins returns how recent clients have fared.
+func (l *Listener) Logins(now time.Time) logins.Sample { return l.logins.Recent(now) }
+
+// noteLogin records the result of the setup. The failure is nil if the client is served.
+func (s *setup) noteLogin(client uint64, f *logins.Failure) {
+	a := logins.Attempt{Client: client, Endpoint: s.endpoint.lease.Addr(), Failure: f}
+	if failed := s.login.Failed(); a.Endpoint == "" && len(failed) > 0 {
+		a.Endpoint = failed[len(failed)-1].Addr
+	}
+	s.listener.logins.Add(a, time.Now())
+}
+
+// noteRelayed records the result of a setup that has ended without an error. The endpoint may still have refused the client.
+func (s *setup) noteRelayed() {
+	if s.client.connackCode <= 0 {
+		s.noteLogin(s.client.identity(), nil)
+		return
+	}
+	x := refused.ExplainConnack(s.endpoint.lease.Addr(), s.client.connect.level, byte(s.client.connackCode))
+	s.noteLogin(s.client.identity(), &logins.Failure{Reason: reason.UpstreamDeclined, What: x.What, Remedy: x.Remedy})
+}
+
+// noteRefusal records a refusal as a failed login, unless an operator wants it or the client has not tried to log in.
+func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) {
+	device := f.Progress >= refused.SentConnect || r.commonName != "" || reason.ForOperators(r.reason) || refused.IsDeliberate(r.err)
+	switch r.reason {
+	case reason.Blocked, reason.Kicked, reason.Revoked, reason.Shutdown:
+		return
+	case reason.Denied:
+		if f.InDeny {
+			return
+		}
+	case reason.ClientGone:
+		if f.Progress == refused.SentNothing { // The health checks of load balancers end like this.
+			return
+		}
+	}
+	// The name in a rejected certificate tells apart devices that share an address.
+	client := cmp.Or(uint64(balancer.KeyOf(r.commonName)), s.client.identity())
+	s.noteLogin(client, &logins.Failure{Reason: r.reason, What: x.What, Remedy: x.Remedy, Doubtful: !device})
+}
