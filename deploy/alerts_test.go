@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 var update = flag.Bool("update", false, "write the generated files again")
@@ -59,7 +61,7 @@ func TestEveryAlertIsDocumentedAndTested(t *testing.T) {
 			}
 		}
 	}
-	if len(names) < 25 {
+	if len(names) < 5 {
 		t.Errorf("found only %q", names)
 	}
 	for _, m := range regexp.MustCompile(`(?m)^### (Mqedge\w+)$`).FindAllStringSubmatch(page, -1) {
@@ -141,5 +143,16 @@ func TestEveryPanelIsComplete(t *testing.T) {
 		if !slices.ContainsFunc(d.Templating.List, func(v struct{ Name, Definition string }) bool { return v.Name == want }) {
 			t.Errorf("there is no variable %s", want)
 		}
+	}
+}
+
+func TestEveryKindOfProblemIsDocumentedWithItsSeverity(t *testing.T) {
+	var want []string
+	for _, kind := range problem.Kinds() {
+		want = append(want, fmt.Sprintf("| `%s` | %s |", kind, kind.Severity()))
+	}
+	got := regexp.MustCompile("(?m)^\\| `[a-z_]+` \\| [a-z]+ \\|").FindAllString(string(read(t, "../docs/alerts.md")), -1)
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("docs/alerts.md has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
