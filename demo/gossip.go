@@ -24,7 +24,9 @@ func (d *demo) startAgent() error {
 func (d *demo) announcements(n int) []configs.Announcement {
 	var all []configs.Announcement
 	for i := range n {
-		all = append(all, announcement(emqxService, d.cluster.addr(i)))
+		a := announcement(emqxService, d.cluster.addr(i))
+		a.Node = nodeName(i) // The edge can then match the calls of hooks to the broker.
+		all = append(all, a)
 	}
 	for _, addr := range d.providers.addrs {
 		all = append(all, announcement(hooksService, addr))

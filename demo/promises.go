@@ -15,7 +15,7 @@ type promise struct {
 
 // promises are in the order of the scenes.
 type promises struct {
-	found, tls, addresses, reload, kill, ejection, comeback, added, withdrawn, failover, rejoined, outage, migrated, live, lone, messages, calls, drain promise
+	found, tls, addresses, reload, kill, ejection, comeback, added, withdrawn, failover, rejoined, outage, migrated, live, lone, calm, messages, calls, drain promise
 }
 
 func newPromises() *promises {
@@ -35,6 +35,7 @@ func newPromises() *promises {
 		migrated:  promise{text: "a share of the devices moves to a new cluster, and the others stay"},
 		live:      promise{text: "a node is drained without disconnecting its devices"},
 		lone:      promise{text: "a node that is outside its cluster gets no devices"},
+		calm:      promise{text: "the list of problems is empty after each scene"},
 		messages:  promise{text: "no QoS 1 message is lost while its connections last"},
 		calls:     promise{text: "every hook call of a broker is answered correctly and in time"},
 		drain:     promise{text: "a drain closes connections gradually and leaves none"},
@@ -51,7 +52,7 @@ func (p *promise) record(kept bool, format string, args ...any) {
 func (p *promises) all() []*promise {
 	return []*promise{
 		&p.found, &p.tls, &p.addresses, &p.reload, &p.kill, &p.ejection, &p.comeback, &p.added, &p.withdrawn,
-		&p.failover, &p.rejoined, &p.outage, &p.migrated, &p.live, &p.lone, &p.messages, &p.calls, &p.drain,
+		&p.failover, &p.rejoined, &p.outage, &p.migrated, &p.live, &p.lone, &p.calm, &p.messages, &p.calls, &p.drain,
 	}
 }
 

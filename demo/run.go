@@ -94,11 +94,12 @@ type demo struct {
 	promises  *promises
 	changed   chan struct{} // requests an update of the table
 
-	rate      rate    // of messages, for the table
-	callRates [2]rate // of calls of each hook server, for the table
-	rounds    int     // rounds started
-	compared  int     // client addresses so far
-	outage    outage  // the latest
+	rate       rate    // of messages, for the table
+	callRates  [2]rate // of calls of each hook server, for the table
+	rounds     int     // rounds started
+	compared   int     // client addresses so far
+	calmScenes int
+	outage     outage // the latest
 }
 
 func (d *demo) greeting(o Options) []string {

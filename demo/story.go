@@ -10,16 +10,20 @@ import (
 
 // A scene does something, waits for the effect, and reports and records it. If ctx ends meanwhile it records nothing.
 
+// calmTimeout exceeds the time for which a failed hook call stays in the list of problems.
+const calmTimeout = 40 * time.Second
+
 // play plays the scenes: once, or in rounds until ctx ends.
 func (d *demo) play(ctx context.Context) {
 	scenes := []struct {
-		at   time.Duration
-		play func(context.Context)
+		at     time.Duration
+		play   func(context.Context)
+		faulty bool // It leaves a fault, which the next one ends.
 	}{
-		{0, d.connect}, {d.plan.reload, d.reload}, {d.plan.kill, d.kill}, {d.plan.revive, d.revive},
-		{d.plan.add, d.add}, {d.plan.withdraw, d.withdraw},
-		{d.plan.killHooks, d.killProvider}, {d.plan.reviveHooks, d.reviveProvider}, {d.plan.reviveHooks, d.migrate},
-		{d.plan.reviveHooks, d.moveLive}, {d.plan.reviveHooks, d.avoidLoneNode}, {d.plan.end, func(context.Context) {}},
+		{0, d.connect, false}, {d.plan.reload, d.reload, false}, {d.plan.kill, d.kill, true}, {d.plan.revive, d.revive, false},
+		{d.plan.add, d.add, false}, {d.plan.withdraw, d.withdraw, false},
+		{d.plan.killHooks, d.killProvider, true}, {d.plan.reviveHooks, d.reviveProvider, false}, {d.plan.reviveHooks, d.migrate, false},
+		{d.plan.reviveHooks, d.moveLive, false}, {d.plan.reviveHooks, d.avoidLoneNode, false}, {d.plan.end, func(context.Context) {}, false},
 	}
 	for begin := d.screen.started; ; begin = time.Now() {
 		d.rounds++
@@ -27,7 +31,9 @@ func (d *demo) play(ctx context.Context) {
 			if !pause(ctx, time.Until(begin.Add(scene.at))) {
 				return
 			}
-			scene.play(ctx)
+			if scene.play(ctx); !scene.faulty {
+				d.awaitCalm(ctx)
+			}
 			select {
 			case d.changed <- struct{}{}:
 			default: // requested already
@@ -37,6 +43,28 @@ func (d *demo) play(ctx context.Context) {
 			return
 		}
 		scenes[0].play = func(context.Context) {} // the devices are connected already
+	}
+}
+
+// awaitCalm waits until the edge has no problems.
+func (d *demo) awaitCalm(ctx context.Context) {
+	var left string
+	calm := until(ctx, calmTimeout, func() bool {
+		s, err := d.front.admin.Status(ctx)
+		if err != nil {
+			left = err.Error()
+		} else if len(s.Attention) > 0 {
+			left = s.Attention[0].Message
+		}
+		return err == nil && len(s.Attention) == 0
+	})
+	switch {
+	case ctx.Err() != nil:
+	case calm:
+		d.calmScenes++
+		d.promises.calm.record(true, "%d scenes", d.calmScenes)
+	default:
+		d.promises.calm.record(false, "%s", left)
 	}
 }
 
