@@ -1,0 +1,341 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/testneed"
+)
+
+type listedProblem struct {
+	Kind, Severity, Subject, Message, Remedy string
+	Since                                    time.Time
+}
+
+// problems returns the list without the kinds that a busy host can cause.
+func (e *edge) problems() (all []listedProblem) {
+	e.t.Helper()
+	must.Succeed(e.t, json.Unmarshal([]byte(e.call("GET", "/api/v1/problems")), &all))
+	return slices.DeleteFunc(all, func(p listedProblem) bool {
+		return p.Kind == "relay_stalled" || p.Kind == "endpoint_slow" && !strings.Contains(e.t.Name(), "slow")
+	})
+}
+
+func (e *edge) awaitProblem(kind, text string) (found listedProblem) {
+	e.t.Helper()
+	eventually(e.t, func() string {
+		all := e.problems()
+		i := slices.IndexFunc(all, func(p listedProblem) bool { return p.Kind == kind && strings.Contains(p.Message, text) })
+		if i < 0 {
+			return fmt.Sprintf("no %s with %q in %+v", kind, text, all)
+		}
+		found = all[i]
+		return ""
+	})
+	return found
+}
+
+func (e *edge) awaitNoProblems() {
+	e.t.Helper()
+	within(e.t, 2*patience(), func() string { // Failed logins count for a minute.
+		if all := e.problems(); len(all) > 0 {
+			return fmt.Sprintf("%+v", all)
+		}
+		return ""
+	})
+}
+
+// busyEdge is an edge with two nodes, at which 40 devices log in again and again.
+type busyEdge struct {
+	*upgradable
+	nodes   [2]*fakecluster.Node
+	refuses [2]atomic.Bool
+	header  atomic.Bool // The devices send a PROXY header, as a load balancer would.
+}
+
+func startBusyEdge(t *testing.T) *busyEdge {
+	s, cluster := new(busyEdge), fakecluster.New()
+	for i := range s.nodes {
+		_, s.nodes[i] = startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.2", Authenticate: func(_ context.Context, p packets.Packet, _ net.Addr) byte {
+			if s.refuses[i].Load() || strings.HasPrefix(p.Connect.ClientIdentifier, "bad-") {
+				return packets.ErrNotAuthorized.Code
+			}
+			return 0
+		}})
+	}
+	s.upgradable = startUpgradable(t, s.config("", "send_proxy: v2"))
+	addr := s.addr("mqtt")
+	repeatedly(t, func(n int) {
+		opening := testmqtt.Connect(fmt.Sprint("device-", n%41), 0)
+		if s.header.Load() {
+			opening = append([]byte("PROXY TCP4 10.0.0.1 10.0.0.2 1 2\r\n"), opening...)
+		}
+		knock(addr, opening)
+	})
+	return s
+}
+
+func (s *busyEdge) config(listener, upstream string) string {
+	return fmt.Sprintf("listeners:\n  mqtt: {bind: 127.0.0.1:0, upstream: emqx, %s}\nupstreams:\n  emqx: {balance: round_robin, endpoints: %s, %s}\n",
+		listener, endpoints(s.nodes[0].Addr(), s.nodes[1].Addr()), upstream)
+}
+
+// with reloads with further keys, and returns a function that undoes that.
+func (s *busyEdge) with(listener, upstream string) (undo func()) {
+	s.reload(s.config(listener, upstream))
+	return func() { s.reload(s.config("", "send_proxy: v2")) }
+}
+
+// repeatedly starts a task ten times a second until the test ends.
+func repeatedly(t *testing.T, task func(n int)) {
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		ticks := time.NewTicker(100 * time.Millisecond)
+		defer ticks.Stop()
+		for n := 0; t.Context().Err() == nil; n++ {
+			running.Go(func() { task(n) })
+			<-ticks.C
+		}
+	})
+}
+
+// knock sends bytes, waits for a response for a limited time, and disconnects.
+func knock(addr string, opening []byte) {
+	c, err := net.Dial("tcp", addr)
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(5 * time.Second))
+	c.Write(opening)
+	io.ReadFull(c, make([]byte, 4))
+}
+
+// startPage returns a function that loads a dashboard in the one tab of a browser, and returns the kinds of problems on it.
+func startPage(t *testing.T) func(admin string) (string, error) {
+	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(testneed.Program(t, "chromium")),
+		chromedp.UserDataDir(t.TempDir()), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WSURLReadTimeout(2*patience()))
+	allocator, endAllocator := chromedp.NewExecAllocator(context.Background(), options...)
+	ctx, end := chromedp.NewContext(allocator)
+	t.Cleanup(func() {
+		chromedp.Cancel(ctx) // It waits for the end of the browser.
+		end()
+		endAllocator()
+	})
+	must.Succeed(t, chromedp.Do(ctx))
+	var tab sync.Mutex
+	return func(admin string) (string, error) {
+		tab.Lock()
+		defer tab.Unlock()
+		if url, _ := chromedp.Run(ctx, chromedp.Evaluate[string]("location.host")); url != admin {
+			if err := chromedp.Do(ctx, chromedp.Navigate("http://"+admin+"/")); err != nil {
+				return "", err
+			}
+		}
+		// The page hides its content until it has the status.
+		const kinds = `new Promise(function shown(resolve) {
+			if (document.getElementById("main").hidden) setTimeout(shown, 50, resolve);
+			else resolve([...document.querySelectorAll("#problems [data-kind]")].map((p) => p.dataset.kind).join(" "));
+		})`
+		loading, cancel := context.WithTimeout(ctx, patience())
+		defer cancel()
+		return chromedp.Run(loading, chromedp.Evaluate[string](kinds, chromedp.EvalAwaitPromise))
+	}
+}
+
+func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
+	t.Parallel()
+	page := startPage(t)
+	fault := func(f fakecluster.Fault, upstream string) func(*busyEdge) func() {
+		return func(s *busyEdge) func() {
+			s.with("", "send_proxy: v2, "+upstream)
+			s.nodes[1].SetFault(f)
+			return func() { s.nodes[1].SetFault(fakecluster.Healthy) }
+		}
+	}
+	flags := func(all ...*atomic.Bool) func() {
+		set := func(on bool) {
+			for _, flag := range all {
+				flag.Store(on)
+			}
+		}
+		set(true)
+		return func() { set(false) }
+	}
+	besides := func(s *busyEdge, listener, upstream string) (undo func()) {
+		s.reload(strings.Replace(s.config("", "send_proxy: v2"), "upstreams:\n", "  other: {bind: 127.0.0.5:0, "+listener+"}\nupstreams:\n"+upstream+"\n", 1))
+		return func() { s.with("", "send_proxy: v2") }
+	}
+	for name, c := range map[string]struct {
+		cause      func(*busyEdge) (end func())
+		kind, text string
+	}{
+		"all logins are refused": {func(s *busyEdge) func() { return flags(&s.refuses[0], &s.refuses[1]) }, "logins_failing", "not authorized"},
+		"one node refuses":       {func(s *busyEdge) func() { return flags(&s.refuses[1]) }, "endpoint_logins_failing", "not authorized"},
+		"no route serves": {func(s *busyEdge) func() {
+			return s.with(`routes: [{client_id: "device-*", refuse: true}]`, "send_proxy: v2")
+		}, "logins_failing", "no_route"},
+		"an unexpected header": {func(s *busyEdge) func() { return flags(&s.header) }, "logins_failing", "PROXY protocol header"},
+		"a missing header":     {func(s *busyEdge) func() { return s.with("", "connack_timeout: 4s") }, "proxy_mismatch", "send_proxy is off"},
+		"a full node":          {fault(fakecluster.Full, "health: {passive: {fail_timeout: 5s}}"), "endpoint_down", "is down"},
+		"a hung node":          {fault(fakecluster.Hung, "health: {active: {type: mqtt, interval: 1s, timeout: 3s}}"), "endpoint_down", "check failed"},
+		"a lone node":          {fault(fakecluster.Alone, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
+		"a blocked RPC port":   {fault(fakecluster.NotDelivering, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
+		"a slow node": {func(s *busyEdge) func() {
+			s.nodes[1].SetLoginDelay(2 * time.Second)
+			return func() { s.nodes[1].SetLoginDelay(0) }
+		}, "endpoint_slow", "to respond"},
+		"a paused drain": {func(s *busyEdge) func() {
+			s.with("", "send_proxy: v2, health: {active: {type: mqtt, interval: 1s, timeout: 10s, fall: 1}}")
+			crowd(s.t, s.edge, 4)
+			s.nodes[1].SetFault(fakecluster.Full)
+			s.awaitState(s.nodes[1].Addr(), false)
+			s.command("drain", "emqx", s.nodes[0].Addr())
+			return func() { s.nodes[1].SetFault(fakecluster.Healthy) }
+		}, "drain_paused", "no endpoint of emqx"},
+		"a full listener": {func(s *busyEdge) func() {
+			crowd(s.t, s.edge, 4)
+			return s.with("max_connections: 4", "send_proxy: v2")
+		}, "at_limit", "max_connections"},
+		"a failed reload": {func(s *busyEdge) func() {
+			s.configure(s.config("bindd: 1", ""))
+			s.hup()
+			return func() { s.with("", "send_proxy: v2") }
+		}, "reload_failed", "bindd"},
+		"a broken list": {func(s *busyEdge) func() {
+			mustWrite(s.t, s.path("deny"), []byte("10.0.0.1\n"))
+			s.with("deny_file: deny", "send_proxy: v2")
+			mustWrite(s.t, s.path("deny"), []byte("nonsense\n"))
+			return func() { mustWrite(s.t, s.path("deny"), []byte("10.0.0.2\n")) }
+		}, "file_unusable", "nonsense"},
+		"an expired certificate": {func(s *busyEdge) func() {
+			pki := newAuthority(s.t)
+			pair := pki.issue("edge", ca.Leaf{CommonName: "edge", NotAfter: time.Now().Add(-time.Minute)})
+			besides(s, "upstream: emqx, tls: {certificates: ["+pair.yaml()+"]}", "")
+			return func() { pki.reissue(pair, ca.Leaf{CommonName: "edge"}) }
+		}, "certificate_urgent", "expired"},
+		"a hook server without gRPC": {func(s *busyEdge) func() {
+			web := httptest.NewServer(http.NotFoundHandler())
+			s.t.Cleanup(web.Close)
+			return besides(s, "protocol: grpc, upstream: hooks", "  hooks: {exhook: {}, endpoints: "+endpoints(web.Listener.Addr().String())+"}")
+		}, "no_endpoint", "HTTP/1"},
+		"an application fails": {func(s *busyEdge) func() {
+			web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusInternalServerError) }))
+			s.t.Cleanup(web.Close)
+			undo := besides(s, "protocol: http, upstream: web", "  web: {endpoints: "+endpoints(web.Listener.Addr().String())+"}")
+			addr := s.addr("other")
+			repeatedly(s.t.(*testing.T), func(int) { knock(addr, []byte("GET / HTTP/1.1\r\nHost: edge\r\n\r\n")) })
+			return undo
+		}, "requests_failing", "5xx"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startBusyEdge(t)
+			s.awaitNoProblems()
+			end := c.cause(s)
+			p := s.awaitProblem(c.kind, c.text)
+			if p.Subject == "" || p.Remedy == "" || p.Since.IsZero() {
+				t.Errorf("%+v", p)
+			}
+			s.awaitStatus(strings.ToUpper(p.Severity)+" "+c.kind, "remedy:")
+			s.awaitLog("problem began", "kind="+c.kind)
+			eventually(t, func() string {
+				out, _, code := run(t, "status", "--check", "--admin", s.admin)
+				counted := s.metrics()[fmt.Sprintf(`mqedge_problems{kind=%q,severity=%q}`, c.kind, p.Severity)]
+				if !strings.Contains(out, c.kind) || code == 0 || p.Severity == "critical" && code != 2 || counted == 0 {
+					return fmt.Sprintf("the metric is %v, and the check exits with %d: %s", counted, code, out)
+				}
+				return ""
+			})
+			onPage := func(want bool) {
+				within(t, 3*patience(), func() string { // All subtests share the browser.
+					if kinds, err := page(s.admin); err != nil || slices.Contains(strings.Fields(kinds), c.kind) != want {
+						return fmt.Sprintf("the page has %q: %v", kinds, err)
+					}
+					return ""
+				})
+			}
+			onPage(true)
+			end()
+			s.awaitNoProblems()
+			s.awaitLog("problem ended", "kind="+c.kind)
+			onPage(false)
+		})
+	}
+}
+
+func TestAScannerAndAFewBadDevicesAreNoProblem(t *testing.T) {
+	t.Parallel()
+	s := startBusyEdge(t)
+	addr := s.addr("mqtt")
+	crowd(t, s.edge, 10)
+	repeatedly(t, func(int) {
+		for i := range 3 {
+			knock(addr, testmqtt.Connect(fmt.Sprint("bad-", i), 0))
+		}
+		knock(addr, []byte("GET / HTTP/1.1\r\n\r\n"))
+		knock(addr, []byte("\x16\x03\x01\x00\x00"))
+	})
+	eventually(t, func() string { // This takes twice as long as a problem needs to be listed.
+		if n := s.listener("mqtt").Refused["upstream_declined"]; n < 200 {
+			return fmt.Sprintf("%d logins have failed", n)
+		}
+		return ""
+	})
+	if all := s.problems(); len(all) > 0 || strings.Contains(s.stderr.String(), "logins_failing") {
+		t.Errorf("%+v", all)
+	}
+}
+
+func TestAProblemKeepsItsBeginningAcrossAReloadAndAnUpgrade(t *testing.T) {
+	t.Parallel()
+	s := startBusyEdge(t)
+	s.refuses[0].Store(true)
+	s.refuses[1].Store(true)
+	first := s.awaitProblem("logins_failing", "")
+	s.with("max_connections: 1000", "send_proxy: v2")
+	s.upgrade()
+	if p := s.awaitProblem("logins_failing", ""); !p.Since.Equal(first.Since) || strings.Count(s.stderr.String(), "kind=logins_failing") != 1 {
+		t.Errorf("it began at %v, and now at %v", first.Since, p.Since)
+	}
+}
+
+func TestTheCheckIsCriticalIfTheEdgeDoesNotRespond(t *testing.T) {
+	t.Parallel()
+	if out, _, code := run(t, "status", "--check", "--admin", deadAddress(t)); code != 2 || !strings.HasPrefix(out, "MQEDGE CRITICAL - ") {
+		t.Errorf("%d %s", code, out)
+	}
+}
+
+func TestCompatAnOlderEdgeIsNotShownWithoutProblems(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		e := newEdge(t, mqttTo("emqx", "endpoints: "+endpoints(startBroker(t).Addr()))).withProgram(r.program(t))
+		e.launch()
+		e.awaitReady()
+		for _, command := range [][]string{{"status"}, {"status", "--check"}, {"top", "--once"}} {
+			out, errs, code := run(t, append(command, "--admin", e.admin)...)
+			if !strings.Contains(out, "list of problems is unavailable") || strings.Contains(out, "no problems") || (code == 0) == slices.Contains(command, "--check") {
+				t.Errorf("%s exits with %d: %s%s", command, code, out, errs)
+			}
+		}
+	})
+}
