@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/logins"
 )
 
 func healthy() (f Facts) {
@@ -113,4 +115,25 @@ func TestWaitingAndDrainingAreProblemsOnlyIfTheyLast(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestANodeIsNotBlamedIfAllHaveBegunToRefuse(t *testing.T) {
+	for refusing, want := range map[string]string{"b:1": "endpoint_logins_failing", "a:1 b:1": "logins_failing"} {
+		synctest.Test(t, func(t *testing.T) {
+			var log logins.Log
+			for client := range uint64(360) {
+				a := logins.Attempt{Client: client, Endpoint: []string{"a:1", "a:1", "b:1"}[client%3]}
+				if client >= 300 && strings.Contains(refusing, a.Endpoint) {
+					a.Failure = &logins.Failure{Reason: "upstream_declined"}
+				}
+				time.Sleep(time.Millisecond)
+				log.Add(a, time.Now())
+			}
+			p := newProcess()
+			p.facts.Logins = map[string]logins.Sample{"mqtt": log.Recent(time.Now())}
+			if got := p.after(5 * time.Second); got != want {
+				t.Errorf("%s refuse: %s", refusing, got)
+			}
+		})
+	}
 }

@@ -102,7 +102,7 @@ func (f *finder) refusals(u *admin.Upstream, byEndpoint map[string]logins.Sample
 		if others.MostlyFails() {
 			return
 		}
-		f.add(problem.EndpointLoginsFailing, subjectOf(u, &e), "most logins at %s fail, but not at the others: %s", nameOf(u, &e), describe(t))
+		f.add(problem.EndpointLoginsFailing, subjectOf(u, &e), "most logins at %s fail: %s", nameOf(u, &e), describe(t))
 	}
 }
 

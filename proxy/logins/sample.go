@@ -74,9 +74,10 @@ func (s Sample) TroubleOfFew(connected int) (t Trouble, found bool) {
 	return t, attempts >= minAttempts && t.Failing > connected && 2*t.Failing > t.Clients && !s.hasRecovered()
 }
 
-// MostlyFails reports whether more clients have failed than logged in, however few they are.
+// MostlyFails reports whether most of the latest few clients have failed.
 func (s Sample) MostlyFails() bool {
-	t := s.clients().describe()
+	s = s.clients()
+	t := s[:min(len(s), minFailing-1)].describe()
 	return 2*t.Failing > t.Clients
 }
 
