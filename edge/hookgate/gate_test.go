@@ -281,6 +281,11 @@ func TestNodesAreResolvedAndTheRestIsListed(t *testing.T) {
 		if got := b.Unmatched("emqx"); len(got) != 1 || got[0].Node != "emqx@unknown.example" {
 			t.Errorf("unmatched: %v", got)
 		}
+		b.pool.Update([]balancer.Endpoint{{Addr: endpoint}})
+		time.Sleep(time.Minute)
+		if got := b.Unmatched("emqx"); len(got) > 0 {
+			t.Errorf("although the only endpoint belongs to another node: %v", got)
+		}
 	})
 }
 
