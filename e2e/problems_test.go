@@ -76,7 +76,7 @@ func startBusyEdge(t *testing.T) *busyEdge {
 	for i := range s.nodes {
 		_, s.nodes[i] = startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.2", Authenticate: func(_ context.Context, p packets.Packet, _ net.Addr) byte {
 			if s.refuses[i].Load() || strings.HasPrefix(p.Connect.ClientIdentifier, "bad-") {
-				return packets.ErrNotAuthorized.Code
+				return packets.Err3NotAuthorized.Code
 			}
 			return 0
 		}})
@@ -316,6 +316,20 @@ func TestAProblemKeepsItsBeginningAcrossAReloadAndAnUpgrade(t *testing.T) {
 	s.upgrade()
 	if p := s.awaitProblem("logins_failing", ""); !p.Since.Equal(first.Since) || strings.Count(s.stderr.String(), "kind=logins_failing") != 1 {
 		t.Errorf("it began at %v, and now at %v", first.Since, p.Since)
+	}
+}
+
+func TestAWaitThatFailsNamesWhyClientsCannotComeBack(t *testing.T) {
+	t.Parallel()
+	s := startBusyEdge(t)
+	s.command("drain", "emqx", s.nodes[1].Addr(), "--keep")
+	connectWithSession(t, s.edge, "stays")
+	s.command("enable", "emqx", s.nodes[1].Addr())
+	s.refuses[0].Store(true)
+	s.refuses[1].Store(true)
+	s.awaitProblem("logins_failing", "")
+	if _, errs, code := run(t, "drain", "--admin", s.admin, "emqx", s.nodes[0].Addr(), "--wait", "--return-timeout", "1s"); code != 5 || !strings.Contains(errs, "not authorized") {
+		t.Errorf("%d %s", code, errs)
 	}
 }
 

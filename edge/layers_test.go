@@ -15,7 +15,7 @@ const module = "github.com/mqedge/mqedge/"
 // allowed is who may import whom. Code further down knows nothing of code
 // further up, and only edge, the command and the demo see the file format.
 var allowed = map[string][]string{
-	"cmd/mqedge":           {"admin", "admin/terminal", "balancer", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext", "edge/journal", "internal/numtext", "proxy/group", "internal/textfile"},
+	"cmd/mqedge":           {"admin", "admin/terminal", "balancer", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext", "edge/journal", "internal/numtext", "proxy/group", "internal/textfile", "internal/problem"},
 	"demo":                 {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/fakecluster", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/delivery", "edge/intent", "internal/numtext", "internal/wordwrap", "admin/terminal"},
 	"demo/broker":          {},
 	"demo/fakecluster":     {"demo/codec"},

@@ -142,6 +142,9 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 	warnUnsaved(errs, change.Unsaved)
 	if d.wait.on {
 		err = d.wait.until(ctx, c.Watch(change).Progress, out, errs)
+		if err != nil {
+			nameCriticalProblem(ctx, c, errs)
+		}
 	}
 	if err != nil && len(change.Emptied) > 0 {
 		err = reportNow(errs, err) // The warning is to be the last line, also where both streams go to one log.

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/admin/terminal"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/internal/numtext"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 const (
@@ -88,6 +89,13 @@ func conclude(verdict maintenance.Verdict, p maintenance.Progress, out io.Writer
 			"--wait fails until the node is enabled again, whatever --return-timeout says", terminal.Lost(s))}
 	default:
 		return &failure{exitUnreported, fmt.Errorf("the drain cannot be confirmed: %s", terminal.Unreported(s))}
+	}
+}
+
+// nameCriticalProblem writes the oldest critical problem, which often is why the clients of a drain have not come back.
+func nameCriticalProblem(ctx context.Context, c *admin.Client, errs io.Writer) {
+	if s, err := c.Status(ctx); err == nil && len(s.Attention) > 0 && s.Attention[0].Severity == problem.Critical {
+		fmt.Fprintf(errs, "the edge has a critical problem (see mqedge status): %s\n", admin.Printable(s.Attention[0].Message))
 	}
 }
 
