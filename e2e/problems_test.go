@@ -189,8 +189,8 @@ func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 		cause      func(*busyEdge) (end func())
 		kind, text string
 	}{
-		"all logins are refused": {func(s *busyEdge) func() { return flags(&s.refuses[0], &s.refuses[1]) }, "logins_failing", "not authorized"},
-		"one node refuses":       {func(s *busyEdge) func() { return flags(&s.refuses[1]) }, "endpoint_logins_failing", "not authorized"},
+		"all logins are refused": {func(s *busyEdge) func() { return flags(&s.refuses[0], &s.refuses[1]) }, "logins_failing", "Not authorized"},
+		"one node refuses":       {func(s *busyEdge) func() { return flags(&s.refuses[1]) }, "endpoint_logins_failing", "Not authorized"},
 		"no route serves": {func(s *busyEdge) func() {
 			return s.with(`routes: [{client_id: "device-*", refuse: true}]`, "send_proxy: v2")
 		}, "logins_failing", "no_route"},
@@ -328,7 +328,7 @@ func TestAWaitThatFailsNamesWhyClientsCannotComeBack(t *testing.T) {
 	s.refuses[0].Store(true)
 	s.refuses[1].Store(true)
 	s.awaitProblem("logins_failing", "")
-	if _, errs, code := run(t, "drain", "--admin", s.admin, "emqx", s.nodes[0].Addr(), "--wait", "--return-timeout", "1s"); code != 5 || !strings.Contains(errs, "not authorized") {
+	if _, errs, code := run(t, "drain", "--admin", s.admin, "emqx", s.nodes[0].Addr(), "--wait", "--return-timeout", "1s"); code != 5 || !strings.Contains(errs, "Not authorized") {
 		t.Errorf("%d %s", code, errs)
 	}
 }
