@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -17,15 +16,14 @@ import (
 
 func maintained(t *testing.T, b *browser) {
 	s := admintest.UnderMaintenance()
-	s.Now.Certificates, s.Now.Members, s.Now.Upstreams = nil, nil, slices.Delete(s.Now.Upstreams, 1, 2) // The list of problems has only eight places.
 	s.Now.Drains.Live = []maintenance.LiveMoves{{Upstream: "emqx", Moved: 8120, Fallbacks: map[string]int{"topic_aliases": 30}, PauseP99: 0.035}}
 	p, _ := watch(t, b, s)
 	p.says("30 topic_aliases")
 	p.says("35 ms")
-	p.says("node2 (10.0.0.12:1883) in upstream emqx is absent")
+	p.says("withdrawn by its host")
 	p.says("2 of 6 endpoints in use")
 	p.says("removed from the configuration")
-	p.says("the move from emqx 10.0.0.14:1883 is paused")
+	p.says("emqx refuses most of the moved clients")
 	p.says("Clients being moved")
 	p.says("the drain applies again if the endpoint returns")
 	p.press("Enable 10.0.0.19:1883 of emqx")
@@ -177,10 +175,8 @@ func isReadOnly(t *testing.T, b *browser) {
 func standsAlone(t *testing.T, b *browser) {
 	s := admintest.Busy()
 	s.Now.Drains, s.Now.Upstreams[0].Rebalances, s.Now.Listeners[0].MaxConnections = admin.Drains{}, true, 50_000
-	s.Now.Certificates[1].NotBefore, s.Now.Certificates[1].Error = time.Now(), "" // made for nine days, so that they are no problem
 	p, _ := watch(t, b, s)
-	p.until(`!document.querySelector("#problems").innerText.includes("old.pem")`)
-	p.says("connections of listener mqtts: 96% of the limit")
+	p.until(`document.querySelector("#limits tbody tr:last-child").textContent.endsWith("48,21050,00096%")`)
 	p.press("Drain 10.0.0.11:1883 of emqx")
 	p.says("This affects this edge only.")
 	p.says("Clients return to it automatically.")

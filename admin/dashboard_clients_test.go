@@ -51,7 +51,7 @@ func handlesClients(t *testing.T, b *browser) {
 
 func explainsRefusals(t *testing.T, b *browser) {
 	s := admintest.Busy()
-	s.NotServed[0].Username = "<i>\u202eadmin"
+	s.NotServed[1].Username = "<i>\u202eadmin"
 	p, _ := watch(t, b, s)
 	p.says(`user <i>\u{202e}admin`)
 	for _, text := range []string{"203.0.113.7 ×91", "certificate expired on", "Remedy: renew it", "server name mqtt.example.com", `\x1b[31m\xff at 2001:db8::77`} {
@@ -73,7 +73,7 @@ func showsReconnects(t *testing.T, b *browser) {
 	s.Fight("<b>\x1b\xff", time.Now(), "192.0.2.1", "192.0.2.2")
 	s.Fight("earlier", time.Now().Add(-20*time.Minute), "192.0.2.3")
 	for _, text := range []string{
-		"1 client id reconnects unusually often", `<b>\x1b\xff`, "192.0.2.1\n192.0.2.2", "Give each device its own id", "replaces its open connection (stopped)",
+		"Frequent reconnects", `<b>\x1b\xff`, "192.0.2.1\n192.0.2.2", "Give each device its own id", "replaces its open connection (stopped)",
 	} {
 		p.says(text)
 	}

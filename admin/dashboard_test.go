@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/testport"
@@ -28,6 +29,12 @@ func TestTheDashboard(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *browser){
 		"shows all there is and asks nobody else":                    showsAll,
 		"shows an endpoint that goes down, and why":                  showsChanges,
+		"shows the edge's problems, and none of its own":             showsProblems,
+		"says when the edge has no list of problems":                 saysTheListIsUnavailable,
+		"has problems and nodes on the first screen":                 beginsWithProblemsAndNodes,
+		"plots ten minutes or a day over a time axis":                showsHistory,
+		"shows the peak and the time out of service of nodes":        showsTotalsOfNodes,
+		"takes the urgency of certificates from the edge":            showsUrgencyOfCertificates,
 		"shows moves, and endpoints that are absent or gone":         maintained,
 		"drains and enables after asking":                            drains,
 		"drains and enables a whole node":                            drainsNode,
@@ -37,7 +44,7 @@ func TestTheDashboard(t *testing.T) {
 		"says why clients were refused":                              explainsRefusals,
 		"shows routes with their connected clients":                  showsRoutes,
 		"shows client ids that reconnect often":                      showsReconnects,
-		"warns of limits, and knows when it is the only edge":        standsAlone,
+		"shows limits, and knows when it is the only edge":           standsAlone,
 		"takes a token and forgets it":                               takesToken,
 		"is read-only where nobody may change things":                isReadOnly,
 		"shows hostile text as text":                                 showsText,
@@ -70,13 +77,12 @@ func showsAll(t *testing.T, b *browser) {
 	for _, text := range []string{
 		"ready", "1.2.3", "mqtts", "0.0.0.0:8884, [::]:8884", "48,210", "mqtt + TLS", "tls_failed 120",
 		"node1", "down since", "812 MiB", "100,000", "p99", "Hook latency", "Hooks in sync", "Expires in", "Since",
-		"10.0.0.11:1883", "17,002", "drained by hand", "3 failures in 10s", "responds slowly, after 610 ms", "3 of 6 endpoints in use",
-		"client.authenticate", "emqx@10.0.0.12", "message.dropped", "old.pem: expires in 9 days", "node-15", "unreachable",
-		"10.9.9.9 is not in proxy_protocol.trust", "×3", "1 gossip member is unreachable",
+		"10.0.0.11:1883", "17,002", "drained by hand", "3 failures in 10s", "610 ms", "3 of 6 endpoints in use",
+		"client.authenticate", "emqx@10.0.0.12", "message.dropped", "9 days", "node-15", "unreachable",
+		"10.9.9.9 is not in proxy_protocol.trust", "×3",
 	} {
 		p.says(text)
 	}
-	p.until(`document.title === "(7) edge-1 · mqedge"`)
 	p.until(`document.querySelectorAll("#plots svg[role=img]").length === 8`)
 	p.until(`document.querySelector("#plots svg").getAttribute("aria-label").startsWith("Client connections, last ten minutes. open: now 50,055,")`)
 	p.until(`[...document.querySelectorAll("#plots path.line")].every((l) => l.getAttribute("d").length > 1000)`)
@@ -101,22 +107,26 @@ func showsChanges(t *testing.T, b *browser) {
 	p, _ := watch(t, b, s)
 	p.says("10.0.0.11:1883")
 	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = false, "check failed: it went away" })
-	s.Locked(func() {
-		s.Now.Problems, s.Now.Listeners[1].Declined = []string{"deny.txt cannot be read"}, map[string]uint64{"Not authorized": 3}
-	})
-	p.says("deny.txt cannot be read")
+	s.Locked(func() { s.Now.Listeners[1].Declined = map[string]uint64{"Not authorized": 3} })
 	p.says("CONNACK from the endpoints: Not authorized 3")
-	s.Locked(func() { s.Now.Problems = nil })
 	s.Happened("warn", "endpoint is out of use", "upstream", "emqx", "endpoint", "10.0.0.11:1883", "reason", "check failed: it went away")
 	const row = `[...document.querySelectorAll("tbody tr")].find((r) => r.children[0].textContent === "node1 10.0.0.11:1883")`
 	p.until(row + `.children[1].textContent === "✕downcheck failed: it went away"`)
 	p.until(`document.querySelector("#live").textContent === "warning: endpoint is out of use emqx 10.0.0.11:1883"`)
 	p.until(`document.querySelector("#event-list li").textContent.includes("it went away")`)
-	p.until(`document.querySelector("#problems").textContent.includes("node1 (10.0.0.11:1883) in upstream emqx is down")`)
 	s.Locked(func() { s.Now.Upstreams[0].Endpoints[0].ConnectsTotal += 50 }) // in the two seconds to the next answer
 	s.Change("10.0.0.11:1883", func(e *admin.Endpoint) { e.Up, e.Reason = true, "" })
 	p.until(row + `.children[1].textContent === "●up"`)
-	p.until(`!document.querySelector("#problems").textContent.includes("10.0.0.11:1883")`)
+	p.clean()
+}
+
+func showsUrgencyOfCertificates(t *testing.T, b *browser) {
+	s := admintest.Busy()
+	late, early := &s.Now.Certificates[0], &s.Now.Certificates[1]
+	late.ChainNotAfter, late.Urgency, early.Urgency = time.Now().Add(-49*time.Hour), certs.Urgent, certs.Fine
+	p, _ := watch(t, b, s)
+	p.says("its chain is valid until")
+	p.until(`[...document.querySelectorAll("#certificates span.state")].map((s) => s.className + " " + s.lastChild.data).join().match(/^state bad expired 2 d \d h ago,state plain 9 days$/)`)
 	p.clean()
 }
 
@@ -139,6 +149,7 @@ func showsText(t *testing.T, b *browser) {
 	s.Now.Certificates[0].Names, s.Now.Certificates[0].Error, s.Now.Certificates[0].CertFile = []string{evil}, evil, evil
 	s.NotServed[0].Error, s.NotServed[0].Remedy, s.NotServed[0].ServerName, s.Blocks[0].ClientID = evil, evil, evil, evil
 	s.NotReady = evil
+	s.Now.Attention = []admin.Problem{{Kind: evil, Severity: evil, Subject: evil, Message: evil, Remedy: evil}}
 	s.Happened("error", evil, evil, evil, "upstream", evil)
 	p, _ := watch(t, b, s)
 	p.says("not ready: " + evil)
@@ -257,7 +268,6 @@ func filters(t *testing.T, b *browser) {
 		return fmt.Sprintf(`document.querySelectorAll("#pools tbody tr").length === %d`, n)
 	}
 	p.until(rows(500))
-	p.until(`document.querySelector("#problems").children.length === 8 && document.querySelector("#problems").innerText.includes("more")`)
 	p.until(`document.querySelector("#pools .scroll").getBoundingClientRect().height < 700`)
 	type_ := func(text string) {
 		value[bool](p, `document.querySelector("#filter").select(), true`)
@@ -290,15 +300,14 @@ func saysWhoHasNoHooks(t *testing.T, b *browser) {
 	hooks.Nodes[0].Hooks, hooks.Nodes[0].Reason = "missing", "no provider answered"
 	hooks.Nodes[1].Hooks, hooks.Nodes[1].Reason = "partial", "the node loaded its hooks before these hook servers had registered theirs: 10.0.0.22:9000"
 	p, _ := watch(t, b, s)
-	p.says("emqx@10.0.0.11 runs without the hooks of upstream hooks and may accept every client")
 	p.says("It may accept every client: no provider answered")
-	p.says("emqx@10.0.0.12 may not call all hooks of upstream hooks")
+	p.says("some hooks missing")
 	s.Locked(func() {
 		for i := range hooks.Nodes {
 			hooks.Nodes[i].Hooks, hooks.Nodes[i].Reason = "loaded", ""
 		}
 	})
-	p.until(`!document.querySelector("#problems").textContent.includes("emqx@")`)
+	p.until(`!document.querySelector("#pools").textContent.includes("some hooks missing")`)
 	p.clean()
 }
 

@@ -2,7 +2,6 @@ package admintest
 
 import (
 	"fmt"
-	"math"
 	"net/netip"
 	"time"
 
@@ -90,22 +89,8 @@ func BusyAt(now time.Time) *Scene {
 			Listeners:         []string{"mqtts"}, Error: "key.pem: permission denied; the certificate loaded before stays in use",
 		},
 	}
-	s.Samples = journal.History{Seconds: 2, Last: 300, Time: now,
-		Listeners: []journal.ListenerHistory{
-			{Name: "mqtts", Active: wave(47000, 900, 0), Accepted: wave(120, 40, 0), Refused: wave(3, 1.5, 0), BytesIn: wave(9e6, 2e6, 0), BytesOut: wave(4e6, 1e6, 0),
-				MessagesIn: wave(41000, 9000, 0), MessagesOut: wave(18000, 4000, 0)},
-			{Name: "wss", Active: wave(3000, 90, 0), Accepted: wave(9, 4, 0), Refused: wave(0, 0, 0), BytesIn: wave(2e5, 2e4, 0), BytesOut: wave(9e4, 1e4, 0),
-				MessagesIn: wave(900, 90, 0), MessagesOut: wave(410, 45, 0)},
-			{Name: "hooks", Active: wave(4, 0, 60), ActiveGRPC: wave(4, 0, 60), Accepted: wave(0, 0, 60), Refused: wave(0, 0, 60), BytesIn: wave(3e5, 1e5, 60), BytesOut: wave(1e5, 3e4, 60),
-				MessagesIn: wave(0, 0, 300), MessagesOut: wave(0, 0, 300)},
-		},
-		Upstreams: []journal.UpstreamHistory{
-			{Name: "emqx", Connections: wave(50000, 900, 0), Connects: wave(130, 40, 0), Failures: wave(.2, .1, 0), Answer: wave(.004, .0006, 0), Slowest: wave(.4, .15, 0)},
-			{Name: "hooks", Connections: wave(2, 0, 60), Connects: wave(0, 0, 60), Failures: wave(0, 0, 60), Calls: &journal.CallHistory{
-				Rate: wave(2300, 400, 60), Errors: wave(1, .5, 60), Mean: wave(.0012, .0002, 60), P99: wave(.008, .002, 60),
-			}},
-		},
-	}
+	s.Samples, s.Periods = history(now, 2, wave), day(now)
+	s.addTotals(now)
 	s.Happened("info", "serving", "listener", "mqtts", "addresses", "0.0.0.0:8884, [::]:8884", "protocol", "mqtt", "tls", "true", "upstream", "emqx")
 	s.Happened("info", "reloaded")
 	s.Happened("info", "gossip member joined", "name", "node-11-a")
@@ -119,6 +104,19 @@ func BusyAt(now time.Time) *Scene {
 	}
 	s.List.Events[6].Count, s.List.Events[6].FirstTime = 3, now.Add(-4*time.Minute)
 	return s
+}
+
+// addTotals gives the endpoints of [BusyAt] their peaks and times out of service.
+func (s *Scene) addTotals(now time.Time) {
+	for address, totals := range map[string]journal.EndpointTotals{
+		"10.0.0.11:1883": {PeakConnections: 17_410}, "10.0.0.12:1883": {PeakConnections: 17_395, OutOfServiceSeconds: 46},
+		"10.0.0.13:1883": {PeakConnections: 21_870}, "10.0.0.14:1883": {PeakConnections: 16_233, OutOfServiceSeconds: 250},
+		"10.0.0.15:1883": {PeakConnections: 9120, OutOfServiceSeconds: 3660}, "[2001:db8::16]:1883": {PeakConnections: 8804, OutOfServiceSeconds: 720},
+		"10.0.0.21:9000": {PeakConnections: 1}, "10.0.0.22:9000": {PeakConnections: 1, OutOfServiceSeconds: 14_640},
+	} {
+		totals.CountedSince, totals.PeakAt = now.Add(-75*time.Hour), now.Add(-5*time.Hour)
+		s.Change(address, func(e *admin.Endpoint) { e.EndpointTotals = totals })
+	}
 }
 
 // Many is a scene with n endpoints, each tenth of them down.
@@ -165,20 +163,6 @@ func Endpoints(status []balancer.EndpointStatus) []admin.Endpoint {
 		all[i].EndpointStatus = s
 	}
 	return all
-}
-
-// wave is a made-up series.
-func wave(base, swing float64, from int) journal.Series {
-	out := make(journal.Series, 300)
-	for i := range out {
-		if i < from {
-			out[i] = float32(math.NaN())
-			continue
-		}
-		x := float64(i)
-		out[i] = float32(base + swing*(math.Sin(x/23)+.5*math.Sin(x/7+1)+.25*math.Sin(x/2.3)))
-	}
-	return out
 }
 
 // clients are dev-799 down to dev-700, and then dev-7, which has old versions.

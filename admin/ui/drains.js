@@ -5,7 +5,7 @@ import { el, state } from "./dom.js";
 import { count, span } from "./format.js";
 import { actionColumn, Table } from "./table.js";
 
-export const evictedFrom = (m) => (m.listener ? `listener ${m.listener}` : [m.upstream, m.endpoint].filter(Boolean).join(" ") || "all endpoints");
+const evictedFrom = (m) => (m.listener ? `listener ${m.listener}` : [m.upstream, m.endpoint].filter(Boolean).join(" ") || "all endpoints");
 
 const pause = (seconds) => (seconds ? `${count(Math.max(Math.round(seconds * 1000), 1))} ms` : "–");
 

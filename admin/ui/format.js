@@ -46,7 +46,9 @@ export function span(s) {
 // different countries. Both are in the browser's time zone, which the header of the page names.
 export const calendarDate = (date) => `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
 
-const timeOfDay = (date) => [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(":");
+export const hourAndMinute = (date) => `${two(date.getHours())}:${two(date.getMinutes())}`;
+
+const timeOfDay = (date) => `${hourAndMinute(date)}:${two(date.getSeconds())}`;
 
 export const dateTime = (date) => `${calendarDate(date)} ${timeOfDay(date)}`;
 

@@ -1,10 +1,12 @@
-// The last ten minutes, joined from answers with a few samples each.
+// Series of samples, joined from responses with a few samples each.
 
 const points = 300;
 
 export class History {
-  constructor() {
+  // first is a response with all samples, if there is one already.
+  constructor(first) {
     this.clear();
+    if (first) this.add(first);
   }
 
   clear() {

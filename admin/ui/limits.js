@@ -1,10 +1,8 @@
 // How near the process is to its limits.
 
-import { $, state } from "./dom.js";
+import { $ } from "./dom.js";
 import { bytes, count } from "./format.js";
 import { Table } from "./table.js";
-
-const nearly = 80; // percent
 
 // usage lists what is limited. What the process does not measure is 0, and is left out.
 function usage(s) {
@@ -20,18 +18,13 @@ function usage(s) {
   return [...process, ...listeners].filter(Boolean);
 }
 
-export function nearLimits(s) {
-  return usage(s).filter((r) => r.percent >= nearly)
-    .map((r) => ({ level: "warn", what: `${r.key}: ${r.percent}% of the limit`, why: `${r.used} of ${r.limit}`, where: "limits" }));
-}
-
 export class Limits {
   constructor() {
     this.table = new Table("Limits", [
       { label: "Resource", kind: "name", value: (r) => r.key },
       { label: "In use", kind: "number", value: (r) => r.used },
       { label: "Limit", kind: "number", value: (r) => r.limit },
-      { label: "Used", kind: "state", value: (r) => (r.percent == null ? state("plain", "–") : state(r.percent >= nearly ? "warn" : "ok", r.percent + "%")) },
+      { label: "Used", kind: "number", value: (r) => (r.percent == null ? "–" : r.percent + "%") },
     ]);
     $("limits").append(this.table.element);
   }

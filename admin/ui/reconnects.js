@@ -3,7 +3,7 @@
 import { get } from "./api.js";
 import { idOf, idQuery } from "./clientid.js";
 import { $, el, state, text } from "./dom.js";
-import { clock, count, plural } from "./format.js";
+import { clock, count } from "./format.js";
 import { Table } from "./table.js";
 
 const limit = 25, maxSources = 4;
@@ -42,13 +42,6 @@ export class Reconnects {
       "This list covers the last hour, and only connections through this edge.",
     ].filter(Boolean).join(" "));
   }
-}
-
-// reconnectProblems returns the entry for the list of problems, if there is one.
-export function reconnectProblems(s) {
-  const n = s.reconnecting_clients;
-  if (!n) return [];
-  return [{ level: "warn", what: `${plural(n, "client id reconnects", "client ids reconnect")} unusually often`, where: "reconnects" }];
 }
 
 const cause = (c) => (causes[c.pattern] || c.pattern) + (c.active ? "" : " (stopped)");

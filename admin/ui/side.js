@@ -1,6 +1,6 @@
 // Events, certificates and gossip members.
 
-import { $, className, el, state, text } from "./dom.js";
+import { $, el, state } from "./dom.js";
 import { calendarDate, clock, count, span } from "./format.js";
 import { Table } from "./table.js";
 
@@ -80,19 +80,18 @@ export function spoken(e) {
   return [words[e.level] ? words[e.level] + ":" : "", e.text, ...e.attributes.filter((a) => ["upstream", "endpoint", "listener", "name"].includes(a.name)).map((a) => a.value)].join(" ").trim();
 }
 
-const day = 86400, maxWarning = 21 * day;
+const day = 86400;
 
-// expiry is a certificate's state.
-export function expiry(c, now) {
-  const left = (Date.parse(c.not_after) - now) / 1000, known = Date.parse(c.not_after) > 0;
-  const date = known ? calendarDate(new Date(c.not_after)) : "";
-  const why = [date && `valid until ${date}`, c.names.slice(0, 3).join(", ") + (c.names.length > 3 ? ` and ${c.names.length - 3} more` : ""), c.error].filter(Boolean).join("; ");
+const urgencies = { urgent: "bad", soon: "warn" };
+
+// expiry is the state of a certificate, which ends with the first one in its chain. The edge decides how urgent that is.
+function expiry(c, now) {
+  const end = new Date(c.chain_not_after || c.not_after), left = (end - now) / 1000, known = end > 0;
+  const until = known && `${end < new Date(c.not_after) ? "its chain is " : ""}valid until ${calendarDate(end)}`;
+  const why = [until, c.names.slice(0, 3).join(", ") + (c.names.length > 3 ? ` and ${c.names.length - 3} more` : ""), c.error].filter(Boolean).join("; ");
   if (!known) return { ...state(c.error ? "bad" : "info", c.error ? "not usable" : "unknown", why), left: Infinity };
-  if (left <= 0) return { ...state("bad", `expired ${span(-left)} ago`, why), left };
-  const soon = Math.min(maxWarning, (Date.parse(c.not_after) - Date.parse(c.not_before)) / 1000 / 4); // some are made for a few days
-  const level = left < soon / 3 ? "bad" : left < soon || c.error ? "warn" : "ok";
-  const time = left < 2 * day ? span(left) : `${Math.floor(left / day)} days`;
-  return { ...state(level, time, why), left, problem: "expires in " + time };
+  const time = left <= 0 ? `expired ${span(-left)} ago` : left < 2 * day ? span(left) : `${Math.floor(left / day)} days`;
+  return { ...state(urgencies[c.urgency] || "plain", time, why), left };
 }
 
 export class Certificates {
@@ -130,18 +129,4 @@ export class Members {
     this.table.update(members.map((m) => ({ ...m, key: m.name, time: clock(new Date(m.since)) }))
       .sort((a, b) => a.alive - b.alive || a.host.localeCompare(b.host)));
   }
-}
-
-// attention lists problems.
-export function attention(problems) {
-  const list = $("problems");
-  const key = JSON.stringify(problems);
-  if (list.dataset.key === key) return;
-  list.dataset.key = key;
-  className($("attention"), problems.length ? "some" : "none");
-  text($("attention-title"), problems.length ? "Attention" : "Nothing needs attention");
-  list.replaceChildren(...problems.map((p) => {
-    const mark = el("span", { class: `state ${p.level}` }, el("span", { class: "glyph", "aria-hidden": "true" }, p.level === "bad" ? "✕" : p.level === "drain" ? "◐" : "▲"), p.what);
-    return el("li", {}, el("a", { href: "#" + p.where }, mark), p.why ? el("span", { class: "why" }, p.why) : "");
-  }));
 }

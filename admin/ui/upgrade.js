@@ -23,14 +23,9 @@ function described(r) {
   return state(r.draining ? "drain" : "ok", word, r.explanation && `could not move: ${r.explanation}`);
 }
 
-// showUpgrade shows how the latest upgrade went. One that failed is a problem instead.
+// showUpgrade shows how the latest upgrade went. One that failed is in the edge's list of problems instead.
 export function showUpgrade(s, now) {
   const r = latest(s, now);
   $("upgrade").hidden = !r || r.state === "failed";
   if (!$("upgrade").hidden) showState($("upgrade"), described(r));
-}
-
-export function failedUpgrade(s, now) {
-  const r = latest(s, now);
-  return r?.state === "failed" ? { level: "bad", what: `the upgrade failed ${r.ago} ago`, why: r.error, where: "events" } : null;
 }

@@ -3,12 +3,12 @@
 import * as actions from "./actions.js";
 import { $, el, state, text } from "./dom.js";
 import { DrainTables } from "./drains.js";
-import { clock, count, endpointLabel, plural, rate, seconds } from "./format.js";
+import { clock, count, dateTime, endpointLabel, plural, rate, seconds, span } from "./format.js";
 import { Spark } from "./plot.js";
 import { actionColumn, compare, Table } from "./table.js";
 
 // endpointState has the rank by which endpoints are sorted, the worst first.
-export function endpointState(e) {
+function endpointState(e) {
   if (e.absent) return { level: "drain", word: "absent", rank: 2 };
   if (e.ejected) return { level: "warn", word: "ejected", rank: 1 };
   if (!e.up) return { level: "bad", word: "down", rank: 0 };
@@ -16,7 +16,26 @@ export function endpointState(e) {
   return { level: "ok", word: "up", rank: e.reason ? 3 : 4 };
 }
 
-export const downSince = (e) => (e.down_since ? ` since ${clock(new Date(e.down_since))}` : "");
+const downSince = (e) => (e.down_since ? ` since ${clock(new Date(e.down_since))}` : "");
+
+function peak(e, cell) {
+  cell.title = e.peak_at ? `at ${dateTime(new Date(e.peak_at))}` : "";
+  return count(e.peak_connections);
+}
+
+const outOfService = { label: "Out of service", kind: "number", sort: (e) => e.out_of_service_seconds, value: (e, cell) => {
+  cell.title = e.counted_since ? `counted since ${dateTime(new Date(e.counted_since))}` : "";
+  cell.classList.toggle("none", !e.out_of_service_seconds);
+  return e.counted_since ? span(e.out_of_service_seconds) : "–";
+} };
+
+// countedSince says since when the peaks and the times out of service count.
+function countedSince(upstreams) {
+  const first = upstreams.flatMap((u) => u.endpoints).reduce((min, e) => Math.min(min, Date.parse(e.counted_since) || Infinity), Infinity);
+  return isFinite(first) ? `Peaks and times out of service count since ${dateTime(new Date(first))}, or since an endpoint appeared.` : "";
+}
+
+const isMQTT = (u) => u.protocol.startsWith("mqtt");
 
 export class Upstreams {
   // page has the history, the rates, the drains, whether changes are allowed, and what to call after one.
@@ -26,13 +45,15 @@ export class Upstreams {
     this.none = el("p", { class: "muted" }, "No upstreams are configured.");
     this.drains = new DrainTables(page);
     $("pools").append(this.none);
-    $("pools").after(this.drains.element);
+    this.counted = el("p", { class: "counted muted" });
+    $("pools").after(this.drains.element, this.counted);
     for (const id of ["filter", "only"]) $(id).addEventListener("input", () => this.update(this.shown || []));
   }
 
   update(upstreams) {
     this.shown = upstreams;
     this.drains.update();
+    text(this.counted, countedSince(upstreams));
     this.none.hidden = upstreams.length > 0;
     const names = new Set(upstreams.map((u) => u.name));
     for (const [name, view] of this.views) {
@@ -41,7 +62,8 @@ export class Upstreams {
         this.views.delete(name);
       }
     }
-    for (const u of upstreams) {
+    let previous = this.none;
+    for (const u of [...upstreams].sort((a, b) => isMQTT(b) - isMQTT(a))) { // The EMQX nodes come first.
       const calls = u.protocol === "grpc";
       let view = this.views.get(u.name);
       if (view && view.calls !== calls) {
@@ -51,8 +73,9 @@ export class Upstreams {
       if (!view) {
         view = new View(u.name, calls, this.page);
         this.views.set(u.name, view);
-        $("pools").append(view.element);
       }
+      if (previous.nextSibling !== view.element) previous.after(view.element);
+      previous = view.element;
       view.update(u, $("filter").value.trim().toLowerCase(), $("only").checked);
     }
   }
@@ -84,9 +107,11 @@ class View {
   streamColumns() {
     return [...this.first(),
       { label: "Active", kind: "number", sort: (r) => r.connections, value: (r) => count(r.connections) + (r.max_connections ? ` of ${count(r.max_connections)}` : "") },
+      { label: "Peak", kind: "number", sort: (r) => r.peak_connections, value: peak },
       { label: "New/s", kind: "number", sort: (r) => r.rate || 0, value: (r) => rate(r.rate) },
       { label: "Failures", kind: "number", sort: (r) => r.failures_total, value: (r) => count(r.failures_total) },
       { label: "CONNACK", kind: "number", sort: (r) => r.answer_seconds || 0, value: (r) => seconds(r.answer_seconds) },
+      outOfService,
       { label: "Weight", kind: "number minor", sort: (r) => r.weight, value: (r) => count(r.weight) },
       { label: "Source", kind: "text minor", sort: (r) => r.source, value: (r) => r.source },
       this.action()];
@@ -98,6 +123,7 @@ class View {
       { label: "Calls/s", kind: "number", sort: (r) => r.rate || 0, value: (r) => rate(r.rate) },
       { label: "Failures", kind: "number", sort: (r) => r.provider?.failures || 0, value: (r) => count(r.provider?.failures) },
       { label: "Latency", kind: "number", sort: (r) => r.provider?.seconds || 0, value: (r) => seconds(r.provider?.seconds) },
+      outOfService,
       { label: "Weight", kind: "number minor", sort: (r) => r.weight, value: (r) => count(r.weight) },
       { label: "Source", kind: "text minor", sort: (r) => r.source, value: (r) => r.source },
       this.action()];
@@ -181,12 +207,11 @@ function why(e, drained) {
     if (p.hooks?.length) parts.push(plural(p.hooks.length, "hook"));
     if (p.last_error) parts.push("the last failed call: " + p.last_error);
   }
-  if (e.answer_seconds >= 0.5) parts.push(`responds slowly, after ${seconds(e.answer_seconds)}`);
   return parts.join("; ");
 }
 
 // nodeName: EMQX 4.3 does not send its name at first.
-export const nodeName = (n) => n.name || "(unnamed)";
+const nodeName = (n) => n.name || "(unnamed)";
 
 // hooksInSync is whether an EMQX node has its hooks, and the right ones.
 function hooksInSync(n) {
@@ -196,7 +221,7 @@ function hooksInSync(n) {
   return n.hooks === "unconfirmed" ? state("info", "not called yet", "") : state("ok", "yes", "");
 }
 
-export function drift(d) {
+function drift(d) {
   if (!d) return "";
   const parts = [];
   if (d.unknown?.length) parts.push(`EMQX does not call ${d.unknown.join(", ")} until you disable its ExHook server and enable it again (while it is disabled, EMQX admits every client)`);

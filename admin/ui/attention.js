@@ -1,0 +1,91 @@
+// The edge's list of problems. The edge decides what is a problem, and in which order they come.
+
+import { $, className, el, text } from "./dom.js";
+import { count, dateTime, span } from "./format.js";
+
+const firstFew = 3;
+
+const severities = { critical: { level: "bad", glyph: "✕" }, warning: { level: "warn", glyph: "▲" } };
+
+// sections has the section of the page for the first word of a subject.
+const sections = { listener: "listeners", upstream: "upstreams", endpoint: "upstreams", node: "upstreams", certificate: "certificates", gossip: "members" };
+
+export class Attention {
+  constructor() {
+    this.items = new Map();
+    this.expanded = false;
+    $("all-problems").onclick = () => {
+      this.expanded = !this.expanded;
+      this.update(this.problems, this.now);
+    };
+  }
+
+  // update takes the field attention of the status, which an older version does not have.
+  update(problems, now) {
+    Object.assign(this, { problems, now });
+    const all = problems || [];
+    this.expanded &&= all.length > 0;
+    className($("attention"), !problems ? "unavailable" : all.length ? `some ${severityOf(all[0]).level}${this.expanded ? "" : " brief"}` : "none");
+    text($("attention-title"), heading(problems));
+    this.showItems(all, now);
+    const more = all.length > firstFew, button = $("all-problems");
+    const clipped = () => [...$("problems").querySelectorAll("li:not([hidden]) > p")].some((p) => p.scrollHeight > p.clientHeight + 1);
+    button.hidden = !this.expanded && !more && !clipped();
+    button.ariaExpanded = this.expanded;
+    text(button, this.expanded ? "Show less" : more ? `Show all ${count(all.length)}` : "Show the full text");
+  }
+
+  // showItems updates the list in place, so that the focus and selected text stay.
+  showItems(problems, now) {
+    const before = this.items;
+    this.items = new Map();
+    problems.forEach((p, i) => {
+      let key = `${p.kind}|${p.subject}`;
+      if (this.items.has(key)) key += `|${i}`;
+      const item = before.get(key) || new Item(p);
+      before.delete(key);
+      this.items.set(key, item);
+      item.update(p, now);
+      item.element.hidden = !this.expanded && i >= firstFew;
+    });
+    for (const item of before.values()) item.element.remove();
+    let at = $("problems").firstChild;
+    for (const { element } of this.items.values()) {
+      if (element === at) at = at.nextSibling;
+      else $("problems").insertBefore(element, at);
+    }
+  }
+}
+
+const severityOf = (p) => severities[p.severity] || severities.warning;
+
+function heading(problems) {
+  if (!problems) return "The list of problems is unavailable, because this version of mqedge does not report it";
+  if (!problems.length) return "Nothing needs attention";
+  return problems.length === 1 ? "1 problem needs attention" : `${count(problems.length)} problems need attention`;
+}
+
+// Item is one problem, whose kind and subject do not change.
+class Item {
+  constructor({ kind, subject }) {
+    this.glyph = el("span", { class: "glyph", role: "img" });
+    this.message = el("span");
+    this.headline = el("p", {}, this.glyph, this.message);
+    this.remedy = el("p", { class: "remedy" });
+    this.lasted = el("time");
+    const link = el("a", { href: "#" + (sections[subject.split(" ")[0]] || "events") }, subject);
+    this.element = el("li", { "data-kind": kind }, this.headline, this.remedy, el("small", {}, this.lasted, " · ", link, " · ", el("code", {}, kind)));
+  }
+
+  update(p, now) {
+    const { level, glyph } = severityOf(p), since = new Date(p.since);
+    className(this.headline, `state ${level}`);
+    text(this.glyph, glyph);
+    this.glyph.ariaLabel = p.severity;
+    text(this.message, p.message);
+    text(this.remedy, p.remedy && `Remedy: ${p.remedy}`);
+    text(this.lasted, `for ${span((now - since) / 1000)}`);
+    this.lasted.dateTime = p.since;
+    this.lasted.title = `since ${dateTime(since)}`;
+  }
+}
