@@ -19,6 +19,7 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
@@ -195,11 +196,14 @@ func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 			return s.with(`routes: [{client_id: "device-*", refuse: true}]`, "send_proxy: v2")
 		}, "logins_failing", "no_route"},
 		"an unexpected header": {func(s *busyEdge) func() { return flags(&s.header) }, "logins_failing", "PROXY protocol header"},
-		"a missing header":     {func(s *busyEdge) func() { return s.with("", "connack_timeout: 4s") }, "proxy_mismatch", "send_proxy is off"},
-		"a full node":          {fault(fakecluster.Full, "health: {passive: {fail_timeout: 5s}}"), "endpoint_down", "is down"},
-		"a hung node":          {fault(fakecluster.Hung, "health: {active: {type: mqtt, interval: 1s, timeout: 3s}}"), "endpoint_down", "check failed"},
-		"a lone node":          {fault(fakecluster.Alone, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
-		"a blocked RPC port":   {fault(fakecluster.NotDelivering, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
+		"a missing header": {func(s *busyEdge) func() {
+			s.reload(mqttTo("emqx", "connack_timeout: 4s, endpoints: "+endpoints(startBrokerWith(s.t, broker.Options{ProxyProtocol: true}).Addr())))
+			return func() { s.with("", "send_proxy: v2") }
+		}, "proxy_mismatch", "send_proxy is off"},
+		"a full node":        {fault(fakecluster.Full, "health: {passive: {fail_timeout: 5s}}"), "endpoint_down", "is down"},
+		"a hung node":        {fault(fakecluster.Hung, "health: {active: {type: mqtt, interval: 1s, timeout: 3s}}"), "endpoint_down", "check failed"},
+		"a lone node":        {fault(fakecluster.Alone, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
+		"a blocked RPC port": {fault(fakecluster.NotDelivering, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
 		"a slow node": {func(s *busyEdge) func() {
 			s.nodes[1].SetLoginDelay(2 * time.Second)
 			return func() { s.nodes[1].SetLoginDelay(0) }
@@ -208,7 +212,7 @@ func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 			s.with("", "send_proxy: v2, health: {active: {type: mqtt, interval: 1s, timeout: 10s, fall: 1}}")
 			crowd(s.t, s.edge, 4)
 			s.nodes[1].SetFault(fakecluster.Full)
-			s.awaitState(s.nodes[1].Addr(), false)
+			s.awaitState(s.nodes[1].Addr(), false, "check failed")
 			s.command("drain", "emqx", s.nodes[0].Addr())
 			return func() { s.nodes[1].SetFault(fakecluster.Healthy) }
 		}, "drain_paused", "no endpoint of emqx"},

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -34,7 +35,7 @@ func (s *setup) noteRelayed() {
 
 // noteRefusal records a refusal as a failed login, unless an operator wants it or the client has not tried to log in.
 func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) {
-	device := f.Progress >= refused.SentConnect || r.commonName != "" || reason.ForOperators(r.reason) || refused.IsDeliberate(r.err)
+	device := f.Progress >= refused.SentConnect || r.commonName != "" || reason.ForOperators(r.reason) || refused.RejectsServer(r.err)
 	switch r.reason {
 	case reason.Blocked, reason.Kicked, reason.Revoked, reason.Shutdown:
 		return
@@ -49,5 +50,8 @@ func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) 
 	}
 	// The name in a rejected certificate tells apart devices that share an address.
 	client := cmp.Or(uint64(balancer.KeyOf(r.commonName)), s.client.identity())
+	if refused.IsProxyMismatch(r.reason, r.err) { // Only the load balancer's address is known, so each connection counts as a client.
+		client, device = rand.Uint64(), true
+	}
 	s.noteLogin(client, &logins.Failure{Reason: r.reason, What: x.What, Remedy: x.Remedy, Doubtful: !device})
 }

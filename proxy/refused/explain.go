@@ -139,12 +139,15 @@ func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 	return x
 }
 
-// IsDeliberate reports whether an error shows a peer that was set up to use the listener, although it has not sent CONNECT: a load balancer
-// with a PROXY header, or a device that checks the server's certificate. Scanners do neither. err may be nil.
-func IsDeliberate(err error) bool {
+// IsProxyMismatch reports whether a load balancer and the listener disagree about the PROXY protocol. err may be nil.
+func IsProxyMismatch(why string, err error) bool {
+	return why == reason.ProxyInvalid || why == reason.ProxyUntrusted || strings.Contains(Text(why, err), "PROXY protocol header")
+}
+
+// RejectsServer reports whether a client has checked the server's certificate and rejected it, which scanners do not. err may be nil.
+func RejectsServer(err error) bool {
 	text := Text("", err)
-	return strings.Contains(text, "PROXY protocol header") || strings.Contains(text, "bad record MAC") ||
-		strings.Contains(text, "remote error: tls:") && strings.Contains(text, "certificate")
+	return strings.Contains(text, "bad record MAC") || strings.Contains(text, "remote error: tls:") && strings.Contains(text, "certificate")
 }
 
 // Text returns the details of a refusal, or its reason in words if there are none.
