@@ -32,7 +32,7 @@ export class Attention {
     const clipped = () => [...$("problems").querySelectorAll("li:not([hidden]) > p")].some((p) => p.scrollHeight > p.clientHeight + 1);
     button.hidden = !this.expanded && !more && !clipped();
     button.ariaExpanded = this.expanded;
-    text(button, this.expanded ? "Show less" : more ? `Show all ${count(all.length)}` : "Show the full text");
+    text(button, this.expanded ? "Show less" : more ? `Show all ${count(all.length)}` : "Show more");
   }
 
   // showItems updates the list in place, so that the focus and selected text stay.
