@@ -145,7 +145,8 @@ func (c *calls) describe(u *admin.Upstream) {
 		if ep.Up = ep.Up && p.Connected; !ep.Up && ep.DownSince.IsZero() {
 			ep.DownSince = p.Since
 		}
-		if p.Reason != "" {
+		// The pool and the provider may both have the error of a failed connection.
+		if cause, _, _ := strings.Cut(strings.TrimPrefix(p.Reason, "not connected: "), ", next try"); !strings.Contains(ep.Reason, cause) {
 			ep.Reason = strings.TrimPrefix(ep.Reason+"; "+p.Reason, "; ")
 		}
 	}

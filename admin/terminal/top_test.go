@@ -22,6 +22,7 @@ import (
 	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/problem"
 )
 
 // patience bounds every wait for something that has to happen.
@@ -36,6 +37,7 @@ func watched() *top {
 		return admin.Status{
 			Version: admin.Version{Version: "1.2.0", Started: noon.Add(-75 * time.Hour)}, Ready: true, Time: at,
 			Listeners: src.Listeners(), Upstreams: src.Upstreams(), Members: src.Members(), Certificates: src.Certificates(),
+			Attention: []admin.Problem{since(12*time.Minute, problem.New(problem.EndpointDown, "endpoint a", "endpoint [2001:db8::16]:1883 of upstream emqx is down"))},
 		}
 	}
 	t.update(status(noon.Add(-2*time.Second)), src.History(0), journal.EventList{})
