@@ -10,9 +10,10 @@ import (
 
 	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
-// Block keeps an MQTT client out until a time. A list of them is the answer of /api/v1/blocked.
+// Block keeps a client or a group of clients out until a time. A list of them is the answer of /api/v1/blocked.
 type Block = intent.Ban
 
 // Blocking is what a new block has done.
@@ -35,7 +36,12 @@ func (s *Server) block(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) unblock(w http.ResponseWriter, r *http.Request) {
-	switch err := s.o.Control.Unblock(r.URL.Query().Get("client_id")); {
+	f, err := group.Parse(r.URL.Query())
+	if err != nil {
+		fail(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	switch err := s.o.Control.Unblock(f); {
 	case errors.Is(err, intent.ErrNotBanned):
 		fail(w, http.StatusNotFound, err.Error())
 	case err != nil:
@@ -54,9 +60,13 @@ func (c *Client) Block(ctx context.Context, clientID string, lasts time.Duration
 	return request[Blocking](ctx, c, http.MethodPost, "/api/v1/blocked?"+q.Encode())
 }
 
-// Unblock lets a client in again.
-func (c *Client) Unblock(ctx context.Context, clientID string) error {
-	return c.call(ctx, http.MethodDelete, "/api/v1/blocked?"+url.Values{"client_id": {clientID}}.Encode(), nil)
+// Unblock ends the block that has this filter.
+func (c *Client) Unblock(ctx context.Context, f group.Filter) error {
+	path := kickPath // An older server says that it is too old, and not that there is no such block.
+	if f == (group.Filter{ClientID: f.ClientID}) {
+		path = "/api/v1/blocked"
+	}
+	return c.call(ctx, http.MethodDelete, path+"?"+f.Query().Encode(), nil)
 }
 
 // Blocked requests the clients that are kept out.

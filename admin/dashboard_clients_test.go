@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
 )
 
@@ -42,7 +43,11 @@ func handlesClients(t *testing.T, b *browser) {
 	p.click("[value=local]")
 	p.press("Block")
 	p.until(`document.querySelector("#blocked").innerText.match(/absent\+1.*on this edge/s)`)
-	want := []string{"kick dev-7", "block " + odd + " 2h0m0s", "unblock " + odd, "block local absent+1 1h0m0s"}
+	s.Locked(func() { s.Blocks = append(s.Blocks, admin.Block{Username: "a&b", Until: time.Now().Add(time.Hour)}) })
+	p.press("Unblock user name a&b")
+	p.press("Unblock")
+	p.says("The block of the user name a&b has ended.")
+	want := []string{"kick dev-7", "block " + odd + " 2h0m0s", "unblock " + odd, "block local absent+1 1h0m0s", "unblock username=a%26b"}
 	if got := s.Calls(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -39,6 +39,10 @@ GET  /api/v1/reconnects            client ids that reconnect unusually often: ?c
 GET  /api/v1/blocked               blocked clients
 POST /api/v1/blocked               ?client_id=X &for=1h &local=true
 DELETE /api/v1/blocked             ?client_id=X
+POST /api/v1/kick                  disconnects a group on all edges: the filters of connections, and ?local=true
+                                   &for=1h also blocks one client_id, client_id_prefix, username or address
+GET  /api/v1/kick/preview          how many connections that would close
+DELETE /api/v1/kick                ends the block of a client_id, client_id_prefix, username or address
 GET  /api/v1/status                everything that mqedge status shows
 GET  /api/v1/events                ?since=ID
 GET  /api/v1/history               ?since=NUMBER
@@ -129,6 +133,8 @@ func (s *Server) handler(loopback bool) http.Handler {
 	route("/api/v1/blocked", methods{
 		http.MethodGet: func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, orEmpty(src.Blocked())) }, http.MethodPost: s.block, http.MethodDelete: s.unblock,
 	})
+	route(kickPath, methods{http.MethodPost: s.kickGroup, http.MethodDelete: s.unblock})
+	route(kickPath+"/preview", methods{http.MethodGet: s.kickGroup})
 	route("/api/v1/drains/{command}", methods{http.MethodGet: s.drainProgress})
 	route("/api/v1/upstreams/{upstream}/rebalance", methods{http.MethodPost: s.rebalance})
 	for _, target := range []string{"/api/v1/hosts/{host}", "/api/v1/nodes/{node}", "/api/v1/upstreams/{upstream}/endpoints/{endpoint}", "/api/v1/endpoints/{endpoint}"} {

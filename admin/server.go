@@ -83,8 +83,10 @@ type Control interface {
 	Kick(clientID string) int
 	// Block closes the connections of an MQTT client, and refuses it for a time: on all edges, or with local on this edge alone.
 	Block(clientID string, lasts time.Duration, local bool) (Blocking, error)
-	// Unblock ends that. The error is [intent.ErrNotBanned] if there is nothing to end.
-	Unblock(clientID string) error
+	// KickGroup closes the connections that match a filter, on all edges, and may block their group.
+	KickGroup(context.Context, group.Filter, KickOptions) (Kicking, error)
+	// Unblock ends the block that has this filter. The error is [intent.ErrNotBanned] if there is nothing to end.
+	Unblock(group.Filter) error
 }
 
 // Drain is how an endpoint is drained. The zero value evicts its clients over the time in the configuration.

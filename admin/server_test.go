@@ -90,8 +90,17 @@ func (p *process) Rebalance(upstream string, how Drain) (time.Duration, maintena
 	return *how.Over, outcome(how.Local), nil
 }
 
-func (p *process) Unblock(id string) error {
-	if id == "dev-7" {
+func (p *process) KickGroup(_ context.Context, f group.Filter, o KickOptions) (Kicking, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !o.DryRun {
+		p.kicked = append(p.kicked, f.Query().Encode())
+	}
+	return Kicking{Matching: 2}, nil
+}
+
+func (p *process) Unblock(f group.Filter) error {
+	if f.ClientID == "dev-7" {
 		return nil
 	}
 	return intent.ErrNotBanned

@@ -48,6 +48,22 @@ func denyOnOpenConnections(r *rig) {
 	r.awaitRecord(r.refusalsListed, alice, "denied", 1)
 }
 
+func blockedNetwork(r *rig) {
+	r.start(setup{})
+	blocked, other := r.mustServe(alice, reply), r.mustServe(bob, reply)
+	r.command("kick", "--address", alice, "--for", "1h", "--yes")
+	eventually(r.t, func() string {
+		if blocked.ask(reply) == nil {
+			return "the blocked client is still served"
+		}
+		return ""
+	})
+	r.mustRefuse(alice, r.denied)
+	must.Succeed(r.t, other.ask(reply))
+	r.command("kick", "--address", alice, "--undo")
+	r.mustServe(alice, reply)
+}
+
 func routesRefuse(r *rig) {
 	s := setup{routes: "{source: [" + bob + "], refuse: true}"}
 	r.start(s)

@@ -40,6 +40,7 @@ func promises() []promise {
 		{"allow and deny", allowAndDeny, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"deny after reload", denyAfterReload, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"deny when open", denyOnOpenConnections, "grpc http1 http2", map[string]string{"mqtt": noRequests, "mqtt_ws": noRequests, "tcp": noRequests}},
+		{"blocked network", blockedNetwork, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"routes", routesRefuse, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"forwarded identity", forwardedIdentity, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"certificate", certificateIdentity, "mqtt mqtt_ws tcp grpc http1 http2", nil},

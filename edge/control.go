@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
@@ -82,10 +83,17 @@ func (c *control) Rebalance(upstream string, how admin.Drain) (time.Duration, ma
 }
 
 func (c *control) Block(clientID string, lasts time.Duration, local bool) (admin.Blocking, error) {
-	return c.maintenance.Ban(clientID, lasts, local, time.Now())
+	if clientID == "" {
+		return admin.Blocking{}, errors.New("the client id is empty")
+	}
+	return c.maintenance.Ban(group.Filter{ClientID: clientID}, lasts, local, time.Now())
 }
 
-func (c *control) Unblock(clientID string) error { return c.maintenance.Unban(clientID, time.Now()) }
+func (c *control) KickGroup(ctx context.Context, f group.Filter, o admin.KickOptions) (admin.Kicking, error) {
+	return c.maintenance.Kick(ctx, f, o)
+}
+
+func (c *control) Unblock(f group.Filter) error { return c.maintenance.Unban(f, time.Now()) }
 
 // settable returns the indexes of the routes whose share can be set by hand, by upstream. For an upstream that is the route with a share, or else the one for all
 // clients, so that a route for some test clients may lead there, too. If there are several, none is meant.

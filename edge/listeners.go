@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"syscall"
@@ -43,7 +44,10 @@ func (p *planner) useListener(name string) (*listener, error) {
 		s.Challenge = p.answers.HTTP
 	}
 	l.settings, s.Ready = s, p.takesClients
-	s.Blocked = func(clientID string) bool { return coordinator.Banned(clientID, time.Now()) }
+	s.Blocked = func(clientID, username string, address netip.Addr) bool {
+		until := coordinator.BannedUntil(clientID, username, address)
+		return !until.IsZero() && time.Now().Before(until) // Most calls need not read the clock.
+	}
 	s.Arrived = func(a served.Arrival) { coordinator.Arrived(a, time.Now()) }
 	s.Reconnects = &p.reconnects
 	if c.MaxHalfOpen == configs.Auto {

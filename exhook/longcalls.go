@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -54,6 +55,9 @@ func (l *longCall) Info() served.Info {
 	}
 	return info
 }
+
+// Traits is zero, because the call ends with its connection.
+func (l *longCall) Traits() group.Client { return group.Client{} }
 
 func (l *longCall) Destination() (upstream string, byShare bool) { return l.list.upstream, false }
 

@@ -45,8 +45,9 @@ func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) 
 // listener without routes.
 func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	s := g.conn.listener.settings.Load()
-	if s.Routes == nil && len(s.Headers) == 0 && s.Route.Calls == g.home && !s.Forwards(&g.peer) && s.Allows(g.peer.Addr().Addr()) {
-		return grpcrelay.Admission{Source: g.peer.Addr().Addr()}
+	peer := g.peer.Addr().Addr()
+	if s.Routes == nil && len(s.Headers) == 0 && s.Route.Calls == g.home && !s.Forwards(&g.peer) && s.Allows(peer) && !s.Bans("", "", peer) {
+		return grpcrelay.Admission{Source: peer}
 	}
 	fields := h.Forwarded()
 	d, release, refused := g.conn.listener.decideRequest(s, &g.peer, &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()})
@@ -56,7 +57,7 @@ func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	if refused == nil && (d.Upstream() == nil || d.Upstream().Calls == nil) {
 		refused = refusalOf(access.ErrNoRoute)
 	}
-	a := grpcrelay.Admission{Source: g.peer.Addr().Addr(), Release: release}
+	a := grpcrelay.Admission{Source: peer, Release: release}
 	if refused != nil {
 		a.Code, a.Text = statusOf(refused.reason), "mqedge: "+refused.text()
 		g.conn.logRequest(accesslog.Record{
@@ -78,7 +79,7 @@ func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 // statusOf returns the status of a call that is refused for a reason.
 func statusOf(why string) codes.Code {
 	switch why {
-	case reason.Denied, reason.NoIdentity:
+	case reason.Denied, reason.Blocked, reason.NoIdentity:
 		return codes.PermissionDenied
 	case reason.NoRoute:
 		return codes.Unimplemented

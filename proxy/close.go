@@ -32,10 +32,21 @@ func (c *conn) Close(why string, within time.Duration) {
 	case reason.Revoked: // A graceful close would wait for requests and calls, which the client can keep open.
 		c.closeNow(why)
 	case reason.Kicked:
-		c.closeSoon(why, within)
+		c.closeKicked(within)
 	default:
 		c.closeGracefully(why, within)
 	}
+}
+
+// closeKicked does not wait for requests, or for the calls of a blocked client, because the client can keep them open. Other calls may be
+// EMQX's hooks, which must not fail only because a filter was wide.
+func (c *conn) closeKicked(maxWait time.Duration) {
+	t := c.Traits()
+	if t.Protocol == string(HTTP) || t.Protocol == string(GRPC) && c.listener.settings.Load().Bans("", "", t.Address) {
+		c.closeNow(reason.Kicked)
+		return
+	}
+	c.closeSoon(reason.Kicked, maxWait)
 }
 
 // closeSoon is closeGracefully, except that a client which has not been answered yet is closed without a packet.

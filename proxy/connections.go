@@ -120,10 +120,15 @@ func (c *conn) matches(f *group.Filter) bool {
 	return f.Matches(&traits)
 }
 
-// traits does not allocate, because it is called for a million connections at a time.
+// traits agrees with the list of connections, which shows a load balancer's own address for its HTTP and gRPC connections.
 func (c *conn) traits() group.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.traitsLocked()
+}
+
+// traitsLocked does not allocate, because it is called for a million connections at a time.
+func (c *conn) traitsLocked() group.Client {
 	lease, own := c.traffic().lease()
 	p, connect := c.client.protocol(), c.client.connect.unpack()
 	t := group.Client{

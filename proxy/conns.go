@@ -3,8 +3,10 @@ package proxy
 import (
 	"cmp"
 	"iter"
+	"net/netip"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -71,6 +73,24 @@ func (c *conn) Info() served.Info {
 	return info
 }
 
+// Traits implements [served.Conn].
+func (c *conn) Traits() group.Client {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t := c.traitsLocked()
+	switch p := c.pair.(type) {
+	case *requests:
+		if address, forwards := p.named(p.Upgrade()); forwards {
+			t.Address = address
+		}
+	case *callsPair:
+		if c.listener.settings.Load().Forwards(&p.gate.peer) {
+			t.Address = netip.Addr{}
+		}
+	}
+	return t
+}
+
 // Destination implements [served.Conn].
 func (c *conn) Destination() (upstream string, byShare bool) {
 	c.mu.Lock()
@@ -134,7 +154,7 @@ func (t oneEndpoint) lease() (balancer.Lease, bool) {
 func (t oneEndpoint) destination(s *Settings) (upstream string, byShare bool) {
 	c, client := t.conn, t.conn.client.forRoutes()
 	switch {
-	case !s.Allows(client.Source) || s.Bans(client.ClientID):
+	case !s.Allows(client.Source) || s.Bans(client.ClientID, client.Username, client.Source):
 		return "", false
 	case s.Routes == nil:
 		return s.Route.Name, c.byShare

@@ -233,7 +233,7 @@ func TestArrivalsSayWhetherTheUpstreamAcceptedTheClient(t *testing.T) {
 func TestABannedClientIsNoArrival(t *testing.T) {
 	t.Parallel()
 	s := settings(MQTT)
-	s.Blocked = func(string) bool { return true }
+	s.Blocked = func(id, _ string, _ netip.Addr) bool { return id != "" }
 	reported := arrivals(s)
 	r := newRig(t, s)
 	send(t, r.dial(t), testmqtt.Connect("device", 0))

@@ -3,11 +3,12 @@ package proxy
 import (
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/web"
 )
 
-// endlessResponse implements [served.Conn] for one response of an HTTP connection. Only drains, failed endpoints and a shutdown evict it.
+// endlessResponse implements [served.Conn] for one response of an HTTP connection. Only drains, failed endpoints, kicks and a shutdown evict it.
 type endlessResponse struct {
 	served.Immovable
 	requests *requests
@@ -23,6 +24,12 @@ func (e *endlessResponse) Info() served.Info {
 		info.State = served.Closing
 	}
 	return info
+}
+
+// Traits has the address of a client behind a load balancer, whose connection must stay open for the others.
+func (e *endlessResponse) Traits() group.Client {
+	address, _ := e.requests.named(e.response.Request)
+	return group.Client{Address: address}
 }
 
 func (e *endlessResponse) Destination() (upstream string, byShare bool) {

@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"net"
+	"net/netip"
 	"testing"
 )
 
@@ -12,7 +13,7 @@ func TestABlockedClientIsRefusedBeforeAnEndpointIsTried(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			e := newEndpoint(t, broker)
 			s := settings(MQTT)
-			s.Blocked = func(id string) bool { return id == "unwanted\xff" }
+			s.Blocked = func(id, _ string, _ netip.Addr) bool { return id == "unwanted\xff" }
 			r := newRig(t, s, e.addr)
 			client := r.dial(t)
 			send(t, client, connects("unwanted\xff")[version])
@@ -35,7 +36,7 @@ func TestAClientIsRefusedIfTheEndpointAssignsABlockedID(t *testing.T) {
 		c.Read(make([]byte, 1))
 	})
 	s := settings(MQTT)
-	s.Blocked = func(id string) bool { return id == "emqx-7" }
+	s.Blocked = func(id, _ string, _ netip.Addr) bool { return id == "emqx-7" }
 	r := newRig(t, s, e.addr)
 	client := r.dial(t)
 	send(t, client, connects("")["5"])

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/access"
@@ -173,7 +174,7 @@ func (h *mqttHandler) sendConnack(s *setup, upstream net.Conn, response []byte) 
 	if s.pending.Canceled() {
 		return nil, &refusal{status: 503}
 	}
-	if connect := &s.client.connect; connect.assigned() && s.settings.Bans(connect.unpack().ClientID) { // the id was not known at the decision
+	if connect := &s.client.connect; connect.assigned() && s.settings.Bans(connect.unpack().ClientID, "", netip.Addr{}) { // the id was not known at the decision
 		return nil, refusalOf(access.ErrBanned)
 	}
 	l, packets, forwarded := s.listener, h.follower(s, response), false

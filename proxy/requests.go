@@ -3,6 +3,7 @@ package proxy
 import (
 	"net"
 	"net/http"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -88,6 +89,17 @@ func (c *requests) responses() (all []served.Conn) {
 		all = append(all, &endlessResponse{requests: c, response: response})
 	}
 	return all
+}
+
+// named returns the client that a load balancer names in a request, which may be nil. The address is zero if there is none. forwards says
+// whether the peer is such a load balancer.
+func (c *requests) named(r *http.Request) (address netip.Addr, forwards bool) {
+	s := c.conn.listener.settings.Load()
+	if forwards = s.Forwards(&c.peer); forwards && r != nil {
+		client, _ := s.Identify(&c.peer, requestOf(HTTP, r).Forwarded) // A refused client has an address too.
+		address = client.Named().Addr().WithZone("")
+	}
+	return address, forwards
 }
 
 // upstreamFor returns the upstream that would get a request under some settings, or "" if none would. s may be nil.

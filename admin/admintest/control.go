@@ -1,6 +1,7 @@
 package admintest
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 // control records calls, and changes the scene as the real ones would.
@@ -121,9 +123,22 @@ func (s control) Block(id string, lasts time.Duration, local bool) (admin.Blocki
 	return admin.Blocking{Outcome: maintenance.Outcome{Unsaved: s.Unsaved}, Ban: b, Kicked: s.disconnect(id)}, nil
 }
 
-func (s control) Unblock(id string) error {
-	s.record("unblock", admin.Drain{}, id)
-	s.Locked(func() { s.Blocks = slices.DeleteFunc(s.Blocks, func(b admin.Block) bool { return b.ClientID == id }) })
+func (s control) KickGroup(_ context.Context, f group.Filter, o admin.KickOptions) (k admin.Kicking, _ error) {
+	k.Matching, _ = s.Source().Connections(f, 0)
+	k.Edges = append([]maintenance.EdgeKick{{Edge: host, State: maintenance.Complete, Matching: k.Matching}}, s.OtherEdges...)
+	if o.DryRun {
+		return k, nil
+	}
+	s.record("kick", admin.Drain{Local: o.Local}, f.Query().Encode(), o.Lasts.String())
+	if o.Lasts > 0 {
+		k.Ban, k.Unsaved = &admin.Block{Username: f.Username, Until: time.Now().Add(o.Lasts)}, s.Unsaved
+	}
+	return k, nil
+}
+
+func (s control) Unblock(f group.Filter) error {
+	s.record("unblock", admin.Drain{}, cmp.Or(f.ClientID, f.Query().Encode()))
+	s.Locked(func() { s.Blocks = slices.DeleteFunc(s.Blocks, func(b admin.Block) bool { return b.Filter() == f }) })
 	return nil
 }
 

@@ -17,15 +17,16 @@ import (
 
 // Scene is a process whose state a test decides. While it is served, change its fields within [Scene.Locked].
 type Scene struct {
-	Now       admin.Status
-	List      journal.EventList
-	Samples   journal.History
-	Periods   journal.Day
-	Clients   []proxy.Connection
-	NotServed []refused.Entry
-	Blocks    []admin.Block
-	NotReady  string // the reason
-	Refusal   error  // of Reload and Upgrade
+	Now        admin.Status
+	List       journal.EventList
+	Samples    journal.History
+	Periods    journal.Day
+	Clients    []proxy.Connection
+	NotServed  []refused.Entry
+	Blocks     []admin.Block
+	OtherEdges []maintenance.EdgeKick // Their parts in the kick of a group.
+	NotReady   string                 // the reason
+	Refusal    error                  // of Reload and Upgrade
 
 	Unsaved  string               // Why commands are not saved.
 	Emptied  []string             // The upstreams that any drain leaves without an endpoint.

@@ -4,25 +4,35 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
 )
 
-// RenderBlocked writes the clients that are kept out as a table, as [RenderConnections] does.
+// RenderBlocked writes the blocked clients and groups as a table, as [RenderConnections] does.
 func RenderBlocked(w io.Writer, list []admin.Block, now time.Time, width int) error {
 	if len(list) == 0 {
 		_, err := fmt.Fprintln(w, "no client is blocked")
 		return err
 	}
 	p := page{width: cmp.Or(max(width, 0), 1<<20)}
-	rows := []row{{cells: []string{"CLIENT ID", ">ENDS IN", "SET BY"}}}
+	rows := []row{{cells: []string{"BLOCKED", ">ENDS IN", "SET BY", "KIND"}}}
 	for _, b := range list {
 		by := orDash(b.By)
 		if b.Local {
 			by += ", on this edge only"
 		}
-		rows = append(rows, row{cells: []string{keepEnd(visible(b.ClientID), widestClientID), age(b.Until.Sub(now)), by}})
+		for parameter, values := range b.Filter().Query() { // There is one. Its kind is the name of its flag.
+			rows = append(rows, row{cells: []string{keepEnd(visible(values[0]), widestClientID), age(b.Until.Sub(now)), by, strings.ReplaceAll(parameter, "_", "-")}})
+		}
+	}
+	if !slices.ContainsFunc(list, func(b admin.Block) bool { return b.ClientID == "" }) {
+		rows[0].cells[0] = "CLIENT ID"
+		for i := range rows {
+			rows[i].cells = rows[i].cells[:3]
+		}
 	}
 	p.table(rows)
 	return p.write(w)

@@ -67,7 +67,7 @@ function drainTime() {
   return over;
 }
 
-// disconnect, blockByID and unblock give done a message, and in gone the idQuery of a client that was disconnected.
+// disconnect and blockByID give done a message, and in gone the idQuery of a client that was disconnected.
 export function disconnect(drains, c, done) {
   const time = timeField("1h"), edges = edgeChoice(drains);
   const then = choice("Afterwards", { kick: ["let the client connect again"], block: ["block the client for ", time.element] });
@@ -104,16 +104,6 @@ async function block(c, time, edges) {
   const result = await change("POST", `api/v1/blocked?${idQuery(c)}&for=${time.read()}&local=${edges.local()}`);
   const warning = result.assigned ? " EMQX assigned this client id, so the client may return with a different one. To prevent that, add its address to the listener's deny list." : "";
   return { gone: idQuery(c), message: `${idOf(c)} is blocked until ${clock(new Date(result.block.until))}.${warning}` };
-}
-
-export function unblock(b, done) {
-  ask({
-    title: `Unblock ${idOf(b)}?`,
-    parts: ["The client will be able to connect again immediately."],
-    button: () => "Unblock",
-    submit: () => change("DELETE", "api/v1/blocked?" + idQuery(b)),
-    done: () => done({ message: `${idOf(b)} can connect again.` }),
-  });
 }
 
 export function reload(done) {

@@ -1,8 +1,9 @@
 // Finding connected clients, and the list of blocked ones.
 
-import { get, list } from "./api.js";
+import { change, get, list } from "./api.js";
 import { idOf, idQuery } from "./clientid.js";
 import * as actions from "./actions.js";
+import { ask } from "./dialog.js";
 import { $, el, state, text } from "./dom.js";
 import { count, endpointLabel, plural, span } from "./format.js";
 import { actionColumn, compare, Table } from "./table.js";
@@ -66,10 +67,10 @@ export class Clients {
 
   blockedTable() {
     return new Table("Blocked clients", [
-      { label: "Client id", kind: "name", value: idOf },
+      { label: "Client or group", kind: "name", value: (b) => blockTarget(b).name },
       { label: "Expires in", kind: "text", value: (b) => span((Date.parse(b.until) - this.page.now) / 1000) },
       { label: "Blocked", kind: "state", value: (b) => state("plain", b.local || !b.by ? "on this edge" : "on all edges", b.by && `set on ${b.by}`) },
-      actionColumn((b) => this.page.allowed() && { verb: "Unblock", object: idOf(b), run: () => actions.unblock(b, (result) => this.changed(result)) }),
+      actionColumn((b) => this.page.allowed() && { verb: "Unblock", object: blockTarget(b).name, run: () => unblock(b, (result) => this.changed(result)) }),
     ], { stack: true });
   }
 
@@ -84,7 +85,7 @@ export class Clients {
     this.offer(s.upstreams.filter((u) => u.protocol !== "grpc").flatMap((u) => u.endpoints));
     this.found.update(this.rows);
     $("blocked").hidden = !blocked.length;
-    this.blocked.update(blocked.map((b) => ({ ...b, key: idQuery(b) + "|" + b.local })));
+    this.blocked.update(blocked.map((b) => ({ ...b, key: blockTarget(b).query + "|" + b.local })));
   }
 
   // offer lists endpoints in the form. Replacing the options would close an open list, so it is done only for a change.
@@ -134,4 +135,23 @@ async function find(query) {
   if (!typed || total <= items.length) return found;
   const exact = await get(`${path}&${idQuery({ client_id: typed })}`);
   return { items: [...exact, ...items.filter((c) => c.client_id !== typed)].slice(0, limit), total };
+}
+
+// blockTarget returns whom a block refuses: as a name for people, and as the parameter that ends the block.
+function blockTarget(b) {
+  const kinds = { client_id_prefix: "client ids beginning with", username: "user name", address: "network" };
+  const field = Object.keys(kinds).find((name) => b[name]);
+  if (!field) return { name: idOf(b), query: idQuery(b) };
+  return { name: `${kinds[field]} ${idOf({ client_id: b[field] })}`, query: `${field}=${encodeURIComponent(b[field])}`, group: true };
+}
+
+function unblock(b, done) {
+  const { name, query, group } = blockTarget(b);
+  ask({
+    title: `Unblock ${name}?`,
+    parts: [`${group ? "These clients" : "The client"} will be able to connect again immediately.`],
+    button: () => "Unblock",
+    submit: () => change("DELETE", "api/v1/blocked?" + query),
+    done: () => done({ message: group ? `The block of the ${name} has ended.` : `${name} can connect again.` }),
+  });
 }

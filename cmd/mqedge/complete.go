@@ -204,6 +204,17 @@ func usernames(ctx context.Context, c *admin.Client, _ []string, _ string) ([]ca
 	return groupValues(groups, "connection"), err
 }
 
+// amongRefused replaces the completers that offer the names of connected clients.
+func amongRefused(connected completer, parameter string) completer {
+	switch parameter {
+	case "client_id":
+		return refusedIDs
+	case "username":
+		return refusedValues(group.ByUsername)
+	}
+	return connected
+}
+
 // refusedValues completes what the largest groups of refused clients have in common.
 func refusedValues(by group.By) completer {
 	return func(ctx context.Context, c *admin.Client, _ []string, _ string) ([]candidate, error) {

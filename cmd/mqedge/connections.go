@@ -54,7 +54,7 @@ Exit codes: 0 success, 1 mqedge did not respond, or --client-id found no client.
 		},
 	}
 	f.add(cmd)
-	f.addFilters(cmd, clientIDs, usernames)
+	f.addFilters(cmd, nil)
 	f.addBy(cmd, false)
 	cmd.Flags().IntVar(&l.limit, "limit", defaultConnections, "show at most this `NUMBER` of connections or groups")
 	cmd.Flags().BoolVar(&l.wide, "wide", false, "show all columns, such as the user name, even if the terminal is too narrow")

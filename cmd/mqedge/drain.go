@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -128,7 +127,7 @@ func (d *drain) forecast(ctx context.Context, cmd *cobra.Command, c *admin.Clien
 
 func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t intent.Target) error {
 	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
-	if !d.yes && isTerminal(cmd.InOrStdin()) && isTerminal(out) {
+	if !d.yes && canAsk(cmd) {
 		if err := d.confirm(ctx, cmd, c, t); err != nil {
 			return err
 		}
@@ -164,18 +163,9 @@ func (d *drain) confirm(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	if err != nil || len(preview.Emptied) == 0 {
 		return err
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "This leaves no endpoint in %s, so clients will be refused.\nDrain anyway? [y/N] ", admin.Printable(strings.Join(preview.Emptied, ", ")))
-	typed := make(chan string, 1)
-	go func() { // Ctrl-C cannot interrupt this read. It ends with the process.
-		line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
-		typed <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case word := <-typed:
-		if word == "y" || word == "yes" {
-			return nil
-		}
-	case <-ctx.Done():
+	emptied := admin.Printable(strings.Join(preview.Emptied, ", "))
+	if confirmed(ctx, cmd, "This leaves no endpoint in "+emptied+", so clients will be refused.\nDrain anyway?") {
+		return nil
 	}
 	return errors.New("nothing was drained")
 }

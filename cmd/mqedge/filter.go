@@ -13,34 +13,37 @@ import (
 // filterFlag is a flag that selects clients. Its parameter in the API has underscores in place of the dashes.
 type filterFlag struct {
 	name, usage string
-	values      completer // It may be nil.
+	values      completer // They are for open connections.
 }
 
 // filterFlags returns the flags that connections, refused and kick share. Each usage continues "only".
-func filterFlags(ids, usernames completer) []filterFlag {
+func filterFlags() []filterFlag {
 	return []filterFlag{
-		{"client-id", "the client with this MQTT client `ID`", ids},
-		{"client-id-prefix", "clients whose MQTT client id begins with this `TEXT`", nil},
+		{"client-id", "the client with this MQTT client `ID`", clientIDs},
+		{"client-id-prefix", "clients whose MQTT client id begins with this `TEXT`", oneOf()},
 		{"username", "clients with this MQTT user `NAME`", usernames},
-		{"address", "clients with this IP `ADDRESS`, or in this network, such as 10.0.0.0/24", nil},
-		{"identity", "clients whose certificate has this `NAME`: its common name, or what tls.identity chooses", nil},
+		{"address", "clients with this IP `ADDRESS`, or in this network, such as 10.0.0.0/24", oneOf()},
+		{"identity", "clients whose certificate has this `NAME`: its common name, or what tls.identity chooses", oneOf()},
 		{"listener", "clients of the listener `NAME`", listenerNames},
 		{"upstream", "clients of the upstream `NAME`", upstreamNames},
 		{"endpoint", "clients of this `ENDPOINT`: its name, or its address with or without the port", endpointNames},
 		{"tls-version", "clients with this `VERSION` of TLS, such as 1.0; none selects clients without TLS", oneOf(group.Values("tls_version")...)},
-		{"tls-cipher", "clients with this `TEXT` in their cipher suite, such as CBC", nil},
+		{"tls-cipher", "clients with this `TEXT` in their cipher suite, such as CBC", oneOf()},
 		{"mqtt-version", "clients with this `VERSION` of MQTT: 3.1, 3.1.1 or 5", oneOf(group.Values("mqtt_version")...)},
 		{"protocol", "clients with this `PROTOCOL`: mqtt, mqtt_ws, tcp, grpc or http", oneOf(group.Values("protocol")...)},
 	}
 }
 
-// addFilters adds the flags that select clients. The completers are for --client-id and --username.
-func (f *adminFlags) addFilters(cmd *cobra.Command, ids, usernames completer) {
-	for _, flag := range filterFlags(ids, usernames) {
+func (f filterFlag) parameter() string { return strings.ReplaceAll(f.name, "-", "_") }
+
+// addFilters adds the flags that select clients. Unless it is nil, adapt may replace the completer of each parameter.
+func (f *adminFlags) addFilters(cmd *cobra.Command, adapt func(values completer, parameter string) completer) {
+	for _, flag := range filterFlags() {
 		cmd.Flags().String(flag.name, "", "select only "+flag.usage)
-		if flag.values != nil {
-			f.completeFlag(cmd, flag.name, flag.values)
+		if adapt != nil {
+			flag.values = adapt(flag.values, flag.parameter())
 		}
+		f.completeFlag(cmd, flag.name, flag.values)
 	}
 }
 
@@ -58,8 +61,8 @@ func filterOf(cmd *cobra.Command) (group.Filter, error) {
 		return group.Filter{}, err
 	}
 	q := make(url.Values)
-	for _, flag := range filterFlags(nil, nil) {
-		q.Set(strings.ReplaceAll(flag.name, "-", "_"), cmd.Flag(flag.name).Value.String())
+	for _, flag := range filterFlags() {
+		q.Set(flag.parameter(), cmd.Flag(flag.name).Value.String())
 		if _, err := group.Parse(q); err != nil { // The flags before this one were valid.
 			return group.Filter{}, fmt.Errorf("--%s: %w", flag.name, err)
 		}

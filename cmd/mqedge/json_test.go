@@ -44,6 +44,7 @@ func printed() []struct {
 		{"connections --by FIELD", admin.Groups{}},
 		{"refused --by FIELD", admin.Groups{}},
 		{"reconnects", reconnect.Report{}},
+		{"kick FILTERS", admin.Kicking{}},
 		{"kick --list", []admin.Block{}},
 		{"drain --dry-run", maintenance.Forecast{}},
 		{"members", []gossip.Member{}},
@@ -156,6 +157,9 @@ func fill(v reflect.Value, within []reflect.Type) {
 		return
 	case netip.Addr:
 		v.Set(reflect.ValueOf(netip.MustParseAddr("10.0.0.1")))
+		return
+	case netip.Prefix:
+		v.Set(reflect.ValueOf(netip.MustParsePrefix("10.0.0.0/24")))
 		return
 	case netip.AddrPort:
 		v.Set(reflect.ValueOf(netip.MustParseAddrPort("10.0.0.1:1883")))

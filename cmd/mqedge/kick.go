@@ -1,16 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/proxy/group"
 )
 
@@ -18,75 +21,135 @@ func newKick() *cobra.Command {
 	var f adminFlags
 	var k kick
 	cmd := &cobra.Command{
-		Use:   "kick CLIENT_ID",
-		Short: "Disconnect an MQTT client, and optionally block it for a time",
+		Use:   "kick CLIENT_ID | FILTERS",
+		Short: "Disconnect a client or a group, and optionally block it for a time",
 		Long: `Close the connections of an MQTT client to this edge. The client can connect
 again, unless you block it with --for: then all edges of the gossip cluster disconnect
 and refuse it. EMQX also has its own list of banned clients, which applies to all of
 EMQX's listeners.
 
-Only MQTT clients can be blocked. A listener with protocol tcp does not read client ids.
-Write -- before an id that begins with a dash.
+With the filters of mqedge connections in place of an id, all edges close the
+connections that match. The command says how many these are and asks for confirmation;
+without a terminal it needs --yes. --for then takes exactly one of --username, --address,
+--client-id-prefix and --client-id.
 
-Exit codes: 0 success, 1 mqedge did not respond, or the client was not found.`,
+A listener with protocol tcp reads no client ids or user names, so block its clients with
+--address. An id is never a pattern. Write -- before an id that begins with a dash.
+
+Exit codes: 0 success, 1 mqedge did not respond, or no client was found,
+2 --yes is missing, 4 an edge is too old for filters, or has not confirmed the kick.`,
 		SuggestFor: []string{"disconnect", "ban", "block"},
-		Example:    "  mqedge kick dev-7\n  mqedge kick dev-7 --for 1h\n  mqedge kick --list\n  mqedge kick --undo dev-7",
+		Example: `  mqedge kick dev-7
+  mqedge kick dev-7 --for 1h
+  mqedge kick --address 10.0.0.0/24 --dry-run
+  mqedge kick --username acme --for 1h
+  mqedge kick --list
+  mqedge kick --undo dev-7`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case k.list && len(args) > 0:
-				return errors.New("--list shows all blocked clients, and takes no client id")
-			case k.list:
-				return nil
-			case len(args) == 1 && args[0] == "":
-				return errors.New("the client id is empty")
+			if err := k.readTarget(cmd, args); err != nil {
+				return err
 			}
-			return takes(1, 1)(cmd, args)
+			return k.checkFlags(cmd)
 		},
-		ValidArgsFunction: f.complete(k.candidates),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().Changed("for") && k.lasts <= 0 {
-				return errors.New("--for needs a positive duration for which to block the client, such as 1h")
-			}
-			if k.local && k.lasts == 0 {
-				return errors.New("--local requires --for: without --for, kick always affects only this edge")
-			}
-			if k.asJSON && !k.list {
-				return errors.New("--json requires --list")
-			}
-			return f.ask(func(ctx context.Context, c *admin.Client) error {
-				if k.list {
-					return k.show(ctx, c, cmd.OutOrStdout())
-				}
-				return k.run(ctx, c, cmd.OutOrStdout(), cmd.ErrOrStderr(), args[0])
-			})
+		ValidArgsFunction: f.complete(k.orBlocked(clientIDs, "client_id")),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			notePattern(cmd.ErrOrStderr(), k.filter)
+			return f.ask(func(ctx context.Context, c *admin.Client) error { return k.run(ctx, cmd, c) })
 		},
 	}
 	f.addToken(cmd)
-	cmd.Flags().Var(seconds{&k.lasts}, "for", "also refuse the client for this `TIME`, such as 1h, on all edges")
-	cmd.Flags().BoolVar(&k.local, "local", false, "with --for: refuse it on this edge only")
-	cmd.Flags().BoolVar(&k.list, "list", false, "list the blocked clients")
-	cmd.Flags().BoolVar(&k.undo, "undo", false, "end the block of the client")
+	f.addFilters(cmd, k.orBlocked)
+	cmd.Flags().Var(seconds{&k.Lasts}, "for", "also refuse the clients for this `TIME`, such as 1h, on all edges")
+	cmd.Flags().BoolVar(&k.Local, "local", false, "with --for or filters: affect this edge only")
+	cmd.Flags().BoolVar(&k.DryRun, "dry-run", false, "say how many connections match, and change nothing")
+	cmd.Flags().BoolVar(&k.yes, "yes", false, "do not ask for confirmation of a kick with filters")
+	cmd.Flags().BoolVar(&k.list, "list", false, "list the blocked clients and groups")
+	cmd.Flags().BoolVar(&k.undo, "undo", false, "end the block of the client or group")
 	jsonFlag(cmd, &k.asJSON)
-	cmd.PreRunE = exclusive("for", "list", "undo")
 	return cmd
 }
 
 type kick struct {
-	lasts                     time.Duration // 0 = the client can connect again
-	local, list, undo, asJSON bool
+	admin.KickOptions
+	filter                  group.Filter
+	byID                    bool // The filter has the client id from the argument.
+	yes, list, undo, asJSON bool
 }
 
-// candidates completes the client id: of connected clients, or with --undo of those that are kept out.
-func (k *kick) candidates(ctx context.Context, c *admin.Client, args []string, typed string) ([]candidate, error) {
-	if !k.undo {
-		return clientIDs(ctx, c, args, typed)
+// readTarget sets the filter from the argument or from the flags.
+func (k *kick) readTarget(cmd *cobra.Command, args []string) (err error) {
+	for _, flag := range filterFlags() {
+		if err := notEmpty(flag.name)(cmd, nil); err != nil {
+			return err
+		}
 	}
-	list, err := c.Blocked(ctx)
-	var ids []candidate
-	for _, b := range list {
-		ids = append(ids, candidate{word: b.ClientID})
+	if k.filter, err = filterOf(cmd); err != nil {
+		return err
 	}
-	return ids, err
+	switch filtered := k.filter != (group.Filter{}); {
+	case k.list && (filtered || len(args) > 0):
+		return errors.New("--list shows all blocked clients, and takes no client id or filter")
+	case filtered && len(args) > 0:
+		return errors.New("write either a client id or filters, not both: --client-id is the filter for an id")
+	case k.list, filtered:
+		return nil
+	case len(args) == 0:
+		return errors.New("kick needs a client id, or a filter such as --username")
+	case len(args) > 1:
+		return errors.New("kick takes one client id: select several clients with a filter, such as --client-id-prefix")
+	case args[0] == "":
+		return errors.New("the client id is empty")
+	}
+	k.filter.ClientID, k.byID = args[0], true
+	return nil
+}
+
+func (k *kick) checkFlags(cmd *cobra.Command) error {
+	if err := cmp.Or(exclusive("for", "list", "undo")(cmd, nil), exclusive("dry-run", "list", "undo")(cmd, nil)); err != nil {
+		return err
+	}
+	switch {
+	case cmd.Flags().Changed("for") && k.Lasts <= 0:
+		return errors.New("--for needs a positive duration for which to block the client, such as 1h")
+	case (k.Lasts > 0 || k.undo) && !intent.Bannable(k.filter):
+		return errors.New("a block has exactly one of --username, --address, --client-id-prefix and --client-id, and no other filter")
+	case k.Local && (k.list || k.undo):
+		return errors.New("--local requires --for or filters, and cannot be used with --list or --undo")
+	case k.Local && k.byID && k.Lasts == 0:
+		return errors.New("--local requires --for: without --for, kick with a client id always affects only this edge")
+	case k.asJSON && (k.undo || k.byID && !k.DryRun):
+		return errors.New("--json requires --list, --dry-run or filters")
+	}
+	return nil
+}
+
+// orBlocked returns a completer that offers the values of connected, or with --undo those that blocks have for a parameter.
+func (k *kick) orBlocked(connected completer, parameter string) completer {
+	return func(ctx context.Context, c *admin.Client, args []string, typed string) (values []candidate, _ error) {
+		if !k.undo {
+			return connected(ctx, c, args, typed)
+		}
+		list, err := c.Blocked(ctx)
+		for _, b := range list {
+			values = append(values, candidate{word: b.Filter().Query().Get(parameter)})
+		}
+		return values, err
+	}
+}
+
+func (k *kick) run(ctx context.Context, cmd *cobra.Command, c *admin.Client) error {
+	out := cmd.OutOrStdout()
+	switch {
+	case k.list:
+		return k.show(ctx, c, out)
+	case k.undo:
+		return k.unblock(ctx, c, out)
+	case k.byID && !k.DryRun:
+		return k.runOne(ctx, c, out, cmd.ErrOrStderr())
+	case k.byID && k.Lasts == 0:
+		k.Local = true // The dry run counts what the command would close.
+	}
+	return k.runGroup(ctx, cmd, c)
 }
 
 func (k *kick) show(ctx context.Context, c *admin.Client, out io.Writer) error {
@@ -100,38 +163,56 @@ func (k *kick) show(ctx context.Context, c *admin.Client, out io.Writer) error {
 	return terminal.RenderBlocked(out, list, time.Now(), terminalWidth())
 }
 
-func (k *kick) run(ctx context.Context, c *admin.Client, out, errs io.Writer, id string) error {
-	if k.undo {
-		if err := c.Unblock(ctx, id); err != nil {
-			return err
-		}
-		_, err := fmt.Fprintln(out, "the client can connect again")
+func (k *kick) unblock(ctx context.Context, c *admin.Client, out io.Writer) error {
+	if err := c.Unblock(ctx, k.filter); err != nil {
 		return err
 	}
-	if k.lasts == 0 {
+	who := "the clients"
+	if k.filter.ClientID != "" {
+		who = "the client"
+	}
+	_, err := fmt.Fprintln(out, who, "can connect again")
+	return err
+}
+
+// runOne kicks a client by its id, with requests that all versions know.
+func (k *kick) runOne(ctx context.Context, c *admin.Client, out, errs io.Writer) error {
+	id := k.filter.ClientID
+	if k.Lasts == 0 {
 		n, err := c.Kick(ctx, id)
 		if err != nil {
 			return err
 		}
 		if n == 0 {
-			filter := group.Filter{ClientID: id}
-			list, _ := c.Connections(ctx, filter, 1) // Without the list, the error has a general note in place of a number.
-			return notConnected(filter, list)
+			list, _ := c.Connections(ctx, k.filter, 1) // Without the list, the error has a general note in place of a number.
+			return notConnected(k.filter, list)
 		}
 		_, err = fmt.Fprintf(out, "kicked %d\n", n)
 		return err
 	}
-	result, err := c.Block(ctx, id, k.lasts, k.local)
+	result, err := c.Block(ctx, id, k.Lasts, k.Local)
 	if err != nil {
 		return err
 	}
 	if result.Kicked > 0 { // otherwise it may have been connected to another edge
 		fmt.Fprintf(out, "kicked %d\n", result.Kicked)
 	}
-	fmt.Fprintf(out, "refused%s until %s; --undo ends that\n", scope(result.On), result.Ban.Until.Local().Format(time.DateTime))
+	printBlock(out, result.On, result.Ban)
 	warnUnsaved(errs, result.Unsaved)
 	if result.Assigned > 0 {
 		fmt.Fprintln(errs, "EMQX assigned this client id, so the client may get another id when it reconnects.\nTo block it, add its address to `deny` of the listener.")
 	}
 	return nil
+}
+
+func printBlock(out io.Writer, on string, b admin.Block) {
+	fmt.Fprintf(out, "refused%s until %s; --undo ends that\n", scope(on), b.Until.Local().Format(time.DateTime))
+}
+
+// notePattern warns an operator who writes a name as in the routes of the configuration, where * matches any text.
+func notePattern(errs io.Writer, f group.Filter) {
+	if strings.Contains(f.ClientID+f.ClientIDPrefix+f.Username, "*") {
+		const note = "* is an ordinary character here, and not a pattern. To select all client ids with the same beginning, write that beginning after --client-id-prefix, without the *."
+		fmt.Fprint(errs, terminal.Hanging("note: ", note, textWidth()))
+	}
 }

@@ -62,7 +62,7 @@ handshake, has no known client id. Find it with --address.`,
 		},
 	}
 	f.add(cmd)
-	f.addFilters(cmd, refusedIDs, refusedValues(group.ByUsername))
+	f.addFilters(cmd, amongRefused)
 	f.addBy(cmd, true)
 	cmd.Flags().StringVar(&query.Reason, "reason", "", "select only clients that were refused for this `REASON`, such as tls_failed")
 	cmd.Flags().Var(momentAgo{seconds{&query.Since}}, "since", "show only attempts since this `TIME`: a duration such as 10m, a time of day, or a date")

@@ -19,6 +19,9 @@ const (
 	drainOvertime = 30 * time.Second
 )
 
+// BansGoal is the ID of the one goal for all bans.
+const BansGoal = "bans"
+
 // Goal is a set of connections that have to leave.
 type Goal struct {
 	// ID is the same for as long as the goal is, also in the next process. A goal with a new ID gets its whole time again.
@@ -40,7 +43,9 @@ type Goal struct {
 
 	Reroute   *intent.Reroute
 	Rebalance *intent.Rebalance
-	bans      map[string]intent.Ban
+	Kick      *intent.Kick
+	began     time.Time // When its eviction began. A kick spares later connections.
+	bans      intent.Bans
 	crls      uint64 // The version of the CRLs, for the goal of [Revocations].
 }
 
@@ -78,8 +83,11 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 	for i, r := range s.Rebalances {
 		goals = append(goals, Goal{ID: fmt.Sprint("rebalance ", r.Stamp, " ", r.Upstream), Reason: reason.Rebalanced, Time: r.Over, Rebalance: &s.Rebalances[i], Live: true, Cluster: r.Upstream})
 	}
-	if len(s.Bans) > 0 {
-		goals = append(goals, Goal{ID: "bans", Reason: reason.Kicked, bans: s.Bans})
+	for i, k := range s.Kicks {
+		goals = append(goals, Goal{ID: fmt.Sprint("kick ", k.Stamp, " ", k.Filter.Query().Encode()), Reason: reason.Kicked, Kick: &s.Kicks[i]})
+	}
+	if s.Bans.Len() > 0 {
+		goals = append(goals, Goal{ID: BansGoal, Reason: reason.Kicked, bans: s.Bans})
 	}
 	return goals
 }
@@ -119,7 +127,7 @@ func (g *Goal) hasDeadline() bool { return g.Overtime > 0 }
 // unconditional reports whether the clients of a goal have to leave even if they have nowhere to go.
 func (g *Goal) unconditional() bool { return g.keepsOut() || g.Reason == reason.Shutdown }
 
-// keepsOut reports whether the clients of a goal are not expected back.
+// keepsOut reports whether the clients of a goal are not expected back, or at least not waited for.
 func (g *Goal) keepsOut() bool { return g.Reason == reason.Kicked || g.Reason == reason.Revoked }
 
 // selects reports whether a connection has to leave, and to which upstream its client would then go. That is empty if it does not matter.
@@ -129,9 +137,12 @@ func (g *Goal) selects(c served.Conn, i *served.Info) (destination string, selec
 		return "", c.Revoked()
 	case i.State == served.Closing:
 		return "", false
-	case g.bans != nil:
-		_, banned := g.bans[i.ClientID]
-		return "", banned
+	case g.Kick != nil:
+		t := c.Traits()
+		return "", !i.Since.After(g.began) && g.Kick.Filter.Matches(&t)
+	case g.ID == BansGoal:
+		t := c.Traits()
+		return "", !g.bans.Until(t.ClientID, t.Username, t.Address).IsZero()
 	case g.Reason == reason.Shutdown:
 		return "", !i.Calls
 	case i.State != served.Open || i.Upstream == "":

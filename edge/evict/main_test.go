@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -33,6 +34,10 @@ func (c *conn) Destination() (string, bool) { return c.destination, true }
 func (c *conn) Misplaced() bool             { return true }
 func (c *conn) Revoked() bool               { return c.revoked }
 func (c *conn) Obstacle() string            { return c.obstacle }
+
+func (c *conn) Traits() group.Client {
+	return group.Client{ClientID: c.info.ClientID, Endpoint: c.info.Endpoint}
+}
 
 func (c *conn) Prospect() served.Prospect { return served.Prospect{Transient: c.transient} }
 

@@ -153,7 +153,8 @@ func (r *Reconciler) adopt(goals []Goal, c Conditions, now time.Time) {
 		if e == nil {
 			e = r.begin(g, now)
 		}
-		e.stale = e.stale || changed || e.goal.crls != g.crls || hasNewBan(e.goal.bans, g.bans)
+		e.stale = e.stale || changed || e.goal.crls != g.crls || hasNewBan(&e.goal.bans, &g.bans)
+		g.began = e.Began
 		if e.goal, e.sample = g, nil; g.Live && g.Cluster != "" && r.path.SharesSessions(g.Cluster) {
 			e.sample = r.tracker.sampleOf(g.ID)
 		}
@@ -176,9 +177,9 @@ func (r *Reconciler) begin(g Goal, now time.Time) *eviction {
 	return &eviction{goal: g, Progress: progress, stale: true}
 }
 
-func hasNewBan(before, now map[string]intent.Ban) bool {
-	for id, ban := range now {
-		if before[id].Stamp != ban.Stamp {
+func hasNewBan(before, now *intent.Bans) bool {
+	for f, ban := range now.All() {
+		if earlier, _ := before.Of(f); earlier.Stamp != ban.Stamp {
 			return true
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -94,8 +95,11 @@ func TestAPausedEvictionSaysWhyAndKeepsItsRemainingTime(t *testing.T) {
 
 func TestTheGuardDoesNotHoldBansAShutdownOrADrainOfAllEndpoints(t *testing.T) {
 	second := time.Second
+	var banned intent.State
+	banned.Bans.Add(intent.Ban{ClientID: "dev-0", Stamp: 1, Until: time.Unix(1, 0)})
 	for name, goals := range map[string][]Goal{
-		"ban":      Goals(&intent.State{Bans: map[string]intent.Ban{"dev-0": {Stamp: 1}}}, 0),
+		"ban":      Goals(&banned, 0),
+		"kick":     Goals(&intent.State{Kicks: []intent.Kick{{Filter: group.Filter{Endpoint: "a:1"}}}}, 0),
 		"shutdown": Stopping(nil, &second),
 		"drain":    {drainOf("a:1", time.Second)},
 	} {
@@ -202,4 +206,18 @@ func TestAutomaticRebalancingKeepsItsRateAndNeverEnds(t *testing.T) {
 	if r.Evictions()[0].Done {
 		t.Error("automatic rebalancing has ended")
 	}
+}
+
+func TestAKickSparesTheClientsThatConnectAfterIt(t *testing.T) {
+	r := newRig(t)
+	r.connect("a:1", 3)
+	r.connect("b:1", 1)
+	r.goals = Goals(&intent.State{Kicks: []intent.Kick{{Filter: group.Filter{Endpoint: "a:1"}}}}, 0)
+	r.run(time.Second)
+	r.wantOpen("a:1", 0)
+	r.connect("a:1", 1)[0].info.Since = r.now
+	r.conditions.Routes++ // This causes another scan.
+	r.run(time.Second)
+	r.wantOpen("a:1", 1)
+	r.wantOpen("b:1", 1)
 }

@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/netip"
 	"time"
 	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 const (
@@ -23,12 +25,16 @@ const (
 // ErrNotBanned means that there is no ban to end.
 var ErrNotBanned = errors.New("this client is not blocked")
 
-// Ban keeps an MQTT client out until a time. Its JSON is part of the API and of [Handover].
+// Ban keeps clients out until a time. Exactly one of its first four fields is set. Its JSON is part of the API and of [Handover].
 type Ban struct {
-	ClientID string    `json:"client_id"` // Any bytes.
-	Until    time.Time `json:"until"`
-	By       string    `json:"by"`    // The host where it was set. It is empty without gossip.
-	Local    bool      `json:"local"` // It applies only to this edge, although there are others.
+	ClientID       string       `json:"client_id"` // Any bytes.
+	ClientIDPrefix string       `json:"client_id_prefix,omitempty"`
+	Username       string       `json:"username,omitempty"`
+	Network        netip.Prefix `json:"address,omitzero"`
+
+	Until time.Time `json:"until"`
+	By    string    `json:"by"`    // The host where it was set. It is empty without gossip.
+	Local bool      `json:"local"` // It applies only to this edge, although there are others.
 
 	Stamp  uint64 `json:"-"`
 	pinned bool
@@ -40,6 +46,11 @@ type plainBan Ban
 type banJSON struct {
 	plainBan
 	ClientIDBase64 []byte `json:"client_id_base64,omitempty"`
+}
+
+// Filter returns the filter for the clients that the ban keeps out.
+func (b Ban) Filter() group.Filter {
+	return group.Filter{ClientID: b.ClientID, ClientIDPrefix: b.ClientIDPrefix, Username: b.Username, Network: b.Network}
 }
 
 // MarshalJSON implements json.Marshaler.
@@ -64,49 +75,61 @@ func (b *Ban) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// banValue is the value of a [KindBan] record, which applies as long as the ban does.
+// banValue is the value of a [KindBan] or [KindGroupBan] record, which applies as long as the ban does. Exactly one field names the clients.
 type banValue struct {
-	ID []byte `json:"id"`
+	ID       []byte       `json:"id,omitempty"`
+	Prefix   []byte       `json:"prefix,omitempty"`
+	Username []byte       `json:"username,omitempty"`
+	Network  netip.Prefix `json:"network,omitzero"`
 	pin
 }
 
-// banKey returns the key of a client's record. Keys are printable, and client ids may not be.
-func banKey(clientID string) string {
-	sum := sha256.Sum256([]byte(clientID))
+// Bannable reports whether a ban can have this filter: one client id, prefix of client ids, user name or network, and nothing else.
+func Bannable(f group.Filter) bool {
+	return len(f.Query()) == 1 && (f.ClientID+f.ClientIDPrefix+f.Username != "" || f.Network.IsValid())
+}
+
+// banKey returns the kind and the key of a ban's record.
+func banKey(f group.Filter) (kind, key string) {
+	if f.ClientID != "" {
+		return KindBan, hashKey(f.ClientID)
+	}
+	return KindGroupBan, hashKey(f.Query().Encode())
+}
+
+// hashKey returns a key for a text. Keys are short and printable, and what clients choose may not be.
+func hashKey(text string) string {
+	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:16])
 }
 
-func banRecord(clientID string, until time.Time, local, pinned bool) records.Record {
-	return records.Record{Kind: KindBan, Key: banKey(clientID), Local: local, Value: encode(banValue{[]byte(clientID), pin{pinned}}), Until: until}
+func banRecord(f group.Filter, until time.Time, local, pinned bool) records.Record {
+	kind, key := banKey(f)
+	value := banValue{[]byte(f.ClientID), []byte(f.ClientIDPrefix), []byte(f.Username), f.Network, pin{pinned}}
+	return records.Record{Kind: kind, Key: key, Local: local, Value: encode(value), Until: until}
 }
 
-// Ban keeps a client out for a time.
-func (b *Book) Ban(clientID string, lasts time.Duration, local bool) error {
-	bans := b.bans()
-	switch _, known := bans[clientID]; {
-	case clientID == "":
-		return errors.New("the client id is empty")
-	case len(clientID) > maxBannedID:
-		return fmt.Errorf("the client id has %d bytes, but only ids of up to %d bytes can be blocked", len(clientID), maxBannedID)
-	case lasts < time.Second || lasts > maxBanTime:
-		return fmt.Errorf("the duration of a block must be from 1s to %dh", int(maxBanTime.Hours()))
-	case !known && len(bans) >= maxBans:
-		return fmt.Errorf("%d clients are blocked, which is the maximum: end a block with `mqedge kick --undo`, or ban clients in EMQX", maxBans)
+// Ban keeps the clients of a filter out for a time. The filter has to be [Bannable]. It returns the record of the command.
+func (b *Book) Ban(f group.Filter, lasts time.Duration, local bool) (records.Record, error) {
+	if err := b.checkBan(f, lasts); err != nil {
+		return records.Record{}, err
 	}
 	local = b.isLocal(local)
-	r := banRecord(clientID, b.Now.Add(lasts), local, local)
+	r := banRecord(f, b.Now.Add(lasts), local, local)
 	r.Remembered = b.Now.Add(min(lasts+banMemory, maxBanTime))
-	_, err := b.command(r)
-	return withRemedy(err, "kick", local)
+	r, err := b.command(r)
+	return r, withRemedy(err, "kick", local)
 }
 
-// Unban lets a client in again on all edges. It returns [ErrNotBanned] if this edge knows of no ban, but it still ends one that is on its way here.
-func (b *Book) Unban(clientID string) error {
-	_, banned := b.bans()[clientID]
-	if !banned && !b.View.Shared {
+// Unban ends the ban that has this filter on all edges. It returns [ErrNotBanned] if this edge knows of none, but it still ends one that is on its way here.
+func (b *Book) Unban(f group.Filter) error {
+	bans := b.bans()
+	_, banned := bans.Of(f)
+	if !banned && (!b.View.Shared || !Bannable(f)) {
 		return ErrNotBanned
 	}
-	if _, err := b.command(deletion(KindBan, banKey(clientID), !b.View.Shared, b.Now.Add(banMemory))); err != nil {
+	kind, key := banKey(f)
+	if _, err := b.command(deletion(kind, key, !b.View.Shared, b.Now.Add(banMemory))); err != nil {
 		return err
 	}
 	if !banned {
@@ -115,26 +138,42 @@ func (b *Book) Unban(clientID string) error {
 	return nil
 }
 
+func (b *Book) checkBan(f group.Filter, lasts time.Duration) error {
+	bans, name := b.bans(), f.ClientID+f.ClientIDPrefix+f.Username
+	switch _, known := bans.Of(f); {
+	case !Bannable(f):
+		return errors.New("a block needs exactly one filter: a client id, the beginning of client ids, a user name or a network")
+	case len(name) > maxBannedID:
+		return fmt.Errorf("the client id or user name has %d bytes, but only up to %d bytes can be blocked", len(name), maxBannedID)
+	case f.ClientID == "" && !utf8.ValidString(name):
+		return errors.New("a user name or the beginning of client ids can be blocked only if it is valid UTF-8: block the network instead")
+	case lasts < time.Second || lasts > maxBanTime:
+		return fmt.Errorf("the duration of a block must be from 1s to %dh", int(maxBanTime.Hours()))
+	case !known && bans.Len() >= maxBans:
+		return fmt.Errorf("there are %d blocks, which is the maximum: end one with `mqedge kick --undo`, or ban clients in EMQX", maxBans)
+	}
+	return nil
+}
+
 // bans returns the bans that are in force. Of a pinned and a shared one, the longer counts.
-func (b *Book) bans() (bans map[string]Ban) {
-	for _, r := range b.list(KindBan) {
+func (b *Book) bans() (bans Bans) {
+	for _, r := range append(b.list(KindBan), b.list(KindGroupBan)...) {
 		if !r.Applies(b.Now) {
 			continue
 		}
 		v := decode[banValue](r)
-		if len(v.ID) == 0 || r.Local && !v.Pinned && b.hasReplaced(r) {
+		ban := Ban{
+			ClientID: string(v.ID), ClientIDPrefix: string(v.Prefix), Username: string(v.Username), Network: v.Network,
+			Until: r.Until, Local: v.Pinned && b.View.Member, Stamp: r.Stamp, pinned: v.Pinned,
+		}
+		// The key covers the whole filter. If it differs, a later version has added a condition, without which the ban would be too wide.
+		if kind, key := banKey(ban.Filter()); kind != r.Kind || key != r.Key || r.Local && !v.Pinned && b.hasReplaced(r) {
 			continue
 		}
-		ban := Ban{ClientID: string(v.ID), Until: r.Until, Local: v.Pinned && b.View.Member, Stamp: r.Stamp, pinned: v.Pinned}
 		if !v.Pinned || b.View.Member {
 			ban.By = r.Host()
 		}
-		if bans == nil {
-			bans = make(map[string]Ban)
-		}
-		if ban.Until.After(bans[ban.ClientID].Until) {
-			bans[ban.ClientID] = ban
-		}
+		bans.Add(ban)
 	}
 	return bans
 }

@@ -16,6 +16,9 @@ const (
 	KindShare     = "share"
 	KindBan       = "block"
 	KindRebalance = "rebalance"
+	// Released versions ignore these kinds. They would take any record of [KindBan] for the ban of one client id.
+	KindGroupBan = "block_group"
+	KindKick     = "kick"
 )
 
 // The kinds of records in which an edge remembers its own past. They are always local.
@@ -33,7 +36,9 @@ const (
 const noteTTL = 28 * 24 * time.Hour
 
 // Kinds returns the kinds of records that commands write.
-func Kinds() []string { return []string{KindDrain, KindHostDrain, KindShare, KindBan, KindRebalance} }
+func Kinds() []string {
+	return []string{KindDrain, KindHostDrain, KindShare, KindBan, KindGroupBan, KindKick, KindRebalance}
+}
 
 // Book reads and writes the intents of an edge at one moment.
 type Book struct {
@@ -65,7 +70,7 @@ func KeepShared(s *records.Store, now time.Time) {
 	if _, shared := note[struct{}](&Book{Store: s, Now: now}, kindSharing, "drains"); !shared {
 		return
 	}
-	for _, kind := range []string{KindDrain, KindHostDrain, KindShare, KindBan} {
+	for _, kind := range []string{KindDrain, KindHostDrain, KindShare, KindBan, KindGroupBan} {
 		for _, r := range s.List(kind, now) {
 			own, found := s.Get(kind, r.Key, true, now)
 			if !r.Local && (!found || !isPinned(own, now)) {

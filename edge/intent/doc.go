@@ -1,4 +1,4 @@
-// Package intent says what operators have asked for: drains of endpoints, nodes and hosts, shares of routes, bans and rebalances. Withdrawals by gossip and
+// Package intent says what operators have asked for: drains of endpoints, nodes and hosts, shares of routes, bans, kicks and rebalances. Withdrawals by gossip and
 // terminating pods are intents too.
 //
 // Intents are kept as records of a [records.Store]. A [Book] joins the store with a [View] of the edge and a time, and has three kinds of methods:
@@ -14,6 +14,7 @@
 //   - A share ends on an edge, for good, when that edge loads a file that lacks the route or has another share for it. It stays on the other edges. An edge
 //     that joins later, or gets the route later, takes it up unless it has ended on all edges that used it.
 //   - A ban ends at its time or with a command, and then counts against no limit.
+//   - A kick ends after a minute. An edge applies it once, to the connections that it has when it learns of it.
 //   - A rebalance ends when it is done, or when its upstream leaves the configuration.
 //   - A withdrawal ends when its endpoint is offered again or has no connections left.
 //

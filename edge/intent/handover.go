@@ -76,7 +76,10 @@ func (b *Book) Handover() Handover {
 			h.EndedShares = append(h.EndedShares, handedEnd{route, decode[unusedShare](r).Stamp})
 		}
 	}
-	for _, ban := range s.Bans {
+	for _, ban := range s.Bans.All() {
+		if ban.ClientID == "" { // Released versions know no bans of groups.
+			continue
+		}
 		if ban.pinned {
 			ban.Stamp = 0
 		}
@@ -127,7 +130,7 @@ func (h Handover) Restore(s *records.Store, now time.Time) (err error) {
 	}
 	for _, x := range h.Bans {
 		if x.Ban.Until.After(now) {
-			restore(banRecord(x.Ban.ClientID, x.Ban.Until, true, x.Stamp == 0), x.Stamp, x.Stamp != 0, x.Ban.By)
+			restore(banRecord(x.Ban.Filter(), x.Ban.Until, true, x.Stamp == 0), x.Stamp, x.Stamp != 0, x.Ban.By)
 		}
 	}
 	return err

@@ -17,7 +17,8 @@ type State struct {
 	Shares     map[Route]Share // The shares set by hand that replace those in the file.
 	Reroutes   []Reroute
 	Rebalances []Rebalance
-	Bans       map[string]Ban // By client id.
+	Bans       Bans
+	Kicks      []Kick
 	// RenamedListeners has the current names of listeners, by their former ones.
 	RenamedListeners map[string]string
 
@@ -46,7 +47,7 @@ func (e EndpointState) Subject() Subject { return Subject{e.Place, e.Name, e.Nod
 
 // Desired returns the desired state.
 func (b *Book) Desired() State {
-	s := State{Drains: b.drains(), Bans: b.bans()}
+	s := State{Drains: b.drains(), Bans: b.bans(), Kicks: b.kicks()}
 	withdrawals := b.withdrawals()
 	for _, u := range b.View.Upstreams {
 		s.upstreams = append(s.upstreams, u.Name)

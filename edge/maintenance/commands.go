@@ -1,16 +1,17 @@
 package maintenance
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/mqedge/mqedge/edge/evict"
 	"github.com/mqedge/mqedge/edge/intent"
-	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/group"
 )
 
 var errUpgrading = errors.New("mqedge is being upgraded: try again in a moment")
@@ -174,11 +175,11 @@ type Banning struct {
 	Assigned int        `json:"assigned"` // Those of them whose client id came from the endpoint, and may be another one the next time.
 }
 
-// Ban keeps a client out for a time, and closes its connections.
-func (c *Coordinator) Ban(clientID string, lasts time.Duration, local bool, now time.Time) (result Banning, err error) {
+// Ban keeps clients out for a time, and closes their connections. Unlike [Coordinator.Kick], it does not wait for other edges.
+func (c *Coordinator) Ban(f group.Filter, lasts time.Duration, local bool, now time.Time) (result Banning, err error) {
 	count := func(s *snapshot, sign int) {
 		for _, e := range s.evictions {
-			if e.Reason == reason.Kicked {
+			if e.ID == evict.BansGoal {
 				result.Kicked += sign * e.Closed
 				result.Assigned += sign * e.Assigned
 			}
@@ -186,30 +187,33 @@ func (c *Coordinator) Ban(clientID string, lasts time.Duration, local bool, now 
 	}
 	o, err := c.command(local, now, func(b *intent.Book) error {
 		count(c.latest.Load(), -1)
-		return b.Ban(clientID, lasts, local)
+		_, err := b.Ban(f, lasts, local)
+		return err
 	}, func(s *snapshot) {
 		count(s, 1)
-		result.Ban = s.state.Bans[clientID]
+		result.Ban, _ = s.state.Bans.Of(f)
 	})
 	result.Outcome = o
 	return result, err
 }
 
-// Unban lets a client in again. The error is [intent.ErrNotBanned] if there is nothing to end.
-func (c *Coordinator) Unban(clientID string, now time.Time) error {
-	_, err := c.command(false, now, func(b *intent.Book) error { return b.Unban(clientID) }, nil)
+// Unban ends the ban that has this filter. The error is [intent.ErrNotBanned] if there is nothing to end.
+func (c *Coordinator) Unban(f group.Filter, now time.Time) error {
+	_, err := c.command(false, now, func(b *intent.Book) error { return b.Unban(f) }, nil)
 	return err
 }
 
-// Bans returns the clients that are kept out, ordered by id.
+// Bans returns the bans of groups, and then those of single clients, each in the order of their names.
 func (c *Coordinator) Bans(now time.Time) []intent.Ban {
 	var bans []intent.Ban
-	for _, ban := range c.latest.Load().state.Bans {
+	for _, ban := range c.latest.Load().state.Bans.All() {
 		if now.Before(ban.Until) {
 			bans = append(bans, ban)
 		}
 	}
-	slices.SortFunc(bans, func(a, b intent.Ban) int { return strings.Compare(a.ClientID, b.ClientID) })
+	slices.SortFunc(bans, func(a, b intent.Ban) int {
+		return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ClientIDPrefix, b.ClientIDPrefix), cmp.Compare(a.Username, b.Username), a.Network.Compare(b.Network))
+	})
 	return bans
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -174,10 +175,9 @@ func (c *Coordinator) CloseClients(over time.Duration, now time.Time) {
 	c.Wake()
 }
 
-// Banned reports whether a client is kept out. It is called for every CONNECT, so it takes no lock.
-func (c *Coordinator) Banned(clientID string, now time.Time) bool {
-	ban, found := c.latest.Load().state.Bans[clientID]
-	return found && now.Before(ban.Until)
+// BannedUntil returns until when a client is kept out, as [intent.Bans.Until] does. It is called for every connection, request and call, so it takes no lock.
+func (c *Coordinator) BannedUntil(clientID, username string, address netip.Addr) time.Time {
+	return c.latest.Load().state.Bans.Until(clientID, username, address)
 }
 
 func (c *Coordinator) book(now time.Time) *intent.Book {

@@ -28,7 +28,8 @@ type message struct {
 	Fetch    *arrivalsRequest  `json:"fetch,omitempty"`
 	Arrivals *arrivalsPage     `json:"arrivals,omitempty"`
 	Count    *forecastRequest  `json:"count,omitempty"`
-	Forecast *forecastResponse `json:"forecast,omitempty"`
+	Kick     *kickRequest      `json:"kick,omitempty"`
+	Forecast *forecastResponse `json:"forecast,omitempty"` // The response to Count and to Kick.
 }
 
 // query asks an edge for its report on a command.
@@ -53,7 +54,7 @@ type exchange struct {
 	cursors  map[string]cursor // How far it has read their logs, by member.
 	followed map[string]uint64 // The stamps of the shares that it has reported on, by key.
 
-	forecasts map[uint64]chan<- forecastResponse // The dry runs that wait for other edges, by the ID of their request.
+	forecasts map[uint64]chan<- forecastResponse // The dry runs and kicks that wait for other edges, by the ID of their request.
 }
 
 // waiting is a command that waits on this edge.
@@ -84,6 +85,10 @@ func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
 		c.send(from, message{Forecast: &forecastResponse{ID: m.Count.ID, EdgeForecast: c.countClients(m.Count.Target, now)}})
 		return
 	}
+	if m.Kick != nil {
+		c.send(from, message{Forecast: c.serveKick(m.Kick, now)})
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -102,7 +107,7 @@ func (c *Coordinator) Receive(from string, data []byte, now time.Time) {
 	case m.Arrivals != nil:
 		c.takeArrivals(from, m.Arrivals, now)
 	case m.Forecast != nil:
-		c.takeForecast(*m.Forecast)
+		c.takeResponse(*m.Forecast)
 	}
 }
 

@@ -3,7 +3,6 @@ package maintenance
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -12,9 +11,6 @@ import (
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
-
-// forecastTimeout is how long the other edges may take to count their clients. It is shorter than the time limit of the commands.
-const forecastTimeout = 3 * time.Second
 
 // Forecast is what a drain would do to the clients of all edges that it concerns.
 type Forecast struct {
@@ -87,6 +83,7 @@ type forecastRequest struct {
 type forecastResponse struct {
 	ID uint64 `json:"id"` // That of the request.
 	EdgeForecast
+	Matching int `json:"matching,omitempty"` // For a [kickRequest].
 }
 
 // Forecast returns what [Coordinator.Drain] would do to the clients, and changes nothing. It waits for the other edges, but not for long.
@@ -99,22 +96,14 @@ func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool,
 		return Forecast{}, err
 	}
 	change.On = scope(&b.View, local)
-	f := Forecast{Change: change, Edges: []EdgeForecast{c.countClients(t, now)}, Alone: !b.View.Member, Uncounted: []string{}}
-	if members := c.o.Peers.Members(); len(members) > 0 {
-		f.Edges[0].Edge = members[0].Host
-	}
+	a := c.audienceOf(b, local)
+	f := Forecast{Change: change, Edges: []EdgeForecast{c.countClients(t, now)}, Alone: !b.View.Member, Uncounted: a.uncounted, PresumedAgents: a.presumedAgents}
+	f.Edges[0].Edge = a.self
 	var asked []peer
-	for _, p := range c.peers(now) {
-		switch {
-		case p.role == presumedAgent:
-			if !p.Dead && !local {
-				f.PresumedAgents = append(f.PresumedAgents, p.Host)
-			}
-		case local || !b.View.Shared || p.Dead || p.role == independent:
-			f.Uncounted = append(f.Uncounted, p.Host)
-		case p.role == released:
+	for _, p := range a.edges {
+		if p.role == released {
 			f.Edges = append(f.Edges, EdgeForecast{Edge: p.Host, State: TooOld})
-		default:
+		} else {
 			asked = append(asked, p)
 		}
 	}
@@ -131,49 +120,18 @@ func (c *Coordinator) Forecast(ctx context.Context, t intent.Target, local bool,
 
 // askForecasts returns a part for each of the peers, also for those that do not respond.
 func (c *Coordinator) askForecasts(ctx context.Context, t intent.Target, peers []peer) []EdgeForecast {
-	type request struct {
-		peer   int
-		target intent.Target
-	}
-	open := make(map[uint64]request) // By ID.
-	c.mu.Lock()
-	for i, p := range peers {
-		for _, target := range targetsFor(p, &c.latest.Load().state, t) {
-			open[c.o.Random.Uint64()] = request{i, target}
-		}
-	}
-	responses := make(chan forecastResponse, len(open))
-	for id := range open {
-		c.exchange.forecasts[id] = responses
-	}
-	c.mu.Unlock()
-	defer func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		maps.DeleteFunc(c.exchange.forecasts, func(_ uint64, to chan<- forecastResponse) bool { return to == responses })
-	}()
+	var members []string
+	var targets []intent.Target
+	var owners []int // The index of each request's peer.
 	parts := make([]EdgeForecast, len(peers))
 	for i, p := range peers {
 		parts[i] = EdgeForecast{Edge: p.Host, State: Complete}
-	}
-	for id, r := range open {
-		c.send(peers[r.peer].Name, message{Count: &forecastRequest{id, r.target}})
-	}
-	ctx, cancel := context.WithTimeout(ctx, forecastTimeout)
-	defer cancel()
-	for len(open) > 0 {
-		select {
-		case r := <-responses:
-			if asked, found := open[r.ID]; found {
-				delete(open, r.ID)
-				parts[asked.peer].merge(r.EdgeForecast)
-			}
-		case <-ctx.Done():
-			for _, r := range open {
-				parts[r.peer].State = Silent
-			}
-			return parts
+		for _, target := range targetsFor(p, &c.latest.Load().state, t) {
+			members, targets, owners = append(members, p.Name), append(targets, target), append(owners, i)
 		}
+	}
+	for i, r := range c.askAll(ctx, members, func(i int, id uint64) message { return message{Count: &forecastRequest{id, targets[i]}} }) {
+		parts[owners[i]].merge(r.EdgeForecast)
 	}
 	return parts
 }
@@ -184,27 +142,16 @@ func (e *EdgeForecast) merge(r EdgeForecast) {
 	if r.Gains != nil {
 		e.Gains = new(cmp.Or(e.Gains, &Gains{}).plus(*r.Gains))
 	}
-	if r.State != Complete {
+	if r.State != Complete && e.State != Silent {
 		e.State = r.State
-	}
-}
-
-// takeForecast passes the response of another edge to the command that waits for it. c.mu is held.
-func (c *Coordinator) takeForecast(r forecastResponse) {
-	select {
-	case c.exchange.forecasts[r.ID] <- r:
-	default: // The command has given up.
 	}
 }
 
 // countClients returns the part of this edge. It visits the connections without the lock, so that no eviction has to wait.
 func (c *Coordinator) countClients(t intent.Target, now time.Time) EdgeForecast {
 	c.mu.Lock()
-	state, process, conns := c.book(now).Desired(), c.o.Process(), c.o.Path.Conns()
-	part := EdgeForecast{State: Complete}
-	if !c.configured || c.frozen || process.Upgrading || process.Predecessor {
-		part.State = Upgrading
-	}
+	state, conns := c.book(now).Desired(), c.o.Path.Conns()
+	part := EdgeForecast{State: c.countState()}
 	type origin struct {
 		obstacle     string // That of all its clients, or "".
 		endsSessions bool

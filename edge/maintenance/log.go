@@ -1,12 +1,15 @@
 package maintenance
 
 import (
+	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/evict"
 	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -14,7 +17,7 @@ import (
 func (c *Coordinator) logChanges(before, next *snapshot) {
 	if inherited := before.state.Drains == nil && next.process.Upgrading; !inherited { // The events of the previous process have those.
 		c.logDrains(&before.state, &next.state)
-		c.logBans(before.state.Bans, next.state.Bans)
+		c.logBans(&before.state.Bans, &next.state.Bans)
 	}
 	for _, e := range next.evictions {
 		var was evict.Status
@@ -57,17 +60,33 @@ func (c *Coordinator) logDrains(before, next *intent.State) {
 	}
 }
 
-func (c *Coordinator) logBans(before, next map[string]intent.Ban) {
-	for id, b := range next {
-		if _, known := before[id]; !known {
-			c.o.Log.Info("client blocked by hand", "client_id", id, "by", b.By, "until", b.Until.Format(time.RFC3339))
+func (c *Coordinator) logBans(before, next *intent.Bans) {
+	for f, b := range next.All() {
+		if _, known := before.Of(f); !known {
+			c.logOf(f).Info(subjectOf(f)+" blocked by hand", "by", b.By, "until", b.Until.Format(time.RFC3339))
 		}
 	}
-	for id := range before {
-		if _, banned := next[id]; !banned {
-			c.o.Log.Info("client is no longer blocked", "client_id", id)
+	for f := range before.All() {
+		if _, banned := next.Of(f); !banned {
+			c.logOf(f).Info(subjectOf(f) + " is no longer blocked")
 		}
 	}
+}
+
+// logOf returns a logger that has the parameters of a filter as fields.
+func (c *Coordinator) logOf(f group.Filter) *slog.Logger {
+	log, q := c.o.Log, f.Query()
+	for _, name := range slices.Sorted(maps.Keys(q)) {
+		log = log.With(name, q.Get(name))
+	}
+	return log
+}
+
+func subjectOf(ban group.Filter) string {
+	if ban.ClientID != "" {
+		return "client"
+	}
+	return "group of clients"
 }
 
 // logEviction logs the beginning, the pauses and the end of an eviction. Was is zero for a new one.
@@ -77,6 +96,8 @@ func (c *Coordinator) logEviction(was, e evict.Status, upgrading bool) {
 		c.o.Log.Info("rebalancing by hand", "upstream", e.Rebalance.Upstream, "over", e.Over.String())
 	case e.Reason == reason.Revoked && e.Closed > was.Closed && (was.ID != "" || !upgrading): // A new process inherits the count.
 		c.o.Log.Info("connections with revoked certificates closed", "connections", e.Closed-was.Closed)
+	case e.Kick != nil && e.Closed > was.Closed && (was.ID != "" || !upgrading):
+		c.logOf(e.Kick.Filter).Info("group of clients disconnected by hand", "connections", e.Closed-was.Closed)
 	case e.Reroute != nil && clients > 0:
 		if was.Closed+was.Queued == 0 {
 			c.o.Log.Info("shares changed: clients move to another upstream", "listener", e.Reroute.Listener, "clients", clients, "over", e.Over.String())

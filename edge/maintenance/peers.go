@@ -59,6 +59,7 @@ type roleValue struct {
 	Edge   bool `json:"edge"`   // It has upstreams.
 	Shares bool `json:"shares"` // It obeys the commands of other edges.
 	Nodes  bool `json:"nodes"`  // Its version knows nodes.
+	Groups bool `json:"groups"` // Its version knows kicks and bans of groups.
 }
 
 type edgeValue struct {
@@ -87,7 +88,7 @@ type peer struct {
 	role role
 	left map[string]int // From its record of kind edge. It is nil without one.
 
-	knowsNodes bool
+	knowsNodes, knowsGroups bool
 }
 
 // peers returns the other members that are edges, or may be.
@@ -103,7 +104,7 @@ func (c *Coordinator) peers(now time.Time) (peers []peer) {
 		case known && !r.Edge:
 			continue
 		case known && r.Shares:
-			p.role, p.knowsNodes = reporting, r.Nodes
+			p.role, p.knowsNodes, p.knowsGroups = reporting, r.Nodes, r.Groups
 		case known:
 			p.role = independent
 		case now.Sub(m.Since) < newMemberGrace:
@@ -138,7 +139,7 @@ func (c *Coordinator) publish(s *snapshot, now time.Time) {
 		return
 	}
 	self, isEdge := members[0].Name, len(s.view.Upstreams) > 0
-	c.share(kindRole, self, roleValue{isEdge, s.view.Shared, true}, 0, now)
+	c.share(kindRole, self, roleValue{isEdge, s.view.Shared, true, true}, 0, now)
 	if !isEdge || !s.view.Shared || s.process.Upgrading { // During an upgrade, the other process has some of the connections.
 		return
 	}

@@ -1,9 +1,11 @@
 package maintenance_test
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -63,9 +65,27 @@ func (c *conn) Info() served.Info {
 	}
 }
 
+func (c *conn) Traits() group.Client { return c.client.traits() }
+
+// traits gives each client its own user name and address, so that the ban of a group concerns exactly one.
+func (c *client) traits() group.Client {
+	return group.Client{ClientID: c.id, Username: c.id, Address: netip.AddrFrom4([4]byte{10, byte(c.key >> 8), byte(c.key), 1})}
+}
+
+// banFilter returns the filter by which operators ban the client.
+func (c *client) banFilter() group.Filter {
+	t := c.traits()
+	return []group.Filter{{ClientID: t.ClientID}, {Username: t.Username}, {Network: netip.PrefixFrom(t.Address, 24).Masked()}}[c.key%3]
+}
+
+func (p *process) bans(c *client, now time.Time) bool {
+	t := c.traits()
+	return now.Before(p.coordinator.BannedUntil(t.ClientID, t.Username, t.Address))
+}
+
 func (c *conn) Destination() (upstream string, byShare bool) {
 	p := c.process
-	if p.coordinator.Banned(c.client.id, p.edge.now()) {
+	if p.bans(c.client, p.edge.now()) {
 		return "", false
 	}
 	return c.client.side(p.share).name(p.renames), true
@@ -122,7 +142,7 @@ func (w *world) connect(c *client) {
 	w.moment()
 	c.retry = w.now.Add(c.delay)
 	p, now := c.edge.process, c.edge.now()
-	if p.coordinator.Banned(c.id, now) {
+	if p.bans(c, now) {
 		return
 	}
 	s := c.side(p.share)

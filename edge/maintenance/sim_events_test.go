@@ -145,7 +145,7 @@ func (w *world) ban(e *modelEdge) {
 	if w.chance(30) {
 		w.logf("%s: unban %s", e.host, client.id)
 		w.give(c, func(co *maintenance.Coordinator, now time.Time) error {
-			if err := co.Unban(client.id, now); !errors.Is(err, intent.ErrNotBanned) {
+			if err := co.Unban(client.banFilter(), now); !errors.Is(err, intent.ErrNotBanned) {
 				return err
 			}
 			co.Step(now) // The command has failed before its own step, but its deletion wakes the coordinator.
@@ -160,7 +160,7 @@ func (w *world) ban(e *modelEdge) {
 	c.local, c.until = w.chance(15), e.now().Add(lasts)
 	w.logf("%s: ban %s for %v; local: %t", e.host, client.id, lasts, c.local)
 	w.give(c, func(co *maintenance.Coordinator, now time.Time) error {
-		_, err := co.Ban(client.id, lasts, c.local, now)
+		_, err := co.Ban(client.banFilter(), lasts, c.local, now)
 		return err
 	})
 }

@@ -40,7 +40,7 @@ func (p *process) checkIntents() {
 		w.violate(lastCommandHolds, "the share on %s is %d, want %d", p.name, p.share, want)
 	}
 	for _, c := range w.clients[:bannableClients] {
-		if want := p.wantsBanned(c); p.coordinator.Banned(c.id, e.now()) != want {
+		if want := p.wantsBanned(c); p.bans(c, e.now()) != want {
 			w.violate(lastCommandHolds, "%s is banned on %s: %t, want %t", c.id, p.name, !want, want)
 		}
 	}

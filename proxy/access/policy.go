@@ -13,7 +13,7 @@ import (
 // Reasons for which a client does not pass. Test for them with [errors.Is].
 var (
 	ErrDenied           = errors.New("this address is not allowed")
-	ErrBanned           = errors.New("this client id is banned")
+	ErrBanned           = errors.New("this client is blocked")
 	ErrNoIdentity       = errors.New("the client has no identity")
 	ErrIdentityMismatch = errors.New("CONNECT does not match the certificate")
 	ErrNoRoute          = errors.New("no route matches this request, or the matching route refuses it")
@@ -31,7 +31,9 @@ type Policy[U any] struct {
 
 	Allow, Deny route.Condition[netip.Addr] // addresses of clients; Deny takes precedence. A nil Allow means all, a nil Deny none
 	Unlimited   route.Condition[netip.Addr] // clients to which the limits for one address and for new connections do not apply; nil = none
-	Blocked     func(clientID string) bool  // an operator has banned the client id; nil = none is banned
+
+	// Blocked reports whether an operator has banned a client. What is not known of it is empty. Nil means that none is banned.
+	Blocked func(clientID, username string, address netip.Addr) bool
 
 	// The identity of a client is what [Client.CommonName] returns.
 	NeedsIdentity                bool // TLS clients without one are refused
@@ -77,7 +79,7 @@ func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 	if err := p.checkIdentity(&d.Client, r); err != nil {
 		return d, err
 	}
-	if p.Bans(r.ClientID) {
+	if p.Bans(r.ClientID, r.Username, netip.Addr{}) {
 		return d, ErrBanned
 	}
 	if climbsAboveRoot(r.Target) {
@@ -102,8 +104,8 @@ func (p *Policy[U]) Decide(peer *Peer, r *Request) (d Decision[U], err error) {
 	return d, nil
 }
 
-// Identify is the first step of Decide: it finds out who the client is, and applies allow and deny. It is for refusing a client
-// before its request is complete. fields are as in [Request].
+// Identify is the first step of Decide: it finds out who the client is, and applies allow, deny and the bans of networks. It is for
+// refusing a client before its request is complete. fields are as in [Request].
 func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, err error) {
 	c.peer = *peer
 	if fields != nil && p.Forwards(peer) {
@@ -114,6 +116,9 @@ func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, er
 	}
 	if !p.Allows(c.Addr().Addr()) {
 		return c, ErrDenied
+	}
+	if p.Bans("", "", c.Addr().Addr()) {
+		return c, ErrBanned
 	}
 	return c, nil
 }
@@ -161,9 +166,9 @@ func (p *Policy[U]) Allows(client netip.Addr) bool {
 	return (p.Deny == nil || !p.Deny.Match(client)) && (p.Allow == nil || p.Allow.Match(client))
 }
 
-// Bans reports whether an operator has blocked a client id.
-func (p *Policy[U]) Bans(clientID string) bool {
-	return clientID != "" && p.Blocked != nil && p.Blocked(clientID)
+// Bans reports whether an operator has blocked a client, by what is known of it.
+func (p *Policy[U]) Bans(clientID, username string, address netip.Addr) bool {
+	return p.Blocked != nil && p.Blocked(clientID, username, address)
 }
 
 // Limits reports whether the limits for one address and for new connections apply to a client.

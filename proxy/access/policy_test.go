@@ -76,7 +76,7 @@ func outcome(t testing.TB, p *Policy[string], peer *Peer, r Request) string {
 
 func TestRulesApplyToTheClientThatATrustedBalancerNames(t *testing.T) {
 	p := policyOf("public", to{route.Rule{Source: networks("10.0.0.0/8")}, "inner"})
-	p.Deny, p.Blocked = networks(outsider+"/32"), func(id string) bool { return id == "stolen" }
+	p.Deny, p.Blocked = networks(outsider+"/32"), func(id, _ string, _ netip.Addr) bool { return id == "stolen" }
 	for _, c := range []struct {
 		peer    string
 		request Request

@@ -5,7 +5,7 @@ package reason
 // Reasons for refusing a connection, a request or a call.
 const (
 	Denied           = "denied"                 // by allow or deny
-	Blocked          = "blocked"                // the client id, by an operator
+	Blocked          = "blocked"                // the client id, user name or network, by an operator
 	NoIdentity       = "no_identity"            // its certificate lacks a usable value for tls.identity, or it has no certificate
 	IdentityMismatch = "identity_mismatch"      // the client id or user name is not the identity of its certificate
 	MaxConnections   = "max_connections"        // of the listener

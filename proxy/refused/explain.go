@@ -51,7 +51,7 @@ func Explain(why string, err error, f Facts) Explanation {
 	case reason.Denied:
 		return explainDenied(f.InDeny)
 	case reason.Blocked:
-		return Explanation{"an operator has blocked this client id", "mqedge kick --list shows when the block ends, and mqedge kick --undo ends it now"}
+		return Explanation{"an operator has blocked this client's id, user name or network", "mqedge kick --list shows when the block ends, and mqedge kick --undo ends it now"}
 	case reason.NoIdentity:
 		return Explanation{text, "give the client a certificate with exactly one value for tls.identity, or choose another field"}
 	case reason.IdentityMismatch:
@@ -117,7 +117,7 @@ func Explain(why string, err error, f Facts) Explanation {
 // ExplainRequest explains why an HTTP request or a gRPC call was not served. err is as for [Explain].
 func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 	switch {
-	case r.Reason == reason.Denied, r.Reason == reason.NoIdentity, r.Reason == reason.MaxPerIP:
+	case r.Reason == reason.Denied, r.Reason == reason.Blocked, r.Reason == reason.NoIdentity, r.Reason == reason.MaxPerIP:
 		return Explain(r.Reason, err, f)
 	case r.Reason == reason.NoRoute:
 		x = Explanation{"the request matches no route, or matches a route that refuses it", remedyNoRoute}

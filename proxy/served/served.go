@@ -3,13 +3,20 @@
 // Selecting a connection and ending it are separate steps: a [Conn] can be examined, kept for later, and closed when its turn has come.
 package served
 
-import "time"
+import (
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/group"
+)
 
 // Conn is a client's connection, or one endless response on an HTTP connection. It stays valid after the connection has ended, and its methods
 // may be called from any goroutine.
 type Conn interface {
 	// Info describes the connection as it is now. It does not allocate, because it is called for a million connections at a time.
 	Info() Info
+	// Traits returns what filters and bans compare of the client. It has no address if the connection is that of a load balancer and carries the
+	// requests of many clients. It is zero for a response or a call that its connection stands for.
+	Traits() group.Client
 	// Destination returns the upstream that the client would reach if it connected again now, and whether a share takes part in that decision,
 	// or did when the client connected or at an earlier call. The upstream is empty if the client would be refused, if its listener has been
 	// removed, or if Info has no upstream.

@@ -1,0 +1,69 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/proxy/group"
+)
+
+// Groups have their own path, because an older server would ignore filters that it does not know, and disconnect other clients.
+const kickPath = "/api/v1/kick"
+
+// KickOptions say what happens to a group of clients.
+type KickOptions = maintenance.KickOptions
+
+// Kicking is the response of /api/v1/kick and of its preview.
+type Kicking = maintenance.Kicking
+
+// kickGroup also serves the preview, which is a GET request.
+func (s *Server) kickGroup(w http.ResponseWriter, r *http.Request) {
+	f, o, err := parseKick(r.URL.Query())
+	if _, malformed := url.ParseQuery(r.URL.RawQuery); malformed != nil { // Query drops such a parameter.
+		err = fmt.Errorf("the parameters cannot be decoded: %w: percent-encode their values", malformed)
+	}
+	if err != nil {
+		fail(w, http.StatusBadRequest, err.Error())
+		return
+	}
+	o.DryRun = r.Method != http.MethodPost
+	result, err := s.o.Control.KickGroup(r.Context(), f, o)
+	conclude(w, result, err)
+}
+
+func parseKick(q url.Values) (f group.Filter, o KickOptions, err error) {
+	if f, err = group.ParseStrictly(q, "for", "local"); err != nil {
+		return f, o, err
+	}
+	if f == (group.Filter{}) {
+		return f, o, errors.New("a filter is missing: add for example ?username=NAME for the clients to disconnect")
+	}
+	if q.Has("for") {
+		if o.Lasts, err = time.ParseDuration(q.Get("for")); err != nil || o.Lasts <= 0 {
+			return f, o, fmt.Errorf("for=%.20q is not a positive duration: write for example for=1h", q.Get("for"))
+		}
+	}
+	o.Local, err = parseFlag(q, "local")
+	return f, o, err
+}
+
+// KickGroup closes the connections that match a filter on all edges, or counts them in a dry run. The error is [ErrUnknownPath] if the
+// server is too old for that, and then nothing has changed.
+func (c *Client) KickGroup(ctx context.Context, f group.Filter, o KickOptions) (Kicking, error) {
+	q := f.Query()
+	if o.Lasts != 0 {
+		q.Set("for", o.Lasts.String())
+	}
+	if o.Local {
+		q.Set("local", "true")
+	}
+	if o.DryRun {
+		return request[Kicking](ctx, c.patient(), http.MethodGet, kickPath+"/preview?"+q.Encode())
+	}
+	return request[Kicking](ctx, c.patient(), http.MethodPost, kickPath+"?"+q.Encode())
+}

@@ -1,0 +1,62 @@
+package terminal
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/internal/numtext"
+)
+
+// MatchingByEdge returns how the connections of a kick are divided among several edges, in parentheses after a space. It returns "" if
+// the kick concerns one edge.
+func MatchingByEdge(k admin.Kicking) string {
+	if len(k.Edges) < 2 {
+		return ""
+	}
+	parts := make([]string, len(k.Edges))
+	for i, e := range k.Edges {
+		parts[i] = numtext.Grouped(e.Matching) + " on " + e.Edge
+		if e.State != maintenance.Complete && e.Matching == 0 {
+			parts[i] = "unknown on " + e.Edge
+		}
+	}
+	return admin.Printable(" (" + strings.Join(parts, ", ") + ")")
+}
+
+// Unconfirmed returns a sentence for each edge that a kick concerns, but that has not counted its clients or applied the kick.
+func Unconfirmed(k admin.Kicking) (sentences []string) {
+	for _, e := range k.Edges {
+		why := "has not confirmed the request, but follows a kick if gossip reaches it: check it with mqedge members"
+		switch e.State {
+		case maintenance.Complete:
+			continue
+		case maintenance.TooOld:
+			why = "is too old to count, disconnect or block a group of clients: upgrade it"
+		case maintenance.Upgrading:
+			why = "is being upgraded, so its count is incomplete; it follows a kick afterwards"
+		}
+		if e.Edge == "" {
+			e.Edge = "this edge"
+		}
+		sentences = append(sentences, admin.Printable(e.Edge+" "+why))
+	}
+	return sentences
+}
+
+// NotAsked returns a sentence for each kind of member about which a kick says nothing.
+func NotAsked(k admin.Kicking) (sentences []string) {
+	for _, kind := range []struct {
+		hosts []string
+		text  string
+	}{
+		{k.Uncounted, "not asked, because they are dead or do not share commands with this edge: %s"},
+		{k.PresumedAgents, "taken for agents; if they accept clients, they are too old to disconnect or block a group: %s"},
+	} {
+		if len(kind.hosts) > 0 {
+			sentences = append(sentences, admin.Printable(fmt.Sprintf(kind.text, strings.Join(kind.hosts, ", "))))
+		}
+	}
+	return sentences
+}

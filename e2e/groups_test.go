@@ -1,0 +1,165 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
+)
+
+// loginAs connects a client with a user name, and reports whether it is accepted.
+func (e *edge) loginAs(id, username string) (d *device, accepted bool) {
+	e.t.Helper()
+	c, connack := dial(e.t, e.addr("mqtt")), make([]byte, 4)
+	c.SetDeadline(time.Now().Add(patience()))
+	must.Value(c.Write(testmqtt.Login{Level: 4, ClientID: id, Username: username}.Packet()))(e.t)
+	must.Value(io.ReadFull(c, connack))(e.t)
+	return &device{Conn: c}, connack[3] == 0
+}
+
+// wantLogin checks whether the edge accepts a client at once.
+func (e *edge) wantLogin(id, username string, want bool) *device {
+	e.t.Helper()
+	d, accepted := e.loginAs(id, username)
+	if accepted != want {
+		e.t.Fatalf("%s with the user name %s is accepted: %t, want %t", id, username, accepted, want)
+	}
+	return d
+}
+
+// wantOutput runs a command of the current version, and checks its exit code and parts of its output.
+func (e *edge) wantOutput(line string, wantCode int, parts ...string) {
+	e.t.Helper()
+	out, errs, code := run(e.t, append(strings.Fields(line), "--admin", e.admin)...)
+	for _, part := range parts {
+		if text := strings.Join(strings.Fields(out+errs), " "); code != wantCode || !strings.Contains(text, part) {
+			e.t.Fatalf("mqedge %s: want the exit code %d and %q, got %d:\n%s%s", line, wantCode, part, code, out, errs)
+		}
+	}
+}
+
+// awaitEdgeStates waits until a dry run finds the edges in these states, because gossip may not have brought their roles yet.
+func (e *edge) awaitEdgeStates(want string) {
+	e.t.Helper()
+	eventually(e.t, func() string {
+		out, _, _ := run(e.t, "kick", "--username", "x", "--dry-run", "--json", "--admin", e.admin)
+		var k admin.Kicking
+		must.Succeed(e.t, json.Unmarshal([]byte(out), &k))
+		var states []string
+		for _, part := range k.Edges {
+			states = append(states, string(part.State))
+		}
+		if strings.Join(states, " ") != want {
+			return out
+		}
+		return ""
+	})
+}
+
+func TestAGroupIsFoundDisconnectedAndBlockedOnAllEdges(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	broker := startFake(t, acknowledge).address()
+	all := c.edges(2, "endpoints: "+endpoints(broker), "")
+	connectGroup := func() (group []net.Conn) {
+		for i := range 5 {
+			group = append(group, all[i%2].wantLogin(fmt.Sprint("acme-", i), "acme", true))
+		}
+		return group
+	}
+	group, bystander := connectGroup(), all[0].wantLogin("meter", "other", true)
+	all[0].awaitEdgeStates("complete complete")
+	all[0].wantOutput("connections --by username", 0, "acme 3 75.0% other 1 25.0%")
+	all[0].wantOutput("kick --username acme", 2, "5 connections match (3 on host-1, 2 on host-2)", "--yes")
+
+	all[0].wantOutput("kick --username acme --listener mqtt --yes", 0, "kicked 5 (3 on host-1, 2 on host-2)")
+	for _, d := range group {
+		awaitClosed(t, d)
+	}
+	group = connectGroup() // A kick without --for spares the clients that return.
+
+	all[1].wantOutput("kick --username acme --for 1h --yes", 0, "kicked 5 ", "refused on all edges until")
+	for _, d := range group {
+		awaitClosed(t, d)
+	}
+	all[0].wantOutput("kick --client-id-prefix evil- --for 1h --yes", 0, "kicked 0 ")
+	for _, e := range all {
+		e.wantLogin("new", "acme", false)
+		e.wantLogin("evil-1", "other", false)
+	}
+	must.Succeed(t, bystander.ping())
+	all[0].awaitAccess("reason", "blocked")
+	all[0].wantOutput("kick --list", 0, "host-2 username", "host-1 client-id-prefix")
+
+	all[1].wantOutput("kick --undo --username acme", 0, "can connect again")
+	eventually(t, func() string {
+		if _, accepted := all[0].loginAs("new", "acme"); !accepted {
+			return "the user name is still blocked"
+		}
+		return ""
+	})
+	all[1].wantLogin("evil-1", "acme", false)
+}
+
+func TestTheBlockOfAGroupSurvivesAReloadAnUpgradeAndARestart(t *testing.T) {
+	t.Parallel()
+	config := fmt.Sprintf("listeners: {mqtt: {bind: \"127.0.0.1:0\", upstream: emqx}}\nupstreams: {emqx: {endpoints: %s}}\nstate_file: state\n",
+		endpoints(startFake(t, acknowledge).address()))
+	first := startUpgradable(t, config)
+	first.wantOutput("kick --username acme --for 1h --yes", 0, "refused until")
+	first.wantOutput("reload", 0, "")
+	first.wantLogin("dev", "acme", false)
+	first.upgradeTo(mqedge)
+	first.wantLogin("dev", "acme", false)
+	first.wantOutput("stop", 0, "")
+
+	second := newEdge(t, config)
+	mustWrite(t, second.path("state"), mustRead(t, first.path("state")))
+	second.launch()
+	second.awaitReady()
+	second.wantLogin("dev", "acme", false)
+	second.wantLogin("dev", "other", true)
+	eventually(t, func() string {
+		if out, _, _ := run(t, "refused", "--by", "reason", "--username", "acme", "--mqtt-version", "3.1.1", "--admin", second.admin); !strings.Contains(out, "blocked") {
+			return out
+		}
+		return ""
+	})
+}
+
+func TestCompatOlderEdgesAreNamedAndNeverMisreadAGroup(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r release) {
+		s := newSite(t, r)
+		old, current := s.mixedEdges()
+		stays, leaves := old.wantLogin("acme", "acme", true), current.wantLogin("acme-2", "acme", true)
+		for _, line := range []string{
+			"connections --by username", "refused --by reason", "refused --username acme", "kick --undo --username acme",
+			"kick --client-id acme --username other --yes", "kick --client-id-prefix acme --for 1h --yes",
+		} {
+			old.wantOutput(line, 1, "too old")
+		}
+
+		current.awaitEdgeStates("complete too_old")
+		for _, filter := range []string{"--username acme --for 1h", "--client-id-prefix acme --for 1h", "--listener mqtt"} {
+			current.wantOutput("kick --yes "+filter, 4, "host-1 is too old to count, disconnect or block a group")
+		}
+		awaitClosed(t, leaves)
+		current.wantLogin("dev", "acme", false)
+
+		// Gossip brings this drain no sooner than the earlier records.
+		current.ownCommand("drain", "emqx", s.spare, "--keep")
+		old.awaitDrain("emqx", s.spare, "drained by hand on host-2")
+		must.Succeed(t, stays.ping())
+		old.wantLogin("acme", "acme", true)
+		if r.hasShares {
+			old.wantOutput("kick --list", 0, "no client is blocked")
+		}
+	})
+}
