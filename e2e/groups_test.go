@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bufio"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -21,7 +22,7 @@ func (e *edge) loginAs(id, username string) (d *device, accepted bool) {
 	c.SetDeadline(time.Now().Add(patience()))
 	must.Value(c.Write(testmqtt.Login{Level: 4, ClientID: id, Username: username}.Packet()))(e.t)
 	must.Value(io.ReadFull(c, connack))(e.t)
-	return &device{Conn: c}, connack[3] == 0
+	return &device{Conn: c, r: bufio.NewReader(c)}, connack[3] == 0
 }
 
 // wantLogin checks whether the edge accepts a client at once.
