@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/refused"
 )
@@ -36,7 +37,8 @@ func TestEveryRefusingConnackIsReportedAlikeEverywhere(t *testing.T) {
 					if s := r.Stats(); s.Declined[strings.ToLower(name)] != 1 || !strings.HasSuffix(s.LastRefusal, name) {
 						t.Errorf("the counters do not name %q: %+v", name, s)
 					}
-					if all := r.Refused(refused.Filter{}); len(all) != 1 || all[0].Reason != "upstream_declined" || !strings.Contains(all[0].Error, name) {
+					all := r.Refused(refused.Filter{Filter: group.Filter{Endpoint: "127.0.0.1"}, Reason: "upstream_declined"})
+					if len(all) != 1 || all[0].Upstream == "" || all[0].MQTTVersion == "" || !strings.Contains(all[0].Error, name) {
 						t.Errorf("the refused clients are %+v", all)
 					}
 					if s := r.counters(); s.Refused["upstream_declined"] != alerting || s.Closed["upstream_declined"] != 1-alerting {
