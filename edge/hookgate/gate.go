@@ -167,10 +167,10 @@ func (g *Gate) matchAll() map[subject][]place {
 		}
 	}
 	for name, u := range g.config.Upstreams {
-		// If all endpoints belong to other nodes, a node without one has been taken out of service and gets no clients.
+		// A node has been taken out of service if its endpoint has left the pool, or if all endpoints belong to other nodes.
 		unclaimed := slices.ContainsFunc(u.Pool.Members(), func(e balancer.Member) bool { return !claimed[[2]string{name, e.Addr}] })
 		for s, doubted := range doubts {
-			if nowhere := unclaimed && len(places[s]) == 0 && len(doubted) == 0; u.Policy != Use && (nowhere || doubted[name] != "") {
+			if nowhere := unclaimed && len(places[s])+len(g.places[s]) == 0 && len(doubted) == 0; u.Policy != Use && (nowhere || doubted[name] != "") {
 				g.unmatched[name] = append(g.unmatched[name], Unmatched{s.Node, cmp.Or(doubted[name], "no endpoint matches the node's name or address")})
 			}
 		}
