@@ -37,7 +37,7 @@ var allowed = map[string][]string{
 	"edge/lists":           {"internal/watch", "proxy/route", "internal/problem"},
 	"edge/datapath":        {"balancer", "edge/delivery", "edge/endpoints", "edge/intent", "proxy", "proxy/route", "proxy/served"},
 	"edge/handover/conns":  {"edge/upgrade", "exhook", "proxy", "proxy/reason"},
-	"edge/problems":        {"admin", "edge/upgrade", "exhook", "internal/numtext", "internal/problem", "proxy/logins", "proxy/ports"},
+	"edge/problems":        {"admin", "edge/upgrade", "exhook", "internal/numtext", "internal/problem", "proxy/logins", "proxy/ports", "proxy/reason"},
 	"proxy/logins":         {},
 	"edge/sampler":         {"balancer", "discovery/gossip", "edge/journal", "exhook", "proxy", "proxy/reason"},
 	"edge/sockets":         {"edge/handover", "edge/upgrade", "proxy"},

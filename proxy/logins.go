@@ -47,11 +47,15 @@ func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) 
 		if f.Progress == refused.SentNothing { // The health checks of load balancers end like this.
 			return
 		}
+		if failed := s.login.Failed(); len(failed) > 0 { // If most clients do that, it is not their impatience.
+			x = refused.Explanation{What: "the client gave up waiting for " + failed[len(failed)-1].Addr, Remedy: "check whether that endpoint hangs, or what it waits for"}
+		}
 	}
 	// The name in a rejected certificate tells apart devices that share an address.
 	client := cmp.Or(uint64(balancer.KeyOf(r.commonName)), s.client.identity())
 	if refused.IsProxyMismatch(r.reason, r.err) { // Only the load balancer's address is known, so each connection counts as a client.
 		client, device = rand.Uint64(), true
+		x.Remedy = "make the PROXY protocol of the load balancer agree with proxy_protocol.trust of the listener"
 	}
 	s.noteLogin(client, &logins.Failure{Reason: r.reason, What: x.What, Remedy: x.Remedy, Doubtful: !device})
 }

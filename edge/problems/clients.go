@@ -2,11 +2,13 @@ package problems
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/logins"
+	"github.com/mqedge/mqedge/proxy/reason"
 )
 
 const (
@@ -20,8 +22,10 @@ const (
 func (f *finder) clients() {
 	connected := 0
 	for _, l := range f.Listeners {
-		connected += served(&l)
-		f.listener(&l)
+		connected += max(served(&l)-l.ActiveGRPC, 0)
+	}
+	for _, l := range f.Listeners {
+		f.listener(&l, connected)
 	}
 	if n := f.Reconnecting; significant(n, connected, minReconnecting) {
 		f.add(problem.ClientsReconnecting, "edge", "%s client ids reconnect unusually often", numtext.Grouped(n))
@@ -31,11 +35,18 @@ func (f *finder) clients() {
 // served returns the number of connections that have finished their setup.
 func served(l *admin.Listener) int { return max(l.Active-l.HalfOpen-l.Waiting, 0) }
 
-func (f *finder) listener(l *admin.Listener) {
+// listener has the rules for one listener. connected is the number of clients of the whole edge.
+func (f *finder) listener(l *admin.Listener, connected int) {
 	subject := "listener " + l.Name
-	if t, found := f.loginTrouble(l); found {
+	t, found := f.Logins[l.Name].Trouble(served(l))
+	if !found {
+		t, found = f.Logins[l.Name].TroubleOfFew(connected)
+	}
+	if found {
 		f.add(problem.LoginsFailing, subject, "most logins on %s fail: %s", subject, describe(t))
-		f.advise(t.Cause.Remedy)
+		if !strings.Contains(t.Cause.Remedy, "mqedge status") { // That is what the operator is reading.
+			f.advise(t.Cause.Remedy)
+		}
 	}
 	placed, acceptErrors := l.Active-l.WaitingPlace, f.trends.increase(subject, "accept errors", l.AcceptErrors)
 	switch {
@@ -53,9 +64,10 @@ func (f *finder) listener(l *admin.Listener) {
 	for _, n := range l.Requests {
 		total += n
 	}
-	all, failed := f.trends.increase(subject, "requests", total), f.trends.increase(subject, "5xx", l.Requests["5xx"])
-	if mostly(failed, all) {
-		f.add(problem.RequestsFailing, subject, "most HTTP requests on %s fail: %d of the latest %d have a 5xx status", subject, failed, all)
+	// If an endpoint hangs, clients usually give up before there is a status.
+	failed := f.trends.increase(subject, "failed", l.Requests["5xx"]+l.RefusedRequests[reason.ClientGone])
+	if all := max(f.trends.increase(subject, "requests", total), failed); mostly(failed, all) {
+		f.add(problem.RequestsFailing, subject, "most HTTP requests on %s fail: %d of the latest %d had a 5xx status, or their clients gave up", subject, failed, all)
 	}
 }
 
@@ -63,13 +75,6 @@ func mostly(failed, all uint64) bool { return failed >= minFailures && 2*failed 
 
 // significant reports whether n reaches a minimum, and is either 1 % of all or 100.
 func significant(n, all, minimum int) bool { return n >= max(min(all/100, 100), minimum) }
-
-func (f *finder) loginTrouble(l *admin.Listener) (logins.Trouble, bool) {
-	if t, found := f.Logins[l.Name].Trouble(served(l)); found {
-		return t, true
-	}
-	return f.Logins[l.Name].TroubleOfFew(served(l))
-}
 
 func describe(t logins.Trouble) string {
 	return fmt.Sprintf("%s of the latest %s; the most common reason is %s: %s",

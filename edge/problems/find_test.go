@@ -62,6 +62,7 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"all nodes slow":                      {func(p parts) { slow(p.a, 2); slow(p.b, 2) }, "endpoint_slow endpoint_slow", true},
 		"a few reconnecting devices":          {func(p parts) { p.Reconnecting = 9 }, "", false},
 		"many reconnecting devices":           {func(p parts) { p.Reconnecting = 10 }, "clients_reconnecting", false},
+		"clients give up their requests":      {func(p parts) { p.listener.RefusedRequests = map[string]uint64{"client_gone": 10} }, "requests_failing", true},
 		"accept fails":                        {func(p parts) { p.listener.AcceptErrors = 1 }, "at_limit", true},
 		"memory is low":                       {func(p parts) { p.Limits.Memory, p.Limits.MemoryLimit = 80, 100 }, "near_limit", false},
 		"memory is short":                     {func(p parts) { p.Ready, p.Shortage = false, "memory is short" }, "at_limit", false},

@@ -45,14 +45,15 @@ func TestOnlyMostClientsFailingIsTrouble(t *testing.T) {
 		play      func(s *site)
 		want      bool
 	}{
-		"everybody is refused":      {0, func(s *site) { s.try(0, 50, second, "a", wrongPassword) }, true},
-		"the only device":           {0, func(s *site) { repeat(5, func(int) { s.try(0, 1, second, "a", wrongPassword) }) }, true},
-		"one mistyped password":     {0, func(s *site) { s.try(0, 1, second, "a", wrongPassword) }, false},
-		"three devices retry often": {20, func(s *site) { repeat(500, func(int) { s.try(0, 3, second/10, "a", wrongPassword) }) }, false},
-		"fifty of a large fleet":    {100_000, func(s *site) { s.try(0, 50, second, "a", wrongPassword) }, false},
-		"a scanner at an idle port": {0, func(s *site) { repeat(500, func(int) { s.try(0, 1, second/10, "", garbage) }) }, false},
-		"many scanners pass by":     {0, func(s *site) { s.try(0, 200, 30*second, "", garbage) }, false},
-		"a fleet at the wrong port": {0, func(s *site) { repeat(3, func(int) { s.try(0, 20, second, "", garbage) }) }, true},
+		"everybody is refused":          {0, func(s *site) { s.try(0, 50, second, "a", wrongPassword) }, true},
+		"the only device":               {0, func(s *site) { repeat(5, func(int) { s.try(0, 1, second, "a", wrongPassword) }) }, true},
+		"one mistyped password":         {0, func(s *site) { s.try(0, 1, second, "a", wrongPassword) }, false},
+		"three devices retry often":     {20, func(s *site) { repeat(500, func(int) { s.try(0, 3, second/10, "a", wrongPassword) }) }, false},
+		"fifty of a large fleet":        {100_000, func(s *site) { s.try(0, 50, second, "a", wrongPassword) }, false},
+		"a scanner at an idle port":     {0, func(s *site) { repeat(500, func(int) { s.try(0, 1, second/10, "", garbage) }) }, false},
+		"many scanners pass by":         {0, func(s *site) { s.try(0, 200, 30*second, "", garbage) }, false},
+		"six devices at the wrong port": {0, func(s *site) { repeat(3, func(int) { s.try(0, 6, second, "", garbage) }) }, true},
+		"a fleet at the wrong port":     {0, func(s *site) { repeat(3, func(int) { s.try(0, 20, second, "", garbage) }) }, true},
 		"an outage after many logins": {800, func(s *site) {
 			s.try(0, 800, 10*second, "a", nil)
 			s.try(1000, 20, second, "a", wrongPassword)

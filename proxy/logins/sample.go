@@ -13,6 +13,8 @@ const (
 	minAttempts = 5
 	// retries is how often a doubtful client must fail to count. Devices retry, and scanners move on.
 	retries = 3
+	// minDoubtful is the number of doubtful clients that must keep retrying at a small site to be taken for its devices.
+	minDoubtful = 5
 	// recovered is the number of clients that must log in after the latest failure to show that the trouble is over.
 	recovered = 10
 )
@@ -63,7 +65,11 @@ func (s Sample) Trouble(connected int) (t Trouble, found bool) {
 
 // TroubleOfFew is for a site that has too few devices for [Sample.Trouble]. It reports whether more devices fail than are served.
 func (s Sample) TroubleOfFew(connected int) (t Trouble, found bool) {
-	s = slices.DeleteFunc(s.clients(), func(r result) bool { return r.failure != nil && r.failure.Doubtful })
+	s = s.clients()
+	certain := slices.DeleteFunc(slices.Clone(s), func(r result) bool { return r.failure != nil && r.failure.Doubtful })
+	if len(s)-len(certain) < minDoubtful {
+		s = certain
+	}
 	attempts := 0
 	for _, r := range s {
 		if r.failure != nil {
