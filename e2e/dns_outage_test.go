@@ -40,7 +40,7 @@ upstreams:
 	for range 20 {
 		serveUntil("")
 	}
-	if n := strings.Count(e.stderr.String(), "cannot be resolved"); n != 1 {
+	if n := strings.Count(e.stderr.String(), "name cannot be resolved"); n != 1 {
 		t.Errorf("%d lines in the log, want one for the outage", n)
 	}
 	at.resolve(hosts)

@@ -264,7 +264,7 @@ func (e *Edge) process() maintenance.Process {
 
 func (e *Edge) loopStalled(loop int, since time.Duration) {
 	e.stalls.Add(1)
-	e.log.Error("an event loop is stuck, and its connections with it", "loop", loop, "since", since.String())
+	e.log.Error("an event loop is stuck, and its connections with it", "loop", loop, "since", since.Round(time.Millisecond).String())
 }
 
 func (e *Edge) status() *status {

@@ -100,8 +100,8 @@ func isJSON(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// problem is a line of `mqedge check`.
-var problem = regexp.MustCompile(`^\S+\.yaml:\d+:\d+: (warning: )?\S`)
+// problemLine is a line of `mqedge check`.
+var problemLine = regexp.MustCompile(`^\S+\.yaml:\d+:\d+: (warning: )?\S`)
 
 // checkAll runs `mqedge check` on every file of a folder. Each line must begin with a position. The exit code must be 2
 // unless there are only warnings.
@@ -122,7 +122,7 @@ func checkAll(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		exits(ts, false, []string{code, "mqedge", "check", rel})
 		for line := range strings.Lines(ts.ReadFile("stdout")) {
-			if !problem.MatchString(line) && line != rel+": ok\n" {
+			if !problemLine.MatchString(line) && line != rel+": ok\n" {
 				ts.Fatalf("%s: not a position and a problem: %q", rel, line)
 			}
 		}
