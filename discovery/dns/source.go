@@ -148,7 +148,7 @@ func (s *Source) wait(ctx context.Context, pause, interval time.Duration) bool {
 
 // Problem returns why the latest query failed, or nil.
 func (s *Source) Problem() error {
-	return s.queried.Err(problem.DiscoveryFailing, "upstream DNS name "+s.o.Name, "the DNS query for " + s.o.Name + " fails, so its endpoints are missing or may be out of date")
+	return s.queried.Err(problem.DiscoveryFailing, "upstream DNS name "+s.o.Name, "the DNS query for "+s.o.Name+" fails, so its endpoints are missing or may be out of date")
 }
 
 // log reports when queries begin to fail, fail for another reason, or succeed again.
