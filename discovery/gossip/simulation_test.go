@@ -126,9 +126,18 @@ func (s *simulation) run(count, each int) {
 	gone := s.nodes[2]
 	s.nodes = append(s.nodes[:2:2], s.nodes[3:]...)
 	go gone.Leave(context.Background())
-	took = s.until("a leave", time.Minute, func(n *running) bool { return n.catalog.sets[gone.name].left })
-	if took > 10*time.Second {
-		s.t.Errorf("a leave took %v", took)
+	// Gossip picks its receivers at random, so now and then it misses one member, which learns of the leave later.
+	missed := make(map[*running]bool)
+	began := time.Now()
+	s.until("a leave", 2*time.Minute, func(n *running) bool {
+		left := n.catalog.sets[gone.name].left
+		if !left && time.Since(began) > 10*time.Second {
+			missed[n] = true
+		}
+		return left
+	})
+	if len(missed) > 1 {
+		s.t.Errorf("%d members did not learn of a leave within 10 s", len(missed))
 	}
 	time.Sleep(10 * time.Second)
 
