@@ -39,7 +39,7 @@ type clientMaterial struct {
 	cert     *tls.Certificate // nil: none
 	sessions tls.ClientSessionCache
 
-	chain      presented // of cert
+	chain      presented // The chain that cert begins.
 	caExpiries Expiries
 }
 

@@ -16,7 +16,7 @@ type Stats struct {
 	WaitingFull  int               `json:"waiting_full_handshakes"` // of Waiting: because of FullHandshakes
 	WaitingPlace int               `json:"waiting_max_connections"` // of Waiting: because of MaxConnections
 	Accepted     uint64            `json:"accepted_total"`          // by this process; with Adopted, all that it ever had
-	Served       uint64            `json:"served_total"`            // of Accepted: refused neither by mqedge nor by the endpoint
+	Served       uint64            `json:"served_total"`            // Those of Accepted that neither mqedge nor the endpoint has refused.
 	Adopted      uint64            `json:"adopted_total"`           // handed over by the previous process, during an upgrade
 	HandedOver   uint64            `json:"moved_total"`             // handed over to the next process, during an upgrade
 	AcceptErrors uint64            `json:"accept_errors_total"`

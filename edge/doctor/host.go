@@ -82,7 +82,7 @@ type Processors struct {
 // File contains the properties of a file.
 type File struct {
 	Mode     uint32         // permission bits
-	Expiries []certs.Expiry // of the certificates and CRLs in it
+	Expiries []certs.Expiry // The expiries of its certificates and CRLs.
 }
 
 // Folder is the folder of a file that will be written.
