@@ -12,22 +12,29 @@ import (
 	"unique"
 )
 
-// Chains is what an open connection keeps of its client's verified chains, so that later CRLs can be applied to it: the issuer and serial
-// number of each certificate. Only the client's own serial number takes memory for each connection. It is immutable.
+// Chains is what an open connection keeps of its client's verified chains, so that later CRLs and client CAs can be applied to it. Only the
+// client's own serial number takes memory for each connection. It is immutable.
 type Chains struct {
-	serial string                // a DER INTEGER
-	issuer unique.Handle[string] // in DER: the issuer's name, and then a SEQUENCE for each chain with the serial number and issuer of each CA
+	serial string // a DER INTEGER
+	issuer unique.Handle[issuer]
 }
 
-// SavedChains are [Chains] on their way to another process, which may have another version. So the encoding must not change.
-type SavedChains struct{ Serial, Issuer []byte }
+// issuer is the part of [Chains] that the clients of one CA share.
+type issuer struct {
+	der  string // The issuer's name, and then a SEQUENCE for each chain with the serial number and issuer of each CA.
+	keys string // The [keyID] of each of these CAs, or of the client if its own certificate is in the CA file. Older versions have none.
+}
+
+// SavedChains are [Chains] on their way to another process, which may have another version. So the encodings must not change.
+type SavedChains struct{ Serial, Issuer, Keys []byte }
 
 // Save returns nil if c is nil.
 func (c *Chains) Save() *SavedChains {
 	if c == nil {
 		return nil
 	}
-	return &SavedChains{[]byte(c.serial), []byte(c.issuer.Value())}
+	shared := c.issuer.Value()
+	return &SavedChains{[]byte(c.serial), []byte(shared.der), []byte(shared.keys)}
 }
 
 // Restore returns nil if s is nil.
@@ -35,14 +42,14 @@ func (s *SavedChains) Restore() *Chains {
 	if s == nil {
 		return nil
 	}
-	return &Chains{string(s.Serial), unique.Make(string(s.Issuer))}
+	return &Chains{string(s.Serial), unique.Make(issuer{string(s.Issuer), string(s.Keys)})}
 }
 
-// Chains returns the chains of a client after its handshake with the store. They are nil if the store has no CRL, or the client no
-// certificate. An error means that the client CAs have changed during the handshake.
+// Chains returns the chains of a client after its handshake with the store. They are nil if the client has no certificate. An error means
+// that the client CAs have changed during the handshake.
 func (s *Store) Chains(cs tls.ConnectionState) (*Chains, error) {
 	rule := s.current.Load().clients
-	if rule == nil || rule.revoked == nil || len(cs.PeerCertificates) == 0 {
+	if rule == nil || len(cs.PeerCertificates) == 0 {
 		return nil, nil
 	}
 	chains, err := rule.verifiedChains(cs)
@@ -51,6 +58,51 @@ func (s *Store) Chains(cs tls.ConnectionState) (*Chains, error) {
 	}
 	return encodeChains(chains)
 }
+
+// Handshake is what an open connection keeps of its TLS handshake. The zero value stands for a connection without TLS.
+type Handshake struct {
+	Version  uint16
+	Verified bool    // The client has sent a certificate.
+	Chains   *Chains // May be nil even then, if the connection comes from an older version.
+}
+
+// Admits returns an error if a client that repeated its handshake now would be refused, for a reason other than a CRL or an expiry. What
+// is not known of the handshake counts for the client. It takes no lock, and does not allocate.
+func (s *Store) Admits(h Handshake) error {
+	m := s.current.Load()
+	switch {
+	case h.Version == 0:
+		return errWithoutTLS
+	case h.Version < m.config.MinVersion:
+		return errOldVersion
+	case !h.Verified && s.options.ClientAuth == Require:
+		return errWithoutCertificate
+	case h.Chains == nil || s.options.ClientAuth == None:
+		return nil
+	}
+	keys := h.Chains.issuer.Value().keys
+	for rest := keys; rest != ""; {
+		var key keyID
+		if rest = rest[copy(key[:], rest):]; m.clients.trusts(key) {
+			return nil
+		}
+	}
+	if keys == "" {
+		return nil
+	}
+	return errRemovedCA
+}
+
+// The errors of [Store.Admits].
+var (
+	errWithoutTLS         = errors.New("the connection has no TLS, which is now required")
+	errOldVersion         = errors.New("the TLS version is now below tls.min_version")
+	errWithoutCertificate = errors.New("the client has sent no certificate, which tls.client_auth now requires")
+	errRemovedCA          = errors.New("the client's CA is no longer in tls.client_ca_file")
+)
+
+// Version returns a number that grows whenever [Store.Admits] may give other results.
+func (s *Store) Version() uint64 { return s.loads.Load() }
 
 // Revoked reports whether the CRLs that are now in use would refuse a client with these chains.
 func (s *Store) Revoked(c *Chains) bool {
@@ -63,7 +115,7 @@ func (s *Store) CRLVersion() uint64 {
 	if s.options.ClientCRLFile == "" {
 		return 0
 	}
-	return s.loads.Load()
+	return s.Version()
 }
 
 // verifiedChains returns the chains of a client with a certificate. If the rule has a verifier, crypto/tls knows only those from a ticket.
@@ -91,69 +143,74 @@ func encodeChains(chains [][]*x509.Certificate) (*Chains, error) {
 			return nil, err
 		}
 		saved.Issuer = append(saved.Issuer, encoded...)
+		for _, cert := range chain[min(1, len(chain)-1):] {
+			key := keyOf(cert)
+			saved.Keys = append(saved.Keys, key[:]...)
+		}
 	}
 	return saved.Restore(), nil
 }
 
-// issuerVerdict is what the CRLs say about the part of [Chains] that the clients of one CA share.
-type issuerVerdict struct {
-	name    string // canonical
-	revoked bool   // every chain has a revoked CA
-}
-
-// issuerVerdicts remembers them, because comparing names takes so long that a million connections would need seconds.
-type issuerVerdicts struct {
-	mu sync.Mutex
-	by map[unique.Handle[string]]issuerVerdict
-}
-
-// maxIssuerVerdicts limits the map, because each device may have a CA of its own.
-const maxIssuerVerdicts = 4096
-
 // revokes needs a rule with CRLs.
 func (r *clientRule) revokes(c *Chains) bool {
-	issuer := r.verdicts.of(c.issuer, r.revoked)
-	serial, _, ok := readTagged([]byte(c.serial), tagInteger)
-	if !ok || len(serial.body) == 0 {
-		return issuer.revoked
+	serial, chains := decodeInteger([]byte(c.serial)), r.issuers.of(c.issuer)
+	for _, chain := range chains {
+		leaf := chain[0]
+		if leaf.serial = serial; r.revoked.firstRevoked(leaf, chain[1:]) < 0 {
+			return false
+		}
 	}
-	id := certificateID{issuer.name, string(decodeSerial(serial.body))}
-	return issuer.revoked || r.revoked.listed(id) || r.revoked.above[id] != nil // The last is for a client whose certificate is in the CA file.
+	return len(chains) > 0
 }
 
-func (v *issuerVerdicts) of(issuer unique.Handle[string], lists *revocations) issuerVerdict {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	verdict, known := v.by[issuer]
+// decodedIssuers remembers the results of [issuer.decode], because making names canonical takes so long that a million connections would
+// need seconds.
+type decodedIssuers struct {
+	mu sync.Mutex
+	by map[unique.Handle[issuer]][][]certificateID
+}
+
+// maxDecodedIssuers limits the map, because each device may have a CA of its own.
+const maxDecodedIssuers = 4096
+
+func (d *decodedIssuers) of(h unique.Handle[issuer]) [][]certificateID {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	chains, known := d.by[h]
 	if known {
-		return verdict
+		return chains
 	}
-	name, chains := decodeIssuer([]byte(issuer.Value()))
-	verdict = issuerVerdict{string(canonicalName(name)), errors.Is(lists.verify(chains), ErrRevoked)}
-	if v.by == nil || len(v.by) >= maxIssuerVerdicts {
-		v.by = make(map[unique.Handle[string]]issuerVerdict)
+	if d.by == nil || len(d.by) >= maxDecodedIssuers {
+		d.by = make(map[unique.Handle[issuer]][][]certificateID)
 	}
-	v.by[issuer] = verdict
-	return verdict
+	d.by[h] = h.Value().decode()
+	return d.by[h]
 }
 
-// decodeIssuer returns the issuer's name and the CAs of each chain. These have only an issuer and a serial number.
-func decodeIssuer(encoded []byte) (name []byte, chains [][]*x509.Certificate) {
-	issuer, lists, _ := readElement(encoded)
+// decode returns the chains that no other one continues. Their leaves have no serial number.
+func (i issuer) decode() [][]certificateID {
+	name, lists, _ := readElement([]byte(i.der))
+	var chains [][]certificateID
 	for _, list := range readElements(lists) {
-		var chain []*x509.Certificate
+		chain := []certificateID{{issuer: string(canonicalName(name.full))}}
 		for parts := readElements(list.body); len(parts) >= 2; parts = parts[2:] {
-			chain = append(chain, issuedBy(parts[1].full, parts[0].full))
+			chain = append(chain, certificateID{issuer: string(canonicalName(parts[1].full)), serial: decodeInteger(parts[0].full)})
+		}
+		for at := min(1, len(chain)-1); at < len(chain); at++ {
+			i.keys = i.keys[copy(chain[at].key[:], i.keys):]
 		}
 		chains = append(chains, chain)
 	}
-	return issuer.full, chains
+	return slices.DeleteFunc(slices.Clone(chains), func(chain []certificateID) bool { return isContinued(chain, chains) })
 }
 
-func issuedBy(issuer, serial []byte) *x509.Certificate {
-	n := new(big.Int)
-	asn1.Unmarshal(serial, &n) // encodeSerial has written it
-	return &x509.Certificate{RawIssuer: issuer, SerialNumber: n}
+// decodeInteger returns a result of encodeSerial as in [serials], or "" if it is malformed.
+func decodeInteger(der []byte) string {
+	serial, _, ok := readTagged(der, tagInteger)
+	if !ok || len(serial.body) == 0 {
+		return ""
+	}
+	return string(decodeSerial(serial.body))
 }
 
 func encodeSerial(n *big.Int) []byte {

@@ -1,7 +1,9 @@
 package certs
 
 import (
+	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"math/big"
 	"runtime"
 	"slices"
@@ -39,15 +41,50 @@ func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {
 				if want := []bool{resumed, false, false, true, true}; !slices.Equal(got, want) {
 					t.Errorf("grace %v: got %v, want %v", grace, got, want)
 				}
+				older := (&SavedChains{Serial: chains.Save().Serial, Issuer: chains.Save().Issuer}).Restore()
+				if other.Revoked(older) || !device.Revoked(older) || !itsCA.Revoked(older) {
+					t.Errorf("grace %v: the CRLs do not apply to chains without keys, as older versions hand them over", grace)
+				}
 			}
 		}
 	})
+}
 
-	base.ClientCAFile, base.ClientCRLFile = root, ""
-	store := open(t, base, nil)
-	state := connect(t, store.ServerConfig(), client(t, server, large.device)).ok(t).server.ConnectionState()
-	if must.Value(store.Chains(state))(t) != nil || store.CRLVersion() != 0 {
-		t.Error("a store without a CRL keeps chains")
+func TestLaterSettingsApplyToEarlierHandshakes(t *testing.T) {
+	a, b, server, files := newTenant(t), newTenant(t), testcert.NewCA(t), newFolder(t)
+	with := func(auth ClientAuth, cas ...*ca.CA) *Store {
+		var all []byte
+		for _, one := range cas {
+			all = append(all, one.PEM()...)
+		}
+		return open(t, Options{
+			Certificates: []KeyPair{issue(t, server, ca.Leaf{DNSNames: []string{"edge.example"}})}, ClientAuth: auth, ClientCAFile: files.put("cas.pem", all),
+		}, nil)
+	}
+	before := with(Request, a.root, b.root)
+	state := connect(t, before.ServerConfig(), client(t, server, a.device)).ok(t).server.ConnectionState()
+	saved := must.Value(before.Chains(state))(t).Save()
+	device := Handshake{tls.VersionTLS13, true, saved.Restore()}
+	saved.Keys = nil
+	for name, test := range map[string]struct {
+		store *Store
+		h     Handshake
+		want  error
+	}{
+		"another CA is removed":          {with(Require, a.root), device, nil},
+		"the issuer replaces the root":   {with(Require, a.issuer), device, nil},
+		"only namesakes stay":            {with(Request, b.root, b.issuer), device, errRemovedCA},
+		"certificates no longer count":   {with(None, b.root), device, nil},
+		"an older version has no keys":   {with(Require, b.root), Handshake{tls.VersionTLS13, true, saved.Restore()}, nil},
+		"an older version has no chains": {with(Require, b.root), Handshake{tls.VersionTLS13, true, nil}, nil},
+		"certificates are optional":      {before, Handshake{Version: tls.VersionTLS12}, nil},
+		"certificates are now required":  {with(Require, a.root), Handshake{Version: tls.VersionTLS12}, errWithoutCertificate},
+		"the minimum version has risen":  {before, Handshake{Version: tls.VersionTLS11}, errOldVersion},
+		"the listener did not have TLS":  {before, Handshake{}, errWithoutTLS},
+	} {
+		if err := test.store.Admits(test.h); !errors.Is(err, test.want) {
+			t.Errorf("%s: got %v, want %v", name, err, test.want)
+		}
 	}
 }
 

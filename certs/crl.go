@@ -14,10 +14,11 @@ var errMalformed = errors.New("malformed")
 
 // revocations are the revoked certificates of all lists. They are immutable.
 //
-// A certificate is identified by its issuer's name and its serial number (RFC 5280, section 5), so several lists of one issuer are merged.
+// A list applies to the certificates of the CA that has signed it, and not to those of another CA with the same name (RFC 5280, section
+// 6.3.3). Several lists of one CA are merged.
 type revocations struct {
-	byIssuer map[string]*serials                 // by the canonical name of the CA
-	above    map[certificateID]*x509.Certificate // for a CA of the client CA file, the revoked CA above it
+	byIssuer map[string]map[keyID]*serials       // by the canonical name and the key of the CA
+	inFile   map[certificateID]*x509.Certificate // for a CA of the client CA file: itself if it is revoked, or the revoked CA above it
 	lists    []CRLStatus
 }
 
@@ -38,6 +39,19 @@ func ReadCRLs(name string, cas []*x509.Certificate) ([]CRLStatus, error) {
 	return r.lists, nil
 }
 
+// UncoveredNamesake returns a CA without a list that has the name of a CA whose list revokes something, or nil. If that is one CA with a new
+// key, its operator may expect the list to apply to both.
+func UncoveredNamesake(lists []CRLStatus, cas []*x509.Certificate) *x509.Certificate {
+	for _, ca := range cas {
+		name, key := ca.Subject.String(), keyOf(ca)
+		if slices.ContainsFunc(lists, func(l CRLStatus) bool { return l.Issuer == name && l.Entries > 0 }) &&
+			!slices.ContainsFunc(lists, func(l CRLStatus) bool { return l.signer == key }) {
+			return ca
+		}
+	}
+	return nil
+}
+
 func loadRevocations(name string, cas *authorities) (*revocations, error) {
 	f, err := readFile(name)
 	if err != nil {
@@ -51,7 +65,7 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &revocations{byIssuer: map[string]*serials{}, above: map[certificateID]*x509.Certificate{}}
+	r := &revocations{byIssuer: map[string]map[keyID]*serials{}, inFile: map[certificateID]*x509.Certificate{}}
 	named := bySubject(cas)
 	for _, list := range lists {
 		candidates := named[string(canonicalName(list.RawIssuer))]
@@ -62,13 +76,16 @@ func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 			return nil, fmt.Errorf("%s %s, issued by %s: %w", f.name, list.at, list.Issuer, err)
 		}
 	}
-	for _, s := range r.byIssuer {
-		s.compact()
+	for _, namesakes := range r.byIssuer {
+		for _, s := range namesakes {
+			s.compact()
+		}
 	}
 	h := newHierarchy(cas)
 	for _, ca := range cas {
-		if revoked := h.revokedAbove(ca, r.listed); revoked != nil {
-			r.above[idOf(ca)] = revoked
+		if revoked := h.revokedFrom(ca, r); revoked != nil {
+			id := idOf(ca)
+			r.inFile[id], r.inFile[certificateID{issuer: id.issuer, serial: id.serial}] = revoked, revoked // with and without a known key
 		}
 	}
 	return r, nil
@@ -122,11 +139,14 @@ func (r *revocations) add(list *crl, cas []*x509.Certificate) error {
 	if err := list.checkExtensions(); err != nil {
 		return err
 	}
-	issuer := string(canonicalName(signer.RawSubject))
+	issuer, key := string(canonicalName(signer.RawSubject)), keyOf(signer)
 	if r.byIssuer[issuer] == nil {
-		r.byIssuer[issuer] = &serials{byLength: map[int][]byte{}}
+		r.byIssuer[issuer] = map[keyID]*serials{}
 	}
-	entries, err := list.each(r.byIssuer[issuer].add)
+	if r.byIssuer[issuer][key] == nil {
+		r.byIssuer[issuer][key] = &serials{byLength: map[int][]byte{}}
+	}
+	entries, err := list.each(r.byIssuer[issuer][key].add)
 	if err != nil {
 		return err
 	}
@@ -135,6 +155,7 @@ func (r *revocations) add(list *crl, cas []*x509.Certificate) error {
 		Entries:    entries,
 		ThisUpdate: list.ThisUpdate,
 		NextUpdate: list.NextUpdate,
+		signer:     key,
 	})
 	return nil
 }
@@ -142,36 +163,45 @@ func (r *revocations) add(list *crl, cas []*x509.Certificate) error {
 // verify requires one chain without a revoked certificate, including the CAs. A chain that another one continues does not count, because
 // it may end just below a revoked CA.
 func (r *revocations) verify(chains [][]*x509.Certificate) error {
-	err := errors.New("client certificate was not verified")
-	for _, chain := range chains {
-		if isContinued(chain, chains) {
+	err, ids := errors.New("client certificate was not verified"), idsOf(chains)
+	for i, chain := range ids {
+		if isContinued(chain, ids) {
 			continue
 		}
-		if err = r.verifyChain(chain); err == nil {
+		at := r.firstRevoked(chain[0], chain[1:])
+		if at < 0 {
 			return nil
 		}
+		revoked := cmp.Or(r.inFile[chain[at]], chains[i][at])
+		err = fmt.Errorf("%w: %s, serial %x, issued by %s", ErrRevoked, revoked.Subject, revoked.SerialNumber, revoked.Issuer)
 	}
 	return err
 }
 
-func (r *revocations) verifyChain(chain []*x509.Certificate) error {
-	for _, cert := range chain {
-		id := idOf(cert)
-		revoked := r.above[id]
-		if r.listed(id) {
-			revoked = cert
-		}
-		if revoked != nil {
-			return fmt.Errorf("%w: %s, serial %x, issued by %s", ErrRevoked, revoked.Subject, revoked.SerialNumber, revoked.Issuer)
+// firstRevoked returns the position of the first revoked certificate in a chain, or -1. The position of the leaf is 0.
+func (r *revocations) firstRevoked(leaf certificateID, cas []certificateID) int {
+	for at, id := 0, leaf; ; at, id = at+1, cas[at] {
+		switch last := at == len(cas); {
+		case r.inFile[id] != nil, !last && r.listed(id, cas[at].key):
+			return at
+		case last:
+			return -1
 		}
 	}
-	return nil
 }
 
-// listed reports whether a list names the certificate itself.
-func (r *revocations) listed(id certificateID) bool {
-	revoked := r.byIssuer[id.issuer]
-	return revoked != nil && revoked.has([]byte(id.serial))
+// listed reports whether the CA with that key has revoked the certificate. If the key is not known, every CA with the issuer's name counts.
+func (r *revocations) listed(id certificateID, issuer keyID) bool {
+	namesakes := r.byIssuer[id.issuer]
+	if issuer != (keyID{}) {
+		return namesakes[issuer] != nil && namesakes[issuer].has([]byte(id.serial))
+	}
+	for _, revoked := range namesakes {
+		if revoked.has([]byte(id.serial)) {
+			return true
+		}
+	}
+	return false
 }
 
 // crl is a list whose entries are not decoded. x509.ParseRevocationList allocates about half a kilobyte for each, which is too much for a

@@ -5,6 +5,7 @@ import (
 	"crypto"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
@@ -105,22 +106,85 @@ func TestARevokedIntermediateRevokesWhatItIssued(t *testing.T) {
 	}
 }
 
+// tenant is a CA whose name and serial numbers are those of every other tenant.
+type tenant struct {
+	root, issuer *ca.CA
+	device       KeyPair
+}
+
+func newTenant(t *testing.T) tenant {
+	t.Helper()
+	template := func(serial int64, name string) x509.Certificate {
+		return x509.Certificate{
+			SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
+		}
+	}
+	root, key := testcert.SignCA(t, nil, template(1, "Root")), testcert.NewKey(t)
+	issuer := testcert.SignCA(t, root, template(2, "Devices"))
+	leaf := testcert.Sign(t, issuer, template(3, "device"), key.Public())
+	return tenant{root, issuer, KeyPair{CertPEM: slices.Concat(testcert.Encode(leaf), issuer.PEM()), KeyPEM: testcert.EncodeKey(t, key)}}
+}
+
+func TestACRLAppliesOnlyBelowTheKeyThatSignedIt(t *testing.T) {
+	a, b, server, files := newTenant(t), newTenant(t), testcert.NewCA(t), newFolder(t)
+	crls := map[string][]byte{"the device": must.Value(a.issuer.CRL(big.NewInt(3)))(t), "its CA": must.Value(a.root.CRL(big.NewInt(2)))(t)}
+	for revoked, crl := range crls {
+		for name, ofB := range map[string][]byte{"root": b.root.PEM(), "issuer": b.issuer.PEM(), "both": slices.Concat(b.root.PEM(), b.issuer.PEM())} {
+			t.Run(revoked+"/"+name, func(t *testing.T) {
+				o := Options{
+					Certificates: []KeyPair{issue(t, server, ca.Leaf{DNSNames: []string{"edge.example"}})}, ClientAuth: Require,
+					ClientCAFile: files.put("cas.pem", slices.Concat(ofB, a.root.PEM(), a.issuer.PEM())), ClientCRLFile: files.put("crl.pem", crl),
+				}
+				store, config := open(t, o, nil), resuming(t, server, b.device, tls.VersionTLS13)
+				if c := connect(t, store.ServerConfig(), client(t, server, a.device)); !errors.Is(c.serverErr, ErrRevoked) {
+					t.Errorf("the revoked device: %v", c.serverErr)
+				}
+				for range 2 { // The second handshake offers a ticket.
+					state := connect(t, store.ServerConfig(), config).ok(t).server.ConnectionState()
+					if store.Revoked(must.Value(store.Chains(state))(t).Save().Restore()) {
+						t.Errorf("the other tenant's open connection is revoked; resumed: %t", state.DidResume)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestTheCRLOfANamesakeDoesNotStandInForAMissingOne(t *testing.T) {
+	a, b, files := newTenant(t), newTenant(t), newFolder(t)
+	ofA, ofB := must.Value(a.root.CRL(big.NewInt(2)))(t), must.Value(b.root.CRL())(t)
+	o := Options{ClientAuth: Require, ClientCAFile: files.put("cas.pem", slices.Concat(a.root.PEM(), b.root.PEM())), ClientCRLFile: files.put("crl.pem", slices.Concat(ofA, ofB))}
+	o.Certificates = []KeyPair{a.device}
+	store, cas := open(t, o, nil), []*x509.Certificate{a.root.Cert, b.root.Cert}
+	if ca := UncoveredNamesake(store.Status().CRLs, cas); ca != nil {
+		t.Error("a CA with an empty list counts as uncovered")
+	}
+	files.put("crl.pem", ofB)
+	if err := store.reload(); err == nil {
+		t.Error("a file without the list that revokes something is accepted")
+	}
+	if ca := UncoveredNamesake(must.Value(ReadCRLs(files.put("crl.pem", ofA), cas))(t), cas); ca != b.root.Cert {
+		t.Error("the CA without a list is not found")
+	}
+}
+
 func TestASecondChainWithoutARevokedCAIsEnough(t *testing.T) {
 	leaf := &x509.Certificate{RawIssuer: []byte("below"), SerialNumber: big.NewInt(1)}
 	revoked := &x509.Certificate{RawIssuer: []byte("old root"), SerialNumber: big.NewInt(2)}
 	fine := &x509.Certificate{RawIssuer: []byte("new root"), SerialNumber: big.NewInt(2)}
+	root := &x509.Certificate{RawIssuer: []byte("any root"), SerialNumber: big.NewInt(3)}
 	list := &serials{byLength: map[int][]byte{}}
 	list.add([]byte{2})
 	list.compact()
-	r := &revocations{byIssuer: map[string]*serials{"old root": list}}
+	r := &revocations{byIssuer: map[string]map[keyID]*serials{"old root": {keyOf(root): list}}}
 
 	if r.verify(nil) == nil {
 		t.Error("a certificate that was not verified passes")
 	}
-	if err := r.verify([][]*x509.Certificate{{leaf, revoked}}); !errors.Is(err, ErrRevoked) {
+	if err := r.verify([][]*x509.Certificate{{leaf, revoked, root}}); !errors.Is(err, ErrRevoked) {
 		t.Errorf("one chain with a revoked CA: %v", err)
 	}
-	if err := r.verify([][]*x509.Certificate{{leaf, revoked}, {leaf, fine}}); err != nil {
+	if err := r.verify([][]*x509.Certificate{{leaf, revoked, root}, {leaf, fine, root}}); err != nil {
 		t.Errorf("a second chain without one: %v", err)
 	}
 }
@@ -305,7 +369,7 @@ func BenchmarkLoadingAMillionRevocations(b *testing.B) {
 			b.Fatal(err)
 		}
 		held := 0
-		for _, numbers := range r.byIssuer[string(canonicalName(authority.Cert.RawSubject))].byLength {
+		for _, numbers := range r.byIssuer[string(canonicalName(authority.Cert.RawSubject))][keyOf(authority.Cert)].byLength {
 			held += cap(numbers)
 		}
 		b.ReportMetric(float64(held)/n, "held-B/entry")

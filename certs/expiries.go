@@ -59,21 +59,21 @@ func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, upstr
 
 // CRLExpiries returns the expiry of the latest list of each issuer. A list is obsolete once its issuer is no longer accepted.
 func CRLExpiries(file string, lists []CRLStatus, cas []*x509.Certificate, grace time.Duration) Expiries {
-	accepted := map[string]time.Time{}
+	accepted := map[keyID]time.Time{}
 	for _, ca := range cas {
-		if name, end := ca.Subject.String(), ca.NotAfter.Add(grace); end.After(accepted[name]) {
-			accepted[name] = end
+		if key, end := keyOf(ca), ca.NotAfter.Add(grace); end.After(accepted[key]) {
+			accepted[key] = end
 		}
 	}
-	latest := map[string]CRLStatus{}
+	latest := map[keyID]CRLStatus{}
 	for _, list := range lists {
-		if list.NextUpdate.After(latest[list.Issuer].NextUpdate) {
-			latest[list.Issuer] = list
+		if list.NextUpdate.After(latest[list.signer].NextUpdate) {
+			latest[list.signer] = list
 		}
 	}
 	var all Expiries
-	for issuer, list := range latest {
-		all = append(all, Expiry{What: CRL, File: file, Subject: issuer, NotBefore: list.ThisUpdate, NotAfter: list.NextUpdate, obsolete: accepted[issuer]})
+	for key, list := range latest {
+		all = append(all, Expiry{What: CRL, File: file, Subject: list.Issuer, NotBefore: list.ThisUpdate, NotAfter: list.NextUpdate, obsolete: accepted[key]})
 	}
 	return all.sorted()
 }

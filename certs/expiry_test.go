@@ -144,13 +144,15 @@ func TestOnlyCAsThatPeersMayNeedAreReported(t *testing.T) {
 func TestOnlyTheLatestCRLOfAValidCAIsReported(t *testing.T) {
 	now := time.Now()
 	var cas []*x509.Certificate
+	keys := map[string]keyID{}
 	for name, left := range map[string]time.Duration{"updated": day, "stale": day, "gone": -day, "endless": day} {
 		cas = append(cas, testcert.SignCA(t, nil, ending(name, left)).Cert)
+		keys[name] = keyOf(cas[len(cas)-1])
 	}
 	list := func(name string, left time.Duration) CRLStatus {
-		return CRLStatus{Issuer: "CN=" + name, ThisUpdate: now.Add(left - day), NextUpdate: now.Add(left)}
+		return CRLStatus{Issuer: "CN=" + name, ThisUpdate: now.Add(left - day), NextUpdate: now.Add(left), signer: keys[name]}
 	}
-	lists := []CRLStatus{list("updated", day), list("updated", -day), list("stale", -day), list("gone", -day), {Issuer: "CN=endless"}}
+	lists := []CRLStatus{list("updated", day), list("updated", -day), list("stale", -day), list("gone", -day), {Issuer: "CN=endless", signer: keys["endless"]}}
 	expectConcerns(t, CRLExpiries("crl.pem", lists, cas, 0), now, "soon: the CRL of CN=stale in crl.pem expired")
 }
 

@@ -1,15 +1,42 @@
 package certs
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"crypto/x509"
 	"slices"
 )
 
-// certificateID identifies a certificate as CRLs do: by the canonical name of its issuer, and by its serial number as in [serials].
-type certificateID struct{ issuer, serial string }
+// keyID is the beginning of the hash of a certificate's canonical name and public key. It tells CAs with the same name apart. The zero value
+// means that the key is not known, because a session ticket or the handover state of an older version does not have it.
+type keyID [16]byte
+
+func keyOf(cert *x509.Certificate) keyID {
+	if bytes.Equal(cert.RawSubjectPublicKeyInfo, noKey) {
+		return keyID{}
+	}
+	sum := sha256.Sum256(slices.Concat(canonicalName(cert.RawSubject), cert.RawSubjectPublicKeyInfo))
+	return keyID(sum[:len(keyID{})])
+}
+
+// certificateID identifies a certificate by the canonical name of its issuer, by its serial number as in [serials], and by its own key.
+type certificateID struct {
+	issuer, serial string
+	key            keyID
+}
 
 func idOf(cert *x509.Certificate) certificateID {
-	return certificateID{string(canonicalName(cert.RawIssuer)), string(serialBytes(cert.SerialNumber))}
+	return certificateID{string(canonicalName(cert.RawIssuer)), string(serialBytes(cert.SerialNumber)), keyOf(cert)}
+}
+
+func idsOf(chains [][]*x509.Certificate) [][]certificateID {
+	ids := make([][]certificateID, len(chains))
+	for i, chain := range chains {
+		for _, cert := range chain {
+			ids[i] = append(ids[i], idOf(cert))
+		}
+	}
+	return ids
 }
 
 // hierarchy has the issuers of each CA of a file, as far as they are in that file. A root has none. A CA has several if the certificate of its
@@ -33,20 +60,22 @@ func newHierarchy(cas []*x509.Certificate) hierarchy {
 	return h
 }
 
-// revokedAbove returns a revoked CA above ca, or nil if there is none or if another path leads to a root without one.
-func (h hierarchy) revokedAbove(ca *x509.Certificate, listed func(certificateID) bool) *x509.Certificate {
+// revokedFrom returns ca if it is revoked, or else a revoked CA above it. It returns nil if a path without one leads to a root.
+func (h hierarchy) revokedFrom(ca *x509.Certificate, r *revocations) *x509.Certificate {
 	var revoked *x509.Certificate
 	reached := []*x509.Certificate{ca}
 	for i := 0; i < len(reached); i++ {
-		issuers := h[reached[i]]
+		cert := reached[i]
+		id, issuers := idOf(cert), h[cert]
+		if r.listed(id, id.key) || slices.ContainsFunc(issuers, func(issuer *x509.Certificate) bool { return r.listed(id, keyOf(issuer)) }) {
+			revoked = cert
+			continue
+		}
 		if len(issuers) == 0 {
 			return nil
 		}
 		for _, issuer := range issuers {
-			switch {
-			case listed(idOf(issuer)):
-				revoked = issuer
-			case !slices.Contains(reached, issuer): // cross-signed CAs can form a cycle
+			if !slices.Contains(reached, issuer) { // Cross-signed CAs can form a cycle.
 				reached = append(reached, issuer)
 			}
 		}
@@ -55,9 +84,8 @@ func (h hierarchy) revokedAbove(ca *x509.Certificate, listed func(certificateID)
 }
 
 // isContinued reports whether another chain begins with all certificates of this one and goes on to higher CAs.
-func isContinued(chain []*x509.Certificate, chains [][]*x509.Certificate) bool {
-	same := func(a, b *x509.Certificate) bool { return idOf(a) == idOf(b) }
-	return slices.ContainsFunc(chains, func(other []*x509.Certificate) bool {
-		return len(other) > len(chain) && slices.EqualFunc(chain, other[:len(chain)], same)
+func isContinued(chain []certificateID, chains [][]certificateID) bool {
+	return slices.ContainsFunc(chains, func(other []certificateID) bool {
+		return len(other) > len(chain) && slices.Equal(chain, other[:len(chain)])
 	})
 }

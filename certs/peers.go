@@ -16,8 +16,12 @@ type clientRule struct {
 	legacy   bool
 	verifier *verifier      // nil: crypto/tls verifies
 	revoked  *revocations   // nil: none
-	verdicts issuerVerdicts // What revoked says about the issuers of open connections.
+	keys     map[keyID]bool // The keys of the client CAs.
+	issuers  decodedIssuers // Those of open connections, for revoked.
 }
+
+// trusts reports whether a client CA has that key. r may be nil.
+func (r *clientRule) trusts(key keyID) bool { return r != nil && r.keys[key] }
 
 // verify implements tls.Config.VerifyConnection, which every handshake calls, including those that resume a session.
 func (r *clientRule) verify(cs tls.ConnectionState) error {

@@ -141,21 +141,22 @@ func (s *sessions) decode(entry cryptobyte.String, identity []byte, now time.Tim
 	}
 	var leaf []byte
 	var chains cryptobyte.Builder
+	var all [][]*x509.Certificate
 	for !entry.Empty() {
 		var list cryptobyte.String
 		if !entry.ReadUint16LengthPrefixed(&list) {
 			return nil, nil, false
 		}
 		if chain := s.chain(list, identity, now); len(chain) > 0 {
-			leaf = chain[0]
+			leaf, all = chain[0].Raw, append(all, chain)
 			chains.AddUint24LengthPrefixed(func(b *cryptobyte.Builder) {
 				for _, cert := range chain[1:] {
-					b.AddUint24LengthPrefixed(func(b *cryptobyte.Builder) { b.AddBytes(cert) })
+					b.AddUint24LengthPrefixed(func(b *cryptobyte.Builder) { b.AddBytes(cert.Raw) })
 				}
 			})
 		}
 	}
-	if leaf == nil {
+	if leaf == nil || s.mayBeRevoked(all) {
 		return nil, nil, false
 	}
 	var b cryptobyte.Builder
@@ -168,8 +169,17 @@ func (s *sessions) decode(entry cryptobyte.String, identity []byte, now time.Tim
 	return suite, certs, err == nil
 }
 
+// mayBeRevoked reports whether the chains seem revoked although they lack the key of a CA. The CRL may then be that of another CA with the
+// same name, and only a full handshake can tell.
+func (s *sessions) mayBeRevoked(chains [][]*x509.Certificate) bool {
+	lacksKey := func(chain []*x509.Certificate) bool {
+		return slices.ContainsFunc(chain[1:], func(ca *x509.Certificate) bool { return keyOf(ca) == keyID{} })
+	}
+	return s.rule.revoked != nil && slices.ContainsFunc(chains, lacksKey) && s.rule.revoked.verify(chains) != nil
+}
+
 // chain returns the certificates of a chain, or nil if one is unknown or not valid at this time.
-func (s *sessions) chain(list cryptobyte.String, identity []byte, now time.Time) [][]byte {
+func (s *sessions) chain(list cryptobyte.String, identity []byte, now time.Time) []*x509.Certificate {
 	var ids [][]byte
 	for !list.Empty() {
 		var id cryptobyte.String
@@ -178,19 +188,19 @@ func (s *sessions) chain(list cryptobyte.String, identity []byte, now time.Time)
 		}
 		ids = append(ids, id)
 	}
-	chain := make([][]byte, len(ids))
-	var issuer []byte
+	chain := make([]*x509.Certificate, len(ids))
+	var issuer, der []byte
 	for i, id := range slices.Backward(ids) {
 		if len(id) == sha256.Size { // shorter than a summary
-			chain[i] = s.cas[[sha256.Size]byte(id)]
+			der = s.cas[[sha256.Size]byte(id)]
 		} else {
-			chain[i], _ = fromSummary(id, issuer, identity) // nil if it is malformed
+			der, _ = fromSummary(id, issuer, identity) // nil if it is malformed
 		}
-		cert, err := x509.ParseCertificate(chain[i])
+		cert, err := x509.ParseCertificate(der)
 		if err != nil || now.Before(cert.NotBefore) || now.After(cert.NotAfter.Add(s.rule.grace())) {
 			return nil
 		}
-		issuer = cert.RawSubject
+		chain[i], issuer = cert, cert.RawSubject
 	}
 	return chain
 }

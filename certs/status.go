@@ -51,6 +51,8 @@ type CRLStatus struct {
 	ThisUpdate time.Time `json:"this_update"`
 	NextUpdate time.Time `json:"next_update,omitzero"` // zero: the list does not say
 	Expired    bool      `json:"expired"`              // NextUpdate has passed; the list stays in use all the same
+
+	signer keyID
 }
 
 func (c CRLStatus) expired(now time.Time) bool {

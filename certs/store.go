@@ -74,7 +74,7 @@ func (s *Store) Status() Status {
 	now := time.Now()
 	status := Status{
 		Certificates: []CertificateStatus{},
-		CAs:          len(m.cas),
+		CAs:          m.cas,
 		CRLs:         append([]CRLStatus{}, m.crls...), // [] rather than null in JSON
 		Exceptions:   s.options.exceptions(),
 	}
@@ -136,7 +136,7 @@ type material struct {
 	generation              uint64 // of the ticket keys in config
 	chains                  []presented
 	chooser                 *chooser // nil without a certificate
-	cas                     []string // names of the client CAs
+	cas                     int      // The number of client CAs.
 	crls                    []CRLStatus
 	caExpiries, crlExpiries Expiries
 }
@@ -222,9 +222,11 @@ func (m *material) loadClientRule(o Options) error {
 	if err != nil {
 		return err
 	}
+	rule := &clientRule{legacy: o.Legacy, keys: map[keyID]bool{}}
 	for _, ca := range cas.certs {
-		m.cas = append(m.cas, ca.Subject.String())
+		rule.keys[keyOf(ca)] = true
 	}
+	m.cas = len(cas.certs)
 	if o.ClientAuth != None {
 		if fips140.Enabled() && cas.namesSize() > maxCANamesSizeInTLS {
 			return fmt.Errorf("%s has too many CAs to list in a TLS handshake, and FIPS mode requires listing them: split the CAs over several listeners", o.ClientCAFile)
@@ -233,7 +235,6 @@ func (m *material) loadClientRule(o Options) error {
 		m.caExpiries = CAExpiries(o.ClientCAFile, cas.certs, o.ExpiryGrace, false)
 		m.rule = append(m.rule, cas.digest()...)
 	}
-	rule := &clientRule{legacy: o.Legacy}
 	m.clients, m.config.VerifyConnection = rule, rule.verify
 	if o.ClientAuth != None && (o.Legacy || o.ExpiryGrace > 0 || cas.needVerifier()) {
 		rule.verifier = newVerifier(cas, x509.ExtKeyUsageClientAuth, o.Legacy, o.ExpiryGrace)
@@ -264,8 +265,8 @@ func (m *material) loadClientRule(o Options) error {
 // lists, or assembled without one of them, is otherwise valid.
 func (m *material) missingCRL(before *material) (issuer string, lost bool) {
 	for _, old := range before.crls {
-		sameIssuer := func(l CRLStatus) bool { return l.Issuer == old.Issuer }
-		if old.Entries > 0 && slices.Contains(m.cas, old.Issuer) && !slices.ContainsFunc(m.crls, sameIssuer) {
+		sameIssuer := func(l CRLStatus) bool { return l.signer == old.signer }
+		if old.Entries > 0 && m.clients.trusts(old.signer) && !slices.ContainsFunc(m.crls, sameIssuer) {
 			return old.Issuer, true
 		}
 	}

@@ -69,6 +69,10 @@ func (c *checker) revocationList(file, path string, cas []*x509.Certificate, gra
 		c.errorf(path, "%v", err)
 		return
 	}
+	if ca := certs.UncoveredNamesake(lists, cas); ca != nil {
+		c.warnf(path, "several CAs are named %s, and the one with the serial number %x has signed no CRL, so none of its certificates is revoked: "+
+			"add a CRL that is signed with its key, which may be empty", ca.Subject, ca.SerialNumber)
+	}
 	c.expiries(path, certs.CRLExpiries(file, lists, cas, grace))
 }
 
