@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
@@ -51,6 +52,44 @@ func revocationClosesConnections(r *rig) {
 		r.t.Error("the revoked client is still served")
 	}
 	must.Succeed(r.t, good.ask(reply))
+}
+
+// stricterTLS checks that changed rules for certificates end the requests and calls of open connections. All other clients stay, and are counted.
+func stricterTLS(r *rig) {
+	r.start(setup{})
+	config, refusals := r.config(setup{}), map[string]int{}
+	for _, change := range []struct {
+		old, new, reason, cause string
+		certificate             bool
+	}{
+		{"client_auth: request", "client_auth: require", "tls_outdated", "tls.client_auth now requires", false},
+		{"client_auth: request", "client_auth: request, identity: cn", "no_identity", "tls.identity now requires", false},
+		{r.pki.file(), newAuthority(r.t).file(), "tls_outdated", "no longer in tls.client_ca_file", true},
+	} {
+		if change.reason == "no_identity" && r.way == viaBalancer { // The identity is not in the load balancer's connection.
+			continue
+		}
+		if change.certificate {
+			r.showCertificate("device")
+		}
+		client := r.mustServe(alice, reply)
+		r.configure(strings.Replace(config, change.old, change.new, 1))
+		_, warnings, _ := run(r.t, "reload", "--admin", r.admin)
+		if r.requests {
+			r.wantStatus(client.ask(reply), r.denied)
+			r.awaitRecord(r.accessLogged, alice, change.reason, refusals[change.reason]+1)
+			refusals[change.reason]++
+		} else {
+			if !strings.Contains(warnings, "would no longer admit 1 connected client") || !strings.Contains(warnings, change.cause) {
+				r.t.Errorf("%s: the reload says %q", change.new, warnings)
+			}
+			r.awaitProblem("clients_outdated", change.cause)
+			must.Succeed(r.t, client.ask(reply))
+			client.Close()
+		}
+		r.awaitActive("front", 0)
+		r.reload(config)
+	}
 }
 
 func TestRevocationClosesConnectionsOfEveryProtocolAfterAnUpgrade(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -83,6 +85,11 @@ func (r *reloader) load(components *component.Set, by trigger) (result admin.Rel
 	result = admin.Reload{Reloaded: true, Unchanged: !changed, Changes: configs.Changes(before, c)}
 	for _, p := range problems {
 		result.Warnings = append(result.Warnings, p.String())
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Listeners)) {
+		for _, p := range problem.In(r.current.Load().listeners[name].proxy.Problem()) {
+			result.Warnings = append(result.Warnings, "warning: "+p.Message+"; "+p.Remedy)
+		}
 	}
 	details := []any{"trigger", string(by), "changed", changed}
 	if len(result.Changes) > 0 {

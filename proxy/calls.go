@@ -14,8 +14,8 @@ import (
 
 // callGate decides about the calls of one connection. It implements [grpcrelay.Gate], and so runs in the event loop.
 type callGate struct {
+	sender
 	conn    *conn
-	peer    access.Peer
 	home    Calls
 	counted bool // the connection has counted as a client of its route, so its calls do not
 }
@@ -41,23 +41,21 @@ func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) 
 	return &callsPair{pair, g}, nil
 }
 
-// Admit decides anew for each call, because reloads and list files can change the result at any time. That costs least on a
-// listener without routes.
+// Admit decides anew for each call, because reloads and changed files can change the result at any time.
 func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	s := g.conn.listener.settings.Load()
-	peer := g.peer.Addr().Addr()
-	if s.Routes == nil && len(s.Headers) == 0 && s.Route.Calls == g.home && !s.Forwards(&g.peer) && s.Allows(peer) && !s.Bans("", "", peer) {
-		return grpcrelay.Admission{Source: peer}
-	}
 	fields := h.Forwarded()
-	d, release, refused := g.conn.listener.decideRequest(s, &g.peer, &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()})
+	d, release, refused := g.conn.listener.decideRequest(s, &g.sender, &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()})
+	if refused.needsHandshake(&d.Client) && !g.conn.closing.Swap(true) {
+		go g.conn.closeGracefully(refused.reason, 0) // A gate must not call its upstream.
+	}
 	if !g.counted {
 		g.conn.listener.taken.add(d.Choice)
 	}
 	if refused == nil && (d.Upstream() == nil || d.Upstream().Calls == nil) {
 		refused = refusalOf(access.ErrNoRoute)
 	}
-	a := grpcrelay.Admission{Source: peer, Release: release}
+	a := grpcrelay.Admission{Source: g.peer.Addr().Addr(), Release: release}
 	if refused != nil {
 		a.Code, a.Text = statusOf(refused.reason), "mqedge: "+refused.text()
 		g.conn.logRequest(accesslog.Record{
@@ -79,7 +77,7 @@ func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 // statusOf returns the status of a call that is refused for a reason.
 func statusOf(why string) codes.Code {
 	switch why {
-	case reason.Denied, reason.Blocked, reason.NoIdentity:
+	case reason.Denied, reason.Blocked, reason.NoIdentity, reason.TLSOutdated:
 		return codes.PermissionDenied
 	case reason.NoRoute:
 		return codes.Unimplemented

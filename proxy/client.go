@@ -36,7 +36,7 @@ type extra struct {
 	reported *reported      // nil for most
 	zone     *string        // of the peer's address; nil for most
 	tls      tlsInfo
-	chains   *certs.Chains // nil unless the listener had a CRL when the client presented its certificate
+	chains   *certs.Chains // nil without a client certificate, and for some connections of older versions
 	request  *request      // nil unless a route depends on it
 }
 

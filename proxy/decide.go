@@ -13,6 +13,9 @@ import (
 // the login.
 func (s *setup) decide(r *access.Request) error {
 	s.renewSettings()
+	if refused := s.settings.admitsHandshake(s.client.extra); refused != nil {
+		return refused
+	}
 	r.Protocol = string(s.client.protocol().name)
 	d, err := s.settings.Decide(&s.peer, r)
 	s.setClient(&d.Client)
@@ -62,22 +65,34 @@ func (s *setup) setClient(client *access.Client) {
 	}
 }
 
-// detachPeer returns the peer of a connection with many requests or calls. A load balancer's certificate is no longer shown.
-func (s *setup) detachPeer() access.Peer {
+// sender is who sends the requests or calls of a connection.
+type sender struct {
+	peer      access.Peer
+	handshake *extra // nil if the requests are only redirected to TLS
+}
+
+// detachSender returns the sender of a connection with many requests or calls. A load balancer's certificate is no longer shown.
+func (s *setup) detachSender() sender {
 	if s.isForwarder() {
 		client, _ := s.settings.Identify(&s.peer, new(forwarded.Fields)) // each request is decided by itself
 		s.setClient(&client)
 	}
 	s.peer.Detach()
-	return s.peer
+	return sender{s.peer, s.client.extra}
 }
 
 // decideRequest gets the access decision for one HTTP request or gRPC call. Behind a load balancer the request counts as a
 // connection of its client until release is called. release is nil if there is nothing to release.
-func (l *Listener) decideRequest(s *Settings, peer *access.Peer, r *access.Request) (d access.Decision[Route], release func(), _ *refusal) {
-	d, err := s.Decide(peer, r)
-	if err != nil {
-		return d, nil, refusalOf(err)
+func (l *Listener) decideRequest(s *Settings, from *sender, r *access.Request) (d access.Decision[Route], release func(), refused *refusal) {
+	d, err := s.Decide(&from.peer, r)
+	if from.handshake != nil {
+		refused = s.admitsHandshake(from.handshake)
+	}
+	if refused == nil && err != nil {
+		refused = refusalOf(err)
+	}
+	if refused != nil {
+		return d, nil, refused
 	}
 	client := d.Client.Addr().Addr()
 	if !d.Client.Named().IsValid() || s.MaxConnectionsPerIP == 0 || !s.Limits(client) {

@@ -39,7 +39,7 @@ func (grpcHandler) serve(s *setup) error {
 			return refusalOf(cmp.Or(err, access.ErrNoRoute))
 		}
 	}
-	gate, client := &callGate{conn: s.conn, peer: s.detachPeer(), home: home, counted: !varies}, s.stream.conn
+	gate, client := &callGate{conn: s.conn, sender: s.detachSender(), home: home, counted: !varies}, s.stream.conn
 	return s.serve(func() (relay.Pair, error) {
 		client.SetDeadline(time.Time{})
 		return gate.serve(func(done func(relay.Result)) (relay.Pair, error) { return home.Add(client, gate, &l.bytes, done) })

@@ -65,7 +65,7 @@ func (s *setup) handshake() error {
 		info.verified = true
 		info.clientCN, unidentified = settings.Identity.Of(state.PeerCertificates[0])
 	}
-	var chains *certs.Chains // What later CRLs need to know of the certificate.
+	var chains *certs.Chains // What later CRLs and client CAs need to know of the certificate.
 	if store := settings.Certificates; store != nil {
 		chains, err = store.Chains(state)
 	}

@@ -31,7 +31,10 @@ func (h *httpHandler) read(s *setup) (err error) {
 }
 
 func (h *httpHandler) serve(s *setup) error {
-	r := &requests{conn: s.conn, peer: s.detachPeer(), redirect: h.redirect}
+	r := &requests{conn: s.conn, sender: s.detachSender(), redirect: h.redirect}
+	if h.redirect {
+		r.handshake = nil
+	}
 	s.stream.conn.SetDeadline(time.Time{})
 	own, err := relay.Independent(s.stream.conn)
 	if err != nil {

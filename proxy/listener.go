@@ -63,6 +63,7 @@ type Listener struct {
 	lastRefusal    atomic.Pointer[string]
 	unserved       refused.History
 	logins         logins.Log
+	outdated       outdatedClients
 	census         tally[usage] // The served connections, so that a scrape need not visit each of them.
 
 	stageTimeout time.Duration // Of live moves; 0 means the default. Tests change it.

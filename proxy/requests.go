@@ -24,9 +24,9 @@ const nextRequest = 5 * time.Second
 // requests is the pair of a connection that the HTTP server has. It implements [web.Owner] and [traffic].
 type requests struct {
 	*web.Conn
+	sender
 	conn     *conn
 	own      net.Conn
-	peer     access.Peer
 	redirect bool // the client sends HTTP where TLS is required
 	halfOpen bool // counted in listener.halfOpen until Begun
 }
@@ -42,7 +42,10 @@ func (c *requests) Decide(r *http.Request) web.Verdict {
 	if !c.redirect && s.asksForMQTT(&c.peer, r) {
 		return web.Verdict{Take: c.continueWithMQTT}
 	}
-	d, release, refused := c.conn.listener.decideRequest(s, &c.peer, requestOf(s.protocolOf(r), r))
+	d, release, refused := c.conn.listener.decideRequest(s, &c.sender, requestOf(s.protocolOf(r), r))
+	if refused.needsHandshake(&d.Client) {
+		c.conn.closeGracefully(refused.reason, 0)
+	}
 	v := web.Verdict{Client: d.Client, Outgoing: d.Outgoing, Release: release}
 	switch {
 	case refused != nil && refused.reason != reason.NoRoute:

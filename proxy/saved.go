@@ -85,7 +85,7 @@ type SavedTLS struct {
 	ServerName      string
 	ALPN            string
 	CommonName      string             // the identity in a verified certificate
-	Chains          *certs.SavedChains // nil without a CRL or a certificate, or from an older version
+	Chains          *certs.SavedChains // nil without a certificate; older versions have them only with a CRL
 }
 
 // SavedConnect is what is known from CONNECT and CONNACK.

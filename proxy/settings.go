@@ -78,7 +78,7 @@ type Settings struct {
 
 	TCP              relay.TCP      // for connections from clients; applied by [Socket.Assign]
 	TLS              *tls.Config    // nil = plain TCP from clients
-	Certificates     *certs.Store   // the source of TLS, whose CRLs apply to open connections; may be nil
+	Certificates     *certs.Store   // the source of TLS, whose rules also apply to open connections; may be nil
 	ClientsVerified  bool           // TLS verifies all client certificates itself, so that VerifiedChains may be empty
 	Identity         certs.Identity // the field of a client certificate that takes the place of its common name; as in the options of TLS
 	HandshakeTimeout time.Duration  // TLS; then until the head of a request or the preface of HTTP/2 is complete

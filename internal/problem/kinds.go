@@ -16,6 +16,7 @@ const (
 	RequestsFailing     Kind = "requests_failing"
 	ClientsWaiting      Kind = "clients_waiting"
 	ClientsReconnecting Kind = "clients_reconnecting"
+	ClientsOutdated     Kind = "clients_outdated"
 )
 
 // Problems of endpoints and nodes.
@@ -80,6 +81,7 @@ var kinds = map[Kind]struct {
 	RequestsFailing:     {Critical, brief, "see mqedge refused and the application's log"},
 	ClientsWaiting:      {Warning, steady, "if the endpoints can take more, raise connect_rate or tls.full_handshakes"},
 	ClientsReconnecting: {Warning, 0, "mqedge reconnects lists them, and shows whether devices share a client id"},
+	ClientsOutdated:     {Warning, 0, "they stay connected, but their next connection may be refused; restore the TLS settings or the CA if that is not intended"},
 
 	NoEndpoint:            {Critical, brief, "start an endpoint, check the network and the discovery, or end a drain with mqedge enable"},
 	EndpointDown:          {Warning, brief, "check the server and the network to it, or remove the endpoint if it was retired"},

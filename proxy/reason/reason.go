@@ -19,6 +19,7 @@ const (
 	TLSTimeout       = "tls_timeout"
 	TLSFailed        = "tls_failed"
 	TLSRequired      = "tls_required"     // with protocol auto: MQTT or HTTP/2 without the TLS that the listener has
+	TLSOutdated      = "tls_outdated"     // the TLS settings have changed since the handshake, and would refuse it
 	UnknownProtocol  = "unknown_protocol" // with protocol auto: none of those that are served
 	ConnectTimeout   = "connect_timeout"  // no complete CONNECT packet in time
 	ConnectTooLarge  = "connect_too_large"

@@ -81,6 +81,8 @@ func Explain(why string, err error, f Facts) Explanation {
 		return explainTLS(err, f)
 	case reason.Revoked:
 		return revoked
+	case reason.TLSOutdated:
+		return Explanation{text, "the client can connect again if it meets the new TLS settings; restore them if the change was not intended"}
 	case reason.TLSRequired:
 		return Explanation{"the client does not use TLS, which this listener requires", "turn on TLS in the client"}
 	case reason.UnknownProtocol:
@@ -117,7 +119,7 @@ func Explain(why string, err error, f Facts) Explanation {
 // ExplainRequest explains why an HTTP request or a gRPC call was not served. err is as for [Explain].
 func ExplainRequest(r *accesslog.Record, err error, f Facts) (x Explanation) {
 	switch {
-	case r.Reason == reason.Denied, r.Reason == reason.Blocked, r.Reason == reason.NoIdentity, r.Reason == reason.MaxPerIP:
+	case r.Reason == reason.Denied, r.Reason == reason.Blocked, r.Reason == reason.NoIdentity, r.Reason == reason.TLSOutdated, r.Reason == reason.MaxPerIP:
 		return Explain(r.Reason, err, f)
 	case r.Reason == reason.NoRoute:
 		x = Explanation{"the request matches no route, or matches a route that refuses it", remedyNoRoute}

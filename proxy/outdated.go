@@ -1,0 +1,105 @@
+package proxy
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/proxy/access"
+	"github.com/mqedge/mqedge/proxy/reason"
+)
+
+// admitsHandshake applies the current TLS settings to a handshake that may have had other ones. x is of the connection.
+func (s *Settings) admitsHandshake(x *extra) *refusal {
+	if s.Certificates == nil {
+		return nil
+	}
+	if err := s.Certificates.Admits(certs.Handshake{Version: x.tls.version, Verified: x.tls.verified, Chains: x.chains}); err != nil {
+		return &refusal{reason: reason.TLSOutdated, status: 403, err: err}
+	}
+	return nil
+}
+
+// needsHandshake reports whether a refused request or call should end its connection, because only a new handshake can help. The client may
+// well have a certificate, for which it was not asked. r may be nil.
+func (r *refusal) needsHandshake(c *access.Client) bool {
+	return r != nil && (r.reason == reason.TLSOutdated || r.reason == reason.NoIdentity && !c.Forwarded())
+}
+
+// recountOutdated is how often outdated clients are counted while there are any. Each count visits all connections.
+const recountOutdated = 5 * time.Second
+
+// outdatedClients is the latest count of the connected clients that the TLS settings would no longer admit. They stay connected, because one
+// wrong file would otherwise take a fleet offline.
+type outdatedClients struct {
+	mu      sync.Mutex
+	basis   outdatedBasis
+	counted time.Time
+	problem error // nil if there are none
+}
+
+// outdatedBasis has what can make a connection outdated.
+type outdatedBasis struct {
+	settings         *Settings
+	version, adopted uint64
+}
+
+// Problem returns a [problem.Problem] while the listener has clients that could not connect again with the same handshake, or else nil.
+func (l *Listener) Problem() error {
+	s, o := l.settings.Load(), &l.outdated
+	if s.Certificates == nil {
+		return nil
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	basis := outdatedBasis{s, s.Certificates.Version(), l.adopted.Load()}
+	if basis != o.basis || o.problem != nil && time.Since(o.counted) >= recountOutdated {
+		o.basis, o.counted, o.problem = basis, time.Now(), l.countOutdated(s)
+	}
+	return o.problem
+}
+
+func (l *Listener) countOutdated(s *Settings) error {
+	var total int
+	var commonest string
+	byCause := make(map[string]int)
+	for c := range l.conns.each {
+		if cause := c.outdatedBy(s); cause != "" {
+			total++
+			if byCause[cause]++; byCause[cause] > byCause[commonest] {
+				commonest = cause
+			}
+		}
+	}
+	if total == 0 {
+		return nil
+	}
+	clients := fmt.Sprintf("%d connected clients", total)
+	if total == 1 {
+		clients = "1 connected client"
+	}
+	if len(byCause) > 1 {
+		commonest = fmt.Sprintf("for %d of them, %s", byCause[commonest], commonest)
+	}
+	return problem.New(problem.ClientsOutdated, "listener "+l.name, fmt.Sprintf("listener %s would no longer admit %s: %s", l.name, clients, commonest))
+}
+
+// outdatedBy returns why the settings would refuse the client's handshake, or "". Connections with requests or calls are left out, because
+// the next one ends them.
+func (c *conn) outdatedBy(s *Settings) string {
+	c.mu.Lock()
+	p, x, served := c.client.protocol(), c.client.extra, c.phase >= phaseServed
+	c.mu.Unlock()
+	if !served || p.requests || p.calls || c.closing.Load() {
+		return ""
+	}
+	if r := s.admitsHandshake(x); r != nil {
+		return r.err.Error()
+	}
+	if s.NeedsIdentity && !x.tls.verified && x.reported == nil {
+		return "the client has sent no certificate, which tls.identity now requires"
+	}
+	return ""
+}
