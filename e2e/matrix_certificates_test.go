@@ -90,6 +90,12 @@ func stricterTLS(r *rig) {
 		r.awaitActive("front", 0)
 		r.reload(config)
 	}
+	if r.requests && r.way != viaBalancer {
+		client := r.mustServe(alice, reply)
+		r.reload(r.config(setup{tls: "identity: san_uri"}))
+		must.Succeed(r.t, client.ask(reply)) // Only the next handshake can show that the certificate has no such field.
+		r.awaitActive("front", 0)
+	}
 }
 
 func TestRevocationClosesConnectionsOfEveryProtocolAfterAnUpgrade(t *testing.T) {

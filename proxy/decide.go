@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -68,7 +69,8 @@ func (s *setup) setClient(client *access.Client) {
 // sender is who sends the requests or calls of a connection.
 type sender struct {
 	peer      access.Peer
-	handshake *extra // nil if the requests are only redirected to TLS
+	handshake *extra         // nil if the requests are only redirected to TLS
+	identity  certs.Identity // The setting at the time of the handshake.
 }
 
 // detachSender returns the sender of a connection with many requests or calls. A load balancer's certificate is no longer shown.
@@ -78,7 +80,7 @@ func (s *setup) detachSender() sender {
 		s.setClient(&client)
 	}
 	s.peer.Detach()
-	return sender{s.peer, s.client.extra}
+	return sender{s.peer, s.client.extra, s.settings.Identity}
 }
 
 // decideRequest gets the access decision for one HTTP request or gRPC call. Behind a load balancer the request counts as a

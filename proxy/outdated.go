@@ -22,10 +22,16 @@ func (s *Settings) admitsHandshake(x *extra) *refusal {
 	return nil
 }
 
-// needsHandshake reports whether a refused request or call should end its connection, because only a new handshake can help. The client may
-// well have a certificate, for which it was not asked. r may be nil.
-func (r *refusal) needsHandshake(c *access.Client) bool {
-	return r != nil && (r.reason == reason.TLSOutdated || r.reason == reason.NoIdentity && !c.Forwarded())
+// needsHandshake returns why a request or call should be the last of its connection, or "". Only a new handshake can show a certificate for
+// which the client was not asked, or another field of it. refused is nil if the request is served.
+func (from *sender) needsHandshake(s *Settings, client *access.Client, refused *refusal) (why string) {
+	switch {
+	case refused != nil && (refused.reason == reason.TLSOutdated || refused.reason == reason.NoIdentity && !client.Forwarded()):
+		return refused.reason
+	case from.identity != s.Identity && from.handshake != nil && from.handshake.tls.verified:
+		return reason.TLSOutdated
+	}
+	return ""
 }
 
 // recountOutdated is how often outdated clients are counted while there are any. Each count visits all connections.

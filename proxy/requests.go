@@ -43,8 +43,8 @@ func (c *requests) Decide(r *http.Request) web.Verdict {
 		return web.Verdict{Take: c.continueWithMQTT}
 	}
 	d, release, refused := c.conn.listener.decideRequest(s, &c.sender, requestOf(s.protocolOf(r), r))
-	if refused.needsHandshake(&d.Client) {
-		c.conn.closeGracefully(refused.reason, 0)
+	if why := c.needsHandshake(s, &d.Client, refused); why != "" {
+		c.conn.closeGracefully(why, 0)
 	}
 	v := web.Verdict{Client: d.Client, Outgoing: d.Outgoing, Release: release}
 	switch {
