@@ -175,6 +175,7 @@ func (c *client) get(ctx context.Context, query url.Values) (io.ReadCloser, erro
 	var status statusError
 	_ = json.NewDecoder(io.LimitReader(response.Body, maxErrorSize)).Decode(&status) // A proxy's response may have no message.
 	status.Code = response.StatusCode
+	status.readRetryAfter(response.Header, time.Now())
 	if status.Code == http.StatusForbidden {
 		return nil, &ForbiddenError{Namespace: c.namespace, Message: status.Message}
 	}

@@ -16,6 +16,8 @@ const (
 	// The pause before the next list doubles from minPause to maxPause. A watch that has lasted maxPause resets it.
 	minPause = 200 * time.Millisecond
 	maxPause = 10 * time.Second
+	// maxRetryAfter bounds the pause that the server can ask for, because pods change unnoticed meanwhile.
+	maxRetryAfter = time.Minute
 )
 
 // Options are the settings of a [Source]. Getenv and Service are required.
@@ -82,7 +84,7 @@ func (s *Source) Run(ctx context.Context, update func([]Pod)) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause/2 + rand.N(pause/2)): // Varied, so that edges do not all return at once.
+		case <-time.After(max(pause/2, retryAfter(err)) + rand.N(pause/2)): // Varied, so that edges do not all return at once.
 		}
 	}
 }

@@ -51,6 +51,7 @@ type Server struct {
 	lastEvent object        // Nil means that they are aborted.
 	refusals  map[string]int
 	requests  map[string]int
+	header    http.Header // It is sent with refusals.
 }
 
 // Start runs a server on loopback until the end of the test.
@@ -145,6 +146,9 @@ func (s *Server) Refuse(code int, verbs ...string) {
 	})
 }
 
+// SetRefusalHeader sets the header fields of the responses that [Server.Refuse] causes.
+func (s *Server) SetRefusalHeader(h http.Header) { s.change(func() { s.header = h }) }
+
 // Requests returns how many requests with a verb have had a valid token.
 func (s *Server) Requests(verb string) int {
 	s.mu.Lock()
@@ -182,11 +186,12 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		verb = "watch"
 	}
 	s.mu.Lock()
-	code, epoch := s.admit(r, verb), s.epoch
+	code, epoch, header := s.admit(r, verb), s.epoch, s.header
 	list := object{"metadata": object{"resourceVersion": strconv.Itoa(len(s.events))}, "items": slices.Collect(maps.Values(s.slices))}
 	s.mu.Unlock()
 	switch {
 	case code != 0:
+		maps.Copy(w.Header(), header)
 		w.WriteHeader(code)
 		send(w, status(code, fmt.Sprintf("User %q cannot %s endpointslices", "system:serviceaccount:iot:mqedge", verb)))
 	case verb == "list":
