@@ -52,6 +52,11 @@ func (a connack) malformed() bool {
 	return a.code == 1 && a.asked == mqtt.Level311 // EMQX's return code for all of the above
 }
 
+// rejectsLevel reports whether the endpoint says that it does not know this version of MQTT.
+func (a connack) rejectsLevel() bool {
+	return a.code == 0x84 || a.code == 1 && a.level == mqtt.Level311
+}
+
 // refusal returns nil if the endpoint refused the probe for a reason that is not its own state.
 func (a connack) refusal() error {
 	if a.level == mqtt.Level311 {

@@ -25,6 +25,8 @@ const (
 // MQTT is a client that connects with a clean session and no will, sends one PINGREQ and disconnects. A refusal that is about the client
 // (its id, its credentials, a ban, its version of MQTT) counts as alive.
 //
+// An endpoint that rejects MQTT 5.0, or closes the connection in response to it, is probed with 3.1.1; see [Levels].
+//
 // When the endpoint closes the connection, or rejects CONNECT as malformed, the probe finds out whether PROXY protocol is the reason.
 // Then the result is a [*ProxyMismatch].
 //
@@ -32,7 +34,8 @@ const (
 // of a cluster from accepting clients.
 type MQTT struct {
 	Dialer dial.Dialer
-	Level  byte // 4 is MQTT 3.1.1; 5 or 0 is MQTT 5.0, which alone tells evacuation from failure
+	Level  byte    // 4 is MQTT 3.1.1, and 5 is MQTT 5.0. 0 prefers 5.0, which alone tells evacuation from failure.
+	Levels *Levels // It is used if Level is 0. Nil means that each probe begins with MQTT 5.0.
 
 	// ClientID is the first part of the client id. The address follows, because all nodes of a cluster are probed at the same time, and
 	// a client id is unique in a cluster. For the same reason, each edge needs another ClientID.
@@ -52,31 +55,38 @@ func (m MQTT) Probe(ctx context.Context, addr string) error {
 }
 
 func (m MQTT) probe(ctx context.Context, addr string) error {
-	packet, err := m.connectPacket(addr)
-	if err != nil {
-		return err
-	}
-	parsed, err := m.exchange(ctx, addr, packet, new(connack))
+	a := m.negotiate(ctx, addr)
 	switch {
-	case parsed, err == nil:
-		return err
-	case errors.Is(err, os.ErrDeadlineExceeded) && (Ping{m.Dialer}).probe(ctx, addr) == nil:
+	case a.parsed, a.err == nil:
+		return a.err
+	case errors.Is(a.err, os.ErrDeadlineExceeded) && (Ping{m.Dialer}).probe(ctx, addr) == nil:
 		return nil
 	}
-	return explain(ctx, opening{m.Dialer, addr, beginsMQTT}, err, func(other dial.Dialer) bool {
+	return explain(ctx, opening{m.Dialer, addr, beginsMQTT}, a.err, func(other dial.Dialer) bool {
 		m.Dialer = other
 		return m.answers(ctx, addr)
 	})
 }
 
 // answers reports whether the endpoint can parse what the probe sends.
-func (m MQTT) answers(ctx context.Context, addr string) bool {
+func (m MQTT) answers(ctx context.Context, addr string) bool { return m.negotiate(ctx, addr).parsed }
+
+// attempt is the result of one connection; see [MQTT.exchange].
+type attempt struct {
+	answer connack // It is zero if none arrived.
+	parsed bool
+	err    error
+}
+
+// try makes one connection with a level of MQTT.
+func (m MQTT) try(ctx context.Context, addr string, level byte) (a attempt) {
+	m.Level = level
 	packet, err := m.connectPacket(addr)
 	if err != nil {
-		return false
+		return attempt{err: err}
 	}
-	parsed, _ := m.exchange(ctx, addr, packet, new(connack))
-	return parsed
+	a.parsed, a.err = m.exchange(ctx, addr, packet, &a.answer)
+	return a
 }
 
 // exchange is a whole connection. It reports whether the endpoint could parse CONNECT: a later failure has nothing to do with PROXY

@@ -76,7 +76,7 @@ func (e Endpoint) prober(clientID string) balancer.Prober {
 	}
 	switch c.Type {
 	case "mqtt":
-		return probe.MQTT{Dialer: dial.Dialer{Proxy: proxy}, ClientID: clientID, Username: c.Username, Password: c.Password}
+		return probe.MQTT{Dialer: dial.Dialer{Proxy: proxy}, ClientID: clientID, Username: c.Username, Password: c.Password, Levels: new(probe.Levels)}
 	case "http":
 		if c.Addr != "" {
 			proxy = 0 // another port, such as that of a dashboard

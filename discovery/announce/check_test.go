@@ -18,8 +18,8 @@ func TestEveryTypeOfCheckAsksInItsOwnWay(t *testing.T) {
 	}{
 		"tcp":                    {Check{Type: "tcp"}, "v1", probe.TCP{Dialer: dial.Dialer{Proxy: 1}}},
 		"tcp, any header":        {Check{Type: "tcp"}, "on", probe.TCP{Dialer: dial.Dialer{Proxy: 2}}},
-		"mqtt":                   {Check{Type: "mqtt", Username: "u", Password: "p"}, "v2", probe.MQTT{Dialer: dial.Dialer{Proxy: 2}, ClientID: "id", Username: "u", Password: "p"}},
-		"mqtt, no header":        {Check{Type: "mqtt"}, "off", probe.MQTT{ClientID: "id"}},
+		"mqtt":                   {Check{Type: "mqtt", Username: "u", Password: "p"}, "v2", probe.MQTT{Levels: new(probe.Levels), Dialer: dial.Dialer{Proxy: 2}, ClientID: "id", Username: "u", Password: "p"}},
+		"mqtt, no header":        {Check{Type: "mqtt"}, "off", probe.MQTT{Levels: new(probe.Levels), ClientID: "id"}},
 		"http":                   {Check{Type: "http", Path: "/x"}, "v1", probe.HTTP{Dialer: dial.Dialer{Proxy: 1}, Path: "/x"}},
 		"http at another port":   {Check{Type: "http", Path: "/x", Addr: ":80"}, "v1", probe.HTTP{Path: "/x"}},
 		"grpc":                   {Check{Type: "grpc"}, "", probe.GRPC{}},

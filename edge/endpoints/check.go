@@ -17,6 +17,7 @@ import (
 type Check struct {
 	options    CheckOptions
 	mismatches *Mismatches
+	levels     probe.Levels // They outlast the probers, which each reload replaces.
 
 	mu      sync.Mutex
 	probers map[int]balancer.Prober // by the port that they ask
@@ -87,7 +88,7 @@ func (c *Check) newProber(d dial.Dialer, port int) balancer.Prober {
 	o := &c.options
 	switch o.Type {
 	case "mqtt":
-		return probe.AtPort{Port: port, Prober: probe.MQTT{Dialer: d, ClientID: o.ClientID, Username: o.Username, Password: o.Password}}
+		return probe.AtPort{Port: port, Prober: probe.MQTT{Dialer: d, ClientID: o.ClientID, Username: o.Username, Password: o.Password, Levels: &c.levels}}
 	case "http":
 		if port != 0 {
 			d = d.Plain()
