@@ -48,6 +48,7 @@ func (c *checker) run() {
 		c.liveMove(name, at)
 		c.discovery(c.cfg.Upstreams[name], at)
 	}
+	c.hookWays()
 }
 
 // index records who uses what, so that no check has to search all listeners or upstreams for each of them.

@@ -14,6 +14,7 @@ import (
 	"github.com/mqedge/mqedge/edge/statefile"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/ports"
 )
 
@@ -26,6 +27,7 @@ type generation struct {
 	owners        map[*socket]string           // the names of their listeners
 	protocols     map[string]string            // of upstreams: that of the first listener that uses it
 	forHTTP       map[string]bool              // upstreams that get HTTP requests
+	ownCalls      map[string]forwarded.Calls   // of upstreams that get gRPC calls
 	automatic     map[string]*acme.Certificate // by file
 	departed      []*proxy.Listener            // removed, but may have connections
 	departedPools []*balancer.Pool             // likewise
@@ -67,6 +69,7 @@ func (g *generation) next(c *configs.Config) *generation {
 		owners:    make(map[*socket]string),
 		protocols: make(map[string]string),
 		forHTTP:   make(map[string]bool),
+		ownCalls:  c.OwnCalls(),
 		automatic: make(map[string]*acme.Certificate),
 		inForce:   make(chan struct{}),
 

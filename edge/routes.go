@@ -48,7 +48,7 @@ func (p *planner) useRoutes(name string, protocols map[string]string, rest *prox
 		if c.Upstream != "" {
 			way = p.g.way(l, c.Upstream, protocols[c.Upstream])
 		}
-		rewrite, err := rewriteOf(l, c)
+		rewrite, err := rewriteOf(l, c, p.g.config.Upstreams[c.Upstream])
 		if err != nil {
 			return nil, fmt.Errorf("%srequest_headers: %w", u.at, err)
 		}
@@ -62,12 +62,15 @@ func (p *planner) useRoutes(name string, protocols map[string]string, rest *prox
 }
 
 // rewriteOf returns how a route changes requests, or nil if only the listener's request_headers apply.
-func rewriteOf(l *configs.Listener, c *configs.Route) (*access.Rewrite, error) {
+func rewriteOf(l *configs.Listener, c *configs.Route, to *configs.Upstream) (*access.Rewrite, error) {
 	if !c.StripPath && c.AddPath == "" && len(c.RequestHeaders) == 0 {
 		return nil, nil
 	}
 	headers, err := forwarded.ParseRules(l.RequestHeaders, c.RequestHeaders)
 	w := &access.Rewrite{Headers: headers, AddPath: c.AddPath}
+	if to != nil && to.ExHook != nil { // It adds the prefix itself, after it has recognised the hook by its path.
+		w.AddPath = ""
+	}
 	if c.StripPath {
 		w.StripPrefixes, w.StripExact = c.PathPrefixes(), c.ExactPath
 	}

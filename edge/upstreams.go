@@ -142,6 +142,7 @@ func (up *upstreamPlan) useTLS() (err error) {
 func (up *upstreamPlan) useDialer() error {
 	c := up.config
 	up.dialer = dial.Dialer{Names: up.names, TCP: tcpOptions(c.TCP), Proxy: dial.ProxyVersion(c.SendProxy), Timeout: c.ConnectTimeout, Authority: c.Authority}
+	up.dialer.Calls = up.g.ownCalls[up.name]
 	if len(up.addresses) > 0 {
 		up.dialer.Sources = up.sources
 	}

@@ -247,7 +247,7 @@ func (d *dispatcher) Forwarded(rpc *grpcrelay.Call, o grpcrelay.Outcome) {
 		o.Unprocessed = true
 	}
 	v := d.judge(c, p, o)
-	shown := v.redacted(c.method, rpc.Message())
+	shown := v.redacted(d.rules, c.method, rpc.Message())
 	p.record(c.hook, shown, o.Took, &a.lease)
 	if v.failure || v.fromProvider && !v.ok && c.hook != hook.None { // other services may use errors as normal responses
 		d.providers.recordFailure(p, rpc.Method(), shown)

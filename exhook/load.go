@@ -20,7 +20,6 @@ type loader struct {
 	hooks     *hookTable
 	providers *providerSet
 
-	header  *grpcrelay.Header // of all its calls, each of which brings its own path
 	loading map[*grpcrelay.Call]*loading
 }
 
@@ -139,7 +138,14 @@ func (l *loader) load(p *provider, n *node) {
 // call sends a provider the OnProviderLoaded or OnProviderUnloaded of a node.
 func (l *loader) call(p *provider, n *node, h hook.Hook, request []byte, done func(grpcrelay.Response)) error {
 	m := hook.Method{Version: l.rules.loadedAs(n.version), Hook: h}
-	return p.conn.Call(grpcrelay.OwnCall{Header: l.header, Path: m.Path(), Message: request, Timeout: loadTimeout, Done: done})
+	calls := l.rules.Calls
+	return p.conn.Call(grpcrelay.OwnCall{
+		Header: l.rules.ownHeader, Path: m.Path(), Message: request, Timeout: loadTimeout,
+		Done: func(r grpcrelay.Response) {
+			r.Text = calls.Redact(r.Text)
+			done(r)
+		},
+	})
 }
 
 // loadAnswered handles a provider's response to OnProviderLoaded.

@@ -205,7 +205,7 @@ func (ns *notificationQueue) answered(n *notification, r grpcrelay.Response) {
 		v.fromProvider = r.Code == codes.Internal || r.Code == codes.Unknown || r.Code == codes.ResourceExhausted
 	}
 	p.window.end(time.Now(), r.Took, v)
-	v = v.redacted(hook.Method{Version: n.version, Hook: n.hook}, n.message)
+	v = v.redacted(ns.rules, hook.Method{Version: n.version, Hook: n.hook}, n.message)
 	p.record(n.hook, v, r.Took, &n.lease)
 	if v.ok {
 		ns.remove(n)

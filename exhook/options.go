@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
 	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 
 // Loop runs one grpcrelay group: all of its events, one at a time.
@@ -46,6 +47,8 @@ type Settings struct {
 	TLS  bool // Dial returns TLS connections; only sets the :scheme of requests
 	// Authority returns the :authority of the calls to an endpoint. Nil: its address.
 	Authority func(addr string) string
+	// Calls has the headers of the upstream's own calls. With Hooks, all calls get its common headers and its prefix.
+	Calls forwarded.Calls
 	// HashHeader names the metadata field (lower case) that keeps calls together if the pool hashes. Hooks use the client id instead.
 	HashHeader string
 	// Retries is how many other providers are tried. Hooks that a provider did not process do not count, nor do calls that crossed a GOAWAY.
@@ -139,6 +142,7 @@ type rules struct {
 	waiting              int
 	specs                []hook.Spec
 	stateFile            string
+	ownHeader            *grpcrelay.Header // of OnProviderLoaded and OnProviderUnloaded, each of which brings its own path
 }
 
 // hookSlots is larger than any hook.Hook.
@@ -154,6 +158,7 @@ func newRules(s Settings) *rules {
 	if h == nil {
 		return r
 	}
+	r.ownHeader = grpcrelay.NewHeader("").With(s.Calls.Own)
 	limits := h.Limits.withDefaults()
 	r.timeout, r.hedge, r.callAs = h.Timeout, h.HedgeAfter, h.CallAs
 	r.waiting, r.maxNotifications, r.specs, r.stateFile = limits.Waiting, h.EarlyAckQueue, h.Configured, h.StateFile
@@ -170,6 +175,11 @@ func newRules(s Settings) *rules {
 		r.early[name] = name.Class() == hook.Notifying
 	}
 	return r
+}
+
+// rewrite is applied when a call is sent. A notification may have waited since before a reload or an upgrade that has changed a token.
+func (r *rules) rewrite(h *grpcrelay.Header, path string) (*grpcrelay.Header, string) {
+	return h.With(r.Calls.Common), r.Calls.AddPath + path
 }
 
 // versionFor returns the version in which providers get the calls of a method.

@@ -24,12 +24,13 @@ type result struct {
 	text         string
 }
 
-// redacted returns the result without what the request says about a client, for logs. Texts of other services are removed.
-func (v result) redacted(m hook.Method, request []byte) result {
+// redacted returns the result without tokens and without what the request says about a client, for logs.
+// Texts of other services are removed.
+func (v result) redacted(r *rules, m hook.Method, request []byte) result {
 	switch {
 	case v.ok || v.text == "":
 	case m.Hook != hook.None:
-		v.text = hook.Redact(m, request, v.text)
+		v.text = hook.Redact(m, request, r.Calls.Redact(v.text))
 	case v.fromProvider:
 		v.text = ""
 	}

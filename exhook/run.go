@@ -87,6 +87,9 @@ func (u *Upstream) dial(ctx context.Context, d dialRequest) {
 			}
 		}
 		o := grpcrelay.ProviderOptions{TLS: d.settings.TLS, Authority: d.settings.Authority(d.provider.addr), Changed: changed}
+		if u.hooksAware {
+			o.Rewrite = u.rules.rewrite
+		}
 		err = u.loop.AddProvider(nc, o, func(conn *grpcrelay.Provider) { u.providers.connectionOpened(d, conn, took) })
 	}
 	if err != nil {

@@ -63,7 +63,7 @@ func New(o Options, loop Loop) *Upstream {
 	u.nodes.resetSlot = u.providers.resetSlot
 	u.loader = &loader{
 		rules: r, log: log, nodes: u.nodes, hooks: u.hooks, providers: u.providers,
-		header: grpcrelay.NewHeader(""), loading: make(map[*grpcrelay.Call]*loading),
+		loading: make(map[*grpcrelay.Call]*loading),
 	}
 	u.notifications = &notificationQueue{
 		rules: r, stats: &u.stats, nodes: u.nodes, providers: u.providers,
@@ -118,7 +118,7 @@ func (u *Upstream) Configure(s Settings) {
 		if r.stateFile == "" && old.stateFile != "" {
 			u.stateFile.save("", hook.State{})
 		}
-		if r.callAs != old.callAs {
+		if r.callAs != old.callAs || u.hooksAware && !r.Calls.Equal(old.Calls) { // A provider may respond differently now.
 			u.loader.reloadAll()
 		}
 	})

@@ -2,11 +2,14 @@ package probe
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"net"
+	"strings"
 	"sync/atomic"
 
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/forwarded"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
@@ -44,7 +47,9 @@ func (p GRPC) probe(ctx context.Context, addr string) error {
 		return err
 	}
 	defer c.Close()
-	answer, err := grpc_health_v1.NewHealthClient(c).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
+	calls, answer := p.Dialer.Calls, new(grpc_health_v1.HealthCheckResponse)
+	err = c.Invoke(ctx, calls.AddPath+grpc_health_v1.Health_Check_FullMethodName, &grpc_health_v1.HealthCheckRequest{}, answer,
+		grpc.PerRPCCredentials(callHeaders(calls.Own)))
 	s := status.Convert(err)
 	switch s.Code() {
 	case codes.OK:
@@ -61,7 +66,7 @@ func (p GRPC) probe(ctx context.Context, addr string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("grpc.health.v1: %s", s.Message())
+	return fmt.Errorf("grpc.health.v1: %s", calls.Redact(s.Message()))
 }
 
 // clientOver returns a client that uses conn and makes no connection of its own. The caller still has to close conn.
@@ -81,6 +86,22 @@ func (p GRPC) clientOver(c *conn, addr string) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+addr, grpc.WithContextDialer(once), grpc.WithTransportCredentials(security),
 		grpc.WithAuthority(p.Dialer.AuthorityOf(addr)), grpc.WithUserAgent("mqedge-probe"), grpc.WithDisableServiceConfig(), grpc.WithNoProxy())
 }
+
+// callHeaders adds headers to a call. As metadata, grpc-go would refuse some names and values that forwarded calls can have.
+type callHeaders forwarded.Edits
+
+func (h callHeaders) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	fields := make(map[string]string)
+	for name, value := range forwarded.Edits(h).Added {
+		if raw, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(value, "=")); err == nil && strings.HasSuffix(name, "-bin") {
+			value = string(raw) // grpc-go encodes it again.
+		}
+		fields[name] = value
+	}
+	return fields, nil
+}
+
+func (callHeaders) RequireTransportSecurity() bool { return false }
 
 // handshakeDone tells grpc-go that a connection has TLS already, so that its requests get the right scheme. The dialler has made the
 // handshake, so a probe accepts the same peers as calls do. grpc-go's own handshake would refuse those without ALPN.

@@ -96,7 +96,7 @@ func (c *Check) newProber(d dial.Dialer, port int) balancer.Prober {
 		return probe.HTTP{Dialer: d, Path: o.Path, Port: port, Authorization: o.Authorization}
 	case "grpc":
 		if port != 0 {
-			d.Proxy = 0
+			d.Proxy, d.Calls.AddPath = 0, ""
 		}
 		return probe.AtPort{Port: port, Prober: probe.GRPC{Dialer: d}}
 	case "emqx":

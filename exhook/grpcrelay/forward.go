@@ -73,6 +73,9 @@ func (f *forward) start(o ForwardOptions) {
 	if o.Path != "" {
 		key.path = o.Path
 	}
+	if p.o.Rewrite != nil {
+		key.header, key.path = p.o.Rewrite(key.header, key.path)
+	}
 	if p.o.TLS {
 		key.form = formRequestTLS
 	}

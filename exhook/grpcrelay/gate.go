@@ -95,6 +95,16 @@ func (h *Header) forwardedFor(chain string) *Header {
 	return &out
 }
 
+// With returns a header that has these fields, which is h itself if it has them already. The names must be lower case.
+func (h *Header) With(fields forwarded.Edits) *Header {
+	for _, f := range fields {
+		if h.Value(f.Name) != f.Value {
+			return h.edited(fields, "")
+		}
+	}
+	return h
+}
+
 // edited returns a copy with the changes of an [Admission].
 func (h *Header) edited(edits forwarded.Edits, path string) *Header {
 	out := *h

@@ -30,6 +30,8 @@ type Provider struct {
 type ProviderOptions struct {
 	TLS       bool   // for the :scheme of requests
 	Authority string // the :authority of requests; "": that of the client's request
+	// Rewrite, if not nil, returns the header and the path with which a call is sent, including each [OwnCall].
+	Rewrite func(h *Header, path string) (*Header, string)
 	// Changed is called when the connection becomes ready, stops taking calls or is closed, and when it has free streams
 	// again after it had none.
 	Changed func(*Provider)

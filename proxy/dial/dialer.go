@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
@@ -26,7 +27,8 @@ type Dialer struct {
 	TLS     func(host string) *tls.Config // nil = plain TCP
 	Timeout time.Duration                 // for the name, TCP and TLS together; 0 = none
 
-	Authority string // The :authority of gRPC calls; "" = see [Dialer.AuthorityOf]
+	Authority string          // The :authority of gRPC calls; "" = see [Dialer.AuthorityOf]
+	Calls     forwarded.Calls // What gRPC calls carry, even if mqedge makes them itself.
 
 	watch relay.DialWatch // nil = TCP may take the whole Timeout
 }

@@ -104,6 +104,12 @@ func (r Rule) MayBeSecret() bool {
 	return slices.ContainsFunc(r.parts, func(p part) bool { return strings.ContainsFunc(p.text, isAlphanumeric) })
 }
 
+// Constant returns the edit of the rule, and whether that is the same for all requests. If not, only its name is valid.
+func (r Rule) Constant() (edit Edit, constant bool) {
+	constant = !slices.ContainsFunc(r.parts, func(p part) bool { return p.variable != "" })
+	return r.Expand(func(Variable) string { return "" }), constant
+}
+
 // Expand returns the edit for one request. Clients choose the values of some variables, so control characters in them are
 // percent-encoded.
 func (r Rule) Expand(valueOf func(Variable) string) Edit {
