@@ -45,7 +45,7 @@ var allowed = map[string][]string{
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
-	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "edge/delivery", "internal/emqxenv", "internal/freebind", "internal/numtext", "internal/portset", "internal/wordwrap", "proxy/dial", "proxy/ports"},
+	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "edge/delivery", "edge/endpoints", "internal/emqxenv", "internal/freebind", "internal/numtext", "internal/portset", "internal/wordwrap", "proxy/dial", "proxy/forwarded", "proxy/ports"},
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/delivery", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "internal/numtext", "proxy/group", "internal/textfile", "internal/problem"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "proxy/group"},
 	"admin/terminal":       {"admin", "discovery/announce", "discovery/gossip", "edge/journal", "edge/maintenance", "edge/upgrade", "exhook", "internal/numtext", "internal/wordwrap", "proxy", "proxy/reconnect", "proxy/refused", "proxy/served", "proxy/takeover", "proxy/group", "internal/problem"},

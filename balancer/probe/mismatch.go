@@ -29,9 +29,9 @@ func (m *ProxyMismatch) What() string {
 // Remedy names the key to change on either side.
 func (m *ProxyMismatch) Remedy() string {
 	if m.Expects {
-		return "set send_proxy: v2 for the upstream, or proxy_protocol = false for EMQX's listener"
+		return "set send_proxy: v2 for the upstream, or proxy_protocol = false (off in EMQX 4) for EMQX's listener"
 	}
-	return `set proxy_protocol = true for EMQX's listener, or send_proxy: "off" for the upstream`
+	return `set proxy_protocol = true (on in EMQX 4) for EMQX's listener, or send_proxy: "off" for the upstream`
 }
 
 // Each is the beginning of something longer, so that a server that can parse it waits for the rest, however slow it is. Each contains a line

@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/forwarded"
 	"github.com/mqedge/mqedge/proxy/ports"
 )
 
@@ -50,9 +51,16 @@ func Ask(ctx context.Context, h *Host, o Options) {
 	}
 	name := "mqedge-probe-doctor-" + strings.ToLower(rand.Text()[:6])
 	n := newNeeds(o.Config)
+	var calls map[string]forwarded.Calls
+	if o.Config != nil {
+		calls = o.Config.OwnCalls()
+	}
 	for _, u := range n.upstreams {
 		// Upstreams may share endpoints, and EMQX disconnects a client when another one connects with its id.
-		prober, err := newProber(u, name+"-"+u.name)
+		clientID := name + "-" + u.name
+		d, err := newDialer(u)
+		d.Authority, d.Calls = u.config.Authority, calls[u.name]
+		prober := newProber(u, d, clientID)
 		if err != nil {
 			prober = failing{err}
 		}
@@ -64,8 +72,11 @@ func Ask(ctx context.Context, h *Host, o Options) {
 				h.Services[u.name] = service
 			})
 		}
-		for _, e := range u.endpoints {
+		for i, e := range u.endpoints {
 			ask(e.key, e.address, prober)
+			if check := activeCheck(u, u.config.Endpoints[i], d, clientID+"-check"); check != nil && err == nil {
+				ask(e.checkKey(), e.address, check)
+			}
 		}
 	}
 	for i, e := range n.announced {
@@ -86,19 +97,20 @@ type failing struct{ error }
 func (f failing) Probe(context.Context, string) error { return f.error }
 
 // newProber returns the prober for the endpoints of an upstream.
-func newProber(u upstream, clientID string) (balancer.Prober, error) {
-	d, err := newDialer(u)
-	if err != nil {
-		return nil, err
-	}
-	if len(u.protocols) > 0 && !slices.ContainsFunc(u.protocols, func(p string) bool { return p != "mqtt" }) {
+func newProber(u upstream, d dial.Dialer, clientID string) balancer.Prober {
+	if u.onlyMQTT() {
 		active := u.config.Health.Active
-		return probe.MQTT{Dialer: d, ClientID: clientID, Username: active.Username, Password: active.Password}, nil
+		return probe.MQTT{Dialer: d, ClientID: clientID, Username: active.Username, Password: active.Password}
 	}
 	if slices.Contains(u.protocols, "grpc") {
 		d = d.ForHTTP2()
 	}
-	return probe.TCP{Dialer: d}, nil
+	return probe.TCP{Dialer: d}
+}
+
+// onlyMQTT reports whether all listeners of the upstream have the protocol mqtt.
+func (u upstream) onlyMQTT() bool {
+	return len(u.protocols) > 0 && !slices.ContainsFunc(u.protocols, func(p string) bool { return p != "mqtt" })
 }
 
 // newDialer returns a dialler that looks to endpoints like that of a running edge.

@@ -82,7 +82,7 @@ func splitClusters(s subject) []Finding {
 				Severity: Warning, What: fmt.Sprintf("upstream %s: its %d nodes do not form one cluster", u.name, len(r.Nodes)),
 				Why: "Each side passes its health checks and acknowledges messages, but subscribers on the other side do not get them. " +
 					"Let the nodes join their cluster and reach each other's RPC port, or drain the smaller side.",
-				Details: apart, Commands: []string{"emqx ctl cluster status"},
+				Details: apart, Commands: []string{"emqx ctl cluster status", "emqx_ctl cluster status # EMQX 4"},
 			})
 		}
 		if unchecked := describeNodes(r, delivery.Unchecked, delivery.Waiting, delivery.Down); unchecked != nil {

@@ -49,6 +49,7 @@ func endpoints(s subject) []Finding {
 			}
 			out = append(out, f)
 		}
+		out = append(out, failingChecks(u, s.host)...)
 		if disagree != nil {
 			out = append(out, mismatched(u, disagree, reason))
 		}
@@ -92,7 +93,10 @@ func mismatched(u upstream, addresses []string, reason *probe.ProxyMismatch) Fin
 		Why: "No client would get a CONNACK. To fix this, " + reason.Remedy() + ".", Details: addresses,
 	}
 	if !reason.Expects {
-		f.Commands = []string{"docker run -e EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true …"}
+		f.Commands = []string{
+			"docker run -e EMQX_LISTENERS__TCP__DEFAULT__PROXY_PROTOCOL=true …",
+			"docker run -e EMQX_LISTENER__TCP__EXTERNAL__PROXY_PROTOCOL=on … # EMQX 4",
+		}
 	}
 	return f
 }

@@ -28,7 +28,8 @@ func unmatchedNodes(s subject) []Finding {
 		f := Finding{
 			Severity: Warning, What: fmt.Sprintf("upstream %s: some EMQX nodes cannot be matched to endpoints", u.name),
 			Why: "A node that loses its hooks would still get new clients, and accept every password. " +
-				"Set each endpoint's node to the name of its EMQX node, such as emqx1@10.0.0.5.",
+				"Set each endpoint's node to the name of its EMQX node, such as emqx1@10.0.0.5. " +
+				"In EMQX 4, set allow_anonymous = false: nodes before 4.4.3 and 4.3.14 do not name themselves, so they cannot be excluded.",
 			Details: s.host.Unmatched[u.name],
 		}
 		if f.Details == nil && servesHooks(s.config) {
