@@ -32,7 +32,8 @@
 //
 //   - A connection that cannot be established counts ([ConnectFailed]).
 //   - If an endpoint does not serve a client and another endpoint then accepts it, that counts ([Lease.RefusedTo]), but only once for each
-//     client and until the endpoint serves another client: EMQX also refuses a client for what it did on that node.
+//     client and until the endpoint serves another client: EMQX also refuses a client for what it did on that node. Verify probes
+//     the endpoint as well.
 //   - If no other endpoint accepted the client, or none was tried, the cause is unknown ([Unserved]). Verify then probes the endpoint, and
 //     ejects it if two probes in a row fail.
 //

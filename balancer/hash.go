@@ -3,6 +3,7 @@ package balancer
 import (
 	"cmp"
 	"math"
+	"net/netip"
 	"slices"
 
 	"github.com/cespare/xxhash/v2"
@@ -26,6 +27,12 @@ func KeyOfBytes(b []byte) Key {
 		return 0
 	}
 	return max(Key(xxhash.Sum64(b)), 1)
+}
+
+// KeyOfAddr returns the key of an IP address. It is never 0.
+func KeyOfAddr(a netip.Addr) Key {
+	ip := a.As16()
+	return KeyOfBytes(ip[:])
 }
 
 // rendezvous is highest random weight hashing (Thaler and Ravishankar 1998) in its logarithmic form for weights (Schindelhauer and Schomaker

@@ -165,9 +165,10 @@ func (l *Lease) DoneError(o Outcome, err error) {
 	l.end(o, 0, err)
 }
 
-// RefusedTo is Done for an endpoint that did not serve a client which another endpoint then accepted. All refusals of one client count as
-// one failure, and none counts once the endpoint has served a client. So it takes several clients in a row to eject an endpoint.
+// RefusedTo is Done for an endpoint that seems to be at fault for not serving a client. All refusals of one client count as one failure, and
+// none counts once the endpoint has served a client. So it takes several clients in a row to eject an endpoint, or the probes that this requests.
 func (l *Lease) RefusedTo(client Key, err error) {
+	l.Suspect()
 	l.end(Refused, client, err)
 }
 

@@ -54,6 +54,7 @@ func promises() []promise {
 		{"source addresses", sourceAddresses, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"DNS outage", dnsOutage, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"silent endpoint", silentEndpoint, "mqtt mqtt_ws tcp grpc http1 http2", nil},
+		{"one client", oneClientEjectsNoEndpoint, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"readiness", readiness, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"handshake timeout", handshakeTimeout, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"idle timeout", idleTimeout, "mqtt mqtt_ws tcp http1 http2", map[string]string{"grpc": neverIdle}},

@@ -174,7 +174,7 @@ func (s *providerSet) disconnected(p *provider, conn *grpcrelay.Provider) {
 		p.lease.DoneError(balancer.ConnectFailed, err)
 	case !graceful:
 		if lease, ok := s.pool.Take(p.id); ok == nil {
-			lease.DoneError(balancer.ConnectFailed, err)
+			lease.DoneError(balancer.Unserved, err) // One call may be the cause. If the provider is gone, the next attempt to connect fails.
 		}
 	}
 	if graceful {

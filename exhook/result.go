@@ -22,6 +22,7 @@ type result struct {
 	inconclusive bool // the connection was lost or the attempt cancelled, which tells nothing about the provider
 	code         codes.Code
 	text         string
+	caller       balancer.Key // of a failed call that is not a hook; EMQX calls hooks for all its clients
 }
 
 // redacted returns the result without tokens and without what the request says about a client, for logs.
@@ -66,6 +67,9 @@ func (d *dispatcher) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 		v.failure = true
 	default:
 		v.failure = isProviderFailure(o.Code) || o.Code == codes.Canceled && c.hook != hook.None // EMQX did not cancel it: the provider is shutting down
+	}
+	if v.failure && c.mayBeLong {
+		v.caller = balancer.KeyOfAddr(c.rpc.Source())
 	}
 	return v
 }
@@ -163,6 +167,10 @@ func (p *provider) record(h hook.Hook, v result, took time.Duration, lease *bala
 		// A single kind of request that a provider cannot handle must not eject it, however often it comes.
 		if (v.fromProvider && v.code != codes.Unavailable || v.code == codes.DeadlineExceeded) && *row < maxConsecutive {
 			lease.Done(balancer.Broken)
+			return
+		}
+		if v.caller != 0 {
+			lease.RefusedTo(v.caller, failure{v.code, v.text})
 			return
 		}
 		lease.DoneError(balancer.Refused, failure{v.code, v.text})

@@ -312,3 +312,48 @@ func TestASilentEndpointIsNotBlamedIfTheOthersAreSilentToo(t *testing.T) {
 func drainOf(drained string) balancer.DrainRule {
 	return func(addr, _, _ string) (string, bool) { return "drained by hand", addr == drained }
 }
+
+func TestAClientWithoutAnIDEjectsNoEndpoint(t *testing.T) {
+	t.Parallel()
+	bad, good := newEndpoint(t, answers(connackOf(4, 3))), newEndpoint(t, answers(connack))
+	s := settings(MQTT)
+	p, asked := judging(t, s, 1, bad, good)
+	r := newRig(t, s)
+	for range 20 {
+		visit(t, r, connects("")["3.1.1"])
+	}
+	if out := ejected(p); out != nil {
+		t.Fatalf("one client took out %v", out)
+	}
+	testwait.Until(t, "a probe", func() bool { return asked.asked.Load() > 0 })
+}
+
+func TestABrowserWhoseRequestIsDroppedEjectsNoEndpointWithNewIDs(t *testing.T) {
+	t.Parallel()
+	bad := newEndpoint(t, func(c *net.TCPConn) { c.Close() })
+	s := settings(MQTTOverWebSocket)
+	p, _ := judging(t, s, 1, bad, &endpoint{addr: webSocketEndpoint(t, connackOf(5, 0))})
+	r := newRig(t, s)
+	for i := range 10 {
+		if code := introduce(t, webSocketClient(t, r.dial(t)), string(rune('a'+i))); code != 0 {
+			t.Fatalf("refused with %#x", code)
+		}
+	}
+	if out := ejected(p); out != nil || bad.dials.Load() < 2 {
+		t.Errorf("after %d attempts, out of use: %v", bad.dials.Load(), out)
+	}
+}
+
+func TestAClientThatIsDroppedForItsProxyHeaderEjectsNoEndpoint(t *testing.T) {
+	t.Parallel()
+	drop := func(c *net.TCPConn) { c.Close() }
+	s := settings(TCP)
+	s.Route.Dialer.Proxy, s.Route.Dialer.TLS = 2, upstreamTLS(t)
+	p, asked := judging(t, s, 1, newEndpoint(t, drop), newEndpoint(t, drop))
+	r := newRig(t, s)
+	receiveEnd(t, r.dial(t))
+	if out := ejected(p); out != nil {
+		t.Fatalf("one client took out %v", out)
+	}
+	testwait.Until(t, "a probe", func() bool { return asked.asked.Load() > 0 })
+}

@@ -189,8 +189,7 @@ func (c *client) identity() uint64 {
 	if key := c.key(); key != 0 {
 		return uint64(key)
 	}
-	ip := c.from().Addr().As16()
-	return uint64(balancer.KeyOfBytes(ip[:]))
+	return uint64(balancer.KeyOfAddr(c.from().Addr()))
 }
 
 // hashKey returns the key by which the pool keeps clients together; see [Route].HashKey.

@@ -20,6 +20,7 @@ const maxResponse = 64 << 10
 type HTTP struct {
 	Dialer    dial.Dialer
 	AnyStatus bool   // every answer is alive: the server has another purpose, such as MQTT over WebSocket
+	WebSocket bool   // it asks for MQTT over WebSocket, because a broker may close the connection after any other request
 	Path      string // with a query, if any; "" is /
 	Port      int    // instead of the endpoint's; 0 = the endpoint's
 	Host      string // the Host header; "" is the address
@@ -67,7 +68,12 @@ func (h HTTP) get(ctx context.Context, addr, path string, judge func(path string
 	if err != nil {
 		return err
 	}
-	request.Close = true
+	if request.Close = !h.WebSocket; h.WebSocket {
+		request.Header = http.Header{
+			"Connection": {"Upgrade"}, "Upgrade": {"websocket"}, "Sec-WebSocket-Version": {"13"}, "Sec-WebSocket-Protocol": {"mqtt"},
+			"Sec-WebSocket-Key": {"bXFlZGdlLXByb2JlLWtleQ=="},
+		}
+	}
 	request.Header.Set("User-Agent", "mqedge-probe")
 	if h.Authorization != "" {
 		request.Header.Set("Authorization", h.Authorization)

@@ -45,7 +45,7 @@ func (s VerifierSettings) prober() balancer.Prober {
 	case proxy.MQTT:
 		return s.Mismatches.watch(probe.Ping{Dialer: s.Dialer})
 	case proxy.MQTTOverWebSocket, proxy.HTTP:
-		return s.Mismatches.watch(probe.HTTP{Dialer: s.Dialer, AnyStatus: true})
+		return s.Mismatches.watch(probe.HTTP{Dialer: s.Dialer, AnyStatus: true, WebSocket: s.Protocol == proxy.MQTTOverWebSocket})
 	case proxy.GRPC:
 		return probe.GRPC{Dialer: s.Dialer, AnyStatus: true}
 	}

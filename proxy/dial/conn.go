@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"os"
+	"syscall"
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/ports"
@@ -87,7 +89,8 @@ func (c *Conn) start(config func(host string) *tls.Config, r *relay.Relay, heade
 		secure, err = std, std.Handshake()
 	}
 	if err != nil {
-		return &HandshakeError{certs.Explain(err)}
+		closed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+		return &HandshakeError{Err: certs.Explain(err), afterHeader: closed && len(header) > 0}
 	}
 	c.Conn = secure
 	return nil

@@ -23,7 +23,11 @@ const (
 )
 
 // HandshakeError is the failure of a TLS handshake with an endpoint.
-type HandshakeError struct{ Err error }
+type HandshakeError struct {
+	Err error
+	// afterHeader means that the endpoint closed the connection after a PROXY header. It may refuse just the client that the header names.
+	afterHeader bool
+}
 
 func (e *HandshakeError) Error() string { return "TLS: " + e.Err.Error() }
 func (e *HandshakeError) Unwrap() error { return e.Err }
@@ -44,7 +48,9 @@ func IsLocal(err error) bool {
 
 // Outcome returns how to end the lease of an endpoint that could not be reached because of err.
 func Outcome(err error) balancer.Outcome {
-	switch {
+	switch handshake, failed := errors.AsType[*HandshakeError](err); {
+	case failed && handshake.afterHeader:
+		return balancer.Unserved
 	case errors.Is(err, balancer.ErrSilent):
 		return balancer.Silent
 	case IsLocal(err):

@@ -20,7 +20,7 @@ func TestOnlyErrorsThatTheEndpointMayHaveCausedCountAgainstIt(t *testing.T) {
 	}
 	for want, errs := range map[verdict][]error{
 		{balancer.ConnectFailed, false}: {
-			syscall.ECONNREFUSED, syscall.EHOSTUNREACH, os.ErrDeadlineExceeded, context.DeadlineExceeded, &HandshakeError{io.EOF}, &net.DNSError{IsNotFound: true},
+			syscall.ECONNREFUSED, syscall.EHOSTUNREACH, os.ErrDeadlineExceeded, context.DeadlineExceeded, &HandshakeError{Err: io.EOF}, &net.DNSError{IsNotFound: true},
 		},
 		{balancer.Broken, false}: {&net.DNSError{IsTimeout: true}, &net.DNSError{Err: "server misbehaving"}},
 		{balancer.Broken, true}: {

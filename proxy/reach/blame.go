@@ -10,10 +10,11 @@ import (
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 
-// suspect is an endpoint that received CONNECT and did not serve the client. Its lease is kept until it is known
+// suspect is an endpoint that received CONNECT, or the request for a WebSocket, and did not serve the client. Its lease is kept until it is known
 // whether another endpoint accepts the client.
 type suspect struct {
 	lease  balancer.Lease
+	client balancer.Key
 	err    error
 	waited time.Duration // Until the response or the error.
 	// stalled means that the next endpoint had not served anybody meanwhile either. A single hung node keeps a whole EMQX
@@ -29,12 +30,21 @@ func (s *suspect) compare(next *balancer.Lease) {
 }
 
 // settle counts a failure of the endpoint if another one accepted the client. Otherwise a probe decides.
-func (s *suspect) settle(accepted bool, client balancer.Key) {
+func (s *suspect) settle(accepted bool) {
 	if accepted && !s.stalled {
-		s.lease.RefusedTo(client, s.err)
+		s.lease.RefusedTo(s.client, s.err)
 		return
 	}
 	s.lease.DoneError(balancer.Unserved, s.err)
+}
+
+// refusedClient identifies the client that the current endpoint has not served. An id counts only if the endpoint has seen it, because
+// browsers make up a new one for each attempt.
+func (l *Login) refusedClient() balancer.Key {
+	if l.ClientKey != 0 && l.current.asked {
+		return l.ClientKey
+	}
+	return balancer.KeyOfAddr(l.From.Addr())
 }
 
 // mayBeClientFault reports whether it is open who has caused an endpoint's failure, the endpoint or the client.
@@ -45,7 +55,7 @@ func mayBeClientFault(err error) bool {
 	if d, ok := errors.AsType[*Declined](err); ok {
 		return !isClientFault(d)
 	}
-	return errors.Is(err, errNoConnack) || errors.Is(err, mqtt.ErrNotConnack) || hasAnswered(err)
+	return errors.Is(err, errNoUpgrade) || errors.Is(err, errNoConnack) || errors.Is(err, mqtt.ErrNotConnack) || hasAnswered(err)
 }
 
 // isClientFault reports whether a refusal is due to the client's behaviour. EMQX answers 0x89 to clients that

@@ -21,6 +21,7 @@ var (
 	errNoConnack = errors.New("no CONNACK")
 	errSilent    = fmt.Errorf("%w in time", errNoConnack)
 	errClosed    = fmt.Errorf("%w, it closed the connection", errNoConnack)
+	errNoUpgrade = errors.New("no WebSocket")
 	errNoSession = errors.New("has not found the session of a client that moves live")
 	errEjected   = errors.New("ejected before it answered CONNECT")
 )

@@ -59,7 +59,7 @@ type Login struct {
 	OneEndpoint bool          // No other endpoint is tried after one that has been sent anything.
 
 	Upgrade       Upgrade        // nil without WebSocket
-	From          netip.AddrPort // The client's address, for Upgrade.
+	From          netip.AddrPort // The client's address.
 	WebSocketPort int            // 0 means the port in the endpoint's address.
 
 	// Without Connect, an endpoint is reached as soon as it has accepted the connection, and the rest of this group is not used.
@@ -68,7 +68,7 @@ type Login struct {
 	Translated  []byte // Connect in MQTT 5, for the endpoints that treat both alike. It may be nil.
 	Client      Client
 	Takeover    Takeover     // nil unless the client is connected to another endpoint.
-	ClientKey   balancer.Key // Identifies a client that chose its own id, and is 0 for others.
+	ClientKey   balancer.Key // Identifies a client that chose its own id, and is 0 for others. They are told apart by From.
 	MaxResponse int          // The maximum size of CONNACK in bytes.
 	Buffer      []byte       // Receives the response if it is large enough. It may be nil.
 
@@ -100,7 +100,7 @@ func (l *Login) Run() (Endpoint, Response, error) {
 	e, r, err := l.tryEach()
 	accepted := err == nil && r.Complete && r.ReasonCode == 0
 	for i := range l.suspects {
-		l.suspects[i].settle(accepted, l.ClientKey)
+		l.suspects[i].settle(accepted)
 	}
 	return e, r, err
 }
@@ -136,7 +136,7 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 		last = last.next(&lease, err)
 		l.Search.Failed(&lease, err)
 		if len(l.Connect) > 0 && mayBeClientFault(err) {
-			l.suspects = append(l.suspects, suspect{lease: a.lease, err: err, waited: time.Since(start) - a.took - a.held})
+			l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.refusedClient(), err: err, waited: time.Since(start) - a.took - a.held})
 		} else {
 			a.lease.DoneError(outcomeOf(err), err)
 		}
@@ -225,6 +225,9 @@ func (l *Login) upgrade(header []byte) (err error) {
 	a, key := &l.current, ws.NewKey()
 	if _, err = a.Write(l.Upgrade.AppendRequest(header, key, l.From)); err == nil {
 		a.unread, err = ws.ReadAccepted(a.conn.Conn, key)
+	}
+	if err != nil && !hasAnswered(err) { // The request may be the cause: Mosquitto closes the connection if the cookies are large.
+		return fmt.Errorf("%w: %w", errNoUpgrade, err)
 	}
 	return err
 }
