@@ -1,6 +1,9 @@
 package configs
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // protocolOf checks the protocol of a route.
 func (c *checker) protocolOf(l *Listener, r *Route, path string) {
@@ -40,5 +43,24 @@ func (c *checker) auto(l *Listener, path string) {
 	if p := protocols[l.Upstream]; p == "grpc" {
 		c.errorf(path+".upstream", "upstream %s also gets clients with protocol %s: use a separate upstream for each protocol",
 			l.Upstream, p)
+	}
+	c.webSocketsByName(l, protocols, path)
+}
+
+// webSocketsByName warns of a route that seems to be for MQTT over WebSocket, but counts as one for HTTP, after a route by name. mqedge has to
+// choose between HTTP and MQTT before it knows the name, so only one of the two routes can get such clients.
+func (c *checker) webSocketsByName(l *Listener, protocols map[string]string, path string) {
+	paths := map[string]bool{} // that MQTT clients are known to use
+	for i, r := range l.Routes {
+		own := slices.Concat(r.Path, r.ExactPath)
+		switch {
+		case r.namesClients() && r.Protocol != "mqtt":
+			for _, p := range append(own, "/mqtt") {
+				paths[p] = true
+			}
+		case r.Protocol == "" && protocols[r.Upstream] == "http" && slices.ContainsFunc(own, func(p string) bool { return paths[p] }):
+			c.warnf(fmt.Sprintf("%s.routes[%d]", path, i), "this route counts as one for HTTP, so it cannot share MQTT over WebSocket with the "+
+				"earlier routes by client_id or username: add protocol: mqtt_ws if its endpoints are brokers, or else protocol: http")
+		}
 	}
 }

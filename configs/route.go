@@ -142,12 +142,17 @@ func (r *Route) purpose() string {
 	switch {
 	case r.Protocol != "":
 		return r.Protocol
-	case len(r.ClientID) > 0 || r.ClientIDFile != "" || len(r.Username) > 0 || r.UsernameFile != "":
+	case r.namesClients():
 		return "mqtt"
 	case len(r.Host) > 0 || r.HostFile != "" || len(r.Path)+len(r.ExactPath) > 0:
 		return "http"
 	}
 	return "mqtt"
+}
+
+// namesClients reports whether a route has a condition on CONNECT.
+func (r *Route) namesClients() bool {
+	return len(r.ClientID) > 0 || r.ClientIDFile != "" || len(r.Username) > 0 || r.UsernameFile != ""
 }
 
 // HasServerNames reports whether it is known which server name a client asks for.

@@ -54,6 +54,7 @@ func (p *planner) useRoutes(name string, protocols map[string]string, rest *prox
 		}
 		r.Choices = append(r.Choices, proxy.Choice{
 			Name: text, Kind: kind, Upstream: c.Upstream, Redirect: c.Redirect, Share: rules[i].Share, Route: way, Rewrite: rewrite,
+			OnlyHTTP: c.Protocol == string(proxy.HTTP),
 		})
 	}
 	r.Choices = append(r.Choices, proxy.Choice{Kind: "rest", Upstream: l.Upstream, Route: rest})
@@ -113,7 +114,7 @@ func clientsFor(named, endpoints string) []string {
 	if named == "" && p == proxy.MQTT {
 		list = append(list, string(proxy.MQTTOverWebSocket))
 	}
-	if named == "" && p == proxy.MQTT || p == proxy.MQTTOverWebSocket || p == proxy.HTTP {
+	if p == proxy.HTTP || p == proxy.MQTTOverWebSocket && endpoints == "" { // Without endpoints, the route refuses.
 		list = append(list, string(proxy.WebSocket))
 	}
 	return list

@@ -21,7 +21,8 @@ const (
 	HTTP Protocol = "http"
 	// Auto finds out for each connection which of them it is, except TCP.
 	Auto Protocol = "auto"
-	// WebSocket is what routes take a client of Auto for that asks for a WebSocket, until it is known what for.
+	// WebSocket is what routes take a request of Auto for that offers MQTT but goes to no broker. Routes for HTTP apply to it, and those
+	// that refuse MQTTOverWebSocket.
 	WebSocket Protocol = "websocket"
 )
 

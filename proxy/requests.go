@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -145,28 +144,6 @@ func (s successor) Close(why relay.Reason) { s.conn.closeNow(string(why)) }
 
 func (s successor) CloseGracefully(why relay.Reason, _ []byte, maxWait time.Duration) {
 	s.conn.closeGracefully(string(why), maxWait)
-}
-
-// asksForMQTT reports whether a request is for a WebSocket to an MQTT upstream.
-func (s *Settings) asksForMQTT(peer *access.Peer, r *http.Request) bool {
-	if s.Protocol != Auto || r.Method != http.MethodGet || !isWebSocket(r) {
-		return false
-	}
-	d, _ := s.Decide(peer, requestOf(WebSocket, r)) // the handler of either protocol decides again, and reports a refusal
-	to := d.Upstream()
-	return to != nil && to.Upstream != nil && to.Requests == nil && to.Calls == nil
-}
-
-func isWebSocket(r *http.Request) bool {
-	return strings.EqualFold(r.Header.Get("Upgrade"), "websocket")
-}
-
-// protocolOf returns the protocol of a request as routes name it.
-func (s *Settings) protocolOf(r *http.Request) Protocol {
-	if s.Protocol == Auto && isWebSocket(r) {
-		return WebSocket
-	}
-	return HTTP
 }
 
 func requestOf(p Protocol, r *http.Request) *access.Request {

@@ -89,6 +89,7 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 		l.Routes[i].Upstream = im.use(r.to, &as, calls, port)
 	}
 	useUpstream(l)
+	convert.KeepWebSockets(l)
 }
 
 // useUpstream replaces the last routes of a listener by its upstream, if they are for all clients and do nothing else.

@@ -81,6 +81,7 @@ func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments 
 			l.Routes = slices.Delete(l.Routes, last, last+1)
 		}
 	}
+	convert.KeepWebSockets(l)
 }
 
 // siteRoutes adds the routes of a site for some hosts, or with none for all. No request of these hosts takes a later route.

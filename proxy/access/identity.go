@@ -5,7 +5,7 @@ import "fmt"
 // checkIdentity applies NeedsIdentity, MatchClientID and MatchUsername.
 func (p *Policy[U]) checkIdentity(c *Client, r *Request) error {
 	identity := c.CommonName()
-	compares := (p.MatchClientID || p.MatchUsername) && (r.Protocol == "mqtt" || r.Protocol == "mqtt_ws")
+	compares := (p.MatchClientID || p.MatchUsername) && (r.Protocol == "mqtt" || r.Protocol == "mqtt_ws") && !r.BeforeConnect
 	switch {
 	case identity == "" && (compares || p.NeedsIdentity && c.Secure()): // A TLS listener only redirects clients without TLS.
 		return c.missingIdentity()

@@ -53,6 +53,10 @@ type Request struct {
 	Host               string // as it came, with its port
 	Target             string // path and query, as they came
 	ClientID, Username string
+
+	// BeforeConnect asks where a client would go whose CONNECT has not come yet. Such a decision permits nothing. With AnyName, the client
+	// has whichever id and user name get it to an upstream; otherwise it has none.
+	BeforeConnect, AnyName bool
 }
 
 // Decision is the result of [Policy.Decide].
@@ -62,7 +66,11 @@ type Decision[U any] struct {
 	Host, Path string     // as the routes have compared them; "" if no route does
 	Outgoing   Outgoing
 	upstream   *U
+	position   int // of the route for the usual reading of the path
 }
+
+// Precedes reports whether the route of d comes before that of another decision of the same policy. Both must have one.
+func (d *Decision[U]) Precedes(other *Decision[U]) bool { return d.position < other.position }
 
 // Upstream returns where the client goes. It is nil if the client is refused or redirected.
 func (d *Decision[U]) Upstream() *U { return d.upstream }

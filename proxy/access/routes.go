@@ -22,6 +22,7 @@ type Choice[U any] struct {
 	Kind     string // the keys of its conditions, for the metrics, which have no names of clients
 	Upstream string // its name; "" = refuse or redirect
 	Redirect string // where requests are redirected to: "https", or ""
+	OnlyHTTP bool   // it names the protocol http, and so leaves MQTT over WebSocket to later routes
 	Share    route.Share
 	Route    *U
 	Rewrite  *Rewrite // nil if the route does not change requests itself
@@ -37,9 +38,15 @@ func (r *Routes[U]) WithShares(shares []route.Share) *Routes[U] {
 }
 
 // ChoiceOf returns the route for a client that is served already, with the host and the path of its [Decision].
-func (r *Routes[U]) ChoiceOf(c *route.Client) *Choice[U] { return r.find(c) }
+func (r *Routes[U]) ChoiceOf(c *route.Client) *Choice[U] { return &r.Choices[r.find(c, false)] }
 
-func (r *Routes[U]) find(c *route.Client) *Choice[U] { return &r.Choices[r.index(r.Table.Find(c))] }
+// find returns the index into Choices for a client. anyName is as in [Request].
+func (r *Routes[U]) find(c *route.Client, anyName bool) int {
+	if anyName {
+		return r.index(r.Table.FindAnyName(c, func(i int) bool { return !r.Choices[i].refuses() }))
+	}
+	return r.index(r.Table.Find(c))
+}
 
 // index returns the index into Choices for a result of [route.Table.Find].
 func (r *Routes[U]) index(found int) int {
@@ -58,7 +65,8 @@ func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
 		}
 	}
 	if !r.Table.ReadsPaths() || request.Target == "" {
-		d.Choice, d.Host = r.find(&c), c.Host
+		d.position = r.find(&c, request.AnyName)
+		d.Choice, d.Host = &r.Choices[d.position], c.Host
 		return nil
 	}
 	usual, others, err := readingsOf(request.Target)
@@ -66,18 +74,18 @@ func (r *Routes[U]) decide(d *Decision[U], request *Request) (err error) {
 		return err
 	}
 	d.Host, d.Path = c.Host, usual
-	d.Choice, err = r.findPath(c, usual, others)
+	find := func(path string) int {
+		c.Path = path
+		return r.find(&c, request.AnyName)
+	}
+	d.position = find(usual)
+	d.Choice, err = r.findPath(find, d.position, usual, others)
 	return err
 }
 
 // findPath returns the route for a path. The endpoint gets the path as it came, and mqedge cannot know how it reads it. So the
-// usual reading chooses the upstream only if no other one gets around a route.
-func (r *Routes[U]) findPath(c route.Client, usual string, others []reading) (_ *Choice[U], err error) {
-	find := func(path string) int {
-		c.Path = path
-		return r.index(r.Table.Find(&c))
-	}
-	first := find(usual)
+// usual reading chooses the upstream only if no other one gets around a route. first is the result of find for the usual one.
+func (r *Routes[U]) findPath(find func(path string) int, first int, usual string, others []reading) (_ *Choice[U], err error) {
 	chosen := &r.Choices[first]
 	if chosen.refuses() {
 		return chosen, nil

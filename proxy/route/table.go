@@ -130,6 +130,21 @@ func (t *Table) Find(c *Client) int {
 	return -1
 }
 
+// FindAnyName is Find for a client whose id and user name are not known yet. Of the rules that depend on them, as shares do, it meets those
+// that are wanted.
+func (t *Table) FindAnyName(c *Client, wanted func(rule int) bool) int {
+	known := c.lower()
+	for i, r := range t.rules {
+		share := t.shares[i]
+		certain := r.ClientID == nil && r.Username == nil && (share.to == 0 || share == span{0, All})
+		r.ClientID, r.Username = nil, nil
+		if r.meets(&known) && (certain || r.Share != None && wanted(i)) {
+			return i
+		}
+	}
+	return -1
+}
+
 // lower returns the client with the names of hosts as [HostName] writes them.
 func (c *Client) lower() Client {
 	known := *c
