@@ -47,6 +47,7 @@ type rig struct {
 type setup struct {
 	top, listener, routes, upstream string
 	tls                             string      // further keys of the listener's tls
+	webSocket                       string      // further keys of the listener's websocket
 	endpoint                        string      // instead of the application's address
 	preferred                       string      // another endpoint, which is picked first
 	hooks                           *provider   // is served by the listener "hooks", and by a listener with protocol auto
@@ -139,10 +140,11 @@ func (r *rig) config(s setup) string {
 			upstream = append(upstream, fmt.Sprint("websocket_port: ", portOf(r.t, endpoint)))
 		}
 	case r.forwarded():
-		listener = append(listener, "websocket: {trust_forwarded: ["+balancerIP+"]}")
+		s.webSocket += "\ntrust_forwarded: [" + balancerIP + "]"
 	case r.way == viaBalancer:
 		listener = append(listener, "proxy_protocol: {trust: ["+balancerIP+"]}")
 	}
+	listener = append(listener, "websocket: {"+flow([]string{s.webSocket})+"}")
 	listener = append(listener, fmt.Sprintf("bind: %s:0\nprotocol: %s\nupstream: %q\nroutes: [%s]", frontIP, key, fallback, flow(routes)))
 	return fmt.Sprintf("%s\nlisteners:\n  front: {%s}\n%supstreams:\n  app: {%s}\n%s", s.top, flow(listener), listeners, flow(upstream), upstreams)
 }

@@ -31,10 +31,11 @@ type promise struct {
 // promises returns the rows. They list their protocols, so that a new one has empty cells until someone has considered them.
 func promises() []promise {
 	const (
-		noRequests = "The connection has no requests, so access is decided once. `mqedge kick` ends an open connection."
-		noBodies   = "The connection has no bodies. The idle timeout covers all of it."
-		neverIdle  = "EMQX reconnects only when it has a call to make, so idle gRPC connections stay open. Callers set the deadlines of calls."
-		opaque     = "mqedge does not read what a tcp connection carries, and expects no response."
+		noRequests   = "The connection has no requests, so access is decided once. `mqedge kick` ends an open connection."
+		noBodies     = "The connection has no bodies. The idle timeout covers all of it."
+		neverIdle    = "EMQX reconnects only when it has a call to make, so idle gRPC connections stay open. Callers set the deadlines of calls."
+		noHealthPath = "The listener has no health_path. Load balancers ask /readyz, which the row for open files covers."
+		opaque       = "mqedge does not read what a tcp connection carries, and expects no response."
 	)
 	return []promise{
 		{"allow and deny", allowAndDeny, "mqtt mqtt_ws tcp grpc http1 http2", nil},
@@ -51,6 +52,7 @@ func promises() []promise {
 		{"half-open limit", halfOpenLimit, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"memory", memoryLimit, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"open files", openFilesLimit, "mqtt mqtt_ws tcp grpc http1 http2", nil},
+		{"health in a shortage", healthPathInAShortage, "mqtt_ws http1 http2", map[string]string{"mqtt": noHealthPath, "tcp": noHealthPath, "grpc": noHealthPath}},
 		{"source addresses", sourceAddresses, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"DNS outage", dnsOutage, "mqtt mqtt_ws tcp grpc http1 http2", nil},
 		{"silent endpoint", silentEndpoint, "mqtt mqtt_ws tcp grpc http1 http2", nil},

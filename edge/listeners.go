@@ -271,7 +271,7 @@ func (g *generation) socketsOf(of []*proxy.Listener) []*socket {
 	return out
 }
 
-// clientsOf tells the budget whether the connections of a listener may be for hooks.
+// clientsOf tells the budget whether the connections of a listener may be for hooks or health checks.
 func clientsOf(c *configs.Config, listener string) budget.Clients {
 	l := c.Listeners[listener]
 	calls, hooks := false, false
@@ -287,6 +287,8 @@ func clientsOf(c *configs.Config, listener string) budget.Clients {
 		return budget.OnlyHooks
 	case calls:
 		return budget.Calls
+	case l.WebSocket.HealthPath != "":
+		return budget.SomeChecks
 	}
 	return budget.NoHooks
 }

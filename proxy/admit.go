@@ -184,7 +184,7 @@ func (s *setup) mayHalfClose() bool { return s.client.protocol().opaque && s.set
 // checkReserve refuses a client that was accepted from the reserve for hooks and has turned out not to make calls.
 func (s *setup) checkReserve() error {
 	b := s.listener.relay.Budget()
-	if !s.stream.tcp.OnlyIfHook() || s.client.protocol().calls || !b.Full() {
+	if s.stream.tcp.Admission() != budget.OnlyIfHook || s.client.protocol().calls || !b.Full() {
 		return nil
 	}
 	b.CountRefusal(budget.Connection)

@@ -138,10 +138,15 @@ func (c *conn) leave() {
 	l := c.listener
 	c.closing.Store(true)
 	l.conns.remove(c)
-	if c.places&placed != 0 {
+	l.release(c.places, &c.client)
+}
+
+// release returns the places of a client in the limits.
+func (l *Listener) release(held places, c *client) {
+	if held&placed != 0 {
 		l.places.release()
 	}
-	if c.places&placedByIP != 0 {
-		l.perIP.release(c.client.from().Addr())
+	if held&placedByIP != 0 {
+		l.perIP.release(c.from().Addr())
 	}
 }

@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"bufio"
+	"bytes"
 	"net/http"
 	"time"
 
@@ -16,6 +18,8 @@ type httpHandler struct {
 	http1    bool // the head of a request has come
 	http2    bool // the client has begun with HTTP/2
 	redirect bool // the client sends HTTP where TLS is required
+
+	head []byte // what readHead has returned
 }
 
 // read waits for the first request in the event loop. So a slow client counts as half open, and needs no goroutine.
@@ -60,10 +64,19 @@ func (h *httpHandler) answer(s *setup, r *refusal) []byte {
 	return ws.AppendRefusal(nil, r.status, http.StatusText(r.status))
 }
 
+// uploads reports whether the client has begun a request with a body.
+func (h *httpHandler) uploads() bool {
+	if !h.http1 {
+		return false
+	}
+	r, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(h.head)))
+	return err == nil && r.ContentLength != 0
+}
+
 // readHead waits for the head of an HTTP/1 request, and returns what has come.
 func (h *httpHandler) readHead(s *setup) ([]byte, error) {
 	head := sniff.Head{Max: web.MaxHead}
 	first, err := s.stream.peekRequest(s.settings.HandshakeTimeout, head.Complete)
-	h.http1 = len(first) > 0
+	h.http1, h.head = len(first) > 0, first
 	return first, err
 }

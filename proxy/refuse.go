@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
+	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 const (
@@ -28,12 +29,37 @@ func (s *setup) readBeforeRefusing(err error) {
 	if s.listener.refusing.Add(1) > maxRefusing {
 		return
 	}
-	short := *s.settings
-	short.HandshakeTimeout, short.ConnectTimeout = min(short.HandshakeTimeout, refuseTimeout), min(short.ConnectTimeout, refuseTimeout)
-	short.ProxyTimeout = min(short.ProxyTimeout, refuseTimeout)
-	s.settings, s.refusing = &short, true
+	s.hurry(refuseTimeout)
 	if s.readProxyHeader() == nil && s.handshake() == nil {
 		s.handler.read(s) // whatever happens here, the limit is the reason
+	}
+}
+
+// hurry limits each further step of a connection that is read only to be refused.
+func (s *setup) hurry(timeout time.Duration) {
+	short := *s.settings
+	short.HandshakeTimeout, short.ConnectTimeout = min(short.HandshakeTimeout, timeout), min(short.ConnectTimeout, timeout)
+	short.ProxyTimeout = min(short.ProxyTimeout, timeout)
+	s.settings, s.refusing = &short, true
+}
+
+// sendRefusal sends the last bytes, if there are any. A client may read them only after its upload, so that is discarded. Meanwhile the
+// connection counts towards maxRefusing instead of the limits for clients.
+func (s *setup) sendRefusal(answer []byte) {
+	if answer == nil || !s.http.uploads() {
+		s.stream.sendFinal(answer)
+		return
+	}
+	defer s.listener.refusing.Add(-1)
+	if s.listener.refusing.Add(1) > maxRefusing {
+		s.stream.sendFinal(answer)
+		return
+	}
+	s.releaseHalfOpen()
+	s.listener.release(s.places, &s.client)
+	s.places = 0
+	if s.stream.send(answer) == nil {
+		relay.Linger(s.stream.conn)
 	}
 }
 
@@ -49,11 +75,14 @@ func (s *setup) refuse(err error) {
 		r = &refusal{reason: closing, status: 503}
 	}
 	if !aborted {
-		s.stream.sendFinal(s.handler.answer(s, r))
+		s.sendRefusal(s.handler.answer(s, r))
 	}
 	s.stream.closeWrite()
 	s.stream.tcp.Close()
 	l := s.listener
+	if s.stream.tcp.Admission() == budget.OnlyToAnswer {
+		l.relay.Budget().Answered()
+	}
 	s.releaseHalfOpen()
 	text := r.Error()
 	switch r.reason {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/access"
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -90,6 +91,9 @@ func (s *setup) run() {
 
 // steps are the same for every protocol.
 func (s *setup) steps() error {
+	if s.stream.tcp.Admission() == budget.OnlyToAnswer {
+		return s.answerShortage()
+	}
 	if err := s.admit(); err != nil {
 		s.readBeforeRefusing(err)
 		return err

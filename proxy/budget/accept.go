@@ -1,5 +1,7 @@
 package budget
 
+import "time"
+
 // ConnectionMemory is the maximum memory of a connection until it is relayed, with both of its sockets. 34 KiB of that are free again after the
 // TLS handshake.
 const ConnectionMemory = 48 << 10
@@ -16,6 +18,17 @@ const (
 	SomeHooks
 	// OnlyHooks get the whole reserve.
 	OnlyHooks
+	// SomeChecks are like NoHooks, but may be health checks of a load balancer. In a shortage they get [OnlyToAnswer].
+	SomeChecks
+)
+
+const (
+	// answerAfter is how long no connection must have fitted before health checks are answered, at the expense of the clients that wait in the
+	// same queue. A burst of handshakes or garbage takes less.
+	answerAfter = 500 * time.Millisecond
+	// The bounds of how many connections may have [OnlyToAnswer]. They are within the files that edge/limits leaves out of its measurements.
+	answeringDivisor           = 64
+	minAnswering, maxAnswering = 8, 64
 )
 
 // cost returns what a new connection is charged. gRPC connections have none of their own to an endpoint.
@@ -36,6 +49,8 @@ const (
 	Admitted
 	// OnlyIfHook means that it may be accepted, but must be refused if it turns out not to be for hooks while the budget is [Budget.Full].
 	OnlyIfHook
+	// OnlyToAnswer means that it may be accepted to be told of the shortage. [Budget.Answered] must be called when it is closed.
+	OnlyToAnswer
 )
 
 // Waiter waits until it may accept a connection. It must be comparable.
@@ -71,6 +86,43 @@ func (b *Budget) Accepted(c Clients) {
 	b.wantIfStale()
 }
 
+// Answering is called instead of Accepted for a connection with [OnlyToAnswer].
+func (b *Budget) Answering() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.answering++
+}
+
+// Answered undoes Answering.
+func (b *Budget) Answered() {
+	b.mu.Lock()
+	b.answering--
+	woken := b.takeWaiters()
+	b.mu.Unlock()
+	for _, w := range woken {
+		w.Wake()
+	}
+}
+
+// noteShortage is called after each measurement. Connections that are only answered must not prolong the shortage.
+func (b *Budget) noteShortage(now time.Time) {
+	cost := NoHooks.cost()
+	fits := b.free(Connection).plus(Amount{b.answering * cost.Memory, b.answering * cost.Files}).covers(cost)
+	switch {
+	case fits:
+		b.fullSince = time.Time{}
+	case b.fullSince.IsZero():
+		b.fullSince = now
+	}
+	b.short = !fits && now.Sub(b.fullSince) >= answerAfter
+}
+
+// answeringLimit returns how many connections may have OnlyToAnswer.
+func (b *Budget) answeringLimit() int64 {
+	limit := b.measured.Limit
+	return min(max(min(limit.Files, limit.Memory/ConnectionMemory)/answeringDivisor, minAnswering), maxAnswering)
+}
+
 // AddStarting changes the number of connections that are being set up. Measurements add their full cost, because they may still need it.
 func (b *Budget) AddStarting(n int) { b.starting.Add(int64(n)) }
 
@@ -96,6 +148,8 @@ func (b *Budget) admission(c Clients) Admission {
 		return Admitted
 	case c == SomeHooks && b.full() && free.plus(b.reserve().quarters(3)).covers(cost):
 		return OnlyIfHook
+	case c == SomeChecks && b.short && b.answering < b.answeringLimit():
+		return OnlyToAnswer
 	}
 	return Wait
 }

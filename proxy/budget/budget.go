@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Unlimited is the amount of a resource that has no limit. Sums of a few of them do not overflow.
@@ -33,10 +34,13 @@ type Budget struct {
 	mu         sync.Mutex
 	measured   Measurement // Free is less the connections that were starting when it began
 	held       [Uses]Amount
-	total      Amount // of held
-	totalThen  Amount // when the measurement began
-	accepted   Amount // since the measurement began
-	passed     int64  // bytes written to sockets since the measurement
+	total      Amount    // of held
+	totalThen  Amount    // when the measurement began
+	accepted   Amount    // since the measurement began
+	passed     int64     // bytes written to sockets since the measurement
+	fullSince  time.Time // when a measurement first found that no connection fits; zero if one does
+	short      bool      // that has lasted for answerAfter
+	answering  int64     // connections with OnlyToAnswer
 	hookUsers  int
 	waitingFor map[Waiter]Clients
 	queue      []*queued
@@ -66,6 +70,7 @@ func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	b.accepted = b.accepted.minus(accepted) // the measurement may have missed those that were accepted meanwhile
 	b.passed -= passed
 	b.grantQueued()
+	b.noteShortage(time.Now())
 	left = b.free(Connection)
 	woken := b.takeWaiters()
 	b.mu.Unlock()

@@ -168,15 +168,15 @@ func (a *Acceptor) Accept() (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	onlyIfHook, err := a.admitted()
+	admission, err := a.admitted()
 	if err != nil {
 		tcp.Close()
 		return nil, err
 	}
-	a.chargeAccepted()
 	c, err := NewConn(tcp, nil)
 	if err == nil {
-		c.onlyIfHook = onlyIfHook
+		a.chargeAccepted(admission)
+		c.admission = admission
 	}
 	return c, err
 }

@@ -51,7 +51,7 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			a.park()
 			continue
 		}
-		onlyIfHook, err := a.admitted()
+		admission, err := a.admitted()
 		if err != nil {
 			if closed {
 				return nil, err
@@ -61,11 +61,11 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 		fd, from, err := rawAccept(s.fd)
 		switch {
 		case err == nil:
-			a.chargeAccepted()
+			a.chargeAccepted(admission)
 			if closed {
 				a.late++
 			}
-			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, bound: s.bound, loop: a.relay.chooseForCoroutine(a.storm)}, onlyIfHook: onlyIfHook}, nil
+			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, bound: s.bound, loop: a.relay.chooseForCoroutine(a.storm)}, admission: admission}, nil
 		case err == unix.EINTR, closed && err == unix.ECONNABORTED:
 		case closed: // the queue is empty, or there are no descriptors
 			return nil, net.ErrClosed

@@ -18,8 +18,8 @@ func (a *Acceptor) Expect(c budget.Clients) {
 	}
 }
 
-// OnlyIfHook reports whether c was accepted from the reserve before its protocol was known; see [budget.OnlyIfHook].
-func (c *Conn) OnlyIfHook() bool { return c.onlyIfHook }
+// Admission returns on which terms the budget has let c be accepted.
+func (c *Conn) Admission() budget.Admission { return c.admission }
 
 // waiter implements [budget.Waiter].
 type waiter struct{ acceptor *Acceptor }
@@ -29,18 +29,24 @@ func (w waiter) Wake() { w.acceptor.wake() }
 // admitted waits until the budget has room for a connection. It returns net.ErrClosed after Close.
 //
 // In the portable implementation each acceptor may hold one accepted connection while it waits.
-func (a *Acceptor) admitted() (onlyIfHook bool, err error) {
+func (a *Acceptor) admitted() (budget.Admission, error) {
 	b := a.relay.budget
 	for {
 		if admission := b.Admit(budget.Clients(a.clients.Load()), waiter{a}); admission != budget.Wait {
-			return admission == budget.OnlyIfHook, nil
+			return admission, nil
 		}
 		if err := a.park(); err != nil {
 			b.Forget(waiter{a})
-			return false, err
+			return budget.Wait, err
 		}
 	}
 }
 
 // chargeAccepted charges the budget for a connection that was admitted.
-func (a *Acceptor) chargeAccepted() { a.relay.budget.Accepted(budget.Clients(a.clients.Load())) }
+func (a *Acceptor) chargeAccepted(admission budget.Admission) {
+	if admission == budget.OnlyToAnswer {
+		a.relay.budget.Answering()
+		return
+	}
+	a.relay.budget.Accepted(budget.Clients(a.clients.Load()))
+}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 
@@ -43,7 +44,7 @@ type Conn struct {
 	committed atomic.Bool // see Commit
 
 	independent bool // see Independent
-	onlyIfHook  bool // see OnlyIfHook
+	admission   budget.Admission
 
 	// From Add on:
 	relayed  bool

@@ -29,7 +29,8 @@ type coroutine struct {
 	aborted    bool
 	helperDone bool // the goroutine of runOutside has ended
 
-	received int64 // from conn
+	received   int64 // from conn
+	discarding bool  // what it receives now is not kept, and so not charged
 
 	waits   Waits
 	readyAt time.Time // when what it waited for had come

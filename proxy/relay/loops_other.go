@@ -74,6 +74,7 @@ func (*socket) read([]byte) (int, error)                        { return 0, erro
 func (*socket) write([]byte) (int, error)                       { return 0, errors.ErrUnsupported }
 func (*socket) ahead() ([]byte, error)                          { return nil, errors.ErrUnsupported }
 func (*socket) dial(netip.AddrPort, DialOptions) (*Conn, error) { return nil, errors.ErrUnsupported }
+func (*socket) discard() error                                  { return errors.ErrUnsupported }
 func (*socket) reset() error                                    { return errors.ErrUnsupported }
 func (*socket) park() error                                     { return errors.ErrUnsupported }
 func (*socket) close() error                                    { return errors.ErrUnsupported }

@@ -115,7 +115,7 @@ func (s *socket) read(p []byte) (int, error) {
 			return 0, os.NewSyscallError("read", err)
 		case n == 0 && len(p) > 0:
 			return 0, io.EOF
-		case s == &s.coroutine.conn.socket && !s.coroutine.chargeReceived(n):
+		case s == &s.coroutine.conn.socket && !s.coroutine.discarding && !s.coroutine.chargeReceived(n):
 			return 0, budget.ErrUsedUp
 		default:
 			return n, nil
@@ -127,6 +127,15 @@ func (s *socket) read(p []byte) (int, error) {
 func (s *socket) ahead() ([]byte, error) {
 	n, err := s.read(s.loop.in[:minRead])
 	return s.loop.in[:n], err
+}
+
+// discard drops the next bytes. It lets the rest of the loop run first, because a fast peer would never make it wait.
+func (s *socket) discard() error {
+	s.coroutine.discarding = true
+	s.coroutine.ready()
+	s.coroutine.yield(struct{}{})
+	_, err := s.ahead()
+	return err
 }
 
 func (s *socket) write(p []byte) (n int, err error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 // How requests are kept within the budget. A request is charged until its handler ends, which for an upgraded connection is when that
@@ -155,7 +156,7 @@ func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, he
 		release()
 		return nil, err
 	}
-	return &endpointConn{Conn: conn, release: release}, nil
+	return newEndpointConn(conn, release), nil
 }
 
 // Drop implements [budget.Cache].
@@ -208,6 +209,7 @@ func (c *Conn) refuseHead() error {
 	c.rejected(http.StatusServiceUnavailable, reason.LocalLimit, budget.ErrUsedUp)
 	c.client.Conn.SetWriteDeadline(time.Now().Add(refusalTimeout))
 	io.WriteString(c.client.Conn, "HTTP/1.1 503 Service Unavailable\r\nRetry-After: "+retryAfter+"\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+	relay.Linger(c.client.Conn)
 	c.hangUp()
 	return &net.OpError{Op: "read", Err: budget.ErrUsedUp}
 }

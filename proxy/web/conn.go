@@ -71,6 +71,7 @@ type Conn struct {
 	frames               *frameWatcher              // nil for HTTP/1
 	streams              *streamGate                // nil for HTTP/1
 	uploads              *uploads                   // nil for HTTP/1
+	unread               atomic.Bool                // HTTP/1: the last response came before the end of its request
 	overBudget           atomic.Bool                // the request that ended last did not fit
 
 	mu        sync.Mutex
@@ -87,6 +88,7 @@ type Conn struct {
 	request   *http.Request         // the request with which it was upgraded
 	endless   map[*Endless]struct{} // nil until there is one
 	next      Successor             // nil while it carries requests
+	overdue   *time.Timer           // of closeAfter
 	head      int                   // HTTP/1: the bytes that came since the last request
 }
 
@@ -176,6 +178,9 @@ func (c *Conn) changed(state http.ConnState) {
 	c.mu.Lock()
 	c.state, c.idle = state, state == http.StateIdle
 	c.handled = c.handled && !c.idle
+	if c.idle { // net/http has read the rest of a short body.
+		c.unread.Store(false)
+	}
 	end := c.idle && c.closing && c.http2 == nil
 	if end && !c.announced && c.idleWait > 0 { // the close came after the head of the last response
 		end = false
@@ -200,6 +205,15 @@ func (c *Conn) closeAfterResponse() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closing = true
+}
+
+// closeAfter closes the connection unless it has ended by then.
+func (c *Conn) closeAfter(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.closed {
+		c.overdue = time.AfterFunc(d, func() { c.hangUp() })
+	}
 }
 
 // setReason returns the reason that counts, which is the first.
@@ -228,6 +242,9 @@ func (c *Conn) hangUp() error {
 	closed, next, why := c.closed, c.next, c.reason
 	c.closed = true
 	c.releaseHead()
+	if c.overdue != nil {
+		c.overdue.Stop()
+	}
 	c.mu.Unlock()
 	c.uploads.close()
 	switch {

@@ -22,6 +22,15 @@ type endpointConn struct {
 	afterHead  atomic.Bool                // the last read may have ended with the head of a response
 	closing    sync.Once
 	release    func() // ends its charge to the budget
+
+	allRead    chan struct{} // is closed by endReading, when nothing more will be read
+	endReading func()
+}
+
+func newEndpointConn(conn *dial.Conn, release func()) *endpointConn {
+	c := &endpointConn{Conn: conn, release: release, allRead: make(chan struct{})}
+	c.endReading = sync.OnceFunc(func() { close(c.allRead) })
+	return c
 }
 
 type unanswered struct {
@@ -40,6 +49,19 @@ func (c *endpointConn) Read(p []byte) (int, error) {
 		c.unanswered.Store(nil)
 		c.afterHead.Store(mayEndHead(p[:n]))
 	}
+	if err != nil {
+		c.endReading()
+	}
+	return n, err
+}
+
+// Write reports an error only when all that the endpoint has sent was read. An endpoint may refuse an upload and close the connection, and
+// net/http would drop that response for the error.
+func (c *endpointConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if err != nil {
+		<-c.allRead
+	}
 	return n, err
 }
 
@@ -51,6 +73,7 @@ func mayEndHead(p []byte) bool {
 func (c *endpointConn) Close() (err error) {
 	c.closing.Do(func() {
 		defer c.release()
+		c.endReading()
 		if u := c.unanswered.Load(); u != nil && (u.request.Err() == nil || time.Since(u.since) >= minWait) {
 			err = c.Reset()
 			return

@@ -80,6 +80,7 @@ func (x *exchange) end(problem any) {
 	}
 	if !x.upgraded {
 		x.boundRest()
+		x.conn.unread.Store(problem == nil && !x.conn.client.HTTP2 && x.body.unfinished() && x.reason != reason.ClientTimeout)
 	}
 	x.log()
 	if problem != nil {
@@ -97,6 +98,9 @@ func (x *exchange) boundRest() {
 		control.SetWriteDeadline(until)
 	case !x.conn.client.HTTP2 && x.body.unfinished() && x.body.failed.Load() == nil:
 		control.SetReadDeadline(until)
+		if x.duplex { // net/http clears that deadline if it has to interrupt a read for the endpoint. The connection ends in any case.
+			x.conn.closeAfter(min(x.conn.idleTimeout, relay.MaxLinger))
+		}
 	}
 }
 

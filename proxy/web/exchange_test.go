@@ -52,6 +52,9 @@ func TestARequestThatOffersH2CIsAnsweredLikeAnyOther(t *testing.T) {
 			t.Errorf("%s: the status is %d, want %d", path, status, want)
 		}
 	}
+	if status, _ := r.get(t, "/health", h2cOffer+"\r\nUpgrade: websocket"); status != http.StatusServiceUnavailable {
+		t.Errorf("a check that also offers WebSocket, without a handshake, got %d", status)
+	}
 }
 
 func TestAResponseHasOnlyTheContentTypeThatTheEndpointSent(t *testing.T) {

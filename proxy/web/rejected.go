@@ -39,6 +39,7 @@ func (c *Conn) watchOutput(p []byte) {
 	if !own {
 		return
 	}
+	c.unread.Store(true)
 	line, _, _ := strings.Cut(string(p[:min(len(p), 200)]), "\r") // such as HTTP/1.1 400 Bad Request: missing required Host header
 	if parts := strings.SplitN(line, " ", 3); len(parts) == 3 {
 		status, _ := strconv.Atoi(parts[1])

@@ -42,10 +42,11 @@ type serving struct {
 	http1 *http.Server
 }
 
+// isHealthCheck is true for all requests for the path but the handshake of a WebSocket, which may have the same path.
 func (s *Settings) isHealthCheck(r *http.Request) bool {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions:
-		return s.HealthPath != "" && r.URL.Path == s.HealthPath && r.Header.Get("Upgrade") == ""
+		return s.HealthPath != "" && r.URL.Path == s.HealthPath && (r.Header.Get("Upgrade") == "" || r.Header.Get("Sec-WebSocket-Key") == "")
 	}
 	return false
 }

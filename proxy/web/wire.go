@@ -62,7 +62,13 @@ func (w *wire) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-func (w *wire) Close() error { return w.of.hangUp() }
+// Close is called by net/http when it has sent all responses. Others call hangUp, which also ends the lingering.
+func (w *wire) Close() error {
+	if w.of.unread.Load() {
+		relay.Linger(w.Conn)
+	}
+	return w.of.hangUp()
+}
 
 func (c *Conn) received(n int) {
 	c.fromClient.Add(uint64(n))

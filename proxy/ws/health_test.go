@@ -20,6 +20,7 @@ func TestAHealthCheckIsNoUpgrade(t *testing.T) {
 		"with a query":  lines("GET /health?from=lb1 HTTP/1.1", "Host: x"),
 		"a URL":         lines("GET http://x/health HTTP/1.1", "Host: x"),
 		"curl --http2":  lines("GET /health HTTP/1.1", "Host: x", "Connection: Upgrade, HTTP2-Settings", "Upgrade: h2c", "HTTP2-Settings: AAMA"),
+		"no handshake":  lines("GET /health HTTP/1.1", "Host: x", "Connection: Upgrade", "Upgrade: websocket, h2c"),
 		"without Host":  lines("GET /health HTTP/1.1"),
 		"with a length": lines("GET /health HTTP/1.1", "Host: x", "Content-Length: 0"),
 	} {
@@ -39,13 +40,13 @@ func TestAHealthCheckIsNoUpgrade(t *testing.T) {
 
 func TestOnlyTheHealthPathIsForHealthChecks(t *testing.T) {
 	for in, status := range map[string]int{
-		lines("GET / HTTP/1.1", "Host: x"):                              426,
-		lines("GET /health/ HTTP/1.1", "Host: x"):                       426,
-		lines("GET / HTTP/1.0"):                                         400,
-		lines("POST /health HTTP/1.1", "Host: x"):                       405,
-		lines("OPTIONS / HTTP/1.1", "Host: x"):                          405,
-		lines("GET /health HTTP/2.0", "Host: x"):                        400,
-		lines("HEAD /health HTTP/1.1", "Host: x", "Upgrade: websocket"): 405,
+		lines("GET / HTTP/1.1", "Host: x"):                                           426,
+		lines("GET /health/ HTTP/1.1", "Host: x"):                                    426,
+		lines("GET / HTTP/1.0"):                                                      400,
+		lines("POST /health HTTP/1.1", "Host: x"):                                    405,
+		lines("OPTIONS / HTTP/1.1", "Host: x"):                                       405,
+		lines("GET /health HTTP/2.0", "Host: x"):                                     400,
+		lines("HEAD /health HTTP/1.1", "Upgrade: websocket", "Sec-WebSocket-Key: a"): 405,
 	} {
 		_, _, err := ReadRequest(strings.NewReader(in), MaxUpgrade, "/health")
 		if refusal, ok := err.(*RefusalError); !ok || refusal.Status != status {

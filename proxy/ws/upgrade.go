@@ -51,7 +51,7 @@ func refused(status int, format string, args ...any) error {
 // A client may offer no sub-protocol, although MQTT-6.0.0-3 requires one: many devices do not. One that offers only
 // others is refused.
 //
-// A GET or HEAD of healthPath that is no upgrade returns [ErrHealthCheck]; "" means that there are no such checks.
+// A GET or HEAD of healthPath that is not the handshake of a WebSocket returns [ErrHealthCheck]; "" means that there are no such checks.
 func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, error) {
 	h, rest, err := readHead(r, limit, func(line []byte, whole bool) error {
 		if whole && isHealthCheck(string(line), healthPath) {
@@ -68,7 +68,7 @@ func ReadRequest(r io.Reader, limit int, healthPath string) (Upgrade, []byte, er
 	default:
 		return Upgrade{}, nil, err
 	}
-	if isHealthCheck(h.start, healthPath) && !h.lists("Upgrade", "websocket") {
+	if isHealthCheck(h.start, healthPath) && (!h.lists("Upgrade", "websocket") || !h.has("Sec-WebSocket-Key")) {
 		return Upgrade{}, nil, ErrHealthCheck
 	}
 	if err := checkRequestLine([]byte(h.start), true); err != nil { // an upgrade at the path of health checks

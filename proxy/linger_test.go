@@ -1,0 +1,94 @@
+package proxy
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
+)
+
+// uploadThenRead sends a body that exceeds all buffers of the kernel, and only then reads the status.
+func uploadThenRead(t *testing.T, c net.Conn, fields string, chunked bool) int {
+	t.Helper()
+	const pieces, size = 512, 64 << 10
+	piece, length, end := strings.Repeat("x", size), fmt.Sprint("Content-Length: ", pieces*size), ""
+	if chunked {
+		piece, length, end = fmt.Sprintf("%x\r\n%s\r\n", size, piece), "Transfer-Encoding: chunked", "0\r\n\r\n"
+	}
+	send(t, c, []byte("POST /upload HTTP/1.1\r\n"+fields+length+"\r\n\r\n"))
+	for range pieces {
+		must.Value(io.WriteString(c, piece))(t)
+	}
+	must.Value(io.WriteString(c, end))(t)
+	response := must.Value(http.ReadResponse(bufio.NewReader(c), nil))(t)
+	defer response.Body.Close()
+	must.Value(io.ReadAll(response.Body))(t)
+	return response.StatusCode
+}
+
+// refusingAtOnce is an application that responds to the head of a request. It closes the connection with the body unread, or discards that.
+func refusingAtOnce(t *testing.T, discards bool) string {
+	return application(t, func(w http.ResponseWriter, _ *http.Request) {
+		c, _, _ := http.NewResponseController(w).Hijack()
+		defer c.Close()
+		io.WriteString(c, "HTTP/1.1 413 Content Too Large\r\nContent-Length: 2\r\n\r\nno")
+		if discards {
+			io.Copy(io.Discard, c)
+		}
+	})
+}
+
+func TestAClientThatReadsAfterItsUploadGetsAnEarlyResponse(t *testing.T) {
+	t.Parallel()
+	const host = "Host: app\r\n"
+	for name, c := range map[string]struct {
+		fields   string
+		discards bool
+		change   func(*Settings)
+		want     int
+	}{
+		"of an application that reads on": {host, true, nil, 413},
+		"of an application that closes":   {host, false, nil, 413},
+		"of mqedge":                       {host, true, func(s *Settings) { s.RedirectHTTPS = true }, 308},
+		"of net/http":                     {"", true, nil, 400},
+		"over a limit":                    {host, true, func(s *Settings) { s.MaxConnections = 1 }, 503},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
+				s := settings(HTTP)
+				if secure(s); c.change != nil {
+					c.change(s)
+				}
+				r := newWebRig(t, s, refusingAtOnce(t, c.discards))
+				if s.MaxConnections == 1 {
+					r.dial(t)
+					testwait.Until(t, "the place is taken", func() bool { return r.Stats().HalfOpen == 1 })
+				}
+				for _, chunked := range []bool{false, true} {
+					client := enter(r.dial(t))
+					if got := uploadThenRead(t, client, c.fields, chunked); got != c.want {
+						t.Errorf("chunked %v: the status is %d, want %d", chunked, got, c.want)
+					}
+					client.Close()
+				}
+			})
+		})
+	}
+}
+
+func TestAnUploadThatStopsAfterItsResponseIsClosed(t *testing.T) {
+	t.Parallel()
+	s := settings(HTTP)
+	s.IdleTimeout = 2 * brief
+	r := newWebRig(t, s, refusingAtOnce(t, true))
+	client := r.dial(t)
+	send(t, client, []byte("POST / HTTP/1.1\r\nHost: app\r\nContent-Length: 1000\r\n\r\nthe beginning"))
+	receiveEnd(t, client)
+	testwait.Until(t, "the connection has ended", func() bool { return r.Stats().Active == 0 })
+}

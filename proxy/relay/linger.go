@@ -1,0 +1,45 @@
+package relay
+
+import (
+	"net"
+	"time"
+)
+
+const (
+	// MaxLinger is how long [Linger] reads at most, and lingerSilence how long it waits for more. They are the defaults of lingering_time and
+	// lingering_timeout in nginx.
+	MaxLinger     = 30 * time.Second
+	lingerSilence = 5 * time.Second
+)
+
+// Linger ends the output of c, and discards its input until the peer closes it or the time is up. Closing a socket that still receives makes
+// the kernel reset the connection, and a peer that sends all it has before it reads would never see its response (RFC 9112 section 9.6).
+//
+// c is a connection that is being set up, or one from [Independent]. It must only be closed afterwards. TLS records are not opened, so
+// the memory does not depend on what the peer sends.
+func Linger(c net.Conn) {
+	under := c
+	if t, ok := c.(*independentTLS); ok {
+		under = t.TLS
+	}
+	e, ok := newEnd(under)
+	if !ok {
+		return
+	}
+	c.(interface{ CloseWrite() error }).CloseWrite() // It may have been called before.
+	e.conn.CloseWrite()
+	discard := e.conn.socket.discard
+	if tcp := e.conn.tcp; tcp != nil {
+		buf := make([]byte, 4<<10)
+		discard = func() error {
+			_, err := tcp.Read(buf)
+			return err
+		}
+	}
+	for end := time.Now().Add(MaxLinger); time.Now().Before(end); {
+		e.conn.SetReadDeadline(time.Now().Add(min(lingerSilence, time.Until(end))))
+		if discard() != nil {
+			return
+		}
+	}
+}
