@@ -168,8 +168,9 @@ func (l *Lease) DoneError(o Outcome, err error) {
 // RefusedTo is Done for an endpoint that seems to be at fault for not serving a client. All refusals of one client count as one failure, and
 // none counts once the endpoint has served a client. So it takes several clients in a row to eject an endpoint, or the probes that this requests.
 func (l *Lease) RefusedTo(client Key, err error) {
-	l.Suspect()
-	l.end(Refused, client, err)
+	if l.end(Refused, client, err); !l.Ejected() {
+		l.Suspect()
+	}
 }
 
 func (l *Lease) end(o Outcome, client Key, err error) {

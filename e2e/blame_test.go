@@ -17,8 +17,8 @@ func TestAWebServerAmongTheEndpointsLosesNoClient(t *testing.T) {
 	broker := startFake(t, acknowledge)
 	e := balanced(t, fmt.Sprintf(`{balance: least_conn, health: {passive: {fail_timeout: 1h}}, endpoints: %s}`, endpoints(web.address(), broker.address())))
 	crowd(t, e, 100)
-	if n := web.came(); n > 5 {
-		t.Errorf("%d connections went to the web server, want 3 and at most two probes", n)
+	if n := e.endpoint("emqx", web.address()).Failures; n > 5 {
+		t.Errorf("%d clients went to the web server, want 3 and those that came at the same time", n)
 	}
 	e.awaitLog("endpoint is out of use", web.address(), "it looks like HTTP")
 }
