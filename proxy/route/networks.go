@@ -1,13 +1,10 @@
 package route
 
-import (
-	"net/netip"
-	"slices"
-)
+import "net/netip"
 
 // Networks matches addresses. The zero value matches nothing. It looks up an address once for each length of a prefix, because lists can be long.
 type Networks struct {
-	prefixes map[netip.Prefix]bool
+	prefixes hashes
 	lengths  [2][]int // of IPv4 and of IPv6
 }
 
@@ -20,15 +17,14 @@ func NewNetworks(list []netip.Prefix) *Networks {
 	return n
 }
 
+// Grow makes capacity for so many ranges in all.
+func (n *Networks) Grow(ranges int) { n.prefixes.grow(ranges) }
+
 // Add adds a range. It must not be called while n is in use.
 func (n *Networks) Add(p netip.Prefix) {
-	if n.prefixes == nil {
-		n.prefixes = make(map[netip.Prefix]bool)
-	}
-	n.prefixes[p] = true
-	if lengths := &n.lengths[family(p.Addr())]; !slices.Contains(*lengths, p.Bits()) {
-		*lengths = append(*lengths, p.Bits())
-	}
+	address, lengths := p.Addr().As16(), &n.lengths[family(p.Addr())]
+	n.prefixes.add(kindOf(p), string(address[:]))
+	*lengths = withLength(*lengths, p.Bits())
 }
 
 // Match reports whether one of the ranges has the address.
@@ -39,12 +35,16 @@ func (n *Networks) Match(a netip.Addr) bool {
 // Covers reports whether one of the ranges has all addresses of p.
 func (n *Networks) Covers(p netip.Prefix) bool {
 	for _, bits := range n.lengths[family(p.Addr())] {
-		if wider, err := p.Addr().Prefix(bits); err == nil && bits <= p.Bits() && n.prefixes[wider] {
+		wider, err := p.Addr().Prefix(bits)
+		if address := wider.Addr().As16(); err == nil && bits <= p.Bits() && n.prefixes.has(kindOf(wider), string(address[:])) {
 			return true
 		}
 	}
 	return false
 }
+
+// kindOf tells ranges apart whose addresses have the same 16 bytes.
+func kindOf(p netip.Prefix) uint64 { return uint64(2*p.Bits() + family(p.Addr())) }
 
 func family(a netip.Addr) int {
 	if a.Is4() {

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 )
@@ -9,17 +10,18 @@ import (
 //
 // Exact names, and those with one "*" at an end, are found without comparing each, because lists can be long.
 type Patterns struct {
-	any                bool // "*" is one of them
-	exact              map[string]bool
-	prefixes, suffixes affixes
+	any                bool       // "*" is one of them
+	texts              hashes     // exact names, prefixes and suffixes
+	prefixes, suffixes []int      // their different lengths
 	others             [][]string // the parts between the "*"
 }
 
-// affixes are the ends of patterns, and their different lengths.
-type affixes struct {
-	texts   map[string]bool
-	lengths []int
-}
+// The kinds of texts.
+const (
+	exactText = iota
+	prefixText
+	suffixText
+)
 
 // NewPatterns returns a matcher for a list of patterns.
 func NewPatterns(list []string) *Patterns {
@@ -42,48 +44,57 @@ func PathPatterns(paths []string) []string {
 	return patterns
 }
 
+// PatternMemory returns the bytes that a pattern needs in addition to [MemoryFor]. Only those with "*" in the middle or with several need any.
+func PatternMemory(pattern []byte) int64 {
+	stars := bytes.Count(pattern, []byte("*"))
+	if stars == 0 || stars == 1 && (pattern[0] == '*' || pattern[len(pattern)-1] == '*') {
+		return 0
+	}
+	const part, entry = 16, 3 * 24 // The list of entries is copied when it grows.
+	return int64(len(pattern)+(stars+1)*part)*5/4 + entry
+}
+
+// Grow makes capacity for n patterns in all.
+func (p *Patterns) Grow(n int) { p.texts.grow(n) }
+
 // Add adds a pattern. It must not be called while p is in use.
 func (p *Patterns) Add(pattern string) {
 	first := strings.IndexByte(pattern, '*')
 	switch {
 	case first < 0:
-		if p.exact == nil {
-			p.exact = make(map[string]bool)
-		}
-		p.exact[pattern] = true
+		p.texts.add(exactText, pattern)
 	case strings.Trim(pattern, "*") == "":
 		p.any = true
 	case first == len(pattern)-1:
-		p.prefixes.add(pattern[:first])
+		p.texts.add(prefixText, pattern[:first])
+		p.prefixes = withLength(p.prefixes, first)
 	case strings.LastIndexByte(pattern, '*') == 0:
-		p.suffixes.add(pattern[1:])
+		p.texts.add(suffixText, pattern[1:])
+		p.suffixes = withLength(p.suffixes, len(pattern)-1)
 	default:
 		p.others = append(p.others, strings.Split(pattern, "*"))
 	}
 }
 
-func (a *affixes) add(text string) {
-	if a.texts == nil {
-		a.texts = make(map[string]bool)
+func withLength(lengths []int, n int) []int {
+	if slices.Contains(lengths, n) {
+		return lengths
 	}
-	a.texts[text] = true
-	if !slices.Contains(a.lengths, len(text)) {
-		a.lengths = append(a.lengths, len(text))
-	}
+	return append(lengths, n)
 }
 
 // Match reports whether one of the patterns matches s. If s is a pattern itself, it reports whether one of them matches all that s does.
 func (p *Patterns) Match(s string) bool {
-	if p.any || p.exact[s] {
+	if p.any || p.texts.has(exactText, s) {
 		return true
 	}
-	for _, n := range p.prefixes.lengths {
-		if n <= len(s) && p.prefixes.texts[s[:n]] {
+	for _, n := range p.prefixes {
+		if n <= len(s) && p.texts.has(prefixText, s[:n]) {
 			return true
 		}
 	}
-	for _, n := range p.suffixes.lengths {
-		if n <= len(s) && p.suffixes.texts[s[len(s)-n:]] {
+	for _, n := range p.suffixes {
+		if n <= len(s) && p.texts.has(suffixText, s[len(s)-n:]) {
 			return true
 		}
 	}
