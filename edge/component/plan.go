@@ -45,6 +45,7 @@ type Plan struct {
 	set     *Set
 	running map[string]*part // of the set, by name
 	next    []*part
+	planned map[string]*part // of next, by name
 	undo    []func()
 }
 
@@ -84,14 +85,14 @@ func Use[T any](p *Plan, s Spec[T]) (T, error) {
 	if save := s.State.Save; save != nil {
 		next.save = func(h *handover.State) error { return save(c, h) }
 	}
-	p.next = append(p.next, next)
+	p.next, p.planned[s.Name] = append(p.next, next), next
 	return c, nil
 }
 
 // Planned returns the component with this name if the plan has it already, so that several users can share it.
 func Planned[T any](p *Plan, name string) (c T, ok bool) {
-	if i := slices.IndexFunc(p.next, func(c *part) bool { return c.name == name }); i >= 0 {
-		c, ok = p.next[i].value.(T)
+	if planned := p.planned[name]; planned != nil {
+		c, ok = planned.value.(T)
 	}
 	return c, ok
 }

@@ -48,7 +48,7 @@ func NewSet(log *slog.Logger) *Set {
 
 // Plan begins a change of the set.
 func (s *Set) Plan() *Plan {
-	p := &Plan{set: s, running: make(map[string]*part)}
+	p := &Plan{set: s, planned: map[string]*part{}, running: make(map[string]*part)}
 	for _, c := range s.parts {
 		p.running[c.name] = c
 	}

@@ -1,6 +1,7 @@
 package intent
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -44,38 +45,48 @@ type named struct {
 
 func (b *Book) noteNamesOf(kind string, current []named) (err error) {
 	before := b.notes(kind)
-	isCurrent := func(name string) bool {
-		return slices.ContainsFunc(current, func(n named) bool { return n.name == name })
+	isCurrent := make(map[string]bool, len(current))
+	for _, n := range current {
+		isCurrent[n.name] = true
 	}
-	// A removal renews the other records, so that their stamps tell when the configuration has last changed.
-	removal := slices.ContainsFunc(before, func(r records.Record) bool { return !isCurrent(r.Key) })
+	removed := slices.DeleteFunc(slices.Clone(before), func(r records.Record) bool { return isCurrent[r.Key] })
+	gone, withSource := make([]nameValue, len(removed)), make(map[uint32][]int) // The latter has indexes of removed.
+	for i, r := range removed {
+		gone[i] = decode[nameValue](r)
+		for _, s := range gone[i].Sources {
+			if len(withSource[s]) <= maxFormerNames { // No more of them could be kept.
+				withSource[s] = append(withSource[s], i)
+			}
+		}
+	}
+	var latestDrain uint64
+	for _, r := range b.list(KindDrain) {
+		latestDrain = max(latestDrain, r.Stamp)
+	}
 	for _, n := range current {
 		value, known := note[nameValue](b, kind, n.name)
-		if known && !removal && slices.Equal(value.Sources, n.sources) {
+		// A removal renews the other records, so that their stamps tell when the configuration has last changed.
+		if known && len(removed) == 0 && slices.Equal(value.Sources, n.sources) {
 			continue
 		}
 		value.Sources = n.sources
 		if !known && len(before) > 0 {
-			for _, r := range b.list(KindDrain) {
-				value.Added = max(value.Added, r.Stamp)
+			value.Added = latestDrain
+			var continued []int
+			for _, s := range n.sources {
+				continued = append(continued, withSource[s]...)
 			}
-		}
-		for _, r := range before {
-			if known || isCurrent(r.Key) {
-				continue
-			}
-			if gone := decode[nameValue](r); slices.ContainsFunc(gone.Sources, func(s uint32) bool { return slices.Contains(n.sources, s) }) {
-				value.Former = append(append(value.Former, r.Key), gone.Former...)
+			slices.Sort(continued)
+			for _, i := range slices.Compact(continued) {
+				value.Former = append(append(value.Former, removed[i].Key), gone[i].Former...)
 			}
 		}
 		value.Former = slices.DeleteFunc(value.Former, func(name string) bool { return name == n.name })
 		value.Former = value.Former[:min(len(value.Former), maxFormerNames)]
-		err = errors.Join(err, b.writeNote(kind, n.name, value))
+		err = cmp.Or(err, b.writeNote(kind, n.name, value))
 	}
-	for _, r := range before {
-		if !isCurrent(r.Key) {
-			err = errors.Join(err, b.dropNote(kind, r.Key))
-		}
+	for _, r := range removed {
+		err = cmp.Or(err, b.dropNote(kind, r.Key))
 	}
 	return err
 }
