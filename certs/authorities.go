@@ -14,12 +14,13 @@ const (
 
 // authorities are the CAs of one file.
 type authorities struct {
+	file  string
 	pool  *x509.CertPool
 	certs []*x509.Certificate
 }
 
-func loadAuthorities(name string) (*authorities, error) {
-	certs, err := ReadCertificates(name)
+func (f file) authorities() (*authorities, error) {
+	certs, err := f.certificates()
 	if err != nil {
 		return nil, err
 	}
@@ -27,7 +28,7 @@ func loadAuthorities(name string) (*authorities, error) {
 	for _, cert := range certs {
 		pool.AddCert(cert)
 	}
-	return &authorities{pool, certs}, nil
+	return &authorities{file: f.name, pool: pool, certs: certs}, nil
 }
 
 // namesSize returns the bytes that the names of the CAs take in a handshake.

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/filecache"
 )
 
 // clientSessions limits the sessions that a ClientStore remembers. There is one for each server name.
@@ -25,6 +27,9 @@ type ClientOptions struct {
 	// certificates that are signed with SHA-1 by a CA of CAFile or have a negative serial number. The latter needs
 	// GODEBUG=x509negativeserial=1.
 	Legacy bool
+
+	// Files parses CAFile. It may be nil.
+	Files *filecache.Cache
 }
 
 // ClientStore holds the TLS settings of connections to one upstream. Its methods may be called concurrently.
@@ -119,7 +124,7 @@ func (s *ClientStore) load(log *slog.Logger) (*clientMaterial, error) {
 	m := &clientMaterial{sessions: tls.NewLRUClientSessionCache(clientSessions)}
 	var err error
 	if s.options.CAFile != "" {
-		if m.cas, err = loadAuthorities(s.options.CAFile); err != nil {
+		if m.cas, err = loadAuthorities(s.options.Files, s.options.CAFile); err != nil {
 			return nil, err
 		}
 		m.caExpiries = CAExpiries(s.options.CAFile, m.cas.certs, 0, true)

@@ -52,14 +52,6 @@ func UncoveredNamesake(lists []CRLStatus, cas []*x509.Certificate) *x509.Certifi
 	return nil
 }
 
-func loadRevocations(name string, cas *authorities) (*revocations, error) {
-	f, err := readFile(name)
-	if err != nil {
-		return nil, err
-	}
-	return f.revocations(cas.certs)
-}
-
 func (f file) revocations(cas []*x509.Certificate) (*revocations, error) {
 	lists, err := f.crls()
 	if err != nil {

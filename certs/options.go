@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/filecache"
 )
 
 // Options are the settings of a [Store]. At least one certificate is required. All other zero values are the defaults of crypto/tls.
@@ -42,6 +44,9 @@ type Options struct {
 	// taken from Tickets, so that sessions resume with every store that has the file and the same rules for client certificates, including
 	// those of other processes. The first secret encrypts tickets, all decrypt them. Open creates the file if it does not exist.
 	TicketKeysFile string
+
+	// Files parses ClientCAFile and ClientCRLFile. It may be nil.
+	Files *filecache.Cache
 }
 
 // KeyPair is a certificate chain, which begins with the leaf, and the leaf's private key. Both are either in files or in memory.

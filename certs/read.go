@@ -3,6 +3,7 @@ package certs
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -20,20 +21,33 @@ type file struct {
 }
 
 func readFile(name string) (file, error) {
-	info, err := os.Stat(name) // first, since opening a pipe would block until it has a writer
-	switch {
-	case err != nil:
-		return file{}, unreadable(name, err)
-	case !info.Mode().IsRegular():
-		return file{}, fmt.Errorf("cannot read %s: it is not a regular file", name)
-	case info.Size() > maxFile:
-		return file{}, fmt.Errorf("cannot read %s: it is larger than %d MiB: check the path", name, maxFile>>20)
+	f, err := openFile(name)
+	if err != nil {
+		return file{}, err
 	}
-	data, err := os.ReadFile(name)
+	defer f.Close()
+	data, err := io.ReadAll(f)
 	if err != nil {
 		return file{}, unreadable(name, err)
 	}
 	return file{name, data}, nil
+}
+
+func openFile(name string) (*os.File, error) {
+	info, err := os.Stat(name) // first, since opening a pipe would block until it has a writer
+	switch {
+	case err != nil:
+		return nil, unreadable(name, err)
+	case !info.Mode().IsRegular():
+		return nil, fmt.Errorf("cannot read %s: it is not a regular file", name)
+	case info.Size() > maxFile:
+		return nil, fmt.Errorf("cannot read %s: it is larger than %d MiB: check the path", name, maxFile>>20)
+	}
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, unreadable(name, err)
+	}
+	return f, nil
 }
 
 func unreadable(name string, err error) error {

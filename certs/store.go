@@ -218,7 +218,7 @@ func (m *material) loadClientRule(o Options) error {
 	if o.ClientCAFile == "" {
 		return nil
 	}
-	cas, err := loadAuthorities(o.ClientCAFile)
+	cas, err := loadAuthorities(o.Files, o.ClientCAFile)
 	if err != nil {
 		return err
 	}
@@ -251,7 +251,7 @@ func (m *material) loadClientRule(o Options) error {
 	if o.ClientCRLFile == "" {
 		return nil
 	}
-	revoked, err := loadRevocations(o.ClientCRLFile, cas)
+	revoked, err := loadRevocations(o.Files, o.ClientCRLFile, cas)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/filecache"
 )
 
 // checker finds mistakes that depend on several keys. It ignores values for which an error was already reported.
@@ -13,6 +15,7 @@ type checker struct {
 	*report
 	cfg            *Config
 	now            time.Time
+	files          *filecache.Cache
 	normalListener Listener // in which no key is written
 	normalUpstream Upstream
 	listens        map[int][]listen             // by port, in the order of the file
@@ -137,8 +140,8 @@ func (c *checker) listener(l *Listener, path string) {
 	}
 	c.tcp(l.TCP, path+".tcp")
 	c.rates(l, path)
-	checkList(c, path+".allow_file", l.AllowFile, ParseAllowed)
-	checkList(c, path+".deny_file", l.DenyFile, ParseNetworks)
+	checkList(c, path+".allow_file", l.AllowFile, AllowedList())
+	checkList(c, path+".deny_file", l.DenyFile, AddressList())
 	if l.Protocol == "grpc" {
 		c.grpcListener(l, path)
 	}

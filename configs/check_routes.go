@@ -67,7 +67,7 @@ func (c *checker) routes(l *Listener, path string) {
 		c.protocolOf(l, &l.Routes[i], at)
 		c.destination(l, &l.Routes[i], at)
 		c.rewrite(&l.Routes[i], cmp.Or(r.Protocol, l.Protocol), at)
-		checkList(c, at+".source_file", r.SourceFile, ParseNetworks)
+		checkList(c, at+".source_file", r.SourceFile, AddressList())
 		if r.Share == all || c.failed(at+".share") {
 			continue
 		}
@@ -132,11 +132,11 @@ func (c *checker) unreachable(l *Listener, path string) {
 // condition checks that clients can meet a condition, and its file.
 func (c *checker) condition(cond condition, at string) {
 	key, file := at+"."+cond.key, at+"."+cond.key+"_file"
-	parse := ParseNames
+	format := NameList()
 	if cond.key == "sni" || cond.key == "host" {
-		parse = ParseHosts
+		format = HostList()
 	}
-	defer checkList(c, file, cond.file, parse) // It does nothing if the key turns out to be an error.
+	defer checkList(c, file, cond.file, format) // It does nothing if the key turns out to be an error.
 	if cond.lacking != "" {
 		problem := c.errorf
 		if cond.key == "client_cn" { // the route is ready for the day when there are certificates

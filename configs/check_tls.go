@@ -98,7 +98,7 @@ func (c *checker) clientCertificates(t *TLS, path string) {
 		c.expiries(caPath, certs.CAExpiries(t.ClientCAFile, cas, t.ClientExpiryGrace, false))
 	}
 	if t.ClientCRLFile != "" {
-		c.revocationList(t.ClientCRLFile, crlPath, cas, t.ClientExpiryGrace)
+		c.revocationList(t.ClientCRLFile, t.ClientCAFile, crlPath, cas, t.ClientExpiryGrace)
 	}
 }
 

@@ -86,18 +86,29 @@ func (d *decoder) valueFile(file string) (string, error) {
 	return strings.TrimRight(string(data), "\r\n"), nil
 }
 
-// readRegular reads a whole file of at most limit bytes. It refuses files that could block.
-func readRegular(file string, limit int64) ([]byte, error) {
+// openRegular opens a file of at most limit bytes. It refuses files that could block.
+func openRegular(file string, limit int64) (*os.File, error) {
 	info, err := os.Stat(file)
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, fmt.Errorf("cannot read %s: %s", file, fileerror.Cause(err))
-	}
-	if !info.Mode().IsRegular() {
+	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("cannot read %s: it is not a regular file", file)
+	case info.Size() > limit:
+		return nil, fmt.Errorf("cannot read %s: it is larger than %s", file, formatSize(limit))
 	}
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %s", file, fileerror.Cause(err))
+	}
+	return f, nil
+}
+
+// readRegular reads a whole file that openRegular accepts.
+func readRegular(file string, limit int64) ([]byte, error) {
+	f, err := openRegular(file, limit)
+	if err != nil {
+		return nil, err
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, limit+1))

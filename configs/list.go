@@ -1,42 +1,107 @@
 package configs
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
-	"iter"
+	"io"
+	"net/netip"
+	"os"
 	"strings"
 
-	"github.com/mqedge/mqedge/internal/textfile"
+	"github.com/mqedge/mqedge/internal/filecache"
+	"github.com/mqedge/mqedge/internal/listfile"
+	"github.com/mqedge/mqedge/internal/watch"
+	"github.com/mqedge/mqedge/proxy/route"
 )
 
 const (
-	// maxListFile is enough for some 100,000 names.
-	maxListFile = 8 << 20
+	// maxListFile is enough for a million names of 250 characters. It prevents that a wrong path keeps the process busy.
+	maxListFile = 256 << 20
+	// maxListText is the size up to which the text of a list is kept for an upgrade.
+	maxListText = 1 << 20
 	// maxListProblems is how many errors, and how many warnings, are described for a file. The others are only counted.
 	maxListProblems = 100
 )
 
-// ListParser returns the values in the data of a list file, which has one value on each line. Warnings are about lines that can be used
-// but probably do not say what their author meant. The error has a line for each mistake. Both name the file, the line and a remedy.
-type ListParser[T any] func(file string, data []byte) (values []T, warnings []string, err error)
+// ListFormat says how the lines of a list file become a condition on a T.
+type ListFormat[T any] struct {
+	Name  string
+	parse func(lines *listLines, capacity int) (values route.Condition[T], count int, err error)
+}
 
-// ReadList returns the data of a list file.
-func ReadList(file string) ([]byte, error) { return readRegular(file, maxListFile) }
+// NameList is the format for client ids, user names and common names.
+func NameList() ListFormat[string] {
+	return patternList("names", func(string) string { return "" }, func(name string) string { return name })
+}
 
-// listLines returns the lines that are not blank, with their numbers and without surrounding spaces. A file that was put together from
-// several others can have different line ends, and byte order marks in the middle.
-func listLines(data []byte) iter.Seq2[int, string] {
-	text := strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n").Replace(string(textfile.Decode(data)))
-	return func(yield func(int, string) bool) {
-		number := 0
-		for line := range strings.Lines(text) {
-			number++
-			line = strings.TrimSpace(strings.TrimLeft(line, "\uFEFF"))
-			if line != "" && !yield(number, line) {
-				return
-			}
+// HostList is the format for host names.
+func HostList() ListFormat[string] { return patternList("hosts", hostMistake, route.HostName) }
+
+// AddressList is the format for addresses and ranges.
+func AddressList() ListFormat[netip.Addr] { return networkList("addresses", parseNetworks) }
+
+// AllowedList is [AddressList] for those who may connect, which must not be empty.
+func AllowedList() ListFormat[netip.Addr] { return networkList("allowed", parseAllowed) }
+
+func patternList(name string, check, normalize func(string) string) ListFormat[string] {
+	return ListFormat[string]{name, func(lines *listLines, capacity int) (route.Condition[string], int, error) {
+		patterns := new(route.Patterns)
+		patterns.Grow(capacity)
+		count, err := parseNames(lines, check, func(name string) { patterns.Add(normalize(name)) })
+		return patterns, count, err
+	}}
+}
+
+func networkList(name string, parse func(*listLines, func(netip.Prefix)) (int, error)) ListFormat[netip.Addr] {
+	return ListFormat[netip.Addr]{name, func(lines *listLines, capacity int) (route.Condition[netip.Addr], int, error) {
+		networks := new(route.Networks)
+		networks.Grow(capacity)
+		count, err := parse(lines, networks.Add)
+		return networks, count, err
+	}}
+}
+
+// Load returns the content of a list file, or why the file cannot be read. files may be nil. Errors are as for [filecache.Load].
+func (f ListFormat[T]) Load(files *filecache.Cache, file string) (*listfile.Content[T], error) {
+	return filecache.Load(files, filecache.Key{File: file, Format: f.Name}, filecache.Parser[*listfile.Content[T]]{
+		Open:  func(name string) (*os.File, error) { return openRegular(name, maxListFile) },
+		Parse: func(s *filecache.Source) (*listfile.Content[T], error) { return f.read(file, s, s.Version, s.Reserve) },
+	})
+}
+
+// Parse is Load for text that was already read.
+func (f ListFormat[T]) Parse(file string, data []byte) *listfile.Content[T] {
+	c, _ := f.read(file, bytes.NewReader(data), filecache.VersionOf(data), func(int64) error { return nil }) // Memory can always be read.
+	return c
+}
+
+// read goes through the text twice, and holds only a line at a time. The first pass finds out how much memory the second needs.
+func (f ListFormat[T]) read(file string, text io.ReaderAt, v filecache.Version, reserve func(int64) error) (*listfile.Content[T], error) {
+	c := &listfile.Content[T]{Shape: listfile.Shape{Version: v}}
+	capacity, cost := 0, min(v.Size, maxListText)
+	for _, line := range newListLines(file, text, v.Size).all() {
+		c.HasComment = c.HasComment || bytes.ContainsAny(line, "#;[")
+		if line[0] != '#' {
+			capacity, cost = capacity+1, cost+route.PatternMemory(line)
 		}
 	}
+	if err := reserve(cost + route.MemoryFor(capacity)); err != nil {
+		return nil, err
+	}
+	if v.Size <= maxListText {
+		c.Text = make([]byte, v.Size)
+		if _, err := io.ReadFull(io.NewSectionReader(text, 0, v.Size), c.Text); err != nil {
+			return nil, fmt.Errorf("cannot read %s: %w", file, err)
+		}
+	}
+	lines := newListLines(file, text, v.Size)
+	values, count, err := f.parse(lines, capacity)
+	c.Mistakes, c.Warnings, c.EndsLine = err, lines.doubts.all(), !lines.unterminated
+	if err == nil {
+		c.Values, c.Empty = values, count == 0
+	}
+	return c, nil
 }
 
 // listProblems collects the errors or the warnings of a file.
@@ -73,14 +138,17 @@ func (p *listProblems) err() error {
 }
 
 // checkList reports the problems of the list file at a path of the configuration.
-func checkList[T any](c *checker, path, file string, parse ListParser[T]) {
+func checkList[T any](c *checker, path, file string, format ListFormat[T]) {
 	if file == "" || c.failed(path) {
 		return
 	}
-	data, err := ReadList(file)
+	content, err := format.Load(c.files, file)
 	var warnings []string
-	if err == nil {
-		_, warnings, err = parse(file, data)
+	switch {
+	case err == nil:
+		warnings, err = content.Warnings, content.Mistakes
+	case errors.Is(err, watch.ErrPostponed) && content != nil: // The list is in use and keeps its content, so the rest can be reloaded.
+		warnings, err = []string{err.Error()}, nil
 	}
 	if err != nil {
 		for mistake := range strings.SplitSeq(err.Error(), "\n") {

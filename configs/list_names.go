@@ -4,32 +4,19 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/mqedge/mqedge/internal/textfile"
 )
 
 // literalLine turns off the warnings about punctuation for the lines after it. It is a comment, so earlier versions accept it too.
 const literalLine = "# mqedge: literal"
 
-// ParseNames is the [ListParser] for client ids, user names and common names. Nearly every character is legal in those, so a line is always
-// used as it is written, and whatever looks like the syntax of another format only causes a warning.
-func ParseNames(file string, data []byte) (names, warnings []string, err error) {
-	return parseNames(file, data, func(string) string { return "" })
-}
-
-// ParseHosts is the [ListParser] for host names.
-func ParseHosts(file string, data []byte) (names, warnings []string, err error) {
-	return parseNames(file, data, hostMistake)
-}
-
-// parseNames also warns of the mistake that check describes.
-func parseNames(file string, data []byte, check func(name string) string) (names, warnings []string, err error) {
-	errs, doubts := listProblems{file: file}, listProblems{file: file}
-	order, literal := textfile.UTF16Order(data), false
-	for number, line := range listLines(data) {
+// parseNames passes each name to add, and returns their number. Nearly every character is legal in a name, so a line is always used as it is
+// written, and whatever looks like the syntax of another format only causes a warning. So does the mistake that check describes.
+func parseNames(lines *listLines, check func(name string) string, add func(name string)) (count int, err error) {
+	errs, doubts, order, literal := &lines.errs, &lines.doubts, lines.order, false
+	for number, text := range lines.all() {
+		line := string(text)
 		if line[0] == '#' {
 			literal = literal || line == literalLine
 			if mistake := swallowedLines(line, order); mistake != "" {
@@ -43,7 +30,7 @@ func parseNames(file string, data []byte, check func(name string) string) (names
 		}
 		mistake := encodingMistake(line, order)
 		if mistake == "" && !literal {
-			mistake = cmp.Or(characterMistake(line), syntaxMistake(line), check(line), headerMistake(line, len(names) == 0))
+			mistake = cmp.Or(characterMistake(line), syntaxMistake(line), check(line), headerMistake(line, count == 0))
 			if mistake != "" && len(doubts.messages) == 0 {
 				mistake += fmt.Sprintf(" (if names really look like this, put the line %q before them)", literalLine)
 			}
@@ -51,9 +38,10 @@ func parseNames(file string, data []byte, check func(name string) string) (names
 		if mistake != "" {
 			doubts.add(number, quote(line)+" "+mistake)
 		}
-		names = append(names, line)
+		add(line)
+		count++
 	}
-	return names, doubts.all(), errs.err()
+	return count, errs.err()
 }
 
 func controlMistake(line string) string {
@@ -94,7 +82,7 @@ const (
 
 // syntaxMistake describes syntax of other formats, which would count as a part of the name, or returns "".
 func syntaxMistake(name string) string {
-	if !strings.ContainsFunc(name, func(c rune) bool { return !isPlain(c) }) && name[0] != '-' { // Most names need no further search.
+	if isOrdinary(name) { // Most names need no further search.
 		return ""
 	}
 	first := strings.Trim(name[:indexOrEnd(name, separators+" ")], quotes)
@@ -123,8 +111,13 @@ func syntaxMistake(name string) string {
 	return ""
 }
 
-func isPlain(c rune) bool {
-	return unicode.IsLetter(c) || unicode.IsDigit(c) || slices.Contains([]rune{'-', '_', '*', '@'}, c)
+// isOrdinary reports whether a name is certain to have no syntax of another format, like a UUID, a MAC address or a path.
+func isOrdinary(name string) bool {
+	unusual := func(c rune) bool {
+		return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("-_*@.:/=+", c)
+	}
+	return !strings.ContainsFunc(name, unusual) && name[0] != '-' && name[0] != '/' && !strings.HasSuffix(name, ":") &&
+		!(strings.ContainsAny(name, ".+") && roundedNumber.MatchString(name))
 }
 
 func indexOrEnd(s, chars string) int {

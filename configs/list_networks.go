@@ -1,21 +1,31 @@
 package configs
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/netip"
 	"strings"
 	"unicode"
-
-	"github.com/mqedge/mqedge/internal/textfile"
 )
 
-// ParseNetworks is the [ListParser] for addresses and ranges. Quotes, list markers, comments after the value, empty columns and invisible
-// characters cannot be a part of an address, so they are ignored. Anything else on a line is an error, because it may change the meaning.
-func ParseNetworks(file string, data []byte) (networks []netip.Prefix, warnings []string, err error) {
-	errs, doubts := listProblems{file: file}, listProblems{file: file}
-	order := textfile.UTF16Order(data)
-	for number, line := range listLines(data) {
+// ReadAllowed returns the ranges in a file in the format of [AllowedList].
+func ReadAllowed(file string) (networks []netip.Prefix, err error) {
+	data, err := readRegular(file, maxListFile)
+	if err != nil {
+		return nil, err
+	}
+	_, err = parseAllowed(newListLines(file, bytes.NewReader(data), int64(len(data))), func(p netip.Prefix) { networks = append(networks, p) })
+	return networks, err
+}
+
+// parseNetworks passes each address or range to add, and returns their number. Quotes, list markers, comments after the value, empty columns
+// and invisible characters cannot be a part of an address, so they are ignored. Anything else on a line is an error, because it may change
+// the meaning.
+func parseNetworks(lines *listLines, add func(netip.Prefix)) (count int, err error) {
+	errs, doubts, order := &lines.errs, &lines.doubts, lines.order
+	for number, text := range lines.all() {
+		line := string(text)
 		if mistake := swallowedLines(line, order); mistake != "" {
 			if line[0] == '#' {
 				doubts.add(number, quote(line)+" "+mistake)
@@ -28,19 +38,19 @@ func ParseNetworks(file string, data []byte) (networks []netip.Prefix, warnings 
 		if err != nil {
 			errs.add(number, err.Error())
 		} else if network.IsValid() {
-			networks = append(networks, network)
+			add(network)
+			count++
 		}
 	}
-	return networks, doubts.all(), errs.err()
+	return count, errs.err()
 }
 
-// ParseAllowed is [ParseNetworks] for a list of those who may connect, which must not be empty.
-func ParseAllowed(file string, data []byte) (networks []netip.Prefix, warnings []string, err error) {
-	networks, warnings, err = ParseNetworks(file, data)
-	if err == nil && len(networks) == 0 {
-		err = fmt.Errorf("%s contains no address, so no client could connect: add at least one address or range, such as 10.0.0.0/8", file)
+func parseAllowed(lines *listLines, add func(netip.Prefix)) (count int, err error) {
+	count, err = parseNetworks(lines, add)
+	if err == nil && count == 0 {
+		err = fmt.Errorf("%s contains no address, so no client could connect: add at least one address or range, such as 10.0.0.0/8", lines.errs.file)
 	}
-	return networks, warnings, err
+	return count, err
 }
 
 // networkOnLine returns the zero value for a line without an address.

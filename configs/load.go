@@ -14,6 +14,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/fileerror"
 	"github.com/mqedge/mqedge/internal/textfile"
 )
@@ -35,17 +36,49 @@ func Path(steps ...string) string {
 
 // Load reads and checks a file, also with the additional checks. The Config is nil if any problem is an error.
 func Load(file string, more ...Check) (*Config, Problems) {
+	return LoadWith(filecache.New(nil), file, more...)
+}
+
+// LoadWith is Load for a process that serves: it keeps to the memory of files, and leaves the parsed lists, CAs and CRLs there.
+func LoadWith(files *filecache.Cache, file string, more ...Check) (*Config, Problems) {
 	data, err := readConfig(file)
+	if err == nil {
+		if err = files.ReserveConfiguration(parseCost(data)); err != nil {
+			err = fmt.Errorf("reading the file is %w", err)
+		}
+	}
 	if err != nil {
 		return nil, Problems{{File: file, Line: 1, Column: 1, Message: err.Error()}}
 	}
-	return Parse(file, data, more...)
+	return parseWith(files, file, data, more)
+}
+
+// parseCost estimates the memory for parsing a configuration and making its routes. It depends on the number of keys and values, which
+// YAML separates by spaces and commas.
+func parseCost(data []byte) int64 {
+	const perWord = 1 << 10 // Between 500 and 900 bytes were measured, with garbage.
+	words := 0
+	for line := range bytes.Lines(data) {
+		if !bytes.HasPrefix(bytes.TrimSpace(line), []byte("#")) {
+			words += bytes.Count(line, []byte(","))
+			for word := range bytes.FieldsSeq(line) {
+				if string(word) != "-" {
+					words++
+				}
+			}
+		}
+	}
+	return int64(words)*perWord + 4*int64(len(data))
 }
 
 // Parse is Load for text that was already read. Relative paths start from the directory of name.
 func Parse(name string, data []byte, more ...Check) (*Config, Problems) {
+	return parseWith(filecache.New(nil), name, data, more)
+}
+
+func parseWith(files *filecache.Cache, name string, data []byte, more []Check) (*Config, Problems) {
 	r := newReport(name)
-	cfg := parse(r, name, data)
+	cfg := parse(r, files, name, data)
 	for _, check := range more {
 		if cfg != nil {
 			check(cfg, r.errorfOnce)
@@ -80,12 +113,12 @@ func LoadAdmin(file string) (admin Admin, known bool) {
 	return cfg.Admin, true
 }
 
-func parse(r *report, name string, data []byte) *Config {
+func parse(r *report, files *filecache.Cache, name string, data []byte) *Config {
 	cfg := decode(r, name, data)
 	if cfg == nil {
 		return nil
 	}
-	c := checker{report: r, cfg: cfg, now: time.Now()}
+	c := checker{report: r, cfg: cfg, now: time.Now(), files: files}
 	decoded := len(r.problems)
 	c.run()
 	r.problems = append(r.problems[:decoded], slices.DeleteFunc(r.problems[decoded:], r.follows)...)

@@ -48,7 +48,13 @@ func (c *checker) certificates(file, path string) []*x509.Certificate {
 
 // authorities returns the certificates of a file of CAs.
 func (c *checker) authorities(file, path string) []*x509.Certificate {
-	cas := c.certificates(file, path)
+	if file == "" {
+		return nil
+	}
+	cas, err := certs.LoadCAs(c.files, file)
+	if err != nil {
+		c.errorf(path, "%v", err)
+	}
 	for _, ca := range cas {
 		if err := certs.CheckPublicKey(ca); err != nil {
 			c.warnf(path, "%s has a CA whose certificates will be refused: %v", file, err)
@@ -63,8 +69,8 @@ func (c *checker) serverCAs(file, path string) {
 }
 
 // revocationList checks a file of CRLs. If cas is nil, signatures are not checked.
-func (c *checker) revocationList(file, path string, cas []*x509.Certificate, grace time.Duration) {
-	lists, err := certs.ReadCRLs(file, cas)
+func (c *checker) revocationList(file, caFile, path string, cas []*x509.Certificate, grace time.Duration) {
+	lists, err := certs.LoadCRLs(c.files, file, caFile)
 	if err != nil {
 		c.errorf(path, "%v", err)
 		return

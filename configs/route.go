@@ -122,19 +122,28 @@ func (l *Listener) Protocols() map[string]string {
 	return all
 }
 
-// ServesMQTT reports whether a listener may send MQTT clients to an upstream: with mqtt, mqtt_ws or tcp, or with auto.
-func (c *Config) ServesMQTT(upstream string) bool {
-	return c.Serves(upstream, "mqtt", "mqtt_ws", "tcp")
-}
+// Served has the protocols with which listeners use each upstream.
+type Served map[string][]string
 
-// Serves reports whether any listener uses an upstream with one of these protocols.
-func (c *Config) Serves(upstream string, protocols ...string) bool {
+// Served goes through all routes, so keep the result for all upstreams.
+func (c *Config) Served() Served {
+	served := Served{}
 	for _, l := range c.Listeners {
-		if slices.Contains(protocols, l.Protocols()[upstream]) {
-			return true
+		for upstream, protocol := range l.Protocols() {
+			if !served.With(upstream, protocol) {
+				served[upstream] = append(served[upstream], protocol)
+			}
 		}
 	}
-	return false
+	return served
+}
+
+// With reports whether any listener uses an upstream with a protocol.
+func (s Served) With(upstream, protocol string) bool { return slices.Contains(s[upstream], protocol) }
+
+// MQTT reports whether a listener may send MQTT clients to an upstream: with mqtt, mqtt_ws or tcp, or with auto.
+func (s Served) MQTT(upstream string) bool {
+	return s.With(upstream, "mqtt") || s.With(upstream, "mqtt_ws") || s.With(upstream, "tcp")
 }
 
 // purpose returns the protocol that a route of a listener with auto is for, judging by itself.

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"fmt"
 	"runtime"
 	"time"
 
@@ -21,6 +22,9 @@ func (e *Edge) apply(components *component.Set, c *configs.Config, problems conf
 		return &ConfigError{problems}
 	}
 	old := e.current.Load()
+	if err := e.files.ReserveComponents(old.addedMemory(c)); err != nil {
+		return fmt.Errorf("adding listeners, upstreams and endpoints is %w", err)
+	}
 	g := old.next(c)
 	g.reads++ // Certificate files are read again, too.
 	if old.config == nil && e.options.Predecessor == nil {

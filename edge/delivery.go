@@ -19,7 +19,7 @@ func (p *planner) useDelivery() error {
 	for _, name := range slices.Sorted(maps.Keys(p.g.upstreams)) {
 		if p.g.config.Upstreams[name].Health.Delivery != nil {
 			checked = append(checked, name)
-		} else if up := p.g.upstreams[name]; p.g.config.ServesMQTT(name) {
+		} else if up := p.g.upstreams[name]; p.g.served.MQTT(name) {
 			followers, pools = append(followers, up), append(pools, up.pool)
 		}
 	}
@@ -40,7 +40,7 @@ func (p *planner) useDeliveryOf(name string, followers []*balancer.Pool) (*deliv
 	up, d := p.g.upstreams[name], p.g.config.Upstreams[name].Health.Delivery
 	o := delivery.Options{Upstream: name, ClientID: p.probeName + "-delivery", Changed: p.maintenance.Wake, Log: p.log}
 	config := delivery.Config{
-		Account: delivery.Account{Username: d.Username, Password: d.Password, Topic: d.Topic, WebSocket: p.g.config.Serves(name, string(proxy.MQTTOverWebSocket))},
+		Account: delivery.Account{Username: d.Username, Password: d.Password, Topic: d.Topic, WebSocket: p.g.served.With(name, string(proxy.MQTTOverWebSocket))},
 		Dialer:  up.dialer, Policy: delivery.Policy(d.OnSplit), Known: up.merger.Known, Pool: up.pool, Followers: followers,
 	}
 	return component.Use(p.plan, component.Spec[*delivery.Check]{

@@ -24,6 +24,7 @@ import (
 	"github.com/mqedge/mqedge/edge/sampler"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -32,9 +33,9 @@ import (
 // Options are settings that are not in the configuration.
 type Options struct {
 	// Load reads the configuration, at the start and for every reload. The
-	// configuration is nil when the problems contain an error.
+	// configuration is nil when the problems contain an error. Nil: ConfigFile is read.
 	Load func() (*configs.Config, configs.Problems)
-	// ConfigFile is the file that Load reads, if any. auto_reload watches it, and the default state file is named after it.
+	// ConfigFile is the file with the configuration, if any. auto_reload watches it, and the default state file is named after it.
 	ConfigFile string
 
 	LogOutput io.Writer // nil = standard error
@@ -103,7 +104,7 @@ func New(o Options) *Edge {
 	e.problems = problems.New(problems.Options{Facts: e.facts, Paused: e.upgrades.Running, Log: e.log})
 	e.components = component.NewSet(e.log)
 	e.life = newLifecycle(e.components, e.upgrades)
-	e.reloader = &reloader{life: e.life, current: &e.current, upgrades: e.upgrades, read: o.Load, apply: e.apply, log: e.log, metrics: newReloadMetrics()}
+	e.reloader = &reloader{life: e.life, current: &e.current, upgrades: e.upgrades, file: o.ConfigFile, read: e.load, apply: e.apply, log: e.log, metrics: newReloadMetrics()}
 	e.addresses = &addressWaiter{life: e.life, current: &e.current, inherited: &e.inheritedSockets, findHolder: o.Holder, install: e.install, log: e.log}
 	e.registerMetrics()
 	return e
@@ -127,11 +128,17 @@ func (e *Edge) Start() error {
 		BoundConnections: e.options.WatchMemory, SetMemoryLimit: e.options.LimitMemory, PaceGC: e.options.PaceGC,
 		Successor: e.options.Predecessor != nil,
 	})
+	e.files = filecache.New(e.limits)
+	e.reloader.files = e.files
 	e.registry.MustRegister(relay.NewCollector(e.relay), e.limits)
 	if err = e.inherit(); err == nil {
-		err = e.life.configure(func(components *component.Set) error {
-			c, problems := e.options.Load()
-			return e.apply(components, c, problems)
+		err = e.life.configure(func(components *component.Set) (err error) {
+			e.files.Reload(func() bool {
+				c, problems := e.load()
+				err = e.apply(components, c, problems)
+				return err == nil
+			})
+			return err
 		})
 	}
 	if err != nil {

@@ -26,7 +26,7 @@ type generation struct {
 	sockets       map[string]*socket           // by socketKey
 	owners        map[*socket]string           // the names of their listeners
 	protocols     map[string]string            // of upstreams: that of the first listener that uses it
-	forHTTP       map[string]bool              // upstreams that get HTTP requests
+	served        configs.Served               // all protocols of each upstream
 	ownCalls      map[string]forwarded.Calls   // of upstreams that get gRPC calls
 	automatic     map[string]*acme.Certificate // by file
 	departed      []*proxy.Listener            // removed, but may have connections
@@ -68,7 +68,7 @@ func (g *generation) next(c *configs.Config) *generation {
 		sockets:   make(map[string]*socket),
 		owners:    make(map[*socket]string),
 		protocols: make(map[string]string),
-		forHTTP:   make(map[string]bool),
+		served:    c.Served(),
 		ownCalls:  c.OwnCalls(),
 		automatic: make(map[string]*acme.Certificate),
 		inForce:   make(chan struct{}),
@@ -78,10 +78,28 @@ func (g *generation) next(c *configs.Config) *generation {
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.Listeners))) {
 		for upstream, protocol := range c.Listeners[name].Protocols() {
 			next.protocols[upstream] = protocol
-			next.forHTTP[upstream] = next.forHTTP[upstream] || protocol == string(proxy.HTTP)
 		}
 	}
 	return next
+}
+
+// addedMemory estimates the memory for the listeners, upstreams and endpoints that c has and g lacks. Most of it is the stacks of goroutines.
+func (g *generation) addedMemory(c *configs.Config) int64 {
+	const perPart = 16 << 10
+	parts := 0
+	for name, l := range c.Listeners {
+		if g.listeners[name] == nil {
+			parts += 1 + len(l.Bind)
+		}
+	}
+	for name, u := range c.Upstreams {
+		if g.upstreams[name] == nil {
+			parts += 1 + len(u.Endpoints)
+		} else {
+			parts += max(len(u.Endpoints)-len(g.config.Upstreams[name].Endpoints), 0)
+		}
+	}
+	return int64(parts) * perPart
 }
 
 // inUse returns the inherited sockets that the generation has.

@@ -32,7 +32,7 @@ func (p *planner) hookGateConfig() hookgate.Config {
 		if up.calls != nil && up.calls.aware {
 			c.Observers[name] = up.calls.carrier
 		}
-		if !p.g.config.ServesMQTT(name) {
+		if !p.g.served.MQTT(name) {
 			continue
 		}
 		health := p.g.config.Upstreams[name].Health

@@ -119,6 +119,7 @@ func (p *planner) useCertificates(name string, l *listener) (err error) {
 		Open: func(replaced *certs.Store) (*certs.Store, error) {
 			before = replaced
 			o := certOptions(c.Protocol, c.TLS)
+			o.Files = p.files
 			if pairs := p.options.Certificates[name]; pairs != nil {
 				o.Certificates = pairs
 			}

@@ -14,6 +14,14 @@ func Load(file string) (*configs.Config, configs.Problems) {
 	return configs.Load(file, checkHooks)
 }
 
+// load reads the configuration, at the start and for every reload.
+func (e *Edge) load() (*configs.Config, configs.Problems) {
+	if e.options.Load != nil {
+		return e.options.Load()
+	}
+	return configs.LoadWith(e.files, e.options.ConfigFile, checkHooks)
+}
+
 // checkHooks finds hooks that EMQX does not have, and topic filters that match nothing.
 func checkHooks(c *configs.Config, errorf func(path, format string, args ...any)) {
 	for _, name := range slices.Sorted(maps.Keys(c.Upstreams)) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/watch"
 )
@@ -33,6 +35,8 @@ const (
 	requested trigger = "request"
 	// An automatic reload is skipped if it would change nothing, and does not report the same failure twice.
 	automatic trigger = "auto_reload"
+	// A reload that was postponed for lack of memory is repeated. It does not report the same failure twice either.
+	repeated trigger = "retry"
 )
 
 // reloader reads the configuration again when it is told to or when the file changes, and reports the result.
@@ -42,9 +46,12 @@ type reloader struct {
 	upgrades *upgrade.Tracker
 	read     func() (*configs.Config, configs.Problems)
 	apply    func(*component.Set, *configs.Config, configs.Problems) error
+	files    *filecache.Cache
+	file     string // "" if the configuration is in none
 	log      *slog.Logger
 
 	metrics reloadMetrics
+	turns   atomic.Uint64 // It counts the reloads.
 	failed  atomic.Pointer[admin.FailedReload]
 }
 
@@ -54,13 +61,37 @@ func (r *reloader) failure() *admin.FailedReload { return r.failed.Load() }
 // reload returns how the configuration in the file differs from the one that was in force.
 func (r *reloader) reload(by trigger) (result admin.Reload, err error) {
 	err = r.life.configure(func(components *component.Set) (err error) {
-		result, err = r.load(components, by)
+		began, file := time.Now(), r.stat()
+		postponed := r.files.Reload(func() bool {
+			result, err = r.load(components, by)
+			return result.Reloaded
+		})
+		turn := r.turns.Add(1)
+		if postponed && err != nil {
+			delay := watch.RetryDelay(watch.ErrPostponed, time.Since(began))
+			r.life.linger(func(ctx context.Context) { r.repeat(ctx, turn, file, delay) })
+		}
 		return err
 	})
 	if by == requested && (errors.Is(err, errDraining) || errors.Is(err, errUpgrading)) {
 		r.reportFailure(by, err)
 	}
 	return result, err
+}
+
+// repeat repeats a postponed reload, unless another reload comes first, or the file is no longer the one that was to be applied.
+func (r *reloader) repeat(ctx context.Context, turn uint64, file os.FileInfo, delay time.Duration) {
+	for wait(ctx, delay); ctx.Err() == nil && r.turns.Load() == turn && watch.Unchanged(file, r.stat()); wait(ctx, delay) {
+		if _, err := r.reload(repeated); !errors.Is(err, errUpgrading) {
+			return
+		}
+	}
+}
+
+// stat returns nil if there is no configuration file.
+func (r *reloader) stat() os.FileInfo {
+	info, _ := os.Stat(r.file)
+	return info
 }
 
 func (r *reloader) load(components *component.Set, by trigger) (result admin.Reload, err error) {

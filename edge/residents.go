@@ -19,6 +19,7 @@ import (
 	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -42,6 +43,7 @@ type residents struct {
 	reconnects       reconnect.Tracker
 	path             datapath.Path // Only the coordinator uses it.
 	limits           *limits.Limits
+	files            *filecache.Cache
 	readiness        *readiness
 	problems         *problems.List
 	upgrades         *upgrade.Tracker

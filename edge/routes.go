@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/internal/filecache"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/forwarded"
@@ -26,7 +27,7 @@ func (p *planner) useRoutes(name string, protocols map[string]string, rest *prox
 	rules, names := make([]route.Rule, len(l.Routes)), make(map[string]int)
 	for i := range l.Routes {
 		c := &l.Routes[i]
-		u := ruleUser{plan: p.plan, log: p.log, at: fmt.Sprintf("listeners.%s.routes[%d].", name, i)}
+		u := ruleUser{plan: p.plan, files: p.files, log: p.log, at: fmt.Sprintf("listeners.%s.routes[%d].", name, i)}
 		rules[i] = u.rule(c)
 		if u.err != nil {
 			return nil, u.err
@@ -122,10 +123,11 @@ func clientsFor(named, endpoints string) []string {
 
 // ruleUser makes a rule of a route. It keeps the first error.
 type ruleUser struct {
-	plan *component.Plan
-	log  *slog.Logger
-	at   string // the route in the configuration
-	err  error
+	plan  *component.Plan
+	files *filecache.Cache
+	log   *slog.Logger
+	at    string // the route in the configuration
+	err   error
 }
 
 func (u *ruleUser) rule(c *configs.Route) route.Rule {

@@ -128,7 +128,9 @@ func (up *upstreamPlan) useTLS() (err error) {
 		Name: up.component("tls"), Settings: up.g.reads,
 		Stateless: "it is read from files",
 		Open: func(*certs.ClientStore) (*certs.ClientStore, error) {
-			s, err := certs.OpenClient(up.name, clientOptions(c), up.log)
+			o := clientOptions(c)
+			o.Files = up.files
+			s, err := certs.OpenClient(up.name, o, up.log)
 			if err != nil {
 				return nil, fmt.Errorf("upstreams.%s.tls: %w", up.name, err)
 			}
@@ -314,7 +316,7 @@ func probeName() string {
 
 // useRequests adds what forwards HTTP requests to the endpoints, if a listener has any.
 func (up *upstreamPlan) useRequests() (err error) {
-	if !up.g.forHTTP[up.name] {
+	if !up.g.served.With(up.name, string(proxy.HTTP)) {
 		return nil
 	}
 	up.requests, err = component.Use(up.plan, component.Spec[*web.Upstream]{

@@ -16,7 +16,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge"
 	"github.com/mqedge/mqedge/edge/doctor"
 	"github.com/mqedge/mqedge/edge/systemd"
@@ -74,7 +73,6 @@ func run(file string, isDefault bool) error {
 	e := edge.New(edge.Options{
 		Version: version(), Loops: eventLoops(), PaceGC: os.Getenv("GOGC") == "",
 		WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
-		Load:        func() (*configs.Config, configs.Problems) { return edge.Load(file) },
 		ConfigFile:  file,
 		Predecessor: predecessor, Sockets: sockets, Holder: holder, Upgrade: upgrades.ask,
 		Stop: sync.OnceFunc(func() { signals <- syscall.SIGTERM }), // a second signal would end it at once

@@ -17,8 +17,7 @@ type addressFile struct {
 func (im *importer) writeAccess(served convert.Addresses, lists ruleLists, l *configs.Listener) {
 	if name := lists.file(); name != "" {
 		path := im.File(name)
-		data, _ := configs.ReadList(path) // A file that cannot be read has no addresses.
-		if list, _, err := configs.ParseAllowed(path, data); err == nil {
+		if list, err := configs.ReadAllowed(path); err == nil {
 			switch from := convert.From(list...); {
 			case same(served, from):
 				l.AllowFile = path

@@ -42,7 +42,7 @@ func CheckDelivery(ctx context.Context, h *Host, c *configs.Config, discovered m
 			}
 		}
 		dialer, err := newDialer(u)
-		if err != nil || len(endpoints) < 2 || !c.ServesMQTT(u.name) { // The probes of the endpoints report the error.
+		if err != nil || len(endpoints) < 2 || !c.Served().MQTT(u.name) { // The probes of the endpoints report the error.
 			continue
 		}
 		check := delivery.New(delivery.Options{Upstream: u.name, ClientID: "mqedge-probe-doctor-delivery", Log: slog.New(slog.DiscardHandler)})

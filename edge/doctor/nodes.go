@@ -22,7 +22,7 @@ func servesHooks(c *configs.Config) bool {
 func unmatchedNodes(s subject) []Finding {
 	var out []Finding
 	for _, u := range s.needs.upstreams {
-		if !s.config.ServesMQTT(u.name) || u.config.Health.WithoutHooks == "use" {
+		if !s.config.Served().MQTT(u.name) || u.config.Health.WithoutHooks == "use" {
 			continue
 		}
 		f := Finding{

@@ -3,6 +3,7 @@ package limits
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,6 +48,8 @@ type admission struct {
 	connections func() int
 	log         *slog.Logger
 	shared      func() bool // whether another process uses the same limits
+
+	measuring sync.Mutex // Limits.Reserve measures too.
 
 	nextCollect   time.Time
 	memory, files shortage
@@ -104,6 +107,8 @@ func (a *admission) check() time.Duration {
 
 // measure reads all limits, and gives the budget the closest.
 func (a *admission) measure() *state {
+	a.measuring.Lock()
+	defer a.measuring.Unlock()
 	s := new(state)
 	s.left = a.budget.Update(func() budget.Measurement {
 		s.files = a.readFiles()

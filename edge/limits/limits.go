@@ -35,6 +35,9 @@ type Limits struct {
 	latest  atomic.Pointer[state]
 	applied chan struct{}
 
+	admission atomic.Pointer[admission] // nil unless it runs
+	parsing   atomic.Uint64             // The memory for parsing the configuration and its files.
+
 	// The memory of this process before it had connections, and how much of that counts against GOMEMLIMIT:
 	fresh, freshGo atomic.Uint64
 	sharedUntil    atomic.Int64 // Unix time in nanoseconds; see share
@@ -110,7 +113,9 @@ func (l *Limits) admit(ctx context.Context) {
 		readMemory: limits.read, readFiles: files.read, collect: debug.FreeOSMemory, budget: l.options.Budget,
 		connections: connections, log: l.options.Logger, latest: &l.latest, shared: l.shared,
 	}
-	a.measure()
+	l.admission.Store(a)
+	defer l.admission.Store(nil)
+	l.latest.Store(a.measure())
 	close(l.applied)
 	a.run(ctx)
 }

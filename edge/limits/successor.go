@@ -29,9 +29,9 @@ const (
 func (l *Limits) FitsSuccessor() error {
 	debug.FreeOSMemory()
 	goUsed, _ := goMemory()
-	s := successor{fresh: l.fresh.Load(), overlap: max(percentOf(goUsed, overlapShare), minOverlap)}
+	s := successor{fresh: l.fresh.Load() + l.parsing.Load(), overlap: max(percentOf(goUsed, overlapShare), minOverlap)}
 	if !l.options.SetMemoryLimit { // else it is not the operator's
-		inGo := successor{fresh: l.freshGo.Load(), overlap: s.overlap}
+		inGo := successor{fresh: l.freshGo.Load() + l.parsing.Load(), overlap: s.overlap}
 		if err := inGo.fits(memory{source: "GOMEMLIMIT", limit: uint64(debug.SetMemoryLimit(-1)), used: goUsed}, maxShare); err != nil {
 			return err
 		}

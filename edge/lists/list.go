@@ -1,7 +1,6 @@
 package lists
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -11,26 +10,20 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/listfile"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/watch"
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
-// Content is the meaning of a list file.
-type Content[T any] struct {
-	Values   route.Condition[T]
-	Empty    bool     // The file has no values.
-	Warnings []string // Each names a line and a remedy.
-}
-
 // Options describe a list.
 type Options[T any] struct {
-	Key   string // The configuration key, for the log.
-	File  string
-	Read  func(file string) ([]byte, error)
-	Parse func(data []byte) (Content[T], error) // The error has a line for each mistake.
-	// Inherited is the data that the previous process uses, or nil. It stays in use if the file is being rewritten during the upgrade.
-	Inherited []byte
+	Key  string // The configuration key, for the log.
+	File string
+	Load func() (*listfile.Content[T], error) // It returns the content of the file, or why the file cannot be read.
+	// Inherited is what the previous process uses, or nil. It stays in use if the file is being rewritten during the upgrade. If it has no
+	// values, Open fails instead.
+	Inherited *listfile.Content[T]
 	Log       *slog.Logger
 }
 
@@ -39,10 +32,11 @@ type List[T any] struct {
 	options Options[T]
 	watcher *watch.Watcher // Only used by Open and Run.
 	values  atomic.Pointer[route.Condition[T]]
+	loading sync.Mutex // It is taken before mu, which is not held while a large file is parsed.
 
 	mu      sync.Mutex
 	key     string
-	inUse   version
+	inUse   version[T]
 	hold    hold
 	stale   bool  // The log has said that the file is not in use.
 	failure error // Why the file is not in use; nil if it is, or if it may only be unfinished.
@@ -51,14 +45,13 @@ type List[T any] struct {
 // Open reads the file. Warnings are not logged, because the check of the configuration has reported them.
 func Open[T any](o Options[T]) (*List[T], error) {
 	l := &List[T]{watcher: watch.New(o.File), key: o.Key}
-	if len(o.Inherited) > 0 {
-		if content, err := o.Parse(o.Inherited); err == nil {
-			l.use(version{data: o.Inherited, empty: content.Empty}, content)
-		}
+	if o.Inherited != nil {
+		l.use(version[T]{Content: o.Inherited})
 	}
 	o.Inherited = nil
 	l.options = o
-	if err := l.watcher.Refresh(func() error { return l.load(false) }); err != nil && !errors.Is(err, watch.ErrUnfinished) {
+	err := l.watcher.Refresh(func() error { return l.load(false) })
+	if err != nil && (!errors.Is(err, watch.ErrUnfinished) || l.inUse.Values == nil) {
 		return nil, err
 	}
 	return l, nil
@@ -67,11 +60,11 @@ func Open[T any](o Options[T]) (*List[T], error) {
 // Match implements [route.Condition].
 func (l *List[T]) Match(value T) bool { return (*l.values.Load()).Match(value) }
 
-// Data returns the file and the data that is in use, which must not be modified.
-func (l *List[T]) Data() (file string, data []byte) {
+// InUse returns the content that is in use.
+func (l *List[T]) InUse() *listfile.Content[T] {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.options.File, l.inUse.data
+	return l.inUse.Content
 }
 
 // Problem returns why the file is not in use, or nil.
@@ -99,36 +92,37 @@ func (l *List[T]) Run(ctx context.Context) {
 
 // load puts the content of the file in use, and logs a change if announce is set.
 func (l *List[T]) load(announce bool) error {
+	l.loading.Lock()
+	defer l.loading.Unlock()
+	o := &l.options
+	content, err := o.Load()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	o := &l.options
-	data, err := o.Read(o.File)
 	if err != nil {
 		l.hold = hold{} // A file that comes back is written anew.
 		return err
 	}
 	info, _ := os.Stat(o.File) // nil if the file has just been removed
-	if l.values.Load() != nil && !l.stale && bytes.Equal(data, l.inUse.data) {
-		l.inUse.info = info
+	next := version[T]{content, info}
+	if l.inUse.Content != nil && !l.stale && content.Mistakes == nil && content.Version == l.inUse.Version {
+		l.use(next)
 		return nil
 	}
-	content, err := o.Parse(data)
-	next := version{data: data, info: info, empty: err == nil && content.Empty}
 	if sign := unfinished(o.File, l.inUse, next); sign != "" {
 		if l.hold.until.IsZero() {
 			l.stale = true
 			o.Log.Warn("list file may be incomplete; the previous list stays in use for now", "key", l.key, "file", o.File, "reason", sign, "for", holdTime.String())
 		}
-		if l.hold.continues(time.Now(), len(data)) {
+		if l.hold.continues(time.Now(), content.Size) {
 			return watch.ErrUnfinished
 		}
 	} else {
 		l.hold = hold{}
 	}
-	if err != nil {
-		return err
+	if content.Mistakes != nil {
+		return content.Mistakes
 	}
-	l.use(next, content)
+	l.use(next)
 	if announce {
 		for _, warning := range content.Warnings {
 			o.Log.Warn("a line in a list file may not match what was intended", "key", l.key, "problem", warning)
@@ -138,9 +132,9 @@ func (l *List[T]) load(announce bool) error {
 	return nil
 }
 
-func (l *List[T]) use(v version, content Content[T]) {
+func (l *List[T]) use(v version[T]) {
 	l.inUse, l.hold, l.stale, l.failure = v, hold{}, false, nil
-	l.values.Store(&content.Values)
+	l.values.Store(&v.Values)
 }
 
 func (l *List[T]) report(err error) {

@@ -14,9 +14,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/listfile"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/watch"
-	"github.com/mqedge/mqedge/proxy/route"
 )
 
 // noticed is enough time for a change to be read.
@@ -33,34 +34,30 @@ type rig struct {
 	log []byte
 }
 
-func parse(data []byte) (c Content[string], err error) {
-	names := slices.DeleteFunc(strings.Fields(string(data)), func(name string) bool { return name[0] == '#' })
-	if slices.Contains(names, "bad") {
-		err = errors.New("first mistake\nsecond mistake")
-	}
-	if slices.Contains(names, "odd") {
-		c.Warnings = []string{"odd line"}
-	}
-	c.Values, c.Empty = route.NewPatterns(names), len(names) == 0
-	return c, err
-}
+func parse(data []byte) *listfile.Content[string] { return configs.NameList().Parse("names", data) }
 
 func startList(t *testing.T, text, inherited string) *rig {
 	r := &rig{t: t, file: filepath.Join(t.TempDir(), "names")}
 	r.write(text)
-	read := func(file string) ([]byte, error) {
-		if r.unreadable.Load() {
-			return nil, errors.New("too many open files")
-		}
-		return os.ReadFile(file)
+	o := Options[string]{Key: "key", File: r.file, Load: r.read, Log: slog.New(slog.NewTextHandler(r, nil))}
+	if inherited != "" {
+		o.Inherited = parse([]byte(inherited))
 	}
 	var err error
-	r.List, err = Open(Options[string]{Key: "key", File: r.file, Read: read, Parse: parse, Inherited: []byte(inherited), Log: slog.New(slog.NewTextHandler(r, nil))})
+	r.List, err = Open(o)
 	must.Succeed(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
 	go r.Run(ctx)
 	return r
+}
+
+func (r *rig) read() (*listfile.Content[string], error) {
+	if r.unreadable.Load() {
+		return nil, errors.New("too many open files")
+	}
+	data, err := os.ReadFile(r.file)
+	return parse(data), err
 }
 
 func (r *rig) Write(line []byte) (int, error) {
@@ -91,7 +88,8 @@ func (r *rig) expectAfter(d time.Duration, names string, logged ...string) {
 }
 
 func TestOpenFailsWithoutTheFile(t *testing.T) {
-	if _, err := Open(Options[string]{File: filepath.Join(t.TempDir(), "none"), Read: os.ReadFile, Parse: parse}); !errors.Is(err, os.ErrNotExist) {
+	r := &rig{file: filepath.Join(t.TempDir(), "none")}
+	if _, err := Open(Options[string]{File: r.file, Load: r.read}); !errors.Is(err, os.ErrNotExist) {
 		t.Error(err)
 	}
 }
@@ -99,17 +97,17 @@ func TestOpenFailsWithoutTheFile(t *testing.T) {
 func TestAChangedFileIsUsedAndABadOrMissingOneIsNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startList(t, "a\n", "")
-		r.write("b odd\n")
-		r.expectAfter(noticed, "b", "odd line", "changed list is in use")
-		r.write("bad c\n\n")
-		r.expectAfter(time.Minute, "b", "first mistake", "second mistake")
+		r.write("b\nodd,\n")
+		r.expectAfter(noticed, "b", "line 2", "changed list is in use")
+		r.write("c\n\x01\n\x02\n\n")
+		r.expectAfter(time.Minute, "b", "line 2", "line 3")
 		must.Succeed(t, os.Remove(r.file))
 		r.expectAfter(time.Minute, "b", "no such file")
 		if err := r.Problem(); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("the problem is %v", err)
 		}
-		r.write("b odd\n")
-		r.expectAfter(noticed, "b", "odd line", "changed list is in use")
+		r.write("b\nodd,\n")
+		r.expectAfter(noticed, "b", "line 2", "changed list is in use")
 		if err := r.Problem(); err != nil {
 			t.Errorf("the problem remains: %v", err)
 		}
@@ -198,4 +196,16 @@ func TestAnInheritedListIsOnlyUsedWhileTheFileIsRewritten(t *testing.T) {
 		r.expectAfter(holdTime-time.Second, "a", "is empty")
 		r.expectAfter(time.Second+noticed, "", "changed list is in use")
 	})
+}
+
+func TestALargeInheritedListNeedsACompleteFile(t *testing.T) {
+	r := &rig{t: t, file: filepath.Join(t.TempDir(), "names")}
+	o := Options[string]{File: r.file, Load: r.read, Inherited: &listfile.Content[string]{Shape: parse([]byte("a\nb\n")).Shape}, Log: slog.New(slog.DiscardHandler)}
+	for text, complete := range map[string]bool{"a\nb\n": true, "a\n": true, "a": false, "": false} {
+		r.write(text)
+		l, err := Open(o)
+		if complete && (err != nil || !l.Match("a")) || !complete && !errors.Is(err, watch.ErrUnfinished) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
 }

@@ -110,10 +110,10 @@ var kinds = map[Kind]struct {
 	AtLimit:       {Critical, brief, "raise the limit, or add an edge"},
 	NearLimit:     {Warning, brief, "raise the limit, or add an edge"},
 	RelayStalled:  {Warning, 0, "check the host's CPU load and the CPU quota of the process"},
-	ReloadFailed:  {Warning, 0, "correct the file and reload; until then a restart would probably fail"},
+	ReloadFailed:  {Warning, 0, "correct the file and reload, since a restart would probably fail too; a postponed reload needs memory instead"},
 	UpgradeFailed: {Warning, 0, "remove the cause and upgrade again; a restart may fail in the same way"},
 	UpgradeStuck:  {Warning, 15 * time.Minute, "check the log of the previous process, and drain.deadline"},
-	FileUnusable:  {Warning, 0, "correct the file"},
+	FileUnusable:  {Warning, 0, "correct the file; a postponed one needs memory instead"},
 	StateNotSaved: {Warning, 0, "check the permissions of the directory and the free space"},
 	LogFailing:    {Warning, 0, "check the disk or the server that gets the log"},
 }

@@ -33,6 +33,9 @@ const (
 // ErrUnfinished is returned by a load that suspects that a file is still being written. The load is repeated at each poll, and is not reported.
 var ErrUnfinished = errors.New("another process may still be writing the file")
 
+// ErrPostponed is wrapped by the error of a load for which there is no memory at the moment. The load is repeated sooner than others.
+var ErrPostponed = errors.New("postponed for lack of memory")
+
 // Options tell [Watcher.Run] what to do. Only Load is required.
 type Options struct {
 	// Load reads the files and puts their content in use. After an error, the previous content must stay in use.
@@ -97,7 +100,7 @@ func (w *Watcher) Run(ctx context.Context, o Options) {
 			stableAt = now
 			if changed := !seen.equal(w.tried); changed || w.failed && !now.Before(retryAt) {
 				err := w.Refresh(o.Load)
-				retryAt = now.Add(retryDelay(err, time.Since(now)))
+				retryAt = now.Add(RetryDelay(err, time.Since(now)))
 				switch {
 				case err == nil:
 					reported = ""
@@ -115,9 +118,13 @@ func (w *Watcher) Run(ctx context.Context, o Options) {
 	}
 }
 
-func retryDelay(err error, took time.Duration) time.Duration {
+// RetryDelay returns when to repeat a load that has failed after it took so long.
+func RetryDelay(err error, took time.Duration) time.Duration {
 	if errors.Is(err, ErrUnfinished) {
 		return 0
+	}
+	if errors.Is(err, ErrPostponed) {
+		took /= 10
 	}
 	return min(max(RetryInterval, retryCostFactor*took), maxRetryInterval)
 }
@@ -136,12 +143,13 @@ func stateOf(files []string) state {
 	return s
 }
 
-// equal compares device, inode, size, modification time and mode, since a missing permission may have been the problem.
-func (s state) equal(other state) bool {
-	return other != nil && slices.EqualFunc(s, other, func(a, b os.FileInfo) bool {
-		if a == nil || b == nil {
-			return a == nil && b == nil
-		}
-		return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime()) && a.Mode() == b.Mode()
-	})
+func (s state) equal(other state) bool { return other != nil && slices.EqualFunc(s, other, Unchanged) }
+
+// Unchanged compares device, inode, size, modification time and mode, since a missing permission may have been the problem. Nil stands for
+// a missing file.
+func Unchanged(a, b os.FileInfo) bool {
+	if a == nil || b == nil {
+		return a == nil && b == nil
+	}
+	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime()) && a.Mode() == b.Mode()
 }

@@ -144,7 +144,7 @@ func TestAnUnfinishedFileIsRetriedAtEachPollWithoutAReport(t *testing.T) {
 
 func TestSlowLoadsAreRetriedLessOften(t *testing.T) {
 	for took, want := range map[time.Duration]time.Duration{time.Millisecond: RetryInterval, 100 * time.Millisecond: 10 * time.Second, time.Hour: time.Minute} {
-		if got := retryDelay(os.ErrInvalid, took); got != want {
+		if got := RetryDelay(os.ErrInvalid, took); got != want {
 			t.Errorf("a load of %v is retried after %v, want %v", took, got, want)
 		}
 	}

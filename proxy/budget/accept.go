@@ -107,7 +107,7 @@ func (b *Budget) Answered() {
 // noteShortage is called after each measurement. Connections that are only answered must not prolong the shortage.
 func (b *Budget) noteShortage(now time.Time) {
 	cost := NoHooks.cost()
-	fits := b.free(Connection).plus(Amount{b.answering * cost.Memory, b.answering * cost.Files}).covers(cost)
+	fits := b.freeForClients().plus(Amount{b.answering * cost.Memory, b.answering * cost.Files}).covers(cost)
 	switch {
 	case fits:
 		b.fullSince = time.Time{}
@@ -138,13 +138,13 @@ func (b *Budget) Full() bool {
 
 func (b *Budget) full() bool {
 	cost, starting := NoHooks.cost(), b.starting.Load()
-	return !b.free(Connection).plus(Amount{starting * cost.Memory, starting * cost.Files}).covers(cost)
+	return !b.freeForClients().plus(Amount{starting * cost.Memory, starting * cost.Files}).covers(cost)
 }
 
 func (b *Budget) admission(c Clients) Admission {
 	free, cost := b.free(Connection), c.cost()
 	switch {
-	case free.covers(cost), c == Calls && free.plus(b.reserve().quarters(1)).covers(cost), c == OnlyHooks && b.free(Hook).covers(cost):
+	case b.freeForClients().covers(cost), c == Calls && free.plus(b.reserve().quarters(1)).covers(cost), c == OnlyHooks && b.free(Hook).covers(cost):
 		return Admitted
 	case c == SomeHooks && b.full() && free.plus(b.reserve().quarters(3)).covers(cost):
 		return OnlyIfHook

@@ -45,6 +45,8 @@ type Budget struct {
 	waitingFor map[Waiter]Clients
 	queue      []*queued
 	caches     map[Cache]int // with the number of their charges
+
+	configuration, file int64 // see KeepForChanges
 }
 
 // New returns a budget that is unlimited until [Budget.Update].
@@ -71,7 +73,7 @@ func (b *Budget) Update(measure func() Measurement) (left Amount) {
 	b.passed -= passed
 	b.grantQueued()
 	b.noteShortage(time.Now())
-	left = b.free(Connection)
+	left = b.freeForClients()
 	woken := b.takeWaiters()
 	b.mu.Unlock()
 	for _, w := range woken {

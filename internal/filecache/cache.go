@@ -1,0 +1,230 @@
+// Package filecache parses the configuration and the large files that it names within the memory of the process: lists, CRLs and CAs.
+//
+// Three rules hold for all of them:
+//
+//   - Content is parsed once, however many keys name its file and however often the configuration is reloaded.
+//   - A parser reserves its memory first. If that is not free, the change is postponed, and its owner keeps the previous content.
+//   - Clients leave as much memory free as the next change will probably need, so that a full edge still follows its files.
+package filecache
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+
+	"github.com/mqedge/mqedge/internal/watch"
+)
+
+// smallChange is how much a reload or a changed file may need without asking. So a small configuration can always be corrected.
+const smallChange = 1 << 20
+
+// Memory is the budget of the process.
+type Memory interface {
+	// Reserve charges n bytes that are about to be allocated, or returns why they do not fit.
+	Reserve(n int64) error
+	// KeepFree makes clients leave memory for parsing the configuration and the largest of its files. The latter is 0 if it names none.
+	KeepFree(configuration, file int64)
+}
+
+// Cache has the latest result of parsing each file. Its methods may be called concurrently. A nil cache parses every time, without a limit.
+type Cache struct {
+	memory Memory // nil: no limit
+
+	mu            sync.Mutex // It is held while a file is parsed, so that only one at a time needs memory.
+	entries       map[Key]*entry
+	configuration int64   // What parsing the configuration needs.
+	reload        *reload // nil between reloads
+}
+
+// Key is a file and the way in which it is parsed.
+type Key struct{ File, Format string }
+
+// Parser says how a file becomes a T.
+type Parser[T any] struct {
+	// Open opens a regular file, and refuses one that is too large.
+	Open func(name string) (*os.File, error)
+	// Depends identifies what the result depends on besides the content. The file is parsed again when it changes.
+	Depends string
+	// Parse calls [Source.Reserve] before it allocates much. Its result is shared, so nobody may modify it.
+	Parse func(*Source) (T, error)
+}
+
+type entry struct {
+	parsed  *result // nil until the file has been parsed
+	cost    int64   // What the latest content needs, also if it was postponed.
+	inForce bool    // The configuration in force names the file.
+}
+
+type result struct {
+	version Version
+	depends string
+	cost    int64
+	value   any
+	err     error
+}
+
+// reload is what is known while a configuration is checked and applied.
+type reload struct {
+	read      map[Key]reading // The files that it names.
+	reserved  int64
+	postponed bool
+}
+
+// reading is how a file was found during a reload. Thousands of routes may name it.
+type reading struct {
+	info    os.FileInfo
+	depends string
+	err     error
+}
+
+// New returns an empty cache. If memory is nil, nothing is postponed.
+func New(memory Memory) *Cache { return &Cache{memory: memory, entries: map[Key]*entry{}} }
+
+// Load returns the result of parsing a file, which may be an earlier one for the same content. With an error that wraps
+// [watch.ErrPostponed], it returns the value for the previous content, if there is one.
+func Load[T any](c *Cache, key Key, p Parser[T]) (T, error) {
+	if c == nil {
+		c = New(nil)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer c.keepFree()
+	var value T
+	f, err := p.Open(key.File)
+	if err != nil {
+		return value, err
+	}
+	defer f.Close()
+	e := c.entries[key]
+	if e == nil {
+		e = &entry{}
+		c.entries[key] = e
+	}
+	info, err := f.Stat()
+	if err != nil {
+		return value, unreadable(f, err)
+	}
+	var r reading
+	if c.reload != nil {
+		r = c.reload.read[key]
+	}
+	if !watch.Unchanged(r.info, info) || r.depends != p.Depends {
+		r = reading{info, p.Depends, c.refresh(e, f, info.Size(), p.Depends, func(s *Source) (any, error) { return p.Parse(s) })}
+	}
+	if c.reload != nil {
+		c.reload.read[key] = r
+	}
+	err = r.err
+	if e.parsed != nil && (err == nil || errors.Is(err, watch.ErrPostponed)) {
+		value, _ = e.parsed.value.(T)
+	}
+	if err != nil {
+		return value, err
+	}
+	return value, e.parsed.err
+}
+
+// refresh makes e.parsed the result for the content of f, or returns why it cannot.
+func (c *Cache) refresh(e *entry, f *os.File, size int64, depends string, parse func(*Source) (any, error)) (err error) {
+	defer dropPages(f)
+	s := &Source{file: f, cache: c}
+	if s.Version, err = versionOf(f, size); err != nil {
+		return err
+	}
+	if e.parsed == nil || e.parsed.depends != depends || e.parsed.version != s.Version {
+		value, err := parse(s)
+		if e.cost = s.reserved; s.failed != nil {
+			return s.failed
+		}
+		if after, _ := versionOf(f, s.Size); after != s.Version {
+			return unreadable(f, errors.New("it was rewritten while it was read: try again"))
+		}
+		e.parsed = &result{version: s.Version, depends: depends, cost: s.reserved, value: value, err: err}
+	}
+	e.cost = e.parsed.cost
+	return nil
+}
+
+// Reload calls apply, which checks a configuration and reports whether it has put it in force. Then it forgets the files that the
+// configuration in force does not name. It reports whether something was postponed meanwhile. Calls must not overlap.
+func (c *Cache) Reload(apply func() (inForce bool)) (postponed bool) {
+	r := &reload{read: map[Key]reading{}}
+	c.mu.Lock()
+	c.reload = r
+	c.mu.Unlock()
+	applied := apply()
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reload = nil
+	for key, e := range c.entries {
+		_, named := r.read[key]
+		if applied {
+			e.inForce = named
+		}
+		switch {
+		case e.inForce:
+		case named && r.postponed:
+			e.parsed = nil // Its cost stays, so that clients make way for the next attempt.
+		default:
+			delete(c.entries, key)
+		}
+	}
+	c.keepFree()
+	return r.postponed
+}
+
+// ReserveConfiguration is [Source.Reserve] for the configuration file. That is parsed for every reload, because its values also come from
+// other files.
+func (c *Cache) ReserveConfiguration(n int64) error {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.configuration = n
+	return c.reserve(n)
+}
+
+// ReserveComponents charges the memory for the listeners, upstreams and endpoints that a reload adds. They are only made once, so clients
+// leave memory for them only while they are postponed.
+func (c *Cache) ReserveComponents(n int64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.reserve(n)
+	if err != nil {
+		c.configuration += n
+	}
+	return err
+}
+
+func (c *Cache) reserve(n int64) error {
+	total := n
+	if c.reload != nil {
+		c.reload.reserved += n
+		total = c.reload.reserved
+	}
+	if c.memory == nil || total <= smallChange {
+		return nil
+	}
+	err := c.memory.Reserve(n)
+	if err == nil {
+		return nil
+	}
+	if c.reload != nil {
+		c.reload.postponed = true
+	}
+	return fmt.Errorf("%w: %w", watch.ErrPostponed, err)
+}
+
+func (c *Cache) keepFree() {
+	if c.memory == nil || c.reload != nil { // The end of the reload does it once for all files.
+		return
+	}
+	var largest int64
+	for _, e := range c.entries {
+		largest = max(largest, e.cost, 1)
+	}
+	c.memory.KeepFree(c.configuration, largest)
+}

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package filecache
+
+import "os"
+
+func dropPages(*os.File) {}

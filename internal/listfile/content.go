@@ -1,0 +1,24 @@
+// Package listfile defines the content of a list file. Package configs parses it, and package edge/lists keeps it up to date.
+package listfile
+
+import (
+	"github.com/mqedge/mqedge/internal/filecache"
+	"github.com/mqedge/mqedge/proxy/route"
+)
+
+// Content is the meaning of a list file. It is shared, and must not be modified.
+type Content[T any] struct {
+	Shape
+	Values   route.Condition[T] // nil if there are mistakes
+	Mistakes error              // It has a line for each.
+	Warnings []string           // Each names a line and a remedy.
+	Text     []byte             // nil if the file is large
+}
+
+// Shape is what tells a complete file from one that is still being written. An upgrade passes it on as JSON.
+type Shape struct {
+	filecache.Version
+	Empty      bool `json:"empty"`       // The file is valid and has no values.
+	HasComment bool `json:"has_comment"` // A line may be a comment.
+	EndsLine   bool `json:"ends_line"`   // The last line has a line end.
+}
