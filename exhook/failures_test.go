@@ -344,7 +344,7 @@ func TestErrorsAmongGoodAnswersDoNotEject(t *testing.T) {
 		a, b := in.provider(t, "client.authenticate"), in.provider(t, "client.authenticate")
 		for _, p := range []*provider{a, b} {
 			p.answers(func(_ context.Context, h received, _ []byte) ([]byte, error) {
-				if h.client == "poison" {
+				if strings.HasPrefix(h.client, "poison") {
 					return nil, grpcstatus.Error(codes.Unknown, "panic")
 				}
 				return nil, nil
@@ -357,13 +357,16 @@ func TestErrorsAmongGoodAnswersDoNotEject(t *testing.T) {
 			r.mustCall(hook.ClientAuthenticate, "c", "")
 			r.mustCall(hook.ClientAuthenticate, "d", "")
 		}
+		for range 20 { // The device keeps trying while no other one connects.
+			r.call(hook.ClientAuthenticate, "poison", "")
+		}
 		for _, s := range r.pool.Status().Endpoints {
 			if !s.Up {
 				t.Errorf("%+v", s)
 			}
 		}
-		for range 20 {
-			r.call(hook.ClientAuthenticate, "poison", "")
+		for i := range 20 {
+			r.call(hook.ClientAuthenticate, fmt.Sprint("poison", i), "")
 		}
 		if s := r.pool.Status().Endpoints; s[0].Up && s[1].Up {
 			t.Error("both are up though all calls fail")

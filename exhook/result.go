@@ -22,7 +22,7 @@ type result struct {
 	inconclusive bool // the connection was lost or the attempt cancelled, which tells nothing about the provider
 	code         codes.Code
 	text         string
-	caller       balancer.Key // of a failed call that is not a hook; EMQX calls hooks for all its clients
+	caller       balancer.Key // The client that may have caused the failure, or 0.
 }
 
 // redacted returns the result without tokens and without what the request says about a client, for logs.
@@ -68,8 +68,12 @@ func (d *dispatcher) judge(c *call, p *provider, o grpcrelay.Outcome) result {
 	default:
 		v.failure = isProviderFailure(o.Code) || o.Code == codes.Canceled && c.hook != hook.None // EMQX did not cancel it: the provider is shutting down
 	}
-	if v.failure && c.mayBeLong {
+	switch {
+	case !v.failure:
+	case c.mayBeLong:
 		v.caller = balancer.KeyOfAddr(c.rpc.Source())
+	case v.fromProvider && (v.code == codes.Unknown || v.code == codes.Internal): // The handler may have failed on one device's data.
+		v.caller = c.key
 	}
 	return v
 }
@@ -171,9 +175,9 @@ func (p *provider) record(h hook.Hook, v result, took time.Duration, lease *bala
 		}
 		if v.caller != 0 {
 			lease.RefusedTo(v.caller, failure{v.code, v.text})
-			return
+		} else {
+			lease.DoneError(balancer.Refused, failure{v.code, v.text})
 		}
-		lease.DoneError(balancer.Refused, failure{v.code, v.text})
 		if h != hook.None && lease.Ejected() {
 			p.trial.begin()
 		}

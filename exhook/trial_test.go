@@ -2,6 +2,7 @@ package exhook_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -51,7 +52,7 @@ func (r *rig) traffic(d time.Duration, hooks ...hook.Hook) int {
 	var calling sync.WaitGroup
 	for i := range int(d / pause) {
 		calling.Go(func() {
-			if _, err := r.call(hooks[i/2%len(hooks)], "c", "t"); err != nil {
+			if _, err := r.call(hooks[i/2%len(hooks)], fmt.Sprint("c", i), "t"); err != nil {
 				failed.Add(1)
 			}
 		})
