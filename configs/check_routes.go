@@ -79,7 +79,7 @@ func (c *checker) routes(l *Listener, path string) {
 		}
 		shares[group] = min(before+r.Share, all)
 	}
-	if !slices.ContainsFunc(c.problems, func(p Problem) bool { return !p.Warning && strings.HasPrefix(p.Path, path+".routes") }) {
+	if len(l.Routes) > 0 && !slices.ContainsFunc(c.problems, func(p Problem) bool { return !p.Warning && strings.HasPrefix(p.Path, path+".routes") }) {
 		c.unreachable(l, path)
 	}
 }

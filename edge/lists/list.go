@@ -3,6 +3,7 @@ package lists
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"strings"
@@ -51,8 +52,11 @@ func Open[T any](o Options[T]) (*List[T], error) {
 	o.Inherited = nil
 	l.options = o
 	err := l.watcher.Refresh(func() error { return l.load(false) })
-	if err != nil && (!errors.Is(err, watch.ErrUnfinished) || l.inUse.Values == nil) {
+	switch {
+	case err != nil && !errors.Is(err, watch.ErrUnfinished):
 		return nil, err
+	case l.inUse.Values == nil:
+		return nil, fmt.Errorf("%w: upgrade again when %s is complete", err, o.File)
 	}
 	return l, nil
 }

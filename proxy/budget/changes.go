@@ -34,11 +34,12 @@ func (b *Budget) TakeForChange(n int64) bool {
 
 // headroom returns what new connections leave for changes.
 func (b *Budget) headroom() Amount {
-	limit, file := b.measured.Limit.Memory, b.file
-	if file > 0 {
-		file = max(file+file/8, min(limit/minHeadroomDivisor, maxMinHeadroom)) // Lists tend to grow.
+	limit, need := b.measured.Limit.Memory, b.configuration+b.file
+	need += need / 4 // Files tend to grow, and so does the memory of clients after they were accepted.
+	if b.file > 0 {
+		need = max(need, b.configuration+min(limit/minHeadroomDivisor, maxMinHeadroom))
 	}
-	return Amount{Memory: min(b.configuration+file, limit/maxHeadroomDivisor)}
+	return Amount{Memory: min(need, limit/maxHeadroomDivisor)}
 }
 
 // freeForClients returns what is left for new connections that are not for gRPC.
