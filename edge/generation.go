@@ -76,9 +76,7 @@ func (g *generation) next(c *configs.Config) *generation {
 		reads: g.reads, callLoops: g.callLoops, slowClients: sync.OnceValue(limits.SlowClients), localPorts: sync.OnceValue(ports.Available),
 	}
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.Listeners))) {
-		for upstream, protocol := range c.Listeners[name].Protocols() {
-			next.protocols[upstream] = protocol
-		}
+		maps.Copy(next.protocols, c.Listeners[name].Protocols())
 	}
 	return next
 }

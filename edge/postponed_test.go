@@ -2,6 +2,7 @@ package edge
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -62,4 +63,22 @@ func TestAPostponedReloadIsRepeatedUnlessItsFileHasChanged(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestOnlyNewUpstreamsNeedMemoryInAReload(t *testing.T) {
+	upstreams := func(prefix string) string {
+		var text []byte
+		for i := range 100 {
+			text = fmt.Appendf(text, "  %s%d: {endpoints: [{address: ECHO}], health: {active: {type: none}}}\n", prefix, i)
+		}
+		return string(text)
+	}
+	h := startEdge(t, "admin: {bind: ''}\nlisteners: {l: {bind: 127.0.0.1:0, protocol: tcp, upstream: old0}}\nupstreams:\n"+upstreams("old"), Options{})
+	h.files = filecache.New(new(scarceMemory))
+	h.reloader.files = h.files
+	must.Succeed(t, h.Reload())
+	if err := h.rewrite("old", "new"); !errors.Is(err, watch.ErrPostponed) {
+		t.Error(err)
+	}
+	h.talk("l")
 }
