@@ -191,13 +191,14 @@ func (d *decodedIssuers) of(h unique.Handle[issuer]) [][]certificateID {
 func (i issuer) decode() [][]certificateID {
 	name, lists, _ := readElement([]byte(i.der))
 	var chains [][]certificateID
+	keys := i.keys
 	for _, list := range readElements(lists) {
 		chain := []certificateID{{issuer: string(canonicalName(name.full))}}
 		for parts := readElements(list.body); len(parts) >= 2; parts = parts[2:] {
 			chain = append(chain, certificateID{issuer: string(canonicalName(parts[1].full)), serial: decodeInteger(parts[0].full)})
 		}
 		for at := min(1, len(chain)-1); at < len(chain); at++ {
-			i.keys = i.keys[copy(chain[at].key[:], i.keys):]
+			keys = keys[copy(chain[at].key[:], keys):]
 		}
 		chains = append(chains, chain)
 	}
