@@ -165,7 +165,7 @@ func (e *Edge) inherit() error {
 	}
 	err := e.components.Add(e.declare()...)
 	if previous := e.options.Predecessor; err == nil && previous != nil {
-		e.incoming = &incomingHandover{previous: previous, current: &e.current, upgrades: e.upgrades, log: e.log}
+		e.incoming = &incomingHandover{previous: previous, current: &e.current, upgrades: e.upgrades, budget: e.relay.Budget(), log: e.log}
 		err = e.incoming.restore(e.components, &e.inheritedSockets)
 	}
 	return err

@@ -18,6 +18,7 @@ import (
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/ports"
 )
 
@@ -26,6 +27,7 @@ type incomingHandover struct {
 	previous *upgrade.Predecessor
 	current  *inForce
 	upgrades *upgrade.Tracker
+	budget   *budget.Budget
 	log      *slog.Logger
 
 	refresh  func(*handover.State) // restores the state that has changed during the upgrade
@@ -53,6 +55,9 @@ func (in *incomingHandover) restore(components *component.Set, inherited *socket
 	if err := components.Inherit(h); err != nil {
 		return err
 	}
+	if in.awaitsConnections() {
+		in.budget.Expect(h.Connections)
+	}
 	in.upgrades.Inherit(time.Now(), h.Version)
 	in.log.Info("taking over from the previous process", "its_version", h.Version, "sockets", len(h.Sockets))
 	return nil
@@ -77,6 +82,7 @@ func (in *incomingHandover) awaitsConnections() bool { return in != nil && in.re
 func (in *incomingHandover) run(ctx context.Context) {
 	if in.awaitsConnections() {
 		in.receiver.Run(ctx)
+		in.budget.Expect(0)
 		in.releaseNotifications(nil)
 		return
 	}
@@ -120,12 +126,14 @@ func (in *incomingHandover) adopt(m proxy.SavedConn, files []int) error {
 		}
 		return fmt.Errorf("this process has not offered to take over connections from listener %s to upstream %s", m.Listener, m.Upstream)
 	}
+	defer in.budget.Adopted()
 	return l.Adopt(proxy.Adoption{Saved: m, Pool: up.pool, Sources: up.sources, Files: files})
 }
 
 // complete is called when the connections have been handed over, before the previous process releases what only one process can have.
 func (in *incomingHandover) complete(f conns.Final) {
 	in.destinations = destinations{} // It must not keep what a reload removes.
+	in.budget.Expect(0)
 	in.restoreHooks(f.Hooks)
 	in.releaseNotifications(f.Notifying)
 	var latest *handover.State

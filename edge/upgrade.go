@@ -36,6 +36,9 @@ func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
 		options: o, state: handover.New(e.options.Version), life: e.life, current: &e.current, upgrades: e.upgrades, relay: e.relay,
 		fits: e.limits.FitsSuccessor, saveLatest: e.components.SaveAgain, log: e.log,
 	}
+	for _, l := range e.current.Load().listeners {
+		u.state.Connections += l.proxy.Stats().Active
+	}
 	if err := u.run(ctx); err != nil {
 		e.components.Resume()
 		e.upgrades.Fail(time.Now(), err)

@@ -22,6 +22,8 @@ type header struct {
 	Format  int      `json:"format"`
 	Version string   `json:"version"`
 	Sockets []Socket `json:"sockets"`
+
+	Connections int `json:"connections,omitempty"` // Those that were open when the upgrade began. Older versions do not say.
 }
 
 // Socket is a socket that the next process inherits.

@@ -41,6 +41,7 @@ type Budget struct {
 	fullSince  time.Time // when a measurement first found that no connection fits; zero if one does
 	short      bool      // that has lasted for answerAfter
 	answering  int64     // connections with OnlyToAnswer
+	expected   int64     // connections that the previous process has not handed over yet
 	hookUsers  int
 	waitingFor map[Waiter]Clients
 	queue      []*queued

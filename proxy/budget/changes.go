@@ -32,14 +32,32 @@ func (b *Budget) TakeForChange(n int64) bool {
 	return true
 }
 
-// headroom returns what new connections leave for changes.
+// Expect makes new connections leave the open files for n connections that an upgrade will bring. Otherwise clients that have waited for a
+// full process would take the place of those that are connected. The upgrade has checked the memory before it began.
+func (b *Budget) Expect(n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.expected = int64(n)
+	b.want()
+}
+
+// Adopted charges the files of a connection that has come from the previous process, like [Budget.Accepted].
+func (b *Budget) Adopted() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.expected = max(b.expected-1, 0)
+	b.accepted.Files += NoHooks.cost().Files
+	b.wantIfStale()
+}
+
+// headroom returns what new connections leave for changed files and for an upgrade.
 func (b *Budget) headroom() Amount {
 	limit, need := b.measured.Limit.Memory, b.configuration+b.file
 	need += need / 4 // Files tend to grow, and so does the memory of clients after they were accepted.
 	if b.file > 0 {
 		need = max(need, b.configuration+min(limit/minHeadroomDivisor, maxMinHeadroom))
 	}
-	return Amount{Memory: min(need, limit/maxHeadroomDivisor)}
+	return Amount{Memory: min(need, limit/maxHeadroomDivisor), Files: b.expected * NoHooks.cost().Files}
 }
 
 // freeForClients returns what is left for new connections that are not for gRPC.
