@@ -105,6 +105,9 @@ func (s *Store) Invalid(serverName string, now time.Time) *Expiry {
 	return nil
 }
 
+// AsksForCertificate reports whether clients are asked for a certificate.
+func (s *Store) AsksForCertificate() bool { return s.options.ClientAuth != None }
+
 // UpdateTicketKeys updates the ticket keys of a store that does not run.
 func (s *Store) UpdateTicketKeys() { s.maintain(time.Now()) }
 

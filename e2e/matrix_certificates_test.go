@@ -75,14 +75,15 @@ func stricterTLS(r *rig) {
 		client := r.mustServe(alice, reply)
 		r.configure(strings.Replace(config, change.old, change.new, 1))
 		_, warnings, _ := run(r.t, "reload", "--admin", r.admin)
+		counted := strings.Count(warnings, "would no longer admit 1 connected client") == 1 && strings.Contains(warnings, change.cause)
+		if counted == (r.key == "http") {
+			r.t.Errorf("%s: the reload says %q", change.new, warnings)
+		}
 		if r.requests {
 			r.wantStatus(client.ask(reply), r.denied)
-			r.awaitRecord(r.accessLogged, alice, change.reason, refusals[change.reason]+1)
 			refusals[change.reason]++
+			r.awaitRecord(r.accessLogged, alice, change.reason, refusals[change.reason])
 		} else {
-			if !strings.Contains(warnings, "would no longer admit 1 connected client") || !strings.Contains(warnings, change.cause) {
-				r.t.Errorf("%s: the reload says %q", change.new, warnings)
-			}
 			r.awaitProblem("clients_outdated", change.cause)
 			must.Succeed(r.t, client.ask(reply))
 			client.Close()

@@ -52,7 +52,7 @@ var allowed = map[string][]string{
 	"exhook":               {"balancer", "exhook/grpcrelay", "exhook/hook", "internal/problem", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/served", "proxy/group"},
 	"exhook/carrier":       {"exhook", "exhook/grpcrelay", "exhook/hook", "proxy/budget", "proxy/dial", "proxy/ports", "proxy/relay"},
 	"exhook/hook":          {"internal/atomicfile", "internal/editdistance", "internal/fileerror"},
-	"proxy":                {"balancer", "certs", "exhook/grpcrelay", "internal/freebind", "proxy/access", "proxy/accesslog", "proxy/admit", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/livemove", "proxy/mqtt", "proxy/ports", "proxy/proxyheader", "proxy/reach", "proxy/reason", "proxy/reconnect", "proxy/refused", "proxy/relay", "proxy/route", "proxy/served", "proxy/sniff", "proxy/takeover", "proxy/translate", "proxy/web", "proxy/ws", "proxy/group", "proxy/logins", "internal/problem"},
+	"proxy":                {"balancer", "certs", "exhook/grpcrelay", "internal/freebind", "proxy/access", "proxy/accesslog", "proxy/admit", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/livemove", "proxy/mqtt", "proxy/ports", "proxy/proxyheader", "proxy/reach", "proxy/reason", "proxy/reconnect", "proxy/refused", "proxy/relay", "proxy/route", "proxy/served", "proxy/sniff", "proxy/takeover", "proxy/translate", "proxy/web", "proxy/ws", "proxy/group", "proxy/logins", "internal/problem", "internal/numtext", "exhook/hook"},
 	"proxy/access":         {"proxy/forwarded", "proxy/proxyheader", "proxy/route"},
 	"proxy/group":          {"balancer", "proxy/admit"},
 	"proxy/forwarded":      {},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"os"
 	"reflect"
 	"slices"
@@ -17,7 +16,6 @@ import (
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/filecache"
-	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -116,11 +114,6 @@ func (r *reloader) load(components *component.Set, by trigger) (result admin.Rel
 	result = admin.Reload{Reloaded: true, Unchanged: !changed, Changes: configs.Changes(before, c)}
 	for _, p := range problems {
 		result.Warnings = append(result.Warnings, p.String())
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.Listeners)) {
-		for _, p := range problem.In(r.current.Load().listeners[name].proxy.Problem()) {
-			result.Warnings = append(result.Warnings, "warning: "+p.Message+"; "+p.Remedy)
-		}
 	}
 	details := []any{"trigger", string(by), "changed", changed}
 	if len(result.Changes) > 0 {

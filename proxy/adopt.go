@@ -95,7 +95,7 @@ func adoptCalls(c *conn, saved *SavedCalls, fd int) (relay.Pair, error) {
 		syscall.Close(fd)
 		return nil, errors.New("the listener does not serve gRPC")
 	}
-	gate := &callGate{conn: c, sender: sender{peer, c.client.extra, s.Identity}, home: home, counted: !varies}
+	gate := &callGate{conn: c, sender: sender{peer, c.client.extra, s.handshakeRules()}, home: home, counted: !varies}
 	return gate.serve(func(done func(relay.Result)) (relay.Pair, error) {
 		return home.Adopt(saved.Stream, fd, gate, &c.listener.bytes, done)
 	})

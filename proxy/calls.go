@@ -46,7 +46,7 @@ func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	s := g.conn.listener.settings.Load()
 	fields := h.Forwarded()
 	d, release, refused := g.conn.listener.decideRequest(s, &g.sender, &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()})
-	if why := g.needsHandshake(s, &d.Client, refused); why != "" && !g.conn.closing.Swap(true) {
+	if why := g.needsHandshake(s, &d.Client, refused); why != "" && g.endsForHandshake(h.Path(), refused) && !g.conn.closing.Swap(true) {
 		go g.conn.closeGracefully(why, 0) // A gate must not call its upstream.
 	}
 	if !g.counted {

@@ -69,8 +69,18 @@ func (s *setup) setClient(client *access.Client) {
 // sender is who sends the requests or calls of a connection.
 type sender struct {
 	peer      access.Peer
-	handshake *extra         // nil if the requests are only redirected to TLS
-	identity  certs.Identity // The setting at the time of the handshake.
+	handshake *extra // nil if the requests are only redirected to TLS
+	handshakeRules
+}
+
+// handshakeRules are the settings at the time of a handshake that a later decision needs.
+type handshakeRules struct {
+	identity certs.Identity
+	asked    bool // The client was asked for a certificate.
+}
+
+func (s *Settings) handshakeRules() handshakeRules {
+	return handshakeRules{s.Identity, s.Certificates != nil && s.Certificates.AsksForCertificate()}
 }
 
 // detachSender returns the sender of a connection with many requests or calls. A load balancer's certificate is no longer shown.
@@ -80,7 +90,7 @@ func (s *setup) detachSender() sender {
 		s.setClient(&client)
 	}
 	s.peer.Detach()
-	return sender{s.peer, s.client.extra, s.settings.Identity}
+	return sender{s.peer, s.client.extra, s.settings.handshakeRules()}
 }
 
 // decideRequest gets the access decision for one HTTP request or gRPC call. Behind a load balancer the request counts as a

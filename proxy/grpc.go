@@ -29,7 +29,7 @@ func (grpcHandler) serve(s *setup) error {
 	if s.pending.Canceled() {
 		return &refusal{status: 503}
 	}
-	identity := s.settings.Identity
+	rules := s.settings.handshakeRules()
 	s.renewSettings()
 	l := s.listener
 	home, varies := s.settings.callsOf(&s.peer, s.isForwarder())
@@ -41,7 +41,7 @@ func (grpcHandler) serve(s *setup) error {
 		}
 	}
 	gate, client := &callGate{conn: s.conn, sender: s.detachSender(), home: home, counted: !varies}, s.stream.conn
-	gate.identity = identity // A reload may have come since the handshake.
+	gate.handshakeRules = rules // A reload may have come since the handshake.
 	return s.serve(func() (relay.Pair, error) {
 		client.SetDeadline(time.Time{})
 		return gate.serve(func(done func(relay.Result)) (relay.Pair, error) { return home.Add(client, gate, &l.bytes, done) })

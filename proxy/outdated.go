@@ -2,10 +2,15 @@ package proxy
 
 import (
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -32,6 +37,12 @@ func (from *sender) needsHandshake(s *Settings, client *access.Client, refused *
 		return reason.TLSOutdated
 	}
 	return ""
+}
+
+// endsForHandshake reports whether the connection of a call is closed when it needs a new handshake. After a failed handshake, EMQX does not
+// connect again until its exhook is restarted. So its connection stays if that would fail, and works again once the settings are restored.
+func (from *sender) endsForHandshake(path string, refused *refusal) bool {
+	return !hook.InService(path) || refused == nil || !from.asked
 }
 
 // recountOutdated is how often outdated clients are counted while there are any. Each count visits all connections.
@@ -68,44 +79,46 @@ func (l *Listener) Problem() error {
 }
 
 func (l *Listener) countOutdated(s *Settings) error {
-	var total int
-	var commonest string
-	byCause := make(map[string]int)
+	byCause, total, callers := make(map[string]int), 0, 0
 	for c := range l.conns.each {
-		if cause := c.outdatedBy(s); cause != "" {
-			total++
-			if byCause[cause]++; byCause[cause] > byCause[commonest] {
-				commonest = cause
+		if cause, calls := c.outdatedBy(s); cause != "" {
+			byCause[cause]++
+			if total++; calls {
+				callers++
 			}
 		}
 	}
 	if total == 0 {
 		return nil
 	}
-	clients := fmt.Sprintf("%d connected clients", total)
-	if total == 1 {
-		clients = "1 connected client"
+	causes := slices.Sorted(maps.Keys(byCause))
+	for i, cause := range causes {
+		if len(causes) > 1 {
+			causes[i] = fmt.Sprintf("for %d, %s", byCause[cause], cause)
+		}
 	}
-	if len(byCause) > 1 {
-		commonest = fmt.Sprintf("for %d of them, %s", byCause[commonest], commonest)
+	text := fmt.Sprintf("listener %s would no longer admit %s: %s", l.name, numtext.Count(total, "connected client"), strings.Join(causes, "; "))
+	if callers > 0 {
+		text += fmt.Sprintf("; calls are refused on %s, including any hooks of EMQX", numtext.Count(callers, "gRPC connection"))
 	}
-	return problem.New(problem.ClientsOutdated, "listener "+l.name, fmt.Sprintf("listener %s would no longer admit %s: %s", l.name, clients, commonest))
+	return problem.New(problem.ClientsOutdated, "listener "+l.name, text)
 }
 
-// outdatedBy returns why the settings would refuse the client's handshake, or "". Connections with requests or calls are left out, because
-// the next one ends them.
-func (c *conn) outdatedBy(s *Settings) string {
+// outdatedBy returns why the settings would refuse the client's handshake, or "". HTTP connections count only once they carry a WebSocket,
+// because they are short otherwise.
+func (c *conn) outdatedBy(s *Settings) (cause string, calls bool) {
 	c.mu.Lock()
+	_, own := c.traffic().lease()
 	p, x, served := c.client.protocol(), c.client.extra, c.phase >= phaseServed
 	c.mu.Unlock()
-	if !served || p.requests || p.calls || c.closing.Load() {
-		return ""
+	if !served || p.requests && !own || c.closing.Load() {
+		return "", false
 	}
 	if r := s.admitsHandshake(x); r != nil {
-		return r.err.Error()
+		return r.err.Error(), p.calls
 	}
 	if s.NeedsIdentity && !x.tls.verified && x.reported == nil {
-		return "the client has sent no certificate, which tls.identity now requires"
+		return "the client has sent no certificate, which tls.identity now requires", p.calls
 	}
-	return ""
+	return "", false
 }

@@ -81,7 +81,7 @@ var kinds = map[Kind]struct {
 	RequestsFailing:     {Critical, brief, "see mqedge refused and the application's log"},
 	ClientsWaiting:      {Warning, steady, "if the endpoints can take more, raise connect_rate or tls.full_handshakes"},
 	ClientsReconnecting: {Warning, 0, "mqedge reconnects lists them, and shows whether devices share a client id"},
-	ClientsOutdated:     {Warning, 0, "they stay connected, but their next connection may be refused; restore the TLS settings or the CA if that is not intended"},
+	ClientsOutdated:     {Warning, 0, "restore the TLS settings or the CA if that is not intended; MQTT clients stay connected meanwhile"},
 
 	NoEndpoint:            {Critical, brief, "start an endpoint, check the network and the discovery, or end a drain with mqedge enable"},
 	EndpointDown:          {Warning, brief, "check the server and the network to it, or remove the endpoint if it was retired"},
