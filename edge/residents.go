@@ -77,6 +77,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "cluster", Value: r.cluster, Stateless: "what it shares is in the store of records"},
 		{Name: "relay", Value: r.relay, Stateless: "its connections are handed over one by one, after the state"},
 		{Name: "limits", Value: r.limits, Stateless: "each process measures its own memory and files"},
+		{Name: "files", Value: r.files, Stateless: "the next process parses the files itself"},
 		{Name: "acme answers", Value: &r.answers, Stateless: "an order that is in progress starts again, with new challenges"},
 		{Name: "proxy metrics", Value: r.proxyMetrics, Stateless: "Prometheus expects the counters of a new process to start at zero"},
 	}
