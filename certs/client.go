@@ -78,7 +78,7 @@ func (s *ClientStore) ClientConfig(serverName string) *tls.Config {
 		config.GetClientCertificate = s.clientCertificate
 	}
 	if s.options.Legacy {
-		config.CipherSuites = legacySuites()
+		config.CipherSuites = CipherSuites(DefaultSuites, LegacySuites)
 	}
 	m.rule.applyTo(config)
 	return config

@@ -19,24 +19,6 @@ func checkFIPS(exceptions bool) error {
 	return nil
 }
 
-// legacySuites returns the cipher suites that OpenSSL supports by default and crypto/tls does not: those with CBC and SHA-256, and those
-// with RSA key exchange. The others are included, and preferred by crypto/tls.
-func legacySuites() []uint16 {
-	var ids []uint16
-	for _, suite := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
-		if slices.Contains(suite.SupportedVersions, tls.VersionTLS12) && !slices.Contains(brokenSuites, suite.ID) {
-			ids = append(ids, suite.ID)
-		}
-	}
-	return ids
-}
-
-// brokenSuites use RC4 and 3DES, which OpenSSL leaves out, too.
-var brokenSuites = []uint16{
-	tls.TLS_RSA_WITH_RC4_128_SHA, tls.TLS_ECDHE_ECDSA_WITH_RC4_128_SHA, tls.TLS_ECDHE_RSA_WITH_RC4_128_SHA,
-	tls.TLS_RSA_WITH_3DES_EDE_CBC_SHA, tls.TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA,
-}
-
 // unsignedSuites are the legacy suites with RSA key exchange, in which the server signs nothing.
 func unsignedSuites() []uint16 {
 	return []uint16{

@@ -16,10 +16,11 @@ type Options struct {
 	// an ECDSA one is preferred if the client supports it.
 	Certificates []KeyPair
 
-	MinVersion, MaxVersion uint16   // zero: TLS 1.2 and the newest one
-	CipherSuites           []uint16 // up to TLS 1.2; those of TLS 1.3 are not configurable
-	ALPN                   []string // in order of preference; a client that only offers others is refused
-	AcceptUnknownALPN      bool     // instead, treat such a client as one that offers none
+	MinVersion, MaxVersion uint16        // zero: TLS 1.2 and the newest one
+	CipherSuites           []uint16      // up to TLS 1.2; those of TLS 1.3 are not configurable
+	Curves                 []tls.CurveID // The groups for key exchange.
+	ALPN                   []string      // in order of preference; a client that only offers others is refused
+	AcceptUnknownALPN      bool          // instead, treat such a client as one that offers none
 
 	// Challenge returns the certificate that answers the question of a CA for a server name (RFC 8737), or nil. It must not block.
 	// Nil: such questions are treated like other handshakes.
@@ -39,6 +40,9 @@ type Options struct {
 	// CipherSuites is set, and client certificates that name their issuer in another string type, have only a hardware name in a critical
 	// subject alternative name, are signed with SHA-1 or have a negative serial number. The last needs GODEBUG=x509negativeserial=1.
 	Legacy bool
+
+	// NoTickets turns session tickets off, and with them all resumption.
+	NoTickets bool
 
 	// TicketKeysFile contains up to four secrets of 32 bytes, one per line in base64. Ticket keys are derived from them instead of being
 	// taken from Tickets, so that sessions resume with every store that has the file and the same rules for client certificates, including

@@ -163,12 +163,15 @@ func (s *Store) load(log *slog.Logger) (*material, error) {
 		MaxVersion: o.MaxVersion,
 		NextProtos: o.ALPN,
 		ClientAuth: o.ClientAuth.mode(),
+
+		CurvePreferences:       o.Curves,
+		SessionTicketsDisabled: o.NoTickets,
 	}}
 	switch {
 	case len(o.CipherSuites) > 0: // empty but not nil would mean none
 		m.config.CipherSuites = o.CipherSuites
 	case o.Legacy:
-		m.config.CipherSuites = legacySuites()
+		m.config.CipherSuites = CipherSuites(DefaultSuites, LegacySuites)
 	}
 	if err := m.loadCertificates(s.present(o.Certificates), log); err != nil {
 		return nil, err

@@ -129,7 +129,7 @@ func (c *checker) hashOfCalls(u *Upstream, path string) {
 
 // grpcListener checks settings that do not apply to gRPC.
 func (c *checker) grpcListener(l *Listener, path string) {
-	if l.TLS != nil && len(l.TLS.ALPN) > 0 && !slices.Contains(l.TLS.ALPN, "h2") {
+	if l.TLS != nil && len(l.TLS.NamedALPN()) > 0 && !slices.Contains(l.TLS.ALPN, "h2") {
 		c.errorf(path+".tls.alpn", "gRPC needs h2 in this list: add it, or remove the list")
 	}
 	if l.IdleTimeout != c.normalListener.IdleTimeout {

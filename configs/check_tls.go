@@ -10,6 +10,14 @@ import (
 	"github.com/mqedge/mqedge/internal/editdistance"
 )
 
+// AnyALPN in [TLS].ALPN accepts clients that offer only other protocols, as if they offered none.
+const AnyALPN = "any"
+
+// NamedALPN returns a copy of ALPN without [AnyALPN].
+func (t *TLS) NamedALPN() []string {
+	return slices.DeleteFunc(slices.Clone(t.ALPN), func(name string) bool { return name == AnyALPN })
+}
+
 func (c *checker) tls(t *TLS, path string) {
 	for i, certificate := range t.Certificates {
 		at := fmt.Sprintf("%s.certificates[%d]", path, i)
@@ -24,7 +32,7 @@ func (c *checker) tls(t *TLS, path string) {
 	c.tlsVersions(t, path)
 	for i, name := range t.CipherSuites {
 		insecure := slices.ContainsFunc(tls.InsecureCipherSuites(), func(s *tls.CipherSuite) bool { return s.Name == name })
-		if insecure {
+		if insecure || name == certs.LegacySuites {
 			c.warnf(fmt.Sprintf("%s.cipher_suites[%d]", path, i), "%s is insecure: keep it only for devices that support no secure suite",
 				name)
 		}
@@ -39,7 +47,9 @@ func (c *checker) tls(t *TLS, path string) {
 		c.warnf(path+".identity", "makes mqedge refuse clients without a certificate, although client_auth is request: "+
 			"serve those clients on another listener")
 	}
-	if t.TicketKeysFile != "" {
+	if t.TicketKeysFile != "" && !t.SessionTickets {
+		c.warnf(path+".ticket_keys_file", "has no effect with session_tickets false: remove it")
+	} else if t.TicketKeysFile != "" {
 		c.ticketKeys(t.TicketKeysFile, path+".ticket_keys_file")
 	}
 }
@@ -120,9 +130,9 @@ func (c *checker) upstreamTLS(t *UpstreamTLS, path string) {
 
 const exampleSuite = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"
 
-// checkSuite accepts cipher suites that can be selected: those up to TLS 1.2. The word default stands for the secure ones.
+// checkSuite accepts cipher suites that can be selected: those up to TLS 1.2. The words default and legacy stand for several.
 func checkSuite(name string) error {
-	if name == "default" {
+	if name == certs.DefaultSuites || name == certs.LegacySuites {
 		return nil
 	}
 	var can, cannot []string

@@ -101,13 +101,16 @@ type TLS struct {
 	ACME              *ACME         `yaml:"acme"` // nil: certificates come from files alone
 	MinVersion        string        `yaml:"min_version" default:"1.2" one_of:"1.0 1.1 1.2 1.3"`
 	MaxVersion        string        `yaml:"max_version" one_of:"- 1.0 1.1 1.2 1.3"` // "": the newest there is
-	CipherSuites      []string      `yaml:"cipher_suites" kind:"suite"`             // "default": the secure ones
+	CipherSuites      []string      `yaml:"cipher_suites" kind:"suite"`             // Also the words "default" and "legacy".
+	Curves            []string      `yaml:"curves" one_of:"x25519 secp256r1 secp384r1 secp521r1 X25519MLKEM768"`
 	ClientAuth        string        `yaml:"client_auth" default:"none" one_of:"none request require"`
 	ClientCAFile      string        `yaml:"client_ca_file" kind:"file"`
 	ClientCRLFile     string        `yaml:"client_crl_file" kind:"file"`
 	ClientExpiryGrace time.Duration `yaml:"client_expiry_grace"`                                                    // 0: expired certificates are refused
 	Identity          string        `yaml:"identity" one_of:"- cn serial subject sha256 san_uri san_dns san_email"` // "": the common name, which may be missing
 	ALPN              []string      `yaml:"alpn" kind:"alpn"`
+	MaxRecordSize     int64         `yaml:"max_record_size" default:"4000" kind:"size" min:"64" max:"16KiB"`
+	SessionTickets    bool          `yaml:"session_tickets" default:"true"`
 	TicketKeysFile    string        `yaml:"ticket_keys_file" kind:"file"` // "": keys in memory; made when it is not there
 	FullHandshakes    Rate          `yaml:"full_handshakes"`
 	Legacy            bool          `yaml:"legacy"` // accept what OpenSSL accepts and crypto/tls rejects

@@ -150,7 +150,7 @@ func kindTexts() map[string]string {
 		"bind": "host:port", "bind_ip": "IP:port", "address": "host:port", "announced": ":port or IP:port", "advertise": "host or host:port",
 		"host": "a host name or an address", "path": "a URL path such as /status",
 		"source": "an address of this host", "resolver": "IP:port",
-		"suite": "the IANA name of a cipher suite, or default", "hook": "the name of a hook, such as client.authenticate",
+		"suite": "the IANA name of a cipher suite, default or legacy", "hook": "the name of a hook, such as client.authenticate",
 		"notification": "the name of a hook whose response EMQX ignores, such as client.connected", "service": "a name",
 		"object": "a Kubernetes object name", "service_port": "the name or the number of a port",
 		"authority": "host or host:port",

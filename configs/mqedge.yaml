@@ -136,8 +136,9 @@ listeners:
       min_version: "1.2"            # The oldest TLS version to accept. "1.0" and "1.1" are insecure: use them only for old devices.
       max_version: ""               # The newest TLS version to accept. "" is TLS 1.3.
       # The cipher suites for TLS 1.2 and older. Those of TLS 1.3 are always enabled. An empty list, or the item default, stands for the
-      # secure suites.
+      # secure suites. The item legacy stands for those with RSA key exchange or with CBC and SHA-256, which are insecure.
       cipher_suites: []
+      curves: []                    # The groups for key exchange. An empty list allows all that mqedge supports.
       # Whether clients need a certificate: none, request or require. request verifies a certificate only if the client sends one.
       client_auth: none
       client_ca_file: ""            # A PEM file with the CAs that sign client certificates.
@@ -147,9 +148,14 @@ listeners:
       # san_uri, san_dns or san_email. A client is refused unless its certificate has exactly one usable value in that field. "" uses the
       # common name, and refuses no client because of it.
       identity: ""
-      # The ALPN protocols in order of preference, such as mqtt. A client that offers only other protocols is refused. A client that does
-      # not use ALPN is accepted.
+      # The ALPN protocols in order of preference, such as mqtt. A client that offers only other protocols is refused, unless the list has
+      # the item any. A client that does not use ALPN is accepted.
       alpn: []
+      # The maximum amount of data in a TLS record to a client. Lower it for devices with small buffers that cannot ask for a limit.
+      max_record_size: 4000
+      # Whether clients can resume their TLS sessions. Turn it off only if devices fail on session tickets, because every connection then
+      # needs a full handshake.
+      session_tickets: true
       # A file with the keys for TLS session tickets. It lets clients resume sessions after a restart, and on other edges with the same
       # file. If it is missing, it is created with mode 0600. "" keeps the keys in memory.
       ticket_keys_file: ""

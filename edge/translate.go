@@ -36,20 +36,11 @@ func tlsVersion(s string) uint16 {
 	return 0
 }
 
-func cipherSuites(names []string) []uint16 {
-	var ids []uint16
-	for _, suite := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
-		if slices.Contains(names, suite.Name) || !suite.Insecure && slices.Contains(names, "default") {
-			ids = append(ids, suite.ID)
-		}
-	}
-	return ids
-}
-
 func certOptions(protocol string, t *configs.TLS) certs.Options {
 	o := certs.Options{
 		MinVersion: tlsVersion(t.MinVersion), MaxVersion: tlsVersion(t.MaxVersion),
-		CipherSuites: cipherSuites(t.CipherSuites), ALPN: t.ALPN,
+		CipherSuites: certs.CipherSuites(t.CipherSuites...), Curves: certs.Curves(t.Curves...),
+		ALPN: t.NamedALPN(), AcceptUnknownALPN: slices.Contains(t.ALPN, configs.AnyALPN), NoTickets: !t.SessionTickets,
 		ClientCAFile: t.ClientCAFile, ClientCRLFile: t.ClientCRLFile,
 		TicketKeysFile: t.TicketKeysFile, Identity: certs.Identity(t.Identity),
 		ExpiryGrace: t.ClientExpiryGrace, Legacy: t.Legacy,
@@ -62,7 +53,7 @@ func certOptions(protocol string, t *configs.TLS) certs.Options {
 	}
 	if protocol == string(proxy.Auto) {
 		// Browsers offer both versions of HTTP, and can open a WebSocket only with the older one. So h2 is the last choice.
-		own := slices.DeleteFunc(slices.Clone(t.ALPN), func(name string) bool { return name == "h2" })
+		own := slices.DeleteFunc(o.ALPN, func(name string) bool { return name == "h2" })
 		o.ALPN, o.AcceptUnknownALPN = append(own, "http/1.1", "mqtt", "h2"), true
 	}
 	for _, c := range t.Certificates {

@@ -29,6 +29,7 @@ func (s *setup) handshake() error {
 	if p.mqtt() || p.name == Auto { // the CONNACK, at least, will be written
 		stream.DelayTicket()
 	}
+	stream.LimitRecords(settings.MaxRecordSize)
 	s.stream.awaited.begin()
 	secure, state, err := s.listener.relay.Handshake(stream, settings.TLS, full)
 	s.stream.awaited.end()

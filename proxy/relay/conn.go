@@ -29,8 +29,9 @@ type Conn struct {
 	unread    []byte      // received but not yet consumed
 	handshake *transcript // during a handshake, and until the record switch
 
-	socket socket         // with loops
-	ticket *delayedTicket // nil = not delayed
+	socket     socket         // with loops
+	ticket     *delayedTicket // nil = not delayed
+	maxPayload uint16         // See LimitRecords.
 
 	// For a connection of Go's netpoller, which may be passed to a loop:
 	tcp     *net.TCPConn // nil if socket is used

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 
 	"github.com/mqedge/mqedge/proxy/relay/record"
@@ -91,7 +92,7 @@ func (h hello) newestVersion() (newest uint16) {
 }
 
 const (
-	// devicePayload is the maximum payload of records to clients. Many devices have a buffer of 4 KiB and cannot ask for
+	// devicePayload is the default for the payload of records to clients. Many devices have a buffer of 4 KiB and cannot ask for
 	// smaller records. This leaves room for what the cipher suites add: at most 85 bytes, with AES-CBC and SHA-384.
 	devicePayload = 4000
 
@@ -102,13 +103,13 @@ const (
 	minRecordSize        = 64 // a client must not ask for less
 )
 
-// maxPayload returns how much payload a record to the client that sent h may have.
-func (h hello) maxPayload(version uint16) int {
+// maxPayload returns how much payload a record to the client that sent h may have. configured may be 0.
+func (h hello) maxPayload(version, configured uint16) int {
 	asked := h.askedSize()
 	if version == tls.VersionTLS13 {
 		asked-- // the encrypted type of the record counts as well (RFC 8449 section 4)
 	}
-	return min(asked, devicePayload)
+	return min(asked, int(cmp.Or(configured, devicePayload)))
 }
 
 // askedSize returns the maximum record size that the client asks for, or else that of TLS. crypto/tls knows neither of the

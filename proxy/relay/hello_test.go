@@ -53,10 +53,10 @@ func TestRecordsAreAsSmallAsAClientAsks(t *testing.T) {
 		if c.hello == nil {
 			received = nil
 		}
-		if n := received.maxPayload(tls.VersionTLS12); n != c.tls12 {
+		if n := received.maxPayload(tls.VersionTLS12, 0); n != c.tls12 {
 			t.Errorf("%s: %d bytes in TLS 1.2, want %d", what, n, c.tls12)
 		}
-		if n := received.maxPayload(tls.VersionTLS13); n != c.tls13 {
+		if n := received.maxPayload(tls.VersionTLS13, 0); n != c.tls13 {
 			t.Errorf("%s: %d bytes in TLS 1.3, want %d", what, n, c.tls13)
 		}
 	}

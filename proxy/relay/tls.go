@@ -19,6 +19,10 @@ type TLS struct {
 	err   error  // what follows plain
 }
 
+// LimitRecords sets the maximum payload of the records that are sent after [Relay.Handshake], up to [record.MaxPayload]. A client can ask
+// for less. 0 means a size that suits most devices.
+func (c *Conn) LimitRecords(payload int) { c.maxPayload = uint16(payload) }
+
 // Handshake performs the server's part of a TLS handshake over c, within the deadline of c. The returned connection
 // replaces c: a [*TLS] if the relay has loops and package record supports the cipher suite, else a [*StdTLS]. Its records
 // are as small as the client needs them. After an error, the state has the server name that the client asked for, and its
@@ -42,7 +46,7 @@ func (r *Relay) Handshake(c *Conn, config *tls.Config, full func() error) (net.C
 		state.ServerName = cmp.Or(state.ServerName, ServerName(t.received))
 		return std, state, err
 	}
-	limit := t.received.maxPayload(state.Version)
+	limit := t.received.maxPayload(state.Version, c.maxPayload)
 	if h.secrets != nil {
 		if rec := h.secrets.switchRecords(state, t, false); rec != nil {
 			rec.LimitPayload(limit)

@@ -1,0 +1,49 @@
+package certs
+
+import (
+	"crypto/tls"
+	"slices"
+)
+
+// Words that stand for several cipher suites.
+const (
+	DefaultSuites = "default" // The secure ones, which crypto/tls enables by default.
+	LegacySuites  = "legacy"  // Those that only OpenSSL enables by default: CBC with SHA-256, and RSA key exchange.
+)
+
+// CipherSuites returns the suites for TLS 1.2 and older that IANA names and the words above stand for. It ignores other names.
+func CipherSuites(names ...string) []uint16 {
+	var ids []uint16
+	for _, suite := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
+		group := DefaultSuites
+		if slices.Contains(brokenSuites, suite.ID) {
+			group = suite.Name
+		} else if suite.Insecure {
+			group = LegacySuites
+		}
+		if slices.Contains(suite.SupportedVersions, tls.VersionTLS12) && (slices.Contains(names, suite.Name) || slices.Contains(names, group)) {
+			ids = append(ids, suite.ID)
+		}
+	}
+	return ids
+}
+
+// brokenSuites use RC4 and 3DES, which OpenSSL leaves out, too.
+var brokenSuites = []uint16{
+	tls.TLS_RSA_WITH_RC4_128_SHA, tls.TLS_ECDHE_ECDSA_WITH_RC4_128_SHA, tls.TLS_ECDHE_RSA_WITH_RC4_128_SHA,
+	tls.TLS_RSA_WITH_3DES_EDE_CBC_SHA, tls.TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA,
+}
+
+// Curves returns the groups for key exchange with these IANA names. It ignores other names.
+func Curves(names ...string) []tls.CurveID {
+	known := map[string]tls.CurveID{
+		"x25519": tls.X25519, "secp256r1": tls.CurveP256, "secp384r1": tls.CurveP384, "secp521r1": tls.CurveP521, "X25519MLKEM768": tls.X25519MLKEM768,
+	}
+	var ids []tls.CurveID
+	for _, name := range names {
+		if id, ok := known[name]; ok {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
