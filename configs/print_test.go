@@ -121,7 +121,6 @@ upstreams:
   emqx:
     balance: hash
     tls: {}
-    #tries: 5 # as before
     endpoints:
       - {address: 10.0.0.1:1883, weight: 2}
       - {address: 10.0.0.2:1883} # the other
@@ -130,7 +129,6 @@ upstreams:
 `
 	got := cfg.Short(map[string]string{
 		"listeners.mqtts": "nginx.conf:7", "listeners.mqtts.idle_timeout": "in silence", "upstreams.emqx.endpoints[1]": "the other",
-		"upstreams.emqx.#tries": "5 # as before", "upstreams.emqx.#balance": "not suggested, since there is a value",
 	})
 	if text := strings.ReplaceAll(string(got), dir, "DIR"); text != want {
 		t.Errorf("got\n%s\nwant\n%s", text, want)

@@ -18,8 +18,7 @@ import (
 const shortWidth = 100
 
 // Short returns the configuration as a person would write it: only values that differ from the defaults, with comments. A comment is one
-// line without the #. Its key is the path of the value beside which it stands, such as "upstreams.emqx.tries". If the last part of the path
-// begins with #, as in "upstreams.emqx.#tries", the comment is a value for a key that has its default, and the line is commented out. Parsing
+// line without the #. Its key is the path of the value beside which it stands, such as "upstreams.emqx.tries". Parsing
 // the result returns an equal Config. A long list that several sections have is written once, with an anchor.
 func (c *Config) Short(comments map[string]string) []byte {
 	w := shortWriter{comments: comments, commented: map[string]bool{}, defaults: knownDefaults{}, lists: map[string]*longList{}, anchors: map[string]int{}}
@@ -92,9 +91,6 @@ func (w *shortWriter) section(v, normal reflect.Value, path string, depth int) {
 		value, usual := v.Field(f.index), normal.Field(f.index)
 		_, required := f.tag.Lookup("required")
 		if !required && reflect.DeepEqual(value.Interface(), usual.Interface()) {
-			if suggested := w.comments[join(path, "#"+f.key)]; suggested != "" {
-				w.line("#"+f.key+": "+suggested, "", depth)
-			}
 			continue
 		}
 		if depth == 0 && w.out.Len() > 0 {

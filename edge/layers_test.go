@@ -85,10 +85,10 @@ var allowed = map[string][]string{
 	"certs/rsasign":        {},
 	"certs/acme":           {"internal/atomicfile", "internal/fileerror", "internal/watch", "certs"},
 	"configs":              {"internal/filecache", "internal/listfile", "internal/watch", "certs", "internal/editdistance", "internal/fileerror", "internal/wordwrap", "proxy/forwarded", "proxy/route", "internal/textfile"},
-	"configs/convert":      {"configs", "proxy/route"},
+	"configs/convert":      {"certs", "configs", "proxy/route"},
 	"configs/golden":       {"certs/ca", "configs", "configs/convert", "internal/must"}, // for tests
 	"configs/haproxy":      {"configs", "configs/convert", "internal/fileerror", "proxy/route", "internal/textfile"},
-	"configs/nginx":        {"configs", "configs/convert", "internal/fileerror", "proxy/route", "internal/textfile"},
+	"configs/nginx":        {"certs", "configs", "configs/convert", "internal/fileerror", "proxy/route", "internal/textfile"},
 	"discovery":            {"balancer"},
 	"discovery/announce":   {"balancer", "balancer/probe", "discovery/docker", "discovery/gossip", "proxy/dial"},
 	"discovery/dns":        {"balancer", "internal/problem"},

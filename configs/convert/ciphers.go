@@ -2,94 +2,112 @@ package convert
 
 import (
 	"crypto/tls"
-	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/mqedge/mqedge/configs"
 )
 
-// SuggestCipherSuites adds a commented line with the cipher suites that a cipher string of OpenSSL allows, if some of them are off by default.
-// The comments are those of the listener with t, and origin is where the string is from. It returns the text of a note about the string.
-func SuggestCipherSuites(t *configs.TLS, text, origin string, comments map[string]string) string {
-	names := insecureSuites(text)
-	if names == nil || t.MinVersion == "1.3" {
-		return "mqedge enables the secure cipher suites by default: nothing to set"
-	}
-	comments[".tls.#cipher_suites"] = fmt.Sprintf("[default, %s] # for old devices, from %s", strings.Join(names, ", "), origin)
-	return "only the secure cipher suites are enabled; if old devices need the others, uncomment cipher_suites in the result"
-}
-
-// insecureSuites returns the suites that a cipher string of OpenSSL allows and mqedge does not by default, by the names that mqedge uses.
-func insecureSuites(text string) []string {
-	states := make([]cipherState, len(suites))
-	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(": ,;", r) }) {
-		operation, class := byte('='), item
-		if strings.ContainsRune("!-+", rune(item[0])) {
-			operation, class = item[0], item[1:]
-		}
-		for i, suite := range suites {
-			if !suite.in(class) || states[i] == cipherBanned {
-				continue
-			}
-			switch operation {
-			case '!':
-				states[i] = cipherBanned
-			case '-':
-				states[i] = cipherOff
-			case '=': // + only changes the order
-				states[i] = cipherOn
-			}
-		}
-	}
-	var names []string
-	for i, suite := range suites {
-		if states[i] == cipherOn {
-			names = append(names, tls.CipherSuiteName(suite.id))
-		}
-	}
-	return names
-}
-
-type cipherState int
-
-const (
-	cipherOff cipherState = iota
-	cipherOn
-	cipherBanned // and cannot be added again
-)
-
-// cipherSuite is a suite with the words that select it in a cipher string: OpenSSL's name and classes.
+// cipherSuite is a suite of TLS 1.2 as OpenSSL knows it.
 type cipherSuite struct {
-	id    uint16
-	words string
+	name  string
+	words []string // The name, and the classes that select it in a cipher string.
+	id    uint16   // 0 if an import cannot enable it
 }
 
 // in reports whether the suite is in a class, or in all of several that are joined by +.
 func (s cipherSuite) in(class string) bool {
-	words := strings.Fields(s.words)
 	for part := range strings.SplitSeq(class, "+") {
-		if !slices.Contains(words, part) {
+		if !slices.Contains(s.words, part) {
 			return false
 		}
 	}
 	return true
 }
 
-const (
-	common   = " ALL DEFAULT PROFILE=SYSTEM HIGH "
-	byECDSA  = " ECDHE EECDH kECDHE kEECDH ECDH aECDSA ECDSA " + common
-	byRSA    = " ECDHE EECDH kECDHE kEECDH ECDH aRSA " + common
-	keyByRSA = " kRSA RSA aRSA " + common
-)
+// selectSuites returns the suites that a cipher string of OpenSSL enables: see openssl-ciphers(1).
+func selectSuites(text string) []cipherSuite {
+	suites := opensslSuites()
+	on, banned := make([]bool, len(suites)), make([]bool, len(suites))
+	// Security levels are applied last, wherever they are written. They have the same effect as these bans.
+	const strong = ":!kRSA:!SHA1:!AES128:!ARIA128:!CAMELLIA128:"
+	levels := strings.NewReplacer("@SECLEVEL=3", ":!kRSA:", "@SECLEVEL=4", strong, "@SECLEVEL=5", strong, "@", ":@")
+	for item := range strings.FieldsFuncSeq(levels.Replace(text), func(r rune) bool { return strings.ContainsRune(": ,;", r) }) {
+		operation, class := byte('='), item
+		if strings.ContainsRune("!-+", rune(item[0])) {
+			operation, class = item[0], item[1:]
+		}
+		for i, suite := range suites {
+			if operation != '+' && suite.in(class) && !banned[i] { // + only changes the order.
+				on[i], banned[i] = operation == '=', operation == '!'
+			}
+		}
+	}
+	var selected []cipherSuite
+	for i, suite := range suites {
+		if on[i] {
+			selected = append(selected, suite)
+		}
+	}
+	return selected
+}
 
-// suites are those that crypto/tls supports and does not enable by default, without RC4 and 3DES: OpenSSL has left them out for long.
-var suites = []cipherSuite{
-	{tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, "ECDHE-ECDSA-AES128-SHA256 AES AES128 SHA256 TLSv1.2" + byECDSA},
-	{tls.TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, "ECDHE-RSA-AES128-SHA256 AES AES128 SHA256 TLSv1.2" + byRSA},
-	{tls.TLS_RSA_WITH_AES_128_GCM_SHA256, "AES128-GCM-SHA256 AESGCM AES AES128 TLSv1.2" + keyByRSA},
-	{tls.TLS_RSA_WITH_AES_256_GCM_SHA384, "AES256-GCM-SHA384 AESGCM AES AES256 TLSv1.2" + keyByRSA},
-	{tls.TLS_RSA_WITH_AES_128_CBC_SHA256, "AES128-SHA256 AES AES128 SHA256 TLSv1.2" + keyByRSA},
-	{tls.TLS_RSA_WITH_AES_128_CBC_SHA, "AES128-SHA AES AES128 SHA SHA1 SSLv3" + keyByRSA},
-	{tls.TLS_RSA_WITH_AES_256_CBC_SHA, "AES256-SHA AES AES256 SHA SHA1 SSLv3" + keyByRSA},
+// opensslSuites returns the suites that need an RSA or ECDSA certificate. Each is a key exchange and a cipher.
+func opensslSuites() (all []cipherSuite) {
+	const (
+		ecdhe    = " ECDHE EECDH kECDHE kEECDH ECDH"
+		usual    = " ALL HIGH DEFAULT PROFILE=SYSTEM"
+		optional = " ALL HIGH COMPLEMENTOFDEFAULT TLSv1.2"
+	)
+	exchanges := map[byte]struct{ prefix, iana, words string }{
+		'E': {"ECDHE-ECDSA-", "ECDHE_ECDSA", "aECDSA ECDSA" + ecdhe},
+		'R': {"ECDHE-RSA-", "ECDHE_RSA", "aRSA" + ecdhe},
+		'D': {"DHE-RSA-", "DHE_RSA", "aRSA DHE EDH kDHE kEDH DH"},
+		'K': {"", "RSA", "aRSA kRSA RSA"},
+	}
+	for _, cipher := range []struct{ name, iana, exchanges, words string }{
+		{"AES128-GCM-SHA256", "AES_128_GCM_SHA256", "ERDK", "AES AES128 AESGCM TLSv1.2" + usual},
+		{"AES256-GCM-SHA384", "AES_256_GCM_SHA384", "ERDK", "AES AES256 AESGCM TLSv1.2" + usual},
+		{"CHACHA20-POLY1305", "CHACHA20_POLY1305_SHA256", "ERD", "CHACHA20 TLSv1.2" + usual},
+		{"AES128-SHA256", "AES_128_CBC_SHA256", "ERDK", "AES AES128 CBC SHA256 TLSv1.2" + usual},
+		{"AES256-SHA384", "", "ER", "AES AES256 CBC SHA384 TLSv1.2" + usual},
+		{"AES256-SHA256", "", "DK", "AES AES256 CBC SHA256 TLSv1.2" + usual},
+		{"AES128-SHA", "AES_128_CBC_SHA", "ER", "AES AES128 CBC SHA SHA1 TLSv1 TLSv1.0" + usual},
+		{"AES256-SHA", "AES_256_CBC_SHA", "ER", "AES AES256 CBC SHA SHA1 TLSv1 TLSv1.0" + usual},
+		{"AES128-SHA", "AES_128_CBC_SHA", "DK", "AES AES128 CBC SHA SHA1 SSLv3" + usual},
+		{"AES256-SHA", "AES_256_CBC_SHA", "DK", "AES AES256 CBC SHA SHA1 SSLv3" + usual},
+		{"AES128-CCM", "", "EDK", "AES AES128 AESCCM" + optional},
+		{"AES256-CCM", "", "EDK", "AES AES256 AESCCM" + optional},
+		{"AES128-CCM8", "", "EDK", "AES AES128 AESCCM AESCCM8" + optional},
+		{"AES256-CCM8", "", "EDK", "AES AES256 AESCCM AESCCM8" + optional},
+		{"CAMELLIA128-SHA256", "", "ERDK", "CAMELLIA CAMELLIA128 CBC SHA256" + optional},
+		{"CAMELLIA256-SHA384", "", "ER", "CAMELLIA CAMELLIA256 CBC SHA384" + optional},
+		{"CAMELLIA256-SHA256", "", "DK", "CAMELLIA CAMELLIA256 CBC SHA256" + optional},
+		{"CAMELLIA128-SHA", "", "DK", "CAMELLIA CAMELLIA128 CBC SHA SHA1 SSLv3 ALL HIGH COMPLEMENTOFDEFAULT"},
+		{"CAMELLIA256-SHA", "", "DK", "CAMELLIA CAMELLIA256 CBC SHA SHA1 SSLv3 ALL HIGH COMPLEMENTOFDEFAULT"},
+		{"ARIA128-GCM-SHA256", "", "EDK", "ARIA ARIA128 ARIAGCM" + optional},
+		{"ARIA256-GCM-SHA384", "", "EDK", "ARIA ARIA256 ARIAGCM" + optional},
+		// Most builds of OpenSSL lack these, so an import does not enable them. They count only where a file asks for them.
+		{"DES-CBC3-SHA", "", "ERK", "3DES"},
+		{"RC4-SHA", "", "ERK", "RC4"},
+	} {
+		for _, letter := range []byte(cipher.exchanges) {
+			exchange := exchanges[letter]
+			name := exchange.prefix + cipher.name
+			words := strings.Fields(name + " " + exchange.words + " " + cipher.words)
+			if !slices.Contains(words, "ALL") {
+				words = []string{name, cipher.words}
+			}
+			all = append(all, cipherSuite{name, words, suiteID("TLS_" + exchange.iana + "_WITH_" + cipher.iana)})
+		}
+	}
+	return all
+}
+
+// suiteID returns 0 if crypto/tls has no suite with this name.
+func suiteID(name string) uint16 {
+	for _, suite := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
+		if suite.Name == name {
+			return suite.ID
+		}
+	}
+	return 0
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/configs"
@@ -122,7 +123,8 @@ func (d *Draft) Finish(file, program, remark string) *Result {
 	_, problems := configs.Parse("mqedge.yaml", result.YAML)
 	for _, p := range problems {
 		// There is a note about these, with the place in the file.
-		if !p.Warning || !strings.HasSuffix(p.Path, ".min_version") && !strings.HasSuffix(p.Path, ".max_version") {
+		noted := func(key string) bool { return strings.Contains(p.Path, ".tls."+key) }
+		if !p.Warning || !slices.ContainsFunc([]string{"min_version", "max_version", "cipher_suites["}, noted) {
 			result.Problems = append(result.Problems, p)
 		}
 	}

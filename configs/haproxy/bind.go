@@ -237,6 +237,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 			l.TLS.ALPN = nil
 		}
 	}
+	acceptAnyALPN(&l)
 	rules := im.newRuleReader(f, &l, calls)
 	if why := im.access(f, b, first, rules, comments); why != "" {
 		im.stricter(first.from, "left out, because %s", why)

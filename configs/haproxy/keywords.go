@@ -67,7 +67,9 @@ func (t table) add(scope string, c class, args int, note, names string) {
 
 func (t table) addGlobal() {
 	ignore := func(note, names string) { t.add("global", harmless, many, note, names) }
-	t.add("global", setting, many, "", "log, log-tag, ssl-default-bind-ciphers")
+	t.add("global", setting, many, "", "log, log-tag, tune.ssl.maxrecord, tune.ssl.hard-maxrecord")
+	t.add("global", guard, many, "", `ssl-default-bind-ciphers, ssl-default-bind-ciphersuites, ssl-default-bind-curves, ssl-default-bind-sigalgs,
+		ssl-default-bind-client-sigalgs`)
 	t.add("global", guard, many, "", "ssl-default-bind-options, ca-base, crt-base")
 	t.add("global", guard, many, "variables are replaced by their values in the result; mqedge's own file can use ${VAR} too",
 		"setenv, presetenv")
@@ -82,10 +84,10 @@ func (t table) addGlobal() {
 		"maxconnrate, maxsessrate, maxsslrate, maxsslconn")
 	ignore(byAdmin, "stats, stats-file")
 	ignore("skipped, because mqedge does not support finite-field Diffie-Hellman (DHE)", "ssl-dh-param-file, tune.ssl.default-dh-param")
-	ignore("TLS sessions are resumed with tickets, whose keys rotate automatically: nothing to set",
+	ignore("mqedge resumes TLS sessions only with tickets, whose keys rotate automatically: nothing to set",
 		"tune.ssl.cachesize, tune.ssl.lifetime")
 	ignore("mqedge sizes its buffers automatically, and mqtt.max_connect_size limits the CONNECT packet: nothing to set", "tune.bufsize")
-	ignore(goDefaults, `ssl-default-bind-ciphersuites, ssl-default-bind-curves, ssl-default-bind-sigalgs, ssl-default-bind-client-sigalgs, ssl-default-server-*,
+	ignore(goDefaults, `ssl-default-server-*,
 		ssl-engine, ssl-mode-async, ssl-provider, ssl-provider-path, ssl-propquery, ssl-security-level, ssl-skip-self-issued-ca, ssl-load-extra-files,
 		ssl-load-extra-del-ext, issuers-chain-path, ocsp-update.*, key-base`)
 	ignore("mqedge always verifies the certificates of endpoints", "ssl-server-verify")
@@ -178,16 +180,15 @@ func (t table) addRules() {
 
 func (t table) addParameters() {
 	t.add("bind", guard, 0, "", "ssl, accept-proxy, v6only, no-sslv3, no-tlsv10, no-tlsv11, no-tlsv12, no-tlsv13, force-tlsv10, force-tlsv11, force-tlsv12, force-tlsv13")
-	t.add("bind", guard, 1, "", "ca-file, crl-file, verify, ssl-min-ver, ssl-max-ver")
-	t.add("bind", setting, 1, "", "crt, default-crt, crt-list, alpn, ciphers, maxconn, tcp-ut")
+	t.add("bind", guard, 1, "", "ca-file, crl-file, verify, ssl-min-ver, ssl-max-ver, ciphers, ciphersuites, curves, ecdhe, sigalgs, client-sigalgs")
+	t.add("bind", setting, 1, "", "crt, default-crt, crt-list, alpn, maxconn, tcp-ut")
+	t.add("bind", setting, 0, "", "tls-tickets, no-tls-tickets")
 	t.add("bind", setting, 0, "", "transparent")
-	t.add("bind", harmless, 0, "", "v4v6, defer-accept, tfo, quic-force-retry, prefer-client-ciphers, no-ca-names, no-alpn, no-strict-sni, tls-tickets")
+	t.add("bind", harmless, 0, "", "v4v6, defer-accept, tfo, quic-force-retry, prefer-client-ciphers, no-ca-names, no-alpn, no-strict-sni")
 	t.add("bind", harmless, 1, "", `backlog, name, nice, id, idle-ping, process, thread, shards, user, group, mode, uid, gid, level, proto, severity-output, guid-prefix,
 		expose-fd, nbconn, label, ca-sign-pass, quic-cc-algo, quic-socket, ktls`)
 	t.add("bind", harmless, 1, noTuning, "mss, cc, npn, ocsp-update, ech")
-	t.add("bind", harmless, 1, goDefaults, "ciphersuites, curves, ecdhe, sigalgs, client-sigalgs")
 	t.add("bind", harmless, 0, "skipped, because mqedge does not accept TLS early data", "allow-0rtt")
-	t.add("bind", harmless, 0, "skipped, because session tickets are always on, and their keys rotate automatically", "no-tls-tickets")
 	t.add("bind", harmless, 1, "mqedge cannot use HAProxy's key files; set tls.ticket_keys_file to keep ticket keys across restarts and "+
 		"share them between edges", "tls-ticket-keys")
 	t.add("bind", limiting, 1, "mqedge has a single CA file: add these CAs to client_ca_file", "ca-verify-file")
@@ -201,9 +202,9 @@ func (t table) addParameters() {
 		"interface, namespace")
 
 	t.add("crt-list", harmless, 0, "", "allow-0rtt, no-ca-names, no-alpn")
-	t.add("crt-list", harmless, 1, "", "alpn, npn, ciphers, ciphersuites, curves, ecdhe, sigalgs, client-sigalgs, ocsp-update")
+	t.add("crt-list", harmless, 1, "", "alpn, npn, ocsp-update")
 	t.add("crt-list", risky, 1, "mqedge has this setting only once per listener, and uses the value from the bind line",
-		"verify, ca-file, ca-verify-file, crl-file, ssl-min-ver, ssl-max-ver")
+		"verify, ca-file, ca-verify-file, crl-file, ssl-min-ver, ssl-max-ver, ciphers, ciphersuites, curves, ecdhe, sigalgs, client-sigalgs")
 
 	t.add("server", guard, 0, "", `disabled, enabled, ssl, no-ssl, send-proxy, send-proxy-v2, send-proxy-v2-ssl, send-proxy-v2-ssl-cn, no-send-proxy, no-send-proxy-v2,
 		no-send-proxy-v2-ssl, no-send-proxy-v2-ssl-cn`)

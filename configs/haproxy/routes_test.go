@@ -51,7 +51,7 @@ func TestTheRulesOfABackendApplyToItsClientsAlone(t *testing.T) {
 
 func TestAWebSocketListenerDoesNotOfferHTTP2(t *testing.T) {
 	wantImport(t, "listen ws\n mode http\n bind :8084 ssl crt "+folder(t)+"/certs/both.pem alpn h2,http/1.1\n server a emqx_ws:8083\n",
-		"protocol: mqtt_ws", "alpn: [http/1.1]")
+		"protocol: mqtt_ws", "alpn: [http/1.1, any]")
 }
 
 func TestAHostMayAlsoBeListedWithItsPort(t *testing.T) {

@@ -1,6 +1,8 @@
 package haproxy
 
 import (
+	"cmp"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -35,11 +37,11 @@ func (im *importer) tls(b bind, comments map[string]string) (*configs.TLS, strin
 		}
 	}
 	im.versions(b.from, words, &t)
-	im.cipherSuites(b.from, b.tls, &t, comments)
 	if t.Certificates == nil {
 		return nil, "it has no certificate that mqedge can use: add the listener manually, with cert_file and key_file"
 	}
 	comments[".tls"] = im.Origin(b.from.place())
+	im.ApplyOpenSSL(im.openSSL(b.from, words), &t, comments)
 	switch auth {
 	case "required":
 		t.ClientAuth = "require"
@@ -230,19 +232,43 @@ func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 	}
 }
 
-// cipherSuites suggests those that the file allows and mqedge does not by default.
-func (im *importer) cipherSuites(from *line, own []parameter, t *configs.TLS, comments map[string]string) {
-	at, word, text := im.global.last("ssl-default-bind-ciphers"), "", ""
-	if at != nil {
-		text = at.arg(1)
+// openSSL collects the settings for algorithms, records and tickets. words are the parameters of a bind line, after their defaults.
+func (im *importer) openSSL(from *line, words []parameter) convert.OpenSSL {
+	o := convert.OpenSSL{Ciphers: convert.Setting{Text: "DEFAULT", At: from.place()}, DHE: true, Pairs: from.place()}
+	settings := map[string]*convert.Setting{
+		"ciphers": &o.Ciphers, "ciphersuites": &o.Suites, "curves": &o.Groups, "sigalgs": &o.Signatures, "client-sigalgs": &o.Signatures,
 	}
-	for _, w := range own {
-		if w.name == "ciphers" {
-			at, word, text = from, "ciphers: ", w.value
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		if l := im.global.last("ssl-default-bind-" + name); l != nil {
+			*settings[name] = convert.Setting{Text: l.arg(1), At: l.place()}
 		}
 	}
-	if at != nil {
-		im.note(at, "%s%s", word, convert.SuggestCipherSuites(t, text, im.Origin(at.place()), comments))
+	for _, w := range words {
+		switch value := (convert.Setting{Text: w.value, At: from.place()}); {
+		case settings[w.name] != nil:
+			*settings[w.name] = value
+		case w.name == "ecdhe": // curves takes precedence.
+			o.Groups = cmp.Or(o.Groups, value)
+		case w.name == "no-tls-tickets":
+			o.NoTickets = convert.Setting{Text: w.name, At: from.place()}
+		case w.name == "tls-tickets":
+			o.NoTickets = convert.Setting{}
+		}
+	}
+	for _, name := range []string{"tune.ssl.maxrecord", "tune.ssl.hard-maxrecord", "tune.bufsize"} {
+		if l := im.global.last(name); l != nil {
+			if n, _ := convert.Number(l.arg(1)); n > 0 {
+				o.MaxRecord = min(cmp.Or(o.MaxRecord, int64(n)), int64(n))
+			}
+		}
+	}
+	return o
+}
+
+// acceptAnyALPN makes a listener serve clients that offer only other names than its own, as HAProxy does.
+func acceptAnyALPN(l *configs.Listener) {
+	if l.TLS != nil && (l.TLS.ALPN != nil || l.Protocol == "http") {
+		l.TLS.ALPN = append(l.TLS.ALPN, configs.AnyALPN)
 	}
 }
 

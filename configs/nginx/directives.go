@@ -51,7 +51,8 @@ func directives() []row {
 			limit_conn_dry_run set_real_ip_from proxy_pass proxy_bind proxy_connect_timeout proxy_next_upstream proxy_next_upstream_tries
 			proxy_next_upstream_timeout proxy_socket_keepalive proxy_ssl_certificate proxy_ssl_certificate_key proxy_ssl_crl proxy_ssl_name
 			proxy_ssl_server_name proxy_ssl_trusted_certificate proxy_ssl_verify ssl ssl_certificate ssl_certificate_key ssl_ciphers
-			ssl_client_certificate ssl_conf_command ssl_crl ssl_protocols ssl_trusted_certificate ssl_verify_client ssl_verify_depth`, ""},
+			ssl_client_certificate ssl_conf_command ssl_crl ssl_protocols ssl_trusted_certificate ssl_verify_client ssl_verify_depth
+			ssl_dhparam ssl_ecdh_curve ssl_session_tickets ssl_buffer_size`, ""},
 		{translated, inStream, `mqtt mqtt_preread proxy_protocol proxy_protocol_timeout proxy_protocol_version proxy_ssl proxy_timeout ssl_alpn
 			ssl_handshake_timeout ssl_preread`, ""},
 		{translated, inHTTP, `location internal client_header_timeout real_ip_header real_ip_recursive proxy_read_timeout proxy_set_header
@@ -75,11 +76,10 @@ func directives() []row {
 		{harmless, inMain | inServers, "error_log", "mqedge logs to stderr; log.level sets the level, which is info by default"},
 
 		// TLS.
-		{harmless, inServers, "ssl_prefer_server_ciphers ssl_ecdh_curve", "mqedge chooses among the secure cipher suites and curves " +
+		{harmless, inServers, "ssl_prefer_server_ciphers", "mqedge chooses among the allowed cipher suites " +
 			"itself: nothing to set"},
-		{harmless, inServers, "ssl_dhparam", "skipped, because mqedge does not support finite-field Diffie-Hellman (DHE)"},
-		{harmless, inServers, "ssl_session_cache", "TLS sessions are resumed with tickets, which need no cache: nothing to set"},
-		{harmless, inServers, "ssl_session_tickets ssl_session_timeout", "session tickets are always on, and their keys rotate automatically: nothing to set"},
+		{harmless, inServers, "ssl_session_cache ssl_session_timeout", "mqedge resumes TLS sessions only with tickets, whose keys rotate " +
+			"automatically: nothing to set"},
 		{harmless, inServers, "ssl_session_ticket_key", "mqedge cannot use nginx's key files, so ticket keys are kept in memory; set " +
 			"tls.ticket_keys_file to keep them across restarts and share them between edges"},
 		{harmless, inServers, "ssl_password_file proxy_ssl_password_file grpc_ssl_password_file", "mqedge cannot read encrypted keys: decrypt the file with openssl pkey, and restrict its permissions"},
@@ -88,14 +88,15 @@ func directives() []row {
 		{harmless, inServers, `proxy_ssl_session_reuse proxy_ssl_protocols proxy_ssl_ciphers proxy_ssl_conf_command proxy_ssl_verify_depth grpc_ssl_session_reuse
 			grpc_ssl_protocols grpc_ssl_ciphers grpc_ssl_conf_command grpc_ssl_verify_depth`, "skipped, because mqedge uses its own " +
 			"secure TLS defaults for connections to endpoints"},
-		{harmless, inServers, `ssl_buffer_size ssl_early_data ssl_ocsp_cache ssl_ocsp_responder ssl_certificate_cache ssl_certificate_compression ssl_key_log
+		{harmless, inServers, `ssl_early_data ssl_ocsp_cache ssl_ocsp_responder ssl_certificate_cache ssl_certificate_compression ssl_key_log
 			proxy_ssl_certificate_cache proxy_ssl_key_log grpc_ssl_certificate_cache grpc_ssl_key_log ssl_dyn_rec_enable`, ""},
 		{looser, inServers, "ssl_ocsp", "mqedge does not query OCSP responders, so revoked certificates are accepted unless they are in " +
 			"tls.client_crl_file"},
 		{looser, inStream, "ssl_reject_handshake", "mqedge completes the handshakes that nginx rejects"},
 
 		// Connections and upstreams.
-		{harmless, inStream, "proxy_buffer_size proxy_downstream_buffer proxy_upstream_buffer preread_buffer_size", "mqedge sizes its " +
+		{translated, inStream, "proxy_buffer_size", ""},
+		{harmless, inStream, "proxy_downstream_buffer proxy_upstream_buffer preread_buffer_size", "mqedge sizes its " +
 			"buffers automatically: nothing to set"},
 		{harmless, inStream, "preread_timeout", "the equivalent is mqtt.connect_timeout, the time for the whole CONNECT packet, which is " +
 			"15s by default"},

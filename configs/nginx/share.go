@@ -99,6 +99,7 @@ func (im *importer) join(l, other *configs.Listener, from listen) {
 			l.TLS.Certificates = append(l.TLS.Certificates, c)
 		}
 	}
+	im.joinAlgorithms(l.TLS, other.TLS, from)
 	if mine, theirs := l.TLS.ClientAuth, other.TLS.ClientAuth; mine != theirs {
 		if mine == "none" {
 			l.TLS.ClientCAFile, l.TLS.ClientCRLFile = other.TLS.ClientCAFile, other.TLS.ClientCRLFile

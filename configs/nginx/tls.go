@@ -1,10 +1,12 @@
 package nginx
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
 )
@@ -31,8 +33,7 @@ func (im *importer) tls(s *directive, comments map[string]string) (*configs.TLS,
 		return nil, "it has no certificate that mqedge can use: add the listener manually, with cert_file and key_file"
 	}
 	im.versions(s, &t)
-	im.cipherSuites(s, &t, comments)
-	im.noteCommands(s)
+	im.ApplyOpenSSL(im.openSSL(s), &t, comments)
 	for _, d := range s.inherited("ssl_alpn") {
 		for _, name := range d.args {
 			if len(name) <= 255 && !strings.ContainsFunc(name, func(c rune) bool { return c < ' ' || c > '~' }) {
@@ -66,7 +67,7 @@ func (im *importer) pemFile(d *directive) (string, bool) {
 
 func (im *importer) versions(s *directive, t *configs.TLS) {
 	listed := s.inherited("ssl_protocols")
-	if slices.ContainsFunc(s.named("include"), func(d *directive) bool { return d.unread != "" && filepath.Base(d.args[0]) == certbotOptions }) {
+	if missingCertbotOptions(s) != nil {
 		return
 	}
 	if len(listed) == 0 {
@@ -107,21 +108,72 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	}
 }
 
-// noteCommands adds notes about OpenSSL's commands. Those that do not only choose algorithms can decide who is accepted.
-func (im *importer) noteCommands(s *directive) {
-	for _, d := range s.inherited("ssl_conf_command") {
-		if len(d.args) > 0 && slices.Contains([]string{"options", "ciphersuites", "cipherstring", "curves", "groups", "signaturealgorithms"}, strings.ToLower(d.args[0])) {
-			im.note(d, "skipped, because mqedge uses its own secure TLS defaults")
-		} else {
-			im.looser(d, "mqedge does not support OpenSSL commands, so clients that this command refuses are accepted")
+// missingCertbotOptions returns the directive with which a server includes certbot's options, if they cannot be read. Otherwise it is nil.
+func missingCertbotOptions(s *directive) *directive {
+	for _, d := range s.named("include") {
+		if d.unread != "" && filepath.Base(d.args[0]) == certbotOptions {
+			return d
 		}
 	}
+	return nil
 }
 
-// cipherSuites suggests those that the file allows and mqedge does not by default.
-func (im *importer) cipherSuites(s *directive, t *configs.TLS, comments map[string]string) {
-	if text, d := im.word(s, "ssl_ciphers"); text != "" {
-		im.note(d, "%s", convert.SuggestCipherSuites(t, text, im.Origin(d.place()), comments))
+// openSSL collects the settings for algorithms, records and tickets.
+func (im *importer) openSSL(s *directive) convert.OpenSSL {
+	setting := func(name string) convert.Setting {
+		if text, d := im.word(s, name); text != "" {
+			return convert.Setting{Text: text, At: d.place()}
+		}
+		return convert.Setting{}
+	}
+	pairs := s.inherited("ssl_certificate")[0].place()
+	ciphers := convert.Setting{Text: "HIGH:!aNULL:!MD5", At: pairs} // nginx's default
+	if d := missingCertbotOptions(s); d != nil {
+		ciphers = convert.Setting{Text: "ECDHE+AESGCM:ECDHE+CHACHA20:DHE+AESGCM", At: d.place()}
+	}
+	o := convert.OpenSSL{Ciphers: cmp.Or(setting("ssl_ciphers"), ciphers), Groups: setting("ssl_ecdh_curve"), DHE: s.inherited("ssl_dhparam") != nil, Pairs: pairs}
+	if !im.on(s, "ssl_session_tickets", true) {
+		o.NoTickets = setting("ssl_session_tickets")
+	}
+	buffer := "proxy_buffer_size" // nginx sends what this buffer holds as one record.
+	if s.parent.name == "http" {
+		buffer = "ssl_buffer_size"
+	}
+	o.MaxRecord = parseSize(setting(buffer).Text)
+
+	commands := map[string]*convert.Setting{
+		"cipherstring": &o.Ciphers, "ciphersuites": &o.Suites, "curves": &o.Groups, "groups": &o.Groups, "signaturealgorithms": &o.Signatures,
+	}
+	for _, d := range s.inherited("ssl_conf_command") {
+		switch {
+		case len(d.args) == 2 && commands[strings.ToLower(d.args[0])] != nil:
+			*commands[strings.ToLower(d.args[0])] = convert.Setting{Text: d.args[1], At: d.place()}
+		case len(d.args) == 2 && strings.EqualFold(d.args[0], "options"):
+			im.note(d, "skipped, because mqedge does not use OpenSSL for its connections")
+		default:
+			im.looser(d, "mqedge does not support this OpenSSL command, so clients that it refuses are accepted")
+		}
+	}
+	return o
+}
+
+// joinAlgorithms restricts the settings of a listener to what another site at its address allows, too.
+func (im *importer) joinAlgorithms(t, other *configs.TLS, from listen) {
+	t.SessionTickets, t.MaxRecordSize = t.SessionTickets && other.SessionTickets, min(t.MaxRecordSize, other.MaxRecordSize)
+	if slices.Equal(t.CipherSuites, other.CipherSuites) || t.MinVersion == "1.3" || other.MinVersion == "1.3" {
+		return
+	}
+	suites := func(of *configs.TLS) []uint16 {
+		if of.CipherSuites == nil {
+			return certs.CipherSuites(certs.DefaultSuites)
+		}
+		return certs.CipherSuites(of.CipherSuites...)
+	}
+	theirs := suites(other)
+	if convert.SetCipherSuites(t, slices.DeleteFunc(suites(t), func(id uint16) bool { return !slices.Contains(theirs, id) })) {
+		im.stricter(from.from, "ssl_ciphers differs between the sites at this address, so only the cipher suites that all of them allow are enabled")
+	} else {
+		im.looser(from.from, "the sites at this address have no cipher suite in common, so all of them get those of the first")
 	}
 }
 

@@ -3,6 +3,7 @@ package nginx
 import (
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/mqedge/mqedge/configs/convert"
@@ -37,6 +38,19 @@ func parseTime(text string) (time.Duration, bool) {
 		text = text[len(m[0]):]
 	}
 	return sum, true
+}
+
+// parseSize parses a size in bytes or kilobytes. It returns 0 for anything else.
+func parseSize(text string) int64 {
+	number, kilo := strings.CutSuffix(strings.ToLower(text), "k")
+	n, ok := convert.Number(number)
+	switch {
+	case !ok:
+		return 0
+	case kilo:
+		return int64(n) << 10
+	}
+	return int64(n)
 }
 
 // duration returns the time of a directive, or normal, and the directive if it has a usable time.

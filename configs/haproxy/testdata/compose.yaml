@@ -25,6 +25,11 @@ listeners:
     tls: # compose.cfg:34
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: &cipher_suites # compose.cfg:10
+        - TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256
+        - TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256
+        - TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384
+        - TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
     handshake_timeout: 60s # from timeout client, at most 60s
@@ -49,6 +54,7 @@ listeners:
     tls: # compose.cfg:38
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: *cipher_suites # compose.cfg:10
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 600s # compose.cfg:20, for clients without keepalive
     max_connections: 102400

@@ -23,6 +23,7 @@ listeners:
     tls: # emqx-manual.cfg:37
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: [default, legacy] # emqx-manual.cfg:37
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 240s # emqx-manual.cfg:14, for clients without keepalive
     max_connections: 20000

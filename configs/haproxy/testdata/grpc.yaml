@@ -20,6 +20,7 @@ listeners:
     tls: # grpc.cfg:25
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: [default, legacy] # grpc.cfg:25
     handshake_timeout: 60s # from timeout client, at most 60s
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 

@@ -30,11 +30,12 @@ listeners:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.pem.key}
       min_version: "1.1"
-      #cipher_suites: [default, TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_GCM_SHA384, TLS_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_CBC_SHA, TLS_RSA_WITH_AES_256_CBC_SHA] # for old devices, from listens.cfg:22
+      cipher_suites: [default, legacy] # listens.cfg:22
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
       client_crl_file: DIR/certs/crl.pem
-      alpn: [mqtt, x-amzn-mqtt-ca]
+      alpn: [mqtt, x-amzn-mqtt-ca, any]
+      session_tickets: false
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
     tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
@@ -47,8 +48,10 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       max_version: "1.2"
+      cipher_suites: [default, legacy] # listens.cfg:23
       client_auth: request
       client_ca_file: DIR/certs/ca.pem
+      session_tickets: false
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
     tcp: {keepalive: 7200s, user_timeout: 30s}
@@ -62,6 +65,7 @@ listeners:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.pem.key}
       min_version: "1.3"
+      session_tickets: false
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
     tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
@@ -75,6 +79,8 @@ listeners:
         - {cert_file: DIR/certs/folder/a.pem, key_file: DIR/certs/folder/a.pem}
         - {cert_file: DIR/certs/folder/b.pem, key_file: DIR/certs/folder/b.pem.key}
       min_version: "1.1"
+      cipher_suites: [default, legacy] # listens.cfg:25
+      session_tickets: false
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
     tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies

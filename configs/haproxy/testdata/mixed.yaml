@@ -16,6 +16,8 @@ listeners:
     tls: # mixed.cfg:18
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: [default, legacy] # mixed.cfg:18
+      session_tickets: false
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # mixed.cfg:12, for clients without keepalive
     max_connections: 1024000
@@ -37,6 +39,9 @@ listeners:
     tls: # mixed.cfg:37
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: [default, legacy] # mixed.cfg:37
+      curves: [x25519, secp256r1]
+      session_tickets: false
     proxy_protocol: {trust: [10.9.0.0/16]}
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # mixed.cfg:12, for clients without keepalive

@@ -36,6 +36,7 @@ listeners:
     tls: # routes.cfg:27
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: [default, legacy] # routes.cfg:27
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # routes.cfg:5, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies

@@ -47,6 +47,7 @@ listeners:
     tls: # sites.cfg:11
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: [default, legacy] # sites.cfg:11
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
@@ -62,6 +63,7 @@ listeners:
     tls: # sites.cfg:40
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: [default, legacy] # sites.cfg:40
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies

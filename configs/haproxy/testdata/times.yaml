@@ -51,6 +51,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.pem.key}
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: [default, legacy] # times.cfg:36
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # times.cfg:5, for clients without keepalive
     max_connections: 2000

@@ -30,6 +30,7 @@ listeners:
     tls: # web.cfg:10
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
+      cipher_suites: [default, legacy] # web.cfg:10
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # web.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]

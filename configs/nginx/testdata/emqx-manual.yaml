@@ -17,7 +17,7 @@ listeners:
     tls: # emqx-manual.conf:42
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      #cipher_suites: [default, TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_GCM_SHA384, TLS_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_CBC_SHA, TLS_RSA_WITH_AES_256_CBC_SHA] # for old devices, from emqx-manual.conf:46
+      cipher_suites: [default, legacy] # emqx-manual.conf:46
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
     handshake_timeout: 60s # nginx's default

@@ -94,6 +94,7 @@ listeners:
     tls: # routes.conf:31
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
+      cipher_suites: [default, legacy] # routes.conf:31
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies

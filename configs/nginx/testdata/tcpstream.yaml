@@ -17,7 +17,7 @@ listeners:
         - {cert_file: /etc/nginx/certs/cert.pem, key_file: /etc/nginx/certs/key.pem}
       min_version: "1.0"
       max_version: "1.2"
-      #cipher_suites: [default, TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_GCM_SHA256, TLS_RSA_WITH_AES_256_GCM_SHA384, TLS_RSA_WITH_AES_128_CBC_SHA256, TLS_RSA_WITH_AES_128_CBC_SHA, TLS_RSA_WITH_AES_256_CBC_SHA] # for old devices, from tcpstream.conf:48
+      cipher_suites: [default, legacy] # tcpstream.conf:48
     handshake_timeout: 60s # nginx's default
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 

@@ -1,0 +1,191 @@
+package convert
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/configs"
+)
+
+// Setting is a value in the imported configuration. Text is "" if it is not set.
+type Setting struct {
+	Text string
+	At   Place
+}
+
+// OpenSSL has the settings that nginx and HAProxy pass to their TLS library, in its syntax.
+type OpenSSL struct {
+	Ciphers    Setting // For TLS 1.2 and older. It is always set, if only to the program's default.
+	Suites     Setting // For TLS 1.3.
+	Groups     Setting
+	Signatures Setting
+	NoTickets  Setting // Any text turns session tickets off.
+	DHE        bool    // The program has parameters for Diffie-Hellman, without which it skips those suites.
+
+	MaxRecord int64 // 0 means no limit.
+	Pairs     Place // Where the certificates are named.
+}
+
+// ApplyOpenSSL makes t accept the same clients, or notes how it does not. t must have its certificates and versions. The comments are those of
+// its listener.
+func (d *Draft) ApplyOpenSSL(o OpenSSL, t *configs.TLS, comments map[string]string) {
+	if t.MinVersion != "1.3" {
+		d.applyCiphers(o, t)
+		if t.CipherSuites != nil {
+			comments[".tls.cipher_suites"] = d.Origin(o.Ciphers.At)
+		}
+	}
+	if t.MaxVersion == "" && o.Suites.Text != "" {
+		d.compareSuites(o.Suites)
+	}
+	if o.Groups.Text != "" {
+		d.applyGroups(o.Groups, t)
+	}
+	if o.Signatures.Text != "" {
+		d.Looser(o.Signatures.At, "mqedge cannot restrict signature algorithms, so clients that support only other ones are accepted")
+	}
+	if o.MaxRecord > 0 {
+		const minRecord = 64
+		t.MaxRecordSize = min(t.MaxRecordSize, max(o.MaxRecord, minRecord))
+	}
+	if o.NoTickets.Text != "" {
+		t.SessionTickets = false
+		d.Note(o.NoTickets.At, "session tickets are off, and mqedge has no session cache, so every connection needs a full handshake: "+
+			"remove session_tickets unless devices fail on tickets, since mqedge rotates their keys")
+	}
+	if mayMixKeyTypes(t.Certificates) {
+		d.Stricter(o.Pairs, "if a name has an RSA and an ECDSA certificate, mqedge sends the ECDSA one to every client that supports it, "+
+			"so devices that have pinned the RSA one or trust only its CA may fail: for them, remove the ECDSA one from tls.certificates")
+	}
+}
+
+func (d *Draft) applyCiphers(o OpenSSL, t *configs.TLS) {
+	var ids []uint16
+	var lacking []string
+	for _, suite := range selectSuites(o.Ciphers.Text) {
+		switch {
+		case suite.id != 0:
+			ids = append(ids, suite.id)
+		case o.DHE || !suite.in("DHE"):
+			lacking = append(lacking, suite.name)
+		}
+	}
+	at := o.Ciphers.At
+	if lacking != nil {
+		d.Stricter(at, "devices that support only %s are refused; the log of the original can show which suites your devices use", describeSuites(lacking))
+	}
+	if !SetCipherSuites(t, ids) {
+		d.Looser(at, "mqedge supports none of these cipher suites, so it accepts its default ones")
+	}
+	if slices.ContainsFunc(certs.CipherSuites(certs.LegacySuites), func(id uint16) bool { return slices.Contains(ids, id) }) {
+		d.Note(at, "the weak cipher suites of the original stay enabled: `mqedge connections --tls-cipher TLS_RSA` and `--tls-cipher CBC_SHA256` "+
+			"list the devices that need them, and if there are none, remove them from cipher_suites")
+	}
+}
+
+// SetCipherSuites makes t accept only these suites below TLS 1.3, in as few words as possible. Without any, it accepts only TLS 1.3. It returns
+// false and changes nothing if no version would be left.
+func SetCipherSuites(t *configs.TLS, ids []uint16) bool {
+	if len(ids) == 0 && t.MaxVersion != "" {
+		return false
+	}
+	if t.CipherSuites = nil; len(ids) == 0 {
+		t.MinVersion = "1.3"
+	}
+	rest := slices.Clone(ids)
+	for _, word := range []string{certs.DefaultSuites, certs.LegacySuites} {
+		group := certs.CipherSuites(word)
+		if others := slices.DeleteFunc(slices.Clone(rest), func(id uint16) bool { return slices.Contains(group, id) }); len(others)+len(group) == len(rest) {
+			t.CipherSuites, rest = append(t.CipherSuites, word), others
+		}
+	}
+	for _, id := range rest {
+		t.CipherSuites = append(t.CipherSuites, tls.CipherSuiteName(id))
+	}
+	if slices.Equal(t.CipherSuites, []string{certs.DefaultSuites}) {
+		t.CipherSuites = nil
+	}
+	return true
+}
+
+// describeSuites names a few suites, or else their families.
+func describeSuites(names []string) string {
+	const maxNames = 3
+	if len(names) <= maxNames {
+		return strings.Join(names, " or ")
+	}
+	var families []string
+	for _, name := range names {
+		family := "AES-256 with CBC and SHA-2"
+		for _, word := range []string{"CCM", "CAMELLIA", "ARIA", "DES-CBC3", "RC4"} {
+			if strings.Contains(name, word) {
+				family = word
+			}
+		}
+		if strings.HasPrefix(name, "DHE-") {
+			family = "DHE"
+		}
+		if !slices.Contains(families, family) {
+			families = append(families, family)
+		}
+	}
+	return "cipher suites that mqedge lacks (" + strings.Join(families, ", ") + ")"
+}
+
+// compareSuites notes how a list differs from the suites of TLS 1.3, which crypto/tls does not let a program choose.
+func (d *Draft) compareSuites(s Setting) {
+	listed := strings.Split(s.Text, ":")
+	own := []string{"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"}
+	if others := slices.DeleteFunc(own, func(name string) bool { return slices.Contains(listed, name) }); len(others) > 0 {
+		d.Looser(s.At, "the cipher suites of TLS 1.3 cannot be turned off in mqedge, so it also accepts %s", strings.Join(others, " and "))
+	}
+	if strings.Contains(s.Text, "_CCM_") {
+		d.Stricter(s.At, "mqedge does not support AES-CCM, so devices that support nothing else are refused")
+	}
+}
+
+func (d *Draft) applyGroups(s Setting, t *configs.TLS) {
+	known := map[string]string{
+		"x25519": "x25519", "x25519mlkem768": "X25519MLKEM768", "prime256v1": "secp256r1", "secp256r1": "secp256r1", "p-256": "secp256r1",
+		"secp384r1": "secp384r1", "p-384": "secp384r1", "secp521r1": "secp521r1", "p-521": "secp521r1",
+	}
+	var lacking []string
+	for name := range strings.FieldsFuncSeq(s.Text, func(r rune) bool { return r == ':' || r == '/' }) {
+		switch curve := known[strings.ToLower(strings.TrimLeft(name, "?*"))]; { // The marks say that a group is optional or preferred.
+		case name == "auto" || name == "DEFAULT":
+			t.Curves = nil
+			return
+		case curve == "":
+			lacking = append(lacking, Quote(name))
+		case !slices.Contains(t.Curves, curve):
+			t.Curves = append(t.Curves, curve)
+		}
+	}
+	if lacking != nil {
+		d.Stricter(s.At, "mqedge does not support %s, so devices that support no other group are refused", strings.Join(lacking, ", "))
+	}
+	if t.Curves == nil {
+		d.Looser(s.At, "mqedge supports none of these groups, so it accepts its default ones")
+	}
+}
+
+// mayMixKeyTypes reports whether an RSA and an ECDSA certificate have a name in common, or whether that is unknown because files are missing.
+func mayMixKeyTypes(pairs []configs.Certificate) bool {
+	types := map[string]x509.PublicKeyAlgorithm{}
+	for _, pair := range pairs {
+		chain, err := certs.ReadCertificates(pair.CertFile)
+		if err != nil {
+			return len(pairs) > 1
+		}
+		for _, name := range slices.Concat(chain[0].DNSNames, []string{chain[0].Subject.CommonName}) {
+			if other, seen := types[name]; seen && other != chain[0].PublicKeyAlgorithm {
+				return true
+			}
+			types[name] = chain[0].PublicKeyAlgorithm
+		}
+	}
+	return false
+}
