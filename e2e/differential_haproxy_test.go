@@ -101,7 +101,7 @@ func (g *haproxyGenerator) bind(address string) {
 	options := ""
 	switch {
 	case g.tls && !g.passthrough:
-		options = " ssl crt " + g.files.bundle
+		options = " ssl ciphers ECDHE+AESGCM crt " + g.files.bundle
 		if g.uses("client certificates", 60) {
 			options += fmt.Sprintf(" ca-file %s verify %s", g.files.ca, g.pick("required", "optional"))
 		}

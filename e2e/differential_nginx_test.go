@@ -251,7 +251,7 @@ func (g nginxGenerator) listen(address string, ssl bool, options string) {
 }
 
 func (g nginxGenerator) certificates() {
-	g.line("  ssl_certificate %s; ssl_certificate_key %s; ssl_protocols TLSv1.2 TLSv1.3;", g.files.server.cert, g.files.server.key)
+	g.line("  ssl_certificate %s; ssl_certificate_key %s; ssl_protocols TLSv1.2 TLSv1.3; ssl_ciphers ECDHE+AESGCM;", g.files.server.cert, g.files.server.key)
 	if g.uses("client certificates", 60) && g.chance(70) {
 		g.line("  ssl_client_certificate %s; ssl_verify_client %s;", g.files.ca, g.pick("on", "on", "optional"))
 	}

@@ -36,16 +36,20 @@ type original struct {
 	correct func(p probe, got, want *delivery) probe
 }
 
-func TestAnImportAdmitsOnlySimulatedClientsThatTheOriginalAdmits(t *testing.T) {
-	t.Parallel()
-	for _, o := range []original{
+func originals() []original {
+	return []original{
 		{name: "nginx", generate: generateNginx, correct: correctForNginx, args: func(conf, pidFile string) []string {
 			return []string{"-c", conf, "-g", "daemon off; user root; pid " + pidFile + ";"}
 		}},
 		{name: "haproxy", generate: generateHAProxy, correct: correctForHAProxy, args: func(conf, pidFile string) []string {
 			return []string{"-W", "-f", conf, "-p", pidFile}
 		}},
-	} {
+	}
+}
+
+func TestAnImportAdmitsOnlySimulatedClientsThatTheOriginalAdmits(t *testing.T) {
+	t.Parallel()
+	for _, o := range originals() {
 		t.Run(o.name, func(t *testing.T) {
 			t.Parallel()
 			c := newComparison(t, o)
