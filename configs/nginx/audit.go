@@ -116,7 +116,7 @@ func (a audit) judge(d *directive) (valid bool) {
 	r, known := d.row()
 	switch {
 	case d.unread != "" && d.isUsual():
-		a.note(d, "%s; it is skipped, because mqedge needs nothing from this file", d.unread)
+		a.noteMissing(d)
 	case d.unread != "":
 		a.looser(d, "%s, and it may contain access rules", d.unread)
 	case d.name == "include":

@@ -109,8 +109,8 @@ func directives() []row {
 			"to disconnect them, set health.on_down: close and configure health.active"},
 		{harmless, inServers, "limit_conn_log_level", "refused connections are counted in the metrics and written to the access log: " +
 			"nothing to set"},
-		{harmless, inServers, "resolver", "it is only imported for upstream servers with the resolve parameter; other names use the " +
-			"system's resolver, unless the upstream has dns.resolver"},
+		{harmless, inServers, "resolver", "it is only imported for upstream servers with the resolve parameter and for names in variables; " +
+			"other names use the system's resolver, unless the upstream has dns.resolver"},
 		{harmless, inServers | inUpstream, "health_check health_check_timeout match check check_http_send check_http_expect_alive check_keepalive_requests check_shm_size",
 			"skipped: configure health.active instead, whose checks understand MQTT and EMQX"},
 		{harmless, inServers, "status_zone", "counters of listeners and upstreams are at /metrics: nothing to set"},

@@ -49,6 +49,23 @@ func (im *importer) discovered(s *directive) (*configs.DNS, configs.Passive) {
 	return &dns, passive
 }
 
+// resolveLater replaces the endpoint of an address from a variable by discovery, because nginx keeps asking its resolver for such a name.
+func (im *importer) resolveLater(pass *directive, t *target) {
+	host, port, _ := net.SplitHostPort(t.endpoints[0].Address)
+	if _, err := netip.ParseAddr(host); err == nil {
+		return
+	}
+	if pass.parent.inherited("resolver") == nil {
+		im.note(pass, "there is no resolver here, without which nginx cannot look up %s; mqedge uses the system's resolver", host)
+		return
+	}
+	dns := configs.DefaultDNS()
+	dns.Name = host
+	dns.Port, _ = strconv.Atoi(port)
+	im.resolver(pass.parent, &dns)
+	t.dns, t.endpoints, t.places = &dns, nil, nil
+}
+
 // resolver reads which DNS server is asked, and how often.
 func (im *importer) resolver(upstream *directive, dns *configs.DNS) {
 	for _, d := range upstream.inherited("resolver") {

@@ -13,6 +13,7 @@ import (
 func (im *importer) http(http *directive) {
 	im.readUpstreams(http)
 	im.readVariables(http)
+	im.replaceConstants(http)
 	im.readSites(http)
 	for _, server := range http.named("server") {
 		if !im.redirects(server) {

@@ -23,7 +23,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 		blocks: map[string]*directive{}, targets: map[*directive]*target{}, made: map[string]string{}, variables: map[string]*definition{}, redirecting: map[string]bool{},
 		outer: map[*directive][]*directive{}, audited: map[*directive]bool{}, sockets: map[string][]socket{},
 	}
-	streams, https := streamsOf(root), httpsOf(root)
+	streams, https := root.named("stream"), root.named("http")
 	for _, block := range slices.Concat(streams, https) {
 		im.readSockets(block)
 	}
@@ -81,35 +81,28 @@ type importer struct {
 	done           map[string]bool // addresses in http whose sites have a listener, or cannot have one
 }
 
-// streamsOf returns the stream blocks. A file that is meant to be included in a stream block counts as one.
-func streamsOf(root *directive) []*directive {
-	return blocksOf(root, "stream", func(server *directive) bool { return has(server, "proxy_pass") })
-}
-
-// httpsOf returns the http blocks, in the same way.
-func httpsOf(root *directive) []*directive {
-	return blocksOf(root, "http", func(server *directive) bool { return len(locations(server)) > 0 })
-}
-
-func blocksOf(root *directive, name string, isServer func(*directive) bool) []*directive {
-	if blocks := root.named(name); len(blocks) > 0 {
-		return blocks
+// wrapFragment puts the content of a file that is meant to be included in stream or http into such a block.
+func (d *directive) wrapFragment() {
+	block := &directive{name: "http", file: d.file, line: 1, parent: d, block: d.block}
+	switch servers := d.named("server"); {
+	case has(d, "stream") || has(d, "http"):
+		return
+	case slices.ContainsFunc(servers, func(s *directive) bool { return has(s, "proxy_pass") }):
+		block.name = "stream"
+	case !slices.ContainsFunc(servers, func(s *directive) bool { return has(s, "location") }):
+		return
 	}
-	if !slices.ContainsFunc(root.block, func(d *directive) bool { return d.name == "server" && d.block != nil && isServer(d) }) {
-		return nil
+	for _, child := range block.block {
+		child.parent = block
 	}
-	block := &directive{name: name, file: root.file, line: 1, parent: root, block: root.block}
-	for _, d := range block.block {
-		d.parent = block
-	}
-	root.block, root.index = []*directive{block}, nil
-	return []*directive{block}
+	d.block, d.index = []*directive{block}, nil
 }
 
 func (im *importer) stream(stream *directive) {
 	im.readUpstreams(stream)
 	im.readScripts(stream)
 	im.readVariables(stream)
+	im.replaceConstants(stream)
 	for _, s := range stream.named("server") {
 		im.Server(func() { im.server(s) })
 	}

@@ -36,6 +36,7 @@ type directive struct {
 
 	comments []string // in a block, and above it
 	unread   string   // why an include could not be read
+	computed bool     // Its value had variables, so nginx evaluates it for each request. See replaceConstants.
 
 	// The translation leaves these for the audit.
 	translated bool         // The note in the table does not apply, because this form of the directive was translated.
@@ -77,6 +78,7 @@ func parse(file string) (*directive, error) {
 		}
 		root.keepRejected(payload.Errors)
 	}
+	root.wrapFragment()
 	if r.err != nil {
 		if err := r.errors(payload, root); err != nil {
 			return nil, err
@@ -200,6 +202,7 @@ func (r *reader) errors(payload *crossplane.Payload, root *directive) error {
 			found = true
 			if include := root.includeOf(p.What, *p.File, *p.Line); include != nil && strings.Contains(p.What, "cannot read the file") && include.needless() {
 				include.unread = p.What
+				include.assumeUsualContent()
 				continue
 			}
 			remedy := ""
@@ -249,19 +252,6 @@ func (d *directive) needless() bool {
 		}
 	}
 	return false
-}
-
-// certbotOptions is the file with which certbot sets TLS 1.2 and 1.3, their secure cipher suites and the session cache.
-const certbotOptions = "options-ssl-nginx.conf"
-
-// isUsual reports whether an included file is one that comes with nginx or certbot, and holds nothing that mqedge needs.
-func (d *directive) isUsual() bool {
-	name := strings.ToLower(filepath.Base(strings.Join(d.args, " ")))
-	if d.parent.parent == nil {
-		return strings.Contains(d.args[0], "/modules")
-	}
-	usual := []string{"mime.types", certbotOptions, "proxy_params", "fastcgi.conf", "fastcgi_params", "scgi_params", "uwsgi_params"}
-	return d.section() == inHTTP && slices.Contains(usual, name)
 }
 
 func (r *reader) read(file string) ([]byte, error) {

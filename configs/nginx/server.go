@@ -147,8 +147,8 @@ func (im *importer) probes(s *directive, name string, normal time.Duration) time
 // upstreamFor returns the name of an upstream for a target. An existing one is used if it is the same.
 func (im *importer) upstreamFor(t *target, u *configs.Upstream, comments map[string]string, l *configs.Listener) string {
 	plain := *u
-	plain.TLS, plain.ExHook = nil, nil // pointers cannot be compared by content
-	shape := fmt.Sprintf("%+v %+v %+v %v %v", plain, u.TLS, u.ExHook, l.Protocol == "grpc", l.Protocol == "http")
+	plain.TLS, plain.ExHook, plain.DNS = nil, nil, nil // pointers cannot be compared by content
+	shape := fmt.Sprintf("%+v %+v %+v %+v %v %v", plain, u.TLS, u.ExHook, u.DNS, l.Protocol == "grpc", l.Protocol == "http")
 	if t.known { // else the name is made from the address
 		shape += fmt.Sprintf(" %p", t.from)
 	}
@@ -157,7 +157,7 @@ func (im *importer) upstreamFor(t *target, u *configs.Upstream, comments map[str
 	}
 	name := t.name
 	if !t.known {
-		name = cmp.Or(t.label, convert.UpstreamName(t.endpoints[0].Address, l))
+		name = cmp.Or(t.label, convert.UpstreamName(t.addresses()[0], l))
 	}
 	name = im.AddUpstream(name, convert.Ports(l.Bind)[0], u, comments)
 	im.made[shape] = name

@@ -2,7 +2,6 @@ package nginx
 
 import (
 	"cmp"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -67,9 +66,6 @@ func (im *importer) pemFile(d *directive) (string, bool) {
 
 func (im *importer) versions(s *directive, t *configs.TLS) {
 	listed := s.inherited("ssl_protocols")
-	if missingCertbotOptions(s) != nil {
-		return
-	}
 	if len(listed) == 0 {
 		d := s.inherited("ssl_certificate")[0]
 		im.stricter(d, "without ssl_protocols, nginx before 1.27.3 accepts TLSv1 and TLSv1.1, but mqedge requires TLS 1.2 or newer: "+
@@ -108,16 +104,6 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	}
 }
 
-// missingCertbotOptions returns the directive with which a server includes certbot's options, if they cannot be read. Otherwise it is nil.
-func missingCertbotOptions(s *directive) *directive {
-	for _, d := range s.named("include") {
-		if d.unread != "" && filepath.Base(d.args[0]) == certbotOptions {
-			return d
-		}
-	}
-	return nil
-}
-
 // openSSL collects the settings for algorithms, records and tickets.
 func (im *importer) openSSL(s *directive) convert.OpenSSL {
 	setting := func(name string) convert.Setting {
@@ -128,9 +114,6 @@ func (im *importer) openSSL(s *directive) convert.OpenSSL {
 	}
 	pairs := s.inherited("ssl_certificate")[0].place()
 	ciphers := convert.Setting{Text: "HIGH:!aNULL:!MD5", At: pairs} // nginx's default
-	if d := missingCertbotOptions(s); d != nil {
-		ciphers = convert.Setting{Text: "ECDHE+AESGCM:ECDHE+CHACHA20:DHE+AESGCM", At: d.place()}
-	}
 	o := convert.OpenSSL{Ciphers: cmp.Or(setting("ssl_ciphers"), ciphers), Groups: setting("ssl_ecdh_curve"), DHE: s.inherited("ssl_dhparam") != nil, Pairs: pairs}
 	if !im.on(s, "ssl_session_tickets", true) {
 		o.NoTickets = setting("ssl_session_tickets")
@@ -233,6 +216,8 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 			"set tls.ca_file in the upstream, and tls.server_name if the certificate is not for the endpoint's host", ssl)
 	case named == nil && t.known:
 		name = t.name // the name that nginx verifies
+	case named == nil && t.dns != nil:
+		name = t.dns.Name
 	}
 	if crl := im.one(s, ssl+"_crl"); crl != nil && verified {
 		im.looser(crl, "mqedge does not check revocation lists for endpoints, so it connects to an endpoint even if its certificate is "+

@@ -58,6 +58,9 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 		name: to, from: pass, endpoints: []configs.Endpoint{endpoint}, places: []*directive{pass},
 		balance: "round_robin", hashKey: configs.DefaultUpstream().HashKey, passive: nginxPassive(),
 	}
+	if pass.computed {
+		im.resolveLater(pass, t)
+	}
 	im.noteName(t)
 	return t, ""
 }
