@@ -22,6 +22,7 @@
 //
 // [Hash] is weighted rendezvous hashing of [PickInfo].Key over the available endpoints. Every edge makes the same choice, without a table
 // or coordination. An endpoint with more than BalanceFactor times its fair share of the connections is skipped, unless all are.
+// With [Options].Strict, and with [First], neither load, slow start, backoff nor silence makes Pick skip an endpoint.
 //
 // # Passive health
 //

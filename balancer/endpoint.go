@@ -18,7 +18,7 @@ type Endpoint struct {
 	Terminating bool `json:",omitempty"`
 }
 
-// Policy is how one of the available endpoints is chosen. All policies respect weights.
+// Policy is how one of the available endpoints is chosen. All policies except First respect weights.
 type Policy string
 
 const (
@@ -33,6 +33,8 @@ const (
 	// and after a failure the same next one. When an endpoint disappears, only its own keys move, and they return with it. Connections
 	// without a key use RandomTwo.
 	Hash Policy = "hash"
+	// First takes the first available endpoint in the order of [Pool.Update]. It is always [Options].Strict.
+	First Policy = "first"
 )
 
 // Options are the settings that a reload may change. The zero value is least_conn without passive health.
@@ -49,6 +51,10 @@ type Options struct {
 	// BalanceFactor is how many times its fair share of the connections an endpoint may have before Hash skips it. Small shares may be
 	// exceeded by more, within the limits of chance: at 1.25 by 64 connections. Values up to 1 mean 1.25.
 	BalanceFactor float64
+
+	// Strict makes Hash keep a key on its endpoint for as long as that works and has capacity. BalanceFactor, SlowStart, backoff and
+	// silence then do not apply, because they depend on what one edge has seen at one moment.
+	Strict bool
 
 	SlowStart SlowStart
 
@@ -72,9 +78,12 @@ type Change struct {
 
 func (o Options) withDefaults() Options {
 	switch o.Policy {
-	case RoundRobin, LeastConn, RandomTwo, Hash:
+	case RoundRobin, LeastConn, RandomTwo, Hash, First:
 	default:
 		o.Policy = LeastConn
+	}
+	if o.Strict = o.Policy == First || o.Policy == Hash && o.Strict; o.Strict {
+		o.SlowStart = SlowStart{}
 	}
 	if o.FailTimeout <= 0 {
 		o.FailTimeout = 10 * time.Second

@@ -29,6 +29,15 @@ func KeyOfBytes(b []byte) Key {
 	return max(Key(xxhash.Sum64(b)), 1)
 }
 
+// KeyOfNetwork returns the key of the /24 network of an IPv4 address, or of the /64 network of an IPv6 address.
+func KeyOfNetwork(a netip.Addr) Key {
+	bits := 64
+	if a = a.Unmap(); a.Is4() {
+		bits = 24
+	}
+	return KeyOfAddr(netip.PrefixFrom(a, bits).Masked().Addr())
+}
+
 // KeyOfAddr returns the key of an IP address. It is never 0.
 func KeyOfAddr(a netip.Addr) Key {
 	ip := a.As16()
@@ -59,7 +68,7 @@ func newRendezvous(candidates []candidate) *rendezvous {
 	r := &rendezvous{keyless: newRandomTwo(candidates)}
 	for i, c := range sorted {
 		r.nodes = append(r.nodes, c.node)
-		r.seeds = append(r.seeds, c.node.seed)
+		r.seeds = append(r.seeds, c.seed)
 		if i == 0 || c.weight != sorted[i-1].weight {
 			r.groups = append(r.groups, group{weight: float64(c.weight), start: i})
 		}
@@ -73,7 +82,7 @@ func (r *rendezvous) pick(q query) *node {
 		return r.keyless.pick(q)
 	}
 	for {
-		n := r.first(&q, true)
+		n := r.first(&q, !q.snapshot.Strict)
 		if n == nil {
 			n = r.first(&q, false)
 		}

@@ -16,6 +16,7 @@ type picker interface {
 type candidate struct {
 	node   *node
 	weight uint32
+	seed   uint64 // for Hash
 }
 
 func newPicker(policy Policy, candidates []candidate, turns *atomic.Uint64) picker {
@@ -26,6 +27,8 @@ func newPicker(policy Policy, candidates []candidate, turns *atomic.Uint64) pick
 		return newRandomTwo(candidates)
 	case Hash:
 		return newRendezvous(candidates)
+	case First:
+		return inOrder(candidates)
 	default:
 		return &leastConn{candidates, turns}
 	}
@@ -36,6 +39,7 @@ type query struct {
 	PickInfo
 	pool            *Pool
 	snapshot        *snapshot
+	own             *node // It has the connection that the query is about, so it has capacity for it.
 	ignoreSlowStart bool
 	ignoreBackoff   bool // and silence
 	ignoreHealth    bool
@@ -52,7 +56,8 @@ func (q *query) now() time.Duration {
 
 // available reports whether the node, with that many connections, may be picked. It reserves nothing.
 func (q *query) available(n *node, active int64) bool {
-	return !n.full(active) && (n.unrestricted() || q.healthy(n) && q.mayRetry(n) && !q.avoidsSilent(n) && !q.paced(n)) &&
+	return (!n.full(active) || n == q.own) &&
+		(n.unrestricted() || q.healthy(n) && q.mayRetry(n) && !q.avoidsSilent(n) && !q.paced(n)) &&
 		!slices.Contains(q.Avoid, n.id) && !slices.Contains(q.Unfit, n.id)
 }
 

@@ -74,7 +74,7 @@ func (w Watch) Unanswered(waited time.Duration) error {
 		return nil
 	}
 	port.overdueAt.Store(max(int64(now), 1))
-	if !w.mayLeave || isRecent(&port.acceptedAt, now, patience) || !w.hasAlternative(waited, now) {
+	if !w.mayLeave || w.node.pool.current.Load().Strict || isRecent(&port.acceptedAt, now, patience) || !w.hasAlternative(waited, now) {
 		return nil
 	}
 	return ErrSilent

@@ -45,7 +45,10 @@ func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snaps
 			m.excluded, s.weakest = e.reason, min(s.weakest, e.holds)
 		}
 		s.members[i], s.public[i] = m, Member{m.node.id, m.Addr}
-		c := candidate{node: m.node, weight: m.Weight}
+		c := candidate{node: m.node, weight: m.Weight, seed: m.node.seed}
+		if o.Strict && m.Node != "" { // A key then gets the same node in the pools for all of its ports.
+			c.seed = uint64(KeyOf(m.Node))
+		}
 		switch {
 		case m.draining, m.excluded != "":
 		case m.Terminating:
@@ -82,7 +85,7 @@ func (s *snapshot) pick(q query) *node {
 	s = s.inUse()
 	q.snapshot = s
 	for _, ignoreBackoff := range [...]bool{false, true} {
-		q.ignoreBackoff, q.ignoreSlowStart = ignoreBackoff, false
+		q.ignoreBackoff, q.ignoreSlowStart = ignoreBackoff || s.Strict, false
 		if n := s.byPolicy(q); n != nil {
 			return n
 		}
@@ -101,7 +104,7 @@ func (s *snapshot) pick(q query) *node {
 		return nil
 	}
 	q.ignoreHealth = true
-	if s.Policy == Hash && q.Key != 0 {
+	if s.ranks(q.Key) {
 		return s.byPolicy(q)
 	}
 	for _, t := range s.tiers {
@@ -111,6 +114,9 @@ func (s *snapshot) pick(q query) *node {
 	}
 	return nil
 }
+
+// ranks reports whether the pickers have a fixed order of endpoints for a connection with this key; see [ranking].
+func (s *snapshot) ranks(key Key) bool { return s.Policy == First || s.Policy == Hash && key != 0 }
 
 // byPolicy tries one tier after the other. A first attempt does not use a backup only because all primaries are in backoff or silent.
 func (s *snapshot) byPolicy(q query) *node {

@@ -7,7 +7,8 @@ import (
 
 // Surplus returns by how many connections each endpoint exceeds its fair share, if that is more than threshold percent. The fair share is
 // the part of the connections that its weight gives it. A backup has no share while there are primary endpoints. With [Hash], the key of a
-// connection decides where it belongs; see [Lease.Misplaced].
+// connection decides where it belongs; see [Lease.Misplaced]. With [Options].Strict there are no shares, and every connection counts as
+// surplus: a rebalance that stopped at a share would leave some connections of a key behind.
 //
 // Endpoints that have failed and never worked are ignored. With all, every other endpoint has to be in use. Without it, those that are
 // drained, excluded or unhealthy are ignored too, with their connections.
@@ -34,6 +35,7 @@ func (p *Pool) Surplus(threshold int, all bool) (surplus map[string]int, waitsFo
 		connections := m.node.active.Load()
 		active, share := float64(connections), 0.0
 		switch {
+		case s.Strict:
 		case !m.Backup:
 			share = total * float64(m.Weight) / primaryWeights
 		case primaryWeights == 0:
@@ -80,22 +82,26 @@ func (m *member) sentence(predicate string) string {
 }
 
 // Misplaced reports whether the key belongs to another endpoint than that of l, and that one has capacity. Without a key, and for policies that
-// use none, all endpoints are equal, and it returns true.
+// have no order, all endpoints are equal, and it returns true.
 func (l *Lease) Misplaced(key Key) bool {
 	if l.node == nil {
 		return true
 	}
 	p := l.node.pool
 	s := p.current.Load()
-	if s.Policy != Hash || key == 0 || len(s.tiers) == 0 {
+	if !s.ranks(key) || len(s.tiers) == 0 {
 		return true
 	}
-	r, ok := s.tiers[0].picker.(*rendezvous)
-	if !ok {
-		return true
+	q := query{PickInfo: PickInfo{Key: key}, pool: p, snapshot: s, own: l.node}
+	for _, t := range s.tiers {
+		r, ok := t.picker.(ranking)
+		if !ok {
+			break
+		}
+		// Not bounded, since l's own endpoint may be overloaded by its surplus.
+		if home := r.first(&q, false); home != nil {
+			return home != l.node && home == r.first(&q, !s.Strict)
+		}
 	}
-	q := query{PickInfo: PickInfo{Key: key}, pool: p, snapshot: s}
-	// Not bounded, since l's own endpoint may be overloaded by its surplus.
-	home := r.first(&q, false)
-	return home != nil && home != l.node && home == r.first(&q, true)
+	return false
 }

@@ -249,7 +249,13 @@ func (c *checker) hash(upstream, path string) {
 	if c.failed(path+".balance") || c.failed(at) {
 		return
 	}
+	if (u.Balance == "first" || u.Balance == "hash" && u.HashStrict) && u.SlowStart.ConnectsPerSecond > 0 {
+		c.warnf(path+".slow_start", "has no effect with hash_strict or balance first, which keep clients on their endpoint: remove it")
+	}
 	if u.Balance != "hash" {
+		if u.HashStrict {
+			c.warnf(path+".hash_strict", "has no effect with balance %s: set balance to hash, or remove this key", u.Balance)
+		}
 		if u.HashKey != c.normalUpstream.HashKey {
 			c.warnf(at, "has no effect with balance %s: set balance to hash, or remove this key", u.Balance)
 		}

@@ -154,10 +154,11 @@ type WebSocket struct {
 
 // Upstream is a set of endpoints that serve the same clients.
 type Upstream struct {
-	Balance         string        `yaml:"balance" default:"least_conn" one_of:"round_robin least_conn random_two hash"`
-	HashKey         string        `yaml:"hash_key" default:"client_id" one_of:"client_id username source_ip sni"` // what hash keeps together
-	HashMetadata    string        `yaml:"hash_metadata" kind:"metadata"`                                          // "": none; for calls without exhook
-	Authority       string        `yaml:"authority" kind:"authority"`                                             // The :authority of gRPC calls; "": the endpoint
+	Balance         string        `yaml:"balance" default:"least_conn" one_of:"round_robin least_conn random_two hash first"`
+	HashKey         string        `yaml:"hash_key" default:"client_id" one_of:"client_id username source_ip source_net sni"` // what hash keeps together
+	HashStrict      bool          `yaml:"hash_strict"`                                                                       // Load never takes a key to another endpoint.
+	HashMetadata    string        `yaml:"hash_metadata" kind:"metadata"`                                                     // "": none; for calls without exhook
+	Authority       string        `yaml:"authority" kind:"authority"`                                                        // The :authority of gRPC calls; "": the endpoint
 	SendProxy       string        `yaml:"send_proxy" default:"off" one_of:"off v1 v2"`
 	TLS             *UpstreamTLS  `yaml:"tls"` // nil: plain TCP to the endpoints
 	ConnectTimeout  time.Duration `yaml:"connect_timeout" default:"3s" min:"1ms"`

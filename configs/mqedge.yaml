@@ -240,11 +240,15 @@ upstreams:
   emqx:
     # How an endpoint is picked. least_conn picks the endpoint with the fewest connections. round_robin uses the endpoints in turn.
     # random_two picks the less loaded of two random endpoints, which suits several edges. hash sends clients with the same hash_key to the
-    # same endpoint, on every edge. All methods respect the weights.
+    # same endpoint, on every edge. These methods respect the weights. first uses one endpoint at a time: the first one in the list that
+    # works and has not reached its max_connections.
     balance: least_conn
-    # What balance hash hashes on. A client without this value is hashed on its address. source_ip and sni can come from a trusted PROXY
-    # header.
+    # What balance hash hashes on. A client without this value is hashed on its address. source_net is the /24 network of an IPv4
+    # address, or the /64 network of an IPv6 address. Addresses and sni can come from a trusted PROXY header.
     hash_key: client_id
+    # Keeps clients with the same key on one endpoint however many they are, for brokers that are not a cluster. With false, balance hash
+    # skips an endpoint that has much more than its share, is in slow start or is slow to accept a connection.
+    hash_strict: false
     hash_metadata: ""               # The metadata key that balance hash uses for gRPC calls other than EMQX's hooks.
     # The :authority header of gRPC calls and health checks, as host or host:port, for endpoints behind an ingress. "" uses the endpoint's
     # address, with tls.server_name as the host if that is set.

@@ -89,7 +89,7 @@ func staticEndpoints(list []configs.Endpoint) []balancer.Endpoint {
 
 func poolOptions(u *configs.Upstream, onChange func(balancer.Change)) balancer.Options {
 	return balancer.Options{
-		Policy:   balancer.Policy(u.Balance),
+		Policy: balancer.Policy(u.Balance), Strict: u.HashStrict,
 		MaxFails: u.Health.Passive.MaxFails, FailTimeout: u.Health.Passive.FailTimeout,
 		SlowStart: balancer.SlowStart{ConnectsPerSecond: u.SlowStart.ConnectsPerSecond, For: u.SlowStart.For},
 		Trials:    u.ExHook != nil,

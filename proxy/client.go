@@ -204,6 +204,8 @@ func (c *client) hashKey(by string) balancer.Key {
 		key = c.connect.unpack().Username
 	case "sni":
 		key = c.serverName()
+	case "source_net":
+		return balancer.KeyOfNetwork(c.from().Addr())
 	}
 	if key == "" {
 		key = c.from().Addr().String()

@@ -47,7 +47,7 @@ type Route struct {
 	WebSocketPort  int                // with Auto: of the endpoints, for MQTTOverWebSocket; 0 = the port in their address
 	ConnackTimeout time.Duration      // for the answer to CONNECT; it also limits how long further endpoints are tried
 	Tries          int                // different endpoints tried for one connection; 0 = all
-	HashKey        string             // by what the pool keeps clients together: client_id, username, source_ip, sni; "" = nothing
+	HashKey        string             // by what the pool keeps clients together: client_id, username, source_ip, source_net, sni; "" = nothing
 	MoveLive       bool               // MQTT: CONNECT is kept, so that clients can move to another endpoint while they stay connected
 	LiveMove       translate.Settings // with MoveLive: how clients are changed that could not move otherwise
 }

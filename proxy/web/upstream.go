@@ -34,7 +34,7 @@ type UpstreamSettings struct {
 	Dialer        dial.Dialer   // if it sends a PROXY header, each request has its own connection
 	AnswerTimeout time.Duration // from the end of the request to the head of the answer; 0 = no limit
 	Tries         int           // different endpoints tried for one request; 0 = all
-	HashKey       string        // by what the pool keeps clients together: source_ip or sni; "" = nothing
+	HashKey       string        // by what the pool keeps clients together: source_ip, source_net or sni; "" = nothing
 }
 
 // Upstream forwards requests to the endpoints of a pool.
@@ -194,6 +194,8 @@ func (x *exchange) key(by string) balancer.Key {
 	switch {
 	case by == "":
 		return 0
+	case by == "source_net":
+		return balancer.KeyOfNetwork(x.client.Addr().Addr())
 	case by == "sni" && x.client.ServerName() != "":
 		return balancer.KeyOf(x.client.ServerName())
 	}
