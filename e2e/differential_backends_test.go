@@ -32,6 +32,7 @@ var backendIPs = []string{"127.9.0.1", "127.9.0.2"}
 // delivery is what a backend got of a probe.
 type delivery struct {
 	backend string // the address
+	host    string // empty for MQTT
 	target  string // the path and query; empty for MQTT
 	header  http.Header
 }
@@ -40,7 +41,7 @@ func (d *delivery) String() string {
 	if d == nil {
 		return "refused"
 	}
-	text := d.backend + " " + d.target
+	text := d.backend + " " + d.host + d.target
 	for name, values := range d.header {
 		if strings.HasPrefix(name, "X") || name == "Authorization" {
 			text += fmt.Sprintf(" %s=%s", name, values)
@@ -66,20 +67,24 @@ func startBackends(t testing.TB, h *host, pair keyPair) *backends {
 	b := &backends{delivered: map[string]*delivery{}}
 	cert, err := tls.LoadX509KeyPair(pair.cert, pair.key)
 	must.Succeed(t, err)
-	web := &http.Server{Handler: b, Protocols: new(http.Protocols)}
-	web.Protocols.SetHTTP1(true)
-	web.Protocols.SetUnencryptedHTTP2(true)
-	t.Cleanup(func() { web.Close() })
 	for _, ip := range backendIPs {
 		listen := func(port int) net.Listener { return h.listen(fmt.Sprintf("%s:%d", ip, port)) }
 		go b.serveMQTT(listen(mqttBackendPort))
 		go b.serveMQTT(listen(tcpBackendPort))
 		go b.serveMQTT(tls.NewListener(listen(tlsBackendPort), &tls.Config{Certificates: []tls.Certificate{cert}}))
-		go web.Serve(listen(webBackendPort))
-		go web.Serve(listen(webSocketBackendPort))
-		go web.Serve(listen(grpcBackendPort))
+		b.serveWeb(t, listen(webBackendPort))
+		b.serveWeb(t, listen(webSocketBackendPort))
+		b.serveWeb(t, listen(grpcBackendPort))
 	}
 	return b
+}
+
+func (b *backends) serveWeb(t testing.TB, l net.Listener) {
+	web := &http.Server{Handler: b, Protocols: new(http.Protocols)}
+	web.Protocols.SetHTTP1(true)
+	web.Protocols.SetUnencryptedHTTP2(true)
+	t.Cleanup(func() { web.Close() })
+	go web.Serve(l)
 }
 
 // delivery returns nil if the probe reached no backend.
@@ -127,7 +132,7 @@ func (b *backends) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
-	b.record(r.Header.Get("Probe"), &delivery{backend: local.String(), target: r.RequestURI, header: r.Header})
+	b.record(r.Header.Get("Probe"), &delivery{backend: local.String(), host: r.Host, target: r.RequestURI, header: r.Header})
 	switch local.Port {
 	case webSocketBackendPort:
 		acceptMQTTOverWebSocket(w, r)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
+	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
@@ -52,7 +53,7 @@ func TestAnImportAdmitsOnlySimulatedClientsThatTheOriginalAdmits(t *testing.T) {
 	for _, o := range originals() {
 		t.Run(o.name, func(t *testing.T) {
 			t.Parallel()
-			c := newComparison(t, o)
+			c := newComparison(t, o, "access")
 			for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 				t.Run(fmt.Sprint(seed), func(t *testing.T) { c.run(t, seed) })
 			}
@@ -74,10 +75,10 @@ type comparison struct {
 	admitted, refused map[string]int // Probes by kind that both programs treated alike, in equivalent configurations.
 }
 
-func newComparison(t *testing.T, o original) *comparison {
+func newComparison(t *testing.T, o original, topic string) *comparison {
 	t.Helper()
 	c := &comparison{original: o, binary: testneed.Program(t, o.name), admitted: map[string]int{}, refused: map[string]int{}}
-	c.host = newInternet(t, "differential-"+o.name, 1).hosts[0]
+	c.host = newInternet(t, "differential-"+topic+"-"+o.name, 1).hosts[0]
 	pki := newAuthority(t)
 	server := pki.server()
 	c.files = protectionFiles{server: server, bundle: filepath.Join(pki.dir, "bundle.pem"), ca: pki.file(), users: filepath.Join(pki.dir, "users")}
@@ -106,7 +107,7 @@ func (c *comparison) run(t *testing.T, seed uint64) {
 	mustWrite(t, conf, []byte(g.text.String()))
 
 	config, notes, status := run(t, "import", c.name, conf)
-	equivalent := status == 0 && !strings.Contains(notes, "stricter than before")
+	equivalent := status == 0 && strings.Count(notes, "stricter than before") == strings.Count(notes, convert.OwnAuthority)
 	t.Cleanup(func() {
 		if t.Failed() || *seedCount == 1 {
 			t.Logf("To repeat: go test ./e2e -run AnImportAdmitsOnly/%s -differential.seed %d -differential.seeds 1\n%s\nimport exits with %d:\n%s\n%s",
@@ -135,6 +136,9 @@ func (c *comparison) run(t *testing.T, seed uint64) {
 		}
 		if fault == "" && equivalent && !p.odd {
 			fault = c.stricter(t, p, got, want)
+		}
+		if fault == "" && !p.odd && got != nil && want != nil && got.host != want.host && !strings.Contains(notes, "Host") {
+			fault = "the backend gets another Host"
 		}
 		switch {
 		case fault != "":

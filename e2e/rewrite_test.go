@@ -41,6 +41,7 @@ listeners:
       - {path: /emqx, strip_path: true, upstream: app}
       - {path: /v1, strip_path: true, add_path: /api/v5, upstream: app}
       - {exact_path: /status, upstream: app}
+      - {path: /named, request_headers: {Host: inner}, upstream: app}
 upstreams:
   app: {endpoints: %s}
 `, endpoints(app.Listener.Addr().String())))
@@ -55,6 +56,9 @@ upstreams:
 		"/v1/nodes":                           "200 /api/v5/nodes",
 		"/v1/nodes?to=/api/v5/nodes/1":        "302 /v1/nodes/1",
 		"/status":                             "200 /status",
+		"/named?to=http://inner/login":        "302 /login",
+		"/named?to=https://inner/login":       "302 https://inner/login",
+		"/named?to=http://inner//sso.example": "302 http://inner//sso.example",
 		"/status/more":                        "refused",
 		"/emqxx":                              "refused",
 		"/emqx/api/v5/users":                  "refused",

@@ -116,6 +116,7 @@ func (d *Draft) Finish(file, program, remark string) *Result {
 		return &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}
 	}
 	d.moveAdmin()
+	d.keepOnBroker()
 	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}

@@ -11,6 +11,10 @@ import (
 const NotTransparent = "mqedge has no transparent proxying, so endpoints see its address instead of the client's: " +
 	"to pass on the client's address, set send_proxy: v2 in the upstream and proxy_protocol = true in EMQX's listener"
 
+// OwnAuthority is the note about a proxy that passes on the host name of gRPC calls.
+const OwnAuthority = "gRPC calls get the endpoint's address as :authority, and not the Host that the client has sent: " +
+	"if the servers need a certain name, set authority in the upstream"
+
 // Place is a position in the imported configuration.
 type Place struct {
 	File  string

@@ -2,123 +2,92 @@ package haproxy
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
-// balance reads the balancing policy of a backend, and the key by which clients stick to an endpoint.
+// balance reads the balancing policy of a backend, and the values by which clients stick to a server.
 func (im *importer) balance(b *section, l *configs.Listener, u *configs.Upstream) {
-	u.Balance = "round_robin"
+	how := convert.Balancing{Method: "least_conn", Affinities: sticky(b)}
+	if !b.on("allbackups") {
+		how.OneBackup = &b.head.at
+	}
 	line := b.last("balance")
-	switch policy := line.arg(1); policy {
+	switch policy, _, _ := strings.Cut(line.arg(1), "("); policy {
 	case "", "roundrobin", "static-rr":
+		how.Method = "round_robin"
 	case "leastconn":
-		u.Balance = "least_conn"
 	case "first":
-		u.Balance = "least_conn"
-		im.note(line, "mqedge cannot fill one server after another, so least_conn is used instead")
-	case "source":
-		im.hashBy(line, "source_ip", l, u)
+		how.Method = "first"
+		if slices.ContainsFunc(b.own("server"), hasID) {
+			im.stricter(line, "HAProxy takes the servers in the order of their ids, and mqedge in that of endpoints: sort them if they differ")
+		}
 	case "random":
-		u.Balance = "random_two"
-	case "hash":
-		key := hashKey(strings.Join(line.words[2:], " "))
-		if key == "" {
-			u.Balance = "least_conn"
-			im.note(line, "mqedge cannot hash on %s, only on client_id, username, source_ip or sni, so least_conn is used instead",
-				convert.Quote(strings.Join(line.words[2:], " ")))
-		} else {
-			im.hashBy(line, key, l, u)
-		}
+		how.Method = "random_two"
 	default:
-		if name, ok := strings.CutPrefix(policy, "random("); ok && strings.HasSuffix(name, ")") {
-			u.Balance = "random_two"
-			break
+		value := line.arg(1)
+		switch policy {
+		case "source":
+			value = "src"
+		case "hash":
+			value = line.arg(2)
 		}
-		u.Balance = "least_conn"
-		im.note(line, "mqedge cannot balance by %s, so least_conn is used instead", convert.Quote(policy))
+		a := affinity(line, value)
+		factor, _ := convert.Number(b.last("hash-balance-factor").arg(1))
+		a.Bounded = factor > 0 && b.last("hash-type").arg(1) == "consistent" // The map-based hash ignores the factor.
+		how.Affinities = append(how.Affinities, a)
 	}
-	im.sticky(b, l, u)
+	im.Balance(how, l, u)
 }
 
-// hashBy makes clients with the same key use the same endpoint.
-func (im *importer) hashBy(line *line, key string, l *configs.Listener, u *configs.Upstream) {
-	if (key == "client_id" || key == "username") && l.Protocol == "tcp" {
-		im.note(line, "mqedge does not read the %s with protocol tcp, so clients of this listener are hashed on their address", key)
-		key = "source_ip"
-	}
-	if key == "sni" && !l.HasServerNames() {
-		im.note(line, "mqedge knows the server name only if it terminates TLS, gets a PROXY header or has sni routes, so clients of this "+
-			"listener are hashed on their address")
-		key = "source_ip"
-	}
-	u.Balance, u.HashKey = "hash", key
-	im.note(line, "imported as hash_key %s, which gives the same result on every edge without a stick table; clients may move to another "+
-		"server once, when you switch to mqedge", key)
-}
+func hasID(server *line) bool { return slices.Contains(server.from(3), "id") }
 
-// sticky reads stick-table and its keys. mqedge hashes by the same key, which needs no table.
-func (im *importer) sticky(b *section, l *configs.Listener, u *configs.Upstream) {
-	found := false
-	for _, kind := range []string{"on", "match", "store-request", "store-response"} {
-		for _, line := range b.own("stick", kind) {
-			key := hashKey(strings.Join(line.words[2:], " "))
-			switch {
-			case key == "":
-				im.note(line, "skipped, because mqedge has no stick tables; balance: "+
-					"hash can only use client_id, username, source_ip or sni")
-			case !found:
-				found = true
-				im.hashBy(line, key, l, u)
-			}
+// sticky returns the rules that take precedence over balance. Their conditions are ignored, which only keeps more clients together.
+func sticky(b *section) (all []convert.Affinity) {
+	for _, line := range b.own("stick") {
+		a := affinity(line, line.arg(2))
+		a.Table = true
+		all = append(all, a)
+	}
+	for _, name := range []string{"cookie", "appsession"} {
+		if line := b.last(name); line != nil && b.http() {
+			all = append(all, convert.Affinity{At: line.at, Value: "cookie", Table: true})
 		}
 	}
+	return all
 }
 
-// balanceCalls reads the balancing policy of a backend for gRPC. Hooks are hashed by client id, other calls by metadata.
-func (im *importer) balanceCalls(b *section, u *configs.Upstream) {
-	u.Balance = "round_robin"
-	line := b.last("balance")
-	policy, _, _ := strings.Cut(line.arg(1), "(")
-	switch policy {
-	case "", "roundrobin", "static-rr":
-	case "leastconn", "first":
-		u.Balance = "least_conn"
-	case "random":
-		u.Balance = "random_two"
+var (
+	headerSample   = regexp.MustCompile(`^(?:req\.)?f?hdr\(([a-z0-9._-]+)\)$`)
+	constantSample = regexp.MustCompile(`^((fc_)?dst(_port)?|[fb]e_(id|name)|so_id|always_(true|false)|(int|str|bool|ipv4|ipv6)\([^)]*\))(,|$)`)
+	// networkSample matches the masks that keep no more addresses together than source_net does.
+	networkSample = regexp.MustCompile(`^(fc_)?src,ipmask\((2[4-9]|3[01]|255\.255\.255\.\d+)(,(6[4-9]|[7-9]\d|1\d\d))?\)$`)
+	// wholeSample matches the expressions for a hash key that have no converter after it.
+	wholeSample = regexp.MustCompile(`^[^,]+$|sni,lower$|mqtt_field_value\([^)]*\)$`)
+)
+
+// affinity describes a line that keeps together the clients for which an expression has the same value.
+func affinity(l *line, expression string) convert.Affinity {
+	a, e := convert.Affinity{At: l.at, Value: expression}, strings.ToLower(expression)
+	switch header := headerSample.FindStringSubmatch(e); {
+	case header != nil && !strings.HasPrefix(header[1], "grpc-"):
+		a.Header = header[1]
+	case constantSample.MatchString(e):
+		a.Key = convert.Constant
+	case networkSample.MatchString(e):
+		a.Key = "source_net"
 	default:
-		header := headerOf(line)
-		switch {
-		case u.ExHook != nil:
-			u.Balance = "hash"
-			im.note(line, "imported as balance: hash, which hashes hook calls on the client id")
-		case header != "":
-			u.Balance, u.HashMetadata = "hash", header
-		default:
-			u.Balance = "least_conn"
-			im.note(line, "mqedge can hash gRPC calls only on metadata (hdr(NAME) in HAProxy), so least_conn is used instead")
-		}
+		a.Key, a.Derived = hashKey(e), !wholeSample.MatchString(e)
 	}
+	return a
 }
 
-var header = regexp.MustCompile(`^hdr\(([A-Za-z0-9._-]+)\)$`)
-
-// headerOf returns the name of the header that calls are hashed by, or "".
-func headerOf(l *line) string {
-	if m := header.FindStringSubmatch(l.arg(1)); m != nil && !strings.HasPrefix(strings.ToLower(m[1]), "grpc-") {
-		return strings.ToLower(m[1])
-	}
-	return ""
-}
-
-// hashKey returns the hash_key for an expression, or "".
+// hashKey returns the hash_key that an expression reads, or "".
 func hashKey(expression string) string {
 	e := strings.ToLower(strings.ReplaceAll(expression, " ", ""))
-	if cut := strings.Index(e, "table"); cut > 0 {
-		e = e[:cut]
-	}
 	first, _, _ := strings.Cut(e, ",")
 	switch {
 	case strings.Contains(e, "mqtt_field_value(connect,client_identifier)"):

@@ -111,6 +111,7 @@ func (t table) addProxy() {
 	t.add("proxy", setting, many, "", `bind, server, server-template, balance, source, log, log-format, error-log-format, log-steps, stick-table, stick on,
 		stick match, stick store-request, stick store-response, monitor fail, option httpchk, option redispatch, http-check send, http-check connect,
 		http-check expect, tcp-check connect, tcp-check send, tcp-check send-binary, tcp-check expect`)
+	t.add("proxy", setting, many, "", "hash-type, hash-balance-factor, cookie, dynamic-cookie-key, appsession")
 	t.add("proxy", guard, 0, "", "mode tcp, mode http, disabled")
 	t.add("proxy", guard, 1, "", "default_backend, use_backend")
 	t.add("proxy", guard, many, "", "acl, default-server, option forwardfor, redirect")
@@ -124,14 +125,11 @@ func (t table) addProxy() {
 	ignore(byManager, "id, guid, bind-process")
 	ignore(noMail, "email-alert")
 	ignore(noTables, "option persist, force-persist, ignore-persist, persist, hash-preserve-affinity")
-	ignore("mqedge always uses consistent hashing with bounded load: nothing to set", "hash-type, hash-balance-factor")
 	ignore(noQueue, "timeout queue, fullconn")
 	ignore("a half-closed connection ends after tcp.user_timeout, or with protocol tcp after idle_timeout: nothing to set",
 		"timeout client-fin, timeout server-fin")
 	ignore("skipped, because mqedge always sends four keepalive probes, at most 15 s apart",
 		"clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
-	ignore("mqedge sets no cookies, so each request can go to another endpoint; to keep a client on one endpoint, use balance: "+
-		"hash with hash_key: source_ip", "cookie, dynamic-cookie-key, appsession")
 	ignore(noCheck, `option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check, option ldap-check, option external-check,
 		option spop-check, external-check`)
 	ignore("skipped, because mqedge has its own error pages", "errorfile, errorfiles, errorloc, errorloc302, errorloc303, http-error")

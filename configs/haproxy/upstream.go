@@ -57,10 +57,8 @@ func (im *importer) upstream(b *section, l *configs.Listener, calls callKind, po
 	}
 	if l.Protocol == "grpc" {
 		im.useCalls(b, &u, calls)
-		im.balanceCalls(b, &u)
-	} else {
-		im.balance(b, l, &u)
 	}
+	im.balance(b, l, &u)
 	im.health(b, servers, l, &u)
 
 	plain := u
@@ -78,7 +76,7 @@ func (im *importer) upstream(b *section, l *configs.Listener, calls callKind, po
 func (im *importer) likeServers(b *section, servers []server, l *configs.Listener, u *configs.Upstream) {
 	u.SendProxy = mostly(servers, func(s server) string { return s.proxy })
 	secure := mostly(servers, func(s server) bool { return s.ssl })
-	first, backups := servers[0], 0
+	first := servers[0]
 	for _, s := range servers {
 		switch {
 		case s.proxy != "off" && u.SendProxy == "off":
@@ -96,9 +94,6 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 		}
 		if s.ssl && !first.ssl {
 			first = s
-		}
-		if s.endpoint.Backup {
-			backups++
 		}
 		if s.source != "" && !slices.Contains(u.SourceAddresses, s.source) {
 			u.SourceAddresses = append(u.SourceAddresses, s.source)
@@ -129,12 +124,8 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 		}
 	}
 	if i := slices.IndexFunc(servers, func(s server) bool { return s.endpoint.MaxConnections > 0 }); i >= 0 && l.Protocol != "grpc" {
-		im.stricter(servers[i].from, "HAProxy queues clients when every server has reached its maxconn, but mqedge refuses them: "+
-			"raise the endpoints' max_connections if that happens")
-	}
-	if backups > 1 && !b.on("allbackups") {
-		im.note(b.head, "HAProxy uses only the first backup server, but mqedge uses all of them together: "+
-			"remove the others if you do not want that")
+		im.stricter(servers[i].from, "HAProxy queues clients for a server that has reached its maxconn, but mqedge gives them another "+
+			"endpoint, even a backup, and refuses them if all are full: raise the endpoints' max_connections if that happens")
 	}
 }
 
@@ -202,6 +193,7 @@ func (im *importer) useCalls(b *section, u *configs.Upstream, calls callKind) {
 		return
 	}
 	im.note(b.head, "imported as a generic gRPC service; if these calls are EMQX's hooks, add exhook: {} to the upstream")
+	im.stricter(b.head, "%s", convert.OwnAuthority)
 }
 
 // template imports a server-template as DNS discovery, and returns its server settings.

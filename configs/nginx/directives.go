@@ -59,7 +59,7 @@ func directives() []row {
 			ssl_reject_handshake grpc_pass grpc_bind grpc_connect_timeout grpc_next_upstream grpc_next_upstream_timeout grpc_next_upstream_tries
 			grpc_read_timeout grpc_set_header grpc_socket_keepalive grpc_ssl_certificate grpc_ssl_certificate_key grpc_ssl_crl grpc_ssl_name
 			grpc_ssl_server_name grpc_ssl_trusted_certificate grpc_ssl_verify proxy_pass_request_body proxy_pass_request_headers`, ""},
-		{translated, inUpstream, "server hash ip_hash least_conn least_time random resolver", ""},
+		{translated, inUpstream, "server hash ip_hash least_conn least_time random sticky resolver", ""},
 
 		// The process.
 		{harmless, inMain, "daemon user pid lock_file working_directory env worker_priority", "the service manager, such as systemd, sets this: nothing to set"},
@@ -116,8 +116,7 @@ func directives() []row {
 		{harmless, inServers, "status_zone", "counters of listeners and upstreams are at /metrics: nothing to set"},
 		{harmless, inUpstream, "keepalive keepalive_requests keepalive_time keepalive_timeout", "mqedge reuses connections to endpoints " +
 			"automatically: nothing to set"},
-		{harmless, inUpstream, "sticky fair queue", "skipped, because mqedge has no equivalent; to keep each client on the same " +
-			"endpoint, use balance: hash"},
+		{harmless, inUpstream, "fair queue", "skipped, because mqedge has no equivalent"},
 		{stricter, inUpstream, "state ntlm", "skipped, because mqedge has no equivalent"},
 		{harmless, inServers | inUpstream, "zone resolver_timeout", ""},
 		{harmless, inServers, `tcp_nodelay mqtt_buffers mqtt_rewrite_buffer_size open_log_file_cache map_hash_bucket_size map_hash_max_size

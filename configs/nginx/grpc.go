@@ -33,7 +33,7 @@ func (im *importer) useCalls(c webRoute, l *configs.Listener) string {
 	u, comments := configs.DefaultUpstream(), map[string]string{"": im.Origin(c.target.from.place())}
 	t, s := c.target, c.location
 	u.DNS = t.dns
-	u.Endpoints, u.Health.Passive, u.Balance = t.endpoints, t.passive, t.balance
+	u.Endpoints, u.Health.Passive = t.endpoints, t.passive
 	u.ConnectTimeout = im.orDefault(s, "grpc_connect_timeout", time.Minute, ".connect_timeout", comments)
 	if c.secure {
 		u.TLS = im.upstreamTLS(s, c.pass, "grpc_ssl", t)
@@ -41,6 +41,7 @@ func (im *importer) useCalls(c webRoute, l *configs.Listener) string {
 	u.SourceAddresses = im.source(s, "grpc_bind")
 	u.TCP.KeepAlive = im.probes(s, "grpc_socket_keepalive", u.TCP.KeepAlive)
 	tries := im.tries(s, "grpc_next_upstream", comments)
+	u.Authority = im.authority(c, &u)
 	if hooks := aboutHooks(c); hooks != "" {
 		im.note(c.pass, "imported with exhook: {}, because %q suggests EMQX's hooks; remove that key if this is another gRPC service",
 			strings.TrimSpace(hooks))
@@ -51,7 +52,6 @@ func (im *importer) useCalls(c webRoute, l *configs.Listener) string {
 			im.note(d, "skipped, because a call only times out at the deadline that its caller sends (grpc-timeout)")
 		}
 		u.Tries = tries
-		im.useMetadata(c, &u)
 	}
 	return im.upstreamFor(t, &u, comments, l)
 }
@@ -68,30 +68,4 @@ func (im *importer) useHooks(s *directive, u *configs.Upstream, tries int, comme
 		comments[".exhook.timeout"] = im.Origin(d.place())
 	}
 	u.ExHook = &x
-}
-
-// useMetadata uses metadata where nginx hashes by a header.
-func (im *importer) useMetadata(c webRoute, u *configs.Upstream) {
-	if u.Balance != "hash" {
-		return
-	}
-	if u.HashMetadata = c.target.hashMetadata; u.HashMetadata == "" {
-		u.Balance = "least_conn"
-		for _, name := range []string{"hash", "ip_hash"} {
-			for _, d := range c.target.from.named(name) {
-				im.note(d, "mqedge can hash gRPC calls only on metadata ($http_NAME in nginx), so least_conn is used instead")
-			}
-		}
-	}
-}
-
-// hashOfCalls reads the key by which calls are hashed.
-func (im *importer) hashOfCalls(d *directive, t *target) {
-	t.balance = "hash"
-	if len(d.args) == 0 {
-		return
-	}
-	if header, ok := strings.CutPrefix(variable(d.args[0]), "http_"); ok && !strings.HasPrefix(header, "grpc_") {
-		t.hashMetadata = strings.ReplaceAll(strings.ToLower(header), "_", "-")
-	}
 }

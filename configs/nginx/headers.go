@@ -21,18 +21,21 @@ func (im *importer) requestHeaders(r webRoute) map[string]string {
 		}
 	}
 	headers := map[string]string{}
+	if !r.calls {
+		if host := im.hostHeader(r); host != "" {
+			headers["Host"] = host
+		}
+	}
 	for _, d := range r.location.inherited(setter) {
-		if len(d.args) != 2 || isAutomatic(d.args[0], d.args[1]) {
+		if len(d.args) != 2 || isAutomatic(d.args[0], d.args[1]) || strings.EqualFold(d.args[0], "Host") {
 			continue
 		}
-		name, value := d.args[0], strings.ReplaceAll(d.args[1], "$proxy_protocol_addr", "$remote_addr")
+		name, value := d.args[0], r.expand(d.args[1])
 		lower := strings.ToLower(name)
 		maps.DeleteFunc(headers, func(other, _ string) bool { return strings.EqualFold(other, name) })
 		switch {
-		case configs.CheckRequestHeader(name, value) == nil && (value != "" || lower != "host"):
+		case configs.CheckRequestHeader(name, value) == nil:
 			headers[name] = value
-		case lower == "host":
-			im.note(d, "mqedge forwards the client's Host header instead of %s", convert.Quote(value))
 		case strings.HasPrefix(lower, "sec-websocket-") && value != "" || lower == "te":
 			im.note(d, "mqedge forwards the client's own %s header", convert.Quote(name))
 		case configs.CheckRequestHeader(name, "") != nil:
@@ -60,11 +63,8 @@ func isAutomatic(name, value string) bool {
 	if variable(value) == "http_"+strings.ReplaceAll(name, "-", "_") { // It is passed on as it came.
 		return true
 	}
-	switch name {
-	case "upgrade", "connection":
+	if name == "upgrade" || name == "connection" {
 		return true
-	case "host":
-		return value == "$host" || strings.HasPrefix(value, "$http_host") || strings.HasPrefix(value, "$host:")
 	}
 	own := map[string][]string{
 		"x-forwarded-for":   {"proxy_add_x_forwarded_for", "remote_addr", "proxy_protocol_addr"},

@@ -79,7 +79,7 @@ func (im *importer) useWeb(r webRoute, l *configs.Listener) string {
 	u, comments := configs.DefaultUpstream(), map[string]string{"": im.Origin(r.target.from.place())}
 	t, s := r.target, r.location
 	u.DNS = t.dns
-	u.Endpoints, u.Health.Passive, u.Balance, u.HashKey = t.endpoints, t.passive, t.balance, t.hashKey
+	u.Endpoints, u.Health.Passive = t.endpoints, t.passive
 	u.ConnectTimeout = im.orDefault(s, "proxy_connect_timeout", time.Minute, ".connect_timeout", comments)
 	if l.Protocol == "http" {
 		u.ResponseTimeout = im.orDefault(s, "proxy_read_timeout", time.Minute, ".response_timeout", comments)

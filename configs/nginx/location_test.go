@@ -25,7 +25,7 @@ func TestAServerNameThatConflictsWithAnEarlierOneIsIgnored(t *testing.T) {
 	result, err := importText(t, `http { server { listen 80; server_name a.example; location / { proxy_pass http://10.0.0.1:81; } }
 		server { listen 80; server_name .a.example b.example; location / { proxy_pass http://10.0.0.1:82; } } }`, convert.Options{})
 	must.Succeed(t, err)
-	if routes := result.Config.Listeners["http"].Routes; len(routes) != 1 || fmt.Sprint(routes[0].Host) != "[b.example]" {
+	if routes := result.Config.Listeners["http"].Routes; len(routes) != 2 || fmt.Sprint(routes[0].Host, routes[1].Host) != "[b.example] []" {
 		t.Errorf("%s", result.YAML)
 	}
 }

@@ -101,14 +101,6 @@ func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
 	u, comments := configs.DefaultUpstream(), map[string]string{"": im.Origin(t.from.place())}
 	u.DNS = t.dns
 	u.Endpoints, u.Health.Passive = t.endpoints, t.passive
-	u.Balance, u.HashKey = t.balance, t.hashKey
-	if u.HashKey == "sni" && !l.HasServerNames() {
-		u.HashKey = "source_ip"
-		for _, d := range t.from.named("hash") {
-			im.note(d, "mqedge knows the server name only if it terminates TLS, gets a PROXY header or has sni routes, so clients of the "+
-				"server at %v are hashed on their address", s)
-		}
-	}
 	if u.SendProxy = im.sendProxy(s); l.TLS != nil && l.TLS.Identity != "" {
 		u.SendProxy = "v2" // Only this version has a field for the identity.
 	}
@@ -146,6 +138,7 @@ func (im *importer) probes(s *directive, name string, normal time.Duration) time
 
 // upstreamFor returns the name of an upstream for a target. An existing one is used if it is the same.
 func (im *importer) upstreamFor(t *target, u *configs.Upstream, comments map[string]string, l *configs.Listener) string {
+	im.Balance(t.balancing, l, u)
 	plain := *u
 	plain.TLS, plain.ExHook, plain.DNS = nil, nil, nil // pointers cannot be compared by content
 	shape := fmt.Sprintf("%+v %+v %+v %+v %v %v", plain, u.TLS, u.ExHook, u.DNS, l.Protocol == "grpc", l.Protocol == "http")

@@ -20,11 +20,8 @@ type target struct {
 	endpoints []configs.Endpoint
 	dns       *configs.DNS // nil: none
 	places    []*directive // of the endpoints
-	balance   string
-	hashKey   string
+	balancing convert.Balancing
 	passive   configs.Passive
-
-	hashMetadata string // for calls: the metadata key to hash by, or ""
 }
 
 // targetOf returns the target of a directive, or nil and the reason why it cannot be imported.
@@ -39,7 +36,7 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	}
 	if u := im.blocks[to]; u != nil {
 		if im.targets[u] == nil {
-			im.targets[u] = im.upstream(u, pass.name == "grpc_pass")
+			im.targets[u] = im.upstream(u)
 		}
 		pass.upstreams = append(pass.upstreams, u)
 		t := im.targets[u]
@@ -56,7 +53,7 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	endpoint.Address = address
 	t := &target{
 		name: to, from: pass, endpoints: []configs.Endpoint{endpoint}, places: []*directive{pass},
-		balance: "round_robin", hashKey: configs.DefaultUpstream().HashKey, passive: nginxPassive(),
+		balancing: convert.Balancing{Method: "round_robin"}, passive: nginxPassive(),
 	}
 	if pass.computed {
 		im.resolveLater(pass, t)
@@ -69,9 +66,9 @@ func nginxPassive() configs.Passive {
 	return configs.Passive{MaxFails: 1, FailTimeout: 10 * time.Second}
 }
 
-// upstream reads an upstream block. calls means that it is used for gRPC.
-func (im *importer) upstream(u *directive, calls bool) *target {
-	t := &target{name: u.args[0], from: u, known: true, hashKey: configs.DefaultUpstream().HashKey}
+// upstream reads an upstream block.
+func (im *importer) upstream(u *directive) *target {
+	t := &target{name: u.args[0], from: u, known: true, balancing: im.balancing(u)}
 	var judged []configs.Passive
 	known := map[string]int{} // indices of endpoints, by address
 	ofName := nginxPassive()
@@ -97,7 +94,6 @@ func (im *importer) upstream(u *directive, calls bool) *target {
 		t.passive = ofName
 	}
 	im.noteName(t)
-	im.balance(u, t, calls)
 	return t
 }
 
@@ -212,78 +208,6 @@ func (im *importer) endpoint(s *directive) (e configs.Endpoint, p configs.Passiv
 		}
 	}
 	return e, p, true
-}
-
-// balance reads the balancing policy of an upstream, and the key for hash.
-func (im *importer) balance(u *directive, t *target, calls bool) {
-	t.balance = "round_robin"
-	switch {
-	case len(u.named("least_conn")) > 0:
-		t.balance = "least_conn"
-	case len(u.named("hash")) > 0 && calls:
-		im.hashOfCalls(u.named("hash")[0], t)
-	case len(u.named("hash")) > 0:
-		im.hash(u.named("hash")[0], t)
-	case len(u.named("random")) > 0:
-		t.balance = "random_two"
-		if d := u.named("random")[0]; len(d.args) == 0 || d.args[0] != "two" {
-			im.note(d, "imported as random_two, which picks the less loaded of two random endpoints and balances at least as evenly")
-		} else if len(d.args) > 1 && d.args[1] != "least_conn" {
-			im.note(d, "%s is skipped, because random_two always picks the endpoint with fewer connections", convert.Quote(d.args[1]))
-		}
-	case len(u.named("least_time")) > 0:
-		t.balance = "least_conn"
-		im.note(u.named("least_time")[0], "mqedge does not balance by response time, so least_conn is used instead")
-	case len(u.named("ip_hash")) > 0:
-		t.balance, t.hashKey = "hash", "source_ip"
-	}
-}
-
-func (im *importer) hash(d *directive, t *target) {
-	if len(d.args) == 0 {
-		im.note(d, "skipped, because it has no key to hash on")
-		return
-	}
-	t.balance = "hash"
-	switch variable(d.args[0]) {
-	case "remote_addr", "binary_remote_addr", "proxy_protocol_addr", "realip_remote_addr":
-		t.hashKey = "source_ip"
-	case "ssl_server_name", "ssl_preread_server_name", "proxy_protocol_tlv_authority":
-		t.hashKey = "sni"
-	case "mqtt_preread_clientid":
-		t.hashKey = "client_id"
-	case "mqtt_preread_username":
-		t.hashKey = "username"
-	default:
-		if key := im.scripted(variable(d.args[0])); key != "" {
-			t.hashKey = key
-			im.note(d, "imported as hash_key %s, because the script seems to read that field and mqedge reads CONNECT itself; clients "+
-				"may move to another server once, when you switch to mqedge", key)
-			return
-		}
-		t.balance = "least_conn"
-		im.note(d, "mqedge cannot hash on %s, only on client_id, username, source_ip or sni, so least_conn is used instead",
-			convert.Quote(d.args[0]))
-		return
-	}
-	im.note(d, "imported as a consistent hash, whose function differs from nginx's, so clients may move to another server once, when you "+
-		"switch to mqedge")
-}
-
-// scripted guesses the meaning of a js_set variable from its name and that of its function.
-func (im *importer) scripted(name string) string {
-	for _, d := range im.scripts {
-		if len(d.args) < 2 || variable(d.args[0]) != name || name == "" {
-			continue
-		}
-		switch said := strings.ToLower(d.args[0] + d.args[1]); {
-		case strings.Contains(said, "client"):
-			return "client_id"
-		case strings.Contains(said, "user"):
-			return "username"
-		}
-	}
-	return ""
 }
 
 var oneVariable = regexp.MustCompile(`^\$(?:\{(\w+)\}|(\w+))$`)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httputil"
+	"strings"
 	"sync"
 
 	"github.com/mqedge/mqedge/proxy/budget"
@@ -49,7 +50,7 @@ func (x *exchange) forward(u *Upstream) {
 		},
 	}
 	p.ModifyResponse = func(r *http.Response) error {
-		x.relocate(r)
+		x.relocate(r, u)
 		x.watchEndless(r, cancel)
 		if x.flushWrites = x.headNeedsNoFlush(r); !x.flushWrites {
 			p.FlushInterval = -1
@@ -91,10 +92,23 @@ func (x *exchange) rewrite(r *httputil.ProxyRequest) {
 	r.Out.Host = edits.Host(r.Out.Host)
 }
 
-// relocate keeps a redirect of the endpoint within a route that has changed the path.
-func (x *exchange) relocate(r *http.Response) {
-	if location := r.Header.Get("Location"); location != "" && x.outgoing.Target != "" {
+// relocate keeps a redirect of the endpoint within a route that has changed the path or the host. The client may not be able to reach the
+// host that the endpoint was given. A redirect to another scheme stays, because the client would otherwise get it again and again.
+func (x *exchange) relocate(r *http.Response, u *Upstream) {
+	location := r.Header.Get("Location")
+	switch {
+	case location == "":
+	case x.outgoing.Target != "":
 		r.Header.Set("Location", x.outgoing.Location(location, x.request.Host, r.Request.Host, r.Request.URL.Host))
+	case !strings.EqualFold(r.Request.Host, x.request.Host):
+		origin := "http://" + r.Request.Host
+		if u.current.Load().Dialer.TLS != nil {
+			origin = "https://" + r.Request.Host
+		}
+		// Browsers take what follows two slashes, or a slash and a backslash, for another host. They skip tabs.
+		if path, ok := strings.CutPrefix(location, origin+"/"); ok && strings.IndexAny(path, "/\\\t") != 0 {
+			r.Header.Set("Location", "/"+path)
+		}
 	}
 }
 

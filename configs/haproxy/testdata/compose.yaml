@@ -72,6 +72,7 @@ upstreams:
   emqx_dashboard_backend: # compose.cfg:65
     balance: hash
     hash_key: source_ip
+    hash_strict: true
     connect_timeout: 30s # compose.cfg:19
     response_timeout: 600s # compose.cfg:21
     endpoints:

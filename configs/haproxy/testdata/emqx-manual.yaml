@@ -15,7 +15,7 @@ listeners:
     max_connections: 20000
     max_connections_queue: 4096
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
-    mqtt: {connect_timeout: 10s}
+    mqtt: {connect_timeout: 10s, retry: false} # a client that its broker refuses does not get another one
 
   mqtts: # emqx-manual.cfg:37
     bind: 0.0.0.0:8883
@@ -29,6 +29,7 @@ listeners:
     max_connections: 20000
     max_connections_queue: 4096
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   tcp_18083: # emqx-manual.cfg:60
     bind: 0.0.0.0:18083
@@ -59,6 +60,7 @@ upstreams:
 
   mqtt_backend: # emqx-manual.cfg:18
     balance: hash
+    hash_strict: true
     send_proxy: v2
     connect_timeout: 10s # emqx-manual.cfg:12
     endpoints:

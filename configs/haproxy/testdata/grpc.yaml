@@ -62,6 +62,7 @@ upstreams:
 
   other: # grpc.cfg:20
     balance: hash
+    hash_strict: true
     hash_metadata: x-tenant
     connect_timeout: 2s # grpc.cfg:4
     endpoints:

@@ -16,18 +16,21 @@ listeners:
     upstream: availability
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1885: # servers.cfg:18
     bind: 0.0.0.0:1885
     upstream: payload
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1886: # servers.cfg:21
     bind: 0.0.0.0:1886
     upstream: odd
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1887: # servers.cfg:24
     bind: 0.0.0.0:1887
@@ -52,6 +55,7 @@ upstreams:
   availability: # servers.cfg:51
     balance: hash
     hash_key: username
+    hash_strict: true
     send_proxy: v2
     connect_timeout: 4s # servers.cfg:4
     endpoints:
@@ -67,8 +71,7 @@ upstreams:
       - {address: 10.0.0.1:1883, name: n1}
 
   odd: # servers.cfg:71
-    balance: hash
-    hash_key: source_ip
+    balance: first
     send_proxy: v2
     connect_timeout: 4s # servers.cfg:4
     endpoints:
@@ -80,6 +83,7 @@ upstreams:
   payload: # servers.cfg:60
     balance: hash
     hash_key: source_ip
+    hash_strict: true
     send_proxy: v2
     connect_timeout: 4s # servers.cfg:4
     tcp: {keepalive: 45s, user_timeout: 20s}

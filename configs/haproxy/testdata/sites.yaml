@@ -13,6 +13,7 @@ listeners:
       - {protocol: http, upstream: dashboard}
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
   http_8081: # sites.cfg:28
@@ -23,6 +24,7 @@ listeners:
       - {protocol: mqtt_ws, upstream: emqx_ws}
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
   http_8083: # sites.cfg:33
@@ -34,6 +36,7 @@ listeners:
       - {protocol: http, upstream: shop}
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
   https: # sites.cfg:11
@@ -51,6 +54,7 @@ listeners:
     handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
     tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.9.0.0/16], health_path: /health}
 
   https_8082: # sites.cfg:40
@@ -80,6 +84,7 @@ upstreams:
   emqx_ws: # sites.cfg:47
     balance: hash
     hash_key: source_ip
+    hash_strict: true
     connect_timeout: 5s # sites.cfg:4
     endpoints:
       - {address: 10.0.0.1:8083, name: a}

@@ -30,6 +30,8 @@ listeners:
     routes:
       - {path: /mqtt*, upstream: mqtt_websocket_servers}
       - {refuse: true}
+    request_headers:
+      Host: mqtt_websocket_servers
     idle_timeout: 30s # for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 

@@ -20,6 +20,7 @@ listeners:
 upstreams:
   exhook_servers: # grpc-fragment.conf:1
     balance: hash
+    authority: exhook_servers
     connect_timeout: 60s # nginx's default
     endpoints:
       - {address: hooks-1:9000}
@@ -29,6 +30,7 @@ upstreams:
     exhook: {}
 
   plain: # grpc-fragment.conf:7
+    authority: plain
     connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:

@@ -45,6 +45,7 @@ listeners:
 upstreams:
   grpc_443: # grpc.conf:82
     balance: round_robin
+    authority: 10.0.0.31
     tls: {}
     connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
@@ -65,6 +66,7 @@ upstreams:
 
   provider: # grpc.conf:58
     balance: round_robin
+    authority: provider.example.com
     tls:
       ca_file: DIR/certs/ca.pem
       cert_file: DIR/certs/cert.pem
@@ -80,6 +82,7 @@ upstreams:
 
   providers: # grpc.conf:12
     balance: round_robin
+    authority: providers
     connect_timeout: 60s # nginx's default
     endpoints:
       - {address: 10.0.0.21:9000}
@@ -90,7 +93,9 @@ upstreams:
 
   tenants: # grpc.conf:19
     balance: hash
+    hash_strict: true
     hash_metadata: x-tenant-id
+    authority: tenants
     connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:

@@ -10,6 +10,7 @@ listeners:
     upstream: by_script
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1884: # njs.conf:31
     bind: 0.0.0.0:1884
@@ -27,10 +28,12 @@ listeners:
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
 upstreams:
   by_plus: # njs.conf:19
     balance: hash
+    hash_strict: true
     connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -41,6 +44,7 @@ upstreams:
 
   by_script: # njs.conf:8
     balance: hash
+    hash_strict: true
     connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:

@@ -12,6 +12,8 @@ listeners:
       - {host: mqtt.example.com, redirect: https}
       - {source: 10.0.0.0/8, host: inside.example.com, upstream: http_8080}
       - {refuse: true}
+    request_headers:
+      Host: 10.0.0.3:8080
     handshake_timeout: 60s # nginx's default
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
@@ -26,6 +28,8 @@ listeners:
       - {path: /api/*, refuse: true}
       - {source: 10.0.0.0/8, path: /api, upstream: https_18083, strip_path: true, add_path: /api/}
       - {path: /api, refuse: true}
+    request_headers:
+      Host: 10.0.0.1:18083
     tls: # operators.conf:34
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}

@@ -17,6 +17,8 @@ listeners:
     routes:
       - {host: b.example.com, upstream: http_80}
       - {redirect: https}
+    request_headers:
+      Host: 10.0.0.8
     handshake_timeout: 60s # nginx's default
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
@@ -26,6 +28,8 @@ listeners:
     routes:
       - {protocol: mqtt_ws, path: /mqtt*, upstream: emqx}
       - {protocol: http, upstream: emqx_8085}
+    request_headers:
+      Host: emqx
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
@@ -34,25 +38,25 @@ listeners:
     bind: '[::]:443'
     protocol: auto
     routes:
-      - {protocol: mqtt_ws, host: dash.example.com, path: /ws, upstream: emqx, strip_path: true, add_path: /mqtt}
+      - {protocol: mqtt_ws, host: dash.example.com, path: /ws, upstream: emqx, strip_path: true, add_path: /mqtt, request_headers: {Host: emqx}}
       - {host: dash.example.com, path: /ws, refuse: true}
       - {host: dash.example.com, path: /ws*, refuse: true}
-      - {host: dash.example.com, upstream: https_18083}
-      - {protocol: mqtt_ws, host: mqtt.example.com, path: /mqtt*, upstream: emqx}
+      - {host: dash.example.com, upstream: https_18083, request_headers: {Host: 10.0.0.1:18083}}
+      - {protocol: mqtt_ws, host: mqtt.example.com, path: /mqtt*, upstream: emqx, request_headers: {Host: emqx}}
       - {host: mqtt.example.com, refuse: true}
-      - {source: 10.0.0.0/8, host: api.example.com, upstream: https_18083}
+      - {source: 10.0.0.0/8, host: api.example.com, upstream: https_18083, request_headers: {Host: 10.0.0.1:18083}}
       - {host: api.example.com, refuse: true}
-      - {client_cn: '*', host: admin.example.com, upstream: https_80}
+      - {client_cn: '*', host: admin.example.com, upstream: https_80, request_headers: {Host: 10.0.0.7}}
       - {host: admin.example.com, refuse: true}
       - {host: files.example.com, refuse: true}
-      - {host: '*.example.com', upstream: https_3000}
-      - {protocol: mqtt_ws, host: [mqtt.example.net, '*.mqtt.example.net'], path: /mqtt*, upstream: emqx}
+      - {host: '*.example.com', upstream: https_3000, request_headers: {Host: 10.0.0.5:3000}}
+      - {protocol: mqtt_ws, host: [mqtt.example.net, '*.mqtt.example.net'], path: /mqtt*, upstream: emqx, request_headers: {Host: emqx}}
       - {host: [mqtt.example.net, '*.mqtt.example.net'], refuse: true}
-      - {host: shop*.example.com, upstream: https_80_443}
-      - {protocol: mqtt_ws, path: /ws, upstream: emqx, strip_path: true, add_path: /mqtt}
+      - {host: shop*.example.com, upstream: https_80_443, request_headers: {Host: 10.0.0.6}}
+      - {protocol: mqtt_ws, path: /ws, upstream: emqx, strip_path: true, add_path: /mqtt, request_headers: {Host: emqx}}
       - {path: /ws, refuse: true}
       - {path: /ws*, refuse: true}
-      - {protocol: http, upstream: https_18083}
+      - {protocol: http, upstream: https_18083, request_headers: {Host: 10.0.0.1:18083}}
     tls: # sites.conf:31
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
@@ -70,9 +74,9 @@ listeners:
     protocol: auto
     routes:
       - {host: c.example.com, refuse: true}
-      - {protocol: mqtt_ws, exact_path: /mqtt, upstream: emqx}
+      - {protocol: mqtt_ws, exact_path: /mqtt, upstream: emqx, request_headers: {Host: emqx}}
       - {exact_path: /mqtt, refuse: true}
-      - {protocol: http, upstream: https_18083}
+      - {protocol: http, upstream: https_18083, request_headers: {Host: 10.0.0.1:18083}}
     tls: # sites.conf:66
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
@@ -85,9 +89,9 @@ listeners:
     bind: 0.0.0.0:8084
     protocol: mqtt_ws
     routes:
-      - {host: b.example.com, path: /mqtt*, upstream: ws_8083}
+      - {host: b.example.com, path: /mqtt*, upstream: ws_8083, request_headers: {Host: 10.0.1.1:8083}}
       - {host: b.example.com, refuse: true}
-      - {path: /mqtt*, upstream: emqx}
+      - {path: /mqtt*, upstream: emqx, request_headers: {Host: emqx}}
       - {refuse: true}
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive

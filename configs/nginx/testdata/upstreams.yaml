@@ -16,6 +16,7 @@ listeners:
     upstream: mqtt_b
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1885: # upstreams.conf:47
     bind: 0.0.0.0:1885
@@ -34,6 +35,7 @@ listeners:
     upstream: mqtt_e
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1888: # upstreams.conf:50
     bind: 0.0.0.0:1888
@@ -120,6 +122,7 @@ upstreams:
   mqtt_b: # upstreams.conf:15
     balance: hash
     hash_key: source_ip
+    hash_strict: true
     connect_timeout: 2s
     tries: 2
     endpoints:
@@ -150,6 +153,7 @@ upstreams:
 
   mqtt_e: # upstreams.conf:31
     balance: hash
+    hash_strict: true
     connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:

@@ -23,6 +23,8 @@ listeners:
     routes:
       - {path: /dashboard, upstream: dashboard_8086, strip_path: true}
       - {refuse: true}
+    request_headers:
+      Host: dashboard
     handshake_timeout: 60s # nginx's default
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
@@ -30,6 +32,8 @@ listeners:
     bind: 0.0.0.0:8088
     protocol: http
     upstream: dashboard_8086
+    request_headers:
+      Host: dashboard
     handshake_timeout: 60s # nginx's default
     allow: [10.0.0.0/8]
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
@@ -37,9 +41,9 @@ listeners:
   http_8089: # web.conf:38
     bind: 0.0.0.0:8089
     protocol: http
-    upstream: emqx_ws_8089
     routes:
-      - {exact_path: /, upstream: dashboard_8086}
+      - {exact_path: /, upstream: dashboard_8086, request_headers: {Host: dashboard}}
+      - {upstream: emqx_ws_8089, request_headers: {Host: emqx_ws}}
     handshake_timeout: 60s # nginx's default
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
@@ -47,11 +51,11 @@ listeners:
     bind: 0.0.0.0:443
     protocol: auto
     routes:
-      - {host: other.example.com, upstream: https_80}
-      - {source: 10.0.0.0/8, exact_path: /api/v5/status, upstream: https_18083}
-      - {protocol: mqtt_ws, source: 10.0.0.0/8, path: /mqtt*, upstream: emqx_ws}
+      - {host: other.example.com, upstream: https_80, request_headers: {Host: 10.0.0.9}}
+      - {source: 10.0.0.0/8, exact_path: /api/v5/status, upstream: https_18083, request_headers: {Host: 10.0.0.1:18083}}
+      - {protocol: mqtt_ws, source: 10.0.0.0/8, path: /mqtt*, upstream: emqx_ws, request_headers: {Host: emqx_ws}}
       - {path: /mqtt*, refuse: true}
-      - {protocol: http, source: 10.0.0.0/8, upstream: dashboard}
+      - {protocol: http, source: 10.0.0.0/8, upstream: dashboard, request_headers: {Host: $host}}
       - {refuse: true}
     tls: # web.conf:17
       certificates:

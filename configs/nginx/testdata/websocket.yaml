@@ -11,6 +11,8 @@ listeners:
     routes:
       - {path: /chat*, upstream: http_3000}
       - {refuse: true}
+    request_headers:
+      Host: 10.0.0.9:3000
     handshake_timeout: 60s # nginx's default
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.1/32]}
@@ -21,9 +23,12 @@ listeners:
     routes:
       - {path: /mqtt*, upstream: emqx_ws}
       - {refuse: true}
+    request_headers:
+      Host: emqx_ws
     idle_timeout: 3600s # for clients without keepalive
     deny: [198.51.100.0/24]
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.1/32], health_path: /health}
 
   ws_8085: # websocket.conf:45
@@ -32,8 +37,11 @@ listeners:
     routes:
       - {path: /mqtt*, upstream: emqx_ws_8085}
       - {refuse: true}
+    request_headers:
+      Host: emqx_ws
     idle_timeout: 60s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   ws_8086: # websocket.conf:50
     bind: 0.0.0.0:8086
@@ -41,16 +49,21 @@ listeners:
     routes:
       - {path: /mqtt*, upstream: emqx_ws_8085}
       - {refuse: true}
+    request_headers:
+      Host: emqx_ws
     proxy_protocol:
       trust: [10.0.0.0/8, 127.0.0.1/32]
       timeout: 30s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   wss: # websocket.conf:29
     bind: 0.0.0.0:8084
     protocol: mqtt_ws
     upstream: emqx
+    request_headers:
+      Host: emqx.example.com:8084
     tls: # websocket.conf:30
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
@@ -73,7 +86,8 @@ upstreams:
 
   emqx_ws: # websocket.conf:7
     balance: hash
-    hash_key: source_ip
+    hash_key: source_net
+    hash_strict: true
     connect_timeout: 60s # nginx's default
     tries: 2
     endpoints:
@@ -84,7 +98,8 @@ upstreams:
 
   emqx_ws_8085: # websocket.conf:7
     balance: hash
-    hash_key: source_ip
+    hash_key: source_net
+    hash_strict: true
     connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:

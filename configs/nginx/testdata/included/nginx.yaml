@@ -23,6 +23,8 @@ listeners:
     routes:
       - {path: /mqtt*, upstream: ws_8083}
       - {refuse: true}
+    request_headers:
+      Host: 10.0.0.1:8083
     idle_timeout: 60s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
@@ -39,6 +41,7 @@ upstreams:
 
   hooks: # nginx.conf:10
     balance: round_robin
+    authority: hooks
     connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
