@@ -50,7 +50,7 @@ func (c *checker) rewrite(r *Route, protocol, at string) {
 	case !r.StripPath || c.failed(at+".path") || c.failed(at+".exact_path"):
 	case len(paths) == 0:
 		c.errorf(at+".strip_path", "the route has no path to remove: add one such as path: /emqx")
-	case slices.ContainsFunc(paths, func(p string) bool { return strings.Contains(p, "*") }):
+	case slices.ContainsFunc(r.Path, func(p string) bool { return strings.Contains(p, "*") }):
 		c.errorf(at+".strip_path", "a path with * cannot be stripped: write a path such as /emqx, which also matches everything below it")
 	}
 	switch {

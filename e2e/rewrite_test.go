@@ -40,6 +40,7 @@ listeners:
       - {path: /emqx/api/v5/users, refuse: true}
       - {path: /emqx, strip_path: true, upstream: app}
       - {path: /v1, strip_path: true, add_path: /api/v5, upstream: app}
+      - {exact_path: "/ws*", strip_path: true, add_path: /mqtt, upstream: app}
       - {exact_path: /status, upstream: app}
       - {path: /named, request_headers: {Host: inner}, upstream: app}
 upstreams:
@@ -55,6 +56,7 @@ upstreams:
 		"/emqx/?to=https://sso.example/login": "302 https://sso.example/login",
 		"/v1/nodes":                           "200 /api/v5/nodes",
 		"/v1/nodes?to=/api/v5/nodes/1":        "302 /v1/nodes/1",
+		"/ws/any?x=1":                         "200 /mqtt?x=1",
 		"/status":                             "200 /status",
 		"/named?to=http://inner/login":        "302 /login",
 		"/named?to=https://inner/login":       "302 https://inner/login",

@@ -74,7 +74,7 @@ func rewriteOf(l *configs.Listener, c *configs.Route, to *configs.Upstream) (*ac
 		w.AddPath = ""
 	}
 	if c.StripPath {
-		w.StripPrefixes, w.StripExact = c.PathPrefixes(), c.ExactPath
+		w.StripPrefixes, w.StripExact = c.PathPrefixes(), route.NewPatterns(c.ExactPath)
 	}
 	return w, err
 }

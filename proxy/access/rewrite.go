@@ -18,8 +18,8 @@ type Rewrite struct {
 	Headers []forwarded.Rule // in place of [Policy.Headers]
 	// StripPrefixes are decoded paths without a slash at the end. The longest one that a path begins with is removed from it.
 	StripPrefixes []string
-	StripExact    []string // decoded paths that are removed if they are the whole path
-	AddPath       string   // encoded; it is put in front of what remains
+	StripExact    *route.Patterns // decoded paths that are removed as a whole; nil = none
+	AddPath       string          // encoded; it is put in front of what remains
 }
 
 // Outgoing is how a request differs at the endpoint. Its zero value changes nothing.
@@ -48,13 +48,13 @@ func (p *Policy[U]) rewrite(d *Decision[U], r *Request) (err error) {
 
 // changePath applies the changes of the path. It works on the encoded path, so that escapes such as %2F stay as they are.
 func (w *Rewrite) changePath(target string) (Outgoing, error) {
-	strips := len(w.StripPrefixes)+len(w.StripExact) > 0
+	strips := len(w.StripPrefixes) > 0 || w.StripExact != nil
 	if !strips && w.AddPath == "" || !strings.HasPrefix(target, "/") {
 		return Outgoing{}, nil
 	}
 	path, _, _ := strings.Cut(target, "?")
 	query, rest, found := target[len(path):], path, !strips
-	exact := slices.Contains(w.StripExact, decode(path))
+	exact := w.StripExact != nil && w.StripExact.Match(decode(path))
 	if exact {
 		rest, found = "", true
 	}
