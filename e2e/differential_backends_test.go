@@ -102,6 +102,7 @@ func (b *backends) record(id string, d *delivery) {
 
 var (
 	probeID         = regexp.MustCompile(`probe\d+`)
+	afterBrokerPath = regexp.MustCompile(`^/broker[^/?]`) // No broker serves a path that continues the last segment of its own.
 	acceptedConnack = []byte{packetConnack, 2, 0, 0}
 )
 
@@ -128,7 +129,7 @@ func (b *backends) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	io.Copy(io.Discard, r.Body)
 	local := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 	upgrade, call := r.Header.Get("Upgrade") == "websocket", r.Header.Get("Content-Type") == "application/grpc"
-	if local.Port == webSocketBackendPort && !upgrade || local.Port == grpcBackendPort && !call {
+	if local.Port == webSocketBackendPort && (!upgrade || afterBrokerPath.MatchString(r.RequestURI)) || local.Port == grpcBackendPort && !call {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}

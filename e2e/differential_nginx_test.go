@@ -62,7 +62,7 @@ func (g nginxGenerator) stream() {
 		case g.features["map"]:
 			g.line("  proxy_pass $target;")
 		default:
-			g.line("  proxy_pass %s;", g.upstream("broker"))
+			g.line("  proxy_pass %s;", g.destination("  ", "broker"))
 		}
 		g.line(" }")
 	}
@@ -187,14 +187,39 @@ func (g nginxGenerator) location(outer, modifier, path string) {
 func (g nginxGenerator) pass(indent, path string, isRegexp bool) {
 	switch {
 	case g.protocols[0] == overGRPC:
-		g.line("%sgrpc_pass grpc://%s;", indent, g.upstream("service"))
+		g.line("%sgrpc_pass grpc://%s;", indent, g.destination(indent, "service"))
 	case g.protocols[0] == overWebSocket && (!g.uses("site next to WebSocket", 50) || path != "/" && g.chance(60)):
-		g.line("%sproxy_pass http://%s;", indent, g.upstream("emqx_ws"))
+		to, uri := g.destination(indent, "emqx_ws"), ""
+		if !isRegexp && g.sometimes("URI", 30) {
+			uri = g.pick("/broker", "/broker/")
+		}
+		g.rewrite(indent, path)
+		g.line("%sproxy_pass http://%s%s;", indent, to, uri)
 		g.line("%sproxy_http_version 1.1; proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection upgrade;", indent)
 	case !isRegexp && g.sometimes("URI", 30):
-		g.line("%sproxy_pass http://%s%s;", indent, g.upstream("web"), g.pick("/", "/", path, "/inner/"))
+		g.line("%sproxy_pass http://%s%s;", indent, g.destination(indent, "web"), g.pick("/", "/", path, "/inner/"))
 	default:
-		g.line("%sproxy_pass http://%s;", indent, g.upstream("web"))
+		to := g.destination(indent, "web")
+		g.rewrite(indent, path)
+		g.line("%sproxy_pass http://%s;", indent, to)
+	}
+}
+
+// destination returns an upstream, or a variable that it has set to one.
+func (g nginxGenerator) destination(indent, name string) string {
+	if !g.sometimes("constants", 25) {
+		return g.upstream(name)
+	}
+	for range 1 + g.IntN(2) {
+		g.line("%sset $up %s;", indent, g.upstream(name))
+	}
+	return "$up"
+}
+
+func (g nginxGenerator) rewrite(indent, path string) {
+	if strings.HasPrefix(path, "/") && g.sometimes("rewrites", 20) {
+		path = strings.TrimSuffix(path, "/")
+		g.line("%srewrite %s break;", indent, g.pick("^ /inner", "^"+path+"/(.*)$ /$1", "^"+path+"(.*) /inner$1", "^"+path+"/?$ /inner", "^(.*)$ /inner$1"))
 	}
 }
 

@@ -249,7 +249,7 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		im.listenerTimes(f, b, first, &l, comments)
 	}
 	im.rate(f, &l)
-	if im.lead(f, rules, port); l.Upstream == "" && !slices.ContainsFunc(l.Routes, func(r configs.Route) bool { return !r.Refuse }) {
+	if im.lead(f, rules, port); l.Upstream == "" && l.Redirect == "" && !slices.ContainsFunc(l.Routes, func(r configs.Route) bool { return !r.Refuse }) {
 		im.stricter(first.from, "left out, because it has no backend that can be imported")
 		return
 	}

@@ -80,7 +80,7 @@ func (d decision) simplified() decision {
 }
 
 func (r routed) sameResult(other routed) bool {
-	return r.Refuse == other.Refuse && (r.Refuse || r.to == other.to)
+	return r.Refuse == other.Refuse && (r.Refuse || r.to == other.to) && r.redirects == other.redirects && slices.Equal(r.rewrites, other.rewrites)
 }
 
 // textCondition is a condition of a route on a text.
@@ -125,6 +125,9 @@ func intersect(a, b configs.Route) (both configs.Route, some, exact bool) {
 		}
 		if mine.file != theirs[i].file {
 			return a, false, false
+		}
+		if includes(mine.patterns, theirs[i].patterns...) || includes(theirs[i].patterns, mine.patterns...) {
+			continue
 		}
 		for _, p := range mine.patterns {
 			if slices.ContainsFunc(theirs[i].patterns, func(q string) bool { return overlapInPart(p, q) }) {

@@ -50,6 +50,9 @@ func (r *ruleReader) split(list ruleList) (byAddress, byRoutes ruleList) {
 
 // needsRoutes reports whether a rule tests a text, and routes can do what it does. A refusal is no replacement for a redirect or a password.
 func (r *ruleReader) needsRoutes(each rule) bool {
+	if each.rewrites || r.redirects(each) {
+		return true
+	}
 	if each.action == "redirect" || each.action == "auth" || each.line.begins("tcp-request", "connection") {
 		return false
 	}
@@ -102,12 +105,16 @@ func (r *ruleReader) guarded(routes decision, lists ruleLists) decision {
 	for _, list := range slices.Backward(lists) {
 		accepted := routes
 		for _, each := range slices.Backward(list) {
-			then := accepted
-			if !each.accept {
+			then, possible := accepted, true
+			switch {
+			case each.rewrites:
+				then, possible = routes.before(each.line)
+			case !each.accept:
 				then = refusal()
+				then[0].redirects = r.redirects(each)
 			}
 			r.importer.noteCopied(each, "the source conditions of the routes")
-			if next, ok := each.condition.choose(r.listener, then, routes); ok {
+			if next, ok := each.condition.choose(r.listener, then, routes); ok && possible {
 				routes = next
 			} else {
 				r.importer.differs(!each.accept, each.line, "skipped, because routes cannot combine %s with the other rules",

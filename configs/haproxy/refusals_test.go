@@ -20,12 +20,20 @@ func TestRulesAboutRequestsBecomeRoutes(t *testing.T) {
 		{"use_backend other if { hdr(host) a.example } !{ path_beg /x }", "", "- {host: a.example, path: /x*, upstream: main} - {host: a.example, upstream: other}"},
 		{toOther, "http-request deny if { path_beg /emqx/api }", "- {path: /emqx/api*, refuse: true} - {path: /emqx/*, upstream: other}"},
 		{toOther, `http-request replace-path /emqx/(.*) /\1`, "path: /emqx, upstream: other, strip_path: true"},
+		{"redirect scheme https unless { path_beg /.well-known/ }", "", "- {path: /.well-known/*, upstream: main} - {redirect: https}"},
+		{"acl tls ssl_fc\n redirect scheme https if !tls", "", "protocol: http redirect: https"},
+		{"http-request set-path /mqtt if { path_beg /ws }", "", "- {exact_path: /ws*, upstream: main, strip_path: true, add_path: /mqtt}"},
 		{"http-request set-header X-Real-IP %[src]", "", "X-Real-IP: $remote_addr"},
 		{"http-request del-header X-Admin", "", `X-Admin: ""`},
 		{toOther, "http-request del-header X-Admin", `upstream: other, request_headers: {X-Admin: ""}`},
 	} {
 		wantImport(t, webWith(c[0], c[1]), c[2], "!looser")
 	}
+}
+
+func TestPathChangesThatRoutesCannotExpressBlockTheFrontend(t *testing.T) {
+	wantImport(t, webWith("http-request set-path /a if { method POST }", ""), "looser than before: mqedge cannot change the path")
+	wantImport(t, webWith("http-request set-path /a%[path]\n http-request set-path /b%[path]", ""), "looser than before: mqedge cannot change a path a second")
 }
 
 func TestGRPCServicesAndUserNamesCanBeRefused(t *testing.T) {

@@ -19,7 +19,9 @@ type routed struct {
 	configs.Route
 	to *section
 
-	noWebSocket bool // requests for a WebSocket do not take it
+	rewrites    []*line // These change the path of its requests, in this order.
+	redirects   bool    // It does not refuse, as Refuse says, but redirects to https.
+	noWebSocket bool    // requests for a WebSocket do not take it
 }
 
 // reachable returns the backends of a frontend that have servers. The first is that of clients for whom there is no rule, if it has some.
@@ -66,11 +68,14 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 	if rules.routed {
 		routes = rules.withBackendRules(f, routes)
 	}
-	routes = im.stripped(rules.guarded(routes, rules.refusals))
-	if last := routes[len(routes)-1]; last.Refuse && (to.rest == nil || l.Protocol == "auto") && len(routes) > 1 {
+	routes = im.changePaths(rules.guarded(routes, rules.refusals))
+	if last := routes[len(routes)-1]; last.Refuse && !last.redirects && last.rewrites == nil && (to.rest == nil || l.Protocol == "auto") && len(routes) > 1 {
 		routes = routes[:len(routes)-1] // Clients without a route are refused anyway.
 	}
 	for _, r := range routes {
+		if r.redirects && r.Protocol != "mqtt_ws" && l.Protocol != "mqtt_ws" { // Clients of MQTT follow no redirect.
+			r.Refuse, r.Redirect = false, "https"
+		}
 		l.Routes = append(l.Routes, finalPaths(r.Route))
 	}
 	for i, r := range routes { // when it is known whether they depend on server names
@@ -83,6 +88,9 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 			as.Protocol = "mqtt_ws"
 		case l.Protocol == "auto":
 			as.Protocol = "http"
+			if r.rewrites != nil { // It may have lost the path that made it a route for HTTP.
+				l.Routes[i].Protocol = "http"
+			}
 		case l.Protocol == "grpc":
 			calls = im.callsOf(f, r.to)
 		}
@@ -94,8 +102,13 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 
 // useUpstream replaces the last routes of a listener by its upstream, if they are for all clients and do nothing else.
 func useUpstream(l *configs.Listener) {
-	plain := func(r configs.Route) bool { return !r.Refuse && !r.StripPath && r.RequestHeaders == nil }
+	plain := func(r configs.Route) bool {
+		return r.Upstream != "" && !r.StripPath && r.AddPath == "" && r.RequestHeaders == nil
+	}
 	last := l.Routes[len(l.Routes)-1]
+	if len(l.Routes) == 1 && last.Redirect != "" && convert.Unconditional(last) && last.ExactPath == nil {
+		l.Protocol, l.Redirect, l.Routes = "http", last.Redirect, nil
+	}
 	if !plain(last) || !convert.Unconditional(last) || last.ExactPath != nil {
 		return
 	}

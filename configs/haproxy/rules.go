@@ -13,6 +13,7 @@ type rule struct {
 	line      *line
 	action    string
 	accept    bool
+	rewrites  bool // It changes the path instead, and the later rules decide. See [ruleReader.split].
 	condition condition
 }
 
@@ -27,7 +28,7 @@ func (list ruleList) served(s situation) answer {
 	for _, r := range slices.Backward(list) {
 		if r.accept {
 			served = served.or(r.condition.holds(s))
-		} else {
+		} else if !r.rewrites {
 			served = served.and(r.condition.holds(s).not())
 		}
 	}
@@ -48,7 +49,7 @@ type ruleReader struct {
 	listener *configs.Listener
 	section  *section // the section whose ACLs apply
 	calls    callKind
-	routed   bool // routes choose between backends, so the rules of a backend are not for all clients
+	routed   bool // routes choose between backends, or see another path than a backend does, so the rules of a backend are not for all clients
 
 	senders    convert.Addresses            // peers that must send a PROXY header
 	tracked    map[string]convert.Addresses // clients whose connections are counted by address, by counter
@@ -66,9 +67,11 @@ type ruleReader struct {
 }
 
 func (im *importer) newRuleReader(f *section, l *configs.Listener, calls callKind) *ruleReader {
+	backends := im.reachable(f)
+	rewrites := slices.ContainsFunc(backends, func(b *section) bool { return b != f && slices.ContainsFunc(b.lines, changesRequests) })
 	return &ruleReader{
 		importer: im, listener: l, tracked: map[string]convert.Addresses{}, other: map[string]bool{},
-		calls: calls, routed: len(im.reachable(f)) > 1, headers: map[string]string{},
+		calls: calls, routed: len(backends) > 1 || rewrites, headers: map[string]string{},
 	}
 }
 
@@ -93,6 +96,14 @@ func (r *ruleReader) list(s *section, words ...string) ruleList {
 		case "accept", "allow":
 			decides.accept = true
 		case "reject", "deny", "silent-drop", "tarpit", "auth", "redirect", "return", "use-service":
+		case "set-path", "replace-path":
+			decides.condition, decides.rewrites = r.condition(l, condition), true
+			if rewriteOf(l) != nil && readsRequests(r.listener) && decides.condition.routable(r.listener) {
+				list = append(list, decides)
+			} else {
+				r.importer.looser(l, "mqedge cannot change the path in this way, so clients can reach other paths of the endpoints")
+			}
+			continue
 		default:
 			r.sideRule(list, l, action, args, condition)
 			continue
@@ -109,7 +120,9 @@ func (r *ruleReader) list(s *section, words ...string) ruleList {
 func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, condition []string) {
 	reached := convert.Everyone()
 	for _, b := range before {
-		reached = reached.Without(b.condition.holds(situation{}).surely)
+		if !b.rewrites {
+			reached = reached.Without(b.condition.holds(situation{}).surely)
+		}
 	}
 	counter, tracks := strings.CutPrefix(action, "track-")
 	switch {
@@ -127,10 +140,6 @@ func (r *ruleReader) sideRule(before ruleList, l *line, action string, args, con
 		}
 	case action == "set-header" || action == "add-header" || action == "del-header":
 		r.headerRule(before, l, args, r.condition(l, condition))
-	case action == "set-path" || action == "replace-path":
-		if strip, _ := r.section.strips(); strip != l || !readsRequests(r.listener) {
-			r.importer.looser(l, "mqedge cannot change the path in this way, so clients can reach other paths of the endpoints")
-		}
 	case action != "set-src": // The table decides about all other actions.
 	case l.words[0] == "http-request" && r.forwards(before, l, args, condition):
 	default:

@@ -37,13 +37,17 @@ func (t textTest) fits(l *configs.Listener) bool {
 // textOf parses the words of a test.
 func (r *ruleReader) textOf(words []string) (t textTest) {
 	subject, method := strings.ToLower(words[0]), "str"
-	for _, suffix := range []string{"beg", "end", "sub", "dom", "reg"} {
+	for _, suffix := range []string{"beg", "end", "sub", "dom", "dir", "reg"} {
 		if before, after, found := strings.Cut(subject, "_"+suffix); found && (after == "" || after[0] == '(') {
 			subject, method = before+after, suffix
 		}
 	}
 	if subject == "ssl_fc_has_sni" && len(words) == 1 && r.listener.TLS != nil {
 		return textTest{key: "sni", patterns: []string{"*"}}
+	}
+	// Without TLS and HTTP/2, a URL is the path and the query, unless the client takes HAProxy for a forward proxy.
+	if subject == "url" && method == "beg" && r.listener.TLS == nil && readsRequests(r.listener) {
+		subject = "path"
 	}
 	key := r.textKey(subject)
 	ignoresCase := key == "sni" || key == "host"
@@ -162,6 +166,9 @@ func patternsFor(method, value string, ignoresCase bool) (patterns []string, exa
 		return []string{"*" + value}, true
 	case "sub":
 		return []string{"*" + value + "*"}, true
+	case "dir":
+		value = strings.Trim(value, "/")
+		return []string{"*/" + value, "*/" + value + "/*"}, true
 	case "dom":
 		value = strings.Trim(value, ".")
 		return []string{value, "*." + value, value + ".*", "*." + value + ".*"}, true

@@ -1,6 +1,7 @@
 package haproxy
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,27 +28,42 @@ func changesRequests(l *line) bool {
 	})
 }
 
-// toHTTPS returns the line by which a frontend redirects all clients without TLS to https, or nil.
+// sameURL matches the arguments with which a redirect changes only the scheme to https.
+var sameURL = regexp.MustCompile(`^(code 30\d )?(scheme https|prefix https://%\[(req\.)?hdr\([hH]ost\)\]|` +
+	`location https://%\[(req\.)?hdr\([hH]ost\)\]%(\[(capture\.req\.uri|pathq|url)\]|HU))( |$)`)
+
+// redirectsToHTTPS reports whether a line is such a redirect, and returns its condition.
+func (l *line) redirectsToHTTPS() (condition string, ok bool) {
+	words := l.words
+	if l.begins("http-request") {
+		words = words[1:]
+	}
+	args, rest := cutCondition(words)
+	return strings.Join(rest, " "), at(args, 0) == "redirect" && sameURL.MatchString(strings.Join(args[1:], " "))
+}
+
+// toHTTPS returns the line by which a frontend redirects all clients without TLS to https, or nil. For other conditions, see
+// [ruleReader.redirects].
 func (s *section) toHTTPS() *line {
 	if !s.http() {
 		return nil
 	}
+	excepted := false // allow skips the later http-request rules.
 	for _, l := range s.lines {
-		words := l.words
-		if l.begins("http-request", "redirect") {
-			words = words[1:]
-		}
-		if len(words) < 3 || words[0] != "redirect" || words[1] != "scheme" || words[2] != "https" {
-			continue
-		}
-		_, condition, _ := strings.Cut(strings.Join(words, " "), " if ")
-		if slices.Contains([]string{"", "!{ ssl_fc }", "! { ssl_fc }", "{ ssl_fc 0 }"}, condition) && (condition != "" || !slices.Contains(words, "if")) {
-			if !slices.Contains(words, "unless") || strings.HasSuffix(l.text(), "unless { ssl_fc }") {
-				return l
-			}
+		excepted = excepted || l.begins("http-request", "allow")
+		condition, ok := l.redirectsToHTTPS()
+		if ok && (!excepted || l.begins("redirect")) &&
+			slices.Contains([]string{"", "if !{ ssl_fc }", "if ! { ssl_fc }", "if { ssl_fc 0 }", "unless { ssl_fc }"}, condition) {
+			return l
 		}
 	}
 	return nil
+}
+
+// redirects reports whether a rule redirects to https, and routes of the listener can do the same.
+func (r *ruleReader) redirects(each rule) bool {
+	_, ok := each.line.redirectsToHTTPS()
+	return ok && r.listener.TLS == nil && readsRequests(r.listener) && each.condition.routable(r.listener)
 }
 
 // redirect adds listeners that redirect for the binds without TLS, and returns the others.

@@ -55,7 +55,7 @@ func (im *importer) webTarget(pass *directive) (t *target, secure bool, why stri
 		scheme, to = "", scheme
 	}
 	secure = strings.EqualFold(scheme, "https") || strings.EqualFold(scheme, "grpcs")
-	to, _, _ = strings.Cut(to, "/")
+	to, _ = splitURI(to)
 	if im.blocks[to] == nil && !strings.Contains(to, "$") && !strings.HasPrefix(to, "unix:") {
 		to = withPort(to, secure)
 	}

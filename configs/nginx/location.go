@@ -10,9 +10,10 @@ import (
 
 // webRoute is a location with what it does to its requests.
 type webRoute struct {
-	location, pass *directive // pass is nil unless requests get to endpoints.
-	paths          []string   // nil means all.
-	exact          bool       // The paths do not include what is below them.
+	location, pass *directive       // pass is nil unless requests get to endpoints.
+	paths          []string         // nil means all.
+	exact          bool             // The paths do not include what is below them.
+	rewrite        *convert.Rewrite // nil if it has none that routes can express.
 	stripPath      bool
 	addPath        string
 	headers        map[string]string
@@ -58,7 +59,9 @@ func (im *importer) webRoutes(s *site, secure bool) bool {
 			r.refuses = true
 			im.stricter(r.location, "mqedge cannot do what this location does, and refuses its requests: keep nginx for it")
 		}
-		if risk := cmp.Or(im.readPaths(&r, passing == 1), im.readURI(&r)); risk != "" {
+		unlike := im.readPaths(&r, passing == 1)
+		parts, unchanged := im.changePaths(r)
+		if risk := cmp.Or(unlike, unchanged); risk != "" {
 			if !s.forBroker {
 				return false
 			}
@@ -66,11 +69,8 @@ func (im *importer) webRoutes(s *site, secure bool) bool {
 				continue
 			}
 		}
-		s.routes = append(s.routes, r)
-		if r.stripPath && !r.exact && !strings.HasSuffix(r.written(), "/") { // nginx also sends /ab to location /a, and the route does not take it.
-			s.routes = append(s.routes, webRoute{location: r.location, paths: []string{r.written() + "*"}, refuses: true})
-		}
-		if bare, needed := withoutSlash(r, routes); needed {
+		s.routes = append(s.routes, parts...)
+		if bare, needed := withoutSlash(r, parts, routes); needed {
 			s.routes = append(s.routes, bare)
 		}
 	}
@@ -90,7 +90,7 @@ func (im *importer) readLocation(s *site, location *directive, secure bool) webR
 	case r.refuses:
 	case answers != nil:
 		d := answers[0]
-		r.redirects = !s.calls && !secure && len(d.args) == 2 && strings.HasPrefix(d.args[0], "30") && d.keepsURL()
+		r.redirects = !s.calls && !secure && len(d.args) == 2 && strings.HasPrefix(d.args[0], "30") && (d.keepsURL() || d.namesOwnHost())
 	case has(location, name):
 		pass := im.one(location, name)
 		if pass == nil {
@@ -102,6 +102,9 @@ func (im *importer) readLocation(s *site, location *directive, secure bool) webR
 			break
 		}
 		r.pass, r.guard = pass, im.guardOf(location)
+		if !s.calls {
+			r.rewrite = ownRewrite(location)
+		}
 		r.mqtt = r.isMQTT()
 	}
 	return r

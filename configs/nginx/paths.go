@@ -90,38 +90,13 @@ func (im *importer) readExpression(r *webRoute, alone bool) bool {
 
 var serviceDot = regexp.MustCompile(`(\w)\.(\w)`)
 
-// readURI translates the URI of proxy_pass, which replaces the path of the location. It returns the risk if that is not possible.
-func (im *importer) readURI(r *webRoute) (risk string) {
-	if r.pass == nil || r.calls {
-		return ""
-	}
-	_, to, _ := strings.Cut(r.pass.args[0], "://")
-	_, uri, rewrites := strings.Cut(to, "/")
-	path := r.written()
-	if uri = "/" + uri; !rewrites || uri == path {
-		return ""
-	}
-	directory := strings.HasSuffix(path, "/")
-	switch {
-	case !r.isExpression() && path != "/" && isPlainPath(uri) && !strings.ContainsAny(uri, "$%# ") &&
-		(!directory || strings.HasSuffix(uri, "/")) && (!r.exact || !strings.HasSuffix(uri, "/")):
-		r.paths, r.stripPath = []string{strings.TrimSuffix(path, "/")}, true
-		if uri != "/" {
-			r.addPath = uri
-		}
-	case r.mqtt: // A broker serves one path.
-		im.stricter(r.pass, "mqedge forwards the client's path unchanged, so clients must use the path that EMQX expects, /mqtt by default")
-	default:
-		return "mqedge cannot replace the path in this way, so clients could reach other paths of the endpoints"
-	}
-	return ""
-}
-
 // withoutSlash returns a route for /app that belongs after the route for location /app/. nginx redirects such a request to /app/, so it
 // must not reach the endpoints of a shorter location, whose rules may be weaker.
-func withoutSlash(r webRoute, all []webRoute) (bare webRoute, needed bool) {
+// parts are the routes of the location.
+func withoutSlash(r webRoute, parts, all []webRoute) (bare webRoute, needed bool) {
 	path, directory := strings.CutSuffix(r.written(), "/")
-	if r.pass == nil || !directory || r.isExpression() || r.stripPath {
+	taken := slices.ContainsFunc(parts, func(part webRoute) bool { return slices.Contains(part.paths, path) })
+	if r.pass == nil || !directory || r.isExpression() || taken || path == "" {
 		return bare, false
 	}
 	for _, other := range all {
@@ -130,7 +105,7 @@ func withoutSlash(r webRoute, all []webRoute) (bare webRoute, needed bool) {
 		}
 		needed = needed || other.pass != nil && other.modifier() != "=" && strings.HasPrefix(path, other.written())
 	}
-	if r.exact || r.mqtt || r.calls { // A route cannot redirect only one path, and clients of MQTT and gRPC follow no redirect.
+	if r.exact || r.mqtt || r.calls || slices.ContainsFunc(parts, func(part webRoute) bool { return part.stripPath }) { // A route cannot redirect only one path, and clients of MQTT and gRPC follow no redirect.
 		return webRoute{location: r.location, paths: []string{path}, exact: true, refuses: true}, needed
 	}
 	r.paths, r.stripPath, r.addPath = []string{path}, true, r.written() // Such a route adds the slash by a redirect.

@@ -70,6 +70,16 @@ func (d *directive) keepsURL() bool {
 	return slices.ContainsFunc([]string{"host", "server_name", "http_host"}, func(v string) bool { return strings.HasPrefix(to, "https://$"+v+"$") })
 }
 
+// namesOwnHost reports whether a return is like one that keeps the URL, but spells out the host. That is the same if the server has no other name.
+func (d *directive) namesOwnHost() bool {
+	for _, names := range serverOf(d).named("server_name") {
+		if len(names.args) == 1 && d.args[len(d.args)-1] == "https://"+names.args[0]+"$request_uri" {
+			return true
+		}
+	}
+	return false
+}
+
 // toHTTPS returns the directive by which a server redirects all requests to https, or nil. Files for the renewal of certificates do not count.
 func toHTTPS(server *directive) *directive {
 	var found *directive

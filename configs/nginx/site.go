@@ -64,7 +64,7 @@ func (s *site) passing() []*directive {
 			all = append(all, r.location)
 		}
 	}
-	return all
+	return slices.Compact(all) // A location can have several routes.
 }
 
 // isOpen reports whether a site passes on all requests of all clients.

@@ -163,7 +163,7 @@ func (im *importer) locationRoute(r webRoute, to *configs.Route, l *configs.List
 		to.Upstream = im.useLocation(r, *l)
 		to.StripPath, to.AddPath, to.RequestHeaders = r.stripPath, r.addPath, r.headers
 		switch all := to.Host == nil && r.paths == nil; {
-		case all && convert.Unconditional(*to) && r.headers == nil && l.Protocol != "auto":
+		case all && convert.Unconditional(*to) && r.headers == nil && r.addPath == "" && l.Protocol != "auto":
 			l.Upstream = to.Upstream
 			return
 		case l.Protocol == "auto" && r.mqtt:

@@ -61,7 +61,9 @@ listeners:
   wss: # websocket.conf:29
     bind: 0.0.0.0:8084
     protocol: mqtt_ws
-    upstream: emqx
+    routes:
+      - {exact_path: /, upstream: emqx, strip_path: true, add_path: /mqtt}
+      - {refuse: true}
     request_headers:
       Host: emqx.example.com:8084
     tls: # websocket.conf:30
