@@ -235,7 +235,7 @@ var (
 )
 
 // correctForHAProxy writes names and paths in their normal form, because HAProxy compares their bytes.
-func correctForHAProxy(p probe, _, want *delivery) probe {
+func correctForHAProxy(p probe, got, want *delivery) probe {
 	p.host, p.target = p.hostAndTarget()
 	p.sni = strings.ToLower(p.sni)
 	p.target, _, _ = strings.Cut(p.target, "#")
@@ -247,6 +247,9 @@ func correctForHAProxy(p probe, _, want *delivery) probe {
 	if u, err := url.ParseRequestURI(p.target); err == nil && want != nil {
 		u.Path, u.RawPath = slashes.ReplaceAllString(u.Path, "/"), ""
 		p.target = u.ResolveReference(u).RequestURI()
+	}
+	if want == nil {
+		return withAddedSlash(p, got)
 	}
 	return p
 }

@@ -61,6 +61,7 @@ func haproxyIdioms() (frame string, all []idiom) {
 			{broker + `http-request replace-path ^/ws(/.*)?$ /mqtt\1` + "\n http-request deny if { path_beg /mqtt/a }", "/ws /ws/ /wsx /mqtt"},
 			{"http-request set-path /mqtt if { path_beg /ws }\n use_backend emqx_ws if { path /mqtt }\n default_backend web", "/ws /ws/a /mqtt /app"},
 			{"use_backend own_ws if { path_beg /ws }\n default_backend web" + own + "http-request set-path %[path,regsub(^/ws,/mqtt)]", "/ws /ws/a /app"},
+			{"use_backend own_ws if { path_beg /ws/ }\n default_backend web" + own + `http-request replace-path ^/ws/(.*) /\1`, "/ws /ws/mqtt"},
 			{"use_backend own_ws if { path /ws }" + own + "http-request set-path /mqtt", "/ws"},
 		}
 }

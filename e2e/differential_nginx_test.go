@@ -314,7 +314,12 @@ func correctForNginx(p probe, got, _ *delivery) probe {
 	if p.tls && p.protocol != overMQTT { // With ssl_verify_client, nginx answers 421 unless both names are the same.
 		p.sni, _ = p.hostAndTarget()
 	}
-	// nginx redirects /app to /app/. A WebSocket would not follow, so mqedge adds the slash itself.
+	return withAddedSlash(p, got)
+}
+
+// withAddedSlash adds the slash that mqedge has added to a WebSocket's path. Other requests for /app are redirected to /app/, but a
+// WebSocket would not follow.
+func withAddedSlash(p probe, got *delivery) probe {
 	if p.protocol == overWebSocket && got != nil && strings.HasSuffix(pathOf(got.target), "/") && !strings.HasSuffix(pathOf(p.target), "/") {
 		p.target = pathOf(p.target) + "/"
 	}

@@ -89,7 +89,7 @@ func origins(c convert.Change, patterns []string) (all []string) {
 
 // changePaths replaces each route whose requests get another path by routes with strip_path and add_path.
 func (im *importer) changePaths(routes decision) (all decision) {
-	for _, r := range routes {
+	for i, r := range routes {
 		if r.rewrites == nil {
 			all = append(all, r)
 			continue
@@ -98,7 +98,7 @@ func (im *importer) changePaths(routes decision) (all decision) {
 		if len(r.rewrites) > 1 {
 			im.looser(r.rewrites[1], "mqedge cannot change a path a second time, so clients can reach other paths of the endpoints")
 		}
-		changed := []configs.Route{r.Route}
+		original, changed := r.Route, []configs.Route{r.Route}
 		if !r.Refuse {
 			changed = rewriteOf(l).Routes(r.Route)
 		}
@@ -107,8 +107,21 @@ func (im *importer) changePaths(routes decision) (all decision) {
 				r.RequestHeaders = nil
 				im.stricter(l, "%s", convert.NoteRefusedPaths(r.Route))
 			}
+			if r.StripPath && r.Path != nil && original.Path != nil && !includes(original.Path, r.Path...) {
+				all = append(all, im.changePaths(routes[i+1:].withoutSlash(r.Route))...)
+			}
 			all = append(all, r)
 		}
 	}
 	return all
+}
+
+// withoutSlash returns the routes of d for /app, which a route that strips /app/ would otherwise take away from them. It stops at a refusal,
+// because that would hold for /app/ too.
+func (d decision) withoutSlash(strip configs.Route) decision {
+	bare, _ := d.within(strip)
+	if i := slices.IndexFunc(bare, func(r routed) bool { return r.Refuse }); i >= 0 {
+		bare = bare[:i]
+	}
+	return bare.simplified()
 }
