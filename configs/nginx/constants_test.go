@@ -56,6 +56,7 @@ func TestAVariableWithOneValueIsThatValue(t *testing.T) {
 	wantImport(t, stream("resolver 127.0.0.11 valid=30s;", "set $up emqx:1883; proxy_pass $up;"),
 		"name: emqx", "port: 1883", "resolver: 127.0.0.11:53", "interval: 30s", "!address:")
 	wantImport(t, stream("", "set $up emqx:1883; proxy_pass $up;"), "{address: emqx:1883}", "no resolver")
+	wantImport(t, "events {} "+stream("", "set $up emqx:1883; proxy_pass $up;"), "looser than before: there is no resolver")
 }
 
 func TestASiteDoesNotNeedTheFilesOfCertbotAndDebian(t *testing.T) {

@@ -56,7 +56,12 @@ func (im *importer) resolveLater(pass *directive, t *target) {
 		return
 	}
 	if pass.parent.inherited("resolver") == nil {
-		im.note(pass, "there is no resolver here, without which nginx cannot look up %s; mqedge uses the system's resolver", host)
+		const text = "there is no resolver here, without which nginx cannot look up %s and refuses all clients; mqedge uses the system's resolver"
+		if root := serverOf(pass).parent.parent; root != nil && has(root, "events") { // Otherwise it is only a part of the configuration.
+			pass.risk(text, host)
+		} else {
+			im.note(pass, text, host)
+		}
 		return
 	}
 	dns := configs.DefaultDNS()
