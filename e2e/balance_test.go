@@ -140,3 +140,32 @@ func TestAFullEndpointIsSkippedAndAFullUpstreamRefuses(t *testing.T) {
 	e.awaitActive("mqtt", 6)
 	mustConnect(t, e.addr("mqtt"), nil, "next")
 }
+
+func TestARebalanceReunitesClientsThatMustMeet(t *testing.T) {
+	t.Parallel()
+	a, b := startFake(t, acknowledge).address(), startFake(t, acknowledge).address()
+	for name, policy := range map[string]string{"first": "first", "hash": "hash, hash_key: source_ip, hash_strict: true"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := balanced(t, fmt.Sprintf("{balance: %s, endpoints: %s}", policy, endpoints(a, b)))
+			scout := crowd(t, e, 1)[0]
+			together, home := "[10 0]", a
+			if shares(e)[1] == 1 {
+				together, home = "[0 10]", b
+			}
+			e.command("drain", "emqx", home, "--over", "1s")
+			scout.r.ReadByte() // The drain disconnects it.
+			crowd(t, e, 4)
+			e.command("enable", "emqx", home)
+			crowd(t, e, 10) // The other endpoint now has less than its share.
+			e.command("rebalance", "emqx", "--over", "1s")
+			e.awaitMetric(`mqedge_connections_closed_total{listener="mqtt",reason="rebalanced"}`, 4)
+			eventually(t, func() string {
+				if got := fmt.Sprint(shares(e)); got != together {
+					return "shares " + got + ", want " + together
+				}
+				return ""
+			})
+		})
+	}
+}

@@ -6,3 +6,4 @@ upstreams:
   by-name: {balance: hash, hash_key: sni, endpoints: [{address: 10.0.0.1:1883}]}
   useless: {hash_key: username, endpoints: [{address: 10.0.0.1:1883}]}
   wrong: {balance: ip_hash, hash_key: clientid, endpoints: [{address: 10.0.0.1:1883}]}
+  paced: {balance: first, hash_strict: true, slow_start: {connects_per_second: 5, for: 10s}, endpoints: [{address: 10.0.0.1:1883}]}
