@@ -61,7 +61,7 @@ func TestAnImportedNginxConfigurationServesClients(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^`+regexp.QuoteMeta(conf)+`:\d+: (\w+): `).FindAllStringSubmatch(stderr, -1) {
 		reported = append(reported, m[1])
 	}
-	if want := []string{"error_log", "ssl_protocols", "ssl_ciphers", "ssl_ciphers"}; !slices.Equal(reported, want) || strings.Count(stderr, "\n") != len(want) {
+	if want := []string{"error_log", "listen", "ssl_protocols", "ssl_ciphers", "ssl_ciphers"}; !slices.Equal(reported, want) || strings.Count(stderr, "\n") != len(want)+2 { // The table has two lines.
 		t.Errorf("messages about %v, want %v:\n%s", reported, want, stderr)
 	}
 

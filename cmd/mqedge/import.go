@@ -19,7 +19,15 @@ The severity is "information", "stricter than before" or "looser than before".
 A syntax error or a directive that mqedge does not know counts as looser, because
 it may be what protects the server. A listener with a looser note is left out,
 unless you accept that risk with --accept-looser=FILE:LINE, or all risks with
---accept-looser.`
+--accept-looser.
+
+If a server that may lead to a broker is left out for another reason, the import
+fails too, unless you accept that with --accept-left-out=FILE:LINE, or for all
+servers with --accept-left-out.
+
+The notes are followed by what mqedge check finds in the result on this host, and
+by a table that says how each port of FILE is served: as before, differently or
+not at all.`
 
 func newImport() *cobra.Command {
 	cmd := &cobra.Command{
@@ -48,13 +56,12 @@ FILE can also be the output of nginx -T from another host.
 
 ` + importNotes + `
 
-The notes are followed by what mqedge check finds in the result on this host.
-
 An nginx configuration does not name the protocol. A listener gets protocol mqtt or
 mqtt_ws only if directives, ports and names give good evidence of it. Everything
 else becomes tcp, which always works, and so does TLS that nginx passes through.
 
-Exit codes: 0 success, 1 a listener was left out because it would be looser,
+Exit codes: 0 success, 1 a listener was left out because it would be looser, or
+clients of a broker would no longer be served,
 2 nothing to import, or FILE is not an nginx configuration.`,
 		Example: "  mqedge import nginx /etc/nginx/nginx.conf > mqedge.yaml",
 		Args:    takes(1, 1),
@@ -82,13 +89,12 @@ environment variables, run the command in the environment of HAProxy.
 
 ` + importNotes + `
 
-The notes are followed by what mqedge check finds in the result on this host.
-
 An HAProxy configuration does not name the protocol. A listener gets protocol mqtt
 or mqtt_ws only if rules, ports and names give good evidence of it. Everything else
 becomes tcp, which always works, and so does TLS that HAProxy passes through.
 
-Exit codes: 0 success, 1 a listener was left out because it would be looser,
+Exit codes: 0 success, 1 a listener was left out because it would be looser, or
+clients of a broker would no longer be served,
 2 nothing to import, or FILE is not an HAProxy configuration.`,
 		Example: "  mqedge import haproxy /etc/haproxy/haproxy.cfg > mqedge.yaml",
 		Args:    takes(1, 1),
@@ -107,6 +113,8 @@ Exit codes: 0 success, 1 a listener was left out because it would be looser,
 func importFlags(cmd *cobra.Command, o *convert.Options) {
 	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the line at `FILE:LINE` makes it looser than before; can be repeated")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
+	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "succeed although the server at `FILE:LINE`, which leads to a broker, is left out; can be repeated")
+	cmd.Flags().Lookup(convert.AcceptLeftOutFlag).NoOptDefVal = convert.AcceptAll
 	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol of all listeners, `mqtt|tcp`, instead of a guess")
 	cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions([]string{"mqtt", "tcp"}, cobra.ShellCompDirectiveNoFileComp))
 }
@@ -124,12 +132,14 @@ func imported(cmd *cobra.Command, result *convert.Result, err error) error {
 		for _, note := range result.Notes {
 			fmt.Fprintln(cmd.ErrOrStderr(), note)
 		}
+		for _, p := range result.Problems {
+			fmt.Fprintln(cmd.ErrOrStderr(), "mqedge check:", p)
+		}
+		// On a terminal, the table follows the configuration.
+		defer fmt.Fprint(cmd.ErrOrStderr(), convert.PortTable(result.Ports))
 	}
 	if err != nil {
 		return &failure{code: exitUsage, err: err}
-	}
-	for _, p := range result.Problems {
-		fmt.Fprintln(cmd.ErrOrStderr(), "mqedge check:", p)
 	}
 	if _, err := cmd.OutOrStdout().Write(result.YAML); err != nil {
 		return &failure{code: exitFailed, err: err}
@@ -137,6 +147,10 @@ func imported(cmd *cobra.Command, result *convert.Result, err error) error {
 	if len(result.LeftOut) > 0 {
 		return &failure{code: exitFailed, err: fmt.Errorf("the listeners for %s are left out, because they could admit clients that are refused today: "+
 			"see the notes that say %q", strings.Join(result.LeftOut, ", "), convert.Looser)}
+	}
+	if len(result.LostBrokers) > 0 {
+		return &failure{code: exitFailed, err: fmt.Errorf("clients that reach a broker through %s would no longer be served: "+
+			"see the notes for these lines, or accept that with --%s", strings.Join(result.LostBrokers, ", "), convert.AcceptLeftOutFlag)}
 	}
 	return nil
 }

@@ -58,6 +58,11 @@ func (d *Draft) Claim(binds []Bind) []string {
 				b.Address, at, taken, b.Else)
 		}
 	}
+	for _, b := range binds {
+		if _, at := d.conflict(b.Address); slices.Contains(mine, at) {
+			d.granted[claim{b.Address, b.At}] = at
+		}
+	}
 	return mine
 }
 

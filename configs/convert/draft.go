@@ -17,6 +17,8 @@ type Options struct {
 	Protocol string
 	// Accept has the places (FILE:LINE) at which the result may be looser than the original, or [AcceptAll].
 	Accept []string
+	// AcceptLeftOut has the places of the servers that may be left out although they lead to a broker, or [AcceptAll].
+	AcceptLeftOut []string
 }
 
 // ErrNothing is returned for a file that contains nothing for mqedge. The notes of the Result say why.
@@ -32,6 +34,10 @@ type Draft struct {
 	noted                map[Note]bool
 	listeners, upstreams numbers
 	taken                map[string]map[string]claim // what listeners use, by port and by the normal form of the host
+	granted              map[claim]string            // For each address of the original that a listener was to take over, the address that includes it.
+
+	originals     []Original
+	acceptLeftOut []string
 
 	accept   []string
 	unit     *unit    // The server that is being imported, or else the whole file.
@@ -46,6 +52,9 @@ type Result struct {
 	Notes  []Note // in the order of the imported configuration
 	// LeftOut has the addresses of the listeners that would be looser than the original. If all were left out, YAML is nil.
 	LeftOut []string
+	// LostBrokers has the places of the servers that lead to a broker and are left out for another reason, unless that is accepted.
+	LostBrokers []string
+	Ports       []Port // All ports of the original.
 	// Problems is the output of `mqedge check` for YAML on this host, as the file mqedge.yaml: mainly files that are not here. It does not
 	// repeat what is in Notes.
 	Problems configs.Problems
@@ -60,6 +69,7 @@ func NewDraft(file string, o Options) (*Draft, error) {
 	d := &Draft{
 		Config: configs.Default(), Comments: map[string]string{}, dir: dir, accept: o.Accept, unit: &unit{},
 		noted: map[Note]bool{}, listeners: numbers{}, upstreams: numbers{}, taken: map[string]map[string]claim{},
+		granted: map[claim]string{}, acceptLeftOut: o.AcceptLeftOut,
 	}
 	d.Config.Listeners, d.Config.Upstreams = map[string]*configs.Listener{}, map[string]*configs.Upstream{}
 	return d, nil
@@ -112,14 +122,17 @@ func (d *Draft) File(name string) string {
 // Without listeners, the result has only notes.
 func (d *Draft) Finish(file, program, remark string) *Result {
 	d.settleRisks()
+	ports := d.ports() // It comes first, because the note about a lost broker does not concern the other ports of that server.
+	lost := d.lostBrokers()
+	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut, LostBrokers: lost, Ports: ports}
 	if len(d.Config.Listeners) == 0 {
-		return &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}
+		return result
 	}
 	d.moveAdmin()
 	d.keepOnBroker()
 	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
-	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut}
+	result.Config = d.Config
 	result.YAML = append([]byte(head), d.Config.Short(d.Comments)...)
 	_, problems := configs.Parse("mqedge.yaml", result.YAML)
 	for _, p := range problems {

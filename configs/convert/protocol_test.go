@@ -30,6 +30,16 @@ func TestProtocolsNeedMoreThanAPortOrAName(t *testing.T) {
 		{Stream{Front: []int{443}, Behind: []int{18083}, Names: []string{"emqx"}, HTTP: true, WebSocket: true}, "tcp"},
 		{Stream{Front: []int{1883}, Behind: []int{8083}}, "tcp"},
 		{Stream{Front: []int{7000}, Behind: []int{7000}, Names: []string{"mqtt"}}, "tcp"},
+		{Stream{Front: []int{8884}, Behind: []int{1884}, Names: []string{"mosquitto"}, TLS: true}, "tcp"},
+		{Stream{Front: []int{8884}, Behind: []int{8000}, Names: []string{"hivemq"}, TLS: true}, "tcp"},
+		{Stream{Front: []int{8883}, Behind: []int{1884}, TLS: true}, "mqtt"},
+		{Stream{Front: []int{8084}, Behind: []int{1883}, Names: []string{"emqx"}, TLS: true}, "tcp"},
+		{Stream{Front: []int{8084}, Behind: []int{5000}, TLS: true}, "tcp"},
+		{Stream{Front: []int{80}, Behind: []int{1883, 8083}, Names: []string{"emqx"}, WebSocket: true}, "tcp"},
+		{Stream{Front: []int{8083}, Behind: []int{8083}, Names: []string{"itemqueue"}}, "tcp"},
+		{Stream{Front: []int{7000}, Behind: []int{7000}, MQTT: true}, "mqtt"},
+		{Stream{Front: []int{8083}, Behind: []int{8083}, MQTT: true}, "tcp"},
+		{Stream{Front: []int{8083}, Behind: []int{8083}, MQTT: true, OnlyMQTT: true}, "mqtt"},
 		{Stream{Front: []int{5432}, Behind: []int{5432}, Names: []string{"emqx-db"}}, "tcp"},
 	} {
 		if got, why := c.stream.Protocol(); got != c.want {

@@ -11,7 +11,7 @@ import (
 // AcceptFlag is the command-line flag that fills [Options.Accept].
 const AcceptFlag = "accept-looser"
 
-// AcceptAll in [Options.Accept] accepts every risk.
+// AcceptAll in [Options.Accept] or [Options.AcceptLeftOut] stands for every place.
 const AcceptAll = "all"
 
 // risk is a reason why a listener would be looser than the original.
@@ -55,7 +55,7 @@ func (d *Draft) Looser(at Place, format string, args ...any) {
 // noteRisks adds their notes, and reports whether any is not accepted.
 func (d *Draft) noteRisks(risks []risk) (refused bool) {
 	for _, r := range risks {
-		if d.accepts(r.at) {
+		if d.named(d.accept, r.at) {
 			d.add(r.at, Looser, fmt.Sprintf("%s. It is imported because of --%s", r.text, AcceptFlag))
 			continue
 		}
@@ -65,9 +65,9 @@ func (d *Draft) noteRisks(risks []risk) (refused bool) {
 	return refused
 }
 
-// accepts reports whether the operator has named the place, by the path in the comments or by that in the notes.
-func (d *Draft) accepts(at Place) bool {
-	return slices.ContainsFunc(d.accept, func(named string) bool {
+// named reports whether the operator has named the place, by the path in the comments or by that in the notes.
+func (d *Draft) named(accepted []string, at Place) bool {
+	return slices.ContainsFunc(accepted, func(named string) bool {
 		return named == AcceptAll || named == d.Origin(at) || filepath.Clean(named) == filepath.Clean(at.String())
 	})
 }

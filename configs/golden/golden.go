@@ -53,6 +53,7 @@ func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere s
 	for _, p := range result.Problems {
 		lines.WriteString("mqedge check: " + p.String() + "\n")
 	}
+	lines.WriteString(convert.PortTable(result.Ports))
 	for end, got := range map[string]string{".yaml": string(result.YAML), ".txt": lines.String()} {
 		got = strings.ReplaceAll(got, dir, "DIR")
 		if update {

@@ -2,7 +2,6 @@ package haproxy
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
@@ -96,13 +95,13 @@ func (im *importer) broker(f *section) *section {
 // findPaths finds the backends that get requests with the usual path of MQTT over WebSocket.
 func (im *importer) findPaths(sections []*section) {
 	for _, f := range sections {
-		if f.kind != "frontend" && f.kind != "listen" || !f.http() || !f.mentions("/mqtt") {
+		if f.kind != "frontend" && f.kind != "listen" || !f.http() || !rulesOf(f).MQTTPath {
 			continue
 		}
 		r := ruleReader{importer: im, listener: &configs.Listener{Protocol: "http"}, section: f}
 		for _, l := range f.own("use_backend") {
 			for _, t := range r.condition(l, l.from(2)).tests() {
-				if t.text.key == "path" && slices.ContainsFunc(t.text.patterns, func(p string) bool { return strings.HasPrefix(p, "/mqtt") }) {
+				if t.text.key == "path" && slices.ContainsFunc(t.text.patterns, convert.MQTTPath) {
 					im.mqttPath[im.backends[l.arg(1)]] = true
 				}
 			}

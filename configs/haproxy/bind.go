@@ -243,11 +243,13 @@ func (im *importer) listener(f, b *section, kind []bind, calls callKind, port in
 		im.stricter(first.from, "left out, because %s", why)
 		return
 	}
+	timed := b // Requests have response_timeout, so the timeouts for a broker's WebSockets come first.
 	if l.Protocol == "auto" {
-		im.listenerTimes(f, im.broker(f), first, &l, comments) // requests have response_timeout
-	} else {
-		im.listenerTimes(f, b, first, &l, comments)
+		timed = im.broker(f)
+	} else if l.Protocol == "http" {
+		timed = append(im.unclear(f), b)[0]
 	}
+	im.listenerTimes(f, timed, first, &l, comments)
 	im.rate(f, &l)
 	if im.lead(f, rules, port); l.Upstream == "" && l.Redirect == "" && !slices.ContainsFunc(l.Routes, func(r configs.Route) bool { return !r.Refuse }) {
 		im.stricter(first.from, "left out, because it has no backend that can be imported")

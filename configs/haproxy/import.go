@@ -38,6 +38,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 					im.audit(im.scope(s)...)
 				}
 			})
+			im.account(s)
 		}
 	}
 	im.logs(sections)
@@ -71,7 +72,8 @@ type importer struct {
 	*convert.Draft
 	protocol string
 	keywords table
-	global   *section   // The lines of all global sections.
+	global   *section // The lines of all global sections.
+	globals  []convert.Span
 	specific []bindPort // See [importer.checkWildcards].
 
 	backends  map[string]*section // including listen sections
@@ -121,6 +123,7 @@ func (im *importer) collect(sections []*section) {
 		named := map[string]map[string]*section{"backend": im.backends, "listen": im.backends, "resolvers": im.resolvers}[s.kind]
 		switch {
 		case s.kind == "global":
+			im.globals = append(im.globals, s.span())
 			im.global.lines, im.global.conditional = append(im.global.lines, s.lines...), append(im.global.conditional, s.conditional...)
 			im.global.conditional = append(im.global.conditional, s.head) // It is audited, but not imported.
 		case named == nil || s.head.conditional:
@@ -145,6 +148,7 @@ func (im *importer) frontend(f *section) {
 		im.note(f.head, "left out, because it is HAProxy's statistics page: mqedge has a dashboard at admin.bind, and metrics at /metrics")
 		return
 	}
+	f.ledTo = map[*section]bool{}
 	binds := im.binds(f)
 	if f.toHTTPS() != nil {
 		binds = im.redirect(f, binds)
@@ -171,7 +175,7 @@ func (im *importer) frontend(f *section) {
 		im.skip(f, "left out, because %s %s has no server that can be imported", b.kind, convert.Quote(b.name))
 		return
 	}
-	if f.tests("dst_port") || b.tests("dst_port") || len(ports) > 1 && b.followsPort() {
+	if f.evaluates("dst_port") || b.evaluates("dst_port") || len(ports) > 1 && b.followsPort() {
 		binds = byPort(binds)
 	}
 	for _, kind := range convert.Kinds(binds, sameKind) {
@@ -217,11 +221,14 @@ func (im *importer) calls(f, b *section) (kind callKind, why string) {
 		"keep HAProxy for it"
 }
 
-// http2 reports whether the servers of a backend get HTTP/2, which gRPC needs.
+// http2 reports whether the servers of a backend get HTTP/2, which gRPC needs. If they are offered HTTP/1.1 too, that is also usual for web
+// sites and brokers, and only a name can tell.
 func (im *importer) http2(b *section) bool {
-	for _, l := range slices.Concat(b.under("server"), b.under("default-server")) {
-		for i, word := range l.words {
-			if (word == "proto" || word == "alpn" || word == "check-proto") && strings.Contains(l.arg(i+1), "h2") {
+	for _, l := range slices.Concat(b.under("server"), b.under("server-template"), b.under("default-server")) {
+		_, words := l.parameters()
+		for i, word := range words {
+			offered := strings.Split(at(words, i+1), ",")
+			if (word == "proto" || word == "alpn") && slices.Contains(offered, "h2") && (len(offered) == 1 || convert.NamesGRPC(b.name)) {
 				return true
 			}
 		}

@@ -87,9 +87,14 @@ func TestOnlyTestsOfClientsAreEvidenceOfWebSocket(t *testing.T) {
 		{"log /var/run/mqtt/log local0", "", "mqtt"},
 		{"", "server b 10.0.0.2:7000 ssl ca-file ./mqtt.websocket/cert.pem", "mqtt"},
 		{"", "option httpchk GET /mqtt/status", "mqtt"},
-		{"acl upgrade hdr(Upgrade) -i WebSocket", "", "mqtt_ws"},
-		{"acl broker path_reg ^/mqtt$", "", "mqtt_ws"},
-		{"use_backend emqx if { src 10.0.0.0/8 } { path_beg /mqtt }", "", "mqtt_ws"},
+		{"acl upgrade hdr(Upgrade) -i WebSocket", "", "tcp"},
+		{"acl broker path_reg ^/mqtt$", "", "tcp"},
+		{"use_backend emqx if { src 10.0.0.0/8 } { path_beg /mqtt }", "", "tcp"},
+		{"acl admin path_beg /mqtt-admin", "", "mqtt"},
+		{"acl agent hdr(User-Agent) -i my-websocket", "", "mqtt"},
+		{"description no req.ssl_sni here", "", "mqtt"},
+		{"acl known src -f ./mqtt.websocket/allowed-websocket # req.ssl_sni", "", "mqtt"},
+		{"acl named req.ssl_sni -i a.example", "", "tcp"},
 	} {
 		text := "frontend a\n bind :1883\n default_backend emqx\n " + c.frontend + "\nbackend emqx\n server a 10.0.0.1:7000\n " + c.backend
 		must.Succeed(t, os.WriteFile("haproxy.cfg", []byte(text), 0o600))

@@ -20,6 +20,7 @@ func (im *importer) stream(f, b *section, l *configs.Listener) convert.Stream {
 		of := im.evidenceOf(b)
 		st.Behind, st.Names, st.TLSBehind = append(st.Behind, of.Behind...), append(st.Names, of.Names...), st.TLSBehind || of.TLSBehind
 		st.Passed, st.WebSocket, st.MQTT = st.Passed || of.Passed, st.WebSocket || of.WebSocket, st.MQTT || of.MQTT
+		st.OnlyMQTT, st.MQTTPath = st.OnlyMQTT || of.OnlyMQTT, st.MQTTPath || of.MQTTPath
 	}
 	if l != nil {
 		st.TLS, st.Front = l.TLS != nil, convert.Ports(l.Bind)
@@ -27,7 +28,7 @@ func (im *importer) stream(f, b *section, l *configs.Listener) convert.Stream {
 	}
 	for _, line := range f.own("bind") {
 		addresses, _ := bindAddresses(line.arg(1))
-		st.Front, st.TLS = append(st.Front, convert.Ports(addresses)...), st.TLS || slices.Contains(line.words, "ssl")
+		st.Front, st.TLS = append(st.Front, convert.Ports(addresses)...), st.TLS || slices.Contains(line.from(2), "ssl")
 	}
 	return st
 }
@@ -38,7 +39,7 @@ func (im *importer) evidenceOf(b *section) convert.Stream {
 		return known
 	}
 	st := rulesOf(b)
-	st.WebSocket = st.WebSocket || im.mqttPath[b]
+	st.MQTTPath = st.MQTTPath || im.mqttPath[b]
 	var addresses []string
 	for _, s := range b.own("server") {
 		if address, ok := serverAddress(s.arg(2), 0); ok {
@@ -47,10 +48,10 @@ func (im *importer) evidenceOf(b *section) convert.Stream {
 				st.Names = append(st.Names, host)
 			}
 		}
-		st.TLSBehind = st.TLSBehind || slices.Contains(s.words, "ssl")
+		st.TLSBehind = st.TLSBehind || slices.Contains(s.from(3), "ssl")
 	}
 	for _, s := range b.own("server-template") {
-		st.Names = append(st.Names, s.arg(3))
+		st.Names, st.TLSBehind = append(st.Names, s.arg(3)), st.TLSBehind || slices.Contains(s.from(4), "ssl")
 		if address, ok := convert.Address(s.arg(3)); ok {
 			addresses = append(addresses, address)
 		}
@@ -67,25 +68,54 @@ func (im *importer) evidenceOf(b *section) convert.Stream {
 
 // rulesOf returns what the rules of a section say about the protocol.
 func rulesOf(s *section) convert.Stream {
-	return convert.Stream{
-		Passed:    s.mentions("req.ssl_") || s.mentions("req_ssl_") || s.mentions("ssl_hello"),
-		WebSocket: slices.ContainsFunc(s.lines, testsForWebSocket),
-		MQTT:      s.mentions("mqtt_is_valid") || s.mentions("mqtt_field_value"),
+	st := convert.Stream{
+		Passed: s.evaluates("req.ssl_sni", "req_ssl_sni", "req.ssl_hello_type", "req_ssl_hello_type", "req.ssl_ver", "req_ssl_ver", "req.ssl_alpn",
+			"req.ssl_ec_ext", "req.ssl_st_ext"),
+		MQTT: s.evaluates("mqtt_is_valid", "mqtt_field_value"),
 	}
-}
-
-// testsForWebSocket reports whether a line compares what clients send with the word WebSocket or the path /mqtt. Only the patterns of
-// tests count, because names of files, descriptions and health checks say nothing about clients.
-func testsForWebSocket(l *line) bool {
-	inTest := l.begins("acl")
-	for i := 3; i < len(l.words); i++ { // A pattern follows at least "acl NAME SAMPLE".
-		inTest = (inTest || l.words[i-2] == "{") && l.words[i-1] != "}"
-		word := strings.ToLower(l.words[i])
-		if inTest && l.words[i-1] != "-f" && (strings.Contains(word, "/mqtt") || strings.HasSuffix(word, "websocket")) {
-			return true
+	for _, l := range s.lines {
+		st.OnlyMQTT = st.OnlyMQTT || st.MQTT && l.isRule() && l.decides() && s.dependsOn(l, "mqtt_is_valid", "mqtt_field_value")
+		for _, test := range l.tests() {
+			fetch, _, _ := strings.Cut(strings.TrimPrefix(strings.ToLower(test[0]), "req."), ",")
+			for i, pattern := range test[1:] {
+				switch {
+				case test[i] == "-f":
+				case strings.HasPrefix(fetch, "hdr") && strings.HasSuffix(fetch, "(upgrade)"):
+					st.WebSocket = st.WebSocket || strings.EqualFold(pattern, "websocket")
+				case strings.HasPrefix(fetch, "path") || strings.HasPrefix(fetch, "url") && !strings.HasPrefix(fetch, "url_param"):
+					st.MQTTPath = st.MQTTPath || convert.MQTTPath(pattern)
+				}
+			}
 		}
 	}
-	return false
+	return st
+}
+
+// decides reports whether a rule accepts, refuses or routes clients.
+func (l *line) decides() bool {
+	return l.begins("use_backend") || slices.Contains([]string{"accept", "reject", "silent-drop"}, l.arg(2))
+}
+
+// dependsOn reports whether a rule uses one of these fetches or converters, itself or in an ACL of the section.
+func (s *section) dependsOn(rule *line, names ...string) bool {
+	lines := []*line{rule}
+	_, condition := cutCondition(rule.words)
+	for _, word := range condition {
+		lines = append(lines, s.own("acl", strings.TrimLeft(word, "!"))...)
+	}
+	return slices.ContainsFunc(lines, func(l *line) bool {
+		return slices.ContainsFunc(l.samples(), func(name string) bool { return slices.Contains(names, name) })
+	})
+}
+
+// unclear returns the backends of a frontend for HTTP that may be brokers, but are imported as web applications.
+func (im *importer) unclear(f *section) []*section {
+	return slices.DeleteFunc(im.reachable(f), func(b *section) bool { return im.webSocket(b) || !im.stream(&section{}, b, nil).Broker() })
+}
+
+// separatesMQTT reports whether a frontend has one backend for MQTT and another one for other clients.
+func (im *importer) separatesMQTT(f *section) bool {
+	return len(im.reachable(f)) > 1 && slices.ContainsFunc(f.own("use_backend"), func(l *line) bool { return f.dependsOn(l, "mqtt_is_valid") })
 }
 
 func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKind, comments map[string]string) {
@@ -97,6 +127,9 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 		}
 		return
 	case requests:
+		for _, b := range im.unclear(f) {
+			im.note(b.head, convert.UnclearWebSocket)
+		}
 		if l.Protocol = "http"; im.broker(f) != nil {
 			l.Protocol = "auto"
 			if l.TLS != nil {
@@ -110,8 +143,12 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 		return
 	}
 	var why string
-	if l.Protocol, why = im.stream(f, b, l).Protocol(); why != "" {
-		comments[".protocol"] = why
+	st := im.stream(f, b, l)
+	l.Protocol, why = st.Protocol()
+	im.NoteProtocol(f.head.place(), why, comments)
+	if l.Protocol == "mqtt" && im.separatesMQTT(f) {
+		im.stricter(f.head, "the rules send clients that do not speak MQTT to another backend, but protocol mqtt refuses them: "+
+			"to serve WebSockets or HTTP too, write protocol: auto and add a route for them")
 	}
 	if why == convert.TLSPassed && im.protocol == "mqtt" {
 		im.note(f.head, "this frontend passes TLS through, so it keeps protocol tcp: mqedge cannot read MQTT inside the encrypted stream")

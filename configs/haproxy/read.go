@@ -36,6 +36,9 @@ type section struct {
 
 	conditional []*line // Lines between .if and .endif, which are not imported.
 	skipped     bool    // There is a note that it is not imported.
+
+	samples map[string]bool   // See [section.evaluates].
+	ledTo   map[*section]bool // The backends that the listeners of a frontend use.
 }
 
 func kinds() []string {

@@ -94,6 +94,7 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 		case l.Protocol == "grpc":
 			calls = im.callsOf(f, r.to)
 		}
+		f.ledTo[r.to] = true
 		l.Routes[i].Upstream = im.use(r.to, &as, calls, port)
 	}
 	useUpstream(l)

@@ -68,16 +68,6 @@ func (l *line) begins(words ...string) bool {
 
 func (l *line) text() string { return strings.Join(l.words, " ") }
 
-// mentions reports whether the section contains a word, not including its defaults.
-func (s *section) mentions(word string) bool {
-	return slices.ContainsFunc(s.lines, func(l *line) bool { return strings.Contains(l.text(), word) })
-}
-
-// tests reports whether the section or its defaults contain a test with this subject.
-func (s *section) tests(name string) bool {
-	return s.mentions(name) || s.defaults != nil && s.defaults.tests(name)
-}
-
 // refuses reports whether a backend has no server or is disabled. Such a backend is used to refuse clients.
 func (s *section) refuses() bool {
 	return s != nil && (s.disabled() || !slices.ContainsFunc(s.lines, func(l *line) bool { return l.words[0] == "server" || l.words[0] == "server-template" }))

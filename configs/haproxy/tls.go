@@ -274,7 +274,13 @@ func acceptAnyALPN(l *configs.Listener) {
 
 // noteCommonName adds a note if routes or endpoints use the common name of clients' certificates.
 func (im *importer) noteCommonName(f *section, b bind, l *configs.Listener) {
-	uses := func(s *section) bool { return s.tests("ssl-cn") || s.tests("cert-cn") || s.tests("ssl_c_s_dn") }
+	uses := func(s *section) bool {
+		return s.evaluates("ssl_c_s_dn") || slices.ContainsFunc(slices.Concat(s.own("server"), s.under("default-server")), func(l *line) bool {
+			return slices.ContainsFunc(l.words, func(w string) bool {
+				return w == "send-proxy-v2-ssl-cn" || slices.Contains(strings.Split(w, ","), "cert-cn")
+			})
+		})
+	}
 	if l.TLS != nil && l.TLS.ClientAuth != "none" && slices.ContainsFunc(append(im.reachable(f), f), uses) {
 		im.note(b.from, "if a client's certificate has two common names, HAProxy uses the first and mqedge the last: check that your CA issues none of these")
 	}

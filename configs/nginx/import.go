@@ -22,6 +22,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 		Draft: draft, protocol: o.Protocol,
 		blocks: map[string]*directive{}, targets: map[*directive]*target{}, made: map[string]string{}, variables: map[string]*definition{}, redirecting: map[string]bool{},
 		outer: map[*directive][]*directive{}, audited: map[*directive]bool{}, sockets: map[string][]socket{},
+		members: map[*directive]convert.Stream{},
 	}
 	streams, https := root.named("stream"), root.named("http")
 	for _, block := range slices.Concat(streams, https) {
@@ -30,9 +31,14 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 	im.errorLog(root, streams)
 	for _, stream := range streams {
 		im.stream(stream)
+		im.account(stream)
 	}
 	for _, http := range https {
 		im.http(http)
+		im.account(http)
+	}
+	for _, mail := range root.named("mail") {
+		im.account(mail)
 	}
 	im.accessLog(streams)
 	result := im.Finish(file, "nginx", "nginx.conf:12")
@@ -66,9 +72,10 @@ type importer struct {
 
 	behind, direct int // listeners for which nginx takes $remote_addr from PROXY headers, and others
 
-	outer   map[*directive][]*directive // See inheritable.
-	audited map[*directive]bool         // What is in the scope of an imported server.
-	sockets map[string][]socket         // The addresses of all servers, by port.
+	outer   map[*directive][]*directive   // See inheritable.
+	audited map[*directive]bool           // What is in the scope of an imported server.
+	sockets map[string][]socket           // The addresses of all servers, by port.
+	members map[*directive]convert.Stream // The names and ports of upstreams.
 
 	carriedHTTP bool // there is a listener for something in http
 

@@ -2,6 +2,7 @@ package nginx
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -19,9 +20,11 @@ type webRoute struct {
 	headers        map[string]string
 
 	target *target
-	secure bool // The endpoints use TLS.
-	mqtt   bool // It is for MQTT over WebSocket.
-	calls  bool // It is for gRPC.
+	secure bool   // The endpoints use TLS.
+	mqtt   bool   // It is for MQTT over WebSocket.
+	broker bool   // It may be.
+	calls  bool   // It is for gRPC.
+	why    string // Why its proxy_pass or grpc_pass cannot be imported.
 
 	redirects, refuses bool    // These replace target.
 	access             *access // nil means that of the server.
@@ -47,23 +50,29 @@ func (im *importer) webRoutes(s *site, secure bool) bool {
 	}
 	// A server for MQTT or gRPC is the reason for the import, so what it loses is reported as a risk. A web site can stay in nginx.
 	s.forBroker = s.calls || onlyMQTT(s.server, routes)
-	if !s.forBroker && needsNginx(s.server, routes) {
-		return false
+	if d := needsNginx(s.server, routes); !s.forBroker && d != nil {
+		return im.leaves(s, d, "")
 	}
+	withBroker := slices.ContainsFunc(routes, func(r webRoute) bool { return r.broker })
 	passing := len(slices.DeleteFunc(slices.Clone(routes), func(r webRoute) bool { return r.pass == nil }))
 	for _, r := range routes {
 		if r.pass == nil && !r.redirects && !r.refuses {
-			if !s.forBroker {
-				return false
+			// A fixed response is not worth losing a broker's clients for.
+			if !s.forBroker && (!withBroker || statusOf(r.location) != "200") {
+				return im.leaves(s, contentOf(r.location), r.why)
 			}
 			r.refuses = true
-			im.stricter(r.location, "mqedge cannot do what this location does, and refuses its requests: keep nginx for it")
+			if path := answersCheck(r.location); path != "" && path == s.healthPath {
+				im.stricter(r.location, "%s becomes websocket.health_path, which is an exact path, so longer ones are refused", convert.Quote(path))
+			} else {
+				im.stricter(r.location, "%s, so its requests are refused: keep nginx for it", cmp.Or(r.why, "mqedge cannot do what this location does"))
+			}
 		}
 		unlike := im.readPaths(&r, passing == 1)
 		parts, unchanged := im.changePaths(r)
 		if risk := cmp.Or(unlike, unchanged); risk != "" {
 			if !s.forBroker {
-				return false
+				return im.leaves(s, r.location, risk)
 			}
 			if r.location.risk("%s", risk); r.pass == nil && r.paths == nil {
 				continue
@@ -77,6 +86,29 @@ func (im *importer) webRoutes(s *site, secure bool) bool {
 	im.sortRoutes(s.routes)
 	im.readAccess(s)
 	return slices.ContainsFunc(s.routes, func(r webRoute) bool { return !r.refuses })
+}
+
+// leaves records the directive for which a site stays in nginx, with a reason if there is a specific one. It returns false.
+func (im *importer) leaves(s *site, d *directive, why string) bool {
+	name := func(d *directive) string { return convert.Quote(d.name + " " + strings.Join(d.args, " ")) }
+	what := convert.Quote(d.name) // Its arguments may be secrets.
+	if d.name == "location" {
+		what = name(d)
+	} else if d.parent.name == "location" {
+		what += " in " + name(d.parent)
+	}
+	s.why = fmt.Sprintf("of %s at %s (%s)", what, im.Origin(d.place()), cmp.Or(why, "mqedge only proxies, redirects or refuses requests"))
+	return false
+}
+
+// contentOf returns the directive that produces the responses of a location, or else the location, which then serves files.
+func contentOf(location *directive) *directive {
+	for _, d := range location.block {
+		if strings.HasSuffix(d.name, "_pass") || slices.Contains([]string{"return", "root", "alias", "try_files", "rewrite", "stub_status"}, d.name) {
+			return d
+		}
+	}
+	return location
 }
 
 // readLocation finds out what a location does with its requests. If mqedge cannot do that, the result neither passes, redirects nor refuses.
@@ -96,16 +128,14 @@ func (im *importer) readLocation(s *site, location *directive, secure bool) webR
 		if pass == nil {
 			break
 		}
-		var why string
-		if r.target, r.secure, why = im.webTarget(pass); r.target == nil {
-			s.why = cmp.Or(s.why, why)
+		if r.target, r.secure, r.why = im.webTarget(pass); r.target == nil {
 			break
 		}
 		r.pass, r.guard = pass, im.guardOf(location)
 		if !s.calls {
 			r.rewrite = ownRewrite(location)
 		}
-		r.mqtt = r.isMQTT()
+		r.mqtt, r.broker = im.isMQTT(location), im.toBroker(location)
 	}
 	return r
 }
@@ -142,12 +172,12 @@ func (im *importer) readAccess(s *site) {
 
 // onlyMQTT reports whether a server passes on MQTT over WebSocket, and has no other content.
 func onlyMQTT(server *directive, routes []webRoute) bool {
-	other := func(r webRoute) bool { return !r.mqtt && !r.refuses && !has(r.location, "return") }
-	return !has(server, "root") && slices.ContainsFunc(routes, func(r webRoute) bool { return r.mqtt }) && !slices.ContainsFunc(routes, other)
+	other := func(r webRoute) bool { return !r.broker && !r.refuses && !has(r.location, "return") }
+	return !has(server, "root") && slices.ContainsFunc(routes, func(r webRoute) bool { return r.broker }) && !slices.ContainsFunc(routes, other)
 }
 
-// needsNginx reports whether a web site serves files, or has a known directive that changes what it serves.
-func needsNginx(server *directive, routes []webRoute) bool {
+// needsNginx returns a directive by which a web site serves files, or a known one that changes what it serves, or nil.
+func needsNginx(server *directive, routes []webRoute) *directive {
 	catchAll := slices.ContainsFunc(routes, func(r webRoute) bool {
 		return isRoot(r.location) && len(r.location.args) == 1 || r.location.args[0] == "^~" && isRoot(r.location)
 	})
@@ -157,8 +187,8 @@ func needsNginx(server *directive, routes []webRoute) bool {
 			blocks = append(blocks, r.location)
 		}
 	}
-	return slices.ContainsFunc(blocks, func(block *directive) bool {
-		return slices.ContainsFunc(block.block, func(d *directive) bool {
+	for _, block := range blocks {
+		i := slices.IndexFunc(block.block, func(d *directive) bool {
 			switch d.name {
 			case "server", "limit_req": // A lost rate limit is a risk that the operator may accept.
 				return false
@@ -170,20 +200,22 @@ func needsNginx(server *directive, routes []webRoute) bool {
 			r, known := d.row()
 			return known && (r.effect == looser || r.effect == stricter) && !d.translated && !d.is("off")
 		})
-	})
+		if i >= 0 {
+			return block.block[i]
+		}
+	}
+	return nil
 }
 
-// isMQTT reports whether a location is for MQTT over WebSocket. Names of upstreams are not enough, since a broker's dashboard has them too.
-func (r *webRoute) isMQTT() bool {
-	addresses := r.target.addresses()
-	ports := convert.Ports(addresses)
-	if !upgrades(r.location) || slices.ContainsFunc(ports, convert.DashboardPort) {
+// isMQTT reports whether a location is surely for MQTT over WebSocket. A name alone is not enough, since a broker's dashboard has it too, and
+// neither is the port 8083, which other web applications use.
+func (im *importer) isMQTT(location *directive) bool {
+	st := im.evidenceOf(location)
+	if !st.WebSocket {
 		return false
 	}
-	if strings.HasSuffix(strings.TrimRight(strings.ToLower(r.written()), "/$"), "mqtt") {
-		return true
-	}
-	protocol, _ := convert.Stream{Behind: ports, HTTP: true, WebSocket: true}.Protocol()
+	st.WebSocket = st.MQTTPath // Many files pass upgrades on in every location.
+	protocol, _ := st.Protocol()
 	return protocol == "mqtt_ws"
 }
 

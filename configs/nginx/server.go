@@ -65,9 +65,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 	to = forPort(to, kind[0].port)
 	var why string
 	l.Protocol, why = im.protocolOf(s, to, &l)
-	if why != "" {
-		comments[".protocol"] = why
-	}
+	im.NoteProtocol(from.place(), why, comments)
 	l.IdleTimeout = im.orDefault(s, "proxy_timeout", 10*time.Minute, ".idle_timeout", comments)
 	if l.Protocol != "tcp" {
 		comments[".idle_timeout"] = strings.TrimPrefix(comments[".idle_timeout"]+", for clients without keepalive", ", ")

@@ -160,7 +160,7 @@ func (m *member) accessOf(r webRoute) access {
 
 // leaveOut adds a note about a site that does more than mqedge can.
 func (im *importer) leaveOut(s *site) {
-	why := "left out, because " + cmp.Or(s.why, "it does more than proxy requests")
+	why := "left out, because " + cmp.Or(s.why, "it has no location that can be imported")
 	upgrade := slices.IndexFunc(locations(s.server), upgrades)
 	switch {
 	case s.refusedAt != "":

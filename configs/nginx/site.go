@@ -9,6 +9,9 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 )
 
+// defaultListen is the address of a server in http without listen.
+const defaultListen = "0.0.0.0:80"
+
 // site is a server of http.
 type site struct {
 	server     *directive
@@ -19,7 +22,8 @@ type site struct {
 	settings   *directive // The block whose access settings apply: the server, or its only location that passes requests on.
 	calls      bool       // It has grpc_pass.
 	forBroker  bool       // It is only for gRPC or for MQTT over WebSocket.
-	why        string     // Why a proxy_pass or grpc_pass cannot be imported.
+	why        string     // Why it is left out, with the line that causes that.
+	shadowed   bool       // nginx sends it no requests.
 	left       bool       // it does more than to pass on, redirect or refuse requests
 	redirects  bool       // all requests
 	refusedAt  string     // a listener that others of its address have
@@ -79,7 +83,7 @@ func (im *importer) isOpen(s *site) bool {
 // addresses returns the listen directives of a server that may be left out. So there are no notes about them.
 func (im *importer) addresses(server *directive) []listen {
 	if !has(server, "listen") && server.section() == inHTTP {
-		return []listen{{from: server, binds: []string{"0.0.0.0:80"}}} // nginx's default
+		return []listen{{from: server, binds: []string{defaultListen}}}
 	}
 	var all []listen
 	for _, d := range server.named("listen") {
@@ -217,6 +221,7 @@ func (im *importer) share(sites []*site, key string) (l *configs.Listener, comme
 		case i > 0 && s.names.none():
 			im.note(from.from, "left out, because nginx sends no requests to this server: "+
 				"it has no server_name, and the default server is the one at %s", im.Origin(sites[0].server.place()))
+			s.shadowed = true
 			together = together[:len(together)-1]
 			continue
 		}

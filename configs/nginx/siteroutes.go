@@ -63,6 +63,13 @@ func (im *importer) leadRequests(sites []*member, l *configs.Listener, comments 
 			}
 		}
 	}
+	for _, r := range passing {
+		if r.broker && !r.mqtt { // As HTTP, its clients get no longer timeout for their keepalive.
+			if timeout, d := im.duration(r.location, "proxy_read_timeout", 0); timeout > l.IdleTimeout {
+				l.IdleTimeout, comments[".idle_timeout"] = timeout, im.Origin(d.place())
+			}
+		}
+	}
 	switch {
 	case calls > 0:
 		l.Protocol = "grpc"
@@ -192,6 +199,9 @@ func (im *importer) noteSite(s *site) {
 		im.noteRedirect(s.server)
 	}
 	for _, r := range s.routes {
+		if r.broker && !r.mqtt {
+			im.note(r.location, convert.UnclearWebSocket)
+		}
 		if statusOf(r.location) == "204" && !s.calls {
 			im.stricter(r.location, "mqedge answers 404 here, not 204")
 		}

@@ -1,0 +1,90 @@
+package nginx
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/configs/convert"
+	"github.com/mqedge/mqedge/internal/must"
+)
+
+// withUpgrades replaces UPGRADE by the directive that passes WebSockets on.
+func withUpgrades(text string) string {
+	return strings.ReplaceAll(text, "UPGRADE", "proxy_set_header Upgrade $http_upgrade;")
+}
+
+func TestOnlyAServerThatLeadsToABrokerIsReportedAsLost(t *testing.T) {
+	const other = "stream { server { listen 2883; proxy_pass 10.0.0.1:1883; } }\n"
+	site := func(location string) string { return "http { server { root /srv; " + location + " } }" }
+	for text, lost := range map[string]bool{
+		site("location /mqtt { proxy_pass http://10.0.0.1:7000; UPGRADE }"):                      true,
+		site("location /ws { proxy_pass http://mosquitto:8080; UPGRADE }"):                       true,
+		site("location /ws { set $to 10.0.0.1:8083; proxy_pass http://$to$uri; UPGRADE }"):       true,
+		site("location / { if ($http_upgrade) { proxy_pass http://emqx:8083; } UPGRADE }"):       true,
+		site("location /ws { proxy_pass http://10.0.0.1:3000; UPGRADE }"):                        false,
+		site("location /emqx { proxy_pass http://emqx:18083; UPGRADE }"):                         false,
+		site("location /zigbee2mqtt { proxy_pass http://zigbee2mqtt:8080; UPGRADE }"):            false,
+		"stream { server { listen 7000; proxy_pass unix:/run/a; } }":                             true,
+		"stream { server { listen 2883; listen 2884; proxy_pass 10.0.0.2:1883; } }":              true,
+		"stream { server { listen 8883 ssl; proxy_pass 10.0.0.2:1883; } }":                       true,
+		"stream { server { listen 14567 udp; proxy_pass emqx:14567; } }":                         true,
+		"stream { server { listen 1883; listen 1883 udp; proxy_pass 10.0.0.2:1883; } }":          false,
+		"stream { server { listen 5432; proxy_pass unix:/run/a; } }":                             false,
+		"stream { server { listen 514 udp; proxy_pass 10.0.0.2:514; } }":                         false,
+		"stream { server { listen 1883; listen [::]:1883; proxy_pass 10.0.0.2:1883; } }":         false,
+		"http { server { listen 80; location /mqtt { proxy_pass http://emqx:8083; UPGRADE } } }": false,
+	} {
+		for accept, want := range map[string]bool{"nginx.conf:1": lost, "nginx.conf:2": false, convert.AcceptAll: false} {
+			options := convert.Options{Accept: []string{convert.AcceptAll}, AcceptLeftOut: []string{accept}}
+			result := must.Value(importText(t, other+withUpgrades(text), options))(t)
+			if got := slices.Equal(result.LostBrokers, []string{"nginx.conf:2"}); got != want {
+				t.Errorf("%s, accepting %s: lost %v, notes %v", text, accept, result.LostBrokers, result.Notes)
+			}
+		}
+	}
+}
+
+func TestASiteThatIsLeftOutNamesTheLine(t *testing.T) {
+	for line, want := range map[string]string{
+		"root /srv;":                                                  "root at nginx.conf:2",
+		"location /files { alias /srv; }":                             "alias in location /files at nginx.conf:2",
+		"location /empty { }":                                         "location /empty at nginx.conf:2",
+		"location /old { return 301 /new; }":                          "return in location /old at nginx.conf:2",
+		"location /a { proxy_pass http://unix:/run/a; }":              "proxy_pass in location /a at nginx.conf:2 (proxy_pass points to a Unix socket",
+		"location /a { proxy_pass http://10.0.0.1:1; auth_basic a; }": "auth_basic in location /a at nginx.conf:2",
+	} {
+		result, _ := importText(t, "http { server { location /app { proxy_pass http://10.0.0.1:3000; }\n"+line+" } }", convert.Options{})
+		if !slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return strings.Contains(n.Text, "left out, because of "+want) }) {
+			t.Errorf("%s: %v", line, result.Notes)
+		}
+	}
+}
+
+func TestLocationsGetMQTTOnlyWithClearEvidence(t *testing.T) {
+	const app = "location /app { proxy_pass http://10.0.0.1:3000; } "
+	for text, want := range map[string]string{
+		"location /mqtt { proxy_pass http://10.0.0.1:7000; UPGRADE }":                                                                     "mqtt_ws",
+		"location / { proxy_pass http://emqx:8083; UPGRADE }":                                                                             "mqtt_ws",
+		"location / { proxy_pass http://10.0.0.1:8083; UPGRADE }":                                                                         "http",
+		"location /zigbee2mqtt/ { proxy_pass http://10.0.0.1:8080; UPGRADE }":                                                             "http",
+		app + "location /mqtt { proxy_pass http://10.0.0.1:8083; UPGRADE } location /alive { return 200; } location /v { return 200 1; }": "auto",
+	} {
+		result := must.Value(importText(t, withUpgrades("http { server { "+text+" } }"), convert.Options{}))(t)
+		for _, l := range result.Config.Listeners {
+			if l.Protocol != want {
+				t.Errorf("%s: the protocol is %s, want %s", text, l.Protocol, want)
+			}
+		}
+	}
+}
+
+func TestABrokerThatIsImportedAsHTTPKeepsItsTimeout(t *testing.T) {
+	text := withUpgrades("http { server { location /ws { proxy_pass http://mosquitto:9001; proxy_read_timeout 1h; UPGRADE } } }")
+	result := must.Value(importText(t, text, convert.Options{}))(t)
+	noted := slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return n.Text == convert.UnclearWebSocket })
+	if l := result.Config.Listeners["http"]; l == nil || l.IdleTimeout != time.Hour || !noted {
+		t.Errorf("%s%v", result.YAML, result.Notes)
+	}
+}
