@@ -29,3 +29,13 @@ func TestAServerNameThatConflictsWithAnEarlierOneIsIgnored(t *testing.T) {
 		t.Errorf("%s", result.YAML)
 	}
 }
+
+func TestAWebSocketLocationGetsThePathOfABrokerOnAnyPort(t *testing.T) {
+	for location, want := range map[string]string{
+		"/ws/ { proxy_pass http://10.0.0.1:4000/mqtt;":             "exact_path: /ws/,",
+		"/ { proxy_pass http://10.0.0.1:4000/mqtt;":                "exact_path: /,",
+		"/ws { set $up 10.0.0.1:4000; proxy_pass http://$up/mqtt;": "exact_path: /ws*,",
+	} {
+		wantImport(t, "server { listen 80; location "+location+upgrade+" } }", want, "strip_path: true, add_path: /mqtt}", "!stricter")
+	}
+}

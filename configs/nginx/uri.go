@@ -60,7 +60,7 @@ func (r *webRoute) pathRule() (w *convert.Rewrite, ok bool) {
 	switch {
 	case wholeRequest.MatchString(uri) && strings.Count(wholeRequest.ReplaceAllString(uri, ""), "$") == 0:
 		w = convert.NewRewrite("(.*)", wholeRequest.ReplaceAllString(uri, "$$1"))
-	case !keepsQuery && !r.mqtt:
+	case !keepsQuery && !r.broker:
 	case !strings.Contains(path, "$"):
 		w = convert.NewRewrite("^", path)
 	case r.modifier() == "~":
@@ -86,7 +86,7 @@ func (im *importer) changePaths(r webRoute) (routes []webRoute, risk string) {
 	// Devices use one path, but a web site is of no use without the paths below its location.
 	directory := strings.TrimSuffix(r.written(), "/") + "/"
 	loses := func(c configs.Route) bool {
-		return c.Refuse && !r.mqtt && (c.Path == nil || c.Path[0] == directory+"*")
+		return c.Refuse && !r.broker && (c.Path == nil || c.Path[0] == directory+"*")
 	}
 	if slices.ContainsFunc(changed, loses) || !slices.ContainsFunc(changed, func(c configs.Route) bool { return !c.Refuse }) {
 		return []webRoute{r}, impossible
@@ -96,7 +96,7 @@ func (im *importer) changePaths(r webRoute) (routes []webRoute, risk string) {
 		if c.Refuse {
 			part = webRoute{location: r.location, refuses: true}
 			// nginx appends the rest of these paths to the last segment of the broker's path, and a broker serves no such path.
-			if useless := r.mqtt && r.rewrite == nil && !r.pass.computed && !strings.HasSuffix(r.uri(), "/"); !useless {
+			if useless := r.broker && r.rewrite == nil && !r.pass.computed && !strings.HasSuffix(r.uri(), "/"); !useless {
 				im.stricter(r.location, "%s", convert.NoteRefusedPaths(c))
 			}
 		}
