@@ -72,6 +72,11 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 	if last := routes[len(routes)-1]; last.Refuse && !last.redirects && last.rewrites == nil && (to.rest == nil || l.Protocol == "auto") && len(routes) > 1 {
 		routes = routes[:len(routes)-1] // Clients without a route are refused anyway.
 	}
+	if slices.ContainsFunc(routes, func(r routed) bool { return r.redirects }) {
+		for _, r := range to.decision() { // A backend whose clients HAProxy redirects too has not lost any.
+			f.ledTo[r.to] = true
+		}
+	}
 	for _, r := range routes {
 		if r.redirects && r.Protocol != "mqtt_ws" && l.Protocol != "mqtt_ws" { // Clients of MQTT follow no redirect.
 			r.Refuse, r.Redirect = false, "https"
