@@ -145,7 +145,8 @@ func (s Stream) webSocket(silent bool) (sure, doubtful bool) {
 
 // MQTTPath reports whether the last segment of a path, or of a pattern for paths, is mqtt. /zigbee2mqtt and /mqtt-admin are web applications.
 func MQTTPath(path string) bool {
-	return strings.HasSuffix(strings.TrimRight(strings.ToLower(path), "/$*?.()"), "/mqtt")
+	path, _, _ = strings.Cut(path, "$") // That is the end of a pattern, or a variable.
+	return strings.HasSuffix(strings.TrimRight(strings.ToLower(path), "/*?.()"), "/mqtt")
 }
 
 func all(ports []int, kinds ...func(int) bool) bool {

@@ -38,7 +38,7 @@ type section struct {
 	skipped     bool    // There is a note that it is not imported.
 
 	samples map[string]bool   // See [section.evaluates].
-	ledTo   map[*section]bool // The backends that the listeners of a frontend use.
+	ledTo   map[*section]bool // The backends that the listeners of a frontend choose, whatever their own rules do.
 }
 
 func kinds() []string {

@@ -62,6 +62,9 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 	l := rules.listener
 	to := im.leading(f, *rules)
 	routes := to.decision()
+	for _, r := range routes {
+		f.ledTo[r.to] = true
+	}
 	if l.Protocol == "auto" {
 		routes = im.withProtocols(routes)
 	}
@@ -99,7 +102,6 @@ func (im *importer) lead(f *section, rules *ruleReader, port int) {
 		case l.Protocol == "grpc":
 			calls = im.callsOf(f, r.to)
 		}
-		f.ledTo[r.to] = true
 		l.Routes[i].Upstream = im.use(r.to, &as, calls, port)
 	}
 	useUpstream(l)

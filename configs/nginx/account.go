@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"path"
 	"slices"
 	"strings"
 
@@ -109,9 +110,9 @@ func (im *importer) leadsTo(block *directive) (st convert.Stream) {
 	}
 	for _, text := range texts {
 		if _, rest, found := strings.Cut(text, "://"); found {
-			var path string
-			text, path, _ = strings.Cut(rest, "/")
-			st.MQTTPath = st.MQTTPath || convert.MQTTPath("/"+path)
+			var uri string
+			text, uri, _ = strings.Cut(rest, "/")
+			st.MQTTPath = st.MQTTPath || convert.MQTTPath("/"+uri)
 		}
 		st.Add(text)
 		if u := im.blocks[text]; u != nil {
@@ -147,7 +148,15 @@ func (im *importer) streamToBroker(server *directive, sockets []convert.Socket) 
 func (im *importer) evidenceOf(location *directive) convert.Stream {
 	st := im.leadsTo(location)
 	st.HTTP, st.WebSocket = true, upgrades(location)
-	st.MQTTPath = st.MQTTPath || len(location.args) > 0 && convert.MQTTPath(location.args[len(location.args)-1])
+	if n := len(location.args); n > 0 && location.name == "location" {
+		st.MQTTPath = st.MQTTPath || convert.MQTTPath(location.args[n-1])
+		if path.Base(location.args[n-1]) == "ws" { // It counts like an upstream with this name.
+			st.Names = append(st.Names, "ws")
+		}
+	}
+	for _, rewrite := range location.named("rewrite") {
+		st.MQTTPath = st.MQTTPath || len(rewrite.args) > 1 && convert.MQTTPath(rewrite.args[1])
+	}
 	return st
 }
 

@@ -66,6 +66,8 @@ func TestLocationsGetMQTTOnlyWithClearEvidence(t *testing.T) {
 	const app = "location /app { proxy_pass http://10.0.0.1:3000; } "
 	for text, want := range map[string]string{
 		"location /mqtt { proxy_pass http://10.0.0.1:7000; UPGRADE }":                                                                     "mqtt_ws",
+		"location /ws { proxy_pass http://10.0.0.1:8083; UPGRADE }":                                                                       "mqtt_ws",
+		"location / { rewrite ^ /mqtt break; proxy_pass http://10.0.0.1:7000; UPGRADE }":                                                  "mqtt_ws",
 		"location / { proxy_pass http://emqx:8083; UPGRADE }":                                                                             "mqtt_ws",
 		"location / { proxy_pass http://10.0.0.1:8083; UPGRADE }":                                                                         "http",
 		"location /zigbee2mqtt/ { proxy_pass http://10.0.0.1:8080; UPGRADE }":                                                             "http",
