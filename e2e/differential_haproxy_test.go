@@ -142,11 +142,11 @@ func (g *haproxyGenerator) requestRules(percent int) {
 			g.headerRule()
 		case g.sometimes("rewrites", 8):
 			g.line(" http-request %s", g.pick(`replace-path /api/(.*) /\1`, `set-path %[path,regsub(^/api/,/)]`, "set-src hdr(x-forwarded-for) if { src 127.1.0.0/16 }"))
-		case g.sometimes("paths", 25):
+		case g.protocols[0] != overGRPC && g.sometimes("paths", 25):
 			from, to := strings.TrimSuffix(g.rulePath(), "/"), strings.TrimSuffix(g.rulePath(), "/")
 			rule := g.pick("set-path "+to, "set-path "+to+"%[path]", "replace-path ^"+from+"(/.*)?$ "+to+`\1`, "set-path %[path,regsub(^"+from+","+to+")]")
 			g.line(" http-request %s %s", rule, g.pick("", g.condition(g.test)))
-		case !g.tls && g.sometimes("redirects", 20):
+		case g.protocols[0] != overGRPC && !g.tls && g.sometimes("redirects", 20):
 			g.line(" %s scheme https %s", g.pick("redirect", "http-request redirect"), g.condition(g.test))
 		case g.sometimes("responses", 15):
 			g.line(" http-request %s %s", g.pick("return status 403", "redirect location /login"), g.condition(g.test))

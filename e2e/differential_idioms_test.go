@@ -89,7 +89,7 @@ func (c *comparison) runIdiom(t *testing.T, text string, served []string) {
 		t.Fatalf("%s\nimport exits with %d:\n%s", text, status, notes)
 	}
 	var probes []probe
-	for _, path := range strings.Fields("/ /ws /ws/ /wsx /ws/a /ws/mqtt /wsx/ws/a /mqtt /mqtt/a /app /app/a /.well-known/acme-challenge/a") {
+	for path := range strings.FieldsSeq("/ /ws /ws/ /wsx /ws/a /ws/mqtt /wsx/ws/a /mqtt /mqtt/a /app /app/a /.well-known/acme-challenge/a") {
 		p := probe{protocol: overWebSocket, source: "127.0.0.1", to: netip.MustParseAddrPort("127.8.0.1:80"), method: "GET", host: "a.example.com", target: path}
 		if strings.HasPrefix(path, "/.well-known") || strings.HasPrefix(path, "/app") {
 			p.protocol = overHTTP
