@@ -32,7 +32,7 @@ func tlsDevices() []tlsDevice {
 		{"-tls1_3 -groups X25519", ""}, {"-tls1_3 -groups P-256", ""}, {"-tls1_3 -groups P-384", ""},
 		{"-tls1_2 -alpn mqtt", ""}, {"-tls1_2 -alpn x-vendor", ""},
 	}
-	for _, suite := range strings.Fields(`ECDHE-RSA-AES128-GCM-SHA256 ECDHE-RSA-AES256-GCM-SHA384 ECDHE-RSA-CHACHA20-POLY1305 ECDHE-RSA-AES128-SHA
+	for suite := range strings.FieldsSeq(`ECDHE-RSA-AES128-GCM-SHA256 ECDHE-RSA-AES256-GCM-SHA384 ECDHE-RSA-CHACHA20-POLY1305 ECDHE-RSA-AES128-SHA
 		ECDHE-RSA-AES128-SHA256 AES128-GCM-SHA256 AES128-SHA AES256-SHA`) {
 		all = append(all, tlsDevice{"-tls1_2 -cipher " + suite, ""})
 	}

@@ -58,7 +58,7 @@ func (im *importer) forwarders(s *site, first listen) convert.Addresses {
 		im.looser(from, "%s. Until then, allow and deny see the load balancer's address, so clients that they should refuse are served",
 			why)
 	} else {
-		im.note(from, "%s", why)
+		im.stricter(from, "%s. Until then, endpoints and limits see the load balancer's address instead of the client's", why)
 	}
 	return convert.Addresses{}
 }
