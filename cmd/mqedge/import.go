@@ -26,8 +26,8 @@ fails too, unless you accept that with --accept-left-out=FILE:LINE, or for all
 servers with --accept-left-out.
 
 The notes are followed by what mqedge check finds in the result on this host, and
-by a table that says how each port of FILE is served: as before, differently or
-not at all.`
+by a table that says how each port of FILE is served (as before, differently or
+not at all), and what differs.`
 
 func newImport() *cobra.Command {
 	cmd := &cobra.Command{
@@ -113,7 +113,7 @@ clients of a broker would no longer be served,
 func importFlags(cmd *cobra.Command, o *convert.Options) {
 	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the line at `FILE:LINE` makes it looser than before; can be repeated")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
-	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "succeed although the server at `FILE:LINE`, which leads to a broker, is left out; can be repeated")
+	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "succeed although the server at `FILE:LINE`, which may lead to a broker, is left out; can be repeated")
 	cmd.Flags().Lookup(convert.AcceptLeftOutFlag).NoOptDefVal = convert.AcceptAll
 	cmd.Flags().StringVar(&o.Protocol, "protocol", "", "the protocol of all listeners, `mqtt|tcp`, instead of a guess")
 	cmd.RegisterFlagCompletionFunc("protocol", cobra.FixedCompletions([]string{"mqtt", "tcp"}, cobra.ShellCompDirectiveNoFileComp))
@@ -148,8 +148,12 @@ func imported(cmd *cobra.Command, result *convert.Result, err error) error {
 		return &failure{code: exitFailed, err: fmt.Errorf("the listeners for %s are left out, because they could admit clients that are refused today: "+
 			"see the notes that say %q", strings.Join(result.LeftOut, ", "), convert.Looser)}
 	}
+	if len(result.LostBrokers) > 0 && result.YAML == nil {
+		return &failure{code: exitFailed, err: fmt.Errorf("every server is left out, including what may lead to a broker at %s: "+
+			"the notes say why, and what to do", strings.Join(result.LostBrokers, ", "))}
+	}
 	if len(result.LostBrokers) > 0 {
-		return &failure{code: exitFailed, err: fmt.Errorf("clients that reach a broker through %s would no longer be served: "+
+		return &failure{code: exitFailed, err: fmt.Errorf("clients that may reach a broker through %s would no longer be served: "+
 			"see the notes for these lines, or accept that with --%s", strings.Join(result.LostBrokers, ", "), convert.AcceptLeftOutFlag)}
 	}
 	return nil

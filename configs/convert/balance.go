@@ -62,19 +62,21 @@ func (d *Draft) hashClients(a Affinity, l *configs.Listener, u *configs.Upstream
 	if (key == "client_id" || key == "username") && (l.Protocol == "tcp" || l.Protocol == "http") || key == "sni" && !l.HasServerNames() {
 		key = "source_ip"
 	}
+	first := u.Balance != "hash"
 	switch {
 	case key == "":
 		d.splits(a, u, "hash_key can only be client_id, username, source_ip, source_net or sni")
 		return
-	case u.Balance != "hash":
+	case first:
 		u.Balance, u.HashKey, u.HashStrict = "hash", key, !a.Bounded
-		d.noteHash(a, u, "hash_key "+key)
 	}
 	switch {
 	case key != a.Key:
 		d.splits(a, u, "this listener does not know the "+a.Key+", and hashes on "+u.HashKey)
 	case key != u.HashKey || a.Derived:
 		d.splits(a, u, "mqedge hashes only on the whole "+u.HashKey)
+	case first:
+		d.noteHash(a, u)
 	}
 }
 
@@ -87,13 +89,13 @@ func (d *Draft) hashCalls(a Affinity, u *configs.Upstream) {
 		d.splits(a, u, "mqedge can hash gRPC calls only on one metadata key")
 	case u.Balance != "hash":
 		u.Balance, u.HashMetadata, u.HashStrict = "hash", a.Header, !a.Bounded
-		d.noteHash(a, u, "hash_metadata "+a.Header)
+		d.noteHash(a, u)
 	}
 }
 
-func (d *Draft) noteHash(a Affinity, u *configs.Upstream, key string) {
-	text := "imported as " + key + " with mqedge's own hash function, so unless the servers are a cluster, clients may not find their " +
-		"sessions after the switch, and meet those of another upstream only if the endpoints have the same node"
+func (d *Draft) noteHash(a Affinity, u *configs.Upstream) {
+	text := "mqedge has its own hash function, so clients may get another server than before, and lose their sessions unless the servers " +
+		"are a cluster"
 	if a.Bounded {
 		text += "; an endpoint is skipped at 1.25 times its share"
 	}
@@ -104,7 +106,7 @@ func (a Affinity) afterFailure() string {
 	if !a.Table {
 		return ""
 	}
-	return "; when a failed server returns, new connections go back to it, so add a rebalance section to make the open ones follow"
+	return ". When a failed server returns, only new connections go back to it: add a rebalance section to move the open ones"
 }
 
 func (d *Draft) splits(a Affinity, u *configs.Upstream, why string) {
@@ -115,7 +117,7 @@ func (d *Draft) splits(a Affinity, u *configs.Upstream, why string) {
 // separates adds a note unless there is only one endpoint to choose.
 func (d *Draft) separates(a Affinity, u *configs.Upstream, text string) {
 	if len(u.Endpoints) > 1 || u.DNS != nil {
-		d.Stricter(a.At, "%s", text)
+		d.Stricter(a.At.About("choice of server"), "%s", text)
 	}
 }
 

@@ -53,6 +53,7 @@ type Result struct {
 	// LeftOut has the addresses of the listeners that would be looser than the original. If all were left out, YAML is nil.
 	LeftOut []string
 	// LostBrokers has the places of the servers that lead to a broker and are left out for another reason, unless that is accepted.
+	// If no server was imported, YAML is nil.
 	LostBrokers []string
 	Ports       []Port // All ports of the original.
 	// Problems is the output of `mqedge check` for YAML on this host, as the file mqedge.yaml: mainly files that are not here. It does not

@@ -21,6 +21,14 @@ type Place struct {
 	Line  int
 	Word  string // the directive
 	Order int    // in which the other program reads it
+
+	topic string
+}
+
+// About returns the place with a few words that name a difference in the table of ports, where the directive alone would not.
+func (p Place) About(topic string) Place {
+	p.topic = topic
+	return p
 }
 
 // String returns FILE:LINE.
@@ -48,6 +56,7 @@ type Note struct {
 	Text      string // why, and what mqedge does instead
 
 	order int
+	topic string // for the table of ports
 }
 
 // String returns FILE:LINE: directive: severity: text.
@@ -67,7 +76,7 @@ func (d *Draft) Stricter(at Place, format string, args ...any) {
 
 // add ignores a repeated note, because outer sections are read for every part of them.
 func (d *Draft) add(at Place, s Severity, text string) {
-	note := Note{at.File, at.Line, Quote(at.Word), s, text, at.Order}
+	note := Note{at.File, at.Line, Quote(at.Word), s, text, at.Order, cmp.Or(at.topic, Quote(at.Word))}
 	if !d.noted[note] {
 		d.noted[note] = true
 		d.notes = append(d.notes, note)

@@ -33,6 +33,8 @@ type Socket struct {
 // Span is a range of [Place.Order] that includes both ends.
 type Span struct{ First, Last int }
 
+func (s Span) includes(order int) bool { return s.First <= order && order <= s.Last }
+
 // Service says how the clients of a port are served after the import.
 type Service string
 
@@ -47,13 +49,13 @@ type Port struct {
 	Number int
 	UDP    bool
 	Served Service
-	Lines  []string // FILE:LINE of the first stricter and looser notes that concern it, and … if there are more.
+	Notes  []string // "FILE:LINE: topic" for the first notes that say how it differs, and … if there are more.
 
 	from Place // The first line that has it.
 }
 
-// maxLines keeps the rows of the table short.
-const maxLines = 6
+// maxNotes keeps the table short.
+const maxNotes = 6
 
 // Account records a server of the original for [Result.Ports] and [Result.LostBrokers].
 func (d *Draft) Account(o Original) { d.originals = append(d.originals, o) }
@@ -78,7 +80,7 @@ func PortTable(ports []Port) string {
 		if first.UDP {
 			name += "/udp"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\n", name, first.Served, cmp.Or(strings.Join(first.Lines, ", "), "-"))
+		fmt.Fprintf(w, "%s\t%s\t%s\n", name, first.Served, cmp.Or(strings.Join(first.Notes, "\n\t\t"), "-"))
 	}
 	w.Flush()
 	return table.String()
@@ -86,7 +88,7 @@ func PortTable(ports []Port) string {
 
 // continues reports whether p follows another port in a range of one line. Other neighbours, such as 8083 and 8084, keep their own rows.
 func (p Port) continues(previous Port) bool {
-	return p.Number == previous.Number+1 && p.from == previous.from && p.Served == previous.Served && slices.Equal(p.Lines, previous.Lines)
+	return p.Number == previous.Number+1 && p.from == previous.from && p.Served == previous.Served && slices.Equal(p.Notes, previous.Notes)
 }
 
 // listening returns the addresses of the listeners in the result, and whether each terminates TLS.
@@ -116,17 +118,32 @@ func (d *Draft) lostBrokers() (lost []string) {
 				served, missing, blocked = served || is, missing || !is && !s.UDP, blocked || risky[at]
 			}
 		}
-		const text = "clients that reach a broker here would no longer be served"
+		const text = "clients that may reach a broker here would no longer be served"
 		switch {
-		case !o.Broker || served && !missing && !o.Cut || blocked || d.Empty():
+		case !o.Broker || served && !missing && !o.Cut || blocked:
+		case d.Empty(): // There is no result to accept. Without even a port, the file was not understood, which is another error.
+			if missing {
+				lost = append(lost, d.Origin(o.At))
+			}
 		case d.named(d.acceptLeftOut, o.At):
-			d.Stricter(o.At, "%s. That is accepted because of --%s", text, AcceptLeftOutFlag)
+			d.extend(o.At, fmt.Sprintf("%s. That is accepted because of --%s", text, AcceptLeftOutFlag))
 		default:
-			d.Stricter(o.At, "%s; to accept that, add --%s=%s", text, AcceptLeftOutFlag, d.Origin(o.At))
+			d.extend(o.At, fmt.Sprintf("%s; to accept that, add --%s=%s", text, AcceptLeftOutFlag, d.Origin(o.At)))
 			lost = append(lost, d.Origin(o.At))
 		}
 	}
 	return lost
+}
+
+// extend appends a sentence to the stricter note about a place, or adds such a note. The text must begin with an ASCII letter.
+func (d *Draft) extend(at Place, text string) {
+	for i := range d.notes {
+		if n := &d.notes[i]; n.order == at.Order && n.Severity == Stricter && n.Directive == Quote(at.Word) {
+			n.Text += ". " + strings.ToUpper(text[:1]) + text[1:]
+			return
+		}
+	}
+	d.Stricter(at, "%s", text)
 }
 
 // ports returns what has become of each port of the original, in ascending order.
@@ -136,9 +153,9 @@ func (d *Draft) ports() []Port {
 		udp    bool
 	}
 	type state struct {
-		from            Place
-		served, missing bool
-		notes           []Note
+		from   Place
+		served bool
+		notes  []Note
 	}
 	changes := slices.DeleteFunc(slices.Clone(d.Notes()), func(n Note) bool { return n.Severity == Information })
 	listening, states := d.listening(), map[key]*state{}
@@ -152,8 +169,12 @@ func (d *Draft) ports() []Port {
 				_, at := d.conflict(address)
 				secure, served := listening[at]
 				served = served && !s.UDP
-				p.served, p.missing = p.served || served, p.missing || !served
-				p.notes = append(p.notes, o.concerning(s, changes, served && !secure)...)
+				p.served = p.served || served
+				notes := o.concerning(s, changes, served && !secure)
+				if !served {
+					notes = o.causes(notes)
+				}
+				p.notes = append(p.notes, notes...)
 			}
 		}
 	}
@@ -162,11 +183,11 @@ func (d *Draft) ports() []Port {
 		return cmp.Or(a.number-b.number, states[a].from.Order-states[b].from.Order)
 	}) {
 		p := states[k]
-		port := Port{Number: k.number, UDP: k.udp, Served: AsBefore, Lines: d.lines(p.notes), from: p.from}
+		port := Port{Number: k.number, UDP: k.udp, Served: AsBefore, Notes: d.topics(p.notes), from: p.from}
 		switch {
 		case !p.served:
 			port.Served = NotAtAll
-		case p.missing || p.notes != nil:
+		case p.notes != nil:
 			port.Served = Differently
 		}
 		all = append(all, port)
@@ -178,7 +199,7 @@ func (d *Draft) ports() []Port {
 func (o Original) concerning(s Socket, notes []Note, plain bool) (found []Note) {
 	for _, span := range o.Scope {
 		i, _ := slices.BinarySearchFunc(notes, span.First, func(n Note, order int) int { return n.order - order })
-		for limit := len(found) + 4*maxLines; i < len(notes) && notes[i].order <= span.Last && len(found) < limit; i++ {
+		for limit := len(found) + 4*maxNotes; i < len(notes) && notes[i].order <= span.Last && len(found) < limit; i++ {
 			n := notes[i]
 			ofOther := n.order != s.At.Order && slices.ContainsFunc(o.Sockets, func(other Socket) bool { return other.At.Order == n.order })
 			if !ofOther && (!plain || !n.aboutTLS()) {
@@ -189,23 +210,34 @@ func (o Original) concerning(s Socket, notes []Note, plain bool) (found []Note) 
 	return found
 }
 
+// causes returns those of the notes about a socket that can say why it is not served, or else one that points to the server. A stricter
+// note about an inherited setting only describes the sockets that are served.
+func (o Original) causes(notes []Note) []Note {
+	i := slices.IndexFunc(o.Scope, func(s Span) bool { return s.includes(o.At.Order) })
+	notes = slices.DeleteFunc(notes, func(n Note) bool { return n.Severity == Stricter && i >= 0 && !o.Scope[i].includes(n.order) })
+	if len(notes) == 0 {
+		return []Note{{File: o.At.File, Line: o.At.Line, order: o.At.Order, topic: Quote(o.At.Word)}}
+	}
+	return notes
+}
+
 // aboutTLS reports whether a note is about a directive for the termination of TLS, which both programs name in the same way.
 func (n Note) aboutTLS() bool {
-	return strings.HasPrefix(strings.TrimPrefix(n.Directive, "tune."), "ssl") && n.Directive != "ssl_preread" &&
+	return strings.HasPrefix(strings.TrimPrefix(strings.TrimPrefix(n.Directive, "default "), "tune."), "ssl") && n.Directive != "ssl_preread" &&
 		!strings.HasPrefix(n.Directive, "ssl-server") && !strings.HasPrefix(n.Directive, "ssl-default-server")
 }
 
-// lines returns the different places of notes.
-func (d *Draft) lines(notes []Note) (lines []string) {
+// topics returns the different places and topics of notes.
+func (d *Draft) topics(notes []Note) (all []string) {
 	slices.SortStableFunc(notes, func(a, b Note) int { return a.order - b.order })
 	for _, n := range notes {
-		switch line := d.Origin(Place{File: n.File, Line: n.Line}); {
-		case slices.Contains(lines, line):
-		case len(lines) == maxLines:
-			return append(lines, "…")
+		switch topic := d.Origin(Place{File: n.File, Line: n.Line}) + ": " + n.topic; {
+		case slices.Contains(all, topic):
+		case len(all) == maxNotes:
+			return append(all, "…")
 		default:
-			lines = append(lines, line)
+			all = append(all, topic)
 		}
 	}
-	return lines
+	return all
 }

@@ -121,6 +121,9 @@ func (w *Rewrite) change(from string) Change {
 	const short, long = "\x01", "\x02/\x03/" // No expression names these characters.
 	start, wild := strings.CutSuffix(from, "*")
 	to := w.apply(start)
+	if to != start && strings.HasSuffix(to, "//") { // Routes join a prefix and the rest of a path with one slash.
+		to = strings.TrimRight(to, "/") + "/"
+	}
 	if wild {
 		a, b := w.apply(start+short), w.apply(start+long)
 		prefix, keepsRest := strings.CutSuffix(a, short)
@@ -196,8 +199,14 @@ func (c Change) route(r configs.Route) configs.Route {
 	return r
 }
 
-// NoteRefusedPaths is the note about a route that [Rewrite.Routes] has made to refuse.
-func NoteRefusedPaths(r configs.Route) string {
-	return "routes cannot change the paths that match " + Quote(cmp.Or(strings.Join(r.Path, ", "), "/*")) + " in this way, so these are " +
-		"refused unless an earlier route takes them"
+// NoteRefusedPaths adds the note about a route that [Rewrite.Routes] has made to refuse. It names a sample, because the route's pattern also
+// matches paths that earlier routes serve.
+func (d *Draft) NoteRefusedPaths(at Place, w *Rewrite, r configs.Route) {
+	sample := "/x"
+	if r.Path != nil {
+		sample = strings.ReplaceAll(r.Path[0], "*", "x")
+	}
+	d.Stricter(at.About("paths such as "+Quote(sample)), "paths such as %s, which the original turns into %s, are refused, because "+
+		"no single route changes all of them in that way: for each one that clients use, add a route with exact_path, strip_path and add_path",
+		Quote(sample), Quote(w.apply(sample)))
 }

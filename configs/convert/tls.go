@@ -57,7 +57,7 @@ func (d *Draft) ApplyOpenSSL(o OpenSSL, t *configs.TLS, comments map[string]stri
 			"remove session_tickets unless devices fail on tickets, since mqedge rotates their keys")
 	}
 	if mayMixKeyTypes(t.Certificates) {
-		d.Stricter(o.Pairs, "if a name has an RSA and an ECDSA certificate, mqedge sends the ECDSA one to every client that supports it, "+
+		d.Stricter(o.Pairs.About("ECDSA certificate preferred"), "if a name has an RSA and an ECDSA certificate, mqedge sends the ECDSA one to every client that supports it, "+
 			"so devices that have pinned the RSA one or trust only its CA may fail: for them, remove the ECDSA one from tls.certificates")
 	}
 }
@@ -75,7 +75,8 @@ func (d *Draft) applyCiphers(o OpenSSL, t *configs.TLS) {
 	}
 	at := o.Ciphers.At
 	if lacking != nil {
-		d.Stricter(at, "devices that support only %s are refused; the log of the original can show which suites your devices use", describeSuites(lacking))
+		d.Stricter(at.About("fewer cipher suites"), "devices that support only %s are refused; the log of the original can show which suites "+
+			"your devices use", describeSuites(lacking))
 	}
 	if !SetCipherSuites(t, ids) {
 		d.Looser(at, "mqedge supports none of these cipher suites, so it accepts its default ones")

@@ -45,6 +45,11 @@ func (im *importer) account(f *section) {
 	// One unused backend is often a spare for failures, unless the rules choose it by the protocol.
 	unused := slices.DeleteFunc(slices.Clone(brokers), func(b *section) bool { return f.ledTo[b] })
 	o.Broker, o.Cut = len(brokers) > 0, len(unused) == len(brokers) || len(unused) > 0 && im.separatesMQTT(f)
+	if f.skipped && !f.statistics() { // HAProxy passes on every WebSocket, and any of them may carry MQTT.
+		o.Broker = o.Broker || slices.ContainsFunc(all, func(b *section) bool {
+			return (f.http() || b.http()) && !im.http2(b) && len(b.under("server"))+len(b.under("server-template")) > 0
+		})
+	}
 	if len(all) == 0 && !f.http() { // Its backend may be in another file, or inside .if.
 		name := f.last("default_backend").arg(1)
 		o.Broker = (name != "" && im.backends[name] == nil || f.conditional != nil) && convert.Stream{Front: front}.Broker()

@@ -17,14 +17,15 @@ func TestOnlyAFrontendThatLeadsToABrokerIsReportedAsLost(t *testing.T) {
 	)
 	for text, lost := range map[string]bool{
 		rewrites + "server a mosquitto:9001":                        true,
-		rewrites + "server a 10.0.0.1:3000":                         false,
-		rewrites + "server a emqx:18083":                            false,
+		rewrites + "server a 10.0.0.1:3000":                         true,
+		rewrites + "server a 10.0.0.1:9000 proto h2":                false,
 		"listen l; bind abns@inner; server a 10.0.0.1:1883":         true,
 		"listen l; bind :1883; server a /run/broker.sock":           true,
 		"listen l; bind :5432; server a /run/database.sock":         false,
 		"listen l; bind :1883; disabled; server a 10.0.0.1:1883":    false,
 		"frontend f; bind :1883; default_backend in_another_file":   true,
 		"listen stats; mode http; bind :8404; stats enable":         false,
+		"listen l; mode http; bind :80; server a 10.0.0.1:3000":     false,
 		"listen l; bind :1883; bind /run/a; server a 10.0.0.1:1883": false,
 		"frontend f; bind :80; use_backend m if { req.payload(0,0),mqtt_is_valid }; default_backend w;" +
 			"backend m; server a 10.0.0.1:1883; backend w; server a 10.0.0.1:8083": true,
@@ -66,5 +67,14 @@ func TestABrokerThatIsImportedAsHTTPKeepsItsTimeout(t *testing.T) {
 	noted := slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return n.Text == convert.UnclearWebSocket })
 	if l := result.Config.Listeners["http"]; l == nil || l.IdleTimeout != time.Hour || !noted {
 		t.Errorf("%s%v", result.YAML, result.Notes)
+	}
+}
+
+func TestAPortThatIsNotServedNamesItsFrontend(t *testing.T) {
+	text := strings.ReplaceAll("defaults; maxconn 9; listen l; bind :1883; server a 10.0.0.1:1883;"+
+		"listen stats; mode http; bind :8404; stats enable", ";", "\n")
+	result := must.Value(importText(t, text, convert.Options{}))(t)
+	if table := convert.PortTable(result.Ports); !strings.Contains(table, "8404  not at all   haproxy.cfg:6: listen\n") {
+		t.Error(table)
 	}
 }

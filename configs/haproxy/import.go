@@ -52,7 +52,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 		im.remarks(s)
 	}
 	result := im.Finish(file, "haproxy", "haproxy.cfg:12")
-	if im.Empty() {
+	if im.Empty() && result.LostBrokers == nil {
 		return result, nothing(file, sections)
 	}
 	return result, nil

@@ -105,7 +105,7 @@ func (im *importer) changePaths(routes decision) (all decision) {
 		for _, r.Route = range changed {
 			if r.Refuse {
 				r.RequestHeaders = nil
-				im.stricter(l, "%s", convert.NoteRefusedPaths(r.Route))
+				im.NoteRefusedPaths(l.place(), rewriteOf(l), r.Route)
 			}
 			if r.StripPath && r.Path != nil && original.Path != nil && !includes(original.Path, r.Path...) {
 				all = append(all, im.changePaths(routes[i+1:].withoutSlash(r.Route))...)

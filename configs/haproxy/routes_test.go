@@ -58,3 +58,8 @@ func TestAHostMayAlsoBeListedWithItsPort(t *testing.T) {
 	wantImport(t, "defaults\n mode http\nfrontend f\n bind :80\n use_backend b if { hdr(host) -i a.example a.example:80 }\n"+
 		" default_backend c\nbackend b\n server b 10.0.0.1:18083\nbackend c\n server c 10.0.0.1:80\n", "{host: a.example, upstream: b}")
 }
+
+func TestAStrippedPrefixLosesOnlyThePathsThatContinueItsSegment(t *testing.T) {
+	wantImport(t, "listen l\n mode http\n bind :80\n http-request replace-path ^/mqtt(.*) /\\1\n server a 10.0.0.1:9001\n",
+		"{path: /mqtt, upstream: l, strip_path: true}", "paths such as /mqttx, which the original turns into /x, are refused", "!add_path:")
+}

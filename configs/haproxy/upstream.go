@@ -124,7 +124,7 @@ func (im *importer) likeServers(b *section, servers []server, l *configs.Listene
 		}
 	}
 	if i := slices.IndexFunc(servers, func(s server) bool { return s.endpoint.MaxConnections > 0 }); i >= 0 && l.Protocol != "grpc" {
-		im.stricter(servers[i].from, "HAProxy queues clients for a server that has reached its maxconn, but mqedge gives them another "+
+		im.Stricter(servers[i].from.place().About("no queue for a full server"), "HAProxy queues clients for a server that has reached its maxconn, but mqedge gives them another "+
 			"endpoint, even a backup, and refuses them if all are full: raise the endpoints' max_connections if that happens")
 	}
 }

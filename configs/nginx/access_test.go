@@ -72,7 +72,7 @@ func TestRulesBehindALoadBalancerAreForWhomNginxComparesThemWith(t *testing.T) {
 		var got string
 		if l := result.Config.Listeners["mqtt"]; l != nil {
 			got = fmt.Sprintf("trust %v allow %v deny %v: ", l.ProxyProtocol.Trust, l.Allow, l.Deny)
-		} else if err == nil {
+		} else if err == nil && result.LostBrokers == nil {
 			t.Errorf("%s: no listener and no error", rules)
 		}
 		if !slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return strings.HasPrefix(got+n.Text, want) }) {

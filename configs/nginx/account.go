@@ -27,8 +27,13 @@ func (im *importer) account(block *directive) {
 		case block.name == "stream":
 			o.Broker = im.streamToBroker(server, o.Sockets)
 		case block.name == "http":
-			o.Broker = slices.ContainsFunc(locations(server), im.toBroker) && !refusesAll(server) && !s.shadowed
-			o.Cut = !slices.ContainsFunc(s.passing(), im.toBroker)
+			// Any WebSocket may carry MQTT, whatever its path and port.
+			brokers := slices.DeleteFunc(locations(server), func(l *directive) bool {
+				return has(l, "return") || !im.toBroker(l) && (!upgrades(l) || refusesAll(l))
+			})
+			passing := s.passing()
+			o.Broker = len(brokers) > 0 && !refusesAll(server) && !s.shadowed
+			o.Cut = slices.ContainsFunc(brokers, func(l *directive) bool { return !slices.Contains(passing, l) })
 		}
 		im.Account(o)
 	}

@@ -23,9 +23,10 @@ func TestOnlyAServerThatLeadsToABrokerIsReportedAsLost(t *testing.T) {
 		site("location /ws { proxy_pass http://mosquitto:8080; UPGRADE }"):                       true,
 		site("location /ws { set $to 10.0.0.1:8083; proxy_pass http://$to$uri; UPGRADE }"):       true,
 		site("location / { if ($http_upgrade) { proxy_pass http://emqx:8083; } UPGRADE }"):       true,
-		site("location /ws { proxy_pass http://10.0.0.1:3000; UPGRADE }"):                        false,
-		site("location /emqx { proxy_pass http://emqx:18083; UPGRADE }"):                         false,
-		site("location /zigbee2mqtt { proxy_pass http://zigbee2mqtt:8080; UPGRADE }"):            false,
+		site("location /mqtt-ws { proxy_pass http://10.0.0.1:8000; UPGRADE }"):                   true,
+		site("location /app { proxy_pass http://10.0.0.1:3000; }"):                               false,
+		site("location /app { proxy_pass http://10.0.0.1:3000; deny all; UPGRADE }"):             false,
+		"http { server { location /app { proxy_pass http://10.0.0.1:3000; UPGRADE } } }":         false,
 		"stream { server { listen 7000; proxy_pass unix:/run/a; } }":                             true,
 		"stream { server { listen 2883; listen 2884; proxy_pass 10.0.0.2:1883; } }":              true,
 		"stream { server { listen 8883 ssl; proxy_pass 10.0.0.2:1883; } }":                       true,
@@ -88,5 +89,35 @@ func TestABrokerThatIsImportedAsHTTPKeepsItsTimeout(t *testing.T) {
 	noted := slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return n.Text == convert.UnclearWebSocket })
 	if l := result.Config.Listeners["http"]; l == nil || l.IdleTimeout != time.Hour || !noted {
 		t.Errorf("%s%v", result.YAML, result.Notes)
+	}
+}
+
+func TestAServerThatIsLeftOutGetsOneNote(t *testing.T) {
+	text := withUpgrades("stream { server { listen 2883; proxy_pass 10.0.0.1:1883; } }\n" +
+		"http {\nserver { root /srv; location /mqtt { proxy_pass http://broker:9001; UPGRADE } } }")
+	notes := must.Value(importText(t, text, convert.Options{}))(t).Notes
+	notes = slices.DeleteFunc(notes, func(n convert.Note) bool { return n.Line != 3 })
+	if len(notes) != 1 || !strings.HasPrefix(notes[0].Text, "left out, because of root") ||
+		!strings.HasSuffix(notes[0].Text, "--accept-left-out=nginx.conf:3") || strings.Contains(notes[0].Text, "EMQX") {
+		t.Error(notes)
+	}
+}
+
+func TestTheTableOfPortsSaysWhatDiffers(t *testing.T) {
+	const text = `stream {
+		server {
+			listen 1883;
+			listen 8883 ssl;
+			ssl_certificate a.pem;
+			ssl_certificate_key a.key;
+			proxy_pass 10.0.0.1:1883;
+		} }`
+	const want = `PORT  SERVED       NOTES
+1883  as before    -
+8883  differently  nginx.conf:2: no TLS 1.0 and 1.1
+                   nginx.conf:2: fewer cipher suites
+`
+	if got := convert.PortTable(must.Value(importText(t, text, convert.Options{}))(t).Ports); got != want {
+		t.Error(got)
 	}
 }

@@ -5,9 +5,9 @@ import "testing"
 func TestAHashIsTranslatedOrNoted(t *testing.T) {
 	const split = "stricter than before: clients with the same"
 	for method, want := range map[string][]string{
-		"hash $mqtt_preread_username;":   {"hash_key: username hash_strict: true", "retry: false", "stricter than before: imported as", "!" + split},
+		"hash $mqtt_preread_username;":   {"hash_key: username hash_strict: true", "retry: false", "stricter than before: mqedge has its own hash", "!" + split},
 		"hash $remote_addr; least_conn;": {"!hash", "!retry", "!stricter"},
-		"hash $ssl_server_name;":         {"hash_key: source_ip", split, "does not know the sni"},
+		"hash $ssl_server_name;":         {"hash_key: source_ip", split, "does not know the sni", "!own hash"},
 		"hash $remote_addr$remote_port;": {"!balance: hash", split},
 		"hash fixed;":                    {"balance: first", "retry: false", "!" + split},
 	} {

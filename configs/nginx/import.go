@@ -42,7 +42,7 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 	}
 	im.accessLog(streams)
 	result := im.Finish(file, "nginx", "nginx.conf:12")
-	if im.Empty() {
+	if im.Empty() && result.LostBrokers == nil {
 		return result, nothing(file, streams, result.Notes)
 	}
 	return result, nil
@@ -55,7 +55,7 @@ func nothing(file string, streams []*directive, notes []convert.Note) error {
 	case len(streams) > 0:
 		return fmt.Errorf("%s: %w: stream {} has no server", file, convert.ErrNothing)
 	}
-	return fmt.Errorf("%s: %w: the file has no stream {} block, and no server with a grpc_pass or proxy_pass that mqedge can replace",
+	return fmt.Errorf("%s: %w: the file has no stream {} block, and no server in http {} that mqedge can replace as a whole",
 		file, convert.ErrNothing)
 }
 

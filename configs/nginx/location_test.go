@@ -31,11 +31,17 @@ func TestAServerNameThatConflictsWithAnEarlierOneIsIgnored(t *testing.T) {
 }
 
 func TestAWebSocketLocationGetsThePathOfABrokerOnAnyPort(t *testing.T) {
-	for location, want := range map[string]string{
-		"/ws/ { proxy_pass http://10.0.0.1:4000/mqtt;":             "exact_path: /ws/,",
-		"/ { proxy_pass http://10.0.0.1:4000/mqtt;":                "exact_path: /,",
-		"/ws { set $up 10.0.0.1:4000; proxy_pass http://$up/mqtt;": "exact_path: /ws*,",
+	const lost = "stricter than before: paths such as %s, which the original turns into /mqttx, are refused"
+	for location, want := range map[string][2]string{
+		"/ws/ { proxy_pass http://10.0.0.1:4000/mqtt;":             {"exact_path: /ws/,", fmt.Sprintf(lost, "/ws/x")},
+		"/ { proxy_pass http://10.0.0.1:4000/mqtt;":                {"exact_path: /,", fmt.Sprintf(lost, "/x")},
+		"/ws { set $up 10.0.0.1:4000; proxy_pass http://$up/mqtt;": {"exact_path: /ws*,", "!stricter"},
 	} {
-		wantImport(t, "server { listen 80; location "+location+upgrade+" } }", want, "strip_path: true, add_path: /mqtt}", "!stricter")
+		wantImport(t, "server { listen 80; location "+location+upgrade+" } }", want[0], want[1], "strip_path: true, add_path: /mqtt}")
 	}
+}
+
+func TestAStrippedPrefixLosesOnlyThePathsThatContinueItsSegment(t *testing.T) {
+	wantImport(t, "server { listen 80; location /mqtt { proxy_pass http://10.0.0.1:9001/;"+upgrade+" } }",
+		"routes: - {path: /mqtt, upstream: ", "paths such as /mqttx, which the original turns into /x, are refused", "!add_path:")
 }

@@ -136,6 +136,7 @@ func (im *importer) probes(s *directive, name string, normal time.Duration) time
 
 // upstreamFor returns the name of an upstream for a target. An existing one is used if it is the same.
 func (im *importer) upstreamFor(t *target, u *configs.Upstream, comments map[string]string, l *configs.Listener) string {
+	im.noteName(t)
 	im.Balance(t.balancing, l, u)
 	plain := *u
 	plain.TLS, plain.ExHook, plain.DNS = nil, nil, nil // pointers cannot be compared by content

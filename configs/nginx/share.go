@@ -167,10 +167,9 @@ func (im *importer) leaveOut(s *site) {
 		im.stricter(s.server, "%s; its clients at %s are refused with 404: move this server to another address in nginx, and replace "+
 			"refuse in its route with an upstream for that address", why, s.refusedAt)
 	case upgrade >= 0:
-		im.stricter(s.server, "%s; to put mqedge in front of nginx, move this server to another address, and add a listener with "+
-			"protocol auto and two routes: one for location %s to EMQX's WebSocket listener (protocol: "+
-			"mqtt_ws), and one to nginx for everything else (protocol: http)",
-			why, convert.Quote(strings.Join(locations(s.server)[upgrade].args, " ")))
+		im.stricter(s.server, "%s; keep nginx for it, or move it to another address and give mqedge a listener with protocol auto and two "+
+			"routes: one for location %s to the servers that it proxies to (protocol: mqtt_ws, if they are brokers), and one to nginx for "+
+			"everything else (protocol: http)", why, convert.Quote(strings.Join(locations(s.server)[upgrade].args, " ")))
 	default:
 		im.stricter(s.server, "%s; keep nginx for it", why)
 	}

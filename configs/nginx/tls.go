@@ -67,9 +67,8 @@ func (im *importer) pemFile(d *directive) (string, bool) {
 func (im *importer) versions(s *directive, t *configs.TLS) {
 	listed := s.inherited("ssl_protocols")
 	if len(listed) == 0 {
-		d := s.inherited("ssl_certificate")[0]
-		im.stricter(d, "without ssl_protocols, nginx before 1.27.3 accepts TLSv1 and TLSv1.1, but mqedge requires TLS 1.2 or newer: "+
-			"if old devices need those versions, set tls.min_version: \"1.0\"")
+		im.Stricter(byDefault(s, "ssl_protocols").About("no TLS 1.0 and 1.1"), "nginx before 1.27.3 accepts TLSv1 and TLSv1.1, but mqedge "+
+			"requires TLS 1.2 or newer: if old devices need those versions, set tls.min_version: \"1.0\"")
 		return
 	}
 	d := listed[0]
@@ -104,6 +103,13 @@ func (im *importer) versions(s *directive, t *configs.TLS) {
 	}
 }
 
+// byDefault returns the place for notes about the default of a directive that a server lacks.
+func byDefault(s *directive, name string) convert.Place {
+	at := s.place()
+	at.Word = "default " + name
+	return at
+}
+
 // openSSL collects the settings for algorithms, records and tickets.
 func (im *importer) openSSL(s *directive) convert.OpenSSL {
 	setting := func(name string) convert.Setting {
@@ -113,7 +119,7 @@ func (im *importer) openSSL(s *directive) convert.OpenSSL {
 		return convert.Setting{}
 	}
 	pairs := s.inherited("ssl_certificate")[0].place()
-	ciphers := convert.Setting{Text: "HIGH:!aNULL:!MD5", At: pairs} // nginx's default
+	ciphers := convert.Setting{Text: "HIGH:!aNULL:!MD5", At: byDefault(s, "ssl_ciphers")}
 	o := convert.OpenSSL{Ciphers: cmp.Or(setting("ssl_ciphers"), ciphers), Groups: setting("ssl_ecdh_curve"), DHE: s.inherited("ssl_dhparam") != nil, Pairs: pairs}
 	if !im.on(s, "ssl_session_tickets", true) {
 		o.NoTickets = setting("ssl_session_tickets")

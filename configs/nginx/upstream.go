@@ -58,7 +58,6 @@ func (im *importer) targetOf(pass *directive, to string) (*target, string) {
 	if pass.computed {
 		im.resolveLater(pass, t)
 	}
-	im.noteName(t)
 	return t, ""
 }
 
@@ -93,7 +92,6 @@ func (im *importer) upstream(u *directive) *target {
 	if t.passive = im.passive(t, judged); judged == nil {
 		t.passive = ofName
 	}
-	im.noteName(t)
 	return t
 }
 

@@ -95,10 +95,7 @@ func (im *importer) changePaths(r webRoute) (routes []webRoute, risk string) {
 		part := r
 		if c.Refuse {
 			part = webRoute{location: r.location, refuses: true}
-			// nginx appends the rest of these paths to the last segment of the broker's path, and a broker serves no such path.
-			if useless := r.broker && r.rewrite == nil && !r.pass.computed && !strings.HasSuffix(r.uri(), "/"); !useless {
-				im.stricter(r.location, "%s", convert.NoteRefusedPaths(c))
-			}
+			im.NoteRefusedPaths(r.location.place(), w, c)
 		}
 		part.paths, part.stripPath, part.addPath = slices.Concat(c.Path, c.ExactPath), c.StripPath, c.AddPath
 		part.exact = c.ExactPath != nil || !c.StripPath && slices.ContainsFunc(c.Path, func(p string) bool { return !strings.HasSuffix(p, "*") })

@@ -36,7 +36,7 @@ listeners:
     tls: # grpc.conf:52
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      cipher_suites: [default, legacy] # grpc.conf:52
+      cipher_suites: [default, legacy] # grpc.conf:47
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
     handshake_timeout: 60s # nginx's default

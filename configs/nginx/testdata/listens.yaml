@@ -57,7 +57,7 @@ listeners:
     tls: # listens.conf:3
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      cipher_suites: [default, legacy] # listens.conf:3
+      cipher_suites: [default, legacy] # listens.conf:8
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {keepalive: 300s, user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
@@ -68,7 +68,7 @@ listeners:
     tls: # listens.conf:3
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      cipher_suites: [default, legacy] # listens.conf:3
+      cipher_suites: [default, legacy] # listens.conf:8
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {keepalive: 7200s, user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies

@@ -24,7 +24,7 @@ listeners:
     tls: # njs.conf:38
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      cipher_suites: [default, legacy] # njs.conf:38
+      cipher_suites: [default, legacy] # njs.conf:32
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies

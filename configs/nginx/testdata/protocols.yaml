@@ -24,7 +24,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       max_version: "1.2"
-      cipher_suites: [default, legacy] # protocols.conf:3
+      cipher_suites: [default, legacy] # protocols.conf:13
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
@@ -93,7 +93,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       max_version: "1.2"
-      cipher_suites: [default, legacy] # protocols.conf:3
+      cipher_suites: [default, legacy] # protocols.conf:16
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
@@ -106,7 +106,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       max_version: "1.2"
-      cipher_suites: [default, legacy] # protocols.conf:3
+      cipher_suites: [default, legacy] # protocols.conf:21
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
@@ -126,7 +126,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       max_version: "1.2"
-      cipher_suites: [default, legacy] # protocols.conf:3
+      cipher_suites: [default, legacy] # protocols.conf:15
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies

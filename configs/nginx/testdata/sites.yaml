@@ -61,7 +61,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.key}
-      cipher_suites: [default, legacy] # sites.conf:31
+      cipher_suites: [default, legacy] # sites.conf:27
       client_auth: request
       client_ca_file: DIR/certs/ca.pem
     handshake_timeout: 60s # nginx's default
@@ -80,7 +80,7 @@ listeners:
     tls: # sites.conf:66
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      cipher_suites: [default, legacy] # sites.conf:66
+      cipher_suites: [default, legacy] # sites.conf:63
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies

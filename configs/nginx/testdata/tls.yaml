@@ -18,7 +18,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.key}
-      cipher_suites: [default, legacy] # tls.conf:10
+      cipher_suites: [default, legacy] # tls.conf:8
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
       client_crl_file: DIR/certs/crl.pem
@@ -33,7 +33,7 @@ listeners:
     tls: # tls.conf:25
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      cipher_suites: [default, legacy] # tls.conf:25
+      cipher_suites: [default, legacy] # tls.conf:23
       curves: [x25519, secp256r1]
       client_auth: request
       client_ca_file: DIR/certs/ca.pem
@@ -49,7 +49,7 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       min_version: "1.0"
       max_version: "1.2"
-      cipher_suites: [default, legacy] # tls.conf:36
+      cipher_suites: [default, legacy] # tls.conf:34
     handshake_timeout: 60s # nginx's default
     idle_timeout: 600s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies

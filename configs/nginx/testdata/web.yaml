@@ -60,7 +60,7 @@ listeners:
     tls: # web.conf:17
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      cipher_suites: [default, legacy] # web.conf:17
+      cipher_suites: [default, legacy] # web.conf:14
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies

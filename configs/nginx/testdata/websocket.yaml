@@ -69,7 +69,7 @@ listeners:
     tls: # websocket.conf:30
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-      cipher_suites: [default, legacy] # websocket.conf:30
+      cipher_suites: [default, legacy] # websocket.conf:28
     handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
     tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
