@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"crypto/sha1"
 	"crypto/x509"
 	"encoding/asn1"
 	"fmt"
@@ -126,4 +127,19 @@ var attributeNames = map[string]string{
 	"1.3.6.1.4.1.311.60.2.1.1": "jurisdictionL", "1.3.6.1.4.1.311.60.2.1.2": "jurisdictionST",
 	"1.3.6.1.4.1.311.60.2.1.3": "jurisdictionC", "1.2.643.3.131.1.1": "INN", "1.2.643.100.1": "OGRN", "1.2.643.100.3": "SNILS",
 	"2.5.4.97": "organizationIdentifier", "2.5.4.98": "c3", "2.5.4.99": "n3", "2.5.4.100": "dnsName", "1.2.643.100.5": "OGRNIP",
+}
+
+// Description has fields of a certificate as nginx prints them.
+type Description struct {
+	Subject, Issuer, Serial string
+	Fingerprint             string // SHA-1. It is "" in a resumed session, whose ticket has only a summary of the certificate.
+}
+
+// Describe returns the description of a client's certificate.
+func Describe(cert *x509.Certificate) Description {
+	d := Description{Subject: formatName(cert.RawSubject), Issuer: formatName(cert.RawIssuer), Serial: formatSerial(cert.SerialNumber)}
+	if _, restored := restoredIdentity(cert); !restored {
+		d.Fingerprint = fmt.Sprintf("%x", sha1.Sum(cert.Raw))
+	}
+	return d
 }

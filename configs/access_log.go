@@ -17,6 +17,11 @@ func AccessLogVariables() []string {
 		"ssl_server_name", "ssl_client_s_dn_cn", "mqtt_client_id", "mqtt_username", "mqtt_version",
 		"mqtt_keepalive", "connack_code", "request_method", "host", "uri",
 		"server_protocol", "upstream_header_time", "reason", "error", "endpoint_name",
+		"connection", "hostname", "pid", "msec", "server_addr", "server_port", "realip_remote_addr", "realip_remote_port",
+		"proxy_protocol_port", "proxy_protocol_server_addr", "proxy_protocol_server_port", "ssl_alpn_protocol", "ssl_session_reused",
+		"ssl_curve", "ssl_client_verify", "ssl_client_s_dn", "ssl_client_i_dn", "ssl_client_serial", "ssl_client_fingerprint",
+		"ssl_client_v_start", "ssl_client_v_end", "ssl_client_v_remain", "ssl_preread_server_name", "ssl_preread_protocol",
+		"ssl_preread_alpn_protocols", "upstream_first_byte_time", "upstream_session_time",
 	}
 }
 

@@ -76,6 +76,7 @@ func (s *setup) readProxyHeader() error {
 		return nil
 	}
 	s.peer.UseHeader(h, s.settings.TLS != nil)
+	s.keepDestination(h.Destination)
 	x := s.client.edit()
 	x.proxied = h.Source
 	if s.peer.Offloaded() {

@@ -36,8 +36,9 @@ type extra struct {
 	reported *reported      // nil for most
 	zone     *string        // of the peer's address; nil for most
 	tls      tlsInfo
-	chains   *certs.Chains // nil without a client certificate, and for some connections of older versions
-	request  *request      // nil unless a route depends on it
+	chains   *certs.Chains      // nil without a client certificate, and for some connections of older versions
+	request  *request           // nil unless a route depends on it
+	details  *accesslog.Details // nil unless the format of the access log needs them
 }
 
 // noExtra is shared by all clients that need nothing of it.

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -40,6 +41,7 @@ func (s *setup) handshake() error {
 		return &refusal{reason: reason.Challenge, status: 400, err: err}
 	}
 	took := time.Since(start) - t.waited
+	s.keepHandshake(&state, err)
 	if err != nil {
 		s.listener.countHandshake(handshakeFailed, took)
 		why := reason.TLSFailed
@@ -85,14 +87,22 @@ func (s *setup) handshake() error {
 
 // rejectedName returns the common name in the certificate of a client whose handshake failed, or "".
 func rejectedName(state tls.ConnectionState, err error) string {
+	if cert := sentCertificate(&state, err); cert != nil {
+		return cert.Subject.CommonName
+	}
+	return ""
+}
+
+// sentCertificate returns the client's certificate in a handshake that has ended with err, or nil.
+func sentCertificate(state *tls.ConnectionState, err error) *x509.Certificate {
 	sent := state.PeerCertificates
 	if bad, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		sent = bad.UnverifiedCertificates
 	}
 	if len(sent) == 0 {
-		return ""
+		return nil
 	}
-	return sent[0].Subject.CommonName
+	return sent[0]
 }
 
 // explainHandshake adds to an error of crypto/tls what it means, if that is not obvious.

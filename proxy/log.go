@@ -21,9 +21,9 @@ type pooledRecord struct {
 func (c *conn) describe(r *pooledRecord) {
 	r.Time = time.Now()
 	r.SessionTime = r.Time.Sub(c.since())
-	r.Listener = c.listener.name
+	r.Listener, r.ID, r.Details = c.listener.name, c.id, c.client.extra.details
 	r.RemoteAddr = c.client.peer()
-	r.ProxyProtocolAddr = c.client.extra.proxied.Addr()
+	r.ProxyProtocolAddr, r.ProxyProtocolPort = c.client.extra.proxied.Addr(), c.client.extra.proxied.Port()
 	if reported := c.client.extra.reported; reported != nil {
 		r.ForwardedAddr = reported.client.Addr()
 	}
@@ -33,6 +33,7 @@ func (c *conn) describe(r *pooledRecord) {
 	}
 	if t := c.client.tls(); t != nil {
 		r.TLSProtocol, r.TLSCipher = t.versionName(), cipherName(t.cipher)
+		r.ALPN, r.ClientVerified = t.alpn, t.verified
 	}
 	r.ClientCN, r.ServerName = c.client.commonName(), c.client.serverName()
 	connect := c.client.connect.unpack()

@@ -21,6 +21,7 @@ func (s *setup) reach() (upstream net.Conn, response reach.Response, err error) 
 	}
 	e, response, err := l.Run()
 	s.endpoint = linkTo(&e, l.Failed())
+	s.keepUpstreamTimes(&response)
 	if err == nil {
 		return e.Conn, response, nil
 	}

@@ -34,12 +34,13 @@ type SavedConn struct {
 	Saved    time.Time     // now, by the wall clock
 	Age      time.Duration // from its accept to Saved
 	Protocol Protocol
-	Peer     netip.AddrPort // of the TCP connection
-	Client   netip.AddrPort // according to the PROXY header; zero without one
-	Reported *SavedReport   // nil for most
-	TLS      *SavedTLS      // nil without TLS
-	Connect  *SavedConnect  // nil without MQTT
-	Request  *SavedRequest  // nil unless a route depends on it
+	Peer     netip.AddrPort     // of the TCP connection
+	Client   netip.AddrPort     // according to the PROXY header; zero without one
+	Reported *SavedReport       // nil for most
+	TLS      *SavedTLS          // nil without TLS
+	Connect  *SavedConnect      // nil without MQTT
+	Request  *SavedRequest      // nil unless a route depends on it
+	Details  *accesslog.Details // nil unless the format of the access log needs them, or from an older version
 
 	TLSVersion string // of the client's own TLS connection, which may end at a load balancer; "" without one, or from an older version
 
@@ -119,7 +120,7 @@ func (c *conn) save(d *relay.Detached) SavedConn {
 		ID: c.id, Saved: now, Age: now.Sub(c.since()), Protocol: client.protocol().name, Peer: client.peer(), Client: x.proxied,
 		Source: source.Source(), SourceEndpoint: source.Endpoint(), ConnectTime: e.connectTime.duration(), Failed: e.earlier(),
 		SentBefore: e.sent, ReceivedBefore: c.received, AnsweredBefore: c.answered,
-		Pair: d.Saved, TLSVersion: client.tlsVersion.String(), ByShare: c.byShare,
+		Pair: d.Saved, TLSVersion: client.tlsVersion.String(), ByShare: c.byShare, Details: x.details,
 	}
 	if r := x.reported; r != nil {
 		s.Reported = &SavedReport{r.client, r.commonName, r.serverName}
@@ -174,7 +175,7 @@ func (s *SavedConn) client(shared *tlsExtras) client {
 	if s.TLSVersion != "" {
 		c.tlsVersion = tlsVersionNamed(s.TLSVersion)
 	}
-	x := extra{proxied: s.Client, zone: c.extra.zone}
+	x := extra{proxied: s.Client, zone: c.extra.zone, details: s.Details}
 	if r := s.Reported; r != nil {
 		x.reported = &reported{r.Client, r.CommonName, r.ServerName}
 	}

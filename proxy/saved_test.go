@@ -39,6 +39,7 @@ func TestAllThatIsKnownOfAConnectionIsHandedOver(t *testing.T) {
 				proxied:  at("192.0.2.1:1"),
 				reported: &reported{client: at("192.0.2.2:2"), commonName: "device", serverName: "edge.test"},
 				zone:     new("eth0"),
+				details:  &accesslog.Details{Local: at("10.0.0.1:8883"), Subject: "CN=device", NotAfter: time.Unix(1<<31, 0).UTC()},
 				tls:      tlsInfo{version: 0x303, cipher: 0xc02f, verified: true, serverName: "edge.test", alpn: "mqtt", clientCN: "balancer"},
 				request:  &request{"edge.test", "/mqtt"},
 				chains:   (&certs.SavedChains{Serial: []byte("serial"), Issuer: []byte("issuer")}).Restore(),

@@ -91,6 +91,7 @@ func (s *setup) run() {
 
 // steps are the same for every protocol.
 func (s *setup) steps() error {
+	s.keepLocal()
 	if s.stream.tcp.Admission() == budget.OnlyToAnswer {
 		return s.answerShortage()
 	}

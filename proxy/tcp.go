@@ -39,6 +39,7 @@ func (tcpHandler) read(s *setup) error {
 	case hello.Message != nil:
 		s.client.tlsVersion = unknownTLS // the endpoint chooses it
 		s.peer.UseServerName(relay.ServerName(hello.Message))
+		s.keepClientHello(hello.Message)
 		s.publish()
 	}
 	return nil

@@ -89,21 +89,26 @@ var (
 	lineBreaks  = regexp.MustCompile(`\s*[\r\n]\s*`)
 )
 
-// peerVariable returns mqedge's variable for one of nginx about the peer. With set_real_ip_from, $remote_addr is the client of a load balancer
-// in nginx, and always the load balancer in mqedge.
-func (im *importer) peerVariable(d *directive, v string) string {
-	switch name := variable(v); {
-	case name == "realip_remote_addr":
-		return "$remote_addr"
-	case name == "realip_remote_port":
-		return "$remote_port"
-	case name != "remote_addr" || im.behind == 0:
-		return v
+// ownVariable returns mqedge's name for a variable of nginx. With set_real_ip_from, $remote_addr and $remote_port are those of the client of
+// a load balancer in nginx, and always those of the load balancer in mqedge.
+func (im *importer) ownVariable(d *directive, v string) string {
+	name := variable(v)
+	switch part, ofPeer := strings.CutPrefix(name, "remote_"); {
+	case name == "mqtt_preread_clientid":
+		return strings.Replace(v, name, "mqtt_client_id", 1)
+	case name == "mqtt_preread_username":
+		return strings.Replace(v, name, "mqtt_username", 1)
+	case name == "ssl_cipher":
+		im.note(d, "$ssl_cipher has the IANA name of the cipher suite, while nginx logs OpenSSL's")
+	case strings.HasPrefix(name, "ssl_preread_"):
+		im.note(d, "the $ssl_preread variables have values only in listeners that pass TLS through and have routes with sni")
+	case !ofPeer || part != "addr" && part != "port" || im.behind == 0:
 	case im.direct == 0:
-		return "$proxy_protocol_addr"
+		return strings.Replace(v, "remote_", "proxy_protocol_", 1)
+	default:
+		im.note(d, "in mqedge, $%s is that of the load balancer, while nginx logs the client behind it: "+
+			"add $proxy_protocol_%s to access_log.format to log the client", name, part)
 	}
-	im.note(d, "in mqedge, $remote_addr is the load balancer, while nginx logs the client behind it: "+
-		"add $proxy_protocol_addr to access_log.format to log the client")
 	return v
 }
 
@@ -146,7 +151,7 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 	}
 	known, some, unknown := configs.AccessLogVariables(), false, []string{}
 	text = logVariable.ReplaceAllStringFunc(text, func(v string) string {
-		v = im.peerVariable(d, v)
+		v = im.ownVariable(d, v)
 		if slices.Contains(known, variable(v)) {
 			some = true
 			return v

@@ -19,6 +19,7 @@ type Format struct {
 	tail   string
 	escape func(dst []byte, from int) []byte
 	empty  string // printed for variables without a value
+	needs  Need
 }
 
 type op struct {
@@ -26,7 +27,7 @@ type op struct {
 	value   appender
 }
 
-// Compile parses a format: "json" (an object with every variable that has a value), "nginx" (the format in nginx's
+// Compile parses a format: "json" (an object with each of the main variables that has a value), "nginx" (the format in nginx's
 // documentation), or a template of nginx with $name and ${name}. A template may begin with nginx's parameter
 // "escape=json " or "escape=default ".
 func Compile(format string) (*Format, error) {
@@ -53,6 +54,7 @@ func Compile(format string) (*Format, error) {
 	if i := strings.IndexFunc(rest, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }); i >= 0 {
 		return nil, fmt.Errorf("the format contains the control character %q, but a record must be one line (in YAML, fold several lines with >-)", rest[i])
 	}
+	known := allVariables()
 	for {
 		literal, after, found := strings.Cut(rest, "$")
 		if !found {
@@ -63,11 +65,12 @@ func Compile(format string) (*Format, error) {
 		if err != nil {
 			return nil, err
 		}
-		i := slices.IndexFunc(variables[:], func(v variable) bool { return v.name == name })
+		i := slices.IndexFunc(known, func(v variable) bool { return v.name == name })
 		if i < 0 {
 			return nil, unknownVariable(name)
 		}
-		f.ops = append(f.ops, op{literal: literal, value: variables[i].text})
+		f.ops = append(f.ops, op{literal: literal, value: known[i].text})
+		f.needs |= known[i].needs
 		rest = remaining
 	}
 	if len(f.ops) == 0 {

@@ -138,9 +138,9 @@ func TestJSONHasEveryVariableWithNumbersAsNumbers(t *testing.T) {
 	if err := json.Unmarshal([]byte(got), &fields); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range Variables() {
-		if _, ok := fields[name]; !ok {
-			t.Errorf("%s is missing", name)
+	for _, v := range variables {
+		if _, ok := fields[v.name]; !ok {
+			t.Errorf("%s is missing", v.name)
 		}
 	}
 }

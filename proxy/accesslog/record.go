@@ -12,12 +12,15 @@ type Record struct {
 	RemoteAddr netip.AddrPort
 	// ProxyProtocolAddr is the client according to the PROXY header from RemoteAddr.
 	ProxyProtocolAddr netip.Addr
+	ProxyProtocolPort uint16
 	// ForwardedAddr is the client according to X-Forwarded-For or Forwarded from a trusted peer.
 	ForwardedAddr netip.Addr
 
 	Time        time.Time // of the end; printed in its own time zone
 	SessionTime time.Duration
 	Listener    string
+	ID          uint64   // of the connection, within the listener
+	Details     *Details // nil unless the format needed them when the connection began
 
 	// Status is as in nginx: 200 served, 400 invalid data from the client, 403 not allowed, 500 a problem of this
 	// host, 502 no endpoint could be reached, 503 over a limit.
@@ -32,10 +35,12 @@ type Record struct {
 	UpstreamBytesSent     uint64    // to the endpoints that served
 	UpstreamBytesReceived uint64    // from the endpoints that served
 
-	TLSProtocol string // as nginx names it: TLSv1.3
-	TLSCipher   string
-	ServerName  string // SNI
-	ClientCN    string // common name of the client's certificate
+	TLSProtocol    string // as nginx names it: TLSv1.3
+	TLSCipher      string
+	ServerName     string // SNI
+	ClientCN       string // common name of the client's certificate
+	ALPN           string
+	ClientVerified bool // the client sent a certificate, and it was verified
 
 	MQTTClientID  string
 	MQTTUsername  string
@@ -56,7 +61,8 @@ type Attempt struct {
 	Addr        string
 	Name        string `json:",omitempty"` // "" for none
 	ConnectTime time.Duration
-	Failed      bool // it did not serve the connection; "-" is printed as the connect time
+	Failed      bool          // it did not serve the connection; "-" is printed as the connect time
+	Lasted      time.Duration `json:",omitempty"` // until it failed; 0 = unknown
 
 	// The bytes to and from an endpoint that served the connection until its client moved to the next one.
 	BytesSent, BytesReceived uint64 `json:",omitempty"`

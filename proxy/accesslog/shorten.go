@@ -20,9 +20,14 @@ func (f *Format) appendWithin(dst []byte, r *Record, size int) []byte {
 // shortened returns a copy in which each text that a client can choose has at most size bytes.
 func (r *Record) shortened(size int) *Record {
 	short := *r
-	for _, text := range []*string{
+	texts := []*string{
 		&short.MQTTClientID, &short.MQTTUsername, &short.ServerName, &short.ClientCN, &short.Method, &short.Host, &short.Path, &short.HTTPVersion, &short.Error,
-	} {
+	}
+	if r.Details != nil {
+		d := new(*r.Details)
+		short.Details, texts = d, append(texts, &d.Rejected, &d.Subject, &d.Issuer, &d.Serial, &d.HelloServerName, &d.HelloALPN)
+	}
+	for _, text := range texts {
 		*text = safetext.Shorten(*text, size)
 	}
 	short.Attempts = r.Attempts[max(len(r.Attempts)-size/minText, 0):] // The last one has served the client.

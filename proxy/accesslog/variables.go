@@ -15,9 +15,10 @@ type variable struct {
 	name   string
 	text   appender // as nginx prints it
 	number appender // for JSON, if the value is a number there; nil = text, quoted
+	needs  Need
 }
 
-// variables has the order of the fields in JSON and of [Variables].
+// variables has the order of the fields in JSON.
 var variables = [...]variable{
 	{name: "remote_addr", text: func(dst []byte, r *Record) []byte { return appendAddr(dst, r.RemoteAddr.Addr()) }},
 	number("remote_port", appendRemotePort),
@@ -56,12 +57,14 @@ var variables = [...]variable{
 
 // Variables returns the names that templates may use, without the dollar sign.
 func Variables() []string {
-	names := make([]string, 0, len(variables))
-	for _, v := range variables {
+	var names []string
+	for _, v := range allVariables() {
 		names = append(names, v.name)
 	}
 	return names
 }
+
+func allVariables() []variable { return slices.Concat(variables[:], templateVariables[:]) }
 
 func number(name string, a appender) variable {
 	return variable{name: name, text: a, number: a}
@@ -100,11 +103,13 @@ func appendAddr(dst []byte, a netip.Addr) []byte {
 	return a.Unmap().WithZone("").AppendTo(dst)
 }
 
-func appendRemotePort(dst []byte, r *Record) []byte {
-	if !r.RemoteAddr.IsValid() {
+func appendRemotePort(dst []byte, r *Record) []byte { return appendPort(dst, r.RemoteAddr) }
+
+func appendPort(dst []byte, a netip.AddrPort) []byte {
+	if !a.IsValid() {
 		return dst
 	}
-	return strconv.AppendUint(dst, uint64(r.RemoteAddr.Port()), 10)
+	return strconv.AppendUint(dst, uint64(a.Port()), 10)
 }
 
 // appendAttempts prints one value for each endpoint that was tried, as nginx does.

@@ -73,6 +73,7 @@ type Login struct {
 	Buffer      []byte       // Receives the response if it is large enough. It may be nil.
 
 	current        attempt
+	started        time.Time // When the current attempt began.
 	suspects       []suspect
 	failed         []accesslog.Attempt
 	authenticating bool // The client has got an AUTH packet, so no other endpoint can serve it.
@@ -108,6 +109,9 @@ func (l *Login) Run() (Endpoint, Response, error) {
 // Failed returns the attempts of Run that have failed.
 func (l *Login) Failed() []accesslog.Attempt { return l.failed }
 
+// Started returns when the last attempt of Run began.
+func (l *Login) Started() time.Time { return l.started }
+
 func (l *Login) tryEach() (Endpoint, Response, error) {
 	a, began := &l.current, time.Now()
 	var last *Error
@@ -123,12 +127,13 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 			l.suspects[i].compare(&lease)
 		}
 		*a = attempt{lease: lease, client: l.Client}
-		start := time.Now()
+		l.started = time.Now()
 		r, err := l.try(began)
 		if err == nil {
 			return a.commit(), r, nil
 		}
-		l.failed = append(l.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: a.took, Failed: true})
+		lasted := time.Since(l.started)
+		l.failed = append(l.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: a.took, Failed: true, Lasted: lasted})
 		if err == ErrClientLeft || err == ErrClientSilent || err == ErrCanceled {
 			a.lease.Done(balancer.Broken)
 			return Endpoint{}, Response{}, err
@@ -136,7 +141,7 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 		last = last.next(&lease, err)
 		l.Search.Failed(&lease, err)
 		if len(l.Connect) > 0 && mayBeClientFault(err) {
-			l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.refusedClient(), err: err, waited: time.Since(start) - a.took - a.held})
+			l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.refusedClient(), err: err, waited: lasted - a.took - a.held})
 		} else {
 			a.lease.DoneError(outcomeOf(err), err)
 		}

@@ -73,6 +73,18 @@ func ServerName(clientHello []byte) string {
 	return string(name)
 }
 
+// Offers returns the newest version of TLS and the ALPN names in a ClientHello, from its type on.
+func Offers(clientHello []byte) (version uint16, alpn []string) {
+	const applicationProtocols = 16 // RFC 7301 section 3.1
+	s := cryptobyte.String(hello(clientHello).extension(applicationProtocols))
+	var names, name cryptobyte.String
+	s.ReadUint16LengthPrefixed(&names)
+	for names.ReadUint8LengthPrefixed(&name) {
+		alpn = append(alpn, string(name))
+	}
+	return hello(clientHello).newestVersion(), alpn
+}
+
 // newestVersion returns the newest version of TLS that a ClientHello offers, or 0.
 func (h hello) newestVersion() (newest uint16) {
 	if len(h) < helloRandomEnd {

@@ -3,7 +3,7 @@
 
 access_log: # clients.conf:5
   path: /var/log/nginx/mqtt.log
-  format: $proxy_protocol_addr by $remote_addr:$remote_port $status
+  format: $proxy_protocol_addr by $realip_remote_addr:$realip_remote_port $status
 
 listeners:
   mqtt: # clients.conf:7

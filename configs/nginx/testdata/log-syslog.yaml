@@ -5,6 +5,7 @@ log:
   syslog: {address: /dev/log, facility: syslog, tag: edge, format: rfc3164}
 
 access_log: # log-syslog.conf:6
+  format: $msec
   syslog: {address: 'udp://[::1]:514', facility: local7, tag: nginx, format: rfc3164}
 
 listeners:

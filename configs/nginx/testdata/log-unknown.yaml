@@ -3,7 +3,7 @@
 
 access_log: # log-unknown.conf:6
   path: DIR/logs/stream.log
-  format: 'escape=json $remote_addr [$time_local] - ${status} - "$upstream_addr"'
+  format: 'escape=json $remote_addr [$time_local] - ${status} $msec - "$upstream_addr"'
 
 listeners:
   mqtt: # log-unknown.conf:7

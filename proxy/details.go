@@ -1,0 +1,103 @@
+package proxy
+
+import (
+	"crypto/tls"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/proxy/accesslog"
+	"github.com/mqedge/mqedge/proxy/reach"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// details returns the client's details for changing, or nil if the access log does not print this group of them.
+func (s *setup) details(group accesslog.Need) *accesslog.Details {
+	if !s.listener.accessLog.Load().Needs(group) {
+		return nil
+	}
+	x, d := s.client.edit(), new(accesslog.Details)
+	if x.details != nil { // They may have been published.
+		*d = *x.details
+	}
+	x.details = d
+	return d
+}
+
+func (s *setup) keepLocal() {
+	if s.resumed {
+		return
+	}
+	if d := s.details(accesslog.NeedLocal); d != nil {
+		d.Local = s.stream.tcp.Local()
+	}
+}
+
+func (s *setup) keepDestination(destination netip.AddrPort) {
+	if d := s.details(accesslog.NeedProxyHeader); d != nil {
+		d.Destination = destination
+	}
+}
+
+// keepHandshake keeps the details of a handshake that has ended with err.
+func (s *setup) keepHandshake(state *tls.ConnectionState, err error) {
+	d := s.details(accesslog.NeedHandshake | accesslog.NeedCertificate)
+	if d == nil {
+		return
+	}
+	d.Resumed, d.Curve = state.DidResume, curveName(state.CurveID)
+	cert := sentCertificate(state, err)
+	if cert == nil {
+		return
+	}
+	if err != nil {
+		d.Rejected = err.Error()
+	}
+	if s.listener.accessLog.Load().Needs(accesslog.NeedCertificate) {
+		c := certs.Describe(cert)
+		d.Subject, d.Issuer, d.Serial, d.Fingerprint = c.Subject, c.Issuer, c.Serial, c.Fingerprint
+		d.NotBefore, d.NotAfter = cert.NotBefore, cert.NotAfter
+	}
+}
+
+func (s *setup) keepClientHello(hello []byte) {
+	d := s.details(accesslog.NeedClientHello)
+	if d == nil {
+		return
+	}
+	// The connection keeps these texts, and a client can make each of them 64 KiB long.
+	const maxText = 255
+	bounded := func(text string) string { return strings.Clone(text[:min(len(text), maxText)]) }
+	version, alpn := relay.Offers(hello)
+	d.HelloServerName, d.HelloALPN = bounded(relay.ServerName(hello)), bounded(strings.Join(alpn, ","))
+	if version != 0 {
+		d.HelloVersion = (&tlsInfo{version: version}).versionName()
+	}
+}
+
+// keepUpstreamTimes must be called as soon as the login has returned its response.
+func (s *setup) keepUpstreamTimes(r *reach.Response) {
+	if d := s.details(accesslog.NeedUpstreamTimes); d != nil {
+		started := s.login.Started()
+		d.UpstreamAfter = max(started.Sub(s.conn.since()), 1) // 0 would mean unknown.
+		if len(r.Bytes) > 0 {
+			d.FirstByteTime = max(time.Since(started), 1)
+		}
+	}
+}
+
+// curveName returns the name of a group for key exchange as OpenSSL writes it, or "" for 0.
+func curveName(id tls.CurveID) string {
+	switch id {
+	case 0:
+		return ""
+	case tls.CurveP256:
+		return "prime256v1"
+	case tls.CurveP384:
+		return "secp384r1"
+	case tls.CurveP521:
+		return "secp521r1"
+	}
+	return id.String()
+}
