@@ -4,11 +4,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/mqedge/mqedge/bench/load"
 	"github.com/mqedge/mqedge/bench/peers"
+	"github.com/mqedge/mqedge/bench/process"
 	"github.com/mqedge/mqedge/bench/report"
 	"github.com/mqedge/mqedge/bench/sink"
 )
@@ -18,6 +18,7 @@ import (
 type bed struct {
 	proxy *peers.Process
 	load  *child
+	crowd *child // a second generator; usually nil
 	sink  *child
 	ca    []byte // nil is plain TCP
 	tls12 bool   // instead of TLS 1.3
@@ -33,6 +34,7 @@ type bedOptions struct {
 	tls12 bool         // instead of TLS 1.3
 	grpc  bool         // hook servers in place of the sink, and plain TCP
 	http  bool         // a site in place of the sink, and plain TCP
+	apart bool         // the proxy has one core, and everything else the others
 	seed  uint64
 }
 
@@ -49,24 +51,34 @@ func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
 	if opts.cert != nil {
 		proxied.Cert, proxied.Key, b.ca = opts.cert.certFile, opts.cert.keyFile, opts.cert.pem
 	}
-	var err error
-	// Each endpoint has its own address, so that the proxy can use all source ports for each.
-	if b.sink, err = startChild(ctx, upstream, "127.0.0.2:0", "127.0.0.3:0", "127.0.0.4:0"); err != nil {
+	own, others := process.AnyCore, process.AnyCore
+	if opts.apart {
+		own, others = process.FirstCore, process.OtherCores
+	}
+	err := others.Start(func() (err error) {
+		// Each endpoint has its own address, so that the proxy can use all source ports for each.
+		if b.sink, err = startChild(ctx, upstream, "127.0.0.2:0", "127.0.0.3:0", "127.0.0.4:0"); err == nil {
+			b.load, err = startChild(ctx, "load")
+		}
+		return err
+	})
+	if err != nil {
 		return b, err
 	}
 	if err := b.sink.dec.Decode(&proxied.Endpoints); err != nil {
 		return b, fmt.Errorf("%s: %w", upstream, err)
 	}
-	if b.load, err = startChild(ctx, "load"); err != nil {
-		return b, err
-	}
-	b.proxy, err = opts.peer.Start(ctx, proxied)
-	return b, err
+	return b, own.Start(func() (err error) {
+		b.proxy, err = opts.peer.Start(ctx, proxied)
+		return err
+	})
 }
 
 func (b *bed) close() {
-	if b.load != nil {
-		b.load.close()
+	for _, generator := range []*child{b.load, b.crowd} {
+		if generator != nil {
+			generator.close()
+		}
 	}
 	if b.proxy != nil {
 		b.proxy.Stop()
@@ -76,15 +88,7 @@ func (b *bed) close() {
 	}
 }
 
-func (b *bed) ask(request load.Request) (reply load.Reply, err error) {
-	if err := b.load.ask(request, &reply); err != nil {
-		return reply, fmt.Errorf("load: %w", err)
-	}
-	if reply.Error != "" {
-		return reply, errors.New(reply.Error)
-	}
-	return reply, nil
-}
+func (b *bed) ask(request load.Request) (load.Reply, error) { return b.load.generate(request) }
 
 // client returns the options for n connections to the proxy.
 func (b *bed) client(n, firstPublish int) load.Options {

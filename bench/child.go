@@ -5,11 +5,14 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"time"
+
+	"github.com/mqedge/mqedge/bench/load"
 )
 
 // child is another process of this program. It ends with its standard input, so it never outlives its parent.
@@ -49,6 +52,17 @@ func (c *child) ask(request, reply any) error {
 		return err
 	}
 	return c.dec.Decode(reply)
+}
+
+// generate is ask for a load generator.
+func (c *child) generate(request load.Request) (reply load.Reply, err error) {
+	if err := c.ask(request, &reply); err != nil {
+		return reply, fmt.Errorf("load: %w", err)
+	}
+	if reply.Error != "" {
+		return reply, errors.New(reply.Error)
+	}
+	return reply, nil
 }
 
 // kill ends the process at once. Call close afterwards.

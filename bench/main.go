@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqedge/mqedge/bench/exchange"
 	"github.com/mqedge/mqedge/bench/load"
+	"github.com/mqedge/mqedge/bench/process"
 	"github.com/mqedge/mqedge/bench/provider"
 	"github.com/mqedge/mqedge/bench/sink"
 	"github.com/mqedge/mqedge/bench/site"
@@ -38,10 +39,12 @@ func command(ctx context.Context, args []string) error {
 	if len(args) > 0 {
 		switch args[0] {
 		case "load":
+			process.AvoidPauses()
 			// The sender is in system calls most of the time and would block a processor that the receivers need.
 			runtime.GOMAXPROCS(runtime.NumCPU() + 2)
 			return load.Serve(ctx, os.Stdin, os.Stdout)
 		case "sink":
+			process.AvoidPauses()
 			s, err := sink.Listen(args[1:]...)
 			if err != nil {
 				return err

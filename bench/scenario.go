@@ -24,6 +24,8 @@ type scenario struct {
 	tls12             bool     // instead of TLS 1.3
 	grpc              bool     // calls to hook servers
 	http              bool     // requests to a site
+	apart             bool     // the proxy has one core, and everything else the others
+	more              bool     // more is better
 	against           []string // the variants of nginx and HAProxy that take part
 	memory            bool     // varies little, so few rounds are enough
 	slow              bool     // not with --quick
@@ -32,7 +34,7 @@ type scenario struct {
 }
 
 func scenarios() []scenario {
-	return slices.Concat(idleScenarios(), messageScenarios(), setupScenarios(), bulkScenarios(), callScenarios())
+	return slices.Concat(idleScenarios(), messageScenarios(), setupScenarios(), limitScenarios(), bulkScenarios(), callScenarios())
 }
 
 // Each scenario compares with the variants that can be the best in it. All variants would take hours.
@@ -82,6 +84,21 @@ func setupScenarios() []scenario {
 		{name: "setup-tls12-resumed", title: "CPU per TLS 1.2 connection, resumed", key: ecdsaKey, tls12: true, extra: true, measure: setup(resumed)},
 		{name: "setup-plain", title: "CPU per plain connection", measure: setup(full)},
 	})
+}
+
+// limitScenarios measure what a proxy can do with one core.
+func limitScenarios() []scenario {
+	all := []scenario{
+		{name: "storm-ecdsa", title: "time until 99 % of 8,000 clients are connected, ECDSA P-256", unit: "s", key: ecdsaKey, measure: storm(full)},
+		{name: "storm-rsa", title: "time until 99 % of 8,000 clients are connected, RSA-2048", unit: "s", key: rsaKey, measure: storm(full)},
+		{name: "storm-resumed", title: "time until 99 % of 8,000 clients are connected, with tickets", unit: "s", key: ecdsaKey, measure: storm(resumed)},
+		{name: "storm-latency", title: "round trip of connected clients during a storm, p99", unit: "ms", key: ecdsaKey, measure: stormLatency},
+		{name: "capacity-tls", title: "TLS messages with a p99 under 10 ms (more is better)", unit: "k/s", key: ecdsaKey, more: true, measure: capacity},
+	}
+	for i := range all {
+		all[i].apart, all[i].slow, all[i].against = true, true, leanest
+	}
+	return all
 }
 
 // small completes scenarios that measure the CPU time for small packets.

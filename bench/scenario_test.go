@@ -53,7 +53,7 @@ func TestAnotherBuildTakesPartInEveryScenario(t *testing.T) {
 
 func TestTheLibcryptoBuildTakesPartOnlyWithRSA(t *testing.T) {
 	for _, sc := range scenarios() {
-		if got := sc.takes(peers.MqedgeLibcrypto("mqedge"), settings{}); got != (sc.name == "setup-rsa") {
+		if got := sc.takes(peers.MqedgeLibcrypto("mqedge"), settings{}); got != strings.HasSuffix(sc.name, "-rsa") {
 			t.Errorf("%s: takes part: %v", sc.name, got)
 		}
 	}

@@ -55,7 +55,7 @@ func parse(args []string) (settings, error) {
 	conns := flags.Int("conns", 0, "clients in idle-* and broadcast; 0 is 4,000, or 2,000 with --quick")
 	out := flags.String("out", "", "directory for bench.json and bench.svg")
 	binary := flags.String("mqedge", "", "mqedge binary; built from ./cmd/mqedge when empty")
-	libcrypto := flags.String("mqedge-libcrypto", "", "mqedge binary with the tag libcrypto, for setup-rsa; built when empty")
+	libcrypto := flags.String("mqedge-libcrypto", "", "mqedge binary with the tag libcrypto, for the scenarios with RSA; built when empty")
 	compare := flags.String("compare", "", "other mqedge binaries to measure in the same rounds, separated by commas")
 	if err := flags.Parse(args); err != nil {
 		return settings{}, err

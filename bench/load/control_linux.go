@@ -15,6 +15,7 @@ type Request struct {
 	Run     *RunOptions    `json:"run,omitempty"`
 	Bulk    *BulkOptions   `json:"bulk,omitempty"`
 	Setup   *SetupOptions  `json:"setup,omitempty"`
+	Storm   *StormOptions  `json:"storm,omitempty"`
 	Soak    *SoakOptions   `json:"soak,omitempty"`
 	Dial    *CallerOptions `json:"dial,omitempty"`
 	Calls   *CallOptions   `json:"calls,omitempty"`
@@ -30,6 +31,7 @@ type Reply struct {
 	Outcome *Outcome       `json:"outcome,omitempty"` // to Connect, Bulk, Ping, Broadcast, Dial and Again
 	Result  *RunResult     `json:"result,omitempty"`  // to Run
 	Setup   *SetupResult   `json:"setup,omitempty"`
+	Storm   *StormResult   `json:"storm,omitempty"`
 	Soak    *SoakResult    `json:"soak,omitempty"`
 	Calls   *CallResult    `json:"calls,omitempty"`
 	HTTP    *RequestResult `json:"http,omitempty"`
@@ -89,6 +91,14 @@ func (s *state) answer(ctx context.Context, r Request) (Reply, error) {
 	case r.Setup != nil:
 		result, err := s.setups.Run(ctx, *r.Setup)
 		return Reply{Setup: &result}, err
+	case r.Storm != nil:
+		connected, result, err := Storm(ctx, *r.Storm)
+		if err != nil {
+			return Reply{}, err
+		}
+		s.clients.Close()
+		s.clients = connected
+		return Reply{Storm: &result}, nil
 	case r.Soak != nil:
 		result, err := Soak(ctx, *r.Soak)
 		return Reply{Soak: &result}, err

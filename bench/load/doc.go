@@ -1,7 +1,7 @@
 // Package load is the load generator of the benchmark. It runs only on Linux.
 //
 // Clients are MQTT clients over TLS or plain TCP. They are idle, publish at a given rate (Run) or transfer large amounts of data (Bulk).
-// Setups opens and closes connections, and Soak replaces connections for a while.
+// Setups opens and closes connections, Storm opens all at once, and Soak replaces connections for a while.
 //
 // Callers are HTTP/2 connections that make gRPC calls as an EMQX node does. They check every answer.
 //

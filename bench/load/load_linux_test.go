@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/bench/provider"
 	"github.com/mqedge/mqedge/bench/sink"
 	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/testwait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -154,4 +155,18 @@ func listen(t *testing.T) *sink.Sink {
 	}
 	t.Cleanup(s.Close)
 	return s
+}
+
+func TestMessagesOneWayAreCountedButNotReturned(t *testing.T) {
+	s := listen(t)
+	clients, _, err := load.Connect(t.Context(), load.Options{Addr: s.Addrs()[0], Conns: 3})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer clients.Close()
+	r, err := clients.Run(load.RunOptions{Rate: 1000, For: 100 * time.Millisecond, MinPayload: 64, MaxPayload: 64, Grace: time.Minute, OneWay: true})
+	if err != nil || r.Sent == 0 || r.Received != 0 {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	testwait.Until(t, "the sink has counted all", func() bool { return s.Stats().Publishes == r.Sent })
 }

@@ -93,12 +93,12 @@ func (s Scenario) references() (all []reference) {
 			}
 		}
 		if len(series) > 0 {
-			all = append(all, reference{family, stats.Best(series...)})
+			all = append(all, reference{family, stats.Best(s.better, series...)})
 			every = append(every, series...)
 		}
 	}
 	if len(all) > 1 {
-		all = append(all, reference{"best", stats.Best(every...)})
+		all = append(all, reference{"best", stats.Best(s.better, every...)})
 	}
 	return all
 }

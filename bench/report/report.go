@@ -33,12 +33,22 @@ func (h Host) String() string {
 	return text
 }
 
-// Scenario has the measurements of one value for all peers. Less is better.
+// Scenario has the measurements of one value for all peers.
 type Scenario struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
 	Unit  string `json:"unit"`
 	Rows  []Row  `json:"rows"`
+
+	MoreIsBetter bool `json:"more_is_better,omitempty"`
+}
+
+// better reports whether a is better than b. Any number is better than NaN.
+func (s Scenario) better(a, b float64) bool {
+	if s.MoreIsBetter {
+		return a > b || math.IsNaN(b) && !math.IsNaN(a)
+	}
+	return a < b || math.IsNaN(b) && !math.IsNaN(a)
 }
 
 // Row has the measurements of a peer, one for each round. All rows have the same rounds.

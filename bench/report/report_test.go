@@ -114,3 +114,21 @@ func TestAReportSurvivesJSON(t *testing.T) {
 		t.Errorf("after JSON:\n%s\nwant:\n%s", got.String(), want.String())
 	}
 }
+
+func TestTheHighestValueIsTheBestIfMoreIsBetter(t *testing.T) {
+	row := func(peer, family string, value float64) report.Row {
+		return report.Row{Peer: peer, Family: family, Rounds: []report.Measurement{{Value: value}}}
+	}
+	r := report.Report{Scenarios: []report.Scenario{{Name: "rate", Unit: "k/s", MoreIsBetter: true, Rows: []report.Row{
+		row("nginx", "nginx", 20), row("nginx-w1", "nginx", 50), row("haproxy", "haproxy", 40), row("mqedge", "mqedge", 60),
+	}}}}
+	var b strings.Builder
+	if err := r.Markdown(&b); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"| 60.0 k/s | 50.0 k/s (w1) | 40.0 k/s | 1.20 |", "| 1.20 | 1.50 | 1.20 |"} {
+		if !strings.Contains(b.String(), want) {
+			t.Errorf("no %q in\n%s", want, b.String())
+		}
+	}
+}

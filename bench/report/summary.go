@@ -30,30 +30,30 @@ func (s Scenario) summaryCells(own Row) []string {
 		title += ", " + own.Peer
 	}
 	cells := []string{"`" + s.Name + "`", title, s.cell(own)}
-	lowest := math.NaN()
+	record := math.NaN()
 	for _, family := range References() {
 		best, found := s.best(family)
 		if !found {
 			cells = append(cells, "–")
 			continue
 		}
-		if median := stats.Median(best.values()); !(lowest <= median) {
-			lowest = median
+		if median := stats.Median(best.values()); s.better(median, record) {
+			record = median
 		}
 		cells = append(cells, s.cell(best))
 	}
-	if !(lowest >= smallest) {
+	if !(record >= smallest) {
 		return append(cells, "–")
 	}
-	return append(cells, number(stats.Median(own.values())/lowest, "%.2f"))
+	return append(cells, number(stats.Median(own.values())/record, "%.2f"))
 }
 
-// best returns the configuration of a family with the lowest median.
+// best returns the configuration of a family with the best median.
 func (s Scenario) best(family string) (best Row, found bool) {
-	lowest := math.Inf(1)
+	record := math.NaN()
 	for _, row := range s.Rows {
-		if median := stats.Median(row.values()); row.Family == family && median < lowest {
-			best, lowest, found = row, median, true
+		if median := stats.Median(row.values()); row.Family == family && s.better(median, record) {
+			best, record, found = row, median, true
 		}
 	}
 	return best, found

@@ -50,7 +50,7 @@ func (r Report) SVG(w io.Writer) error {
 	}
 	width, height := 2*(chartMargin+panelWidth)+panelGap, y+chartMargin
 	_, err := fmt.Fprintf(w, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" font-family="system-ui, 'DejaVu Sans', Arial, sans-serif" font-size="11" fill="%s">
-<title>What a proxy costs: less is better</title>
+<title>What a proxy costs: less is better, unless a title says otherwise</title>
 %s</svg>
 `, width, height, width, height, gray, b.String())
 	return err
@@ -103,7 +103,7 @@ func (r Row) color() string {
 }
 
 func (r Report) footer() []string {
-	lines := []string{"Bar: median over rounds; line: smallest to largest; less is better.", r.Host.String()}
+	lines := []string{"Bar: median over rounds; line: smallest to largest; less is better, unless a title says otherwise.", r.Host.String()}
 	for _, name := range slices.Sorted(maps.Keys(r.Peers)) {
 		lines = append(lines, name+": "+r.Peers[name])
 	}

@@ -19,6 +19,9 @@ import (
 // BroadcastTopic is the topic of messages that the sink sends to all its clients.
 const BroadcastTopic = "all"
 
+// OneWayTopic is the topic of messages that the sink only counts, within two seconds.
+const OneWayTopic = "none"
+
 // Stats are the counters of the sink.
 type Stats struct {
 	Open          int   `json:"open"`           // connections now
@@ -40,7 +43,7 @@ type Sink struct {
 // Listen opens the addresses and serves them until Close.
 func Listen(addrs ...string) (s *Sink, err error) {
 	s = new(Sink)
-	if s.Set, err = endpoints.Listen(func(_ int, c net.Conn) { s.serve(c) }, addrs...); err != nil {
+	if s.Set, err = endpoints.Listen(func(_ int, c net.Conn) { s.serve(&lazyConn{TCPConn: c.(*net.TCPConn)}) }, addrs...); err != nil {
 		return nil, fmt.Errorf("sink: %w", err)
 	}
 	return s, nil
@@ -57,7 +60,7 @@ func (s *Sink) Stats() Stats {
 	}
 }
 
-func (s *Sink) serve(c net.Conn) {
+func (s *Sink) serve(c *lazyConn) {
 	r := bufio.NewReader(c)
 	_, err := proxyproto.Read(r)
 	headless := errors.Is(err, proxyproto.ErrNoProxyProtocol)
@@ -79,7 +82,7 @@ func (s *Sink) serve(c net.Conn) {
 }
 
 // answer writes out and the answers to all packets. It uses one write for packets that arrive together.
-func (s *Sink) answer(c net.Conn, r *bufio.Reader, out []byte) error {
+func (s *Sink) answer(c *lazyConn, r *bufio.Reader, out []byte) error {
 	packets := mqtt.NewReader(r)
 	for {
 		if !packets.Buffered() && len(out) > 0 {
@@ -107,6 +110,12 @@ func (s *Sink) answer(c net.Conn, r *bufio.Reader, out []byte) error {
 			}
 			if string(p.Topic()) == BroadcastTopic {
 				s.broadcast(p.Raw)
+				continue
+			}
+			if string(p.Topic()) == OneWayTopic {
+				if err := c.beLazy(); err != nil {
+					return err
+				}
 				continue
 			}
 			qos, id, _, err := p.Publish()

@@ -48,14 +48,14 @@ func Ratio(a, b []float64) float64 {
 	return Median(ratios)
 }
 
-// Best returns the smallest value of several series for each round, or NaN if none has a value.
-func Best(series ...[]float64) (best []float64) {
+// Best returns the best value of several series for each round, or NaN if none has a value.
+func Best(better func(a, b float64) bool, series ...[]float64) (best []float64) {
 	for _, values := range series {
 		for i, v := range values {
 			if i == len(best) {
 				best = append(best, math.NaN())
 			}
-			if !(best[i] <= v) && !math.IsNaN(v) {
+			if math.IsNaN(best[i]) || better(v, best[i]) {
 				best[i] = v
 			}
 		}

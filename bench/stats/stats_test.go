@@ -56,14 +56,15 @@ func TestARoundWithOnlyOneValueIsIgnored(t *testing.T) {
 
 func TestTheBestValueIsChosenForEachRound(t *testing.T) {
 	nan := math.NaN()
-	got := stats.Best([]float64{3, nan, nan}, []float64{2, 5, nan, 7}, []float64{4, 6})
+	less := func(a, b float64) bool { return a < b }
+	got := stats.Best(less, []float64{3, nan, nan}, []float64{2, 5, nan, 7}, []float64{4, 6})
 	for i, want := range []float64{2, 5, nan, 7} {
 		if got[i] != want && !(math.IsNaN(got[i]) && math.IsNaN(want)) {
 			t.Errorf("round %d: %v, want %v", i+1, got[i], want)
 		}
 	}
-	if len(got) != 4 || stats.Best() != nil {
-		t.Errorf("%v, and %v of nothing", got, stats.Best())
+	if len(got) != 4 || stats.Best(less) != nil {
+		t.Errorf("%v, and %v of nothing", got, stats.Best(less))
 	}
 }
 
