@@ -7,8 +7,10 @@ import (
 	"slices"
 )
 
-// hooks extend a handshake of crypto/tls: they collect its keys, and call a function before a full handshake.
+// hooks extend a handshake of crypto/tls: they end it if the client has left, collect its keys, and call a function before a full
+// handshake.
 type hooks struct {
+	conn    *Conn
 	secrets *secrets     // nil = not wanted
 	full    func() error // see [Relay.Handshake]; nil = none
 
@@ -20,14 +22,12 @@ type hooks struct {
 
 // on returns a copy of config with the hooks, for one handshake.
 func (h *hooks) on(config *tls.Config) *tls.Config {
-	if h.secrets == nil && h.full == nil {
-		return config
-	}
 	own := h.in(config)
-	if config.GetConfigForClient == nil && h.full == nil {
-		return own
-	}
 	own.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		// An overloaded edge finds the hellos of clients that have given up. Answering those would make the next ones too late as well.
+		if h.conn.PeerClosed() {
+			return nil, io.EOF
+		}
 		inForce, chosen := own, (*tls.Config)(nil)
 		if choose := config.GetConfigForClient; choose != nil {
 			var err error

@@ -34,7 +34,7 @@ func (c *Conn) LimitRecords(payload int) { c.maxPayload = uint16(payload) }
 // If full is not nil, it is called once if the handshake resumes no session, before the expensive step: a signature,
 // or the decryption of a key. It may wait with [Conn.Park] and set another deadline. Its error ends the handshake.
 func (r *Relay) Handshake(c *Conn, config *tls.Config, full func() error) (net.Conn, tls.ConnectionState, error) {
-	h := hooks{full: full, ticket: c.ticket}
+	h := hooks{conn: c, full: full, ticket: c.ticket}
 	if len(r.loops) > 0 {
 		h.secrets = new(secrets)
 	}
