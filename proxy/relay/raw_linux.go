@@ -43,6 +43,13 @@ func result(n uintptr, errno unix.Errno) (int, error) {
 	return int(n), nil
 }
 
+// rawReady reports whether a socket has one of the events of poll(2) now, or an error.
+func rawReady(fd int, events int16) bool {
+	poll, now := unix.PollFd{Fd: int32(fd), Events: events}, unix.Timespec{}
+	n, _, errno := unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&now)), 0, 0, 0)
+	return errno != 0 || n > 0
+}
+
 func rawClose(fd int) { unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }
 
 func rawShutdown(fd int) { unix.RawSyscall(unix.SYS_SHUTDOWN, uintptr(fd), unix.SHUT_WR, 0) }
@@ -90,6 +97,9 @@ func withAddress(call uintptr, fd int, sa unsafe.Pointer, size uintptr) error {
 
 // rawAccept returns the next connection in the queue, and its peer.
 func rawAccept(listen int) (fd int, from netip.AddrPort, err error) {
+	if !rawReady(listen, unix.POLLIN) { // accept4 creates a socket and a file before it looks at the queue, which costs several times more.
+		return -1, from, unix.EAGAIN
+	}
 	var sa unix.RawSockaddrAny
 	size := uint32(unsafe.Sizeof(sa))
 	n, _, errno := unix.RawSyscall6(unix.SYS_ACCEPT4, uintptr(listen), uintptr(unsafe.Pointer(&sa)), uintptr(unsafe.Pointer(&size)),

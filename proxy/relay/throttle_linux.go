@@ -142,8 +142,4 @@ func (p *loopPair) resumeThrottled() {
 }
 
 // writable reports whether a write would not wait. If it would, the kernel reports the change to epoll.
-func writable(fd int) bool {
-	poll, now := unix.PollFd{Fd: int32(fd), Events: unix.POLLOUT}, unix.Timespec{}
-	n, _, errno := unix.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&now)), 0, 0, 0)
-	return errno != 0 || n > 0
-}
+func writable(fd int) bool { return rawReady(fd, unix.POLLOUT) }
