@@ -38,8 +38,14 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 		f.FailedReload = &admin.FailedReload{At: r.At, Problems: firstOf(r.Problems, maxProblemLines)}
 	}
 	_, f.Shortage = e.limits.Accepting()
-	for name, l := range g.listeners {
-		f.Logins[name] = l.proxy.Logins(now)
+	failures := false // Without any, judging the logins would be most of an idle edge's work, and find nothing.
+	for _, l := range g.listeners {
+		failures = l.proxy.Logins().HasFailures(now) || failures
+	}
+	if failures {
+		for name, l := range g.listeners {
+			f.Logins[name] = l.proxy.Logins().Recent(now)
+		}
 	}
 	for _, up := range g.upstreams {
 		f.Reported = append(f.Reported, up.mismatches.Problems(up.pool, now)...)

@@ -12,7 +12,7 @@ import (
 )
 
 // Logins returns how recent clients have fared.
-func (l *Listener) Logins(now time.Time) logins.Sample { return l.logins.Recent(now) }
+func (l *Listener) Logins() *logins.Log { return &l.logins }
 
 // noteLogin records the result of the setup. The failure is nil if the client is served.
 func (s *setup) noteLogin(client uint64, f *logins.Failure) {

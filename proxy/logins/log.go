@@ -99,16 +99,35 @@ func (l *Log) makeSpace(client uint64, now time.Time) bool {
 	return len(l.entries) < maxEntries && sampled(client, l.thinning.Load())
 }
 
-// Recent returns the attempts of the last minute. Call it every few seconds, because it also makes the sample denser after a storm.
-func (l *Log) Recent(now time.Time) Sample {
+// HasFailures reports whether [Log.Recent] has any, at a fraction of its cost. Call one of them every few seconds, because they also make
+// the sample denser after a storm.
+func (l *Log) HasFailures(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.expire(now)
+	for _, e := range l.entries {
+		if e.failure != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// expire needs l.mu.
+func (l *Log) expire(now time.Time) {
 	maps.DeleteFunc(l.entries, func(_ key, e entry) bool { return now.Sub(e.latest) >= memory })
 	if n := l.thinning.Load(); len(l.entries) == 0 {
 		l.thinning.Store(0)
 	} else if n > 0 && len(l.entries) < maxEntries/4 {
 		l.thinning.Store(n - 1)
 	}
+}
+
+// Recent returns the attempts of the last minute.
+func (l *Log) Recent(now time.Time) Sample {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expire(now)
 	s := make(Sample, 0, len(l.entries))
 	for k, e := range l.entries {
 		s = append(s, result{k, e})

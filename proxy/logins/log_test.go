@@ -133,3 +133,17 @@ func BenchmarkAdd(b *testing.B) {
 		l.Add(Attempt{Client: random.Uint64(), Endpoint: "10.0.0.1:1883"}, now)
 	}
 }
+
+func TestALogHasFailuresUntilTheClientSucceedsOrIsForgotten(t *testing.T) {
+	var s site
+	for i, step := range []struct {
+		after   time.Duration
+		client  int
+		failure *Failure
+		want    bool
+	}{{0, 1, nil, false}, {0, 2, wrongPassword, true}, {0, 2, nil, false}, {0, 3, garbage, true}, {memory, 1, nil, false}} {
+		if s.try(step.client, 1, step.after, "a", step.failure); s.HasFailures(s.now) != step.want {
+			t.Errorf("step %d: failures: %t", i, !step.want)
+		}
+	}
+}
