@@ -37,9 +37,10 @@ type coroutine struct {
 }
 
 const (
-	// coroutineShare limits the time of coroutines in a turn; the last one may exceed it. A full handshake takes 0.2
-	// ms, with an RSA key 1 ms.
-	coroutineShare = 2 * time.Millisecond
+	// Connected clients come before those that connect. So coroutines get half as much time in a turn as everything else has taken,
+	// within these bounds; the last one may exceed it. A full handshake takes 0.2 ms, with an RSA key 1 ms.
+	minCoroutineShare = 100 * time.Microsecond
+	maxCoroutineShare = 2 * time.Millisecond
 	// maxIdleCoroutines is how many coroutines a loop keeps for reuse.
 	maxIdleCoroutines = 64
 )
@@ -135,19 +136,18 @@ func (l *loop) runCoroutines() {
 		return
 	}
 	began := time.Now()
-	n := 0
-	for n < len(l.runnable) {
-		co := l.runnable[n]
-		n++
+	share, took := min(max(began.Sub(l.awake)/2, minCoroutineShare), maxCoroutineShare), time.Duration(0)
+	for ; len(l.runnable) > 0 && took <= share; took = time.Since(began) {
+		co := l.runnable[0]
+		if l.runnable[0] = nil; len(l.runnable) == 1 {
+			l.runnable = l.runnable[:0] // keeps the memory, which the next connection needs
+		} else {
+			l.runnable = l.runnable[1:]
+		}
 		co.queued = false
 		co.next()
-		if time.Since(began) > coroutineShare {
-			break
-		}
 	}
-	rest := copy(l.runnable, l.runnable[n:])
-	clear(l.runnable[rest:])
-	l.runnable = l.runnable[:rest]
+	l.settingUp += took
 	for len(l.idle) > maxIdleCoroutines {
 		l.stopIdle()
 	}

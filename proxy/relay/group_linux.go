@@ -102,8 +102,11 @@ func (g *loopGroup) endTurn() {
 	}
 }
 
-// tickGroups is called once a tick.
-func (l *loop) tickGroups() {
+// needsTicks reports whether the loop must not leave out ticks.
+func (g *loopGroup) needsTicks() bool { return g.options.Tick != nil || len(g.leaving) > 0 }
+
+// tickGroups is called after some ticks, usually one.
+func (l *loop) tickGroups(ticks int64) {
 	if len(l.streams.groups) == 0 {
 		return
 	}
@@ -114,7 +117,7 @@ func (l *loop) tickGroups() {
 			g.options.Tick()
 		}
 	}
-	l.sweepStreams()
+	l.sweepStreams(ticks)
 	l.endTurn()
 	l.streams.groups = slices.DeleteFunc(l.streams.groups, func(g *loopGroup) bool {
 		g.listed = !g.released || g.streams > 0
@@ -146,16 +149,13 @@ func (l *loop) continueStreams() {
 }
 
 // sweepStreams is sweep for streams.
-func (l *loop) sweepStreams() {
+func (l *loop) sweepStreams(ticks int64) {
 	all := &l.streams
-	if l.now%int64(sweepTicks) == 0 { // spare buffers are not charged, so a past flood must not leave them behind
+	if l.now%int64(sweepTicks) < ticks { // spare buffers are not charged, so a past flood must not leave them behind
 		all.spare, all.kept = nil, 0
 	}
-	for range len(all.bySlot)/sweepTicks + 1 {
-		if all.swept++; all.swept >= len(all.bySlot) {
-			all.swept = -1
-			return
-		}
+	for range sweepShare(len(all.bySlot), ticks) {
+		all.swept = (all.swept + 1) % len(all.bySlot)
 		if s := all.bySlot[all.swept]; s != nil && s.tls != nil && s.tls.own != nil && l.now-s.last >= int64(dropKeysAfter) {
 			s.tls.own.DropKeys()
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 	"golang.org/x/sys/unix"
@@ -45,7 +46,7 @@ type loop struct {
 	swept       int   // slot that was checked last
 	unswept     int   // slots that are left to check in this tick
 	lastShed    int   // slot that transferSome looked at last
-	calmTicks   int   // in a row; see regather
+	calmFor     int64 // ticks in a row; see regather
 
 	in     []byte // buffer for reads
 	plain  []byte // buffer for decrypted bytes
@@ -65,6 +66,7 @@ type loop struct {
 
 	occupancy
 	busy         time.Duration // since lastTick
+	settingUp    time.Duration // the part of busy that coroutines have used
 	worked       atomic.Int64  // nanoseconds of work before lastTick
 	workingSince atomic.Int64  // nanoseconds since relay.began; 0 while waiting
 }
@@ -89,10 +91,10 @@ const (
 
 	// A loop that had events recently waits for the next one without telling the Go scheduler. Otherwise the
 	// scheduler's monitor thread, which looks for threads that are stuck in system calls, uses up to a quarter of the
-	// CPU time. The wait is short, because the loop keeps its processor (a P) meanwhile. After a second without
+	// CPU time. The wait is short, because the loop keeps its processor (a P) meanwhile. After quietTurns without
 	// events the loop waits in the ordinary way.
 	shortWait  = 20 * time.Millisecond
-	quietTurns = 50
+	quietTurns = 10
 )
 
 func (r *Relay) openLoops(n int) error {
@@ -164,7 +166,7 @@ func (l *loop) run() {
 		l.awake = time.Now()
 		l.workingSince.Store(int64(l.awake.Sub(l.relay.began)))
 		quiet++
-		if n > 0 {
+		if n > 1 || n == 1 && events[0].Fd != wakeSlot { // A message alone, such as a periodic one, does not promise more work.
 			quiet = 0
 		}
 		if l.turn(events[:n]) {
@@ -222,7 +224,11 @@ func (l *loop) nextWait(quiet int) (timeout time.Duration, short bool) {
 	if len(l.pairs) == len(l.free) && l.running.Load() == 0 && len(l.idle) == 0 && len(l.streams.groups) == 0 {
 		return -1, false
 	}
-	return max(time.Until(l.relay.began.Add(time.Duration(l.now+1)*tick)), 0), false // a negative timeout means for ever
+	timeout = beat.Until(beat.Calm) // for the sweep
+	if due := l.nextDue(); due != 0 {
+		timeout = min(timeout, time.Until(l.relay.began.Add(time.Duration(due)*tick)))
+	}
+	return max(timeout, 0), false // a negative timeout means for ever
 }
 
 func (l *loop) wait(events []unix.EpollEvent, timeout time.Duration, short bool) int {

@@ -26,7 +26,7 @@ const (
 	// maxShed is how many pairs a loop gives away in one tick. Each costs two system calls there, and two in the other loop.
 	maxShed = 1024
 	// regatherTicks is how long a small edge must be calm before its pairs return to the first loop.
-	regatherTicks = int(time.Second / tick)
+	regatherTicks = int64(time.Second / tick)
 )
 
 // occupancy is what others read of a loop for each new connection. It has its own cache line, because the loop writes to the
@@ -35,7 +35,7 @@ type occupancy struct {
 	_        [cacheLine]byte
 	assigned atomic.Int32 // pairs, including those that are detached or on their way to the loop
 	running  atomic.Int32 // coroutines that have a connection, or are about to get one
-	load     atomic.Int32 // share of the last tick that was spent working, in thousandths
+	load     atomic.Int32 // share of the last tick that was spent on pairs and streams, in thousandths
 	_        [cacheLine]byte
 }
 
@@ -131,13 +131,13 @@ func (l *loop) shed() {
 
 // regather returns the pairs to the first loop once that could carry all of them easily, so that a burst does not leave a small edge
 // on several loops. It is called once a tick.
-func (l *loop) regather() {
+func (l *loop) regather(ticks int64) {
 	r := l.relay
 	if l.index == 0 || l.assigned.Load() == 0 || r.Live() > gatherPairs || r.totalLoad() >= spareLoad {
-		l.calmTicks = 0
+		l.calmFor = 0
 		return
 	}
-	if l.calmTicks++; l.calmTicks >= regatherTicks {
+	if l.calmFor += ticks; l.calmFor >= regatherTicks {
 		l.transferSome(maxShed, r.loops[0])
 	}
 }

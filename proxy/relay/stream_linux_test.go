@@ -118,7 +118,7 @@ func TestAnIdleStreamDerivesItsKeysAgain(t *testing.T) {
 			s := h.Stream.(*loopStream)
 			s.last -= int64(dropKeysAfter)
 			for range 2 {
-				s.group.loop.sweepStreams()
+				s.group.loop.sweepStreams(1)
 			}
 		})
 	}

@@ -1,25 +1,48 @@
 package relay
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
+)
 
 // What a loop does once a tick. The parts that grow with the number of pairs are spread over as many turns as they need.
 
-// sweepTicks is how many ticks it takes to check all pairs.
-const sweepTicks = int(5 * time.Second / tick)
+const (
+	// sweepTicks is how many ticks it takes to check all pairs.
+	sweepTicks = int(5 * time.Second / tick)
+	// calmTicks is more than a loop with pairs ever leaves out.
+	calmTicks = int64(2 * beat.Calm / tick)
+)
 
+// nextDue returns the next tick at which something must be done even without an event, or 0 if only the sweep is left.
+func (l *loop) nextDue() int64 {
+	if len(l.idle) > 0 || l.load.Load() >= spareLoad || l.backlogs.Scarce() || slices.ContainsFunc(l.streams.groups, (*loopGroup).needsTicks) {
+		return l.now + 1
+	}
+	return earlier(l.wheel.next(calmTicks), l.deadlines.next(calmTicks))
+}
+
+// beginTick also makes up for the ticks that a loop without work has left out.
 func (l *loop) beginTick() {
+	ticks := l.now - l.lastTick
 	l.wheelBehind = true
-	l.unswept = len(l.pairs)/sweepTicks + 1
+	l.unswept = sweepShare(len(l.pairs), ticks)
 	l.deadlines.advance(l.now)
 	l.backlogs.Settle()
-	l.tickGroups()
+	l.tickGroups(ticks)
 	l.stopIdle()
-	l.load.Store(int32(l.busy * 1000 / (time.Duration(l.now-l.lastTick) * tick)))
+	// Setups do not count as load. They give way to the pairs and are soon over, but pairs that were spread because of them would stay so.
+	l.load.Store(int32(max(l.busy-l.settingUp, 0) * 1000 / (time.Duration(ticks) * tick)))
 	l.worked.Add(int64(l.busy))
-	l.busy, l.lastTick = 0, l.now
+	l.busy, l.settingUp, l.lastTick = 0, 0, l.now
 	l.shed()
-	l.regather()
+	l.regather(ticks)
 }
+
+// sweepShare returns how many of n slots are to be checked after some ticks.
+func sweepShare(n int, ticks int64) int { return min((n/sweepTicks+1)*int(min(ticks, calmTicks)), n) }
 
 func (l *loop) tickContinues() bool { return l.wheelBehind || len(l.over) > 0 || l.unswept > 0 }
 
@@ -63,10 +86,7 @@ func (p *loopPair) endIfDue() {
 func (l *loop) sweep() {
 	for range min(l.unswept, perTurn) {
 		l.unswept--
-		if l.swept++; l.swept >= len(l.pairs) {
-			l.swept, l.unswept = -1, 0
-			return
-		}
+		l.swept = (l.swept + 1) % len(l.pairs)
 		if p := l.pairs[l.swept]; p != nil {
 			p.dropIdleKeys()
 			p.watchWindow()

@@ -1,6 +1,10 @@
 package relay
 
-import "time"
+import (
+	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
+)
 
 // stallAfter is how long a turn of a loop may take. A turn is a few milliseconds of work at most, so a loop that
 // needs longer is stuck, and all its pairs with it.
@@ -12,13 +16,14 @@ type watchdog struct {
 	reported []int64 // by loop: the last turn that was reported
 }
 
-// check reports the loops that have got stuck. It returns the time after which the next one can be stuck. Checking more often would cost an
-// idle edge CPU time.
+// check reports the loops that have got stuck. It returns the time after which the next one can be stuck, or more if all are idle.
 func (w *watchdog) check() (again time.Duration) {
 	if w.reported == nil {
 		w.reported = make([]int64, len(w.relay.loops))
 	}
-	again = stallAfter
+	if again = beat.Until(stallAfter); w.relay.totalLoad() == 0 {
+		again = beat.Until(beat.Calm)
+	}
 	for i, l := range w.relay.loops {
 		since, d := l.currentTurn()
 		if since == 0 || since == w.reported[i] {

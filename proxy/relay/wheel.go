@@ -91,6 +91,19 @@ func (w *wheel[P]) remove(p P) {
 	w.mu.Unlock()
 }
 
+// next returns the first tick at which an element is to be checked, or 0 if there is none within n ticks.
+func (w *wheel[P]) next(n int64) int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var none P
+	for at := w.done + 1; at <= w.done+n; at++ {
+		if w.slot[at%slots] != none {
+			return at
+		}
+	}
+	return 0
+}
+
 // advance moves the wheel to tick now, and checks the elements that are due.
 func (w *wheel[P]) advance(now int64) { w.advanceSome(now, math.MaxInt) }
 

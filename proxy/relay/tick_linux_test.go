@@ -1,0 +1,76 @@
+package relay
+
+import (
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
+)
+
+func TestAnIdleLoopSleepsUntilSomethingIsDue(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		idle  time.Duration
+		group *GroupOptions
+		want  time.Duration
+	}{
+		"only the sweep":        {time.Minute, nil, beat.Calm},
+		"an idle timeout":       {time.Second, nil, time.Second + tick},
+		"a group without ticks": {0, &GroupOptions{}, beat.Calm},
+		"a group with ticks":    {0, &GroupOptions{Tick: func() {}}, tick},
+	} {
+		onMachine(t, 1, func(t *testing.T, m *rigged) {
+			m.idle = c.idle
+			if m.adopt(0); c.group != nil {
+				m.Relay.NewGroup(*c.group)
+			}
+			m.Pass(time.Millisecond)
+			if got, _ := m.Relay.loops[0].nextWait(quietTurns); got != c.want {
+				t.Errorf("%s: it sleeps for %v, want %v", name, got, c.want)
+			}
+		})
+	}
+}
+
+func TestTheSweepMakesUpForTicksThatWereLeftOut(t *testing.T) {
+	t.Parallel()
+	onMachine(t, 1, func(t *testing.T, m *rigged) {
+		m.trickle(1000)
+		l := m.Relay.loops[0]
+		l.now = l.lastTick + int64(sweepTicks)/2
+		if l.beginTick(); l.unswept < 500 || l.unswept > 600 {
+			t.Errorf("after half of the time it checks %d of 1000 pairs", l.unswept)
+		}
+	})
+}
+
+func TestHandshakesDoNotSpreadThePairsOfASmallEdge(t *testing.T) {
+	t.Parallel()
+	onMachine(t, 2, func(t *testing.T, m *rigged) {
+		m.trickle(400)
+		m.Pass(tick)
+		m.Relay.loops[0].busy, m.Relay.loops[0].settingUp = tick, tick*9/10
+		m.Pass(2 * tick)
+		m.expectSpread(400, 0)
+	})
+}
+
+func TestCoroutinesGiveWayToPairs(t *testing.T) {
+	t.Parallel()
+	for relayed, want := range map[time.Duration]int{0: 1, 2 * time.Millisecond: 4, time.Second: 7} {
+		onMachine(t, 1, func(t *testing.T, m *rigged) {
+			l, resumed := m.Relay.loops[0], 0
+			for range 20 {
+				(&coroutine{loop: l, next: func() (struct{}, bool) {
+					resumed++
+					time.Sleep(300 * time.Microsecond)
+					return struct{}{}, true
+				}}).ready()
+			}
+			l.awake = time.Now().Add(-relayed)
+			if l.runCoroutines(); resumed != want || len(l.runnable) != 20-want {
+				t.Errorf("after %v for pairs, %d handshakes ran and %d wait; want %d to run", relayed, resumed, len(l.runnable), want)
+			}
+		})
+	}
+}
