@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -26,7 +27,8 @@ const (
 
 	// How often to check: every checkInterval while there is capacity for a second
 	// of the fastest burst, checkStarting while connections are being set up, and
-	// checkFull while none are accepted.
+	// checkFull while none are accepted. An edge to which nobody connects checks
+	// rarely, because the budget asks for a check when it has shared out much.
 	checkInterval = time.Second
 	checkStarting = 25 * time.Millisecond
 	checkFull     = 200 * time.Millisecond
@@ -51,6 +53,7 @@ type admission struct {
 
 	measuring sync.Mutex // Limits.Reserve measures too.
 
+	table         fileTable
 	nextCollect   time.Time
 	memory, files shortage
 	logged        [budget.Uses]refusalLog
@@ -60,17 +63,17 @@ type admission struct {
 // run checks the limits until ctx ends.
 func (a *admission) run(ctx context.Context) {
 	for {
-		due := time.After(a.check())
+		began := time.Now()
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(checkStarting): // otherwise a busy budget would cause a check for every charge
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-due:
+		case <-beat.After(a.check()):
 		case <-a.budget.Wanted():
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(checkStarting - time.Since(began)): // otherwise a busy budget would cause a check for every charge
+			}
 		}
 	}
 }
@@ -91,8 +94,11 @@ func (a *admission) check() time.Duration {
 		a.reportFiles(s, lasted)
 	}
 	a.reportRefusals(now, s)
-	a.latest.Store(s)
+	before := a.latest.Swap(s)
+	a.table.growAhead(s.files)
 	switch capacity := min(byMemory, byFiles); {
+	case s.starting == 0 && !a.shared() && capacity >= 1 && before != nil && before.files.open == s.files.open:
+		return beat.Calm
 	case capacity >= maxRate:
 		return checkInterval
 	case s.starting > 0:

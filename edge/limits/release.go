@@ -3,6 +3,8 @@ package limits
 import (
 	"context"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // Most of the memory for a million connections is what each needs while it is
@@ -20,8 +22,6 @@ const (
 // releaseMemory calls free after each burst of connections that come or go, and
 // again after idleAfter, until ctx ends.
 func releaseMemory(ctx context.Context, connections func() (accepted uint64, active int), free func()) {
-	t := time.NewTicker(burstInterval)
-	defer t.Stop()
 	idle := time.NewTimer(idleAfter)
 	idle.Stop()
 	defer idle.Stop()
@@ -34,7 +34,7 @@ func releaseMemory(ctx context.Context, connections func() (accepted uint64, act
 		case <-idle.C:
 			free()
 			continue
-		case <-t.C:
+		case <-beat.After(burstInterval):
 		}
 		total, n := connections()
 		came := total - min(accepted, total) // the count shrinks when a listener is removed
