@@ -253,10 +253,13 @@ func (p *Pool) Connections(addr string) int64 {
 	return 0
 }
 
+// Changed returns a channel that is closed at the next change of the endpoints or of their availability.
+func (p *Pool) Changed() <-chan struct{} { return p.current.Load().replaced }
+
 // publish makes a new snapshot the current one and returns the resulting changes of ejected endpoints. p.mu is held.
 func (p *Pool) publish(o Options, members []member) []Change {
 	s := newSnapshot(p, o, members)
-	p.current.Store(s)
+	close(p.current.Swap(s).replaced)
 	p.signalFailure() // the last endpoint that works may be gone or drained
 
 	var reason string

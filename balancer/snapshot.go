@@ -8,6 +8,8 @@ type snapshot struct {
 	tiers   []tier   // primary before backup; without empty ones
 	single  bool     // the pool has only one endpoint
 
+	replaced chan struct{} // closed when another snapshot becomes the current one
+
 	terminating []candidate // not in the tiers; see [Endpoint.Terminating]
 
 	weakest    Firmness  // the lowest firmness among the exclusions
@@ -36,7 +38,7 @@ func newSnapshot(p *Pool, o Options, members []member) *snapshot {
 
 // snapshotFrom ignores the exclusions that are less firm than minimum.
 func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snapshot {
-	s := &snapshot{Options: o, members: make([]member, len(members)), public: make([]Member, len(members)), single: len(members) == 1, weakest: Always}
+	s := &snapshot{replaced: make(chan struct{}), Options: o, members: make([]member, len(members)), public: make([]Member, len(members)), single: len(members) == 1, weakest: Always}
 	var primary, backup []candidate
 	for i, m := range members {
 		m.drained, m.draining = p.drains[m.Addr]

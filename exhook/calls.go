@@ -69,6 +69,7 @@ func (d *dispatcher) Call(rpc *grpcrelay.Call) {
 	if d.providers.woken {
 		d.sendWaiting(false) // they came earlier
 	}
+	d.providers.pacer.Stir()
 	c := d.newCall(rpc)
 	d.calls++
 	if !rpc.Buffered() {

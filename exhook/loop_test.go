@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
@@ -14,6 +15,7 @@ type testLoop struct {
 	turn    chan struct{} // holds an element during an event; blocking on a mutex would stop the clock of synctest
 	group   *grpcrelay.Group
 	clients map[*grpcrelay.Client]bool
+	done    atomic.Int64 // calls of Do
 }
 
 func newTestLoop() *testLoop {
@@ -29,6 +31,7 @@ func (l *testLoop) event(f func()) {
 }
 
 func (l *testLoop) Do(f func(*grpcrelay.Group)) bool {
+	l.done.Add(1)
 	l.event(func() { f(l.group) })
 	return true
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // providerSet keeps a connection to each endpoint of a pool, and picks the provider for a call. It belongs to the loop.
@@ -15,6 +16,7 @@ type providerSet struct {
 	pool  *balancer.Pool
 	hooks *hookTable
 	dials chan dialRequest // for [Upstream.Run]
+	pacer *beat.Pacer      // of [Upstream.tick]
 
 	endpoints   []balancer.Member
 	all         []*provider // in the order of endpoints
@@ -77,7 +79,10 @@ func (p *provider) begin(c class) {
 }
 
 // wake notes that calls or notifications that wait may find a provider now. They are tried before the turn ends.
-func (s *providerSet) wake() { s.woken = true }
+func (s *providerSet) wake() {
+	s.woken = true
+	s.pacer.Stir()
+}
 
 // ended removes a call, so that others may be sent.
 func (s *providerSet) ended(p *provider, c class) {

@@ -3,6 +3,7 @@ package exhook
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,14 +21,15 @@ func (u *Upstream) Run(ctx context.Context) {
 	writing.Go(func() { u.stateFile.run(finished) })
 	u.loadState()
 
-	t := time.NewTicker(tickEvery)
-	defer t.Stop()
+	pacer, changed := u.providers.pacer, u.providers.pool.Changed()
 	u.do(u.tick)
+	working.Go(func() { pacer.Run(ctx, func() { u.loop.Do(func(*grpcrelay.Group) { u.tick() }) }) })
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-		case <-t.C:
-			u.do(u.tick)
+		case <-changed:
+			changed = u.providers.pool.Changed()
+			pacer.Stir()
 		case d := <-u.providers.dials:
 			working.Go(func() { u.dial(ctx, d) })
 		}
@@ -44,7 +46,7 @@ func (u *Upstream) Run(ctx context.Context) {
 	writing.Wait()
 }
 
-// tick runs every 100 ms.
+// tick runs every 100 ms after a call or a change, and until everything is settled. Otherwise it runs rarely.
 func (u *Upstream) tick() {
 	now := time.Now()
 	u.group.LimitMessages(u.rules.maxMessage)
@@ -64,6 +66,16 @@ func (u *Upstream) tick() {
 	u.saveState()
 	u.publish(now)
 	u.dispatcher.sendWaiting(true)
+	if !u.settled() {
+		u.providers.pacer.Stir()
+	}
+}
+
+// settled reports whether nothing waits for a time to come.
+func (u *Upstream) settled() bool {
+	return u.dispatcher.calls == 0 && u.notifications.length == 0 &&
+		!slices.ContainsFunc(u.status.Load().Providers, func(p ProviderStatus) bool { return !p.Loaded }) &&
+		!slices.ContainsFunc(u.nodes.all, func(n *node) bool { return n.client != nil })
 }
 
 // stop closes the connections and opens no more.

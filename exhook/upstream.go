@@ -10,6 +10,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/served"
 )
@@ -57,7 +58,7 @@ func New(o Options, loop Loop) *Upstream {
 	u.nodes = &nodeRegistry{log: log, stateChanged: changed}
 	u.hooks = &hookTable{rules: r, log: log, nodes: u.nodes, stateChanged: changed}
 	u.providers = &providerSet{
-		rules: r, log: log, pool: o.Pool, hooks: u.hooks,
+		rules: r, log: log, pool: o.Pool, hooks: u.hooks, pacer: beat.NewPacer(tickEvery),
 		dials: make(chan dialRequest, 64), emptySince: time.Now(), connections: make(map[*grpcrelay.Provider]struct{}),
 	}
 	u.nodes.resetSlot = u.providers.resetSlot

@@ -9,11 +9,11 @@ import (
 	"context"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/ports"
@@ -29,7 +29,8 @@ type Carrier struct {
 	clients   map[*downstream]bool            // belongs to the loop
 	handovers map[*downstream]pendingHandover // belongs to the loop
 	shutdowns []chan struct{}                 // closed when no client is left; not nil: draining. Belongs to the loop
-	busy      atomic.Bool                     // calls were in progress at the last tick
+	pacer     *beat.Pacer
+	ticking   bool // The pacer was stirred since the last tick. Belongs to the loop
 }
 
 // tickEvery is the interval for deadlines while there are calls. The loop's own ticks are too coarse: EMQX would miss
@@ -38,23 +39,27 @@ const tickEvery = 20 * time.Millisecond
 
 // New makes a carrier in the loop with this index. Its calls are charged to the budget of r. It starts nothing; call Run.
 func New(r *relay.Relay, loop int, o exhook.Options) *Carrier {
-	c := &Carrier{budget: r.Budget(), clients: make(map[*downstream]bool), handovers: make(map[*downstream]pendingHandover)}
+	c := &Carrier{budget: r.Budget(), pacer: beat.NewPacer(tickEvery), clients: make(map[*downstream]bool), handovers: make(map[*downstream]pendingHandover)}
 	o.Budget = c.budget
 	c.Upstream = exhook.New(o, events{c})
 	options := c.Upstream.Relay()
 	options.Handler = dispatcher{options.Handler}
 	c.calls = grpcrelay.NewGroup(options)
-	c.streams = r.NewGroup(relay.GroupOptions{
-		Loop: loop,
-		Turn: c.endTurn,
-		Tick: c.tick,
-	})
+	c.streams = r.NewGroup(relay.GroupOptions{Loop: loop, Turn: c.endTurn})
 	return c
 }
 
 func (c *Carrier) tick() {
 	c.calls.Tick(time.Now())
-	c.busy.Store(c.calls.Busy())
+	c.ticking = false
+}
+
+// keepTicking asks for another tick if something has a deadline.
+func (c *Carrier) keepTicking() {
+	if !c.ticking && c.calls.Busy() {
+		c.ticking = true
+		c.pacer.Stir()
+	}
 }
 
 // Run runs the upstream, and ticks its calls, until ctx ends. Meanwhile clients leave a reserve in the budget.
@@ -65,20 +70,7 @@ func (c *Carrier) Run(ctx context.Context) {
 	defer ticking.Wait()
 	within, stop := context.WithCancel(context.Background())
 	defer stop()
-	ticking.Go(func() {
-		t := time.NewTicker(tickEvery)
-		defer t.Stop()
-		for {
-			select {
-			case <-within.Done():
-				return
-			case <-t.C:
-				if c.busy.Load() {
-					c.streams.Do(c.tick)
-				}
-			}
-		}
-	})
+	ticking.Go(func() { c.pacer.Run(within, func() { c.streams.Do(c.tick) }) })
 	c.Upstream.Run(ctx)
 }
 
@@ -89,7 +81,7 @@ func (c *Carrier) Shutdown(ctx context.Context) error {
 	if !c.streams.Do(func() {
 		c.shutdowns = append(c.shutdowns, closed)
 		for d := range c.clients {
-			c.drain(d)
+			d.client.Drain()
 		}
 		c.clientsLeft()
 	}) {
@@ -101,12 +93,6 @@ func (c *Carrier) Shutdown(ctx context.Context) error {
 		return ctx.Err()
 	}
 	return c.Upstream.Drain(ctx)
-}
-
-// drain closes a client's connection in the next pause between its calls.
-func (c *Carrier) drain(d *downstream) {
-	d.client.Drain()
-	c.busy.Store(true) // ticks until that pause
 }
 
 // clientsLeft releases Shutdown if there is no client.

@@ -45,7 +45,7 @@ func (d *downstream) serve(s grpcrelay.Writer, client *grpcrelay.Client) {
 	}
 	c.clients[d] = true
 	if c.shutdowns != nil { // accepted before Shutdown
-		c.drain(d)
+		d.client.Drain()
 	}
 }
 
@@ -115,7 +115,7 @@ func (d *downstream) Close(why relay.Reason) {
 // waits for its whole timeout if a call is cut off, and calls have deadlines of their own. Use Close to close at once.
 func (d *downstream) CloseGracefully(why relay.Reason, _ []byte, _ time.Duration) {
 	if d.setReason(why) {
-		d.carrier.streams.Do(func() { d.carrier.drain(d) }) // after Add, in the order of the loop
+		d.carrier.streams.Do(func() { d.client.Drain() }) // after Add, in the order of the loop
 	}
 }
 

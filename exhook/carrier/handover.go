@@ -32,7 +32,6 @@ func (d *downstream) Detach(within time.Duration, done func(*relay.DetachedStrea
 	if !c.streams.Do(func() {
 		c.handovers[d] = pendingHandover{time.Now().Add(within), done}
 		d.client.PrepareHandover()
-		c.busy.Store(true)
 	}) {
 		done(nil, "")
 	}
@@ -41,6 +40,7 @@ func (d *downstream) Detach(within time.Duration, done func(*relay.DetachedStrea
 // endTurn sends what the turn has produced, and then detaches the connections that can be handed over.
 func (c *Carrier) endTurn() {
 	c.calls.Flush()
+	c.keepTicking()
 	if len(c.handovers) == 0 {
 		return
 	}
