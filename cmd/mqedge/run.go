@@ -123,7 +123,9 @@ func startFailure(err error) *failure {
 // eventLoops returns the number of event loops: one for each processor. Call it once.
 func eventLoops() int {
 	loops := runtime.GOMAXPROCS(0)
-	runtime.GOMAXPROCS(loops + 2) // a busy loop does not yield its processor, and other goroutines need one
+	// A busy loop does not yield its processor, and other goroutines need one. But the garbage collector uses every spare one, and two of
+	// its threads would leave a single loop only a third of its core.
+	runtime.GOMAXPROCS(loops + min(loops, 2))
 	return loops
 }
 
