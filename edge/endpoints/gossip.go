@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/discovery"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 // reportEvery is how often gossip gets the health of suspected endpoints.
@@ -214,14 +215,12 @@ func (g *Gossip) compareProxy(endpoints []gossip.Endpoint) {
 
 // report tells gossip regularly which suspected endpoints work.
 func (g *Gossip) report(ctx context.Context) {
-	t := time.NewTicker(reportEvery)
-	defer t.Stop()
 	connects := make(map[string]uint64) // successful ones, to suspected endpoints
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
+		case <-beat.After(reportEvery):
 			connects = g.reportOnce(connects)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
@@ -127,13 +128,23 @@ func (g *Gate) Run(ctx context.Context) {
 	defer stop()
 	var all sync.WaitGroup
 	defer all.Wait()
-	all.Go(func() { repeat(ctx, probeEvery, nil, nil, g.probeAll) })
-	all.Go(func() { repeat(ctx, resolveEvery, g.newNames, nil, g.resolveAll) })
-	repeat(ctx, stepEvery, g.wake, changed, func(context.Context) {
+	all.Go(func() { repeat(ctx, probeEvery, nil, g.probeAll) })
+	all.Go(func() { repeat(ctx, resolveEvery, g.newNames, g.resolveAll) })
+	for interval := stepEvery; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-beat.After(interval):
+		case <-g.wake:
+		case <-changed:
+		}
 		g.mu.Lock()
-		defer g.mu.Unlock()
 		g.step(time.Now())
-	})
+		if interval = stepEvery; len(g.reports) == 0 || len(g.config.Upstreams) == 0 { // No endpoint can be excluded.
+			interval = beat.Calm
+		}
+		g.mu.Unlock()
+	}
 }
 
 // step needs g.mu.
@@ -262,16 +273,13 @@ func (g *Gate) member() netip.AddrPort {
 }
 
 // repeat calls f at an interval and after each signal, until ctx ends.
-func repeat(ctx context.Context, interval time.Duration, a, b <-chan struct{}, f func(context.Context)) {
-	t := time.NewTicker(interval)
-	defer t.Stop()
+func repeat(ctx context.Context, interval time.Duration, signal <-chan struct{}, f func(context.Context)) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
-		case <-a:
-		case <-b:
+		case <-beat.After(interval):
+		case <-signal:
 		}
 		f(ctx)
 	}

@@ -12,11 +12,12 @@ import (
 
 	"github.com/mqedge/mqedge/edge/evict"
 	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/records"
 )
 
 const (
-	idleInterval    = time.Second            // Between two steps.
+	idleInterval    = time.Second            // Between two steps during a drain or an eviction.
 	busyInterval    = 250 * time.Millisecond // The same while connections are being closed.
 	closeInterval   = 10 * time.Millisecond  // Between two batches of closes.
 	prolongInterval = 10 * time.Minute
@@ -151,8 +152,10 @@ func (c *Coordinator) Run(ctx context.Context) {
 			timer.Reset(closeInterval)
 		case s.process.Upgrading || slices.ContainsFunc(s.evictions, func(e evict.Status) bool { return e.Connections > 0 }):
 			timer.Reset(busyInterval)
-		default:
+		case s.draining || len(s.evictions) > 0:
 			timer.Reset(idleInterval)
+		default:
+			timer.Reset(beat.Until(beat.Calm))
 		}
 		c.mu.Unlock()
 	}

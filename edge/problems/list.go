@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
 )
 
@@ -55,14 +56,12 @@ func New(o Options) *List { return &List{o: o, entries: make(map[identity]*entry
 
 // Run keeps the list up to date until ctx ends.
 func (l *List) Run(ctx context.Context) {
-	t := time.NewTicker(interval)
-	defer t.Stop()
 	for {
 		l.Current()
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
+		case <-beat.After(interval):
 		}
 	}
 }

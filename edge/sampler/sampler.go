@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -59,14 +60,12 @@ func New(j *journal.Journal, read func() Snapshot) *Sampler { return &Sampler{jo
 
 // Run takes samples until ctx ends.
 func (s *Sampler) Run(ctx context.Context) {
-	t := time.NewTicker(journal.SampleEvery)
-	defer t.Stop()
 	for {
 		s.take(time.Now())
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
+		case <-beat.After(journal.SampleEvery):
 		}
 	}
 }

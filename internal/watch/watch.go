@@ -13,6 +13,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
 const (
@@ -80,8 +82,6 @@ func (w *Watcher) Refresh(load func() error) error {
 
 // Run loads the files whenever they have changed and after a failure, until ctx ends.
 func (w *Watcher) Run(ctx context.Context, o Options) {
-	ticker := time.NewTicker(cmp.Or(o.Interval, PollInterval))
-	defer ticker.Stop()
 	previous, stableAt, changedAt := w.tried, time.Now(), time.Now()
 	var retryAt time.Time
 	var reported string
@@ -89,7 +89,7 @@ func (w *Watcher) Run(ctx context.Context, o Options) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-beat.After(cmp.Or(o.Interval, PollInterval)):
 		}
 		now, seen := time.Now(), stateOf(w.files)
 		quiet := seen.equal(previous)
