@@ -1,6 +1,7 @@
 package docs_test
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,6 +16,8 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
+
+var onlyPages = flag.String("pages", "", "run only the commands of the pages that match this regular expression")
 
 // notRunComment marks the next block as one whose commands are not run: <!-- not run: needs a load balancer -->
 var notRunComment = regexp.MustCompile(`^<!-- not run: (.*) -->$`)
@@ -96,6 +99,9 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 	script.WriteString(functions)
 	var all []command
 	for _, page := range pages(t) {
+		if !must.Value(regexp.MatchString(*onlyPages, page))(t) {
+			continue
+		}
 		started := false
 		for _, c := range commands(t, page) {
 			if why := reasonNotRun(c); why != "" {
@@ -124,7 +130,7 @@ func TestEveryCommandOfTheDocsRuns(t *testing.T) {
 			t.Errorf("%s:%d: $ %s\nended with %s:\n%s", c.page, c.line, c.text, code, out)
 		}
 	}
-	if len(all) < 40 {
+	if len(all) < 40 && *onlyPages == "" {
 		t.Errorf("found only %d commands", len(all))
 	}
 	if !t.Failed() { // A failure would be buried in the list of all commands.
@@ -184,8 +190,10 @@ func writeHostFiles(t *testing.T, dir string) {
 	i := slices.IndexFunc(blocks(read(t, "../README.md"), "yaml"), func(b block) bool { return b.whole })
 	config := blocks(read(t, "../README.md"), "yaml")[i].text
 	write(t, filepath.Join(dir, "mqedge.yaml"), config+"access_log: {path: access.log}\ndrain: {over: 1s}\n")
-	write(t, filepath.Join(dir, "nginx.conf"), blocks(read(t, "nginx.md"), "nginx")[0].text)
-	write(t, filepath.Join(dir, "haproxy.cfg"), blocks(read(t, "from-haproxy.md"), "haproxy")[0].text)
+	for language, file := range map[string]string{"nginx": "nginx.conf", "haproxy": "haproxy.cfg"} {
+		_, text := importExample(t, language)
+		write(t, filepath.Join(dir, file), text)
+	}
 	bundle, _ := certificates(t)
 	write(t, filepath.Join(dir, "cert.pem"), string(bundle))
 	if err := os.CopyFS(filepath.Join(dir, "configs", "examples"), os.DirFS("../configs/examples")); err != nil {
@@ -240,10 +248,9 @@ page() {
   stop
   cd "$(mktemp -d -p "$DIR")"
   printf secret > token
+  for role in agent edge; do cp "$DIR/configs/examples/host-network-$role.yaml" $role.yaml; done
   case "$1" in
-  ../README.md) cp "$DIR/mqedge.yaml" . ;; # as the reader saves it
-  host-network.md) # the page creates the rest
-    for role in agent edge; do cp "$DIR/configs/examples/host-network-$role.yaml" $role.yaml; done ;;
+  ../README*.md) cp "$DIR/mqedge.yaml" . ;; # as the reader saves it
   *)
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN=localhost \
       -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout key.pem -out cert.pem 2>/dev/null

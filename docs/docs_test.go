@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/configs/haproxy"
 	"github.com/mqedge/mqedge/configs/nginx"
+	"github.com/mqedge/mqedge/internal/must"
 )
 
 // wholeConfig marks the next block as a complete configuration file.
@@ -46,15 +47,15 @@ func TestEveryConfigurationInTheDocsLoads(t *testing.T) {
 
 func TestImportsPrintWhatTheDocsShow(t *testing.T) {
 	for _, c := range []struct {
-		page, language, file string
-		convert              func(file string) (*convert.Result, error)
+		language, file string
+		convert        func(file string) (*convert.Result, error)
 	}{
-		{"nginx.md", "nginx", "/etc/nginx/tcpstream.conf", func(file string) (*convert.Result, error) { return nginx.Import(file, convert.Options{}) }},
-		{"from-haproxy.md", "haproxy", "/etc/haproxy/haproxy.cfg", func(file string) (*convert.Result, error) { return haproxy.Import(file, convert.Options{}) }},
+		{"nginx", "/etc/nginx/tcpstream.conf", func(file string) (*convert.Result, error) { return nginx.Import(file, convert.Options{}) }},
+		{"haproxy", "/etc/haproxy/haproxy.cfg", func(file string) (*convert.Result, error) { return haproxy.Import(file, convert.Options{}) }},
 	} {
-		page := read(t, c.page)
+		page, text := importExample(t, c.language)
 		conf := filepath.Join(t.TempDir(), filepath.Base(c.file))
-		if err := os.WriteFile(conf, []byte(blocks(page, c.language)[0].text), 0o600); err != nil {
+		if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		result, err := c.convert(conf)
@@ -66,8 +67,8 @@ func TestImportsPrintWhatTheDocsShow(t *testing.T) {
 			want.WriteString(strings.ReplaceAll(note.String(), conf, c.file) + "\n")
 		}
 		want.WriteString("$ cat mqedge.yaml\n" + string(result.YAML) + "$ mqedge check")
-		if !strings.Contains(page, want.String()) {
-			t.Errorf("%s does not have\n%s", c.page, want.String())
+		if !strings.Contains(read(t, page), want.String()) {
+			t.Errorf("%s does not have\n%s", page, want.String())
 		}
 	}
 }
@@ -136,15 +137,42 @@ func TestEveryAccessLogVariableIsDocumented(t *testing.T) {
 
 func pages(t *testing.T) []string {
 	t.Helper()
-	list, err := filepath.Glob("*.md")
-	if err != nil || len(list) == 0 {
-		t.Fatalf("no pages: %v", err)
+	return append(manual(t), glob(t, "../README*.md", "../CHANGELOG.md", "../deploy/README.md", "../deploy/*/README.md",
+		"../deploy/helm/mqedge/README.md")...)
+}
+
+// manual returns the pages below docs.
+func manual(t *testing.T) []string {
+	t.Helper()
+	return append(glob(t, "*.md"), must.Value(filepath.Glob("*/*.md"))(t)...)
+}
+
+// glob returns the files that match the patterns. Each pattern must match something.
+func glob(t *testing.T, patterns ...string) []string {
+	t.Helper()
+	var files []string
+	for _, pattern := range patterns {
+		found, err := filepath.Glob(pattern)
+		if len(found) == 0 {
+			t.Fatalf("no file matches %s: %v", pattern, err)
+		}
+		files = append(files, found...)
 	}
-	more, err := filepath.Glob("../deploy/*/README.md")
-	if err != nil {
-		t.Fatal(err)
+	return files
+}
+
+// importExample returns the page that shows an import from nginx or haproxy, and the file that is imported, which is its first block in
+// that language.
+func importExample(t *testing.T, language string) (page, file string) {
+	t.Helper()
+	for _, page := range manual(t) {
+		text := read(t, page)
+		if found := blocks(text, language); len(found) > 0 && strings.Contains(text, "\n$ cat mqedge.yaml\n") {
+			return page, found[0].text
+		}
 	}
-	return append(append(list, more...), "../README.md", "../CHANGELOG.md", "../deploy/README.md", "../deploy/helm/mqedge/README.md")
+	t.Fatalf("no page shows an import from %s", language)
+	return "", ""
 }
 
 func read(t *testing.T, file string) string {
