@@ -3,7 +3,7 @@
 // A request is routed by its path (routes.go). If it changes something, it must be allowed (guard.go). The answer is a snapshot of a
 // [Source] or the result of a [Control]. [Client] sends such requests.
 //
-// On loopback every local process may change things, unless a token file is configured. Beyond loopback this needs the token. Health,
+// If a token file is configured, every change needs the token. Without one, changes are allowed only on a loopback address. Health,
 // metrics and the API for reading are open to all who reach the address.
 //
 // The answers are the snapshot types of the packages that own the state, joined in types.go. A field that is added to one of them is in

@@ -43,7 +43,8 @@ access_log:
 # The HTTP server for the dashboard, metrics, health endpoints and commands such as mqedge status.
 admin:
   bind: 127.0.0.1:9901              # The address to listen on. "" turns the admin server off.
-  # A file with a secret token. Unless bind is a loopback address, API calls that change something must send this token.
+  # A file with a secret token, which every API call that changes something must then send, also on loopback. Without a token, changes
+  # are possible only if bind is a loopback address.
   token_file: ""
 
 # How mqedge closes its connections when it stops on SIGTERM or SIGINT.
@@ -58,8 +59,8 @@ drain:
   # one.
   send_disconnect: false
 
-# The file that keeps drains, route shares and bans across a restart. With "", mqedge uses a file in $STATE_DIRECTORY, which systemd sets,
-# or else a file next to gossip.state_file. If neither is set, it keeps no state.
+# The file that keeps drains, route shares and blocks across a restart. With "", mqedge uses a file in $STATE_DIRECTORY, which systemd
+# sets, or else a file next to gossip.state_file. If neither is set, it keeps no state.
 state_file: ""
 
 # Reloads this file automatically once a change to it has been stable for 2s. If the file is invalid, the running configuration stays in

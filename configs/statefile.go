@@ -44,7 +44,7 @@ func (c *checker) ownStateFile() {
 		c.errorf("state_file", "%s is not a regular file: write the path of a file that mqedge may replace", file)
 	case unwritable != nil:
 		c.warnf("state_file", "cannot write to %s: %v: create the directory and make it writable by mqedge's user, or drains, shares and "+
-			"bans are lost on a restart",
+			"blocks are lost on a restart",
 			filepath.Dir(file), unwritable)
 	}
 }

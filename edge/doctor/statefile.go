@@ -16,7 +16,7 @@ func stateFile(s subject) []Finding {
 	}
 	return []Finding{{
 		Severity: Error, What: fmt.Sprintf("state_file: the directory %s cannot be written: %v", dir, err),
-		Why:      "A restart would forget drains, shares and bans. mqedge's user needs to create files there.",
+		Why:      "A restart would forget drains, shares and blocks. mqedge's user needs to create files there.",
 		Commands: []string{"install -d -o mqedge -m 750 " + quoted(dir)},
 	}}
 }

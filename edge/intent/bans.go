@@ -150,7 +150,7 @@ func (b *Book) checkBan(f group.Filter, lasts time.Duration) error {
 	case lasts < time.Second || lasts > maxBanTime:
 		return fmt.Errorf("the duration of a block must be from 1s to %dh", int(maxBanTime.Hours()))
 	case !known && bans.Len() >= maxBans:
-		return fmt.Errorf("there are %d blocks, which is the maximum: end one with `mqedge kick --undo`, or ban clients in EMQX", maxBans)
+		return fmt.Errorf("there are %d blocks, which is the maximum: end one with `mqedge kick --undo`, or use EMQX's list of banned clients", maxBans)
 	}
 	return nil
 }
