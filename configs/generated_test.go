@@ -9,7 +9,7 @@ import (
 
 func TestGeneratedFilesAreUpToDate(t *testing.T) {
 	for file, want := range map[string]string{
-		"mqedge.schema.json": string(Schema()), "../docs/reference.md": string(Markdown()),
+		"mqedge.schema.json": string(Schema()), "../docs/reference/keys.md": string(Markdown()),
 	} {
 		if *update {
 			must.Succeed(t, os.WriteFile(file, []byte(want), 0o644))

@@ -18,7 +18,7 @@ const (
 	rulesFile     = "prometheus/mqedge.rules.yaml"
 	operatorFile  = "kubernetes/monitoring/prometheusrule.yaml"
 	dashboardFile = "grafana/mqedge.json"
-	runbook       = "https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#"
+	runbook       = "https://github.com/mqedge/mqedge/blob/main/docs/on-call.md#"
 )
 
 type rules struct {
@@ -48,7 +48,7 @@ type dashboard struct {
 }
 
 func TestEveryAlertIsDocumentedAndTested(t *testing.T) {
-	page := string(read(t, "../docs/alerts.md"))
+	page := string(read(t, "../docs/on-call.md"))
 	var names []string
 	for _, g := range decode[rules](t, read(t, rulesFile)).Groups {
 		for _, r := range g.Rules {
@@ -66,7 +66,7 @@ func TestEveryAlertIsDocumentedAndTested(t *testing.T) {
 	}
 	for _, m := range regexp.MustCompile(`(?m)^### (Mqedge\w+)$`).FindAllStringSubmatch(page, -1) {
 		if !slices.Contains(names, m[1]) {
-			t.Errorf("docs/alerts.md: there is no alert %s", m[1])
+			t.Errorf("docs/on-call.md: there is no alert %s", m[1])
 		}
 	}
 	tests := string(read(t, "prometheus/mqedge.rules_test.yaml"))
@@ -102,7 +102,7 @@ spec:
 }
 
 func TestTheDashboardAndTheAlertsUseExistingMetrics(t *testing.T) {
-	page := string(read(t, "../docs/metrics.md")) // a test in docs compares it with the source
+	page := string(read(t, "../docs/reference/metrics.md")) // a test in docs generates it from the source
 	suffix := regexp.MustCompile(`_(bucket|sum|count)$`)
 	for _, file := range []string{rulesFile, "prometheus/mqedge.rules_test.yaml", dashboardFile} {
 		for _, name := range regexp.MustCompile(`\bmqedge_[a-z_]+`).FindAllString(string(read(t, file)), -1) {
@@ -147,12 +147,16 @@ func TestEveryPanelIsComplete(t *testing.T) {
 }
 
 func TestEveryKindOfProblemIsDocumentedWithItsSeverity(t *testing.T) {
-	var want []string
-	for _, kind := range problem.Kinds() {
-		want = append(want, fmt.Sprintf("| `%s` | %s |", kind, kind.Severity()))
-	}
-	got := regexp.MustCompile("(?m)^\\| `[a-z_]+` \\| [a-z]+ \\|").FindAllString(string(read(t, "../docs/alerts.md")), -1)
-	if slices.Sort(got); !slices.Equal(got, want) {
-		t.Errorf("docs/alerts.md has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	for severity, heading := range map[problem.Severity]string{problem.Critical: "Critical problems", problem.Warning: "Warnings"} {
+		_, section, _ := strings.Cut(string(read(t, "../docs/on-call.md")), "\n### "+heading+"\n")
+		section, _, _ = strings.Cut(section, "\n#")
+		var got []problem.Kind
+		for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|").FindAllStringSubmatch(section, -1) {
+			got = append(got, problem.Kind(m[1]))
+		}
+		want := slices.DeleteFunc(problem.Kinds(), func(k problem.Kind) bool { return k.Severity() != severity })
+		if !slices.Equal(got, want) {
+			t.Errorf("docs/on-call.md has under %s\n%s\nwant\n%s", heading, got, want)
+		}
 	}
 }

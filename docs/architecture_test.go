@@ -13,7 +13,7 @@ import (
 
 // The table of packages must be complete, and the methods must exist.
 func TestTheArchitecturePageMatchesTheSource(t *testing.T) {
-	page := read(t, "architecture.md")
+	page := read(t, "internals/architecture.md")
 	packages, methods := source(t)
 	table, _, _ := strings.Cut(page, "\n## The life of a connection")
 	for name := range packages {

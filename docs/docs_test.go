@@ -1,11 +1,10 @@
-// Package docs_test checks the documentation: its commands run, its configurations load, its links work, and its tables of metrics,
-// reasons and variables match the program.
+// Package docs_test checks the documentation: its commands run, its configurations load, its links work, and its tables of reasons
+// and variables match the program. With -update, it writes the table of metrics.
 package docs_test
 
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +15,6 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/configs/haproxy"
 	"github.com/mqedge/mqedge/configs/nginx"
-	"github.com/mqedge/mqedge/internal/must"
 )
 
 // wholeConfig marks the next block as a complete configuration file.
@@ -74,7 +72,6 @@ func TestImportsPrintWhatTheDocsShow(t *testing.T) {
 }
 
 func TestEveryLinkWorks(t *testing.T) {
-	link := regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	for _, page := range pages(t) {
 		for _, m := range link.FindAllStringSubmatch(read(t, page), -1) {
 			if strings.Contains(m[1], "://") {
@@ -96,25 +93,8 @@ func TestEveryLinkWorks(t *testing.T) {
 	}
 }
 
-func TestTheMetricsPageMatchesTheSource(t *testing.T) {
-	exported := exportedMetrics(t)
-	page := read(t, "metrics.md")
-	var named []string
-	for _, name := range regexp.MustCompile("mqedge_[a-z_]+").FindAllString(page, -1) {
-		if !slices.Contains(exported, strings.TrimSuffix(name, "_bucket")) { // of a histogram
-			t.Errorf("there is no metric %s", name)
-		}
-		named = append(named, name)
-	}
-	for _, name := range exported {
-		if !slices.Contains(named, name) {
-			t.Errorf("%s is missing", name)
-		}
-	}
-}
-
 func TestEveryReasonIsDocumented(t *testing.T) {
-	page := read(t, "troubleshooting.md")
+	page := read(t, "reference/reasons.md")
 	reasons := append(constants(t, "../proxy/reason/reason.go"), constants(t, "../proxy/relay/relay.go")...)
 	if len(reasons) < 20 {
 		t.Errorf("found only %q", reasons)
@@ -127,7 +107,7 @@ func TestEveryReasonIsDocumented(t *testing.T) {
 }
 
 func TestEveryAccessLogVariableIsDocumented(t *testing.T) {
-	page := read(t, "logs.md")
+	page := read(t, "reference/logs.md")
 	for _, name := range configs.AccessLogVariables() {
 		if !strings.Contains(page, "`$"+name+"`") {
 			t.Errorf("$%s is missing", name)
@@ -144,7 +124,7 @@ func pages(t *testing.T) []string {
 // manual returns the pages below docs.
 func manual(t *testing.T) []string {
 	t.Helper()
-	return append(glob(t, "*.md"), must.Value(filepath.Glob("*/*.md"))(t)...)
+	return glob(t, "*.md", "*/*.md")
 }
 
 // glob returns the files that match the patterns. Each pattern must match something.

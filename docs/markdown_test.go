@@ -32,6 +32,7 @@ func blocks(page, language string) []block {
 }
 
 var (
+	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	fenced  = regexp.MustCompile("(?ms)^```.*?^```$")
 	dropped = regexp.MustCompile(`[^\p{L}\p{N} _-]`)

@@ -22,7 +22,7 @@ var conditional = []string{
 // Tests compare dashboards and alerts with the page, so the page must match the program.
 func TestMetricsHaveTheDocumentedLabels(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/metrics.md")
+	page, err := os.ReadFile("../docs/reference/metrics.md")
 	must.Succeed(t, err)
 	pki, node, c := newAuthority(t), startBroker(t), newCluster(t)
 	hook := startProvider(t, "127.0.0.1:0", "client.authenticate", "client.connected")
@@ -67,7 +67,7 @@ upstreams:
 		awaitClosed(t, request)
 	}
 
-	rows := regexp.MustCompile("(?m)^\\| `(mqedge_\\w+)` \\| \\w+ \\| ([^|]*)\\|").FindAllStringSubmatch(string(page), -1)
+	rows := regexp.MustCompile("(?m)^\\| `(mqedge_\\w+)` \\| (\\w+) \\| ([^|]*)\\|").FindAllStringSubmatch(string(page), -1)
 	if len(rows) < 40 {
 		t.Errorf("the page has %d metrics", len(rows))
 	}
@@ -82,10 +82,13 @@ upstreams:
 		return ""
 	})
 	for _, row := range rows {
-		want := strings.FieldsFunc(row[2], func(r rune) bool { return r == ',' || r == ' ' })
+		want := strings.FieldsFunc(row[3], func(r rune) bool { return r == ',' || r == ' ' })
 		slices.Sort(want)
 		if got, there := labels[row[1]]; there && !slices.Equal(got, want) {
 			t.Errorf("%s has labels %q, but the page has %q", row[1], got, want)
+		}
+		if _, buckets := labels[row[1]+"_bucket"]; buckets != (row[2] == "histogram") {
+			t.Errorf("%s is not a %s", row[1], row[2])
 		}
 	}
 }

@@ -181,17 +181,23 @@ var aValue = regexp.MustCompile(`="[^"]*"`)
 func TestCompatReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		first := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\|")
-		for page, atLeast := range map[string]int{"troubleshooting.md": 30, "metrics.md": 50} {
+		for _, c := range []struct {
+			pages   [2]string // in the release, and now
+			atLeast int
+		}{
+			{[2]string{"troubleshooting.md", "reference/reasons.md"}, 30},
+			{[2]string{"metrics.md", "reference/metrics.md"}, 50},
+		} {
 			var names [2]map[string]bool
 			for i, dir := range []string{r.source(t), ".."} {
-				text, err := os.ReadFile(filepath.Join(dir, "docs", page))
+				text, err := os.ReadFile(filepath.Join(dir, "docs", c.pages[i]))
 				must.Succeed(t, err)
 				names[i] = map[string]bool{}
 				for _, m := range first.FindAllStringSubmatch(string(text), -1) {
 					names[i][m[1]] = true
 				}
 			}
-			checkAllExist(t, names[0], names[1], atLeast)
+			checkAllExist(t, names[0], names[1], c.atLeast)
 		}
 	})
 }

@@ -61,7 +61,7 @@ type reloadMetrics struct {
 }
 
 func newReloadMetrics() reloadMetrics {
-	results := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "mqedge_reloads_total", Help: "Reloads of the configuration."}, []string{"result"})
+	results := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "mqedge_reloads_total", Help: "Reloads of the configuration: ok or failed."}, []string{"result"})
 	results.WithLabelValues("ok")
 	results.WithLabelValues("failed")
 	lastSuccess := prometheus.NewGauge(prometheus.GaugeOpts{

@@ -4,7 +4,7 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	ordersDesc = prometheus.NewDesc("mqedge_acme_orders_total",
-		"Certificate orders that this edge has placed, by result.", []string{"certificate", "result"}, nil)
+		"Certificate orders that this edge has placed: ok or failed.", []string{"certificate", "result"}, nil)
 	failedDesc = prometheus.NewDesc("mqedge_acme_failed",
 		"1 while an automatic certificate is missing, or its latest order has failed.", []string{"certificate"}, nil)
 )

@@ -23,9 +23,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/reconnect"
 )
 
-var update = flag.Bool("update", false, "write the fields that the commands print now into docs/json.md")
+var update = flag.Bool("update", false, "write the generated pages of the manual again")
 
-const jsonPage = "../../docs/json.md"
+const jsonPage = "../../docs/reference/json.md"
 
 // printed has what each command prints with --json.
 func printed() []struct {
@@ -64,9 +64,9 @@ func TestThePageListsTheFieldsOfAllJSON(t *testing.T) {
 	page.WriteString(`<!-- Written by go test ./cmd/mqedge -run JSON -update -->
 # JSON output
 
-Every command that shows something has ` + "`--json`" + `. Later versions may add fields, but rename and remove none. The fields are written as jq wants them:
+Every command that shows something has ` + "`--json`" + `. Fields may be added, but none is renamed or removed. This page writes them in the syntax
+of jq:
 
-<!-- not run: needs jq -->
 ` + "```console\n$ mqedge status --json | jq -r '.upstreams[].endpoints[] | select(.up | not) | .address'\n```\n" + `
 NAME stands for any name. Fields that do not apply may be missing.
 `)

@@ -16,7 +16,7 @@ import (
 	"github.com/mqedge/mqedge/internal/safetext"
 )
 
-// jsonFlag adds --json. docs/json.md lists the fields of each command.
+// jsonFlag adds --json. docs/reference/json.md lists the fields of each command.
 func jsonFlag(cmd *cobra.Command, asJSON *bool) {
 	cmd.Flags().BoolVar(asJSON, "json", false, "print JSON")
 }

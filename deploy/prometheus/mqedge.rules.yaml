@@ -1,4 +1,4 @@
-# Alerts for mqedge. docs/alerts.md explains each, and what to do.
+# Alerts for mqedge. docs/on-call.md explains each, and what to do.
 #
 # Edges that gossip with each other must share a job. Agents and sidecars need other jobs.
 groups:
@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.kind }}"
           description: Clients are not served, or soon will not be. `mqedge status` on that edge shows the details and the remedy.
-          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgecritical
+          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/on-call.md#mqedgecritical
 
       - alert: MqedgeWarning
         expr: mqedge_problems{severity="warning"} > 0
@@ -21,7 +21,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.kind }}"
           description: Clients are served, but more slowly or at a higher risk. `mqedge status` on that edge shows the details and the remedy.
-          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgewarning
+          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/on-call.md#mqedgewarning
 
       - alert: MqedgeProblemFlapping
         expr: resets(mqedge_problems[30m]) > 4 and min_over_time(mqedge_problems[30m]) == 0
@@ -29,7 +29,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.kind }} has come and gone {{ $value }} times in 30 minutes"
           description: The problem may never last long enough for another alert. `mqedge events` shows each time.
-          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeproblemflapping
+          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/on-call.md#mqedgeproblemflapping
 
   # These are the problems that an edge cannot report itself.
   - name: mqedge-processes
@@ -41,7 +41,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: version {{ $labels.version }} has no list of problems"
           description: These rules cannot alert for this edge. Upgrade it, and keep the rules of its version until then.
-          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeproblemsunknown
+          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/on-call.md#mqedgeproblemsunknown
 
       - alert: MqedgeGossipSplit
         expr: max by (job) (mqedge_gossip_members) - min by (job) (mqedge_gossip_members) > 0
@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: "the edges of {{ $labels.job }} see different numbers of gossip members"
           description: The network between the edges is partitioned, or the gossip port is blocked in one direction.
-          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgegossipsplit
+          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/on-call.md#mqedgegossipsplit
 
       # An upgrade starts a process too. A start without an upgrade resets the number of upgrades.
       - alert: MqedgeRestarted
@@ -63,7 +63,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: started {{ $value }} times in an hour, not counting upgrades"
           description: Every such start disconnects all clients of this edge.
-          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgerestarted
+          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/on-call.md#mqedgerestarted
 
       - alert: MqedgeAbsent
         expr: absent(mqedge_build_info)
@@ -72,4 +72,4 @@ groups:
         annotations:
           summary: "Prometheus has no metrics from any mqedge"
           description: All edges are down, or their admin addresses cannot be scraped.
-          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/alerts.md#mqedgeabsent
+          runbook_url: https://github.com/mqedge/mqedge/blob/main/docs/on-call.md#mqedgeabsent

@@ -18,7 +18,7 @@ var commonLabels = []string{"__name__", "job", "instance", "le", "alertname", "a
 // labelsOf reads the labels of each metric from the documentation. A test in e2e compares that with a running edge.
 func labelsOf(t *testing.T) map[string][]string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/metrics.md")
+	page, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,10 +8,10 @@ import (
 
 var (
 	upgradesDesc = prometheus.NewDesc("mqedge_upgrades_total",
-		"Upgrades by result, counted since the last start that was not an upgrade.", []string{"result"}, nil)
+		"Upgrades since the last start that was not an upgrade: ok or failed.", []string{"result"}, nil)
 	connectionsDesc = prometheus.NewDesc("mqedge_upgrade_connections",
 		"Connections at the latest upgrade, by result: moved, or the reason why they could not move.", []string{"result"}, nil)
-	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that are still open in the previous process after the latest upgrade.", nil, nil)
+	drainingDesc = prometheus.NewDesc("mqedge_upgrade_connections_draining", "Connections that are still open in the previous process after the latest upgrade. No other metric includes them.", nil, nil)
 	progressDesc = prometheus.NewDesc("mqedge_upgrade_in_progress", "1 from the start of an upgrade until the old process has no connections.", nil, nil)
 )
 

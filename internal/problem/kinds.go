@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Kind says what sort of problem it is. The values appear in the API, the metrics and the log, so they never change. docs/alerts.md
+// Kind says what sort of problem it is. The values appear in the API, the metrics and the log, so they never change. docs/on-call.md
 // explains each.
 type Kind string
 

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/admin/terminal"
+	"github.com/mqedge/mqedge/internal/must"
+)
+
+func TestThePageOfCommandsIsUpToDate(t *testing.T) {
+	const file, marker = "../../docs/reference/commands.md", "<!-- The rest is written by go test ./cmd/mqedge -run Page -update -->\n"
+	written, _, _ := strings.Cut(string(must.Value(os.ReadFile(file))(t)), marker)
+	want := written + marker + commandsAsMarkdown(leaves(newRoot()))
+	if *update {
+		must.Succeed(t, os.WriteFile(file, []byte(want), 0o644))
+	}
+	if string(must.Value(os.ReadFile(file))(t)) != want {
+		t.Errorf("%s is not up to date: run this test with -update", file)
+	}
+}
+
+// leaves returns the visible commands that have no subcommands.
+func leaves(cmd *cobra.Command) []*cobra.Command {
+	if !cmd.HasSubCommands() {
+		return []*cobra.Command{cmd}
+	}
+	var found []*cobra.Command
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			found = append(found, leaves(sub)...)
+		}
+	}
+	return found
+}
+
+// commandsAsMarkdown returns the help of the commands. A flag that several of them have with the same meaning is explained once.
+func commandsAsMarkdown(commands []*cobra.Command) string {
+	const header = "\n| flag | meaning |\n|---|---|\n"
+	users := make(map[string]int)
+	for _, cmd := range commands {
+		for _, row := range flagRows(cmd) {
+			users[row]++
+		}
+	}
+	var b strings.Builder
+	b.WriteString("\n## Common flags\n" + header)
+	for _, row := range slices.Sorted(maps.Keys(users)) {
+		if users[row] > 1 {
+			b.WriteString(row)
+		}
+	}
+	for _, cmd := range commands {
+		fmt.Fprintf(&b, "\n## %s\n\n```text\n%s\n\n%s\n```\n", cmd.CommandPath(), cmd.UseLine(), cmp.Or(cmd.Long, cmd.Short+"."))
+		var own, common []string
+		for _, row := range flagRows(cmd) {
+			if users[row] == 1 {
+				own = append(own, row)
+			} else {
+				common = append(common, "`"+regexp.MustCompile(`--[a-z-]+`).FindString(row)+"`")
+			}
+		}
+		if len(own) > 0 {
+			b.WriteString(header + strings.Join(own, ""))
+		}
+		if len(common) > 0 {
+			b.WriteString("\n" + terminal.Hanging("", "[Common flags](#common-flags): "+strings.Join(common, ", "), 140))
+		}
+	}
+	return b.String()
+}
+
+func flagRows(cmd *cobra.Command) []string {
+	var rows []string
+	for line := range strings.Lines(strings.ReplaceAll(cmd.LocalFlags().FlagUsages(), "|", `\|`)) {
+		flag, usage, _ := strings.Cut(strings.TrimSpace(line), "  ")
+		rows = append(rows, fmt.Sprintf("| `%s` | %s |\n", flag, strings.TrimSpace(usage)))
+	}
+	return rows
+}

@@ -1,0 +1,75 @@
+package docs_test
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
+)
+
+// pointers are pages that released alert rules, dashboards, manifests and examples name. Each only says where its content is now.
+var pointers = []string{"alerts.md", "docker.md", "host-network.md", "install.md", "troubleshooting.md"}
+
+func TestPointersHaveOneLineAndNoPageLinksToThem(t *testing.T) {
+	for _, page := range pointers {
+		if text := read(t, page); strings.Count(text, "\n") != 1 || !link.MatchString(text) {
+			t.Errorf("%s must be one line with a link", page)
+		}
+	}
+	for _, page := range manual(t) {
+		for _, m := range link.FindAllStringSubmatch(read(t, page), -1) {
+			if file, _, _ := strings.Cut(m[1], "#"); slices.Contains(pointers, filepath.Join(filepath.Dir(page), file)) {
+				t.Errorf("%s: %s has moved", page, m[1])
+			}
+		}
+	}
+}
+
+func TestEveryPageNamedOutsideTheManualExists(t *testing.T) {
+	mention := regexp.MustCompile(`\bdocs/([\w/-]+\.md)(?:#([\w-]+))?`)
+	found := 0
+	must.Succeed(t, filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && slices.Contains([]string{"../.git", "../docs", "../dist", "../bench/out"}, path):
+			return fs.SkipDir
+		case !d.Type().IsRegular():
+			return nil
+		}
+		text := read(t, path)
+		if strings.Contains(text, "\x00") { // a program or a picture
+			return nil
+		}
+		for _, m := range mention.FindAllStringSubmatch(text, -1) {
+			found++
+			page, err := os.ReadFile(m[1])
+			if err != nil || slices.Contains(pointers, m[1]) || m[2] != "" && !slices.Contains(anchors(string(page)), m[2]) {
+				t.Errorf("%s: %s does not exist, or has moved", path, m[0])
+			}
+		}
+		return nil
+	}))
+	if found < 30 {
+		t.Errorf("found only %d mentions", found)
+	}
+}
+
+func TestOnlyThePageOnUpgradingNamesReleasedCommits(t *testing.T) {
+	releases := regexp.MustCompile(`commit: "([0-9a-f]{7})`).FindAllStringSubmatch(read(t, "../e2e/released_test.go"), -1)
+	if len(releases) < 3 {
+		t.Errorf("found only the releases %q", releases)
+	}
+	for _, page := range pages(t) {
+		for _, m := range releases {
+			if page != "guides/upgrading.md" && page != "../CHANGELOG.md" && strings.Contains(read(t, page), m[1]) {
+				t.Errorf("%s names the commit %s", page, m[1])
+			}
+		}
+	}
+}
