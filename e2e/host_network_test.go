@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 )
 
-// instancePorts returns the ports of an instance, as in docs/host-network.md.
+// instancePorts returns the ports of an instance, as in configs/examples/host-network-agent.yaml.
 func instancePorts(number int) []string {
 	return []string{fmt.Sprint(61880 + number), fmt.Sprint(61890 + number), fmt.Sprint(61870 + number)}
 }

@@ -86,7 +86,7 @@ func TestTheCheckForKeepalivedFailsOnlyWhenTheEdgeStops(t *testing.T) {
 	}
 }
 
-// BenchmarkFailover measures the figures in docs/failover.md. Run it with -benchtime 1x.
+// BenchmarkFailover measures the figures in docs/internals/measurements.md. Run it with -benchtime 1x.
 func BenchmarkFailover(b *testing.B) {
 	for _, failure := range []struct {
 		name  string
