@@ -140,7 +140,7 @@ func (f *fleet) fail(endpoint int) {
 }
 
 // TestEveryEdgeCountingForItselfIsAsEvenAsCountingForAll is why edges do not tell each other how many connections they have: see
-// docs/gossip.md.
+// docs/internals/design.md.
 func TestEveryEdgeCountingForItselfIsAsEvenAsCountingForAll(t *testing.T) {
 	for name, edges := range map[string][]float64{
 		"three edges, evenly":    {1. / 3, 1. / 3, 1. / 3},

@@ -33,7 +33,7 @@ type original struct {
 	args     func(conf, pidFile string) []string
 
 	// correct writes a probe in the form on which the program insists, and mqedge does not. It never changes the client's address,
-	// certificate or credentials. docs/replace.md lists these differences.
+	// certificate or credentials. docs/reference/import.md lists these differences.
 	correct func(p probe, got, want *delivery) probe
 }
 
@@ -189,7 +189,7 @@ func (c *comparison) stricter(t *testing.T, p probe, got, want *delivery) string
 	case want == nil:
 		return ""
 	case got == nil:
-		// A route that refuses a path also holds with a slash at the end added or removed: see docs/routes.md.
+		// A route that refuses a path also holds with a slash at the end added or removed: see docs/reference/routes.md.
 		if twin, ok := p.withOtherEnding(); ok {
 			if d := c.deliver(t, twin); d == nil || d.backend != want.backend {
 				return ""

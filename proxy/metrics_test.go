@@ -100,11 +100,11 @@ mqedge_connections_active{listener="test"} 0
 # HELP mqedge_connections_refused_total Connections that ended before they were served.
 # TYPE mqedge_connections_refused_total counter
 mqedge_connections_refused_total{listener="test",reason="tls_failed"} 1
-# HELP mqedge_mqtt_connacks_total CONNACK packets sent to clients, by endpoints or by mqedge itself, by decimal reason code.
+# HELP mqedge_mqtt_connacks_total CONNACK packets sent to clients, by endpoints or by mqedge itself, by decimal reason code. 0 accepts the client.
 # TYPE mqedge_mqtt_connacks_total counter
 mqedge_mqtt_connacks_total{code="0",listener="test"} 1
 mqedge_mqtt_connacks_total{code="135",listener="test"} 1
-# HELP mqedge_tls_handshakes_total TLS handshakes with clients.
+# HELP mqedge_tls_handshakes_total TLS handshakes with clients: full, resumed or failed.
 # TYPE mqedge_tls_handshakes_total counter
 mqedge_tls_handshakes_total{listener="test",result="failed"} 1
 mqedge_tls_handshakes_total{listener="test",result="full"} 2

@@ -8,4 +8,4 @@ components:
   - sidecar
   #- monitoring    # needs the Prometheus operator
 images:
-  - {name: mqedge, newName: mqedge, newTag: latest} # no image is published: write your own here, see docs/install.md
+  - {name: mqedge, newName: mqedge, newTag: latest} # no image is published: write your own here, see docs/start/install.md

@@ -234,8 +234,8 @@ func (n *Node) Accepts(a Announcement) error {
 	return nil
 }
 
-// Reload reads the key file again. Removed keys are not accepted any more. After an error nothing has changed. docs/gossip.md describes how
-// to replace keys on many hosts.
+// Reload reads the key file again. Removed keys are not accepted any more. After an error nothing has changed.
+// docs/reference/discovery.md describes how to replace keys on many hosts.
 func (n *Node) Reload() error {
 	if n.ring == nil {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
-// Memory of an idle connection in bytes: that of mqedge, and that of the kernel for two sockets. See docs/limits.md.
+// Memory of an idle connection in bytes: that of mqedge, and that of the kernel for two sockets. See docs/guides/sizing.md.
 const (
 	ownTLS        = 8 << 10
 	ownPlain      = 1 << 10

@@ -50,7 +50,7 @@ func TestTheLatestReportIsExported(t *testing.T) {
 # TYPE mqedge_upgrade_connections gauge
 mqedge_upgrade_connections{result="moved"} 9950
 mqedge_upgrade_connections{result="tls"} 15
-# HELP mqedge_upgrade_connections_draining Connections that are still open in the previous process after the latest upgrade.
+# HELP mqedge_upgrade_connections_draining Connections that are still open in the previous process after the latest upgrade. No other metric includes them.
 # TYPE mqedge_upgrade_connections_draining gauge
 mqedge_upgrade_connections_draining 12
 `

@@ -21,4 +21,4 @@ configMapGenerator:
     files: [mqedge.yaml=mqedge-agent.yaml]
     options: {disableNameSuffixHash: true}
 images:
-  - {name: mqedge, newName: mqedge, newTag: latest} # no image is published: write your own here, see docs/install.md
+  - {name: mqedge, newName: mqedge, newTag: latest} # no image is published: write your own here, see docs/start/install.md

@@ -17,4 +17,4 @@ patches:
     patch: |
       - {op: replace, path: /spec/egress/1/to/0/podSelector/matchLabels, value: {apps.emqx.io/instance: emqx}}
 images:
-  - {name: mqedge, newName: mqedge, newTag: latest} # no image is published: write your own here, see docs/install.md
+  - {name: mqedge, newName: mqedge, newTag: latest} # no image is published: write your own here, see docs/start/install.md

@@ -28,7 +28,7 @@ type client struct {
 	persistent bool
 }
 
-// movable follows docs/emqx-upgrade.md, for clients without a will.
+// movable follows docs/reference/moves.md, for clients without a will.
 func (c client) movable() bool { return c.version == mqtt5 || c.persistent }
 
 // connection belongs to a client that has logged in.
