@@ -153,7 +153,7 @@ func (im *importer) readAccess(s *site) {
 		}
 		for _, name := range []string{"limit_conn", "set_real_ip_from", "real_ip_header"} {
 			if found := r.location.inherited(name); found != nil && found[0].parent.name == "location" {
-				found[0].risk("in mqedge this setting applies to a whole listener and not to one path, so clients that it keeps out are " +
+				found[0].risk("in mqedge this setting applies to a whole listener and not to one path, so clients that it refuses are " +
 					"served")
 			}
 		}

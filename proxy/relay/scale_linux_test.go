@@ -30,7 +30,7 @@ import (
 )
 
 // The simulation of a large edge. Its loops, TLS records, listener, pool and reconciler are the real ones; [relay.Machine] stands in
-// for the kernel and the cores. docs/guides/sizing.md has the results.
+// for the kernel and the cores. docs/internals/measurements.md has the results.
 
 const (
 	nodes        = 4
