@@ -163,7 +163,9 @@ func (p *provider) record(h hook.Hook, v result, took time.Duration, lease *bala
 		if *row < maxConsecutive {
 			*row++
 		}
-		if h != hook.None && p.trial.includes(took) {
+		// Timeouts take so long that few fit into the pool's FailTimeout, and each of them may refuse a device.
+		hangs := *row == maxConsecutive && v.code == codes.DeadlineExceeded && took >= minBlameTime
+		if h != hook.None && (hangs || p.trial.includes(took)) {
 			p.trial.begin()
 			lease.Eject(failure{v.code, v.text})
 			return

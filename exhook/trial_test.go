@@ -165,3 +165,20 @@ func TestOnProviderUnloadedWaitsForTheOnProviderLoadedOfATrial(t *testing.T) {
 		testwait.Until(t, "OnProviderUnloaded", func() bool { return len(p.got(hook.ProviderUnloaded)) == 1 })
 	})
 }
+
+func TestAHungProviderIsEjectedByItsThirdTimeoutHoweverRareCallsAre(t *testing.T) {
+	simulate(t, func(t *testing.T, in *pipes) {
+		hung, other := in.provider(t, "client.authenticate"), in.provider(t, "client.authenticate")
+		hung.answers(hang)
+		r := aRig(t, setup{pool: balancer.Options{Policy: balancer.RoundRobin, MaxFails: 3, FailTimeout: failTimeout}}, hung, other)
+		r.mustLoad(node1)
+		for i := 0; r.pool.Status().Endpoints[0].Up && i < 20; i++ {
+			time.Sleep(time.Minute)
+			r.call(hook.ClientAuthenticate, "c", "")
+			synctest.Wait()
+		}
+		if n := len(hung.got(hook.ClientAuthenticate)); n != 3 {
+			t.Errorf("it got %d calls", n)
+		}
+	})
+}
