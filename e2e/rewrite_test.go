@@ -91,6 +91,9 @@ func TestRequestHeadersReplaceTheClientsInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	seen := make(chan string, 1)
 	report := func(values func(name string) []string) {
+		if len(values("x-other")) == 0 { // The edge probes an endpoint that has refused a WebSocket.
+			return
+		}
 		seen <- fmt.Sprint(values("x-real-ip"), values("x-admin"), values("x_admin"), values("x-zone"), values("x-other"))
 	}
 	const want = "[127.0.0.1] [] [] [route] [kept]"
