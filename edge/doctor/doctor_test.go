@@ -72,6 +72,25 @@ func TestEachHostGetsItsFindings(t *testing.T) {
 	}
 }
 
+func TestEMQXNodesMayUseOnePortAtDifferentAddresses(t *testing.T) {
+	// Each node has three ports: a listener that its variables set, and the cluster and RPC ports, which only its sockets show.
+	for second, want := range map[string]int{"127.0.0.8": 0, "127.0.0.7": 3, "0.0.0.0": 3} {
+		var h Host
+		for i, ip := range []string{"127.0.0.7", second} {
+			pid := 101 + i
+			h.Processes = append(h.Processes, Process{PID: pid, Name: beamName, Network: "host", Env: map[string]string{
+				"EMQX_NODE_NAME": "emqx@" + []string{"a", "b"}[i], "EMQX_RPC__PORT_DISCOVERY": "manual", "EMQX_LISTENERS__TCP__DEFAULT__BIND": ip + ":1883",
+			}})
+			for _, port := range []string{":4370", ":5369"} {
+				h.Sockets = append(h.Sockets, Socket{Local: netip.MustParseAddrPort(ip + port), Listen: true, PID: pid})
+			}
+		}
+		if got := h.collisions(h.Processes); len(got) != want {
+			t.Errorf("with the second node at %s, want %d findings: %+v", second, want, got)
+		}
+	}
+}
+
 func TestMissingHookServersAreAboutCallsAndNotClients(t *testing.T) {
 	c := parse(t, `
 listeners: {hooks: {bind: "127.0.0.1:9000", protocol: grpc, upstream: hooks}}

@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -45,34 +46,40 @@ func emqx(s subject) []Finding {
 				Why: "Run doctor as root.", Commands: []string{"sudo mqedge doctor"},
 			})
 		default:
-			out = append(out, collisions(nodes)...)
+			out = append(out, s.host.collisions(nodes)...)
 		}
 	}
 	return out
 }
 
 // collisions compares the nodes of one network.
-func collisions(nodes []Process) []Finding {
+func (h *Host) collisions(nodes []Process) []Finding {
 	var out []Finding
-	manual := make(map[int][]string)
+	manual := make(map[int][]Process)
 	for i, a := range nodes {
 		for _, b := range nodes[i+1:] {
-			out = append(out, pair(a, b)...)
+			out = append(out, h.pair(a, b)...)
 		}
 		if a.Env.RPCDiscovery() == "manual" {
 			port := a.Env.ManualRPCPort()
-			manual[port] = append(manual[port], a.String())
+			manual[port] = append(manual[port], a)
 		}
 	}
 	for _, port := range slices.Sorted(maps.Keys(manual)) {
-		if len(manual[port]) < 2 {
+		var colliding []string
+		for _, a := range manual[port] {
+			if slices.ContainsFunc(manual[port], func(b Process) bool { return a.PID != b.PID && !h.apart(a, b, port) }) {
+				colliding = append(colliding, a.String())
+			}
+		}
+		if colliding == nil {
 			continue
 		}
 		out = append(out, Finding{
-			Severity: Error, What: fmt.Sprintf("%d EMQX nodes on one network need the same RPC port, %d", len(manual[port]), port),
+			Severity: Error, What: fmt.Sprintf("%d EMQX nodes on one network need the same RPC port, %d", len(colliding), port),
 			Why: fmt.Sprintf("Their rpc.port_discovery is manual (the default of the Docker image), so all nodes of a cluster use one port. "+
 				"With stateless, each node uses %d plus the number in its name. All nodes of the cluster must use the same setting.", emqxenv.RPCPort),
-			Details:  manual[port],
+			Details:  colliding,
 			Commands: []string{"docker run -e EMQX_RPC__PORT_DISCOVERY=stateless …"},
 		})
 	}
@@ -86,7 +93,7 @@ func collisions(nodes []Process) []Finding {
 }
 
 // pair compares two nodes.
-func pair(a, b Process) []Finding {
+func (h *Host) pair(a, b Process) []Finding {
 	var out []Finding
 	first, second := a.node(), b.node()
 	switch {
@@ -97,10 +104,10 @@ func pair(a, b Process) []Finding {
 			Why:      "They need the same ports, and only one of them can join a cluster. Give each name a different number.",
 			Commands: []string{"docker run -e EMQX_NODE_NAME=" + numbered(first) + " …"},
 		})
-	case emqxenv.NodeNumber(first) == emqxenv.NodeNumber(second):
+	case emqxenv.NodeNumber(first) == emqxenv.NodeNumber(second) && !h.apart(a, b, emqxenv.ClusterPort+emqxenv.NodeNumber(first)):
 		n := emqxenv.NodeNumber(first)
 		out = append(out, Finding{
-			Severity: Error, What: fmt.Sprintf("%s and %s need the same cluster port, %d", a, b, emqxenv.ClusterPort+n),
+			Severity: Error, What: fmt.Sprintf("%s and %s both use the cluster port %d", a, b, emqxenv.ClusterPort+n),
 			Why:      fmt.Sprintf("The cluster port is %d plus the number before the @ in the node's name, and the RPC port is %d plus that number. Give the nodes different numbers.", emqxenv.ClusterPort, emqxenv.RPCPort),
 			Commands: []string{"docker run -e EMQX_NODE_NAME=" + numbered(second) + " …"},
 		})
@@ -108,14 +115,30 @@ func pair(a, b Process) []Finding {
 	theirs := b.Env.ConfiguredPorts()
 	ours := a.Env.ConfiguredPorts()
 	for _, port := range slices.Sorted(maps.Keys(ours)) {
-		if name, both := theirs[port]; both {
+		if l, both := theirs[port]; both && !h.apart(a, b, port) {
 			out = append(out, Finding{
 				Severity: Error, What: fmt.Sprintf("%s and %s both listen on port %d", a, b, port),
-				Why: "Nodes that share a network need different ports.", Commands: []string{fmt.Sprintf("docker run -e %s=%d …", name, port+1)},
+				Why: "Nodes that share a network need different ports.", Commands: []string{fmt.Sprintf("docker run -e %s=%d …", l.From, port+1)},
 			})
 		}
 	}
 	return out
+}
+
+// apart reports whether two nodes are known to use a port at different addresses.
+func (h *Host) apart(a, b Process, port int) bool {
+	first, second := h.boundTo(a, port), h.boundTo(b, port)
+	return first.IsValid() && second.IsValid() && first != second
+}
+
+// boundTo returns the address at which a node listens on a port, or else is configured to. It is invalid if that is unknown or a wildcard.
+func (h *Host) boundTo(p Process, port int) netip.Addr {
+	for _, s := range h.Sockets {
+		if ip := s.Local.Addr().Unmap(); s.Listen && s.PID == p.PID && int(s.Local.Port()) == port && !ip.IsUnspecified() {
+			return ip
+		}
+	}
+	return p.Env.ConfiguredPorts()[port].IP
 }
 
 // numbered returns the name of a node with the next number.

@@ -41,7 +41,7 @@ func TestConfiguredPortsAreThoseOfEnabledListenersOfAnyVersion(t *testing.T) {
 	env := parse(`EMQX_LISTENERS__TCP__A__BIND=":1";EMQX_LISTENER__TCP__EXTERNAL=0.0.0.0:2;EMQX_DASHBOARD__LISTENER__HTTP=3;` +
 		`EMQX_LISTENERS__WS__A__BIND=4;EMQX_LISTENERS__WS__A__ENABLE=false;EMQX_LISTENERS__SSL__A__BIND=65536;EMQX_MQTT__MAX_INFLIGHT=5`)
 	want := map[int]string{1: "EMQX_LISTENERS__TCP__A__BIND", 2: "EMQX_LISTENER__TCP__EXTERNAL", 3: "EMQX_DASHBOARD__LISTENER__HTTP"}
-	if got := env.ConfiguredPorts(); !maps.Equal(got, want) {
+	if got := env.ConfiguredPorts(); !maps.EqualFunc(got, want, func(l Listener, from string) bool { return l.From == from }) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -75,9 +75,9 @@ func (e Env) ListenerNames(section string) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// ConfiguredPorts returns the ports that variables of any version of EMQX set for enabled listeners, each with its variable.
-func (e Env) ConfiguredPorts() map[int]string {
-	ports := make(map[int]string)
+// ConfiguredPorts returns the ports that variables of any version of EMQX set for enabled listeners, each with its listener.
+func (e Env) ConfiguredPorts() map[int]Listener {
+	ports := make(map[int]Listener)
 	for _, name := range slices.Sorted(maps.Keys(e)) {
 		var l Listener
 		if variable, isBind := strings.CutSuffix(name, "__BIND"); isBind {
@@ -86,7 +86,7 @@ func (e Env) ConfiguredPorts() map[int]string {
 			l = e.ListenerV4(name, "")
 		}
 		if l.Port != 0 && !l.Off {
-			ports[l.Port] = name
+			ports[l.Port] = l
 		}
 	}
 	return ports
