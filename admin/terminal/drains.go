@@ -58,6 +58,7 @@ func Drained(p maintenance.Progress) string {
 	lines := []string{emptyEdges(p)}
 	if s.Evicted.Live+s.Evicted.Reconnect > 0 {
 		lines = append(lines, howClientsLeave(s.Evicted, "moved live", "had to reconnect"))
+		lines = append(lines, connectedEarlier(s.Evicted, maintenance.Gains{})...)
 	}
 	var blind []string
 	for _, e := range p.Edges {

@@ -25,6 +25,7 @@ func DryRun(f maintenance.Forecast, keep bool) string {
 		lines = append(lines, fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", numtext.Grouped(gain)))
 	}
 	if !keep {
+		lines = append(lines, connectedEarlier(f.Clients, f.Gains)...)
 		lines = append(lines, gains(f)...)
 	}
 	if len(f.Edges) > 1 && Unasked(f) == "" {
@@ -32,6 +33,18 @@ func DryRun(f maintenance.Forecast, keep bool) string {
 	}
 	lines = append(lines, notCounted(f.Uncounted, f.PresumedAgents)...)
 	return admin.PrintableLines(lines...) + "\n"
+}
+
+// connectedEarlier explains the clients whose obstacle a key of live_move removes, if missing keys do not account for all of them.
+func connectedEarlier(c maintenance.Clients, missing maintenance.Gains) []string {
+	removable := 0
+	for _, r := range []takeover.Reason{takeover.CleanSession, takeover.CleanSessionWithWill, takeover.WillWithoutDelay, takeover.Version31} {
+		removable += c.Reasons[r.String()]
+	}
+	if removable <= missing.Grace+missing.Translate+missing.SessionExpiry {
+		return nil
+	}
+	return []string{"clients that connected before a key of live_move was set can move live only after they have reconnected"}
 }
 
 // gains says what each key of live_move would gain.

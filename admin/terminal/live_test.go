@@ -11,6 +11,8 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 )
 
+const earlier = "clients that connected before a key of live_move was set can move live only after they have reconnected\n"
+
 func TestADryRunSaysHowClientsWouldLeave(t *testing.T) {
 	live := maintenance.Clients{Live: 8120, Reconnect: 1880, Reasons: map[string]int{"topic_aliases": 30, "clean_session_with_will": 1850}}
 	for _, c := range []struct {
@@ -18,7 +20,7 @@ func TestADryRunSaysHowClientsWouldLeave(t *testing.T) {
 		keep    bool
 		want    string
 	}{
-		{live, false, "8,120 clients can move live; 1,880 will reconnect (1,850 clean session with a will, 30 topic aliases)\n"},
+		{live, false, "8,120 clients can move live; 1,880 will reconnect (1,850 clean session with a will, 30 topic aliases)\n" + earlier},
 		{live, true, "10,000 clients will stay connected\n"},
 		{maintenance.Clients{Live: 1}, false, "1 client can move live; 0 will reconnect\n"},
 		{
@@ -46,6 +48,19 @@ these keys apply to clients that connect while they and move: live are set
 	f.GainsUnknown = []string{"edge-2"}
 	if got := DryRun(f, false); !strings.Contains(got, "at least 1,850 more") || !strings.Contains(got, "edge-2 is too old to say") {
 		t.Errorf("with an older edge, got\n%s", got)
+	}
+}
+
+func TestClientsThatConnectedBeforeLiveMoveWasSetAreExplained(t *testing.T) {
+	clients := maintenance.Clients{Reconnect: 5, Reasons: map[string]int{"clean_session": 3, "will_without_delay": 2}}
+	for gains, want := range map[maintenance.Gains]bool{{}: true, {SessionExpiry: 2}: true, {Translate: 3, SessionExpiry: 2}: false} {
+		if got := DryRun(maintenance.Forecast{Clients: clients, Gains: gains}, false); strings.Contains(got, earlier) != want {
+			t.Errorf("with the gains %+v, got\n%s", gains, got)
+		}
+	}
+	edge := maintenance.EdgeProgress{Report: maintenance.Report{Evicted: clients}}
+	if got := Drained(maintenance.Progress{Edges: []maintenance.EdgeProgress{edge}}); !strings.Contains(got, earlier) {
+		t.Errorf("after a drain, got\n%s", got)
 	}
 }
 
