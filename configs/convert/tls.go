@@ -81,9 +81,13 @@ func (d *Draft) applyCiphers(o OpenSSL, t *configs.TLS) {
 	if !SetCipherSuites(t, ids) {
 		d.Looser(at, "mqedge supports none of these cipher suites, so it accepts its default ones")
 	}
-	if slices.ContainsFunc(certs.CipherSuites(certs.LegacySuites), func(id uint16) bool { return slices.Contains(ids, id) }) {
+	legacy := certs.CipherSuites(certs.LegacySuites)
+	weak := slices.DeleteFunc(slices.Clone(t.CipherSuites), func(item string) bool {
+		return item != certs.LegacySuites && !slices.ContainsFunc(legacy, func(id uint16) bool { return tls.CipherSuiteName(id) == item })
+	})
+	if len(weak) > 0 {
 		d.Note(at, "the weak cipher suites of the original stay enabled: `mqedge connections --tls-cipher TLS_RSA` and `--tls-cipher CBC_SHA256` "+
-			"list the devices that need them, and if there are none, remove them from cipher_suites")
+			"list the devices that need them, and if there are none, remove %s from cipher_suites", strings.Join(weak, ", "))
 	}
 }
 
