@@ -255,7 +255,7 @@ func TestAClientIsKeptOutOfAllEdgesUntilThatIsUndone(t *testing.T) {
 		e.awaitAccess("reason", "blocked")
 	}
 	d := mustConnect(t, all[0].addr("mqtt"), nil, id)
-	if out, errs, code := run(t, "kick", "--admin", all[1].admin, "--for", "1h", "--", id); code != 0 || !strings.Contains(out, "refused on all edges until ") {
+	if out, errs, code := run(t, "kick", "--admin", all[1].admin, "--for", "1h", "--", id); code != 0 || !strings.Contains(out, "blocked on all edges until ") {
 		t.Fatalf("%d %s%s", code, out, errs)
 	}
 	awaitClosed(t, d)

@@ -86,7 +86,7 @@ func TestAGroupIsFoundDisconnectedAndBlockedOnAllEdges(t *testing.T) {
 	}
 	group = connectGroup() // A kick without --for spares the clients that return.
 
-	all[1].wantOutput("kick --username acme --for 1h --yes", 0, "kicked 5 ", "refused on all edges until")
+	all[1].wantOutput("kick --username acme --for 1h --yes", 0, "kicked 5 ", "blocked on all edges until")
 	for _, d := range group {
 		awaitClosed(t, d)
 	}
@@ -114,7 +114,7 @@ func TestTheBlockOfAGroupSurvivesAReloadAnUpgradeAndARestart(t *testing.T) {
 	config := fmt.Sprintf("listeners: {mqtt: {bind: \"127.0.0.1:0\", upstream: emqx}}\nupstreams: {emqx: {endpoints: %s}}\nstate_file: state\n",
 		endpoints(startFake(t, acknowledge).address()))
 	first := startUpgradable(t, config)
-	first.wantOutput("kick --username acme --for 1h --yes", 0, "refused until")
+	first.wantOutput("kick --username acme --for 1h --yes", 0, "blocked until")
 	first.wantOutput("reload", 0, "")
 	first.wantLogin("dev", "acme", false)
 	first.upgradeTo(mqedge)

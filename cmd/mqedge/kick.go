@@ -206,7 +206,7 @@ func (k *kick) runOne(ctx context.Context, c *admin.Client, out, errs io.Writer)
 }
 
 func printBlock(out io.Writer, on string, b admin.Block) {
-	fmt.Fprintf(out, "refused%s until %s; --undo ends that\n", scope(on), b.Until.Local().Format(time.DateTime))
+	fmt.Fprintf(out, "blocked%s until %s; --undo ends that\n", scope(on), b.Until.Local().Format(time.DateTime))
 }
 
 // notePattern warns an operator who writes a name as in the routes of the configuration, where * matches any text.

@@ -31,7 +31,7 @@ func TestInAScriptAKickChangesOnlyWhatItIsToldTo(t *testing.T) {
 		{"kick --username acme --dry-run --yes --json", `"matching": 2`, "", 0},
 		{"kick --username acme --yes --local", "kicked 2\n", "kick local username=acme 0s", 0},
 		{"kick --username nobody --yes", "kicked 0\n", "kick username=nobody 0s", exitFailed},
-		{"kick --username nobody --yes --for 1h", "refused until", "kick username=nobody 1h0m0s", 0},
+		{"kick --username nobody --yes --for 1h", "blocked until", "kick username=nobody 1h0m0s", 0},
 		{"kick --undo --address 10.0.0.9/24", "can connect again", "unblock address=10.0.0.0%2F24", 0},
 	} {
 		s := acmeScene()
