@@ -16,7 +16,7 @@ import (
 //	single    a list of one item may be written without brackets
 //	required  the key must be there and not be empty; the text is the remedy
 //	restricts the key selects clients or peers, and selects all of them if it and its KEY_file are empty; writing it so causes a warning
-//	since     the version that added the key; without the tag it is the first release
+//	since     the version that added the key; keys that are older than the first tagged version have none
 
 // Config is a whole configuration, with its defaults. Paths in it are absolute.
 type Config struct {

@@ -17,7 +17,7 @@ type Key struct {
 	Choices  []string `json:"choices,omitempty"` // the allowed words; nil: any
 	Default  string   `json:"default,omitempty"` // as in a file; "" for a section, and if it is required
 	Required bool     `json:"required,omitempty"`
-	Since    string   `json:"since"`          // the version that added it
+	Since    string   `json:"since"`          // the version that added it; "" if it is older than the first tagged version
 	Keys     []Key    `json:"keys,omitempty"` // of a section, in the order of the reference file
 
 	name  string // the last step of the path
@@ -29,9 +29,6 @@ func (k Key) Name() string { return k.name }
 
 // Named reports whether the section contains sections with names that operators choose. Keys are those of each of these.
 func (k Key) Named() bool { return k.named }
-
-// FirstRelease is the value of Key.Since for keys of the first release.
-const FirstRelease = "the first release"
 
 // Keys returns the whole format as a section without a path.
 func Keys() Key {
@@ -57,7 +54,7 @@ type keyBuilder struct {
 // of describes a key with the default v; shown is its path for people.
 func (b keyBuilder) of(v reflect.Value, tag reflect.StructTag, p path, shown string) Key {
 	_, required := tag.Lookup("required")
-	k := Key{Path: shown, Text: b.descriptions[p.schema], Required: required, Since: cmp.Or(tag.Get("since"), FirstRelease)}
+	k := Key{Path: shown, Text: b.descriptions[p.schema], Required: required, Since: tag.Get("since")}
 	t := v.Type()
 	switch {
 	case isScalar(t):

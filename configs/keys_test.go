@@ -58,7 +58,7 @@ func TestEveryKeyIsExplained(t *testing.T) {
 	root := Keys()
 	for _, k := range root.All() {
 		paths = append(paths, strings.ReplaceAll(k.Path, "NAME", "*"))
-		if k.Text == "" || k.Value == "" || k.Since == "" || k.Required == (k.Default != "") && len(k.Keys) == 0 {
+		if k.Text == "" || k.Value == "" || k.Required == (k.Default != "") && len(k.Keys) == 0 {
 			t.Errorf("%s: %+v", k.Path, k)
 		}
 		if found, err := root.Find(k.Path); err != nil || found.Path != k.Path {
