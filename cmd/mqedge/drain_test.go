@@ -41,11 +41,13 @@ func TestEnableSaysWhenTheEndpointStaysOutOfUse(t *testing.T) {
 	const terminating = "pod is terminating"
 	pod := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.1:1883", Name: "emqx-0", Up: true, Draining: true, Reason: terminating}}
 	other := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.2:1883", Up: true}}
+	held := admin.Endpoint{EndpointStatus: balancer.EndpointStatus{Address: "10.0.0.3:1883", Up: true, Draining: true, Excluded: true, Reason: "cannot connect"}}
 	s := new(admintest.Scene)
-	s.Now.Upstreams = []admin.Upstream{{Name: "emqx", Endpoints: []admin.Endpoint{pod, other}}}
+	s.Now.Upstreams = []admin.Upstream{{Name: "emqx", Endpoints: []admin.Endpoint{pod, other, held}}}
 	c := admin.NewClient(s.Serve(t, admintest.Loopback, ""))
 	for address, want := range map[string]string{
 		pod.Address:   "note: emqx emqx-0 10.0.0.1:1883 is still draining: " + terminating + "\n",
+		held.Address:  "note: emqx 10.0.0.3:1883 gets no clients until it passes its checks: cannot connect\n",
 		other.Address: "The endpoint gets clients as they reconnect.\nTo move connected clients now: mqedge rebalance emqx\n",
 	} {
 		var enabled admin.Change

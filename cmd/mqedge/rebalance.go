@@ -54,7 +54,11 @@ func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, e
 	var returning []string
 	for _, one := range enabled.Endpoints {
 		if e, found := s.Endpoint(one.Upstream, one.Endpoint); found && e.State() != "up" {
-			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s is still %s: %s", one.Upstream, e.Label(), e.State(), e.Reason)))
+			state := "is still " + e.State()
+			if e.Excluded { // Its state is draining, which would read as if the command had failed.
+				state = "gets no clients until it passes its checks"
+			}
+			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s %s: %s", one.Upstream, e.Label(), state, e.Reason)))
 		} else {
 			returning = append(returning, one.Upstream)
 		}
