@@ -189,7 +189,7 @@ func TestSIGTERMEndsAProcessThatWaitsForAnother(t *testing.T) {
 	old.awaitLog("msg=draining")
 	next := newEdge(t, config)
 	next.launch()
-	next.awaitLog("required addresses are in use", "draining=true")
+	next.awaitLog("required addresses are in use", "admin.bind", "draining=true")
 	next.signal(syscall.SIGTERM)
 	if code := next.exit(); code != 0 {
 		t.Errorf("exit code %d", code)

@@ -70,7 +70,12 @@ func (w *addressWaiter) awaitStart(c *configs.Config) []sockets.Awaited {
 		}
 		if !logged {
 			logged = true
-			w.log.Warn("cannot start yet: required addresses are in use by other processes", "addresses", addressesOf(taken), "draining", drains)
+			var keys []string
+			for _, a := range taken {
+				keys = append(keys, a.Key)
+			}
+			w.log.Warn("cannot start yet: required addresses are in use by other processes", "addresses", addressesOf(taken),
+				"keys", slices.Compact(keys), "draining", drains)
 		}
 	}
 }
