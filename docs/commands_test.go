@@ -26,7 +26,7 @@ var notRunComment = regexp.MustCompile(`^<!-- not run: (.*) -->$`)
 var notRun = map[string]string{
 	"make demo":                 "tested by .ci/run",
 	"make test":                 "would run this test again",
-	"for i in 1 2 3; do docker": "would run this test again",
+	"for i in 1 2 3; do docker": "needs images",
 	"ssh ":                      "needs another host",
 	"install mqedge":            "would replace a program of this host",
 	"docker ":                   "needs images; tested by .ci/image and .ci/compose",
