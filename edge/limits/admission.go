@@ -27,8 +27,8 @@ const (
 
 	// How often to check: every checkInterval while there is capacity for a second
 	// of the fastest burst, checkStarting while connections are being set up, and
-	// checkFull while none are accepted. An edge to which nobody connects checks
-	// rarely, because the budget asks for a check when it has shared out much.
+	// checkFull while none are accepted. An edge with ample memory checks rarely while
+	// nobody connects, because the budget asks for a check when it has shared out much.
 	checkInterval = time.Second
 	checkStarting = 25 * time.Millisecond
 	checkFull     = 200 * time.Millisecond
@@ -97,7 +97,7 @@ func (a *admission) check() time.Duration {
 	before := a.latest.Swap(s)
 	a.table.growAhead(s.files)
 	switch capacity := min(byMemory, byFiles); {
-	case s.starting == 0 && !a.shared() && capacity >= 1 && before != nil && before.files.open == s.files.open:
+	case s.starting == 0 && !a.shared() && byMemory >= maxRate && byFiles >= 1 && before != nil && before.files.open == s.files.open:
 		return beat.Calm
 	case capacity >= maxRate:
 		return checkInterval
