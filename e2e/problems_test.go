@@ -31,12 +31,13 @@ type listedProblem struct {
 	Since                                    time.Time
 }
 
-// problems returns the list without the kinds that a busy host can cause.
+// problems returns the list without the kinds that a busy host can cause. If a test takes 40 s, the devices of a [busyEdge] do reconnect
+// unusually often.
 func (e *edge) problems() (all []listedProblem) {
 	e.t.Helper()
 	must.Succeed(e.t, json.Unmarshal([]byte(e.call("GET", "/api/v1/problems")), &all))
 	return slices.DeleteFunc(all, func(p listedProblem) bool {
-		return p.Kind == "relay_stalled" || p.Kind == "endpoint_slow" && !strings.Contains(e.t.Name(), "slow")
+		return p.Kind == "relay_stalled" || p.Kind == "clients_reconnecting" || p.Kind == "endpoint_slow" && !strings.Contains(e.t.Name(), "slow")
 	})
 }
 
