@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"testing"
 
 	paho3 "github.com/eclipse/paho.mqtt.golang"
@@ -40,19 +41,21 @@ upstreams:
 func TestThePROXYHeaderPrecedesTheWebSocketUpgrade(t *testing.T) {
 	t.Parallel()
 	seen := make(chan string, 1)
+	var first sync.Once // The edge probes the endpoint afterwards, because it gives no response.
+	report := func(what string) { first.Do(func() { seen <- what }) }
 	node := startFake(t, func(c net.Conn) {
 		r := bufio.NewReader(c)
 		header, err := proxyproto.Read(r)
 		if err != nil {
-			seen <- err.Error()
+			report(err.Error())
 			return
 		}
 		request, err := http.ReadRequest(r)
 		if err != nil {
-			seen <- err.Error()
+			report(err.Error())
 			return
 		}
-		seen <- header.SourceAddr.String() + " asks for " + request.URL.Path
+		report(header.SourceAddr.String() + " asks for " + request.URL.Path)
 	})
 	e := start(t, fmt.Sprintf(`
 listeners:
