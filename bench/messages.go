@@ -49,11 +49,16 @@ func messages(rate float64, conns int) measure {
 		m.Value = micros(cost.proxy) / float64(m.Messages)
 		m.P50, m.P99 = micros(r.P50), micros(r.P99)
 		cost.shares(&m)
-		if lost := r.Due - r.Received; lost > 0 {
-			m.Remark("lost %d of %d messages %v", lost, r.Due, r.Failed)
-		}
+		checkLost(&m, r)
 		late(&m, r.LateP99)
 		return m, nil
+	}
+}
+
+// checkLost marks the measurement if messages did not come back.
+func checkLost(m *report.Measurement, r *load.RunResult) {
+	if lost := r.Due - r.Received; lost > 0 {
+		m.Remark("lost %d of %d messages %v", lost, r.Due, r.Failed)
 	}
 }
 

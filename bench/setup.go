@@ -62,12 +62,17 @@ func setup(kind handshake) measure {
 		if m.Connections < opts.Conns {
 			m.Remark("%d of %d connections failed: %v", opts.Conns-m.Connections, opts.Conns, result.Failed)
 		}
-		if share := float64(result.Resumed) / float64(result.OK); opts.Resume && share < enoughShare {
-			m.Remark("only %.0f %% of the TLS sessions were resumed", 100*share)
-		}
+		checkResumed(&m, kind, result.Resumed)
 		if opts.MLKEM && result.MLKEM == 0 {
 			m.Note = "fell back to X25519"
 		}
 		return m, nil
+	}
+}
+
+// checkResumed marks the measurement if its connections were to resume their sessions, and too few did.
+func checkResumed(m *report.Measurement, kind handshake, n int) {
+	if share := float64(n) / float64(m.Connections); kind == resumed && share < enoughShare {
+		m.Remark("only %.0f %% of the TLS sessions were resumed", 100*share)
 	}
 }

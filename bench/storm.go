@@ -37,9 +37,7 @@ func storm(kind handshake) measure {
 		if len(result.Failed) > 0 {
 			m.Remark("failed attempts: %v", result.Failed)
 		}
-		if share := float64(result.Resumed) / float64(result.OK); kind == resumed && share < enoughShare {
-			m.Remark("only %.0f %% of the TLS sessions were resumed", 100*share)
-		}
+		checkResumed(&m, kind, result.Resumed)
 		return m, nil
 	}
 }
@@ -78,9 +76,7 @@ func stormLatency(ctx context.Context, b *bed, s settings) (report.Measurement, 
 		return m, err
 	}
 	m.Value, m.P50, m.P99, m.LateP99 = micros(r.P99)/1000, micros(r.P50), micros(r.P99), micros(r.LateP99)
-	if lost := r.Due - r.Received; lost > 0 {
-		m.Remark("lost %d of %d messages %v", lost, r.Due, r.Failed)
-	}
+	checkLost(&m, r)
 	return m, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
@@ -15,10 +14,10 @@ import (
 // StormOptions describe TLS clients that all connect at once, and stay connected.
 type StormOptions struct {
 	Options
-	Resume  bool          `json:"resume"`  // all have a session ticket
-	Timeout time.Duration `json:"timeout"` // of an attempt, from the dial to CONNACK
-	Pause   time.Duration `json:"pause"`   // before the next attempt
-	GiveUp  time.Duration `json:"give_up"` // no attempt begins after this time
+	Resume  bool          `json:"resume"`  // All clients have a session ticket.
+	Timeout time.Duration `json:"timeout"` // The maximum duration of an attempt, from the dial to CONNACK.
+	Pause   time.Duration `json:"pause"`   // The time between two attempts.
+	GiveUp  time.Duration `json:"give_up"` // No attempt begins after this time.
 }
 
 // StormResult has the results. Failed counts attempts.
@@ -59,12 +58,14 @@ func Storm(ctx context.Context, opts StormOptions) (*Clients, StormResult, error
 			}
 			mu.Lock()
 			all.conns, times = append(all.conns, c), append(times, time.Since(began))
+			if c.resumed {
+				result.Resumed++
+			}
 			mu.Unlock()
 			return
 		}
 	})
 	result.Outcome = Outcome{OK: len(all.conns), Failed: failed.byError()}
-	result.Resumed = len(slices.DeleteFunc(slices.Clone(all.conns), func(c *client) bool { return !c.resumed }))
 	if needed := (opts.Conns*99 + 99) / 100; len(times) >= needed {
 		result.P99 = times[needed-1]
 	}
