@@ -16,7 +16,7 @@ type providerSet struct {
 	pool  *balancer.Pool
 	hooks *hookTable
 	dials chan dialRequest // for [Upstream.Run]
-	pacer *beat.Pacer      // of [Upstream.tick]
+	pacer *beat.Pacer      // It decides when [Upstream.tick] runs.
 
 	endpoints   []balancer.Member
 	all         []*provider // in the order of endpoints

@@ -34,7 +34,7 @@ type SavedConn struct {
 	Saved    time.Time     // now, by the wall clock
 	Age      time.Duration // from its accept to Saved
 	Protocol Protocol
-	Peer     netip.AddrPort     // of the TCP connection
+	Peer     netip.AddrPort     // The remote address of the TCP connection.
 	Client   netip.AddrPort     // according to the PROXY header; zero without one
 	Reported *SavedReport       // nil for most
 	TLS      *SavedTLS          // nil without TLS

@@ -16,7 +16,7 @@ type Core int
 
 const (
 	AnyCore   Core = iota
-	FirstCore      // of those that this process may use
+	FirstCore      // The first of the cores that this process may use.
 	OtherCores
 )
 

@@ -19,7 +19,7 @@ type Record struct {
 	Time        time.Time // of the end; printed in its own time zone
 	SessionTime time.Duration
 	Listener    string
-	ID          uint64   // of the connection, within the listener
+	ID          uint64   // The number of the connection within its listener.
 	Details     *Details // nil unless the format needed them when the connection began
 
 	// Status is as in nginx: 200 served, 400 invalid data from the client, 403 not allowed, 500 a problem of this
