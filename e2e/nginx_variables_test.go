@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testneed"
@@ -52,6 +53,7 @@ func TestAnImportedLogFormatPrintsTheSameValuesAsNginx(t *testing.T) {
 
 	pki, dir := newAuthority(t), t.TempDir()
 	pair, leaf := pki.server(), issued("Gerät, 7")
+	leaf.NotAfter = time.Now().Add(36 * time.Hour) // Far from a whole number of days, so that both programs count the same days.
 	leaf.Client, leaf.DNSNames = true, nil
 	own, foreign := pki.issue("device", leaf), newAuthority(t).issue("device", leaf)
 	node, secure, passing := startBroker(t), deadAddress(t), deadAddress(t)
