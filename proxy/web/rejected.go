@@ -50,6 +50,12 @@ func (c *Conn) watchOutput(p []byte) {
 // frameHeader is the size of the header of an HTTP/2 frame (RFC 9113 section 4.1).
 const frameHeader = 9
 
+// The watcher reads only the beginning of a payload (RFC 9113 sections 6.4, 6.8 and 6.9).
+const (
+	numberSize     = 4              // An error code, a stream id and an increment of a window all have this size.
+	watchedPayload = 2 * numberSize // GOAWAY has its error code after a stream id.
+)
+
 // frameWatcher finds rejections among the HTTP/2 frames to a client: a status 400 or 431 that the handler has not sent, and errors
 // of streams and of the connection. Only one goroutine writes frames at a time.
 type frameWatcher struct {
@@ -57,6 +63,8 @@ type frameWatcher struct {
 	granted  func(n int)  // is told of each update of the connection's window
 	expected atomic.Int32 // responses of the handler with such a status that have not passed yet
 	fields   *hpack.Decoder
+
+	stopped bool // A write has failed, so it is no longer known where frames begin.
 
 	start []byte // of the current frame: its header, and the bytes up to an error code
 	left  int    // bytes of its payload that have not passed
@@ -88,7 +96,18 @@ func (w *frameWatcher) expect(status int) {
 	}
 }
 
+// stop is called after a failed or short write. net/http then drops or repeats the rest of a frame and continues to write, so that the
+// watcher would take the bytes of a body for frames. w may be nil.
+func (w *frameWatcher) stop() {
+	if w != nil {
+		w.stopped = true
+	}
+}
+
 func (w *frameWatcher) watch(p []byte) {
+	if w.stopped {
+		return
+	}
 	for len(p) > 0 {
 		if missing := frameHeader - len(w.start); missing > 0 {
 			n := min(missing, len(p))
@@ -102,7 +121,8 @@ func (w *frameWatcher) watch(p []byte) {
 		case http2.FrameHeaders, http2.FrameContinuation: // net/http sends them without padding and priority
 			w.fields.Write(p[:n])
 		case http2.FrameRSTStream, http2.FrameGoAway, http2.FrameWindowUpdate:
-			w.start = append(w.start, p[:min(n, 8)]...)
+			wanted := frameHeader + watchedPayload - len(w.start)
+			w.start = append(w.start, p[:min(n, wanted)]...)
 		}
 		if w.left, p = w.left-n, p[n:]; w.left == 0 {
 			w.frameEnded()
@@ -116,7 +136,7 @@ func (w *frameWatcher) frameEnded() {
 	w.start = w.start[:0]
 	switch kind {
 	case http2.FrameWindowUpdate:
-		if stream == 0 {
+		if stream == 0 && len(payload) >= numberSize {
 			w.granted(int(binary.BigEndian.Uint32(payload)))
 		}
 		return
@@ -126,9 +146,12 @@ func (w *frameWatcher) frameEnded() {
 		}
 		return
 	case http2.FrameGoAway:
-		payload = payload[4:] // the last stream
+		payload = payload[min(numberSize, len(payload)):] // the last stream
 	case http2.FrameRSTStream:
 	default:
+		return
+	}
+	if len(payload) < numberSize {
 		return
 	}
 	switch code := http2.ErrCode(binary.BigEndian.Uint32(payload)); code {

@@ -48,6 +48,9 @@ func (w *wire) Write(p []byte) (int, error) {
 	c.watchOutput(p)
 	w.Conn.SetWriteDeadline(time.Now().Add(c.idleTimeout))
 	n, err := w.Conn.Write(p)
+	if err != nil || n < len(p) {
+		c.frames.stop()
+	}
 	c.toClient.Add(uint64(n))
 	c.client.Counters.ToClient.Add(uint64(n))
 	c.touch()
