@@ -119,17 +119,16 @@ func (t *independentTLS) Read(p []byte) (int, error) {
 // open decrypts b. Another goroutine sends the replies, because a peer that sends may not read.
 func (t *independentTLS) open(b []byte) {
 	t.mu.Lock()
+	defer t.mu.Unlock()
 	t.opened, t.err = t.rec.Open(t.opened[:0], b, &t.work)
 	t.plain = t.opened
 	t.replies = append(t.replies, t.work.Reply...)
 	if len(t.replies) > maxReplies && t.err == nil {
 		t.err = errBacklog
 	}
-	start := len(t.replies) > 0 && !t.sender
-	t.sender = t.sender || start
-	t.mu.Unlock()
 	t.work.Reply = t.work.Reply[:0]
-	if start {
+	if len(t.replies) > 0 && !t.sender {
+		t.sender = true
 		go t.sendReplies()
 	}
 }
@@ -168,19 +167,24 @@ func (t *independentTLS) Write(p []byte) (n int, err error) {
 
 // send sends the replies, and what seal appends to them. The caller holds t.writing.
 func (t *independentTLS) send(seal func([]byte) []byte) error {
+	records, err := t.takeRecords(seal)
+	if err != nil || len(records) == 0 {
+		return err
+	}
+	_, err = t.Conn.Write(records)
+	return err
+}
+
+// takeRecords returns the replies, and what seal appends to them.
+func (t *independentTLS) takeRecords(seal func([]byte) []byte) ([]byte, error) {
 	t.mu.Lock()
+	defer t.mu.Unlock()
 	if t.released {
-		t.mu.Unlock()
-		return net.ErrClosed
+		return nil, net.ErrClosed
 	}
 	records := seal(t.replies)
 	t.replies = nil
-	t.mu.Unlock()
-	if len(records) == 0 {
-		return nil
-	}
-	_, err := t.Conn.Write(records)
-	return err
+	return records, nil
 }
 
 // CloseWrite sends close_notify and FIN.
@@ -194,11 +198,12 @@ func (t *independentTLS) CloseWrite() error {
 }
 
 // Close sends close_notify, unless a write is under way.
-func (t *independentTLS) Close() error {
+func (t *independentTLS) Close() (err error) {
+	defer func() { err = t.Conn.Close() }() // also if the records have run into a bug
 	if t.writing.TryLock() {
 		defer t.writing.Unlock()
 		t.Conn.SetWriteDeadline(time.Now().Add(closeNotifyTimeout))
 		t.send(t.rec.CloseNotify)
 	}
-	return t.Conn.Close()
+	return nil
 }
