@@ -223,7 +223,7 @@ func (e *edge) end() {
 		e.t.Errorf("mqedge left %v in $TMPDIR (%v)", left, err)
 	}
 	log := e.stderr.String()
-	for _, bad := range []string{"DATA RACE", "panic:", "fatal error:", "goroutine 1 ["} {
+	for _, bad := range []string{"DATA RACE", "panic:", "recovered from a panic", "fatal error:", "goroutine 1 ["} {
 		if strings.Contains(log, bad) {
 			e.t.Errorf("%q on standard error", bad)
 		}

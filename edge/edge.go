@@ -25,6 +25,7 @@ import (
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/filecache"
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -57,6 +58,8 @@ type Options struct {
 	// in files. The listener has a tls section all the same.
 	Certificates map[string][]certs.KeyPair
 
+	// RecoverPanics lets a bug in the code of one connection close only that connection. Without it, as in tests, the process ends.
+	RecoverPanics bool
 	// Predecessor is the process that this one takes the place of, nil if there is none.
 	Predecessor *upgrade.Predecessor
 	// Sockets were passed by systemd, with its names for them: one with the address or the name of a listener is used by it,
@@ -77,6 +80,7 @@ type Edge struct {
 	started    time.Time
 	registry   *prometheus.Registry
 	stalls     atomic.Uint64
+	guard      *panics.Guard  // nil without Options.RecoverPanics
 	components *component.Set // Only its methods for residents may be called directly. The others need a turn from life.
 	life       *lifecycle
 	reloader   *reloader
@@ -94,6 +98,9 @@ func New(o Options) *Edge {
 	e.readiness = newReadiness(&e.current, e.accepting, o.Predecessor != nil)
 	e.journal = journal.New(o.LogOutput)
 	e.log = e.journal.Logger()
+	if o.RecoverPanics {
+		e.guard = panics.NewGuard(e.log)
+	}
 	e.records = records.New(ownerWithoutGossip())
 	e.cluster = cluster.New(cluster.Options{Log: e.log, Answers: &e.answers})
 	e.maintenance = maintenance.New(maintenance.Options{
@@ -119,7 +126,7 @@ func (e *Edge) Log() *slog.Logger { return e.log }
 // If another mqedge drains and has the same addresses, Start waits until some of the listeners' are free. The edge claims the others later.
 func (e *Edge) Start() error {
 	var err error
-	if e.relay, err = relay.New(relay.RelayOptions{Loops: e.options.Loops, OnStall: e.loopStalled}); err != nil {
+	if e.relay, err = relay.New(relay.RelayOptions{Loops: e.options.Loops, OnStall: e.loopStalled, Guard: e.guard}); err != nil {
 		return err
 	}
 	e.names = dial.NewNames(e.nameResolved)

@@ -30,6 +30,9 @@ func (e *Edge) registerMetrics() {
 	stalls := prometheus.NewCounterFunc(prometheus.CounterOpts{
 		Name: "mqedge_relay_stalls_total", Help: "Times that one iteration of an event loop took more than a second.",
 	}, func() float64 { return float64(e.stalls.Load()) })
+	recovered := prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "mqedge_recovered_panics_total", Help: "Panics that have closed one connection instead of ending the process. Each is a bug.",
+	}, func() float64 { return float64(e.guard.History().Count) })
 	info := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "mqedge_build_info", Help: "Always 1; the version is a label.", ConstLabels: prometheus.Labels{"version": e.options.Version},
 	})
@@ -48,7 +51,7 @@ func (e *Edge) registerMetrics() {
 	e.registry = prometheus.NewRegistry()
 	e.registry.MustRegister(
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		info, readiness, e.reloader.metrics.results, e.reloader.metrics.lastSuccess, e.upgrades, e.problems, stalls, reconnecting, journal.NewCollector(e.journal),
+		info, readiness, e.reloader.metrics.results, e.reloader.metrics.lastSuccess, e.upgrades, e.problems, stalls, recovered, reconnecting, journal.NewCollector(e.journal),
 		e.proxyMetrics, accesslog.NewCollector(now.accessLog), ports.NewCollector(now.ports), certs.NewCollector(now.certificates), acme.NewCollector(now.automatic),
 		balancer.NewCollector(now.pools), exhook.NewCollector(now.calls), endpoints.NewCollector(now.checks), delivery.NewCollector(now.deliveryChecks),
 		gossip.NewCollector(now.node, slices.Concat(maintenance.Kinds(), cluster.Kinds(), []string{hookgate.Kind})...), announce.NewCollector(now.announcer), e.cluster, e.maintenance,

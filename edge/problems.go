@@ -31,7 +31,7 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 	f := problems.Facts{
 		Status:   admin.StatusOf(s),
 		Reported: slices.Concat(s.failures(), s.expiries(now), g.addressesInUse()),
-		Stopping: e.life.draining.Load(), Stalls: e.stalls.Load(), LostLogLines: e.journal.Lost(),
+		Stopping: e.life.draining.Load(), Stalls: e.stalls.Load(), Panics: e.guard.History(), LostLogLines: e.journal.Lost(),
 		Logins: make(map[string]logins.Sample), Ports: e.current.ports(),
 	}
 	if r := f.FailedReload; r != nil {

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"bytes"
-	"context"
 	"encoding/gob"
 	"net"
 	"testing"
@@ -16,15 +15,7 @@ import (
 // newProcess is a rig with a relay of its own, as the next process has one.
 func newProcess(t testing.TB, s *Settings, endpoints ...string) *rig {
 	t.Helper()
-	own, err := relay.New(relay.RelayOptions{Loops: 2})
-	must.Succeed(t, err)
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() { defer close(ended); own.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		<-ended
-	})
+	own := runRelay(t, relay.RelayOptions{Loops: 2})
 	copied := *s
 	copied.Route.Upstream = nil
 	r := prepareRigOn(t, own, "127.0.0.1:0", &copied, endpoints...)

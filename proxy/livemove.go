@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqedge/mqedge/proxy/livemove"
 	"github.com/mqedge/mqedge/proxy/reach"
+	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 	"github.com/mqedge/mqedge/proxy/takeover"
@@ -40,11 +41,15 @@ func (c *conn) obstacle() string {
 // Move implements [served.Conn].
 func (c *conn) Move(why string, done func(served.MoveResult)) {
 	m, obstacle := c.beginMove(why, done)
-	if m == nil {
+	switch {
+	case m != nil:
+		go m.Run()
+	case obstacle == served.InternalError:
+		c.closeNow(reason.InternalError)
+		done(served.MoveResult{Outcome: served.Ended, Reason: obstacle})
+	default:
 		done(served.MoveResult{Reason: obstacle})
-		return
 	}
-	go m.Run()
 }
 
 // beginMove returns the attempt, or nil and why there is none.

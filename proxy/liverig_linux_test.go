@@ -79,6 +79,13 @@ type node struct {
 }
 
 func newLiveRig(t *testing.T, tr liveTransport) *liveRig {
+	l := prepareLiveRig(t, tr)
+	l.use(newRig(t, l.settings, l.addrs...))
+	return l
+}
+
+// prepareLiveRig starts the nodes. The caller passes a listener for them to use.
+func prepareLiveRig(t *testing.T, tr liveTransport) *liveRig {
 	l := &liveRig{liveTransport: tr, t: t, settings: settings(MQTT), connected: make(chan *net.TCPConn, 4), results: make(chan served.MoveResult, 1)}
 	s := l.settings
 	s.Route.MoveLive, s.Route.Dialer.Proxy, s.Route.Dialer.Sources = true, 2, sourcesOf(100, "127.0.0.1")
@@ -96,7 +103,6 @@ func newLiveRig(t *testing.T, tr liveTransport) *liveRig {
 			<-t.Context().Done()
 		}).addr)
 	}
-	l.use(newRig(t, s, l.addrs...))
 	return l
 }
 

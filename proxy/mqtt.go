@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"net"
 	"net/netip"
 	"time"
 
@@ -64,7 +63,7 @@ func (h *mqttHandler) serve(s *setup) error {
 	l.Connect, l.Level, l.Client = h.first, s.client.connect.level, &h.waiting
 	l.Buffer, l.MaxResponse = h.connackBuffer[:], s.settings.MaxConnectSize
 	h.waiting.timeout, h.waiting.maxAuth = l.Timeout, l.MaxResponse
-	upstream, response, err := s.reach()
+	response, err := s.reach()
 	if err != nil {
 		return err
 	}
@@ -72,16 +71,15 @@ func (h *mqttHandler) serve(s *setup) error {
 	s.client.applyConnack(&response)
 	s.session = s.client.sessionIn(&response)
 	s.publish()
-	packets, err := h.sendConnack(s, upstream, response.Bytes)
+	packets, err := h.sendConnack(s, response.Bytes)
 	if err != nil {
-		s.giveUp(upstream)
 		return err
 	}
 	o := relay.Options{Idle: s.settings.IdleTimeout, Linger: mqttLinger, Follow: livemove.Translating(packets, h.translator)}
 	if s.client.keepAlive > 0 {
 		o.Idle, o.IdleClient = s.settings.keepAliveTimeout(s.client.keepAlive), true
 	}
-	return s.relay(upstream, o)
+	return s.relay(o)
 }
 
 // answer returns a CONNACK (MQTT 5.0 section 3.2.2.2), the endpoint's own if there is one.
@@ -170,7 +168,7 @@ func (h *mqttHandler) followResponse(s *setup, r *reach.Response) {
 
 // sendConnack forwards what the client has sent after CONNECT, and then the endpoint's response. It returns the follower of all
 // further packets.
-func (h *mqttHandler) sendConnack(s *setup, upstream net.Conn, response []byte) (livemove.Packets, error) {
+func (h *mqttHandler) sendConnack(s *setup, response []byte) (livemove.Packets, error) {
 	if s.pending.Canceled() {
 		return nil, &refusal{status: 503}
 	}
@@ -184,7 +182,7 @@ func (h *mqttHandler) sendConnack(s *setup, upstream net.Conn, response []byte) 
 	l.bytes.MessagesToClient.Add(uint64(out))
 	if s.client.connackCode <= 0 {
 		var sent int
-		forwarded, sent = h.waiting.forward(upstream, packets, h.translator, s.pending.Canceled)
+		forwarded, sent = h.waiting.forward(s.upstream, packets, h.translator, s.pending.Canceled)
 		s.endpoint.sent += uint32(sent)
 	}
 	if h.translator != nil {

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"errors"
-	"net"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -13,23 +12,24 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-// reach runs the login that decide has prepared. After it the setup must call relay or giveUp, unless there is an error.
-func (s *setup) reach() (upstream net.Conn, response reach.Response, err error) {
+// reach runs the login that decide has prepared. Unless there is an error, s.upstream is connected afterwards.
+func (s *setup) reach() (response reach.Response, err error) {
 	l := &s.login
 	if l.Header, err = l.Dialer.AppendHeader(s.stream.scratch[:0], &s.decision.Client); err != nil {
-		return nil, response, &refusal{reason: reason.BadRequest, status: 400, err: err}
+		return response, &refusal{reason: reason.BadRequest, status: 400, err: err}
 	}
 	e, response, err := l.Run()
+	s.upstream = e.Conn
 	s.endpoint = linkTo(&e, l.Failed())
 	s.keepUpstreamTimes(&response)
 	if err == nil {
-		return e.Conn, response, nil
+		return response, nil
 	}
 	r := notReached(err)
 	if r.reason == reason.NoEndpoint || r.reason == reason.UpstreamFailed || r.reason == reason.UpstreamDeclined {
 		s.conn.reportArrival(s.decision.Upstream().Name, balancer.Lease{}, served.Untold)
 	}
-	return nil, response, r
+	return response, r
 }
 
 // notReached returns the refusal for an error of [reach.Login.Run].
@@ -49,9 +49,9 @@ func notReached(err error) *refusal {
 	return &refusal{reason: reason.UpstreamFailed, status: 502, err: err}
 }
 
-// relay gives both connections to the relay. After an error the endpoint has been given up.
-func (s *setup) relay(upstream net.Conn, o relay.Options) error {
-	client := s.stream.conn
+// relay gives both connections to the relay.
+func (s *setup) relay(o relay.Options) error {
+	client, upstream := s.stream.conn, s.upstream
 	o.Counters = &s.listener.bytes
 	err := s.serve(func() (relay.Pair, error) {
 		client.SetDeadline(time.Time{})
@@ -59,15 +59,17 @@ func (s *setup) relay(upstream net.Conn, o relay.Options) error {
 		return s.listener.relay.Add(client, upstream, o, s.conn.done)
 	})
 	if err != nil {
-		s.giveUp(upstream)
 		return err
 	}
 	s.conn.reportArrival(s.endpoint.lease.Upstream(), s.endpoint.lease, s.session)
 	return nil
 }
 
-// giveUp releases an endpoint that has accepted a client which is not served after all.
-func (s *setup) giveUp(upstream net.Conn) {
-	upstream.Close()
+// releaseEndpoint ends the connection to the endpoint, if one has accepted a client that is not served after all.
+func (s *setup) releaseEndpoint() {
+	if s.upstream == nil {
+		return
+	}
+	s.upstream.Close()
 	s.endpoint.release(balancer.Broken)
 }

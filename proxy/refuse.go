@@ -65,6 +65,7 @@ func (s *setup) sendRefusal(answer []byte) {
 
 // refuse closes a connection that is not served. The client is told why, if its protocol can do that.
 func (s *setup) refuse(err error) {
+	s.releaseEndpoint()
 	closing, aborted := s.pending.state()
 	r := &refusal{reason: reason.ClientGone, status: 400, err: err}
 	errors.As(err, &r)
@@ -74,10 +75,12 @@ func (s *setup) refuse(err error) {
 	if closing != "" { // the error is only a consequence
 		r = &refusal{reason: closing, status: 503}
 	}
-	if !aborted {
-		s.sendRefusal(s.handler.answer(s, r))
-	}
-	s.stream.closeWrite()
+	s.guarded(func() {
+		if !aborted {
+			s.sendRefusal(s.handler.answer(s, r))
+		}
+		s.stream.closeWrite()
+	})
 	s.stream.tcp.Close()
 	l := s.listener
 	if s.stream.tcp.Admission() == budget.OnlyToAnswer {
@@ -99,7 +102,9 @@ func (s *setup) refuse(err error) {
 	}
 	l.log.Debug("refused", "client", s.client.from(), "peer", s.client.peer(), "reason", r.reason, "error", r.err)
 	s.publish()
-	s.conn.refused(accesslog.Record{Status: r.status, Reason: r.reason, Error: s.remember(r)})
+	record := accesslog.Record{Status: r.status, Reason: r.reason}
+	s.guarded(func() { record.Error = s.remember(r) })
+	s.conn.refused(record)
 }
 
 // remember keeps why a connection was refused, and returns it as text.

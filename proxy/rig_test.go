@@ -99,6 +99,21 @@ func prepareRigOn(t testing.TB, carrier *relay.Relay, bind string, s *Settings, 
 	return r
 }
 
+// runRelay returns a relay that runs until the test ends.
+func runRelay(t testing.TB, o relay.RelayOptions) *relay.Relay {
+	t.Helper()
+	r, err := relay.New(o)
+	must.Succeed(t, err)
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() { defer close(ended); r.Run(ctx) }()
+	t.Cleanup(func() {
+		cancel()
+		<-ended
+	})
+	return r
+}
+
 func (r *rig) serve() {
 	go func() { defer close(r.served); r.socket.Serve() }()
 }

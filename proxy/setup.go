@@ -1,8 +1,10 @@
 package proxy
 
 import (
+	"net"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/reach"
@@ -28,6 +30,7 @@ type setup struct {
 	peer     access.Peer
 	decision access.Decision[Route]
 	login    reach.Login
+	upstream net.Conn // To the endpoint that has accepted the client; nil until one has.
 	session  served.Session
 
 	// These have the same meaning in conn, and publish copies them there.
@@ -79,14 +82,37 @@ func newSetup(l *Listener, tcp *relay.Conn) *setup {
 
 // run returns when the connection is served or refused.
 func (s *setup) run() {
-	if err := s.steps(); err != nil {
+	var err error
+	returned := s.guarded(func() {
+		if err = s.steps(); err == nil {
+			s.noteRelayed()
+		}
+	})
+	switch {
+	case !returned:
+		s.endAfterPanic()
+	case err != nil:
 		s.refuse(err)
-	} else {
-		s.noteRelayed()
 	}
 	pool := &s.listener.setups
 	*s = setup{}
 	pool.Put(s)
+}
+
+// guarded calls f, and reports whether it has returned without a panic.
+func (s *setup) guarded(f func()) bool {
+	return s.listener.relay.Guard().Run("the setup of a connection", f)
+}
+
+// endAfterPanic closes the connection, at whichever step it was.
+func (s *setup) endAfterPanic() {
+	if s.conn.isServed() {
+		s.conn.closeNow(reason.InternalError)
+		return
+	}
+	s.stream.awaited.end()
+	s.login.Abandon()
+	s.refuse(&refusal{reason: reason.InternalError, status: 500, err: panics.ErrRecovered})
 }
 
 // steps are the same for every protocol.

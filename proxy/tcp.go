@@ -49,9 +49,8 @@ func (tcpHandler) serve(s *setup) error {
 	if err := s.decide(&access.Request{}); err != nil {
 		return err
 	}
-	upstream, _, err := s.reach()
-	if err != nil {
+	if _, err := s.reach(); err != nil {
 		return err
 	}
-	return s.relay(upstream, relay.Options{Idle: s.settings.IdleTimeout})
+	return s.relay(relay.Options{Idle: s.settings.IdleTimeout})
 }

@@ -72,7 +72,7 @@ func run(file string, isDefault bool) error {
 	upgrades := make(upgradeRequests)
 	e := edge.New(edge.Options{
 		Version: version(), Loops: eventLoops(), PaceGC: os.Getenv("GOGC") == "",
-		WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
+		RecoverPanics: true, WatchMemory: true, LimitMemory: os.Getenv("GOMEMLIMIT") == "",
 		ConfigFile:  file,
 		Predecessor: predecessor, Sockets: sockets, Holder: holder, Upgrade: upgrades.ask,
 		Stop: sync.OnceFunc(func() { signals <- syscall.SIGTERM }), // a second signal would end it at once

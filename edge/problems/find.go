@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy/logins"
 	"github.com/mqedge/mqedge/proxy/ports"
@@ -23,7 +24,8 @@ type Facts struct {
 	Logins       map[string]logins.Sample // By listener.
 	Ports        map[string]*ports.Set    // By upstream.
 	Stalls       uint64                   // Of the event loops, in total.
-	LostLogLines uint64                   // Of the program's log, in total.
+	Panics       panics.History
+	LostLogLines uint64 // Of the program's log, in total.
 }
 
 // finder collects the problems of one moment.

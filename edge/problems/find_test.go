@@ -15,6 +15,7 @@ import (
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/logins"
 )
@@ -70,6 +71,8 @@ func TestEachStateHasItsKindOrNone(t *testing.T) {
 		"stopping":                            {func(p parts) { p.Ready, p.Stopping = false, true }, "stopping", false},
 		"one stall":                           {func(p parts) { p.Stalls = 1 }, "", false},
 		"stalls":                              {func(p parts) { p.Stalls = 3 }, "relay_stalled", true},
+		"a recovered panic":                   {func(p parts) { p.Panics = panics.History{Count: 1, Latest: time.Now()} }, "internal_error", false},
+		"a panic an hour ago":                 {func(p parts) { p.Panics = panics.History{Count: 1, Latest: time.Now().Add(-time.Hour)} }, "", false},
 		"lost log lines":                      {func(p parts) { p.LostLogLines = 1 }, "log_failing", true},
 		"a failed upgrade":                    {func(p parts) { p.Upgrade = &upgrade.Report{State: upgrade.Failed, At: time.Now()} }, "upgrade_failed", false},
 		"a member that has left":              {func(p parts) { p.Members = []gossip.Member{{Left: true}} }, "", false},

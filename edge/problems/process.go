@@ -12,6 +12,8 @@ import (
 const (
 	// failedUpgradeFor is how long a failed upgrade is a problem, unless another one is started.
 	failedUpgradeFor = time.Hour
+	// panicFor is how long a recovered panic is a problem. It is over at once, but somebody has to see it.
+	panicFor = time.Hour
 	// minStalls leaves out a single pause of the host, which is only logged.
 	minStalls = 3
 )
@@ -29,6 +31,10 @@ func (f *finder) process() {
 	}
 	if n := f.trends.increase("edge", "stalls", f.Stalls); n >= minStalls {
 		f.add(problem.RelayStalled, "edge", "event loops were blocked %d times for more than a second, and relayed nothing meanwhile", n)
+	}
+	if p := f.Panics; p.Count > 0 && f.now.Sub(p.Latest) < panicFor {
+		f.add(problem.InternalError, "edge", "mqedge has run into a bug and closed the connection, %s so far; the latest was in %s: %s",
+			numtext.Count(int(p.Count), "time"), p.Place, p.Value)
 	}
 	if n := f.trends.increase("edge", "log", f.LostLogLines); n > 0 {
 		f.add(problem.LogFailing, "edge log", "the log has lost %s, because its reader is too slow", numtext.Count(int(n), "line"))

@@ -56,6 +56,7 @@ const (
 	AddressInUse  Kind = "address_in_use"
 	AtLimit       Kind = "at_limit"
 	NearLimit     Kind = "near_limit"
+	InternalError Kind = "internal_error"
 	RelayStalled  Kind = "relay_stalled"
 	ReloadFailed  Kind = "reload_failed"
 	UpgradeFailed Kind = "upgrade_failed"
@@ -109,6 +110,7 @@ var kinds = map[Kind]struct {
 	AddressInUse:  {Critical, brief, "stop that process, or change the address"},
 	AtLimit:       {Critical, brief, "raise the limit, or add an edge"},
 	NearLimit:     {Warning, brief, "raise the limit, or add an edge"},
+	InternalError: {Warning, 0, "please report it, with the stack from the log"},
 	RelayStalled:  {Warning, 0, "check the host's CPU load and the CPU quota of the process"},
 	ReloadFailed:  {Warning, 0, "correct the file and reload, since a restart would probably fail too; a postponed reload needs memory instead"},
 	UpgradeFailed: {Warning, 0, "remove the cause and upgrade again; a restart may fail in the same way"},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
@@ -37,6 +38,9 @@ type driver struct {
 	rescue   chan struct{} // Closed when the search is to publish the will.
 	rescuing bool
 
+	searchEnded bool // No login is outstanding, and none will begin.
+	abandoned   bool // There was a panic, so the state machine, the follower and the translator are not used any more.
+
 	legs   [3]*leg // by takeover.Peer
 	server *leg    // the endpoint that serves the client
 	result served.MoveResult
@@ -55,9 +59,9 @@ func startDriver(m *Move, detached *relay.Detached) *driver {
 		d.legs[peer] = d.newLeg(takeover.Peer(peer))
 	}
 	d.server = d.legs[takeover.Old]
-	d.group = m.options.Relay.NewGroup(relay.GroupOptions{Loop: detached.Saved.Loop, Turn: d.step, Tick: func() {}})
+	d.group = m.options.Relay.NewGroup(relay.GroupOptions{Loop: detached.Saved.Loop, Turn: func() { d.guard(d.step) }, Tick: func() {}})
 	d.saved = detached.Split(d.group, d.legs[takeover.Client].begin, d.server.begin)
-	d.group.Do(func() { d.enter(aligning) })
+	d.do(func() { d.enter(aligning) })
 	return d
 }
 
@@ -67,9 +71,38 @@ func (d *driver) add(e *reach.Endpoint) error {
 		l := d.legs[takeover.New]
 		l.endpoint, l.sent = *e, uint64(e.Sent)
 		l.Receive(e.Unread)
-		d.machine.Accepted()
+		if !d.abandoned {
+			d.guard(d.machine.Accepted)
+		}
 		return l.begin(s)
 	})
+}
+
+// do runs f as an event of the group, unless the move has been abandoned by then. It may be called from outside the group.
+func (d *driver) do(f func()) {
+	d.group.Do(func() {
+		if !d.abandoned {
+			d.guard(f)
+		}
+	})
+}
+
+// guard calls f, and abandons the move if that panics.
+func (d *driver) guard(f func()) {
+	if !d.guarded(f) {
+		d.abandon()
+	}
+}
+
+// abandon ends the connection after a panic.
+func (d *driver) abandon() {
+	if d.stage == over {
+		return
+	}
+	d.abandoned = true
+	d.end = relay.Result{Reason: relay.InternalError, Err: panics.ErrRecovered}
+	d.result = served.MoveResult{Reason: served.InternalError}
+	d.closeAll()
 }
 
 // giveUp is called when no endpoint has taken the client.
@@ -84,8 +117,9 @@ func (d *driver) giveUp(why string) {
 
 // stop ends a move that has not finished by itself. No login is outstanding.
 func (d *driver) stop() {
+	d.searchEnded = true
 	if d.stage == moving {
-		d.machine.End()
+		d.guard(d.machine.End)
 	}
 	d.deadline = time.Time{}
 }
@@ -272,6 +306,9 @@ func (d *driver) closeAll() {
 // awaitEnd calls Done when the relay has closed the client and its endpoint, which takes a limited time.
 func (d *driver) awaitEnd() {
 	if !d.legs[takeover.Client].gone || !d.server.gone {
+		return
+	}
+	if d.abandoned && !d.searchEnded { // The state machine would have waited for that.
 		return
 	}
 	s := d.counts()

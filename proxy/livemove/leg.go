@@ -58,7 +58,8 @@ func (l *leg) Receive(b []byte) {
 		return
 	}
 	var err error
-	if l.received, err = t.FromClient(l.received, b); err != nil && !l.closed {
+	l.driver.guard(func() { l.received, err = t.FromClient(l.received, b) })
+	if err != nil && !l.closed {
 		l.err = err
 		l.close()
 	}

@@ -29,6 +29,9 @@ const (
 	minCloseWait = 500 * time.Millisecond
 )
 
+// inMove says in the log where a move has panicked.
+const inMove = "a live move"
+
 // cost is what a move is charged. A new connection has three descriptors for a moment. The buffers of streams are charged as they grow.
 func cost() budget.Amount { return budget.Amount{Memory: 64 << 10, Files: 3} }
 
@@ -82,8 +85,16 @@ type closing struct {
 	final []byte
 }
 
-// New returns a move whose Run must be called, or nil and the reason why the client stays.
-func New(o Options) (*Move, string) {
+// New returns a move whose Run must be called, or nil and the reason why there is none. For [served.InternalError] the caller closes the
+// connection.
+func New(o Options) (m *Move, obstacle string) {
+	if !o.Relay.Guard().Run(inMove, func() { m, obstacle = prepare(o) }) {
+		return nil, served.InternalError
+	}
+	return m, obstacle
+}
+
+func prepare(o Options) (*Move, string) {
 	_, follower := Unwrap(relay.FollowerOf(o.Pair))
 	if follower == nil {
 		return nil, served.NotEnabled
@@ -111,6 +122,15 @@ func New(o Options) (*Move, string) {
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	return m, ""
+}
+
+// guarded calls f, and reports whether it has returned. After a panic the connection is closed, as soon as the move lets go of it.
+func (m *Move) guarded(f func()) bool {
+	if m.options.Relay.Guard().Run(inMove, f) {
+		return true
+	}
+	m.Close(relay.InternalError)
+	return false
 }
 
 // Run blocks until the move has finished.

@@ -24,22 +24,40 @@ type search struct {
 }
 
 func (s *search) run() {
-	next, response, err := s.options.Login.Run()
+	var next reach.Endpoint
+	var response reach.Response
+	var err error
+	if !s.guarded(func() { next, response, err = s.options.Login.Run() }) {
+		s.endAfterPanic()
+		return
+	}
 	d := s.driver
 	if d == nil {
 		s.finish(served.MoveResult{Reason: s.reasonFor(err)}, s.pair, 0)
 		return
 	}
 	if err != nil {
-		d.group.Do(func() { d.giveUp(s.reasonFor(err)) })
+		d.do(func() { d.giveUp(s.reasonFor(err)) })
 	} else {
 		s.handOver(&next, &response)
 	}
 	select {
 	case <-d.rescue:
-		s.options.Login.PublishWill(s.options.From, s.options.Resumes)
+		s.guarded(func() { s.options.Login.PublishWill(s.options.From, s.options.Resumes) })
 	case <-s.ctx.Done():
 	}
+	d.group.Do(d.stop)
+}
+
+// endAfterPanic releases what the login holds, and ends the move.
+func (s *search) endAfterPanic() {
+	s.options.Login.Abandon()
+	d := s.driver
+	if d == nil {
+		s.finish(served.MoveResult{Outcome: served.Ended, Reason: served.InternalError}, s.pair, 0)
+		return
+	}
+	d.do(d.abandon)
 	d.group.Do(d.stop)
 }
 
@@ -55,7 +73,7 @@ func (s *search) handOver(next *reach.Endpoint, r *reach.Response) {
 	if r.ReasonCode == 0 {
 		s.Failed(takeover.TimedOut, "", false)
 	}
-	d.group.Do(func() { d.giveUp(takeover.Refused.String()) })
+	d.do(func() { d.giveUp(takeover.Refused.String()) })
 }
 
 // reasonFor returns why the client stays after a search that has ended with err.
@@ -102,7 +120,7 @@ func (s *search) Hold() bool {
 		return false
 	}
 	ready := make(chan string, 1)
-	d.group.Do(func() { d.ready = ready })
+	d.do(func() { d.ready = ready })
 	select {
 	case s.obstacle = <-ready:
 	case <-s.ctx.Done():
@@ -112,7 +130,7 @@ func (s *search) Hold() bool {
 
 func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
 	d := s.driver
-	d.group.Do(func() {
+	d.do(func() {
 		if d.machine.Failed(why); why == takeover.SessionMissing && !d.result.LeftEmpty {
 			d.result.Endpoint, d.result.LeftEmpty = addr, leftEmpty
 		}

@@ -128,7 +128,10 @@ func (a *attempt) abandon(err error) {
 	a.conn.Reset()
 }
 
+// commit passes the connection and the lease on to the owner of the result.
 func (a *attempt) commit() Endpoint {
 	conn, source := a.conn.Commit()
-	return Endpoint{Conn: conn, Lease: a.lease, Source: source, ConnectTime: a.took, Sent: a.sent, Unread: a.unread}
+	e := Endpoint{Conn: conn, Lease: a.lease, Source: source, ConnectTime: a.took, Sent: a.sent, Unread: a.unread}
+	*a = attempt{}
+	return e
 }

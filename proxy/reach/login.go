@@ -106,6 +106,18 @@ func (l *Login) Run() (Endpoint, Response, error) {
 	return e, r, err
 }
 
+// Abandon releases what Run still holds after it has panicked, without a verdict on any endpoint. After a Run that has returned it does nothing.
+func (l *Login) Abandon() {
+	a := &l.current
+	if a.conn.Conn != nil {
+		a.conn.Reset()
+	}
+	a.lease.Done(balancer.Broken)
+	for i := range l.suspects {
+		l.suspects[i].lease.Done(balancer.Broken)
+	}
+}
+
 // Failed returns the attempts of Run that have failed.
 func (l *Login) Failed() []accesslog.Attempt { return l.failed }
 
@@ -142,6 +154,7 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 		l.Search.Failed(&lease, err)
 		if len(l.Connect) > 0 && mayBeClientFault(err) {
 			l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.refusedClient(), err: err, waited: lasted - a.took - a.held})
+			a.lease = balancer.Lease{}
 		} else {
 			a.lease.DoneError(outcomeOf(err), err)
 		}

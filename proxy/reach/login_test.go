@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"slices"
 	"syscall"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -151,5 +153,27 @@ func TestACanceledLoginTriesNoEndpoint(t *testing.T) {
 	l.Caller = &caller{canceled: true}
 	if _, _, err := l.Run(); err != ErrCanceled || pool.Status().Endpoints[0].ConnectsTotal != 0 {
 		t.Errorf("got %v and %+v", err, pool.Status().Endpoints)
+	}
+}
+
+// faultyClient panics when an endpoint wants to authenticate it.
+type faultyClient struct{ caller }
+
+func (*faultyClient) Authenticate(io.ReadWriter, []byte) error { panic("planted") }
+
+func TestALoginThatHasPanickedIsAbandonedWithoutBlame(t *testing.T) {
+	auth := []byte{0xf0, 0}
+	l, pool, ended := newLogin(t, []byte{0x20, 3, 0, mqtt.ServerUnavailable, 0}, auth)
+	l.Client, l.Level = new(faultyClient), mqtt.Level5
+	if panics.NewGuard(slog.New(slog.DiscardHandler)).Run("a test", func() { l.Run() }) {
+		t.Fatal("the login has returned")
+	}
+	l.Abandon()
+	<-ended
+	<-ended
+	for _, e := range pool.Status().Endpoints {
+		if e.Connections != 0 || e.FailuresTotal != 0 {
+			t.Errorf("an endpoint is left with %+v", e)
+		}
 	}
 }

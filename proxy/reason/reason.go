@@ -34,6 +34,7 @@ const (
 	UpstreamFailed   = "upstream_failed"   // none of those tried accepted the connection
 	UpstreamDeclined = "upstream_declined" // the client got the CONNACK with which an endpoint refused it
 	LocalLimit       = "local_limit"       // this process or host is out of files or source ports, or has no usable source address
+	InternalError    = "internal_error"    // a bug of mqedge; a connection can also end for it after it was served
 )
 
 // Reasons for which a connection or a request ends after it was served. Package relay has those of relayed connections.
@@ -58,7 +59,7 @@ const (
 func ForOperators(reason string) bool {
 	switch reason {
 	case ProxyTimeout, ProxyInvalid, ProxyUntrusted,
-		MaxConnections, NoEndpoint, UpstreamFailed, UpstreamDeclined, LocalLimit:
+		MaxConnections, NoEndpoint, UpstreamFailed, UpstreamDeclined, LocalLimit, InternalError:
 		return true
 	}
 	return false

@@ -108,6 +108,8 @@ func Explain(why string, err error, f Facts) Explanation {
 		return explainGone(f.Progress, text)
 	case reason.NoRoute:
 		return Explanation{"the client matches no route, or matches a route that refuses it", remedyNoRoute}
+	case reason.InternalError:
+		return Explanation{"mqedge ran into a bug while it served this client", "please report it, with the stack from mqedge's log"}
 	case reason.Shutdown:
 		return Explanation{"this mqedge was stopping", "the client can connect again"}
 	case reason.Kicked:

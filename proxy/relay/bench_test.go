@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"strings"
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -63,7 +65,7 @@ func roundTrips(b *testing.B, loops, size int, followed bool) {
 	<-stopped
 }
 
-// BenchmarkShow is what a follower adds to that for each message.
+// BenchmarkShow is what a follower adds to that for each message, without and with the guard against its panics.
 func BenchmarkShow(b *testing.B) {
 	for _, size := range []int{64, 256} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
@@ -73,6 +75,16 @@ func BenchmarkShow(b *testing.B) {
 			for b.Loop() {
 				show(f, nil, client, message)
 				show(f, nil, upstream, message)
+			}
+		})
+		b.Run(fmt.Sprint(size, " guarded"), func(b *testing.B) {
+			message := []byte(publish(0, strings.Repeat("x", size)))
+			var f Follower = new(mqtt.Follower)
+			guard := panics.NewGuard(slog.Default())
+			b.ReportAllocs()
+			for b.Loop() {
+				guard.Run(inFollower, func() { show(f, nil, client, message) })
+				guard.Run(inFollower, func() { show(f, nil, upstream, message) })
 			}
 		})
 	}

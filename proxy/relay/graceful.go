@@ -39,6 +39,9 @@ type Follower interface {
 	QoS2Open() bool
 }
 
+// inFollower says in the log where a follower or a rewriter has panicked.
+const inFollower = "following or translating the packets of a connection"
+
 // gracefulClose is a graceful close that waits for its moment.
 type gracefulClose struct {
 	final        []byte

@@ -1,6 +1,10 @@
 package relay
 
-import "time"
+import (
+	"time"
+
+	"github.com/mqedge/mqedge/internal/panics"
+)
 
 // How an event loop closes pairs gracefully.
 
@@ -35,15 +39,28 @@ func (p *loopPair) setGraceful(g *gracefulClose) {
 	p.closing = g
 }
 
+// guarded calls f, which uses the follower or the rewriter. If that panics, guarded stops the pair, and neither is used again. It does not
+// call finish, because its callers still use the pair.
+func (p *loopPair) guarded(f func()) {
+	if p.at().relay.options.Guard.Run(inFollower, f) {
+		return
+	}
+	p.lost = [2]bool{true, true}
+	p.setReason(InternalError, panics.ErrRecovered)
+	p.stop()
+}
+
 // show passes what side i sent to the follower, and returns the part of it to forward.
-func (p *loopPair) show(i int, b []byte) []byte {
+func (p *loopPair) show(i int, b []byte) (passed []byte) {
 	if p.lost[i] {
 		return b
 	}
-	b, messages, ok := show(p.follow, p.closing, i, b)
-	p.lost[i] = !ok
+	var messages int
+	var followed bool
+	p.guarded(func() { passed, messages, followed = show(p.follow, p.closing, i, b) })
+	p.lost[i] = !followed
 	p.options.counters.addMessages(partOf(p.at().index), i, messages)
-	return b
+	return passed
 }
 
 // skip tells the follower of n bytes of side i that it was not shown.
@@ -51,10 +68,16 @@ func (p *loopPair) skip(i, n int) {
 	switch {
 	case p.follow == nil || p.lost[i]:
 	case i == client:
-		p.follow.SkipClient(n)
+		p.guarded(func() { p.follow.SkipClient(n) })
 	default:
-		p.follow.SkipServer(n)
+		p.guarded(func() { p.follow.SkipServer(n) })
 	}
+}
+
+// isDue reports whether the follower allows a graceful close now.
+func (p *loopPair) isDue(g *gracefulClose) (due bool) {
+	p.guarded(func() { due = g.due(p.follow) })
+	return due
 }
 
 // tryClose ends the client's stream if a graceful close is due. It does not call finish, because its callers still
@@ -66,7 +89,7 @@ func (p *loopPair) tryClose() {
 	case s.shut || s.notified:
 		p.stop() // nothing can be sent any more
 	case b != nil && b.pipe != nil && b.pipe.n > 0: // final would overtake it
-	case g.due(p.follow):
+	case p.isDue(g):
 		if b != nil && b.pipe != nil {
 			p.endSplice(upstream)
 		}

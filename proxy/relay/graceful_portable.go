@@ -3,6 +3,8 @@ package relay
 import (
 	"sync"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/panics"
 )
 
 // How the portable implementation closes pairs gracefully. Only the goroutine that writes to the client may send the
@@ -54,11 +56,28 @@ func (p *portablePair) startGraceful(g *gracefulClose, why Reason) bool {
 // tryClose ends the client's stream if a graceful close is due. The caller holds the lock.
 func (p *portablePair) tryClose() {
 	t := p.gracefulState
-	if g := t.waiting; g != nil && g.due(t.follow) {
+	if g := t.waiting; g != nil && p.isDue(g) {
 		t.waiting, t.final, t.ended = nil, g.final, true
 		t.by = time.Now().Add(graceAfterFinal(p.fromClient.Load() > p.toUpstream.Load()))
 		p.interrupt(t.by)
 	}
+}
+
+// isDue reports whether the follower allows a graceful close now. The caller holds the lock.
+func (p *portablePair) isDue(g *gracefulClose) (due bool) {
+	p.guarded(func() { due = g.due(p.gracefulState.follow) })
+	return due
+}
+
+// guarded calls f, which uses the follower. If that panics, guarded closes the pair. The caller holds the lock.
+func (p *portablePair) guarded(f func()) {
+	if p.relay.options.Guard.Run(inFollower, f) {
+		return
+	}
+	p.setReason(InternalError, panics.ErrRecovered)
+	p.gracefulState.ended = true
+	p.gracefulState.by = time.Now()
+	p.giveUp()
 }
 
 // giveUp closes the pair without a final packet. The caller holds the lock.
@@ -68,22 +87,24 @@ func (p *portablePair) giveUp() {
 }
 
 // show passes what a side sent to the follower, and returns the part of it to forward.
-func (p *portablePair) show(from int, b []byte) []byte {
+func (p *portablePair) show(from int, b []byte) (passed []byte) {
 	t := p.gracefulState
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ended {
 		return nil
 	}
-	if !t.lost[from] {
+	if t.lost[from] {
+		passed = b
+	} else {
 		var messages int
-		var ok bool
-		b, messages, ok = show(t.follow, t.waiting, from, b)
-		t.lost[from] = !ok
+		var followed bool
+		p.guarded(func() { passed, messages, followed = show(t.follow, t.waiting, from, b) })
+		t.lost[from] = !followed
 		p.options.counters.addMessages(sharedPart, from, messages)
 	}
 	p.tryClose()
-	return b
+	return passed
 }
 
 // closeAtEnd is called before a direction sends its end. The direction to the client sends the final packet. It

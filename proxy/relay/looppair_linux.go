@@ -209,7 +209,7 @@ func (p *loopPair) forward(i int, b []byte) {
 	}
 	size := uint64(len(b))
 	p.countReceived(i, size)
-	if dst.broken || dst.shut {
+	if p.ended || dst.broken || dst.shut { // The pair has ended here if the follower has panicked.
 		return
 	}
 	p.deliver(dst, b)

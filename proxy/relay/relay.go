@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -31,6 +32,7 @@ const (
 	ClientReset    Reason = "client_reset"    // the connection to the client broke
 	UpstreamReset  Reason = "upstream_reset"  // the connection to the endpoint broke
 	IdleTimeout    Reason = "idle_timeout"    // Options.Idle passed without bytes
+	InternalError  Reason = "internal_error"  // code that works only for this connection has panicked
 )
 
 // Options say how one pair is relayed. The zero value relays until both ends
@@ -116,6 +118,9 @@ type RelayOptions struct {
 	Loops int
 	// OnStall is called once for each turn of a loop that takes longer than a second, while it still lasts.
 	OnStall func(loop int, since time.Duration)
+	// Guard recovers the panics of a pair's [Follower] and [Rewriter], and the pair then ends with [InternalError]. With nil they end the
+	// process.
+	Guard *panics.Guard
 }
 
 // New returns a relay that carries nothing yet.
@@ -173,6 +178,9 @@ func (r *Relay) Run(ctx context.Context) error {
 		}
 	}
 }
+
+// Guard returns [RelayOptions].Guard, for other code that works for the relay's connections.
+func (r *Relay) Guard() *panics.Guard { return r.options.Guard }
 
 // tick converts a time to the unit of all timestamps and deadlines.
 func (r *Relay) tick(now time.Time) int64 { return int64(now.Sub(r.began) / tick) }

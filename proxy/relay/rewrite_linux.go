@@ -17,12 +17,15 @@ func (p *loopPair) forwardRewritten(r *Rewriting, i int, b []byte) {
 	var err error
 	if i == client {
 		p.countReceived(i, uint64(len(b)))
-		b, err = r.Rewriter.FromClient(l.rewritten, b)
+		p.guarded(func() { b, err = r.Rewriter.FromClient(l.rewritten, b) })
 		b = p.show(i, b)
 	} else {
 		b = p.show(i, b)
 		p.countReceived(i, uint64(len(b)))
-		b, err = r.Rewriter.FromServer(l.rewritten, b)
+		p.guarded(func() { b, err = r.Rewriter.FromServer(l.rewritten, b) })
+	}
+	if p.ended { // One of them has panicked.
+		return
 	}
 	l.charge(&r.charged, r.Rewriter.Buffered())
 	if len(b) > 0 {

@@ -38,7 +38,12 @@ type rig struct {
 // newRig puts a pair under o between two loopback connections.
 func newRig(t *testing.T, v variant, o Options) *rig {
 	t.Helper()
-	r := newRelay(t, v.loops)
+	return newRigIn(t, newRelay(t, v.loops), v, o)
+}
+
+// newRigIn is newRig for a relay that does not run yet.
+func newRigIn(t *testing.T, r *Relay, v variant, o Options) *rig {
+	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	stopped := make(chan struct{})
 	go func() { r.Run(ctx); close(stopped) }()

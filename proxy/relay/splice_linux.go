@@ -87,16 +87,18 @@ func (p *loopPair) splices(i int) bool {
 }
 
 // skippable returns how many of the next bytes of side i nobody here has to see.
-func (p *loopPair) skippable(i int) int {
+func (p *loopPair) skippable(i int) (n int) {
 	switch {
 	case p.ended, p.rewriting() != nil:
 		return 0
 	case p.follow == nil || p.lost[i]:
 		return math.MaxInt
 	case i == client:
-		return p.follow.ClientSkippable()
+		p.guarded(func() { n = p.follow.ClientSkippable() })
+	default:
+		p.guarded(func() { n = p.follow.ServerSkippable() })
 	}
-	return p.follow.ServerSkippable()
+	return n
 }
 
 // splice moves up to one pipe of bytes from side i to the other. It returns their number, and false if pump has to

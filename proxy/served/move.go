@@ -12,6 +12,8 @@ const (
 	NoEndpoint  = "no_endpoint"      // No other endpoint is available.
 	LocalLimit  = "local_limit"      // This process is short of memory or open files.
 	MidPacket   = "mid_packet"       // A long packet is passing. No endpoint has got the client's CONNECT, so a later attempt may succeed.
+
+	InternalError = "internal_error" // The move has run into a bug, and the connection was closed.
 )
 
 // Reasons of package takeover that decide about other clients.

@@ -16,6 +16,10 @@ type body struct {
 }
 
 func (b *body) Read(p []byte) (int, error) {
+	return b.exchange.conn.guardedIO(func() (int, error) { return b.read(p) })
+}
+
+func (b *body) read(p []byte) (int, error) {
 	stall := &b.exchange.stall
 	stall.begin(reading)
 	n, err := b.ReadCloser.Read(p)

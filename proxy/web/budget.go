@@ -156,7 +156,7 @@ func (t *transport) dialCharged(ctx context.Context, a *attempt, addr string, he
 		release()
 		return nil, err
 	}
-	return newEndpointConn(conn, release), nil
+	return newEndpointConn(conn, a.exchange.conn.server.guard, release), nil
 }
 
 // Drop implements [budget.Cache].

@@ -74,7 +74,7 @@ func newBudgetRig(t *testing.T, free budget.Amount) *budgetRig {
 	u := NewUpstream(r.pool)
 	u.Configure(UpstreamSettings{Dialer: dial.Dialer{Timeout: time.Minute}})
 	r.verdict.Upstream = u
-	r.server = NewServer(slog.New(slog.DiscardHandler), r.budget)
+	r.server = NewServer(slog.New(slog.DiscardHandler), r.budget, nil)
 	r.server.Configure(Settings{HeaderTimeout: time.Minute, IdleTimeout: time.Minute})
 	t.Cleanup(func() {
 		r.open.Wait()
@@ -221,7 +221,7 @@ func TestAnHTTP2ClientThatDoesNotReadItsRefusalsIsNotReadEither(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &budgetRig{budget: budget.New(), lines: make(chan accesslog.Record, maxStreams)}
 		r.budget.Update(func() budget.Measurement { return budget.Measurement{} })
-		r.server = NewServer(slog.New(slog.DiscardHandler), r.budget)
+		r.server = NewServer(slog.New(slog.DiscardHandler), r.budget, nil)
 		r.server.Configure(Settings{HeaderTimeout: time.Minute, IdleTimeout: time.Minute})
 		c, _ := r.connect(t, true)
 		go func() {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -173,7 +174,7 @@ func (c *Conn) setLease(l balancer.Lease) {
 	c.mu.Unlock()
 }
 
-// changed is called by net/http.
+// changed is called when net/http reports a new state.
 func (c *Conn) changed(state http.ConnState) {
 	c.mu.Lock()
 	c.state, c.idle = state, state == http.StateIdle
@@ -254,7 +255,8 @@ func (c *Conn) hangUp() error {
 	case closed:
 		return net.ErrClosed
 	}
-	err := c.client.Conn.Close()
+	err := panics.ErrRecovered
+	c.server.guard.Run(inConnection, func() { err = c.client.Conn.Close() })
 	c.leave()
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
@@ -18,6 +19,7 @@ const minWait = time.Second
 // that an endpoint that hung does not act on a request that the client may have repeated since.
 type endpointConn struct {
 	*dial.Conn
+	guard      *panics.Guard
 	unanswered atomic.Pointer[unanswered] // nil from the first byte of the response on
 	afterHead  atomic.Bool                // the last read may have ended with the head of a response
 	closing    sync.Once
@@ -27,8 +29,8 @@ type endpointConn struct {
 	endReading func()
 }
 
-func newEndpointConn(conn *dial.Conn, release func()) *endpointConn {
-	c := &endpointConn{Conn: conn, release: release, allRead: make(chan struct{})}
+func newEndpointConn(conn *dial.Conn, guard *panics.Guard, release func()) *endpointConn {
+	c := &endpointConn{Conn: conn, guard: guard, release: release, allRead: make(chan struct{})}
 	c.endReading = sync.OnceFunc(func() { close(c.allRead) })
 	return c
 }
@@ -43,11 +45,9 @@ func (c *endpointConn) await(request context.Context) {
 	c.unanswered.Store(&unanswered{request, time.Now()})
 }
 
-func (c *endpointConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	if n > 0 {
-		c.unanswered.Store(nil)
-		c.afterHead.Store(mayEndHead(p[:n]))
+func (c *endpointConn) Read(p []byte) (n int, err error) {
+	if !c.guard.Run(inEndpoint, func() { n, err = c.read(p) }) {
+		n, err = 0, panics.ErrRecovered // net/http closes the connection after any error.
 	}
 	if err != nil {
 		c.endReading()
@@ -55,10 +55,21 @@ func (c *endpointConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
+func (c *endpointConn) read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.unanswered.Store(nil)
+		c.afterHead.Store(mayEndHead(p[:n]))
+	}
+	return n, err
+}
+
 // Write reports an error only when all that the endpoint has sent was read. An endpoint may refuse an upload and close the connection, and
 // net/http would drop that response for the error.
-func (c *endpointConn) Write(p []byte) (int, error) {
-	n, err := c.Conn.Write(p)
+func (c *endpointConn) Write(p []byte) (n int, err error) {
+	if !c.guard.Run(inEndpoint, func() { n, err = c.Conn.Write(p) }) {
+		return 0, panics.ErrRecovered
+	}
 	if err != nil {
 		<-c.allRead
 	}

@@ -25,7 +25,7 @@ func TestARequestIsResetOnlyIfItsClientWaitedBeforeItLeft(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := newEndpointConn(dialled, func() {})
+		c := newEndpointConn(dialled, nil, func() {})
 		c.unanswered.Store(&unanswered{left, time.Now().Add(-waited)})
 		c.Close()
 		endpoint, err := l.Accept()

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/dial"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
@@ -37,6 +38,8 @@ func (x *exchange) failureOf(err error) Failure {
 		return Failure{http.StatusGatewayTimeout, stalled, "the server did not read the request in time", errNotRead}
 	case stalled == reason.ClientTimeout:
 		return Failure{http.StatusRequestTimeout, reason.ClientTimeout, "the rest of the request did not arrive in time", err}
+	case errors.Is(err, panics.ErrRecovered):
+		return Failure{http.StatusInternalServerError, reason.InternalError, "the proxy has run into a bug", err}
 	case x.request.Context().Err() != nil:
 		return Failure{statusClientGone, reason.ClientGone, "", err}
 	case unread != nil:

@@ -6,12 +6,12 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"runtime/debug"
 	"strings"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -57,6 +57,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !conn.enter() {
 		panic(http.ErrAbortHandler)
 	}
+	defer func() { s.abortAfter(recover()) }()
 	defer conn.leave()
 	conn.begin()
 	x := &exchange{ResponseWriter: w, conn: conn, request: r, serving: s.current.Load(), began: time.Now()}
@@ -67,13 +68,25 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	x.answer()
 }
 
+// abortAfter reports a panic that has happened while a request ended, which net/http would only mention at the debug level.
+func (s *Server) abortAfter(problem any) {
+	if problem == nil {
+		return
+	}
+	if problem != http.ErrAbortHandler {
+		s.guard.Report(inRequest, problem)
+	}
+	panic(http.ErrAbortHandler)
+}
+
 // end is called when the handler returns, or panics with problem.
 func (x *exchange) end(problem any) {
 	if x.passedOn {
 		return
 	}
 	if problem != nil && problem != http.ErrAbortHandler {
-		x.conn.server.log.Error("a request could not be handled", "error", problem, "stack", string(debug.Stack()))
+		x.conn.server.guard.Report(inRequest, problem)
+		x.reason, x.err = reason.InternalError, panics.ErrRecovered
 	}
 	if problem != nil && x.reason == "" {
 		x.cutOff()
@@ -267,6 +280,11 @@ func (x *exchange) Write(p []byte) (int, error) {
 
 // FlushError is for http.ResponseController.
 func (x *exchange) FlushError() error {
+	_, err := x.conn.guardedIO(func() (int, error) { return 0, x.flush() })
+	return err
+}
+
+func (x *exchange) flush() error {
 	x.stall.begin(writing)
 	defer x.stall.end(writing)
 	return http.NewResponseController(x.ResponseWriter).Flush()

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -29,8 +30,8 @@ type Settings struct {
 
 // Server answers the requests of a listener.
 type Server struct {
-	log      *slog.Logger
 	budget   *budget.Budget
+	guard    *panics.Guard
 	errors   *log.Logger // for net/http, which reports mistakes of clients
 	current  atomic.Pointer[serving]
 	requests [6]atomic.Uint64 // by the first digit of the status
@@ -52,8 +53,8 @@ func (s *Settings) isHealthCheck(r *http.Request) bool {
 }
 
 // NewServer returns a server without settings. It must not get connections before [Server.Configure].
-func NewServer(logger *slog.Logger, b *budget.Budget) *Server {
-	return &Server{log: logger, budget: b, errors: slog.NewLogLogger(logger.Handler(), slog.LevelDebug)}
+func NewServer(logger *slog.Logger, b *budget.Budget, guard *panics.Guard) *Server {
+	return &Server{budget: b, guard: guard, errors: slog.NewLogLogger(logger.Handler(), slog.LevelDebug)}
 }
 
 // Configure replaces the settings.
@@ -79,7 +80,7 @@ func (s *Server) newHTTP(settings *Settings) *http.Server {
 		Handler: s, Protocols: new(http.Protocols), MaxHeaderBytes: MaxHead, DisableGeneralOptionsHandler: true,
 		ReadHeaderTimeout: settings.HeaderTimeout, IdleTimeout: settings.IdleTimeout,
 		ErrorLog:  s.errors,
-		ConnState: func(c net.Conn, state http.ConnState) { c.(*wire).of.changed(state) },
+		ConnState: func(c net.Conn, state http.ConnState) { c.(*wire).changed(state) },
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, c.(*wire).of)
 		},

@@ -18,7 +18,7 @@ import (
 // net/http starts the handler of an HTTP/2 request in a goroutine, which may first run after the connection has closed. Real
 // clients cause that only by chance, so this test calls the handler itself.
 func TestARequestThatStartsAfterTheCloseDoesNotEndTheConnectionAgain(t *testing.T) {
-	s := NewServer(slog.New(slog.DiscardHandler), budget.New())
+	s := NewServer(slog.New(slog.DiscardHandler), budget.New(), nil)
 	s.Configure(Settings{HeaderTimeout: time.Minute, IdleTimeout: time.Minute, HealthPath: "/", Ready: func() bool { return true }})
 	ours, theirs := net.Pipe()
 	var ends atomic.Int32

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
@@ -12,15 +13,19 @@ import (
 type upgradedBody struct {
 	answerBody
 	io.Writer
-	budget  *budget.Budget
+	conn    *Conn
 	buffers *buffers
 }
 
 // WriteTo copies from the endpoint to the client.
-func (b *upgradedBody) WriteTo(client io.Writer) (int64, error) { return b.copy(client, b.ReadCloser) }
+func (b *upgradedBody) WriteTo(client io.Writer) (int64, error) {
+	return b.guardedCopy(client, b.ReadCloser)
+}
 
 // ReadFrom copies from the client to the endpoint.
-func (b *upgradedBody) ReadFrom(client io.Reader) (int64, error) { return b.copy(b.Writer, client) }
+func (b *upgradedBody) ReadFrom(client io.Reader) (int64, error) {
+	return b.guardedCopy(b.Writer, client)
+}
 
 // CloseWrite is called by ReverseProxy.
 func (b *upgradedBody) CloseWrite() error {
@@ -30,8 +35,17 @@ func (b *upgradedBody) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
+// guardedCopy is copy, and closes the connection after a panic.
+func (b *upgradedBody) guardedCopy(to io.Writer, from io.Reader) (copied int64, err error) {
+	if !b.conn.guarded(func() { copied, err = b.copy(to, from) }) {
+		return 0, panics.ErrRecovered
+	}
+	return copied, err
+}
+
 // copy is like [io.Copy]. It has a large buffer only while much data arrives and the budget has capacity.
 func (b *upgradedBody) copy(to io.Writer, from io.Reader) (copied int64, err error) {
+	memory := b.conn.server.budget
 	small, cost := make([]byte, idleCopySize), budget.Amount{Memory: copySize}
 	pass := func(buffer []byte) (more bool) {
 		var n int
@@ -44,12 +58,12 @@ func (b *upgradedBody) copy(to io.Writer, from io.Reader) (copied int64, err err
 		return err == nil && n >= idleCopySize
 	}
 	for err == nil {
-		if pass(small) && b.budget.Take(budget.Backlog, cost) {
+		if pass(small) && memory.Take(budget.Backlog, cost) {
 			large := b.buffers.Get()
-			for pass(large) && !b.budget.Scarce(budget.Backlog) {
+			for pass(large) && !memory.Scarce(budget.Backlog) {
 			}
 			b.buffers.Put(large)
-			b.budget.Release(budget.Backlog, cost)
+			memory.Release(budget.Backlog, cost)
 		}
 	}
 	if err == io.EOF {

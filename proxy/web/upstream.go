@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -90,8 +91,9 @@ func (t *transport) dial(ctx context.Context, _, addr string) (net.Conn, error) 
 	a := ctx.Value(attemptKey{}).(*attempt)
 	var header []byte
 	if t.Dialer.Proxy != 0 {
-		var err error
-		if header, err = a.exchange.client.AppendProxyHeader(nil, t.Dialer.Proxy); err != nil {
+		x, err := a.exchange, panics.ErrRecovered
+		x.conn.guarded(func() { header, err = x.client.AppendProxyHeader(nil, t.Dialer.Proxy) })
+		if err != nil {
 			return nil, &dialError{err}
 		}
 	}
@@ -176,7 +178,7 @@ func (t *transport) try(r *http.Request, a *attempt, lease *balancer.Lease) (*ht
 func (x *exchange) outcomeOf(lease *balancer.Lease, err error, fresh bool) balancer.Outcome {
 	_, dialled := errors.AsType[*dialError](err)
 	switch {
-	case x.request.Context().Err() != nil, x.body.failed.Load() != nil:
+	case x.request.Context().Err() != nil, x.body.failed.Load() != nil, errors.Is(err, panics.ErrRecovered):
 		return balancer.Broken
 	case dialled:
 		return dial.Outcome(err)
@@ -218,7 +220,7 @@ func (b *answerBody) endLease() { b.once.Do(func() { b.lease.Done(balancer.Serve
 
 func (u *Upstream) newAnswerBody(x *exchange, b io.ReadCloser, lease *balancer.Lease) io.ReadCloser {
 	if w, ok := b.(io.Writer); ok {
-		return &upgradedBody{answerBody: answerBody{ReadCloser: b, lease: lease}, Writer: w, budget: x.conn.server.budget, buffers: &u.buffers}
+		return &upgradedBody{answerBody: answerBody{ReadCloser: b, lease: lease}, Writer: w, conn: x.conn, buffers: &u.buffers}
 	}
 	return &answerBody{ReadCloser: b, lease: lease}
 }

@@ -18,6 +18,14 @@ type wire struct {
 }
 
 func (w *wire) Read(p []byte) (int, error) {
+	return w.of.guardedIO(func() (int, error) { return w.read(p) })
+}
+
+func (w *wire) Write(p []byte) (int, error) {
+	return w.of.guardedIO(func() (int, error) { return w.write(p) })
+}
+
+func (w *wire) read(p []byte) (int, error) {
 	c := w.of
 	for {
 		upgraded := c.lastActive.Load() != 0
@@ -43,7 +51,7 @@ func (w *wire) Read(p []byte) (int, error) {
 	}
 }
 
-func (w *wire) Write(p []byte) (int, error) {
+func (w *wire) write(p []byte) (int, error) {
 	c := w.of
 	c.watchOutput(p)
 	w.Conn.SetWriteDeadline(time.Now().Add(c.idleTimeout))
@@ -59,18 +67,25 @@ func (w *wire) Write(p []byte) (int, error) {
 
 // CloseWrite ends what the client receives.
 func (w *wire) CloseWrite() error {
-	if half, ok := w.Conn.(interface{ CloseWrite() error }); ok {
-		return half.CloseWrite()
+	half, ok := w.Conn.(interface{ CloseWrite() error })
+	if !ok {
+		return errors.ErrUnsupported
 	}
-	return errors.ErrUnsupported
+	_, err := w.of.guardedIO(func() (int, error) { return 0, half.CloseWrite() })
+	return err
 }
 
 // Close is called by net/http when it has sent all responses. Others call hangUp, which also ends the lingering.
 func (w *wire) Close() error {
 	if w.of.unread.Load() {
-		relay.Linger(w.Conn)
+		w.of.guarded(func() { relay.Linger(w.Conn) })
 	}
 	return w.of.hangUp()
+}
+
+// changed is called by net/http.
+func (w *wire) changed(state http.ConnState) {
+	w.of.guarded(func() { w.of.changed(state) })
 }
 
 func (c *Conn) received(n int) {

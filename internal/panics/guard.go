@@ -1,0 +1,105 @@
+// Package panics confines a bug to the connection that has run into it. Code that works for one connection runs under a [Guard]. After a
+// panic its caller closes that connection, and all others continue.
+//
+// A panic is not recovered if it has interrupted code that changes state of several connections. That state may be half changed, or its
+// lock may still be held, and a process that restarts is better than one that hangs or mixes up its clients. scope.go draws that line.
+package panics
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"time"
+)
+
+// A client may run into the same bug at each attempt, and a stack takes some kilobytes. So only maxLogged panics are logged in each logWindow.
+const (
+	maxLogged = 10
+	logWindow = time.Minute
+)
+
+// ErrRecovered is the error of an operation that has panicked.
+var ErrRecovered = errors.New("mqedge has run into a bug, which its log describes")
+
+// Guard recovers panics, and logs and counts them. It is safe for concurrent use. With a nil guard every panic ends the process, so that a
+// test cannot overlook one.
+type Guard struct {
+	log *slog.Logger
+
+	mu          sync.Mutex
+	history     History
+	windowBegan time.Time
+	logged      int // Since windowBegan.
+}
+
+// History describes the panics that a guard has recovered.
+type History struct {
+	Count  uint64
+	Latest time.Time // It is zero if there was none.
+	Place  string    // Where the latest one happened.
+	Value  string    // What it said.
+}
+
+// NewGuard returns a guard that has recovered nothing yet.
+func NewGuard(log *slog.Logger) *Guard { return &Guard{log: log} }
+
+// Run calls f, and reports whether it has returned normally. If not, the caller must close the connection and release what it holds. place
+// tells an operator what f does, such as "the setup of a connection".
+func (g *Guard) Run(place string, f func()) (returned bool) {
+	defer func() {
+		if !returned {
+			g.Report(place, recover())
+		}
+	}()
+	f()
+	return true
+}
+
+// Report is for code that calls recover itself. It must be called by the deferred function, while the stack of the panic still exists. It
+// ends the process if the panic must not be recovered, and does nothing for a nil value.
+func (g *Guard) Report(place string, value any) {
+	if value == nil {
+		return
+	}
+	text, stack := fmt.Sprint(value), string(debug.Stack())
+	if g == nil {
+		endProcess(text, stack)
+	}
+	if function := firstShared(interrupted()); function != "" {
+		endProcess(text+" [not recovered, because "+function+" works for several connections]", stack)
+	}
+	if g.record(place, text, time.Now()) {
+		g.log.Error("recovered from a panic and closed the connection; please report this bug", "place", place, "panic", text, "stack", stack)
+	}
+}
+
+// History returns what has been recovered so far.
+func (g *Guard) History() History {
+	if g == nil {
+		return History{}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.history
+}
+
+// record counts a panic, and reports whether it is to be logged.
+func (g *Guard) record(place, value string, now time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.history = History{Count: g.history.Count + 1, Latest: now, Place: place, Value: value}
+	if now.Sub(g.windowBegan) >= logWindow {
+		g.windowBegan = now
+		g.logged = 0
+	}
+	g.logged++
+	return g.logged <= maxLogged
+}
+
+// endProcess does not return. It panics in a new goroutine, because net/http would recover a panic of this one.
+func endProcess(text, stack string) {
+	go func() { panic(text + "\n\n" + stack) }()
+	select {}
+}

@@ -1,0 +1,33 @@
+package web
+
+import (
+	"github.com/mqedge/mqedge/internal/panics"
+	"github.com/mqedge/mqedge/proxy/relay"
+)
+
+// net/http recovers the panics of a handler. But it also calls this package from goroutines of its own, where a panic would end the process:
+// to read and write HTTP/2 frames, to send a body, to flush a response, and to copy an upgraded connection.
+
+// These say in the log where a panic has happened.
+const (
+	inConnection = "an HTTP connection"
+	inRequest    = "an HTTP request"
+	inEndpoint   = "a connection to an HTTP endpoint"
+)
+
+// guardedIO returns the results of f, or [panics.ErrRecovered] after a panic, which closes the connection.
+func (c *Conn) guardedIO(f func() (int, error)) (n int, err error) {
+	if !c.guarded(func() { n, err = f() }) {
+		return 0, panics.ErrRecovered
+	}
+	return n, err
+}
+
+// guarded calls f, and reports whether it has returned. After a panic it closes the connection.
+func (c *Conn) guarded(f func()) bool {
+	if c.server.guard.Run(inConnection, f) {
+		return true
+	}
+	c.Close(relay.InternalError)
+	return false
+}
