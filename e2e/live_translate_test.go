@@ -63,7 +63,6 @@ func TestTranslatedClientsKeepTheirWillAndTheEndOfTheirSession(t *testing.T) {
 	r := newLiveRig(t, a, b)
 	r.configure(r.config(translating))
 	vanishing := r.start().changedDevices()
-	r.reload(r.config("move: live, live_move: {translate: true, grace: 1h}")) // Their sessions must not wait for this.
 	leaving := append(r.devices(willKind), r.device("tcp", cleanWillKind), r.device("tls", cleanWillKind))
 	r.drainTo(b, a, "--wait")
 	for _, d := range vanishing {

@@ -2,23 +2,34 @@ package translate
 
 import "github.com/mqedge/mqedge/proxy/mqtt"
 
-// disconnect translates a client's DISCONNECT. A normal one ends the grace, because there is no will to wait for. Any other keeps at least the
-// grace: with a session expiry of 0, EMQX would drop a will that has a delay.
+// disconnect translates a client's DISCONNECT. It passes unchanged, unless it would end the grace early.
 func (t *Translator) disconnect(dst []byte, h *header) []byte {
-	if h.malformed = t.Translates() && h.left() > 0; h.end > MaxHeld && !h.malformed {
+	if t.Translates() && h.left() > 0 { // Only MQTT 5 has a body here.
+		h.malformed = true
+		return dst
+	}
+	if h.end > MaxHeld {
 		t.up.Copy = uint32(h.left())
 		return append(dst, h.bytes[:h.at]...)
 	}
 	if !h.skip(h.left()) {
 		return dst
 	}
-	code, properties, ok := mqtt.SplitDisconnect(h.bytes[h.body:h.end])
-	if !ok { // The endpoint decides what becomes of it.
+	code, properties, valid := mqtt.SplitDisconnect(h.bytes[h.body:h.end])
+	if !valid || !t.mustKeepGrace(code, properties) { // The endpoint decides what becomes of an invalid packet.
 		return append(dst, h.bytes[:h.end]...)
 	}
-	expiry := properties.Int(mqtt.SessionExpiry, t.terms.Expiry)
-	if code != 0 {
-		expiry = max(expiry, t.terms.Grace)
+	return mqtt.AppendDisconnectWith(dst, code, properties.With(mqtt.SessionExpiry, t.terms.Grace))
+}
+
+// mustKeepGrace reports whether a DISCONNECT lowers the session expiry below the grace, and EMQX would therefore lose something that it keeps
+// for a direct client. When the expiry falls to 0, it drops the unfinished messages of shared subscriptions, and a will that has a delay.
+func (t *Translator) mustKeepGrace(code byte, properties mqtt.Properties) bool {
+	expiry := properties.Int(mqtt.SessionExpiry, t.terms.Grace)
+	if expiry >= t.terms.Grace {
+		return false
 	}
-	return mqtt.AppendDisconnectWith(dst, code, properties.With(mqtt.SessionExpiry, expiry))
+	wantsWill := code != 0
+	lowersOwnExpiry := expiry < t.terms.Expiry
+	return wantsWill || !lowersOwnExpiry
 }

@@ -4,7 +4,7 @@
 // CONNECT. MQTT 3.1 and 3.1.1 cannot express them, so their clients are presented as clients of MQTT 5. The [Translator] of a connection then
 // rewrites its packets:
 //
-//   - For any client, DISCONNECT gets back the session expiry that the client has asked for (disconnect.go).
+//   - For any client, DISCONNECT is kept from ending the grace early (disconnect.go).
 //   - The packets of an older client get empty properties (up.go). The endpoint's packets lose theirs, and their reason codes (down.go).
 //
 // Payloads are streamed. Only the header of a packet is held until it is complete, which is at most [MaxHeld] bytes in each direction.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/proxy/translate"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
@@ -25,6 +26,9 @@ const (
 	bridge311  = "\x10\x0d\x00\x04MQTT\x84\x02\x00\x3c\x00\x01c"
 	connect5   = "\x10\x0e\x00\x04MQTT\x05\x02\x00\x3c\x00\x00\x01c"
 )
+
+// persistent5 is the CONNECT of a client with a will, whose session outlives its connection by a minute.
+var persistent5 = string(testmqtt.Login{Level: 5, ClientID: "c", Will: true, Properties: []byte{0x11, 0, 0, 0, 60}}.Packet())
 
 func translatorOf(t testing.TB, connect string, webSocket bool) *translate.Translator {
 	t.Helper()
@@ -77,12 +81,15 @@ func TestSinglePackets(t *testing.T) {
 		"a packet that cannot grow":        {connect311, fromClient, "\x30\xff\xff\xff\x7f\x00\x01t", "", translate.ErrMalformed},
 		"a length of five bytes":           {connect311, fromClient, "\x30\x80\x80\x80\x80\x00", "", translate.ErrMalformed},
 		"AUTH":                             {connect311, fromClient, "\xf0\x00", "", translate.ErrMalformed},
-		"DISCONNECT ends the session":      {connect311, fromClient, "\xe0\x00", "\xe0\x07\x00\x05\x11\x00\x00\x00\x00", nil},
+		"DISCONNECT":                       {connect311, fromClient, "\xe0\x00", "\xe0\x00", nil},
 		"DISCONNECT with a reason in 3.1":  {connect31, fromClient, "\xe0\x01\x04", "", translate.ErrMalformed},
-		"DISCONNECT of MQTT 5":             {connect5, fromClient, "\xe0\x01\x00", "\xe0\x07\x00\x05\x11\x00\x00\x00\x00", nil},
-		"DISCONNECT with the will":         {connect5, fromClient, "\xe0\x01\x04", "\xe0\x07\x04\x05\x11\x00\x00\x00\x02", nil},
+		"DISCONNECT of MQTT 5":             {connect5, fromClient, "\xe0\x01\x00", "\xe0\x01\x00", nil},
+		"the same repeats an expiry of 0":  {connect5, fromClient, "\xe0\x07\x00\x05\x11\x00\x00\x00\x00", "\xe0\x07\x00\x05\x11\x00\x00\x00\x02", nil},
+		"a client ends its own session":    {persistent5, fromClient, "\xe0\x07\x00\x05\x11\x00\x00\x00\x00", "\xe0\x07\x00\x05\x11\x00\x00\x00\x00", nil},
+		"it ends it with the will":         {persistent5, fromClient, "\xe0\x07\x04\x05\x11\x00\x00\x00\x00", "\xe0\x07\x04\x05\x11\x00\x00\x00\x02", nil},
+		"DISCONNECT with the will":         {connect5, fromClient, "\xe0\x01\x04", "\xe0\x01\x04", nil},
 		"the same with an expiry of 0":     {connect5, fromClient, "\xe0\x07\x04\x05\x11\x00\x00\x00\x00", "\xe0\x07\x04\x05\x11\x00\x00\x00\x02", nil},
-		"DISCONNECT keeps its properties":  {connect5, fromClient, "\xe0\x06\x00\x04\x1f\x00\x01x", "\xe0\x0b\x00\x09\x1f\x00\x01x\x11\x00\x00\x00\x00", nil},
+		"DISCONNECT keeps its properties":  {connect5, fromClient, "\xe0\x0b\x00\x09\x1f\x00\x01x\x11\x00\x00\x00\x00", "\xe0\x0b\x00\x09\x1f\x00\x01x\x11\x00\x00\x00\x02", nil},
 		"DISCONNECT with bad properties":   {connect5, fromClient, "\xe0\x03\x00\x01\x7f", "\xe0\x03\x00\x01\x7f", nil},
 		"other packets of MQTT 5":          {connect5, fromClient, "\x30\x06\x00\x01t\x00\xe0\x00", "\x30\x06\x00\x01t\x00\xe0\x00", nil},
 		"the endpoint's packets in MQTT 5": {connect5, fromServer, "\xe0\x01\x8e", "\xe0\x01\x8e", nil},
@@ -165,11 +172,11 @@ func TestRandomStreamsEqualTheirEncodingInTheOtherVersion(t *testing.T) {
 
 func TestAWebSocketKeepsItsControlFramesAroundARewrittenDisconnect(t *testing.T) {
 	const ping, closing = "\x89\x81\x00\x00\x00\x00p", "\x88\x80\x01\x02\x03\x04"
-	in := slices.Concat(ws.AppendClientFrame(nil, []byte("\xc0\x00\xe0")), []byte(ping), ws.AppendClientFrame(nil, []byte{0}), []byte(closing))
+	in := slices.Concat(ws.AppendClientFrame(nil, []byte("\xc0\x00\xe0")), []byte(ping), ws.AppendClientFrame(nil, []byte("\x07\x00\x05\x11\x00\x00\x00\x00")), []byte(closing))
 	for size := 1; size <= len(in); size++ {
 		got, err := inPieces(t, translatorOf(t, connect5, true), true, true, in, always(size))
 		payload, pongs, open := ws.NewDecoder(true).Decode(got)
-		if err != nil || string(payload) != "\xc0\x00\xe0\x07\x00\x05\x11\x00\x00\x00\x00" || string(pongs) != "\x8a\x01p" || open || !bytes.HasSuffix(got, []byte(closing)) {
+		if err != nil || string(payload) != "\xc0\x00\xe0\x07\x00\x05\x11\x00\x00\x00\x02" || string(pongs) != "\x8a\x01p" || open || !bytes.HasSuffix(got, []byte(closing)) {
 			t.Fatalf("in pieces of %d: %q has the payload %q and the pongs %q: %v", size, got, payload, pongs, err)
 		}
 	}
