@@ -79,7 +79,7 @@ var allowed = map[string][]string{
 	"proxy/refused":        {"balancer", "certs", "internal/safetext", "proxy/accesslog", "proxy/mqtt", "proxy/reason", "proxy/group"},
 	"exhook/grpcrelay":     {"proxy/budget", "proxy/forwarded"},
 	"balancer":             {},
-	"balancer/probe":       {"balancer", "proxy/dial", "proxy/forwarded", "proxy/mqtt", "proxy/ws"},
+	"balancer/probe":       {"balancer", "proxy/dial", "proxy/forwarded", "proxy/mqtt", "proxy/proxyheader", "proxy/ws"},
 	"certs":                {"internal/filecache", "certs/rsasign", "internal/atomicfile", "internal/fileerror", "internal/watch", "internal/textfile"},
 	"certs/ca":             {},
 	"certs/rsasign":        {},

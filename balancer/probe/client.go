@@ -89,9 +89,17 @@ func (l Login) open(c *conn, addr string) (*Client, error) {
 		return nil, err
 	}
 	if !answer.accepted() {
-		return nil, fmt.Errorf("the login is refused: %s", mqtt.CodeName(answer.level, answer.code))
+		return nil, loginRefused(answer)
 	}
 	return client, client.subscribe(l.Topics)
+}
+
+func loginRefused(answer connack) error {
+	text := "the login is refused: " + mqtt.CodeName(answer.level, answer.code)
+	if answer.code == mqtt.QuotaExceeded {
+		text += " (the check needs one of the sessions that EMQX's licence allows)"
+	}
+	return errors.New(text)
 }
 
 func (c *Client) subscribe(topics []string) error {

@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/dial"
-	"github.com/pires/go-proxyproto"
+	"github.com/mqedge/mqedge/proxy/proxyheader"
 )
 
 const (
@@ -99,12 +100,13 @@ func (c *conn) allow(d time.Duration) bool {
 	return true
 }
 
-// unknownV1 is the header of version 1 that says that the edge itself is the client. It has the maximum length (section 2.1 of the
-// specification), because an MQTT listener that expects no header parses it as a packet of 84 bytes, and closes only after these.
+// unknownV1 is the header of version 1 that tells the endpoint to use the connection's own addresses. It has the maximum length
+// (section 2.1 of the specification), because an MQTT listener that expects no header parses it as a packet of 84 bytes, and closes only
+// after these. A header with the addresses would be too short for that.
 const unknownV1 = "PROXY UNKNOWN ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff 65535 65535\r\n"
 
-// proxyHeader returns the PROXY header, which is empty for version 0. In version 2 its command is LOCAL, because the edge itself is the
-// client. It has an address block, because without one EMQX discards the bytes that follow the header.
+// proxyHeader returns the PROXY header, which is empty for version 0. In version 2 it is that of a client, with the addresses of this
+// connection. The command LOCAL is meant for health checks, but the default listener of EMQX 6.3.0 closes the connection for it.
 func (c *conn) proxyHeader() ([]byte, error) {
 	version := c.dialer.Proxy
 	switch version {
@@ -113,9 +115,8 @@ func (c *conn) proxyHeader() ([]byte, error) {
 	case 1:
 		return []byte(unknownV1), nil
 	}
-	h := proxyproto.HeaderProxyFromAddrs(version, c.LocalAddr(), c.RemoteAddr())
-	h.Command = proxyproto.LOCAL
-	b, err := h.Format()
+	h := proxyheader.Header{Source: c.LocalAddr().(*net.TCPAddr).AddrPort(), Destination: c.RemoteAddr().(*net.TCPAddr).AddrPort()}
+	b, err := h.Append(nil, version)
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode a PROXY v%d header: %w", version, err)
 	}

@@ -10,7 +10,8 @@
 //     recv_proxy_info_error if a connection to a PROXY listener closes before its header, so configure one there. It detects a dead process
 //     and one that resets connections over its limits (EMQX 5.8.3 and later), but not one that hangs, nor whether the endpoint expects a
 //     PROXY header.
-//   - [Ping]: a connection that ends before EMQX has done any work for it, and an INFO protocol_error. It detects a node that hangs.
+//   - [Ping]: a connection that ends before EMQX has done any work for it, and an INFO protocol_error. Without a PROXY header, a second
+//     one sends two bytes. It detects a node that hangs.
 //   - [MQTT]: a whole connection of a client: CONNECT, CONNACK, PINGREQ, PINGRESP, DISCONNECT. So it costs as much as a client:
 //     authentication, the registration of a client id in the cluster, and all ExHook calls about a client that connects and disconnects. It
 //     subscribes and publishes nothing, and leaves at most an INFO in the log.

@@ -35,7 +35,7 @@ func (m *ProxyMismatch) Remedy() string {
 }
 
 // Each is the beginning of something longer, so that a server that can parse it waits for the rest, however slow it is. Each contains a line
-// feed, because EMQX reads a whole line before it checks for a PROXY header.
+// feed, because most listeners of EMQX read a whole line before they check for a PROXY header.
 const (
 	beginsMQTT = "\x10\n"             // a CONNECT of 10 bytes
 	beginsHTTP = "GET / HTTP/1.1\r\n" // a request without the rest of its header
@@ -90,6 +90,13 @@ func (o opening) rejected(ctx context.Context) bool {
 		_, err = c.Read(make([]byte, 1))
 	}
 	return !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// rejectedWithin is rejected for an endpoint that is probably healthy, and whose probe should not take much longer for it.
+func (o opening) rejectedWithin(ctx context.Context, d time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	return o.rejected(ctx)
 }
 
 func isDial(err error) bool {

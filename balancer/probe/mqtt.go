@@ -59,7 +59,7 @@ func (m MQTT) probe(ctx context.Context, addr string) error {
 	switch {
 	case a.parsed, a.err == nil:
 		return a.err
-	case errors.Is(a.err, os.ErrDeadlineExceeded) && (Ping{m.Dialer}).probe(ctx, addr) == nil:
+	case errors.Is(a.err, os.ErrDeadlineExceeded) && Ping{m.Dialer}.reacts(ctx, addr):
 		return nil
 	}
 	return explain(ctx, opening{m.Dialer, addr, beginsMQTT}, a.err, func(other dial.Dialer) bool {

@@ -19,6 +19,8 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 
@@ -129,17 +131,42 @@ func TestABrokerIsAliveWithAndWithoutProxyAndTLS(t *testing.T) {
 	}
 }
 
-func TestTheVersion2HeaderIsLOCALWithAnAddressBlock(t *testing.T) {
-	heard := make(chan []byte, 1)
+func TestTheVersion2HeaderIsThatOfAClientWithTheConnectionsAddresses(t *testing.T) {
 	addr := listen(t, func(c net.Conn) {
-		header := make([]byte, 28)
-		io.ReadFull(c, header)
-		heard <- header
+		got := make([]byte, 28)
+		io.ReadFull(c, got)
+		want, err := proxyproto.HeaderProxyFromAddrs(2, c.RemoteAddr(), c.LocalAddr()).Format()
+		if err != nil || !bytes.Equal(got, want) {
+			t.Errorf("the header is %q, want %q: %v", got, want, err)
+		}
 		answer(accepted5...)(c)
 	})
 	mustBeAlive(t, probe.MQTT{Dialer: dial.Dialer{Proxy: 2}}.Probe(within(t, patience), addr))
-	if got := <-heard; string(got[:16]) != "\r\n\r\n\x00\r\nQUIT\n\x20\x11\x00\x0c" || string(got[20:24]) != "\x7f\x00\x00\x01" {
-		t.Errorf("header %q, want LOCAL with the addresses of the connection", got)
+}
+
+func TestEveryProbeWorksWithTheDefaultListenerOfEMQX63(t *testing.T) {
+	addr := start(t, broker.Options{ProxyProtocol: true, SocketBackend: true}).Addr()
+	for _, version := range []byte{1, 2} {
+		d := dial.Dialer{Proxy: version}
+		for _, p := range []balancer.Prober{probe.TCP{Dialer: d}, probe.Ping{Dialer: d}, probe.MQTT{Dialer: d}} {
+			mustBeAlive(t, p.Probe(within(t, patience), addr))
+		}
+		client, err := probe.Login{Dialer: d, ClientID: "delivery", Topics: []string{"t"}}.Open(within(t, patience), addr)
+		must.Succeed(t, err)
+		client.Close()
+	}
+}
+
+func TestAMissingHeaderIsNamedWhenTheEndpointClosesAtOnce(t *testing.T) {
+	addr := start(t, broker.Options{ProxyProtocol: true, SocketBackend: true}).Addr()
+	for _, p := range []balancer.Prober{probe.Ping{}, probe.MQTT{}} {
+		var err error
+		testwait.Until(t, "a failed probe", func() bool { // On a busy host the endpoint may close too late for a ping.
+			err = p.Probe(within(t, patience), addr)
+			_, named := errors.AsType[*probe.ProxyMismatch](err)
+			return named
+		})
+		mustMismatch(t, err, true, "expects a PROXY header")
 	}
 }
 

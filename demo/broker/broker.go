@@ -21,8 +21,10 @@ type Options struct {
 	Name          string        // for logs; "" is the address
 	ProxyProtocol bool          // every connection must begin with a PROXY header
 	ProxyTimeout  time.Duration // until the header is complete; 0 is EMQX's default of 3 s
-	TLS           *tls.Config   // nil is plain TCP
-	Logger        *slog.Logger  // nil discards
+	// SocketBackend imitates the default listener of EMQX 6.3.0, which closes at once if the header is missing or has the command LOCAL.
+	SocketBackend bool
+	TLS           *tls.Config  // nil is plain TCP
+	Logger        *slog.Logger // nil discards
 
 	// OnEvent is called from the goroutine of the connection, so concurrently. It must not call Close. It is not
 	// called after Close has returned.

@@ -28,14 +28,17 @@ func newConn(c net.Conn, killed *atomic.Bool) *conn {
 }
 
 // readProxyHeader reads the PROXY header. Without one the connection is kept until the timeout or a line feed, as by
-// EMQX.
-func (c *conn) readProxyHeader(timeout time.Duration) error {
+// most listeners of EMQX.
+func (c *conn) readProxyHeader(o *Options) error {
+	timeout := o.ProxyTimeout
 	if err := c.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	h, err := readHeader(c.r)
 	switch {
-	case errors.Is(err, errNoHeader):
+	case o.SocketBackend && h.version == 2 && !h.source.IsValid():
+		return errLocal
+	case !o.SocketBackend && errors.Is(err, errNoHeader):
 		c.skipLine()
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("%w (waited %s)", errNoHeader, timeout)

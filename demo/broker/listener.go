@@ -84,7 +84,7 @@ func (l *listener) serve(c *conn, establish listeners.EstablishFn) {
 
 func (l *listener) establish(c *conn, establish listeners.EstablishFn) error {
 	if l.opts.ProxyProtocol {
-		if err := c.readProxyHeader(l.opts.ProxyTimeout); err != nil {
+		if err := c.readProxyHeader(&l.opts); err != nil {
 			return err
 		}
 	}
