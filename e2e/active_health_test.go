@@ -149,9 +149,9 @@ upstreams:
 		if out, _, _ := run(t, "status", "--admin", e.admin); !strings.Contains(strings.Join(strings.Fields(out), " "), says) {
 			t.Errorf("mqedge status:\n%s", out)
 		}
-		more := one.total() + 3
+		more := one.probes() + 3
 		eventually(t, func() string {
-			if one.total() < more {
+			if one.probes() < more {
 				return "no more probes"
 			}
 			return ""
@@ -203,10 +203,10 @@ func TestTheMQTTCheckUsesPROXYProtocolAndTLS(t *testing.T) {
 	e := balanced(t, fmt.Sprintf(`{send_proxy: v2, tls: {ca_file: %q}, health: {active: {type: mqtt, %s, fall: 1}}, endpoints: %s}`,
 		pki.file(), strings.ReplaceAll(frequentChecks, ", fall: 2", ""), endpoints(n.Addr())))
 	for range 2 { // the second time after a reload
-		more := n.total() + 3
+		more := n.probes() + 3
 		eventually(t, func() string {
-			if n.total() < more {
-				return fmt.Sprintf("%d probes: %+v", n.total(), e.endpoint("emqx", n.Addr()))
+			if n.probes() < more {
+				return fmt.Sprintf("%d probes: %+v", n.probes(), e.endpoint("emqx", n.Addr()))
 			}
 			return ""
 		})

@@ -11,7 +11,7 @@ import (
 
 func TestBadClientsReachNoEndpointAndAreCountedByReason(t *testing.T) {
 	t.Parallel()
-	pki, sink := newAuthority(t), startFake(t, swallow)
+	pki, sink := newAuthority(t), startRawFake(t, "127.0.0.1:0", swallow)
 	e := start(t, fmt.Sprintf(`
 listeners:
   mqtt: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {connect_timeout: 1h, max_connect_size: 1KiB}}

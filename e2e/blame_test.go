@@ -10,7 +10,7 @@ import (
 
 func TestAWebServerAmongTheEndpointsLosesNoClient(t *testing.T) {
 	t.Parallel()
-	web := startFake(t, func(c net.Conn) {
+	web := startRawFake(t, "127.0.0.1:0", func(c net.Conn) {
 		c.Read(make([]byte, 100))
 		io.WriteString(c, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n")
 	})
@@ -27,7 +27,7 @@ func TestAHangingNodeIsEjectedBeforeItsClientTimesOutAndRestored(t *testing.T) {
 	t.Parallel()
 	var hung atomic.Bool
 	hung.Store(true)
-	node := startFake(t, func(c net.Conn) {
+	node := startRawFake(t, "127.0.0.1:0", func(c net.Conn) {
 		if hung.Load() {
 			io.Copy(io.Discard, c)
 			return

@@ -72,7 +72,7 @@ func Test64MiBPassThroughTLSInBothDirections(t *testing.T) {
 func TestAPeerThatNeverReadsDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	pki := newAuthority(t)
-	node := startFake(t, func(c net.Conn) {
+	node := startRawFake(t, "127.0.0.1:0", func(c net.Conn) {
 		go io.Copy(io.Discard, c)
 		io.Copy(c, stream(1)) // ends when the connection does
 	})

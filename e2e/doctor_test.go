@@ -68,11 +68,11 @@ func TestDoctorFindsNothingOnASuitableHost(t *testing.T) {
 	if code != 0 || !strings.HasPrefix(out, "clean: checked addresses, ports, endpoints, ") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
-	if n.total() != 1 {
-		t.Errorf("%d probes arrived", n.total())
+	if n.probes() != 1 {
+		t.Errorf("%d probes arrived", n.probes())
 	}
 	out, code = doctorOf(t, fitting(n.Addr(), ""), "--root", root, "--offline")
-	if code != 0 || !strings.HasPrefix(out, "clean: ") || strings.Contains(out, "endpoints") || n.total() != 1 {
+	if code != 0 || !strings.HasPrefix(out, "clean: ") || strings.Contains(out, "endpoints") || n.probes() != 1 {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }

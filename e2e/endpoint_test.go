@@ -23,7 +23,8 @@ type recorder struct {
 	mu      sync.Mutex
 	clients map[string]broker.Client // by id, the latest
 	refused []broker.Event
-	came    int // connections with a CONNECT
+	came    int // Clients with a CONNECT.
+	probed  int // Probes with a CONNECT.
 }
 
 // startBroker runs a broker that expects a PROXY header.
@@ -46,11 +47,13 @@ func startBrokerWith(t testing.TB, o broker.Options) *recorder {
 func (r *recorder) note(ev broker.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch ev.Kind {
-	case broker.Connected:
+	switch {
+	case ev.Kind == broker.Connected && namesProbe(ev.Client.ID):
+		r.probed++
+	case ev.Kind == broker.Connected:
 		r.clients[ev.Client.ID] = ev.Client
 		r.came++
-	case broker.Refused:
+	case ev.Kind == broker.Refused:
 		r.refused = append(r.refused, ev)
 	}
 }
@@ -74,6 +77,13 @@ func (r *recorder) total() int {
 	return r.came
 }
 
+// probes returns the number of probes that have logged in since the start.
+func (r *recorder) probes() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.probed
+}
+
 // endpoints formats addresses as the value of upstreams.NAME.endpoints.
 func endpoints(addresses ...string) string {
 	var items []string
@@ -83,17 +93,19 @@ func endpoints(addresses ...string) string {
 	return "[" + strings.Join(items, ", ") + "]"
 }
 
-// fake is an endpoint that calls a function of the test for each connection.
+// fake is an endpoint that calls a function of the test for each client.
 type fake struct {
 	net.Listener
 	t         testing.TB
 	mu        sync.Mutex
 	conns     []net.Conn // since the start
+	served    atomic.Int32
 	accepting sync.WaitGroup
 	serving   sync.WaitGroup
 }
 
-// startFake serves each connection in its own goroutine and then closes it. At the end of the test it closes all.
+// startFake serves each client in its own goroutine and then closes its connection. At the end of the test it closes all. It answers the
+// edge's probes itself, as a healthy endpoint, and so has to wait for the first bytes of each connection.
 func startFake(t testing.TB, serve func(net.Conn)) *fake {
 	t.Helper()
 	return startFakeAt(t, "127.0.0.1:0", serve)
@@ -106,8 +118,20 @@ func startFakeAt(t testing.TB, address string, serve func(net.Conn)) *fake {
 	return serveFake(t, l, serve)
 }
 
+// startRawFake is startFakeAt for an endpoint that speaks first, or whose faults the probes must see. It serves every connection at once.
+func startRawFake(t testing.TB, address string, serve func(net.Conn)) *fake {
+	t.Helper()
+	l, err := net.Listen("tcp", reserved(t, address))
+	must.Succeed(t, err)
+	return acceptFake(t, l, serve, func(net.Conn) bool { return false })
+}
+
 // serveFake is startFake with a listener that is open already.
 func serveFake(t testing.TB, l net.Listener, serve func(net.Conn)) *fake {
+	return acceptFake(t, l, serve, isProbe)
+}
+
+func acceptFake(t testing.TB, l net.Listener, serve func(net.Conn), isProbe func(net.Conn) bool) *fake {
 	f := &fake{Listener: l, t: t}
 	f.accepting.Go(func() {
 		for {
@@ -124,6 +148,11 @@ func serveFake(t testing.TB, l net.Listener, serve func(net.Conn)) *fake {
 			f.mu.Unlock()
 			f.serving.Go(func() {
 				defer c.Close()
+				if isProbe(c) {
+					answerProbe(c)
+					return
+				}
+				f.served.Add(1)
 				serve(c)
 			})
 		}
@@ -145,16 +174,14 @@ func (f *fake) stop() {
 
 func (f *fake) address() string { return f.Addr().String() }
 
-// came returns the number of connections since the start.
-func (f *fake) came() int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return len(f.conns)
-}
+// came returns the number of connections that the test's function has got since the start.
+func (f *fake) came() int { return int(f.served.Load()) }
 
 // acknowledge serves a connection as a broker that accepts every CONNECT and answers pings.
-func acknowledge(c net.Conn) {
-	r := bufio.NewReader(c)
+func acknowledge(c net.Conn) { acknowledgeFrom(bufio.NewReader(c), c) }
+
+// acknowledgeFrom is acknowledge for a connection whose beginning has been read into r.
+func acknowledgeFrom(r *bufio.Reader, c net.Conn) {
 	for {
 		kind, _, err := readPacket(r)
 		if err != nil {

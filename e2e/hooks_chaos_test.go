@@ -62,7 +62,7 @@ func (u *unreliable) hook(stream grpc.ServerStream, method string, request []byt
 // startHTML runs a web server on the port of a provider.
 func startHTML(t testing.TB, addr string) (stop func()) {
 	t.Helper()
-	return startFakeAt(t, addr, func(c net.Conn) {
+	return startRawFake(t, addr, func(c net.Conn) {
 		c.Read(make([]byte, 1024)) // ignore the request
 		io.WriteString(c, "HTTP/1.1 502 Bad Gateway\r\nContent-Type: text/html\r\nContent-Length: 12\r\n\r\n<h1>502</h1>")
 	}).stop

@@ -155,7 +155,7 @@ func TestANodeThatRegainedItsHooksUnnoticedReturnsWithoutClients(t *testing.T) {
 	t.Parallel()
 	g := newGated(t)
 	var enabled atomic.Pointer[emqx]
-	g.bad = startFakeAt(t, g.net+"102:0", func(c net.Conn) {
+	g.bad = startRawFake(t, g.net+"102:0", func(c net.Conn) {
 		if kind, _, err := readPacket(bufio.NewReader(c)); err != nil || kind != packetConnect {
 			return
 		}

@@ -84,7 +84,7 @@ upstreams:
 
 func TestAPROXYHeaderFromAnUntrustedPeerIsRefused(t *testing.T) {
 	t.Parallel()
-	pki, sink := newAuthority(t), startFake(t, swallow)
+	pki, sink := newAuthority(t), startRawFake(t, "127.0.0.1:0", swallow)
 	e := start(t, fmt.Sprintf(`
 listeners:
   mqtt:  {bind: 127.0.0.1:0, upstream: any, proxy_protocol: {trust: [10.0.0.0/8]}}
@@ -115,7 +115,7 @@ upstreams:
 
 func TestATrustedPeerWithoutAPROXYHeaderIsRefused(t *testing.T) {
 	t.Parallel()
-	sink := startFake(t, swallow)
+	sink := startRawFake(t, "127.0.0.1:0", swallow)
 	e := start(t, fmt.Sprintf(`
 listeners:
   tcp: {bind: 127.0.0.1:0, protocol: tcp, upstream: any, proxy_protocol: {trust: [127.0.0.1], timeout: 4s}}

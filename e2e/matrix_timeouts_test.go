@@ -80,7 +80,7 @@ func endpointTimeout(r *rig) {
 	case "http":
 		timeouts += "\nresponse_timeout: " + shortTimeout
 	}
-	r.start(setup{endpoint: startFake(r.t, swallow).address(), upstream: timeouts})
+	r.start(setup{endpoint: startRawFake(r.t, "127.0.0.1:0", swallow).address(), upstream: timeouts})
 	r.timeout /= 2 // below the defaults
 	if _, err := r.try(alice, reply); err == nil || isTimeout(err) {
 		r.t.Errorf("the client got %v, want a refusal", err)

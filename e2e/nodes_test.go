@@ -23,7 +23,7 @@ type node struct {
 func startNode(t testing.TB, address string) *node {
 	t.Helper()
 	n := &node{}
-	n.fake = startFakeAt(t, address, n.serve)
+	n.fake = startRawFake(t, address, n.serve)
 	return n
 }
 

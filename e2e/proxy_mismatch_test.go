@@ -20,14 +20,16 @@ const (
 func TestAPROXYProtocolMismatchIsReportedWithoutAnActiveCheck(t *testing.T) {
 	t.Parallel()
 	expects := startBrokerWith(t, broker.Options{ProxyProtocol: true}).Addr()
+	expectsAtOnce := startBrokerWith(t, broker.Options{ProxyProtocol: true, SocketBackend: true}).Addr()
 	plain := startBrokerWith(t, broker.Options{}).Addr()
 	for name, c := range map[string]struct {
 		protocol, sendProxy, node, says, opening string
 	}{
-		"header missing":    {"mqtt", `"off"`, expects, "the endpoint expects a PROXY header, but send_proxy is off", plainConnect},
-		"header unexpected": {"mqtt", "v2", plain, "the endpoint does not expect a PROXY header, but send_proxy is on", plainConnect},
-		"version 1":         {"mqtt", "v1", plain, "the endpoint does not expect a PROXY header, but send_proxy is on", plainConnect},
-		"over a WebSocket":  {"mqtt_ws", "v2", startWebSocketBroker(t), "the endpoint does not expect a PROXY header, but send_proxy is on", upgraded},
+		"header missing":       {"mqtt", `"off"`, expects, "the endpoint expects a PROXY header, but send_proxy is off", plainConnect},
+		"the same on EMQX 6.3": {"mqtt", `"off"`, expectsAtOnce, "the endpoint expects a PROXY header, but send_proxy is off", plainConnect},
+		"header unexpected":    {"mqtt", "v2", plain, "the endpoint does not expect a PROXY header, but send_proxy is on", plainConnect},
+		"version 1":            {"mqtt", "v1", plain, "the endpoint does not expect a PROXY header, but send_proxy is on", plainConnect},
+		"over a WebSocket":     {"mqtt_ws", "v2", startWebSocketBroker(t), "the endpoint does not expect a PROXY header, but send_proxy is on", upgraded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -57,4 +59,25 @@ upstreams: {emqx: {send_proxy: %s, connack_timeout: 4s, endpoints: %s}}
 			}
 		})
 	}
+}
+
+func TestANodeWithTheDefaultListenerOfEMQX63PassesItsChecksAndReturnsAfterAnEjection(t *testing.T) {
+	t.Parallel()
+	options := broker.Options{ProxyProtocol: true, SocketBackend: true}
+	first := startBrokerWith(t, options)
+	checked := balanced(t, fmt.Sprintf(`{send_proxy: v2, health: {active: {type: mqtt, %s}, delivery: {}}, endpoints: %s}`, frequentChecks, endpoints(first.Addr())))
+	eventually(t, func() string {
+		if got := checked.endpoint("emqx", first.Addr()); first.probes() < 3 || !got.Up {
+			return fmt.Sprintf("%d probes have logged in: %+v", first.probes(), got)
+		}
+		return ""
+	})
+
+	options.Addr = deadAddress(t)
+	e := balanced(t, fmt.Sprintf(`{send_proxy: v2, balance: round_robin, health: {passive: {max_fails: 1, fail_timeout: 1s}}, endpoints: %s}`,
+		endpoints(first.Addr(), options.Addr)))
+	crowd(t, e, 2)
+	e.awaitLog("endpoint is out of use", options.Addr)
+	startBrokerWith(t, options)
+	e.awaitLog("endpoint is back", options.Addr)
 }

@@ -91,9 +91,6 @@ func TestRequestHeadersReplaceTheClientsInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	seen := make(chan string, 1)
 	report := func(values func(name string) []string) {
-		if len(values("x-other")) == 0 { // The edge probes an endpoint that has refused a WebSocket.
-			return
-		}
 		seen <- fmt.Sprint(values("x-real-ip"), values("x-admin"), values("x_admin"), values("x-zone"), values("x-other"))
 	}
 	const want = "[127.0.0.1] [] [] [route] [kept]"
@@ -105,7 +102,9 @@ func TestRequestHeadersReplaceTheClientsInEveryProtocol(t *testing.T) {
 	})
 	calls := grpc.NewServer(grpc.UnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 		md, _ := metadata.FromIncomingContext(ctx)
-		report(md.Get)
+		if !namesProbe(fmt.Sprint(md.Get("user-agent"))) {
+			report(md.Get)
+		}
 		return next(ctx, request)
 	}))
 	grpc_health_v1.RegisterHealthServer(calls, health.NewServer())

@@ -52,7 +52,7 @@ func TestAnEndpointGetsDataAfterItHasClosedItsSide(t *testing.T) {
 	t.Parallel()
 	pki := newAuthority(t)
 	received := make(chan string, 2)
-	node := startFake(t, func(c net.Conn) {
+	node := startRawFake(t, "127.0.0.1:0", func(c net.Conn) {
 		io.WriteString(c, "goodbye")
 		c.(*net.TCPConn).CloseWrite()
 		text, _ := io.ReadAll(c)

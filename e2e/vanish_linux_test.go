@@ -29,7 +29,7 @@ func vanish(t testing.TB, c *net.TCPConn) {
 func TestAReloadChangesTheDetectionOfVanishedPeers(t *testing.T) {
 	t.Parallel()
 	conns := make(chan net.Conn, 8)
-	node := startFake(t, func(c net.Conn) { conns <- c; io.Copy(c, c) })
+	node := startRawFake(t, "127.0.0.1:0", func(c net.Conn) { conns <- c; io.Copy(c, c) })
 	const config = `
 access_log: {path: "-"}
 listeners:

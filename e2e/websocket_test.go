@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"sync"
 	"testing"
 
 	paho3 "github.com/eclipse/paho.mqtt.golang"
@@ -41,8 +40,7 @@ upstreams:
 func TestThePROXYHeaderPrecedesTheWebSocketUpgrade(t *testing.T) {
 	t.Parallel()
 	seen := make(chan string, 1)
-	var first sync.Once // The edge probes the endpoint afterwards, because it gives no response.
-	report := func(what string) { first.Do(func() { seen <- what }) }
+	report := func(what string) { seen <- what }
 	node := startFake(t, func(c net.Conn) {
 		r := bufio.NewReader(c)
 		header, err := proxyproto.Read(r)
