@@ -5,7 +5,8 @@
 # What to change: the certificate files and the endpoints.
 #
 # On EMQX 5 and later: listeners.ws.default.proxy_protocol = true
-# send_proxy needs that setting. Without both, EMQX takes the client's address from X-Forwarded-For, which mqedge sets.
+# send_proxy needs that setting. Without both, EMQX takes the client's address from X-Forwarded-For, which mqedge sets. From 6.3 it does so
+# only with listeners.ws.default.websocket.proxy_address_header = x-forwarded-for.
 
 listeners:
   ws:

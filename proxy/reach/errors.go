@@ -79,7 +79,8 @@ func remedyFor(err error) string {
 	case errors.Is(err, errSilent), errors.Is(err, errEjected):
 		return "check whether EMQX is waiting for a database or a hook server"
 	case errors.Is(err, errNoConnack):
-		return "check EMQX's log, and that EMQX and send_proxy agree about the PROXY protocol"
+		return "check EMQX's log, and that EMQX and send_proxy agree about the PROXY protocol; EMQX also closes while it starts, and from 6.3 " +
+			"for a CONNECT that mqtt.strict_mode rejects"
 	case dial.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		return "check the network and the firewalls between this host and EMQX"
 	}

@@ -2,7 +2,7 @@
 # README.md has the three commands before `docker compose up -d`.
 
 x-emqx: &emqx
-  image: emqx/emqx:5.8.9
+  image: emqx/emqx:5.8.9 # from 5.9, a cluster needs EMQX_LICENSE__KEY
   restart: unless-stopped
   environment: &emqx-environment
     EMQX_CLUSTER__DISCOVERY_STRATEGY: static

@@ -23,7 +23,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: emqx}
       containers:
         - name: emqx
-          image: emqx/emqx:5.8.9
+          image: emqx/emqx:5.8.9 # from 5.9, a cluster needs EMQX_LICENSE__KEY
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

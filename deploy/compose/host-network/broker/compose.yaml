@@ -5,7 +5,7 @@
 # `mqedge doctor` on this host finds two that want the same, and those that outgoing connections may take.
 
 x-emqx: &emqx
-  image: emqx/emqx:5.8.9
+  image: emqx/emqx:5.8.9 # from 5.9, a cluster needs EMQX_LICENSE__KEY
   network_mode: host
   restart: always
   stop_grace_period: 60s
