@@ -172,8 +172,8 @@ func (r *Result) problem() error {
 		case Split:
 			all = append(all, about(problem.NodeOutsideCluster, "node %s may be outside its cluster: %s%s", n.Label, n.Reason, r.effectOn(n)))
 		case Unchecked:
-			remedy := "check that the node agrees with send_proxy and does not hang, and that health.delivery.username and password are a login " +
-				"that EMQX allows to publish and subscribe to " + r.topic + "/#"
+			remedy := "unless the node hangs, disagrees with send_proxy or has used up its licence, set health.delivery.username and password " +
+				"to a login that EMQX allows to publish and subscribe to " + r.topic + "/#"
 			all = append(all, about(problem.NodeUnchecked, "the delivery of node %s cannot be checked: %s", n.Label, n.Reason).WithRemedy(remedy))
 		case Down:
 			if n.serves { // No client finds that out while the node is withheld.

@@ -88,7 +88,7 @@ func splitClusters(s subject) []Finding {
 		if unchecked := describeNodes(r, delivery.Unchecked, delivery.Waiting, delivery.Down); unchecked != nil {
 			f := Finding{
 				Severity: Note, What: fmt.Sprintf("upstream %s: the delivery of messages cannot be checked on %s", u.name, numtext.Count(len(unchecked), "node")),
-				Why: "A node that is outside its cluster would go unnoticed. Unless a node hangs, which stalls logins on all of them, " +
+				Why: "A node that is outside its cluster would go unnoticed. Unless the licence is used up, or a node hangs, which stalls logins on all of them, " +
 					"set health.delivery.username and password to a login that EMQX allows to publish and subscribe to " + u.topics() + ".",
 				Details: unchecked,
 			}

@@ -41,6 +41,8 @@ func remedyForConnack(name string) string {
 		return "make the client's CONNECT packet smaller, or raise mqtt.max_packet_size in EMQX"
 	case "topic name invalid", "payload format invalid", "retain not supported", "qos not supported":
 		return "check the topic, payload, QoS and retain flag of the client's will message"
+	case "quota exceeded":
+		return "check the number of sessions that EMQX's licence and the client's namespace allow"
 	case "use another server", "server moved":
 		return "check whether the EMQX node is being evacuated or rebalanced"
 	}
