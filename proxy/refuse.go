@@ -103,7 +103,9 @@ func (s *setup) refuse(err error) {
 	l.log.Debug("refused", "client", s.client.from(), "peer", s.client.peer(), "reason", r.reason, "error", r.err)
 	s.publish()
 	record := accesslog.Record{Status: r.status, Reason: r.reason}
-	s.guarded(func() { record.Error = s.remember(r) })
+	if !s.guarded(func() { record.Error = s.remember(r) }) {
+		s.guarded(func() { l.unserved.Add(s.client.refusedEntry(l.name, r.reason, refused.Explanation{What: text})) })
+	}
 	s.conn.refused(record)
 }
 

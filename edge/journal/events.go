@@ -20,7 +20,7 @@ const (
 )
 
 // changing are the attributes that can differ between equal events.
-var changing = []string{"after", "connections", "lines", "peer", "reason", "since", "stack", "used", "withheld"}
+var changing = []string{"after", "connections", "lines", "peer", "reason", "since", "used", "withheld"}
 
 // events keeps the latest events. The zero value is empty.
 type events struct {

@@ -27,7 +27,9 @@ func (h *eventHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level >= slog.LevelInfo {
 		attrs := slices.Clone(h.attrs)
 		r.Attrs(func(a slog.Attr) bool {
-			attrs = appendAttribute(attrs, h.group, a)
+			if a.Key != "stack" { // It is for the log, because an event has a single line.
+				attrs = appendAttribute(attrs, h.group, a)
+			}
 			return true
 		})
 		at := r.Time

@@ -10,15 +10,14 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"strings"
 	"sync"
 	"time"
 )
 
-// A client may run into the same bug at each attempt, and a stack takes some kilobytes. So only maxLogged panics are logged in each logWindow.
-const (
-	maxLogged = 10
-	logWindow = time.Minute
-)
+// logInterval is the minimum time between two log lines for the same bug. A client may run into it at each attempt, and a stack takes some
+// kilobytes.
+const logInterval = time.Minute
 
 // ErrRecovered is the error of an operation that has panicked.
 var ErrRecovered = errors.New("mqedge has run into a bug, which its log describes")
@@ -28,10 +27,9 @@ var ErrRecovered = errors.New("mqedge has run into a bug, which its log describe
 type Guard struct {
 	log *slog.Logger
 
-	mu          sync.Mutex
-	history     History
-	windowBegan time.Time
-	logged      int // Since windowBegan.
+	mu      sync.Mutex
+	history History
+	logged  map[string]time.Time // By the interrupted functions, so the code bounds its size and not the clients.
 }
 
 // History describes the panics that a guard has recovered.
@@ -43,7 +41,7 @@ type History struct {
 }
 
 // NewGuard returns a guard that has recovered nothing yet.
-func NewGuard(log *slog.Logger) *Guard { return &Guard{log: log} }
+func NewGuard(log *slog.Logger) *Guard { return &Guard{log: log, logged: make(map[string]time.Time)} }
 
 // Run calls f, and reports whether it has returned normally. If not, the caller must close the connection and release what it holds. place
 // tells an operator what f does, such as "the setup of a connection".
@@ -67,10 +65,13 @@ func (g *Guard) Report(place string, value any) {
 	if g == nil {
 		endProcess(text, stack)
 	}
-	if function := firstShared(interrupted()); function != "" {
+	functions := interrupted()
+	if function := firstShared(functions); function != "" {
 		endProcess(text+" [not recovered, because "+function+" works for several connections]", stack)
 	}
-	if g.record(place, text, time.Now()) {
+	now := time.Now()
+	g.count(place, text, now)
+	if g.isDue(strings.Join(functions, " ")+place, now) {
 		g.log.Error("recovered from a panic and closed the connection; please report this bug", "place", place, "panic", text, "stack", stack)
 	}
 }
@@ -85,17 +86,21 @@ func (g *Guard) History() History {
 	return g.history
 }
 
-// record counts a panic, and reports whether it is to be logged.
-func (g *Guard) record(place, value string, now time.Time) bool {
+func (g *Guard) count(place, value string, now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.history = History{Count: g.history.Count + 1, Latest: now, Place: place, Value: value}
-	if now.Sub(g.windowBegan) >= logWindow {
-		g.windowBegan = now
-		g.logged = 0
+}
+
+// isDue reports whether a bug is to be logged now, and then remembers that it was.
+func (g *Guard) isDue(bug string, now time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if now.Sub(g.logged[bug]) < logInterval {
+		return false
 	}
-	g.logged++
-	return g.logged <= maxLogged
+	g.logged[bug] = now
+	return true
 }
 
 // endProcess does not return. It panics in a new goroutine, because net/http would recover a panic of this one.

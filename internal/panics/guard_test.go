@@ -31,7 +31,7 @@ func TestAPanicIsLoggedWithItsStackAndCounted(t *testing.T) {
 	}
 }
 
-func TestRepeatedPanicsAreAllCountedButDoNotFloodTheLog(t *testing.T) {
+func TestRepeatedPanicsAreAllCountedButNeitherFloodTheLogNorHideOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log testlog.Buffer
 		g := NewGuard(log.Logger())
@@ -39,10 +39,11 @@ func TestRepeatedPanicsAreAllCountedButDoNotFloodTheLog(t *testing.T) {
 			for range 100 {
 				g.Run("a test", func() { panic("planted") })
 			}
-			<-time.After(logWindow)
+			g.Run("a test", func() { _ = strings.Repeat("another bug", -len(t.Name())) })
+			<-time.After(logInterval)
 		}
-		if count, logged := g.History().Count, log.Count("panic=planted"); count != 200 || logged != 2*maxLogged {
-			t.Errorf("%d panics were counted, and %d logged", count, logged)
+		if count, logged := g.History().Count, log.Count("panic=planted"); count != 202 || logged != 2 || log.Count("negative Repeat count") != 2 {
+			t.Errorf("%d panics were counted, and the log is:\n%s", count, log.String())
 		}
 	})
 }

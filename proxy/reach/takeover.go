@@ -110,7 +110,15 @@ func (l Login) visit(at balancer.Lease, connect []byte) (_ *Login, r Response, a
 	if err != nil {
 		return nil, r, false
 	}
-	if r, err = l.readConnack(); err != nil {
+	responded := false
+	defer func() {
+		if !responded { // There was a panic, and [Login.Abandon] does not know this copy.
+			l.current.conn.Reset()
+		}
+	}()
+	r, err = l.readConnack()
+	responded = true
+	if err != nil {
 		l.current.abandon(err)
 	} else if r.ReasonCode != 0 {
 		l.current.conn.Close()

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/accesslog"
@@ -40,9 +41,11 @@ type exchange struct {
 	reason       string // "" if an endpoint answered
 	err          error  // for operators
 	attempts     []accesslog.Attempt
-	endpoint     *endpointConn // The connection that the last attempt used.
-	answeredIn   time.Duration // until the head of the endpoint's answer
-	upgradedFrom [2]uint64     // the connection's bytes when it was upgraded
+	endpoint     *endpointConn   // The connection that the last attempt used.
+	lease        *balancer.Lease // Of the last attempt.
+	response     io.ReadCloser   // Its body, which ends the lease; nil until there is one.
+	answeredIn   time.Duration   // until the head of the endpoint's answer
+	upgradedFrom [2]uint64       // the connection's bytes when it was upgraded
 	upgraded     bool
 	duplex       bool // the body is still read while the response is sent
 	flushWrites  bool // ReverseProxy does not flush
@@ -87,6 +90,7 @@ func (x *exchange) end(problem any) {
 	if problem != nil && problem != http.ErrAbortHandler {
 		x.conn.server.guard.Report(inRequest, problem)
 		x.reason, x.err = reason.InternalError, panics.ErrRecovered
+		x.abandonEndpoint()
 	}
 	if problem != nil && x.reason == "" {
 		x.cutOff()

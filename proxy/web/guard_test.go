@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -148,3 +149,28 @@ func TestAPanicBelowAConnectionToAnEndpointIsAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestAPanicAfterTheEndpointHasRespondedReleasesTheEndpoint(t *testing.T) {
+	t.Parallel()
+	r, _ := newGuardedRig(t)
+	ours, theirs := net.Pipe()
+	defer theirs.Close()
+	r.open.Add(1)
+	c := r.server.Serve(Client{Conn: ours, Counters: new(relay.Counters), Owner: r})
+	request := httptest.NewRequestWithContext(context.WithValue(t.Context(), connKey{}, c), http.MethodGet, "/hold", http.NoBody)
+	func() {
+		defer func() { recover() }() // as net/http does
+		r.server.ServeHTTP(nilHeader{}, request)
+	}()
+	if line := <-r.lines; line.Reason != reason.InternalError || len(line.Attempts) != 1 {
+		t.Errorf("the access log has %+v", line)
+	}
+	if n := r.pool.Status().Endpoints[0].Connections; n != 0 {
+		t.Errorf("the endpoint still has %d connections", n)
+	}
+}
+
+// nilHeader makes the handler panic when it copies the header of a response.
+type nilHeader struct{ http.ResponseWriter }
+
+func (nilHeader) Header() http.Header { return nil }

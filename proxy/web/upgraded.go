@@ -57,13 +57,16 @@ func (b *upgradedBody) copy(to io.Writer, from io.Reader) (copied int64, err err
 		}
 		return err == nil && n >= idleCopySize
 	}
+	passBulk := func() {
+		defer memory.Release(budget.Backlog, cost)
+		large := b.buffers.Get()
+		for pass(large) && !memory.Scarce(budget.Backlog) {
+		}
+		b.buffers.Put(large)
+	}
 	for err == nil {
 		if pass(small) && memory.Take(budget.Backlog, cost) {
-			large := b.buffers.Get()
-			for pass(large) && !memory.Scarce(budget.Backlog) {
-			}
-			b.buffers.Put(large)
-			memory.Release(budget.Backlog, cost)
+			passBulk()
 		}
 	}
 	if err == io.EOF {

@@ -121,9 +121,11 @@ func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 			}
 			return nil, err
 		}
+		x.lease = &lease
 		answer, err := t.try(r, &attempt{exchange: x, watch: search.Watch(&lease)}, &lease)
 		if err == nil {
-			answer.Body = u.newAnswerBody(x, answer.Body, &lease)
+			x.response = u.newAnswerBody(x, answer.Body, &lease)
+			answer.Body = x.response
 			return answer, nil
 		}
 		last = err
@@ -131,6 +133,16 @@ func (u *Upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 		if r.Context().Err() != nil || !isRepeatable(r, err) {
 			return nil, err
 		}
+	}
+}
+
+// abandonEndpoint releases the endpoint after a panic of the handler. ReverseProxy does so only once it copies the body.
+func (x *exchange) abandonEndpoint() {
+	switch {
+	case x.response != nil:
+		x.response.Close()
+	case x.lease != nil:
+		x.lease.Done(balancer.Broken)
 	}
 }
 
