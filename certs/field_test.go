@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // opensslPKI creates certificates that crypto/x509 cannot create. Each has the files NAME.pem and NAME.key.
@@ -26,6 +27,7 @@ const (
 )
 
 func newOpenSSLPKI(t *testing.T) opensslPKI {
+	testneed.Program(t, "openssl")
 	p := opensslPKI{newFolder(t)}
 	p.issue("server", "", newEC)
 	p.issue("root", "", newEC+isCA)

@@ -172,12 +172,15 @@ func firstLine(text string) string {
 // requireTools skips the test if the host lacks something. On CI that is a failure.
 func requireTools(t *testing.T) {
 	t.Helper()
-	for _, name := range []string{"unshare", "ip", "openssl", "curl", "mosquitto_pub", "pidof", "jq"} {
+	for _, name := range []string{"unshare", "bash", "mount", "ip", "openssl", "curl", "mosquitto_pub", "mosquitto_sub", "mosquitto_rr", "pidof", "jq"} {
 		testneed.Program(t, name)
 	}
-	if out, err := exec.Command("unshare", isolated("true")...).CombinedOutput(); err != nil {
-		testneed.Missing(t, "namespaces", "namespaces cannot be created: "+strings.TrimSpace(string(out)))
-	}
+	testneed.Feature(t, "namespaces", func() error {
+		if out, err := exec.Command("unshare", isolated("true")...).CombinedOutput(); err != nil {
+			return fmt.Errorf("cannot create namespaces: %w: %s", err, out)
+		}
+		return nil
+	})
 }
 
 func isolated(command ...string) []string {

@@ -179,9 +179,10 @@ var longLine = strings.Repeat("x", 32<<10) + " $status"
 
 func TestAFullDiskLosesLogLinesButNoTraffic(t *testing.T) {
 	t.Parallel()
-	if _, err := os.Stat("/dev/full"); err != nil {
-		testneed.Missing(t, "dev-full", "a full disk: "+err.Error())
-	}
+	testneed.Feature(t, "dev-full", func() error {
+		_, err := os.Stat("/dev/full")
+		return err
+	})
 	checkTrafficWithBlockedLog(t, "/dev/full")
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testlog"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // edge is a running mqedge with its own configuration.
@@ -91,6 +92,7 @@ func (e *edge) limitOpenFiles(n int) {
 
 func (e *edge) launch() {
 	e.t.Helper()
+	testneed.Started(e.t)
 	e.cmd.WaitDelay = patience() // a process that it leaves behind may keep its output open
 	must.Succeed(e.t, e.cmd.Start())
 	go func() {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestWithoutFreeDescriptorsClientsWaitAndTheAdminAddressAnswers(t *testing.T) {
@@ -72,9 +71,7 @@ upstreams:
 func cpuTime(t testing.TB, e *edge) time.Duration {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", e.cmd.Process.Pid))
-	if err != nil {
-		testneed.Missing(t, "proc", "CPU time of a process: "+err.Error())
-	}
+	must.Succeed(t, err)
 	_, after, _ := strings.Cut(string(text), ") ") // proc(5): utime and stime are fields 14 and 15
 	fields := strings.Fields(after)
 	var ticks time.Duration

@@ -56,13 +56,16 @@ func needDocker(t *testing.T) *dockerHost {
 	t.Helper()
 	need := func(failure string, input []byte, args ...string) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 2*testwait.Patience)
-		defer cancel()
-		cmd := dockerCommand(ctx, args...)
-		cmd.Stdin = bytes.NewReader(input)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			testneed.Missing(t, "docker", fmt.Sprintf("%s: %v: %s", failure, err, bytes.TrimSpace(out)))
-		}
+		testneed.Feature(t, "docker", func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), 2*testwait.Patience)
+			defer cancel()
+			cmd := dockerCommand(ctx, args...)
+			cmd.Stdin = bytes.NewReader(input)
+			if out, err := cmd.CombinedOutput(); err != nil {
+				return fmt.Errorf("%s: %w: %s", failure, err, out)
+			}
+			return nil
+		})
 	}
 	need("Docker is not available", nil, "version", "--format", "{{.Server.Version}}")
 	h := &dockerHost{image: fmt.Sprintf("mqedge-test-broker:%s-%d", runID, dockerNames.Add(1))}

@@ -139,11 +139,7 @@ func TestAReloadCanRemoveAndAddGossip(t *testing.T) {
 
 func TestMembersFindEachOtherOverIPv6(t *testing.T) {
 	t.Parallel()
-	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
-		testneed.Missing(t, "ipv6", "this host has no IPv6: "+err.Error())
-	} else {
-		l.Close()
-	}
+	testneed.IPv6(t)
 	keys := gossipKey()
 	launch := func(config string) *edge {
 		e := newEdge(t, config)

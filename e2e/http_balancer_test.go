@@ -34,6 +34,7 @@ defaults
 
 func TestBehindAnHTTPBalancerTheClientIsKnownAndChecksAreAnswered(t *testing.T) {
 	t.Parallel()
+	testneed.Program(t, "haproxy")
 	e := start(t, fmt.Sprintf(`
 drain: {delay: 60s, deadline: 90s}
 listeners:
@@ -152,6 +153,7 @@ http {
 
 func TestTheNameInACertificateReachesTheBrokerThroughABalancer(t *testing.T) {
 	t.Parallel()
+	testneed.Program(t, "haproxy")
 	pki, node := newAuthority(t), startBroker(t)
 	pair, both := pki.server(), filepath.Join(t.TempDir(), "both.pem")
 	cert, err := os.ReadFile(pair.cert)

@@ -114,12 +114,13 @@ func TestRevocationClosesConnectionsAfterAReloadAndAnUpgrade(t *testing.T) {
 
 func TestCompatTicketsAndConnectionsOfAReleasedVersionWorkWithIdentityAndRevocation(t *testing.T) {
 	t.Parallel()
+	released := secondRelease.program(t)
 	pki, node := newAuthority(t), startBroker(t)
 	pair, crl := pki.issue("meter", ca.Leaf{CommonName: "meter", Client: true}), filepath.Join(pki.dir, "crl.pem")
 	pki.crl(crl)
 	keys := fmt.Sprintf("client_crl_file: %q", crl)
 	e := newUpgradable(t, identifying(pki, node, keys, ""))
-	e.install(secondRelease.program(t))
+	e.install(released)
 	e.launch()
 	e.awaitReady()
 	clients := rememberingClients(pki, pair)

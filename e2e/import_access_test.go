@@ -168,6 +168,7 @@ func TestImportedNginxRulesAcceptTheSameClients(t *testing.T) {
 // runOther starts a program that writes a file when it is ready, and returns a function that stops it.
 func runOther(t testing.TB, cmd *exec.Cmd, ready string) (stop func()) {
 	t.Helper()
+	testneed.Started(t)
 	log := new(testlog.Buffer)
 	cmd.Stderr = log
 	must.Succeed(t, cmd.Start())

@@ -12,11 +12,7 @@ import (
 
 func TestIPv4AndIPv6CanBeMixed(t *testing.T) {
 	t.Parallel()
-	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
-		testneed.Missing(t, "ipv6", "this host has no IPv6: "+err.Error())
-	} else {
-		l.Close()
-	}
+	testneed.IPv6(t)
 	node := startBrokerWith(t, broker.Options{Addr: "[::1]:0", ProxyProtocol: true})
 	for _, version := range []string{"v1", "v2"} {
 		e := start(t, fmt.Sprintf(`

@@ -40,6 +40,7 @@ func (a *authority) withOpenSSL(name string, options ...string) keyPair {
 
 func TestLegacyServesOldDevicesAndShowsThatInStatus(t *testing.T) {
 	t.Parallel()
+	testneed.Program(t, "openssl")
 	pub := testneed.Program(t, "mosquitto_pub")
 	pki, node := newAuthority(t), startBroker(t)
 	edge := pki.issue("server", ca.Leaf{CommonName: "edge.example", DNSNames: []string{"edge.example"}, RSA: true})
@@ -99,6 +100,7 @@ func TestAServerNameWithADotAtItsEndIsExplained(t *testing.T) {
 
 func TestAnEndpointsCommonNameIsEnoughWithServerName(t *testing.T) {
 	t.Parallel()
+	testneed.Program(t, "openssl")
 	pki := newAuthority(t)
 	pair := pki.withOpenSSL("broker.internal", "-set_serial", "7")
 	served, err := tls.LoadX509KeyPair(pair.cert, pair.key)

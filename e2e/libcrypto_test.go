@@ -25,11 +25,15 @@ var buildLibcrypto = sync.OnceValues(func() (string, error) {
 // libcryptoProgram returns the path of the build with libcrypto. It skips the test if this host cannot run it with the library.
 func libcryptoProgram(t *testing.T) string {
 	t.Helper()
-	program, err := buildLibcrypto()
-	must.Succeed(t, err)
-	if out, err := exec.Command(program, "version").CombinedOutput(); !strings.Contains(string(out), "RSA signer: OpenSSL ") {
-		testneed.Missing(t, "libcrypto", fmt.Sprintf("glibc or libcrypto is not installed: see `make tools`: %s %v", out, err))
-	}
+	var program string
+	testneed.Feature(t, "libcrypto", func() error {
+		program = must.Value(buildLibcrypto())(t)
+		out, err := exec.Command(program, "version").CombinedOutput()
+		if !strings.Contains(string(out), "RSA signer: OpenSSL ") {
+			return fmt.Errorf("glibc or libcrypto is not installed, see `make tools`: %s %v", out, err)
+		}
+		return nil
+	})
 	return program
 }
 
@@ -81,8 +85,9 @@ func TestUpgradesBetweenBothRSASignersKeepConnections(t *testing.T) {
 
 func TestLibcryptoServesEveryRSAHandshakeAndARenewedKey(t *testing.T) {
 	t.Parallel()
+	program := libcryptoProgram(t)
 	config, pair, pki := rsaListener(t, `, legacy: true, min_version: "1.0"`)
-	e := newEdge(t, config).withProgram(libcryptoProgram(t))
+	e := newEdge(t, config).withProgram(program)
 	e.launch()
 	e.awaitReady()
 	for range 2 {

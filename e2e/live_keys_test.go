@@ -85,9 +85,10 @@ func TestANodeOfEMQX6IsRecognisedAndRememberedAcrossAnUpgrade(t *testing.T) {
 
 func TestCompatADryRunDoesNotTakeAnOlderEdgeForOneWithoutGains(t *testing.T) {
 	t.Parallel()
+	released := thirdRelease.program(t)
 	a, b := liveNodes(t)
 	c, older, current := newCluster(t), newLiveRig(t, a, b), newLiveRig(t, a, b)
-	older.install(thirdRelease.program(t))
+	older.install(released)
 	for _, r := range []*liveRig{older, current} {
 		r.join(c, r.config("move: live"))
 		r.start().device("tcp", cleanWillKind)

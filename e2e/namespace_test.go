@@ -47,24 +47,10 @@ type host struct {
 // run deletes those of a run that was killed.
 func newInternet(t testing.TB, what string, hosts int) *internet {
 	t.Helper()
-	if _, err := exec.LookPath("ip"); err != nil {
-		testneed.Missing(t, "ip", "ip is not installed: see `make tools`")
-	}
+	testneed.Program(t, "ip")
 	n := &internet{t: t, name: fmt.Sprintf("%s%d-%s", namespacePrefix, os.Getpid(), what)}
 	n.bridges = n.name + "-switch"
-	sweepNamespaces()
-	t.Cleanup(func() {
-		deleteNamespace(n.bridges)
-		for _, h := range n.hosts {
-			deleteNamespace(h.namespace)
-		}
-	})
-	if out, err := exec.Command("ip", "netns", "add", n.bridges).CombinedOutput(); err != nil {
-		testneed.Missing(t, "namespaces", fmt.Sprintf("cannot create network namespaces: %v: %s", err, out))
-	}
-	if out, err := exec.Command("ip", "-n", n.bridges, "link", "add", "gossip", "type", "bridge").CombinedOutput(); err != nil {
-		testneed.Missing(t, "namespaces", fmt.Sprintf("cannot create bridges in network namespaces: %v: %s", err, out))
-	}
+	testneed.Feature(t, "namespaces", n.createFirstBridge)
 	n.ip("-n", n.bridges, "link", "set", "gossip", "up")
 	for _, bridge := range []string{"data", "gossip-beyond", "data-beyond"} {
 		n.ip("-n", n.bridges, "link", "add", bridge, "type", "bridge")
@@ -92,6 +78,24 @@ func newInternet(t testing.TB, what string, hosts int) *internet {
 		}
 	}
 	return n
+}
+
+// createFirstBridge shows whether the host and the user can create what the network consists of.
+func (n *internet) createFirstBridge() error {
+	sweepNamespaces()
+	n.t.Cleanup(func() {
+		deleteNamespace(n.bridges)
+		for _, h := range n.hosts {
+			deleteNamespace(h.namespace)
+		}
+	})
+	if out, err := exec.Command("ip", "netns", "add", n.bridges).CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot create network namespaces, which needs root: %w: %s", err, out)
+	}
+	if out, err := exec.Command("ip", "-n", n.bridges, "link", "add", "gossip", "type", "bridge").CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot create bridges in network namespaces: %w: %s", err, out)
+	}
+	return nil
 }
 
 func (n *internet) ip(args ...string) {

@@ -172,10 +172,8 @@ stream {
 
 // loadStream returns the directive that loads nginx's stream module, or "" if it is built in.
 func loadStream() string {
-	for _, path := range []string{"/usr/lib/nginx/modules/ngx_stream_module.so", "/usr/share/nginx/modules/ngx_stream_module.so"} {
-		if _, err := os.Stat(path); err == nil {
-			return "load_module " + path + ";"
-		}
+	if path := testneed.NginxStreamModule(); path != "" {
+		return "load_module " + path + ";"
 	}
 	return ""
 }

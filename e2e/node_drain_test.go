@@ -57,8 +57,9 @@ func TestANodeIsDrainedInAllUpstreamsOnAllEdges(t *testing.T) {
 
 func TestCompatTheDrainOfANodeCountsTheClientsOfAnEdgeThatKnowsNoNodes(t *testing.T) {
 	t.Parallel()
+	released := thirdRelease.program(t)
 	s := newSite(t, thirdRelease)
-	s.drainNode(s.edge(thirdRelease.program(t)))
+	s.drainNode(s.edge(released))
 }
 
 func TestADrainByTheNameOfAHostListsWhatItLeavesOut(t *testing.T) {

@@ -54,6 +54,7 @@ func reversed(t *testing.T, addr string, options []string, lines ...string) (got
 
 func TestOpenSSLExchangesDataAsClientAndAsEndpoint(t *testing.T) {
 	t.Parallel()
+	testneed.Program(t, "openssl")
 	pki := newAuthority(t)
 	clients := [][]string{
 		{"-tls1_3"},

@@ -55,6 +55,7 @@ func withReleases(t *testing.T, test func(*testing.T, release), releases ...rele
 	for _, r := range releases {
 		t.Run(r.commit, func(t *testing.T) {
 			t.Parallel()
+			r.source(t) // A test states its needs before it starts anything.
 			test(t, r)
 		})
 	}
@@ -88,10 +89,11 @@ func (r release) source(t testing.TB) string {
 	if !strings.HasPrefix(t.Name(), "TestCompat") {
 		t.Fatal("begin the name of this test with TestCompat, so that `make test-long` runs it and `make test` builds no released version")
 	}
-	dir, err := r.build()
-	if err != nil {
-		testneed.Missing(t, "releases", err.Error())
-	}
+	var dir string
+	testneed.Feature(t, "releases", func() (err error) {
+		dir, err = r.build()
+		return err
+	})
 	return dir
 }
 

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestSoakReloadsUnderTrafficLoseNoConnection(t *testing.T) {
@@ -341,9 +340,6 @@ listeners:
 func (e *edge) awaitOldAccessLogClosed(file string) {
 	e.t.Helper()
 	folder := fmt.Sprintf("/proc/%d/fd", e.cmd.Process.Pid)
-	if _, err := os.Stat(folder); err != nil {
-		testneed.Missing(e.t, "proc", "list open files: "+err.Error())
-	}
 	eventually(e.t, func() string {
 		descriptors, err := os.ReadDir(folder)
 		must.Succeed(e.t, err)

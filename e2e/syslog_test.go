@@ -75,6 +75,7 @@ upstreams:
 
 func TestRsyslogUnderstandsBothLogsOverEveryTransport(t *testing.T) {
 	t.Parallel()
+	testneed.Program(t, "rsyslogd")
 	node, server := startFake(t, acknowledge), newRsyslog(t)
 	server.start(t)
 	e := start(t, withSyslog(node, "address: tcp://"+server.address))
@@ -100,6 +101,7 @@ func TestRsyslogUnderstandsBothLogsOverEveryTransport(t *testing.T) {
 
 func TestLogsWaitWhileTheSyslogServerIsDown(t *testing.T) {
 	t.Parallel()
+	testneed.Program(t, "rsyslogd")
 	node, server := startFake(t, acknowledge), newRsyslog(t)
 	e := start(t, withSyslog(node, "address: tcp://"+server.address))
 	e.awaitLog("log.syslog: cannot send", server.address, "start the syslog server")

@@ -44,9 +44,10 @@ mount -t cgroup2 cgroup2 /sys/fs/cgroup && exec /usr/lib/systemd/systemd --unit=
 
 func boot(t *testing.T) *booted {
 	t.Helper()
-	if _, err := os.Stat("/usr/lib/systemd/systemd"); err != nil {
-		testneed.Missing(t, "systemd", "systemd is not installed")
-	}
+	testneed.Feature(t, "systemd", func() error {
+		_, err := os.Stat("/usr/lib/systemd/systemd")
+		return err
+	})
 	h := needDocker(t)
 	dir := t.TempDir()
 	b := &booted{units: filepath.Join(dir, "units"), config: filepath.Join(dir, "config"), programs: filepath.Join(dir, "local", "bin")}

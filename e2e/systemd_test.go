@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // manager receives the notifications for systemd.
@@ -91,7 +90,7 @@ func (l *upgradable) underSystemd(m *manager, names []string, sockets ...net.Lis
 	}
 	// systemd passes the process id of the program. The shell has the same, because it uses exec.
 	l.cmd.Args = append([]string{"sh", "-c", `LISTEN_PID=$$ WATCHDOG_PID=$$ exec "$0" "$@"`, l.binary}, l.cmd.Args[1:]...)
-	l.cmd.Path = testneed.Program(l.t, "sh")
+	l.cmd.Path = "/bin/sh"
 	l.cmd.Env = append(l.cmd.Env, "NOTIFY_SOCKET="+m.path, "WATCHDOG_USEC=200000",
 		fmt.Sprintf("LISTEN_FDS=%d", len(sockets)), "LISTEN_FDNAMES="+strings.Join(names, ":"))
 }

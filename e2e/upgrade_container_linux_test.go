@@ -1,8 +1,8 @@
 package e2e
 
 import (
-	"errors"
 	"fmt"
+	"os/exec"
 	"syscall"
 	"testing"
 
@@ -13,8 +13,19 @@ import (
 // childOfInit is an init process such as tini: it passes signals to its child and ends with it.
 const childOfInit = `"$0" "$@" & trap 'kill -USR2 $!' USR2; trap 'kill $!' TERM; while ! wait $!; do kill -0 $! 2>/dev/null || exit 0; done`
 
+// tryPIDNamespace shows whether the host and the user can start a process in a PID namespace of its own.
+func tryPIDNamespace() error {
+	cmd := exec.Command("true")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID}
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("cannot create a PID namespace, which needs root: %w", err)
+	}
+	return nil
+}
+
 func TestAnUpgradeIsRefusedWhereItWouldEndTheContainer(t *testing.T) {
 	t.Parallel()
+	testneed.Feature(t, "namespaces", tryPIDNamespace)
 	for want, init := range map[string]string{"mqedge is process 1 of a container": "", "parent is process 1 of a container": childOfInit} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
@@ -22,14 +33,9 @@ func TestAnUpgradeIsRefusedWhereItWouldEndTheContainer(t *testing.T) {
 			l := newUpgradable(t, fmt.Sprintf(upgrading, "0s", endpoints(node.address()), ""))
 			if init != "" {
 				l.cmd.Args = append([]string{"sh", "-c", init, l.binary}, l.cmd.Args[1:]...)
-				l.cmd.Path = testneed.Program(t, "sh")
+				l.cmd.Path = "/bin/sh"
 			}
 			l.cmd.SysProcAttr.Cloneflags = syscall.CLONE_NEWPID
-			probe := *l.cmd
-			probe.Path, probe.Args = testneed.Program(t, "true"), []string{"true"}
-			if err := probe.Run(); errors.Is(err, syscall.EPERM) {
-				testneed.Missing(t, "namespaces", "cannot create a PID namespace: "+err.Error())
-			}
 			l.launch()
 			l.awaitReady()
 			d := mustConnect(t, l.addr("mqtt"), nil, "stays")

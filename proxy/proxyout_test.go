@@ -17,6 +17,7 @@ import (
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -210,6 +211,7 @@ func TestV2OfAPlainConnectionHasNoTLVs(t *testing.T) {
 
 func TestTheHeaderHasIPv6Addresses(t *testing.T) {
 	t.Parallel()
+	testneed.IPv6(t)
 	for version := byte(1); version <= 2; version++ {
 		e := newEndpoint(t, nil)
 		s := settings(TCP)

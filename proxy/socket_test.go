@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/relay"
@@ -19,6 +20,7 @@ import (
 
 func TestOneListenerServesTwoSockets(t *testing.T) {
 	t.Parallel()
+	testneed.IPv6(t)
 	e := newEndpoint(t, echo)
 	r := newRig(t, settings(TCP), e.addr)
 	second, err := Bind("[::1]:0", carrier, relay.TCP{}, quiet)

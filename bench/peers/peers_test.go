@@ -32,10 +32,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // installedVersion returns the version of a peer, or ends the test if the peer is not installed.
 func installedVersion(t *testing.T, p Peer) string {
 	t.Helper()
-	version, err := p.Version(t.Context())
-	if err != nil {
-		testneed.Missing(t, p.binary, err.Error())
-	}
+	var version string
+	testneed.Feature(t, p.binary, func() (err error) {
+		version, err = p.Version(t.Context())
+		return err
+	})
 	return version
 }
 

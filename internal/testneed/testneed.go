@@ -1,73 +1,71 @@
 // Package testneed decides what happens to a test when the host lacks something that the test needs. It is the only place that skips
-// tests, so that no test is skipped unnoticed. These environment variables control it:
+// tests, so that no test is skipped unnoticed. A test states its needs before it starts anything; see [Started].
 //
-//   - CI=true makes such a test fail. Without it the test is skipped.
-//   - MQEDGE_TEST_WITHOUT lists, separated by commas, what the host is known to lack, such as "docker". Tests that need one of these are
-//     skipped even with CI=true.
-//   - MQEDGE_TEST_REPORT is the absolute path of a file that gets a line for each skipped test, since go test shows them only with -v.
+// These environment variables control it:
+//
+//   - CI=true makes a test fail if the host lacks what it needs. Without it the test is skipped.
+//   - MQEDGE_TEST_WITHOUT lists, separated by commas, the needs that are switched off, such as "nginx,namespaces". Their tests are skipped
+//     whatever the host has, even with CI=true. "all" switches every need off.
 //   - MQEDGE_TEST_LONG=1 makes soaks and simulations run at their full size; see [Long].
 package testneed
 
 import (
-	"errors"
-	"fmt"
+	"net"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// Program returns the path of a program. Other names of the same program may follow the first. If none is installed, it calls [Missing]
-// with the first name.
-func Program(t testing.TB, name string, otherNames ...string) string {
-	t.Helper()
-	for _, each := range append([]string{name}, otherNames...) {
-		for _, file := range []string{each, filepath.Join("/usr/sbin", each)} { // not every PATH has /usr/sbin
-			if path, err := exec.LookPath(file); err == nil {
-				return path
-			}
-		}
-	}
-	Missing(t, name, name+" is not installed: see `make tools`")
-	return ""
-}
+// SkipPrefix begins the message of every skipped test. The name of the need follows, and after a colon the details.
+const SkipPrefix = "NOT TESTED: "
 
-// Missing ends a test because the host lacks something. The name is the word that stands for it in MQEDGE_TEST_WITHOUT.
-func Missing(t testing.TB, name, why string) {
+// Feature ends a test unless the host has something. The name is the word that stands for it in MQEDGE_TEST_WITHOUT. check returns why the
+// host lacks it, and is not called if the need is switched off.
+func Feature(t testing.TB, name string, check func() error) {
 	t.Helper()
-	known := slices.Contains(strings.Split(os.Getenv("MQEDGE_TEST_WITHOUT"), ","), name)
-	if os.Getenv("CI") == "true" && !known {
-		t.Fatalf("%s\nWith CI=true this is a failure. To skip the test on this host, add %s to MQEDGE_TEST_WITHOUT.", why, name)
+	if !stateInTime(t, name) {
+		t.Fatalf("the test states that it needs %s after it has started a program: state it at the beginning of the test", name)
 		return
 	}
-	Skip(t, why)
+	if switchedOff(name) {
+		Skip(t, name+": switched off by MQEDGE_TEST_WITHOUT")
+		return
+	}
+	err := check()
+	switch {
+	case err == nil:
+	case os.Getenv("CI") == "true":
+		t.Fatalf("%s: %v\nWith CI=true this is a failure. To skip the test on this host, add %[1]s to MQEDGE_TEST_WITHOUT.", name, err)
+	default:
+		Skip(t, name+": "+err.Error())
+	}
 }
 
-// Skip skips and reports a test that cannot work in this build on any host, for example with the race detector.
+// IPv6 ends a test unless the host has the address ::1, which many containers lack.
+func IPv6(t testing.TB) {
+	t.Helper()
+	Feature(t, "ipv6", func() error {
+		l, err := net.Listen("tcp", "[::1]:0")
+		if err != nil {
+			return err
+		}
+		return l.Close()
+	})
+}
+
+// Skip skips and reports a test for a reason that is no failure in CI either, for example that it cannot work with the race detector.
 func Skip(t testing.TB, why string) {
 	t.Helper()
-	if err := report(t.Name(), why); err != nil {
-		t.Errorf("cannot write to MQEDGE_TEST_REPORT: %v", err)
-	}
-	t.Skip("NOT TESTED: " + why)
+	oneLine := strings.Join(strings.Fields(why), " ")
+	t.Skip(SkipPrefix + oneLine)
 }
 
 // Long reports whether soaks and simulations run at their full size. Otherwise they run a sample, so that `make test` stays quick. Such a
 // test has Soak or Simulat in its name, by which `make test-long` selects it.
 func Long() bool { return os.Getenv("MQEDGE_TEST_LONG") != "" }
 
-// report appends a line in a single write, because the tests of several packages share the file.
-func report(test, why string) error {
-	path := os.Getenv("MQEDGE_TEST_REPORT")
-	if path == "" {
-		return nil
-	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(file, "NOT TESTED: %s: %s\n", test, strings.Join(strings.Fields(why), " "))
-	return errors.Join(err, file.Close())
+func switchedOff(name string) bool {
+	without := strings.Split(os.Getenv("MQEDGE_TEST_WITHOUT"), ",")
+	return slices.Contains(without, name) || slices.Contains(without, "all")
 }

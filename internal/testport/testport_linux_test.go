@@ -5,6 +5,8 @@ import (
 	"net"
 	"syscall"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 func TestAPortRefusesConnectionsAndStaysBoundAfterItsListenerIsClosed(t *testing.T) {
@@ -20,6 +22,7 @@ func TestAPortRefusesConnectionsAndStaysBoundAfterItsListenerIsClosed(t *testing
 }
 
 func TestAServerCanListenOnAReservedPort(t *testing.T) {
+	testneed.IPv6(t)
 	for _, ip := range []string{"127.0.0.1", "0.0.0.0", "::1", "::"} {
 		l, err := net.Listen("tcp", ReserveAt(t, ip).String())
 		if err != nil {
