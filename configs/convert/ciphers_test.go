@@ -12,6 +12,10 @@ import (
 
 func TestCipherStringsMeanWhatTheyMeanToOpenSSL(t *testing.T) {
 	openssl := testneed.Program(t, "openssl")
+	available := suitesOfHost(t, openssl, "ALL:COMPLEMENTOFALL:@SECLEVEL=0") // Some builds lack whole families, such as DHE.
+	if len(available) == 0 {
+		t.Fatal("openssl lists no suites")
+	}
 	for _, text := range []string{
 		"HIGH:!aNULL:!MD5", "HIGH:!aNULL:!kRSA", "ALL", "DEFAULT", "AES128-SHA", "ECDHE-RSA-AES128-GCM-SHA256:AES256-SHA", "ECDH+AESGCM:DH+AESGCM:!aNULL:!MD5",
 		"EECDH+AESGCM:EDH+AESGCM:AES256+EECDH:AES256+EDH", "HIGH:-AES128:AES128-SHA", "HIGH:!AES128:AES128-SHA:!aNULL", "RSA+AES !SHA256", "ALL:!SHA1:!kRSA", "HIGH:+SHA1",
@@ -19,25 +23,38 @@ func TestCipherStringsMeanWhatTheyMeanToOpenSSL(t *testing.T) {
 		"ALL:!EXPORT:!LOW:!aNULL:!eNULL:!SSLv2", "ECDHE:!COMPLEMENTOFDEFAULT", "DEFAULT:@SECLEVEL=0",
 		"DEFAULT@SECLEVEL=3", "@SECLEVEL=4:HIGH", "HIGH:!CBC", "TLSv1.0:AESCCM8", "COMPLEMENTOFDEFAULT", "DH:!CAMELLIA:!ARIAGCM", "SHA384:CAMELLIA128",
 	} {
-		out, err := exec.Command(openssl, "ciphers", "-s", "-tls1_2", "-stdname", text).Output()
-		if err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		var got, want []string
-		for line := range strings.Lines(string(out)) { // IANA-NAME - NAME VERSION Kx=… Au=…
-			if f := strings.Fields(line); len(f) > 5 && (f[5] == "Au=RSA" || f[5] == "Au=ECDSA") && !irregular(f[2]) {
-				want = append(want, fmt.Sprint(f[2], " ", suiteID(f[0])))
-			}
-		}
+		var got []string
 		for _, suite := range selectSuites(text) {
-			if !irregular(suite.name) {
+			isAvailable := func(entry string) bool { return strings.HasPrefix(entry, suite.name+" ") }
+			if slices.ContainsFunc(available, isAvailable) {
 				got = append(got, fmt.Sprint(suite.name, " ", suite.id))
 			}
 		}
-		if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-			t.Errorf("%s\ngot  %v\nwant %v", text, got, slices.Sorted(slices.Values(want)))
+		slices.Sort(got)
+		if want := suitesOfHost(t, openssl, text); !slices.Equal(got, want) {
+			t.Errorf("%s\ngot  %v\nwant %v", text, got, want)
 		}
 	}
+}
+
+// suitesOfHost returns the name and the id of each suite that OpenSSL selects with a cipher string, in order.
+func suitesOfHost(t *testing.T, openssl, text string) []string {
+	t.Helper()
+	out, err := exec.Command(openssl, "ciphers", "-s", "-tls1_2", "-stdname", text).CombinedOutput()
+	selectsNothing := strings.Contains(string(out), "no cipher match")
+	if err != nil && !selectsNothing {
+		t.Fatalf("%s: %v\n%s", text, err, out)
+	}
+	var suites []string
+	for line := range strings.Lines(string(out)) { // IANA-NAME - NAME VERSION Kx=… Au=…
+		f := strings.Fields(line)
+		usesCertificate := len(f) > 5 && (f[5] == "Au=RSA" || f[5] == "Au=ECDSA")
+		if usesCertificate && !irregular(f[2]) {
+			suites = append(suites, fmt.Sprint(f[2], " ", suiteID(f[0])))
+		}
+	}
+	slices.Sort(suites)
+	return suites
 }
 
 // irregular reports whether the table leaves a suite out, or its classes depend on the version of OpenSSL. mqedge supports none of these.
