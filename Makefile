@@ -23,7 +23,7 @@ LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
 
 # go test, with each package printed when it ends. `make lint` runs vet, which would add a pass over all dependencies here.
 # Tests wait much of the time, so more packages and tests run at once than the host has cores. Package e2e chooses its own -parallel.
-GO_TEST    = $(GO) run ./e2e/gotest -vet=off -timeout 30m -p $(TEST_JOBS)
+GO_TEST    = $(GO) run ./e2e/gotest -- -vet=off -timeout 30m -p $(TEST_JOBS)
 TEST_JOBS ?= 6
 
 # Packages start in the order of the arguments, so those that take longest come first.

@@ -96,7 +96,7 @@ var allowed = map[string][]string{
 	"discovery/gossip":     {"balancer", "internal/atomicfile", "internal/fileerror", "internal/records", "internal/problem", "internal/textfile"},
 	"discovery/kubernetes": {},
 	"e2e":                  {}, // tests only
-	"e2e/gotest":           {},
+	"e2e/gotest":           {"internal/testneed"},
 	"e2e/program":          {},
 	"docs":                 {}, // tests only
 	"deploy":               {}, // tests only

@@ -1,49 +1,73 @@
-// Command gotest runs go test with its arguments, and prints each package when it ends and each test when it fails. By itself, go test
-// prints packages in the order of its arguments, so a slow one hides all others. The lines and the exit code are those of go test.
+// Command gotest runs go test with the arguments after --, and prints each package when it ends and each test when it fails. By itself,
+// go test prints packages in the order of its arguments, so a slow one hides all others. The lines and the exit code are those of go test.
 //
-// At the end it lists the tests that were skipped, which go test shows only with -v.
+// It ends with a line for each reason why tests were skipped, which go test shows only with -v, and then with the verdict and the names of
+// the tests that failed.
 package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"slices"
-	"strings"
 )
 
 func main() {
-	if err := run(os.Args[1:]); err != nil {
-		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-			os.Exit(exit.ExitCode())
-		}
+	save := flag.String("save-skipped", "", "write the list of the skipped tests to this `file`")
+	only := flag.String("only", "", "run only the tests in this `file` from -save-skipped, and fail if one of them does not run")
+	flag.Parse()
+	code, err := run(flag.Args(), *save, *only)
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "gotest:", err)
-		os.Exit(1)
+		code = 1
 	}
+	os.Exit(code)
 }
 
-func run(args []string) error {
-	skipped, err := os.CreateTemp("", "mqedge-skipped-")
-	if err != nil {
-		return err
+func run(args []string, saveFile, onlyFile string) (exitCode int, err error) {
+	var wanted []testID
+	if onlyFile != "" {
+		if wanted, err = readList(onlyFile); err != nil {
+			return 0, err
+		}
+		if len(wanted) == 0 {
+			fmt.Println("PASSED: no test was skipped, so there is nothing to run")
+			return 0, nil
+		}
+		args = slices.Concat(args, selecting(wanted))
 	}
-	defer os.Remove(skipped.Name())
-	defer skipped.Close()
+	results, exitCode, err := goTest(args)
+	if err != nil {
+		return 0, err
+	}
+	results.require(wanted)
+	if exitCode == 0 && len(results.failures()) > 0 {
+		exitCode = 1
+	}
+	results.print(os.Stdout, exitCode)
+	if saveFile != "" {
+		err = writeList(saveFile, results.with("skip"))
+	}
+	return exitCode, err
+}
 
+// goTest runs go test and prints its output. A test that fails is no error.
+func goTest(args []string) (results *summary, exitCode int, err error) {
 	test := exec.Command("go", append([]string{"test", "-json"}, args...)...)
-	test.Env = append(os.Environ(), "MQEDGE_TEST_REPORT="+skipped.Name()) // Package testneed writes it.
 	test.Stderr = os.Stderr
 	events, err := test.StdoutPipe()
 	if err != nil {
-		return err
+		return nil, 0, err
 	}
 	if err := test.Start(); err != nil {
-		return err
+		return nil, 0, err
 	}
-	printEvents(os.Stdout, events)
-
-	report, err := os.ReadFile(skipped.Name())
-	fmt.Print(strings.Join(slices.Compact(slices.Sorted(strings.Lines(string(report)))), ""))
-	return errors.Join(test.Wait(), err)
+	results = printEvents(os.Stdout, events)
+	err = test.Wait()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return results, exit.ExitCode(), nil
+	}
+	return results, 0, err
 }

@@ -30,19 +30,20 @@ type printer struct {
 	out     io.Writer
 	running map[string]*testRun // By package.
 	silence *time.Ticker
+	results *summary
 }
 
-// printEvents prints the output of go test -json until it ends.
-func printEvents(out io.Writer, in io.Reader) {
+// printEvents prints the output of go test -json until it ends, and returns the results.
+func printEvents(out io.Writer, in io.Reader) *summary {
 	events := make(chan event)
 	go decode(in, events)
-	p := printer{out: out, running: make(map[string]*testRun), silence: time.NewTicker(maxSilence)}
+	p := printer{out: out, running: make(map[string]*testRun), silence: time.NewTicker(maxSilence), results: newSummary()}
 	defer p.silence.Stop()
 	for {
 		select {
 		case e, ok := <-events:
 			if !ok {
-				return
+				return p.results
 			}
 			p.handle(e)
 		case <-p.silence.C:
@@ -79,9 +80,11 @@ func (p *printer) handle(e event) {
 		}
 	case e.Action != "pass" && e.Action != "skip" && e.Action != "fail":
 	case e.Test == "":
+		p.results.add(e, nil)
 		p.endPackage(run, e.Action == "fail")
 		delete(p.running, e.Package)
 	default:
+		p.results.add(e, run.output[e.Test])
 		switch e.Action {
 		case "pass":
 			run.passed++

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
+)
+
+// summaryOf returns the summary of a run with these events.
+func summaryOf(t *testing.T, events ...event) *summary {
+	var stream bytes.Buffer
+	for _, e := range events {
+		must.Succeed(t, json.NewEncoder(&stream).Encode(e))
+	}
+	return printEvents(io.Discard, &stream)
+}
+
+func wantLastLines(t *testing.T, s *summary, exitCode int, want string) {
+	t.Helper()
+	var out strings.Builder
+	s.print(&out, exitCode)
+	if out.String() != want {
+		t.Errorf("printed:%s\nwant:%s", &out, want)
+	}
+}
+
+func TestTheRunEndsWithALineForEachNeedAndTheVerdict(t *testing.T) {
+	s := summaryOf(t,
+		event{"start", "a", "", ""},
+		event{"output", "a", "TestOne", "    a_test.go:1: NOT TESTED: nginx: not installed\n"}, event{"skip", "a", "TestOne", ""},
+		event{"output", "a", "TestTwo", "    a_test.go:2: NOT TESTED: nginx: another detail\n"}, event{"skip", "a", "TestTwo", ""},
+		event{"output", "a", "TestThree/x", "    a_test.go:3: NOT TESTED: curl: not installed\n"}, event{"skip", "a", "TestThree/x", ""},
+		event{"pass", "a", "TestThree", ""}, event{"pass", "a", "", ""},
+		event{"start", "untested", "", ""}, event{"skip", "untested", "", ""})
+	wantLastLines(t, s, 0, `
+NOT TESTED: curl: not installed (1 skipped)
+NOT TESTED: nginx: not installed (2 skipped)
+PASSED: 1 tests and subtests passed, 3 skipped
+`)
+}
+
+func TestTheVerdictNamesWhatHasFailed(t *testing.T) {
+	s := summaryOf(t,
+		event{"start", "a", "", ""},
+		event{"fail", "a", "TestOne/x", ""}, event{"fail", "a", "TestOne", ""}, event{"fail", "a", "TestOn", ""}, event{"fail", "a", "", ""},
+		event{"start", "crashes", "", ""}, event{"pass", "crashes", "TestGood", ""}, event{"fail", "crashes", "", ""})
+	s.require([]testID{{"a", "TestOn"}, {"a", "TestGone"}})
+	wantLastLines(t, s, 1, `
+FAILED: 1 tests and subtests passed, 0 skipped, 4 failed:
+  a TestOn
+  a TestOne/x
+  crashes (a compiler error, a crash, a timeout or a leak: see above)
+  a TestGone (did not run)
+`)
+}
+
+func TestAFailureOfGoTestItselfIsNoPass(t *testing.T) {
+	wantLastLines(t, summaryOf(t), 2, "\nFAILED: 0 tests and subtests passed, 0 skipped, and go test ended with the exit code 2\n")
+}
+
+func TestASavedListSelectsExactlyItsTests(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "skipped")
+	must.Succeed(t, writeList(file, []testID{{"a", "TestOne"}, {"a", "TestTwo/x|y/1.2"}, {"b", "TestThree"}}))
+	got := selecting(must.Value(readList(file))(t))
+	want := []string{"-run", `^TestOne$|^TestTwo$/^x\|y$/^1\.2$|^TestThree$`, "a", "b"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the arguments are %q, want %q", got, want)
+	}
+}
