@@ -23,7 +23,7 @@ LIBCRYPTO_BASE ?= gcr.io/distroless/base-debian13
 
 # go test, with each package printed when it ends. `make lint` runs vet, which would add a pass over all dependencies here.
 # Tests wait much of the time, so more packages and tests run at once than the host has cores. Package e2e chooses its own -parallel.
-GO_TEST    = $(GO) run ./e2e/gotest -- -vet=off -timeout 30m -p $(TEST_JOBS)
+GO_TEST    = $(GO) run ./e2e/gotest $(GOTEST_FLAGS) -- -vet=off -timeout 30m -p $(TEST_JOBS)
 TEST_JOBS ?= 6
 
 # Packages start in the order of the arguments, so those that take longest come first.
@@ -34,11 +34,17 @@ SLOW_PACKAGES    = /(balancer/probe|bench.*|certs|certs/acme|cmd/mqedge|demo.*|d
 SLOW_TESTS       = TestTheDashboard|TestEveryCommandOfTheDocsRuns
 # The tests that run released versions. Building those takes a fifth of the time of all tests, so they are left to `make test-long`.
 COMPAT_TESTS     = TestCompat
+# The tests that start containers, which `make test` must not do on the Docker Engine of a newcomer.
+DOCKER_TESTS     = TestDocker
 # The tests whose size depends on MQEDGE_TEST_LONG, and their packages.
 LONG_TESTS       = Soak|Simulat
 LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func Test[A-Za-z0-9]*($(LONG_TESTS))' .)))
 
-.PHONY: build build-libcrypto install demo unit test test-long test-libcrypto race lint check check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
+# $(call wanted,NAME) is a command that fails if MQEDGE_TEST_WITHOUT switches NAME off, as it does in package internal/testneed.
+comma  := ,
+wanted  = test -z '$(filter all $(1),$(subst $(comma), ,$(MQEDGE_TEST_WITHOUT)))'
+
+.PHONY: build build-libcrypto install demo unit test test-skipped test-long test-libcrypto race lint check check-deploy test-docker test-kubernetes kubetest-image fuzz bench image image-libcrypto release-base release check-release test-release tools release-tools clean
 
 build: ## the program, static: ./mqedge
 	$(GO_BUILD) -o mqedge ./cmd/mqedge
@@ -56,8 +62,13 @@ demo: build ## the product at work on loopback, until Ctrl-C
 unit: ## the quick tests, for use while working: under a minute once they are compiled
 	$(GO_TEST) -skip '$(SLOW_TESTS)' $(LONGEST_UNITS) $$(go list ./... | grep -Ev '$(SLOW_PACKAGES)')
 
-test: build ## every test of the current version, end to end too; lists at the end what this host could not test
-	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^$(COMPAT_TESTS)' $(LONGEST_PACKAGES) ./...
+test: GOTEST_FLAGS = -save-skipped '$(SKIPPED_TESTS)'
+test: build ## every test of the current version that needs no container, end to end too; ends with what it could not test, and its verdict
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -skip '^($(COMPAT_TESTS)|$(DOCKER_TESTS))' $(LONGEST_PACKAGES) ./...
+
+test-skipped: GOTEST_FLAGS = -only '$(or $(SKIPPED_TESTS),$(error set SKIPPED_TESTS to the same file as for make test))'
+test-skipped: build ## the tests that `make test SKIPPED_TESTS=FILE` has skipped
+	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1
 
 test-long: build ## the soaks and simulations at their full size, and the tests with released versions
 	MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" MQEDGE_TEST_LONG=1 $(GO_TEST) -count=1 -run '$(LONG_TESTS)|^$(COMPAT_TESTS)' ./e2e $(LONG_PACKAGES)
@@ -83,13 +94,14 @@ check: lint ## lint, that go.mod is tidy, and that other systems build
 
 check-deploy: ## what deploy has, against the types of Kubernetes, Compose and Prometheus
 	cd deploy/validate && $(GO) test -vet=off -count=1 ./...
-	@if command -v promtool >/dev/null; then \
+	@if $(call wanted,promtool) && command -v promtool >/dev/null; then \
 	  cd deploy/prometheus && promtool check config prometheus.yaml && promtool test rules mqedge.rules_test.yaml; \
-	else echo "NOT TESTED: the alerts, as promtool is not installed: see make tools"; fi
+	else echo "NOT TESTED: the alerts, because promtool is switched off or not installed: see make tools"; fi
 
-test-docker: ## builds the container image, and runs it alone and with deploy/compose/cluster
-	@if docker info >/dev/null 2>&1; then .ci/image && .ci/compose mqedge:ci; \
-	else echo "NOT TESTED: the container image and deploy/compose, because no Docker Engine answers"; fi
+test-docker: build ## the tests that start containers; then the container image, alone and with deploy/compose/cluster
+	@if $(call wanted,docker) && docker info >/dev/null 2>&1; then \
+	  MQEDGE_TEST_PROGRAM="$(CURDIR)/mqedge" $(GO_TEST) -count=1 -run '^$(DOCKER_TESTS)' ./e2e && .ci/image && .ci/compose mqedge:ci; \
+	else echo "NOT TESTED: the tests with containers, the image and deploy/compose, because Docker is switched off or no Engine answers"; fi
 
 test-kubernetes: ## rollouts of the chart in the cluster that KUBECONFIG names; see CONTRIBUTING.md
 	cd deploy/kubetest && go test -count=1 -timeout 60m -tags kubernetes -v . $(KUBETEST)

@@ -54,6 +54,9 @@ type dockerHost struct {
 // needDocker ends the test unless a Docker Engine can run containers. It deletes the image at the end of the test.
 func needDocker(t *testing.T) *dockerHost {
 	t.Helper()
+	if !strings.HasPrefix(t.Name(), "TestDocker") {
+		t.Fatal("begin the name of this test with TestDocker, so that `make test-docker` runs it and `make test` starts no containers")
+	}
 	need := func(failure string, input []byte, args ...string) {
 		t.Helper()
 		testneed.Feature(t, "docker", func() error {

@@ -69,7 +69,7 @@ func each(n int, f func(i int)) {
 }
 
 // It is not parallel, because it needs the whole machine.
-func TestAnUpgradeHappensOnlyIfTwoProcessesFitIntoTheControlGroup(t *testing.T) {
+func TestDockerAnUpgradeHappensOnlyIfTwoProcessesFitIntoTheControlGroup(t *testing.T) {
 	if underRace {
 		testneed.Skip(t, "the race detector needs more memory than the limit")
 	}

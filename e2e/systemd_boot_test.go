@@ -182,8 +182,7 @@ func (b *booted) upgrade(command ...string) {
 	}
 }
 
-// TestABootedSystemdSupervisesTheServiceAcrossUpgrades needs a Docker Engine.
-func TestABootedSystemdSupervisesTheServiceAcrossUpgrades(t *testing.T) {
+func TestDockerABootedSystemdSupervisesTheServiceAcrossUpgrades(t *testing.T) {
 	t.Parallel()
 	b := boot(t)
 	program := filepath.Join(b.programs, "mqedge")
