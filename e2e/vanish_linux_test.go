@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/testneed"
 )
 
 // vanish makes the kernel drop all packets for c, as if its host had lost power.
@@ -28,6 +29,7 @@ func vanish(t testing.TB, c *net.TCPConn) {
 
 func TestAReloadChangesTheDetectionOfVanishedPeers(t *testing.T) {
 	t.Parallel()
+	testneed.SocketFilters(t)
 	conns := make(chan net.Conn, 8)
 	node := startRawFake(t, "127.0.0.1:0", func(c net.Conn) { conns <- c; io.Copy(c, c) })
 	const config = `

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -26,6 +27,7 @@ func vanish(t testing.TB, c *net.TCPConn) {
 
 func TestAPeerThatVanishesIsDetected(t *testing.T) {
 	t.Parallel()
+	testneed.SocketFilters(t)
 	for name, c := range map[string]struct {
 		client, upstream relay.TCP
 		reason           string
@@ -84,6 +86,7 @@ func flood(c net.Conn) {
 
 func TestConnectionsThatWaitForTheirListenerHaveItsOptionsToo(t *testing.T) {
 	t.Parallel()
+	testneed.SocketFilters(t)
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(TCP), e.addr)
 	second, err := Bind("127.0.0.1:0", carrier, relay.TCP{UserTimeout: time.Second}, quiet)
@@ -104,6 +107,7 @@ func TestConnectionsThatWaitForTheirListenerHaveItsOptionsToo(t *testing.T) {
 
 func TestAnotherListenersOptionsReachTheBoundSocket(t *testing.T) {
 	t.Parallel()
+	testneed.SocketFilters(t)
 	e := newEndpoint(t, nil)
 	r := newRig(t, settings(TCP), e.addr)
 	before := r.dial(t)

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/internal/testneed"
 	"github.com/mqedge/mqedge/internal/testport"
 )
 
@@ -38,6 +39,7 @@ func parse(t *testing.T, text string) *configs.Config {
 
 func TestTheHolderOfATakenPortIsFoundOnARealHost(t *testing.T) {
 	t.Parallel()
+	testneed.IPv6(t)
 	for _, test := range []struct{ network, holds, wants string }{
 		{"tcp4", "127.0.0.1:PORT", "127.0.0.1:PORT"},
 		{"tcp4", "127.0.0.1:PORT", "0.0.0.0:PORT"},
