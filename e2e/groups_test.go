@@ -136,7 +136,7 @@ func TestTheBlockOfAGroupSurvivesAReloadAnUpgradeAndARestart(t *testing.T) {
 }
 
 func TestCompatOlderEdgesAreNamedAndNeverMisreadAGroup(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachReleaseBeforeTheFourth(t, func(t *testing.T, r release) {
 		s := newSite(t, r)
 		old, current := s.mixedEdges()
 		stays, leaves := old.wantLogin("acme", "acme", true), current.wantLogin("acme-2", "acme", true)

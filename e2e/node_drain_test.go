@@ -7,8 +7,10 @@ import (
 )
 
 // withNode returns the configuration of a new member, in which the endpoints plain and nextPlain are the node n1.
-func (s *site) withNode() string {
-	config := s.config()
+func (s *site) withNode() string { return s.nameNode(s.config()) }
+
+// nameNode makes the endpoints plain and nextPlain of a configuration the node n1.
+func (s *site) nameNode(config string) string {
 	for _, address := range []string{s.plain, s.nextPlain} {
 		one := strings.Trim(endpoints(address), "[]")
 		config = strings.Replace(config, one, fmt.Sprintf("{address: %q, node: n1}", address), 1)

@@ -346,7 +346,7 @@ func TestTheCheckIsCriticalIfTheEdgeDoesNotRespond(t *testing.T) {
 }
 
 func TestCompatAnOlderEdgeIsNotShownWithoutProblems(t *testing.T) {
-	eachRelease(t, func(t *testing.T, r release) {
+	eachReleaseBeforeTheFourth(t, func(t *testing.T, r release) {
 		e := newEdge(t, mqttTo("emqx", "endpoints: "+endpoints(startBroker(t).Addr()))).withProgram(r.program(t))
 		e.launch()
 		e.awaitReady()

@@ -7,16 +7,20 @@ import (
 
 // These tests cover the formats that the third release has added. Each format is written by either version and read by the other.
 
-// inBothOrders runs a test that begins with the third release, and one that begins with the current version.
+// inBothOrders runs a test in both orders with each release that has these formats.
 func inBothOrders(t *testing.T, test func(t *testing.T, first, second string)) {
-	t.Parallel()
+	withReleases(t, func(t *testing.T, r release) { r.inBothOrders(t, test) }, thirdRelease, fourthRelease)
+}
+
+// inBothOrders runs a test that begins with the release, and one that begins with the current version.
+func (r release) inBothOrders(t *testing.T, test func(t *testing.T, first, second string)) {
 	t.Run("upgrade", func(t *testing.T) {
 		t.Parallel()
-		test(t, thirdRelease.program(t), mqedge)
+		test(t, r.program(t), mqedge)
 	})
 	t.Run("downgrade", func(t *testing.T) {
 		t.Parallel()
-		test(t, mqedge, thirdRelease.program(t))
+		test(t, mqedge, r.program(t))
 	})
 }
 

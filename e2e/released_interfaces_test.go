@@ -188,6 +188,9 @@ func TestCompatReleasedReasonsAndMetricsAreDocumented(t *testing.T) {
 			{[2]string{"troubleshooting.md", "reference/reasons.md"}, 30},
 			{[2]string{"metrics.md", "reference/metrics.md"}, 50},
 		} {
+			if r.hasReferencePages {
+				c.pages[0] = c.pages[1]
+			}
 			var names [2]map[string]bool
 			for i, dir := range []string{r.source(t), ".."} {
 				text, err := os.ReadFile(filepath.Join(dir, "docs", c.pages[i]))

@@ -25,13 +25,16 @@ type release struct {
 	hasShares bool
 	// handsOverClients is set if its upgrades pass on open MQTT connections.
 	handsOverClients bool
-	build            func() (dir string, err error)
+	// hasReferencePages is set if its reasons and metrics are in docs/reference.
+	hasReferencePages bool
+	build             func() (dir string, err error)
 }
 
 var (
 	firstRelease  = release{commit: "85c2d3c"}.builtOnce()
 	secondRelease = release{commit: "155e789", hasShares: true, handsOverClients: true}.builtOnce()
 	thirdRelease  = release{commit: "14d0f7ea", hasShares: true, handsOverClients: true}.builtOnce()
+	fourthRelease = release{commit: "b0be74ef", hasShares: true, handsOverClients: true, hasReferencePages: true}.builtOnce()
 )
 
 // builtOnce returns the release with a function that builds it once for all tests.
@@ -42,6 +45,11 @@ func (r release) builtOnce() release {
 
 // eachRelease runs a test with every released version, in parallel.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
+	withReleases(t, test, firstRelease, secondRelease, thirdRelease, fourthRelease)
+}
+
+// eachReleaseBeforeTheFourth is eachRelease with the versions that know neither groups of clients nor problems.
+func eachReleaseBeforeTheFourth(t *testing.T, test func(*testing.T, release)) {
 	withReleases(t, test, firstRelease, secondRelease, thirdRelease)
 }
 

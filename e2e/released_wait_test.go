@@ -43,8 +43,11 @@ func TestCompatAWaitDoesNotNeedAReportFromAReleasedAgent(t *testing.T) {
 }
 
 func TestCompatWaitsAndDryRunsCountTheClientsOfBothVersions(t *testing.T) {
-	t.Parallel()
-	inBothDirections(t, thirdRelease, func(t *testing.T, s *site, from, to *edge, _ string) {
+	withReleases(t, waitsCountBothVersions, thirdRelease, fourthRelease)
+}
+
+func waitsCountBothVersions(t *testing.T, r release) {
+	inBothDirections(t, r, func(t *testing.T, s *site, from, to *edge, _ string) {
 		crowd(t, to, 6)
 		eventually(t, func() string { // An edge is known to report only some time after it has joined.
 			out, errs, code := runVersion(t, from.cmd.Path, "drain", "--admin", from.admin, "--dry-run", "emqx", s.plain)
