@@ -125,6 +125,7 @@ var allowed = map[string][]string{
 	"internal/records":      {},
 	"internal/safetext":     {},
 	"internal/testcert":     {"certs/ca", "internal/must"}, // for tests
+	"internal/testfuzz":     {},                            // for tests
 	"internal/testlog":      {},                            // for tests
 	"internal/testmqtt":     {},                            // for tests
 	"internal/testneed":     {},                            // for tests
