@@ -10,6 +10,7 @@ GO_BUILD    = $(GO) build -ldflags "-s -w -X main.release=$(VERSION)"
 CHECK_ONLY  = -gcflags='all=-N -l -dwarf=false'
 LINT        = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 ACTIONLINT  = $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+FUZZ       ?= .
 FUZZ_TIME  ?= 20s
 PREFIX     ?= /usr/local
 
@@ -109,11 +110,11 @@ test-kubernetes: ## rollouts of the chart in the cluster that KUBECONFIG names; 
 kubetest-image: ## the image mqedge-kubetest:latest, with the clients and hook servers of test-kubernetes
 	docker build -f deploy/kubetest/workload/Dockerfile -t mqedge-kubetest .
 
-fuzz: ## each fuzz target for FUZZ_TIME
-	@grep -rl --include='*_test.go' '^func Fuzz' . | while read f; do \
+fuzz: ## each fuzz target below the directories in FUZZ, for FUZZ_TIME
+	@grep -rl --include='*_test.go' '^func Fuzz' $(FUZZ) | while read f; do \
 	  sed -n 's/^func \(Fuzz[A-Za-z0-9]*\).*/\1/p' $$f | while read t; do \
 	    echo "$$t in $$(dirname $$f)"; \
-	    go test -run '^$$' -fuzz "^$$t$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 1x $$(dirname $$f) || exit 1; \
+	    $(GO) test -vet=off -run '^$$' -fuzz "^$$t$$" -fuzztime $(FUZZ_TIME) -fuzzminimizetime 1x ./$$(dirname $$f) || exit 1; \
 	  done || exit 1; done
 
 bench: build build-libcrypto ## side by side with nginx and HAProxy; see bench/README.md
