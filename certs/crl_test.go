@@ -20,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // subordinate is a CA below another.
@@ -288,7 +289,7 @@ func FuzzACRLIsReadAsCryptoX509ReadsIt(f *testing.F) {
 	f.Add(one)
 	f.Add(append(one, testcert.SignCRL(f, authority, x509.RevocationList{})...))
 	f.Add(pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: one}))
-	f.Fuzz(func(t *testing.T, data []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, data []byte) {
 		file{"crl", data}.revocations([]*x509.Certificate{authority.Cert})
 
 		want, wantErr := x509.ParseRevocationList(data)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // numberOf returns how many blocks are read, and -1 if the file is refused.
@@ -234,7 +235,7 @@ func FuzzNothingThatPEMFindsIsOverlooked(f *testing.F) {
 		f.Add(text)
 	}
 	f.Add([]byte("-----BEGIN A-----\nB: C\n\nMAA=\n-----END A-----\n#-----BEGIN A-----\n--"))
-	f.Fuzz(func(t *testing.T, text []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, text []byte) {
 		read, err := file{"f", text}.blocks()
 		if err != nil {
 			return

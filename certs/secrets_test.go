@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/internal/watch"
 )
 
@@ -276,7 +277,7 @@ func FuzzAFileOfSecretsIsReadAsItSaysOrRefusedWithoutShowingIt(f *testing.F) {
 	f.Add([]byte(strings.Repeat(secretLine(3), maxSecrets+1)))
 	f.Add([]byte("AAAA\nnot base64\n"))
 	reasons := regexp.MustCompile(`^(line \d+ (is not base64|decodes to \d+ bytes instead of 32|exceeds the maximum number of secrets)|contains no secret)$`)
-	f.Fuzz(func(t *testing.T, data []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, data []byte) {
 		read, err := parseSecrets(data)
 		if err != nil {
 			if read != nil || !reasons.MatchString(err.Error()) {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestAKeyIsFoundByItsNamesInAFile(t *testing.T) {
@@ -98,7 +100,7 @@ func FuzzFind(f *testing.F) {
 	for _, text := range []string{"", "upstreams.a.endpoints[0].weight", `listeners."a.b`, "[.[]", "log..level", "upstreams.[x"} {
 		f.Add(text)
 	}
-	f.Fuzz(func(t *testing.T, text string) {
+	testfuzz.Fuzz(f, func(t *testing.T, text string) {
 		if k, err := root.Find(text); err != nil && (k.Path != "" || strings.ContainsAny(err.Error(), "\n\r\x1b")) {
 			t.Errorf("%q: %q, %v", text, k.Path, err)
 		}

@@ -14,6 +14,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/mqedge/mqedge/internal/filecache"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // windowsText encodes text as PowerShell's > does.
@@ -228,7 +229,7 @@ func TestALineThatNoNameCanFillIsAnError(t *testing.T) {
 func FuzzListFiles(f *testing.F) {
 	f.Add([]byte("- \"10.0.0.1\" ; x\r\n\u200b\n;\n[a]"))
 	f.Add([]byte(windowsText("# a\n") + "bc"))
-	f.Fuzz(func(t *testing.T, data []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, data []byte) {
 		_, warnings, _ := hostsIn(data)
 		networksIn(data)
 		for _, warning := range warnings {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestThePrintedConfigLoadsAgainAsItWas(t *testing.T) {
@@ -151,7 +152,7 @@ func FuzzParse(f *testing.F) {
 	dir := f.TempDir()
 	fixtures(f, dir)
 	name := filepath.Join(dir, "fuzz.yaml")
-	f.Fuzz(func(t *testing.T, data []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, data []byte) {
 		cfg, problems := Parse(name, data)
 		for _, p := range problems {
 			if p.Line < 1 || p.Column < 1 || p.Message == "" || p.String() == "" {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/sniff"
 )
@@ -113,11 +114,26 @@ func TestWhatIsNoClientHelloHasNoServerName(t *testing.T) {
 }
 
 func FuzzClientHello(f *testing.F) {
-	f.Add(helloOf(f, &tls.Config{ServerName: "a.example.com"}))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		var hello sniff.ClientHello
-		if hello.Add(b) && len(relay.ServerName(hello.Message)) > len(b) {
-			t.Error("the name is longer than the input")
+	hello := helloOf(f, &tls.Config{ServerName: "a.example.com", CurvePreferences: []tls.CurveID{tls.X25519}})
+	f.Add(hello)
+	f.Add(fragmented(hello, 50))
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
+		var whole sniff.ClientHello
+		complete := whole.Add(b)
+		if !bytes.Contains(whole.Message, []byte(relay.ServerName(whole.Message))) {
+			t.Error("the name is not a part of the message")
+		}
+		for _, pieces := range testfuzz.Splits(b) {
+			var split sniff.ClientHello
+			var received []byte
+			done := false
+			for i := 0; i < len(pieces) && !done; i++ {
+				received = append(received, pieces[i]...)
+				done = split.Add(received)
+			}
+			if done != complete || !bytes.Equal(split.Message, whole.Message) {
+				t.Fatalf("in pieces %x, %t; whole %x, %t", split.Message, done, whole.Message, complete)
+			}
 		}
 	})
 }

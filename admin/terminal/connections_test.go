@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/proxy"
 )
 
@@ -81,7 +82,7 @@ func FuzzWhatIsVisibleIsPrintableAndTellsIDsApart(f *testing.F) {
 	for _, s := range []string{"", "dev-7", "\x1b[31m", "\xff\\xff", `\`, "温\u0301", "\ufffd"} {
 		f.Add(s, s+"\x00")
 	}
-	f.Fuzz(func(t *testing.T, a, b string) {
+	testfuzz.Fuzz(f, func(t *testing.T, a, b string) {
 		va, vb := visible(a), visible(b)
 		if admin.Printable(va) != va || !utf8.ValidString(va) {
 			t.Errorf("%q is shown as %q", a, va)

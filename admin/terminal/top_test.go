@@ -23,6 +23,7 @@ import (
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // patience bounds every wait for something that has to happen.
@@ -344,7 +345,7 @@ func FuzzAnyKeysAreTakenAndLeaveTheScreenWhereItCanBe(f *testing.F) {
 	for _, keys := range []string{"jkq", "\x1b[A\x1b[5~", "\x1b", "ü\x1bO", "sssrp "} {
 		f.Add([]byte(keys), 7)
 	}
-	f.Fuzz(func(t *testing.T, keys []byte, furthest int) {
+	testfuzz.Fuzz(f, func(t *testing.T, keys []byte, furthest int) {
 		furthest = max(furthest%1000, 0)
 		var l look
 		l.press(keys, furthest)

@@ -3,10 +3,19 @@ package probe
 import (
 	"bufio"
 	"bytes"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/mqtt"
+	"github.com/mqedge/mqedge/proxy/ws"
 )
 
 func FuzzConnack(f *testing.F) {
@@ -15,13 +24,19 @@ func FuzzConnack(f *testing.F) {
 	} {
 		f.Add([]byte(seed), false)
 	}
-	f.Fuzz(func(t *testing.T, b []byte, v5 bool) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte, v5 bool) {
 		asked := byte(4)
 		if v5 {
 			asked = 5
 		}
 		source := bytes.NewReader(b)
 		a, err := readConnack(bufio.NewReader(io.LimitReader(source, maxAnswer)), asked)
+		for _, pieces := range testfuzz.Readers(b) {
+			split, splitErr := readConnack(bufio.NewReader(io.LimitReader(pieces, maxAnswer)), asked)
+			if split != a || fmt.Sprint(splitErr) != fmt.Sprint(err) {
+				t.Fatalf("in pieces %+v, %v; whole %+v, %v", split, splitErr, a, err)
+			}
+		}
 		if err != nil {
 			return
 		}
@@ -45,11 +60,17 @@ func FuzzAfterConnack(f *testing.F) {
 	for _, seed := range []string{"\xd0\x00", "\x31\x05\x00\x01t\x00x\xd0\x00", "\xe0\x02\x9c\x00", "\xe0\x00", "\x30\xff\x7f"} {
 		f.Add([]byte(seed))
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		var sent bytes.Buffer
 		err := MQTT{}.ping(&sent, bufio.NewReader(bytes.NewReader(b)))
 		if left := strings.HasSuffix(sent.String(), "\xe0\x00"); left != (err == nil) {
 			t.Fatalf("sent % x and returned %v", sent.Bytes(), err)
+		}
+		for _, pieces := range testfuzz.Readers(b) {
+			splitErr := MQTT{}.ping(io.Discard, bufio.NewReader(pieces))
+			if fmt.Sprint(splitErr) != fmt.Sprint(err) {
+				t.Fatalf("in pieces: %v, whole: %v", splitErr, err)
+			}
 		}
 	})
 }
@@ -67,14 +88,61 @@ func FuzzResponse(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		for _, judge := range []func(string, *http.Response) error{judgeAvailability, judgeStatus} {
 			response, err := readResponse(bufio.NewReader(bytes.NewReader(b)), request)
 			if err != nil {
 				return
 			}
-			if err := judge("/status", response); err != nil && len(err.Error()) > 200 {
-				t.Fatalf("%d bytes of error", len(err.Error()))
+			verdict := judge("/status", response)
+			if verdict != nil && len(verdict.Error()) > 200 {
+				t.Fatalf("%d bytes of error", len(verdict.Error()))
+			}
+			for _, pieces := range testfuzz.Readers(b) {
+				response := must.Value(readResponse(bufio.NewReader(pieces), request))(t)
+				if split := judge("/status", response); fmt.Sprint(split) != fmt.Sprint(verdict) {
+					t.Fatalf("in pieces: %v, whole: %v", split, verdict)
+				}
+			}
+		}
+	})
+}
+
+// replayedConn is a connection from which only prepared bytes can be read.
+type replayedConn struct {
+	net.Conn
+	from io.Reader
+}
+
+func (c replayedConn) Read(p []byte) (int, error) { return c.from.Read(p) }
+
+// FuzzClient checks the client of the delivery check from its subscription on.
+func FuzzClient(f *testing.F) {
+	packets := slices.Concat([]byte("\x90\x04\x00\x01\x00\x00"), mqtt.AppendPublish(nil, "t", "node"), []byte("\xe0\x01\x8e"))
+	f.Add(packets, false)
+	f.Add(slices.Concat(ws.AppendFrame(nil, packets[:9]), ws.AppendFrame(nil, packets[9:])), true)
+	f.Add([]byte("\x90\x04\x00\x01\x00\x87"), false)
+	testfuzz.Fuzz(f, func(t *testing.T, stream []byte, isWebSocket bool) {
+		receiveAll := func(r io.Reader) (payloads []string, err error) {
+			if isWebSocket {
+				r = &webSocket{conn: &conn{Conn: &dial.Conn{Conn: replayedConn{from: r}}}, decoder: ws.NewDecoder(false)}
+			}
+			c := &Client{r: bufio.NewReader(r), w: io.Discard}
+			if err := c.subscribe([]string{"t"}); err != nil {
+				return nil, err
+			}
+			for {
+				payload, err := c.Receive()
+				if err != nil {
+					return payloads, err
+				}
+				payloads = append(payloads, payload)
+			}
+		}
+		want, wantErr := receiveAll(bytes.NewReader(stream))
+		for _, pieces := range testfuzz.Readers(stream) {
+			if got, err := receiveAll(pieces); !slices.Equal(got, want) || err.Error() != wantErr.Error() {
+				t.Fatalf("in pieces %q, %v; whole %q, %v", got, err, want, wantErr)
 			}
 		}
 	})

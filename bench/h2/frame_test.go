@@ -8,6 +8,7 @@ import (
 	"testing/iotest"
 
 	"github.com/mqedge/mqedge/bench/h2"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestFramesHaveTheBytesOfTheSpecification(t *testing.T) {
@@ -111,31 +112,33 @@ func TestAReaderRefusesInvalidAndTruncatedFrames(t *testing.T) {
 func FuzzFramesAreThePartsOfAStream(f *testing.F) {
 	f.Add(h2.AppendWindowUpdate(h2.AppendSettings(nil, h2.Setting{ID: 1, Value: 2}), 0, 9))
 	f.Add(append(h2.AppendFrame(nil, 4, h2.Data, h2.Padded, 1), 2, 'a', 0, 0))
-	f.Fuzz(func(t *testing.T, stream []byte) {
-		reader := h2.NewReader(bytes.NewReader(stream))
-		rest := stream
-		for {
-			ready := reader.Ready()
-			frame, err := reader.Next()
-			if err != nil {
-				if ready && !errors.Is(err, h2.ErrFrame) {
-					t.Errorf("ready, but %v", err)
+	testfuzz.Fuzz(f, func(t *testing.T, stream []byte) {
+		for _, pieces := range testfuzz.Readers(stream) {
+			reader := h2.NewReader(pieces)
+			rest := stream
+			for {
+				ready := reader.Ready()
+				frame, err := reader.Next()
+				if err != nil {
+					if ready && !errors.Is(err, h2.ErrFrame) {
+						t.Errorf("ready, but %v", err)
+					}
+					break
 				}
-				return
+				_, _ = frame.Content()
+				switch frame.Type {
+				case h2.Settings:
+					_ = frame.Settings()
+				case h2.WindowUpdate, h2.RSTStream:
+					_ = frame.Number()
+				case h2.GoAway:
+					_ = frame.GoAwayCode()
+				}
+				if !bytes.Equal(rest[9:9+len(frame.Payload)], frame.Payload) {
+					t.Errorf("payload % x of % x", frame.Payload, rest)
+				}
+				rest = rest[9+len(frame.Payload):]
 			}
-			_, _ = frame.Content()
-			switch frame.Type {
-			case h2.Settings:
-				_ = frame.Settings()
-			case h2.WindowUpdate, h2.RSTStream:
-				_ = frame.Number()
-			case h2.GoAway:
-				_ = frame.GoAwayCode()
-			}
-			if !bytes.Equal(rest[9:9+len(frame.Payload)], frame.Payload) {
-				t.Errorf("payload % x of % x", frame.Payload, rest)
-			}
-			rest = rest[9+len(frame.Payload):]
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/mqedge/mqedge/bench/h2"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestARepeatedBlockHasAByteForEachField(t *testing.T) {
@@ -78,7 +79,7 @@ func TestOnlyIndexingAndSizeUpdatesChangeTheTable(t *testing.T) {
 func FuzzRememberedBlocksAreDecodedCorrectly(f *testing.F) {
 	f.Add([]byte("\x02\x88\x82\x05\x40\x01a\x01b\x01\xbe\x05\x44\x03/ab\x01\xbe\x01\xbe\x01\xbf"))
 	f.Add([]byte("\x01\x88\x03\x3f\xe1\x1f\x01\x88"))
-	f.Fuzz(func(t *testing.T, input []byte) { // blocks with a length in front of each
+	testfuzz.Fuzz(f, func(t *testing.T, input []byte) { // blocks with a length in front of each
 		var want h2.Header
 		plain := hpack.NewDecoder(h2.DefaultHeaderTableSize, func(f hpack.HeaderField) {
 			switch f.Name {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/bench/hook"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestTheAuthenticateAnswerIsAValuedResponse(t *testing.T) {
@@ -89,7 +90,7 @@ func TestAHeaderHasTheMessageTypeOfItsMethod(t *testing.T) {
 func FuzzClientReturnsAPartOfTheRequest(f *testing.F) {
 	f.Add(hook.AuthenticateRequest("device"))
 	f.Add(hook.LoadedRequest())
-	f.Fuzz(func(t *testing.T, request []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, request []byte) {
 		_ = hook.Registers(request)
 		if client, err := hook.Client(request); err == nil && !bytes.Contains(request, client) {
 			t.Errorf("%q in % x", client, request)

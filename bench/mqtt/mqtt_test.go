@@ -10,6 +10,7 @@ import (
 	"testing/iotest"
 
 	"github.com/mqedge/mqedge/bench/mqtt"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestPacketsHaveTheBytesOfTheSpecification(t *testing.T) {
@@ -82,21 +83,23 @@ func TestAReaderRefusesLargeAndTruncatedPackets(t *testing.T) {
 func FuzzPacketsAreThePartsOfAStream(f *testing.F) {
 	f.Add(mqtt.AppendPublish(mqtt.AppendConnect(nil, "id", 60), "t", 1, 1, []byte("payload")))
 	f.Add([]byte{0x32, 3, 0, 9, 'x'})
-	f.Fuzz(func(t *testing.T, stream []byte) {
-		reader := mqtt.NewReader(bufio.NewReader(bytes.NewReader(stream)))
-		var joined []byte
-		for {
-			p, err := reader.Next()
-			if err != nil {
-				break
+	testfuzz.Fuzz(f, func(t *testing.T, stream []byte) {
+		for _, pieces := range testfuzz.Readers(stream) {
+			reader := mqtt.NewReader(bufio.NewReader(pieces))
+			var joined []byte
+			for {
+				p, err := reader.Next()
+				if err != nil {
+					break
+				}
+				joined = append(joined, p.Raw...)
+				if p.Type() == mqtt.Publish {
+					_, _, _, _ = p.Publish()
+				}
 			}
-			joined = append(joined, p.Raw...)
-			if p.Type() == mqtt.Publish {
-				_, _, _, _ = p.Publish()
+			if !bytes.HasPrefix(stream, joined) {
+				t.Errorf("% x is no prefix of % x", joined, stream)
 			}
-		}
-		if !bytes.HasPrefix(stream, joined) {
-			t.Errorf("% x is no prefix of % x", joined, stream)
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/configs/golden"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 var update = flag.Bool("update", false, "write what Import makes now as what is expected")
@@ -224,7 +225,7 @@ func FuzzImport(f *testing.F) {
 		f.Add(string(data), "")
 	}
 	f.Add("listen a\nbind :1\nserver a ::1:1 port 70000 check\n", "mqtt")
-	f.Fuzz(func(t *testing.T, text, protocol string) {
+	testfuzz.Fuzz(f, func(t *testing.T, text, protocol string) {
 		if protocol != "mqtt" && protocol != "tcp" {
 			protocol = ""
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/configs/convert"
 	"github.com/mqedge/mqedge/configs/golden"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 var update = flag.Bool("update", false, "write what Import makes now as what is expected")
@@ -118,7 +119,7 @@ func FuzzImport(f *testing.F) {
 	f.Add("stream { server { listen 1883; content_by_lua_block { return '}' } proxy_pass a:1; } }", "mqtt")
 	f.Add("stream { access_log logs/a?&b; server { listen 1883; proxy_pass a:1; } }", "")
 	f.Add("if; if (a) {} map {} stream { upstream u { server a:1; } server { listen [::]:1-4 ssl; proxy_pass u; } }", "tcp")
-	f.Fuzz(func(t *testing.T, text, protocol string) {
+	testfuzz.Fuzz(f, func(t *testing.T, text, protocol string) {
 		if protocol != "mqtt" && protocol != "tcp" {
 			protocol = ""
 		}

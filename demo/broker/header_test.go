@@ -10,6 +10,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func FuzzAHeaderReadsTheSameWholeAndInPieces(f *testing.F) {
@@ -19,7 +20,7 @@ func FuzzAHeaderReadsTheSameWholeAndInPieces(f *testing.F) {
 	f.Add(v2(0x21, 0x11, 0, 12, 1, 2, 3, 4, 5, 6, 7, 8, 0, 1, 0, 2))
 	f.Add(v2(0x21, 0x11, 0, 17, 1, 2, 3, 4, 5, 6, 7, 8, 0, 1, 0, 2, 0x02, 0, 2, 'h', 'i'))
 	f.Add(v2(0x20, 0x00, 0, 0))
-	f.Fuzz(func(t *testing.T, raw []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, raw []byte) {
 		whole, wholeErr := readHeader(bufio.NewReader(bytes.NewReader(raw)))
 		pieces, piecesErr := readHeader(bufio.NewReader(iotest.OneByteReader(bytes.NewReader(raw))))
 		if whole != pieces || (wholeErr == nil) != (piecesErr == nil) {

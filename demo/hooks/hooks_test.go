@@ -13,6 +13,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func startProvider(t *testing.T, addr string) *Provider {
@@ -189,7 +191,7 @@ func FuzzAnyRequestIsAnsweredAndAnyAnswerRead(f *testing.F) {
 	f.Add(text(nil, 1, text(text(nil, 1, "node"), 2, "client")))
 	f.Add([]byte{0x0a, 0x7f})
 	f.Add([]byte{0x08, 0x02, 0x18, 0x01, 0x0d, 1, 2, 3, 4})
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		p := &Provider{received: Received{Nodes: make(map[string]int), Clients: make(map[string]time.Time)}}
 		for _, method := range []string{loaded, authenticate, connected, publish} {
 			answer, err := p.answer(method, b, time.Now())

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // container is one as the Engine describes it.
@@ -94,7 +96,7 @@ func FuzzPublishedPort(f *testing.F) {
 	f.Add("0.0.0.0", "32768", "10.0.0.5")
 	f.Add("fe80::1%eth0", "1", "2001:db8::1")
 	f.Add("", "", "")
-	f.Fuzz(func(t *testing.T, ip, port, own string) {
+	testfuzz.Fuzz(f, func(t *testing.T, ip, port, own string) {
 		host, _ := netip.ParseAddr(own)
 		d := container("bridge", map[string][]mapping{"1883/tcp": {{ip, port}}}, map[string]attachment{"x": {IPAddress: ip, GlobalIPv6Address: own}})
 		p, err := (&inspected{details: d}).reach(server{port: 1883}, "", hostAddress{own: host})

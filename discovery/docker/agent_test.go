@@ -3,12 +3,15 @@ package docker
 import (
 	"encoding/json"
 	"fmt"
+	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -430,14 +433,22 @@ func TestASocketIsWhatDOCKER_HOSTMayHold(t *testing.T) {
 func FuzzEvents(f *testing.F) {
 	f.Add([]byte(`{"Type":"container","Action":"die","Actor":{"ID":"a","Attributes":{"mqedge.service":"x"}}}` + "\n"))
 	f.Add([]byte(`{"Type":"network","Action":"connect","Actor":{"Attributes":{"container":"a"}}}` + "\n{"))
-	f.Fuzz(func(t *testing.T, data []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, data []byte) {
 		p := newPending()
 		s := &stream{body: readCloser{strings.NewReader(string(data))}}
 		if s.read(p) == nil {
 			t.Error("a stream ends without an error")
 		}
-		if changes, _ := p.takeAll(); len(changes) > maxPending {
+		changes, _ := p.takeAll()
+		if len(changes) > maxPending {
 			t.Error("there is no end to changes")
+		}
+		for _, pieces := range testfuzz.Readers(data) {
+			s := &stream{body: io.NopCloser(pieces)}
+			s.read(p)
+			if split, _ := p.takeAll(); !maps.Equal(split, changes) {
+				t.Errorf("in pieces %+v, whole %+v", split, changes)
+			}
 		}
 	})
 }

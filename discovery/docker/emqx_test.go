@@ -3,6 +3,8 @@ package docker
 import (
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func emqx(image string, env ...string) details {
@@ -104,7 +106,7 @@ func FuzzEMQXEnvironment(f *testing.F) {
 	f.Add("emqx/emqx:4.4.19", "EMQX_LISTENER__TCP__EXTERNAL", "0.0.0.0:2883")
 	f.Add("x:5", "EMQX_LISTENERS__TCP__DEFAULT", `{bind = "[::]:2883", enable = false}`)
 	f.Add("a@b:c/d@", "EMQX_DASHBOARD__LISTENERS__HTTP__BIND", ":::1")
-	f.Fuzz(func(t *testing.T, image, name, value string) {
+	testfuzz.Fuzz(f, func(t *testing.T, image, name, value string) {
 		d := emqx(image, name+"="+value)
 		s, err := d.server(spec{service: "a"})
 		if err == nil && (s.port < 1 || s.port > 65535 || s.ip.IsValid() && s.ip.IsUnspecified()) {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestLabelsDefineEndpoints(t *testing.T) {
@@ -79,7 +81,7 @@ func FuzzLabels(f *testing.F) {
 	f.Add("mqedge.port", "1883", "mqedge.check", "http:18083/status")
 	f.Add("mqedge.0.service", "x", "mqedge.0.tags.zone", "b")
 	f.Add("mqedge..service", "", "mqedge.00.port", "-1")
-	f.Fuzz(func(t *testing.T, a, b, c, d string) {
+	testfuzz.Fuzz(f, func(t *testing.T, a, b, c, d string) {
 		specs, warnings, err := parseLabels(map[string]string{"mqedge.service": "emqx", a: b, c: d})
 		for _, w := range warnings {
 			if strings.ContainsAny(w, "\n\x1b") {

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func sampleMessages(t testing.TB) [][]byte {
@@ -85,7 +87,7 @@ func FuzzDecode(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		d := delegate{n}
 		d.NotifyMsg(b)
 		d.MergeRemoteState(b, false)
@@ -112,7 +114,7 @@ func FuzzDecode(f *testing.F) {
 
 func FuzzParseKeys(f *testing.F) {
 	f.Add([]byte(key('a') + "\n\n" + key('b')))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		keys, err := parseKeys(b)
 		if (err == nil) != (len(keys) > 0) || len(keys) > maxKeys {
 			t.Errorf("%d keys, %v", len(keys), err)

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // host writes files below a root of its own.
@@ -147,7 +149,7 @@ func TestAMountShowsALevelForEachGroup(t *testing.T) {
 func FuzzWhatTheKernelSaysOfControlGroups(f *testing.F) {
 	f.Add("0::/a\n", mountV2, "max\n", "inactive_file 7\n")
 	f.Add("4:cpu,memory:/a/b\n", fmt.Sprintf(mountV1, `/a\040b`), "9223372036854771712", "inactive_file\n")
-	f.Fuzz(func(t *testing.T, paths, mounts, limit, stat string) {
+	testfuzz.Fuzz(f, func(t *testing.T, paths, mounts, limit, stat string) {
 		v2, v1 := parsePaths(paths, "memory")
 		for _, m := range parseMounts(mounts, "memory") {
 			m.point = "/m"

@@ -11,6 +11,7 @@ import (
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // parts returns the list of a certificate.
@@ -41,7 +42,7 @@ func TestTheLatestCompleteCertificateIsUsed(t *testing.T) {
 func FuzzSharedCertificates(f *testing.F) {
 	f.Add("a 1000 01234567 00 01", []byte("data"))
 	f.Add("a -1 x -1 0", []byte{})
-	f.Fuzz(func(t *testing.T, key string, value []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, key string, value []byte) {
 		for id, c := range decodeCertificates([]records.Record{{Key: key, Value: value}}) {
 			if !strings.HasPrefix(key, id) || !bytes.Equal(c.data, value) {
 				t.Errorf("%q is %+v", key, c)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // report makes one in which "-a" fails and "+b" works.
@@ -127,7 +128,7 @@ func TestOneReportOfEachLivingMemberCounts(t *testing.T) {
 
 func FuzzHealthReport(f *testing.F) {
 	f.Add([]byte("12345678abcdefg"))
-	f.Fuzz(func(t *testing.T, value []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, value []byte) {
 		if r := decodeReport(value); len(r) > len(value)/8 {
 			t.Errorf("%d endpoints in %d bytes", len(r), len(value))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func secretRecord(period int64, owner string, stamp uint64) records.Record {
@@ -60,7 +61,7 @@ func TestUnencryptedSecretsAreNotUsed(t *testing.T) {
 func FuzzSharedSecrets(f *testing.F) {
 	f.Add("41234 edge~1", make([]byte, 32))
 	f.Add("-1", []byte{})
-	f.Fuzz(func(t *testing.T, key string, value []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, key string, value []byte) {
 		list := []records.Record{{Key: key, Value: value}}
 		if len(decodeSecrets(list)) > 0 && len(value) != 32 {
 			t.Errorf("a secret of %d bytes", len(value))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/portset"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 const header = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
@@ -38,7 +39,7 @@ func TestSocketsAreReadAndLinesThatMakeNoSensePassedOver(t *testing.T) {
 func FuzzSockets(f *testing.F) {
 	f.Add(header + line("127.0.0.1:35689", "0A", 7) + line("[::1]:1", "01", 8))
 	f.Add("0: 0:0 0 0 0 0 0 0 0 0")
-	f.Fuzz(func(t *testing.T, text string) {
+	testfuzz.Fuzz(f, func(t *testing.T, text string) {
 		parseSockets(strings.NewReader(text), func(s Socket) {
 			if !s.Local.Addr().IsValid() || s.Local.Addr().Is4In6() {
 				t.Errorf("%v", s)
@@ -53,7 +54,7 @@ func FuzzWhatTheKernelWrites(f *testing.F) {
 	f.Add("Uid:\t0\t0\t0\t0\nCapEff:\t000001ffffffffff\n")
 	f.Add("socket:[12345]")
 	f.Add("6.1.0-18-amd64")
-	f.Fuzz(func(t *testing.T, text string) {
+	testfuzz.Fuzz(f, func(t *testing.T, text string) {
 		if r, ok := portset.ParseRange(text); ok && (r.Low < 0 || r.High > 65535 || r.Size() < 1) {
 			t.Errorf("range %v", r)
 		}

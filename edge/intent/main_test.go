@@ -11,11 +11,11 @@ import (
 // edge is a book whose clock advances with each command.
 type edge struct {
 	Book
-	t *testing.T
+	t testing.TB
 }
 
 // newEdge returns an edge that shares drains. Its upstream emqx has a and b, and its listener front has a share of 0 % for the upstream new.
-func newEdge(t *testing.T, name string) *edge {
+func newEdge(t testing.TB, name string) *edge {
 	e := &edge{t: t, Book: Book{Store: records.New(name + "~1"), Now: time.Unix(1_800_000_000, 0), View: View{
 		Member: true, Shared: true, Over: time.Minute,
 		Upstreams: []Upstream{upstream("emqx", "a:1", "b:1"), upstream("new", "n:1")},

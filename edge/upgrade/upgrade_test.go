@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/internal/testwait"
 )
 
@@ -222,10 +223,16 @@ func FuzzReadState(f *testing.F) {
 	f.Add([]byte("5\nstate"))
 	f.Add([]byte("-1\n"))
 	f.Add([]byte("99\nshort"))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		state, err := readState(bufio.NewReader(io.LimitReader(bytes.NewReader(b), 1<<16)))
 		if err == nil && !bytes.Contains(b, state) {
 			t.Errorf("%q of %q", state, b)
+		}
+		for _, pieces := range testfuzz.Readers(b) {
+			split, splitErr := readState(bufio.NewReader(io.LimitReader(pieces, 1<<16)))
+			if !bytes.Equal(split, state) || (splitErr == nil) != (err == nil) {
+				t.Errorf("in pieces %q, %v; whole %q, %v", split, splitErr, state, err)
+			}
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/codes"
 
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
@@ -155,7 +156,7 @@ func FuzzClientReceive(f *testing.F) {
 	requests, _ := seeds(f)
 	f.Add(requests, []byte{0}, uint8(7))
 	f.Add(requests, []byte{4, 5}, uint8(0))
-	f.Fuzz(func(t *testing.T, in, does []byte, cut uint8) {
+	testfuzz.Fuzz(f, func(t *testing.T, in, does []byte, cut uint8) {
 		l, client, cl, ends := fuzzGroup(t, does)
 		for len(in) > 0 {
 			n := min(len(in), int(cut)+1)
@@ -172,7 +173,7 @@ func FuzzProviderReceive(f *testing.F) {
 	_, answers := seeds(f)
 	f.Add(answers, []byte{0}, uint8(7))
 	f.Add(answers, []byte{3}, uint8(0))
-	f.Fuzz(func(t *testing.T, in, does []byte, cut uint8) {
+	testfuzz.Fuzz(f, func(t *testing.T, in, does []byte, cut uint8) {
 		l, client, cl, ends := fuzzGroup(t, does)
 		client.request(1, "whole")
 		client.headers(3, false, ":method", "POST", ":scheme", "http", ":path", "/a/b", "content-type", "application/grpc")
@@ -199,7 +200,7 @@ func FuzzProviderReceive(f *testing.F) {
 func FuzzConversation(f *testing.F) {
 	f.Add([]byte("0123456789abcdefghijklmnopqrstuvwxyz"), []byte{0, 3})
 	f.Add(bytes.Repeat([]byte{0, 10, 20, 30, 40, 50}, 20), []byte{0, 3, 6, 1})
-	f.Fuzz(converse)
+	testfuzz.Fuzz(f, converse)
 }
 
 func TestSimulatedConversationsEndEachCallOnce(t *testing.T) {
@@ -287,4 +288,56 @@ func converse(t *testing.T, script, does []byte) {
 	ends[0].read()
 	ends[1].read()
 	l.settle(client, cl, ends)
+}
+
+// FuzzPiecesOfOneTurn checks that the calls and their responses do not depend on how the frames of both peers are split.
+func FuzzPiecesOfOneTurn(f *testing.F) {
+	f.Add(seeds(f))
+	type outcome struct {
+		began, open                  int
+		clientClosed, providerClosed bool
+	}
+	testfuzz.Fuzz(f, func(t *testing.T, requests, responses []byte) {
+		relay := func(fromClient, fromProvider [][]byte) outcome {
+			l, client, cl, ends := fuzzGroup(t, nil)
+			defer l.settle(client, cl, ends)
+			for _, piece := range fromClient {
+				cl.Receive(piece)
+			}
+			client.g.Flush()
+			for _, piece := range fromProvider {
+				l.provider[0].Receive(piece)
+			}
+			client.g.Flush()
+			return outcome{l.began, len(l.calls), cl.closed, l.provider[0].closed}
+		}
+		requestSplits, responseSplits := testfuzz.Splits(requests), testfuzz.Splits(responses)
+		whole := relay([][]byte{requests}, [][]byte{responses})
+		for i := range requestSplits {
+			if split := relay(requestSplits[i], responseSplits[i]); split != whole {
+				t.Fatalf("in pieces %+v, whole %+v", split, whole)
+			}
+		}
+	})
+}
+
+// FuzzFieldValues checks grpc-message and grpc-timeout, which the targets for frames reach only through HPACK.
+func FuzzFieldValues(f *testing.F) {
+	for _, value := range []string{"not %E2%9C%93 found%", " a\n", "1S", "99999999H", "5n"} {
+		f.Add(value)
+	}
+	testfuzz.Fuzz(f, func(t *testing.T, value string) {
+		message := unescapeMessage(value)
+		if escaped := escapeMessage(message); !validValue(escaped) || unescapeMessage(escaped) != message {
+			t.Errorf("the message %q is passed on as %q", message, escaped)
+		}
+		timeout, ok := parseTimeout(value)
+		if !ok {
+			return
+		}
+		encoded := string(appendTimeout(nil, timeout))
+		if again, ok := parseTimeout(encoded); !ok || (again-timeout).Abs() >= time.Second {
+			t.Errorf("the timeout %q is passed on as %q", value, encoded)
+		}
+	})
 }

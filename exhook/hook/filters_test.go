@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // naive is emqx_topic:match, level by level.
@@ -73,7 +75,7 @@ func FuzzFiltersMatchAsOneAfterTheOther(f *testing.F) {
 	f.Add("a/b", "a/+\na/#\n+/b")
 	f.Add("$SYS/x", "#\n$SYS/+")
 	f.Add("a/#/b", "a/#/b\n\n/")
-	f.Fuzz(func(t *testing.T, name, lines string) {
+	testfuzz.Fuzz(f, func(t *testing.T, name, lines string) {
 		if strings.Contains("/"+name+"/", "/#/") {
 			return // not a name
 		}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func specs(lines ...string) []Spec {
@@ -112,7 +114,7 @@ func FuzzAnswersAreReadAsProtobufDoesAndMergedForGood(f *testing.F) {
 	f.Add(AppendLoaded(nil, specs("message.publish a/# b", "client.connect", "x", "message.publish")))
 	f.Add([]byte{0x0a, 0x00, 0x12, 0x00})
 	named := reference(f)
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		got, err := DecodeLoaded(b)
 		m := named("LoadedResponse")
 		if invalid := proto.Unmarshal(b, m); err == nil && invalid != nil {

@@ -10,6 +10,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func loaded(node, version string) []byte {
@@ -80,7 +82,7 @@ func FuzzParseLoadedTakesOnlyProtobuf(f *testing.F) {
 	f.Add(loaded("emqx@a", "5.8.9"))
 	f.Add(protowire.AppendTag(nil, 1, protowire.StartGroupType))
 	named := reference(f)
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		got, ok := ParseLoaded(b)
 		if !ok {
 			return

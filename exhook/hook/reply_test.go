@@ -8,6 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestTheNeutralAnswerIsOneThatEMQXUnderstands(t *testing.T) {
@@ -138,7 +140,7 @@ func FuzzAnswersAreCheckedAsProtobufReadsThem(f *testing.F) {
 	f.Add(submessage(4, text(5, "t")), false)
 	f.Add(slices.Concat(number(1, 2), submessage(4, text(5, "t")), number(3, 1), submessage(4)), false)
 	named := reference(f)
-	f.Fuzz(func(t *testing.T, b []byte, boolean bool) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte, boolean bool) {
 		hook, member := MessagePublish, "message"
 		if boolean {
 			hook, member = ClientAuthorize, "bool_result"
@@ -166,7 +168,7 @@ func FuzzADeniedPublishIsAnAnswerThatEMQXTakes(f *testing.F) {
 	f.Add(request(MessagePublish))
 	f.Add(slices.Concat(request(MessagePublish), request(MessagePublish)))
 	named := reference(f)
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		got, ok := AppendFallback(nil, MessagePublish, Deny, b, true)
 		if !ok {
 			return

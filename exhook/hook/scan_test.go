@@ -9,6 +9,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // request returns what EMQX sends for a hook, with all fields in its order.
@@ -144,7 +146,7 @@ func FuzzScanAgreesWithProtobuf(f *testing.F) {
 	f.Add(uint8(MessageAcked), []byte{0x0b, 0x0c})
 	f.Add(uint8(MessagePublish), submessage(1, submessage(8, text(1, "username")), submessage(8, number(1, 3), text(2, "x"))))
 	named := reference(f)
-	f.Fuzz(func(t *testing.T, number uint8, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, number uint8, b []byte) {
 		h := Hook(number)
 		if h == None || h >= hookCount {
 			return

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func exampleState() State {
@@ -124,7 +126,7 @@ func FuzzAStateThatLoadsIsWrittenTheSame(f *testing.F) {
 	}
 	f.Add(example)
 	f.Add([]byte(`{"format": 1, "versions": {"emqx.exhook.v2": {"merged": [{"name": "message.publish", "topics": ["b", "a", "b"]}]}}}`))
-	f.Fuzz(func(t *testing.T, data []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, data []byte) {
 		s, err := ParseState(data)
 		if err != nil {
 			return

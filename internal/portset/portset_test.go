@@ -1,6 +1,10 @@
 package portset
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
+)
 
 func TestReservedPortsAreMergedInOrder(t *testing.T) {
 	for _, c := range []struct {
@@ -21,7 +25,7 @@ func TestReservedPortsAreMergedInOrder(t *testing.T) {
 
 func FuzzPorts(f *testing.F) {
 	f.Add("8080,9100-9110", 9111)
-	f.Fuzz(func(t *testing.T, text string, port int) {
+	testfuzz.Fuzz(f, func(t *testing.T, text string, port int) {
 		port &= 0xffff
 		s := Parse(text)
 		with := s.With(port)

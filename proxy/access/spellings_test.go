@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/proxy/route"
 )
 
@@ -108,7 +109,7 @@ func FuzzRefusedPath(f *testing.F) {
 		f.Add(target)
 	}
 	p, peer := policyOf("app", to{route.Rule{Path: paths("/api")}, ""}), peerAt(outsider, "")
-	f.Fuzz(func(t *testing.T, target string) {
+	testfuzz.Fuzz(f, func(t *testing.T, target string) {
 		u, err := url.ParseRequestURI(target)
 		if err != nil || !strings.HasPrefix(target, "/") || outcome(t, p, peer, Request{Target: target}) != "app" {
 			return

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func exampleRecord() *Record {
@@ -195,7 +197,7 @@ func FuzzALineIsOneLineWhateverTheClientSays(f *testing.F) {
 	f.Add("escape=json $mqtt_client_id", "\u2028\u0085", "", "", "")
 	f.Add("${mqtt_client_id}$mqtt_username $upstream_addr $ssl_server_name\n", "a", "b", "c", "d")
 	f.Add("${", "", "", "", "")
-	f.Fuzz(func(t *testing.T, format, id, user, sni, addr string) {
+	testfuzz.Fuzz(f, func(t *testing.T, format, id, user, sni, addr string) {
 		r := exampleRecord()
 		r.MQTTClientID, r.MQTTUsername, r.ServerName, r.Reason = id, user, sni, id
 		r.Attempts = append(r.Attempts, Attempt{Addr: addr, ConnectTime: time.Duration(len(id))})

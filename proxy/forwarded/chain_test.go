@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // inside are the trusted proxies of these tests.
@@ -85,7 +87,7 @@ func FuzzForwarded(f *testing.F) {
 	f.Add(`for=1.2.3.4;a="`)
 	f.Add(`for=1.2.3.4;a="\`)
 	f.Add(`for="a" , ;by=b`)
-	f.Fuzz(func(t *testing.T, forged string) {
+	testfuzz.Fuzz(f, func(t *testing.T, forged string) {
 		for _, appended := range []string{"for=192.0.2.7", `for="192.0.2.7:4000";proto=https;by="_x"`} {
 			fields := Fields{Forwarded: []string{forged + ", " + appended}}
 			if got, err := fields.Chain(inside); err == nil && got.Client().Addr() != netip.MustParseAddr("192.0.2.7") {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestPacketsOfEveryLengthEndWhereTheyEnd(t *testing.T) {
@@ -117,7 +119,7 @@ func FuzzBoundary(f *testing.F) {
 	f.Add([]byte("\x30\xff\xff\xff\xff\x01"), []byte{3})
 	f.Add([]byte("\x30\x80\x80\x00\x30\x80\x80\x80\x01"), []byte{1})
 	f.Add([]byte("\x50\x05\x00\x01\x97xx\x50\x02\x00\x01"), []byte{1, 0x84})
-	f.Fuzz(func(t *testing.T, stream, cuts []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, stream, cuts []byte) {
 		_, broken := marks(stream)
 		var follower Follower
 		at := 0

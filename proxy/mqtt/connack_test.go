@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // allProperties is one of each that a CONNACK may have (MQTT 5.0 section 3.2.2.3).
@@ -130,7 +132,7 @@ func FuzzParseConnack(f *testing.F) {
 	f.Add(packet(0x20, "\x00\x05"), byte(Level311))
 	f.Add([]byte("\x20\x07\x00\x00\xff\xff\xff\xff\x01"), byte(Level5))
 	f.Add([]byte("\xf0\x02\x18\x00"), byte(Level5))
-	f.Fuzz(func(t *testing.T, b []byte, level byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte, level byte) {
 		const max = 4096
 		c, n, err := ParseConnack(b, level, max)
 		if err == nil && (n > len(b) || n > max || n < 4) || err != nil && c != (Connack{}) {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // packet puts a fixed header in front of body.
@@ -191,7 +193,7 @@ func FuzzParseConnect(f *testing.F) {
 	f.Add(packet(0x10, str("MQTT"), "\x05\xc6\x00\x1e", "\x00", str("dev"), "\x02\x01\x01", str("w"), str(""), str("me"), str("x")))
 	f.Add(packet(0x10, str("MQIsdp"), "\x03\x02\x00\x3c", str("dev")))
 	f.Add([]byte("GET / HTTP/1.1"))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		const max = 4096
 		c, n, err := ParseConnect(b, max)
 		if err == nil && (n > len(b) || n > max || c.Version() == "") {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"unsafe"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestAFollowerTakesTwentyFourBytes(t *testing.T) {
@@ -377,7 +379,7 @@ func FuzzFollower(f *testing.F) {
 	}
 	f.Add([]byte("\x03\x34\xff\xff\x83\x30\xff\xff\x02\xff\xff\x85\xff\xff\xff\xff\xff"))
 	// A script is pieces: whose and how long in the first byte, then the bytes.
-	f.Fuzz(func(t *testing.T, script []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, script []byte) {
 		if len(script) > 512 { // fewer packets than a counter holds
 			return
 		}

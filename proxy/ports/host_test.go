@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestThePortsOfTheHostAreThoseOfItsRangeThatAreNotReserved(t *testing.T) {
@@ -34,7 +36,7 @@ func TestThePortsOfTheHostAreThoseOfItsRangeThatAreNotReserved(t *testing.T) {
 func FuzzCountPorts(f *testing.F) {
 	f.Add("32768\t60999\n", "8080,9100-9110\n")
 	f.Add("1 65535", "")
-	f.Fuzz(func(t *testing.T, bounds, reserved string) {
+	testfuzz.Fuzz(f, func(t *testing.T, bounds, reserved string) {
 		n := countPorts(bounds, reserved)
 		if n < 0 || n > 65536 {
 			t.Errorf("%q without %q: %d", bounds, reserved, n)

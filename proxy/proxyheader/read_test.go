@@ -15,6 +15,7 @@ import (
 	"github.com/pires/go-proxyproto"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // pieces reads b in two pieces, the second with the end of the stream.
@@ -63,7 +64,7 @@ func FuzzReadHeader(f *testing.F) {
 	f.Add(rawV2(0x21, 0x31, 216, make([]byte, 216)), uint16(16))
 	f.Add(rawV2(0x21, 0x11, 60000, nil), uint16(13))
 	f.Add([]byte("PROXY TCP4 1.1.1.1 2.2.2.2 1 2\n\r\n"), uint16(32))
-	f.Fuzz(func(t *testing.T, b []byte, at uint16) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte, at uint16) {
 		cut := int(at) % (len(b) + 1)
 		whole, unread, err := readHeader(bytes.NewReader(b))
 		inTwo, unread2, err2 := readHeader(pieces(b, cut))
@@ -89,7 +90,7 @@ func FuzzReadHeader(f *testing.F) {
 func FuzzFormattedHeaderIsReadBack(f *testing.F) {
 	f.Add(true, []byte{192, 0, 2, 7}, []byte{198, 51, 100, 1}, uint16(4000), uint16(8883), []byte("tlv"), []byte("tail"))
 	f.Add(false, []byte(net.ParseIP("2001:db8::1")), []byte(net.ParseIP("::ffff:192.0.2.7")), uint16(0), uint16(65535), []byte(nil), []byte(nil))
-	f.Fuzz(func(t *testing.T, v2 bool, source, destination []byte, sourcePort, destinationPort uint16, value, tail []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, v2 bool, source, destination []byte, sourcePort, destinationPort uint16, value, tail []byte) {
 		version := byte(1)
 		if v2 {
 			version = 2
@@ -123,7 +124,7 @@ func FuzzPrintable(f *testing.F) {
 	for _, s := range []string{"device-7", "a\nb\u0085c\x85\xff", strings.Repeat("ü", 200), strings.Repeat("\x00", 300), "\u2028\ufffd"} {
 		f.Add(s)
 	}
-	f.Fuzz(func(t *testing.T, s string) {
+	testfuzz.Fuzz(f, func(t *testing.T, s string) {
 		got := printable(s)
 		if !utf8.ValidString(got) || len(got) > maxTLVText || strings.ContainsFunc(got, unicode.IsControl) {
 			t.Errorf("%q became %q", s, got)
@@ -161,7 +162,7 @@ func FuzzReadTLS(f *testing.F) {
 	f.Add([]byte{withCertificate, 0, 0, 0, 0, 0x22, 0, 1, 'a'})
 	f.Add([]byte{withCertificate, 0, 0, 0, 0, 0x22, 0, 9})
 	f.Add([]byte{1, 0, 0})
-	f.Fuzz(func(t *testing.T, value []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, value []byte) {
 		names := readTLS([]proxyproto.TLV{{Type: proxyproto.PP2_TYPE_SSL, Value: value}})
 		if names.CommonName != "" && !names.Verified || names.Verified && names.Version == "" {
 			t.Errorf("%+v", names)

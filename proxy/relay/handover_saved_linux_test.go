@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
@@ -86,7 +87,7 @@ func FuzzAdopt(f *testing.F) {
 	add(func(s *Saved) { s.Client.Ended, s.Client.Finished, s.Upstream.Unsent = true, true, []byte("more") })
 	r := newRelay(f, 2)
 	defer r.Close()
-	f.Fuzz(func(t *testing.T, b []byte, follow bool) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte, follow bool) {
 		var s Saved
 		if gob.NewDecoder(bytes.NewReader(b)).Decode(&s) != nil {
 			return

@@ -2,11 +2,14 @@ package sniff
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func TestAHeadIsCompleteAtItsEndOrItsFirstMistake(t *testing.T) {
@@ -54,11 +57,57 @@ func TestTheFirstRequestShowsWhetherAClientMakesCalls(t *testing.T) {
 	}
 }
 
+// growing returns the stream so far after each of its pieces, as callers pass it.
+func growing(pieces [][]byte) (beginnings [][]byte) {
+	stream := slices.Concat(pieces...)
+	size := 0
+	for _, piece := range pieces {
+		size += len(piece)
+		beginnings = append(beginnings, stream[:size:size])
+	}
+	return beginnings
+}
+
 func FuzzStartOf(f *testing.F) {
 	f.Add(firstRequest("application/grpc")[len(Preface):])
-	f.Fuzz(func(t *testing.T, frames []byte) {
-		if s := StartOf(append([]byte(Preface), frames...)); s.Call && !s.Known || s.Ack+frameHeader > len(Preface)+len(frames) {
-			t.Errorf("%+v", s)
+	testfuzz.Fuzz(f, func(t *testing.T, frames []byte) {
+		stream := append([]byte(Preface), frames...)
+		whole := StartOf(stream)
+		if whole.Call && !whole.Known || whole.Ack+frameHeader > len(stream) {
+			t.Fatalf("%+v", whole)
+		}
+		for _, pieces := range testfuzz.Splits(stream) {
+			for _, beginning := range growing(pieces) {
+				early := StartOf(beginning)
+				requestChanges := early.Known && (!whole.Known || early.Call != whole.Call)
+				ackMoves := early.Ack != 0 && early.Ack != whole.Ack
+				if requestChanges || ackMoves {
+					t.Fatalf("after %d bytes %+v, whole %+v", len(beginning), early, whole)
+				}
+			}
+		}
+	})
+}
+
+func FuzzOpeningAndHead(f *testing.F) {
+	for _, stream := range []string{"GET / HTTP/1.1\r\nHost: a\r\n\r\nbody", "POST /a HTTP/1.0\n\n", "SSH-2.0\r\n", Preface, "\x10\x00", "\x16\x03"} {
+		f.Add([]byte(stream))
+	}
+	testfuzz.Fuzz(f, func(t *testing.T, stream []byte) {
+		const maxHead = 200
+		opening := Of(stream)
+		complete := (&Head{Max: maxHead}).Complete(stream)
+		for _, pieces := range testfuzz.Splits(stream) {
+			beginnings := growing(pieces)
+			for _, beginning := range beginnings {
+				if early := Of(beginning); early != Incomplete && early != opening {
+					t.Fatalf("the opening is %d after %d bytes, and %d in the end", early, len(beginning), opening)
+				}
+			}
+			head := Head{Max: maxHead}
+			if got := slices.ContainsFunc(beginnings, head.Complete); got != complete {
+				t.Fatalf("the head is complete in pieces: %t, whole: %t", got, complete)
+			}
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -158,26 +159,34 @@ func FuzzAnyBytesLeaveAMoveThatFinishes(f *testing.F) {
 	f.Add(movableKinds[3].connect(), []byte{0x32, 3, 0xff, 0xff}, []byte{0xd0, 0, 0xe0, 1, 0x8e}, append(connack5(), 0x3a, 1, 0))
 	f.Add(movableKinds[3].connect(), []byte{}, []byte{0xd0, 0, 0xe0, 1, 0x8e}, append(connack5(), 0x3a, 1, 0))
 	f.Add(movableKinds[2].connect(), []byte{0x30, 0xff, 0xff, 0xff, 0xff}, []byte{0x30, 0xff, 0xff, 0xff, 0xff}, []byte("HTTP/1.1"))
-	f.Fuzz(func(_ *testing.T, connect, fromClient, fromOld, fromNew []byte) {
-		s, _ := newSession(connect, connack5())
-		if s == nil {
-			return
-		}
-		s.FromClient(fromClient)
-		m := s.Begin()
-		m.Receive(Old, fromOld)
-		if obstacle, decided := m.Ready(); decided && obstacle == None {
-			m.Accepted()
-		} else {
-			m.GiveUp(TimedOut)
-		}
-		m.Receive(New, fromNew)
-		m.Receive(Client, fromClient)
-		for range 3 * Patience {
-			m.Tick()
-		}
-		if _, done := m.Result(); !done && !m.WantsRescue() {
-			panic("the move outlasted its ticks")
+	testfuzz.Fuzz(f, func(t *testing.T, connect, fromClient, fromOld, fromNew []byte) {
+		clientSplits, oldSplits, newSplits := testfuzz.Splits(fromClient), testfuzz.Splits(fromOld), testfuzz.Splits(fromNew)
+		for i := range clientSplits {
+			s, _ := newSession(connect, connack5())
+			if s == nil {
+				return
+			}
+			s.FromClient(fromClient)
+			m := s.Begin()
+			receive := func(from Peer, pieces [][]byte) {
+				for _, piece := range pieces {
+					m.Receive(from, piece)
+				}
+			}
+			receive(Old, oldSplits[i])
+			if obstacle, decided := m.Ready(); decided && obstacle == None {
+				m.Accepted()
+			} else {
+				m.GiveUp(TimedOut)
+			}
+			receive(New, newSplits[i])
+			receive(Client, clientSplits[i])
+			for range 3 * Patience {
+				m.Tick()
+			}
+			if _, done := m.Result(); !done && !m.WantsRescue() {
+				t.Fatal("the move outlasted its ticks")
+			}
 		}
 	})
 }
@@ -206,4 +215,37 @@ func restore(b []byte) *Session {
 		return s
 	}
 	return nil
+}
+
+// FuzzSession checks that what a session knows depends neither on the pieces nor on whether it sees the bytes that it may skip.
+func FuzzSession(f *testing.F) {
+	const (
+		publishes = "\x32\x06\x00\x01t\x00\x01\x00" + "\x32\x06\x00\x01t\x00\x07\x00"
+		withAlias = "\x30\x0e\x00\x01t\x0a\x26\x00\x01k\x00\x01v\x23\x00\x01"
+	)
+	f.Add([]byte(publishes+"\xd0\x00"), []byte("\x40\x02\x00\x01\xc0\x00"+withAlias))
+	testfuzz.Fuzz(f, func(t *testing.T, fromServer, fromClient []byte) {
+		whole := session5(t)
+		whole.FromServer(fromServer)
+		whole.FromClient(fromClient)
+		want := whole.Save()
+
+		serverSplits, clientSplits := testfuzz.Splits(fromServer), testfuzz.Splits(fromClient)
+		for i := range serverSplits {
+			s := session5(t)
+			for _, piece := range serverSplits[i] {
+				skipped := min(s.ServerSkippable(), len(piece))
+				s.SkipServer(skipped)
+				s.FromServer(piece[skipped:])
+			}
+			for _, piece := range clientSplits[i] {
+				skipped := min(s.ClientSkippable(), len(piece))
+				s.SkipClient(skipped)
+				s.FromClient(piece[skipped:])
+			}
+			if got := s.Save(); !bytes.Equal(got, want) {
+				t.Fatalf("in pieces %s, whole %s", got, want)
+			}
+		}
+	})
 }

@@ -14,7 +14,9 @@ import (
 
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/translate"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
@@ -190,7 +192,7 @@ func TestAWebSocketKeepsItsControlFramesAroundARewrittenDisconnect(t *testing.T)
 func FuzzTranslator(f *testing.F) {
 	f.Add([]byte("\x32\x07\x00\x01t\x00\x01\x00x\x82\x06\x00\x01\x00\x01t\x01\xa2\x05\x00\x01\x00\x01t\xe0\x00"), uint8(1))
 	f.Add([]byte("\x20\x03\x00\x00\x00\x90\x05\x00\x01\x00\x87\x01\xb0\x04\x00\x01\x00\x00\xe0\x07\x04\x05\x11\x00\x00\x00\x00"), uint8(3))
-	f.Fuzz(func(t *testing.T, in []byte, size uint8) {
+	testfuzz.Fuzz(f, func(t *testing.T, in []byte, size uint8) {
 		for _, connect := range []string{connect311, connect5} {
 			for _, fromClient := range []bool{true, false} {
 				want, wantErr := inPieces(t, translatorOf(t, connect, false), fromClient, false, in, always(len(in)))
@@ -213,4 +215,35 @@ func TestTranslatingAMessageDoesNotAllocate(t *testing.T) {
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
+}
+
+// FuzzPrepare checks that a CONNECT which is changed still names the same client, and has the grace.
+func FuzzPrepare(f *testing.F) {
+	f.Add([]byte(connect311))
+	f.Add([]byte(connect5))
+	f.Add(testmqtt.Login{Level: 3, ClientID: "dev", Username: "me", Persistent: true, Will: true}.Packet())
+	f.Add([]byte("\x10\x0d\x00\x04MQTT\x04\xc6\x00\x3c\x00\x01c")) // It announces a will, but has none.
+	settings := translate.Settings{Grace: 5, Translate: true, SessionExpiry: 7200}
+	testfuzz.Fuzz(f, func(t *testing.T, connect []byte) {
+		const limit = 4096
+		before, size, err := mqtt.ParseConnect(connect, limit)
+		if err != nil {
+			return
+		}
+		changed, translator := settings.Prepare(connect[:size], false)
+		if translator == nil {
+			return
+		}
+		after, _, err := mqtt.ParseConnect(changed, 2*limit)
+		fields := must.Value(mqtt.SplitConnect(connect))(t)
+		mayLackItsWill := fields.Flags&mqtt.WillFlag != 0 && before.Username == ""
+		if err != nil && mayLackItsWill {
+			return // ParseConnect lets the broker refuse a packet that ends before its will, and the changed one is malformed too.
+		}
+		must.Succeed(t, err)
+		sameClient := after.ClientID == before.ClientID && after.Username == before.Username && after.CleanStart == before.CleanStart
+		if !sameClient || after.Level != mqtt.Level5 || after.SessionExpiry < settings.Grace {
+			t.Fatalf("%+v became %+v", before, after)
+		}
+	})
 }

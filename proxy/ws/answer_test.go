@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 func accepted(change ...string) string {
@@ -87,12 +89,13 @@ func FuzzReadAccepted(f *testing.F) {
 	f.Add([]byte(accepted()))
 	f.Add([]byte(accepted() + "\x82\x04\x20\x02\x00\x00"))
 	f.Add([]byte("HTTP/1.1 404 Not Found\r\n\r\n"))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		r := bytes.NewReader(b)
 		rest, err := ReadAccepted(r, sampleKey)
-		_, cut := ReadAccepted(iotest.OneByteReader(bytes.NewReader(b)), sampleKey)
-		if (err == nil) != (cut == nil) {
-			t.Fatalf("whole: %v, in pieces: %v", err, cut)
+		for _, pieces := range testfuzz.Readers(b) {
+			if _, cut := ReadAccepted(pieces, sampleKey); (err == nil) != (cut == nil) {
+				t.Fatalf("whole: %v, in pieces: %v", err, cut)
+			}
 		}
 		if err == nil && !bytes.HasSuffix(b[:len(b)-r.Len()], rest) {
 			t.Fatalf("%q is not the end of what came", rest)

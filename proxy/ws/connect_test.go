@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
@@ -157,16 +158,18 @@ func FuzzReadConnect(f *testing.F) {
 	} {
 		f.Add([]byte(in), uint8(1))
 	}
-	f.Fuzz(func(t *testing.T, b []byte, rest uint8) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte, rest uint8) {
 		const limit = 512
 		n := min(int(rest), len(b))
 		c, raw, err := ReadConnect(bytes.NewReader(b[n:]), bytes.Clone(b[:n]), limit)
 		if !bytes.HasPrefix(b, raw) || len(raw) > max(limit+overhead, n) {
 			t.Fatalf("%q came of %q", raw, b)
 		}
-		pc, _, perr := ReadConnect(iotest.OneByteReader(bytes.NewReader(b)), nil, limit)
-		if fmt.Sprint(c, err) != fmt.Sprint(pc, perr) && (err == nil || perr == nil) {
-			t.Fatalf("%+v, %v; in pieces %+v, %v", c, err, pc, perr)
+		for _, pieces := range testfuzz.Readers(b) {
+			pc, _, perr := ReadConnect(pieces, nil, limit)
+			if fmt.Sprint(c, err) != fmt.Sprint(pc, perr) && (err == nil || perr == nil) {
+				t.Fatalf("%+v, %v; in pieces %+v, %v", c, err, pc, perr)
+			}
 		}
 		payload, _ := reference(b, true)
 		want, _, werr := mqtt.ParseConnect(payload, limit)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqedge/mqedge/internal/testfuzz"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 
@@ -169,7 +170,7 @@ func FuzzFollower(f *testing.F) {
 	client, server := connect(3)+publish(2, 200)+"\x62\x02\x00\x01", "\x20\x02\x00\x00"+publish(2, 5)+"\x50\x02\x00\x01"
 	f.Add([]byte(client), []byte(server), uint64(1))
 	f.Add([]byte(publish(0, 500)), []byte(publish(1, 500)), uint64(2))
-	f.Fuzz(func(t *testing.T, client, server []byte, seed uint64) {
+	testfuzz.Fuzz(f, func(t *testing.T, client, server []byte, seed uint64) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		var bare mqtt.Follower
 		var framed Follower

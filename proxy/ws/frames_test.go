@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"unsafe"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // frame makes a frame of a server.
@@ -186,7 +188,7 @@ func TestFramesOfOnesOwnAreThoseOfAServer(t *testing.T) {
 func FuzzFrames(f *testing.F) {
 	f.Add([]byte(mask(frame(0x02, "abc"))+mask(frame(0x89, ""))+mask(frame(0x80, "d"))), true, uint8(3))
 	f.Add([]byte(frame(0x82, strings.Repeat("x", 300))+frame(0x88, "\x03\xe8")), false, uint8(1))
-	f.Fuzz(func(t *testing.T, b []byte, fromClient bool, step uint8) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte, fromClient bool, step uint8) {
 		var whole, pieces frames
 		if fromClient {
 			whole.flags, pieces.flags = masked, masked

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // sampleKey and sampleAccept are those of RFC 6455 section 1.3.
@@ -279,16 +281,18 @@ func FuzzReadRequest(f *testing.F) {
 	f.Add([]byte(lines(sampleRequest...)))
 	f.Add([]byte(with("Sec-WebSocket-Protocol: chat, mqttv3.1") + "rest"))
 	f.Add([]byte("GET / HTTP/1.1\r\n\r\n"))
+	f.Add([]byte("OPTIONS /health HTTP/1.0\r\n\r\n"))
 	f.Add([]byte(strings.Replace(with("Host:"), "/mqtt?", "ws://a@b:1?", 1)))
 	f.Add([]byte("PROXY TCP4 1.2.3.4 5.6.7.8 1 2\r\n"))
-	f.Fuzz(func(t *testing.T, b []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, b []byte) {
 		const limit = 2048
 		r := bytes.NewReader(b)
-		u, rest, err := ReadRequest(r, limit, "")
-		pieces := iotest.OneByteReader(bytes.NewReader(b))
-		cut, _, cutErr := ReadRequest(pieces, limit, "")
-		if (err == nil) != (cutErr == nil) || u.Target != cut.Target || u.key != cut.key || len(u.fields) != len(cut.fields) {
-			t.Fatalf("whole: %+v, %v; in pieces: %+v, %v", u, err, cut, cutErr)
+		u, rest, err := ReadRequest(r, limit, "/health")
+		for _, pieces := range testfuzz.Readers(b) {
+			cut, _, cutErr := ReadRequest(pieces, limit, "/health")
+			if (err == nil) != (cutErr == nil) || u.Target != cut.Target || u.key != cut.key || len(u.fields) != len(cut.fields) {
+				t.Fatalf("whole: %+v, %v; in pieces: %+v, %v", u, err, cut, cutErr)
+			}
 		}
 		if err != nil {
 			return

@@ -7,6 +7,9 @@ import (
 	"io"
 	"net"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 var ecdsaSuites12 = []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256}
@@ -87,7 +90,7 @@ func FuzzOpen12(f *testing.F) {
 	f.Add([]byte("\x14\x01\x01"))
 	f.Add(bytes.Repeat([]byte{0x17, 0}, 17))
 	server, client := newConfigs12(f, ecdsaSuites12[0])
-	f.Fuzz(func(t *testing.T, records []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, records []byte) {
 		far, near := handshake(t, server, client)
 		sender, receiver := near.state(t, true), far.state(t, false)
 		sender.SkipWritten(near.conn.sent)
@@ -104,12 +107,20 @@ func FuzzOpen12(f *testing.F) {
 			near.conn.Conn.(*net.TCPConn).CloseWrite()
 		}()
 		want, wantErr := io.ReadAll(far.tls)
-		got, err := receiver.Open(nil, stream, new(Work))
-		if errors.Is(err, io.EOF) {
-			err = nil
-		}
-		if !bytes.Equal(got, want) || (err == nil) != (wantErr == nil) {
-			t.Errorf("received %q and %v, crypto/tls %q and %v", got, err, want, wantErr)
+		for _, pieces := range append(testfuzz.Splits(stream), [][]byte{stream}) {
+			fresh := must.Value(Restore(receiver.Save()))(t)
+			var got []byte
+			var err error
+			var work Work
+			for _, piece := range pieces {
+				got, err = fresh.Open(got, piece, &work)
+			}
+			if errors.Is(err, io.EOF) {
+				err = nil
+			}
+			if !bytes.Equal(got, want) || (err == nil) != (wantErr == nil) {
+				t.Errorf("received %q and %v in %d pieces, crypto/tls %q and %v", got, err, len(pieces), want, wantErr)
+			}
 		}
 	})
 }

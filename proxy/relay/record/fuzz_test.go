@@ -6,6 +6,8 @@ import (
 	"io"
 	"reflect"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // FuzzOpen makes a stream of ops, some of them valid records of any content,
@@ -16,7 +18,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add([]byte("\x04\x06\x18\x00\x00\x01\x00\x16\x04\x03\x01\x00\x15"), []byte{200})
 	f.Add([]byte("\x04\x03\x01\x5a\x15\x04\x02\x18\x16\x04\x05\x00\x00\x01\x01\x16\x05\x00"), []byte{7, 1})
 	f.Add([]byte("\x00\x05\x17\x03\x03\x41\x00"), []byte{})
-	f.Fuzz(func(t *testing.T, ops, cuts []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, ops, cuts []byte) {
 		id := allSuites[len(ops)%len(allSuites)]
 		whole, client := newPeers(t, id)
 		stream := play(client, ops)
@@ -120,7 +122,7 @@ func checkReply(t *testing.T, peer *State, reply []byte, err error) {
 func FuzzRoundTrip(f *testing.F) {
 	f.Add([]byte("hello, world"), uint16(3), uint16(4), false)
 	f.Add(payload(50_000), uint16(20_000), uint16(1000), true)
-	f.Fuzz(func(t *testing.T, text []byte, write, read uint16, updates bool) {
+	testfuzz.Fuzz(f, func(t *testing.T, text []byte, write, read uint16, updates bool) {
 		sender, receiver := newPeers(t, allSuites[len(text)%len(allSuites)])
 		var stream []byte
 		for rest := text; len(rest) > 0; {

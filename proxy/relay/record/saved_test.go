@@ -6,6 +6,8 @@ import (
 	"io"
 	"reflect"
 	"testing"
+
+	"github.com/mqedge/mqedge/internal/testfuzz"
 )
 
 // handedOver returns s as another process gets it.
@@ -62,7 +64,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add(uint8(1), []byte{0x17, 3}, uint16(1), uint64(1<<63), uint8(0), uint8(0), uint8(3), uint8(typeSessionTicket), uint16(256), []byte("\x16\x00\x00"))
 	f.Add(uint8(3), []byte{}, uint16(512), uint64(0), uint8(16), uint8(2), uint8(4), uint8(typeClientHello), uint16(9), []byte("\x15\x01\x00"))
 	f.Add(uint8(5), []byte{0x16, 3, 3, 255, 255}, uint16(0), uint64(0), uint8(255), uint8(99), uint8(255), uint8(typeKeyUpdate), uint16(0), []byte{})
-	f.Fuzz(func(t *testing.T, suite uint8, record []byte, limit uint16, seq uint64, useless, fault, message, messageType uint8, missing uint16, content []byte) {
+	testfuzz.Fuzz(f, func(t *testing.T, suite uint8, record []byte, limit uint16, seq uint64, useless, fault, message, messageType uint8, missing uint16, content []byte) {
 		server, client := newPeers(t, allSuites[int(suite)%len(allSuites)])
 		v := server.Save()
 		v.Cipher += suite / uint8(len(allSuites)) // may be unknown, or not match the lengths
