@@ -80,7 +80,6 @@ type Edge struct {
 	started    time.Time
 	registry   *prometheus.Registry
 	stalls     atomic.Uint64
-	guard      *panics.Guard  // nil without Options.RecoverPanics
 	components *component.Set // Only its methods for residents may be called directly. The others need a turn from life.
 	life       *lifecycle
 	reloader   *reloader

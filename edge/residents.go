@@ -20,6 +20,7 @@ import (
 	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/filecache"
+	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/dial"
@@ -33,7 +34,8 @@ type residents struct {
 	log              *slog.Logger
 	journal          *journal.Journal
 	relay            *relay.Relay
-	names            *dial.Names // of endpoints
+	guard            *panics.Guard // nil without Options.RecoverPanics
+	names            *dial.Names   // of endpoints
 	proxyMetrics     *proxy.Metrics
 	records          *records.Store
 	cluster          *cluster.State
@@ -76,6 +78,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "data path", Value: &r.path, Stateless: "it only joins the listeners and pools"},
 		{Name: "cluster", Value: r.cluster, Stateless: "what it shares is in the store of records"},
 		{Name: "relay", Value: r.relay, Stateless: "its connections are handed over one by one, after the state"},
+		{Name: "panics", Value: r.guard, Stateless: "the bugs of this version say nothing about the next one"},
 		{Name: "limits", Value: r.limits, Stateless: "each process measures its own memory and files"},
 		{Name: "files", Value: r.files, Stateless: "the next process parses the files itself"},
 		{Name: "acme answers", Value: &r.answers, Stateless: "an order that is in progress starts again, with new challenges"},
