@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"crypto/tls"
 	"fmt"
 	"sync/atomic"
@@ -105,7 +106,8 @@ func TestAPanicInAFollowerOrALiveMoveClosesOnlyThatConnection(t *testing.T) {
 					if n == nil {
 						continue
 					}
-					if got := receiveEnd(t, n); len(got) > 0 { // A DISCONNECT would discard the will.
+					// A DISCONNECT would discard the will. A PINGREQ is the move's question whether the node still has the session.
+					if got := receiveEnd(t, n); len(got) > 0 && !bytes.Equal(got, pingreq) {
 						t.Errorf("the node at %s got %x", n.addr, got)
 					}
 					n.Close()
