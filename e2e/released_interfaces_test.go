@@ -135,7 +135,9 @@ upstreams:
 				}
 				return ""
 			})
-			mustConnect(t, e.addr("mqtts"), pki.trusting(), "secure")
+			for i := range 8 { // others only after a few answers
+				mustConnect(t, e.addr("mqtts"), pki.trusting(), fmt.Sprint("secure-", i))
+			}
 			emqx := startEMQX(t, e.addr("hooks"), "emqx@10.0.0.1", insecure.NewCredentials())
 			_, err := emqx.load()
 			must.Succeed(t, err)
