@@ -112,7 +112,8 @@ func (f *front) keys(pem string) []string {
 		timeout, suffix = shortTimeout, "-impatient"
 	}
 	keys := []string{
-		`bind: "127.0.0.1:0"`, "protocol: " + f.protocol, wideLimits,
+		`bind: "127.0.0.10:0"`, // On 127.0.0.1, the checks of another test could reach a port that it has given up, and be counted.
+		"protocol: " + f.protocol, wideLimits,
 		fmt.Sprintf("handshake_timeout: %v, idle_timeout: %[1]v", timeout),
 	}
 	switch f.protocol {
