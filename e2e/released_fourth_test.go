@@ -26,14 +26,7 @@ func TestCompatTranslatedClientsStayConnectedAndMoveLiveAfterAHandover(t *testin
 		r.configure(r.config(translating))
 		r.install(first)
 		devices := r.start().changedDevices()
-		underTraffic(devices, func() {
-			r.upgradeTo(second)
-			r.drainTo(b, a, "--wait")
-			r.awaitOn(b, len(devices))
-			r.upgradeTo(first) // These connections have moved live before.
-			r.drainTo(a, b, "--wait")
-			r.awaitOn(a, len(devices))
-		})
+		r.moveAfterEachHandover(devices, a, b, first, second)
 		for _, d := range devices {
 			d.awaitWills(0)
 			d.stream.Close()

@@ -32,20 +32,25 @@ func TestCompatNotificationsStayInOrderBetweenReleasedAndCurrentVersions(t *test
 	inBothOrders(t, func(t *testing.T, first, second string) { notificationsStayInOrder(t, first, second, first) })
 }
 
+// moveAfterEachHandover upgrades to the second program and back to the first, and moves the devices from node a to b and back meanwhile.
+func (r *liveRig) moveAfterEachHandover(devices []*liveDevice, a, b liveNode, first, second string) {
+	underTraffic(devices, func() {
+		r.upgradeTo(second)
+		r.drainTo(b, a, "--wait")
+		r.awaitOn(b, len(devices))
+		r.upgradeTo(first) // These connections have moved live before.
+		r.drainTo(a, b, "--wait")
+		r.awaitOn(a, len(devices))
+	})
+}
+
 func TestCompatClientsMoveLiveAfterAHandoverBetweenReleasedAndCurrentVersions(t *testing.T) {
 	inBothOrders(t, func(t *testing.T, first, second string) {
 		a, b := liveNodes(t)
 		r := newLiveRig(t, a, b)
 		r.install(first)
 		devices := r.start().movableDevices()
-		underTraffic(devices, func() {
-			r.upgradeTo(second)
-			r.drainTo(b, a, "--wait")
-			r.awaitOn(b, len(devices))
-			r.upgradeTo(first) // These connections have moved live before.
-			r.drainTo(a, b, "--wait")
-			r.awaitOn(a, len(devices))
-		})
+		r.moveAfterEachHandover(devices, a, b, first, second)
 		for _, upstream := range []string{"emqx", "emqx-ws"} { // Each has half of the devices, which moved twice.
 			r.awaitMetric(fmt.Sprintf("mqedge_live_moves_total{upstream=%q}", upstream), float64(len(devices)))
 		}
