@@ -20,15 +20,7 @@ const everyPort = 1
 func (o *DialOptions) prepare(fd int) {
 	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
 	rawSetInt(fd, unix.IPPROTO_IP, unix.IP_LOCAL_PORT_RANGE, everyPort) // doctor warns of kernels that ignore it
-	if o.TCP.KeepAlive > 0 {
-		idle, interval, count := o.TCP.probes()
-		rawSetInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
-		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, seconds(idle))
-		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, seconds(interval))
-		if o.TCP.UserTimeout == 0 { // otherwise the kernel ignores it
-			rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, count)
-		}
-	}
+	o.TCP.startProbes(fd)
 	if o.TCP.UserTimeout > 0 {
 		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, milliseconds(o.TCP.UserTimeout))
 	}
@@ -37,6 +29,33 @@ func (o *DialOptions) prepare(fd int) {
 		// address.
 		rawSetInt(fd, unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1)
 	}
+}
+
+// startProbes turns the probes of a socket on, if there are to be any.
+func (t TCP) startProbes(fd int) {
+	if t.KeepAlive == 0 {
+		return
+	}
+	p := t.spreadProbes()
+	rawSetInt(fd, unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1)
+	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, p.idle)
+	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, p.interval)
+	if t.UserTimeout == 0 { // otherwise the kernel ignores it
+		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPCNT, p.count)
+	}
+}
+
+// DropUserTimeout removes the user timeout from a socket of another process, unless t has one too. Older versions set one by default, and
+// a connection may live through many upgrades.
+func (t TCP) DropUserTimeout(fd int) {
+	if t.UserTimeout > 0 {
+		return
+	}
+	if inherited, err := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT); err != nil || inherited == 0 {
+		return
+	}
+	t.startProbes(fd) // The number of probes counts from now on.
+	rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, 0)
 }
 
 // listen sets the options of a listening socket. Accepted connections inherit them without system calls of their own.
@@ -48,11 +67,11 @@ func (t TCP) listen(fd int) error {
 	if t.KeepAlive == 0 {
 		return errors.Join(append(errs, set(unix.SOL_SOCKET, unix.SO_KEEPALIVE, 0))...)
 	}
-	idle, interval, count := t.probes()
+	p := t.latestProbes()
 	return errors.Join(append(errs,
-		set(unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, seconds(idle)),
-		set(unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, seconds(interval)),
-		set(unix.IPPROTO_TCP, unix.TCP_KEEPCNT, count),
+		set(unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, p.idle),
+		set(unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, p.interval),
+		set(unix.IPPROTO_TCP, unix.TCP_KEEPCNT, p.count),
 		set(unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1))...)
 }
 
@@ -66,8 +85,6 @@ func (o DialOptions) dialer() net.Dialer {
 	}
 	return d
 }
-
-func seconds(d time.Duration) int { return int((d + time.Second - 1) / time.Second) }
 
 func milliseconds(d time.Duration) int { return int((d + time.Millisecond - 1) / time.Millisecond) }
 

@@ -78,7 +78,8 @@ func TestAcceptedConnectionsHaveTheOptionsOfTheListeningSocket(t *testing.T) {
 			want tcpOptions
 		}{
 			{TCP{UserTimeout: 1500 * time.Millisecond}, tcpOptions{1, 0, 0, 0, 0, 1500}},
-			{TCP{KeepAlive: time.Minute}, tcpOptions{1, 1, 60, 15, 4, 0}},
+			{TCP{KeepAlive: time.Minute}, tcpOptions{1, 1, 60, 20, 3, 0}},
+			{TCP{KeepAlive: time.Minute, ProbeFor: 15 * time.Minute}, tcpOptions{1, 1, 60, 60, 15, 0}},
 			{TCP{KeepAlive: 30 * time.Second, UserTimeout: time.Minute}, tcpOptions{1, 1, 30, 10, 3, 60_000}},
 			{TCP{KeepAlive: 1100 * time.Millisecond, UserTimeout: 1200 * time.Millisecond}, tcpOptions{1, 1, 2, 1, 3, 1200}},
 			{TCP{KeepAlive: 9 * time.Hour, UserTimeout: 24 * time.Hour}, tcpOptions{1, 1, 32400, 18000, 3, 86_400_000}},
@@ -131,8 +132,9 @@ func TestDialledConnectionsHaveTheirOptionsAndSource(t *testing.T) {
 		options DialOptions
 		want    tcpOptions
 	}{
-		{DialOptions{TCP: TCP{KeepAlive: 30 * time.Second, UserTimeout: time.Minute}}, tcpOptions{1, 1, 30, 10, 0, 60_000}},
-		{DialOptions{TCP: TCP{KeepAlive: time.Minute}, Source: netip.MustParseAddr("127.0.0.11")}, tcpOptions{1, 1, 60, 15, 4, 0}},
+		// A second cannot be spread.
+		{DialOptions{TCP: TCP{KeepAlive: time.Second, UserTimeout: 31 * time.Second}}, tcpOptions{1, 1, 1, 10, 0, 31_000}},
+		{DialOptions{TCP: TCP{KeepAlive: time.Second, ProbeFor: time.Minute}, Source: netip.MustParseAddr("127.0.0.11")}, tcpOptions{1, 1, 1, 1, 60, 0}},
 		{DialOptions{TCP: TCP{UserTimeout: time.Minute}, Source: netip.MustParseAddr("127.0.0.12")}, tcpOptions{1, 0, 0, 0, 0, 60_000}},
 		{DialOptions{}, tcpOptions{noDelay: 1}},
 	} {
@@ -242,13 +244,23 @@ func TestARefusedDialReturnsTheError(t *testing.T) {
 	}
 }
 
-func TestProbesEndBeforeTheUserTimeoutDoes(t *testing.T) {
-	for _, c := range []TCP{
-		{30 * time.Second, time.Minute}, {time.Second, 4 * time.Second}, {time.Minute, 90 * time.Second}, {10 * time.Second, time.Hour},
+func TestAnInheritedUserTimeoutIsDroppedOnlyIfNoneIsConfigured(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		tcp                  TCP
+		userTimeout, atLeast int // milliseconds; probes
+	}{
+		{TCP{KeepAlive: 30 * time.Second, ProbeFor: 15 * time.Minute}, 0, 30},
+		{TCP{KeepAlive: 30 * time.Second, UserTimeout: time.Hour}, 60_000, 0},
 	} {
-		idle, interval, count := c.probes()
-		if last := idle + time.Duration(count-1)*interval; last >= c.UserTimeout || count < 3 {
-			t.Errorf("%+v: %d probes, the last after %v", c, count, last)
+		fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
+		must.Succeed(t, err)
+		defer unix.Close(fd)
+		before := DialOptions{TCP: TCP{KeepAlive: 30 * time.Second, UserTimeout: time.Minute}}
+		before.prepare(fd)
+		c.tcp.DropUserTimeout(fd)
+		if got := optionsOf(t, &Conn{socket: socket{fd: fd}}); got.userTimeout != c.userTimeout || got.count < c.atLeast {
+			t.Errorf("%+v: %+v", c.tcp, got)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"syscall"
+	"time"
 )
 
 // listen turns probes on or off for accepted connections; the system determines their times.
@@ -17,11 +18,16 @@ func (t TCP) listen(fd int) error {
 	return os.NewSyscallError("setsockopt", syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_KEEPALIVE, on))
 }
 
+// DropUserTimeout does nothing, because only Linux has user timeouts.
+func (TCP) DropUserTimeout(int) {}
+
 func (o DialOptions) dialer() net.Dialer {
 	d := net.Dialer{Deadline: o.Deadline, KeepAlive: -1}
 	if o.TCP.KeepAlive > 0 {
-		idle, interval, count := o.TCP.probes()
-		d.KeepAliveConfig = net.KeepAliveConfig{Enable: true, Idle: idle, Interval: interval, Count: count}
+		p := o.TCP.spreadProbes()
+		d.KeepAliveConfig = net.KeepAliveConfig{
+			Enable: true, Idle: time.Duration(p.idle) * time.Second, Interval: time.Duration(p.interval) * time.Second, Count: p.count,
+		}
 	}
 	if o.Source.IsValid() {
 		d.LocalAddr = &net.TCPAddr{IP: o.Source.AsSlice()}
