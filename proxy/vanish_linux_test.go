@@ -8,7 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
@@ -128,4 +130,29 @@ func TestAnotherListenersOptionsReachTheBoundSocket(t *testing.T) {
 	if n := r.Stats().Active; n != 1 {
 		t.Errorf("%d connections are left, want the one that began before", n)
 	}
+}
+
+// The end of the endpoint's stream comes after bytes that the client will never take, and no user timeout ends the wait.
+func TestAVanishedClientIsFreedByItsBrokerWhileDataWaitsForIt(t *testing.T) {
+	t.Parallel()
+	testneed.SocketFilters(t)
+	e := newEndpoint(t, nil)
+	s := settings(MQTT)
+	s.IdleTimeout = time.Hour
+	r := prepareRigOn(t, runRelay(t, relay.RelayOptions{Loops: 1}), "127.0.0.1:0", s, e.addr)
+	r.serve()
+	client, hello := r.dial(t), testmqtt.Connect("gone", 0)
+	send(t, client, hello)
+	endpoint := e.next(t)
+	receiveText(t, endpoint, string(hello))
+	send(t, endpoint, connack)
+	receiveText(t, client, string(connack))
+	vanish(t, client)
+
+	send(t, endpoint, []byte("\x30\xff\xff\xff\x7f")) // The flood is the rest of this message.
+	endpoint.SetWriteDeadline(time.Now().Add(time.Second))
+	flood(endpoint)
+	endpoint.SetLinger(0) // as EMQX does after its send_timeout
+	endpoint.Close()
+	testwait.Until(t, "the connection is freed", func() bool { return r.Stats().Active == 0 })
 }

@@ -12,6 +12,9 @@ import (
 // maxLostProbes is how many window probes in a row a client may leave unanswered before it seems dead.
 const maxLostProbes = 2
 
+// vanishedAfter is how long a client may acknowledge nothing once its endpoint has closed: three round trips of 5 s.
+const vanishedAfter = 15 * time.Second
+
 // windowWatch is what a loop knows of the receive window of a pair's client.
 type windowWatch struct {
 	suspended int32 // the user timeout in milliseconds while it is suspended, and otherwise 0
@@ -31,6 +34,10 @@ func (p *loopPair) watchWindow() {
 		return // The next read or write reports what is wrong with the socket.
 	}
 	w.queued = info.Notsent_bytes > 0 || info.Unacked > 0 || p.sides[client].blocked()
+	if p.outlivesEndpoint(&info) {
+		p.sideEnded(upstream)
+		return
+	}
 	timeout := w.suspended
 	closed := info.Notsent_bytes > 0 && info.Unacked == 0
 	// If a client has closed its window on bytes that were under way, the kernel repeats those instead of sending probes.
@@ -50,4 +57,16 @@ func (p *loopPair) watchWindow() {
 		rawSetInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(timeout))
 		w.suspended = 0
 	}
+}
+
+// outlivesEndpoint reports whether the endpoint has closed a connection whose client has vanished. The loop would not read that end, because
+// it comes after bytes that wait for the client. With half-close, the end of one direction says nothing about the other.
+func (p *loopPair) outlivesEndpoint(ofClient *unix.TCPInfo) bool {
+	halfCloses := p.options.linger == 0
+	if halfCloses || p.sides[upstream].over || !p.sides[client].blocked() {
+		return false
+	}
+	answerDue := ofClient.Unacked > 0 || ofClient.Probes > maxLostProbes
+	silence := time.Duration(ofClient.Last_ack_recv) * time.Millisecond
+	return answerDue && silence >= vanishedAfter && peerClosed(int(p.sides[upstream].fd))
 }
