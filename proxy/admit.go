@@ -63,7 +63,10 @@ func (s *setup) readProxyHeader() error {
 	}
 	s.stream.tcp.SetReadDeadline(time.Now().Add(s.settings.ProxyTimeout))
 	defer s.stream.tcp.SetReadDeadline(time.Time{})
+	s.stream.awaited.begin()
 	h, rest, err := proxyheader.Read(s.stream.tcp)
+	s.stream.awaited.end()
+	s.stream.awaited.headerSize = s.stream.tcp.Received() - len(rest)
 	s.stream.tcp.Unread(rest)
 	switch {
 	case dial.IsTimeout(err):

@@ -72,7 +72,8 @@ type Listener struct {
 // NewListener returns a listener with the settings s. The relay must run while it serves.
 func NewListener(name string, r *relay.Relay, m *Metrics, log *slog.Logger, s *Settings) *Listener {
 	l := &Listener{name: name, began: time.Now(), relay: r, metrics: m, log: log.With("listener", name)}
-	l.perIP.by, l.awaited.serving = make(map[netip.Addr]int), &l.serving
+	l.perIP.by = make(map[netip.Addr]int)
+	l.awaited.budget, l.awaited.serving = r.Budget(), &l.serving
 	l.web = web.NewServer(l.log, r.Budget(), r.Guard())
 	l.use(s)
 	l.lastID.Store(uint64(l.began.UnixMicro())) // so that ids stay unique when connections of another process come

@@ -72,7 +72,7 @@ func newSetup(l *Listener, tcp *relay.Conn) *setup {
 	s.listener, s.settings, s.peer = l, l.settings.Load(), access.NewPeer(tcp)
 	s.conn = &conn{listener: l, id: l.lastID.Add(1), accepted: time.Since(l.began), pair: &s.pending}
 	s.stream.conn, s.stream.tcp, s.stream.counters = tcp, tcp, &l.bytes
-	s.stream.awaited = awaitedClient{list: &l.awaited, conn: s.conn}
+	s.stream.awaited = awaitedClient{list: &l.awaited, conn: s.conn, tcp: tcp}
 	s.pending.relay, s.pending.tcp = l.relay, tcp
 	s.client = newClient(s.peer.Addr())
 	s.setProtocol(s.settings.Protocol)

@@ -5,21 +5,29 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/reason"
+	"github.com/mqedge/mqedge/proxy/relay"
 )
 
 const (
-	// slowAfter is how long a client may take for its handshake, and again for its CONNECT, while too many are slow.
-	slowAfter = 5 * time.Second
-	// slowInterval is the interval of checks while too many are slow.
+	// silentAfter is how long a client may take for its first byte while its place is needed. That byte follows the TCP handshake at once,
+	// at any distance.
+	silentAfter = time.Second
+	// slowAfter is how long any other client may then take for its handshake, and again for its CONNECT: two round trips of 5 s.
+	slowAfter = 10 * time.Second
+	// slowInterval is the interval of checks while clients are awaited.
 	slowInterval = 100 * time.Millisecond
+	// One check closes minClosed clients and a part of the others, so that the budget can find out whether that was enough.
+	minClosed, closedDivisor = 4, 8
 )
 
 // awaitedList has the connections that wait for their clients to continue a handshake or to send CONNECT, the oldest first.
-// Slow devices need many seconds for that. But a flood of clients that send nothing must not use up the memory and the
-// open files, so slow ones are closed early while there are more than the limit.
+// Devices on mobile networks may need the whole timeout for that. But a flood of clients that send nothing must not lock them
+// out, so slow clients are closed early while their places are needed.
 type awaitedList struct {
-	limit   atomic.Int64    // [Settings].SlowClients
+	limit   atomic.Int64 // [Settings].SlowClients
+	budget  *budget.Budget
 	serving *sync.WaitGroup // of the listener; it includes closeSlow
 
 	mu             sync.Mutex
@@ -32,6 +40,9 @@ type awaitedList struct {
 type awaitedClient struct {
 	list *awaitedList
 	conn *conn
+	tcp  *relay.Conn
+
+	headerSize int // Bytes of the PROXY header, which a load balancer also sends for a silent client. It does not change while c is listed.
 
 	// The lock of the list guards these.
 	older, newer *awaitedClient
@@ -51,7 +62,7 @@ func (c *awaitedClient) begin() {
 	}
 	a.latest = c
 	a.n++
-	if !a.running && a.isCrowded() {
+	if !a.running && a.limit.Load() > 0 {
 		a.running = true
 		a.serving.Go(a.closeSlow) // c still counts in serving
 	}
@@ -83,35 +94,49 @@ func (a *awaitedList) remove(c *awaitedClient) {
 	a.n--
 }
 
-// isCrowded reports whether too many clients are awaited. a.mu is held.
-func (a *awaitedList) isCrowded() bool {
-	limit := a.limit.Load()
-	return limit > 0 && a.n > limit
-}
-
-// closeSlow closes connections with slow clients until there are few enough.
+// closeSlow closes connections with slow clients whenever their places are needed, until no client is awaited.
 func (a *awaitedList) closeSlow() {
 	t := time.NewTicker(slowInterval)
 	defer t.Stop()
 	for now := range t.C {
-		crowded, slow := a.takeSlow(now)
+		slow, more := a.takeSlow(now, a.budget.Exhausted())
 		for _, c := range slow {
 			c.closeBefore(phaseServed, reason.MaxHalfOpen)
 		}
-		if !crowded {
+		if !more {
 			return
 		}
 	}
 }
 
-// takeSlow takes those off the list that are to be closed.
-func (a *awaitedList) takeSlow(now time.Time) (crowded bool, slow []*conn) {
+// takeSlow takes those off the list that are to be closed. more reports whether closeSlow has to go on.
+func (a *awaitedList) takeSlow(now time.Time, exhausted bool) (slow []*conn, more bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for a.isCrowded() && now.Sub(a.oldest.since) >= slowAfter {
-		slow = append(slow, a.oldest.conn)
-		a.remove(a.oldest)
+	var needed int64
+	switch limit := a.limit.Load(); {
+	case limit == 0:
+	case exhausted:
+		needed = minClosed + a.n/closedDivisor
+	default:
+		needed = a.n - limit
 	}
-	a.running = a.isCrowded()
-	return a.running, slow
+	for c := a.oldest; c != nil && int64(len(slow)) < needed; {
+		next := c.newer
+		if c.isSlow(now) {
+			slow = append(slow, c.conn)
+			a.remove(c)
+		}
+		c = next
+	}
+	a.running = a.n > 0
+	return slow, a.running
+}
+
+// isSlow reports whether a listed client has taken longer than it may while its place is needed.
+func (c *awaitedClient) isSlow(now time.Time) bool {
+	if c.tcp.Received() <= c.headerSize {
+		return now.Sub(c.since) >= silentAfter
+	}
+	return now.Sub(c.since) >= slowAfter
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"net/netip"
 	"sync"
 	"testing"
 	"time"
@@ -13,39 +14,77 @@ import (
 	"github.com/mqedge/mqedge/proxy/admit"
 )
 
-// A client that is awaited longer than slowAfter is closed only while too many are.
-func TestSlowClientsAreClosedWhileTooManyAreAwaited(t *testing.T) {
+func TestSilentClientsAreClosedWhileTooManyAreAwaited(t *testing.T) {
 	t.Parallel()
 	eachTransport(t, func(t *testing.T, secure func(*Settings), enter func(*net.TCPConn) stream) {
 		e := newEndpoint(t, broker)
 		s := settings(MQTT)
-		s.HandshakeTimeout, s.ConnectTimeout, s.SlowClients = time.Minute, time.Minute, 2
+		s.SlowClients = 2
 		secure(s)
 		r := newRig(t, s, e.addr)
 		start := time.Now()
-		var stalled []net.Conn
-		for range 3 {
-			stalled = append(stalled, r.dial(t))
+		var silent []*net.TCPConn
+		for i := range 3 {
+			silent = append(silent, r.dial(t))
+			testwait.Until(t, "the client is awaited", func() bool { return r.awaitedClients() > i || r.closedAsSlow() > 0 })
 		}
-		served := enter(r.dial(t))
-		send(t, served, testmqtt.Connect("quick", 60))
-		receiveText(t, served, string(connack))
 
-		testwait.Until(t, "a slow client is closed", func() bool { return r.Stats().Refused["max_half_open"] == 1 })
-		if took := time.Since(start); took < slowAfter {
+		testwait.Until(t, "a silent client is closed", func() bool { return r.closedAsSlow() == 1 })
+		if took := time.Since(start); took < silentAfter {
 			t.Errorf("closed after %v", took)
 		}
-		send(t, served, []byte("\xc0\x00")) // it was never awaited for long
-		receiveText(t, served, "\xc0\x00")
-		if n := r.Stats().Active; n != 3 {
-			t.Errorf("%d connections are left, want those that may be slow and the one that is served", n)
-		}
-		for _, c := range stalled[1:] {
-			client := enter(c.(*net.TCPConn))
+		for _, c := range silent[1:] {
+			client := enter(c)
 			send(t, client, testmqtt.Connect("slow", 60))
 			receiveText(t, client, string(connack))
 		}
 	})
+}
+
+func (r *rig) closedAsSlow() uint64 { return r.Stats().Refused["max_half_open"] }
+
+func (r *rig) awaitedClients() int {
+	r.awaited.mu.Lock()
+	defer r.awaited.mu.Unlock()
+	return int(r.awaited.n)
+}
+
+// The test asks the list about later times than the present, and no real check finds a shortage.
+func TestSlowClientsKeepTheirPlacesUntilTheBudgetNeedsThem(t *testing.T) {
+	t.Parallel()
+	s := settings(MQTT)
+	s.SlowClients, s.Trust = 1000, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	r := newRig(t, s, newEndpoint(t, broker).addr)
+	const header = "PROXY TCP4 192.0.2.1 192.0.2.2 1000 1883\r\n"
+	send(t, r.dial(t), []byte(header+"\x10"))
+	send(t, r.dial(t), []byte(header)) // A load balancer has sent it for a silent client.
+	var began [2]time.Time
+	testwait.Until(t, "both clients are awaited after their headers", func() bool {
+		r.awaited.mu.Lock()
+		defer r.awaited.mu.Unlock()
+		a, b := r.awaited.oldest, r.awaited.latest
+		if r.awaited.n != 2 || a.headerSize == 0 || b.headerSize == 0 {
+			return false
+		}
+		began = [2]time.Time{a.since, b.since}
+		return true
+	})
+
+	for _, step := range []struct {
+		at        time.Time
+		exhausted bool
+		closed    int
+	}{
+		{began[1].Add(time.Hour), false, 0},
+		{began[0].Add(silentAfter - 1), true, 0},
+		{began[1].Add(silentAfter), true, 1},
+		{began[0].Add(slowAfter - 1), true, 0},
+		{began[1].Add(slowAfter), true, 1},
+	} {
+		if slow, _ := r.awaited.takeSlow(step.at, step.exhausted); len(slow) != step.closed {
+			t.Fatalf("after %v, exhausted %v: %d are closed, want %d", step.at.Sub(began[0]), step.exhausted, len(slow), step.closed)
+		}
+	}
 }
 
 func TestClientsThatWaitForTheirTurnAreNotSlow(t *testing.T) {

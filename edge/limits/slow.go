@@ -8,17 +8,10 @@ import (
 	"github.com/mqedge/mqedge/proxy/budget"
 )
 
-// slowShare is the share of the connections for which there are memory and open files that may wait for slow clients.
-const slowShare = 50 // percent
-
-// SlowClients returns how many clients may be slow before they are served. The rest of the memory and of the open files is for others.
+// SlowClients returns how many clients may be awaited before slow ones are closed, whatever the budget says. The budget does not know the
+// host's memory, and a flood of silent clients must not take more than half of that.
 func SlowClients() int {
-	f := files{limit: fileLimit()}
-	n := (f.limit - f.reserve()) / 2
-	for _, m := range append(newMemoryLimits(false).read(), hostMemory()) {
-		n = min(n, int(percentOf(m.limit, maxShare)/budget.ConnectionMemory))
-	}
-	return max(n*slowShare/100, 1)
+	return max(int(hostMemory().limit/2/budget.ConnectionMemory), 1)
 }
 
 // hostMemory returns the memory of this host, without a limit where it is not known.

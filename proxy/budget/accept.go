@@ -129,6 +129,13 @@ func (b *Budget) AddStarting(n int) { b.starting.Add(int64(n)) }
 // Starting returns how many connections are being set up; most of them are in a handshake.
 func (b *Budget) Starting() int { return int(b.starting.Load()) }
 
+// Exhausted reports whether the connection of another client would have to wait now.
+func (b *Budget) Exhausted() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return !b.freeForClients().covers(NoHooks.cost())
+}
+
 // Full reports whether clients would not fit even if no connection were being set up. That tells a shortage from a burst of handshakes.
 func (b *Budget) Full() bool {
 	b.mu.Lock()

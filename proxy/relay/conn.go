@@ -42,7 +42,8 @@ type Conn struct {
 	waits   *Waits        // of the function that sets it up; nil if nobody asks
 	dialled bool          // by that function
 
-	committed atomic.Bool // see Commit
+	committed atomic.Bool   // see Commit
+	received  atomic.Uint32 // see Received
 
 	independent bool // see Independent
 	admission   budget.Admission
@@ -95,6 +96,9 @@ func (c *Conn) PeerClosed() bool {
 	return gone || err != nil
 }
 
+// Received returns how many bytes the setup has read from the socket. It may be called from anywhere.
+func (c *Conn) Received() int { return int(c.received.Load()) }
+
 // Peer is the remote address.
 func (c *Conn) Peer() netip.AddrPort {
 	if c.tcp == nil || c.socket.peer.IsValid() { // after a reset, a connection that has left its loop cannot ask the kernel
@@ -131,7 +135,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 }
 
 // ahead returns the next bytes, which are valid until c is used again. No buffer is held while it waits.
-func (c *Conn) ahead() ([]byte, error) {
+func (c *Conn) ahead() (b []byte, err error) {
+	defer func() { c.received.Add(uint32(len(b))) }()
 	if c.tcp == nil {
 		return c.socket.ahead()
 	}
@@ -141,7 +146,8 @@ func (c *Conn) ahead() ([]byte, error) {
 	return buf[:n], err
 }
 
-func (c *Conn) receive(p []byte) (int, error) {
+func (c *Conn) receive(p []byte) (n int, err error) {
+	defer func() { c.received.Add(uint32(n)) }()
 	if c.tcp == nil {
 		return c.socket.read(p)
 	}
