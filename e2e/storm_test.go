@@ -179,8 +179,8 @@ func TestClientsBeyondTheQueueAreRefusedAndCounted(t *testing.T) {
 	if fates[served]+fates[rejected]+fates[closed] != clients {
 		t.Errorf("%v: some of %d are missing", fates, clients)
 	}
-	if fates[served] < burst+queue || fates[rejected] == 0 {
-		t.Errorf("%v, want at least %d served, and some refused with a CONNACK", fates, burst+queue)
+	if fates[served] < burst+queue || fates[closed] == 0 || fates[rejected] > 0 {
+		t.Errorf("%v, want at least %d served, and the others closed without a CONNACK", fates, burst+queue)
 	}
 	eventually(t, func() string {
 		if got, want := e.refused("connect_rate"), float64(fates[rejected]+fates[closed]); got != want {

@@ -82,7 +82,7 @@ func (h *mqttHandler) serve(s *setup) error {
 	return s.relay(o)
 }
 
-// answer returns a CONNACK (MQTT 5.0 section 3.2.2.2), the endpoint's own if there is one.
+// answer returns the endpoint's CONNACK if there is one, and otherwise mqedge's own, if the client is to get one (MQTT 5.0 section 3.2.2.2).
 func (h *mqttHandler) answer(s *setup, r *refusal) (packet []byte) {
 	if h.connackSent {
 		return nil
@@ -99,12 +99,19 @@ func (h *mqttHandler) answer(s *setup, r *refusal) (packet []byte) {
 	}
 	closeCode := uint16(ws.CloseTryAgainLater)
 	code, known := connackFor(r.reason)
+	temporary := false
+	if !known {
+		code, temporary = temporaryConnackFor(r.reason)
+	}
 	switch unknown, ok := errors.AsType[*mqtt.LevelError](r.err); {
 	case ok:
 		packet, closeCode = unknown.AppendConnack(nil), ws.CloseProtocolError
-	case c.connect.level == 0 || !known:
+	case c.connect.level == 0, !known && !temporary:
 		c.connackCode = -1
 		return nil
+	case temporary && !s.settings.TemporaryConnack: // Some libraries never connect again after a refusing CONNACK.
+		c.connackCode = -1
+		return c.protocol().framing.frameLast(nil, closeCode)
 	default:
 		packet = mqtt.AppendConnack(nil, c.connect.level, code)
 	}
@@ -242,18 +249,27 @@ func connectRefusal(err error) *refusal {
 	return r
 }
 
-// connackFor returns the reason code of a CONNACK for a refusal; ok is false if the client gets none.
+// connackFor returns the reason code of a CONNACK for a client that is not admitted at all; ok is false for other refusals.
 func connackFor(why string) (code byte, ok bool) {
 	switch why {
 	case reason.Blocked:
 		return mqtt.Banned, true
 	case reason.NoIdentity, reason.IdentityMismatch:
 		return mqtt.NotAuthorized, true
+	case reason.NoRoute, reason.BadRequest:
+		return mqtt.ServerUnavailable, true
+	}
+	return 0, false
+}
+
+// temporaryConnackFor is connackFor for a client that may be served when it tries again.
+func temporaryConnackFor(why string) (code byte, ok bool) {
+	switch why {
 	case reason.MaxConnections, reason.MaxPerIP:
 		return mqtt.QuotaExceeded, true
 	case reason.ConnectRate:
 		return mqtt.ConnectionRateExceeded, true
-	case reason.NoRoute, reason.BadRequest, reason.NoEndpoint, reason.UpstreamFailed, reason.LocalLimit:
+	case reason.NoEndpoint, reason.UpstreamFailed, reason.LocalLimit:
 		return mqtt.ServerUnavailable, true
 	case reason.Shutdown:
 		return mqtt.ServerBusy, true

@@ -50,6 +50,7 @@ func settings(p Protocol) *Settings {
 		MaxConnectSize:   64 << 10,
 		IdleTimeout:      time.Minute,
 		SendDisconnect:   true, // so that tests see where in the stream a connection was closed, and why
+		TemporaryConnack: true, // likewise for refusals
 	}
 }
 

@@ -100,6 +100,7 @@ type Settings struct {
 	IdleTimeout    time.Duration // time without bytes; for MQTT with a keep alive, see keepAliveTimeout
 
 	KeepAliveMultiplier float64 // MQTT: how many keep alives a client may be silent; 0 = the broker decides
+	TemporaryConnack    bool    // MQTT: a client that mqedge cannot serve at the moment gets a CONNACK before the close
 	SendDisconnect      bool    // MQTT 5: evictions and a shutdown end with a DISCONNECT, like a kick; applies to open connections too
 
 	MaxConnections      int           // 0 = no limit
@@ -107,7 +108,7 @@ type Settings struct {
 	MaxWait             time.Duration // how long each of them waits
 	MaxConnectionsPerIP int           // 0 = no limit
 	MaxHalfOpen         int           // connections that are not relayed yet; 0 = no limit
-	SlowClients         int           // while more clients are awaited, those that take longer than 5 s are closed; 0 = never
+	SlowClients         int           // slow clients are closed while more are awaited, or while the budget is short; 0 = never
 
 	ConnectRate    admit.Limit // for new connections
 	FullHandshakes admit.Limit // for full TLS handshakes
