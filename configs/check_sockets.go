@@ -18,7 +18,7 @@ func (c *checker) tcp(t TCP, path string) {
 				formatDuration(value), formatDuration(minKeepalive))
 		}
 	}
-	if t.KeepAlive == 0 || t.UserTimeout == 0 || c.failed(keepalive) || c.failed(timeout) {
+	if t.KeepAlive == 0 || t.UserTimeout == 0 || t.UserTimeout == Auto || c.failed(keepalive) || c.failed(timeout) {
 		return
 	}
 	if t.UserTimeout <= t.KeepAlive {
@@ -27,7 +27,7 @@ func (c *checker) tcp(t TCP, path string) {
 			at = keepalive
 		}
 		c.warnf(at, "user_timeout (%s) is not longer than keepalive (%s), so one lost keepalive probe closes the connection: "+
-			"set user_timeout to %s or more, or to 0s",
+			"set user_timeout to %s or more, or to auto",
 			formatDuration(t.UserTimeout), formatDuration(t.KeepAlive), formatDuration(2*t.KeepAlive))
 	}
 }

@@ -12,7 +12,7 @@ import (
 //	one_of    the allowed words; "-" stands for the empty one
 //	min, max  the bounds, written as in a file
 //	kind      what a text stands for, see (*decoder).text; "size" for a number of bytes, "secret" for a value that no message shows,
-//	          "auto" for a number that may also be Auto
+//	          "auto" for a number or a duration that may also be Auto
 //	single    a list of one item may be written without brackets
 //	required  the key must be there and not be empty; the text is the remedy
 //	restricts the key selects clients or peers, and selects all of them if it and its KEY_file are empty; writing it so causes a warning
@@ -71,8 +71,8 @@ type Listener struct {
 	RequestHeaders      map[string]string `yaml:"request_headers" kind:"secret"` // "" removes a header
 	TLS                 *TLS              `yaml:"tls"`                           // nil: plain TCP
 	ProxyProtocol       *ProxyProtocol    `yaml:"proxy_protocol"`                // nil: no header is expected or honoured
-	HandshakeTimeout    time.Duration     `yaml:"handshake_timeout" default:"15s" min:"1ms"`
-	IdleTimeout         time.Duration     `yaml:"idle_timeout" default:"350s" min:"1ms"`
+	HandshakeTimeout    time.Duration     `yaml:"handshake_timeout" default:"60s" min:"1ms"`
+	IdleTimeout         time.Duration     `yaml:"idle_timeout" default:"600s" min:"1ms"`
 	Allow               []netip.Prefix    `yaml:"allow" restricts:"yes"`
 	AllowFile           string            `yaml:"allow_file" kind:"file" restricts:"yes"`
 	Deny                []netip.Prefix    `yaml:"deny"`
@@ -91,8 +91,8 @@ type Listener struct {
 
 // TCP is how the kernel detects a dead peer.
 type TCP struct {
-	KeepAlive   time.Duration `yaml:"keepalive" max:"9h"`                   // 0: no probes
-	UserTimeout time.Duration `yaml:"user_timeout" default:"60s" max:"24h"` // 0: as long as the kernel's default
+	KeepAlive   time.Duration `yaml:"keepalive" max:"9h"`                                // 0: no probes
+	UserTimeout time.Duration `yaml:"user_timeout" default:"auto" kind:"auto" max:"24h"` // 0: as long as the kernel's default
 }
 
 // TLS is how a listener identifies itself and its clients.
@@ -133,15 +133,17 @@ type Certificate struct {
 // ProxyProtocol makes a listener require a PROXY header from trusted peers.
 type ProxyProtocol struct {
 	Trust   []netip.Prefix `yaml:"trust" required:"write the addresses of the load balancers whose PROXY headers mqedge should trust"`
-	Timeout time.Duration  `yaml:"timeout" default:"15s" min:"1ms"`
+	Timeout time.Duration  `yaml:"timeout" default:"60s" min:"1ms"`
 }
 
 // MQTT limits the CONNECT packet of a client, and its silence.
 type MQTT struct {
-	ConnectTimeout time.Duration `yaml:"connect_timeout" default:"15s" min:"1ms"`
+	ConnectTimeout time.Duration `yaml:"connect_timeout" default:"60s" min:"1ms"`
 	MaxConnectSize int64         `yaml:"max_connect_size" default:"64KiB" kind:"size" min:"128" max:"16MiB"`
 	Retry          bool          `yaml:"retry" default:"true"`                              // another endpoint is tried after one that has seen CONNECT
 	MatchIdentity  string        `yaml:"match_identity" one_of:"- client_id username both"` // "": CONNECT is not compared with the certificate
+
+	TemporaryRefusals string `yaml:"temporary_refusals" default:"close" one_of:"close connack"` // for a client that mqedge cannot serve now
 
 	KeepAliveMultiplier Factor `yaml:"keepalive_multiplier" min:"0" max:"65535"` // 0: the broker decides
 }

@@ -116,8 +116,6 @@ func valueText(t reflect.Type, tag reflect.StructTag) string {
 		text = "a number such as 1.5"
 	case t == reflect.TypeFor[Percent]():
 		text = "a percentage such as 5%"
-	case tag.Get("kind") == "auto":
-		text = "auto or a whole number"
 	case t.Kind() == reflect.Int || t.Kind() == reflect.Int64:
 		text = "a whole number"
 	case tag.Get("one_of") != "":
@@ -128,6 +126,9 @@ func valueText(t reflect.Type, tag reflect.StructTag) string {
 		return words(list)
 	default:
 		return cmp.Or(kindTexts()[tag.Get("kind")], "a string")
+	}
+	if tag.Get("kind") == "auto" {
+		text = "auto or " + text
 	}
 	switch {
 	case lowest != "" && highest != "":

@@ -53,7 +53,8 @@ drain:
   delay: 0s
   # Connections are closed gradually, spread evenly over this time. This also applies when an endpoint is drained.
   over: 30s
-  # Connections that are still open this long after the delay are closed forcibly. It must be at least as long as over.
+  # Connections that are still open this long after the delay are closed forcibly. It must be at least as long as over. After an
+  # upgrade, the old process first gives clients that are still connecting this long to finish.
   deadline: 60s
   # Whether MQTT 5 clients get a DISCONNECT packet when they are moved, or when mqedge stops. Some client libraries do not reconnect after
   # one.
@@ -176,13 +177,13 @@ listeners:
     # Expects a PROXY protocol header from the load balancers in front of mqedge.
     #proxy_protocol:
       #trust: [10.0.0.0/8]          # These peers must send a PROXY header. Other peers are refused if they send one.
-      #timeout: 15s                 # The timeout for receiving the whole header.
+      #timeout: 60s                 # The timeout for receiving the whole header.
     redirect: ""                    # https redirects all requests to https. Use it with protocol http, without tls and upstream.
     # The timeout for the TLS handshake. With protocol http or grpc, it also limits the time for a request's headers or the HTTP/2 preface.
-    handshake_timeout: 15s
+    handshake_timeout: 60s
     # Closes a connection that has been idle in both directions for this long. For an MQTT client with a keepalive, only data from the
     # client counts, and the timeout is at least 1.5 times its keepalive.
-    idle_timeout: 350s
+    idle_timeout: 600s
     # The addresses that may connect, compared with the client's real address. Without this key, all clients may connect. An empty list also
     # allows all clients, and causes a warning.
     #allow: []
@@ -203,11 +204,11 @@ listeners:
       # keepalive and devices may pay for each packet.
       keepalive: 0s
       # Closes the connection if sent data stays unacknowledged for this long (TCP_USER_TIMEOUT). A device that has merely stopped reading
-      # stays connected as long as it keeps pinging. 0 uses the kernel's default of about 15 minutes. It must be longer than keepalive.
-      # Linux only.
-      user_timeout: 60s
+      # stays connected as long as it keeps pinging. auto sets no such timeout, so data and probes are repeated for about 15 minutes; with
+      # protocol grpc it means 60s. 0 sets none either, but gives up on probes within a minute. It must be longer than keepalive. Linux only.
+      user_timeout: auto
     # The maximum number of half-open connections: those that are in a handshake, have not sent CONNECT yet, or wait for a rate limit.
-    # Further connections are closed at once. 0 means no limit. auto closes slow clients early if there are too many half-open connections.
+    # Further connections are closed at once. 0 means no limit. auto closes slow clients early while memory or open files are short.
     max_half_open: auto
     # Limits the rate of new connections. Waiting clients are admitted in turns by network, so that one network cannot hold up the others.
     connect_rate:
@@ -218,7 +219,7 @@ listeners:
       wait: 0s                      # A client that has waited this long is refused. 0 means no limit.
     # Settings for the protocols mqtt, mqtt_ws and auto.
     mqtt:
-      connect_timeout: 15s          # The timeout for receiving the whole CONNECT packet, counted from the end of the handshakes.
+      connect_timeout: 60s          # The timeout for receiving the whole CONNECT packet, counted from the end of the handshakes.
       max_connect_size: 64KiB       # A larger CONNECT packet is refused. The size includes the will and the password.
       # Tries another endpoint if one fails before it has accepted the client's CONNECT. With false, another endpoint is tried only if the
       # first cannot be reached.
@@ -226,6 +227,9 @@ listeners:
       # Refuses a client unless its client_id, its username or both equal the identity in its certificate (see tls.identity). "" turns this
       # check off.
       match_identity: ""
+      # What a client gets that mqedge cannot serve at the moment, because of a limit, a shutdown or a lack of endpoints. close only closes
+      # the connection, as a plain proxy does. connack sends a CONNACK with the reason first, after which some libraries never reconnect.
+      temporary_refusals: close
       # Disconnects a client that has been silent for its keepalive multiplied by this number, even if the broker would keep it. Without
       # this key, or with 0, the broker decides, and mqedge waits for 1.5 times the keepalive or for idle_timeout, whichever is longer.
       #keepalive_multiplier: 1.5
@@ -279,11 +283,13 @@ upstreams:
     tries: 3                        # How many endpoints are tried for a connection or request. 0 tries all of them.
     # How the kernel detects endpoints that have disappeared.
     tcp:
-      # Sends TCP keepalive probes after an endpoint has been idle for this long, in whole seconds. 0 sends none.
+      # Sends TCP keepalive probes when a connection has been idle for at most this long, in whole seconds. Each connection gets its own
+      # time, between half and all of this, so that the probes of a quiet fleet do not leave in one burst. 0 sends none.
       keepalive: 30s
-      # Closes the connection if the endpoint acknowledges or reads no data for this long (TCP_USER_TIMEOUT). With 0, the kernel gives up
-      # after about 15 minutes, or after four unanswered keepalive probes. It must be longer than keepalive. Linux only.
-      user_timeout: 60s
+      # Closes the connection if the endpoint acknowledges or reads no data for this long (TCP_USER_TIMEOUT). auto sets no such timeout,
+      # so data and probes are repeated for about 15 minutes; for gRPC connections it means 60s. 0 sets none either, but gives up on probes
+      # within a minute. It must be longer than keepalive. Linux only.
+      user_timeout: auto
     source_addresses: []            # The local addresses for connections and health checks. If it is empty, the kernel chooses.
     # Limits the rate of new connections to an endpoint that is new or has recovered, as long as other endpoints can take the rest.
     slow_start:

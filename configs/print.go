@@ -135,6 +135,9 @@ func (p printer) list(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 }
 
 func printedScalar(v reflect.Value, tag reflect.StructTag) *yaml.Node {
+	if tag.Get("kind") == "auto" && v.Int() == Auto {
+		return text("auto")
+	}
 	switch value := v.Interface().(type) {
 	case time.Duration:
 		return text(formatDuration(value))
@@ -151,9 +154,6 @@ func printedScalar(v reflect.Value, tag reflect.StructTag) *yaml.Node {
 	case Percent:
 		return text(formatPercent(int64(value)))
 	case int:
-		if value == Auto && tag.Get("kind") == "auto" {
-			return text("auto")
-		}
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(value)}
 	case bool:
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: fmt.Sprint(value)}

@@ -178,6 +178,9 @@ func checkChoice(text string, list []string, p path) error {
 
 // parseNumber parses a duration, a size or a count, depending on the type and the tag.
 func parseNumber(text string, t reflect.Type, tag reflect.StructTag) (int64, error) {
+	if tag.Get("kind") == "auto" && text == "auto" {
+		return Auto, nil
+	}
 	parse, show := parseCount, func(n int64) string { return strconv.FormatInt(n, 10) }
 	switch {
 	case t == reflect.TypeFor[time.Duration]():
@@ -188,8 +191,6 @@ func parseNumber(text string, t reflect.Type, tag reflect.StructTag) (int64, err
 		parse, show = parsePercent, formatPercent
 	case tag.Get("kind") == "size":
 		parse, show = parseSize, formatSize
-	case tag.Get("kind") == "auto" && text == "auto":
-		return Auto, nil
 	}
 	n, err := parse(text)
 	if err != nil && tag.Get("kind") == "auto" {

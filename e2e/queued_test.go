@@ -16,7 +16,7 @@ func TestSIGTERMAnswersClientsInTheAcceptQueue(t *testing.T) {
 	e := start(t, fmt.Sprintf(`
 drain: {over: 1h, deadline: 2h}
 listeners:
-  mqtt: {bind: "127.0.0.1:0", upstream: emqx}
+  mqtt: {bind: "127.0.0.1:0", upstream: emqx, mqtt: {temporary_refusals: connack}} # tells an answer from a lost connection
 upstreams:
   emqx: {endpoints: %s}
 `, endpoints(node.address())))

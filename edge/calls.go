@@ -94,6 +94,7 @@ func (up *upstreamPlan) useCalls() (err error) {
 
 // callSettings translates the configuration of an upstream.
 func callSettings(u *configs.Upstream, r *relay.Relay, d dial.Dialer) exhook.Settings {
+	d.TCP = callTCPOptions(u.TCP)
 	s := exhook.Settings{
 		TLS: d.TLS != nil, Authority: d.AuthorityOf, Calls: d.Calls, HashHeader: u.HashMetadata, Retries: max(u.Tries-1, 0),
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) { return d.DialHTTP2(ctx, r, addr) },

@@ -47,7 +47,7 @@ listeners:
   hooks: {bind: 127.0.0.1:0, protocol: grpc, upstream: hooks}
   calls: {bind: 127.0.0.1:0, protocol: grpc, upstream: service}
   devices: {bind: 127.0.0.1:0, protocol: auto, upstream: emqx}
-  all: {bind: 127.0.0.1:0, protocol: auto, upstream: emqx, routes: [{protocol: grpc, upstream: hooks}]}
+  all: {bind: 127.0.0.1:0, protocol: auto, upstream: emqx, mqtt: {temporary_refusals: connack}, routes: [{protocol: grpc, upstream: hooks}]}
 upstreams:
   emqx: {endpoints: [{address: ECHO}]}
   hooks: {endpoints: [{address: ECHO}], exhook: {}}

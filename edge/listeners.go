@@ -233,12 +233,12 @@ func (p *planner) bind(addr string, from *sockets.Inherited, l *configs.Listener
 	case l.Freebind:
 		ln, err = proxy.ListenFreebind(addr)
 	default:
-		return proxy.Bind(addr, p.relay, tcpOptions(l.TCP), p.log)
+		return proxy.Bind(addr, p.relay, listenerTCPOptions(l), p.log)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return proxy.Adopt(ln, p.relay, tcpOptions(l.TCP), p.log)
+	return proxy.Adopt(ln, p.relay, listenerTCPOptions(l), p.log)
 }
 
 // socketKey identifies a socket across generations: by its address, or with port 0, which several listeners may have, by its place in the file.

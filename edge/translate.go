@@ -125,8 +125,37 @@ func hashKey(u *configs.Upstream) string {
 	return u.HashKey
 }
 
+// What `user_timeout: auto` means.
+const (
+	// outageTime is about how long Linux repeats unacknowledged data (net.ipv4.tcp_retries2). Probes get the same time, so that they end no
+	// connection that a proxy without probes would keep.
+	outageTime = 15 * time.Minute
+	// callsTimeout is shorter, because a gRPC connection carries the calls of many clients, and is replaced without harm to any of them.
+	callsTimeout = time.Minute
+)
+
+// tcpOptions returns the options of connections that carry one client.
 func tcpOptions(t configs.TCP) relay.TCP {
+	if t.UserTimeout == configs.Auto {
+		return relay.TCP{KeepAlive: t.KeepAlive, ProbeFor: outageTime}
+	}
 	return relay.TCP{KeepAlive: t.KeepAlive, UserTimeout: t.UserTimeout}
+}
+
+// callTCPOptions returns the options of gRPC connections.
+func callTCPOptions(t configs.TCP) relay.TCP {
+	if t.UserTimeout == configs.Auto {
+		t.UserTimeout = max(callsTimeout, 2*t.KeepAlive) // One lost probe must not end a connection.
+	}
+	return tcpOptions(t)
+}
+
+// listenerTCPOptions returns the options of the connections that a listener accepts.
+func listenerTCPOptions(l *configs.Listener) relay.TCP {
+	if l.Protocol == string(proxy.GRPC) {
+		return callTCPOptions(l.TCP)
+	}
+	return tcpOptions(l.TCP)
 }
 
 func limit(r configs.Rate) admit.Limit {
@@ -167,14 +196,14 @@ func settings(l *configs.Listener) *proxy.Settings {
 	s := &proxy.Settings{
 		Protocol:         proxy.Protocol(l.Protocol),
 		RedirectHTTPS:    l.Redirect == "https",
-		TCP:              tcpOptions(l.TCP),
+		TCP:              listenerTCPOptions(l),
 		HandshakeTimeout: l.HandshakeTimeout, IdleTimeout: l.IdleTimeout,
 		ConnectTimeout: l.MQTT.ConnectTimeout, MaxConnectSize: int(l.MQTT.MaxConnectSize), OneEndpoint: !l.MQTT.Retry,
 		MaxConnections: l.MaxConnections, MaxWaiting: l.MaxConnectionsQueue, MaxWait: l.MaxConnectionsWait,
 		MaxConnectionsPerIP: l.MaxConnectionsPerIP,
 		MaxHalfOpen:         l.MaxHalfOpen, ConnectRate: limit(l.ConnectRate),
 		Policy: proxy.Policy{TrustForwarded: l.WebSocket.TrustForwarded}, HealthPath: l.WebSocket.HealthPath,
-		KeepAliveMultiplier: l.MQTT.KeepAliveMultiplier.Float(),
+		KeepAliveMultiplier: l.MQTT.KeepAliveMultiplier.Float(), TemporaryConnack: l.MQTT.TemporaryRefusals == "connack",
 	}
 	if l.MaxHalfOpen == configs.Auto { // a limit that refuses clients would also refuse those of a reconnect storm
 		s.MaxHalfOpen = 0
