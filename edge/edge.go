@@ -16,6 +16,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/handover/conns"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
@@ -84,7 +85,8 @@ type Edge struct {
 	life       *lifecycle
 	reloader   *reloader
 	addresses  *addressWaiter
-	incoming   *incomingHandover // nil unless an upgrade has started this process
+	incoming   *incomingHandover            // nil unless an upgrade has started this process
+	outgoing   atomic.Pointer[conns.Sender] // nil unless this process has handed its connections over
 }
 
 // New returns an edge that has opened nothing yet.
@@ -250,7 +252,7 @@ func (e *Edge) Run(drain, stop context.Context) {
 	if e.incoming != nil {
 		defer start(e.incoming.run)()
 	}
-	s := &shutdown{stop: stop, current: &e.current, upgrades: e.upgrades, maintenance: e.maintenance, incoming: e.incoming, log: e.log}
+	s := &shutdown{stop: stop, current: &e.current, upgrades: e.upgrades, maintenance: e.maintenance, incoming: e.incoming, outgoing: &e.outgoing, log: e.log}
 	select {
 	case <-drain.Done():
 		e.upgrades.AwaitRelease(stop) // The connections of the previous process are still arriving.

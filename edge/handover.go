@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/handover"
@@ -32,6 +30,7 @@ type incomingHandover struct {
 
 	refresh  func(*handover.State) // restores the state that has changed during the upgrade
 	receiver *conns.Receiver       // nil if no connections can be handed over
+	late     lateArrivals
 
 	destinations destinations      // set by the first plan, and then only used by the receiver
 	holding      map[string]*calls // the upstreams that wait for notifications of the previous process; used like destinations
@@ -68,9 +67,11 @@ func (in *incomingHandover) openChannel(f *os.File) error {
 	if err != nil {
 		return fmt.Errorf("cannot open the channel that moves connections between processes: %w", err)
 	}
+	in.late.current, in.late.upgrades = in.current, in.upgrades
 	in.receiver = conns.NewReceiver(conns.ReceiverOptions{
 		Channel: c, Receiver: in.accepts, Adopt: in.adopt, Complete: in.complete, Draining: in.upgrades.SetPreviousClients, Logger: in.log,
 		Hooks: func() []string { return slices.Collect(maps.Keys(in.holding)) }, Prepare: in.prepare, Notifications: in.addNotifications,
+		AcceptsLate: in.late.accepts, AdoptLate: in.late.adopt,
 	})
 	return nil
 }
@@ -108,6 +109,13 @@ func (in *incomingHandover) awaitPrevious(ctx context.Context) {
 	}
 }
 
+// refuseLate makes the previous process keep the connections that it is still setting up. in may be nil.
+func (in *incomingHandover) refuseLate() {
+	if in != nil {
+		in.late.close()
+	}
+}
+
 // accepts returns the listeners and upstreams whose connections this process can adopt.
 func (in *incomingHandover) accepts() proxy.Receiver {
 	d := in.destinations
@@ -121,9 +129,7 @@ func (in *incomingHandover) accepts() proxy.Receiver {
 func (in *incomingHandover) adopt(m proxy.SavedConn, files []int) error {
 	l, up := in.destinations.listeners[m.Listener], in.destinations.upstreams[m.Upstream]
 	if l == nil || up.pool == nil && m.Calls == nil {
-		for _, fd := range files {
-			unix.Close(fd)
-		}
+		closeFiles(files)
 		return fmt.Errorf("this process has not offered to take over connections from listener %s to upstream %s", m.Listener, m.Upstream)
 	}
 	defer in.budget.Adopted()

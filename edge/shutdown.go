@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/handover/conns"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
@@ -18,8 +20,6 @@ const (
 	lastCloses = 5 * time.Second
 	// lastCalls is how long gRPC calls may take beyond the deadline of a drain. EMQX waits that long for an answer.
 	lastCalls = 5 * time.Second
-	// settleWithin is how long clients that connected just before an upgrade may take to send CONNECT.
-	settleWithin = 5 * time.Second
 	// rebindWithin is how long existing gRPC connections are served after their listener has closed. A process that waits for the address has it by then, so that EMQX
 	// can connect again when its connections close.
 	rebindWithin = 200 * time.Millisecond
@@ -32,6 +32,7 @@ type shutdown struct {
 	upgrades    *upgrade.Tracker
 	maintenance *maintenance.Coordinator
 	incoming    *incomingHandover // nil unless an upgrade has started this process
+	outgoing    *atomic.Pointer[conns.Sender]
 	log         *slog.Logger
 
 	// These are set when drain or close begins. No reload changes them afterwards.
@@ -47,10 +48,13 @@ func (s *shutdown) drain(components *component.Set) {
 	s.maintenance.BeginStop(time.Now())
 	s.log.Info("draining", "connections", active(s.all), "delay", d.Delay.String(), "over", d.Over.String(), "deadline", d.Deadline.String())
 	drain := s.drainReplaced
-	if !s.upgrades.Replaced() {
+	if s.upgrades.Replaced() {
+		s.finishSetups()
+	} else {
 		drain = s.drainLast
 		wait(s.stop, d.Delay) // Load balancers must notice first, since no other process takes new connections.
 	}
+	s.incoming.refuseLate()
 	ctx, cancel := context.WithTimeout(s.stop, d.Deadline)
 	defer cancel()
 	drain(ctx)
@@ -59,9 +63,6 @@ func (s *shutdown) drain(components *component.Set) {
 
 // drainReplaced drains a process whose addresses the next process already serves.
 func (s *shutdown) drainReplaced(ctx context.Context) {
-	s.closeSockets(s.all)
-	s.closeIdleCallers(ctx)
-	s.serveLateClients(ctx)
 	s.drainClients(ctx)
 	s.closeIdleCallers(ctx) // The protocol of some connections was not known before.
 	s.drainCalls(ctx)
@@ -119,11 +120,20 @@ func (s *shutdown) leaveGossip(servesCalls bool) {
 	}
 }
 
-// serveLateClients serves clients that connected to this process when the next one already accepted connections.
-func (s *shutdown) serveLateClients(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, settleWithin)
+// finishSetups lets the clients that were still connecting during an upgrade finish, and waits until the next process has them. They get
+// their own drain.deadline, so that they do not use up the time of the connections that cannot be handed over.
+func (s *shutdown) finishSetups() {
+	ctx, cancel := context.WithTimeout(s.stop, s.g.config.Drain.Deadline)
 	defer cancel()
+	s.closeSockets(s.all)
+	s.closeIdleCallers(ctx)
 	proxy.Settle(ctx, s.all)
+	if sender := s.outgoing.Load(); sender != nil {
+		select {
+		case <-sender.Settled():
+		case <-ctx.Done():
+		}
+	}
 }
 
 // closeIdleCallers closes each gRPC connection as soon as it has no call in progress, but does not wait for it.
@@ -192,6 +202,7 @@ func (s *shutdown) closeSockets(of []*proxy.Listener) {
 // close closes all sockets and connections.
 func (s *shutdown) close(components *component.Set) {
 	s.components, s.g, s.all = components, s.current.Load(), s.current.all()
+	s.incoming.refuseLate()
 	s.closeSockets(s.all)
 	proxy.CloseAll(s.all, reason.Shutdown)
 	ctx, cancel := context.WithTimeout(context.Background(), lastCloses)

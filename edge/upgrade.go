@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/component"
@@ -17,6 +18,9 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
+
+// settleWithin is how long an upgrade waits for clients that are connecting, and for open calls. Slower clients are handed over later.
+const settleWithin = 5 * time.Second
 
 // UpgradeOptions describe the next process.
 type UpgradeOptions struct {
@@ -34,7 +38,7 @@ func (e *Edge) Upgrade(ctx context.Context, o UpgradeOptions) error {
 	e.upgrades.Begin(time.Now())
 	u := &upgrader{
 		options: o, state: handover.New(e.options.Version), life: e.life, current: &e.current, upgrades: e.upgrades, relay: e.relay,
-		fits: e.limits.FitsSuccessor, saveLatest: e.components.SaveAgain, log: e.log,
+		fits: e.limits.FitsSuccessor, saveLatest: e.components.SaveAgain, outgoing: &e.outgoing, log: e.log,
 	}
 	for _, l := range e.current.Load().listeners {
 		u.state.Connections += l.proxy.Stats().Active
@@ -68,6 +72,7 @@ type upgrader struct {
 	relay      *relay.Relay
 	fits       func() error // says why the host has no capacity for a second process
 	saveLatest func(*handover.State) error
+	outgoing   *atomic.Pointer[conns.Sender] // gets sender, for the shutdown
 	log        *slog.Logger
 
 	state     *handover.State
@@ -109,9 +114,11 @@ func (u *upgrader) handOver(living context.Context) error {
 	}
 	u.successor.Release()
 	if u.sender != nil {
-		u.life.linger(func(ctx context.Context) {
-			u.sender.Linger(ctx, func() int { return active(u.current.all()) + u.upgrades.PreviousClients() }, u.current.Load().notifiers())
-		})
+		remaining := conns.Remaining{
+			Own: func() int { return active(u.current.all()) }, Earlier: u.upgrades.PreviousClients, Notifiers: u.current.Load().notifiers(),
+		}
+		u.outgoing.Store(u.sender)
+		u.life.linger(func(ctx context.Context) { u.sender.Linger(ctx, remaining) })
 	}
 	go u.watchSuccessor(living)
 	return nil

@@ -20,6 +20,9 @@ type Adoption struct {
 	Pool    *balancer.Pool // of Saved.Upstream; nil for gRPC
 	Sources *ports.Set     // of Saved.Upstream; nil = the kernel chooses
 	Files   []int          // as in [Detached]
+
+	// Late says that the other process has served the connection after the upgrade, without knowing of later blocks and CRLs.
+	Late bool
 }
 
 // Adopt serves a connection of another process from now on. It takes ownership of the descriptors. The connection counts
@@ -38,6 +41,7 @@ func (l *Listener) Adopt(a Adoption) error {
 	if c.client.keepAlive > 0 { // The previous process may be a version that closes every client after 1.5 keep alives.
 		saved.Pair.Idle = l.settings.Load().keepAliveTimeout(c.client.keepAlive)
 	}
+	l.dropUserTimeouts(saved, a.Files)
 	l.places.taken.Add(1)
 	c.places = placed
 	if l.settings.Load().MaxConnectionsPerIP > 0 {
@@ -55,7 +59,38 @@ func (l *Listener) Adopt(a Adoption) error {
 		return fmt.Errorf("cannot adopt the connection from %s to listener %s: %w", c.client.from(), l.name, err)
 	}
 	c.reportArrival(lease.Upstream(), lease, served.Untold)
+	if a.Late {
+		c.closeIfForbidden()
+	}
 	return nil
+}
+
+// closeIfForbidden closes a connection whose client is blocked, or whose certificate is revoked.
+func (c *conn) closeIfForbidden() {
+	c.mu.Lock()
+	client := c.client.forRoutes()
+	c.mu.Unlock()
+	switch {
+	case c.Revoked():
+		c.Close(reason.Revoked, 0)
+	case c.listener.settings.Load().Bans(client.ClientID, client.Username, client.Source):
+		c.Close(reason.Kicked, 0)
+	}
+}
+
+// dropUserTimeouts removes the user timeouts that an adopted connection has and a new one would not get.
+func (l *Listener) dropUserTimeouts(saved *SavedConn, files []int) {
+	if saved.Calls != nil {
+		return
+	}
+	s := l.settings.Load()
+	s.TCP.DropUserTimeout(files[0])
+	if s.TCP.UserTimeout == 0 {
+		saved.Pair.SuspendedUserTimeout = 0
+	}
+	if route := s.routeTo(saved.Upstream); route != nil {
+		route.Dialer.TCP.DropUserTimeout(files[1])
+	}
 }
 
 // carry passes an adopted connection to the relay, or to the upstream of its calls.

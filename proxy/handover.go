@@ -10,9 +10,12 @@ import (
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 
-// Reasons of [Handover.Staying], in addition to those of [relay.Stay]. They are part of the API and the metrics.
+// StaysConnecting is the reason of [Handover.Staying] that passes by itself: no endpoint served the connection at the last try, or it was in
+// a live move.
+const StaysConnecting = "connecting"
+
+// The other reasons, in addition to those of [relay.Stay]. All are part of the API and the metrics.
 const (
-	staysConnecting = "connecting" // no endpoint served it at the last try, or it was in a live move
 	staysCalls      = "calls"      // it is for gRPC, and was not detached with [Handover.NextCalls]: it is closed between two calls
 	staysRequests   = "requests"   // it is for HTTP: the next process gets the requests after the current one
 	staysRemoved    = "removed"    // the next process does not have its listener or its upstream
@@ -86,7 +89,7 @@ func (h *Handover) detach(batch []*conn) []*Detached {
 		if d == nil {
 			h.stays[c] = string(r.Stays)
 			if r.Stays == "" && !c.closing.Load() { // A live move has taken the pair meanwhile.
-				h.stays[c] = staysConnecting
+				h.stays[c] = StaysConnecting
 			}
 			continue
 		}
@@ -106,7 +109,7 @@ func (h *Handover) pairOf(c *conn) (pair relay.Pair, stays string) {
 	case c.client.protocol().calls:
 		return nil, staysCalls
 	case c.phase != phaseServed:
-		return nil, staysConnecting
+		return nil, StaysConnecting
 	case !slices.Contains(h.to.Listeners, c.listener.name), !slices.Contains(h.to.Upstreams, c.endpoint.lease.Upstream()):
 		return nil, staysRemoved
 	case !h.to.Translates && livemove.TranslatorOf(relay.FollowerOf(c.pair)) != nil:
@@ -135,7 +138,7 @@ func (h *Handover) Staying() map[string]int {
 	for c := range connsOf(h.listeners, nil) {
 		switch why, tried := h.stays[c]; {
 		case !tried:
-			counts[staysConnecting]++ // it came after the last try
+			counts[StaysConnecting]++ // it came after the last try
 		case why != "":
 			stays[c] = why
 			counts[why]++

@@ -280,7 +280,7 @@ func TestAnUpgradeWaitsForALiveMoveAndPassesConnectOn(t *testing.T) {
 		first, successor := l.old.addr, newProcess(t, l.settings, l.addrs...)
 		next := l.beginMove()
 		m := NewHandover([]*Listener{l.Listener}, everything)
-		if moving := m.Next(1); len(moving) > 0 || m.Staying()[staysConnecting] != 1 {
+		if moving := m.Next(1); len(moving) > 0 || m.Staying()[StaysConnecting] != 1 {
 			t.Fatalf("%d connections were detached, and %v stay", len(moving), m.Staying())
 		}
 		l.completeMove(next)

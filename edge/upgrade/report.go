@@ -48,6 +48,9 @@ func (r Report) Explanation() string {
 	return strings.Join(parts, "; ")
 }
 
+// connecting is the reason of connections that may still be handed over.
+const connecting = "connecting"
+
 // explain returns what follows the number of connections with this reason.
 func explain(reason string) string {
 	switch reason {
@@ -55,7 +58,7 @@ func explain(reason string) string {
 		return "with an old TLS version or cipher suite (TLS 1.3 can move, and TLS 1.2 with AES-GCM or ChaCha20)"
 	case "ending":
 		return "already closing"
-	case "connecting":
+	case connecting:
 		return "still connecting"
 	case "calls":
 		return "of EMQX's hooks or other gRPC clients, which reconnect between two calls"

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"context"
+	"maps"
 	"sync/atomic"
 	"time"
 )
@@ -131,6 +132,27 @@ func (t *Tracker) Arrive(now time.Time, moved int, took time.Duration, staying m
 	}
 	t.report.Store(&r)
 	return r
+}
+
+// ArriveLate records that a connection which was still being set up has been handed over.
+func (t *Tracker) ArriveLate() {
+	before := t.Report()
+	if before == nil || before.State != Done { // It is the report of the next upgrade.
+		return
+	}
+	r := *before
+	r.Moved++
+	r.Draining = max(r.Draining-1, 0)
+	r.Reasons = maps.Clone(r.Reasons)
+	switch r.Reasons[connecting] {
+	case 0: // It has come from a process before the previous one.
+		r.Connections++
+	case 1:
+		delete(r.Reasons, connecting)
+	default:
+		r.Reasons[connecting]--
+	}
+	t.report.CompareAndSwap(before, &r)
 }
 
 // SetPreviousClients records the number of connections that earlier processes still have.

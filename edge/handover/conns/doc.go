@@ -14,10 +14,11 @@
 //	… until no connection is left that can be handed over
 //	complete: what the next process must know at the end
 //	                                              received
+//	further batches: connections that were still being set up
 //	draining: how many connections are left, until there is none
 //	notifications: those that were acknowledged early, until there is none
 //	                                              received
 //
-// If anything fails, the old process kills the new one and continues with the connections that it still has. If the old one
+// If anything fails before complete, the old process kills the new one and continues with the connections that it still has. If the old one
 // ends after a batch was received, the new one serves it.
 package conns

@@ -72,27 +72,42 @@ func (s *Sender) passNotifications(ctx context.Context, p *passing) bool {
 	return true
 }
 
-// Linger serves the new process after [Sender.Complete], until ctx or that process ends, and then closes the channel. It reports
-// how many connections are left, and passes on the notifications of the upstreams, by name.
-func (s *Sender) Linger(ctx context.Context, connections func() int, upstreams map[string]Notifier) {
+// Remaining is what the old process still has after [Sender.Complete].
+type Remaining struct {
+	Own       func() int          // its connections
+	Earlier   func() int          // the connections of earlier processes, which may still pass them to it
+	Notifiers map[string]Notifier // by the name of the upstream
+}
+
+// Linger serves the new process after [Sender.Complete], until ctx or that process ends, and then closes the channel. It hands late
+// connections over, reports how many are left, and passes on notifications.
+func (s *Sender) Linger(ctx context.Context, r Remaining) {
 	defer s.Close()
+	defer s.settle()
 	var all []*passing
 	for _, name := range s.hooks {
-		if u := upstreams[name]; u != nil {
+		if u := r.Notifiers[name]; u != nil {
 			all = append(all, &passing{name: name, Notifier: u, known: exhook.PassedNotifications{AllPending: true}})
 		}
 	}
 	var reported time.Time
 	for ctx.Err() == nil {
 		all = slices.DeleteFunc(all, func(p *passing) bool { return !s.passNotifications(ctx, p) })
+		earlier := r.Earlier() // It is read first, because a connection leaves that count only after it has come here.
+		if s.sendLate(earlier > 0) != nil {
+			break
+		}
 		if time.Since(reported) >= drainingInterval {
-			if reported = time.Now(); s.Draining(connections()) != nil {
+			if reported = time.Now(); s.Draining(earlier+r.Own()) != nil {
 				break
 			}
 		}
 		pause := drainingInterval
-		if len(all) > 0 {
+		switch {
+		case len(all) > 0:
 			pause = passInterval
+		case s.late != nil:
+			pause = retryInterval
 		}
 		select {
 		case <-time.After(pause):

@@ -31,20 +31,21 @@ const (
 
 // message is what the processes send each other, except for the connections. Its kind determines which fields are used.
 type message struct {
-	Kind     kind
-	Version  int            // hello
-	Receiver proxy.Receiver // hello
-	Hooks    []string       // hello: the upstreams that wait for the notifications of the old process
-	Count    int            // batch, draining
-	Refused  bool           // received: the old process keeps the batch
-	Final    Final          // complete
+	Kind      kind
+	Version   int            // hello
+	Receiver  proxy.Receiver // hello
+	Hooks     []string       // hello: the upstreams that wait for the notifications of the old process
+	TakesLate bool           // hello: batches may follow complete
+	Count     int            // batch, draining
+	Refused   bool           // received: the old process keeps the batch
+	Final     Final          // complete
 
 	Preparation   Preparation                // prepare
 	Upstream      string                     // notifications
 	Notifications exhook.PassedNotifications // notifications
 }
 
-// Final is what the new process is told when it has all connections that can be handed over.
+// Final is what the new process is told when it has all connections that can be handed over at once.
 type Final struct {
 	Moved   int
 	Took    time.Duration

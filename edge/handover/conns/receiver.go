@@ -20,9 +20,13 @@ type ReceiverOptions struct {
 	Receiver func() proxy.Receiver                      // what this process can adopt
 	Hooks    func() []string                            // the upstreams that take notifications; may be nil
 	Adopt    func(m proxy.SavedConn, files []int) error // serves a connection from now on; it owns the descriptors
-	Complete func(Final)                                // no more connections come
+	Complete func(Final)                                // only late connections follow
 	Draining func(n int)                                // the old process still has that many
 	Logger   *slog.Logger
+
+	// These take the place of Receiver and Adopt after Complete. If they are nil, the old process keeps its late connections.
+	AcceptsLate func(*proxy.SavedConn) bool
+	AdoptLate   func(m proxy.SavedConn, files []int) error
 
 	// These are only called if Receiver or Hooks offer something for gRPC.
 	Prepare       func(context.Context, Preparation)                           // returns when gRPC connections may come, at the latest when the context ends
@@ -31,12 +35,15 @@ type ReceiverOptions struct {
 
 // Receiver adopts the connections of the old process.
 type Receiver struct {
-	options ReceiverOptions
-	ended   chan struct{}
+	options  ReceiverOptions
+	ended    chan struct{}
+	complete bool // The batches that follow are late.
 }
 
 // NewReceiver returns a receiver that has not begun.
-func NewReceiver(o ReceiverOptions) *Receiver { return &Receiver{o, make(chan struct{})} }
+func NewReceiver(o ReceiverOptions) *Receiver {
+	return &Receiver{options: o, ended: make(chan struct{})}
+}
 
 // Ended is closed when Run has returned.
 func (r *Receiver) Ended() <-chan struct{} { return r.ended }
@@ -76,7 +83,7 @@ func (a *arrival) wantedFiles() int {
 // receive handles messages until an error. It returns the connections that it has received and not adopted.
 func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 	c := r.options.Channel
-	greeting := message{Kind: hello, Version: protocolVersion, Receiver: r.options.Receiver()}
+	greeting := message{Kind: hello, Version: protocolVersion, Receiver: r.options.Receiver(), TakesLate: r.options.AdoptLate != nil}
 	if r.options.Hooks != nil {
 		greeting.Hooks = r.options.Hooks()
 	}
@@ -105,6 +112,7 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 			err = c.Send(message{Kind: adopted}, nil)
 		case complete:
 			r.options.Complete(m.Final)
+			r.complete = true
 			err = c.Send(message{Kind: received}, nil)
 		case draining:
 			r.options.Draining(m.Count)
@@ -113,7 +121,7 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 	return held, err
 }
 
-// receiveBatch receives n connections. It refuses them all if this process cannot open more files.
+// receiveBatch receives n connections. It refuses them all if this process cannot open more files, or has no place for a late one.
 func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error) {
 	for range n {
 		var a arrival
@@ -124,6 +132,8 @@ func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error)
 			continue
 		case err == nil && len(a.files) != a.wantedFiles():
 			err = fmt.Errorf("a connection arrived with %d file descriptors instead of %d", len(a.files), a.wantedFiles())
+		case err == nil && r.complete && !r.options.AcceptsLate(&a.SavedConn):
+			refused = true
 		}
 		held = append(held, a)
 		if err != nil {
@@ -140,8 +150,12 @@ func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error)
 
 // adopt serves the connections.
 func (r *Receiver) adopt(held []arrival) {
+	adopt := r.options.Adopt
+	if r.complete {
+		adopt = r.options.AdoptLate
+	}
 	for _, a := range held {
-		if err := r.options.Adopt(a.SavedConn, a.files); err != nil {
+		if err := adopt(a.SavedConn, a.files); err != nil {
 			r.options.Logger.Error("cannot take over a connection from the previous process; the connection is lost", "error", err)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/upgrade"
@@ -31,6 +32,12 @@ type Sender struct {
 	receiver proxy.Receiver
 	hooks    []string // the upstreams that take notifications
 	sent     int
+
+	takesLate  bool
+	late       *proxy.Handover // nil unless connections are to be handed over late
+	triedLate  time.Time
+	settled    chan struct{}
+	settleOnce sync.Once
 }
 
 // Connect waits until the new process is ready to adopt connections. It does not kill it.
@@ -46,7 +53,7 @@ func Connect(o SenderOptions) (*Sender, error) {
 	case m.Version != protocolVersion:
 		return nil, ErrCannotReceive
 	}
-	return &Sender{options: o, receiver: m.Receiver, hooks: m.Hooks}, nil
+	return &Sender{options: o, receiver: m.Receiver, hooks: m.Hooks, takesLate: m.TakesLate, settled: make(chan struct{})}, nil
 }
 
 // SendAll hands over the connections of the listeners that are ready now, and for the time of settle those that are still being set up.
@@ -61,6 +68,9 @@ func (s *Sender) SendAll(ctx context.Context, listeners []*proxy.Listener, settl
 		return Final{}, err
 	}
 	final := Final{Moved: s.sent, Staying: m.Staying()}
+	if s.takesLate && !full {
+		s.late = m
+	}
 	if full {
 		final.Staying = map[string]int{"files": 0}
 		for _, l := range listeners {
@@ -77,7 +87,7 @@ func (s *Sender) sendSettling(ctx context.Context, m *proxy.Handover, settle tim
 		if m.Moving() {
 			limit = max(limit, min(time.Since(began)+time.Second, maxMoveWait))
 		}
-		if full, err = s.Send(m); full || err != nil || m.Staying()["connecting"] == 0 || ctx.Err() != nil || time.Since(began) > limit {
+		if full, err = s.Send(m); full || err != nil || m.Staying()[proxy.StaysConnecting] == 0 || ctx.Err() != nil || time.Since(began) > limit {
 			return full, err
 		}
 		select {
@@ -107,7 +117,6 @@ func (s *Sender) sendBatches(next func(n int) []*proxy.Detached) (full bool, err
 }
 
 func (s *Sender) sendBatch(b []*proxy.Detached) error {
-	s.options.Channel.SetDeadline(time.Now().Add(answerTimeout))
 	err := s.offer(b)
 	if err == nil {
 		err = s.options.Channel.Send(message{Kind: adopt}, nil)
@@ -140,6 +149,7 @@ func resume(b []*proxy.Detached) {
 
 // offer returns when the new process has received the batch.
 func (s *Sender) offer(b []*proxy.Detached) error {
+	s.options.Channel.SetDeadline(time.Now().Add(answerTimeout))
 	if err := s.options.Channel.Send(message{Kind: batch, Count: len(b)}, nil); err != nil {
 		return err
 	}
@@ -155,7 +165,7 @@ func (s *Sender) offer(b []*proxy.Detached) error {
 	return err
 }
 
-// Complete tells the new process that no more connections will come. It returns when the new process knows f. After an error the new
+// Complete tells the new process that it has all connections but the late ones. It returns when the new process knows f. After an error the new
 // process is dead.
 func (s *Sender) Complete(f Final) error { return s.require(message{Kind: complete, Final: f}) }
 
