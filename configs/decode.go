@@ -242,6 +242,8 @@ func (d *decoder) fits(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 
 func wanted(t reflect.Type, tag reflect.StructTag) string {
 	switch {
+	case t == reflect.TypeFor[time.Duration]() && tag.Get("kind") == "auto":
+		return "auto or a duration such as 5s"
 	case t == reflect.TypeFor[time.Duration]():
 		return "a duration such as 5s"
 	case t == reflect.TypeFor[Factor]():

@@ -87,7 +87,7 @@ listeners:
   mqtts:
     bind: [0.0.0.0:8883, 0.0.0.0:8884]
     upstream: emqx
-    idle_timeout: 10m
+    idle_timeout: 20m
     tls: {certificates: [{cert_file: certs/cert.pem, key_file: certs/key.pem}], min_version: "1.2"}
   ws: {bind: 0.0.0.0:8083, upstream: emqx, protocol: mqtt_ws, max_connections: 0}
 upstreams:
@@ -111,7 +111,7 @@ listeners:
     tls:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
-    idle_timeout: 600s # in silence
+    idle_timeout: 1200s # in silence
 
   ws:
     bind: 0.0.0.0:8083
