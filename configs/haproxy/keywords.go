@@ -126,9 +126,9 @@ func (t table) addProxy() {
 	ignore(noMail, "email-alert")
 	ignore(noTables, "option persist, force-persist, ignore-persist, persist, hash-preserve-affinity")
 	ignore(noQueue, "timeout queue, fullconn")
-	ignore("a half-closed connection ends after tcp.user_timeout, or with protocol tcp after idle_timeout: nothing to set",
+	ignore("a half-closed MQTT connection ends after 5 s, and one with protocol tcp after idle_timeout: nothing to set",
 		"timeout client-fin, timeout server-fin")
-	ignore("skipped, because mqedge always sends four keepalive probes, at most 15 s apart",
+	ignore("skipped, because mqedge repeats unanswered keepalive probes until tcp.user_timeout ends",
 		"clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
 	ignore(noCheck, `option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check, option ldap-check, option external-check,
 		option spop-check, external-check`)

@@ -91,19 +91,15 @@ func (im *importer) listenerTimes(f, b *section, from bind, l *configs.Listener,
 		}
 	}
 	if f.on("clitcpka") || f.on("tcpka") {
-		l.TCP = configs.TCP{KeepAlive: im.probes(f, "clitcpka-idle")}
+		l.TCP.KeepAlive = im.probes(f, "clitcpka-idle")
 	}
-	l.TCP.UserTimeout = userTimeout(from.like.userTimeout)
-	if l.TCP.UserTimeout == 0 {
-		comments[".tcp"] = "as in HAProxy, the kernel's timeout of about 15 minutes applies"
+	if from.like.userTimeout > 0 {
+		l.TCP.UserTimeout = userTimeout(from.like.userTimeout)
 	}
 }
 
-// userTimeout returns the nearest time that mqedge can have for unacknowledged data. 0 is the kernel's default, which HAProxy has without tcp-ut.
+// userTimeout returns the value of tcp.user_timeout that is nearest to that of tcp-ut.
 func userTimeout(t time.Duration) time.Duration {
-	if t == 0 {
-		return 0
-	}
 	return min(max(t, time.Second), 24*time.Hour)
 }
 

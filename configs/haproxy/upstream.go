@@ -173,13 +173,8 @@ func (im *importer) upstreamTimes(b *section, u *configs.Upstream, comments map[
 			comments[".tries"] = im.Origin(l.at) + ", each try uses another endpoint"
 		}
 	}
-	if b.on("srvtcpka") || b.on("tcpka") {
-		if b.last("srvtcpka-idle") != nil {
-			u.TCP.KeepAlive = im.probes(b, "srvtcpka-idle")
-		}
-		if u.TCP.UserTimeout == configs.DefaultUpstream().TCP.UserTimeout { // there is no tcp-ut
-			u.TCP.UserTimeout = 0
-		}
+	if (b.on("srvtcpka") || b.on("tcpka")) && b.last("srvtcpka-idle") != nil {
+		u.TCP.KeepAlive = im.probes(b, "srvtcpka-idle")
 	}
 }
 

@@ -99,7 +99,7 @@ func directives() []row {
 		{harmless, inStream, "proxy_downstream_buffer proxy_upstream_buffer preread_buffer_size", "mqedge sizes its " +
 			"buffers automatically: nothing to set"},
 		{harmless, inStream, "preread_timeout", "the equivalent is mqtt.connect_timeout, the time for the whole CONNECT packet, which is " +
-			"15s by default"},
+			"60s by default"},
 		{harmless, inServers, "proxy_upload_rate proxy_download_rate proxy_limit_rate limit_rate limit_rate_after", "skipped, because " +
 			"mqedge does not limit bandwidth"},
 		{harmless, inStream, "proxy_half_close", "mqedge always forwards a half-close with protocol tcp, and MQTT does not use " +

@@ -109,7 +109,7 @@ func (im *importer) soKeepalive(d *directive, value string) time.Duration {
 		return 0
 	}
 	if strings.Trim(rest, ":") != "" {
-		im.note(d, "only the idle time of so_keepalive is imported; mqedge sends four probes, at most 15 s apart")
+		im.note(d, "only the idle time of so_keepalive is imported; mqedge repeats unanswered probes until tcp.user_timeout ends")
 	}
 	return min(t, 9*time.Hour)
 }

@@ -44,7 +44,7 @@ func (im *importer) redirectListener(server *directive, kind []listen) {
 		im.stricter(kind[0].from, "left out, because %s", why)
 		return
 	}
-	l.TCP = kind[0].tcp(comments)
+	l.TCP.KeepAlive = kind[0].keepalive
 	im.AddListener(&l, comments)
 	im.carriedHTTP = true
 }

@@ -59,7 +59,7 @@ func (im *importer) listener(s *directive, to []destination, kind []listen) {
 		im.stricter(from, "left out, because %s", why)
 		return
 	}
-	l.TCP = kind[0].tcp(comments)
+	l.TCP.KeepAlive = kind[0].keepalive
 	im.identity(s, &l)
 
 	to = forPort(to, kind[0].port)
@@ -86,12 +86,6 @@ func (im *importer) orDefault(s *directive, name string, normal time.Duration, a
 		comments[at] = nginxDefault
 	}
 	return value
-}
-
-// tcp sets what the kernel does about a client that is gone: probes after a time, if so_keepalive asks for them, and nothing else.
-func (l listen) tcp(comments map[string]string) configs.TCP {
-	comments[".tcp"] = "as in nginx, the kernel's timeout of about 15 minutes applies"
-	return configs.TCP{KeepAlive: l.keepalive}
 }
 
 // use returns the name of the upstream for the target of a server, with the settings of this server.

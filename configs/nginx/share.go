@@ -26,7 +26,7 @@ func (im *importer) webSettings(s *site, from listen) (l configs.Listener, comme
 		l.HandshakeTimeout = im.orDefault(s.server, "client_header_timeout", time.Minute, ".handshake_timeout", comments)
 	}
 	l.WebSocket = configs.WebSocket{TrustForwarded: im.forwarders(s, from).Prefixes(), HealthPath: s.healthPath}
-	l.TCP = from.tcp(comments)
+	l.TCP.KeepAlive = from.keepalive
 	return l, comments, ""
 }
 

@@ -11,7 +11,6 @@ listeners:
     upstream: emqx_ws
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
     deny: [198.51.100.0/24]
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.0/8], health_path: /health}
 
   ws_8085: # behind-http.cfg:18
@@ -20,7 +19,6 @@ listeners:
     upstream: emqx_ws
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
     deny: [203.0.113.0/24]
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.0/8], health_path: /alb}
 
   ws_8086: # behind-http.cfg:26
@@ -28,7 +26,6 @@ listeners:
     protocol: mqtt_ws
     upstream: emqx_ws
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [127.0.0.0/8]}
 
   ws_8087: # behind-http.cfg:33
@@ -39,7 +36,6 @@ listeners:
       X-Client: $remote_addr
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {health_path: /health}
 
   ws_8088: # behind-http.cfg:39
@@ -48,7 +44,6 @@ listeners:
     upstream: emqx_ws
     idle_timeout: 60s # behind-http.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {health_path: /health}
 
 upstreams:

@@ -6,18 +6,14 @@ listeners:
     bind: 0.0.0.0:18083
     protocol: http
     upstream: emqx_dashboard_backend
-    idle_timeout: 600s # compose.cfg:20
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt: # compose.cfg:26
     bind: 0.0.0.0:1883
     upstream: emqx_backend
-    idle_timeout: 600s # compose.cfg:20, for clients without keepalive
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtts: # compose.cfg:34
     bind: 0.0.0.0:8883
@@ -32,20 +28,15 @@ listeners:
         - TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
-    handshake_timeout: 60s # from timeout client, at most 60s
-    idle_timeout: 600s # compose.cfg:20, for clients without keepalive
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws: # compose.cfg:30
     bind: 0.0.0.0:8083
     protocol: mqtt_ws
     upstream: emqx_ws_backend
-    idle_timeout: 600s # compose.cfg:20, for clients without keepalive
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   wss: # compose.cfg:38
     bind: 0.0.0.0:8084
@@ -55,11 +46,8 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       cipher_suites: *cipher_suites # compose.cfg:10
-    handshake_timeout: 60s # from timeout client, at most 60s
-    idle_timeout: 600s # compose.cfg:20, for clients without keepalive
     max_connections: 102400
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx_backend: # compose.cfg:45

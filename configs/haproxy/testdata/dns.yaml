@@ -9,13 +9,11 @@ listeners:
     bind: 0.0.0.0:1883
     upstream: by_address
     idle_timeout: 300s # dns.cfg:13, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # dns.cfg:22
     bind: 0.0.0.0:1884
     upstream: by_service
     idle_timeout: 300s # dns.cfg:13, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   by_address: # dns.cfg:16

@@ -14,7 +14,6 @@ listeners:
     idle_timeout: 240s # emqx-manual.cfg:14, for clients without keepalive
     max_connections: 20000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {connect_timeout: 10s, retry: false} # a client that its broker refuses does not get another one
 
   mqtts: # emqx-manual.cfg:37
@@ -24,11 +23,9 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       cipher_suites: [default, legacy] # emqx-manual.cfg:37
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 240s # emqx-manual.cfg:14, for clients without keepalive
     max_connections: 20000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   tcp_18083: # emqx-manual.cfg:60
@@ -38,7 +35,6 @@ listeners:
     idle_timeout: 240s # emqx-manual.cfg:14
     max_connections: 20000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws: # emqx-manual.cfg:49
     bind: 0.0.0.0:8083
@@ -47,7 +43,6 @@ listeners:
     idle_timeout: 240s # emqx-manual.cfg:14, for clients without keepalive
     max_connections: 20000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx_dashboard_backend: # emqx-manual.cfg:53

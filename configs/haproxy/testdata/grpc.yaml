@@ -11,7 +11,6 @@ listeners:
     upstream: other
     routes:
       - {path: /emqx.exhook*, upstream: exhook}
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   grpcs: # grpc.cfg:25
     bind: 0.0.0.0:9443
@@ -21,15 +20,12 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       cipher_suites: [default, legacy] # grpc.cfg:25
-    handshake_timeout: 60s # from timeout client, at most 60s
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   http: # grpc.cfg:45
     bind: 0.0.0.0:80
     protocol: http
     redirect: https
     idle_timeout: 3600s # grpc.cfg:5
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws: # grpc.cfg:33
     bind: 0.0.0.0:8083
@@ -38,7 +34,6 @@ listeners:
     request_headers:
       X-Real-IP: $remote_addr
     idle_timeout: 3600s # grpc.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx_ws: # grpc.cfg:38

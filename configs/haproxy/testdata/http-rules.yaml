@@ -17,7 +17,6 @@ listeners:
       X-Frontend: web
     idle_timeout: 60s # http-rules.cfg:5, for clients without keepalive
     deny: [10.9.0.0/16, 198.51.100.0/24]
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws_8085: # http-rules.cfg:18
     bind: 0.0.0.0:8085
@@ -26,7 +25,6 @@ listeners:
     idle_timeout: 60s # http-rules.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
     deny: [10.9.0.0/16]
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   ws_8086: # http-rules.cfg:24
     bind: 0.0.0.0:8086
@@ -34,7 +32,6 @@ listeners:
     upstream: emqx_ws
     idle_timeout: 60s # http-rules.cfg:5, for clients without keepalive
     deny: [10.9.0.0/16]
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx_ws: # http-rules.cfg:31

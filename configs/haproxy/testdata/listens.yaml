@@ -13,14 +13,12 @@ listeners:
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
     max_connections: 1000
     max_connections_queue: 1000
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1894: # listens.cfg:38
     bind: 0.0.0.0:1894
     upstream: trusted
     proxy_protocol: {trust: [10.0.0.0/8, 192.0.2.7/32]}
     idle_timeout: 3600s # listens.cfg:40, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtts: # listens.cfg:22
     bind: 0.0.0.0:8883
@@ -36,9 +34,8 @@ listeners:
       client_crl_file: DIR/certs/crl.pem
       alpn: [mqtt, x-amzn-mqtt-ca, any]
       session_tickets: false
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    tcp: {keepalive: 7200s}
     mqtt: {connect_timeout: 3s}
 
   mqtts_8885: # listens.cfg:23
@@ -52,7 +49,6 @@ listeners:
       client_auth: request
       client_ca_file: DIR/certs/ca.pem
       session_tickets: false
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
     tcp: {keepalive: 7200s, user_timeout: 30s}
     mqtt: {connect_timeout: 3s}
@@ -66,9 +62,8 @@ listeners:
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.pem.key}
       min_version: "1.3"
       session_tickets: false
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    tcp: {keepalive: 7200s}
     mqtt: {connect_timeout: 3s}
 
   mqtts_8887: # listens.cfg:25
@@ -81,9 +76,8 @@ listeners:
       min_version: "1.1"
       cipher_suites: [default, legacy] # listens.cfg:25
       session_tickets: false
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # listens.cfg:8, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    tcp: {keepalive: 7200s}
     mqtt: {connect_timeout: 3s}
 
   tcp_11883: # listens.cfg:13
@@ -93,14 +87,12 @@ listeners:
     idle_timeout: 60s # listens.cfg:8
     max_connections: 500
     max_connections_queue: 500
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_2883: # listens.cfg:12
     bind: ['[::]:2883', '[::]:3883', 10.0.0.1:1883, 10.0.0.2:1883]
     protocol: tcp # if this is MQTT, write mqtt to enable the MQTT features
     upstream: ranges
     idle_timeout: 60s # listens.cfg:8
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_8443: # listens.cfg:44
     bind: 0.0.0.0:8443
@@ -109,7 +101,6 @@ listeners:
     routes:
       - {sni: other.example.com, upstream: other}
     idle_timeout: 60s # listens.cfg:8
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   behind-balancer: # listens.cfg:32

@@ -18,11 +18,9 @@ listeners:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       cipher_suites: [default, legacy] # mixed.cfg:18
       session_tickets: false
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # mixed.cfg:12, for clients without keepalive
     max_connections: 1024000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt: # mixed.cfg:49
     bind: 0.0.0.0:1883
@@ -30,7 +28,6 @@ listeners:
     idle_timeout: 3600s # mixed.cfg:12, for clients without keepalive
     max_connections: 1024000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {connect_timeout: 5s}
 
   mqtts: # mixed.cfg:37
@@ -43,12 +40,10 @@ listeners:
       curves: [x25519, secp256r1]
       session_tickets: false
     proxy_protocol: {trust: [10.9.0.0/16]}
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # mixed.cfg:12, for clients without keepalive
     deny: [10.8.0.0/16]
     max_connections: 1024000
     max_connections_queue: 4096
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   api: # mixed.cfg:27

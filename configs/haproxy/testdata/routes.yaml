@@ -9,13 +9,11 @@ listeners:
     bind: 0.0.0.0:1883
     upstream: plain
     idle_timeout: 60s # routes.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # routes.cfg:22
     bind: 0.0.0.0:1884
     upstream: brokers
     idle_timeout: 60s # routes.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1886: # routes.cfg:33
     bind: 0.0.0.0:1886
@@ -23,7 +21,6 @@ listeners:
     routes:
       - {client_id: gw-*, upstream: spare}
     idle_timeout: 60s # routes.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {connect_timeout: 5s}
 
   mqtts: # routes.cfg:27
@@ -37,9 +34,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       cipher_suites: [default, legacy] # routes.cfg:27
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # routes.cfg:5, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_443: # routes.cfg:9
     bind: 0.0.0.0:443
@@ -51,7 +46,6 @@ listeners:
       - {sni: gw-*.example.com, upstream: tenant}
       - {sni_file: DIR/names.list, upstream: tenant}
     idle_timeout: 60s # routes.cfg:5
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_8443: # routes.cfg:41
     bind: 0.0.0.0:8443
@@ -62,14 +56,12 @@ listeners:
       - {sni: b.example.com, upstream: tenant}
       - {sni: d.example.com, refuse: true}
     idle_timeout: 60s # routes.cfg:5
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   tcp_8444: # routes.cfg:46
     bind: 0.0.0.0:8444
     protocol: tcp # TLS is passed through unchanged
     upstream: web
     idle_timeout: 60s # routes.cfg:5
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   brokers: # routes.cfg:54

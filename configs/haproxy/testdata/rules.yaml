@@ -15,7 +15,6 @@ listeners:
     allow: [10.0.0.0/8, 192.168.0.0/16]
     deny: [10.6.6.6/32, 10.7.0.0/16, 10.8.8.8/32]
     max_connections_per_ip: 20
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     connect_rate: {per_second: 200, queue: 2000}
 
   mqtt_1884: # rules.cfg:29
@@ -23,7 +22,6 @@ listeners:
     upstream: emqx
     idle_timeout: 60s # rules.cfg:6, for clients without keepalive
     allow: [10.6.6.6/32, 11.0.0.0/8]
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1885: # rules.cfg:37
     bind: 0.0.0.0:1885
@@ -31,7 +29,6 @@ listeners:
     idle_timeout: 60s # rules.cfg:6, for clients without keepalive
     deny: [10.1.1.1/32]
     max_connections_per_ip: 5
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx: # rules.cfg:43

@@ -9,47 +9,40 @@ listeners:
     bind: 0.0.0.0:1883
     upstream: weighted
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # servers.cfg:15
     bind: 0.0.0.0:1884
     upstream: availability
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1885: # servers.cfg:18
     bind: 0.0.0.0:1885
     upstream: payload
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1886: # servers.cfg:21
     bind: 0.0.0.0:1886
     upstream: odd
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1887: # servers.cfg:24
     bind: 0.0.0.0:1887
     upstream: secure
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1889: # servers.cfg:30
     bind: 0.0.0.0:1889
     routes:
       - {source: 10.0.0.0/8, upstream: weighted_1889}
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt_1890: # servers.cfg:36
     bind: 0.0.0.0:1890
     upstream: by_name
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   availability: # servers.cfg:51

@@ -12,7 +12,6 @@ listeners:
       - {protocol: mqtt_ws, upstream: emqx_ws}
       - {protocol: http, upstream: dashboard}
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
@@ -23,7 +22,6 @@ listeners:
       - {path: /admin*, upstream: dashboard}
       - {protocol: mqtt_ws, upstream: emqx_ws}
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
@@ -35,7 +33,6 @@ listeners:
       - {protocol: http, path: /admin*, upstream: dashboard}
       - {protocol: http, upstream: shop}
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
@@ -51,9 +48,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       cipher_suites: [default, legacy] # sites.cfg:11
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.9.0.0/16], health_path: /health}
 
@@ -68,9 +63,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       cipher_suites: [default, legacy] # sites.cfg:40
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 3600s # sites.cfg:7, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.9.0.0/16]}
 
 upstreams:

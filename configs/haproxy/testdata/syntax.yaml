@@ -9,7 +9,6 @@ listeners:
     bind: 0.0.0.0:1883
     upstream: with_space
     idle_timeout: 86400s # syntax.cfg:11, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   with_space: # syntax.cfg:18

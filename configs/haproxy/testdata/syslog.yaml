@@ -12,7 +12,6 @@ listeners:
     bind: 0.0.0.0:1883
     upstream: mqtt
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt: # syslog.cfg:9

@@ -10,7 +10,6 @@ listeners:
     protocol: http
     redirect: https
     idle_timeout: 60s # times.cfg:5
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtt: # times.cfg:12
     bind: 127.0.0.1:1883
@@ -18,7 +17,7 @@ listeners:
     idle_timeout: 10800s # times.cfg:14, for clients without keepalive
     max_connections: 2000
     max_connections_queue: 2000
-    tcp: {keepalive: 7200s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    tcp: {keepalive: 7200s}
 
   mqtt_1884: # times.cfg:13
     bind: 127.0.0.1:1884
@@ -34,7 +33,7 @@ listeners:
     idle_timeout: 60s # times.cfg:5, for clients without keepalive
     max_connections: 2000
     max_connections_queue: 2000
-    tcp: {keepalive: 60s, user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
+    tcp: {keepalive: 60s}
 
   mqtt_1887: # times.cfg:28
     bind: ['[::]:1887', '[::]:1888', 0.0.0.0:1886]
@@ -42,7 +41,6 @@ listeners:
     idle_timeout: 31536000s # HAProxy has no limit here, for clients without keepalive
     max_connections: 2000
     max_connections_queue: 2000
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   mqtts: # times.cfg:36
     bind: 0.0.0.0:8883
@@ -52,11 +50,9 @@ listeners:
         - {cert_file: DIR/certs/ecdsa.pem, key_file: DIR/certs/ecdsa.pem.key}
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       cipher_suites: [default, legacy] # times.cfg:36
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # times.cfg:5, for clients without keepalive
     max_connections: 2000
     max_connections_queue: 2000
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   certificates: # times.cfg:35

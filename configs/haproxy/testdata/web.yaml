@@ -10,14 +10,12 @@ listeners:
     protocol: http
     redirect: https
     idle_timeout: 60s # web.cfg:5
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   http_8080: # web.cfg:18
     bind: 0.0.0.0:8080
     protocol: http
     redirect: https
     idle_timeout: 60s # web.cfg:5
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
   https: # web.cfg:10
     bind: 0.0.0.0:443
@@ -31,10 +29,8 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/both.pem, key_file: DIR/certs/both.pem}
       cipher_suites: [default, legacy] # web.cfg:10
-    handshake_timeout: 60s # from timeout client, at most 60s
     idle_timeout: 60s # web.cfg:5, for clients without keepalive
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # as in HAProxy, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   api: # web.cfg:28

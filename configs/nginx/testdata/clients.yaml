@@ -12,8 +12,6 @@ listeners:
     proxy_protocol:
       trust: [10.0.0.0/8]
       timeout: 30s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # clients.conf:8
     bind: 0.0.0.0:1884
@@ -21,8 +19,6 @@ listeners:
     proxy_protocol:
       trust: [10.0.0.0/8]
       timeout: 30s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_1885: # clients.conf:9
     bind: 0.0.0.0:1885
@@ -31,8 +27,6 @@ listeners:
     proxy_protocol:
       trust: [10.0.0.0/8]
       timeout: 30s # nginx's default
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_1883: # clients.conf:7

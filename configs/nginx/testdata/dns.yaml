@@ -8,26 +8,18 @@ listeners:
   mqtt: # dns.conf:7
     bind: 0.0.0.0:1883
     upstream: by_address
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # dns.conf:8
     bind: 0.0.0.0:1884
     upstream: by_service
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1885: # dns.conf:9
     bind: 0.0.0.0:1885
     upstream: both
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1886: # dns.conf:10
     bind: 0.0.0.0:1886
     upstream: brokers
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   both: # dns.conf:6

@@ -8,9 +8,7 @@ listeners:
   mqtt: # stream.d/mqtt.conf:2
     bind: 0.0.0.0:1883
     upstream: brokers
-    idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [198.51.100.0/24]
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   brokers: # stream.d/mqtt.conf:1

@@ -9,7 +9,6 @@ listeners:
     bind: 0.0.0.0:1883
     upstream: mqtt_servers
     idle_timeout: 1800s # for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts: # emqx-manual.conf:39
     bind: 0.0.0.0:8883
@@ -20,9 +19,7 @@ listeners:
       cipher_suites: [default, legacy] # emqx-manual.conf:46
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
-    handshake_timeout: 60s # nginx's default
     idle_timeout: 1800s # for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   ws: # emqx-manual.conf:10
     bind: 0.0.0.0:8083
@@ -33,7 +30,6 @@ listeners:
     request_headers:
       Host: mqtt_websocket_servers
     idle_timeout: 30s # for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_servers: # emqx-manual.conf:23

@@ -9,7 +9,6 @@ listeners:
     bind: 0.0.0.0:1883
     upstream: emqx
     idle_timeout: 5400s # for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx: # fragment.conf:1

@@ -9,13 +9,11 @@ listeners:
     bind: 127.0.0.1:9000
     protocol: grpc
     upstream: exhook_servers
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   grpc_80: # grpc-fragment.conf:20
     bind: 0.0.0.0:80
     protocol: grpc
     upstream: plain
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   exhook_servers: # grpc-fragment.conf:1

@@ -13,7 +13,6 @@ listeners:
       - {path: /grpc.health.v1.Health/*, upstream: grpc_9999}
       - {refuse: true}
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   grpc_50051: # grpc.conf:71
     bind: 0.0.0.0:50051
@@ -21,13 +20,11 @@ listeners:
     upstream: tenants
     routes:
       - {path: /static*, refuse: true}
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   grpc_50053: # grpc.conf:80
     bind: 0.0.0.0:50053
     protocol: grpc
     upstream: grpc_443
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   grpcs: # grpc.conf:49
     bind: 0.0.0.0:9443
@@ -39,8 +36,6 @@ listeners:
       cipher_suites: [default, legacy] # grpc.conf:47
       client_auth: require
       client_ca_file: DIR/certs/ca.pem
-    handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   grpc_443: # grpc.conf:82

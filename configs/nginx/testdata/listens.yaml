@@ -11,8 +11,6 @@ listeners:
   mqtt: # listens.conf:9
     bind: '[::]:1883'
     upstream: mqtt
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_2884: # listens.conf:19
     bind:
@@ -23,33 +21,23 @@ listeners:
       - localhost:2883
       - '[2001:db8::5]:2883'
     upstream: mqtt
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_3883: # listens.conf:26
     bind: 0.0.0.0:3883
     upstream: mqtt
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_4883: # listens.conf:27
     bind: '[::]:4883'
     upstream: mqtt
-    idle_timeout: 600s # nginx's default, for clients without keepalive
     deny: [0.0.0.0/0]
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_5883: # listens.conf:28
     bind: '[::]:5883'
     upstream: mqtt
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_9901: # listens.conf:29
     bind: 0.0.0.0:9901
     upstream: mqtt
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts: # listens.conf:11
     bind: '[::]:8883'
@@ -58,9 +46,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       cipher_suites: [default, legacy] # listens.conf:8
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {keepalive: 300s, user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    tcp: {keepalive: 300s}
 
   mqtts_8884: # listens.conf:13
     bind: 0.0.0.0:8884
@@ -69,9 +55,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       cipher_suites: [default, legacy] # listens.conf:8
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    tcp: {keepalive: 7200s}
 
 upstreams:
   mqtt: # listens.conf:6

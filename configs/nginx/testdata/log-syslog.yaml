@@ -12,8 +12,6 @@ listeners:
   mqtt: # log-syslog.conf:6
     bind: 0.0.0.0:1883
     upstream: mqtt_1883
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_1883: # log-syslog.conf:6

@@ -9,14 +9,10 @@ listeners:
   mqtt: # log-unknown.conf:7
     bind: 0.0.0.0:1883
     upstream: mqtt_1883
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # log-unknown.conf:8
     bind: 0.0.0.0:1884
     upstream: mqtt_1883
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_1883: # log-unknown.conf:7

@@ -8,15 +8,11 @@ listeners:
   mqtt: # njs.conf:26
     bind: 0.0.0.0:1883
     upstream: by_script
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1884: # njs.conf:31
     bind: 0.0.0.0:1884
     upstream: by_tenant
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts: # njs.conf:33
     bind: 0.0.0.0:8883
@@ -25,9 +21,6 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       cipher_suites: [default, legacy] # njs.conf:32
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
 upstreams:

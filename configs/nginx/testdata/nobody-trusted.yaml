@@ -11,8 +11,6 @@ listeners:
     proxy_protocol:
       trust: [0.0.0.0/0, '::/0'] # dangerous: list only your load balancers
       timeout: 30s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_1883: # nobody-trusted.conf:3

@@ -9,7 +9,6 @@ listeners:
     bind: 0.0.0.0:1883
     upstream: mqtt
     idle_timeout: 3600s # for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_8883: # not-carried-over.conf:32
     bind: 0.0.0.0:8883
@@ -17,8 +16,6 @@ listeners:
     upstream: tcp_8883
     routes:
       - {sni: a.example.com, upstream: a.example.com}
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   a.example.com: # not-carried-over.conf:10

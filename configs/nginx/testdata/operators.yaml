@@ -14,8 +14,6 @@ listeners:
       - {refuse: true}
     request_headers:
       Host: 10.0.0.3:8080
-    handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   https: # operators.conf:30
     bind: 127.0.0.1:8443
@@ -43,23 +41,18 @@ listeners:
     proxy_protocol:
       trust: [127.0.0.1/32]
       timeout: 30s # nginx's default
-    handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt: # operators.conf:8
     bind: '[::]:1883'
     upstream: public
     routes:
       - {source: 10.0.0.0/8, upstream: internal}
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {keepalive: 7200s, user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    tcp: {keepalive: 7200s}
 
   tcp_443: # operators.conf:9
     bind: 0.0.0.0:443
     protocol: tcp # TLS is passed through unchanged
     upstream: web
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   http_8080: # operators.conf:27

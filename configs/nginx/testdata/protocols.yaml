@@ -8,14 +8,10 @@ listeners:
   mqtt: # protocols.conf:12
     bind: 0.0.0.0:1883
     upstream: nodes
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_2006: # protocols.conf:27
     bind: 0.0.0.0:2006
     upstream: mqtt_8883
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts: # protocols.conf:13
     bind: 0.0.0.0:8883
@@ -25,65 +21,46 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       max_version: "1.2"
       cipher_suites: [default, legacy] # protocols.conf:13
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_18083: # protocols.conf:28
     bind: 0.0.0.0:18083
     protocol: tcp
     upstream: emqx1
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_2001: # protocols.conf:17
     bind: 0.0.0.0:2001
     protocol: tcp # if this is MQTT, write mqtt to enable the MQTT features
     upstream: emqx_nodes
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_2002: # protocols.conf:18
     bind: 0.0.0.0:2002
     protocol: tcp # if this is MQTT, write mqtt to enable the MQTT features
     upstream: aws
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_2003: # protocols.conf:19
     bind: 0.0.0.0:2003
     protocol: tcp # if this is MQTT, write mqtt to enable the MQTT features
     upstream: both
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_2004: # protocols.conf:20
     bind: 0.0.0.0:2004
     protocol: tcp
     upstream: tcp_5432
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_2005: # protocols.conf:25
     bind: 0.0.0.0:2005
     protocol: tcp # TLS is passed through unchanged
     upstream: emqx_nodes
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_28883: # protocols.conf:24
     bind: 0.0.0.0:28883
     protocol: tcp # TLS is passed through unchanged
     upstream: aws
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_8885: # protocols.conf:23
     bind: 0.0.0.0:8885
     protocol: tcp # TLS is passed through unchanged
     upstream: tcp_8883
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tls_443: # protocols.conf:16
     bind: 0.0.0.0:443
@@ -94,9 +71,6 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       max_version: "1.2"
       cipher_suites: [default, legacy] # protocols.conf:16
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tls_8443: # protocols.conf:21
     bind: 0.0.0.0:8443
@@ -107,16 +81,11 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       max_version: "1.2"
       cipher_suites: [default, legacy] # protocols.conf:21
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   ws: # protocols.conf:14
     bind: 0.0.0.0:8083
     protocol: mqtt_ws
     upstream: emqx_ws
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   wss: # protocols.conf:15
     bind: 0.0.0.0:8084
@@ -127,9 +96,6 @@ listeners:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       max_version: "1.2"
       cipher_suites: [default, legacy] # protocols.conf:15
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   aws: # protocols.conf:8

@@ -11,29 +11,21 @@ listeners:
     routes:
       - {source: 10.1.0.0/16, upstream: tenant_a}
       - {source: [10.0.0.0/8, 192.0.2.7/32], upstream: plain}
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1888: # routes.conf:34
     bind: 0.0.0.0:1888
     routes:
       - {client_id: gw-*, upstream: plain}
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_1883: # routes.conf:30
     bind: 0.0.0.0:1883
     protocol: tcp # TLS is passed through unchanged
     upstream: tenant_a
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_1885: # routes.conf:30
     bind: 0.0.0.0:1885
     protocol: tcp # TLS is passed through unchanged
     upstream: web
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_1887: # routes.conf:33
     bind: 0.0.0.0:1887
@@ -42,8 +34,6 @@ listeners:
     routes:
       - {share: 5%, upstream: plain}
       - {share: 0.5%, upstream: web}
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_443: # routes.conf:29
     bind: '[::]:443'
@@ -56,8 +46,6 @@ listeners:
       - {sni: mail.*, upstream: tenant_a}
       - {sni: www.*, upstream: web}
       - {sni: gw-*.example.com, upstream: tenant_a}
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_8884: # routes.conf:35
     bind: 0.0.0.0:8884
@@ -67,8 +55,6 @@ listeners:
       - {sni: a.example.com, share: 5%, upstream: plain}
       - {sni: a.example.com, share: 0.5%, upstream: web}
       - {sni: a.example.com, upstream: tenant_a}
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tcp_8887: # routes.conf:38
     bind: 0.0.0.0:8887
@@ -81,8 +67,6 @@ listeners:
       - {sni: mail.*, upstream: tenant_a}
       - {sni: www.*, upstream: web}
       - {sni: gw-*.example.com, upstream: tenant_a}
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   tls_8883: # routes.conf:31
     bind: 0.0.0.0:8883
@@ -95,9 +79,6 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       cipher_suites: [default, legacy] # routes.conf:31
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   b.example.com: # routes.conf:8

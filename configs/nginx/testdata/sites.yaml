@@ -9,7 +9,6 @@ listeners:
     bind: 0.0.0.0:8000
     protocol: http
     redirect: https
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_80: # sites.conf:94
     bind: 0.0.0.0:80
@@ -19,8 +18,6 @@ listeners:
       - {redirect: https}
     request_headers:
       Host: 10.0.0.8
-    handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8085: # sites.conf:98
     bind: 0.0.0.0:8085
@@ -30,9 +27,7 @@ listeners:
       - {protocol: http, upstream: emqx_8085}
     request_headers:
       Host: emqx
-    handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   https: # sites.conf:28
     bind: '[::]:443'
@@ -64,9 +59,7 @@ listeners:
       cipher_suites: [default, legacy] # sites.conf:27
       client_auth: request
       client_ca_file: DIR/certs/ca.pem
-    handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     websocket: {health_path: /health}
 
   https_8443: # sites.conf:64
@@ -81,9 +74,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       cipher_suites: [default, legacy] # sites.conf:63
-    handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   ws: # sites.conf:85
     bind: 0.0.0.0:8084
@@ -93,9 +84,7 @@ listeners:
       - {host: b.example.com, refuse: true}
       - {path: /mqtt*, upstream: emqx, request_headers: {Host: emqx}}
       - {refuse: true}
-    handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx: # sites.conf:6

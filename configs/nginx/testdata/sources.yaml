@@ -8,14 +8,10 @@ listeners:
   mqtt: # sources.conf:8
     bind: 0.0.0.0:1883
     upstream: mqtt_1883
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_8883: # sources.conf:9
     bind: 0.0.0.0:8883
     upstream: mqtt_1883_8883
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt_1883: # sources.conf:8

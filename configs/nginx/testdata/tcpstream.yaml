@@ -18,8 +18,7 @@ listeners:
       min_version: "1.0"
       max_version: "1.2"
       cipher_suites: [default, legacy] # tcpstream.conf:48
-    handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
+    idle_timeout: 350s # for clients without keepalive
 
 upstreams:
   mqtt_broker: # tcpstream.conf:3

@@ -8,8 +8,6 @@ listeners:
   mqtt: # tls.conf:45
     bind: 0.0.0.0:1883
     upstream: mqtt
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts: # tls.conf:9
     bind: 0.0.0.0:8883
@@ -24,8 +22,6 @@ listeners:
       client_crl_file: DIR/certs/crl.pem
       alpn: [mqtt]
     handshake_timeout: 20s
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts_8884: # tls.conf:24
     bind: 0.0.0.0:8884
@@ -37,9 +33,6 @@ listeners:
       curves: [x25519, secp256r1]
       client_auth: request
       client_ca_file: DIR/certs/ca.pem
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtts_8885: # tls.conf:35
     bind: 0.0.0.0:8885
@@ -50,9 +43,6 @@ listeners:
       min_version: "1.0"
       max_version: "1.2"
       cipher_suites: [default, legacy] # tls.conf:34
-    handshake_timeout: 60s # nginx's default
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   mqtt: # tls.conf:5

@@ -8,32 +8,22 @@ listeners:
   mqtt: # upstream-tls.conf:6
     bind: 0.0.0.0:1883
     upstream: secure
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # upstream-tls.conf:8
     bind: 0.0.0.0:1884
     upstream: secure_1884
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1885: # upstream-tls.conf:10
     bind: 0.0.0.0:1885
     upstream: emqx1
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1886: # upstream-tls.conf:11
     bind: 0.0.0.0:1886
     upstream: secure_1886
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1887: # upstream-tls.conf:7
     bind: 0.0.0.0:1887
     upstream: secure
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx1: # upstream-tls.conf:10

@@ -8,70 +8,49 @@ listeners:
   mqtt: # upstreams.conf:45
     bind: 0.0.0.0:1883
     upstream: mqtt_a
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1884: # upstreams.conf:46
     bind: 0.0.0.0:1884
     upstream: mqtt_b
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1885: # upstreams.conf:47
     bind: 0.0.0.0:1885
     upstream: mqtt_c
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1886: # upstreams.conf:48
     bind: 0.0.0.0:1886
     upstream: mqtt_d
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1887: # upstreams.conf:49
     bind: 0.0.0.0:1887
     upstream: mqtt_e
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   mqtt_1888: # upstreams.conf:50
     bind: 0.0.0.0:1888
     upstream: mqtt_f
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1889: # upstreams.conf:52
     bind: 0.0.0.0:1889
     upstream: mqtt_a_1889
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1890: # upstreams.conf:53
     bind: 0.0.0.0:1890
     upstream: mqtt_a
     idle_timeout: 300s # for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1892: # upstreams.conf:56
     bind: 0.0.0.0:1892
     upstream: mqtt_1883
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1893: # upstreams.conf:57
     bind: 0.0.0.0:1893
     upstream: mqtt_1883
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt_1894: # upstreams.conf:58
     bind: 0.0.0.0:1894
     upstream: emqx
-    idle_timeout: 600s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx: # upstreams.conf:58

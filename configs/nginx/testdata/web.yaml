@@ -9,13 +9,11 @@ listeners:
     bind: 0.0.0.0:80
     protocol: http
     redirect: https
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8080: # web.conf:33
     bind: 0.0.0.0:8080
     protocol: http
     redirect: https
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8086: # web.conf:36
     bind: 0.0.0.0:8086
@@ -25,8 +23,6 @@ listeners:
       - {refuse: true}
     request_headers:
       Host: dashboard
-    handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8088: # web.conf:39
     bind: 0.0.0.0:8088
@@ -34,9 +30,7 @@ listeners:
     upstream: dashboard_8086
     request_headers:
       Host: dashboard
-    handshake_timeout: 60s # nginx's default
     allow: [10.0.0.0/8]
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   http_8089: # web.conf:38
     bind: 0.0.0.0:8089
@@ -44,8 +38,6 @@ listeners:
     routes:
       - {exact_path: /, upstream: dashboard_8086, request_headers: {Host: dashboard}}
       - {upstream: emqx_ws_8089, request_headers: {Host: emqx_ws}}
-    handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   https: # web.conf:15
     bind: 0.0.0.0:443
@@ -61,9 +53,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       cipher_suites: [default, legacy] # web.conf:14
-    handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   dashboard: # web.conf:6

@@ -13,8 +13,6 @@ listeners:
       - {refuse: true}
     request_headers:
       Host: 10.0.0.9:3000
-    handshake_timeout: 60s # nginx's default
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.1/32]}
 
   ws: # websocket.conf:13
@@ -27,7 +25,6 @@ listeners:
       Host: emqx_ws
     idle_timeout: 3600s # for clients without keepalive
     deny: [198.51.100.0/24]
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
     websocket: {trust_forwarded: [10.0.0.0/8, 127.0.0.1/32], health_path: /health}
 
@@ -40,7 +37,6 @@ listeners:
     request_headers:
       Host: emqx_ws
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   ws_8086: # websocket.conf:50
@@ -55,7 +51,6 @@ listeners:
       trust: [10.0.0.0/8, 127.0.0.1/32]
       timeout: 30s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
     mqtt: {retry: false} # a client that its broker refuses does not get another one
 
   wss: # websocket.conf:29
@@ -70,9 +65,7 @@ listeners:
       certificates:
         - {cert_file: DIR/certs/cert.pem, key_file: DIR/certs/key.pem}
       cipher_suites: [default, legacy] # websocket.conf:28
-    handshake_timeout: 60s # nginx's default
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx: # websocket.conf:38

@@ -9,13 +9,10 @@ listeners:
     bind: 0.0.0.0:9000
     protocol: grpc
     upstream: hooks
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   mqtt: # streams/20-mqtt.conf:2
     bind: 0.0.0.0:1883
     upstream: emqx
-    idle_timeout: 600s # for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
   ws: # http/ws.conf:2
     bind: 0.0.0.0:8080
@@ -26,7 +23,6 @@ listeners:
     request_headers:
       Host: 10.0.0.1:8083
     idle_timeout: 60s # nginx's default, for clients without keepalive
-    tcp: {user_timeout: 0s} # as in nginx, the kernel's timeout of about 15 minutes applies
 
 upstreams:
   emqx: # streams/10-upstreams.conf:1
