@@ -174,6 +174,9 @@ func (s *Socket) accept() {
 			l := s.owner.Load()
 			l.accepted.Add(1)
 			l.serving.Add(1)
+			if l.settings.Load().TLS != nil {
+				conn.ExpectHandshake()
+			}
 			l.relay.Go(conn, newSetup(l, conn).run)
 			continue
 		}

@@ -65,7 +65,8 @@ func (a *Acceptor) acceptInLoop() (*Conn, error) {
 			if closed {
 				a.late++
 			}
-			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, bound: s.bound, loop: a.relay.chooseForCoroutine(a.storm)}, admission: admission}, nil
+			l := a.relay.chooseForCoroutine(a.storm)
+			return &Conn{socket: socket{fd: fd, slot: -1, peer: from, bound: s.bound, acceptor: a, loop: l}, admission: admission}, nil
 		case err == unix.EINTR, closed && err == unix.ECONNABORTED:
 		case closed: // the queue is empty, or there are no descriptors
 			return nil, net.ErrClosed

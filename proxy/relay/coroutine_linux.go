@@ -22,6 +22,7 @@ type coroutine struct {
 
 	conn *Conn // the connection that it sets up
 	run  func()
+	turn *handshakeQueue // whose turn it has until it yields; nil for none
 
 	onWheel    timer[*coroutine]
 	due        int64 // tick at which the current wait times out; 0 for never
@@ -48,6 +49,7 @@ const (
 // abort ends the waits of c's coroutine.
 func (l *loop) abort(c *Conn) {
 	c.socket.aborted = true
+	c.socket.stopWaiting()
 	if co := c.socket.coroutine; co != nil {
 		co.aborted = true
 		co.ready()
@@ -132,6 +134,7 @@ func (co *coroutine) ready() {
 
 // runCoroutines resumes coroutines until their share of the turn is used up.
 func (l *loop) runCoroutines() {
+	l.handshakes.giveTurns(l.awake)
 	if len(l.runnable) == 0 {
 		return
 	}
@@ -146,6 +149,8 @@ func (l *loop) runCoroutines() {
 		}
 		co.queued = false
 		co.next()
+		co.endTurn()
+		l.handshakes.giveTurns(l.awake)
 	}
 	l.settingUp += took
 	for len(l.idle) > maxIdleCoroutines {

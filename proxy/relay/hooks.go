@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// hooks extend a handshake of crypto/tls: they end it if the client has left, collect its keys, and call a function before a full
-// handshake.
+// hooks extend a handshake of crypto/tls: they make it wait for its turn, end it if the client has left, collect its keys, and call a
+// function before a full handshake.
 type hooks struct {
 	conn    *Conn
 	secrets *secrets     // nil = not wanted
@@ -24,9 +24,8 @@ type hooks struct {
 func (h *hooks) on(config *tls.Config) *tls.Config {
 	own := h.in(config)
 	own.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		// An overloaded edge finds the hellos of clients that have given up. Answering those would make the next ones too late as well.
-		if h.conn.PeerClosed() {
-			return nil, io.EOF
+		if err := h.awaitTurn(hello); err != nil {
+			return nil, err
 		}
 		inForce, chosen := own, (*tls.Config)(nil)
 		if choose := config.GetConfigForClient; choose != nil {
@@ -49,6 +48,21 @@ func (h *hooks) on(config *tls.Config) *tls.Config {
 		return h.in(chosen), nil
 	}
 	return own
+}
+
+// awaitTurn returns nil when the cryptography for hello may begin, and io.EOF if the client has left. Only loops have a queue for that.
+func (h *hooks) awaitTurn(hello *tls.ClientHelloInfo) error {
+	if inLoop := h.conn.tcp == nil; inLoop {
+		offersHTTP2 := slices.Contains(hello.SupportedProtos, "h2")
+		if err := h.conn.socket.awaitTurn(offersHTTP2); err != nil {
+			return err
+		}
+	}
+	// An overloaded edge finds the hellos of clients that have given up. Answering those would make the next ones too late as well.
+	if h.conn.PeerClosed() {
+		return io.EOF
+	}
+	return nil
 }
 
 // in returns a copy of config with all hooks except GetConfigForClient.

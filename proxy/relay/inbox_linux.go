@@ -92,7 +92,7 @@ func (l *loop) readInbox() (end bool) {
 			m.group.touched = true
 			m.run()
 		case m.run != nil:
-			l.start(m.conn, m.run)
+			l.startInTurn(m.conn, m.run)
 		case m.abort:
 			l.abort(m.conn)
 		case m.helperDone:

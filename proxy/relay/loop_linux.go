@@ -27,10 +27,11 @@ type loop struct {
 	free  []int32     // slots
 	again []*loopPair // have more to read than fits in one turn
 
-	idle      []*coroutine // have no connection
-	runnable  []*coroutine // to be resumed
-	deadlines wheel[*coroutine]
-	sockets   map[slotSide]*socket // used by coroutines
+	idle       []*coroutine // have no connection
+	runnable   []*coroutine // to be resumed
+	handshakes handshakeQueues
+	deadlines  wheel[*coroutine]
+	sockets    map[slotSide]*socket // used by coroutines
 
 	streams  streamSet
 	backlogs budget.Meter // of pairs and streams

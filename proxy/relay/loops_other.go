@@ -68,6 +68,8 @@ type socket struct {
 	fd              int
 	peer            netip.AddrPort
 	readBy, writeBy int64
+
+	expectsHandshake bool
 }
 
 func (*socket) read([]byte) (int, error)                        { return 0, errors.ErrUnsupported }
@@ -77,6 +79,7 @@ func (*socket) dial(netip.AddrPort, DialOptions) (*Conn, error) { return nil, er
 func (*socket) discard() error                                  { return errors.ErrUnsupported }
 func (*socket) reset() error                                    { return errors.ErrUnsupported }
 func (*socket) park() error                                     { return errors.ErrUnsupported }
+func (*socket) awaitTurn(bool) error                            { return errors.ErrUnsupported }
 func (*socket) close() error                                    { return errors.ErrUnsupported }
 func (*socket) closeWrite() error                               { return errors.ErrUnsupported }
 func (*socket) deadline(time.Time) int64                        { return 0 }

@@ -44,7 +44,11 @@ func (l *loop) register(s *socket, watchWrites bool) error {
 
 // reserveSlot gives s its slot and side. A dialled socket shares the slot of its client if it can.
 func (l *loop) reserveSlot(s *socket) {
-	switch accepted := &s.coroutine.conn.socket; {
+	accepted := s // It has no coroutine while it waits for the turn of its handshake.
+	if s.coroutine != nil {
+		accepted = &s.coroutine.conn.socket
+	}
+	switch {
 	case s == accepted:
 		s.slot, s.side = l.takeSlot(), client
 	case accepted.slot >= 0 && l.sockets[slotSide{accepted.slot, upstream}] == nil:

@@ -26,12 +26,17 @@ type socket struct {
 	drained     bool       // a read would find nothing, unless an event is on its way
 	readFully   bool       // there may be more after a short read
 	failed      bool       // the kernel reported an error
+	ended       bool       // the kernel reported that the peer has closed or reset the connection
 	aborted     bool       // Conn.Abort was called
 	batch       int        // connections accepted without a pause
 
 	readBy, writeBy int64 // ticks; 0 means never
 	peer            netip.AddrPort
 	bound           *netip.AddrPort // the local address, if the listening socket determines it; otherwise nil
+
+	acceptor         *Acceptor         // nil if it was dialled
+	waiting          *waitingHandshake // nil unless it is in a queue of handshakes
+	expectsHandshake bool              // see [Conn.ExpectHandshake]
 }
 
 const (
@@ -65,14 +70,17 @@ func (s *socket) wait(want uint32, by int64) error {
 }
 
 // park yields until the coroutine is resumed, also by an event of the socket.
-func (s *socket) park() error {
+func (s *socket) park() error { return s.parkUntil(0) }
+
+// parkUntil is like park, but ends at tick by at the latest (0 for never).
+func (s *socket) parkUntil(by int64) error {
 	if s.fd >= 0 && s.slot < 0 {
 		if err := s.loop.register(s, false); err != nil {
 			return err
 		}
 	}
 	s.awaits = toRead | toWrite
-	err := s.coroutine.wait(0)
+	err := s.coroutine.wait(by)
 	s.awaits = 0
 	return err
 }
@@ -82,6 +90,8 @@ func (s *socket) handle(events uint32) {
 	s.failed = s.failed || events&(unix.EPOLLHUP|unix.EPOLLERR) != 0
 	s.readFully = s.readFully || events&(unix.EPOLLPRI|endEvents) != 0
 	if events&endEvents != 0 {
+		s.ended = true
+		s.stopWaiting()
 		events |= toRead | toWrite
 	}
 	s.drained = s.drained && events&(toRead|unix.EPOLLPRI) == 0

@@ -23,6 +23,10 @@ type TLS struct {
 // for less. 0 means a size that suits most devices.
 func (c *Conn) LimitRecords(payload int) { c.maxPayload = uint16(payload) }
 
+// ExpectHandshake says that the setup of c, which comes from [Acceptor.Accept], will call [Relay.Handshake]. A loop then lets c wait for the
+// turn of its handshake before the setup begins, which costs less than within it. It must be called before [Relay.Go].
+func (c *Conn) ExpectHandshake() { c.socket.expectsHandshake = true }
+
 // Handshake performs the server's part of a TLS handshake over c, within the deadline of c. The returned connection
 // replaces c: a [*TLS] if the relay has loops and package record supports the cipher suite, else a [*StdTLS]. Its records
 // are as small as the client needs them. After an error, the state has the server name that the client asked for, and its

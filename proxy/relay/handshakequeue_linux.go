@@ -1,0 +1,168 @@
+package relay
+
+import (
+	"container/list"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/mqedge/mqedge/proxy/budget"
+)
+
+// In which order a loop begins TLS handshakes.
+//
+// The first cryptography of a handshake needs a turn. A queue gives out one turn at a time, which lasts until the coroutine yields. So the
+// setups in progress and the acceptors, which need no turn, never wait behind a whole storm.
+//
+// A young queue is served in order. In an old queue the oldest client is probably about to give up, and the work for it would be lost,
+// so the newest comes first. The older ones follow as soon as clients arrive more slowly than the loop serves them.
+//
+// Most connections wait before their setup begins, because the stacks of thousands of coroutines would slow the garbage collector down.
+// A connection whose ClientHello has not arrived by its turn joins the queue again when it has.
+
+// maxYoungWait is how long the oldest client of a young queue has waited at most. It is far less than any device waits for its CONNACK.
+const maxYoungWait = 250 * time.Millisecond
+
+// handshakeSource says which clients share a queue. Queues alternate, so a storm of devices does not starve the hook connections that
+// their logins need.
+type handshakeSource struct {
+	acceptor *Acceptor
+	http2    bool // The ClientHello offers HTTP/2, which tells gRPC from devices where both use one listener.
+}
+
+// handshakeQueue has the handshakes of one source that have not begun.
+type handshakeQueue struct {
+	source    handshakeSource
+	waiting   list.List // of *waitingHandshake, the oldest first
+	turnTaken bool      // A coroutine has the turn, and has not run yet.
+}
+
+// waitingHandshake is a connection in a queue.
+type waitingHandshake struct {
+	conn  *Conn
+	setup func() // nil if the setup has begun
+	since time.Time
+	queue *handshakeQueue
+	place *list.Element
+}
+
+// handshakeQueues are the queues of a loop. A queue exists only while it is in use.
+type handshakeQueues []*handshakeQueue
+
+// of returns the queue of a source.
+func (all *handshakeQueues) of(source handshakeSource) *handshakeQueue {
+	for _, q := range *all {
+		if q.source == source {
+			return q
+		}
+	}
+	q := &handshakeQueue{source: source}
+	*all = append(*all, q)
+	return q
+}
+
+// giveTurns gives out the turn of each queue, unless it is taken.
+func (all *handshakeQueues) giveTurns(now time.Time) {
+	*all = slices.DeleteFunc(*all, (*handshakeQueue).isUnused)
+	for _, q := range *all {
+		if !q.turnTaken {
+			co := q.choose(now).resume()
+			co.turn, q.turnTaken = q, true
+		}
+	}
+}
+
+func (q *handshakeQueue) isUnused() bool { return q.waiting.Len() == 0 && !q.turnTaken }
+
+// add makes c the newest connection of the queue.
+func (q *handshakeQueue) add(c *Conn, setup func()) {
+	w := &waitingHandshake{conn: c, setup: setup, since: c.socket.loop.awake, queue: q}
+	w.place = q.waiting.PushBack(w)
+	c.socket.waiting = w
+}
+
+// choose returns the handshake that begins next. The queue must not be empty.
+func (q *handshakeQueue) choose(now time.Time) *waitingHandshake {
+	oldest := q.waiting.Front().Value.(*waitingHandshake)
+	newest := q.waiting.Back().Value.(*waitingHandshake)
+	if isYoung := now.Sub(oldest.since) <= maxYoungWait; isYoung {
+		return oldest
+	}
+	return newest
+}
+
+// remove takes the connection out of its queue. w may be nil.
+func (w *waitingHandshake) remove() {
+	if w != nil {
+		w.queue.waiting.Remove(w.place)
+		w.conn.socket.waiting = nil
+	}
+}
+
+// resume takes the connection out of its queue, and makes its coroutine runnable.
+func (w *waitingHandshake) resume() *coroutine {
+	w.remove()
+	s := &w.conn.socket
+	if w.setup != nil {
+		s.loop.start(w.conn, w.setup)
+	}
+	s.coroutine.ready()
+	return s.coroutine
+}
+
+// endTurn is called when the coroutine has yielded.
+func (co *coroutine) endTurn() {
+	if co.turn != nil {
+		co.turn.turnTaken = false
+		co.turn = nil
+	}
+}
+
+// startInTurn is like start, but a connection that is expected to begin a handshake first waits for its turn.
+func (l *loop) startInTurn(c *Conn, setup func()) {
+	s := &c.socket
+	waits := s.waitsBeforeSetup()
+	s.expectsHandshake = false // A connection that returns from the netpoller gets another setup, without a handshake.
+	if !waits {
+		l.start(c, setup)
+		return
+	}
+	if err := l.register(s, false); err != nil { // The setup gets the same error, and reports it.
+		l.start(c, setup)
+		return
+	}
+	l.handshakes.of(handshakeSource{acceptor: s.acceptor}).add(c, setup)
+}
+
+// waitsBeforeSetup reports whether the queue of s is known before anything is read. It is not where hooks share a listener with devices.
+func (s *socket) waitsBeforeSetup() bool {
+	if !s.expectsHandshake || s.aborted {
+		return false
+	}
+	return budget.Clients(s.acceptor.clients.Load()) != budget.SomeHooks
+}
+
+// stopWaiting lets the setup of a connection that has ended run without a turn, so that its share of the budget is free for the next one.
+func (s *socket) stopWaiting() {
+	if s.waiting != nil {
+		s.waiting.resume()
+	}
+}
+
+// awaitTurn yields until the coroutine of s has a turn, within the read deadline. It returns io.EOF as soon as the client has left.
+func (s *socket) awaitTurn(http2 bool) error {
+	co := s.coroutine
+	defer func() { s.waiting.remove() }()
+	for co.turn == nil {
+		if s.ended {
+			return io.EOF
+		}
+		if s.waiting == nil {
+			s.loop.handshakes.of(handshakeSource{s.acceptor, http2}).add(co.conn, nil)
+		}
+		if err := s.parkUntil(s.readBy); err != nil {
+			return err
+		}
+	}
+	return nil
+}
