@@ -92,6 +92,7 @@ func limitScenarios() []scenario {
 		{name: "storm-ecdsa", title: "time until 99 % of 8,000 clients are connected, ECDSA P-256", unit: "s", key: ecdsaKey, measure: storm(full)},
 		{name: "storm-rsa", title: "time until 99 % of 8,000 clients are connected, RSA-2048", unit: "s", key: rsaKey, measure: storm(full)},
 		{name: "storm-resumed", title: "time until 99 % of 8,000 clients are connected, with tickets", unit: "s", key: ecdsaKey, measure: storm(resumed)},
+		{name: "storm-impatient-rsa", title: "share of the full connect rate with clients that give up, RSA-2048 (more is better)", unit: "%", key: rsaKey, more: true, measure: impatientStorm},
 		{name: "storm-latency", title: "round trip of connected clients during a storm, p99", unit: "ms", key: ecdsaKey, measure: stormLatency},
 		{name: "capacity-tls", title: "TLS messages with a p99 under 10 ms (more is better)", unit: "k/s", key: ecdsaKey, more: true, measure: capacity},
 	}

@@ -21,6 +21,7 @@ type Request struct {
 	Calls   *CallOptions   `json:"calls,omitempty"`
 	Ping    bool           `json:"ping,omitempty"`
 	Again   bool           `json:"again,omitempty"`
+	Close   bool           `json:"close,omitempty"` // closes the connected clients
 
 	Broadcast int           `json:"broadcast,omitempty"` // size of the payload
 	HTTP      time.Duration `json:"http,omitempty"`      // for how long requests are sent
@@ -122,6 +123,10 @@ func (s *state) answer(ctx context.Context, r Request) (Reply, error) {
 	case r.HTTP > 0:
 		result := s.clients.Request(r.HTTP)
 		return Reply{HTTP: &result}, nil
+	case r.Close:
+		s.clients.Close()
+		s.clients = new(Clients)
+		return Reply{}, nil
 	case r.Ping:
 		outcome := s.clients.Ping()
 		return Reply{Outcome: &outcome}, nil

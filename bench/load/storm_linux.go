@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"sync"
 	"time"
@@ -11,12 +12,14 @@ import (
 	"github.com/mqedge/mqedge/bench/device"
 )
 
-// StormOptions describe TLS clients that all connect at once, and stay connected.
+// StormOptions describe TLS clients that all connect at once or within a short time, and stay connected.
 type StormOptions struct {
 	Options
 	Resume  bool          `json:"resume"`  // All clients have a session ticket.
 	Timeout time.Duration `json:"timeout"` // The maximum duration of an attempt, from the dial to CONNACK.
 	Pause   time.Duration `json:"pause"`   // The time between two attempts.
+	Jitter  time.Duration `json:"jitter"`  // Each pause is longer by a random time up to this.
+	Spread  time.Duration `json:"spread"`  // The first attempts are spread evenly over this time.
 	GiveUp  time.Duration `json:"give_up"` // No attempt begins after this time.
 }
 
@@ -24,7 +27,8 @@ type StormOptions struct {
 type StormResult struct {
 	Outcome
 	Resumed int           `json:"resumed"`
-	P99     time.Duration `json:"p99"` // until 99 % of the clients were connected; 0 if fewer were
+	P99     time.Duration `json:"p99"`  // until 99 % of the clients were connected; 0 if fewer were
+	Took    time.Duration `json:"took"` // until every client was connected or had given up
 }
 
 // Storm returns when every client is connected or has given up. Its clients are those of package device.
@@ -49,11 +53,12 @@ func Storm(ctx context.Context, opts StormOptions) (*Clients, StormResult, error
 	)
 	began := time.Now()
 	each(opts.Conns, opts.Conns, func(_, i int) {
+		time.Sleep(opts.Spread * time.Duration(i) / time.Duration(opts.Conns))
 		for ctx.Err() == nil && time.Since(began) < opts.GiveUp {
 			c, err := opts.attempt(ctx, hello, fmt.Sprintf("storm-%05d", i))
 			if err != nil {
 				failed.add(err)
-				time.Sleep(opts.Pause)
+				time.Sleep(opts.Pause + rand.N(opts.Jitter+1))
 				continue
 			}
 			mu.Lock()
@@ -65,6 +70,7 @@ func Storm(ctx context.Context, opts StormOptions) (*Clients, StormResult, error
 			return
 		}
 	})
+	result.Took = time.Since(began)
 	result.Outcome = Outcome{OK: len(all.conns), Failed: failed.byError()}
 	if needed := (opts.Conns*99 + 99) / 100; len(times) >= needed {
 		result.P99 = times[needed-1]

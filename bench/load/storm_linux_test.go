@@ -60,13 +60,25 @@ func TestTheClientsOfAStormTryAgain(t *testing.T) {
 	}
 }
 
+func TestAStormLastsUntilItsLastClientIsConnected(t *testing.T) {
+	addr, _ := terminate(t, listen(t).Addrs()[0])
+	opts := stormAt(addr, 2)
+	opts.Spread = 40 * time.Millisecond
+	clients, r, err := load.Storm(t.Context(), opts)
+	must.Succeed(t, err)
+	defer clients.Close()
+	if r.OK != 2 || r.Took < opts.Spread/2 {
+		t.Errorf("%+v, want 2 clients, the second after %v", r, opts.Spread/2)
+	}
+}
+
 func TestAStormThatDoesNotEndHasNoTime(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0") // Nobody accepts, so the handshakes time out.
 	must.Succeed(t, err)
 	defer l.Close()
 	opts := stormAt(l.Addr().String(), 3)
 	opts.Timeout, opts.GiveUp = 10*time.Millisecond, 50*time.Millisecond
-	if _, r, err := load.Storm(t.Context(), opts); err != nil || r.OK != 0 || r.P99 != 0 {
+	if _, r, err := load.Storm(t.Context(), opts); err != nil || r.OK != 0 || r.P99 != 0 || r.Took < opts.GiveUp {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
