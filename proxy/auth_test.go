@@ -91,12 +91,15 @@ func TestAClientThatIsSilentInAnAuthExchangeIsRefused(t *testing.T) {
 	t.Parallel()
 	e := newEndpoint(t, answers(authPacket))
 	s := settings(MQTT)
-	s.Route.ConnackTimeout = brief
+	s.Route.ConnackTimeout, s.ConnectTimeout = brief, 3*time.Second
 	r := newRig(t, s, e.addr)
-	client := r.dial(t)
+	client, began := r.dial(t), time.Now()
 	send(t, client, connects("device")["5"])
 	receiveText(t, client, string(authPacket))
 	receiveEnd(t, client)
+	if took := time.Since(began); took < s.ConnectTimeout {
+		t.Errorf("refused after %v, sooner than a client that is silent before CONNECT", took)
+	}
 	r.wantRefused(t, "client_gone", 400)
 }
 

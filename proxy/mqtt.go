@@ -62,7 +62,8 @@ func (h *mqttHandler) serve(s *setup) error {
 	l := &s.login
 	l.Connect, l.Level, l.Client = h.first, s.client.connect.level, &h.waiting
 	l.Buffer, l.MaxResponse = h.connackBuffer[:], s.settings.MaxConnectSize
-	h.waiting.timeout, h.waiting.maxAuth = l.Timeout, l.MaxResponse
+	h.waiting.timeout = max(l.Timeout, s.settings.ConnectTimeout) // The client's network is as slow for AUTH as it was for CONNECT.
+	h.waiting.maxAuth = l.MaxResponse
 	response, err := s.reach()
 	if err != nil {
 		return err
