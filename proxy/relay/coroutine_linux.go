@@ -49,7 +49,9 @@ const (
 // abort ends the waits of c's coroutine.
 func (l *loop) abort(c *Conn) {
 	c.socket.aborted = true
-	c.socket.stopWaiting()
+	if w := c.socket.waiting; w != nil {
+		w.resume()
+	}
 	if co := c.socket.coroutine; co != nil {
 		co.aborted = true
 		co.ready()

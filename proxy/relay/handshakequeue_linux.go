@@ -18,7 +18,8 @@ import (
 // so the newest comes first. The older ones follow as soon as clients arrive more slowly than the loop serves them.
 //
 // Most connections wait before their setup begins, because the stacks of thousands of coroutines would slow the garbage collector down.
-// A connection whose ClientHello has not arrived by its turn joins the queue again when it has.
+// For the same reason, one that has sent nothing gets a turn only when nobody else needs it. A connection whose ClientHello is not
+// complete by its turn joins the queue again when it is.
 
 // maxYoungWait is how long the oldest client of a young queue has waited at most. It is far less than any device waits for its CONNACK.
 const maxYoungWait = 250 * time.Millisecond
@@ -33,17 +34,22 @@ type handshakeSource struct {
 // handshakeQueue has the handshakes of one source that have not begun.
 type handshakeQueue struct {
 	source    handshakeSource
-	waiting   list.List // of *waitingHandshake, the oldest first
-	turnTaken bool      // A coroutine has the turn, and has not run yet.
+	turnTaken bool // A coroutine has the turn, and has not run yet.
+
+	// These are lists of *waitingHandshake, the oldest first.
+	ready  list.List // They have sent something.
+	silent list.List // They have not, and their setup has not begun.
 }
 
 // waitingHandshake is a connection in a queue.
 type waitingHandshake struct {
 	conn  *Conn
 	setup func() // nil if the setup has begun
-	since time.Time
 	queue *handshakeQueue
+
+	list  *list.List // of the queue
 	place *list.Element
+	since time.Time // when it joined that list
 }
 
 // handshakeQueues are the queues of a loop. A queue exists only while it is in use.
@@ -72,30 +78,50 @@ func (all *handshakeQueues) giveTurns(now time.Time) {
 	}
 }
 
-func (q *handshakeQueue) isUnused() bool { return q.waiting.Len() == 0 && !q.turnTaken }
-
-// add makes c the newest connection of the queue.
-func (q *handshakeQueue) add(c *Conn, setup func()) {
-	w := &waitingHandshake{conn: c, setup: setup, since: c.socket.loop.awake, queue: q}
-	w.place = q.waiting.PushBack(w)
-	c.socket.waiting = w
+func (q *handshakeQueue) isUnused() bool {
+	return q.ready.Len() == 0 && q.silent.Len() == 0 && !q.turnTaken
 }
 
-// choose returns the handshake that begins next. The queue must not be empty.
+// choose returns the connection that gets the next turn. The queue must not be empty.
 func (q *handshakeQueue) choose(now time.Time) *waitingHandshake {
-	oldest := q.waiting.Front().Value.(*waitingHandshake)
-	newest := q.waiting.Back().Value.(*waitingHandshake)
+	if q.ready.Len() == 0 {
+		return q.silent.Front().Value.(*waitingHandshake)
+	}
+	oldest := q.ready.Front().Value.(*waitingHandshake)
+	newest := q.ready.Back().Value.(*waitingHandshake)
 	if isYoung := now.Sub(oldest.since) <= maxYoungWait; isYoung {
 		return oldest
 	}
 	return newest
 }
 
+// join makes the connection the newest in one list of its queue.
+func (w *waitingHandshake) join(to *list.List) {
+	s := &w.conn.socket
+	w.list, w.since = to, s.loop.awake
+	w.place = to.PushBack(w)
+	s.waiting = w
+}
+
 // remove takes the connection out of its queue. w may be nil.
 func (w *waitingHandshake) remove() {
 	if w != nil {
-		w.queue.waiting.Remove(w.place)
+		w.list.Remove(w.place)
 		w.conn.socket.waiting = nil
+	}
+}
+
+// handle reacts to events of the socket. The setup of a client that has left runs without a turn, so that its share of the budget is free
+// for the next one.
+func (w *waitingHandshake) handle(events uint32) {
+	hasLeft := events&endEvents != 0
+	sentFirstBytes := events&toRead != 0 && w.list == &w.queue.silent
+	switch {
+	case hasLeft:
+		w.resume()
+	case sentFirstBytes:
+		w.remove()
+		w.join(&w.queue.ready)
 	}
 }
 
@@ -131,7 +157,9 @@ func (l *loop) startInTurn(c *Conn, setup func()) {
 		l.start(c, setup)
 		return
 	}
-	l.handshakes.of(handshakeSource{acceptor: s.acceptor}).add(c, setup)
+	q := l.handshakes.of(handshakeSource{acceptor: s.acceptor})
+	w := &waitingHandshake{conn: c, setup: setup, queue: q}
+	w.join(&q.silent) // The next events report what has arrived already.
 }
 
 // waitsBeforeSetup reports whether the queue of s is known before anything is read. It is not where hooks share a listener with devices.
@@ -140,13 +168,6 @@ func (s *socket) waitsBeforeSetup() bool {
 		return false
 	}
 	return budget.Clients(s.acceptor.clients.Load()) != budget.SomeHooks
-}
-
-// stopWaiting lets the setup of a connection that has ended run without a turn, so that its share of the budget is free for the next one.
-func (s *socket) stopWaiting() {
-	if s.waiting != nil {
-		s.waiting.resume()
-	}
 }
 
 // awaitTurn yields until the coroutine of s has a turn, within the read deadline. It returns io.EOF as soon as the client has left.
@@ -158,7 +179,9 @@ func (s *socket) awaitTurn(http2 bool) error {
 			return io.EOF
 		}
 		if s.waiting == nil {
-			s.loop.handshakes.of(handshakeSource{s.acceptor, http2}).add(co.conn, nil)
+			q := s.loop.handshakes.of(handshakeSource{s.acceptor, http2})
+			w := &waitingHandshake{conn: co.conn, queue: q}
+			w.join(&q.ready)
 		}
 		if err := s.parkUntil(s.readBy); err != nil {
 			return err

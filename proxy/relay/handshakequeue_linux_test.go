@@ -124,6 +124,7 @@ func (g *stormRig) runUntil(done func() bool) {
 		if time.Since(began) > patience {
 			g.t.Fatalf("the loop makes no progress after %v", g.events)
 		}
+		g.loop.readInbox() // The first turn then has the events of all new clients.
 		n := g.loop.wait(events, 0, false)
 		g.loop.turn(events[:n])
 	}
@@ -253,6 +254,7 @@ func TestAClientHelloThatMissesItsTurnWaitsForAnother(t *testing.T) {
 	g := newStormRig(t, true)
 	outer, c := g.accept(g.devices)
 	g.setUp(c, "slow")
+	g.runUntil(func() bool { return c.socket.awaits != 0 }) // The setup of a silent client begins if nobody else waits.
 	g.connectDevices("a b c d e")
 	g.during["a"] = func() {
 		sendHello(outer, "slow")
@@ -283,15 +285,18 @@ func TestHookConnectionsDoNotWaitBehindTheDevicesOfTheirOwnListener(t *testing.T
 func TestWaitingHandshakesHaveNoCoroutines(t *testing.T) {
 	t.Parallel()
 	g := newStormRig(t, true)
-	g.connectDevices("a b c d e f")
-	g.during["a"] = func() {
-		for _, s := range g.loop.sockets {
-			if s.waiting != nil && s.coroutine != nil {
-				t.Error("a connection waits with a coroutine")
-			}
+	outer, silent := g.accept(g.devices)
+	g.setUp(silent, "slow")
+	g.connectDevices("a b c")
+	_, ready := g.connect(g.devices, "d")
+	g.during["b"] = func() {
+		if silent.socket.coroutine != nil || ready.socket.coroutine != nil {
+			t.Error("a connection waits with a coroutine")
 		}
+		sendHello(outer, "slow")
+		g.awaitEvent(silent, unix.POLLIN)
 	}
-	g.expect("a b c f e d")
+	g.expect("a b c slow d")
 }
 
 func TestTheAcceptorDoesNotWaitBehindHandshakes(t *testing.T) {

@@ -87,11 +87,13 @@ func (s *socket) parkUntil(by int64) error {
 
 // handle stores events of s, and resumes the coroutine if it waits for them.
 func (s *socket) handle(events uint32) {
+	if s.waiting != nil {
+		s.waiting.handle(events)
+	}
 	s.failed = s.failed || events&(unix.EPOLLHUP|unix.EPOLLERR) != 0
 	s.readFully = s.readFully || events&(unix.EPOLLPRI|endEvents) != 0
 	if events&endEvents != 0 {
 		s.ended = true
-		s.stopWaiting()
 		events |= toRead | toWrite
 	}
 	s.drained = s.drained && events&(toRead|unix.EPOLLPRI) == 0
