@@ -86,7 +86,7 @@ func (c *conn) serve(pending *pendingPair, add func() (relay.Pair, error)) error
 // refused ends a connection that was never served.
 func (c *conn) refused(rec accesslog.Record) {
 	c.mu.Lock()
-	c.pair = noPair // The pending pair is reused.
+	c.pair = noPair // The pending pair would keep the closed socket in memory.
 	c.mu.Unlock()
 	c.finish(rec)
 }

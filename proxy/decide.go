@@ -31,7 +31,7 @@ func (s *setup) decide(r *access.Request) error {
 		s.client.edit().request = &request{d.Host, d.Path}
 	}
 	s.decision, s.login = d, d.Upstream().login(&s.client)
-	s.login.Caller, s.login.Timeout, s.login.OneEndpoint = &s.pending, d.Upstream().ConnackTimeout, s.settings.OneEndpoint
+	s.login.Caller, s.login.Timeout, s.login.OneEndpoint = s.pending, d.Upstream().ConnackTimeout, s.settings.OneEndpoint
 	if routes := s.settings.Routes; routes != nil {
 		client := s.client.forRoutes()
 		s.byShare = routes.Table.Splits(&client)

@@ -125,7 +125,7 @@ func (c *requests) continueWithMQTT(unread []byte) (web.Successor, error) {
 		return nil, err
 	}
 	previous := c.conn
-	s := newSetup(previous.listener, tcp)
+	s := newSetup(newArrival(previous.listener, tcp))
 	s.stream.conn, s.peer, s.resumed = client, c.peer, true
 	s.client, s.places, previous.places = previous.client, previous.places, 0
 	s.setProtocol(MQTTOverWebSocket)

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"net"
-	"time"
 
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/access"
@@ -21,7 +20,7 @@ type setup struct {
 	conn     *conn
 	settings *Settings
 	stream   clientStream
-	pending  pendingPair
+	pending  *pendingPair
 
 	handler handler // One of the next two, if the protocol has state.
 	mqtt    mqttHandler
@@ -62,21 +61,20 @@ type silent struct{}
 
 func (silent) answer(*setup, *refusal) []byte { return nil }
 
-// newSetup returns the setup of a new connection, which it adds to the table. The caller gives run to the relay. Setups are reused. If they
-// were garbage between long-lived objects, half of that memory would be wasted.
-func newSetup(l *Listener, tcp *relay.Conn) *setup {
+// newSetup returns the setup of a new connection. Setups are reused. If they were garbage between long-lived objects, half of that memory
+// would be wasted.
+func newSetup(a *arrival) *setup {
+	l, tcp := a.conn.listener, a.pending.tcp
 	s, reused := l.setups.Get().(*setup)
 	if !reused {
 		s = new(setup)
 	}
 	s.listener, s.settings, s.peer = l, l.settings.Load(), access.NewPeer(tcp)
-	s.conn = &conn{listener: l, id: l.lastID.Add(1), accepted: time.Since(l.began), pair: &s.pending}
+	s.conn, s.pending = a.conn, &a.pending
 	s.stream.conn, s.stream.tcp, s.stream.counters = tcp, tcp, &l.bytes
 	s.stream.awaited = awaitedClient{list: &l.awaited, conn: s.conn, tcp: tcp}
-	s.pending.relay, s.pending.tcp = l.relay, tcp
 	s.client = newClient(s.peer.Addr())
 	s.setProtocol(s.settings.Protocol)
-	l.conns.add(s.conn)
 	return s
 }
 
@@ -181,7 +179,7 @@ func (s *setup) renewSettings() {
 func (s *setup) serve(add func() (relay.Pair, error)) error {
 	s.releaseHalfOpen()
 	s.publish()
-	err := s.conn.serve(&s.pending, add)
+	err := s.conn.serve(s.pending, add)
 	if err == nil && s.client.connackCode <= 0 && !s.resumed { // An endpoint's refusal is relayed too, and a resumed connection was counted before.
 		s.listener.served.Add(1)
 	}

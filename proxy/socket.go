@@ -177,7 +177,7 @@ func (s *Socket) accept() {
 			if l.settings.Load().TLS != nil {
 				conn.ExpectHandshake()
 			}
-			l.relay.Go(conn, newSetup(l, conn).run)
+			l.relay.Go(conn, newArrival(l, conn).setUp)
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {
