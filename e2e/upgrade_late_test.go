@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"syscall"
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/must"
@@ -16,7 +17,7 @@ func startWithSlowClient(t *testing.T) (*upgradable, net.Conn) {
 	l := startUpgradable(t, fmt.Sprintf(`
 drain: {over: 0s, deadline: 10m}
 listeners:
-  mqtts: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {connect_timeout: 10m}, tls: {certificates: [%s]}}
+  mqtts: {bind: 127.0.0.1:0, upstream: emqx, handshake_timeout: 10m, mqtt: {connect_timeout: 10m}, tls: {certificates: [%s]}}
 upstreams:
   emqx: {endpoints: %s}
 `, pki.server().yaml(), endpoints(node.address())))
@@ -29,7 +30,7 @@ func TestASetupThatOutlastsUpgradesIsHandedOverLater(t *testing.T) {
 	t.Parallel()
 	l, slow := startWithSlowClient(t)
 	l.upgrade()
-	l.awaitLog(`could_not_move="1 still connecting"`)
+	l.awaitLog(`could_not_move="1 still connecting`)
 	second := l.current()
 	l.upgrade()
 
@@ -50,6 +51,25 @@ func TestABlockReachesAClientThatWasStillConnectingDuringAnUpgrade(t *testing.T)
 	}
 
 	_, err := introduce(slow, "slow", 600) // The old process knows nothing of the block.
+	must.Succeed(t, err)
+	awaitClosed(t, slow)
+}
+
+func TestAStopReachesAClientThatWasStillConnectingDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	l, slow := startWithSlowClient(t)
+	dial(t, l.addr("mqtts")) // It stays silent, and must not keep the old process from draining.
+	eventually(t, func() string {
+		if n := l.listener("mqtts").Active; n != 2 {
+			return fmt.Sprintf("%d connections", n)
+		}
+		return ""
+	})
+	l.upgrade()
+	l.kill(syscall.SIGTERM)
+	l.awaitLog("msg=draining", "connections=0")
+
+	_, err := introduce(slow, "slow", 600)
 	must.Succeed(t, err)
 	awaitClosed(t, slow)
 }

@@ -127,12 +127,22 @@ func (s *shutdown) finishSetups() {
 	defer cancel()
 	s.closeSockets(s.all)
 	s.closeIdleCallers(ctx)
-	proxy.Settle(ctx, s.all)
-	if sender := s.outgoing.Load(); sender != nil {
+	sender := s.outgoing.Load()
+	if sender == nil {
+		proxy.Settle(ctx, s.all)
+		return
+	}
+	go func() {
 		select {
-		case <-sender.Settled():
+		case <-sender.Rejected(): // The clients would be served only to be drained.
+			cancel()
 		case <-ctx.Done():
 		}
+	}()
+	proxy.Settle(ctx, s.all)
+	select {
+	case <-sender.Settled():
+	case <-ctx.Done():
 	}
 }
 

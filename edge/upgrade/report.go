@@ -59,7 +59,7 @@ func explain(reason string) string {
 	case "ending":
 		return "already closing"
 	case connecting:
-		return "still connecting"
+		return "still connecting (they follow once they are connected, unless one of the versions is too old for that)"
 	case "calls":
 		return "of EMQX's hooks or other gRPC clients, which reconnect between two calls"
 	case "requests":

@@ -13,6 +13,9 @@ import (
 // Settled is closed when [Sender.Linger] hands no more connections over.
 func (s *Sender) Settled() <-chan struct{} { return s.settled }
 
+// Rejected is closed if the new process has taken late connections and does so no longer, usually because it stops.
+func (s *Sender) Rejected() <-chan struct{} { return s.rejected }
+
 // settle ends the late handover, if it has not ended yet.
 func (s *Sender) settle() {
 	s.late = nil
@@ -31,14 +34,16 @@ func (s *Sender) sendLate(expected bool) error {
 	}
 	s.triedLate = time.Now()
 	for b := s.late.Next(batchSize); len(b) > 0; b = s.late.Next(batchSize) {
-		switch err := s.sendLateBatch(b); err {
-		case nil:
-		case errRefused:
-			s.settle()
-			return nil
-		default:
-			return err
+		err := s.sendLateBatch(b)
+		if err == nil {
+			continue
 		}
+		close(s.rejected)
+		s.settle()
+		if err == errRefused {
+			return nil
+		}
+		return err
 	}
 	if !expected && s.late.Staying()[proxy.StaysConnecting] == 0 {
 		s.settle()

@@ -37,6 +37,7 @@ type Sender struct {
 	late       *proxy.Handover // nil unless connections are to be handed over late
 	triedLate  time.Time
 	settled    chan struct{}
+	rejected   chan struct{}
 	settleOnce sync.Once
 }
 
@@ -53,7 +54,10 @@ func Connect(o SenderOptions) (*Sender, error) {
 	case m.Version != protocolVersion:
 		return nil, ErrCannotReceive
 	}
-	return &Sender{options: o, receiver: m.Receiver, hooks: m.Hooks, takesLate: m.TakesLate, settled: make(chan struct{})}, nil
+	return &Sender{
+		options: o, receiver: m.Receiver, hooks: m.Hooks, takesLate: m.TakesLate,
+		settled: make(chan struct{}), rejected: make(chan struct{}),
+	}, nil
 }
 
 // SendAll hands over the connections of the listeners that are ready now, and for the time of settle those that are still being set up.
