@@ -206,10 +206,11 @@ listeners:
       # Closes the connection if sent data stays unacknowledged for this long (TCP_USER_TIMEOUT). A device that has merely stopped reading
       # stays connected as long as it keeps pinging. auto sets no such timeout, so data and probes are repeated for about 15 minutes; with
       # protocol grpc it means 60s, or twice the keepalive if that is longer. 0 sets none either, but gives up on probes within about a
-      # minute. Any other duration must be longer than keepalive. Linux only.
+      # minute. Any other duration should be longer than keepalive. Linux only.
       user_timeout: auto
     # The maximum number of half-open connections: those that are in a handshake, have not sent CONNECT yet, or wait for a rate limit.
-    # Further connections are closed at once. 0 means no limit. auto sets none, but closes slow clients while memory or files are short.
+    # Further connections are closed at once. auto and 0 mean no limit. With any value, slow clients are closed early while memory or open
+    # files are short.
     max_half_open: auto
     # Limits the rate of new connections. Waiting clients are admitted in turns by network, so that one network cannot hold up the others.
     connect_rate:
@@ -289,7 +290,7 @@ upstreams:
       keepalive: 30s
       # Closes the connection if the endpoint acknowledges or reads no data for this long (TCP_USER_TIMEOUT). auto sets no such timeout,
       # so data and probes are repeated for about 15 minutes; for gRPC connections it means 60s, or twice the keepalive if that is longer.
-      # 0 sets none either, but gives up on probes within about a minute. Any other duration must be longer than keepalive. Linux only.
+      # 0 sets none either, but gives up on probes within about a minute. Any other duration should be longer than keepalive. Linux only.
       user_timeout: auto
     source_addresses: []            # The local addresses for connections and health checks. If it is empty, the kernel chooses.
     # Limits the rate of new connections to an endpoint that is new or has recovered, as long as other endpoints can take the rest.

@@ -30,13 +30,14 @@ upstreams:
 	}
 }
 
-// The silent clients would keep their places for the whole test if only their timeout ended them.
+// The silent clients would keep their places for the whole test if only their timeout ended them. A limit that they do not reach
+// must not change that.
 func TestSilentClientsDoNotLockADeviceOut(t *testing.T) {
 	t.Parallel()
 	node := startFake(t, acknowledge)
 	e := newEdge(t, fmt.Sprintf(`
 listeners:
-  mqtt: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {connect_timeout: 1h}}
+  mqtt: {bind: 127.0.0.1:0, upstream: emqx, max_half_open: 20000, mqtt: {connect_timeout: 1h}}
 upstreams:
   emqx: {endpoints: %s}
 `, endpoints(node.address())))

@@ -50,9 +50,7 @@ func (p *planner) useListener(name string) (*listener, error) {
 	}
 	s.Arrived = func(a served.Arrival) { coordinator.Arrived(a, time.Now()) }
 	s.Reconnects = &p.reconnects
-	if c.MaxHalfOpen == configs.Auto {
-		s.SlowClients = p.g.slowClients()
-	}
+	s.SlowClients = p.g.slowClients()
 	protocols := c.Protocols()
 	if c.Upstream != "" {
 		s.Route = *p.g.way(c, c.Upstream, protocols[c.Upstream])

@@ -12,8 +12,8 @@ import (
 
 const (
 	// silentAfter is how long a client may take for its first byte while its place is needed. That byte follows the TCP handshake at once,
-	// at any distance.
-	silentAfter = time.Second
+	// at any distance, so this only has to allow for a lost segment or two.
+	silentAfter = 5 * time.Second
 	// slowAfter is how long any other client may then take for its handshake, and again for its CONNECT: two round trips of 5 s.
 	slowAfter = 10 * time.Second
 	// slowInterval is the interval of checks while clients are awaited.

@@ -128,7 +128,7 @@ func (t table) addProxy() {
 	ignore(noQueue, "timeout queue, fullconn")
 	ignore("a half-closed MQTT connection ends after 5 s, and one with protocol tcp after idle_timeout: nothing to set",
 		"timeout client-fin, timeout server-fin")
-	ignore("skipped, because mqedge repeats unanswered keepalive probes until tcp.user_timeout ends",
+	ignore("skipped, because mqedge repeats unanswered keepalive probes for as long as tcp.user_timeout says",
 		"clitcpka-cnt, clitcpka-intvl, srvtcpka-cnt, srvtcpka-intvl")
 	ignore(noCheck, `option ssl-hello-chk, option smtpchk, option mysql-check, option pgsql-check, option redis-check, option ldap-check, option external-check,
 		option spop-check, external-check`)

@@ -109,7 +109,7 @@ func (im *importer) soKeepalive(d *directive, value string) time.Duration {
 		return 0
 	}
 	if strings.Trim(rest, ":") != "" {
-		im.note(d, "only the idle time of so_keepalive is imported; mqedge repeats unanswered probes until tcp.user_timeout ends")
+		im.note(d, "only the idle time of so_keepalive is imported; mqedge repeats unanswered probes for as long as tcp.user_timeout says")
 	}
 	return min(t, 9*time.Hour)
 }

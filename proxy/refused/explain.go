@@ -64,7 +64,10 @@ func Explain(why string, err error, f Facts) Explanation {
 			"raise max_connections_per_ip, or add the address to the listener's unlimited list if many devices share it",
 		}
 	case reason.MaxHalfOpen:
-		return Explanation{"too many clients were connecting, and this one was too slow", "check whether this is an attack, or raise max_half_open"}
+		return Explanation{
+			"too many clients were connecting at once",
+			"check whether this is an attack; raise max_half_open if you have set it, and otherwise the limits for memory and open files",
+		}
 	case reason.ConnectRate:
 		return Explanation{"more clients connect than connect_rate allows, and its queue was full or the wait too long", "the client can try again; a longer queue prevents this"}
 	case reason.HandshakeRate:
