@@ -45,7 +45,9 @@ func impatientFleet(clients load.Options, fullRate float64) load.StormOptions {
 	needed := time.Duration(float64(clients.Conns) / fullRate * float64(time.Second))
 	patience := needed / overload
 	return load.StormOptions{
-		Options: clients, Timeout: patience, Pause: patience / 6, Jitter: patience / 3, Spread: patience, GiveUp: maxSlowdown * needed,
+		Options: clients, Timeout: patience, GiveUp: maxSlowdown * needed,
+		Spread: patience, Pause: patience / 6, Jitter: patience / 3,
+		Delay: patience / 15, // Without a round trip, even a client that is served in its last moment would connect.
 	}
 }
 

@@ -20,6 +20,7 @@ type StormOptions struct {
 	Pause   time.Duration `json:"pause"`   // The time between two attempts.
 	Jitter  time.Duration `json:"jitter"`  // Each pause is longer by a random time up to this.
 	Spread  time.Duration `json:"spread"`  // The first attempts are spread evenly over this time.
+	Delay   time.Duration `json:"delay"`   // The time between the server's handshake and CONNECT, which stands for a round trip.
 	GiveUp  time.Duration `json:"give_up"` // No attempt begins after this time.
 }
 
@@ -90,6 +91,7 @@ func (o StormOptions) attempt(ctx context.Context, hello *device.Hello, id strin
 	if err != nil {
 		return nil, err
 	}
+	time.Sleep(o.Delay)
 	c := newClient(secure, tcp.(*net.TCPConn))
 	c.resumed = secure.Resumed
 	if err := c.greet(id, o.Options); err != nil {
