@@ -138,7 +138,7 @@ func (e *Edge) Start() error {
 	})
 	e.files = filecache.New(e.limits)
 	e.reloader.files = e.files
-	e.registry.MustRegister(relay.NewCollector(e.relay), e.limits)
+	e.registry.MustRegister(relay.NewCollector(e.relay), e.limits, limits.NewProcessCollector(e.limits))
 	if err = e.inherit(); err == nil {
 		err = e.life.configure(func(components *component.Set) (err error) {
 			e.files.Reload(func() bool {

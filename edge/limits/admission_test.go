@@ -162,6 +162,7 @@ func TestWithoutFilesForAnotherConnectionNoneIsAllowedAndThatIsReported(t *testi
 
 func TestOpenFilesAreCounted(t *testing.T) {
 	count := newFileCounter(func() int { return 0 })
+	count.countOthers()
 	if got := count.read(); got.limit < 3 || got.open < 3 {
 		t.Errorf("%+v", got)
 	}

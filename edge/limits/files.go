@@ -3,6 +3,7 @@ package limits
 import (
 	"math"
 	"os"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -41,21 +42,43 @@ func (t *fileTable) growAhead(f files) {
 	}
 }
 
-// fileCounter counts open files, also where the kernel does not.
+// fileCounter counts open files without listing them, because listing a million takes seconds. Where the kernel does not count them, the
+// result is an estimate. Its methods may be called concurrently.
 type fileCounter struct {
-	others   int        // open files that estimate does not know of
-	estimate func() int // the open files of connections and requests
+	kernel   func() int   // The kernel's count, or 0 if it has none.
+	estimate func() int   // The open files of connections and requests.
+	others   atomic.Int64 // The open files that estimate does not know of.
 }
 
 func newFileCounter(estimate func() int) *fileCounter {
-	c := &fileCounter{estimate: estimate}
+	return &fileCounter{kernel: kernelFileCount, estimate: estimate}
+}
+
+// countOthers lists the open files to find those that the estimate lacks. Call it before there are many connections.
+func (c *fileCounter) countOthers() {
 	for _, dir := range []string{"/proc/self/fd", "/dev/fd"} {
 		if all, err := os.ReadDir(dir); err == nil {
-			c.others = len(all) - estimate()
-			break
+			c.others.Store(int64(len(all) - c.estimate()))
+			return
 		}
 	}
-	return c
+}
+
+func (c *fileCounter) read() files {
+	open := c.kernel()
+	if open == 0 {
+		open = int(c.others.Load()) + c.estimate()
+	}
+	return files{limit: fileLimit(), open: open}
+}
+
+// kernelFileCount returns the number of open files, which is the size of their directory since Linux 6.2. Elsewhere it returns 0.
+func kernelFileCount() int {
+	info, err := os.Stat("/proc/self/fd")
+	if err != nil {
+		return 0
+	}
+	return int(info.Size())
 }
 
 // fileLimit returns how many files this process may have open.
@@ -65,16 +88,4 @@ func fileLimit() int {
 		return math.MaxInt32
 	}
 	return int(min(limit.Cur, math.MaxInt32))
-}
-
-func (c *fileCounter) read() files {
-	f := files{limit: fileLimit()}
-	// Since Linux 6.2 the size of the directory is the number of open files. Listing
-	// a million of them takes a second.
-	if info, err := os.Stat("/proc/self/fd"); err == nil && info.Size() > 0 {
-		f.open = int(info.Size())
-		return f
-	}
-	f.open = c.others + c.estimate()
-	return f
 }

@@ -34,6 +34,7 @@ type Limits struct {
 	options Options
 	latest  atomic.Pointer[state]
 	applied chan struct{}
+	files   *fileCounter
 
 	admission atomic.Pointer[admission] // nil unless it runs
 	parsing   atomic.Uint64             // The memory for parsing the configuration and its files.
@@ -46,12 +47,14 @@ type Limits struct {
 // New returns limits that bound nothing until Run.
 func New(o Options) *Limits {
 	l := &Limits{options: o, applied: make(chan struct{})}
+	l.files = newFileCounter(l.estimateFiles)
 	l.latest.Store(&state{})
 	return l
 }
 
 // Run applies the limits until ctx ends. It is called once.
 func (l *Limits) Run(ctx context.Context) {
+	l.files.countOthers()
 	l.fresh.Store(residentMemory())
 	goUsed, _ := goMemory()
 	l.freshGo.Store(goUsed)
@@ -95,6 +98,17 @@ func (l *Limits) Usage() Usage {
 	return Usage{Memory: s.memory.needed(), MemoryLimit: s.memory.limit, Files: s.files.open, FileLimit: s.files.limit}
 }
 
+// estimateFiles returns the open files of connections and requests. It is too high for clients that have no connection of their own to an
+// endpoint, which is the safe side for the budget.
+func (l *Limits) estimateFiles() int {
+	_, active := l.options.Connections()
+	n := 2 * active
+	for _, s := range l.options.Budget.Stats() {
+		n += int(s.Held.Files)
+	}
+	return n
+}
+
 func (l *Limits) admit(ctx context.Context) {
 	limits := newMemoryLimits(l.options.SetMemoryLimit)
 	defer limits.close()
@@ -102,15 +116,8 @@ func (l *Limits) admit(ctx context.Context) {
 		_, active := l.options.Connections()
 		return active
 	}
-	files := newFileCounter(func() int {
-		n := 2 * connections()
-		for _, s := range l.options.Budget.Stats() {
-			n += int(s.Held.Files)
-		}
-		return n
-	})
 	a := &admission{
-		readMemory: limits.read, readFiles: files.read, collect: debug.FreeOSMemory, budget: l.options.Budget,
+		readMemory: limits.read, readFiles: l.files.read, collect: debug.FreeOSMemory, budget: l.options.Budget,
 		connections: connections, log: l.options.Logger, latest: &l.latest, shared: l.shared,
 	}
 	l.admission.Store(a)
