@@ -40,6 +40,7 @@ type upstream struct {
 
 type endpoint struct {
 	key, address, host string
+	node               string // "": the endpoint is its own node
 	port               int
 	maxConnections     int // connections at once; 0: no limit
 	backup             bool
@@ -148,7 +149,7 @@ func newUpstream(c *configs.Config, name string) upstream {
 		number, _ := strconv.Atoi(port)
 		u.endpoints = append(u.endpoints, endpoint{
 			key: fmt.Sprintf("upstreams.%s.endpoints[%d].address", name, i), address: e.Address,
-			host: host, port: number, maxConnections: e.MaxConnections, backup: e.Backup,
+			host: host, node: e.Node, port: number, maxConnections: e.MaxConnections, backup: e.Backup,
 		})
 	}
 	return u

@@ -40,25 +40,12 @@ func (u upstream) sources(e endpoint, h *Host) int {
 	return n
 }
 
-// capacity returns how many connections to the upstream have source ports in that range, and whether that is enough for the configuration.
-func (u upstream) capacity(h *Host, r portset.Range) (n int, enough bool) {
-	enough = true
-	for _, e := range u.endpoints {
-		each := u.sources(e, h) * h.ports(r)
-		enough = enough && e.maxConnections <= each
-		if !e.backup {
-			n += each
-		}
-	}
-	return n, enough && u.maxConnections <= n
-}
-
 // rangeOf returns the current range of source ports and a sufficient one, which may be the same.
 func rangeOf(s subject) (now, better portset.Range, ok bool) {
 	now, ok = portset.ParseRange(s.host.Sysctls[rangeKey])
 	better = now
 	for _, u := range s.needs.upstreams {
-		if _, enough := u.capacity(s.host, now); !enough && wideRange().Size() > now.Size() {
+		if !u.capacity(s.host, now).enough && wideRange().Size() > now.Size() {
 			better = wideRange()
 		}
 	}
@@ -76,20 +63,20 @@ func sourcePorts(s subject) []Finding {
 		if len(u.endpoints) == 0 || len(u.protocols) == 0 {
 			continue
 		}
-		room, enough := u.capacity(s.host, now)
+		capacity := u.capacity(s.host, now)
 		each := u.sources(u.endpoints[0], s.host) * s.host.ports(now)
-		if enough {
+		if capacity.enough {
 			if u.maxConnections == 0 {
-				out = append(out, Finding{Severity: Note, What: fmt.Sprintf("upstream %s: the source ports allow at most %s connections, %s to each endpoint",
-					u.name, numtext.Grouped(room), numtext.Grouped(each))})
+				out = append(out, Finding{Severity: Note, What: fmt.Sprintf("upstream %s: the source ports allow at most %s connections%s, %s to each endpoint",
+					u.name, numtext.Grouped(capacity.connections), capacity.condition(), numtext.Grouped(each))})
 			}
 		} else {
 			out = append(out, u.short(s.host, now, better))
 		}
-		if f, found := slowSearch(u, s.host, now); found && enough {
+		if f, found := slowSearch(u, s.host, now); found && capacity.enough {
 			out = append(out, f)
 		}
-		if f, found := waiting(u, s.host, room); found {
+		if f, found := waiting(u, s.host, capacity); found {
 			out = append(out, f)
 		}
 	}
@@ -98,14 +85,15 @@ func sourcePorts(s subject) []Finding {
 
 // short is the finding that an upstream has too few source ports for its connections.
 func (u upstream) short(h *Host, now, better portset.Range) Finding {
-	room, _ := u.capacity(h, now)
+	capacity := u.capacity(h, now)
 	f := Finding{
 		Severity: Warning,
 		What:     fmt.Sprintf("upstream %s can run out of source ports", u.name),
 		Why:      fmt.Sprintf("Each connection to an endpoint needs a source port, and each source address has %s of them (%s, %s). ", numtext.Grouped(h.ports(now)), rangeKey, now),
 	}
-	if u.maxConnections > room {
-		f.Why += fmt.Sprintf("That is enough for %s connections, but the configuration allows %s. ", numtext.Grouped(room), numtext.Grouped(u.maxConnections))
+	if u.maxConnections > capacity.connections {
+		f.Why += fmt.Sprintf("That is enough for %s connections%s, but the configuration allows %s. ",
+			numtext.Grouped(capacity.connections), capacity.condition(), numtext.Grouped(u.maxConnections))
 	}
 	for _, e := range u.endpoints {
 		if each := u.sources(e, h) * h.ports(now); e.maxConnections > each {
@@ -114,13 +102,13 @@ func (u upstream) short(h *Host, now, better portset.Range) Finding {
 	}
 	if better != now {
 		f.Sysctls = []Setting{{rangeKey, fmt.Sprintf("%d %d", better.Low, better.High)}}
-		if room, enough := u.capacity(h, better); !enough {
-			f.Why += fmt.Sprintf("A wider range is enough for %s connections; for more, ", numtext.Grouped(room))
-		} else {
+		wider := u.capacity(h, better)
+		if wider.enough {
 			return f
 		}
+		f.Why += fmt.Sprintf("A wider range is enough for %s connections; for more, ", numtext.Grouped(wider.connections))
 	}
-	f.Why += fmt.Sprintf("list more addresses of this host in upstreams.%s.source_addresses, or give EMQX a second listener on another port.", u.name)
+	f.Why += fmt.Sprintf("list more addresses of this host in upstreams.%s.source_addresses, or give EMQX a second listener on another port, and set the same node on both endpoints.", u.name)
 	f.Why = strings.Replace(f.Why, ". list", ". List", 1)
 	return f
 }
@@ -132,16 +120,16 @@ func slowSearch(u upstream, h *Host, r portset.Range) (Finding, bool) {
 	if !ok || major > 6 || major == 6 && minor >= 8 {
 		return Finding{}, false
 	}
-	capacity, _ := u.capacity(h, r)
+	capacity := u.capacity(h, r)
 	exceeds := func(e endpoint) bool { return e.maxConnections > u.sources(e, h)*h.ports(r)/2 }
-	if u.maxConnections <= capacity/2 && !slices.ContainsFunc(u.endpoints, exceeds) {
+	if u.maxConnections <= capacity.connections/2 && !slices.ContainsFunc(u.endpoints, exceeds) {
 		return Finding{}, false
 	}
 	return Finding{
 		Severity: Warning, What: fmt.Sprintf("upstream %s: with Linux %s, connecting is slow once half of the source ports are in use", u.name, h.Release),
 		Why: fmt.Sprintf("Kernels before 6.8 try all even ports before an odd one. Beyond %s connections to an endpoint, each new connection blocks an event loop for over a millisecond. "+
-			"Use a newer kernel, or provide twice as many ports as connections, for example with upstreams.%s.source_addresses.",
-			numtext.Grouped(u.sources(u.endpoints[0], h)*h.ports(r)/2), u.name),
+			"Use a newer kernel, or provide twice as many ports as connections%s, for example with upstreams.%s.source_addresses.",
+			numtext.Grouped(u.sources(u.endpoints[0], h)*h.ports(r)/2), capacity.condition(), u.name),
 	}, true
 }
 
@@ -149,13 +137,13 @@ func slowSearch(u upstream, h *Host, r portset.Range) (Finding, bool) {
 const timeWait = 60
 
 // waiting checks ports that closed connections occupy.
-func waiting(u upstream, h *Host, room int) (Finding, bool) {
+func waiting(u upstream, h *Host, capacity portCapacity) (Finding, bool) {
 	reuse, ok := h.number("net.ipv4.tcp_tw_reuse")
 	loopbackOnly := reuse == 2
 	elsewhere := slices.ContainsFunc(u.endpoints, func(e endpoint) bool {
 		return slices.ContainsFunc(e.addresses(h), func(a netip.Addr) bool { return !a.IsLoopback() })
 	})
-	if !ok || reuse == 1 || loopbackOnly && !elsewhere || room == 0 {
+	if !ok || reuse == 1 || loopbackOnly && !elsewhere || capacity.connections == 0 {
 		return Finding{}, false
 	}
 	kept := h.TimeWait
@@ -163,12 +151,13 @@ func waiting(u upstream, h *Host, room int) (Finding, bool) {
 	if n := u.rate * timeWait; n > kept {
 		kept, why = n, fmt.Sprintf("At %s new connections per second, closed connections may occupy %s ports", numtext.Grouped(u.rate), numtext.Grouped(n))
 	}
-	if kept <= room/2 {
+	if kept <= capacity.connections/2 {
 		return Finding{}, false
 	}
 	return Finding{
 		Severity: Warning, What: fmt.Sprintf("upstream %s: closed connections may use up the source ports", u.name),
-		Why:     fmt.Sprintf("A closed connection keeps its source port for a minute (TIME_WAIT). %s, out of %s. With tcp_tw_reuse, the kernel reuses such ports after a second.", why, numtext.Grouped(room)),
+		Why: fmt.Sprintf("A closed connection keeps its source port for a minute (TIME_WAIT). %s, out of %s%s. With tcp_tw_reuse, the kernel reuses such ports after a second.",
+			why, numtext.Grouped(capacity.connections), capacity.condition()),
 		Sysctls: []Setting{{"net.ipv4.tcp_tw_reuse", "1"}},
 	}, true
 }
