@@ -23,33 +23,54 @@ func (l *Login) try(began time.Time) (Response, error) {
 		return l.logIn(l.Connect, l.Level, began)
 	}
 	r, err := l.logIn(l.Translated, mqtt.Level5, began)
-	if !l.needsOriginal(r, err) {
-		if r.Translated = err == nil; r.Translated && r.ReasonCode == 0 {
-			a.lease.SetTranslation(balancer.Translated)
+	stated := err == nil && l.rulesOutTranslation(r)
+	if stated || l.mayBeDueToTranslation(r, err) {
+		if err == nil {
+			l.logOut(r)
 		}
-		return r, err
+		return l.fallBack(began, stated)
 	}
-	if err == nil {
-		l.logOut(r)
-	}
-	*a = attempt{lease: a.lease, client: a.client}
-	// The endpoint is remembered only if that was the cause, and not this client.
-	if r, err = l.logIn(l.Connect, l.Level, began); err == nil && r.ReasonCode == 0 {
-		a.lease.SetTranslation(balancer.Untranslated)
+	r.Translated = err == nil
+	if r.Translated && r.ReasonCode == 0 {
+		a.lease.SetTranslation(balancer.Translated)
 	}
 	return r, err
 }
 
-// needsOriginal reports whether the result of a translated login shows that the client might fare better with its own CONNECT.
-func (l *Login) needsOriginal(r Response, err error) bool {
-	switch {
-	case err != nil: // Some brokers close the connection for a version that they do not know. EMQX does so when it is full.
-		return errors.Is(err, errClosed) && l.current.lease.Translation() != balancer.Translated
-	case r.ReasonCode != 0:
-		return translate.ReturnCode(r.ReasonCode) == 1
+// rulesOutTranslation reports whether the response to a translated CONNECT states that the endpoint lacks MQTT 5, or sets a keepalive that the
+// client cannot be told.
+func (l *Login) rulesOutTranslation(r Response) bool {
+	if r.ReasonCode != 0 {
+		return translate.RefusesVersion(r.ReasonCode)
 	}
 	connect, _ := mqtt.SplitConnect(l.Translated)
-	return r.HasServerKeepAlive && r.ServerKeepAlive != connect.KeepAlive // The client could not be told.
+	return r.HasServerKeepAlive && r.ServerKeepAlive != connect.KeepAlive
+}
+
+// mayBeDueToTranslation reports whether a translated login has failed in a way that the client's own CONNECT might avoid.
+func (l *Login) mayBeDueToTranslation(r Response, err error) bool {
+	if err == nil {
+		// The client would be told that its protocol version is unacceptable, although the endpoint has not seen that version.
+		return translate.RefusesVersion(translate.ReturnCode(r.ReasonCode))
+	}
+	// Some brokers close the connection for a version that they do not know. EMQX closes it while it boots or is full, and a second
+	// connection would only add to its load.
+	speaksLevel5 := l.current.lease.Translation() == balancer.Translated
+	return errors.Is(err, errClosed) && !speaksLevel5
+}
+
+// fallBack logs in at the same endpoint with the client's own CONNECT. Later clients are affected only if the endpoint has stated that it rules
+// out translation. A close or an unspecific refusal may have any cause, and clients that are not translated cannot move live.
+func (l *Login) fallBack(began time.Time, stated bool) (Response, error) {
+	a := &l.current
+	*a = attempt{lease: a.lease, client: a.client}
+	r, err := l.logIn(l.Connect, l.Level, began)
+	// If the endpoint refuses both versions, the cause is this client.
+	accepted := err == nil && r.ReasonCode == 0
+	if stated && accepted {
+		a.lease.SetTranslation(balancer.Untranslated)
+	}
+	return r, err
 }
 
 // logOut ends a login so that no will is published. It discards a new session, or the next login would be told that its session is present.

@@ -62,6 +62,10 @@ func (t *Translator) connack(dst []byte, flags, code byte) []byte {
 	return append(dst, connack<<4, 2, flags&1, ReturnCode(code))
 }
 
+// RefusesVersion reports whether the code of a CONNACK says that the protocol version is unsupported. A broker that does not know MQTT 5
+// says so with the return code of MQTT 3.1.1 (section 3.2.2.3), and others with the reason code of MQTT 5.0 (section 3.2.2.2).
+func RefusesVersion(code byte) bool { return code == 1 || code == 0x84 }
+
 // ReturnCode returns what EMQX tells a client before MQTT 5 in place of a CONNACK's reason code (MQTT 3.1.1 section 3.2.2.3).
 func ReturnCode(code byte) byte {
 	switch {
