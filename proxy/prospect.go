@@ -9,35 +9,67 @@ import (
 	"github.com/mqedge/mqedge/proxy/translate"
 )
 
-// Prospect implements [served.Conn]. It foresees [translate.Settings.Prepare] from what a connection knows anyway.
+// Prospect implements [served.Conn].
 func (c *conn) Prospect() (p served.Prospect) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	connect, obstacle := &c.client.connect, c.obstacle()
-	switch takeover.ReasonNamed(obstacle) {
-	case takeover.CleanSession, takeover.CleanSessionWithWill, takeover.WillWithoutDelay, takeover.Version31:
-	default:
-		if p.Transient = obstacle == "" && connect.expiry == 0 && livemove.TranslatorOf(relay.FollowerOf(c.pair)) == nil; !p.Transient {
-			return p
-		}
+	obstacle := c.obstacle()
+	if obstacle == "" {
+		hasGrace := livemove.TranslatorOf(relay.FollowerOf(c.pair)) != nil
+		p.Transient = c.client.connect.expiry == 0 && !hasGrace
+	}
+	kind := takeover.ReasonNamed(obstacle)
+	keyMayHelp := p.Transient || isDueToConnect(kind)
+	if !keyMayHelp || !canSplit(c.listener.relay, &c.client) {
+		return p
 	}
 	var keys translate.Settings
 	if route := c.liveRoute(); route != nil {
 		keys = route.LiveMove
 	}
-	_, webSocket := c.client.protocol().framing.(webSocketFraming)
-	clean := connect.flags&cleanStart != 0
-	switch {
-	case !canSplit(c.listener.relay, &c.client):
-	case connect.level == mqtt.Level5:
-		if keys.Grace == 0 {
-			p.Remedy = served.Grace
-		}
-	case webSocket:
-	case clean && !keys.Translate:
-		p.Remedy = served.Translate
-	case !clean && (!keys.Translate || keys.SessionExpiry == 0):
-		p.Remedy = served.SessionExpiry
-	}
+	p.Remedy = missingKey(keys, c.client.describe(kind))
 	return p
+}
+
+// isDueToConnect reports whether an obstacle lies in the version, the session or the will that the client has asked for.
+func isDueToConnect(obstacle takeover.Reason) bool {
+	switch obstacle {
+	case takeover.CleanSession, takeover.CleanSessionWithWill, takeover.WillWithoutDelay, takeover.Version31:
+		return true
+	}
+	return false
+}
+
+// describe returns the client as package translate sees it. A connection does not remember its will, but the obstacle names a will wherever
+// that decides which key the client needs.
+func (c *client) describe(obstacle takeover.Reason) translate.Client {
+	connect := c.connect.unpack()
+	_, webSocket := c.protocol().framing.(webSocketFraming)
+	d := translate.Client{Level: connect.Level, CleanStart: connect.CleanStart, WebSocket: webSocket}
+	d.Will = obstacle == takeover.WillWithoutDelay || obstacle == takeover.CleanSessionWithWill
+	if d.Level == mqtt.Level5 {
+		d.Expiry = uint32(c.connect.expiry)
+	}
+	return d
+}
+
+// missingKey adds one key of live_move after the other, and returns the first with which the client would be changed. Any value above 0
+// serves for a time.
+func missingKey(keys translate.Settings, c translate.Client) served.Remedy {
+	if keys.Changes(c) { // The client has connected before the key was set.
+		return served.NoRemedy
+	}
+	keys.Grace = max(keys.Grace, 1)
+	if keys.Changes(c) {
+		return served.Grace
+	}
+	keys.Translate = true
+	if keys.Changes(c) {
+		return served.Translate
+	}
+	keys.SessionExpiry = max(keys.SessionExpiry, 1)
+	if keys.Changes(c) {
+		return served.SessionExpiry
+	}
+	return served.NoRemedy
 }

@@ -13,31 +13,74 @@ type Settings struct {
 	SessionExpiry uint32
 }
 
-// Prepare returns the CONNECT packet that an endpoint gets in place of the client's, and the translator for all further bytes. It returns nil if
-// the client can move as it is, or could not move anyway.
+// Client is what decides whether [Settings] change a client. The times are in seconds, and are 0 before MQTT 5.
+type Client struct {
+	Level        byte // The protocol level.
+	CleanStart   bool
+	Will         bool
+	WillDelay    uint32
+	Expiry       uint32 // The session expiry.
+	EnhancedAuth bool   // CONNECT names an authentication method.
+	WebSocket    bool
+}
+
+// Changes reports whether the settings change a client so that it can move live. They do not if it can move as it is, or could not move anyway.
+func (s Settings) Changes(c Client) bool {
+	switch {
+	case s.Grace == 0, c.EnhancedAuth:
+		return false
+	case c.Level == mqtt.Level5:
+		return c.Expiry < s.Grace || s.delaysWill(c)
+	case !s.Translate, c.WebSocket:
+		return false
+	case c.CleanStart:
+		return true
+	}
+	movesAsItIs := c.Level == mqtt.Level311 && !c.Will
+	return s.SessionExpiry > 0 && !movesAsItIs
+}
+
+// Prepare returns the CONNECT packet that an endpoint gets in place of the client's, and the translator for all further bytes. It returns nil
+// unless [Settings.Changes] holds for the client. It also returns nil for an invalid packet, which the endpoint has to judge as it is.
 func (s Settings) Prepare(connect []byte, webSocket bool) ([]byte, *Translator) {
 	f, err := mqtt.SplitConnect(connect)
-	if err != nil || s.Grace == 0 || f.Properties.Has(mqtt.AuthenticationMethod) {
+	if err != nil {
 		return nil, nil
 	}
-	t := &Translator{terms: terms{Level: f.Level, Bridge: f.Bridge(), Grace: s.Grace, Expiry: f.Properties.Int(mqtt.SessionExpiry, 0)}}
-	will, clean := f.Flags&mqtt.WillFlag != 0, f.Flags&mqtt.CleanStartFlag != 0
-	early := will && f.WillProperties.Int(mqtt.WillDelay, 0) < s.Grace
-	switch {
-	case f.Level == mqtt.Level5 && t.terms.Expiry >= s.Grace && !early:
+	c := describe(&f, webSocket)
+	if !s.Changes(c) {
 		return nil, nil
-	case f.Level == mqtt.Level5:
-	case !s.Translate || webSocket || !clean && (s.SessionExpiry == 0 || f.Level == mqtt.Level311 && !will) || !f.ToLevel5():
-		return nil, nil
-	case !clean:
-		t.terms.Expiry = s.SessionExpiry
+	}
+	t := &Translator{terms: terms{Level: c.Level, Bridge: f.Bridge(), Grace: s.Grace, Expiry: c.Expiry}}
+	if t.Translates() {
+		if valid := f.ToLevel5(); !valid {
+			return nil, nil
+		}
+		if !c.CleanStart {
+			t.terms.Expiry = s.SessionExpiry
+		}
 	}
 	f.Properties = f.Properties.With(mqtt.SessionExpiry, max(t.terms.Expiry, s.Grace))
-	if early {
+	if s.delaysWill(c) {
 		f.WillProperties = f.WillProperties.With(mqtt.WillDelay, s.Grace)
 	}
 	if webSocket {
 		t.frames = ws.NewDecoder(true)
 	}
 	return f.Append(nil), t
+}
+
+// delaysWill reports whether the client has a will that would be published before the grace has passed.
+func (s Settings) delaysWill(c Client) bool { return c.Will && c.WillDelay < s.Grace }
+
+func describe(f *mqtt.ConnectFields, webSocket bool) Client {
+	return Client{
+		Level:        f.Level,
+		CleanStart:   f.Flags&mqtt.CleanStartFlag != 0,
+		Will:         f.Flags&mqtt.WillFlag != 0,
+		WillDelay:    f.WillProperties.Int(mqtt.WillDelay, 0),
+		Expiry:       f.Properties.Int(mqtt.SessionExpiry, 0),
+		EnhancedAuth: f.Properties.Has(mqtt.AuthenticationMethod),
+		WebSocket:    webSocket,
+	}
 }
