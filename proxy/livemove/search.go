@@ -61,19 +61,17 @@ func (s *search) endAfterPanic() {
 	d.group.Do(d.stop)
 }
 
-// handOver gives the driver the endpoint that has responded.
+// handOver gives the driver the endpoint that has accepted the client.
 func (s *search) handOver(next *reach.Endpoint, r *reach.Response) {
 	d := s.driver
 	next.Unread = r.Bytes
-	if s.keep() && r.ReasonCode == 0 && d.add(next) == nil {
+	if s.keep() && d.add(next) == nil {
 		return
 	}
 	next.Conn.Close()
 	next.Release()
-	if r.ReasonCode == 0 {
-		s.Failed(takeover.TimedOut, "", false)
-	}
-	d.do(func() { d.giveUp(takeover.Refused.String()) })
+	s.Failed(takeover.TimedOut, "", false)
+	d.do(func() { d.giveUp(takeover.TimedOut.String()) })
 }
 
 // reasonFor returns why the client stays after a search that has ended with err.

@@ -60,6 +60,8 @@ func (l *Login) awaitConnack() (Response, error) {
 		return Response{}, err
 	case err != nil:
 		return Response{}, closedEarly(err)
+	case l.Takeover != nil && r.ReasonCode != 0: // A node has accepted these credentials before, so the fault may be this node's.
+		return Response{}, &Declined{a.level, r.ReasonCode, r.Bytes}
 	case mqtt.Retryable(a.level, r.ReasonCode):
 		d := &Declined{a.level, r.ReasonCode, r.Bytes}
 		if !l.OneEndpoint && !l.authenticating {
@@ -69,7 +71,7 @@ func (l *Login) awaitConnack() (Response, error) {
 			a.lease.Suspect()
 		}
 		return r, nil
-	case l.Takeover != nil && r.ReasonCode == 0 && !r.SessionPresent:
+	case l.Takeover != nil && !r.SessionPresent:
 		return Response{}, errNoSession
 	}
 	a.lease.Answered(time.Since(asked))

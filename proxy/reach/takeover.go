@@ -33,7 +33,7 @@ func (l *Login) takeOver(began time.Time) (Response, error) {
 		err = mqtt.ErrNotConnack
 		a.abandon(err)
 	}
-	if !a.asked || err == nil && r.ReasonCode == 0 {
+	if !a.asked || err == nil {
 		return r, err
 	}
 	why, leftEmpty := takeover.TimedOut, false
@@ -41,7 +41,7 @@ func (l *Login) takeOver(began time.Time) (Response, error) {
 	case err == errNoSession:
 		l.logOut(r)
 		why, leftEmpty = takeover.SessionMissing, l.Level != mqtt.Level5 && !l.discard(a.lease)
-	case err == nil, hasAnswered(err):
+	case hasAnswered(err):
 		why = takeover.Refused
 	case err == ErrClientLeft:
 		why = takeover.Closing
