@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/group"
+	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -65,6 +66,7 @@ func (c *conn) Info() served.Info {
 	if lease, own := c.traffic().lease(); own {
 		info.Upstream, info.Endpoint, info.Opaque = lease.Upstream(), lease.Addr(), !p.mqtt()
 	}
+	info.Orphaned = p.mqtt() && relay.EndedByUpstream(c.pair)
 	if c.closing.Load() {
 		info.State = served.Closing
 	} else if c.phase >= phaseServed {

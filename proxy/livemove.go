@@ -66,14 +66,14 @@ func (c *conn) beginMove(why string, done func(served.MoveResult)) (*livemove.Mo
 		Relay: l.relay, Counters: &l.bytes, StageTimeout: l.stageTimeout,
 		Pair: c.pair, From: c.endpoint.lease, Login: login, Resumes: c.client.resumes(), CommonName: c.client.commonName(),
 		Reason: relay.Reason(why), FinalPacket: c.finalPacket(why), Replace: c.replaceEndpoint, Done: c.done,
-		Finished: func(result served.MoveResult, pair relay.Pair, silence time.Duration) {
+		Result: done,
+		Finished: func(pair relay.Pair, silence time.Duration) {
 			if pair != nil {
 				c.mu.Lock()
 				c.pair, c.phase = pair, phaseServed
 				c.continueKeepAlive(silence)
 				c.mu.Unlock()
 			}
-			done(result)
 		},
 	})
 	if m != nil {

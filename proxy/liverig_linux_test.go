@@ -200,6 +200,12 @@ func (l *liveRig) startMove() {
 func (l *liveRig) beginMove() *node {
 	l.t.Helper()
 	l.startMove()
+	return l.beginAttempt()
+}
+
+// beginAttempt plays the old node until the next one has got CONNECT.
+func (l *liveRig) beginAttempt() *node {
+	l.t.Helper()
 	next := l.accept()
 	l.expect(l.old, pingreq)
 	send(l.t, l.old, pingresp)

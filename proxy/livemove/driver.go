@@ -41,6 +41,8 @@ type driver struct {
 	searchEnded bool // No login is outstanding, and none will begin.
 	abandoned   bool // There was a panic, so the state machine, the follower and the translator are not used any more.
 
+	pressure backpressure
+
 	legs   [3]*leg // by takeover.Peer
 	server *leg    // the endpoint that serves the client
 	result served.MoveResult
@@ -54,7 +56,7 @@ func (e Error) Error() string { return "the live move failed: " + takeover.Reaso
 
 // startDriver takes over a detached pair that can be split.
 func startDriver(m *Move, detached *relay.Detached) *driver {
-	d := &driver{Move: m, began: time.Now(), rescue: make(chan struct{})}
+	d := &driver{Move: m, began: time.Now(), pressure: backpressure{alive: time.Now()}, rescue: make(chan struct{})}
 	for peer := range d.legs {
 		d.legs[peer] = d.newLeg(takeover.Peer(peer))
 	}
@@ -186,13 +188,10 @@ func (d *driver) move() {
 		}
 	}
 	if _, done := d.machine.Result(); !done && d.overdue() {
-		d.machine.Tick()
-		d.enter(moving)
+		d.tick()
 	}
-	full := false
 	for _, l := range d.legs {
 		l.writePackets(d.machine.Output(l.peer))
-		full = full || l.isFull()
 	}
 	if result, done := d.machine.Result(); done {
 		d.conclude(result)
@@ -201,8 +200,11 @@ func (d *driver) move() {
 	d.clientGone.Store(d.legs[takeover.Client].closed)
 	d.deserted.Store(d.machine.Deserted())
 	if obstacle, decided := d.machine.Ready(); decided && d.ready != nil {
-		if obstacle == takeover.OldNodeSilent {
+		switch obstacle {
+		case takeover.OldNodeSilent:
 			d.options.From.Suspect()
+		case takeover.SlowClient: // The client stays, but it may be minutes until the node's PINGRESP has been kept from it.
+			d.report(served.MoveResult{Reason: served.SlowClient})
 		}
 		d.answer(obstacle.String())
 	}
@@ -211,9 +213,27 @@ func (d *driver) move() {
 		d.legs[takeover.New].close()
 		close(d.rescue)
 	}
-	for _, l := range d.legs {
-		if l.stream != nil {
-			l.stream.Pause(full || !d.machine.Reads(l.peer))
+	d.pauseLegs()
+}
+
+// tick tells the state machine that time has passed.
+func (d *driver) tick() {
+	if d.pressure.delayedNodes(d.saved.Idle) {
+		d.machine.Stall()
+	} else {
+		d.machine.Tick()
+	}
+	d.enter(moving)
+}
+
+// pauseLegs stops reading what could not be passed on.
+func (d *driver) pauseLegs() {
+	client, old, next := d.legs[takeover.Client], d.legs[takeover.Old], d.legs[takeover.New]
+	d.pressure.observe(client)
+	client.stream.Pause(old.isFull() || next.isFull() || d.pressure.floods(client) || !d.machine.Reads(takeover.Client))
+	for _, node := range []*leg{old, next} {
+		if node.stream != nil {
+			node.stream.Pause(client.isFull() || node.isFull() || !d.machine.Reads(node.peer))
 		}
 	}
 }
@@ -265,9 +285,12 @@ func (d *driver) rejoin() {
 	case pair != nil:
 		d.result.Pause = time.Since(d.began)
 		d.leave(pair)
+	case d.overdue() && d.pressure.delayedNodes(d.saved.Idle):
+		d.enter(rejoining)
 	case d.overdue():
 		d.closeAll()
 	default:
+		d.pressure.observe(client)
 		client.stream.Pause(d.server.isFull())
 		d.server.stream.Pause(client.isFull())
 	}

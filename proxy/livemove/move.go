@@ -55,9 +55,12 @@ type Options struct {
 	Replace func(next reach.Endpoint, sent, received uint64) (previous reach.Endpoint)
 	// Done is called if the connection ends, during the move or afterwards, as by [relay.Relay.Add].
 	Done func(relay.Result)
+	// Result is called once, at the latest after Finished. It comes earlier if the client is known to stay and its connection is slow to get back
+	// to normal.
+	Result func(served.MoveResult)
 	// Finished is called once, with the pair that replaces the move. That is nil if the connection has ended. If the move has restarted
 	// the endpoint's keepalive, silence is how long the client has sent nothing.
-	Finished func(result served.MoveResult, pair relay.Pair, silence time.Duration)
+	Finished func(pair relay.Pair, silence time.Duration)
 }
 
 // Move is one attempt to move a client. It stands in for the connection's pair meanwhile.
@@ -70,6 +73,7 @@ type Move struct {
 	ctx    context.Context // Its end resets the outstanding login, and then ends the move.
 	cancel context.CancelFunc
 
+	reported             atomic.Bool
 	clientGone, deserted atomic.Bool // The driver sets them for the search; see [takeover.Move.Deserted].
 
 	mu                   sync.Mutex
@@ -117,7 +121,7 @@ func prepare(o Options) (*Move, string) {
 	if login.Header, err = login.Dialer.AppendHeader(nil, &opening); err != nil {
 		return nil, takeover.Unreachable.String()
 	}
-	if !o.Relay.Budget().Take(budget.Backlog, cost()) {
+	if !o.Relay.Budget().TakeSpare(budget.Backlog, cost()) { // Other clients need backlogs too.
 		return nil, served.LocalLimit
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -179,7 +183,15 @@ func (m *Move) finish(result served.MoveResult, pair relay.Pair, silence time.Du
 		m.setPair(pair)
 	}
 	m.options.Relay.Budget().Release(budget.Backlog, cost())
-	m.options.Finished(result, pair, silence)
+	m.options.Finished(pair, silence)
+	m.report(result)
+}
+
+// report passes the result on, unless that has been done.
+func (m *Move) report(result served.MoveResult) {
+	if m.reported.CompareAndSwap(false, true) {
+		m.options.Result(result)
+	}
 }
 
 // Bytes implements [relay.Pair].

@@ -288,6 +288,18 @@ func (l *pairState) Bytes() (fromClient, toClient uint64) {
 	return l.fromClient.Load(), l.toClient.Load()
 }
 
+// EndedByUpstream reports whether the endpoint of a pair has closed or reset its connection before anything else has ended the pair.
+func EndedByUpstream(p Pair) bool {
+	relayed, ok := p.(interface{ firstEnding() *ending })
+	if !ok {
+		return false
+	}
+	e := relayed.firstEnding()
+	return e != nil && (e.reason == UpstreamClosed || e.reason == UpstreamReset)
+}
+
+func (l *pairState) firstEnding() *ending { return l.ending.Load() }
+
 // setReason records why the pair ends, unless that is known already.
 func (l *pairState) setReason(why Reason, err error) { l.setEnding(ending{reason: why, err: err}) }
 

@@ -16,8 +16,11 @@ const (
 	InternalError = "internal_error" // The move has run into a bug, and the connection was closed.
 )
 
-// Reasons of package takeover that decide about other clients.
+// Reasons of package takeover that decide what follows a move.
 const (
+	Refused        = "refused"         // The endpoints that have got the client's CONNECT have refused it.
+	Unreachable    = "unreachable"     // No endpoint has got the client's CONNECT.
+	SlowClient     = "slow_client"     // The old endpoint's response waits behind data that the client has yet to take.
 	SessionMissing = "session_missing" // No endpoint has taken the client, and at least one has not found its session.
 	SessionEnded   = "session_ended"   // The takeover has ended a session with expiry 0, as it does in EMQX 6.
 	OldNodeSilent  = "old_node_silent" // The old endpoint has not responded.

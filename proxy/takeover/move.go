@@ -51,6 +51,7 @@ type Move struct {
 	closed  [3]bool
 
 	ticks      int    // since the present wait began
+	stalls     int    // ticks in that time that did not count
 	pingsAhead uint16 // PINGRESPs that the old node owes the client before those that are meant for the Move
 	pings      int    // PINGRESPs that it owes the Move
 	heard      bool   // the client has sent something since the last tick
@@ -82,6 +83,8 @@ func (m *Move) Ready() (obstacle Reason, decided bool) {
 		return Closing, true
 	case !settled && m.ticks >= Patience:
 		return OldNodeSilent, true
+	case !settled && m.ticks+m.stalls >= Patience:
+		return SlowClient, true
 	}
 	return None, settled
 }
@@ -136,6 +139,14 @@ func (m *Move) Closed(p Peer) {
 // Tick reports that about half a second has passed, which is shorter than any keepalive.
 func (m *Move) Tick() {
 	m.ticks++
+	m.keepAlive()
+	m.run()
+}
+
+// Stall is Tick for a time in which the caller has stopped reading from the nodes, because the client is slow to take what they have sent. That
+// time does not count against a node.
+func (m *Move) Stall() {
+	m.stalls++
 	m.keepAlive()
 	m.run()
 }

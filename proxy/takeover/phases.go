@@ -61,7 +61,7 @@ func (m *Move) step() {
 
 func (m *Move) pingOld() {
 	if m.pings++; m.pings == 1 {
-		m.ticks = 0
+		m.ticks, m.stalls = 0, 0
 	}
 	m.out[Old] = append(m.out[Old], mqtt.PingreqType, 0)
 }

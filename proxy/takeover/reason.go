@@ -33,6 +33,7 @@ const (
 	OldNodeSilent
 
 	NotTranslated // It is an obstacle.
+	SlowClient
 )
 
 var reasons = [...]struct{ name, text string }{
@@ -56,7 +57,8 @@ var reasons = [...]struct{ name, text string }{
 	PacketTooLarge:         {"packet_too_large", "packet too large to hold"},
 	SessionEnded:           {"session_ended", "session ended by the takeover"},
 	OldNodeSilent:          {"old_node_silent", "no response from the old node"},
-	NotTranslated:          {"not_translated", "not translated, because the node sets server_keepalive or refuses MQTT 5"},
+	NotTranslated:          {"not_translated", "not translated, because the node sets server_keepalive or has refused MQTT 5"},
+	SlowClient:             {"slow_client", "busy with a slow download"},
 }
 
 // Reasons returns all reasons except None.

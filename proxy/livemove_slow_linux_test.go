@@ -1,0 +1,68 @@
+package proxy
+
+import (
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/proxy/served"
+)
+
+// The node's PINGRESP is behind more bytes than all buffers take, and the client reads nothing until the move has given up.
+func TestASlowClientsTimeDoesNotCountAgainstItsNode(t *testing.T) {
+	t.Parallel()
+	l := plainLiveRig(t)
+	l.stageTimeout = time.Second
+	part := message(strings.Repeat("x", 20000))
+	download := slices.Repeat(part, 2000)
+	l.startMove()
+	next := l.accept()
+	l.expect(l.old, pingreq)
+	go l.old.Write(slices.Concat(download, pingresp))
+
+	l.wantResult(served.Stayed, served.SlowClient)
+	if got := receiveEnd(t, next); len(got) > 0 {
+		t.Errorf("the new node got %x", got)
+	}
+	next.Close()
+	send(t, l.client, message("progress")) // The node would give up a client that it does not hear.
+	l.expect(l.old, message("progress"))
+	<-time.After(4 * l.stageTimeout) // A node gets three times that for its PINGRESP.
+	_, err := io.CopyN(io.Discard, l.client, int64(len(download)))
+	must.Succeed(t, err)
+	testwait.Until(t, "the connection can move again", func() bool { return l.conn().Obstacle() == "" })
+	l.exchange(l.old)
+}
+
+func TestALiveMoveThatOneNodeRefusesGoesToTheNext(t *testing.T) {
+	t.Parallel()
+	l := prepareLiveRig(t, liveTransport{})
+	l.addrs = append(l.addrs, newEndpoint(t, answers(badPassword)).addr)
+	l.use(newRig(t, l.settings, l.addrs[0]))
+	l.connect(connects("device")["5"])
+	l.pool.Update([]balancer.Endpoint{{Addr: l.addrs[0]}, {Addr: l.addrs[2]}, {Addr: l.addrs[1], Backup: true}})
+
+	l.startMove()
+	l.expect(l.old, pingreq)
+	send(t, l.old, pingresp)
+	l.completeMove(l.beginAttempt())
+}
+
+func TestAConnectionIsOrphanedOnceItsNodeHasClosedIt(t *testing.T) {
+	t.Parallel()
+	l := plainLiveRig(t)
+	c := l.conn()
+	if c.Info().Orphaned {
+		t.Error("it is orphaned from the start")
+	}
+	l.old.Close()
+	receiveEnd(t, l.client)
+	if !c.Info().Orphaned {
+		t.Error("it is still the node's client")
+	}
+}
