@@ -230,6 +230,20 @@ func TestArrivalsSayWhetherTheUpstreamAcceptedTheClient(t *testing.T) {
 	}
 }
 
+func TestAClientOverALimitIsARefusedArrival(t *testing.T) {
+	t.Parallel()
+	s := settings(MQTT)
+	s.MaxConnections = 1
+	reported := arrivals(s)
+	r := newRig(t, s, newEndpoint(t, broker).addr)
+	send(t, r.dial(t), testmqtt.Connect("first", 0))
+	nextArrival(t, reported)
+	send(t, r.dial(t), testmqtt.Connect("device", 0))
+	if got := nextArrival(t, reported); got.Key != uint64(balancer.KeyOf("device")) || got.Upstream != "test" || got.Endpoint != "" {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestABannedClientIsNoArrival(t *testing.T) {
 	t.Parallel()
 	s := settings(MQTT)

@@ -9,7 +9,6 @@ import (
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
-	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // reach runs the login that decide has prepared. Unless there is an error, s.upstream is connected afterwards.
@@ -25,11 +24,7 @@ func (s *setup) reach() (response reach.Response, err error) {
 	if err == nil {
 		return response, nil
 	}
-	r := notReached(err)
-	if r.reason == reason.NoEndpoint || r.reason == reason.UpstreamFailed || r.reason == reason.UpstreamDeclined {
-		s.conn.reportArrival(s.decision.Upstream().Name, balancer.Lease{}, served.Untold)
-	}
-	return response, r
+	return response, notReached(err)
 }
 
 // notReached returns the refusal for an error of [reach.Login.Run].

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"time"
 
+	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
 	"github.com/mqedge/mqedge/proxy/relay"
+	"github.com/mqedge/mqedge/proxy/served"
 )
 
 const (
@@ -96,6 +98,7 @@ func (s *setup) refuse(err error) {
 	default:
 		l.refused.add(r.reason)
 		l.lastRefusal.Store(&text)
+		s.reportRefusal(r.reason)
 	}
 	if d, ok := errors.AsType[*reach.Declined](r.err); ok {
 		l.countCode(d.Level, d.Code)
@@ -107,6 +110,16 @@ func (s *setup) refuse(err error) {
 		s.guarded(func() { l.unserved.Add(s.client.refusedEntry(l.name, r.reason, refused.Explanation{What: text})) })
 	}
 	s.conn.refused(record)
+}
+
+// reportRefusal tells those who follow evicted clients that one may have been refused, for whatever reason. A limit may refuse a client before
+// its route is known, and that counts for the listener's own upstream.
+func (s *setup) reportRefusal(why string) {
+	if why == reason.Blocked { // The operator does not expect it back.
+		return
+	}
+	upstream := cmp.Or(s.decision.Upstream(), &s.settings.Route)
+	s.conn.reportArrival(upstream.Name, balancer.Lease{}, served.Untold)
 }
 
 // remember keeps why a connection was refused, and returns it as text.
