@@ -143,7 +143,7 @@ func TestLiveMovesThatAreRefusedLeaveTheOldConnection(t *testing.T) {
 	}
 }
 
-func TestLiveMovesFallBackIfTheNewNodeIsUnreachable(t *testing.T) {
+func TestAClientStaysAndIsTriedAgainIfTheNewNodeIsUnreachable(t *testing.T) {
 	t.Parallel()
 	a, _ := startStandIn(t, fakecluster.New(), fakecluster.Options{Host: "127.0.0.2"})
 	dead := deadAddress(t)
@@ -151,8 +151,14 @@ func TestLiveMovesFallBackIfTheNewNodeIsUnreachable(t *testing.T) {
 	r := newLiveRig(t, a, liveNode{host, dead, deadAddress(t)}).start()
 	d := r.device("tcp", willKind)
 	r.drainTo(r.b, r.a)
-	d.awaitEnd()
-	r.awaitFallbacks("emqx", "unreachable", 1)
+	eventually(t, func() string {
+		out := r.command("status")
+		if waits := strings.Contains(out, "another attempt with 1 client") || strings.Contains(out, "paused"); !waits {
+			return "the status does not say what the drain waits for:\n" + out
+		}
+		return ""
+	})
+	underTraffic([]*liveDevice{d}, func() {})
 }
 
 func TestLiveMovesFallBackIfTheNewNodeHasNoSession(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/datapath"
+	"github.com/mqedge/mqedge/edge/evict"
 	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
@@ -58,11 +59,19 @@ func maintenanceState(c *maintenance.Coordinator, store *records.Store) componen
 	}
 }
 
-// missingSessionsState passes on the clients that have found no session. They go on arriving while the connections are handed over.
+// missingSessionsState passes on the clients that have found no session, and those that would find an empty one. More of them
+// become known while the connections are handed over.
 func missingSessionsState(c *maintenance.Coordinator) component.State[any] {
 	return component.State[any]{
-		Save: func(_ any, h *handover.State) error { return h.Put(c.MissingSessions(), "missing_sessions") },
+		Save: func(_ any, h *handover.State) error {
+			return errors.Join(h.Put(c.EmptySessions(time.Now()), "empty_sessions"), h.Put(c.MissingSessions(), "missing_sessions"))
+		},
 		Restore: func(h *handover.State) error {
+			var empty map[uint64]evict.EmptySession
+			if _, err := h.Get(&empty, "empty_sessions"); err != nil {
+				return err
+			}
+			c.RestoreEmptySessions(empty)
 			var missing []served.Arrival
 			_, err := h.Get(&missing, "missing_sessions")
 			c.RestoreMissingSessions(missing, time.Now())

@@ -27,64 +27,13 @@ func withdrawalOf(place intent.Place, over time.Duration) Goal {
 	return Goals(&intent.State{Endpoints: []intent.EndpointState{{Place: place, Connections: 1, Withdrawn: true}}}, over)[0]
 }
 
-func TestSlowLiveMovesDelayNeitherADrainNorTheClientsThatCannotMove(t *testing.T) {
-	const over = 20 * time.Second
-	r := newLiveRig(t, over, nil)
-	r.connect("a:1", 2000)
-	immovable := r.connect("a:1", 200)
-	for _, c := range immovable {
-		c.obstacle = "clean_session"
-	}
-	r.runWithLogins(over+7*time.Second, 2500*time.Millisecond, accepted)
-	r.wantOpen("a:1", 0)
-	for _, c := range immovable {
-		if c.closedAt > over {
-			t.Fatalf("a client that cannot move live was closed after %v", c.closedAt)
-		}
-	}
-	closes := make(map[time.Duration]int)
-	for _, c := range r.conns {
-		if second := c.closedAt.Truncate(time.Second); c.reason != "" {
-			if closes[second]++; closes[second] > 150 {
-				t.Fatalf("the closes pile up after %v", second)
-			}
-		}
-	}
-	if got := r.LiveTotals()["emqx"]; got.Moved < 8*maxInFlight || got.Moved+got.Fallbacks[OutOfTime] != 2000 {
-		t.Errorf("the results are %+v", got)
-	}
-}
-
 func TestADrainWithoutTimeMovesAllClientsOfAHealthyClusterLive(t *testing.T) {
 	r := newLiveRig(t, 0, nil)
-	for _, c := range r.connect("a:1", 100*maxInFlight) {
+	for _, c := range r.connect("a:1", 100*minWindow) {
 		c.transient = true
 	}
 	r.runWithLogins(11*time.Second, 0, accepted)
-	r.wantResults(100*maxInFlight, nil)
-}
-
-func TestLiveMovesAreEndedOnlyAtTheDeadline(t *testing.T) {
-	for name, c := range map[string]struct {
-		withdrawn bool
-		want      time.Duration
-	}{
-		"of a drain":                      {want: time.Second + drainOvertime},
-		"of a pod that is also withdrawn": {withdrawn: true, want: time.Second + withdrawalOvertime},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newLiveRig(t, time.Second, nil)
-			if c.withdrawn {
-				r.goals = append(r.goals, withdrawalOf(r.goals[0].Place, time.Second))
-			}
-			stuck := r.connect("a:1", 1)[0]
-			stuck.info.Persistent = true
-			r.runWithLogins(time.Minute, time.Hour, accepted)
-			if r.wantResults(0, map[string]int{OutOfTime: 1}); (stuck.closedAt-c.want).Abs() > time.Second || away(r.tracker) != 1 {
-				t.Errorf("it was closed after %v, want %v; %d are away", stuck.closedAt, c.want, away(r.tracker))
-			}
-		})
-	}
+	r.wantResults(100*minWindow, nil)
 }
 
 func TestNoLiveMoveBeginsThatWouldOutlastAPod(t *testing.T) {
@@ -100,11 +49,11 @@ func TestNoLiveMoveBeginsThatWouldOutlastAPod(t *testing.T) {
 
 func TestWaitingClientsStayDuringAPause(t *testing.T) {
 	r := newLiveRig(t, 0, nil)
-	r.connect("a:1", 2*maxInFlight)
+	r.connect("a:1", 2*minWindow)
 	r.run(time.Second)
 	r.conditions.Shortage = "memory is short"
 	r.runWithLogins(time.Minute, 50*time.Second, accepted)
-	r.wantOpen("a:1", maxInFlight)
+	r.wantOpen("a:1", minWindow)
 	r.conditions.Shortage = ""
 	r.runWithLogins(time.Second, 0, accepted)
 	if got := r.open("a:1"); got != 0 {
@@ -112,17 +61,38 @@ func TestWaitingClientsStayDuringAPause(t *testing.T) {
 	}
 }
 
-func TestAClientInALongUploadIsTriedAgainButDoesNotHoldUpTheDrain(t *testing.T) {
-	r := newLiveRig(t, 20*time.Second, nil)
-	all := r.connect("a:1", 20)
-	endless := all[0]
-	r.onMove = func(c *conn) served.MoveResult {
-		if c == endless || c.attempts < 3 && c.info.Key%2 == 0 {
-			return served.MoveResult{Reason: served.MidPacket}
-		}
-		return accepted(c)
+func TestAPodsClientsKeepThePaceHoweverSlowTheirLoginsAre(t *testing.T) {
+	r := newLiveRig(t, 0, nil)
+	r.goals[0] = withdrawalOf(r.goals[0].Place, 20*time.Second)
+	r.connect("a:1", 2000)
+	r.runWithLogins(24*time.Second, 2500*time.Millisecond, accepted)
+	r.wantNoDisconnect(2000)
+}
+
+func TestOnlyANodeThatIsAboutToStopEndsItsLiveMoves(t *testing.T) {
+	r := newLiveRig(t, time.Second, nil)
+	stuck := r.connect("a:1", 1)[0]
+	stuck.info.Persistent = true
+	r.runWithLogins(10*time.Minute, time.Hour, accepted)
+	r.wantOpen("a:1", 1)
+
+	r.goals = append(r.goals, withdrawalOf(r.goals[0].Place, time.Second))
+	r.runWithLogins(time.Minute, time.Hour, accepted)
+	want := 10*time.Minute + time.Second + withdrawalOvertime
+	if r.wantResults(0, map[string]int{OutOfTime: 1}); (stuck.closedAt-want).Abs() > time.Second || away(r.tracker) != 1 {
+		t.Errorf("it was closed after %v, want %v; %d are away", stuck.closedAt, want, away(r.tracker))
 	}
-	r.run(33 * time.Second)
-	r.wantOpen("a:1", 0)
-	r.wantResults(19, map[string]int{served.MidPacket: 1})
+}
+
+func TestAPodsClientsAreTriedAgainWhileThereIsTimeAndThenReconnect(t *testing.T) {
+	r := newLiveRig(t, 0, nil)
+	r.goals[0] = withdrawalOf(r.goals[0].Place, 30*time.Second)
+	r.connect("a:1", 300)
+	r.onMove = failsAs(served.Unreachable)
+	r.run(10 * time.Second)
+	r.onMove = accepted
+	r.run(15 * time.Second)
+	r.onMove = failsAs(served.Unreachable)
+	r.run(9 * time.Second)
+	r.wantResults(250, map[string]int{served.Unreachable: 50})
 }

@@ -7,8 +7,8 @@
 // changed, or at growing intervals while a goal is not met although its queue is empty. Each connection is checked once more just before it is closed.
 //
 // If an upstream moves clients live, a connection of a drain, a withdrawal or a rebalance is not closed at its turn, but gets another endpoint. One that
-// cannot do that is closed. One whose attempt fails goes to the end of the queue, and is not tried again. While too many live moves are in
-// flight, a connection that could move waits beside the queue, but not for long. A drain and a withdrawal end their live moves at a deadline.
+// cannot do that is closed. One that can is never closed to keep a schedule: it waits while logins are slow, and is tried again if its attempt
+// fails. Only a withdrawal has a deadline, because its node is about to stop.
 //
 // One guard pauses an eviction while its clients would have nowhere to go, or would not find their sessions there. The time of a paused eviction stands still.
 //

@@ -37,6 +37,7 @@ type Status struct {
 	Assigned int      // Closed connections whose client id came from their endpoint.
 	Paused   string   // Why it is paused, or "".
 	Waiting  []string // The upstreams for which it is paused.
+	WaitsFor string   // Why it takes longer than its time although it is not paused, or "".
 	Losing   bool     // It is paused because sessions are being lost.
 	Done     bool     // A share or a rebalance needs nothing more. The other goals end when the state does not have them any more.
 }
@@ -48,11 +49,13 @@ type eviction struct {
 	lanes    []*lane
 	sample   *sample // Nil unless it pauses for lost sessions.
 	losing   string  // Why the sample pauses it, or "".
+	stuck    string  // Why its failed live moves pause it, or "".
 	paused   string  // Why the whole eviction is paused, or "".
 	assigned int
 	done     bool
 
 	moveTimes [4]time.Duration // Of its latest live moves.
+	failures  failureRun
 
 	stale     bool      // The queues may lack connections.
 	scanned   time.Time // Zero before the first scan.
@@ -78,16 +81,11 @@ func (e *eviction) laneTo(destination string) *lane {
 	return nil
 }
 
-// hasTimeToMove reports whether a live move that begins now can be expected to end before the deadline. It judges by the fastest of the latest
+// hasTimeToMove reports whether a live move that begins after a delay can be expected to end before the deadline. It judges by the fastest of the latest
 // moves, because a single slow one must not end all attempts.
-func (e *eviction) hasTimeToMove() bool {
-	return !e.goal.hasDeadline() || e.Remaining+e.goal.Overtime-e.Overtime > max(slices.Min(e.moveTimes[:]), minMoveTime)
-}
-
-// hasTimeToRetry reports whether a client that was in the middle of a packet gets another attempt. One that never pauses must not delay the
-// eviction until its deadline.
-func (e *eviction) hasTimeToRetry() bool {
-	return e.goal.hasDeadline() && e.Overtime < e.goal.Overtime/3
+func (e *eviction) hasTimeToMove(delay time.Duration) bool {
+	left := e.Remaining + e.goal.Overtime - e.Overtime
+	return !e.goal.hasDeadline() || left-delay > max(slices.Min(e.moveTimes[:]), minMoveTime)
 }
 
 // sampleFor returns the sample to which the clients that go to an upstream belong, or nil.
@@ -98,8 +96,8 @@ func (e *eviction) sampleFor(destination string) *sample {
 	return e.sample
 }
 
-// elapse lets time pass for everything that is not paused. slow says whether live moves were slow meanwhile.
-func (e *eviction) elapse(d time.Duration, slow bool) {
+// elapse lets time pass for everything that is not paused.
+func (e *eviction) elapse(d time.Duration) {
 	if e.goal.hasDeadline() && (e.running() || len(e.lanes) == 0 && e.paused == "") {
 		e.Overtime += max(d-e.Remaining, 0)
 	}
@@ -112,10 +110,10 @@ func (e *eviction) elapse(d time.Duration, slow bool) {
 	}
 	e.Remaining = 0
 	for _, l := range e.lanes {
-		if l.paused == "" {
-			if l.wait -= d; slow {
-				l.stalled += d
-			}
+		// A lane that has had to wait for its live moves does not catch up, which would be faster than the operator has asked for.
+		delayed := len(l.waiting) > 0 && !e.goal.hasDeadline()
+		if l.paused == "" && !delayed {
+			l.wait -= d
 		}
 		e.Remaining = max(e.Remaining, l.remaining())
 	}
@@ -137,7 +135,8 @@ func (e *eviction) needsScan(now time.Time) bool {
 	case e.goal.Connections > e.seen: // A failing endpoint gets new clients while there is no other.
 		return since >= minRescan
 	case len(e.lanes) > 0:
-		return false
+		onlyRetries := !slices.ContainsFunc(e.lanes, func(l *lane) bool { return l.size() > len(l.retries) })
+		return onlyRetries && since >= pausedRescan
 	}
 	return (e.goal.Connections > 0 || e.unsettled) && since >= e.backoff
 }

@@ -10,14 +10,9 @@ import (
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-const (
-	// withdrawalOvertime ends the live moves from a terminating pod. It is stopped 10 s after drain.over, and its clients need the rest to fetch
-	// their sessions.
-	withdrawalOvertime = 6 * time.Second
-	// drainOvertime is longer, because an operator stops the node only afterwards, and an abandoned login can still displace the client. It is the
-	// default of connack_timeout.
-	drainOvertime = 30 * time.Second
-)
+// withdrawalOvertime ends the live moves from a terminating pod. It is stopped 10 s after drain.over, and its clients need the rest to fetch
+// their sessions. An operator's drain has no deadline, because the operator stops the node only afterwards.
+const withdrawalOvertime = 6 * time.Second
 
 // BansGoal is the ID of the one goal for all bans.
 const BansGoal = "bans"
@@ -27,7 +22,7 @@ type Goal struct {
 	// ID is the same for as long as the goal is, also in the next process. A goal with a new ID gets its whole time again.
 	ID     string
 	Reason string        // As in the access log.
-	Time   time.Duration // How long the eviction is to take.
+	Time   time.Duration // How long the eviction is to take. It sets the pace, and live moves may need longer.
 
 	// Place is the endpoint that is to be emptied, and Connections is how many it has. Both are zero for other goals.
 	Place       intent.Place
@@ -62,7 +57,6 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 		if d := e.Drain; d != nil && !d.Keep {
 			drain := g
 			drain.ID, drain.Time, drain.ByHand = fmt.Sprint("drain ", e.Key(), " ", d.Stamp), d.Over, true
-			drain.Overtime = drainOvertime
 			goals = append(goals, drain)
 		}
 		switch {

@@ -42,13 +42,18 @@ type Conditions struct {
 	Routes uint64
 }
 
-// guardLane is like guard, but also considers what has become of the sessions that an eviction has moved.
+// guardLane is like guard, but also considers what has become of the sessions that an eviction has moved, and of its live moves.
 func (r *Reconciler) guardLane(e *eviction, destination string) string {
-	why := r.guard(&e.goal, destination)
-	if why == "" && e.sampleFor(destination) != nil {
+	if why := r.guard(&e.goal, destination); why != "" {
+		return why
+	}
+	if e.losing != "" && e.sampleFor(destination) != nil {
 		return e.losing
 	}
-	return why
+	if r.path.Takes(destination) && r.path.MovesLive(destination) {
+		return e.stuck
+	}
+	return ""
 }
 
 // guard returns why the clients of a goal must not be sent to an upstream now, or "" if they may.

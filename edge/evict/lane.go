@@ -1,6 +1,8 @@
 package evict
 
 import (
+	"slices"
+	"sort"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/served"
@@ -10,32 +12,52 @@ import (
 type lane struct {
 	destination string
 	queue       []served.Conn
-	interval    time.Duration // Between two closes.
-	wait        time.Duration // Until the next close. It is negative if closes are overdue.
+	interval    time.Duration // Between two turns.
+	wait        time.Duration // Until the next turn. It is negative if turns are overdue.
 	paused      string        // Why, or "".
 
-	waiting []waiter      // The connections that have had their turn, and wait for other live moves. The first has waited longest.
-	stalled time.Duration // How long live moves have been slow.
+	// These have had their turn.
+	waiting []served.Conn // For other live moves. The first has waited longest.
+	retries []retry       // The first is due first.
 }
 
-type waiter struct {
-	conn  served.Conn
-	since time.Duration // The lane's stalled at its turn.
+// retry is a connection whose live move has failed.
+type retry struct {
+	conn served.Conn
+	due  time.Time
 }
 
-func (l *lane) size() int { return len(l.queue) + len(l.waiting) }
+func (l *lane) size() int { return len(l.queue) + len(l.waiting) + len(l.retries) }
 
-// recall puts the waiting connections back at the head of the queue, as overdue.
+// retryAt keeps a connection until its next attempt is due.
+func (l *lane) retryAt(c served.Conn, due time.Time) {
+	at := sort.Search(len(l.retries), func(i int) bool { return l.retries[i].due.After(due) })
+	l.retries = slices.Insert(l.retries, at, retry{c, due})
+}
+
+// wakeRetries makes the connections whose next attempt is due wait for it.
+func (l *lane) wakeRetries(now time.Time) {
+	for len(l.retries) > 0 && !now.Before(l.retries[0].due) {
+		l.waiting = append(l.waiting, l.retries[0].conn)
+		l.retries[0] = retry{}
+		l.retries = l.retries[1:]
+	}
+}
+
+// recall puts all connections back into the queue, for a pause. Those that have waited are overdue, and those that have failed come last.
 func (l *lane) recall() {
-	if len(l.waiting) == 0 {
-		return
+	if len(l.waiting) > 0 {
+		l.wait -= time.Duration(len(l.waiting)) * l.interval
+		l.queue = slices.Concat(l.waiting, l.queue)
 	}
-	queue := make([]served.Conn, 0, l.size())
-	for _, w := range l.waiting {
-		queue = append(queue, w.conn)
+	if len(l.retries) > 0 {
+		remaining := l.remaining()
+		for _, failed := range l.retries {
+			l.queue = append(l.queue, failed.conn)
+		}
+		l.spread(remaining)
 	}
-	l.wait -= time.Duration(len(l.waiting)) * l.interval
-	l.queue, l.waiting = append(queue, l.queue...), nil
+	l.waiting, l.retries = nil, nil
 }
 
 // remaining returns the time that the lane still has.
@@ -43,11 +65,14 @@ func (l *lane) remaining() time.Duration {
 	return max(l.wait+time.Duration(len(l.queue))*l.interval, 0)
 }
 
-// spread spaces the closes evenly over a time.
+// spread spaces the turns evenly over a time.
 func (l *lane) spread(over time.Duration) {
 	l.wait = min(max(l.wait, 0), over)
 	l.interval = (over - l.wait) / time.Duration(max(len(l.queue), 1))
 }
+
+// promote gives a connection of the queue the next turn.
+func (l *lane) promote(at int) { l.queue[0], l.queue[at] = l.queue[at], l.queue[0] }
 
 func (l *lane) pop() served.Conn {
 	c := l.queue[0]

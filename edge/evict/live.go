@@ -4,31 +4,20 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
-const (
-	// maxInFlight limits the live moves at one time. Each holds back the packets of its client, and more of them would only lengthen the pauses.
-	maxInFlight = 64
-	// maxWait is how long after its turn a client may wait for one of them to finish. Then it is closed, so the closes stay spread evenly.
-	maxWait = 3 * time.Second
-	// quickMove is the time in which a healthy cluster completes a live move. The wait for such moves does not count, so that a drain without any time
-	// still moves its clients live.
-	quickMove = 100 * time.Millisecond
-	// minMoveTime is the time that must be left until the deadline for a live move to begin. A move that is ended there may still take the session
-	// from the client's next connection.
-	minMoveTime = 3 * time.Second
-	// failureMemory is the minimum time for which a connection is not tried again. EMQX counts each CONNECT of a client id, also a refused one, and by
-	// default its flapping detection looks at one minute.
-	failureMemory = time.Minute
-)
+// minMoveTime is the time that must be left until the deadline for a live move to begin. A move that is ended there may still take the session
+// from the client's next connection.
+const minMoveTime = 3 * time.Second
 
 // Reasons for fallbacks that the reconciler finds by itself.
 const (
-	OutOfTime     = "out_of_time"    // The live move would not have ended within the time of the eviction.
+	OutOfTime     = "out_of_time"    // The live move would not have ended before its node stops.
 	OtherUpstream = "other_upstream" // The client's route now leads to another upstream, or to none.
 )
 
@@ -54,29 +43,45 @@ type attempt struct {
 	began     time.Time
 	transient bool
 	overdue   bool              // It was closed at a deadline.
-	result    served.MoveResult // The connection sets it before it sends the attempt to finished.
+	result    served.MoveResult // The connection sets it before it adds the attempt to finished.
+}
+
+// finishedAttempts passes attempts from their connections to the reconciler. It is safe for concurrent use.
+type finishedAttempts struct {
+	mu   sync.Mutex
+	list []*attempt
+}
+
+func (f *finishedAttempts) add(a *attempt) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.list = append(f.list, a)
+}
+
+func (f *finishedAttempts) take() []*attempt {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	list := f.list
+	f.list = nil
+	return list
 }
 
 // liveMoves is what the reconciler knows about its live moves.
 type liveMoves struct {
-	inFlight []*attempt           // The oldest comes first.
-	finished chan *attempt        // It has capacity for all that are in flight, so a connection never waits.
-	failed   map[connID]time.Time // The connections that stayed where they were.
+	inFlight map[connID]*attempt
+	finished *finishedAttempts
+	window   window
+	failed   map[connID]failure
 	totals   map[string]LiveStats // By upstream.
 }
 
 func newLiveMoves() liveMoves {
-	return liveMoves{finished: make(chan *attempt, maxInFlight), failed: make(map[connID]time.Time), totals: make(map[string]LiveStats)}
+	return liveMoves{
+		inFlight: make(map[connID]*attempt), finished: new(finishedAttempts), failed: make(map[connID]failure), totals: make(map[string]LiveStats),
+	}
 }
 
-func (m *liveMoves) moving(id connID) bool {
-	return slices.ContainsFunc(m.inFlight, func(a *attempt) bool { return a.id == id })
-}
-
-// slow reports whether most live moves in flight take longer than on a healthy cluster.
-func (m *liveMoves) slow(now time.Time) bool {
-	return len(m.inFlight) > 0 && now.Sub(m.inFlight[len(m.inFlight)/2].began) > quickMove
-}
+func (m *liveMoves) moving(id connID) bool { return m.inFlight[id] != nil }
 
 // InFlight returns the number of unfinished live moves from each endpoint.
 func (r *Reconciler) InFlight() map[intent.Place]int {
@@ -95,7 +100,7 @@ func (r *Reconciler) RestoreLiveTotals(totals map[string]LiveStats) { maps.Copy(
 
 // saturated reports whether a client of a lane might have to wait for live moves to finish.
 func (r *Reconciler) saturated(e *eviction, l *lane) bool {
-	return len(r.live.inFlight) >= maxInFlight && e.goal.Live && r.path.MovesLive(l.destination)
+	return len(r.live.inFlight) >= r.live.window.limit() && e.goal.Live && r.path.MovesLive(l.destination)
 }
 
 // course is what happens to a connection whose turn has come.
@@ -105,49 +110,73 @@ const (
 	closeNow course = iota
 	moving
 	waitForMove
+	retryLater
 )
 
-// moveLive begins the live move of a connection if it can. If that has to wait for other moves and the connection is late, it is to be closed.
-func (r *Reconciler) moveLive(e *eviction, c served.Conn, i *served.Info, destination string, late bool, now time.Time) course {
+// moveLive begins the live move of a connection if it can.
+func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, i *served.Info, now time.Time) course {
 	id, from := idOf(i), placeOf(i)
 	if e.goal.Live && r.live.moving(id) {
 		return moving // Two goals have selected it, or a later scan has found it again.
 	}
-	if _, failed := r.live.failed[id]; failed || !e.goal.Live || !r.path.MovesLive(i.Upstream) {
-		delete(r.live.failed, id)
+	if !e.goal.Live || !r.path.MovesLive(i.Upstream) {
 		return closeNow
 	}
-	node, transient := r.origins.of(from), c.Prospect().Transient
-	obstacle := cmp.Or(Obstacle(c, i, destination), r.origins.obstacle(from, now))
-	switch {
-	case obstacle != "":
-	case transient && now.Sub(node.ended) < endingLifetime:
-		obstacle = served.SessionEnded
-	case !r.path.Takes(destination):
-		obstacle = served.NoEndpoint
-	case !e.hasTimeToMove():
-		obstacle = OutOfTime
-	case len(r.live.inFlight) >= maxInFlight, transient && node.awaitsProbe(e.Began, now):
-		if !late {
-			return waitForMove
-		}
-		obstacle = OutOfTime
-	}
-	if obstacle != "" {
-		r.count(e, from, served.MoveResult{Reason: obstacle})
+	transient := c.Prospect().Transient
+	if why := r.whyReconnect(e, l, c, i, transient, now); why != "" {
+		r.count(e, from, served.MoveResult{Reason: why})
 		return closeNow
+	}
+	if due := r.live.failed[id].retry; now.Before(due) {
+		l.retryAt(c, due)
+		return retryLater
+	}
+	node := r.origins.of(from)
+	awaitsProbe := transient && node.awaitsProbe(e.Began, now)
+	awaitsGuard := !r.path.Takes(l.destination) // The guard is about to pause the lane.
+	if awaitsProbe || awaitsGuard || !r.admits(e, l) {
+		return waitForMove
 	}
 	if transient {
 		node.probed = now
 	}
-	a := &attempt{conn: c, id: id, from: from, eviction: e, sample: e.sampleFor(destination), began: now, transient: transient}
-	r.live.inFlight = append(r.live.inFlight, a)
+	a := &attempt{conn: c, id: id, from: from, eviction: e, sample: e.sampleFor(l.destination), began: now, transient: transient}
+	r.live.inFlight[id] = a
 	r.tracker.movingLive(i, a.sample, now) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
+	finished := r.live.finished
 	c.Move(e.goal.Reason, func(result served.MoveResult) {
 		a.result = result
-		r.live.finished <- a
+		finished.add(a)
 	})
 	return moving
+}
+
+// whyReconnect returns why a client of an eviction with live moves has to reconnect, or "".
+func (r *Reconciler) whyReconnect(e *eviction, l *lane, c served.Conn, i *served.Info, transient bool, now time.Time) string {
+	from, failed := placeOf(i), r.live.failed[idOf(i)]
+	if obstacle := cmp.Or(Obstacle(c, i, l.destination), r.origins.obstacle(from, now)); obstacle != "" {
+		return obstacle
+	}
+	endsSessions := now.Sub(r.origins.of(from).ended) < endingLifetime
+	drainsLastEndpoint := !r.path.Takes(l.destination) && r.guard(&e.goal, l.destination) == ""
+	switch {
+	case transient && endsSessions:
+		return served.SessionEnded
+	case drainsLastEndpoint:
+		return served.NoEndpoint
+	case failed.hopeless:
+		return failed.reason
+	case !e.hasTimeToMove(max(failed.retry.Sub(now), 0)):
+		return cmp.Or(failed.reason, OutOfTime)
+	}
+	return ""
+}
+
+// admits reports whether another live move of a lane may begin. Before a deadline only the pace limits them, because a client that has to wait
+// would reconnect, and so log in all the same.
+func (r *Reconciler) admits(e *eviction, l *lane) bool {
+	keepsPace := e.goal.hasDeadline() && l.interval > 0
+	return keepsPace || r.live.window.admits(len(r.live.inFlight))
 }
 
 // endOverdue ends the live moves from the endpoint of an eviction that has reached its deadline, whichever eviction has begun them.
@@ -155,7 +184,9 @@ func (r *Reconciler) endOverdue(e *eviction) {
 	if !e.goal.hasDeadline() || e.Overtime < e.goal.Overtime || r.guard(&e.goal, e.goal.Place.Upstream) != "" {
 		return
 	}
-	for _, a := range r.live.inFlight {
+	// The order makes a simulation repeatable.
+	byKey := func(a, b *attempt) int { return cmp.Compare(a.id.key, b.id.key) }
+	for _, a := range slices.SortedFunc(maps.Values(r.live.inFlight), byKey) {
 		if a.from == e.goal.Place && !a.overdue && a.conn.Info().State == served.Open {
 			a.overdue = true
 			a.conn.Close(e.goal.Reason, 0)
@@ -165,38 +196,68 @@ func (r *Reconciler) endOverdue(e *eviction) {
 
 // Obstacle returns why a client that would now reach destination cannot move live, or "" if it can. It disregards whether its upstream has `move: live`.
 func Obstacle(c served.Conn, i *served.Info, destination string) string {
-	obstacle := c.Obstacle()
+	obstacle := ownObstacle(c)
 	if obstacle == "" && destination != i.Upstream {
 		return OtherUpstream
 	}
 	return obstacle
 }
 
+// ownObstacle returns the lasting obstacle of an open connection, or "". One that is busy with a live move can have another afterwards.
+func ownObstacle(c served.Conn) string {
+	if obstacle := c.Obstacle(); obstacle != served.Busy {
+		return obstacle
+	}
+	return ""
+}
+
 // collect takes the results of the live moves that have finished.
 func (r *Reconciler) collect(now time.Time) {
-	for len(r.live.finished) > 0 {
-		a := <-r.live.finished
-		r.live.inFlight = slices.DeleteFunc(r.live.inFlight, func(other *attempt) bool { return other == a })
+	for _, a := range r.live.finished.take() {
+		delete(r.live.inFlight, a.id)
 		r.origins.learn(a, now)
 		if a.overdue {
 			a.result = served.MoveResult{Outcome: served.Ended, Reason: OutOfTime}
 		}
 		r.tracker.settled(a.id, a.sample, a.result, now)
-		e := a.eviction
-		if a.result.Outcome == served.Stayed && a.result.Reason == served.MidPacket && e.hasTimeToRetry() {
-			r.retry(e, a.conn, a.from.Upstream)
-			continue
-		}
-		switch r.count(e, a.from, a.result); a.result.Outcome {
-		case served.Moved:
-			e.moveTimes = [...]time.Duration{now.Sub(a.began), e.moveTimes[0], e.moveTimes[1], e.moveTimes[2]}
-		case served.Ended:
-			e.Closed++
-		case served.Stayed:
-			r.live.failed[a.id] = now
-			r.requeue(e, a.conn, a.from.Upstream)
+		if a.result.Outcome == served.Stayed {
+			r.stayed(a, now)
+		} else {
+			r.left(a, now)
 		}
 	}
+}
+
+// left takes an attempt after which the client's old connection has ended.
+func (r *Reconciler) left(a *attempt, now time.Time) {
+	e, took := a.eviction, now.Sub(a.began)
+	delete(r.live.failed, a.id)
+	r.count(e, a.from, a.result)
+	r.live.window.observe(took)
+	if a.result.Outcome == served.Ended {
+		e.Closed++
+		return
+	}
+	e.moveTimes = [...]time.Duration{took, e.moveTimes[0], e.moveTimes[1], e.moveTimes[2]}
+	e.failures.end(now)
+	r.tracker.movedLive(a.id.key, a.from.Upstream, a.result.Endpoint, now)
+}
+
+// stayed gives a client whose attempt has failed another turn, which decides what becomes of it.
+func (r *Reconciler) stayed(a *attempt, now time.Time) {
+	e, others := a.eviction, len(r.live.inFlight)
+	tooManyAtOnce := a.result.Reason == served.LocalLimit && others > 0 && !e.goal.hasDeadline()
+	if tooManyAtOnce {
+		r.live.window.shrinkTo(others)
+	} else {
+		r.live.failed[a.id] = e.failures.add(r.live.failed[a.id], a.result.Reason, now)
+	}
+	l := e.laneTo(a.from.Upstream)
+	if l == nil {
+		l = &lane{destination: a.from.Upstream, wait: e.Remaining, paused: r.guardLane(e, a.from.Upstream)}
+		e.lanes = append(e.lanes, l)
+	}
+	l.waiting = append(l.waiting, a.conn)
 }
 
 func (r *Reconciler) count(e *eviction, from intent.Place, result served.MoveResult) {
@@ -204,34 +265,14 @@ func (r *Reconciler) count(e *eviction, from intent.Place, result served.MoveRes
 	r.tracker.count(from, result)
 }
 
-// retry gives a connection another turn after half of the time that is left. If no other is queued, the next scan finds it.
-func (r *Reconciler) retry(e *eviction, c served.Conn, destination string) {
-	if l := e.laneTo(destination); l != nil && len(l.queue) > 0 && e.goal.hasDeadline() {
-		r.requeue(e, c, destination)
-		middle, last := len(l.queue)/2, len(l.queue)-1
-		l.queue[middle], l.queue[last] = c, l.queue[middle]
-	}
-}
-
-// requeue gives a connection that could not move live the last turn of its lane. The eviction does not take longer for it, except in a rebalance, which has a rate.
-func (r *Reconciler) requeue(e *eviction, c served.Conn, destination string) {
-	l := e.laneTo(destination)
-	if l == nil {
-		l = &lane{destination: destination, wait: e.Remaining, paused: r.guardLane(e, destination)}
-		e.lanes = append(e.lanes, l)
-	}
-	remaining := l.remaining()
-	if l.queue = append(l.queue, c); e.goal.Rebalance != nil {
-		l.interval = e.Rounds.Interval
-		return
-	}
-	l.spread(remaining)
-}
-
-// forgetFailures forgets old failures once no connection waits for its turn, so that a later eviction begins afresh.
-func (r *Reconciler) forgetFailures(now time.Time) {
+// forgetMoves forgets how live moves have fared once no connection waits for one, so that a later eviction begins afresh. A recent failure
+// is kept, because flapping detection remembers its CONNECT too.
+func (r *Reconciler) forgetMoves(now time.Time) {
 	if len(r.live.inFlight) > 0 || slices.ContainsFunc(r.evictions, func(e *eviction) bool { return len(e.lanes) > 0 }) {
 		return
 	}
-	maps.DeleteFunc(r.live.failed, func(_ connID, at time.Time) bool { return now.Sub(at) >= failureMemory })
+	maps.DeleteFunc(r.live.failed, func(_ connID, f failure) bool { return now.After(f.retry) })
+	if !slices.ContainsFunc(r.evictions, func(e *eviction) bool { return e.goal.Connections > 0 }) {
+		r.live.window = window{}
+	}
 }

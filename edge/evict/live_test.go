@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/intent"
-	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 
@@ -87,18 +86,6 @@ func TestSomeEvictionsAreNeverLive(t *testing.T) {
 	}
 }
 
-func TestARefusedClientStaysUntilTheLastTurn(t *testing.T) {
-	r := newLiveRig(t, 10*time.Second, refused)
-	c := r.connect("a:1", 1)[0]
-	r.run(9 * time.Second)
-	r.wantOpen("a:1", 1)
-	r.run(2 * time.Second)
-	if c.reason != reason.EndpointDrained || r.attempts() != 1 {
-		t.Errorf("after %d attempts the client was closed as %q", c.attempts, c.reason)
-	}
-	r.wantResults(0, map[string]int{"refused": 1})
-}
-
 func TestFailuresDoNotKeepOtherClientsFromMovingLive(t *testing.T) {
 	r := newLiveRig(t, 20*time.Second, func(c *conn) served.MoveResult {
 		if c.info.Key%20 == 0 {
@@ -107,16 +94,19 @@ func TestFailuresDoNotKeepOtherClientsFromMovingLive(t *testing.T) {
 		return refused(c)
 	})
 	r.connect("a:1", 200)
-	r.run(21 * time.Second)
+	for range 60 {
+		r.run(time.Second)
+		r.arrive("b:1")
+	}
 	r.wantOpen("a:1", 0)
 	r.wantResults(10, map[string]int{"refused": 190})
 }
 
 func TestLiveMovesAreBounded(t *testing.T) {
 	r := newLiveRig(t, 0, nil)
-	r.connect("a:1", 3*maxInFlight)
+	r.connect("a:1", 3*minWindow)
 	r.run(2 * time.Second)
-	if n := r.attempts(); n != maxInFlight || r.InFlight()[r.goals[0].Place] != n {
+	if n := r.attempts(); n != minWindow || r.InFlight()[r.goals[0].Place] != n {
 		t.Fatalf("%d moves have begun, and %v are in flight", n, r.InFlight())
 	}
 	r.onMove = accepted
@@ -126,7 +116,7 @@ func TestLiveMovesAreBounded(t *testing.T) {
 		}
 	}
 	r.run(time.Second)
-	r.wantResults(2*maxInFlight, map[string]int{"new_node_closed": maxInFlight})
+	r.wantResults(2*minWindow, map[string]int{"new_node_closed": minWindow})
 }
 
 func TestARebalancePrefersClientsThatCanMoveLive(t *testing.T) {

@@ -176,7 +176,7 @@ func (r *rig) arrive(address string) {
 }
 
 func drainOf(address string, over time.Duration) Goal {
-	return Goal{ID: "drain " + address, Reason: reason.EndpointDrained, Time: over, Place: intent.Place{Upstream: "emqx", Address: address}, ByHand: true, Live: true, Overtime: drainOvertime, Cluster: "emqx"}
+	return Goal{ID: "drain " + address, Reason: reason.EndpointDrained, Time: over, Place: intent.Place{Upstream: "emqx", Address: address}, ByHand: true, Live: true, Cluster: "emqx"}
 }
 
 func rebalanceOf(r intent.Rebalance) Goal {

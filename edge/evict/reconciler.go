@@ -27,6 +27,8 @@ type Reconciler struct {
 	conditions Conditions
 	clock      time.Time // The time up to which the evictions have advanced.
 
+	returns uint64 // The count of the tracker when noteReturns was last called.
+
 	inherited      map[string]Progress
 	inheritedUntil time.Time
 }
@@ -39,6 +41,7 @@ func New(path DataPath, tracker *Tracker, random *rand.Rand) *Reconciler {
 // Reconcile replaces the goals, and closes the connections that are due. Call it after every change, and at least once a second.
 func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 	r.elapse(now)
+	r.noteReturns(now)
 	r.collect(now)
 	r.origins.update(c.Endpoints, now)
 	r.adopt(goals, c, now)
@@ -62,7 +65,7 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 	if !c.Upgrading {
 		r.tracker.forgetRefusals(r.hasLaneTo)
 		r.tracker.forgetSamples(r.hasGoal)
-		r.forgetFailures(now)
+		r.forgetMoves(now)
 	}
 	r.Advance(now)
 }
@@ -70,23 +73,12 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 // Advance closes the connections that are due. It is cheap, and is to be called often while [Reconciler.Busy] is true.
 func (r *Reconciler) Advance(now time.Time) {
 	r.elapse(now)
+	r.noteReturns(now)
 	r.collect(now)
 	for _, e := range r.evictions {
 		r.endOverdue(e)
 		for _, l := range e.lanes {
-			r.serveWaiting(e, l, now)
-			for l.paused == "" && l.wait <= 0 && len(l.queue) > 0 && !r.awaitsSample(e, l, now) {
-				l.wait += l.interval
-				r.evict(e, l, now)
-			}
-			if l.paused != "" && r.isOnlyRefusing(e, l) && !r.saturated(e, l) && r.tracker.takeTrial(l.destination, now) {
-				for len(l.queue) > 0 && !r.evict(e, l, now) {
-					continue // The trial needs a client that is still connected.
-				}
-			}
-			if l.paused != "" && l.paused == e.losing && !r.saturated(e, l) {
-				r.trySession(e, l, now)
-			}
+			r.advanceLane(e, l, now)
 		}
 		e.lanes = slices.DeleteFunc(e.lanes, func(l *lane) bool { return l.size() == 0 })
 		if e.goal.Reroute != nil {
@@ -105,6 +97,7 @@ func (r *Reconciler) Evictions() []Status {
 	all := make([]Status, len(r.evictions))
 	for i, e := range r.evictions {
 		all[i] = e.status()
+		all[i].WaitsFor = r.waitsFor(e)
 	}
 	return all
 }
@@ -128,9 +121,21 @@ func (r *Reconciler) Restore(saved map[string]Progress) { r.inherited = saved }
 func (r *Reconciler) elapse(now time.Time) {
 	if d := now.Sub(r.clock); d > 0 {
 		for _, e := range r.evictions {
-			e.elapse(d, r.live.slow(now))
+			e.elapse(d)
 		}
 		r.clock = now
+	}
+}
+
+// noteReturns tells the evictions if a client that had to reconnect has been accepted since the previous call.
+func (r *Reconciler) noteReturns(now time.Time) {
+	returns := r.tracker.returns.Load()
+	if returns == r.returns {
+		return
+	}
+	r.returns = returns
+	for _, e := range r.evictions {
+		e.failures.end(now)
 	}
 }
 
@@ -187,7 +192,9 @@ func hasNewBan(before, now *intent.Bans) bool {
 }
 
 func (r *Reconciler) applyGuard(e *eviction) {
-	e.paused, e.losing = r.guard(&e.goal, ""), r.judgeSample(e)
+	e.paused = r.guard(&e.goal, "")
+	e.losing = r.judgeSample(e)
+	e.stuck = e.whyStuck(r.clock)
 	for _, l := range e.lanes {
 		l.paused = r.guardLane(e, l.destination)
 	}
@@ -208,32 +215,56 @@ func (r *Reconciler) hasLaneTo(upstream string) bool {
 	})
 }
 
-// serveWaiting gives the connections that wait for other live moves their own, or closes them if they have waited too long.
-func (r *Reconciler) serveWaiting(e *eviction, l *lane, now time.Time) {
+// advanceLane gives the connections of a lane the turns that are due.
+func (r *Reconciler) advanceLane(e *eviction, l *lane, now time.Time) {
 	if l.paused != "" {
 		l.recall()
+		r.tryPaused(e, l, now)
+		return
 	}
+	l.wakeRetries(now)
 	for len(l.waiting) > 0 && !r.awaitsSample(e, l, now) {
-		w := l.waiting[0]
-		if _, waits := r.takeTurn(e, l, w.conn, e.goal.hasDeadline() && l.stalled-w.since >= maxWait, now); waits {
-			return
+		if _, waits := r.takeTurn(e, l, l.waiting[0], now); waits {
+			break
 		}
-		l.waiting[0], l.waiting = waiter{}, l.waiting[1:]
+		l.waiting[0], l.waiting = nil, l.waiting[1:]
+	}
+	for l.wait <= 0 && len(l.queue) > 0 && !r.awaitsSample(e, l, now) {
+		l.wait += l.interval
+		r.evict(e, l, now)
 	}
 }
 
-// evict takes the next connection of a lane, and reports whether that still had to leave.
+// tryPaused evicts a client of a paused lane if that is due, and if nothing else would show that the cause has gone.
+func (r *Reconciler) tryPaused(e *eviction, l *lane, now time.Time) {
+	switch {
+	case r.saturated(e, l):
+	case r.isOnlyRefusing(e, l):
+		if !r.tracker.takeTrial(l.destination, now) {
+			return
+		}
+		for len(l.queue) > 0 && !r.evict(e, l, now) {
+			continue // The trial needs a client that is still connected.
+		}
+	case l.paused == e.losing:
+		r.trySession(e, l, now)
+	case l.paused == e.stuck:
+		r.tryStuck(e, l, now)
+	}
+}
+
+// evict takes the next connection of a lane, and reports whether that leaves now.
 func (r *Reconciler) evict(e *eviction, l *lane, now time.Time) bool {
 	c := l.pop()
-	leaves, waits := r.takeTurn(e, l, c, false, now)
+	leaves, waits := r.takeTurn(e, l, c, now)
 	if waits {
-		l.waiting = append(l.waiting, waiter{c, l.stalled})
+		l.waiting = append(l.waiting, c)
 	}
 	return leaves
 }
 
-// takeTurn closes a connection or moves it live if it still has to leave, unless it waits for other live moves. One that is late does not.
-func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, late bool, now time.Time) (leaves, waits bool) {
+// takeTurn closes a connection or moves it live if it still has to leave, unless it waits for other live moves or for its next attempt.
+func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, now time.Time) (leaves, waits bool) {
 	i := c.Info()
 	destination, selected := e.goal.selects(c, &i)
 	switch {
@@ -242,10 +273,14 @@ func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, late bool, no
 	case destination != l.destination: // A list file has changed its route, and the guard has not judged the new one.
 		e.stale = true
 		return false, false
+	case i.Orphaned: // Its client may have its session on another node already, and then never returns.
+		c.Close(e.goal.Reason, 0)
+		return false, false
 	}
-	if next := r.moveLive(e, c, &i, destination, late, now); next != closeNow {
-		return true, next == waitForMove
+	if next := r.moveLive(e, l, c, &i, now); next != closeNow {
+		return next != retryLater, next == waitForMove
 	}
+	delete(r.live.failed, idOf(&i))
 	within := l.remaining()
 	if !e.goal.keepsOut() && r.live.moving(idOf(&i)) { // Its login should not be abandoned.
 		within = max(within, withdrawalOvertime)

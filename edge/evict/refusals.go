@@ -68,6 +68,16 @@ func (t *Tracker) refusing(upstream string) bool {
 	return r != nil && r.most()
 }
 
+// movedLive takes a live move as the result of a trial. Otherwise live moves do not count, because they would hide the refusals of the clients
+// that have to reconnect.
+func (t *Tracker) movedLive(key uint64, upstream, endpoint string, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if r := t.refusals[upstream]; r != nil && r.most() {
+		r.add(served.Arrival{Key: key, At: now, Endpoint: endpoint})
+	}
+}
+
 // takeTrial reports whether one client is to be sent to a refusing upstream, because nothing has shown for a while that it still refuses.
 func (t *Tracker) takeTrial(upstream string, now time.Time) bool {
 	t.mu.Lock()

@@ -11,9 +11,9 @@ import (
 // emptyMemory is how long EMQX keeps the session of an MQTT 3.1.1 client by default.
 const emptyMemory = 2 * time.Hour
 
-// emptySession is what a live move has left on an endpoint that lacked the client's session. That endpoint will
+// EmptySession is what a live move has left on an endpoint that lacked the client's session. That endpoint will
 // tell the client that its session is present.
-type emptySession struct {
+type EmptySession struct {
 	Endpoint string    `json:"endpoint"`
 	At       time.Time `json:"at"`
 }
@@ -67,6 +67,7 @@ func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) 
 	if a.back && (found != served.Missing || at > a.seen) {
 		return
 	}
+	t.returns.Add(1)
 	delete(t.empty, key)
 	t.observe(a.sample, arrival.Endpoint, found, latest)
 	if found != served.Missing {
@@ -98,10 +99,10 @@ func (t *Tracker) markBack(key uint64, a absence, at time.Time) {
 // leftEmpty notes that a live move has left an empty session. t.mu is held.
 func (t *Tracker) leftEmpty(key uint64, endpoint string, now time.Time) {
 	if t.empty == nil {
-		t.empty = make(map[uint64]emptySession)
+		t.empty = make(map[uint64]EmptySession)
 	}
 	if len(t.empty) < maxOthers {
-		t.empty[key] = emptySession{endpoint, now}
+		t.empty[key] = EmptySession{endpoint, now}
 	}
 }
 
@@ -111,7 +112,7 @@ func (t *Tracker) observe(s *sample, endpoint string, found served.Session, now 
 		return
 	}
 	if found == served.Resumed && s.Misses[endpoint] >= minMisses { // EMQX drops the sessions of a node when it joins its cluster.
-		maps.DeleteFunc(t.empty, func(_ uint64, e emptySession) bool { return e.Endpoint == endpoint })
+		maps.DeleteFunc(t.empty, func(_ uint64, e EmptySession) bool { return e.Endpoint == endpoint })
 	}
 	s.add(endpoint, found, now)
 }

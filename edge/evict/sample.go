@@ -168,15 +168,20 @@ func (r *Reconciler) trySession(e *eviction, l *lane, now time.Time) {
 		}
 	})
 	for due {
-		at := slices.IndexFunc(l.queue, func(c served.Conn) bool {
-			i := c.Info()
-			return i.Persistent && i.State == served.Open
-		})
-		if at < 0 { // No session is left to save.
+		if !slices.ContainsFunc(l.queue, hasSession) { // No session is left to save.
 			r.tracker.change(func() { clear(s.Misses) })
 			return
 		}
-		l.queue[0], l.queue[at] = l.queue[at], l.queue[0]
+		at := slices.IndexFunc(l.queue, func(c served.Conn) bool { return hasSession(c) && r.live.isDue(c, now) })
+		if at < 0 {
+			return
+		}
+		l.promote(at)
 		due = !r.evict(e, l, now)
 	}
+}
+
+func hasSession(c served.Conn) bool {
+	i := c.Info()
+	return i.Persistent && i.State == served.Open
 }

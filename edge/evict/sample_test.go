@@ -174,6 +174,8 @@ func TestTheEmptySessionOfAFailedLiveMoveDoesNotCountAsFound(t *testing.T) {
 		return served.MoveResult{Reason: served.SessionMissing, Endpoint: "b:1", LeftEmpty: true}
 	}
 	r.run(time.Second)
+	r.moveLive = false // They reconnect at their next turn.
+	r.run(firstRetry)
 	r.wantOpen("a:1", 0)
 	next := handOver(t, r.tracker, r.now)
 	next.Arrived(served.Arrival{Key: 1, At: r.now, Endpoint: "b:1", Session: served.Resumed})

@@ -18,7 +18,7 @@ type SavedTracker struct {
 	Live      []uint64                `json:"live,omitempty"`   // The keys of the absences that are live moves.
 	Refusals  map[string]*refusals    `json:"refusals,omitempty"`
 	Samples   []savedSample           `json:"samples,omitempty"`
-	Empty     map[uint64]emptySession `json:"empty,omitempty"`
+	Empty     map[uint64]EmptySession `json:"empty,omitempty"`
 	// Expiries has the key and the end of each session that expires.
 	Expiries []byte `json:"expiries,omitempty"`
 }
@@ -100,6 +100,23 @@ func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 		if r != nil {
 			*t.refusalsOf(upstream) = *r
 		}
+	}
+}
+
+// EmptySessions returns the empty sessions that live moves have left, by the key of the client. They are part of [Tracker.Save], but moves that
+// are in flight then add more.
+func (t *Tracker) EmptySessions() map[uint64]EmptySession {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return maps.Clone(t.empty)
+}
+
+// AddEmptySessions takes the result of [Tracker.EmptySessions] from the previous process.
+func (t *Tracker) AddEmptySessions(sessions map[uint64]EmptySession) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for key, e := range sessions {
+		t.leftEmpty(key, e.Endpoint, e.At)
 	}
 }
 

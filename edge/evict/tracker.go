@@ -32,7 +32,8 @@ const (
 // EMQX keeps a persistent session on its node until the client has connected to another one. So the clients with such a session are counted for each endpoint
 // that is watched, which is one that is about to be switched off.
 type Tracker struct {
-	following atomic.Bool // It keeps the lock off the path of connections while no client is away.
+	following atomic.Bool   // It keeps the lock off the path of connections while no client is away.
+	returns   atomic.Uint64 // How often an evicted client has been accepted.
 
 	mu         sync.Mutex
 	away       map[uint64]absence // By the key of the client.
@@ -40,7 +41,7 @@ type Tracker struct {
 	watched    map[intent.Place]*tally
 	refusals   map[string]*refusals    // By upstream.
 	samples    map[string]*sample      // By the ID of the goal.
-	empty      map[uint64]emptySession // By the key of the client.
+	empty      map[uint64]EmptySession // By the key of the client.
 	nextSweep  time.Time
 	swept      time.Time
 	nextExpiry int64 // Of any absence, or 0.
@@ -133,7 +134,7 @@ func (t *Tracker) watch(p Watched, counts *tally) *tally {
 // sweep forgets the clients that nobody waits for. t.mu is held, but released in between.
 func (t *Tracker) sweep(now time.Time) {
 	t.swept, t.nextSweep, t.nextExpiry = now, now.Add(sweepInterval), 0
-	maps.DeleteFunc(t.empty, func(_ uint64, e emptySession) bool { return now.Sub(e.At) > emptyMemory })
+	maps.DeleteFunc(t.empty, func(_ uint64, e EmptySession) bool { return now.Sub(e.At) > emptyMemory })
 	oldest := now.Add(-otherMemory).UnixNano()
 	visited := 0
 	for key, a := range t.away {

@@ -44,6 +44,18 @@ func (c *Coordinator) RestoreMissingSessions(missing []served.Arrival, now time.
 	}
 }
 
+// EmptySessions returns the sessions that failed live moves have left empty, for the next process.
+func (c *Coordinator) EmptySessions(now time.Time) map[uint64]evict.EmptySession {
+	c.Step(now) // It takes the results of the latest moves.
+	return c.tracker.EmptySessions()
+}
+
+// RestoreEmptySessions takes the result of [Coordinator.EmptySessions] from the previous process. Call it before
+// [Coordinator.RestoreMissingSessions].
+func (c *Coordinator) RestoreEmptySessions(sessions map[uint64]evict.EmptySession) {
+	c.tracker.AddEmptySessions(sessions)
+}
+
 // Resume is called when the upgrade has failed and this process continues.
 func (c *Coordinator) Resume() {
 	c.mu.Lock()

@@ -55,7 +55,7 @@ func TestAnUpgradeKeepsTheMetricsOfLiveMoves(t *testing.T) {
 	w, _ := drainLive(t)
 	e := w.edges[0]
 	conns := e.process.conns
-	conns[0].finish(served.MoveResult{Reason: "refused"})
+	conns[0].finish(served.MoveResult{Outcome: served.Ended, Reason: "timeout"})
 	for _, c := range conns[1:] {
 		c.broker = w.brokers[1]
 		c.finish(served.MoveResult{Outcome: served.Moved})
@@ -64,7 +64,7 @@ func TestAnUpgradeKeepsTheMetricsOfLiveMoves(t *testing.T) {
 	want := fmt.Sprintf(`
 # HELP mqedge_live_move_fallbacks_total Clients that could not move live, and have to reconnect.
 # TYPE mqedge_live_move_fallbacks_total counter
-mqedge_live_move_fallbacks_total{reason="refused",upstream="blue"} 1
+mqedge_live_move_fallbacks_total{reason="timeout",upstream="blue"} 1
 # HELP mqedge_live_moves_total Clients that moved to another endpoint and stayed connected.
 # TYPE mqedge_live_moves_total counter
 mqedge_live_moves_total{upstream="blue"} %d

@@ -55,7 +55,7 @@ type conn struct {
 	live     *liveMove // Nil unless one is in flight.
 	released bool      // During a live move, the pool does not count the connection any more.
 	failedIn *process  // The latest process in which a live move has failed.
-	failedAt time.Time
+	failedAt []time.Time
 }
 
 func (c *conn) Info() served.Info {

@@ -209,6 +209,7 @@ func (e *modelEdge) passConnections() {
 		return
 	}
 	e.w.logf("%s has finished its upgrade; %d connections stay behind", e.host, len(old.conns))
+	p.coordinator.RestoreEmptySessions(old.coordinator.EmptySessions(e.now()))
 	p.coordinator.RestoreMissingSessions(old.coordinator.MissingSessions(), e.now())
 	if e.previous = nil; len(old.conns) > 0 {
 		e.leaving = old

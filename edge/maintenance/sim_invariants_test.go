@@ -22,9 +22,10 @@ const (
 	waitSucceeds     = "without faults, --wait sees all clients return"
 	sameOutcome      = "a reload or an upgrade changes no outcome"
 	liveIsAllowed    = "only drains, withdrawals and rebalances move a client live, and only within its upstream"
-	noFlapping       = "a failed live move is not repeated within a minute"
+	noFlapping       = "a client has at most five failed live moves in a minute"
 	originIsFit      = "no client moves live from a node that is known to be down or hung, or to end its session"
-	timeIsKept       = "a drain keeps its time, however slow live moves are"
+	timeIsKept       = "a withdrawal keeps its time, however slow live moves are"
+	timeCostsNobody  = "an operator's drain disconnects no client because its live move is slow"
 	noErrors         = "nothing fails"
 )
 

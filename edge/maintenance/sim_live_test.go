@@ -1,6 +1,7 @@
 package maintenance_test
 
 import (
+	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/edge/intent"
@@ -58,8 +59,9 @@ func (c *conn) Move(why string, done func(served.MoveResult)) {
 	if failing || found.silences >= 3 && w.now.Sub(found.silent) < 5*time.Second || c.transient() && w.now.Sub(found.endedSession) < time.Minute {
 		w.violate(originIsFit, "%s has moved %s from %s despite %+v", p.name, c.client.id, c.broker.name, found)
 	}
-	if c.failedIn == p && w.now.Sub(c.failedAt) < time.Minute {
-		w.violate(noFlapping, "%s has tried %s again after %v", p.name, c.client.id, w.now.Sub(c.failedAt))
+	c.failedAt = slices.DeleteFunc(c.failedAt, func(at time.Time) bool { return c.failedIn != p || w.now.Sub(at) >= time.Minute })
+	if len(c.failedAt) >= 5 {
+		w.violate(noFlapping, "%s has tried %s again after failures at %v", p.name, c.client.id, c.failedAt)
 	}
 	w.seen["live "+why]++
 	c.client.evicted = w.now
@@ -78,7 +80,7 @@ func (c *conn) finish(result served.MoveResult) {
 	switch {
 	case result.Reason == served.MidPacket: // No broker has seen a CONNECT.
 	case result.Outcome == served.Stayed:
-		c.failedIn, c.failedAt = c.process, w.now
+		c.failedIn, c.failedAt = c.process, append(c.failedAt, w.now)
 	case result.Outcome == served.Ended && c.client.persistent && c.live.awaited:
 		c.client.left = c
 	}
@@ -150,7 +152,7 @@ func slowDrain(seed uint64, tracing bool) *world {
 			return err
 		})
 		w.meet()
-		turns, deadline = turns+5*time.Second, w.over+40*time.Second // The first sessions may take 5 s to return.
+		return w.watchPatientDrain(b)
 	}
 	for began := w.now; w.now.Sub(began) <= deadline+tickLength; {
 		w.tick()
@@ -160,6 +162,19 @@ func slowDrain(seed uint64, tracing bool) *world {
 			}
 			if took := w.now.Sub(began); took > deadline || took > turns && c.conn.Obstacle() != "" {
 				w.violate(timeIsKept, "%s is still at %s after %v of a drain over %v", c.id, b.name, took, w.over)
+			}
+		}
+	}
+	return w
+}
+
+// watchPatientDrain follows an operator's drain for longer than any deadline that it might wrongly have.
+func (w *world) watchPatientDrain(b *broker) *world {
+	for began := w.now; w.now.Sub(began) <= w.over+time.Minute; {
+		w.tick()
+		for _, c := range w.clients {
+			if c.conn != nil && c.conn.broker == b && c.conn.live != nil && c.conn.state != served.Open {
+				w.violate(timeCostsNobody, "%s was closed in its live move after %v of a drain over %v", c.id, w.now.Sub(began), w.over)
 			}
 		}
 	}

@@ -51,7 +51,7 @@ func TestSimulatedEdgesKeepTheirPromisesWithLiveMoves(t *testing.T) {
 	}
 }
 
-func TestSimulatedDrainsKeepTheirTimeWithSlowLiveMoves(t *testing.T) {
+func TestSimulatedSlowLiveMovesHaveADeadlineOnlyIfTheirNodeStops(t *testing.T) {
 	if seen := runSeeds(t, seeds()/4, slowDrain); seen["live "+reason.EndpointDrained] == 0 && *onlySeed == 0 {
 		t.Error("no seed has led to a live move")
 	}

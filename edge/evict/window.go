@@ -1,0 +1,60 @@
+package evict
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+const (
+	// minWindow is how many live moves may always be in flight, as far as the budget allows.
+	minWindow = 32
+	// jitter is how much longer moves may take for other reasons than load on the cluster.
+	jitter = 50 * time.Millisecond
+)
+
+// window limits the live moves in flight, as TCP's congestion window limits segments. It grows while the pace needs more moves and they stay
+// as quick as they have been. If they get slower, logins are waiting for each other, and more of them would only delay those of devices that
+// have no connection to fall back on. The zero value is ready.
+type window struct {
+	size   int             // 0 means minWindow.
+	filled bool            // A move has had to wait in this round.
+	round  []time.Duration // The times of its moves. A round has as many moves as the window.
+
+	typical, quickest time.Duration // The median of the latest round, and the lowest of all medians.
+	measured          bool          // A round has ended.
+}
+
+func (w *window) limit() int { return cmp.Or(w.size, minWindow) }
+
+// admits reports whether another move may begin.
+func (w *window) admits(inFlight int) bool {
+	full := inFlight >= w.limit()
+	w.filled = w.filled || full
+	return !full
+}
+
+// observe takes the time of a move that has included a login.
+func (w *window) observe(took time.Duration) {
+	w.round = append(w.round, took)
+	if len(w.round) < w.limit() {
+		return
+	}
+	slices.Sort(w.round)
+	w.typical = w.round[len(w.round)/2]
+	if !w.measured || w.typical < w.quickest {
+		w.quickest = w.typical
+	}
+	congested := w.typical > w.quickest*3/2+jitter
+	switch {
+	case congested:
+		w.size = min(max(w.limit()/2, minWindow), w.limit())
+	case w.filled:
+		w.size = 2 * w.limit()
+	}
+	w.round = w.round[:0]
+	w.filled, w.measured = false, true
+}
+
+// shrinkTo is called when this process has had no resources for more moves than those in flight.
+func (w *window) shrinkTo(inFlight int) { w.size = min(w.limit(), inFlight) }
