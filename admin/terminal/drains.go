@@ -15,14 +15,24 @@ import (
 
 // WaitingFor says what keeps a drain from being finished.
 func WaitingFor(s maintenance.Summary) string {
-	var left, away string
+	var left, moved, away string
 	if s.Connections > 0 {
 		left = numtext.Count(s.Connections, "connection") + " left"
+	}
+	if s.Evicted.Live > 0 {
+		moved = numtext.Grouped(s.Evicted.Live) + " moved live"
 	}
 	if s.Absent > 0 {
 		away = withSessions(s.Absent) + " not back yet"
 	}
-	return admin.Printable(sentence(left, paused(s.Paused), away, Lost(s), Unreported(s)))
+	return admin.Printable(sentence(left, moved, paused(s.Paused), waitsFor(s.WaitsFor), away, Lost(s), Unreported(s)))
+}
+
+func waitsFor(what string) string {
+	if what == "" {
+		return ""
+	}
+	return "waiting for " + what
 }
 
 // Lost says how many sessions were lost, and which endpoints lacked them. It is empty if there are none.
@@ -146,6 +156,7 @@ func (p *page) drains(d admin.Drains) {
 		if m.Live > 0 {
 			r.note = numtext.Grouped(m.Live) + " moved live"
 		}
+		r.note = sentence(r.note, waitsFor(m.WaitsFor))
 		if m.Paused != "" {
 			r.note, r.style = paused(m.Paused), styleWarn
 		}

@@ -78,7 +78,7 @@ The drain continues after exit codes 3, 4 and 5.`,
 	}
 	f.addToken(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "drain all endpoints of this `HOST`, in all upstreams")
-	cmd.Flags().Var(seconds{&over}, "over", "disconnect its clients over this `TIME`, such as 30s, instead of drain.over")
+	cmd.Flags().Var(seconds{&over}, "over", "move its clients over this `TIME`, such as 30s, instead of drain.over; live moves may take longer")
 	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "stop new connections only, and do not disconnect its clients")
 	cmd.Flags().BoolVar(&d.how.Local, "local", false, "drain it on this edge only, not on all edges of the gossip cluster")
 	cmd.Flags().BoolVar(&d.yes, "yes", false, "do not ask before leaving an upstream without any endpoint")

@@ -43,6 +43,8 @@ type Report struct {
 	// Opaque are the closed connections of protocol tcp. It is unknown whether they had a session.
 	Opaque int    `json:"opaque"`
 	Paused string `json:"paused,omitempty"` // Why the eviction is paused.
+	// WaitsFor says why the eviction takes longer than its time, although it is not paused.
+	WaitsFor string `json:"waits_for,omitempty"`
 	// Losing is set if the eviction is paused because sessions are being lost.
 	Losing bool `json:"losing,omitempty"`
 	// Evicted says how the clients of upstreams with `move: live` have left so far.
@@ -157,6 +159,7 @@ func (c *Coordinator) report(command intent.Command, now time.Time) Report {
 	for _, ev := range s.evictions {
 		if ev.ByHand && means(s.subjectAt(ev.Place)) {
 			r.Paused, r.Losing = cmp.Or(r.Paused, ev.Paused), r.Losing || ev.Losing
+			r.WaitsFor = cmp.Or(r.WaitsFor, ev.WaitsFor)
 		}
 	}
 	checking := false

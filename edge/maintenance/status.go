@@ -47,7 +47,8 @@ type Eviction struct {
 	Evicted   int     `json:"moved"`
 	Live      int     `json:"live,omitempty"` // Those of Evicted that stayed connected.
 	Remaining float64 `json:"remaining_seconds"`
-	Paused    string  `json:"paused,omitempty"` // Why.
+	Paused    string  `json:"paused,omitempty"`    // Why.
+	WaitsFor  string  `json:"waits_for,omitempty"` // Why it takes longer than its time, although it is not paused.
 }
 
 // Drains returns the drains that are in force here, and the evictions.
@@ -88,7 +89,7 @@ func (c *Coordinator) Drains(now time.Time) Drains {
 }
 
 func describe(e evict.Status) Eviction {
-	eviction := Eviction{Reason: e.Reason, Upstream: e.Place.Upstream, Endpoint: e.Place.Address, Left: e.Queued, Evicted: e.Closed + e.Results.Moved, Live: e.Results.Moved, Remaining: e.Remaining.Seconds(), Paused: e.Paused}
+	eviction := Eviction{Reason: e.Reason, Upstream: e.Place.Upstream, Endpoint: e.Place.Address, Left: e.Queued, Evicted: e.Closed + e.Results.Moved, Live: e.Results.Moved, Remaining: e.Remaining.Seconds(), Paused: e.Paused, WaitsFor: e.WaitsFor}
 	if e.Reroute != nil {
 		eviction.Listener = e.Reroute.Listener
 	}

@@ -45,7 +45,7 @@ type Summary struct {
 	Absent, Lost                  int            // The two parts of [Report].Away.
 	LostAt                        map[string]int // As [Report].Lost.
 	Losing                        bool
-	Paused                        string
+	Paused, WaitsFor              string
 	Evicted                       Clients
 	// Hosts are the edges whose report is not complete, by its state.
 	Hosts map[ReportState][]string
@@ -60,6 +60,7 @@ func (p Progress) Sum() Summary {
 		s.Absent, s.Lost, s.LostAt, s.Losing = s.Absent+e.Away-lost, s.Lost+lost, addCounts(s.LostAt, e.Lost), s.Losing || e.Losing
 		s.Evicted.addAll(e.Evicted.Live, e.Evicted.Reasons)
 		s.Paused = cmp.Or(s.Paused, e.Paused)
+		s.WaitsFor = cmp.Or(s.WaitsFor, e.WaitsFor)
 		if e.State != Complete {
 			s.Hosts[e.State] = append(s.Hosts[e.State], e.Edge)
 		}
