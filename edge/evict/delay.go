@@ -19,7 +19,19 @@ func (r *Reconciler) waitsFor(e *eviction) string {
 			return fmt.Sprintf("another attempt with %s, because %s", numtext.Count(len(l.retries), "client"), why)
 		}
 	}
+	if e.Remaining == 0 && len(e.lanes) == 0 && r.hasMovesInFlight(e) {
+		return r.live.describeLogins()
+	}
 	return ""
+}
+
+func (r *Reconciler) hasMovesInFlight(e *eviction) bool {
+	for _, a := range r.live.inFlight {
+		if a.eviction == e {
+			return true
+		}
+	}
+	return false
 }
 
 func (m *liveMoves) describeLogins() string {

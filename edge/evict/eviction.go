@@ -49,13 +49,12 @@ type eviction struct {
 	lanes    []*lane
 	sample   *sample // Nil unless it pauses for lost sessions.
 	losing   string  // Why the sample pauses it, or "".
-	stuck    string  // Why its failed live moves pause it, or "".
 	paused   string  // Why the whole eviction is paused, or "".
 	assigned int
 	done     bool
 
 	moveTimes [4]time.Duration // Of its latest live moves.
-	failures  failureRun
+	nextTrial time.Time        // While nobody can move live.
 
 	stale     bool      // The queues may lack connections.
 	scanned   time.Time // Zero before the first scan.

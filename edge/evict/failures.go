@@ -28,11 +28,12 @@ const (
 
 // failure is a client that has stayed where it was.
 type failure struct {
-	since    time.Time // Its first failure.
-	retry    time.Time // When it may be tried again.
-	pause    time.Duration
-	reason   string // The latest one.
-	hopeless bool   // It is to reconnect.
+	since, latest time.Time // Its first and its latest failure.
+	retry         time.Time // When it may be tried again.
+	pause         time.Duration
+	reason        string // The latest one.
+	own           bool   // Others have moved just after one of its failures.
+	hopeless      bool   // It is to reconnect.
 }
 
 // isRejection reports whether nodes have responded to the client's CONNECT and not taken it. Waiting is unlikely to change that.
@@ -40,46 +41,105 @@ func isRejection(reason string) bool {
 	return reason == served.Refused || reason == served.SessionMissing
 }
 
-// failureRun is the clients of an eviction that have failed for the first time since another client was last seen to move.
-type failureRun struct {
-	lastMove  time.Time // A live move has succeeded, or a client that reconnected has been accepted.
-	clients   int
-	since     time.Time // The first of their failures.
-	reason    string    // The latest one.
-	nextTrial time.Time
+// record is how the live moves within an upstream have fared lately. It tells the failures of single clients from an outage.
+type record struct {
+	moved       time.Time // When the latest success began.
+	reconnected time.Time // When the latest client that had to reconnect was accepted.
+	outageEnded time.Time // The failures until then say nothing about their clients.
+
+	run failureRun
 }
 
-// end notes that a client has moved.
-func (run *failureRun) end(now time.Time) { *run = failureRun{lastMove: now} }
+// failureRun is the clients that have failed since the latest success, except those whose failures are their own.
+type failureRun struct {
+	clients int
+	since   time.Time // The first of their failures.
+	reason  string    // The latest one.
+}
 
-// add takes a failed attempt, and returns the client's new state. before is zero for its first failure.
-func (run *failureRun) add(before failure, reason string, now time.Time) failure {
-	if reason == served.Busy && before.reason != "" { // Its previous attempt is still winding down.
-		reason = before.reason
+// isStuck reports whether nobody can move.
+func (r *record) isStuck(now time.Time) bool {
+	return r.run.clients >= minStuck && now.Sub(r.run.since) >= stuckAfter
+}
+
+// succeeded takes a live move or a login that began at a time. It says nothing about later failures.
+func (r *record) succeeded(began, now time.Time) {
+	if began.After(r.moved) {
+		r.moved = began
 	}
-	run.reason = reason
+	if began.Before(r.run.since) {
+		return
+	}
+	if r.isStuck(now) {
+		r.outageEnded = now
+	}
+	r.run = failureRun{}
+}
+
+// blames reports whether what has happened since a client's latest failure shows that the cause lies with that client.
+func (r *record) blames(f failure) bool {
+	othersMoved := f.latest.After(r.outageEnded) && !r.moved.Before(f.latest)
+	reconnectWorks := isRejection(f.reason) && !r.reconnected.Before(f.latest)
+	return f.own || othersMoved || reconnectWorks
+}
+
+// failed takes a failed attempt, and returns the client's new state. before is zero for its first failure. isLast says that no other client is
+// left whose success could show more.
+func (r *record) failed(before failure, reason string, isLast bool, now time.Time) failure {
 	if before.since.IsZero() {
-		if run.clients == 0 {
-			run.since = now
-		}
-		run.clients++
-		return failure{since: now, retry: now.Add(firstRetry), pause: firstRetry, reason: reason}
+		r.count(reason, now)
+		return failure{since: now, latest: now, retry: now.Add(firstRetry), pause: firstRetry, reason: reason}
+	}
+	f := failure{since: before.since, latest: now, pause: min(2*before.pause, lastRetry), reason: reason, own: r.blames(before)}
+	f.retry = now.Add(f.pause)
+	counted := r.run.clients > 0 && !before.latest.Before(r.run.since)
+	if !f.own && !counted {
+		r.count(reason, now)
 	}
 	rejectedAgain := isRejection(before.reason) && isRejection(reason)
-	persists := rejectedAgain || now.Sub(before.since) >= maxFailing
-	othersMove := run.lastMove.After(before.since) || run.clients < minStuck
-	pause := min(2*before.pause, lastRetry)
-	return failure{since: before.since, retry: now.Add(pause), pause: pause, reason: reason, hopeless: persists && othersMove}
+	persists := rejectedAgain || now.Sub(f.since) >= maxFailing
+	amongLastFew := isLast && r.run.clients < minStuck
+	f.hopeless = persists && (f.own || amongLastFew)
+	return f
 }
 
-// whyStuck returns why an eviction has to pause because nobody can move, or "".
-func (e *eviction) whyStuck(now time.Time) string {
-	run := &e.failures
-	stuck := run.clients >= minStuck && now.Sub(run.since) >= stuckAfter
-	if !stuck || !e.goal.Live || e.goal.hasDeadline() { // A node that is about to stop cannot keep its clients anyway.
+func (r *record) count(reason string, now time.Time) {
+	if r.run.clients == 0 {
+		r.run.since = now
+	}
+	r.run.clients++
+	r.run.reason = reason
+}
+
+func (m *liveMoves) recordOf(upstream string) *record {
+	if m.records[upstream] == nil {
+		m.records[upstream] = new(record)
+	}
+	return m.records[upstream]
+}
+
+// noteReturns adds the clients that had to reconnect and have been accepted since the previous call.
+func (r *Reconciler) noteReturns(now time.Time) {
+	for upstream, rec := range r.live.records {
+		if at := r.tracker.latestReturn(upstream); at.After(rec.reconnected) {
+			rec.reconnected = at
+			rec.succeeded(at, now)
+		}
+	}
+}
+
+// whyStuck returns why a lane of an eviction has to pause because nobody can move, or "".
+func (r *Reconciler) whyStuck(e *eviction, destination string) string {
+	rec := r.live.records[destination]
+	if rec == nil || !rec.isStuck(r.clock) {
 		return ""
 	}
-	return "no client can move live, because " + explain(run.reason)
+	// A node that is about to stop cannot keep its clients anyway, and neither can the last one.
+	canWait := e.goal.Live && !e.goal.hasDeadline() && r.path.MovesLive(destination) && r.path.Takes(destination)
+	if !canWait {
+		return ""
+	}
+	return "no client can move live, because " + explain(rec.run.reason)
 }
 
 // explain returns the reason of a failure as a clause for operators.
@@ -103,22 +163,25 @@ func explain(reason string) string {
 
 // tryStuck makes the attempts of a lane that is paused because nobody can move. Nothing else would show that this has changed.
 func (r *Reconciler) tryStuck(e *eviction, l *lane, now time.Time) {
-	if now.Before(e.failures.nextTrial) {
+	if now.Before(e.nextTrial) {
 		return
 	}
-	e.failures.nextTrial = now.Add(stuckTrialInterval)
+	e.nextTrial = now.Add(stuckTrialInterval)
+	rec := r.live.recordOf(l.destination)
 	canMove := func(c served.Conn) bool { return c.Info().State == served.Open && ownObstacle(c) == "" }
-	if !slices.ContainsFunc(l.queue, canMove) {
-		e.failures = failureRun{lastMove: e.failures.lastMove} // The pause would save no connection any more.
+	if !slices.ContainsFunc(l.queue, canMove) && len(r.live.inFlight) == 0 {
+		rec.run = failureRun{} // The pause would save no connection any more.
 		return
 	}
 	// The tokens of a whole fleet may have expired. Only a client that reconnects shows whether the nodes accept a new one.
-	rejected := func(c served.Conn) bool { return isRejection(r.live.failureOf(c).reason) && canMove(c) }
-	if at := slices.IndexFunc(l.queue, rejected); at >= 0 && r.tracker.takeTrial(l.destination, now) {
-		r.live.giveUp(l.queue[at])
-		l.promote(at)
-		r.evict(e, l, now)
-		return
+	if isRejection(rec.run.reason) && r.tracker.takeTrial(l.destination, now) {
+		rejected := func(c served.Conn) bool { return isRejection(r.live.failureOf(c).reason) && canMove(c) }
+		if at := slices.IndexFunc(l.queue, rejected); at >= 0 {
+			r.live.giveUp(l.queue[at])
+			l.promote(at)
+			r.evict(e, l, now)
+			return
+		}
 	}
 	due := func(c served.Conn) bool { return r.live.isDue(c, now) && canMove(c) }
 	if at := slices.IndexFunc(l.queue, due); at >= 0 {

@@ -14,7 +14,7 @@ func failsAs(reason string) func(*conn) served.MoveResult {
 }
 
 func eachCause(t *testing.T, test func(t *testing.T, cause string)) {
-	for _, cause := range []string{served.Unreachable, served.NoEndpoint, served.LocalLimit, served.MidPacket, served.SlowClient, "unknown"} {
+	for _, cause := range []string{served.Unreachable, served.NoEndpoint, served.LocalLimit, served.MidPacket, served.SlowClient, served.OldNodeSilent, "unknown"} {
 		t.Run(cause, func(t *testing.T) { test(t, cause) })
 	}
 }
@@ -140,5 +140,87 @@ func TestAConnectionThatItsNodeHasClosedIsNeitherMovedNorAwaited(t *testing.T) {
 	r.run(time.Second)
 	if r.wantOpen("a:1", 0); c.attempts > 0 || away(r.tracker) > 0 {
 		t.Errorf("after %d attempts, %d clients are awaited", c.attempts, away(r.tracker))
+	}
+}
+
+// stuckRig returns a drain of 200 clients that has been paused for longer than a single client may fail.
+func stuckRig(t *testing.T) *rig {
+	r := newLiveRig(t, 100*time.Second, failsAs(served.Unreachable))
+	r.connect("a:1", 200)
+	r.run(maxFailing + time.Minute)
+	r.wantPaused("no other node can be reached")
+	return r
+}
+
+func TestAPauseBecauseNobodyCanMoveKeepsTheRemainingTime(t *testing.T) {
+	if got := stuckRig(t).Evictions()[0].Remaining; got < 90*time.Second {
+		t.Errorf("%v are left", got)
+	}
+}
+
+func TestRepeatingTheCommandDuringAnOutageDisconnectsNobody(t *testing.T) {
+	r := stuckRig(t)
+	r.goals[0].ID += " again"
+	r.run(10 * time.Minute)
+	r.wantOpen("a:1", 200)
+}
+
+func TestOneSuccessInAnOutageDoesNotBlameTheOthers(t *testing.T) {
+	r := stuckRig(t)
+	r.onMove = func(c *conn) served.MoveResult {
+		r.onMove = failsAs(served.Unreachable)
+		return accepted(c)
+	}
+	r.run(10 * time.Minute)
+	r.wantOpen("a:1", 199)
+	r.wantResults(1, nil)
+}
+
+func TestALoginFromBeforeAnOutageDoesNotBlameItsVictims(t *testing.T) {
+	r := newLiveRig(t, 10*time.Second, nil)
+	all := r.connect("a:1", 200)
+	r.run(100 * time.Millisecond)
+	r.onMove = refused
+	r.run(2 * time.Second)
+	for _, c := range all {
+		if c.done != nil {
+			c.finish(accepted(c))
+		}
+	}
+	r.run(20 * time.Second)
+	r.wantResults(1, map[string]int{served.Refused: 1}) // the test client
+}
+
+func TestASlowDrainWaitsForOtherClientsBeforeItBlamesOne(t *testing.T) {
+	r := newLiveRig(t, 10*time.Minute, refused)
+	r.connect("a:1", 100)
+	r.run(45 * time.Second)
+	r.wantPaused("refuse the login")
+	r.wantResults(0, map[string]int{served.Refused: 1}) // the test client
+}
+
+func TestClientsThatReturnToAnotherUpstreamProveNothing(t *testing.T) {
+	r := newLiveRig(t, 10*time.Second, refused)
+	r.goals = append(r.goals, drainOf("c:1", 20*time.Second))
+	r.connect("a:1", 200)
+	others := r.connect("c:1", 200)
+	for _, c := range others {
+		c.destination = "green"
+	}
+	for range 25 {
+		r.run(time.Second)
+		for _, c := range others {
+			r.tracker.Arrived(served.Arrival{Key: c.info.Key, At: r.now, Upstream: "green", Endpoint: "d:1"})
+		}
+	}
+	r.wantOpen("a:1", 199)
+}
+
+func TestTheLastMovesOfADrainAreWhatItWaitsFor(t *testing.T) {
+	r := newLiveRig(t, time.Second, nil)
+	r.connect("a:1", 20)
+	r.run(time.Minute)
+	if got := r.Evictions()[0].WaitsFor; got != "20 logins in progress" {
+		t.Errorf("it waits for %q", got)
 	}
 }

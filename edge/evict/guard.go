@@ -50,10 +50,7 @@ func (r *Reconciler) guardLane(e *eviction, destination string) string {
 	if e.losing != "" && e.sampleFor(destination) != nil {
 		return e.losing
 	}
-	if r.path.Takes(destination) && r.path.MovesLive(destination) {
-		return e.stuck
-	}
-	return ""
+	return r.whyStuck(e, destination)
 }
 
 // guard returns why the clients of a goal must not be sent to an upstream now, or "" if they may.

@@ -72,12 +72,14 @@ type liveMoves struct {
 	finished *finishedAttempts
 	window   window
 	failed   map[connID]failure
+	records  map[string]*record   // By upstream.
 	totals   map[string]LiveStats // By upstream.
 }
 
 func newLiveMoves() liveMoves {
 	return liveMoves{
-		inFlight: make(map[connID]*attempt), finished: new(finishedAttempts), failed: make(map[connID]failure), totals: make(map[string]LiveStats),
+		inFlight: make(map[connID]*attempt), finished: new(finishedAttempts), failed: make(map[connID]failure),
+		records: make(map[string]*record), totals: make(map[string]LiveStats),
 	}
 }
 
@@ -239,25 +241,35 @@ func (r *Reconciler) left(a *attempt, now time.Time) {
 		return
 	}
 	e.moveTimes = [...]time.Duration{took, e.moveTimes[0], e.moveTimes[1], e.moveTimes[2]}
-	e.failures.end(now)
+	r.live.recordOf(a.from.Upstream).succeeded(a.began, now)
 	r.tracker.movedLive(a.id.key, a.from.Upstream, a.result.Endpoint, now)
 }
 
 // stayed gives a client whose attempt has failed another turn, which decides what becomes of it.
 func (r *Reconciler) stayed(a *attempt, now time.Time) {
-	e, others := a.eviction, len(r.live.inFlight)
-	tooManyAtOnce := a.result.Reason == served.LocalLimit && others > 0 && !e.goal.hasDeadline()
-	if tooManyAtOnce {
-		r.live.window.shrinkTo(others)
-	} else {
-		r.live.failed[a.id] = e.failures.add(r.live.failed[a.id], a.result.Reason, now)
-	}
-	l := e.laneTo(a.from.Upstream)
+	e, upstream := a.eviction, a.from.Upstream
+	l := e.laneTo(upstream)
 	if l == nil {
-		l = &lane{destination: a.from.Upstream, wait: e.Remaining, paused: r.guardLane(e, a.from.Upstream)}
+		l = &lane{destination: upstream, wait: e.Remaining, paused: r.guardLane(e, upstream)}
 		e.lanes = append(e.lanes, l)
 	}
-	l.waiting = append(l.waiting, a.conn)
+	before, others := r.live.failed[a.id], len(r.live.inFlight)
+	tooManyAtOnce := a.result.Reason == served.LocalLimit && others > 0 && !e.goal.hasDeadline()
+	windingDown := a.result.Reason == served.Busy && !before.since.IsZero() && now.Sub(before.since) < maxFailing
+	switch {
+	case tooManyAtOnce:
+		r.live.window.shrinkTo(others)
+	case windingDown: // Its previous attempt has not let go of the connection yet, so this was none.
+		before.retry = now.Add(firstRetry)
+		r.live.failed[a.id] = before
+	default:
+		r.live.failed[a.id] = r.live.recordOf(upstream).failed(before, a.result.Reason, len(l.queue) == 0, now)
+	}
+	if l.paused != "" {
+		l.queue = append(l.queue, a.conn)
+	} else {
+		l.waiting = append(l.waiting, a.conn)
+	}
 }
 
 func (r *Reconciler) count(e *eviction, from intent.Place, result served.MoveResult) {
@@ -265,14 +277,18 @@ func (r *Reconciler) count(e *eviction, from intent.Place, result served.MoveRes
 	r.tracker.count(from, result)
 }
 
-// forgetMoves forgets how live moves have fared once no connection waits for one, so that a later eviction begins afresh. A recent failure
-// is kept, because flapping detection remembers its CONNECT too.
+// forgetMoves forgets how live moves have fared once no connection waits for one, so that a later eviction begins afresh. Of a recent failure
+// the time of the next attempt is kept, because flapping detection remembers its CONNECT too.
 func (r *Reconciler) forgetMoves(now time.Time) {
 	if len(r.live.inFlight) > 0 || slices.ContainsFunc(r.evictions, func(e *eviction) bool { return len(e.lanes) > 0 }) {
 		return
 	}
 	maps.DeleteFunc(r.live.failed, func(_ connID, f failure) bool { return now.After(f.retry) })
+	for id, f := range r.live.failed {
+		r.live.failed[id] = failure{retry: f.retry, reason: f.reason}
+	}
 	if !slices.ContainsFunc(r.evictions, func(e *eviction) bool { return e.goal.Connections > 0 }) {
 		r.live.window = window{}
+		clear(r.live.records)
 	}
 }

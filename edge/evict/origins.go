@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxSilences is how many live moves in a row a node may leave without a response before it counts as hung. One says little, because EMQX has a
+	// maxSilences is how many live moves in a row a node may leave without any response before it counts as hung. One says little, because EMQX has a
 	// process for each client.
 	maxSilences = 3
 	// resultLifetime is how long a node counts as hung, or as one that hands over transient sessions, after the latest sign of that.
@@ -87,6 +87,8 @@ func (o *origins) learn(a *attempt, now time.Time) {
 		if n.silences = 0; a.transient {
 			n.ends, n.ended, n.handedOver = false, time.Time{}, now
 		}
+	case a.result.Reason == served.OldNodeSilent && a.result.Outcome == served.Stayed: // It has responded in the end.
+		n.silences = 0
 	case a.result.Reason == served.OldNodeSilent:
 		n.silences, n.silent = n.silences+1, now
 	case a.result.Reason == served.SessionEnded:

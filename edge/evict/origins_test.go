@@ -86,7 +86,9 @@ func TestAStuckFirstAttemptDoesNotHoldUpTheOthers(t *testing.T) {
 }
 
 func TestClientsOfAHungNodeReconnectAfterTheFirstAttempts(t *testing.T) {
-	r := newLiveRig(t, 5*time.Second, func(*conn) served.MoveResult { return served.MoveResult{Reason: served.OldNodeSilent} })
+	r := newLiveRig(t, 5*time.Second, func(*conn) served.MoveResult {
+		return served.MoveResult{Outcome: served.Ended, Reason: served.OldNodeSilent}
+	})
 	r.connect("a:1", 40)
 	r.run(6 * time.Second)
 	if r.wantOpen("a:1", 0); r.attempts() != maxSilences {

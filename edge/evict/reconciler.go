@@ -27,8 +27,6 @@ type Reconciler struct {
 	conditions Conditions
 	clock      time.Time // The time up to which the evictions have advanced.
 
-	returns uint64 // The count of the tracker when noteReturns was last called.
-
 	inherited      map[string]Progress
 	inheritedUntil time.Time
 }
@@ -127,18 +125,6 @@ func (r *Reconciler) elapse(now time.Time) {
 	}
 }
 
-// noteReturns tells the evictions if a client that had to reconnect has been accepted since the previous call.
-func (r *Reconciler) noteReturns(now time.Time) {
-	returns := r.tracker.returns.Load()
-	if returns == r.returns {
-		return
-	}
-	r.returns = returns
-	for _, e := range r.evictions {
-		e.failures.end(now)
-	}
-}
-
 // adopt keeps the evictions whose goal still exists, and begins the others.
 func (r *Reconciler) adopt(goals []Goal, c Conditions, now time.Time) {
 	changed := c.Routes != r.conditions.Routes || r.conditions.Upgrading && !c.Upgrading
@@ -194,7 +180,6 @@ func hasNewBan(before, now *intent.Bans) bool {
 func (r *Reconciler) applyGuard(e *eviction) {
 	e.paused = r.guard(&e.goal, "")
 	e.losing = r.judgeSample(e)
-	e.stuck = e.whyStuck(r.clock)
 	for _, l := range e.lanes {
 		l.paused = r.guardLane(e, l.destination)
 	}
@@ -248,7 +233,7 @@ func (r *Reconciler) tryPaused(e *eviction, l *lane, now time.Time) {
 		}
 	case l.paused == e.losing:
 		r.trySession(e, l, now)
-	case l.paused == e.stuck:
+	case l.paused == r.whyStuck(e, l.destination):
 		r.tryStuck(e, l, now)
 	}
 }

@@ -67,10 +67,10 @@ func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) 
 	if a.back && (found != served.Missing || at > a.seen) {
 		return
 	}
-	t.returns.Add(1)
 	delete(t.empty, key)
 	t.observe(a.sample, arrival.Endpoint, found, latest)
 	if found != served.Missing {
+		t.noteReturn(a, arrival, latest)
 		t.markBack(key, a, latest)
 		return
 	}
@@ -81,6 +81,25 @@ func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) 
 		}
 		a.from.Lost[cmp.Or(arrival.Name, arrival.Endpoint)]++
 	}
+}
+
+// noteReturn remembers that an upstream accepts clients that reconnect. Other edges do not say which upstream it was. t.mu is held.
+func (t *Tracker) noteReturn(a absence, arrival served.Arrival, at time.Time) {
+	upstream := arrival.Upstream
+	if upstream == "" && a.from != nil {
+		upstream = a.from.Upstream
+	}
+	if t.returns == nil {
+		t.returns = make(map[string]time.Time)
+	}
+	t.returns[upstream] = at
+}
+
+// latestReturn returns when an upstream has last accepted an evicted client, or zero.
+func (t *Tracker) latestReturn(upstream string) time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.returns[upstream]
 }
 
 // markBack ends the wait for a client. t.mu is held.

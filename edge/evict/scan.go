@@ -60,7 +60,7 @@ func (s *search) consider(c served.Conn, i *served.Info) {
 	case !selected:
 		s.unsettled = s.unsettled || s.waitsForSetup(i)
 	case s.goal.Rebalance != nil:
-		rank := rankOf(s.live && c.Obstacle() == "", i.Persistent)
+		rank := rankOf(s.live && ownObstacle(c) == "", i.Persistent)
 		s.candidates = append(s.candidates, candidate{c, i.Endpoint, rank, i.Since.UnixNano(), len(s.candidates)})
 	default:
 		if s.found == nil {

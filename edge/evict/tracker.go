@@ -32,8 +32,7 @@ const (
 // EMQX keeps a persistent session on its node until the client has connected to another one. So the clients with such a session are counted for each endpoint
 // that is watched, which is one that is about to be switched off.
 type Tracker struct {
-	following atomic.Bool   // It keeps the lock off the path of connections while no client is away.
-	returns   atomic.Uint64 // How often an evicted client has been accepted.
+	following atomic.Bool // It keeps the lock off the path of connections while no client is away.
 
 	mu         sync.Mutex
 	away       map[uint64]absence // By the key of the client.
@@ -42,6 +41,7 @@ type Tracker struct {
 	refusals   map[string]*refusals    // By upstream.
 	samples    map[string]*sample      // By the ID of the goal.
 	empty      map[uint64]EmptySession // By the key of the client.
+	returns    map[string]time.Time    // When an evicted client was last accepted, by upstream.
 	nextSweep  time.Time
 	swept      time.Time
 	nextExpiry int64 // Of any absence, or 0.
@@ -155,6 +155,7 @@ func (t *Tracker) sweep(now time.Time) {
 	}
 	if len(t.away) == 0 {
 		t.away = nil // A map does not shrink.
+		t.returns = nil
 		t.following.Store(false)
 	}
 }

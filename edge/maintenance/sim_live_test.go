@@ -111,7 +111,8 @@ func (w *world) finishLiveMoves() {
 			w.disconnect(client)
 		case c.broker.fault == hung:
 			found.silences, found.silent = found.silences+1, w.now
-			c.finish(served.MoveResult{Reason: served.OldNodeSilent})
+			c.finish(served.MoveResult{Outcome: served.Ended, Reason: served.OldNodeSilent})
+			w.disconnect(client)
 		case to != nil && to.fault == hung:
 			w.disconnect(client)
 		case w.chance(5):

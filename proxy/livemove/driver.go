@@ -38,6 +38,7 @@ type driver struct {
 	rescue   chan struct{} // Closed when the search is to publish the will.
 	rescuing bool
 
+	loginFailed bool // A node has got CONNECT, so the client may yet lose its connection.
 	searchEnded bool // No login is outstanding, and none will begin.
 	abandoned   bool // There was a panic, so the state machine, the follower and the translator are not used any more.
 
@@ -200,10 +201,10 @@ func (d *driver) move() {
 	d.clientGone.Store(d.legs[takeover.Client].closed)
 	d.deserted.Store(d.machine.Deserted())
 	if obstacle, decided := d.machine.Ready(); decided && d.ready != nil {
-		switch obstacle {
-		case takeover.OldNodeSilent:
+		switch {
+		case obstacle == takeover.OldNodeSilent:
 			d.options.From.Suspect()
-		case takeover.SlowClient: // The client stays, but it may be minutes until the node's PINGRESP has been kept from it.
+		case obstacle == takeover.SlowClient && !d.loginFailed: // The client stays, but it may be minutes until the node's PINGRESP has been kept from it.
 			d.report(served.MoveResult{Reason: served.SlowClient})
 		}
 		d.answer(obstacle.String())

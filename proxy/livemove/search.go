@@ -129,6 +129,7 @@ func (s *search) Hold() bool {
 func (s *search) Failed(why takeover.Reason, addr string, leftEmpty bool) {
 	d := s.driver
 	d.do(func() {
+		d.loginFailed = true
 		if d.machine.Failed(why); why == takeover.SessionMissing && !d.result.LeftEmpty {
 			d.result.Endpoint, d.result.LeftEmpty = addr, leftEmpty
 		}
