@@ -183,8 +183,7 @@ func (r *Reconciler) tryStuck(e *eviction, l *lane, now time.Time) {
 			return
 		}
 	}
-	due := func(c served.Conn) bool { return r.live.isDue(c, now) && canMove(c) }
-	if at := slices.IndexFunc(l.queue, due); at >= 0 {
+	if at := r.live.pickTrial(l.queue, canMove, now); at >= 0 {
 		l.promote(at)
 		r.evict(e, l, now)
 	}
@@ -196,8 +195,15 @@ func (m *liveMoves) failureOf(c served.Conn) failure {
 	return m.failed[idOf(&i)]
 }
 
-func (m *liveMoves) isDue(c served.Conn, now time.Time) bool {
-	return !now.Before(m.failureOf(c).retry)
+// pickTrial returns the index of a suitable client that may be tried now, or -1. One that has not failed comes first, because its result says
+// more about the nodes.
+func (m *liveMoves) pickTrial(queue []served.Conn, suits func(served.Conn) bool, now time.Time) int {
+	untried := func(c served.Conn) bool { return m.failureOf(c).retry.IsZero() && suits(c) }
+	if at := slices.IndexFunc(queue, untried); at >= 0 {
+		return at
+	}
+	due := func(c served.Conn) bool { return !now.Before(m.failureOf(c).retry) && suits(c) }
+	return slices.IndexFunc(queue, due)
 }
 
 // giveUp makes a client that has failed reconnect at its next turn.

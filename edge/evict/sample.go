@@ -172,7 +172,7 @@ func (r *Reconciler) trySession(e *eviction, l *lane, now time.Time) {
 			r.tracker.change(func() { clear(s.Misses) })
 			return
 		}
-		at := slices.IndexFunc(l.queue, func(c served.Conn) bool { return hasSession(c) && r.live.isDue(c, now) })
+		at := r.live.pickTrial(l.queue, hasSession, now)
 		if at < 0 {
 			return
 		}
