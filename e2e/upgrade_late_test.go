@@ -15,9 +15,9 @@ func startWithSlowClient(t *testing.T) (*upgradable, net.Conn) {
 	t.Helper()
 	pki, node := newAuthority(t), startFake(t, acknowledge)
 	l := startUpgradable(t, fmt.Sprintf(`
-drain: {over: 0s, deadline: 10m}
+drain: {over: 5m, deadline: 10m}
 listeners:
-  mqtts: {bind: 127.0.0.1:0, upstream: emqx, handshake_timeout: 10m, mqtt: {connect_timeout: 10m}, tls: {certificates: [%s]}}
+  mqtts: {bind: 127.0.0.1:0, upstream: emqx, mqtt: {connect_timeout: 10m}, tls: {certificates: [%s]}}
 upstreams:
   emqx: {endpoints: %s}
 `, pki.server().yaml(), endpoints(node.address())))
@@ -40,6 +40,7 @@ func TestASetupThatOutlastsUpgradesIsHandedOverLater(t *testing.T) {
 		t.Errorf("exit codes %d and %d of the old processes", first, next)
 	}
 	must.Succeed(t, d.ping())
+	must.Succeed(t, d.leave())
 }
 
 func TestABlockReachesAClientThatWasStillConnectingDuringAnUpgrade(t *testing.T) {
@@ -55,21 +56,14 @@ func TestABlockReachesAClientThatWasStillConnectingDuringAnUpgrade(t *testing.T)
 	awaitClosed(t, slow)
 }
 
-func TestAStopReachesAClientThatWasStillConnectingDuringAnUpgrade(t *testing.T) {
+func TestASilentConnectionDelaysNoDrainOrStopAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
-	l, slow := startWithSlowClient(t)
-	dial(t, l.addr("mqtts")) // It stays silent, and must not keep the old process from draining.
-	eventually(t, func() string {
-		if n := l.listener("mqtts").Active; n != 2 {
-			return fmt.Sprintf("%d connections", n)
-		}
-		return ""
-	})
+	l, silent := startWithSlowClient(t)
 	l.upgrade()
+	l.command("drain", "--host", "127.0.0.1", "--yes", "--wait", "--timeout", "1m")
 	l.kill(syscall.SIGTERM)
-	l.awaitLog("msg=draining", "connections=0")
-
-	_, err := introduce(slow, "slow", 600)
-	must.Succeed(t, err)
-	awaitClosed(t, slow)
+	awaitClosed(t, silent)
+	if code := l.awaitEnd(l.current()); code > 0 {
+		t.Errorf("exit code %d of the new process", code)
+	}
 }

@@ -71,7 +71,7 @@ func (in *incomingHandover) openChannel(f *os.File) error {
 	in.receiver = conns.NewReceiver(conns.ReceiverOptions{
 		Channel: c, Receiver: in.accepts, Adopt: in.adopt, Complete: in.complete, Draining: in.upgrades.SetPreviousClients, Logger: in.log,
 		Hooks: func() []string { return slices.Collect(maps.Keys(in.holding)) }, Prepare: in.prepare, Notifications: in.addNotifications,
-		AcceptsLate: in.late.accepts, AdoptLate: in.late.adopt,
+		TakesLate: in.late.isOpen, AcceptsLate: in.late.accepts, AdoptLate: in.late.adopt,
 	})
 	return nil
 }
@@ -93,7 +93,7 @@ func (in *incomingHandover) run(ctx context.Context) {
 	defer cancel()
 	in.previous.AwaitEnd(drained)
 	if ctx.Err() == nil {
-		in.upgrades.SetPreviousClients(0)
+		in.upgrades.SetPreviousClients(0, 0)
 	}
 }
 

@@ -20,6 +20,12 @@ type lateArrivals struct {
 	closed bool
 }
 
+func (a *lateArrivals) isOpen() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return !a.closed
+}
+
 // accepts reports whether a connection can be adopted now.
 func (a *lateArrivals) accepts(m *proxy.SavedConn) bool {
 	a.mu.Lock()

@@ -115,7 +115,8 @@ func (u *upgrader) handOver(living context.Context) error {
 	u.successor.Release()
 	if u.sender != nil {
 		remaining := conns.Remaining{
-			Own: func() int { return active(u.current.all()) }, Earlier: u.upgrades.PreviousClients, Notifiers: u.current.Load().notifiers(),
+			Unserved: func() int { return proxy.Unserved(u.current.all()) + u.upgrades.PreviousUnserved() },
+			Own:      func() int { return active(u.current.all()) }, Earlier: u.upgrades.PreviousClients, Notifiers: u.current.Load().notifiers(),
 		}
 		u.outgoing.Store(u.sender)
 		u.life.linger(func(ctx context.Context) { u.sender.Linger(ctx, remaining) })

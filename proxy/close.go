@@ -33,8 +33,19 @@ func (c *conn) Close(why string, within time.Duration) {
 		c.closeNow(why)
 	case reason.Kicked:
 		c.closeKicked(within)
+	case reason.Shutdown:
+		c.closeForShutdown(within)
 	default:
 		c.closeGracefully(why, within)
+	}
+}
+
+// closeForShutdown does not wait for the CONNECT of a client that would get no response to it.
+func (c *conn) closeForShutdown(maxWait time.Duration) {
+	s := c.listener.settings.Load()
+	getsNoResponse := s.Protocol == MQTT && !s.TemporaryConnack
+	if !getsNoResponse || !c.closeBefore(phaseOpened, reason.Shutdown) {
+		c.closeGracefully(reason.Shutdown, maxWait)
 	}
 }
 

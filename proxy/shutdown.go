@@ -70,6 +70,14 @@ func Settle(ctx context.Context, listeners []*Listener) {
 	poll(ctx, func() bool { return isEmpty(connsOf(listeners, func(c *conn) bool { return !c.isServed() })) })
 }
 
+// Unserved counts the connections of the listeners that are still being set up.
+func Unserved(listeners []*Listener) (n int) {
+	for range connsOf(listeners, func(c *conn) bool { return !c.isServed() }) {
+		n++
+	}
+	return n
+}
+
 // FinishDrain is the last step of closing clients over time, because the process ends. It closes the remaining clients and endless responses
 // gracefully, without further delay. Clients that are not served yet are closed without a packet. It does not wait.
 func FinishDrain(listeners []*Listener) {

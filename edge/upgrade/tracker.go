@@ -24,6 +24,7 @@ type Tracker struct {
 
 	frozen, replaced atomic.Bool
 	remaining        atomic.Int64 // connections of the previous process, or unknown
+	unserved         atomic.Int64 // those of them that are still being set up
 	ok, failed       atomic.Uint64
 	report           atomic.Pointer[Report]
 }
@@ -65,9 +66,12 @@ func (t *Tracker) AwaitRelease(ctx context.Context) {
 	}
 }
 
-// PreviousHasClients reports whether an earlier process may still have client connections. It is true until the previous
-// process has reported none or has ended.
-func (t *Tracker) PreviousHasClients() bool { return t.remaining.Load() != 0 }
+// PreviousHasClients reports whether an earlier process may still have clients at endpoints. It is true until the previous
+// process has reported none or has ended. Connections that are being set up do not count, because one may stay silent for a minute.
+func (t *Tracker) PreviousHasClients() bool { return t.PreviousClients() > t.PreviousUnserved() }
+
+// PreviousUnserved returns the number of connections that earlier processes are still setting up.
+func (t *Tracker) PreviousUnserved() int { return int(t.unserved.Load()) }
 
 // PreviousClients returns the number of connections that earlier processes have. An unknown number counts as one.
 func (t *Tracker) PreviousClients() int {
@@ -155,8 +159,9 @@ func (t *Tracker) ArriveLate() {
 	t.report.CompareAndSwap(before, &r)
 }
 
-// SetPreviousClients records the number of connections that earlier processes still have.
-func (t *Tracker) SetPreviousClients(n int) {
+// SetPreviousClients records the number of connections that earlier processes still have, and how many of them are being set up.
+func (t *Tracker) SetPreviousClients(n, unserved int) {
+	t.unserved.Store(int64(unserved))
 	t.remaining.Store(int64(n))
 	// The report may already be that of the next upgrade, which this number does not belong to.
 	if before := t.Report(); before != nil && before.State == Done && before.Draining != n {

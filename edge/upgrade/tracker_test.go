@@ -40,8 +40,8 @@ func TestTheNewProcessWaitsForTheReleaseAndThenForTheLastClient(t *testing.T) {
 		{"start", func() {}, true, true},
 		{"move", func() { tracker.Arrive(time.Now(), 5, time.Second, nil) }, true, true},
 		{"release", func() { close(previous.released) }, false, true},
-		{"some left", func() { tracker.SetPreviousClients(2) }, false, true},
-		{"none left", func() { tracker.SetPreviousClients(0) }, false, false},
+		{"some left", func() { tracker.SetPreviousClients(2, 0) }, false, true},
+		{"none left", func() { tracker.SetPreviousClients(0, 0) }, false, false},
 	} {
 		if step.do(); tracker.Running() != step.running || tracker.PreviousHasClients() != step.clients {
 			t.Errorf("after %s: running %v, previous clients %v", step.name, tracker.Running(), tracker.PreviousHasClients())
@@ -52,7 +52,7 @@ func TestTheNewProcessWaitsForTheReleaseAndThenForTheLastClient(t *testing.T) {
 func TestThePreviousProcessDoesNotChangeTheReportOfTheNextUpgrade(t *testing.T) {
 	tracker := NewTracker("2", &Predecessor{})
 	tracker.Begin(time.Now())
-	tracker.SetPreviousClients(3)
+	tracker.SetPreviousClients(3, 0)
 	if r := tracker.Report(); r.Draining != 0 || tracker.PreviousClients() != 3 {
 		t.Errorf("report %+v, previous clients %d", r, tracker.PreviousClients())
 	}

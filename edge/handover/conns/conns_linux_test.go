@@ -133,7 +133,7 @@ func (p *process) receiver(c *upgrade.Channel) (*Receiver, events) {
 			return p.listener.Adopt(proxy.Adoption{Saved: m, Pool: p.pool, Files: files})
 		},
 		Complete: func(f Final) { e.completed <- f },
-		Draining: func(n int) { e.draining <- n },
+		Draining: func(n, _ int) { e.draining <- n },
 		Logger:   quiet,
 	}), e
 }
@@ -172,7 +172,7 @@ func TestConnectionsGoOnInTheNextProcess(t *testing.T) {
 	if f := <-seen.completed; f.Moved != len(clients) || f.Staying["tls"] != 3 {
 		t.Errorf("%+v", f)
 	}
-	must.Succeed(t, s.Draining(3))
+	must.Succeed(t, s.Draining(3, 0))
 	s.Close()
 	if a, b := <-seen.draining, <-seen.draining; a != 3 || b != 0 {
 		t.Errorf("%d, then %d connections drain", a, b)

@@ -76,6 +76,7 @@ func (s *Sender) passNotifications(ctx context.Context, p *passing) bool {
 type Remaining struct {
 	Own       func() int          // its connections
 	Earlier   func() int          // the connections of earlier processes, which may still pass them to it
+	Unserved  func() int          // those of both that are still being set up
 	Notifiers map[string]Notifier // by the name of the upstream
 }
 
@@ -98,7 +99,7 @@ func (s *Sender) Linger(ctx context.Context, r Remaining) {
 			break
 		}
 		if time.Since(reported) >= drainingInterval {
-			if reported = time.Now(); s.Draining(earlier+r.Own()) != nil {
+			if reported = time.Now(); s.Draining(earlier+r.Own(), r.Unserved()) != nil {
 				break
 			}
 		}

@@ -33,22 +33,28 @@ func (s *Sender) sendLate(expected bool) error {
 		return nil
 	}
 	s.triedLate = time.Now()
-	for b := s.late.Next(batchSize); len(b) > 0; b = s.late.Next(batchSize) {
-		err := s.sendLateBatch(b)
-		if err == nil {
-			continue
-		}
+	err := s.sendServed()
+	if err != nil {
 		close(s.rejected)
+	}
+	moreToCome := expected || s.late.Staying()[proxy.StaysConnecting] > 0
+	if err != nil || !moreToCome {
 		s.settle()
-		if err == errRefused {
-			return nil
+	}
+	if err == errRefused {
+		return nil
+	}
+	return err
+}
+
+// sendServed sends the connections that are served now. Its last batch is empty, which asks whether the new process still takes any.
+func (s *Sender) sendServed() error {
+	for {
+		b := s.late.Next(batchSize)
+		if err := s.sendLateBatch(b); err != nil || len(b) == 0 {
+			return err
 		}
-		return err
 	}
-	if !expected && s.late.Staying()[proxy.StaysConnecting] == 0 {
-		s.settle()
-	}
-	return nil
 }
 
 // sendLateBatch differs from sendBatch in that the new process, which has all other clients by now, must survive a failure. It may

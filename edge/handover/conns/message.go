@@ -37,6 +37,7 @@ type message struct {
 	Hooks     []string       // hello: the upstreams that wait for the notifications of the old process
 	TakesLate bool           // hello: batches may follow complete
 	Count     int            // batch, draining
+	Unserved  int            // draining: those of Count that are still being set up
 	Refused   bool           // received: the old process keeps the batch
 	Final     Final          // complete
 

@@ -21,10 +21,11 @@ type ReceiverOptions struct {
 	Hooks    func() []string                            // the upstreams that take notifications; may be nil
 	Adopt    func(m proxy.SavedConn, files []int) error // serves a connection from now on; it owns the descriptors
 	Complete func(Final)                                // only late connections follow
-	Draining func(n int)                                // the old process still has that many
+	Draining func(n, unserved int)                      // the old process still has that many; some are still being set up
 	Logger   *slog.Logger
 
 	// These take the place of Receiver and Adopt after Complete. If they are nil, the old process keeps its late connections.
+	TakesLate   func() bool // false once this process stops
 	AcceptsLate func(*proxy.SavedConn) bool
 	AdoptLate   func(m proxy.SavedConn, files []int) error
 
@@ -63,7 +64,7 @@ func (r *Receiver) Run(ctx context.Context) {
 	if !errors.Is(err, io.EOF) {
 		r.options.Logger.Error("cannot take over any more connections from the previous process", "error", err)
 	}
-	r.options.Draining(0)
+	r.options.Draining(0, 0)
 }
 
 // arrival is a connection that was received and is not served yet.
@@ -115,7 +116,7 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 			r.complete = true
 			err = c.Send(message{Kind: received}, nil)
 		case draining:
-			r.options.Draining(m.Count)
+			r.options.Draining(m.Count, m.Unserved)
 		}
 	}
 	return held, err
@@ -123,6 +124,7 @@ func (r *Receiver) receive(ctx context.Context) (held []arrival, err error) {
 
 // receiveBatch receives n connections. It refuses them all if this process cannot open more files, or has no place for a late one.
 func (r *Receiver) receiveBatch(n int) (held []arrival, refused bool, err error) {
+	refused = r.complete && !r.options.TakesLate()
 	for range n {
 		var a arrival
 		a.files, err = r.options.Channel.Receive(&a.SavedConn)

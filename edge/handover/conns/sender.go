@@ -200,10 +200,10 @@ func (s *Sender) failed(err error) error {
 	return fmt.Errorf("the new process failed while connections were moving to it, and the %d connections that had already moved are lost: %w", s.sent, err)
 }
 
-// Draining tells the new process how many connections are left here. An error means that it has ended.
-func (s *Sender) Draining(n int) error {
+// Draining tells the new process how many connections are left here, and how many of them are still being set up. An error means that it has ended.
+func (s *Sender) Draining(n, unserved int) error {
 	s.options.Channel.SetDeadline(time.Now().Add(answerTimeout))
-	return s.options.Channel.Send(message{Kind: draining, Count: n}, nil)
+	return s.options.Channel.Send(message{Kind: draining, Count: n, Unserved: unserved}, nil)
 }
 
 // Close ends the channel.
