@@ -6,21 +6,15 @@ import (
 	"github.com/mqedge/mqedge/internal/numtext"
 )
 
-// Memory of an idle connection in bytes: that of mqedge, and that of the kernel for two sockets. See docs/guides/sizing.md.
+// Memory in bytes. See docs/guides/sizing.md.
 const (
-	ownTLS        = 8 << 10
-	ownPlain      = 1 << 10
-	twoSockets    = 8 << 10
+	perConnection = 16 << 10 // of mqedge and of the kernel's two sockets, with a margin for traffic
 	baseMemory    = 64 << 20 // of the process without connections
 	acceptPercent = 90       // of the limit; beyond that mqedge stops accepting
 )
 
 // memory compares the limit of the control group, or else the memory of the host, with what the connections need.
 func memory(s subject) []Finding {
-	each := uint64(ownPlain + twoSockets)
-	if s.needs.tls {
-		each = ownTLS + twoSockets
-	}
 	m := s.host.Memory
 	limit, of := m.Limit, "the control group's limit in "+m.LimitFile
 	if limit == 0 || m.Total != 0 && m.Total < limit {
@@ -30,15 +24,15 @@ func memory(s subject) []Finding {
 		return nil
 	}
 	usable := limit / 100 * acceptPercent
-	room := (usable - min(usable, baseMemory)) / each
+	room := (usable - min(usable, baseMemory)) / perConnection
 	switch {
 	case s.needs.maxConnections > 0 && uint64(s.needs.maxConnections) > room:
-		want := (uint64(s.needs.maxConnections)*each+baseMemory)/acceptPercent*100>>20 + 1
+		want := (uint64(s.needs.maxConnections)*perConnection+baseMemory)/acceptPercent*100>>20 + 1
 		f := Finding{
 			Severity: Warning,
 			What:     fmt.Sprintf("%s of memory is not enough for %s connections", mebibytes(limit), numtext.Grouped(s.needs.maxConnections)),
-			Why: fmt.Sprintf("This is %s. An idle connection takes about %d KiB, including the kernel's sockets, and mqedge stops accepting connections at %d %% of the limit. That allows about %s connections.",
-				of, each>>10, acceptPercent, numtext.Grouped(room)),
+			Why: fmt.Sprintf("This is %s. A connection needs about %d KiB, including the kernel's sockets and a margin for traffic, and mqedge stops accepting connections at %d %% of the limit. That allows about %s connections.",
+				of, perConnection>>10, acceptPercent, numtext.Grouped(room)),
 		}
 		if limit == m.Limit {
 			f.Commands = append(dropIn("memory", fmt.Sprintf("MemoryMax=%dM", want)), fmt.Sprintf("docker run --memory %dm …", want))

@@ -17,7 +17,6 @@ type needs struct {
 	upstreams      []upstream
 	announced      []endpoint
 	maxConnections int // connections at once; 0: no limit
-	tls            bool
 }
 
 // bind is an address to listen on.
@@ -62,7 +61,6 @@ func newNeeds(c *configs.Config) needs {
 			b.listener, b.freebind = name, l.Freebind
 			n.binds = append(n.binds, b)
 		}
-		n.tls = n.tls || l.TLS != nil
 	}
 	if c.Admin.Bind != "" {
 		n.binds = append(n.binds, newBind("admin.bind", c.Admin.Bind))
