@@ -264,19 +264,19 @@ func TestAnAccessLogThatCannotBeWrittenIsFound(t *testing.T) {
 	}
 }
 
-func TestMemoryDependsOnTheProtocolOfTheListeners(t *testing.T) {
+func TestMemoryMustSufficeForMaxConnections(t *testing.T) {
 	config := &configs.Config{
-		Listeners: map[string]*configs.Listener{"a": {Bind: []string{"0.0.0.0:0"}, Protocol: "mqtt", Upstream: "b", MaxConnections: 80000}},
+		Listeners: map[string]*configs.Listener{"a": {Bind: []string{"0.0.0.0:0"}, Protocol: "mqtt", Upstream: "b", MaxConnections: 50000}},
 		Upstreams: map[string]*configs.Upstream{"b": {}},
 	}
 	h := &Host{Memory: Memory{Total: 1 << 30}}
 	if found := findings("memory", config, h); len(found) != 0 {
-		t.Errorf("80,000 plain connections in 1 GiB: %+v", found)
+		t.Errorf("50,000 connections in 1 GiB: %+v", found)
 	}
-	config.Listeners["a"].TLS = new(configs.TLS)
+	config.Listeners["a"].MaxConnections = 80000
 	found := findings("memory", config, h)
 	if len(found) != 1 || found[0].Severity != Warning || !strings.Contains(found[0].Why, "the total memory of this host") || len(found[0].Commands) != 0 {
-		t.Errorf("80,000 connections with TLS in 1 GiB: %+v", found)
+		t.Errorf("80,000 connections in 1 GiB: %+v", found)
 	}
 }
 
@@ -284,14 +284,14 @@ func TestAListenerWithRoutesHasItsClientsOnce(t *testing.T) {
 	list := filepath.Join(t.TempDir(), "gateways.txt")
 	config := &configs.Config{
 		Listeners: map[string]*configs.Listener{"a": {
-			Bind: []string{"0.0.0.0:0"}, Protocol: "mqtt", Upstream: "b", MaxConnections: 80000,
+			Bind: []string{"0.0.0.0:0"}, Protocol: "mqtt", Upstream: "b", MaxConnections: 50000,
 			Routes: []configs.Route{{ClientIDFile: list, Upstream: "c"}, {Upstream: "d"}},
 		}},
 		Upstreams: map[string]*configs.Upstream{"b": {}, "c": {}, "d": {}},
 	}
 	h := &Host{Memory: Memory{Total: 1 << 30}, Files: map[string]File{list: {Mode: 0o666}}}
 	if found := findings("memory", config, h); len(found) != 0 {
-		t.Errorf("80,000 connections to three upstreams in 1 GiB: %+v", found)
+		t.Errorf("50,000 connections to three upstreams in 1 GiB: %+v", found)
 	}
 	found := findings("files", config, h)
 	if len(found) != 1 || !strings.HasPrefix(found[0].What, "listeners.a.routes[0].client_id_file: ") || !strings.Contains(found[0].What, "is writable by all users") {
