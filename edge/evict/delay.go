@@ -13,14 +13,14 @@ func (r *Reconciler) waitsFor(e *eviction) string {
 		switch {
 		case l.paused != "":
 		case len(l.waiting) > 0:
-			return r.live.describeLogins()
+			return r.live.describeLogins(r.clock)
 		case len(l.retries) > 0:
 			why := explain(r.live.failureOf(l.retries[0].conn).reason)
 			return fmt.Sprintf("another attempt with %s, because %s", numtext.Count(len(l.retries), "client"), why)
 		}
 	}
 	if e.Remaining == 0 && len(e.lanes) == 0 && r.hasMovesInFlight(e) {
-		return r.live.describeLogins()
+		return r.live.describeLogins(r.clock)
 	}
 	return ""
 }
@@ -34,10 +34,10 @@ func (r *Reconciler) hasMovesInFlight(e *eviction) bool {
 	return false
 }
 
-func (m *liveMoves) describeLogins() string {
-	text := numtext.Count(len(m.inFlight), "login") + " in progress"
-	if m.window.measured {
-		text += fmt.Sprintf(", of about %v each", m.window.typical.Round(10*time.Millisecond))
+func (m *liveMoves) describeLogins(now time.Time) string {
+	var longest time.Duration
+	for _, a := range m.inFlight {
+		longest = max(longest, now.Sub(a.began))
 	}
-	return text
+	return fmt.Sprintf("%s, the slowest for %v", numtext.Count(len(m.inFlight), "login"), longest.Round(100*time.Millisecond))
 }

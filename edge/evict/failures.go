@@ -9,7 +9,7 @@ import (
 
 // What follows a live move that has failed while the client's connection is intact, whatever the cause.
 //
-// The client is tried again later. It reconnects only if the failure is its own: the nodes have rejected it twice, or it has failed for some
+// The client is tried again later. It reconnects only if the failure is its own: the nodes keep rejecting it, or it has failed for some
 // minutes, while other clients have moved. If nobody moves, a reconnect would fare no better, so the eviction pauses.
 
 const (
@@ -19,9 +19,13 @@ const (
 	lastRetry  = time.Minute
 	// maxFailing is how long a client may fail while others move.
 	maxFailing = 3 * time.Minute
+	// maxRejections is how often in a row the nodes may reject it meanwhile, which takes 15 s.
+	maxRejections = 3
 	// Nobody can move if minStuck clients have failed, and none has moved for stuckAfter since the first of them.
 	minStuck   = 5
 	stuckAfter = 5 * time.Second
+	// reconnectTrialAfter is how long the nodes must have rejected everybody before a client reconnects as a test. Short outages cost nobody.
+	reconnectTrialAfter = 15 * time.Second
 	// stuckTrialInterval is the time between two attempts while an eviction is paused for that reason.
 	stuckTrialInterval = time.Second
 )
@@ -32,6 +36,7 @@ type failure struct {
 	retry         time.Time // When it may be tried again.
 	pause         time.Duration
 	reason        string // The latest one.
+	rejections    int    // In a row, up to the latest failure.
 	own           bool   // Others have moved just after one of its failures.
 	hopeless      bool   // It is to reconnect.
 }
@@ -45,6 +50,8 @@ func isRejection(reason string) bool {
 type record struct {
 	moved       time.Time // When the latest success began.
 	reconnected time.Time // When the latest client that had to reconnect was accepted.
+	lastLive    time.Time // When the latest live move succeeded.
+	relented    time.Time // The same for a client that had been rejected before.
 	outageEnded time.Time // The failures until then say nothing about their clients.
 
 	run failureRun
@@ -76,31 +83,57 @@ func (r *record) succeeded(began, now time.Time) {
 	r.run = failureRun{}
 }
 
+// movedLive takes a live move that has succeeded. before is the client's latest failure, or zero.
+func (r *record) movedLive(before failure, began, now time.Time) {
+	r.succeeded(began, now)
+	r.lastLive = now
+	if before.rejections > 0 {
+		r.relented = now
+	}
+}
+
 // blames reports whether what has happened since a client's latest failure shows that the cause lies with that client.
 func (r *record) blames(f failure) bool {
 	othersMoved := f.latest.After(r.outageEnded) && !r.moved.Before(f.latest)
-	reconnectWorks := isRejection(f.reason) && !r.reconnected.Before(f.latest)
-	return f.own || othersMoved || reconnectWorks
+	return f.own || othersMoved || r.onlyReconnectsWork(f)
+}
+
+// onlyReconnectsWork reports whether the nodes accept the new logins of clients but none that is repeated, as when all tokens have expired.
+func (r *record) onlyReconnectsWork(f failure) bool {
+	return f.rejections > 0 && !r.reconnected.Before(f.latest) && r.lastLive.Before(f.since)
 }
 
 // failed takes a failed attempt, and returns the client's new state. before is zero for its first failure. isLast says that no other client is
 // left whose success could show more.
 func (r *record) failed(before failure, reason string, isLast bool, now time.Time) failure {
-	if before.since.IsZero() {
-		r.count(reason, now)
-		return failure{since: now, latest: now, retry: now.Add(firstRetry), pause: firstRetry, reason: reason}
+	f := failure{since: now, latest: now, pause: firstRetry, reason: reason}
+	if !before.since.IsZero() {
+		f.since, f.pause, f.own = before.since, min(2*before.pause, lastRetry), r.blames(before)
 	}
-	f := failure{since: before.since, latest: now, pause: min(2*before.pause, lastRetry), reason: reason, own: r.blames(before)}
 	f.retry = now.Add(f.pause)
+	if isRejection(reason) {
+		f.rejections = before.rejections + 1
+	}
 	counted := r.run.clients > 0 && !before.latest.Before(r.run.since)
 	if !f.own && !counted {
 		r.count(reason, now)
 	}
-	rejectedAgain := isRejection(before.reason) && isRejection(reason)
-	persists := rejectedAgain || now.Sub(f.since) >= maxFailing
 	amongLastFew := isLast && r.run.clients < minStuck
-	f.hopeless = persists && (f.own || amongLastFew)
+	othersMove := f.own && !r.isStuck(now)
+	f.hopeless = r.persists(before, f, now) && (othersMove || amongLastFew)
 	return f
+}
+
+// persists reports whether further attempts with a client are unlikely to end differently.
+func (r *record) persists(before, f failure, now time.Time) bool {
+	if now.Sub(f.since) >= maxFailing {
+		return true
+	}
+	if rejectionsPass := now.Sub(r.relented) < maxFailing; rejectionsPass {
+		return false
+	}
+	needsNewLogin := f.rejections > 1 && r.onlyReconnectsWork(before)
+	return f.rejections >= maxRejections || needsNewLogin
 }
 
 func (r *record) count(reason string, now time.Time) {
@@ -174,7 +207,8 @@ func (r *Reconciler) tryStuck(e *eviction, l *lane, now time.Time) {
 		return
 	}
 	// The tokens of a whole fleet may have expired. Only a client that reconnects shows whether the nodes accept a new one.
-	if isRejection(rec.run.reason) && r.tracker.takeTrial(l.destination, now) {
+	rejectsAll := isRejection(rec.run.reason) && now.Sub(rec.run.since) >= reconnectTrialAfter
+	if rejectsAll && r.tracker.takeTrial(l.destination, now) {
 		rejected := func(c served.Conn) bool { return isRejection(r.live.failureOf(c).reason) && canMove(c) }
 		if at := slices.IndexFunc(l.queue, rejected); at >= 0 {
 			r.live.giveUp(l.queue[at])
@@ -204,6 +238,13 @@ func (m *liveMoves) pickTrial(queue []served.Conn, suits func(served.Conn) bool,
 	}
 	due := func(c served.Conn) bool { return !now.Before(m.failureOf(c).retry) && suits(c) }
 	return slices.IndexFunc(queue, due)
+}
+
+// isExcused reports whether a client has been rejected while others have moved live. If it is refused when it reconnects, that says nothing new
+// about the upstream.
+func (m *liveMoves) isExcused(i *served.Info) bool {
+	f, rec := m.failed[idOf(i)], m.records[i.Upstream]
+	return f.hopeless && f.own && f.rejections > 0 && rec != nil && rec.lastLive.After(f.since)
 }
 
 // giveUp makes a client that has failed reconnect at its next turn.

@@ -1,6 +1,7 @@
 package evict
 
 import (
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -60,11 +61,11 @@ func TestAClientThatFailsForMinutesWhileOthersMoveReconnects(t *testing.T) {
 	})
 }
 
-func TestAClientThatAllNodesRefuseReconnectsAfterASecondAttempt(t *testing.T) {
+func TestAClientThatAllNodesRefuseReconnectsAfterThreeAttempts(t *testing.T) {
 	r := newLiveRig(t, 10*time.Second, refused)
 	c := r.connect("a:1", 1)[0]
-	r.run(firstRetry + time.Second)
-	if r.wantResults(0, map[string]int{served.Refused: 1}); c.attempts != 2 || c.closedAt < firstRetry {
+	r.run(3*firstRetry + time.Second)
+	if r.wantResults(0, map[string]int{served.Refused: 1}); c.attempts != maxRejections {
 		t.Errorf("after %d attempts the client was closed at %v", c.attempts, c.closedAt)
 	}
 }
@@ -74,9 +75,9 @@ func TestAShortOutageOfAuthenticationDisconnectsNobody(t *testing.T) {
 	r.connect("a:1", 200)
 	r.run(5 * time.Second)
 	r.onMove = refused
-	r.run(4 * time.Second)
+	r.run(reconnectTrialAfter - time.Second)
 	r.onMove = accepted
-	r.run(20 * time.Second)
+	r.run(time.Minute)
 	r.wantNoDisconnect(200)
 }
 
@@ -102,7 +103,7 @@ func TestALongOutageOfAuthenticationCostsOneTestClient(t *testing.T) {
 func TestAFleetWhoseTokensHaveExpiredReconnects(t *testing.T) {
 	r := newLiveRig(t, 10*time.Second, refused)
 	r.connect("a:1", 200)
-	for range 30 {
+	for range 45 {
 		r.run(time.Second)
 		r.arrive("b:1") // with a new token
 	}
@@ -220,7 +221,47 @@ func TestTheLastMovesOfADrainAreWhatItWaitsFor(t *testing.T) {
 	r := newLiveRig(t, time.Second, nil)
 	r.connect("a:1", 20)
 	r.run(time.Minute)
-	if got := r.Evictions()[0].WaitsFor; got != "20 logins in progress" {
+	if got := r.Evictions()[0].WaitsFor; got != "20 logins, the slowest for 59.9s" {
 		t.Errorf("it waits for %q", got)
+	}
+}
+
+func TestClientsWithExpiredTokensThatKeepTryingDoNotPauseTheOthers(t *testing.T) {
+	r := newLiveRig(t, time.Minute, func(c *conn) served.MoveResult {
+		if c.info.Key%25 == 0 {
+			return refused(c)
+		}
+		return accepted(c)
+	})
+	r.connect("a:1", 1000)
+	for range 40 {
+		r.run(2 * time.Second)
+		r.arrive("")
+	}
+	r.wantResults(960, map[string]int{served.Refused: 40})
+}
+
+func TestIntermittentRefusalsDisconnectNobody(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for name, refuses := range map[string]func(time.Duration) bool{
+		"a third of all logins": func(time.Duration) bool { return random.IntN(3) == 0 },
+		"3 s of every 7 s":      func(d time.Duration) bool { return d%(7*time.Second) < 3*time.Second },
+		"a short recovery": func(d time.Duration) bool {
+			recovered := d > 3*time.Second && d < 4500*time.Millisecond
+			return d < 18*time.Second && !recovered
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newLiveRig(t, 30*time.Second, nil)
+			r.onMove = func(c *conn) served.MoveResult {
+				if refuses(r.now.Sub(r.began)) {
+					return refused(c)
+				}
+				return accepted(c)
+			}
+			r.connect("a:1", 200)
+			r.run(maxFailing + lastRetry)
+			r.wantNoDisconnect(200)
+		})
 	}
 }

@@ -233,6 +233,7 @@ func (r *Reconciler) collect(now time.Time) {
 // left takes an attempt after which the client's old connection has ended.
 func (r *Reconciler) left(a *attempt, now time.Time) {
 	e, took := a.eviction, now.Sub(a.began)
+	before := r.live.failed[a.id]
 	delete(r.live.failed, a.id)
 	r.count(e, a.from, a.result)
 	r.live.window.observe(took)
@@ -241,7 +242,7 @@ func (r *Reconciler) left(a *attempt, now time.Time) {
 		return
 	}
 	e.moveTimes = [...]time.Duration{took, e.moveTimes[0], e.moveTimes[1], e.moveTimes[2]}
-	r.live.recordOf(a.from.Upstream).succeeded(a.began, now)
+	r.live.recordOf(a.from.Upstream).movedLive(before, a.began, now)
 	r.tracker.movedLive(a.id.key, a.from.Upstream, a.result.Endpoint, now)
 }
 

@@ -265,6 +265,7 @@ func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, now time.Time
 	if next := r.moveLive(e, l, c, &i, now); next != closeNow {
 		return next != retryLater, next == waitForMove
 	}
+	excused := r.live.isExcused(&i)
 	delete(r.live.failed, idOf(&i))
 	within := l.remaining()
 	if !e.goal.keepsOut() && r.live.moving(idOf(&i)) { // Its login should not be abandoned.
@@ -272,6 +273,9 @@ func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, now time.Time
 	}
 	if !e.goal.keepsOut() && i.State == served.Open {
 		r.tracker.evicted(&i, e.sampleFor(destination), now) // This comes first, because the client may be back at once.
+	}
+	if excused {
+		r.tracker.excuse(i.Key)
 	}
 	c.Close(e.goal.Reason, within)
 	e.Closed++

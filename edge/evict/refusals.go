@@ -68,6 +68,16 @@ func (t *Tracker) refusing(upstream string) bool {
 	return r != nil && r.most()
 }
 
+// excuse keeps the refusals of an evicted client from pausing an eviction.
+func (t *Tracker) excuse(key uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if a, known := t.away[key]; known {
+		a.excused = true
+		t.away[key] = a
+	}
+}
+
 // movedLive takes a live move as the result of a trial. Otherwise live moves do not count, because they would hide the refusals of the clients
 // that have to reconnect.
 func (t *Tracker) movedLive(key uint64, upstream, endpoint string, now time.Time) {

@@ -35,7 +35,9 @@ func (t *Tracker) Arrived(arrival served.Arrival) {
 	if !known || !later {
 		return
 	}
-	t.refusalsOf(arrival.Upstream).add(arrival)
+	if !a.excused {
+		t.refusalsOf(arrival.Upstream).add(arrival)
+	}
 	switch {
 	case arrival.Endpoint != "" && moved:
 		t.returned(a, arrival, arrival.At)

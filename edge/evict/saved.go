@@ -14,8 +14,9 @@ const pairSize = 16
 // SavedTracker is the state of a [Tracker] for the next process.
 type SavedTracker struct {
 	Endpoints []savedTally            `json:"endpoints,omitempty"`
-	Others    []byte                  `json:"others,omitempty"` // The absences without a session.
-	Live      []uint64                `json:"live,omitempty"`   // The keys of the absences that are live moves.
+	Others    []byte                  `json:"others,omitempty"`  // The absences without a session.
+	Live      []uint64                `json:"live,omitempty"`    // The keys of the absences that are live moves.
+	Excused   []uint64                `json:"excused,omitempty"` // The keys of those whose refusals do not count.
 	Refusals  map[string]*refusals    `json:"refusals,omitempty"`
 	Samples   []savedSample           `json:"samples,omitempty"`
 	Empty     map[uint64]EmptySession `json:"empty,omitempty"`
@@ -49,6 +50,9 @@ func (t *Tracker) Save() SavedTracker {
 		}
 		if a.live {
 			s.Live = append(s.Live, key)
+		}
+		if a.excused {
+			s.Excused = append(s.Excused, key)
 		}
 		if a.expires != 0 {
 			s.Expiries = appendPair(s.Expiries, key, a.expires)
@@ -84,9 +88,13 @@ func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 			samples[key] = &saved.sample
 		}
 	}
+	live, excused := setOf(s.Live), setOf(s.Excused)
 	restore := func(from *tally, absences []byte, back bool) {
 		for key, accepted := range pairs(absences) {
-			t.add(key, absence{from, samples[key], accepted, now.UnixNano(), expiries[key], slices.Contains(s.Live, key), back})
+			t.add(key, absence{
+				from: from, sample: samples[key], accepted: accepted, seen: now.UnixNano(), expires: expiries[key],
+				live: live[key], back: back, excused: excused[key],
+			})
 		}
 	}
 	for _, saved := range s.Endpoints {
@@ -118,6 +126,14 @@ func (t *Tracker) AddEmptySessions(sessions map[uint64]EmptySession) {
 	for key, e := range sessions {
 		t.leftEmpty(key, e.Endpoint, e.At)
 	}
+}
+
+func setOf(keys []uint64) map[uint64]bool {
+	set := make(map[uint64]bool, len(keys))
+	for _, key := range keys {
+		set[key] = true
+	}
+	return set
 }
 
 func appendPair(b []byte, key uint64, at int64) []byte {

@@ -58,6 +58,8 @@ type absence struct {
 	// back is set if it has returned or its session has expired. It is remembered, because another edge may yet report an earlier return without
 	// the session. That return has created an empty session, which every later one finds.
 	back bool
+	// excused is set if its refusals are known to be its own, so that they do not count for the guard.
+	excused bool
 }
 
 // Watched is an endpoint whose sessions are counted.

@@ -21,8 +21,8 @@ type window struct {
 	filled bool            // A move has had to wait in this round.
 	round  []time.Duration // The times of its moves. A round has as many moves as the window.
 
-	typical, quickest time.Duration // The median of the latest round, and the lowest of all medians.
-	measured          bool          // A round has ended.
+	quickest time.Duration // The lowest median of a round.
+	measured bool          // A round has ended.
 }
 
 func (w *window) limit() int { return cmp.Or(w.size, minWindow) }
@@ -41,11 +41,11 @@ func (w *window) observe(took time.Duration) {
 		return
 	}
 	slices.Sort(w.round)
-	w.typical = w.round[len(w.round)/2]
-	if !w.measured || w.typical < w.quickest {
-		w.quickest = w.typical
+	typical := w.round[len(w.round)/2]
+	if !w.measured || typical < w.quickest {
+		w.quickest = typical
 	}
-	congested := w.typical > w.quickest*3/2+jitter
+	congested := typical > w.quickest*3/2+jitter
 	switch {
 	case congested:
 		w.size = min(max(w.limit()/2, minWindow), w.limit())
