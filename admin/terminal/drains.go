@@ -22,10 +22,11 @@ func WaitingFor(s maintenance.Summary) string {
 	if s.Evicted.Live > 0 {
 		moved = numtext.Grouped(s.Evicted.Live) + " moved live"
 	}
-	if s.Absent > 0 {
+	onlyLiveMoves := s.Connections > 0 && s.Evicted.Live > 0 && s.Evicted.Reconnect == 0 // A client counts as absent during its live move.
+	if s.Absent > 0 && !onlyLiveMoves {
 		away = withSessions(s.Absent) + " not back yet"
 	}
-	return admin.Printable(sentence(left, moved, paused(s.Paused), waitsFor(s.WaitsFor), away, Lost(s), Unreported(s)))
+	return admin.Printable(sentence(left, paused(s.Paused), waitsFor(s.WaitsFor), moved, away, Lost(s), Unreported(s)))
 }
 
 func waitsFor(what string) string {

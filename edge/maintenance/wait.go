@@ -54,11 +54,14 @@ type Summary struct {
 // Sum adds up the reports.
 func (p Progress) Sum() Summary {
 	s := Summary{Hosts: make(map[ReportState][]string)}
-	for _, e := range p.Edges {
+	for i, e := range p.Edges {
 		s.Connections, s.Stranded, s.Opaque = s.Connections+e.Connections, s.Stranded+e.Stranded, s.Opaque+e.Opaque
 		lost := total(e.Lost)
 		s.Absent, s.Lost, s.LostAt, s.Losing = s.Absent+e.Away-lost, s.Lost+lost, addCounts(s.LostAt, e.Lost), s.Losing || e.Losing
 		s.Evicted.addAll(e.Evicted.Live, e.Evicted.Reasons)
+		if isOtherEdge := i > 0; isOtherEdge && e.Paused != "" {
+			e.Paused += " (on " + e.Edge + ")"
+		}
 		s.Paused = cmp.Or(s.Paused, e.Paused)
 		s.WaitsFor = cmp.Or(s.WaitsFor, e.WaitsFor)
 		if e.State != Complete {

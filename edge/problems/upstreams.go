@@ -39,7 +39,7 @@ func (f *finder) upstreams() {
 	}
 	for _, e := range f.Drains.Evictions {
 		if from := cmp.Or(e.Endpoint, e.Listener); e.Paused != "" {
-			f.add(problem.DrainPaused, "upstream "+e.Upstream+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", from, e.Reason, e.Left, e.Paused)
+			f.add(problem.DrainPaused, "upstream "+e.Upstream+" "+from, "the move of clients from %s (%s) is paused with %d left: %s", cmp.Or(from, e.Upstream), e.Reason, e.Left, e.Paused)
 		}
 	}
 }
