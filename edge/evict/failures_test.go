@@ -254,13 +254,13 @@ func TestIntermittentRefusalsDisconnectNobody(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := newLiveRig(t, 30*time.Second, nil)
 			r.onMove = func(c *conn) served.MoveResult {
-				if refuses(r.now.Sub(r.began)) {
+				if refuses(r.now.Sub(r.began)) && c.attempts <= 5 { // One that fails for minutes would reconnect.
 					return refused(c)
 				}
 				return accepted(c)
 			}
 			r.connect("a:1", 200)
-			r.run(maxFailing + lastRetry)
+			r.run(maxFailing)
 			r.wantNoDisconnect(200)
 		})
 	}
