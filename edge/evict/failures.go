@@ -1,7 +1,6 @@
 package evict
 
 import (
-	"slices"
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/served"
@@ -24,10 +23,6 @@ const (
 	// Nobody can move if minStuck clients have failed, and none has moved for stuckAfter since the first of them.
 	minStuck   = 5
 	stuckAfter = 5 * time.Second
-	// reconnectTrialAfter is how long the nodes must have rejected everybody before a client reconnects as a test. Short outages cost nobody.
-	reconnectTrialAfter = 15 * time.Second
-	// stuckTrialInterval is the time between two attempts while an eviction is paused for that reason.
-	stuckTrialInterval = time.Second
 )
 
 // failure is a client that has stayed where it was.
@@ -161,83 +156,10 @@ func (r *Reconciler) noteReturns(now time.Time) {
 	}
 }
 
-// whyStuck returns why a lane of an eviction has to pause because nobody can move, or "".
-func (r *Reconciler) whyStuck(e *eviction, destination string) string {
-	rec := r.live.records[destination]
-	if rec == nil || !rec.isStuck(r.clock) {
-		return ""
-	}
-	// A node that is about to stop cannot keep its clients anyway, and neither can the last one.
-	canWait := e.goal.Live && !e.goal.hasDeadline() && r.path.MovesLive(destination) && r.path.Takes(destination)
-	if !canWait {
-		return ""
-	}
-	return "no client can move live, because " + explain(rec.run.reason)
-}
-
-// explain returns the reason of a failure as a clause for operators.
-func explain(reason string) string {
-	switch reason {
-	case served.Refused:
-		return "the other nodes refuse the login"
-	case served.SessionMissing:
-		return "the other nodes do not find the session"
-	case served.Unreachable, served.NoEndpoint:
-		return "no other node can be reached"
-	case served.LocalLimit:
-		return "mqedge lacks source ports, memory or open files"
-	case served.MidPacket, served.SlowClient:
-		return "a long transfer is under way"
-	case served.OldNodeSilent:
-		return "the old node does not respond"
-	}
-	return "the move has ended as " + reason
-}
-
-// tryStuck makes the attempts of a lane that is paused because nobody can move. Nothing else would show that this has changed.
-func (r *Reconciler) tryStuck(e *eviction, l *lane, now time.Time) {
-	if now.Before(e.nextTrial) {
-		return
-	}
-	e.nextTrial = now.Add(stuckTrialInterval)
-	rec := r.live.recordOf(l.destination)
-	canMove := func(c served.Conn) bool { return c.Info().State == served.Open && ownObstacle(c) == "" }
-	if !slices.ContainsFunc(l.queue, canMove) && len(r.live.inFlight) == 0 {
-		rec.run = failureRun{} // The pause would save no connection any more.
-		return
-	}
-	// The tokens of a whole fleet may have expired. Only a client that reconnects shows whether the nodes accept a new one.
-	rejectsAll := isRejection(rec.run.reason) && now.Sub(rec.run.since) >= reconnectTrialAfter
-	if rejectsAll && r.tracker.takeTrial(l.destination, now) {
-		rejected := func(c served.Conn) bool { return isRejection(r.live.failureOf(c).reason) && canMove(c) }
-		if at := slices.IndexFunc(l.queue, rejected); at >= 0 {
-			r.live.giveUp(l.queue[at])
-			l.promote(at)
-			r.evict(e, l, now)
-			return
-		}
-	}
-	if at := r.live.pickTrial(l.queue, canMove, now); at >= 0 {
-		l.promote(at)
-		r.evict(e, l, now)
-	}
-}
-
 // failureOf returns the zero value for a client that has not failed.
 func (m *liveMoves) failureOf(c served.Conn) failure {
 	i := c.Info()
 	return m.failed[idOf(&i)]
-}
-
-// pickTrial returns the index of a suitable client that may be tried now, or -1. One that has not failed comes first, because its result says
-// more about the nodes.
-func (m *liveMoves) pickTrial(queue []served.Conn, suits func(served.Conn) bool, now time.Time) int {
-	untried := func(c served.Conn) bool { return m.failureOf(c).retry.IsZero() && suits(c) }
-	if at := slices.IndexFunc(queue, untried); at >= 0 {
-		return at
-	}
-	due := func(c served.Conn) bool { return !now.Before(m.failureOf(c).retry) && suits(c) }
-	return slices.IndexFunc(queue, due)
 }
 
 // isExcused reports whether a client has been rejected while others have moved live. If it is refused when it reconnects, that says nothing new
