@@ -103,6 +103,13 @@ func TestCompatAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *test
 		t.Errorf("the new edge relays %v parts of private keys", n)
 	}
 
+	// An edge that joins later cannot tell that the owner of a claim has left, and would wait until the claim expires.
+	eventually(t, func() string {
+		if c.agent.metrics()[`mqedge_gossip_facts{kind="acme_claim"}`] > 0 {
+			return "the agent has not learned that the order has ended"
+		}
+		return ""
+	})
 	current.terminate()
 	old.terminate()
 	eventually(t, func() string {
