@@ -20,10 +20,11 @@ func TestASlowClientsTimeDoesNotCountAgainstItsNode(t *testing.T) {
 	l.stageTimeout = time.Second
 	part := message(strings.Repeat("x", 20000))
 	download := slices.Repeat(part, 2000)
+	response := slices.Concat(download, pingresp)
 	l.startMove()
 	next := l.accept()
 	l.expect(l.old, pingreq)
-	go l.old.Write(slices.Concat(download, pingresp))
+	go l.old.Write(response)
 
 	l.wantResult(served.Stayed, served.SlowClient)
 	if got := receiveEnd(t, next); len(got) > 0 {

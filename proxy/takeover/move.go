@@ -55,6 +55,7 @@ type Move struct {
 	pingsAhead uint16 // PINGRESPs that the old node owes the client before those that are meant for the Move
 	pings      int    // PINGRESPs that it owes the Move
 	heard      bool   // the client has sent something since the last tick
+	oldHeard   bool   // so has the old node
 
 	failure   Reason // the most telling one of the logins
 	unsure    bool   // a node may have begun a takeover
@@ -125,6 +126,7 @@ func (m *Move) Receive(from Peer, p []byte) {
 	if m.phase != finished && !m.closed[from] {
 		m.in[from] = append(m.in[from], p...)
 		m.heard = m.heard || from == Client
+		m.oldHeard = m.oldHeard || from == Old
 		m.run()
 	}
 }
@@ -138,7 +140,12 @@ func (m *Move) Closed(p Peer) {
 
 // Tick reports that about half a second has passed, which is shorter than any keepalive.
 func (m *Move) Tick() {
-	m.ticks++
+	// The PINGRESP of a node that is still sending is behind those bytes. A client that is served meanwhile can wait for it.
+	servedByOld := m.phase == returning && !m.unsure && m.oldHeard
+	if !servedByOld {
+		m.ticks++
+	}
+	m.oldHeard = false
 	m.keepAlive()
 	m.run()
 }

@@ -97,3 +97,15 @@ func TestAMoveHoldsABoundedNumberOfBytes(t *testing.T) {
 	m.Receive(Old, append([]byte{0x30, 0xff, 0xff, 0xff, 0x7f}, make([]byte, maxPacket)...))
 	wantResult(t, m, Result{Ended, PacketTooLarge})
 }
+
+func TestAClientThatStaysWaitsForANodeThatIsStillSending(t *testing.T) {
+	m, message := connectingMove(), packet(0x30, str("t"), []byte{0})
+	m.Failed(Refused)
+	m.GiveUp(Unreachable)
+	for range 10 * Patience {
+		m.Receive(Old, message)
+		m.Tick()
+	}
+	m.Receive(Old, packet(mqtt.PingrespType))
+	wantResult(t, m, Result{Stayed, Refused})
+}

@@ -181,7 +181,7 @@ func FuzzAnyBytesLeaveAMoveThatFinishes(f *testing.F) {
 			}
 			receive(New, newSplits[i])
 			receive(Client, clientSplits[i])
-			for range 3 * Patience {
+			for range 3*Patience + 1 { // The first one does not count if the old node has just sent something.
 				m.Tick()
 			}
 			if _, done := m.Result(); !done && !m.WantsRescue() {
