@@ -13,6 +13,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testlog"
+	"github.com/mqedge/mqedge/internal/testmqtt"
 	"github.com/mqedge/mqedge/internal/testneed"
 )
 
@@ -165,10 +166,11 @@ func handshake(t *testing.T, openssl string, e *edge, file string, options ...st
 	in, err := client.StdinPipe()
 	must.Succeed(t, err)
 	must.Succeed(t, client.Start())
+	in.Write(testmqtt.Connect("openssl", 0)) // The ticket of TLS 1.3 comes with the CONNACK.
 	eventually(t, func() string {
 		if file != "" {
 			if text, _ := os.ReadFile(file); !strings.Contains(string(text), "END SSL SESSION") {
-				return "no session yet"
+				return "no session yet: " + out.String()
 			}
 		}
 		if !strings.Contains(out.String(), "Cipher is") {
@@ -177,6 +179,6 @@ func handshake(t *testing.T, openssl string, e *edge, file string, options ...st
 		return ""
 	})
 	in.Close()
-	client.Wait() // the exit code depends on how the edge closes a connection without CONNECT
+	client.Wait() // the exit code depends on how the edge closes the connection
 	return out.String()
 }
