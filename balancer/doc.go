@@ -49,6 +49,12 @@
 // clients would use up their tries on them. First attempts ignore the backoff, so a dead endpoint soon reaches MaxFails. Without passive
 // health there is no backoff.
 //
+// # Refused logins
+//
+// An endpoint that refuses every login gains no connections, so a policy that counts them would give it all clients. A refusal
+// ([Lease.LoginRefused]) therefore makes it lose a turn. While others accept clients and it does not, each costs twice as many turns as the
+// one before, up to a limit. This is not a failure, because the passwords may be wrong.
+//
 // # Silence
 //
 // The address of a deleted pod answers nothing, not even with a reset. A [Search] leaves such an endpoint after a fraction of a second if

@@ -168,6 +168,7 @@ func (n *node) forget() {
 	n.backoff.Store(0)
 	n.silentUntil.Store(0)
 	n.suspected.Store(false)
+	n.refusals.forget()
 	n.answer.Store(0)
 	n.workedAt.Store(0)
 	n.failedAt.Store(0)

@@ -34,6 +34,8 @@ type node struct {
 	answeredAt atomic.Int64  // the pool time of the latest answer to a client; 0 before
 	passedAt   atomic.Int64  // the pool time of the latest successful probe of Verify; 0 before
 
+	refusals refusals
+
 	ownPort, otherPort portState
 	reachAt            atomic.Int64 // the pool time from which Reach may probe the node
 

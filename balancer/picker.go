@@ -43,6 +43,7 @@ type query struct {
 	ignoreSlowStart bool
 	ignoreBackoff   bool // and silence
 	ignoreHealth    bool
+	avoidRefusing   bool
 	at              time.Duration // the time of this query, read when first needed
 }
 
@@ -58,6 +59,7 @@ func (q *query) now() time.Duration {
 func (q *query) available(n *node, active int64) bool {
 	return (!n.full(active) || n == q.own) &&
 		(n.unrestricted() || q.healthy(n) && q.mayRetry(n) && !q.avoidsSilent(n) && !q.paced(n)) &&
+		!(q.avoidRefusing && n.refusals.losesTurn(q.Key)) &&
 		!slices.Contains(q.Avoid, n.id) && !slices.Contains(q.Unfit, n.id)
 }
 

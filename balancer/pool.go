@@ -19,6 +19,7 @@ type Pool struct {
 	// turns is the position of the rotation of each tier. It is not in the pickers, so that frequent updates do not restart the rotation.
 	turns [2]atomic.Uint64
 
+	accepted atomic.Uint64 // logins; see Lease.LoginAccepted
 	worked   atomic.Bool   // see HasWorked
 	checked  atomic.Bool   // Check is running
 	updated  chan struct{} // signals Check that endpoints appeared or disappeared

@@ -123,7 +123,7 @@ func (s *snapshot) ranks(key Key) bool { return s.Policy == First || s.Policy ==
 // byPolicy tries one tier after the other. A first attempt does not use a backup only because all primaries are in backoff or silent.
 func (s *snapshot) byPolicy(q query) *node {
 	for i, t := range s.tiers {
-		if n := t.picker.pick(q); n != nil {
+		if n := t.pick(q); n != nil {
 			return n
 		}
 		if i+1 == len(s.tiers) || len(q.Avoid) > 0 || q.ignoreBackoff {
@@ -131,7 +131,7 @@ func (s *snapshot) byPolicy(q query) *node {
 		}
 		all := q
 		all.ignoreBackoff = true
-		if n := t.picker.pick(all); n != nil {
+		if n := t.pick(all); n != nil {
 			return n
 		}
 	}

@@ -75,6 +75,11 @@ func (l *Login) awaitConnack() (Response, error) {
 		return Response{}, errNoSession
 	}
 	a.lease.Answered(time.Since(asked))
+	if r.ReasonCode == 0 {
+		a.lease.LoginAccepted()
+	} else {
+		a.lease.LoginRefused(l.Search.Key)
+	}
 	return r, nil
 }
 

@@ -1,0 +1,97 @@
+package balancer
+
+import "sync/atomic"
+
+const (
+	// maxDoublings limits what one refusal costs to 32 turns. An endpoint that refuses everybody still gets some clients, which is how its
+	// recovery is noticed.
+	maxDoublings = 5
+	// maxTurnsLost limits what the logins that were in flight together can cost.
+	maxTurnsLost = 256
+)
+
+// refusals make an endpoint lose turns for the logins that it has refused since it last accepted one.
+//
+// They are counted in turns and not in time, because a device may try again after a second or after some minutes. They are not added to the
+// connections, because a restarted node can be 100,000 connections behind the others.
+type refusals struct {
+	doublings atomic.Uint32
+	accepted  atomic.Uint64 // The logins that the pool had accepted at the latest refusal.
+	turnsLost atomic.Int32
+	keys      atomic.Uint64 // One bit for each refused Key, so that hashing keeps the other clients where they belong.
+}
+
+// LoginRefused reports that the endpoint has refused a client for a reason that may be the client's, such as its password. That does not
+// affect the endpoint's health. key is that of the pick.
+func (l *Lease) LoginRefused(key Key) {
+	if l.node == nil {
+		return
+	}
+	r := &l.node.refusals
+	turns := int32(1)
+	// While all endpoints refuse, none is worse than another. The first to recover would otherwise get the whole fleet.
+	accepted := l.node.pool.accepted.Load()
+	if anotherAccepted := r.accepted.Swap(accepted) != accepted; anotherAccepted {
+		turns <<= min(r.doublings.Add(1)-1, maxDoublings)
+	}
+	r.keys.Or(key.bit())
+	r.turnsLost.Store(min(r.turnsLost.Load()+turns, maxTurnsLost))
+}
+
+// LoginAccepted reports that the endpoint has accepted a client, so the clients that it refused were probably at fault.
+func (l *Lease) LoginAccepted() {
+	if l.node != nil {
+		l.node.pool.accepted.Add(1)
+		l.node.refusals.forget()
+	}
+}
+
+func (r *refusals) forget() {
+	if r.keys.Load() != 0 {
+		r.doublings.Store(0)
+		r.turnsLost.Store(0)
+		r.keys.Store(0)
+	}
+}
+
+func (k Key) bit() uint64 { return 1 << (k % 64) }
+
+// losesTurn reports whether refusals keep a client with this key from the endpoint.
+func (r *refusals) losesTurn(key Key) bool {
+	if r.turnsLost.Load() <= 0 {
+		return false
+	}
+	return key == 0 || r.keys.Load()&key.bit() != 0
+}
+
+// pick applies the policy, and passes over an endpoint that loses its turn. It stays within the tier, because wrong passwords must not send
+// anybody to a backup.
+func (t *tier) pick(q query) *node {
+	first := t.picker.pick(q)
+	fixedOrder := q.snapshot.Strict || q.snapshot.Policy == First
+	if first == nil || fixedOrder || !first.refusals.losesTurn(q.Key) {
+		return first
+	}
+	other := t.pickInstead(q)
+	if other == nil {
+		return first
+	}
+	first.release()
+	return other
+}
+
+// pickInstead picks among the endpoints that lose no turn, or at random if all do. Each of the others has then lost one.
+func (t *tier) pickInstead(q query) *node {
+	notRefusing := q
+	notRefusing.avoidRefusing = true
+	n := t.picker.pick(notRefusing)
+	for _, c := range t.candidates {
+		if c.node.refusals.losesTurn(q.Key) {
+			c.node.refusals.turnsLost.Add(-1)
+		}
+	}
+	if n == nil {
+		return q.takeAny(t.candidates)
+	}
+	return n
+}
