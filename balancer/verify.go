@@ -50,13 +50,28 @@ func (p *Pool) requestProbes() {
 
 // probeEjectedNow makes Verify probe every ejected endpoint at once.
 func (p *Pool) probeEjectedNow() {
-	now := int64(p.now())
 	for _, m := range p.current.Load().members {
-		if at := m.node.retryAt.Load(); at > now {
-			m.node.retryAt.CompareAndSwap(at, now)
-		}
+		m.node.retryNow()
 	}
 	p.requestProbes()
+}
+
+// Recheck makes Verify probe some endpoints at once, because another check has seen them stop or start. The probes decide.
+func (p *Pool) Recheck(changed func(Endpoint) bool) {
+	for _, m := range p.current.Load().members {
+		if changed(m.Endpoint) {
+			m.node.retryNow()
+			m.node.suspect()
+		}
+	}
+}
+
+// retryNow makes the next probe of an ejected endpoint due.
+func (n *node) retryNow() {
+	now := max(int64(n.pool.now()), 1)
+	if at := n.retryAt.Load(); at > now {
+		n.retryAt.CompareAndSwap(at, now)
+	}
 }
 
 // verifier is a running Verify.

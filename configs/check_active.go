@@ -70,8 +70,9 @@ func (c *checker) delivery(upstream, path string) {
 
 // checkTopicPrefix accepts the first levels of topics to which a client can publish.
 func checkTopicPrefix(text string) error {
-	if text == "" || strings.ContainsAny(text, "+#") || strings.HasPrefix(text, "$") || strings.HasSuffix(text, "/") {
-		return fmt.Errorf("%s cannot begin a topic: write one such as mqedge/delivery, without wildcards, a leading $ or a final /", quote(text))
+	reserved := strings.HasPrefix(text, "$") && !strings.HasPrefix(text, "$SYS/") // Such as $share and $delayed.
+	if text == "" || strings.ContainsAny(text, "+#") || reserved || strings.HasSuffix(text, "/") {
+		return fmt.Errorf("%s cannot begin a topic: write one such as mqedge/delivery or $SYS/mqedge, without wildcards or a final /", quote(text))
 	}
 	return checkPrintable(text, 256)
 }

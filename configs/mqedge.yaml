@@ -387,7 +387,7 @@ upstreams:
         #on_split: avoid
         #username: ""               # The user name with which the check logs in.
         #password: ""               # Its password. ${file:/path} keeps it out of this file.
-        #topic: mqedge/delivery     # The check publishes and subscribes to topics below this one.
+        #topic: mqedge/delivery     # The check publishes and subscribes to topics below this one. With a message.publish hook, use $SYS/mqedge.
   # An upstream of hook servers, which EMQX calls providers.
   #hooks:
     #balance: hash                  # Sends all hook calls for one client to the same hook server.

@@ -209,7 +209,10 @@ func TestARestartedNodeGetsNoClientsBeforeItIsHeard(t *testing.T) {
 	e := start(t, c.config("emqx", checkLogin))
 	e.awaitVerdicts("emqx", "passes", 3)
 	c.nodes[2].Close()
-	e.awaitStatus("node n3", "is down: cannot connect")
+	e.awaitProblem("endpoint_down", at.String())
+	if dead := e.endpoint("emqx", at.String()); dead.Up || dead.Draining {
+		t.Errorf("the dead node is %+v", dead)
+	}
 	restarted, err := fakecluster.New().Start(options)
 	must.Succeed(t, err)
 	t.Cleanup(restarted.Close)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"syscall"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
@@ -21,7 +22,8 @@ const (
 	webSocketPath   = "/mqtt"     // EMQX's default
 )
 
-// ErrUnreachable is part of the error of [Login.Open] if the endpoint does not accept TCP connections.
+// ErrUnreachable is part of the error of [Login.Open] if the endpoint does not accept TCP connections, or closes them without a response, as
+// EMQX does while it starts.
 var ErrUnreachable = errors.New("cannot connect")
 
 // Login says how a [Client] connects. It uses MQTT 5, because EMQX's ignore_loop_deliver would keep an older client from getting its own messages.
@@ -33,11 +35,13 @@ type Login struct {
 }
 
 // Client is an MQTT client that stays connected, with a clean session and QoS 0. It must publish at least once a minute. One goroutine may
-// receive while another one publishes.
+// receive while another one publishes and subscribes.
 type Client struct {
 	conn *conn
 	r    *bufio.Reader
 	w    io.Writer
+
+	packetID uint16 // Of the latest SUBSCRIBE.
 }
 
 // Open connects, logs in and subscribes. The context must have a deadline, and only limits that.
@@ -50,6 +54,12 @@ func (l Login) Open(ctx context.Context, addr string) (*Client, error) {
 		return nil, fmt.Errorf("%w: %s", ErrUnreachable, balancer.Describe(err))
 	}
 	client, err := l.open(c, addr)
+	if isClose(err) {
+		err = fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	if err == nil {
+		err = client.subscribeAndWait(l.Topics)
+	}
 	switch {
 	case dial.IsTimeout(err):
 		c.release()
@@ -91,7 +101,11 @@ func (l Login) open(c *conn, addr string) (*Client, error) {
 	if !answer.accepted() {
 		return nil, loginRefused(answer)
 	}
-	return client, client.subscribe(l.Topics)
+	return client, nil
+}
+
+func isClose(err error) bool {
+	return errors.Is(err, errClosed) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 func loginRefused(answer connack) error {
@@ -102,53 +116,70 @@ func loginRefused(answer connack) error {
 	return errors.New(text)
 }
 
-func (c *Client) subscribe(topics []string) error {
-	if _, err := c.w.Write(mqtt.AppendSubscribe(nil, topics)); err != nil {
+func (c *Client) subscribeAndWait(topics []string) error {
+	if _, err := c.w.Write(c.subscriptions(topics)); err != nil {
 		return missing("SUBACK", err)
 	}
-	_, body, err := c.next(mqtt.SubackType)
-	if err != nil {
-		return missing("SUBACK", err)
-	}
-	for _, code := range body[max(len(body)-len(topics), 0):] { // The packet ends with one code for each topic.
-		if code >= 0x80 {
-			return fmt.Errorf("the subscription is refused: %s", mqtt.CodeName(mqtt.Level5, code))
+	for range topics {
+		if _, err := c.next(mqtt.SubackType); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
+// subscriptions returns one packet for each topic, so that no number of topics exceeds the broker's maximum size of a packet.
+func (c *Client) subscriptions(topics []string) (packets []byte) {
+	for _, topic := range topics {
+		c.packetID = max(c.packetID+1, 1)
+		packets = mqtt.AppendSubscribe(packets, c.packetID, topic)
+	}
+	return packets
+}
+
+// Subscribe adds subscriptions. If one is refused, Receive fails.
+func (c *Client) Subscribe(topics []string) { c.send(c.subscriptions(topics)) }
+
 // Publish sends a message. After an error, Receive fails too.
-func (c *Client) Publish(topic, payload string) {
+func (c *Client) Publish(topic, payload string) { c.send(mqtt.AppendPublish(nil, topic, payload)) }
+
+func (c *Client) send(packets []byte) {
 	c.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
-	if _, err := c.w.Write(mqtt.AppendPublish(nil, topic, payload)); err != nil {
+	if _, err := c.w.Write(packets); err != nil {
 		c.Interrupt()
 	}
 }
 
-// Receive returns the payload of the next message. It waits until the dialler's TCP options find the endpoint dead.
-func (c *Client) Receive() (payload string, err error) {
-	first, body, err := c.next(mqtt.PublishType)
+// Receive returns the topic of the next message. It waits until the dialler's TCP options find the endpoint dead.
+func (c *Client) Receive() (topic string, err error) {
+	body, err := c.next(mqtt.PublishType)
 	if err != nil {
-		return "", reason(err)
+		return "", err
 	}
-	return string(mqtt.Payload(first, body)), nil
+	return mqtt.Topic(body), nil
 }
 
-// next skips other packets, such as retained messages of an automatic subscription.
-func (c *Client) next(kind byte) (first byte, body []byte, err error) {
+// next returns the body of the next packet of a kind. It skips others, such as retained messages of an automatic subscription.
+func (c *Client) next(kind byte) (body []byte, err error) {
 	for {
 		packet, body, err := mqtt.ReadPacket(c.r, maxAnswer)
 		switch {
+		case err != nil && kind == mqtt.SubackType:
+			return nil, missing("SUBACK", err)
 		case err != nil:
-			return 0, nil, err
+			return nil, reason(err)
+		case packet[0] == mqtt.SubackType && refusesSubscription(body):
+			return nil, fmt.Errorf("the subscription is refused: %s", mqtt.CodeName(mqtt.Level5, body[len(body)-1]))
 		case packet[0]&0xf0 == kind:
-			return packet[0], body, nil
+			return body, nil
 		case packet[0] == mqtt.DisconnectType:
-			return 0, nil, disconnected(body)
+			return nil, disconnected(body)
 		}
 	}
 }
+
+// refusesSubscription reads the body of a SUBACK packet for one topic, which ends with the reason code.
+func refusesSubscription(body []byte) bool { return len(body) > 0 && body[len(body)-1] >= 0x80 }
 
 // Interrupt makes Receive fail. Any goroutine may call it.
 func (c *Client) Interrupt() { c.conn.SetReadDeadline(past) }

@@ -123,20 +123,20 @@ func FuzzClient(f *testing.F) {
 	f.Add(slices.Concat(ws.AppendFrame(nil, packets[:9]), ws.AppendFrame(nil, packets[9:])), true)
 	f.Add([]byte("\x90\x04\x00\x01\x00\x87"), false)
 	testfuzz.Fuzz(f, func(t *testing.T, stream []byte, isWebSocket bool) {
-		receiveAll := func(r io.Reader) (payloads []string, err error) {
+		receiveAll := func(r io.Reader) (topics []string, err error) {
 			if isWebSocket {
 				r = &webSocket{conn: &conn{Conn: &dial.Conn{Conn: replayedConn{from: r}}}, decoder: ws.NewDecoder(false)}
 			}
 			c := &Client{r: bufio.NewReader(r), w: io.Discard}
-			if err := c.subscribe([]string{"t"}); err != nil {
+			if err := c.subscribeAndWait([]string{"t"}); err != nil {
 				return nil, err
 			}
 			for {
-				payload, err := c.Receive()
+				topic, err := c.Receive()
 				if err != nil {
-					return payloads, err
+					return topics, err
 				}
-				payloads = append(payloads, payload)
+				topics = append(topics, topic)
 			}
 		}
 		want, wantErr := receiveAll(bytes.NewReader(stream))

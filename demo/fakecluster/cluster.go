@@ -16,6 +16,9 @@ const defaultExpiry = 2 * time.Hour
 
 // Cluster has the sessions of all its nodes.
 type Cluster struct {
+	// EditPayloads is a message.publish hook. It may be set before the first node starts.
+	EditPayloads func([]byte) []byte
+
 	mu           sync.Mutex
 	faultChanged sync.Cond
 	sessions     map[string][]*session // By client id. An id has several if a node is alone.
@@ -146,6 +149,9 @@ func (c *Cluster) published(s *session, pk packets.Packet) {
 
 // route delivers a message, and returns the code for its acknowledgement.
 func (c *Cluster) route(from *Node, pk packets.Packet) packets.Code {
+	if c.EditPayloads != nil {
+		pk.Payload = c.EditPayloads(pk.Payload)
+	}
 	code := packets.CodeNoMatchingSubscribers
 	for _, sessions := range c.sessions {
 		for _, s := range sessions {

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,7 +54,7 @@ type Check struct {
 	config Config
 	nodes  []node
 	links  map[string]*link
-	topics int // Counts the links, so that each has its own topic.
+	slots  []*link // The same links. A slot is nil if it is free.
 	rounds rounds
 	judge  judge
 }
@@ -161,7 +160,7 @@ func (c *Check) endRound() {
 	for _, n := range c.nodes {
 		seen[n.name] = observation{}
 		if l := c.links[n.name]; l != nil {
-			seen[n.name] = l.take()
+			seen[n.name] = l.take(c.slots)
 		}
 	}
 	c.rounds.end(seen)
@@ -189,20 +188,27 @@ func (c *Check) findNodes() {
 
 // publish tests all pairs of nodes, or only those with the hub.
 func (c *Check) publish(hub *link) {
+	t := c.topics()
 	for _, l := range c.links {
 		if hub == nil || l == hub {
-			l.publish(c.topic("all"))
+			l.publish(t.toAll(l.slot))
 		} else {
-			l.publish(hub.topic)
+			l.publish(t.toOne(l.slot, hub.slot))
 		}
 	}
 }
 
 func (c *Check) startLink(ctx context.Context, links *sync.WaitGroup, n node) {
-	c.topics++
-	l := &link{node: n.name, addresses: n.addresses, topic: c.topic(strconv.Itoa(c.topics)), minPause: c.o.Interval / 2, check: c}
+	if !slices.Contains(c.slots, nil) {
+		c.slots = append(c.slots, nil)
+		for _, other := range c.links {
+			other.subscribe(c.topics())
+		}
+	}
+	l := &link{node: n.name, addresses: n.addresses, slot: slices.Index(c.slots, nil), minPause: c.o.Interval / 2, check: c}
 	ctx, l.stop = context.WithCancel(ctx)
 	c.links[n.name] = l
+	c.slots[l.slot] = l
 	links.Go(func() { l.run(ctx) })
 }
 
@@ -211,11 +217,14 @@ func (c *Check) dropLinks(drop func(*link) bool) {
 		if drop(l) {
 			l.stop()
 			delete(c.links, name)
+			c.slots[l.slot] = nil
 		}
 	}
 }
 
-func (c *Check) topic(level string) string { return c.config.Topic + "/" + c.name + "/" + level }
+func (c *Check) topics() topics {
+	return topics{prefix: c.config.Topic + "/" + c.name + "/", slots: len(c.slots)}
+}
 
 func (c *Check) owner() string { return "delivery " + c.o.Upstream }
 
@@ -231,26 +240,44 @@ func (c *Check) apply() {
 	for _, p := range c.config.Followers {
 		p.Exclude(c.owner(), balancer.Exclusion{Reason: r.exclusionOfKnown})
 	}
+	c.report(before, r)
 	if r.logChanges(before, c.o.Log) && c.o.Changed != nil {
 		c.o.Changed()
 	}
 }
 
+// report tells the pools which nodes have stopped or started. No client finds that out for them while a node is withheld.
+func (c *Check) report(before, now *Result) {
+	for _, n := range now.Nodes {
+		was, _ := before.node(n.Name)
+		if (n.Verdict == Down) == (was.Verdict == Down) {
+			continue
+		}
+		for _, p := range c.pools() {
+			p.Recheck(func(e balancer.Endpoint) bool { return nameOf(e.Node, e.Addr) == n.Name })
+		}
+	}
+}
+
 // login returns how a link connects now.
-func (c *Check) login() probe.Login {
+func (c *Check) login(l *link) (probe.Login, topics) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	a := c.config.Account
+	a, t := c.config.Account, c.topics()
 	return probe.Login{
-		Dialer: c.config.Dialer, WebSocket: a.WebSocket, ClientID: c.o.ClientID, Username: a.Username, Password: a.Password, Topics: []string{c.topic("all")},
-	}
+		Dialer: c.config.Dialer, WebSocket: a.WebSocket, ClientID: c.o.ClientID + "-" + randomName(), Username: a.Username, Password: a.Password,
+		Topics: t.receivedBy(l.slot),
+	}, t
 }
 
 // opened is for a new connection. It tests the node at once, so that it does not have to wait another round for its clients.
 func (c *Check) opened(l *link) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.publish(l)
+	if c.links[l.node] == l {
+		l.subscribe(c.topics()) // Nodes may have appeared during its login.
+		c.publish(l)
+	}
 }
 
 // lost is for the end of a connection on which the node has heard itself. It withholds the node at once, because its clients are

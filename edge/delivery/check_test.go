@@ -1,10 +1,13 @@
 package delivery_test
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,7 +25,10 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func startNodes(t *testing.T, count int) (nodes []*fakecluster.Node, endpoints []balancer.Endpoint) {
-	cluster := fakecluster.New()
+	return startNodesIn(t, fakecluster.New(), count)
+}
+
+func startNodesIn(t *testing.T, cluster *fakecluster.Cluster, count int) (nodes []*fakecluster.Node, endpoints []balancer.Endpoint) {
 	for range count {
 		n, err := cluster.Start(fakecluster.Options{Host: "127.0.0.1"})
 		must.Succeed(t, err)
@@ -32,26 +38,38 @@ func startNodes(t *testing.T, count int) (nodes []*fakecluster.Node, endpoints [
 	return nodes, endpoints
 }
 
-func startCheck(t *testing.T, endpoints []balancer.Endpoint) *delivery.Check {
+func configOf(endpoints []balancer.Endpoint) delivery.Config {
 	pool := balancer.New("emqx", balancer.Options{})
 	pool.Update(endpoints)
-	c := delivery.New(delivery.Options{Upstream: "emqx", ClientID: "check", Interval: 100 * time.Millisecond, Log: slog.New(slog.DiscardHandler)})
-	c.Configure(delivery.Config{
+	return delivery.Config{
 		Account: delivery.Account{Topic: "check"}, Dialer: dial.Dialer{Proxy: 2}, Policy: delivery.Avoid, Pool: pool,
 		Known: func() []balancer.Endpoint { return endpoints },
-	})
+	}
+}
+
+func startCheck(t *testing.T, endpoints []balancer.Endpoint) *delivery.Check {
+	return startCheckWith(t, configOf(endpoints), delivery.Options{})
+}
+
+func startCheckWith(t *testing.T, config delivery.Config, o delivery.Options) *delivery.Check {
+	o.Upstream, o.ClientID, o.Interval, o.Log = "emqx", "check", 100*time.Millisecond, slog.New(slog.DiscardHandler)
+	c := delivery.New(o)
+	c.Configure(config)
 	var running sync.WaitGroup
 	running.Go(func() { c.Run(t.Context()) })
 	t.Cleanup(running.Wait)
 	return c
 }
 
-// await waits until the nodes with these indexes have these verdicts, and all others pass.
-func await(t *testing.T, c *delivery.Check, want map[int]delivery.Verdict) {
+// await waits until the nodes with these indexes have these verdicts, and all others pass. Nodes that are outside must be withheld, as must
+// those that are listed as unheard, and no others.
+func await(t *testing.T, c *delivery.Check, want map[int]delivery.Verdict, unheard ...int) {
 	t.Helper()
 	testwait.For(t, func() string {
 		for i, n := range c.Result().Nodes {
-			if verdict, listed := want[i]; listed && n.Verdict != verdict || !listed && n.Verdict != delivery.Passes || n.Withheld != (verdict == delivery.Outside) {
+			verdict := cmp.Or(want[i], delivery.Passes)
+			withheld := verdict == delivery.Outside || slices.Contains(unheard, i)
+			if n.Verdict != verdict || n.Withheld != withheld {
 				return fmt.Sprintf("node %d is %+v", i, n)
 			}
 		}
@@ -73,14 +91,87 @@ func TestEachFaultOfANodeHasItsVerdictInALargeCluster(t *testing.T) {
 	await(t, c, nil)
 }
 
-func TestANodeThatIsFullOrSlowToLogInIsNotWithheld(t *testing.T) {
+func TestANodeThatClosesOrDoesNotRespondIsWithheldUntilItIsHeard(t *testing.T) {
 	nodes, endpoints := startNodes(t, 5)
 	nodes[0].SetFault(fakecluster.Full)
 	nodes[1].SetLoginDelay(time.Hour)
 	c := startCheck(t, endpoints)
-	await(t, c, map[int]delivery.Verdict{0: delivery.Unchecked, 1: delivery.Unchecked})
+	await(t, c, map[int]delivery.Verdict{0: delivery.Down, 1: delivery.Unchecked}, 0, 1)
 	nodes[0].SetFault(fakecluster.Healthy)
-	await(t, c, map[int]delivery.Verdict{1: delivery.Unchecked})
+	await(t, c, map[int]delivery.Verdict{1: delivery.Unchecked}, 1)
+}
+
+func excludedIn(p *balancer.Pool) (addresses []string) {
+	for _, e := range p.Status().Endpoints {
+		if e.Excluded {
+			addresses = append(addresses, e.Address)
+		}
+	}
+	return addresses
+}
+
+// A node that comes back within a round would otherwise keep its verdict, and get the clients that it has just lost.
+func TestALostLinkWithholdsItsNodeAtOnce(t *testing.T) {
+	nodes, endpoints := startNodes(t, 3)
+	config, first := configOf(endpoints), make(chan delivery.Node, 1)
+	var check atomic.Pointer[delivery.Check]
+	changed := func() {
+		if c := check.Load(); c != nil && len(first) == 0 {
+			first <- c.Result().Nodes[2]
+		}
+	}
+	c := startCheckWith(t, config, delivery.Options{Changed: changed})
+	await(t, c, nil)
+	c.Judgements() // It waits until the latest result has been announced.
+	check.Store(c)
+	nodes[2].Close()
+	testwait.Until(t, "a node is withheld", func() bool { return len(first) > 0 })
+	if n := <-first; !n.Withheld || n.Verdict != delivery.Waiting {
+		t.Errorf("the first change is %+v, so it took a round", n)
+	}
+}
+
+func TestNoExclusionOutlastsTheCheck(t *testing.T) {
+	nodes, endpoints := startNodes(t, 3)
+	nodes[2].SetFault(fakecluster.Alone)
+	config, removed, kept := configOf(endpoints), configOf(endpoints).Pool, configOf(endpoints).Pool
+	config.Followers = []*balancer.Pool{removed, kept}
+	c := delivery.New(delivery.Options{Interval: 100 * time.Millisecond, Log: slog.New(slog.DiscardHandler)})
+	c.Configure(config)
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { c.Run(ctx) })
+	await(t, c, map[int]delivery.Verdict{2: delivery.Outside})
+	stop()
+	running.Wait()
+	config.Followers = []*balancer.Pool{kept}
+	c.Configure(config)
+	if len(excludedIn(removed)) > 0 || len(excludedIn(kept)) != 1 {
+		t.Errorf("a former follower excludes %v, and the other one %v", excludedIn(removed), excludedIn(kept))
+	}
+	c.Close()
+	if left := slices.Concat(excludedIn(config.Pool), excludedIn(kept)); len(left) > 0 {
+		t.Errorf("still excluded: %v", left)
+	}
+}
+
+func TestAHookThatEditsPayloadsDoesNotBlindTheCheck(t *testing.T) {
+	cluster := fakecluster.New()
+	cluster.EditPayloads = func(payload []byte) []byte { return []byte("edited") }
+	nodes, endpoints := startNodesIn(t, cluster, 3)
+	c := startCheck(t, endpoints)
+	await(t, c, nil)
+	nodes[1].SetFault(fakecluster.Alone)
+	await(t, c, map[int]delivery.Verdict{1: delivery.Outside})
+}
+
+func TestNodesThatJoinOrReplaceOthersAreHeard(t *testing.T) {
+	_, endpoints := startNodes(t, 14)
+	c := startCheck(t, endpoints[:3])
+	for _, some := range [][]balancer.Endpoint{endpoints[:3], endpoints[:12], endpoints[2:]} {
+		c.Configure(configOf(some))
+		await(t, c, nil)
+	}
 }
 
 func TestANodeIsCheckedOnceThroughAnyOfItsEndpoints(t *testing.T) {

@@ -25,7 +25,7 @@ const (
 	Outside   Verdict = "outside"   // It does not hear the majority, or is not heard by it.
 	Split     Verdict = "split"     // It does not hear some nodes, or is not heard by them, and it is unclear which side is wrong.
 	Unchecked Verdict = "unchecked" // It does not hear itself.
-	Down      Verdict = "down"      // It accepts no connections.
+	Down      Verdict = "down"      // It accepts no connections, or closes them without a response.
 )
 
 // Judgement is what the check remembers of a node. It is passed to the next process in an upgrade.

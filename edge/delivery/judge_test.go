@@ -246,7 +246,7 @@ func TestANewOrRestartedNodeIsWithheldUntilItIsHeard(t *testing.T) {
 				m = appear()
 				m.t, m.contacts[last] = t, refused
 				m.play(1)
-				m.want(last + ":unchecked")
+				m.want(last + ":unchecked*") // A node that has not joined has no users.
 			})
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -17,8 +18,6 @@ const (
 	minLoginTime, maxLoginTime = 3 * time.Second, 30 * time.Second
 	// maxPauses limits the time after a refusal, in multiples of the time between attempts to reach a node that is down.
 	maxPauses = 8
-	// maxHeard limits the payloads that are kept in a round. Others can publish to the topic too.
-	maxHeard = 4096
 )
 
 // contact is the result of the latest attempt to use a node.
@@ -26,7 +25,7 @@ type contact uint8
 
 const (
 	loggingIn   contact = iota // The node has not answered.
-	unreachable                // It accepts no TCP connections.
+	unreachable                // It accepts no TCP connections, or closes them without a response.
 	refused                    // It has refused the login or the subscription, or has closed the connection before it heard itself.
 	open
 )
@@ -43,14 +42,16 @@ type observation struct {
 type link struct {
 	node      string
 	addresses []string
-	topic     string        // Only this link subscribes to it.
+	slot      int           // Its name in topics.
 	minPause  time.Duration // Between two attempts to connect.
 	check     *Check
 	stop      context.CancelFunc
 
-	mu     sync.Mutex
-	client *probe.Client // Nil between connections.
-	seen   observation
+	mu         sync.Mutex
+	client     *probe.Client // Nil between connections.
+	subscribed []string      // The topics of the client.
+	seen       observation   // Without the nodes that it has heard,
+	heard      map[int]bool  // which are here, by slot.
 }
 
 // run connects again and again until ctx ends.
@@ -74,6 +75,7 @@ func (l *link) run(ctx context.Context) {
 		}
 		l.mu.Lock()
 		l.seen = observation{contact: result, err: err, lost: l.seen.lost || worked}
+		l.heard = nil
 		l.mu.Unlock()
 		if worked {
 			l.check.lost(l)
@@ -88,9 +90,7 @@ func (l *link) run(ctx context.Context) {
 
 // connect is the life of one connection. It reports whether the node has heard itself on it.
 func (l *link) connect(ctx context.Context, address string, loginTime time.Duration) (worked bool, err error) {
-	login := l.check.login()
-	login.ClientID += "-" + randomName()
-	login.Topics = append([]string{l.topic}, login.Topics...)
+	login, topics := l.check.login(l)
 	opening, cancel := context.WithTimeout(ctx, loginTime)
 	client, err := login.Open(opening, address)
 	cancel()
@@ -99,39 +99,54 @@ func (l *link) connect(ctx context.Context, address string, loginTime time.Durat
 	}
 	defer client.Close()
 	defer context.AfterFunc(ctx, client.Interrupt)()
-	l.setClient(client)
-	defer l.setClient(nil)
+	l.setClient(client, login.Topics)
+	defer l.setClient(nil, nil)
 	l.check.opened(l)
 	for {
-		from, err := client.Receive()
+		topic, err := client.Receive()
 		if err != nil {
 			return worked, err
 		}
-		worked = worked || from == l.node
-		l.hear(from)
+		if from, ok := topics.sender(topic); ok {
+			worked = worked || from == l.slot
+			l.hear(from)
+		}
 	}
 }
 
-func (l *link) setClient(c *probe.Client) {
+func (l *link) setClient(c *probe.Client, subscribed []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.client = c
+	l.subscribed = subscribed
 	if c != nil && l.seen.contact != refused { // EMQX can be set to accept the login, and to disconnect for the first message.
 		l.seen.contact, l.seen.err = open, nil
 	}
 }
 
-func (l *link) hear(from string) {
+func (l *link) hear(from int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if from == l.node {
+	if from == l.slot {
 		l.seen.contact, l.seen.err = open, nil
 	}
-	if l.seen.heard == nil {
-		l.seen.heard = make(map[string]bool)
+	if l.heard == nil {
+		l.heard = make(map[int]bool)
 	}
-	if len(l.seen.heard) < maxHeard {
-		l.seen.heard[from] = true
+	l.heard[from] = true
+}
+
+// subscribe adds the subscriptions that the connection lacks, if there is one.
+func (l *link) subscribe(t topics) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.client == nil {
+		return
+	}
+	lacking := slices.DeleteFunc(t.receivedBy(l.slot), func(topic string) bool { return slices.Contains(l.subscribed, topic) })
+	if len(lacking) > 0 {
+		l.client.Subscribe(lacking)
+		l.subscribed = append(l.subscribed, lacking...)
 	}
 }
 
@@ -145,11 +160,17 @@ func (l *link) publish(topic string) {
 }
 
 // take returns what the link has seen since the previous call.
-func (l *link) take() observation {
+func (l *link) take(slots []*link) observation {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	seen := l.seen
-	l.seen.lost, l.seen.heard = false, nil
+	seen.heard = make(map[string]bool)
+	for slot, sender := range slots {
+		if sender != nil && l.heard[slot] {
+			seen.heard[sender.node] = true
+		}
+	}
+	l.seen.lost, l.heard = false, nil
 	return seen
 }
 

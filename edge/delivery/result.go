@@ -98,7 +98,7 @@ func (r *Result) withhold(judgements map[string]*Judgement) {
 	withheld, left, trusted := 0, 0, 0
 	for i := range r.Nodes {
 		n, j := &r.Nodes[i], judgements[r.Nodes[i].Name]
-		unproven := !j.Heard && j.Verdict != Unchecked
+		unproven := !j.Heard
 		if len(r.Nodes) == 2 { // There is no majority against one of two. But a node that has just returned has no sessions to lose.
 			other := judgements[r.Nodes[1-i].Name]
 			n.Withheld = unproven && j.Returned && other.Heard && other.Verdict != Unchecked
@@ -172,19 +172,19 @@ func (r *Result) problem() error {
 		case Split:
 			all = append(all, about(problem.NodeOutsideCluster, "node %s may be outside its cluster: %s%s", n.Label, n.Reason, r.effectOn(n)))
 		case Unchecked:
-			remedy := "unless the node hangs, disagrees with send_proxy or has used up its licence, set health.delivery.username and password " +
+			remedy := "unless the node hangs, has not joined its cluster or has used up its licence, set health.delivery.username and password " +
 				"to a login that EMQX allows to publish and subscribe to " + r.topic + "/#"
-			all = append(all, about(problem.NodeUnchecked, "the delivery of node %s cannot be checked: %s", n.Label, n.Reason).WithRemedy(remedy))
+			all = append(all, about(problem.NodeUnchecked, "the delivery of node %s cannot be checked: %s%s", n.Label, n.Reason, r.effectOn(n)).WithRemedy(remedy))
 		case Down:
-			if n.serves { // No client finds that out while the node is withheld.
-				all = append(all, about(problem.NodeUnchecked, "node %s is down: %s", n.Label, n.Reason))
+			if n.serves { // Otherwise the pool agrees, and its endpoint is listed as down.
+				all = append(all, about(problem.NodeUnchecked, "the delivery check cannot reach node %s: %s", n.Label, n.Reason))
 			}
 		}
 	}
 	return errors.Join(all...)
 }
 
-// effectOn says what a node that is apart from others still gets.
+// effectOn says what a node that does not pass still gets.
 func (r *Result) effectOn(n Node) string {
 	switch {
 	case !n.serves:

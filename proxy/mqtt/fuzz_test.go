@@ -34,8 +34,8 @@ func FuzzReadPacket(f *testing.F) {
 				if !bytes.Equal(got, want) || !bytes.Equal(body, wantBody) {
 					t.Fatalf("read % x with the body % x, want % x", got, body, want)
 				}
-				if payload := Payload(got[0], body); !bytes.HasSuffix(body, payload) {
-					t.Fatalf("the payload % x is not the end of % x", payload, body)
+				if topic := Topic(body); !bytes.Contains(body, []byte(topic)) {
+					t.Fatalf("the topic %q is not part of % x", topic, body)
 				}
 				rest = rest[len(got):]
 			}

@@ -51,14 +51,11 @@ func AppendConnect(dst []byte, c Connect, password string) ([]byte, error) {
 	return appendPacket(dst, connectType, body), nil
 }
 
-// AppendSubscribe appends a SUBSCRIBE packet of MQTT 5.0 for QoS 0, with the packet identifier 1.
-func AppendSubscribe(dst []byte, topics []string) []byte {
-	const subscribeType = 0x82
-	body := []byte{0, 1, 0}
-	for _, topic := range topics {
-		body = append(appendString(body, topic), 0)
-	}
-	return appendPacket(dst, subscribeType, body)
+// AppendSubscribe appends a SUBSCRIBE packet of MQTT 5.0 for one topic with QoS 0.
+func AppendSubscribe(dst []byte, id uint16, topic string) []byte {
+	const subscribeType, noProperties, qos = 0x82, 0, 0
+	body := append(binary.BigEndian.AppendUint16(nil, id), noProperties)
+	return appendPacket(dst, subscribeType, append(appendString(body, topic), qos))
 }
 
 // AppendPublish appends a PUBLISH packet of MQTT 5.0 with QoS 0.
@@ -66,21 +63,11 @@ func AppendPublish(dst []byte, topic, payload string) []byte {
 	return appendPacket(dst, PublishType, append(append(appendString(nil, topic), 0), payload...))
 }
 
-// Payload returns the payload of a PUBLISH packet of MQTT 5.0, or nil if the packet is malformed.
-func Payload(first byte, body []byte) []byte {
-	const qos = 0x06
+// Topic returns the topic in the body of a PUBLISH packet, or "" if the packet is malformed.
+func Topic(body []byte) string {
 	r := reader{body}
-	_, err := r.bytes()
-	if err == nil && first&qos != 0 {
-		_, err = r.uint16()
-	}
-	if err == nil {
-		_, err = r.properties()
-	}
-	if err != nil {
-		return nil
-	}
-	return r.b
+	topic, _ := r.bytes()
+	return string(topic)
 }
 
 func appendString[S string | []byte](dst []byte, s S) []byte {

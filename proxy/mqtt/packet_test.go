@@ -52,13 +52,9 @@ func TestPacketsAreReadOneByOne(t *testing.T) {
 	}
 }
 
-func TestThePayloadFollowsTheTopicTheIdentifierAndTheProperties(t *testing.T) {
-	for want, packet := range map[string][]byte{
-		"written": mqtt.AppendPublish(nil, "a/b", "written"),
-		"QoS 1":   []byte("\x32\x0d\x00\x01t\x00\x07\x02\x01\x01QoS 1"),
-		"":        []byte("\x30\x04\x00\x01t\x05"),
-	} {
-		if got := mqtt.Payload(packet[0], packet[2:]); string(got) != want {
+func TestTheTopicOfAMessageIsEmptyIfItIsCutShort(t *testing.T) {
+	for want, packet := range map[string][]byte{"a/b": mqtt.AppendPublish(nil, "a/b", "written"), "": []byte("\x30\x03\x00\x02t")} {
+		if got := mqtt.Topic(packet[2:]); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
