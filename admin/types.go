@@ -169,20 +169,25 @@ func (e *Endpoint) Responses() (seconds float64, total uint64) {
 	return e.AnswerSeconds, e.ConnectsTotal
 }
 
-// State is absent, draining, ejected, down or up.
+// State is absent, draining, ejected, down, withheld or up.
 func (e Endpoint) State() string {
 	switch {
 	case e.Absent != "":
 		return "absent"
-	case e.Draining:
+	case e.IsDrained():
 		return "draining"
 	case e.Ejected:
 		return "ejected"
 	case !e.Up:
 		return "down"
+	case e.Excluded:
+		return "withheld"
 	}
 	return "up"
 }
+
+// IsDrained reports whether the endpoint is out of service on purpose. Older edges do not send Drained.
+func (e Endpoint) IsDrained() bool { return e.Drained || (e.Draining && !e.Excluded) }
 
 // Certificate is one entry of /api/v1/certificates.
 type Certificate struct {

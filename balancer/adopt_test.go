@@ -68,7 +68,7 @@ func TestRemovedEndpointsAreListedWhileTheyHaveConnections(t *testing.T) {
 	p.Update(endpoints(1))
 	want := []balancer.EndpointStatus{
 		{Address: "B", Name: "node2", Up: true, Connections: 1},
-		{Address: "C", Name: "node3", Up: true, Draining: true, Reason: "drained by hand", Connections: 1, ConnectsTotal: 1},
+		{Address: "C", Name: "node3", Up: true, Draining: true, Drained: true, Reason: "drained by hand", Connections: 1, ConnectsTotal: 1},
 	}
 	if got := p.Absent(); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -23,11 +23,14 @@ type EndpointStatus struct {
 	Source   string `json:"source"`
 	Backup   bool   `json:"backup"`
 	Up       bool   `json:"up"`       // neither ejected nor failing its check
-	Draining bool   `json:"draining"` // manually, because it asked for it when checked, or because it is excluded or terminating
+	Draining bool   `json:"draining"` // it is drained, or it is excluded although it is up
 	Ejected  bool   `json:"ejected"`  // by passive health
 	Reason   string `json:"reason"`   // why it gets no or few connections, or soon may; empty when all is well
 
-	Excluded bool `json:"excluded,omitempty"` // it gets no new connections because its node lacks its hooks or is outside its cluster
+	// Drained means that it is out of service on purpose: by a command, because its pod is terminating, or because it asked for it when checked.
+	Drained bool `json:"drained,omitempty"`
+	// Excluded means that mqedge withholds new connections from it, because its node lacks its hooks or is not known to be in its cluster.
+	Excluded bool `json:"excluded,omitempty"`
 
 	// Refusing means that it is down only because it has refused new clients, as a full node does. It may still serve those that it has.
 	Refusing bool `json:"-"`
@@ -69,7 +72,7 @@ func (p *Pool) Absent() []EndpointStatus {
 		}
 		why, drained := p.drains[addr]
 		absent = append(absent, EndpointStatus{
-			Address: addr, Name: n.nameOrNone(), Node: n.labelOrNone().node, Up: true, Draining: drained, Reason: why, Connections: active,
+			Address: addr, Name: n.nameOrNone(), Node: n.labelOrNone().node, Up: true, Draining: drained, Drained: drained, Reason: why, Connections: active,
 			ConnectsTotal: n.connects.Load(), FailuresTotal: n.failures.Load(), RetriesTotal: n.retries.Load(),
 		})
 	}
@@ -124,6 +127,8 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	if n.full(active) {
 		reasons = append(reasons, fmt.Sprintf("full: %d of %d connections", active, m.MaxConnections))
 	}
+	up := !ejected && probes.verdict != failing
+	drained := m.draining || m.Terminating || probes.verdict == leaving
 	return EndpointStatus{
 		Address:        m.Addr,
 		Name:           m.Name,
@@ -131,8 +136,9 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Weight:         m.Weight,
 		Source:         m.Source,
 		Backup:         m.Backup,
-		Up:             !ejected && probes.verdict != failing,
-		Draining:       m.draining || m.Terminating || excluded || probes.verdict == leaving,
+		Up:             up,
+		Draining:       drained || (excluded && up),
+		Drained:        drained,
 		Excluded:       excluded,
 		Ejected:        ejected,
 		Refusing:       refusing,

@@ -228,7 +228,7 @@ func (t *top) inOrder(u admin.Upstream, order int, reverse bool) []admin.Endpoin
 
 // rank puts the worst first.
 func rank(e admin.Endpoint) int {
-	return slices.Index([]string{"down", "ejected", "absent", "draining", "up"}, e.State())
+	return slices.Index([]string{"down", "ejected", "withheld", "absent", "draining", "up"}, e.State())
 }
 
 func load(e admin.Endpoint) int64 {

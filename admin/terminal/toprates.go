@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/journal"
 )
 
@@ -80,7 +81,7 @@ func (t *top) report() TopReport {
 		for _, e := range t.inOrder(u, byState, false) {
 			seconds, _ := e.Responses()
 			rates.Endpoints = append(rates.Endpoints, EndpointRates{
-				Address: e.Address, Name: e.Name, State: e.State(), Reason: e.Reason,
+				Address: e.Address, Name: e.Name, State: releasedState(e), Reason: e.Reason,
 				Active: load(e), New: orNull(t.rate(endpointKey(u, e))), Failures: failures(e), Answer: seconds,
 			})
 		}
@@ -100,4 +101,12 @@ func orNull(v float64) *float64 {
 		return nil
 	}
 	return &v
+}
+
+// releasedState keeps to the values that programs know.
+func releasedState(e admin.Endpoint) string {
+	if e.State() == "withheld" {
+		return "draining"
+	}
+	return e.State()
 }

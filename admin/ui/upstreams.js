@@ -12,6 +12,7 @@ function endpointState(e) {
   if (e.absent) return { level: "drain", word: "absent", rank: 2 };
   if (e.ejected) return { level: "warn", word: "ejected", rank: 1 };
   if (!e.up) return { level: "bad", word: "down", rank: 0 };
+  if (e.excluded && !e.drained) return { level: "warn", word: "withheld", rank: 1 };
   if (e.draining) return { level: "drain", word: "draining", rank: 2 };
   return { level: "ok", word: "up", rank: e.reason ? 3 : 4 };
 }

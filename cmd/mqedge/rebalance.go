@@ -55,7 +55,7 @@ func explainReturn(ctx context.Context, c *admin.Client, enabled admin.Change, e
 	for _, one := range enabled.Endpoints {
 		if e, found := s.Endpoint(one.Upstream, one.Endpoint); found && e.State() != "up" {
 			state := "is still " + e.State()
-			if e.Excluded { // Its state is draining, which would read as if the command had failed.
+			if e.Excluded {
 				state = "gets no clients until it passes its checks"
 			}
 			fmt.Fprintln(errs, admin.Printable(fmt.Sprintf("note: %s %s %s: %s", one.Upstream, e.Label(), state, e.Reason)))
