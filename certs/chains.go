@@ -7,6 +7,7 @@ import (
 	"errors"
 	"math/big"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 	"unique"
@@ -23,6 +24,18 @@ type Chains struct {
 type issuer struct {
 	der  string // The issuer's name, and then a SEQUENCE for each chain with the serial number and issuer of each CA.
 	keys string // The [keyID] of each of these CAs, or of the client if its own certificate is in the CA file. Older versions have none.
+}
+
+// Issuer is equal for the clients of one CA.
+type Issuer struct{ handle unique.Handle[issuer] }
+
+// Issuer returns what the client has in common with others.
+func (c *Chains) Issuer() Issuer { return Issuer{c.issuer} }
+
+// DependsOn reports whether a CA is part of the chains, or may be because an older version has not kept their keys.
+func (i Issuer) DependsOn(ca Expiry) bool {
+	keys := i.handle.Value().keys
+	return keys == "" || strings.Contains(keys, string(ca.key[:]))
 }
 
 // SavedChains are [Chains] on their way to another process, which may have another version. So the encodings must not change.

@@ -42,7 +42,7 @@ func CAExpiries(file string, cas []*x509.Certificate, grace time.Duration, upstr
 	var all Expiries
 	for _, ca := range withoutRenewed(cas) {
 		e := expiryOf(CA, file, ca, upstream)
-		e.grace = grace
+		e.key, e.grace = keyOf(ca), grace
 		e.obsolete = e.End().Add(soonPeriod)
 		all = append(all, e)
 	}

@@ -42,6 +42,8 @@ type Expiry struct {
 	NotAfter  time.Time // for a CRL, its nextUpdate
 	Upstream  bool      // it is used for connections to endpoints, and not for clients
 
+	key      keyID         // of a CA
+	required bool          // it is the last client CA to expire, and every client needs a certificate
 	grace    time.Duration // how long mqedge accepts a CA after NotAfter
 	obsolete time.Time     // from when on nobody is assumed to depend on it; zero: never
 }
@@ -73,6 +75,9 @@ func (e Expiry) Check(now time.Time) (urgency Urgency, message, remedy string) {
 	}
 	return urgency, e.message(now), e.remedy()
 }
+
+// Essential is false for a client CA that the clients may be able to do without.
+func (e Expiry) Essential() bool { return e.What != CA || e.Upstream || e.required }
 
 func (e Expiry) isObsolete(now time.Time) bool { return !e.obsolete.IsZero() && now.After(e.obsolete) }
 

@@ -239,6 +239,9 @@ func (m *material) loadClientRule(o Options) error {
 		}
 		m.config.ClientCAs = cas.pool
 		m.caExpiries = CAExpiries(o.ClientCAFile, cas.certs, o.ExpiryGrace, false)
+		if last := len(m.caExpiries) - 1; last >= 0 {
+			m.caExpiries[last].required = o.ClientAuth == Require
+		}
 		m.rule = append(m.rule, cas.digest()...)
 	}
 	m.clients, m.config.VerifyConnection = rule, rule.verify

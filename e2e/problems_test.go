@@ -57,7 +57,7 @@ func (e *edge) awaitProblem(kind, text string) (found listedProblem) {
 
 func (e *edge) awaitNoProblems() {
 	e.t.Helper()
-	within(e.t, 2*patience(), func() string { // Failed logins count for a minute.
+	within(e.t, 2*patience(), func() string { // Some kinds end only after a minute.
 		if all := e.problems(); len(all) > 0 {
 			return fmt.Sprintf("%+v", all)
 		}
@@ -65,16 +65,20 @@ func (e *edge) awaitNoProblems() {
 	})
 }
 
-// busyEdge is an edge with two nodes, at which 40 devices log in again and again.
+// busyEdge is an edge with three nodes, at which 40 devices log in again and again.
 type busyEdge struct {
 	*upgradable
-	nodes   [2]*fakecluster.Node
-	refuses [2]atomic.Bool
+	recommended bool // It has everything enabled that the manual recommends.
+
+	nodes   [3]*fakecluster.Node
+	refuses [3]atomic.Bool
 	header  atomic.Bool // The devices send a PROXY header, as a load balancer would.
 }
 
-func startBusyEdge(t *testing.T) *busyEdge {
-	s, cluster := new(busyEdge), fakecluster.New()
+func startBusyEdge(t *testing.T) *busyEdge { return (&busyEdge{}).start(t) }
+
+func (s *busyEdge) start(t *testing.T) *busyEdge {
+	cluster := fakecluster.New()
 	for i := range s.nodes {
 		_, s.nodes[i] = startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.2", Authenticate: func(_ context.Context, p packets.Packet, _ net.Addr) byte {
 			if s.refuses[i].Load() || strings.HasPrefix(p.Connect.ClientIdentifier, "bad-") {
@@ -96,8 +100,32 @@ func startBusyEdge(t *testing.T) *busyEdge {
 }
 
 func (s *busyEdge) config(listener, upstream string) string {
-	return fmt.Sprintf("listeners:\n  mqtt: {bind: 127.0.0.1:0, upstream: emqx, %s}\nupstreams:\n  emqx: {balance: round_robin, endpoints: %s, %s}\n",
-		listener, endpoints(s.nodes[0].Addr(), s.nodes[1].Addr()), upstream)
+	if s.recommended {
+		upstream = withRecommended(upstream)
+	} else {
+		upstream = "balance: round_robin, " + upstream
+	}
+	return fmt.Sprintf("listeners:\n  mqtt: {bind: 127.0.0.1:0, upstream: emqx, %s}\nupstreams:\n  emqx: {endpoints: %s, %s}\n",
+		listener, endpoints(s.nodes[0].Addr(), s.nodes[1].Addr(), s.nodes[2].Addr()), upstream)
+}
+
+// withRecommended adds the recommended keys that an upstream lacks.
+func withRecommended(keys string) string {
+	if !strings.Contains(keys, "health: {") {
+		keys = "health: {}, " + keys
+	}
+	for key, value := range map[string]string{"active: ": "{type: mqtt, timeout: 4s}", "delivery: ": "{}"} {
+		if !strings.Contains(keys, key) {
+			keys = strings.Replace(keys, "health: {", "health: {"+key+value+", ", 1)
+		}
+	}
+	return "move: live, live_move: {translate: true, session_expiry: 2h}, " + keys
+}
+
+func (s *busyEdge) refuseAll(refuse bool) {
+	for i := range s.refuses {
+		s.refuses[i].Store(refuse)
+	}
 }
 
 // with reloads with further keys, and returns a function that undoes that.
@@ -166,7 +194,16 @@ func startPage(t *testing.T) func(admin string) (string, error) {
 
 func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 	t.Parallel()
-	page := startPage(t)
+	eachFaultIsAProblem(t, false, startPage(t))
+}
+
+func TestEachFaultIsAProblemWithTheRecommendedSettings(t *testing.T) {
+	t.Parallel()
+	eachFaultIsAProblem(t, true, nil)
+}
+
+// eachFaultIsAProblem looks at the dashboard too, unless page is nil.
+func eachFaultIsAProblem(t *testing.T, recommended bool, page func(admin string) (string, error)) {
 	fault := func(f fakecluster.Fault, upstream string) func(*busyEdge) func() {
 		return func(s *busyEdge) func() {
 			s.with("", "send_proxy: v2, "+upstream)
@@ -191,7 +228,7 @@ func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 		cause      func(*busyEdge) (end func())
 		kind, text string
 	}{
-		"all logins are refused": {func(s *busyEdge) func() { return flags(&s.refuses[0], &s.refuses[1]) }, "logins_failing", "Not authorized"},
+		"all logins are refused": {func(s *busyEdge) func() { return flags(&s.refuses[0], &s.refuses[1], &s.refuses[2]) }, "logins_failing", "Not authorized"},
 		"one node refuses":       {func(s *busyEdge) func() { return flags(&s.refuses[1]) }, "endpoint_logins_failing", "Not authorized"},
 		"no route serves": {func(s *busyEdge) func() {
 			return s.with(`routes: [{client_id: "device-*", refuse: true}]`, "send_proxy: v2")
@@ -205,6 +242,10 @@ func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 		"a hung node":        {fault(fakecluster.Hung, "health: {active: {type: mqtt, interval: 1s, timeout: 3s}}"), "endpoint_down", "check failed"},
 		"a lone node":        {fault(fakecluster.Alone, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
 		"a blocked RPC port": {fault(fakecluster.NotDelivering, "health: {delivery: {}}"), "node_outside_cluster", "outside its cluster"},
+		"a dead node": {func(s *busyEdge) func() {
+			s.nodes[1].Close()
+			return func() { s.command("drain", "emqx", s.nodes[1].Addr()) }
+		}, "endpoint_down", "is down"},
 		"a slow node": {func(s *busyEdge) func() {
 			s.nodes[1].SetLoginDelay(2 * time.Second)
 			return func() { s.nodes[1].SetLoginDelay(0) }
@@ -212,10 +253,15 @@ func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 		"a paused drain": {func(s *busyEdge) func() {
 			s.with("", "send_proxy: v2, health: {active: {type: mqtt, interval: 1s, timeout: 10s, fall: 1}}")
 			crowd(s.t, s.edge, 4)
-			s.nodes[1].SetFault(fakecluster.Full)
-			s.awaitState(s.nodes[1].Addr(), false, "check failed")
+			for _, n := range s.nodes[1:] {
+				n.SetFault(fakecluster.Full)
+				s.awaitState(n.Addr(), false, "check failed")
+			}
 			s.command("drain", "emqx", s.nodes[0].Addr())
-			return func() { s.nodes[1].SetFault(fakecluster.Healthy) }
+			return func() {
+				s.nodes[1].SetFault(fakecluster.Healthy)
+				s.nodes[2].SetFault(fakecluster.Healthy)
+			}
 		}, "drain_paused", "no endpoint of emqx"},
 		"a full listener": {func(s *busyEdge) func() {
 			crowd(s.t, s.edge, 4)
@@ -254,8 +300,11 @@ func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := startBusyEdge(t)
+			s := (&busyEdge{recommended: recommended}).start(t)
 			s.awaitNoProblems()
+			if recommended {
+				s.awaitVerdicts("emqx", "passes", len(s.nodes))
+			}
 			end := c.cause(s)
 			p := s.awaitProblem(c.kind, c.text)
 			if p.Subject == "" || p.Remedy == "" || p.Since.IsZero() {
@@ -272,6 +321,9 @@ func TestEachFaultIsAProblemEverywhereUntilItEnds(t *testing.T) {
 				return ""
 			})
 			onPage := func(want bool) {
+				if page == nil {
+					return
+				}
 				within(t, 3*patience(), func() string { // All subtests share the browser.
 					if kinds, err := page(s.admin); err != nil || slices.Contains(strings.Fields(kinds), c.kind) != want {
 						return fmt.Sprintf("the page has %q: %v", kinds, err)
@@ -300,13 +352,13 @@ func TestAScannerAndAFewBadDevicesAreNoProblem(t *testing.T) {
 		knock(addr, []byte("GET / HTTP/1.1\r\n\r\n"))
 		knock(addr, []byte("\x16\x03\x01\x00\x00"))
 	})
-	eventually(t, func() string { // This takes twice as long as a problem needs to be listed.
-		if n := s.listener("mqtt").Refused["upstream_declined"]; n < 200 {
+	eventually(t, func() string { // This takes longer than a problem needs to be listed.
+		if n := s.listener("mqtt").Refused["upstream_declined"]; n < 400 {
 			return fmt.Sprintf("%d logins have failed", n)
 		}
 		return ""
 	})
-	if all := s.problems(); len(all) > 0 || strings.Contains(s.stderr.String(), "logins_failing") {
+	if all := s.problems(); len(all) > 0 || strings.Contains(s.stderr.String(), "kind=logins_") {
 		t.Errorf("%+v", all)
 	}
 }
@@ -314,8 +366,7 @@ func TestAScannerAndAFewBadDevicesAreNoProblem(t *testing.T) {
 func TestAProblemKeepsItsBeginningAcrossAReloadAndAnUpgrade(t *testing.T) {
 	t.Parallel()
 	s := startBusyEdge(t)
-	s.refuses[0].Store(true)
-	s.refuses[1].Store(true)
+	s.refuseAll(true)
 	first := s.awaitProblem("logins_failing", "")
 	s.with("max_connections: 1000", "send_proxy: v2")
 	s.upgrade()
@@ -328,10 +379,10 @@ func TestAWaitThatFailsNamesWhyClientsCannotComeBack(t *testing.T) {
 	t.Parallel()
 	s := startBusyEdge(t)
 	s.command("drain", "emqx", s.nodes[1].Addr(), "--keep")
+	s.command("drain", "emqx", s.nodes[2].Addr(), "--keep")
 	connectWithSession(t, s.edge, "stays")
 	s.command("enable", "emqx", s.nodes[1].Addr())
-	s.refuses[0].Store(true)
-	s.refuses[1].Store(true)
+	s.refuseAll(true)
 	s.awaitProblem("logins_failing", "")
 	if _, errs, code := run(t, "drain", "--admin", s.admin, "emqx", s.nodes[0].Addr(), "--wait", "--return-timeout", "1s"); code != 5 || !strings.Contains(errs, "Not authorized") {
 		t.Errorf("%d %s", code, errs)
@@ -357,4 +408,48 @@ func TestCompatAnOlderEdgeIsNotShownWithoutProblems(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestALockoutOnATCPListenerIsCritical(t *testing.T) {
+	t.Parallel()
+	var refuses atomic.Bool
+	_, node := startStandIn(t, fakecluster.New(), fakecluster.Options{Host: "127.0.0.2", Authenticate: func(context.Context, packets.Packet, net.Addr) byte {
+		if refuses.Load() {
+			return packets.Err3NotAuthorized.Code
+		}
+		return 0
+	}})
+	s := start(t, "listeners: {mqtt: {bind: 127.0.0.1:0, protocol: tcp, upstream: emqx}}\nupstreams: {emqx: {send_proxy: v2, endpoints: "+endpoints(node.Addr())+"}}\n")
+	var fleet []net.Conn
+	for i := range 20 {
+		c := must.Value(net.Dial("tcp", s.addr("mqtt")))(t)
+		defer c.Close()
+		must.Value(c.Write(testmqtt.Connect(fmt.Sprint("stays-", i), 0)))(t)
+		must.Value(io.ReadFull(c, make([]byte, 4)))(t)
+		fleet = append(fleet, c)
+	}
+	connected := time.Now()
+	eventually(t, func() string { // Each request updates the list.
+		lasted := time.Since(connected) > 3*time.Second
+		if s.problems(); !lasted {
+			return "the fleet has not lasted yet"
+		}
+		return ""
+	})
+	refuses.Store(true)
+	for _, c := range fleet {
+		c.Close()
+	}
+	addr := s.addr("mqtt")
+	repeatedly(t, func(int) { // Like most libraries, these devices let the broker close.
+		for range 2 {
+			if c, err := net.Dial("tcp", addr); err == nil {
+				c.SetDeadline(time.Now().Add(5 * time.Second))
+				c.Write(testmqtt.Connect("refused", 0))
+				io.Copy(io.Discard, c)
+				c.Close()
+			}
+		}
+	})
+	s.awaitProblem("logins_failing", "closes the connection at once")
 }

@@ -32,20 +32,14 @@ func (e *Edge) facts(now time.Time) problems.Facts {
 		Status:   admin.StatusOf(s),
 		Reported: slices.Concat(s.failures(), s.expiries(now), g.addressesInUse()),
 		Stopping: e.life.draining.Load(), Stalls: e.stalls.Load(), Panics: e.guard.History(), LostLogLines: e.journal.Lost(),
-		Logins: make(map[string]logins.Sample), Ports: e.current.ports(),
+		Logins: make(map[string]logins.Report), Ports: e.current.ports(), EMQXNodes: e.hookGate.Nodes(),
 	}
 	if r := f.FailedReload; r != nil {
 		f.FailedReload = &admin.FailedReload{At: r.At, Problems: firstOf(r.Problems, maxProblemLines)}
 	}
 	_, f.Shortage = e.limits.Accepting()
-	failures := false // Without any, judging the logins would be most of an idle edge's work, and find nothing.
-	for _, l := range g.listeners {
-		failures = l.proxy.Logins().HasFailures(now) || failures
-	}
-	if failures {
-		for name, l := range g.listeners {
-			f.Logins[name] = l.proxy.Logins().Recent(now)
-		}
+	for name, l := range g.listeners {
+		f.Logins[name] = l.proxy.Logins().Report(now)
 	}
 	for _, up := range g.upstreams {
 		f.Reported = append(f.Reported, up.mismatches.Problems(up.pool, now)...)
@@ -114,12 +108,29 @@ func (s *status) expiries(now time.Time) (all []problem.Problem) {
 	kinds := map[certs.Urgency]problem.Kind{certs.Soon: problem.CertificateExpiring, certs.Urgent: problem.CertificateUrgent}
 	for _, store := range slices.Concat(s.current.certificates()) {
 		for _, e := range store.Expiries {
-			if urgency, message, remedy := e.Check(now); urgency != certs.Fine {
+			urgency, message, remedy := e.Check(now)
+			if urgency == certs.Urgent && !s.current.Load().needs(e) {
+				urgency = certs.Soon
+			}
+			if urgency != certs.Fine {
 				all = append(all, problem.New(kinds[urgency], strings.TrimSpace("certificate "+e.File+" "+e.Subject), message).WithRemedy(remedy))
 			}
 		}
 	}
 	return all
+}
+
+// needs reports whether clients are known to depend on something that expires.
+func (g *generation) needs(e certs.Expiry) bool {
+	if e.Essential() {
+		return true
+	}
+	for _, l := range g.listeners {
+		if l.proxy.HasClientsOf(e) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *status) expiredCRLs() (problems []string) {

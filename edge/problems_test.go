@@ -1,7 +1,9 @@
 package edge
 
 import (
+	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"fmt"
 	"math/big"
 	"os"
@@ -11,7 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/internal/testcert"
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
@@ -88,4 +92,36 @@ func TestTheStatusShowsAStateFileThatCannotBeWrittenUntilItIsWritten(t *testing.
 	h.awaitProblems("state.json cannot be written")
 	must.Succeed(t, os.Rename(dir+".away", dir))
 	h.awaitProblems()
+}
+
+func TestAClientCAThatExpiresIsCriticalOnlyWhileAClientUsesIt(t *testing.T) {
+	t.Parallel()
+	dir, root := t.TempDir(), testcert.NewCA(t)
+	old := testcert.SignCA(t, nil, x509.Certificate{Subject: pkix.Name{CommonName: "old"}, NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().Add(time.Hour)})
+	cert, key := testcert.PEM(t, root, testcert.Loopback())
+	for name, content := range map[string][]byte{"cert": cert, "key": key, "ca": slices.Concat(root.PEM(), old.PEM())} {
+		must.Succeed(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	}
+	keys := fmt.Sprintf("tls: {certificates: [{cert_file: %[1]s/cert, key_file: %[1]s/key}], client_auth: require, client_ca_file: %[1]s/ca}", dir)
+	h := startEdge(t, strings.Replace(oneListener, "protocol: tcp", "protocol: tcp, "+keys, 1), Options{})
+	awaitKind := func(want problem.Kind) {
+		t.Helper()
+		testwait.Until(t, "the CA is listed as "+string(want), func() bool {
+			return slices.ContainsFunc(h.status().Problems(), func(p problem.Problem) bool { return p.Kind == want && strings.Contains(p.Subject, "CN=old") })
+		})
+	}
+	connect := func(issuer *ca.CA) *tls.Conn {
+		device := testcert.TLS(t, issuer, ca.Leaf{CommonName: "device", Client: true})
+		c := must.Value(tls.Dial("tcp", h.status().Listeners()[0].Addresses[0], &tls.Config{RootCAs: testcert.Pool(root), Certificates: []tls.Certificate{device}}))(t)
+		t.Cleanup(func() { c.Close() })
+		must.Value(c.Write([]byte("x")))(t)
+		must.Value(c.Read(make([]byte, 1)))(t)
+		return c
+	}
+	connect(root)
+	awaitKind(problem.CertificateExpiring)
+	c := connect(old)
+	awaitKind(problem.CertificateUrgent)
+	c.Close()
+	awaitKind(problem.CertificateExpiring)
 }

@@ -74,6 +74,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "readiness", Value: r.readiness, State: component.Keep(r.readiness.hasBeenReady, r.readiness.restore, "ready").Optional()},
 		{Name: "reconnects", Value: &r.reconnects, State: component.Keep(reconnects, restoreReconnects, "reconnects").Optional(), Refresh: true},
 		{Name: "problems", Value: r.problems, State: component.Keep(r.problems.Latest, r.problems.Restore, "problems").Optional()},
+		{Name: "logins", Value: r.problems, State: component.Keep(r.problems.SaveLogins, r.problems.RestoreLogins, "logins").Optional()},
 		{Name: "generation", Value: &r.current, Stateless: "the next process reads the configuration itself"},
 		{Name: "data path", Value: &r.path, Stateless: "it only joins the listeners and pools"},
 		{Name: "cluster", Value: r.cluster, Stateless: "what it shares is in the store of records"},

@@ -87,7 +87,7 @@ func (s *status) Upstreams() []admin.Upstream {
 		for _, ep := range up.merger.Absent() {
 			why := cmp.Or(pods.Absence(ep.Address), up.gossip.Absence(ep.Address))
 			absent := absentEndpoint(ep, why)
-			absent.Failing = endpoints.IsFailure(why) && !ep.Draining
+			absent.Failing = endpoints.IsFailure(why)
 			u.Endpoints = append(u.Endpoints, absent)
 		}
 		out = append(out, u)

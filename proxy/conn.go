@@ -100,6 +100,7 @@ func (c *conn) done(res relay.Result) {
 	c.release(outcome)
 	why, status := c.countEnd(res)
 	c.trackReconnect(why)
+	c.noteEnd(res)
 	c.finish(accesslog.Record{
 		Status: status, Reason: why, Error: c.rememberEnd(res),
 		BytesReceived: res.FromClient, BytesSent: res.ToClient,
@@ -110,6 +111,9 @@ func (c *conn) done(res relay.Result) {
 // count adds n to the census of served connections.
 func (c *conn) count(n int) {
 	c.listener.census.change(usageOf(&c.client, c.endpoint.lease.Upstream()), n)
+	if chains := c.client.extra.chains; chains != nil {
+		c.listener.issuers.change(chains.Issuer(), n)
+	}
 }
 
 // release returns what a connection holds because it is served.

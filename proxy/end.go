@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/proxy/livemove"
-	"github.com/mqedge/mqedge/proxy/logins"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
@@ -83,8 +82,6 @@ func (c *conn) rememberEnd(res relay.Result) string {
 		return ""
 	case c.client.protocol().opaque && res.FromUpstream == 0:
 		x = refused.Explanation{What: endpoint + " closed the connection without an answer", Remedy: "check that the endpoint speaks the client's protocol, and that it and send_proxy agree about the PROXY protocol"}
-		failure := &logins.Failure{Reason: why, What: x.What, Remedy: x.Remedy, Doubtful: true}
-		c.listener.logins.Add(logins.Attempt{Client: c.client.identity(), Endpoint: c.endpoint.lease.Addr(), Failure: failure}, time.Now())
 	case c.client.protocol().name == MQTT && time.Since(c.since()) < earlyEnd && !c.packets.ClientLeft():
 		x = refused.Explanation{What: endpoint + " closed the connection soon after it had accepted the client", Remedy: "another client may have the same client id: see mqedge reconnects and EMQX's log"}
 	default:

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/proxy/accesslog"
 	"github.com/mqedge/mqedge/proxy/logins"
 	"github.com/mqedge/mqedge/proxy/refused"
@@ -64,7 +65,8 @@ type Listener struct {
 	unserved       refused.History
 	logins         logins.Log
 	outdated       outdatedClients
-	census         tally[usage] // The served connections, so that a scrape need not visit each of them.
+	issuers        tally[certs.Issuer] // Of the certificates of the served connections.
+	census         tally[usage]        // The served connections, so that a scrape need not visit each of them.
 
 	stageTimeout time.Duration // Of live moves; 0 means the default. Tests change it.
 }

@@ -2,35 +2,46 @@ package proxy
 
 import (
 	"cmp"
-	"math/rand/v2"
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/proxy/logins"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/refused"
+	"github.com/mqedge/mqedge/proxy/relay"
 )
+
+// maxRefusal is the size up to which a response is too short to have served a client whose protocol is unknown.
+const maxRefusal = 16
 
 // Logins returns how recent clients have fared.
 func (l *Listener) Logins() *logins.Log { return &l.logins }
 
-// noteLogin records the result of the setup. The failure is nil if the client is served.
-func (s *setup) noteLogin(client uint64, f *logins.Failure) {
-	a := logins.Attempt{Client: client, Endpoint: s.endpoint.lease.Addr(), Failure: f}
-	if failed := s.login.Failed(); a.Endpoint == "" && len(failed) > 0 {
-		a.Endpoint = failed[len(failed)-1].Addr
-	}
-	s.listener.logins.Add(a, time.Now())
+func (c *client) forLogins() logins.Client {
+	return logins.Client{Name: uint64(c.key()), Address: uint64(balancer.KeyOfAddr(c.from().Addr())), Port: c.from().Port()}
 }
 
-// noteRelayed records the result of a setup that has ended without an error. The endpoint may still have refused the client.
-func (s *setup) noteRelayed() {
-	if s.client.connackCode <= 0 {
-		s.noteLogin(s.client.identity(), nil)
-		return
+// attempt describes the setup as far as it has come.
+func (s *setup) attempt(f *logins.Failure) logins.Attempt {
+	a := logins.Attempt{Client: s.client.forLogins(), Failure: f}
+	a.Client.Peer = uint64(balancer.KeyOfAddr(s.stream.tcp.Peer().Addr()))
+	if to := s.decision.Upstream(); to != nil {
+		a.Place = logins.Place{Upstream: to.Name, Endpoint: s.endpoint.lease.Addr()}
 	}
-	x := refused.ExplainConnack(s.endpoint.lease.Addr(), s.client.connect.level, byte(s.client.connackCode))
-	s.noteLogin(s.client.identity(), &logins.Failure{Reason: reason.UpstreamDeclined, What: x.What, Remedy: x.Remedy})
+	if failed := s.login.Failed(); a.Place.Endpoint == "" && len(failed) > 0 {
+		a.Place.Endpoint = failed[len(failed)-1].Addr
+	}
+	return a
+}
+
+// noteRelayed records a connection that is about to be relayed. The endpoint may have refused the client.
+func (s *setup) noteRelayed() {
+	var f *logins.Failure
+	if s.client.connackCode > 0 {
+		x := refused.ExplainConnack(s.endpoint.lease.Addr(), s.client.connect.level, byte(s.client.connackCode))
+		f = &logins.Failure{Reason: reason.UpstreamDeclined, What: x.What, Remedy: x.Remedy}
+	}
+	s.listener.logins.Begin(s.conn.id, s.attempt(f), time.Now())
 }
 
 // noteRefusal records a refusal as a failed login, unless an operator wants it or the client has not tried to log in.
@@ -51,11 +62,47 @@ func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) 
 			x = refused.Explanation{What: "the client gave up waiting for " + failed[len(failed)-1].Addr, Remedy: "check whether that endpoint hangs, or what it waits for"}
 		}
 	}
-	// The name in a rejected certificate tells apart devices that share an address.
-	client := cmp.Or(uint64(balancer.KeyOf(r.commonName)), s.client.identity())
-	if refused.IsProxyMismatch(r.reason, r.err) { // Only the load balancer's address is known, so each connection counts as a client.
-		client, device = rand.Uint64(), true
+	if refused.IsProxyMismatch(r.reason, r.err) {
+		device = true
 		x.Remedy = "make the PROXY protocol of the load balancer agree with proxy_protocol.trust of the listener"
 	}
-	s.noteLogin(client, &logins.Failure{Reason: r.reason, What: x.What, Remedy: x.Remedy, Doubtful: !device})
+	a := s.attempt(&logins.Failure{Reason: r.reason, What: x.What, Remedy: x.Remedy})
+	if !device {
+		a.Failure.Doubt = logins.MayBeScanner
+	}
+	// The name in a rejected certificate tells apart devices that share an address.
+	a.Client.Name = cmp.Or(uint64(balancer.KeyOf(r.commonName)), a.Client.Name)
+	s.listener.logins.Fail(a, time.Now())
+}
+
+// noteEnd records the end of a relayed connection.
+func (c *conn) noteEnd(res relay.Result) {
+	if c.client.connackCode > 0 {
+		c.listener.logins.Cancel(c.id)
+		return
+	}
+	c.listener.logins.End(c.id, c.client.forLogins(), c.endedByEndpoint(res), time.Now())
+}
+
+// endedByEndpoint returns the failure of a connection that its endpoint has ended soon, or nil.
+func (c *conn) endedByEndpoint(res relay.Result) *logins.Failure {
+	if res.Reason != relay.UpstreamClosed && res.Reason != relay.UpstreamReset {
+		return nil
+	}
+	f := &logins.Failure{
+		Reason: string(res.Reason), What: "the endpoint closes the connection at once",
+		Remedy: "see the endpoint's log, and check that it and send_proxy agree about the PROXY protocol",
+	}
+	switch {
+	case c.client.protocol().mqtt():
+		if packets := c.followedPackets(); packets == nil || packets.ClientLeft() {
+			return nil
+		}
+		f.Remedy = "see EMQX's log for a forbidden topic, and mqedge reconnects for clients with the same id"
+	case res.FromUpstream > maxRefusal:
+		f.Doubt = logins.MayBeComplete
+	default:
+		f.Doubt = logins.MayBeScanner
+	}
+	return f
 }

@@ -122,3 +122,13 @@ func (c *conn) outdatedBy(s *Settings) (cause string, calls bool) {
 	}
 	return "", false
 }
+
+// HasClientsOf reports whether a connected client has a certificate of the CA that expires.
+func (l *Listener) HasClientsOf(ca certs.Expiry) bool {
+	for issuer, clients := range l.issuers.snapshot() {
+		if clients > 0 && issuer.DependsOn(ca) {
+			return true
+		}
+	}
+	return false
+}

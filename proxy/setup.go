@@ -81,11 +81,7 @@ func newSetup(a *arrival) *setup {
 // run returns when the connection is served or refused.
 func (s *setup) run() {
 	var err error
-	returned := s.guarded(func() {
-		if err = s.steps(); err == nil {
-			s.noteRelayed()
-		}
-	})
+	returned := s.guarded(func() { err = s.steps() })
 	switch {
 	case !returned:
 		s.endAfterPanic()
@@ -179,7 +175,11 @@ func (s *setup) renewSettings() {
 func (s *setup) serve(add func() (relay.Pair, error)) error {
 	s.releaseHalfOpen()
 	s.publish()
+	s.noteRelayed() // First, because the connection may end at once.
 	err := s.conn.serve(s.pending, add)
+	if err != nil {
+		s.listener.logins.Cancel(s.conn.id)
+	}
 	if err == nil && s.client.connackCode <= 0 && !s.resumed { // An endpoint's refusal is relayed too, and a resumed connection was counted before.
 		s.listener.served.Add(1)
 	}

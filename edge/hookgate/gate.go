@@ -108,6 +108,20 @@ func (g *Gate) Unmatched(upstream string) []Unmatched {
 	return g.unmatched[upstream]
 }
 
+// Nodes returns the names of the EMQX nodes, by the upstream and the address of their endpoints.
+func (g *Gate) Nodes() map[[2]string][]string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	nodes := make(map[[2]string][]string)
+	for s, places := range g.places {
+		for _, p := range places {
+			endpoint := [2]string{p.upstream, p.address}
+			nodes[endpoint] = append(nodes[endpoint], s.Node)
+		}
+	}
+	return nodes
+}
+
 // Resolved returns the addresses of the host names that matches depend on, for the process that replaces this one.
 func (g *Gate) Resolved() map[string][]string {
 	g.mu.Lock()

@@ -1,13 +1,9 @@
 package problems
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/internal/numtext"
 	"github.com/mqedge/mqedge/internal/problem"
-	"github.com/mqedge/mqedge/proxy/logins"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 
@@ -23,9 +19,7 @@ func (f *finder) clients() {
 	connected := 0
 	for _, l := range f.Listeners {
 		connected += max(served(&l)-l.ActiveGRPC, 0)
-	}
-	for _, l := range f.Listeners {
-		f.listener(&l, connected)
+		f.listener(&l)
 	}
 	if n := f.Reconnecting; significant(n, connected, minReconnecting) {
 		f.add(problem.ClientsReconnecting, "edge", "%s client ids reconnect unusually often", numtext.Grouped(n))
@@ -35,19 +29,9 @@ func (f *finder) clients() {
 // served returns the number of connections that have finished their setup.
 func served(l *admin.Listener) int { return max(l.Active-l.HalfOpen-l.Waiting, 0) }
 
-// listener has the rules for one listener. connected is the number of clients of the whole edge.
-func (f *finder) listener(l *admin.Listener, connected int) {
+// listener has the rules for one listener.
+func (f *finder) listener(l *admin.Listener) {
 	subject := "listener " + l.Name
-	t, found := f.Logins[l.Name].Trouble(served(l))
-	if !found {
-		t, found = f.Logins[l.Name].TroubleOfFew(connected)
-	}
-	if found {
-		f.add(problem.LoginsFailing, subject, "most logins on %s fail: %s", subject, describe(t))
-		if !strings.Contains(t.Cause.Remedy, "mqedge status") { // That is what the operator is reading.
-			f.advise(t.Cause.Remedy)
-		}
-	}
 	placed, acceptErrors := l.Active-l.WaitingPlace, f.trends.increase(subject, "accept errors", l.AcceptErrors)
 	switch {
 	case l.MaxConnections > 0 && placed >= l.MaxConnections:
@@ -75,8 +59,3 @@ func mostly(failed, all uint64) bool { return failed >= minFailures && 2*failed 
 
 // significant reports whether n reaches a minimum, and is either 1 % of all or 100.
 func significant(n, all, minimum int) bool { return n >= max(min(all/100, 100), minimum) }
-
-func describe(t logins.Trouble) string {
-	return fmt.Sprintf("%s of the latest %s; the most common reason is %s: %s",
-		numtext.Grouped(t.Failing), numtext.Count(t.Clients, "client"), t.Cause.Reason, t.Cause.What)
-}

@@ -21,7 +21,8 @@ type Facts struct {
 
 	Stopping     bool
 	Shortage     string                   // Why the process accepts no connections for lack of memory or files, or "".
-	Logins       map[string]logins.Sample // By listener.
+	Logins       map[string]logins.Report // By listener.
+	EMQXNodes    map[[2]string][]string   // The names by which nodes call hooks, by upstream and address of their endpoints.
 	Ports        map[string]*ports.Set    // By upstream.
 	Stalls       uint64                   // Of the event loops, in total.
 	Panics       panics.History
@@ -32,19 +33,22 @@ type Facts struct {
 type finder struct {
 	Facts
 	trends *trends
+	judge  *logins.Judge
 	now    time.Time
 	found  []problem.Problem
 }
 
 // find applies all rules.
-func find(facts Facts, t *trends, now time.Time) []problem.Problem {
+func find(facts Facts, t *trends, j *logins.Judge, now time.Time) []problem.Problem {
 	t.advance(now)
-	f := &finder{Facts: facts, trends: t, now: now, found: slices.Clone(facts.Reported)}
+	f := &finder{Facts: facts, trends: t, judge: j, now: now, found: slices.Clone(facts.Reported)}
 	f.process()
 	f.discovery()
 	f.certificates()
 	f.clients()
+	f.logins()
 	f.upstreams()
+	f.silenceDrained()
 	// Everything that makes an edge unready should have a more specific kind.
 	if !f.Ready && !f.Stopping && !slices.ContainsFunc(f.found, func(p problem.Problem) bool { return p.Severity == problem.Critical }) {
 		f.add(problem.NotReady, "edge", "the edge is not ready: %s", f.Reason)

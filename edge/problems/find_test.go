@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,8 +17,8 @@ import (
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/internal/panics"
+	"github.com/mqedge/mqedge/internal/problem"
 	"github.com/mqedge/mqedge/proxy"
-	"github.com/mqedge/mqedge/proxy/logins"
 )
 
 func healthy() (f Facts) {
@@ -121,22 +122,35 @@ func TestWaitingAndDrainingAreProblemsOnlyIfTheyLast(t *testing.T) {
 	})
 }
 
-func TestANodeIsNotBlamedIfAllHaveBegunToRefuse(t *testing.T) {
-	for refusing, want := range map[string]string{"b:1": "endpoint_logins_failing", "a:1 b:1": "logins_failing"} {
+func TestOnlyADrainSilencesTheProblemsOfANode(t *testing.T) {
+	const all = "hooks_missing node_outside_cluster proxy_mismatch hooks_differ endpoint_down"
+	for state, c := range map[string]struct {
+		status balancer.EndpointStatus
+		want   string
+	}{
+		"drained":              {balancer.EndpointStatus{Draining: true, Drained: true}, ""},
+		"drained and withheld": {balancer.EndpointStatus{Draining: true, Drained: true, Excluded: true}, ""},
+		"withheld":             {balancer.EndpointStatus{Excluded: true}, all},
+		"in service":           {balancer.EndpointStatus{}, all},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			var log logins.Log
-			for client := range uint64(360) {
-				a := logins.Attempt{Client: client, Endpoint: []string{"a:1", "a:1", "b:1"}[client%3]}
-				if client >= 300 && strings.Contains(refusing, a.Endpoint) {
-					a.Failure = &logins.Failure{Reason: "upstream_declined"}
-				}
-				time.Sleep(time.Millisecond)
-				log.Add(a, time.Now())
-			}
 			p := newProcess()
-			p.facts.Logins = map[string]logins.Sample{"mqtt": log.Recent(time.Now())}
-			if got := p.after(5 * time.Second); got != want {
-				t.Errorf("%s refuse: %s", refusing, got)
+			u := &p.facts.Upstreams[0]
+			c.status.Address, c.status.Node = "a:1", "node1"
+			u.Endpoints[0].EndpointStatus = c.status
+			u.ExHook.Nodes = []exhook.NodeStatus{{Node: "emqx@a", Hooks: exhook.HooksMissing}}
+			u.ExHook.Drift = []exhook.DriftStatus{{Node: "emqx@a", Unknown: []string{"client.connect"}}}
+			p.facts.EMQXNodes = map[[2]string][]string{{"emqx", "a:1"}: {"emqx@a"}}
+			p.facts.Reported = []problem.Problem{
+				problem.New(problem.NodeOutsideCluster, "node node1 of emqx", ""), problem.New(problem.ProxyMismatch, "endpoint a:1 of emqx", ""),
+			}
+			got, want := strings.Fields(p.after(time.Minute)), strings.Fields(c.want)
+			if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+				t.Errorf("%s: %v", state, got)
+			}
+			u.Endpoints[1].Node = "node1"
+			if got := p.after(time.Minute); !strings.Contains(got, "node_outside_cluster") {
+				t.Errorf("%s, but its other port is in service: %s", state, got)
 			}
 		})
 	}

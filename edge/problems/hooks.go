@@ -15,7 +15,7 @@ const minLost = 3
 // hooks has the rules for ExHook.
 func (f *finder) hooks(u *admin.Upstream) {
 	for _, n := range u.UnmatchedNodes {
-		f.add(problem.NodeUnmatched, "node "+n.Node+" of "+u.Name,
+		f.add(problem.NodeUnmatched, nodeSubject(n.Node, u.Name),
 			"EMQX node %s cannot be matched to an endpoint of upstream %s, so it would get clients even while its hooks are missing: %s", n.Node, u.Name, n.Reason)
 	}
 	if u.ExHook == nil {
@@ -23,7 +23,7 @@ func (f *finder) hooks(u *admin.Upstream) {
 	}
 	for _, n := range u.ExHook.Nodes {
 		name := cmp.Or(n.Node, "(unnamed)")
-		switch subject := "node " + name + " of " + u.Name; n.Hooks {
+		switch subject := nodeSubject(name, u.Name); n.Hooks {
 		case exhook.HooksMissing:
 			f.add(problem.HooksMissing, subject, "EMQX node %s runs without the hooks of upstream %s, and may accept every client: %s", name, u.Name, n.Reason)
 		case exhook.HooksPartial:
@@ -32,7 +32,7 @@ func (f *finder) hooks(u *admin.Upstream) {
 	}
 	for _, d := range u.ExHook.Drift {
 		if len(d.Unknown) > 0 { // A hook that nobody wants any more only costs time.
-			f.add(problem.HooksDiffer, "node "+d.Node+" of "+u.Name, "EMQX node %s does not call these hooks of upstream %s: %s", d.Node, u.Name, strings.Join(d.Unknown, ", "))
+			f.add(problem.HooksDiffer, nodeSubject(d.Node, u.Name), "EMQX node %s does not call these hooks of upstream %s: %s", d.Node, u.Name, strings.Join(d.Unknown, ", "))
 		}
 	}
 	if n := u.ExHook.Waiting; n > 0 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/internal/beat"
 	"github.com/mqedge/mqedge/internal/problem"
+	"github.com/mqedge/mqedge/proxy/logins"
 )
 
 const (
@@ -37,6 +38,7 @@ type List struct {
 
 	mu      sync.Mutex
 	trends  trends
+	judge   logins.Judge
 	entries map[identity]*entry
 }
 
@@ -104,12 +106,26 @@ func (l *List) Restore(previous []problem.Problem) {
 	}
 }
 
+// SaveLogins returns what is known of the fleet and its logins, so that an upgrade does not end a lockout.
+func (l *List) SaveLogins() []logins.History {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.judge.Save()
+}
+
+// RestoreLogins continues from the result of [List.SaveLogins] in the previous process.
+func (l *List) RestoreLogins(previous []logins.History) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.judge.Restore(previous)
+}
+
 func (l *List) update() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
 	gone := maps.Clone(l.entries)
-	for _, p := range find(l.o.Facts(now), &l.trends, now) {
+	for _, p := range find(l.o.Facts(now), &l.trends, &l.judge, now) {
 		id := identity{p.Kind, p.Subject}
 		delete(gone, id)
 		e := l.entries[id]

@@ -7,7 +7,6 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/internal/problem"
-	"github.com/mqedge/mqedge/proxy/logins"
 )
 
 // An endpoint is slow if its median response takes slowSeconds, or slowerSeconds and slowerFactor times as long as at the others.
@@ -19,11 +18,6 @@ const (
 
 // upstreams has the rules for endpoints.
 func (f *finder) upstreams() {
-	var all logins.Sample
-	for _, s := range f.Logins {
-		all = append(all, s...)
-	}
-	byEndpoint := all.ByEndpoint()
 	for _, u := range f.Upstreams {
 		if u.Removed || u.Protocol == "" { // No listener uses it.
 			continue
@@ -32,7 +26,6 @@ func (f *finder) upstreams() {
 			f.add(problem.DiscoveryFailing, "upstream "+u.Name, "the pods of upstream %s cannot be watched in Kubernetes: %s", u.Name, u.DiscoveryError)
 		}
 		f.availability(&u)
-		f.refusals(&u, byEndpoint)
 		f.slowness(&u)
 		f.sourcePorts(&u)
 		f.hooks(&u)
@@ -52,13 +45,9 @@ func nameOf(u *admin.Upstream, e *admin.Endpoint) string {
 	return "endpoint " + e.Label() + " of upstream " + u.Name
 }
 
-// isDown is false for an endpoint that is out of service on purpose.
 func isDown(e *admin.Endpoint) bool {
-	switch {
-	case e.Absent != "":
+	if e.Absent != "" {
 		return e.Failing
-	case e.Draining:
-		return false
 	}
 	return !e.Up || e.Provider != nil && !e.Provider.Loaded && len(e.Provider.Nodes) == 0
 }
@@ -83,26 +72,6 @@ func (f *finder) availability(u *admin.Upstream) {
 		f.add(problem.NoEndpoint, subject, "%s has no endpoints", subject)
 	case !usable:
 		f.add(problem.NoEndpoint, subject, "no endpoint of %s is in service (%s)", subject, example)
-	}
-}
-
-// refusals reports the endpoints at which most logins fail, unless that is so at the others too.
-func (f *finder) refusals(u *admin.Upstream, byEndpoint map[string]logins.Sample) {
-	for _, e := range u.Endpoints {
-		t, found := byEndpoint[e.Address].Trouble(int(e.Connections))
-		if !found || e.State() != "up" || len(u.Endpoints) == 1 {
-			continue
-		}
-		var others logins.Sample
-		for _, other := range u.Endpoints {
-			if other.Address != e.Address {
-				others = append(others, byEndpoint[other.Address]...)
-			}
-		}
-		if others.MostlyFails() {
-			return
-		}
-		f.add(problem.EndpointLoginsFailing, subjectOf(u, &e), "most logins at %s fail: %s", nameOf(u, &e), describe(t))
 	}
 }
 

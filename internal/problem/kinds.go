@@ -13,6 +13,7 @@ type Kind string
 // Problems of clients.
 const (
 	LoginsFailing       Kind = "logins_failing"
+	LoginsRefused       Kind = "logins_refused"
 	RequestsFailing     Kind = "requests_failing"
 	ClientsWaiting      Kind = "clients_waiting"
 	ClientsReconnecting Kind = "clients_reconnecting"
@@ -68,8 +69,9 @@ const (
 
 // Delays for conditions that also occur for a moment in normal operation, such as at the start or while a node restarts.
 const (
-	brief  = 3 * time.Second
-	steady = 30 * time.Second
+	brief   = 3 * time.Second
+	lasting = 10 * time.Second
+	steady  = 30 * time.Second
 )
 
 // kinds is never changed.
@@ -78,7 +80,8 @@ var kinds = map[Kind]struct {
 	delay    time.Duration
 	remedy   string
 }{
-	LoginsFailing:       {Critical, brief, "mqedge refused lists the clients and their reasons"},
+	LoginsFailing:       {Critical, lasting, "mqedge refused lists the clients and their reasons"},
+	LoginsRefused:       {Warning, lasting, "mqedge refused lists the clients and their reasons"},
 	RequestsFailing:     {Critical, brief, "see mqedge refused and the application's log"},
 	ClientsWaiting:      {Warning, steady, "if the endpoints can take more, raise connect_rate or tls.full_handshakes"},
 	ClientsReconnecting: {Warning, 0, "mqedge reconnects lists them, and shows whether devices share a client id"},
@@ -86,7 +89,7 @@ var kinds = map[Kind]struct {
 
 	NoEndpoint:            {Critical, brief, "start an endpoint, check the network and the discovery, or end a drain with mqedge enable"},
 	EndpointDown:          {Warning, brief, "check the server and the network to it, or remove the endpoint if it was retired"},
-	EndpointLoginsFailing: {Critical, brief, "if the other endpoints accept clients, take it out of service with mqedge drain, and compare its configuration with theirs"},
+	EndpointLoginsFailing: {Critical, lasting, "take it out of service with mqedge drain, and compare its configuration with that of the others"},
 	EndpointSlow:          {Warning, brief, "check its CPU load and what it waits for, such as a database or a hook"},
 	ProxyMismatch:         {Critical, 0, "make send_proxy agree with proxy_protocol of EMQX's listener"},
 	NodeOutsideCluster:    {Critical, 0, "check `emqx ctl cluster status` and the RPC ports"},

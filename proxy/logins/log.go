@@ -1,136 +1,215 @@
-// Package logins finds out whether most clients fail to log in.
-//
-// Counters of attempts cannot tell that. Three devices with a wrong password that retry every second make most attempts fail on a
-// healthy edge, where everybody else just stays connected. So this package counts clients, each with the result of its latest attempt.
 package logins
 
 import (
 	"maps"
+	"math"
+	"math/bits"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
 const (
-	// memory is how long a client counts after its latest attempt.
-	memory = time.Minute
-	// maxEntries bounds a log. With more clients it keeps a sample of them.
-	maxEntries = 1024
-	// maxThinning keeps one client in 65,536, which is enough for a million logins a second.
-	maxThinning = 16
+	// settleTime is how long a connection must last until its client counts as served.
+	settleTime = 2 * time.Second
+	// memory is how long a client counts as failing after its latest attempt. It exceeds the longest backoff of common libraries.
+	memory = 30 * time.Minute
+	// maxEntries bounds each table of a log. A full one keeps a sample.
+	maxEntries = 4096
 )
 
-// Attempt is one attempt of a client to log in.
-type Attempt struct {
-	Client   uint64 // A hash of its client id, or of its address.
-	Endpoint string // The address of the endpoint that had the last word, if any.
-	Failure  *Failure
-}
-
-// Failure is why an attempt has failed.
-type Failure struct {
-	Reason       string // As in the access log.
-	What, Remedy string // Failures with the same reason and remedy have the same cause.
-	// Doubtful means that nothing shows that the client is a device. A port scanner fails in the same way.
-	Doubtful bool
-}
-
-// Log has the latest attempt of each recent client of a listener at each endpoint. The zero value is empty. It is safe for concurrent use.
+// Log has the logins of a listener. The zero value is empty. It is safe for concurrent use.
 type Log struct {
-	// thinning is the number of low bits that are zero in the hashes of the sample. In a storm, most attempts therefore take no lock.
-	thinning atomic.Uint32
-
-	mu      sync.Mutex
-	entries map[key]entry
+	mu        sync.Mutex
+	tallies   map[Place]Tally
+	unsettled map[uint64]login   // By connection.
+	failing   map[uint64]Failing // By identity.
+	served    map[uint64]uint64  // By address: one of 64 bits for each client that was served from there.
 }
 
-type key struct {
-	client   uint64
-	endpoint string
+type login struct {
+	Attempt
+	at time.Time
 }
 
-type entry struct {
-	failure  *Failure  // nil after a success
-	since    time.Time // When it began to fail, or its latest success.
-	latest   time.Time
-	failures int
-	weight   int // How many clients it stands for.
+// Report is what a log knows at one moment.
+type Report struct {
+	Tallies map[Place]Tally
+	Failing []Failing
 }
 
-// Add records an attempt.
-func (l *Log) Add(a Attempt, now time.Time) {
-	if !sampled(a.Client, l.thinning.Load()) {
-		return
-	}
+// Tally counts the attempts since the previous report.
+type Tally struct {
+	Served, Failed int
+	ServedAt       time.Time // When the latest of the served clients logged in.
+	Unsettled      int       // Open connections that are refused, or too young to count as served.
+}
+
+// Failing is a client whose latest attempt has failed. Without a name, it stands for all such clients of its address.
+type Failing struct {
+	Attempt       // The latest one.
+	Since, Latest time.Time
+	Attempts      int
+	Elsewhere     bool // Another endpoint has served it since.
+	Neighbours    int  // About how many clients have been served from its address.
+}
+
+// Fail records an attempt that has ended without a connection to an endpoint.
+func (l *Log) Fail(a Attempt, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.entries == nil {
-		l.entries = make(map[key]entry)
-	}
-	k := key{a.Client, a.Endpoint}
-	e, known := l.entries[k]
-	if !known && !l.makeSpace(a.Client, now) {
+	l.record(login{a, now})
+}
+
+// Begin records an attempt that has a connection to an endpoint. Unless it has failed, its result is open until that has lasted or ended.
+func (l *Log) Begin(connection uint64, a Attempt, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.unsettled) >= maxEntries {
+		l.record(login{a, now})
 		return
-	}
-	if e.failure == nil || a.Failure == nil {
-		e.since = now
 	}
 	if a.Failure != nil {
-		e.failures++
+		l.record(login{a, now})
 	}
-	e.failure, e.latest, e.weight = a.Failure, now, 1<<l.thinning.Load()
-	l.entries[k] = e
+	put(&l.unsettled, connection, login{a, now})
 }
 
-func sampled(client uint64, thinning uint32) bool { return client&(1<<thinning-1) == 0 }
-
-// makeSpace halves the sample if the log is full, and reports whether a new client can be added. l.mu is held.
-func (l *Log) makeSpace(client uint64, now time.Time) bool {
-	if len(l.entries) >= maxEntries && l.thinning.Load() < maxThinning {
-		thinning := l.thinning.Add(1)
-		for k, e := range l.entries {
-			if e.weight = 1 << thinning; sampled(k.client, thinning) && now.Sub(e.latest) < memory {
-				l.entries[k] = e
-			} else {
-				delete(l.entries, k)
-			}
-		}
-	}
-	return len(l.entries) < maxEntries && sampled(client, l.thinning.Load())
-}
-
-// HasFailures reports whether [Log.Recent] has any, at a fraction of its cost. Call one of them every few seconds, because they also make
-// the sample denser after a storm.
-func (l *Log) HasFailures(now time.Time) bool {
+// Cancel forgets a connection whose result is recorded otherwise.
+func (l *Log) Cancel(connection uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.expire(now)
-	for _, e := range l.entries {
-		if e.failure != nil {
-			return true
-		}
-	}
-	return false
+	delete(l.unsettled, connection)
 }
 
-// expire needs l.mu.
-func (l *Log) expire(now time.Time) {
-	maps.DeleteFunc(l.entries, func(_ key, e entry) bool { return now.Sub(e.latest) >= memory })
-	if n := l.thinning.Load(); len(l.entries) == 0 {
-		l.thinning.Store(0)
-	} else if n > 0 && len(l.entries) < maxEntries/4 {
-		l.thinning.Store(n - 1)
-	}
-}
-
-// Recent returns the attempts of the last minute.
-func (l *Log) Recent(now time.Time) Sample {
+// End records the end of a connection that its endpoint had accepted. The failure applies if the connection has not lasted, and may be nil.
+func (l *Log) End(connection uint64, c Client, failure *Failure, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.expire(now)
-	s := make(Sample, 0, len(l.entries))
-	for k, e := range l.entries {
-		s = append(s, result{k, e})
+	one, open := l.unsettled[connection]
+	if !open {
+		l.noteServed(c) // It may have logged in at the previous process.
+		return
 	}
-	return s
+	delete(l.unsettled, connection)
+	if now.Sub(one.at) < settleTime {
+		one.Failure = failure
+	}
+	l.record(one)
+}
+
+// Report returns the failing clients, and takes the tallies. Call it every few seconds.
+func (l *Log) Report(now time.Time) Report {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.settle(now)
+	maps.DeleteFunc(l.failing, func(_ uint64, f Failing) bool { return now.Sub(f.Latest) >= memory })
+	r := Report{Tallies: l.tallies, Failing: make([]Failing, 0, len(l.failing))}
+	l.tallies = nil
+	for _, f := range l.failing {
+		f.Neighbours = l.servedFrom(f.Client.Address)
+		r.Failing = append(r.Failing, f)
+	}
+	return r
+}
+
+// settle counts the connections that have lasted as served, and the others as unsettled. It needs l.mu, as do the following methods.
+func (l *Log) settle(now time.Time) {
+	for connection, one := range l.unsettled {
+		if now.Sub(one.at) < settleTime {
+			t := l.tallies[one.Place]
+			t.Unsettled++
+			put(&l.tallies, one.Place, t)
+			continue
+		}
+		delete(l.unsettled, connection)
+		if one.Failure == nil {
+			l.record(one)
+		}
+	}
+}
+
+func (l *Log) record(one login) {
+	t := l.tallies[one.Place]
+	if one.Failure != nil {
+		t.Failed++
+		l.noteFailing(one)
+	} else {
+		t.Served++
+		t.ServedAt = later(t.ServedAt, one.at)
+		l.noteServed(one.Client)
+		l.noteRecovery(one)
+	}
+	put(&l.tallies, one.Place, t)
+}
+
+func (l *Log) noteFailing(one login) {
+	f, known := l.failing[one.Client.identity()]
+	if !known || f.Elsewhere {
+		f = Failing{Since: one.at}
+	}
+	f.Attempt = one.Attempt
+	f.Latest = one.at
+	f.Attempts++
+	put(&l.failing, one.Client.identity(), f)
+}
+
+func (l *Log) noteServed(c Client) {
+	device := c.Name
+	if device == 0 {
+		device = uint64(c.Port)
+	}
+	for _, address := range [...]uint64{c.Address, c.Peer} {
+		if address != 0 {
+			put(&l.served, address, l.served[address]|1<<(device%64))
+		}
+	}
+}
+
+// noteRecovery ends the failures of a client that is served, including those from before its name was known.
+func (l *Log) noteRecovery(one login) {
+	for _, identity := range [...]uint64{one.Client.Name, one.Client.Address} {
+		f, found := l.failing[identity]
+		sharedAddress := f.Client.Name == 0 && l.servedFrom(identity) > 1
+		switch {
+		case !found:
+		case sharedAddress && f.Attempts > 1: // The failures may be those of its neighbours.
+			f.Attempts /= 2
+			l.failing[identity] = f
+		case f.Place.Endpoint != "" && f.Place != one.Place:
+			f.Elsewhere = true
+			l.failing[identity] = f
+		default:
+			delete(l.failing, identity)
+		}
+	}
+}
+
+func (l *Log) servedFrom(address uint64) int {
+	n := bits.OnesCount64(l.served[address])
+	if n == 64 {
+		return math.MaxInt32
+	}
+	return n
+}
+
+// put sets an entry of a table, which may be nil. A full table loses a random entry.
+func put[K comparable, V any](table *map[K]V, key K, value V) {
+	if *table == nil {
+		*table = make(map[K]V)
+	}
+	(*table)[key] = value
+	if len(*table) <= maxEntries {
+		return
+	}
+	for other := range *table {
+		delete(*table, other)
+		return
+	}
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
 }

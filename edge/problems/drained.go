@@ -1,0 +1,37 @@
+package problems
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/mqedge/mqedge/internal/problem"
+)
+
+// silenceDrained removes the problems of endpoints and nodes that are out of service on purpose. They are being stopped, changed or started.
+func (f *finder) silenceDrained() {
+	drained := f.drainedSubjects()
+	f.found = slices.DeleteFunc(f.found, func(p problem.Problem) bool { return drained[p.Subject] })
+}
+
+// drainedSubjects has true for each drained endpoint, and for each node whose endpoints are all drained.
+func (f *finder) drainedSubjects() map[string]bool {
+	drained := make(map[string]bool)
+	include := func(subject string, endpointIsDrained bool) {
+		others, found := drained[subject]
+		drained[subject] = endpointIsDrained && (others || !found)
+	}
+	for _, u := range f.Upstreams {
+		for _, e := range u.Endpoints {
+			include(subjectOf(&u, &e), e.IsDrained())
+			include(nodeSubject(cmp.Or(e.Node, e.Address), u.Name), e.IsDrained())
+			for _, name := range f.EMQXNodes[[2]string{u.Name, e.Address}] {
+				for _, hooks := range f.Upstreams {
+					include(nodeSubject(name, hooks.Name), e.IsDrained())
+				}
+			}
+		}
+	}
+	return drained
+}
+
+func nodeSubject(node, upstream string) string { return "node " + node + " of " + upstream }
