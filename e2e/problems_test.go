@@ -81,10 +81,13 @@ func (s *busyEdge) start(t *testing.T) *busyEdge {
 	cluster := fakecluster.New()
 	for i := range s.nodes {
 		_, s.nodes[i] = startStandIn(t, cluster, fakecluster.Options{Host: "127.0.0.2", Authenticate: func(_ context.Context, p packets.Packet, _ net.Addr) byte {
-			if s.refuses[i].Load() || strings.HasPrefix(p.Connect.ClientIdentifier, "bad-") {
-				return packets.Err3NotAuthorized.Code
+			switch refused := s.refuses[i].Load() || strings.HasPrefix(p.Connect.ClientIdentifier, "bad-"); {
+			case !refused:
+				return 0
+			case p.ProtocolVersion == 5:
+				return packets.ErrNotAuthorized.Code
 			}
-			return 0
+			return packets.Err3NotAuthorized.Code
 		}})
 	}
 	s.upgradable = startUpgradable(t, s.config("", "send_proxy: v2"))
@@ -120,6 +123,16 @@ func withRecommended(keys string) string {
 		}
 	}
 	return "move: live, live_move: {translate: true, session_expiry: 2h}, " + keys
+}
+
+// awaitVisits waits until the edge has seen half of its devices.
+func (s *busyEdge) awaitVisits() {
+	eventually(s.t, func() string {
+		if n := s.listener("mqtt").Accepted; n < 20 {
+			return fmt.Sprintf("only %d devices have connected", n)
+		}
+		return ""
+	})
 }
 
 func (s *busyEdge) refuseAll(refuse bool) {
@@ -302,6 +315,7 @@ func eachFaultIsAProblem(t *testing.T, recommended bool, page func(admin string)
 			t.Parallel()
 			s := (&busyEdge{recommended: recommended}).start(t)
 			s.awaitNoProblems()
+			s.awaitVisits()
 			if recommended {
 				s.awaitVerdicts("emqx", "passes", len(s.nodes))
 			}
@@ -382,8 +396,9 @@ func TestAWaitThatFailsNamesWhyClientsCannotComeBack(t *testing.T) {
 	s.command("drain", "emqx", s.nodes[2].Addr(), "--keep")
 	connectWithSession(t, s.edge, "stays")
 	s.command("enable", "emqx", s.nodes[1].Addr())
+	s.awaitVisits()
 	s.refuseAll(true)
-	s.awaitProblem("logins_failing", "")
+	s.awaitProblem("logins_failing", "listener mqtt")
 	if _, errs, code := run(t, "drain", "--admin", s.admin, "emqx", s.nodes[0].Addr(), "--wait", "--return-timeout", "1s"); code != 5 || !strings.Contains(errs, "Not authorized") {
 		t.Errorf("%d %s", code, errs)
 	}

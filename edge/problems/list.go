@@ -125,6 +125,7 @@ func (l *List) update() {
 	defer l.mu.Unlock()
 	now := time.Now()
 	gone := maps.Clone(l.entries)
+	loginsChange := false // Failing logins have another kind or subject, which is not listed yet.
 	for _, p := range find(l.o.Facts(now), &l.trends, &l.judge, now) {
 		id := identity{p.Kind, p.Subject}
 		delete(gone, id)
@@ -139,9 +140,11 @@ func (l *List) update() {
 			e.listed = true
 			l.o.Log.Warn("problem began", "kind", string(p.Kind), "severity", string(p.Severity), "subject", p.Subject, "reason", p.Message, "remedy", p.Remedy)
 		}
+		loginsChange = loginsChange || (isAboutLogins(p.Kind) && !e.listed)
 	}
 	for id, e := range gone {
-		if now.Before(e.keepUntil) {
+		awaitsSuccessor := loginsChange && e.listed && isAboutLogins(e.Kind)
+		if now.Before(e.keepUntil) || awaitsSuccessor {
 			continue
 		}
 		delete(l.entries, id)

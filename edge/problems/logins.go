@@ -54,6 +54,10 @@ func (f *finder) namesOf(s logins.Subject) (subject, name string) {
 	return subjectOf(u, &e), nameOf(u, &e)
 }
 
+func isAboutLogins(k problem.Kind) bool {
+	return k == problem.LoginsFailing || k == problem.EndpointLoginsFailing || k == problem.LoginsRefused
+}
+
 func kindOf(h logins.History) problem.Kind {
 	switch {
 	case h.Level != logins.LockedOut:
@@ -68,8 +72,8 @@ func describeFleet(h logins.History) string {
 	switch {
 	case h.Peak() == 0:
 		return "it has no connected clients"
-	case h.Level == logins.LockedOut:
-		return fmt.Sprintf("it serves only %s of recently %s", numtext.Grouped(h.Connected), numtext.Count(h.Peak(), "client"))
+	case h.Level == logins.LockedOut && h.Connected < h.Peak():
+		return fmt.Sprintf("it serves %s of recently %s", numtext.Grouped(h.Connected), numtext.Count(h.Peak(), "client"))
 	}
 	return "it serves " + numtext.Count(h.Connected, "client")
 }

@@ -130,6 +130,7 @@ func TestEveryOutageStaysListedUntilClientsAreServedAgain(t *testing.T) {
 		"the same with roaming devices":    {situation{one(kind{count: 100, roams: true}), all(certificate)}, listener},
 		"devices that try once an hour":    {situation{one(kind{count: 80, retry: time.Hour}), all(handshake)}, listener},
 		"a sleepy fleet":                   {situation{one(kind{count: 200, every: 5 * minute}), all(password)}, listener},
+		"a sleepy fleet beside backends":   {situation{[]kind{{count: 200, every: 5 * minute}, {count: 3}}, all(password)}, listener},
 		"a tcp listener":                   {situation{one(kind{count: 40, anonymous: true}), all(closed)}, listener},
 		"TLS through a tcp listener":       {situation{one(kind{count: 40, anonymous: true}), all(closedAnswer)}, listener},
 		"a backend still logs in":          {situation{[]kind{fleet, {count: 1, every: 5 * second}}, all(password)}, listener},
@@ -168,10 +169,13 @@ func TestEveryOutageStaysListedUntilClientsAreServedAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := c.start(t)
+				noticed := false
 				s.run(situationTime, func(passed time.Duration) {
-					if got := s.listed(); passed >= noticedWithin && got != c.want {
+					got := s.listed()
+					if (noticed && got == "") || (passed >= noticedWithin && got != c.want) {
 						t.Fatalf("after %v the list has %q", passed, got)
 					}
+					noticed = got != ""
 				})
 				s.repair()
 				s.reconnect(s.devices, minute)

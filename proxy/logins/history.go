@@ -95,7 +95,7 @@ func (h *History) judge(all failures, anyServed bool, now time.Time) {
 func (h *History) levelOf(failing failures) Level {
 	many := min(max(h.Connected/100, minFleet), maxMany)
 	switch {
-	case h.isMissingFleet() && h.isLockedOut(failing):
+	case h.isMissingFleet() && h.isLockedOut(failing), h.locksOutVisitors(failing):
 		return LockedOut
 	case !h.mostFail():
 		return Fine
@@ -116,13 +116,25 @@ func (h *History) isLockedOut(failing failures) bool {
 	return nobodyGetsIn || lostOnesFail
 }
 
+// locksOutVisitors is for a fleet that connects only for a moment, beside fewer clients that stay.
+func (h *History) locksOutVisitors(failing failures) bool {
+	if h.Endpoint != "" { // They get in elsewhere.
+		return false
+	}
+	visits := h.logins() - h.Peak()
+	lockedOut := min(visits, failing.since(h.ServedAt).devices())
+	return lockedOut >= max(h.Connected, minFleet)
+}
+
+func (h *History) logins() int { return h.Fleet[0].Logins + h.Fleet[1].Logins }
+
 func (h *History) enoughForLockout() int {
 	if h.Endpoint != "" { // An empty endpoint is the first choice of every device with a wrong password.
 		return maxLockedOut
 	}
 	devices := h.Peak()
 	if devices <= 1 { // Its devices may connect only for a moment.
-		devices = h.Fleet[0].Logins + h.Fleet[1].Logins
+		devices = h.logins()
 	}
 	return min(max(devices, minLockedOut), maxLockedOut)
 }
