@@ -17,6 +17,19 @@ func (r *liveRig) forecast(n liveNode) (f maintenance.Forecast) {
 	return f
 }
 
+func TestADrainNamesTheKeyThatItsClientsLack(t *testing.T) {
+	t.Parallel()
+	a, b := liveNodes(t)
+	r := newLiveRig(t, a, b)
+	r.configure(r.config(""))
+	r.start().device("tcp", cleanWillKind)
+	r.enable(b)
+	out, errs, code := run(t, "drain", "--admin", r.admin, "--host", a.host, "--wait")
+	if code != 0 || !strings.Contains(errs, "with live_move.translate, 1 more could move live") || strings.Contains(out, "connected before") {
+		t.Errorf("%d %s%s", code, out, errs)
+	}
+}
+
 func TestADryRunForeseesWhatEachKeyOfLiveMoveGains(t *testing.T) {
 	t.Parallel()
 	a, b := liveNodes(t)

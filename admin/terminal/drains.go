@@ -63,13 +63,14 @@ func Unreported(s maintenance.Summary) string {
 	return admin.Printable(sentence(parts...))
 }
 
-// Drained says what is known once no edge reports a connection at the endpoints of a drain, and what is not. Each line ends with a newline.
-func Drained(p maintenance.Progress) string {
+// Drained says what is known once no edge reports a connection at the endpoints of a drain, and what is not. missing is from the forecast
+// before the drain. Each line ends with a newline.
+func Drained(p maintenance.Progress, missing maintenance.Gains) string {
 	s := p.Sum()
 	lines := []string{emptyEdges(p)}
 	if s.Evicted.Live+s.Evicted.Reconnect > 0 {
 		lines = append(lines, howClientsLeave(s.Evicted, "moved live", "had to reconnect"))
-		lines = append(lines, connectedEarlier(s.Evicted, maintenance.Gains{})...)
+		lines = append(lines, connectedEarlier(s.Evicted, missing)...)
 	}
 	var blind []string
 	for _, e := range p.Edges {

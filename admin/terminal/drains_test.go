@@ -58,7 +58,7 @@ func TestTheResultOfADrainClaimsOnlyWhatWasReported(t *testing.T) {
 		{maintenance.Progress{Edges: edges{done}, Uncounted: []string{"a", "b\x1b"}}, back + "\nthese edges are not counted, because they are dead or do not share this drain: a, b?"},
 	} {
 		want := "no connection is left on this edge" + test.want + "\nsessions of offline devices stay on the node; only EMQX's own evacuation moves them\n"
-		if got := Drained(test.progress); got != want {
+		if got := Drained(test.progress, maintenance.Gains{}); got != want {
 			t.Errorf("got\n%swant\n%s", got, want)
 		}
 	}
@@ -68,7 +68,7 @@ func TestTheResultOfADrainNamesEdgesThatCannotNoticeLostSessions(t *testing.T) {
 	got := Drained(maintenance.Progress{Edges: []maintenance.EdgeProgress{
 		{Edge: "new", Report: maintenance.Report{State: maintenance.Complete, Run: 1, NoticesLosses: true}},
 		{Edge: "old", Report: maintenance.Report{State: maintenance.Complete, Run: 2}},
-	}})
+	}}, maintenance.Gains{})
 	if !strings.Contains(got, "too old to notice a client that is back without its session: old\n") {
 		t.Error(got)
 	}

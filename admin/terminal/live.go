@@ -18,21 +18,35 @@ import (
 // DryRun says what a drain would do to the clients. With keep, the drain would leave them where they are. Each line ends with a newline.
 func DryRun(f maintenance.Forecast, keep bool) string {
 	lines := []string{howClientsLeave(f.Clients, "can move live", "will reconnect")}
-	switch gain := f.Reasons[served.NotEnabled]; {
-	case keep:
+	if keep {
 		lines[0] = numtext.Count(f.Live+f.Reconnect, "client") + " will stay connected"
-	case gain > 0:
-		lines = append(lines, fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", numtext.Grouped(gain)))
-	}
-	if !keep {
-		lines = append(lines, connectedEarlier(f.Clients, f.Gains)...)
-		lines = append(lines, gains(f)...)
+	} else {
+		lines = slices.Concat(lines, gainOfMoveLive(f), connectedEarlier(f.Clients, f.Gains), gains(f))
 	}
 	if len(f.Edges) > 1 && Unasked(f) == "" {
 		lines = append(lines, fmt.Sprintf("these are the clients of %d edges", len(f.Edges)))
 	}
 	lines = append(lines, notCounted(f.Uncounted, f.PresumedAgents)...)
 	return admin.PrintableLines(lines...) + "\n"
+}
+
+// MissingKeys says which keys would have kept more clients of a drain connected. It is empty if there are none, or else ends with a newline.
+func MissingKeys(f maintenance.Forecast) string {
+	f.GainsUnknown = nil // An older edge is no reason for a note.
+	lines := slices.Concat(gainOfMoveLive(f), gains(f))
+	if len(lines) == 0 {
+		return ""
+	}
+	first := "note: " + numtext.Count(f.Reconnect, "client") + " will reconnect"
+	return admin.PrintableLines(slices.Insert(lines, 0, first)...) + "\n"
+}
+
+func gainOfMoveLive(f maintenance.Forecast) []string {
+	gain := f.Reasons[served.NotEnabled]
+	if gain == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("with move: live, %s of them could move live; the key applies to clients that connect after it is set", numtext.Grouped(gain))}
 }
 
 // connectedEarlier explains the clients whose obstacle a key of live_move removes, if missing keys do not account for all of them.

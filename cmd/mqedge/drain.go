@@ -132,6 +132,8 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 			return err
 		}
 	}
+	forecast := d.quickForecast(ctx, c, t)
+	d.wait.missing = forecast.Gains
 	change, err := c.Drain(ctx, t, d.how)
 	if err != nil {
 		return err
@@ -139,6 +141,7 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 	printChange(out, t, change, "draining")
 	warnLeftOut(out, change.LeftOut)
 	warnUnsaved(errs, change.Unsaved)
+	fmt.Fprint(errs, terminal.MissingKeys(forecast))
 	if d.wait.on {
 		err = d.wait.until(ctx, c.Watch(change).Progress, out, errs)
 		if err != nil {
@@ -152,6 +155,20 @@ func (d *drain) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, t 
 		fmt.Fprintf(out, "warning: no endpoint is left in %s; clients will be refused\n", admin.Printable(upstream))
 	}
 	return err
+}
+
+// quickForecast returns what the drain will do to the clients, or zero if that takes too long to find out. It only adds a note.
+func (d *drain) quickForecast(ctx context.Context, c *admin.Client, t intent.Target) maintenance.Forecast {
+	if d.how.Keep {
+		return maintenance.Forecast{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	f, err := c.ForecastDrain(ctx, t, d.how.Local)
+	if err != nil {
+		return maintenance.Forecast{}
+	}
+	return f
 }
 
 // confirm asks the operator if the drain would leave an upstream without any endpoint.

@@ -25,6 +25,8 @@ type wait struct {
 	on         bool
 	timeout    time.Duration // Zero means no limit.
 	returnTime time.Duration // How long moved clients may take to come back.
+
+	missing maintenance.Gains // The clients that reconnect for lack of a key.
 }
 
 // until polls the progress of a drain until there is a verdict, and writes what is known to out. It shows the progress if errs is a terminal.
@@ -44,7 +46,7 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 			responded, p = time.Now(), judge.Complete(p)
 			if verdict := judge.Judge(p, responded); verdict != maintenance.Waiting {
 				line.show("")
-				return conclude(verdict, p, out)
+				return w.conclude(verdict, p, out)
 			}
 			s := p.Sum()
 			if waitingFor = terminal.WaitingFor(s); s.Lost > 0 {
@@ -69,7 +71,7 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 }
 
 // conclude writes the result of a wait, and returns an error with the exit code unless the drain is finished.
-func conclude(verdict maintenance.Verdict, p maintenance.Progress, out io.Writer) error {
+func (w wait) conclude(verdict maintenance.Verdict, p maintenance.Progress, out io.Writer) error {
 	if verdict == maintenance.Ended {
 		return errors.New("the drain was ended by another command, or by a restart")
 	}
@@ -77,7 +79,7 @@ func conclude(verdict maintenance.Verdict, p maintenance.Progress, out io.Writer
 	if s.Connections > 0 {
 		return &failure{exitNotBack, fmt.Errorf("do not stop the node: %s", terminal.WaitingFor(s))}
 	}
-	_, err := io.WriteString(out, terminal.Drained(p))
+	_, err := io.WriteString(out, terminal.Drained(p, w.missing))
 	switch verdict {
 	case maintenance.Done:
 		return err
