@@ -175,10 +175,10 @@ type Upstream struct {
 	Move            string        `yaml:"move" default:"reconnect" one_of:"reconnect live"` // how clients get to another endpoint
 	LiveMove        LiveMove      `yaml:"live_move"`
 	SharedSessions  bool          `yaml:"shared_sessions" default:"true"` // an endpoint finds the sessions of the others
-	Endpoints       []Endpoint    `yaml:"endpoints"`
-	Gossip          string        `yaml:"gossip" kind:"service"` // the service whose endpoints are used too; "": none
-	DNS             *DNS          `yaml:"dns"`                   // nil: none
-	Kubernetes      *Kubernetes   `yaml:"kubernetes"`            // nil: none
+	Endpoints       []Endpoint    `yaml:"endpoints" short:"address"`      // An item may be only its address.
+	Gossip          string        `yaml:"gossip" kind:"service"`          // the service whose endpoints are used too; "": none
+	DNS             *DNS          `yaml:"dns"`                            // nil: none
+	Kubernetes      *Kubernetes   `yaml:"kubernetes"`                     // nil: none
 	Health          Health        `yaml:"health"`
 	ExHook          *ExHook       `yaml:"exhook"` // nil: the calls are those of any gRPC service
 }

@@ -168,12 +168,22 @@ func (d *decoder) list(n *yaml.Node, v reflect.Value, tag reflect.StructTag, p p
 		element := reflect.New(item).Elem()
 		element.Set(d.defaults.of(item))
 		before := len(d.problems)
-		d.value(child, element, tag, at)
+		d.value(spelledOut(child, tag), element, tag, at)
 		if isScalar(item) && element.IsZero() && len(d.problems) == before {
 			d.errorf(at.text, "is empty: write a value, or remove the item")
 		}
 		v.Set(reflect.Append(v, element))
 	}
+}
+
+// spelledOut turns an item that is only the value of its main key into a section with that key.
+func spelledOut(item *yaml.Node, tag reflect.StructTag) *yaml.Node {
+	mainKey := tag.Get("short")
+	if mainKey == "" || item.Kind != yaml.ScalarNode || isNull(item) {
+		return item
+	}
+	key := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: mainKey, Line: item.Line, Column: item.Column}
+	return &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Content: []*yaml.Node{key, item}, Line: item.Line, Column: item.Column}
 }
 
 // names decodes a mapping whose keys are chosen by the operator.

@@ -318,7 +318,7 @@ upstreams:
     # Whether a client finds its persistent MQTT session on every endpoint, as in an EMQX cluster. If moved clients do not, the move pauses and
     # drain --wait fails. Set it to false for independent brokers, such as several Mosquitto servers, where every move starts a new session.
     shared_sessions: true
-    # The servers. Required unless gossip, dns or kubernetes discovers them.
+    # The servers. Required unless gossip, dns or kubernetes discovers them. An item without other keys can be just its address.
     endpoints:
       - address: 127.0.0.1:1883     # The server's address. A host name is resolved again after a second, or if none of its addresses works.
         name: ""                    # A name such as node2. Commands and the API accept it instead of the address.

@@ -15,6 +15,10 @@ func (d *decoder) unknown(e entry, siblings []field, section path) {
 		d.unread[section.text] = true
 		return
 	}
+	if section.schema == "upstreams.*" && key == "proxy_protocol" { // As in nginx and EMQX. Here it is a key of listeners.
+		d.add(position{e.key.Line, e.key.Column}, section.key(key).text, "unknown key: write send_proxy: v2 to send the PROXY protocol to the endpoints", false)
+		return
+	}
 	var here []string
 	for _, f := range siblings {
 		if !slices.Contains(here, f.key) {
