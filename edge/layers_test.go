@@ -15,7 +15,7 @@ const module = "github.com/mqedge/mqedge/"
 // allowed is who may import whom. Code further down knows nothing of code
 // further up, and only edge, the command and the demo see the file format.
 var allowed = map[string][]string{
-	"cmd/mqedge":           {"admin", "admin/terminal", "balancer", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext", "edge/journal", "internal/numtext", "proxy/group", "internal/textfile", "internal/problem"},
+	"cmd/mqedge":           {"admin", "admin/terminal", "balancer", "certs/rsasign", "configs", "configs/convert", "configs/haproxy", "configs/nginx", "configs/starter", "certs", "edge/delivery", "demo", "edge", "edge/doctor", "edge/intent", "edge/maintenance", "edge/systemd", "edge/upgrade", "internal/safetext", "edge/journal", "internal/numtext", "proxy/group", "internal/textfile", "internal/problem"},
 	"demo":                 {"admin", "certs", "certs/ca", "configs", "demo/broker", "demo/fakecluster", "demo/hooks", "demo/codec", "discovery/gossip", "edge", "edge/delivery", "edge/intent", "internal/numtext", "internal/wordwrap", "admin/terminal"},
 	"demo/broker":          {},
 	"demo/fakecluster":     {"demo/codec"},
@@ -45,6 +45,7 @@ var allowed = map[string][]string{
 	"edge/syslog":          {},
 	"edge/systemd":         {},
 	"edge/upgrade":         {},
+	"configs/starter":      {},
 	"edge/doctor":          {"balancer", "balancer/probe", "certs", "certs/acme", "certs/rsasign", "configs", "discovery/announce", "discovery/docker", "discovery/kubernetes", "edge/cgroup", "edge/delivery", "edge/endpoints", "internal/emqxenv", "internal/freebind", "internal/numtext", "internal/portset", "internal/wordwrap", "proxy/dial", "proxy/forwarded", "proxy/ports"},
 	"admin":                {"balancer", "certs", "certs/acme", "discovery/announce", "discovery/gossip", "edge/delivery", "edge/hookgate", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "internal/numtext", "proxy/group", "internal/textfile", "internal/problem"},
 	"admin/admintest":      {"admin", "balancer", "certs", "discovery/announce", "discovery/gossip", "edge/intent", "edge/journal", "edge/limits", "edge/maintenance", "edge/upgrade", "exhook", "proxy", "proxy/reconnect", "proxy/refused", "proxy/group"},

@@ -30,7 +30,7 @@ Exit codes: 0 success, 1 the file exists or cannot be written.`,
 			rand.Read(key) // never fails
 			line := base64.StdEncoding.EncodeToString(key) + "\n"
 			if len(args) == 1 {
-				if err := createSecret(args[0], line); err != nil {
+				if err := createFile(args[0], []byte(line), 0o600); err != nil {
 					return &failure{code: exitFailed, err: err}
 				}
 				return nil
@@ -44,21 +44,21 @@ Exit codes: 0 success, 1 the file exists or cannot be written.`,
 	}
 }
 
-// createSecret creates a file that only its owner can read, whatever the umask and the default ACL of the folder.
-func createSecret(name, text string) error {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+// createFile creates a new file with exactly this mode, whatever the umask and the default ACL of the directory.
+func createFile(name string, content []byte, mode os.FileMode) error {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s already exists and was not changed: choose another name, or remove it first", name)
 	}
 	if err != nil {
 		return err
 	}
-	err = f.Chmod(0o600)
+	err = f.Chmod(mode)
 	if err == nil {
-		_, err = f.WriteString(text)
+		_, err = f.Write(content)
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(name)) // half a key is of no use
+		return errors.Join(err, os.Remove(name)) // half a file is of no use
 	}
 	return nil
 }

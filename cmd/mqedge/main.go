@@ -91,7 +91,7 @@ address.`,
 	}
 	// With cobra's own flag, every command would compute the text, and load libcrypto for it.
 	root.Flags().BoolVarP(&showVersion, "version", "v", false, "print the version")
-	addGroup(root, "Set up and run:", newRun(), newDemo(), newCheck(), newDoctor(), newExplain(), newImport(), newKeygen())
+	addGroup(root, "Set up and run:", newInit(), newRun(), newDemo(), newCheck(), newDoctor(), newExplain(), newImport(), newKeygen())
 	addGroup(root, "Watch an edge:", newStatus(), newTop(), newEvents(), newMembers(), newHealth())
 	addGroup(root, "Find and disconnect clients:", newConnections(), newRefused(), newReconnects(), newKick())
 	addGroup(root, "Move clients between nodes:", newDrain(), newEnable(), newRebalance(), newRoute())

@@ -2,12 +2,10 @@ package doctor
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -49,7 +47,7 @@ func Ask(ctx context.Context, h *Host, o Options) {
 			h.Endpoints[key] = err
 		})
 	}
-	name := "mqedge-probe-doctor-" + strings.ToLower(rand.Text()[:6])
+	name := probeName()
 	n := newNeeds(o.Config)
 	var calls map[string]forwarded.Calls
 	if o.Config != nil {

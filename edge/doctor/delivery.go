@@ -3,7 +3,6 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -45,13 +44,8 @@ func CheckDelivery(ctx context.Context, h *Host, c *configs.Config, discovered m
 		if err != nil || len(endpoints) < 2 || !c.Served().MQTT(u.name) { // The probes of the endpoints report the error.
 			continue
 		}
-		check := delivery.New(delivery.Options{Upstream: u.name, ClientID: "mqedge-probe-doctor-delivery", Log: slog.New(slog.DiscardHandler)})
-		check.Configure(delivery.Config{
-			Account: u.account(), Dialer: dialer, Policy: delivery.Report, Known: func() []balancer.Endpoint { return endpoints },
-			Pool: balancer.New(u.name, balancer.Options{}),
-		})
 		wg.Go(func() {
-			result := check.Once(ctx)
+			result := checkOnce(ctx, u.name, endpoints, u.account(), dialer)
 			mu.Lock()
 			defer mu.Unlock()
 			h.Delivery[u.name] = result

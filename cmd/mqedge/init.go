@@ -1,0 +1,153 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/starter"
+)
+
+// The files that init creates.
+const (
+	initFile     = "mqedge.yaml"
+	testCertFile = "cert.pem"
+	testKeyFile  = "key.pem"
+)
+
+func newInit() *cobra.Command {
+	var s starter.Setup
+	var offline bool
+	cmd := &cobra.Command{
+		Use:        "init NODE...",
+		Short:      "Write the recommended configuration for some EMQX nodes",
+		SuggestFor: []string{"setup", "new"},
+		Long: `Write mqedge.yaml into the current directory, with TLS in front of these EMQX nodes.
+A NODE is a host, with a port unless that is 1883. No file is ever overwritten.
+
+init asks each node whether it expects the PROXY protocol. With several nodes it also
+tries the delivery check, which publishes a few test messages. It writes what works,
+and prints what to change in EMQX to get the rest. --offline asks nothing.
+
+Without --cert it creates a test certificate, cert.pem and key.pem.
+
+Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes disagree,
+2 wrong usage. Nothing is written unless it is 0.`,
+		Example: `  mqedge init 127.0.0.1
+  mqedge init 10.0.0.11 10.0.0.12 10.0.0.13:1884 --cert fullchain.pem --key privkey.pem --live-moves`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return errors.New("init needs the address of at least one EMQX node")
+			}
+			return nil
+		},
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := completeSetup(&s, args); err != nil {
+				return err
+			}
+			if err := checkAbsent(s); err != nil {
+				return &failure{exitFailed, err}
+			}
+			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
+			defer stop()
+			r := initReport{out: cmd.OutOrStdout()}
+			if offline {
+				r.assume(s)
+			} else if err := r.survey(ctx, &s); err != nil {
+				return &failure{exitFailed, fmt.Errorf("%w\nnothing was written", err)}
+			}
+			if err := writeSetup(&s); err != nil {
+				return &failure{exitFailed, err}
+			}
+			r.conclude(s)
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&s.Bind, "bind", "0.0.0.0:8883", "`ADDRESS` or port at which devices connect")
+	cmd.Flags().StringVar(&s.Cert, "cert", "", "`FILE` with the certificate and its intermediate certificates")
+	cmd.Flags().StringVar(&s.Key, "key", "", "`FILE` with the private key")
+	cmd.Flags().BoolVar(&s.LiveMoves, "live-moves", false, "keep devices connected while their node is drained")
+	cmd.Flags().StringSliceVar(&s.Hooks, "hooks", nil, "balance EMQX's hooks over the hook servers at these `ADDRESSES`, separated by commas")
+	cmd.Flags().BoolVar(&offline, "offline", false, "do not contact the nodes, and assume that they allow everything")
+	return cmd
+}
+
+// completeSetup adds the nodes and the default ports, and reports mistakes in the command line.
+func completeSetup(s *starter.Setup, nodes []string) error {
+	if (s.Cert == "") != (s.Key == "") {
+		return errors.New("--cert and --key belong together: give both, or neither for a test certificate")
+	}
+	for _, node := range nodes {
+		address := starter.WithPort(node, "1883")
+		if slices.Contains(s.Nodes, address) {
+			return fmt.Errorf("the node %s is given twice", address)
+		}
+		s.Nodes = append(s.Nodes, address)
+	}
+	if _, err := strconv.Atoi(s.Bind); err == nil {
+		s.Bind = "0.0.0.0:" + s.Bind
+	}
+	s.Bind = starter.WithPort(s.Bind, "8883")
+	_, problems := configs.Parse(initFile, s.File())
+	var mistakes []error
+	for _, p := range problems {
+		if !p.Warning { // The position would be one in a file that does not exist.
+			mistakes = append(mistakes, fmt.Errorf("%s: %s", p.Path, p.Message))
+		}
+	}
+	if len(mistakes) > 0 {
+		return &failure{exitUsage, errors.Join(mistakes...)}
+	}
+	return nil
+}
+
+// checkAbsent fails early if a file is in the way, so that no node is asked in vain.
+func checkAbsent(s starter.Setup) error {
+	if _, err := os.Lstat(initFile); err == nil {
+		return fmt.Errorf("%s already exists and was not changed: rename it, or run init in another directory", initFile)
+	}
+	for _, name := range []string{testCertFile, testKeyFile} {
+		if _, err := os.Lstat(name); err == nil && s.Cert == "" {
+			return fmt.Errorf("%s already exists and was not changed: to use it, add --cert %s --key %s", name, testCertFile, testKeyFile)
+		}
+	}
+	return nil
+}
+
+// writeSetup creates the configuration, with a test certificate if there is no other. After a failure it leaves no file behind.
+func writeSetup(s *starter.Setup) error {
+	type file struct {
+		name    string
+		content []byte
+		mode    os.FileMode
+	}
+	var files []file
+	if s.Cert == "" {
+		host, _, _ := net.SplitHostPort(s.Bind)
+		cert, key, err := starter.TestCertificate(net.ParseIP(host))
+		if err != nil {
+			return fmt.Errorf("cannot create a test certificate: %w", err)
+		}
+		s.Cert, s.Key, s.TestCertificate = testCertFile, testKeyFile, true
+		files = []file{{testCertFile, cert, 0o644}, {testKeyFile, key, 0o600}}
+	}
+	files = append(files, file{initFile, s.File(), 0o644})
+	for i, f := range files {
+		if err := createFile(f.name, f.content, f.mode); err != nil {
+			for _, written := range files[:i] {
+				err = errors.Join(err, os.Remove(written.name))
+			}
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,197 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/admin"
+	"github.com/mqedge/mqedge/certs"
+	"github.com/mqedge/mqedge/configs"
+	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/edge/delivery"
+	"github.com/mqedge/mqedge/edge/doctor"
+)
+
+const enableProxy = "listeners.tcp.default.proxy_protocol = true    # EMQX 4: listener.tcp.external.proxy_protocol = on"
+
+// initReport tells the user of init what the nodes allow, and what is left to do.
+type initReport struct {
+	out    io.Writer
+	advice []string
+}
+
+func (r *initReport) say(format string, args ...any) { fmt.Fprintf(r.out, format+"\n", args...) }
+
+// advise adds a paragraph for the end of the report.
+func (r *initReport) advise(lines ...string) { r.advice = append(r.advice, strings.Join(lines, "\n")) }
+
+// assume takes the place of survey if the nodes are not asked.
+func (r *initReport) assume(s starter.Setup) {
+	r.advise("The nodes were not asked. Each must expect the PROXY protocol, or else set send_proxy: \"off\":", "  "+enableProxy,
+		"When they run, mqedge doctor checks that, and whether the delivery check needs a login.")
+	if len(s.Hooks) > 0 && len(s.Nodes) > 1 {
+		r.adviseHookSafeTopic()
+	}
+}
+
+// survey asks the nodes, and changes the setup to what works with them.
+func (r *initReport) survey(ctx context.Context, s *starter.Setup) error {
+	nodes := doctor.SurveyNodes(ctx, s.Nodes)
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	for i, n := range nodes {
+		r.say("%s %s: %s", starter.NodeName(i), n.Address, describeSurvey(n))
+	}
+	if slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return n.Failure != "" }) {
+		return errors.New("not every node responds to MQTT: check its address and its port without TLS, wait until EMQX has started, or add --offline")
+	}
+	if slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return n.ExpectsProxy != nodes[0].ExpectsProxy }) {
+		return errors.New("the nodes disagree about the PROXY protocol; give their listeners the same setting, preferably:\n  " + enableProxy)
+	}
+	if s.NoProxy = !nodes[0].ExpectsProxy; s.NoProxy {
+		r.advise("EMQX will see mqedge's address for every client. To pass on the real ones, set send_proxy: v2, and on each node:", "  "+enableProxy,
+			"That listener then refuses clients that connect directly.")
+	}
+	if len(nodes) > 1 {
+		r.surveyDelivery(ctx, s, nodes)
+	}
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	return nil
+}
+
+func describeSurvey(n doctor.NodeSurvey) string {
+	switch {
+	case n.Failure != "":
+		return admin.Printable(n.Failure)
+	case n.ExpectsProxy:
+		return "expects the PROXY protocol"
+	}
+	return "does not expect the PROXY protocol"
+}
+
+func (r *initReport) surveyDelivery(ctx context.Context, s *starter.Setup, nodes []doctor.NodeSurvey) {
+	try := func(topic string) (result *delivery.Result, allowed bool) {
+		r.say("publishing test messages below %s", topic)
+		result = doctor.SurveyDelivery(ctx, nodes, topic)
+		return result, len(nodesWith(result, delivery.Passes, delivery.Outside, delivery.Split)) > 0
+	}
+	var result *delivery.Result
+	allowed := false
+	if len(s.Hooks) > 0 {
+		if result, allowed = try(starter.HookSafeTopic); allowed {
+			s.Topic = starter.HookSafeTopic
+		} else {
+			r.adviseHookSafeTopic()
+		}
+	}
+	if !allowed {
+		result, allowed = try(configs.DeliveryTopic)
+	}
+	failing := nodesWith(result, delivery.Outside, delivery.Split, delivery.Unchecked, delivery.Down, delivery.Waiting)
+	switch {
+	case !allowed:
+		s.CheckRefused = true
+		r.say("the delivery check does not work: %s", admin.Printable(cmp.Or(result.Nodes[0].Reason, "it has no result")))
+		r.advise("A node outside its cluster would go unnoticed. In EMQX, create a user mqedge that may publish and subscribe to",
+			configs.DeliveryTopic+"/#. Put its password into the file mqedge.password, and remove the # before delivery in "+initFile+".")
+	case len(failing) > 0:
+		r.advise(slices.Concat([]string{"The nodes do not form one cluster, or some refuse the delivery check:"}, failing,
+			[]string{"Check `emqx ctl cluster status`. If they are meant to be independent brokers, remove delivery from " + initFile + "."})...)
+	default:
+		r.say("the nodes deliver each other's messages")
+	}
+}
+
+// nodesWith returns a line for each node with one of the verdicts.
+func nodesWith(r *delivery.Result, verdicts ...delivery.Verdict) (lines []string) {
+	for _, n := range r.Nodes {
+		if slices.Contains(verdicts, n.Verdict) {
+			lines = append(lines, "  "+n.Label+": "+admin.Printable(cmp.Or(n.Reason, string(n.Verdict))))
+		}
+	}
+	return lines
+}
+
+func (r *initReport) adviseHookSafeTopic() {
+	r.advise("A message.publish hook gets the messages of the delivery check. To prevent that, let EMQX's ACL allow the check",
+		starter.HookSafeTopic+"/#, and set topic: "+starter.HookSafeTopic+" under delivery.")
+}
+
+// conclude is called when the files have been written.
+func (r *initReport) conclude(s starter.Setup) {
+	if s.TestCertificate {
+		r.say("created a test certificate for localhost: %s and %s; replace them before devices connect", s.Cert, s.Key)
+	}
+	r.say("wrote %s", initFile)
+	if s.LiveMoves {
+		r.advise("Live moves have side effects: EMQX sees devices of MQTT 3 as MQTT 5 clients, wills come a second later, and workers",
+			"of shared subscriptions lose QoS 0 messages for a second when they stop. EMQX's mqtt.session_expiry_interval must be",
+			"2h and its mqtt.server_keepalive off, as they are by default.")
+	}
+	if len(s.Hooks) > 0 {
+		r.advise("Let EMQX call its hooks through mqedge, which accepts them only from this host:",
+			fmt.Sprintf(`  exhook.servers = [{name = hooks, url = "http://%s", failed_action = deny}]`, s.HookBind()))
+	}
+	if l, err := net.Listen("tcp", s.Bind); err != nil {
+		r.advise(fmt.Sprintf("mqedge cannot listen on %s at the moment: %v.", s.Bind, errors.Unwrap(err)), "Free that address, or change bind in "+initFile+".")
+	} else {
+		l.Close()
+	}
+	r.advise("Start the edge, and send a first message from another terminal:", "  mqedge run", "  "+firstMessage(s))
+	r.say("\n%s", strings.Join(r.advice, "\n\n"))
+}
+
+// firstMessage returns a command that publishes a message and receives it back.
+func firstMessage(s starter.Setup) string {
+	host, port, _ := net.SplitHostPort(s.Bind)
+	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
+		host = "localhost"
+	}
+	trust := "--cafile " + shellWord(s.Cert)
+	if chain, err := certs.ReadCertificates(s.Cert); err == nil {
+		if leaf := chain[0]; leaf.VerifyHostname(host) != nil && len(leaf.DNSNames) > 0 {
+			host = strings.Replace(leaf.DNSNames[0], "*", "mqtt", 1)
+		}
+		trust = cmp.Or(trustOption(chain), trust)
+	}
+	login := ""
+	if s.CheckRefused {
+		login = " -u USER -P PASSWORD"
+	}
+	return fmt.Sprintf("mosquitto_rr -h %s -p %s %s%s -t test/hello -e test/hello -m hello", shellWord(host), port, trust, login)
+}
+
+// trustOption returns how Mosquitto's clients find the root of a chain, or "" if the chain contains it.
+func trustOption(chain []*x509.Certificate) string {
+	if last := chain[len(chain)-1]; slices.Equal(last.RawSubject, last.RawIssuer) {
+		return ""
+	}
+	intermediates := x509.NewCertPool()
+	for _, c := range chain[1:] {
+		intermediates.AddCert(c)
+	}
+	if _, err := chain[0].Verify(x509.VerifyOptions{Intermediates: intermediates}); err == nil {
+		return "--capath /etc/ssl/certs"
+	}
+	return "--cafile YOUR-CA.pem"
+}
+
+var safeInShell = regexp.MustCompile(`^[\w./:-]+$`)
+
+func shellWord(text string) string {
+	if safeInShell.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(admin.Printable(text), "'", `'\''`) + "'"
+}

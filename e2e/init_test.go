@@ -1,0 +1,103 @@
+package e2e
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/mochi-mqtt/server/v2/packets"
+
+	"github.com/mqedge/mqedge/demo/broker"
+	"github.com/mqedge/mqedge/demo/fakecluster"
+	"github.com/mqedge/mqedge/internal/must"
+)
+
+// runInit runs init in a directory, and returns its output and the configuration, which is "" if there is none.
+func runInit(t *testing.T, dir string, args ...string) (output, file string) {
+	t.Helper()
+	cmd := exec.Command(mqedge, append([]string{"init", "--bind", "127.0.0.1:0"}, args...)...)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	text, _ := os.ReadFile(filepath.Join(dir, "mqedge.yaml"))
+	if files := must.Value(os.ReadDir(dir))(t); (err == nil) != (len(files) > 0) {
+		t.Fatalf("%v, with the files %v: %s", err, files, out)
+	}
+	return string(out), string(text)
+}
+
+func startNodesForInit(t *testing.T, o fakecluster.Options) (addresses []string, last *fakecluster.Node) {
+	cluster := fakecluster.New()
+	o.Host = "127.0.0.2"
+	for range 3 {
+		_, last = startStandIn(t, cluster, o)
+		addresses = append(addresses, last.Addr())
+	}
+	return addresses, last
+}
+
+func TestTheFileOfInitKeepsADefaultClientConnectedInADrain(t *testing.T) {
+	t.Parallel()
+	nodes, _ := startNodesForInit(t, fakecluster.Options{})
+	dir := t.TempDir()
+	out, file := runInit(t, dir, append(nodes, "--live-moves")...)
+	if !containsAll(out, []string{"publishing test messages", "the nodes deliver each other's messages"}) {
+		t.Error(out)
+	}
+	e := start(t, strings.NewReplacer("cert.pem", dir+"/cert.pem", "key.pem", dir+"/key.pem").Replace(file))
+	e.awaitVerdicts("emqx", "passes", 3)
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(must.Value(os.ReadFile(dir + "/cert.pem"))(t))
+	mustConnect(t, e.addr("mqtts"), &tls.Config{RootCAs: roots, ServerName: "localhost"}, "device")
+	var drains string
+	for _, node := range []string{"node1", "node2", "node3"} {
+		drains += e.command("drain", node, "--wait")
+		e.command("enable", node)
+	}
+	if !strings.Contains(drains, "1 client moved live; 0 had to reconnect") || strings.Contains(drains, "1 had to reconnect") {
+		t.Error(drains)
+	}
+}
+
+func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
+	t.Parallel()
+	plain := func(t *testing.T) string { return startBroker(t).Addr() }
+	for name, c := range map[string]struct {
+		args          func(*testing.T) []string
+		said, written string
+	}{
+		"no PROXY protocol": {func(t *testing.T) []string { return []string{plain(t)} }, "proxy_protocol = true", `send_proxy: "off"`},
+		"a dead node":       {func(t *testing.T) []string { return []string{plain(t), deadAddress(t)} }, "nothing listens there", ""},
+		"nodes that disagree": {func(t *testing.T) []string {
+			return []string{plain(t), startBrokerWith(t, broker.Options{ProxyProtocol: true}).Addr()}
+		}, "the nodes disagree", ""},
+		"a login is needed": {func(t *testing.T) []string {
+			nodes, _ := startNodesForInit(t, fakecluster.Options{Authenticate: func(context.Context, packets.Packet, net.Addr) byte {
+				return packets.ErrNotAuthorized.Code
+			}})
+			return nodes
+		}, "create a user mqedge", "#delivery: {username"},
+		"a node outside its cluster": {func(t *testing.T) []string {
+			nodes, last := startNodesForInit(t, fakecluster.Options{})
+			last.SetFault(fakecluster.Alone)
+			return nodes
+		}, "do not form one cluster", "  delivery: {}"},
+		"hooks": {func(t *testing.T) []string {
+			nodes, _ := startNodesForInit(t, fakecluster.Options{})
+			return append(nodes, "--hooks", deadAddress(t))
+		}, "exhook.servers", "topic: $SYS/mqedge"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			out, file := runInit(t, t.TempDir(), c.args(t)...)
+			if !strings.Contains(out, c.said) || !strings.Contains(file, c.written) || (file == "") != (c.written == "") {
+				t.Errorf("%s\n%s", out, file)
+			}
+		})
+	}
+}
