@@ -253,7 +253,7 @@ page() {
   printf secret > token
   for role in agent edge; do cp "$DIR/configs/examples/host-network-$role.yaml" $role.yaml; done
   case "$1" in
-  ../README*.md) cp "$DIR/mqedge.yaml" . ;; # as the reader saves it
+  ../README*.md) ;; # it begins with an empty directory
   *)
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 30 -subj /CN=localhost \
       -addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout key.pem -out cert.pem 2>/dev/null

@@ -31,8 +31,11 @@ upstreams:
   emqx:
     send_proxy: v2
     health:
+      active: {type: mqtt}
       delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
+    move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    live_move: {translate: true, session_expiry: 2h}
     endpoints:
-      - {address: 10.0.32.11:1883}
-      - {address: 10.0.32.12:1883}
-      - {address: 10.0.32.13:1883}
+      - {address: 10.0.32.11:1883, node: node1}
+      - {address: 10.0.32.12:1883, node: node2}
+      - {address: 10.0.32.13:1883, node: node3}

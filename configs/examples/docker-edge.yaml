@@ -18,6 +18,8 @@ upstreams:
     health:
       active: {type: mqtt}
       delivery: {}                            # no clients for a node that is outside its cluster; add a login if EMQX needs one
+    move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    live_move: {translate: true, session_expiry: 2h}
     slow_start: {connects_per_second: 200, for: 30s}
 
 gossip:

@@ -11,7 +11,7 @@
 #   EMQX 4 and before   listener.tcp.NAME.proxy_protocol = on
 #
 # By default, Linux uses ports up to 60999 for outgoing connections, so these ports cannot collide with them. Run `mqedge doctor` on
-# this file to check that on your host. docs/guides/docker.md describes the whole setup.
+# this file to check that on your host. docs/guides/gossip.md describes the whole setup.
 
 admin:
   bind: 127.0.0.1:9902              # the edge on this host uses 9901

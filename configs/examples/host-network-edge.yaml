@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../mqedge.schema.json
 # Replaces nginx in front of EMQX instances that come and go. No instance is listed here: an agent on their host announces them (see
-# host-network-agent.yaml), so this file does not change when you add one. docs/guides/docker.md describes the whole setup.
+# host-network-agent.yaml), so this file does not change when you add one. docs/guides/gossip.md describes the whole setup.
 #
 # What to change: cert_file and key_file.
 
@@ -20,7 +20,10 @@ upstreams:
     # Try all endpoints. When an instance is killed, its three endpoints fail at once, which could use up the default of three tries.
     tries: 0
     health:
+      active: {type: mqtt}
       delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
+    move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    live_move: {translate: true, session_expiry: 2h}
     # source_addresses: [127.0.1.1, 127.0.1.2]   # each address allows 28,000 more connections to each endpoint
 
 gossip:

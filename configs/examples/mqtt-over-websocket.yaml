@@ -25,8 +25,11 @@ upstreams:
   emqx_ws:
     send_proxy: v2
     health:
+      active: {type: tcp}
       delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
+    move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    live_move: {translate: true, session_expiry: 2h}
     endpoints:
-      - {address: 10.0.0.11:8083}
-      - {address: 10.0.0.12:8083}
-      - {address: 10.0.0.13:8083}
+      - {address: 10.0.0.11:8083, node: node1}
+      - {address: 10.0.0.12:8083, node: node2}
+      - {address: 10.0.0.13:8083, node: node3}

@@ -24,8 +24,11 @@ upstreams:
   emqx:
     send_proxy: v2                            # v1 cannot carry the CN
     health:
+      active: {type: mqtt}
       delivery: {username: mqedge}            # no clients for a node that is outside its cluster; it logs in without a CN
+    move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    live_move: {translate: true, session_expiry: 2h}
     endpoints:
-      - {address: 10.0.0.11:1883}
-      - {address: 10.0.0.12:1883}
-      - {address: 10.0.0.13:1883}
+      - {address: 10.0.0.11:1883, node: node1}
+      - {address: 10.0.0.12:1883, node: node2}
+      - {address: 10.0.0.13:1883, node: node3}

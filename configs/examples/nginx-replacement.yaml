@@ -46,6 +46,10 @@ upstreams:
     tries: 0                        # proxy_next_upstream on: try all endpoints
     health:
       passive: {max_fails: 1, fail_timeout: 10s}   # nginx's defaults
+      #active: {type: mqtt}         # the four keys that nginx lacks are recommended: see docs/start/production.md
+      #delivery: {}
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
     endpoints:                      # node joins the ports of an instance, so that `mqedge drain emqx2` drains all three
       - {address: 127.0.0.1:21871, node: emqx1}
       - {address: 127.0.0.1:21872, node: emqx2}

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../mqedge.schema.json
-# The smallest configuration: unencrypted MQTT, balanced over three EMQX nodes, for a network that you trust.
+# Unencrypted MQTT, balanced over three EMQX nodes, for a network that you trust.
 #
 # What to change: the endpoints.
 #
@@ -14,8 +14,11 @@ listeners:
 upstreams:
   emqx:
     health:
+      active: {type: mqtt}
       delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
+    move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    live_move: {translate: true, session_expiry: 2h}
     endpoints:
-      - {address: 10.0.0.11:1883}
-      - {address: 10.0.0.12:1883}
-      - {address: 10.0.0.13:1883}
+      - {address: 10.0.0.11:1883, node: node1}
+      - {address: 10.0.0.12:1883, node: node2}
+      - {address: 10.0.0.13:1883, node: node3}

@@ -28,7 +28,9 @@ upstreams:
     health:
       active: {type: emqx}          # with several nodes on one host use mqtt, which checks each listener directly
       delivery: {}                  # no clients for a node that is outside its cluster; add username and password if EMQX needs them
+    move: live                      # with both keys, devices stay connected while their node is drained; see docs/guides/emqx-maintenance.md
+    live_move: {translate: true, session_expiry: 2h}
     endpoints:
-      - {address: 10.0.0.11:1883}
-      - {address: 10.0.0.12:1883}
-      - {address: 10.0.0.13:1883}
+      - {address: 10.0.0.11:1883, node: node1}
+      - {address: 10.0.0.12:1883, node: node2}
+      - {address: 10.0.0.13:1883, node: node3}

@@ -1,4 +1,5 @@
 # `mqedge explain KEY` describes a key. `systemctl reload mqedge` applies changes without disconnecting clients.
+# `mqedge init NODE...` writes such a file for your nodes.
 
 listeners:
   mqtt:
@@ -14,5 +15,10 @@ listeners:
 upstreams:
   emqx:
     send_proxy: v2                  # EMQX's listener must expect it; "off" for other brokers
+    health:
+      active: {type: mqtt}          # connects to each node every 5 s
+      #delivery: {}                 # with several nodes: no clients for one that is outside its cluster
+    #move: live                     # with these two keys, devices stay connected while their node is drained
+    #live_move: {translate: true, session_expiry: 2h}
     endpoints:
-      - {address: 127.0.0.1:1883}   # one line for each node
+      - {address: 127.0.0.1:1883, node: node1}    # one line for each node

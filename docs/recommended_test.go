@@ -1,0 +1,82 @@
+package docs_test
+
+import (
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gopkg.in/yaml.v3"
+
+	"github.com/mqedge/mqedge/configs/starter"
+	"github.com/mqedge/mqedge/internal/must"
+)
+
+// recommendation has the keys of an upstream that `mqedge init` recommends.
+type recommendation struct {
+	Health struct {
+		Active   struct{ Type string }
+		Delivery *struct{}
+	}
+	Move      string
+	LiveMove  map[string]any `yaml:"live_move"`
+	Endpoints []struct{ Address, Node string }
+}
+
+// upstreamsOf returns the upstreams of a configuration, with the recommended keys that are comments too.
+func upstreamsOf(t *testing.T, text string) map[string]recommendation {
+	t.Helper()
+	var file struct{ Upstreams map[string]recommendation }
+	text = regexp.MustCompile(`#(active|delivery|move|live_move):`).ReplaceAllString(text, "$1:")
+	must.Succeed(t, yaml.Unmarshal([]byte(text), &file))
+	return file.Upstreams
+}
+
+func TestTheManualAndTheExamplesHaveTheRecommendedUpstream(t *testing.T) {
+	want := upstreamsOf(t, string(starter.Setup{Nodes: []string{"a:1", "b:1"}}.File()))["emqx"]
+	// These explain their own type of check.
+	otherChecks := map[string]string{"mqtt-over-websocket.yaml": "tcp", "sticky-clients.yaml": "emqx"}
+	texts := map[string]string{"../deploy/packages/mqedge.yaml": read(t, "../deploy/packages/mqedge.yaml")}
+	for _, file := range glob(t, "../configs/examples/*.yaml") {
+		if !strings.Contains(file, "agent") && !strings.Contains(file, "exhook") {
+			texts[file] = read(t, file)
+		}
+	}
+	firstUpstream := regexp.MustCompile("(?sm)^ *upstreams:\n.*?^ *```")
+	for _, page := range []string{
+		"../README.md", "../README.zh-CN.md", "start/first-edge.md", "start/production.md", "guides/emqx-nodes.md", "guides/emqx-maintenance.md", "guides/gossip.md",
+	} {
+		texts[page] = strings.TrimSuffix(firstUpstream.FindString(read(t, page)), "```")
+	}
+	for file, text := range texts {
+		upstreams := upstreamsOf(t, text)
+		if len(upstreams) == 0 {
+			t.Errorf("%s has no upstream", file)
+		}
+		for _, got := range upstreams {
+			for _, e := range got.Endpoints {
+				if e.Node == "" {
+					t.Errorf("%s: %s has no node", file, e.Address)
+				}
+			}
+			got.Endpoints = want.Endpoints
+			if got.Health.Active.Type == otherChecks[filepath.Base(file)] && got.Health.Active.Type != "" {
+				got.Health.Active = want.Health.Active
+			}
+			if !reflect.DeepEqual(got, want) {
+				t.Errorf("%s has %+v, and mqedge init writes %+v", file, got, want)
+			}
+		}
+	}
+}
+
+func TestTheREADMEShowsWhatItsCommandWrites(t *testing.T) {
+	var shown, written any
+	must.Succeed(t, yaml.Unmarshal([]byte(codeWithoutComments(t, "../README.md", "yaml")), &shown))
+	s := starter.Setup{Nodes: []string{"127.0.0.1:1883"}, Bind: "0.0.0.0:8884", Cert: "cert.pem", Key: "key.pem", LiveMoves: true}
+	must.Succeed(t, yaml.Unmarshal(s.File(), &written))
+	if !reflect.DeepEqual(shown, written) {
+		t.Errorf("the README has %v, and the file %v", shown, written)
+	}
+}
