@@ -106,7 +106,7 @@ func (b schemaBuilder) shape(v reflect.Value, tag reflect.StructTag, p path) obj
 func (b schemaBuilder) listShape(item reflect.Type, tag reflect.StructTag, p path, required bool) object {
 	items := b.of(defaultOf(item), tag, p.index(0))
 	if tag.Get("short") != "" {
-		items = object{"anyOf": []any{items, object{"type": "string"}}}
+		items["type"] = []string{"object", "string"}
 	}
 	list := object{"type": "array", "items": items}
 	if required {

@@ -20,8 +20,13 @@ func writeFiles(t *testing.T, dir, config string) {
 	bundle, list := certificates(t)
 	for _, m := range regexp.MustCompile(`(\w+_file): *([^\s,}]+)`).FindAllStringSubmatch(config, -1) {
 		content := bundle
-		if strings.HasSuffix(m[1], "crl_file") {
+		switch {
+		case m[1] == "state_file":
+			continue
+		case strings.HasSuffix(m[1], "crl_file"):
 			content = list
+		case m[2] == "gossip.keys":
+			content = []byte(strings.Repeat("A", 43) + "=\n")
 		}
 		file := filepath.Join(dir, m[2])
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {

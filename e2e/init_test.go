@@ -66,7 +66,7 @@ func TestTheFileOfInitKeepsADefaultClientConnectedInADrain(t *testing.T) {
 
 func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 	t.Parallel()
-	plain := func(t *testing.T) string { return startBroker(t).Addr() }
+	plain := func(t *testing.T) string { return startBrokerWith(t, broker.Options{}).Addr() }
 	for name, c := range map[string]struct {
 		args          func(*testing.T) []string
 		said, written string
@@ -74,7 +74,7 @@ func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 		"no PROXY protocol": {func(t *testing.T) []string { return []string{plain(t)} }, "proxy_protocol = true", `send_proxy: "off"`},
 		"a dead node":       {func(t *testing.T) []string { return []string{plain(t), deadAddress(t)} }, "nothing listens there", ""},
 		"nodes that disagree": {func(t *testing.T) []string {
-			return []string{plain(t), startBrokerWith(t, broker.Options{ProxyProtocol: true}).Addr()}
+			return []string{plain(t), startBroker(t).Addr()}
 		}, "the nodes disagree", ""},
 		"a login is needed": {func(t *testing.T) []string {
 			nodes, _ := startNodesForInit(t, fakecluster.Options{Authenticate: func(context.Context, packets.Packet, net.Addr) byte {

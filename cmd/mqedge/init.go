@@ -42,7 +42,8 @@ Without --cert it creates a test certificate, cert.pem and key.pem.
 Exit codes: 0 success, 1 a file exists, a node does not respond, or the nodes disagree,
 2 wrong usage. Nothing is written unless it is 0.`,
 		Example: `  mqedge init 127.0.0.1
-  mqedge init 10.0.0.11 10.0.0.12 10.0.0.13:1884 --cert fullchain.pem --key privkey.pem --live-moves`,
+  mqedge init 10.0.0.11 10.0.0.12 10.0.0.13:1884 --live-moves \
+      --cert fullchain.pem --key privkey.pem`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return errors.New("init needs the address of at least one EMQX node")
