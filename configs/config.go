@@ -65,8 +65,9 @@ type Listener struct {
 	Bind                []string          `yaml:"bind" kind:"bind" single:"yes" required:"write an address such as 0.0.0.0:8884"`
 	Freebind            bool              `yaml:"freebind"` // The host need not have the addresses.
 	Protocol            string            `yaml:"protocol" default:"mqtt" one_of:"mqtt mqtt_ws tcp grpc http auto"`
-	Upstream            string            `yaml:"upstream"`                  // "": clients without a route are refused
-	Redirect            string            `yaml:"redirect" one_of:"- https"` // "": requests are forwarded
+	Upstream            string            `yaml:"upstream"`                          // "": clients without a route are refused
+	Redirect            string            `yaml:"redirect" one_of:"- https"`         // "": requests are forwarded
+	RedirectPort        int               `yaml:"redirect_port" min:"0" max:"65535"` // 0: the URL has no port
 	Routes              []Route           `yaml:"routes"`
 	RequestHeaders      map[string]string `yaml:"request_headers" kind:"secret"` // "" removes a header
 	TLS                 *TLS              `yaml:"tls"`                           // nil: plain TCP

@@ -179,6 +179,7 @@ listeners:
       #trust: [10.0.0.0/8]          # These peers must send a PROXY header. Other peers are refused if they send one.
       #timeout: 60s                 # The timeout for receiving the whole header.
     redirect: ""                    # https redirects all requests to https. Use it with protocol http, without tls and upstream.
+    redirect_port: 0                # The port in the URL of redirects to https, including those of routes. With 0, the URL has no port.
     # The timeout for the TLS handshake. With protocol http or grpc, it also limits the time for a request's headers or the HTTP/2 preface.
     handshake_timeout: 60s
     # Closes a connection that has been idle in both directions for this long. For an MQTT client with a keepalive, only data from the

@@ -195,6 +195,7 @@ func routeTo(u *configs.Upstream) *proxy.Route {
 func settings(l *configs.Listener) *proxy.Settings {
 	s := &proxy.Settings{
 		Protocol:         proxy.Protocol(l.Protocol),
+		RedirectPort:     l.RedirectPort,
 		RedirectHTTPS:    l.Redirect == "https",
 		TCP:              listenerTCPOptions(l),
 		HandshakeTimeout: l.HandshakeTimeout, IdleTimeout: l.IdleTimeout,

@@ -53,7 +53,7 @@ func (c *requests) Decide(r *http.Request) web.Verdict {
 		v.Redirect = web.ToSamePort
 		return v
 	case s.RedirectHTTPS, d.Redirected():
-		v.Redirect = web.ToDefaultPort
+		v.Redirect, v.RedirectPort = web.ToTLSPort, s.RedirectPort
 	case refused != nil, d.Upstream().Requests == nil:
 		v.Refusal = &web.Failure{Status: http.StatusNotFound, Reason: reason.NoRoute, Text: "no route serves this request"}
 	default:

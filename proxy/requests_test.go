@@ -352,6 +352,16 @@ func TestAListenerCanRedirectToHTTPS(t *testing.T) {
 	}
 }
 
+func TestARedirectCanNameAPort(t *testing.T) {
+	t.Parallel()
+	s := settings(HTTP)
+	s.RedirectHTTPS, s.RedirectPort = true, 8443
+	answer, _ := newWebRig(t, s).do(t, "GET", "/a", "")
+	if got, want := answer.Header.Get("Location"), "https://127.0.0.1:8443/a"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestAProxyHeaderTellsTheEndpointWhoseRequestItIs(t *testing.T) {
 	t.Parallel()
 	app := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.RemoteAddr) }))

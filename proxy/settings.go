@@ -88,6 +88,8 @@ type Settings struct {
 
 	// RedirectHTTPS answers requests with a redirect to https; with HTTP.
 	RedirectHTTPS bool
+	// RedirectPort is the port in redirects by RedirectHTTPS and by routes. 0 means the default port of https.
+	RedirectPort int
 	// HealthPath is where load balancers ask for the health; "" = nowhere. With MQTTOverWebSocket and HTTP.
 	HealthPath string
 	Ready      func() bool // the answer to them; it must not block

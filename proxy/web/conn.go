@@ -46,6 +46,8 @@ type Verdict struct {
 	Refusal  *Failure
 	Take     Take   // the connection is for something else than HTTP from this request on
 	Release  func() // called at the end of the request; may be nil
+
+	RedirectPort int // for ToTLSPort; 0 means the default port of https
 }
 
 // Redirect says to which port a request is redirected with https. Zero means that it is not.
@@ -53,7 +55,7 @@ type Redirect int
 
 // Kinds of redirects.
 const (
-	ToDefaultPort Redirect = iota + 1
+	ToTLSPort Redirect = iota + 1
 	ToSamePort
 )
 

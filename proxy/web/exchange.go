@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -149,8 +150,8 @@ func (x *exchange) answer() {
 		x.passOn(v.Take)
 	case v.Redirect == ToSamePort:
 		x.redirect(r.Host)
-	case v.Redirect == ToDefaultPort:
-		x.redirect(withoutPort(r.Host))
+	case v.Redirect == ToTLSPort:
+		x.redirect(withPort(r.Host, v.RedirectPort))
 	case v.Outgoing.AddSlash != "" && r.Header.Get("Upgrade") == "": // WebSocket clients do not follow redirects
 		x.addSlash()
 	default:
@@ -167,6 +168,14 @@ func dropUpgradeOffers(h http.Header) {
 	} else {
 		delete(h, "Upgrade")
 	}
+}
+
+// withPort replaces the port of a host, or removes it if port is 0.
+func withPort(host string, port int) string {
+	if host == "" || port == 0 {
+		return withoutPort(host)
+	}
+	return withoutPort(host) + ":" + strconv.Itoa(port)
 }
 
 // withoutPort removes the port of a host, but not the brackets of IPv6.
