@@ -12,7 +12,7 @@ import (
 	"github.com/mqedge/mqedge/configs/nginx"
 )
 
-const importNotes = `For each line that is omitted or changed, there is a note on stderr:
+const importNotes = `For each line that needs your decision, there is a note on stderr:
   FILE:LINE: directive: severity: the reason, and what mqedge does instead
 
 The severity is "information", "stricter than before" or "looser than before".
@@ -45,6 +45,7 @@ func newImport() *cobra.Command {
 
 func newImportNginx() *cobra.Command {
 	var o convert.Options
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "nginx FILE",
 		Short: "Convert an nginx configuration: stream {}, proxy_pass and grpc_pass",
@@ -70,15 +71,16 @@ clients of a broker would no longer be served,
 				return err
 			}
 			result, err := nginx.Import(args[0], o)
-			return imported(cmd, result, err)
+			return imported(cmd, result, verbose, err)
 		},
 	}
-	importFlags(cmd, &o)
+	importFlags(cmd, &o, &verbose)
 	return cmd
 }
 
 func newImportHAProxy() *cobra.Command {
 	var o convert.Options
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "haproxy FILE",
 		Short: "Convert an HAProxy configuration: frontends and backends",
@@ -103,14 +105,15 @@ clients of a broker would no longer be served,
 				return err
 			}
 			result, err := haproxy.Import(args[0], o)
-			return imported(cmd, result, err)
+			return imported(cmd, result, verbose, err)
 		},
 	}
-	importFlags(cmd, &o)
+	importFlags(cmd, &o, &verbose)
 	return cmd
 }
 
-func importFlags(cmd *cobra.Command, o *convert.Options) {
+func importFlags(cmd *cobra.Command, o *convert.Options, verbose *bool) {
+	cmd.Flags().BoolVar(verbose, "verbose", false, "also print the notes that need no decision, and repeated ones")
 	cmd.Flags().StringArrayVar(&o.Accept, convert.AcceptFlag, nil, "import a listener although the line at `FILE:LINE` makes it looser than before; can be repeated")
 	cmd.Flags().Lookup(convert.AcceptFlag).NoOptDefVal = convert.AcceptAll
 	cmd.Flags().StringArrayVar(&o.AcceptLeftOut, convert.AcceptLeftOutFlag, nil, "succeed although the server at `FILE:LINE`, which may lead to a broker, is left out; can be repeated")
@@ -127,10 +130,10 @@ func checkProtocol(protocol string) error {
 }
 
 // imported prints the result of an import. It can have notes even if there was an error.
-func imported(cmd *cobra.Command, result *convert.Result, err error) error {
+func imported(cmd *cobra.Command, result *convert.Result, verbose bool, err error) error {
 	if result != nil {
-		for _, note := range result.Notes {
-			fmt.Fprintln(cmd.ErrOrStderr(), note)
+		for _, line := range result.Messages(verbose) {
+			fmt.Fprintln(cmd.ErrOrStderr(), line)
 		}
 		for _, p := range result.Problems {
 			fmt.Fprintln(cmd.ErrOrStderr(), "mqedge check:", p)

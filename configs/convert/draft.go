@@ -37,6 +37,7 @@ type Draft struct {
 	granted              map[claim]string            // For each address of the original that a listener was to take over, the address that includes it.
 
 	originals     []Original
+	upstreamAt    map[string]Place // by name
 	acceptLeftOut []string
 
 	accept   []string
@@ -70,7 +71,7 @@ func NewDraft(file string, o Options) (*Draft, error) {
 	d := &Draft{
 		Config: configs.Default(), Comments: map[string]string{}, dir: dir, accept: o.Accept, unit: &unit{},
 		noted: map[Note]bool{}, listeners: numbers{}, upstreams: numbers{}, taken: map[string]map[string]claim{},
-		granted: map[claim]string{}, acceptLeftOut: o.AcceptLeftOut,
+		granted: map[claim]string{}, upstreamAt: map[string]Place{}, acceptLeftOut: o.AcceptLeftOut,
 	}
 	d.Config.Listeners, d.Config.Upstreams = map[string]*configs.Listener{}, map[string]*configs.Upstream{}
 	return d, nil
@@ -90,9 +91,9 @@ func (d *Draft) AddListener(l *configs.Listener, comments map[string]string) {
 }
 
 // AddUpstream adds an upstream and returns its name: the wanted one, or if that is taken, a similar one with the port.
-func (d *Draft) AddUpstream(wanted string, port int, u *configs.Upstream, comments map[string]string) string {
+func (d *Draft) AddUpstream(from Place, wanted string, port int, u *configs.Upstream, comments map[string]string) string {
 	name := unused(d.Config.Upstreams, d.upstreams, clean(wanted), fmt.Sprint(port))
-	d.Config.Upstreams[name] = u
+	d.Config.Upstreams[name], d.upstreamAt[name] = u, from
 	for at, comment := range comments {
 		d.Comments["upstreams."+name+at] = comment
 	}
@@ -123,6 +124,7 @@ func (d *Draft) File(name string) string {
 // Without listeners, the result has only notes.
 func (d *Draft) Finish(file, program, remark string) *Result {
 	d.settleRisks()
+	d.noteSharedHosts()
 	ports := d.ports() // It comes first, because the note about a lost broker does not concern the other ports of that server.
 	lost := d.lostBrokers()
 	result := &Result{Config: d.Config, Notes: d.Notes(), LeftOut: d.leftOut, LostBrokers: lost, Ports: ports}
@@ -134,7 +136,7 @@ func (d *Draft) Finish(file, program, remark string) *Result {
 	head := "# Generated from " + Quote(filepath.Base(file)) + " by `mqedge import " + program + "`. A comment such as " + remark +
 		" names the line that\n# a setting comes from. All other keys have their defaults: see `mqedge check --print FILE`.\n\n"
 	result.Config = d.Config
-	result.YAML = append([]byte(head), d.Config.Short(d.Comments)...)
+	result.YAML = append([]byte(head), d.recommend(d.Config.Short(d.Comments))...)
 	_, problems := configs.Parse("mqedge.yaml", result.YAML)
 	for _, p := range problems {
 		// There is a note about these, with the place in the file.

@@ -15,6 +15,10 @@ const NotTransparent = "mqedge has no transparent proxying, so endpoints see its
 const OwnAuthority = "gRPC calls get the endpoint's address as :authority, and not the Host that the client has sent: " +
 	"if the servers need a certain name, set authority in the upstream"
 
+// ProtectedPage is the note about a statistics or status page with a password or access rules.
+const ProtectedPage = "this page is protected, so mqedge's dashboard stays on loopback: admin.token with admin.protect_reads: true " +
+	"makes it safe to open admin.bind to the network"
+
 // Place is a position in the imported configuration.
 type Place struct {
 	File  string
@@ -54,6 +58,7 @@ type Note struct {
 	Directive string
 	Severity  Severity
 	Text      string // why, and what mqedge does instead
+	Detail    bool   // It leaves the reader nothing to decide.
 
 	order int
 	topic string // for the table of ports
@@ -66,17 +71,26 @@ func (n Note) String() string {
 
 // Note adds information about a place.
 func (d *Draft) Note(at Place, format string, args ...any) {
-	d.add(at, Information, fmt.Sprintf(format, args...))
+	text := fmt.Sprintf(format, args...)
+	d.add(at, Information, text, strings.Contains(text, nothingToSet))
+}
+
+// nothingToSet is how the importers' tables mark a directive that needs no decision.
+const nothingToSet = "nothing to set"
+
+// Detail adds information that leaves the reader nothing to decide.
+func (d *Draft) Detail(at Place, format string, args ...any) {
+	d.add(at, Information, fmt.Sprintf(format, args...), true)
 }
 
 // Stricter notes that the result does not serve some clients or requests that the original serves.
 func (d *Draft) Stricter(at Place, format string, args ...any) {
-	d.add(at, Stricter, fmt.Sprintf(format, args...))
+	d.add(at, Stricter, fmt.Sprintf(format, args...), false)
 }
 
 // add ignores a repeated note, because outer sections are read for every part of them.
-func (d *Draft) add(at Place, s Severity, text string) {
-	note := Note{at.File, at.Line, Quote(at.Word), s, text, at.Order, cmp.Or(at.topic, Quote(at.Word))}
+func (d *Draft) add(at Place, s Severity, text string, detail bool) {
+	note := Note{at.File, at.Line, Quote(at.Word), s, text, detail, at.Order, cmp.Or(at.topic, Quote(at.Word))}
 	if !d.noted[note] {
 		d.noted[note] = true
 		d.notes = append(d.notes, note)

@@ -105,10 +105,6 @@ func (d *Draft) NoteProtocol(at Place, why string, comments map[string]string) {
 	}
 }
 
-// UnclearWebSocket is the note about requests that may be MQTT over WebSocket, but need not be.
-const UnclearWebSocket = "the file does not show whether this is MQTT over WebSocket, so it is imported as HTTP, which includes " +
-	"WebSockets; if it is, write protocol: mqtt_ws to enable the MQTT features"
-
 // mqtt reports whether the listener is for plain MQTT. Endpoints on the ports that IANA has registered for it are enough. Any other port is
 // also used for WebSocket or for other services, so it needs a second piece of evidence. silent means that the ports of the endpoints say nothing.
 func (s Stream) mqtt(silent bool) bool {

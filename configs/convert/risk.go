@@ -56,11 +56,11 @@ func (d *Draft) Looser(at Place, format string, args ...any) {
 func (d *Draft) noteRisks(risks []risk) (refused bool) {
 	for _, r := range risks {
 		if d.named(d.accept, r.at) {
-			d.add(r.at, Looser, fmt.Sprintf("%s. It is imported because of --%s", r.text, AcceptFlag))
+			d.add(r.at, Looser, fmt.Sprintf("%s. It is imported because of --%s", r.text, AcceptFlag), false)
 			continue
 		}
 		refused = true
-		d.add(r.at, Looser, fmt.Sprintf("%s. The listener is left out; to import it with this risk, add --%s=%s", r.text, AcceptFlag, d.Origin(r.at)))
+		d.add(r.at, Looser, fmt.Sprintf("%s. The listener is left out; to import it with this risk, add --%s=%s", r.text, AcceptFlag, d.Origin(r.at)), false)
 	}
 	return refused
 }
@@ -90,7 +90,7 @@ func (d *Draft) settleRisks() {
 	for _, r := range d.harmless {
 		sameLine := func(n Note) bool { return n.Severity == Looser && n.File == r.at.File && n.Line == r.at.Line }
 		if !slices.ContainsFunc(d.notes, sameLine) {
-			d.add(r.at, Information, "it has no effect on the imported listeners")
+			d.add(r.at, Information, "it has no effect on the imported listeners", true)
 		}
 	}
 	if len(d.leftOut) == 0 {

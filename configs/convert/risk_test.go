@@ -18,7 +18,7 @@ func line(n int) convert.Place {
 func addServer(d *convert.Draft, bind string, risks ...int) {
 	d.Server(func() {
 		l, u := configs.DefaultListener(), configs.DefaultUpstream()
-		l.Bind, l.Upstream = []string{bind}, d.AddUpstream("emqx", 1883, &u, nil)
+		l.Bind, l.Upstream = []string{bind}, d.AddUpstream(convert.Place{}, "emqx", 1883, &u, nil)
 		d.AddListener(&l, nil)
 		for _, n := range risks {
 			d.Looser(line(n), "everybody gets in")

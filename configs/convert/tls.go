@@ -10,6 +10,12 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
+// The default cipher strings of the two programs.
+const (
+	NginxCiphers   = "HIGH:!aNULL:!MD5"
+	OpenSSLCiphers = "DEFAULT"
+)
+
 // Setting is a value in the imported configuration. Text is "" if it is not set.
 type Setting struct {
 	Text string
@@ -74,9 +80,13 @@ func (d *Draft) applyCiphers(o OpenSSL, t *configs.TLS) {
 		}
 	}
 	at := o.Ciphers.At
-	if lacking != nil {
-		d.Stricter(at.About("fewer cipher suites"), "devices that support only %s are refused; the log of the original can show which suites "+
-			"your devices use", describeSuites(lacking))
+	const refused = "devices that support only %s are refused; the log of the original can show which suites your devices use"
+	switch isDefault := o.Ciphers.Text == NginxCiphers || o.Ciphers.Text == OpenSSLCiphers; {
+	case lacking == nil:
+	case isDefault: // TLSLimits covers it.
+		d.Detail(at, refused, describeSuites(lacking))
+	default:
+		d.Stricter(at.About("fewer cipher suites"), refused, describeSuites(lacking))
 	}
 	if !SetCipherSuites(t, ids) {
 		d.Looser(at, "mqedge supports none of these cipher suites, so it accepts its default ones")

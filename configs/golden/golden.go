@@ -47,8 +47,8 @@ func Folder(t testing.TB) string {
 func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere string, update bool) {
 	t.Helper()
 	var lines strings.Builder
-	for _, note := range result.Notes {
-		lines.WriteString(note.String() + "\n")
+	for _, line := range result.Messages(true) {
+		lines.WriteString(line + "\n")
 	}
 	for _, p := range result.Problems {
 		lines.WriteString("mqedge check: " + p.String() + "\n")
@@ -73,6 +73,9 @@ func Compare(t *testing.T, dir, want string, result *convert.Result, elsewhere s
 		here = strings.ReplaceAll(here, elsewhere, filepath.Join(dir, "certs"))
 	}
 	cfg, problems := configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(here))
+	must.Succeed(t, problems.Err())
+	uncomment := strings.NewReplacer("  #health:", "  health:", "  #active:", "  active:", "  #delivery:", "  delivery:", "  #move:", "  move:", "  #live_move:", "  live_move:")
+	_, problems = configs.Parse(filepath.Join(dir, "mqedge.yaml"), []byte(uncomment.Replace(here)))
 	must.Succeed(t, problems.Err())
 	if here == string(result.YAML) && !reflect.DeepEqual(*cfg, result.Config) {
 		t.Errorf("what is printed is\n%s\nand not\n%s", cfg.YAML(), result.Config.YAML())

@@ -64,8 +64,7 @@ func TestABrokerThatIsImportedAsHTTPKeepsItsTimeout(t *testing.T) {
 	text := strings.ReplaceAll("defaults; mode http; timeout client 30s; frontend f; bind :80; use_backend b if { path_beg /ws }; default_backend w;"+
 		"backend w; server a 10.0.0.1:3000; backend b; timeout tunnel 1h; server a mosquitto:9001", ";", "\n")
 	result := must.Value(importText(t, text, convert.Options{}))(t)
-	noted := slices.ContainsFunc(result.Notes, func(n convert.Note) bool { return n.Text == convert.UnclearWebSocket })
-	if l := result.Config.Listeners["http"]; l == nil || l.IdleTimeout != time.Hour || !noted {
+	if l := result.Config.Listeners["http"]; l == nil || l.IdleTimeout != time.Hour {
 		t.Errorf("%s%v", result.YAML, result.Notes)
 	}
 }

@@ -160,7 +160,7 @@ func (im *importer) remarks(s *section) {
 	case sectionNotes()[s.kind] != "":
 		im.note(s.head, "%s", sectionNotes()[s.kind])
 	case s.kind == "backend" && !im.reached[s]:
-		im.note(s.head, "left out, because no imported frontend uses %s", convert.Quote(s.name))
+		im.Detail(s.head.place(), "left out, because no imported frontend uses %s", convert.Quote(s.name))
 	case s.kind == "resolvers" && !im.reached[s]:
 		im.note(s.head, "skipped, so the system's resolver looks up the endpoints' names; if it cannot resolve one, add dns: {name: "+
 			"…, port: …, resolver: …} to the upstream")

@@ -27,7 +27,7 @@ func (r *ruleReader) headerRule(before ruleList, l *line, args []string, c condi
 			im.stricter(l, "mqedge removes %s from all requests, whatever the condition", convert.Quote(name))
 		}
 	case strings.EqualFold(name, "Connection") || strings.EqualFold(name, "Upgrade"):
-		im.note(l, "skipped, because mqedge sets the %s header itself", name)
+		im.Detail(l.place(), "skipped, because mqedge sets the %s header itself", name)
 	case !translated:
 		r.setHeader(l, name, "")
 		im.looser(l, "mqedge has no variable for %s, so endpoints do not get the header %s, which they may use for access control",

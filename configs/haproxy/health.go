@@ -109,7 +109,7 @@ func (im *importer) checkType(b *section, l *configs.Listener, a *configs.Active
 		im.httpCheck(b, http, a)
 	case len(rules) > 0 && l.Protocol == "mqtt":
 		a.Type = "mqtt"
-		im.note(rules[0], "imported as mqedge's own MQTT check, which connects as a client, pings and disconnects")
+		im.Detail(rules[0].place(), "imported as mqedge's own MQTT check, which connects as a client, pings and disconnects")
 	case len(rules) > 0:
 		im.note(rules[0], "skipped, because mqedge cannot send or expect custom data in a check: it only tests that it can connect")
 	}

@@ -50,6 +50,9 @@ func Import(file string, o convert.Options) (*convert.Result, error) {
 	}
 	for _, s := range sections {
 		im.remarks(s)
+		if s.protectsStatistics() {
+			im.note(s.head, convert.ProtectedPage)
+		}
 	}
 	result := im.Finish(file, "haproxy", "haproxy.cfg:12")
 	if im.Empty() && result.LostBrokers == nil {

@@ -127,9 +127,6 @@ func (im *importer) protocolOf(f, b *section, l *configs.Listener, calls callKin
 		}
 		return
 	case requests:
-		for _, b := range im.unclear(f) {
-			im.note(b.head, convert.UnclearWebSocket)
-		}
 		if l.Protocol = "http"; im.broker(f) != nil {
 			l.Protocol = "auto"
 			if l.TLS != nil {

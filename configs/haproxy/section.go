@@ -105,3 +105,13 @@ func (s *section) redirects() bool {
 }
 
 func (s *section) http() bool { return s.last("mode").arg(1) == "http" }
+
+// protectsStatistics reports whether the section shows statistics or metrics, and has a password or access rules.
+func (s *section) protectsStatistics() bool {
+	shows := s.own("stats", "enable") != nil || s.own("stats", "uri") != nil || s.own("http-request", "use-service", "prometheus-exporter") != nil
+	hasRules := slices.ContainsFunc(s.lines, func(l *line) bool {
+		refuses := slices.Contains(l.words, "deny") || slices.Contains(l.words, "reject") || slices.Contains(l.words, "auth")
+		return refuses && (l.isRule() || l.begins("stats"))
+	})
+	return s.own("stats", "auth") != nil || shows && (hasRules || s.last("stats", "auth") != nil)
+}

@@ -82,7 +82,7 @@ func (im *importer) readServers(b *section, port int) []server {
 		}
 		address := convert.SameAddress(s.endpoint.Address)
 		if i, is := known[address]; is {
-			im.note(l, "%s duplicates the server on line %d, so their weights are added together", s.endpoint.Address, all[i].from.at.Line)
+			im.Detail(l.place(), "%s duplicates the server on line %d, so their weights are added together", s.endpoint.Address, all[i].from.at.Line)
 			all[i].endpoint.Weight = min(all[i].endpoint.Weight+s.endpoint.Weight, maxWeight)
 			continue
 		}

@@ -234,7 +234,7 @@ func (im *importer) versions(from *line, words []parameter, t *configs.TLS) {
 
 // openSSL collects the settings for algorithms, records and tickets. words are the parameters of a bind line, after their defaults.
 func (im *importer) openSSL(from *line, words []parameter) convert.OpenSSL {
-	o := convert.OpenSSL{Ciphers: convert.Setting{Text: "DEFAULT", At: from.place()}, DHE: true, Pairs: from.place()}
+	o := convert.OpenSSL{Ciphers: convert.Setting{Text: convert.OpenSSLCiphers, At: from.place()}, DHE: true, Pairs: from.place()}
 	settings := map[string]*convert.Setting{
 		"ciphers": &o.Ciphers, "ciphersuites": &o.Suites, "curves": &o.Groups, "sigalgs": &o.Signatures, "client-sigalgs": &o.Signatures,
 	}

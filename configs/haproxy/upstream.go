@@ -67,7 +67,7 @@ func (im *importer) upstream(b *section, l *configs.Listener, calls callKind, po
 	if name, made := im.made[shape]; made {
 		return name
 	}
-	name := im.AddUpstream(b.name, convert.Ports(l.Bind)[0], &u, comments)
+	name := im.AddUpstream(b.head.place(), b.name, convert.Ports(l.Bind)[0], &u, comments)
 	im.made[shape] = name
 	return name
 }

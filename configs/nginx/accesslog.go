@@ -75,7 +75,7 @@ func (im *importer) log(d *directive, streams []*directive) bool {
 	for _, option := range d.args[1:] {
 		switch key, _, _ := strings.Cut(option, "="); key {
 		case "buffer", "flush", "gzip":
-			im.note(d, "%s is skipped, because mqedge does its own buffering and does not compress the log", convert.Quote(option))
+			im.Detail(d.place(), "%s is skipped, because mqedge does its own buffering and does not compress the log", convert.Quote(option))
 		case "if":
 			im.note(d, "%s is skipped, because mqedge has no conditional logging and logs every connection", convert.Quote(option))
 		}
@@ -135,13 +135,13 @@ func (im *importer) format(log *directive, name string, streams []*directive) st
 		case "json", "default":
 			escape = "escape=" + value + " "
 		default:
-			im.note(d, "%s is skipped, because mqedge always escapes characters with which a client could forge log lines",
+			im.Detail(d.place(), "%s is skipped, because mqedge always escapes characters with which a client could forge log lines",
 				convert.Quote("escape="+value))
 		}
 	}
 	text := lineBreaks.ReplaceAllString(strings.TrimSpace(strings.Join(parts, "")), " ")
 	if strings.ContainsFunc(text, convert.Control) {
-		im.note(d, "control characters, such as tabs, become spaces")
+		im.Detail(d.place(), "control characters, such as tabs, become spaces")
 		text = strings.Map(func(c rune) rune {
 			if convert.Control(c) {
 				return ' '

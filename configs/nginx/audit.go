@@ -120,7 +120,7 @@ func (a audit) judge(d *directive) (valid bool) {
 	case d.unread != "":
 		a.looser(d, "%s, and it may contain access rules", d.unread)
 	case d.name == "include":
-		a.note(d, "no file matches this pattern, so nothing is included")
+		a.Detail(d.place(), "no file matches this pattern, so nothing is included")
 	case entry:
 	case !known:
 		a.looser(d, "%s", r.note)
@@ -147,7 +147,7 @@ func (a audit) applies(d *directive) bool {
 func (im *importer) noteUnused(block *directive) {
 	for _, d := range block.block {
 		if (d.name == "upstream" || d.setsVariable()) && len(d.args) > 0 && !im.audited[d] {
-			im.note(d, "skipped, because no imported server uses %s", convert.Quote(d.args[len(d.args)-1]))
+			im.Detail(d.place(), "skipped, because no imported server uses %s", convert.Quote(d.args[len(d.args)-1]))
 		}
 	}
 }

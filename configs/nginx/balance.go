@@ -24,7 +24,7 @@ func (im *importer) balancing(u *directive) convert.Balancing {
 	case "random":
 		b.Method = "random_two"
 		if len(d.args) == 0 || d.args[0] != "two" {
-			im.note(d, "imported as random_two, which picks the less loaded of two random endpoints and balances at least as evenly")
+			im.Detail(d.place(), "imported as random_two, which picks the less loaded of two random endpoints and balances at least as evenly")
 		} else if len(d.args) > 1 && d.args[1] != "least_conn" {
 			im.note(d, "%s is skipped, because random_two always picks the endpoint with fewer connections", convert.Quote(d.args[1]))
 		}

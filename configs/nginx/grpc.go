@@ -2,7 +2,6 @@ package nginx
 
 import (
 	"strings"
-	"time"
 
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
@@ -34,7 +33,7 @@ func (im *importer) useCalls(c webRoute, l *configs.Listener) string {
 	t, s := c.target, c.location
 	u.DNS = t.dns
 	u.Endpoints, u.Health.Passive = t.endpoints, t.passive
-	u.ConnectTimeout = im.orDefault(s, "grpc_connect_timeout", time.Minute, ".connect_timeout", comments)
+	u.ConnectTimeout, _ = im.duration(s, "grpc_connect_timeout", u.ConnectTimeout)
 	if c.secure {
 		u.TLS = im.upstreamTLS(s, c.pass, "grpc_ssl", t)
 	}

@@ -22,6 +22,7 @@ func (im *importer) http(http *directive) {
 	}
 	whole := true
 	for _, server := range http.named("server") {
+		im.noteStatusPages(server)
 		s := im.sites[server]
 		if s.left {
 			im.leaveOut(s)
@@ -80,7 +81,7 @@ func (im *importer) useWeb(r webRoute, l *configs.Listener) string {
 	t, s := r.target, r.location
 	u.DNS = t.dns
 	u.Endpoints, u.Health.Passive = t.endpoints, t.passive
-	u.ConnectTimeout = im.orDefault(s, "proxy_connect_timeout", time.Minute, ".connect_timeout", comments)
+	u.ConnectTimeout, _ = im.duration(s, "proxy_connect_timeout", u.ConnectTimeout)
 	if l.Protocol == "http" {
 		u.ResponseTimeout = im.orDefault(s, "proxy_read_timeout", time.Minute, ".response_timeout", comments)
 	}
@@ -96,4 +97,15 @@ func (im *importer) useWeb(r webRoute, l *configs.Listener) string {
 // isRoot reports whether a location is for all paths without their own location.
 func isRoot(location *directive) bool {
 	return len(location.args) > 0 && path.Clean(location.args[len(location.args)-1]) == "/"
+}
+
+// noteStatusPages adds a note for each status page of a server that has a password or access rules.
+func (im *importer) noteStatusPages(server *directive) {
+	for _, l := range locations(server) {
+		shows := has(l, "stub_status") || has(l, "api") || has(l, "vhost_traffic_status_display")
+		protected := l.inherited("auth_basic") != nil || l.inherited("auth_request") != nil || l.inherited("deny") != nil
+		if shows && protected {
+			im.note(l, convert.ProtectedPage)
+		}
+	}
 }

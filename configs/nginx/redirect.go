@@ -1,6 +1,7 @@
 package nginx
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -37,6 +38,10 @@ func (im *importer) redirects(server *directive) bool {
 func (im *importer) redirectListener(server *directive, kind []listen) {
 	l, comments := configs.DefaultListener(), map[string]string{"": im.Origin(kind[0].from.place())}
 	l.Protocol, l.Redirect = "http", "https"
+	l.RedirectPort = toHTTPS(server).redirectPort()
+	for _, other := range im.company(server) {
+		im.compareRedirect(toHTTPS(other.server), &l)
+	}
 	if l.Bind = im.claim(kind); l.Bind == nil {
 		return
 	}
@@ -53,7 +58,7 @@ func (im *importer) redirectListener(server *directive, kind []listen) {
 func (im *importer) noteRedirect(server *directive) {
 	d := toHTTPS(server)
 	if !d.keepsURL() {
-		im.note(d, "the redirect target %s is not imported: mqedge redirects to the host and path of the request, without the port",
+		im.note(d, "the redirect target %s is not imported: mqedge redirects to the host and path of the request",
 			convert.Quote(d.args[len(d.args)-1]))
 	}
 	for _, location := range locations(server) {
@@ -64,16 +69,16 @@ func (im *importer) noteRedirect(server *directive) {
 	}
 }
 
-// keepsURL reports whether a return only changes the scheme.
+// keepsURL reports whether a return only changes the scheme and the port.
 func (d *directive) keepsURL() bool {
-	to := d.args[len(d.args)-1]
+	to := targetPort.ReplaceAllString(d.args[len(d.args)-1], "$1")
 	return slices.ContainsFunc([]string{"host", "server_name", "http_host"}, func(v string) bool { return strings.HasPrefix(to, "https://$"+v+"$") })
 }
 
 // namesOwnHost reports whether a return is like one that keeps the URL, but spells out the host. That is the same if the server has no other name.
 func (d *directive) namesOwnHost() bool {
 	for _, names := range serverOf(d).named("server_name") {
-		if len(names.args) == 1 && d.args[len(d.args)-1] == "https://"+names.args[0]+"$request_uri" {
+		if len(names.args) == 1 && targetPort.ReplaceAllString(d.args[len(d.args)-1], "$1") == "https://"+names.args[0]+"$request_uri" {
 			return true
 		}
 	}
@@ -105,4 +110,41 @@ func toHTTPS(server *directive) *directive {
 		}
 	}
 	return found
+}
+
+// targetPort matches the scheme and host of a redirect, and its port.
+var targetPort = regexp.MustCompile(`^(https://[^/:]+):(\d+)`)
+
+// redirectPort returns the port in the target of a return, or 0 for the default port of https.
+func (d *directive) redirectPort() int {
+	match := targetPort.FindStringSubmatch(d.args[len(d.args)-1])
+	if match == nil {
+		return 0
+	}
+	const maxPort = 65535
+	if port, ok := convert.Number(match[2]); ok && port != 443 && port <= maxPort {
+		return port
+	}
+	return 0
+}
+
+// keepRedirectPort gives a listener the port of its first route that redirects. It must be called before the route is added.
+func (im *importer) keepRedirectPort(block *directive, l *configs.Listener) {
+	var d *directive
+	if block.name == "server" {
+		d = toHTTPS(block)
+	} else {
+		d = block.named("return")[0]
+	}
+	if !slices.ContainsFunc(l.Routes, func(r configs.Route) bool { return r.Redirect != "" }) {
+		l.RedirectPort = d.redirectPort()
+	}
+	im.compareRedirect(d, l)
+}
+
+// compareRedirect adds a note if a return names another port than the redirects of its listener.
+func (im *importer) compareRedirect(d *directive, l *configs.Listener) {
+	if d.redirectPort() != l.RedirectPort {
+		im.stricter(d, "a listener has only one redirect_port, so these requests are redirected to the port of its first redirect")
+	}
 }

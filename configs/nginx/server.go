@@ -96,7 +96,7 @@ func (im *importer) use(s *directive, t *target, l *configs.Listener) string {
 	if u.SendProxy = im.sendProxy(s); l.TLS != nil && l.TLS.Identity != "" {
 		u.SendProxy = "v2" // Only this version has a field for the identity.
 	}
-	u.ConnectTimeout = im.orDefault(s, "proxy_connect_timeout", time.Minute, ".connect_timeout", comments)
+	u.ConnectTimeout, _ = im.duration(s, "proxy_connect_timeout", u.ConnectTimeout)
 	u.Tries = im.tries(s, "proxy_next_upstream", comments)
 	u.SourceAddresses = im.source(s, "proxy_bind")
 	u.TCP.KeepAlive = im.probes(s, "proxy_socket_keepalive", u.TCP.KeepAlive)
@@ -145,7 +145,7 @@ func (im *importer) upstreamFor(t *target, u *configs.Upstream, comments map[str
 	if !t.known {
 		name = cmp.Or(t.label, convert.UpstreamName(t.addresses()[0], l))
 	}
-	name = im.AddUpstream(name, convert.Ports(l.Bind)[0], u, comments)
+	name = im.AddUpstream(t.from.place(), name, convert.Ports(l.Bind)[0], u, comments)
 	im.made[shape] = name
 	return name
 }

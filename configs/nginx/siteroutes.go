@@ -166,6 +166,7 @@ func (im *importer) locationRoute(r webRoute, to *configs.Route, l *configs.List
 		to.Refuse = true
 	case r.redirects:
 		to.Redirect = "https"
+		im.keepRedirectPort(r.location, l)
 	default:
 		to.Upstream = im.useLocation(r, *l)
 		to.StripPath, to.AddPath, to.RequestHeaders = r.stripPath, r.addPath, r.headers
@@ -199,9 +200,6 @@ func (im *importer) noteSite(s *site) {
 		im.noteRedirect(s.server)
 	}
 	for _, r := range s.routes {
-		if r.broker && !r.mqtt {
-			im.note(r.location, convert.UnclearWebSocket)
-		}
 		if statusOf(r.location) == "204" && !s.calls {
 			im.stricter(r.location, "mqedge answers 404 here, not 204")
 		}

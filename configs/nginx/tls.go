@@ -67,7 +67,7 @@ func (im *importer) pemFile(d *directive) (string, bool) {
 func (im *importer) versions(s *directive, t *configs.TLS) {
 	listed := s.inherited("ssl_protocols")
 	if len(listed) == 0 {
-		im.Stricter(byDefault(s, "ssl_protocols").About("no TLS 1.0 and 1.1"), "nginx before 1.27.3 accepts TLSv1 and TLSv1.1, but mqedge "+
+		im.Detail(byDefault(s, "ssl_protocols"), "nginx before 1.27.3 accepts TLSv1 and TLSv1.1, but mqedge "+
 			"requires TLS 1.2 or newer: if old devices need those versions, set tls.min_version: \"1.0\"")
 		return
 	}
@@ -119,7 +119,7 @@ func (im *importer) openSSL(s *directive) convert.OpenSSL {
 		return convert.Setting{}
 	}
 	pairs := s.inherited("ssl_certificate")[0].place()
-	ciphers := convert.Setting{Text: "HIGH:!aNULL:!MD5", At: byDefault(s, "ssl_ciphers")}
+	ciphers := convert.Setting{Text: convert.NginxCiphers, At: byDefault(s, "ssl_ciphers")}
 	o := convert.OpenSSL{Ciphers: cmp.Or(setting("ssl_ciphers"), ciphers), Groups: setting("ssl_ecdh_curve"), DHE: s.inherited("ssl_dhparam") != nil, Pairs: pairs}
 	if !im.on(s, "ssl_session_tickets", true) {
 		o.NoTickets = setting("ssl_session_tickets")
@@ -245,7 +245,7 @@ func (im *importer) upstreamTLS(s, on *directive, ssl string, t *target) *config
 	}
 	for _, d := range s.inherited(ssl + "_server_name") {
 		if !strings.EqualFold(strings.Join(d.args, " "), "on") {
-			im.note(d, "mqedge always sends the server name (SNI) to endpoints")
+			im.Detail(d.place(), "mqedge always sends the server name (SNI) to endpoints")
 		}
 	}
 	return &u

@@ -82,7 +82,7 @@ func (im *importer) upstream(u *directive) *target {
 			continue
 		}
 		if i, is := known[convert.SameAddress(endpoint.Address)]; is {
-			im.note(s, "%s duplicates the server on line %d, so their weights are added together", endpoint.Address, t.places[i].line)
+			im.Detail(s.place(), "%s duplicates the server on line %d, so their weights are added together", endpoint.Address, t.places[i].line)
 			t.endpoints[i].Weight = min(t.endpoints[i].Weight+endpoint.Weight, maxWeight)
 			continue
 		}

@@ -52,5 +52,5 @@ func (im *importer) noteMissing(include *directive) {
 			include.unread, strings.Join(lines, "; "))
 		return
 	}
-	im.note(include, "%s; it is skipped, because mqedge needs nothing from this file", include.unread)
+	im.Detail(include.place(), "%s; it is skipped, because mqedge needs nothing from this file", include.unread)
 }

@@ -61,7 +61,7 @@ func (im *importer) duration(d *directive, name string, normal time.Duration) (t
 	}
 	value, ok := parseTime(text)
 	if !ok || value <= 0 {
-		im.note(found, "%s is not a duration that mqedge accepts, so nginx's default of %s is used instead", convert.Quote(text), normal)
+		im.note(found, "%s is not a duration that mqedge accepts, so the default of %s is used instead", convert.Quote(text), normal)
 		return normal, nil
 	}
 	return value, found

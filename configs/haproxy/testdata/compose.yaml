@@ -56,6 +56,11 @@ upstreams:
     endpoints:
       - {address: node1.emqx.io:1883, name: emqx-1}
       - {address: node2.emqx.io:1883, name: emqx-2}
+    #health:
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   emqx_dashboard_backend: # compose.cfg:65
     balance: hash
@@ -74,6 +79,11 @@ upstreams:
     endpoints:
       - {address: node1.emqx.io:1883, name: emqx-1}
       - {address: node2.emqx.io:1883, name: emqx-2}
+    #health:
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   emqx_ws_backend: # compose.cfg:50
     balance: round_robin
@@ -81,6 +91,11 @@ upstreams:
     endpoints:
       - {address: node1.emqx.io:8083, name: emqx-1}
       - {address: node2.emqx.io:8083, name: emqx-2}
+    #health:
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   emqx_wss_backend: # compose.cfg:60
     balance: round_robin
@@ -89,3 +104,8 @@ upstreams:
     endpoints:
       - {address: node1.emqx.io:8083, name: emqx-1}
       - {address: node2.emqx.io:8083, name: emqx-2}
+    #health:
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}

@@ -22,6 +22,9 @@ upstreams:
     dns: {name: emqx.example.com, port: 1883, interval: 1s, resolver: 10.0.0.53:53}
     health:
       active: {type: tcp, interval: 2s}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   by_service: # dns.cfg:21
     balance: round_robin
@@ -29,3 +32,6 @@ upstreams:
     dns: {name: _mqtt._tcp.example.com, type: srv, interval: 1s, resolver: 10.0.0.53:53}
     health:
       active: {type: tcp, interval: 2s}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}

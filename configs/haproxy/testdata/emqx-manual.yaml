@@ -62,6 +62,11 @@ upstreams:
       - {address: emqx1-cluster.emqx.io:1883, name: emqx1}
       - {address: emqx2-cluster.emqx.io:1883, name: emqx2}
       - {address: emqx3-cluster.emqx.io:1883, name: emqx3}
+    #health:
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   mqtt_ws_backend: # emqx-manual.cfg:41
     balance: round_robin
@@ -71,3 +76,8 @@ upstreams:
       - {address: emqx1-cluster.emqx.io:8083, name: emqx1}
       - {address: emqx2-cluster.emqx.io:8083, name: emqx2}
       - {address: emqx3-cluster.emqx.io:8083, name: emqx3}
+    #health:
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}

@@ -44,6 +44,9 @@ upstreams:
       - {address: 10.0.0.2:8083, name: n2}
     health:
       active: {type: emqx, interval: 2s}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   exhook: # grpc.cfg:15
     balance: round_robin

@@ -62,6 +62,11 @@ upstreams:
     endpoints:
       - {address: 10.0.0.1:8883, name: n1}
       - {address: 10.0.0.2:8883, name: n2}
+    #health:
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   emqx4: # mixed.cfg:55
     balance: round_robin
@@ -79,6 +84,9 @@ upstreams:
       - {address: 10.0.0.2:8083, name: n2}
     health:
       active: {type: tcp, interval: 2s}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   www: # mixed.cfg:23
     balance: round_robin

@@ -56,6 +56,9 @@ upstreams:
       - {address: 10.0.0.2:1883, name: n2}
     health:
       active: {type: emqx, interval: 1s, timeout: 1s, rise: 5, fall: 2}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   by_name: # servers.cfg:88
     send_proxy: v2
@@ -72,6 +75,9 @@ upstreams:
       - {address: 10.0.0.2:1883, name: n2}
     health:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   payload: # servers.cfg:60
     balance: hash
@@ -86,6 +92,9 @@ upstreams:
       - {address: 10.0.0.2:1883, name: n2}
     health:
       active: {type: mqtt, interval: 3s, rise: 3, fall: 2}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   secure: # servers.cfg:80
     balance: random_two
@@ -99,6 +108,11 @@ upstreams:
     endpoints:
       - {address: emqx1.example.com:8883, name: n1}
       - {address: emqx2.example.com:8883, name: n2}
+    #health:
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   weighted: # servers.cfg:39
     send_proxy: v2
@@ -112,6 +126,9 @@ upstreams:
     health:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
       passive: {max_fails: 5}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   weighted_1889: # servers.cfg:39
     send_proxy: v2
@@ -125,3 +142,6 @@ upstreams:
     health:
       active: {type: tcp, interval: 3s, rise: 3, fall: 2}
       passive: {max_fails: 5}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}

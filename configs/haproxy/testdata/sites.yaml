@@ -84,6 +84,9 @@ upstreams:
       - {address: 10.0.0.2:8083, name: b}
     health:
       active: {type: tcp, interval: 2s}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   inside: # sites.cfg:54
     balance: round_robin

@@ -19,3 +19,6 @@ upstreams:
       - {address: 10.0.0.6:1883, name: three}
     health:
       active: {type: tcp, interval: 4s}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}

@@ -32,7 +32,6 @@ upstreams:
   mqtt_1883: # clients.conf:7
     balance: round_robin
     send_proxy: v1
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
@@ -42,7 +41,6 @@ upstreams:
   mqtt_1883_1884: # clients.conf:8
     balance: round_robin
     send_proxy: v2
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
@@ -52,7 +50,6 @@ upstreams:
   tcp_1884: # clients.conf:9
     balance: round_robin
     send_proxy: v2
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1884}

@@ -24,17 +24,19 @@ listeners:
 upstreams:
   both: # dns.conf:6
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
     dns: {name: brokers.example.com, port: 1883, interval: 30s, resolver: 10.0.0.53:53}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   brokers: # dns.conf:10
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: brokers.example.com:1883}
@@ -43,14 +45,21 @@ upstreams:
 
   by_address: # dns.conf:4
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     dns: {name: brokers.example.com, port: 1883, interval: 30s, resolver: 10.0.0.53:53}
+    #health:
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   by_service: # dns.conf:5
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     dns: {name: _mqtt._tcp.example.com, type: srv, resolver: 10.0.0.54:5353}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}

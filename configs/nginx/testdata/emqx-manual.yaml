@@ -42,13 +42,20 @@ upstreams:
       - {address: emqx3-cluster.emqx.io:1883}
     health:
       passive: {max_fails: 2}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   mqtt_websocket_servers: # emqx-manual.conf:5
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: emqx1-cluster.emqx.io:8083}
       - {address: emqx2-cluster.emqx.io:8083}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}

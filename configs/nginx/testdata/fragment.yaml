@@ -13,10 +13,13 @@ listeners:
 upstreams:
   emqx: # fragment.conf:1
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
       - {address: 10.0.0.2:1883}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}

@@ -19,7 +19,6 @@ upstreams:
   exhook_servers: # grpc-fragment.conf:1
     balance: hash
     authority: exhook_servers
-    connect_timeout: 60s # nginx's default
     endpoints:
       - {address: hooks-1:9000}
       - {address: hooks-2:9000}
@@ -29,7 +28,6 @@ upstreams:
 
   plain: # grpc-fragment.conf:7
     authority: plain
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: a:80}

@@ -42,7 +42,6 @@ upstreams:
     balance: round_robin
     authority: 10.0.0.31
     tls: {}
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     source_addresses: [10.0.0.1]
     endpoints:
@@ -52,7 +51,6 @@ upstreams:
 
   grpc_9999: # grpc.conf:38
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 2
     endpoints:
       - {address: 10.0.0.5:9999}
@@ -78,7 +76,6 @@ upstreams:
   providers: # grpc.conf:12
     balance: round_robin
     authority: providers
-    connect_timeout: 60s # nginx's default
     endpoints:
       - {address: 10.0.0.21:9000}
       - {address: 10.0.0.22:9000}
@@ -91,7 +88,6 @@ upstreams:
     hash_strict: true
     hash_metadata: x-tenant-id
     authority: tenants
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: tenants-1.example.com:50051}

@@ -60,7 +60,6 @@ listeners:
 upstreams:
   mqtt: # listens.conf:6
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}

@@ -16,7 +16,6 @@ listeners:
 upstreams:
   mqtt_1883: # log-syslog.conf:6
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}

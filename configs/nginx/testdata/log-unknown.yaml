@@ -17,7 +17,6 @@ listeners:
 upstreams:
   mqtt_1883: # log-unknown.conf:7
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}

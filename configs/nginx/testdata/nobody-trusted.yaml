@@ -16,7 +16,6 @@ upstreams:
   mqtt_1883: # nobody-trusted.conf:3
     balance: round_robin
     send_proxy: v1
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}

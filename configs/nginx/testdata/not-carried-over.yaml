@@ -20,7 +20,6 @@ listeners:
 upstreams:
   a.example.com: # not-carried-over.conf:10
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8883}
@@ -29,7 +28,6 @@ upstreams:
 
   mqtt: # not-carried-over.conf:18
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
@@ -38,7 +36,6 @@ upstreams:
 
   tcp_8883: # not-carried-over.conf:11
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.2:8883}

@@ -57,7 +57,6 @@ listeners:
 upstreams:
   http_8080: # operators.conf:27
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -67,7 +66,6 @@ upstreams:
 
   https_18083: # operators.conf:39
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -77,7 +75,6 @@ upstreams:
 
   internal: # operators.conf:5
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
@@ -86,7 +83,6 @@ upstreams:
 
   public: # operators.conf:6
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.2:1883}
@@ -96,7 +92,6 @@ upstreams:
   web: # operators.conf:7
     balance: round_robin
     send_proxy: v1
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 127.0.0.1:8443}

@@ -100,7 +100,6 @@ listeners:
 upstreams:
   aws: # protocols.conf:8
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:31003}
@@ -109,7 +108,6 @@ upstreams:
 
   both: # protocols.conf:9
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
@@ -119,7 +117,6 @@ upstreams:
 
   emqx1: # protocols.conf:28
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: emqx1:18083}
@@ -128,7 +125,6 @@ upstreams:
 
   emqx_nodes: # protocols.conf:6
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:31001}
@@ -137,7 +133,6 @@ upstreams:
 
   emqx_ws: # protocols.conf:7
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:31002}
@@ -147,7 +142,6 @@ upstreams:
   mqtt_8883: # protocols.conf:27
     balance: round_robin
     tls: {}
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8883}
@@ -156,17 +150,19 @@ upstreams:
 
   nodes: # protocols.conf:10
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 127.0.0.1:11883}
       - {address: 127.0.0.1:21883}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   tcp_5432: # protocols.conf:20
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:5432}
@@ -175,7 +171,6 @@ upstreams:
 
   tcp_8883: # protocols.conf:23
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8883}
@@ -184,7 +179,6 @@ upstreams:
 
   wss_8083: # protocols.conf:15
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}

@@ -83,7 +83,6 @@ listeners:
 upstreams:
   b.example.com: # routes.conf:8
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.2.1:8883}
@@ -92,7 +91,6 @@ upstreams:
 
   plain: # routes.conf:27
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.4.1:1883}
@@ -101,17 +99,19 @@ upstreams:
 
   tenant_a: # routes.conf:25
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.1.1:8883}
       - {address: 10.0.1.2:8883}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   web: # routes.conf:26
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.3.1:443}

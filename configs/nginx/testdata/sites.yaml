@@ -89,17 +89,19 @@ listeners:
 upstreams:
   emqx: # sites.conf:6
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}
       - {address: 10.0.0.2:8083}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   emqx_8085: # sites.conf:6
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -110,7 +112,6 @@ upstreams:
 
   http_80: # sites.conf:95
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -120,7 +121,6 @@ upstreams:
 
   https_18083: # sites.conf:32
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -130,7 +130,6 @@ upstreams:
 
   https_3000: # sites.conf:11
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -140,7 +139,6 @@ upstreams:
 
   https_80: # sites.conf:55
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -150,7 +148,6 @@ upstreams:
 
   https_80_443: # sites.conf:47
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -160,7 +157,6 @@ upstreams:
 
   ws_8083: # sites.conf:92
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.1.1:8083}

@@ -16,7 +16,6 @@ listeners:
 upstreams:
   mqtt_1883: # sources.conf:8
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     source_addresses: [10.0.0.5, 10.0.0.6]
     endpoints:
@@ -26,7 +25,6 @@ upstreams:
 
   mqtt_1883_8883: # sources.conf:9
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}

@@ -24,7 +24,6 @@ upstreams:
   mqtt_broker: # tcpstream.conf:3
     balance: round_robin
     send_proxy: v1
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 127.0.0.1:21871}
@@ -44,3 +43,7 @@ upstreams:
       - {address: 127.0.0.1:21895}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}

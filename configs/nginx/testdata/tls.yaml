@@ -47,7 +47,6 @@ listeners:
 upstreams:
   mqtt: # tls.conf:5
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}

@@ -30,7 +30,6 @@ upstreams:
     balance: round_robin
     tls:
       ca_file: DIR/certs/ca.pem
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: emqx1.example.com:8883}
@@ -42,7 +41,6 @@ upstreams:
     tls:
       ca_file: DIR/certs/ca.pem
       server_name: secure
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8883}
@@ -56,7 +54,6 @@ upstreams:
       cert_file: DIR/certs/cert.pem
       key_file: DIR/certs/key.pem
       server_name: emqx.example.com
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8883}
@@ -67,7 +64,6 @@ upstreams:
     balance: round_robin
     tls:
       ca_file: DIR/certs/ca.pem
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8883}

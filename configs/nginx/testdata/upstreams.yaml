@@ -55,7 +55,6 @@ listeners:
 upstreams:
   emqx: # upstreams.conf:58
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: emqx.example.com:1883}
@@ -64,7 +63,6 @@ upstreams:
 
   mqtt_1883: # upstreams.conf:56
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.8.1:1883}
@@ -72,7 +70,6 @@ upstreams:
       passive: {max_fails: 1}
 
   mqtt_a: # upstreams.conf:3
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883, weight: 3, max_connections: 20000}
@@ -83,10 +80,13 @@ upstreams:
     dns: {name: _mqtt._tcp.emqx.example.com, type: srv}
     health:
       passive: {max_fails: 5, fail_timeout: 30s}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   mqtt_a_1889: # upstreams.conf:3
     send_proxy: v1
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883, weight: 3, max_connections: 20000}
@@ -97,6 +97,10 @@ upstreams:
     dns: {name: _mqtt._tcp.emqx.example.com, type: srv}
     health:
       passive: {max_fails: 5, fail_timeout: 30s}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   mqtt_b: # upstreams.conf:15
     balance: hash
@@ -109,19 +113,25 @@ upstreams:
       - {address: 10.0.1.2:1883}
     health:
       passive: {max_fails: 0}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   mqtt_c: # upstreams.conf:22
     balance: random_two
-    connect_timeout: 60s # nginx's default
     tries: 1
     endpoints:
       - {address: 10.0.2.1:1883}
       - {address: 10.0.2.2:1883, weight: 65535}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   mqtt_d: # upstreams.conf:27
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     tcp: {keepalive: 0s}
     source_addresses: [10.0.0.9]
@@ -133,7 +143,6 @@ upstreams:
   mqtt_e: # upstreams.conf:31
     balance: hash
     hash_strict: true
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.4.1:1883}
@@ -142,7 +151,6 @@ upstreams:
 
   mqtt_f: # upstreams.conf:38
     balance: random_two
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.6.1:1883}

@@ -14,6 +14,7 @@ listeners:
     bind: 0.0.0.0:8080
     protocol: http
     redirect: https
+    redirect_port: 8443
 
   http_8086: # web.conf:36
     bind: 0.0.0.0:8086
@@ -58,7 +59,6 @@ listeners:
 upstreams:
   dashboard: # web.conf:6
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 300s
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -69,7 +69,6 @@ upstreams:
 
   dashboard_8086: # web.conf:6
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -80,7 +79,6 @@ upstreams:
 
   emqx_ws: # web.conf:7
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}
@@ -89,7 +87,6 @@ upstreams:
 
   emqx_ws_8089: # web.conf:7
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -99,7 +96,6 @@ upstreams:
 
   https_18083: # web.conf:29
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
@@ -109,7 +105,6 @@ upstreams:
 
   https_80: # web.conf:32
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:

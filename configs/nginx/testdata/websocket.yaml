@@ -72,7 +72,6 @@ upstreams:
     balance: round_robin
     tls:
       ca_file: DIR/certs/ca.pem
-    connect_timeout: 60s # nginx's default
     tries: 1
     endpoints:
       - {address: emqx.example.com:8084}
@@ -83,29 +82,34 @@ upstreams:
     balance: hash
     hash_key: source_net
     hash_strict: true
-    connect_timeout: 60s # nginx's default
     tries: 2
     endpoints:
       - {address: 10.0.0.1:8083}
       - {address: 10.0.0.2:8083}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   emqx_ws_8085: # websocket.conf:7
     balance: hash
     hash_key: source_net
     hash_strict: true
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}
       - {address: 10.0.0.2:8083}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   http_3000: # websocket.conf:60
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     response_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:

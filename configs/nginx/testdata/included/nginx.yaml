@@ -27,18 +27,20 @@ listeners:
 upstreams:
   emqx: # streams/10-upstreams.conf:1
     send_proxy: v1
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:1883}
       - {address: 10.0.0.2:1883}
     health:
       passive: {max_fails: 1}
+      #active: {type: mqtt}
+      #delivery: {} # These keys are recommended if the brokers are a cluster.
+    #move: live
+    #live_move: {translate: true, session_expiry: 2h}
 
   hooks: # nginx.conf:10
     balance: round_robin
     authority: hooks
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.21:9000}
@@ -48,7 +50,6 @@ upstreams:
 
   ws_8083: # http/ws.conf:4
     balance: round_robin
-    connect_timeout: 60s # nginx's default
     tries: 0 # all endpoints, nginx's default
     endpoints:
       - {address: 10.0.0.1:8083}

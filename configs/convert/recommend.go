@@ -1,0 +1,66 @@
+package convert
+
+import (
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/mqedge/mqedge/configs"
+)
+
+// clusters returns the names of the upstreams that send MQTT clients to several brokers.
+func (d *Draft) clusters() map[string]bool {
+	found := map[string]bool{}
+	for _, l := range d.Config.Listeners {
+		for name, protocol := range l.Protocols() {
+			u := d.Config.Upstreams[name]
+			several := u != nil && (len(u.Endpoints) > 1 || u.DNS != nil)
+			if several && (protocol == "mqtt" || protocol == "mqtt_ws") {
+				found[name] = true
+			}
+		}
+	}
+	return found
+}
+
+// noteSharedHosts adds a note for each upstream in which several brokers have the same host.
+func (d *Draft) noteSharedHosts() {
+	for _, name := range slices.Sorted(maps.Keys(d.clusters())) {
+		count := map[string]int{}
+		for _, e := range d.Config.Upstreams[name].Endpoints {
+			host, _, _ := net.SplitHostPort(e.Address)
+			if count[host]++; count[host] == 2 {
+				d.Note(d.upstreamAt[name], "several endpoints are on %s: if they are ports of one broker, give them the same node, "+
+					"or draining one port moves its clients to the same broker", Quote(host))
+			}
+		}
+	}
+}
+
+// recommend adds the recommended keys as a comment at the end of each upstream with several brokers. It relies on the layout of
+// [configs.Config.Short], in which an empty line ends an upstream, and health is its last key.
+func (d *Draft) recommend(printed []byte) []byte {
+	clusters, inUpstreams := d.clusters(), false
+	blocks := strings.Split(strings.TrimSuffix(string(printed), "\n"), "\n\n")
+	for i, block := range blocks {
+		entry, first := strings.CutPrefix(block, "upstreams:\n")
+		inUpstreams = first || inUpstreams && strings.HasPrefix(block, " ")
+		key, _, _ := strings.Cut(entry, ":")
+		if name := strings.Trim(key, ` "'`); inUpstreams && clusters[name] {
+			blocks[i] = withRecommended(block, d.Config.Upstreams[name])
+		}
+	}
+	return []byte(strings.Join(blocks, "\n\n") + "\n")
+}
+
+func withRecommended(block string, u *configs.Upstream) string {
+	if !strings.Contains(block, "\n    health:") {
+		block += "\n    #health:"
+	}
+	if u.Health.Active.Type == "none" {
+		block += "\n      #active: {type: mqtt}"
+	}
+	return block + "\n      #delivery: {} # These keys are recommended if the brokers are a cluster." +
+		"\n    #move: live\n    #live_move: {translate: true, session_expiry: 2h}"
+}
