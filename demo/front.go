@@ -34,6 +34,7 @@ type front struct {
 	admin  *admin.Client
 	log    *lastLine
 	roots  *x509.CertPool
+	pair   certs.KeyPair
 	caFile string // for mosquitto_sub
 	keys   string // the gossip key file
 
@@ -55,6 +56,7 @@ func startFront(p plan, version string, loops int) (*front, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.removeFiles())
 	}
+	f.pair = pair
 	f.edge = edge.New(edge.Options{
 		Load: f.load, LogOutput: f.log, Version: version, Loops: loops,
 		Certificates: map[string][]certs.KeyPair{listenerName: {pair}, clusterName: {pair}},

@@ -2,6 +2,7 @@ package demo
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -15,7 +16,7 @@ type promise struct {
 
 // promises are in the order of the scenes.
 type promises struct {
-	found, tls, addresses, reload, kill, ejection, comeback, added, withdrawn, failover, rejoined, outage, migrated, live, lone, calm, messages, calls, drain promise
+	found, tls, addresses, reload, kill, ejection, comeback, added, withdrawn, failover, rejoined, outage, migrated, live, lone, upgrade, calm, messages, calls, drain promise
 }
 
 func newPromises() *promises {
@@ -49,11 +50,13 @@ func (p *promise) record(kept bool, format string, args ...any) {
 	p.seen, p.broken, p.figure = true, !kept, fmt.Sprintf(format, args...)
 }
 
+// all leaves out the promises without a text, which this demo does not make.
 func (p *promises) all() []*promise {
-	return []*promise{
+	all := []*promise{
 		&p.found, &p.tls, &p.addresses, &p.reload, &p.kill, &p.ejection, &p.comeback, &p.added, &p.withdrawn,
-		&p.failover, &p.rejoined, &p.outage, &p.migrated, &p.live, &p.lone, &p.calm, &p.messages, &p.calls, &p.drain,
+		&p.failover, &p.rejoined, &p.outage, &p.migrated, &p.live, &p.lone, &p.upgrade, &p.calm, &p.messages, &p.calls, &p.drain,
 	}
+	return slices.DeleteFunc(all, func(each *promise) bool { return each.text == "" })
 }
 
 // lines returns the summary.

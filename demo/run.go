@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"sync"
 	"syscall"
@@ -23,7 +24,8 @@ type Options struct {
 	Out      io.Writer
 	Duration time.Duration // 0 = until the context ends; at least 10 s otherwise
 	Version  string
-	Loops    int // event loops of the edge: see edge.Options.Loops
+	Program  string // the path of mqedge, for the upgrade scene; "" leaves that scene out
+	Loops    int    // event loops of the edge: see edge.Options.Loops
 }
 
 // Run plays the demo. It ends after Options.Duration, or drains and ends soon after ctx is done or Options.Out cannot
@@ -32,6 +34,10 @@ type Options struct {
 func Run(ctx context.Context, o Options) (err error) {
 	d := &demo{
 		plan: planFor(o.Duration), endless: o.Duration == 0, version: o.Version, promises: newPromises(), changed: make(chan struct{}, 1),
+	}
+	if canUpgrade := o.Program != "" && runtime.GOOS == "linux"; canUpgrade {
+		d.program = o.Program
+		d.promises.upgrade.text = "an upgrade replaces the process without disconnecting its devices"
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -84,6 +90,7 @@ type demo struct {
 	plan      plan
 	endless   bool
 	version   string
+	program   string // "" if there is no upgrade scene
 	screen    *screen
 	cluster   *cluster
 	calls     *calls // the cluster's
@@ -105,7 +112,7 @@ type demo struct {
 func (d *demo) greeting(o Options) []string {
 	lines := wrap("", fmt.Sprintf("mqedge %s: three brokers in place of an EMQX cluster, mqedge with TLS in front of them, "+
 		"%d devices, two hook servers for the brokers' ExHook calls, which mqedge balances, and an agent that announces brokers and hook servers "+
-		"by gossip. Everything runs in this process, on loopback.", cmp.Or(o.Version, "devel"), fleetSize))
+		"by gossip. Everything runs on loopback.", cmp.Or(o.Version, "devel"), fleetSize))
 	end := "Ctrl-C ends it."
 	if o.Duration > 0 {
 		end = fmt.Sprintf("It ends after %v.", max(o.Duration, minDuration))

@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 
@@ -54,15 +55,19 @@ func clusterUpstream(nodes []*fakecluster.Node) *configs.Upstream {
 
 // connectToCluster returns devices by the topic that each subscribes to. The caller calls disconnect, even after an error.
 func (d *demo) connectToCluster(ctx context.Context) (devices map[string]*client, disconnect func(), err error) {
+	return connectDevices(ctx, d.front.edge.Addresses(clusterName)[0].(*net.TCPAddr), d.front.roots)
+}
+
+// connectDevices is connectToCluster for any edge.
+func connectDevices(ctx context.Context, address *net.TCPAddr, roots *x509.CertPool) (devices map[string]*client, disconnect func(), err error) {
 	devices = make(map[string]*client)
 	disconnect = func() {
 		for _, c := range devices {
 			c.close()
 		}
 	}
-	address := d.front.edge.Addresses(clusterName)[0].(*net.TCPAddr)
 	for i := range clusterDevices {
-		c, err := dial(ctx, address, nil, &tls.Config{RootCAs: d.front.roots, ServerName: "localhost"}, 5)
+		c, err := dial(ctx, address, nil, &tls.Config{RootCAs: roots, ServerName: "localhost"}, 5)
 		if err != nil {
 			return devices, disconnect, err
 		}

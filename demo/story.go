@@ -23,7 +23,8 @@ func (d *demo) play(ctx context.Context) {
 		{0, d.connect, false}, {d.plan.reload, d.reload, false}, {d.plan.kill, d.kill, true}, {d.plan.revive, d.revive, false},
 		{d.plan.add, d.add, false}, {d.plan.withdraw, d.withdraw, false},
 		{d.plan.killHooks, d.killProvider, true}, {d.plan.reviveHooks, d.reviveProvider, false}, {d.plan.reviveHooks, d.migrate, false},
-		{d.plan.reviveHooks, d.moveLive, false}, {d.plan.reviveHooks, d.avoidLoneNode, false}, {d.plan.end, func(context.Context) {}, false},
+		{d.plan.reviveHooks, d.moveLive, false}, {d.plan.reviveHooks, d.avoidLoneNode, false}, {d.plan.reviveHooks, d.upgrade, false},
+		{d.plan.end, func(context.Context) {}, false},
 	}
 	for begin := d.screen.started; ; begin = time.Now() {
 		d.rounds++

@@ -21,14 +21,16 @@ func newDemo() *cobra.Command {
 TLS for them, dozens of devices, two hook servers that the brokers call as EMQX
 does, and an agent that announces brokers and hook servers by gossip. Then stop
 and restart a broker and a hook server, add and remove a broker, and show what
-happens. The demo uses free ports on loopback and removes its files at the end.
+happens. On Linux, also upgrade an edge in a child process while its devices stay
+connected. The demo uses free ports on loopback and removes its files at the end.
 
 Exit codes: 0 everything worked as expected, 1 a check of the demo failed.`,
 		Args: takes(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 			defer stop()
-			err := demo.Run(ctx, demo.Options{Out: cmd.OutOrStdout(), Duration: lasts, Version: version(), Loops: eventLoops()})
+			program, _ := os.Executable() // Without it, the demo has no upgrade scene.
+			err := demo.Run(ctx, demo.Options{Out: cmd.OutOrStdout(), Duration: lasts, Version: version(), Program: program, Loops: eventLoops()})
 			if err != nil {
 				return &failure{code: exitFailed, err: err}
 			}
