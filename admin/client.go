@@ -30,7 +30,7 @@ var ErrUnknownPath = errors.New("it is too old for this request")
 
 // Client sends requests to the admin address of a running mqedge.
 type Client struct {
-	// Token is sent with changing calls when it is not empty.
+	// Token is sent with every request when it is not empty.
 	Token string
 	// Timeout limits each request other than a reload.
 	Timeout time.Duration
@@ -176,7 +176,7 @@ func (c *Client) do(ctx context.Context, method, path string) (response, error) 
 	if err != nil {
 		return response{}, fmt.Errorf("%q is not a valid admin address: write host:port", c.addr)
 	}
-	if c.Token != "" && method != http.MethodGet {
+	if c.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.Token)
 	}
 	// No proxy from the environment, and no connection left open behind a command that ends.

@@ -46,6 +46,7 @@ func TestTheDashboard(t *testing.T) {
 		"shows client ids that reconnect often":                      showsReconnects,
 		"shows limits, and knows when it is the only edge":           standsAlone,
 		"takes a token and forgets it":                               takesToken,
+		"asks for the token if reading is protected":                 asksForTokenToRead,
 		"is read-only where nobody may change things":                isReadOnly,
 		"shows hostile text as text":                                 showsText,
 		"cannot be used by pages of others":                          resistsOthers,

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/mqedge/mqedge/internal/textfile"
@@ -14,9 +15,10 @@ import (
 
 // guard decides which requests may do what.
 type guard struct {
-	loopback  bool // the server is bound to loopback
-	tokenFile string
-	origins   *http.CrossOriginProtection
+	loopback     bool // the server is bound to loopback
+	tokenFile    string
+	protectReads bool
+	origins      *http.CrossOriginProtection
 }
 
 // refusal is an answer to a request that is not allowed.
@@ -25,8 +27,8 @@ type refusal struct {
 	text   string
 }
 
-func newGuard(loopback bool, tokenFile string) *guard {
-	return &guard{loopback: loopback, tokenFile: tokenFile, origins: http.NewCrossOriginProtection()}
+func newGuard(loopback bool, tokenFile string, protectReads bool) *guard {
+	return &guard{loopback: loopback, tokenFile: tokenFile, protectReads: protectReads, origins: http.NewCrossOriginProtection()}
 }
 
 // changes is who may change things: open, token or refused.
@@ -45,7 +47,7 @@ func (g *guard) changes() string {
 // (DNS rebinding).
 func (g *guard) change(r *http.Request) (*refusal, error) {
 	if g.tokenFile != "" {
-		return g.token(r)
+		return g.token(r, "changes need")
 	}
 	if !g.loopback {
 		return &refusal{http.StatusForbidden, "changes are refused because the admin address is not a loopback address and has no token: set admin.token_file, " +
@@ -60,8 +62,8 @@ func (g *guard) change(r *http.Request) (*refusal, error) {
 	return nil, nil
 }
 
-// token compares with what the file holds now.
-func (g *guard) token(r *http.Request) (*refusal, error) {
+// token compares with what the file holds now. A refusal begins with whatNeeds.
+func (g *guard) token(r *http.Request, whatNeeds string) (*refusal, error) {
 	want, err := textfile.Read(g.tokenFile)
 	if err != nil {
 		return nil, fmt.Errorf("admin.token_file: %w", err)
@@ -73,15 +75,31 @@ func (g *guard) token(r *http.Request) (*refusal, error) {
 	scheme, got, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	got = strings.TrimPrefix(strings.TrimSpace(got), "\uFEFF") // Scripts send the file as it is.
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare([]byte(got), want) != 1 {
-		return &refusal{http.StatusUnauthorized, "changes need the header Authorization: Bearer TOKEN with the token from admin.token_file; " +
+		return &refusal{http.StatusUnauthorized, whatNeeds + " the header Authorization: Bearer TOKEN with the token from admin.token_file; " +
 			"pass that file to a command with --token-file"}, nil
 	}
 	return nil, nil
 }
 
-// read checks a call that reads the API. On loopback it refuses web pages whose name was made to resolve to this host, because to a
+// read checks a call that changes nothing.
+func (g *guard) read(r *http.Request) (*refusal, error) {
+	if no := g.host(r); no != nil {
+		return no, nil
+	}
+	if g.protectReads && !alwaysOpen(r.Pattern) {
+		return g.token(r, "admin.protect_reads is set, so reading needs")
+	}
+	return nil, nil
+}
+
+// alwaysOpen reports whether a route never needs the token: the probes, and the dashboard's files, which contain no data.
+func alwaysOpen(pattern string) bool {
+	return slices.Contains([]string{"/livez", "/readyz", "/{$}", "/ui/{file}"}, pattern)
+}
+
+// host checks the host name of a call that reads the API. On loopback it refuses web pages whose name was made to resolve to this host, because to a
 // browser they have the same origin. Pages for monitoring are open.
-func (g *guard) read(r *http.Request) *refusal {
+func (g *guard) host(r *http.Request) *refusal {
 	if !g.loopback || !strings.HasPrefix(r.URL.Path, "/api/") || localName(r.Host) {
 		return nil
 	}

@@ -87,7 +87,7 @@ type methods map[string]http.HandlerFunc
 
 // handler has all routes; loopback is whether the server is bound to it.
 func (s *Server) handler(loopback bool) http.Handler {
-	g := newGuard(loopback, s.o.TokenFile)
+	g := newGuard(loopback, s.o.TokenFile, s.o.ProtectReads)
 	mux := http.NewServeMux()
 	route := func(pattern string, m methods) { mux.Handle(pattern, s.dispatch(g, m)) }
 	list := func(pattern string, snapshot func() any) {
@@ -184,25 +184,24 @@ func (s *Server) dispatch(g *guard, m methods) http.Handler {
 			fail(w, http.StatusMethodNotAllowed, fmt.Sprintf("the method %.20s is not allowed for this path: use %s", r.Method, allow))
 			return
 		}
-		if method == http.MethodGet {
-			if no := g.read(r); no != nil {
-				fail(w, no.status, no.text)
-				return
+		changes, check := method != http.MethodGet, g.read
+		if changes {
+			check = g.change
+		}
+		no, err := check(r)
+		if err != nil {
+			s.o.Logger.Error("admin: a call cannot be authorized", "error", err)
+			fail(w, http.StatusInternalServerError, "mqedge cannot use its admin.token_file: see its log for the reason")
+			return
+		}
+		if no != nil {
+			if no.status == http.StatusUnauthorized {
+				w.Header().Set("WWW-Authenticate", "Bearer")
 			}
-		} else {
-			no, err := g.change(r)
-			if err != nil {
-				s.o.Logger.Error("admin: a changing call cannot be authorized", "error", err)
-				fail(w, http.StatusInternalServerError, "mqedge cannot use its admin.token_file: see its log for the reason")
-				return
-			}
-			if no != nil {
-				if no.status == http.StatusUnauthorized {
-					w.Header().Set("WWW-Authenticate", "Bearer")
-				}
-				fail(w, no.status, no.text)
-				return
-			}
+			fail(w, no.status, no.text)
+			return
+		}
+		if changes {
 			s.o.Logger.Info("admin: changing call", "method", r.Method, "path", r.URL.RequestURI(), "peer", r.RemoteAddr)
 		}
 		h(w, r)

@@ -121,6 +121,9 @@ type Options struct {
 	TokenFile string       // holds the bearer token for changing calls; read for each, so it can be replaced
 	Logger    *slog.Logger // nil = slog.Default()
 
+	// ProtectReads requires the token for every request that shows data. It needs a TokenFile.
+	ProtectReads bool
+
 	// TryEndpoints is called before /readyz asks the source. It may block for a moment, to find out whether an endpoint works. It may be nil.
 	TryEndpoints func(context.Context)
 }

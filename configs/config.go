@@ -49,6 +49,8 @@ type AccessLog struct {
 type Admin struct {
 	Bind      string `yaml:"bind" default:"127.0.0.1:9901" kind:"bind"` // "" turns it off
 	TokenFile string `yaml:"token_file" kind:"file"`
+
+	ProtectReads bool `yaml:"protect_reads"`
 }
 
 // Drain is how the process closes its connections when it ends.

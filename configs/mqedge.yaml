@@ -46,6 +46,9 @@ admin:
   # A file with a secret token, which every API call that changes something must then send, also on loopback. Without a token, changes
   # are possible only if bind is a loopback address.
   token_file: ""
+  # Whether reading needs the token too: the API, the dashboard, the metrics and the profiles. /livez and /readyz stay open. If bind is not
+  # a loopback address, leaving this key out causes a warning.
+  protect_reads: false
 
 # How mqedge closes its connections when it stops on SIGTERM or SIGINT.
 drain:

@@ -71,7 +71,7 @@ func (p *planner) openAdmin(replaced *adminServer) (*adminServer, error) {
 	a := &adminServer{config: c, ended: make(chan struct{})}
 	var l *net.TCPListener
 	var err error
-	if replaced != nil && replaced.config.Bind == c.Bind { // only the token file changed
+	if replaced != nil && replaced.config.Bind == c.Bind { // only the protection changed
 		a.from = replaced.from
 		l, err = duplicate(replaced.listener.TCPListener)
 	} else if a.from = p.inheritedSockets.Find(sockets.Admin, sockets.AdminName, c.Bind, c.Bind, p.taken()); a.from != nil {
@@ -100,7 +100,7 @@ func (a *adminServer) serve(ctx context.Context, o admin.Options) {
 		}
 	}()
 	o.Host, _ = os.Hostname()
-	o.TokenFile = a.config.TokenFile
+	o.TokenFile, o.ProtectReads = a.config.TokenFile, a.config.ProtectReads
 	if err := admin.New(o).Serve(ctx, a.listener); err != nil {
 		o.Logger.Error("the admin server stopped with an error", "error", err)
 	}

@@ -119,16 +119,20 @@ export function reload(done) {
 export function askToken(done) {
   const field = el("input", { type: "password", id: "token-text", autocomplete: "off", required: true });
   ask({
-    title: "Allow changes",
+    title: "Enter the token",
     parts: [
-      "Changes need the token in admin.token_file. The token is stored until you close this tab. The admin address has no TLS, so use a tunnel if you reach it over a network.",
+      "Enter the token in admin.token_file. It is stored until you close this tab. The admin address has no TLS, so use a tunnel if you reach it over a network.",
       el("label", {}, "Token ", field),
     ],
     button: () => "Use token",
     submit: async () => {
       const t = field.value.trim();
       if (!/^[\x21-\x7e]+$/.test(t)) throw new Error("A token may only contain printable ASCII characters, and no spaces.");
-      if (!(await access(t)).allowed) throw new Error("This is not the token in admin.token_file.");
+      const { allowed } = await access(t).catch((err) => {
+        if (err.status !== 401) throw err;
+        return { allowed: false };
+      });
+      if (!allowed) throw new Error("This is not the token in admin.token_file.");
       token.set(t);
       field.value = "";
     },

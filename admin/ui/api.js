@@ -17,7 +17,7 @@ export class Refused extends Error {
   }
 }
 
-async function call(method, path, headers = {}) {
+async function call(method, path, headers = authorization()) {
   const answer = await fetch(path, { method, headers, cache: "no-store", signal: AbortSignal.timeout(patience), redirect: "error" });
   let body;
   try {
@@ -43,12 +43,12 @@ function authorization() {
 }
 
 // access is whether changing calls are allowed with the stored token, or with t.
-export const access = (t) => get("api/v1/access", t == null ? authorization() : { Authorization: "Bearer " + t });
+export const access = (t) => get("api/v1/access", t == null ? undefined : { Authorization: "Bearer " + t });
 
 // change makes a changing call. A token that is no longer valid is forgotten.
 export async function change(method, path) {
   try {
-    return (await call(method, path, authorization())).body;
+    return (await call(method, path)).body;
   } catch (err) {
     if (err.status !== 401) throw err;
     token.set("");

@@ -28,6 +28,7 @@ const attention = new Attention(), plots = new Plots(history, () => poll());
 
 let failure = null; // why the latest request failed
 let lastAnswer = null; // when it came
+let locked = false; // reading needs a token that this page does not have
 let started = "";
 let timer, polling = false, again = false;
 
@@ -52,9 +53,11 @@ async function poll() {
     ]);
     lastAnswer = Date.now();
     failure = null;
+    locked = false;
     Object.assign(may, a);
     shown = [s, h, e, blocked, reconnecting];
   } catch (err) {
+    if (err.status === 401) lock();
     failure ||= { why: "" };
     failure.why = err.name === "TimeoutError" ? "the request timed out after 5 s" : err.status ? err.message : "the connection failed";
   }
@@ -71,6 +74,16 @@ async function poll() {
     again = false;
     poll();
   } else if (!document.hidden) timer = setTimeout(poll, every);
+}
+
+// lock hides the data, and asks for the token once.
+function lock() {
+  $("main").hidden = true;
+  for (const id of ["host", "about", "ready", "live"]) text($(id), "");
+  document.title = "mqedge";
+  Object.assign(may, { changes: "token", allowed: false, reason: "" });
+  if (!locked) actions.askToken(poll);
+  locked = true;
 }
 
 function show(s, h, e, blocked, reconnecting) {
@@ -108,7 +121,10 @@ function showPresence() {
   document.body.classList.toggle("stale", Boolean(gone));
   const banner = $("away");
   banner.hidden = !gone;
-  if (gone) {
+  if (locked) {
+    text(banner, "This dashboard needs the token in admin.token_file.");
+    text($("updated"), "");
+  } else if (gone) {
     const shown = lastAnswer ? `mqedge has not responded for ${span(age)}. This page shows the state at ${clock(new Date(lastAnswer))}.` : "mqedge has not responded yet.";
     text(banner, shown + (failure?.why ? ` (${failure.why})` : ""));
     text($("updated"), "");
@@ -120,7 +136,7 @@ function showPresence() {
 
 function showAccess() {
   const has = Boolean(token.get());
-  const words = { open: "", token: may.allowed ? "" : "read-only", refused: "read-only" };
+  const words = { open: "", token: may.allowed || locked ? "" : "read-only", refused: "read-only" };
   let note = words[may.changes] || "";
   if (may.changes === "refused") note = "read-only: admin.token_file is not set";
   text($("access"), note);
@@ -128,7 +144,7 @@ function showAccess() {
   $("token").hidden = may.changes !== "token";
   text($("token"), has && may.allowed ? "Forget token" : "Enter token…");
   $("reload").hidden = !may.allowed;
-  for (const b of document.querySelectorAll("header button, button.changes")) b.disabled = Boolean(failure);
+  for (const b of document.querySelectorAll("header button, button.changes")) b.disabled = Boolean(failure) && !locked;
 }
 
 $("reload").onclick = () => actions.reload(poll);

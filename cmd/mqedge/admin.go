@@ -34,10 +34,6 @@ func (f *adminFlags) add(cmd *cobra.Command) {
 	f.cmd = cmd
 	cmd.Flags().StringVar(&f.addr, "admin", "", fmt.Sprintf("the admin `ADDRESS` of the running mqedge (default: admin.bind in ./%s or %s, or else %s)",
 		localConfig, systemConfig, configs.Default().Admin.Bind))
-}
-
-func (f *adminFlags) addToken(cmd *cobra.Command) {
-	f.add(cmd)
 	cmd.Flags().StringVar(&f.tokenFile, "token-file", "", "the `FILE` with the token (default without --admin: admin.token_file in the same configuration)")
 }
 
@@ -75,7 +71,7 @@ func (f *adminFlags) configured(file string) (addr, token string) {
 	if section.Bind != fallback {
 		f.addrNote = fmt.Sprintf("The address is admin.bind in %s. Use --admin for another one.", file)
 	}
-	if section.TokenFile == "" || f.cmd.Flags().Lookup("token-file") == nil {
+	if section.TokenFile == "" {
 		return section.Bind, ""
 	}
 	if info, err := os.Stat(section.TokenFile); err == nil && !info.Mode().IsRegular() { // A pipe could block.

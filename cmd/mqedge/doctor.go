@@ -112,7 +112,11 @@ func runningUpstreams(ctx context.Context, c *configs.Config) []admin.Upstream {
 	if c.Admin.Bind == "" || !doctor.NeedsRunningEdge(c) {
 		return nil
 	}
-	status, err := admin.NewClient(c.Admin.Bind).Status(ctx)
+	client := admin.NewClient(c.Admin.Bind)
+	if c.Admin.ProtectReads {
+		client.Token, _ = readToken(c.Admin.TokenFile) // The check of the configuration reports a file that cannot be read.
+	}
+	status, err := client.Status(ctx)
 	if err != nil {
 		return nil
 	}

@@ -76,7 +76,7 @@ The drain continues after exit codes 3, 4 and 5.`,
 			return f.ask(func(ctx context.Context, c *admin.Client) error { return run(ctx, cmd, c, targetOf(host, args)) })
 		},
 	}
-	f.addToken(cmd)
+	f.add(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "drain all endpoints of this `HOST`, in all upstreams")
 	cmd.Flags().Var(seconds{&over}, "over", "move its clients over this `TIME`, such as 30s, instead of drain.over; live moves may take longer")
 	cmd.Flags().BoolVar(&d.how.Keep, "keep", false, "stop new connections only, and do not disconnect its clients")
@@ -212,7 +212,7 @@ func newEnable() *cobra.Command {
 			})
 		},
 	}
-	f.addToken(cmd)
+	f.add(cmd)
 	cmd.Flags().StringVar(&host, "host", "", "enable all endpoints of this `HOST`, in all upstreams")
 	cmd.Flags().BoolVar(&local, "local", false, "enable it on this edge only, even if other edges still drain it")
 	f.completeFlag(cmd, "host", hostNames)

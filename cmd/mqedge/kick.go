@@ -57,7 +57,7 @@ Exit codes: 0 success, 1 mqedge did not respond, or no client was found,
 			return f.ask(func(ctx context.Context, c *admin.Client) error { return k.run(ctx, cmd, c) })
 		},
 	}
-	f.addToken(cmd)
+	f.add(cmd)
 	f.addFilters(cmd, k.orBlocked)
 	cmd.Flags().Var(seconds{&k.Lasts}, "for", "also refuse the clients for this `TIME`, such as 1h, on all edges")
 	cmd.Flags().BoolVar(&k.Local, "local", false, "with --for or filters: affect this edge only")

@@ -39,7 +39,7 @@ automatically. With move: live, clients stay connected as far as that is safe.`,
 			})
 		},
 	}
-	f.addToken(cmd)
+	f.add(cmd)
 	cmd.Flags().Var(seconds{&over}, "over", "move the clients over this `TIME`, such as 10m, instead of drain.over")
 	cmd.Flags().BoolVar(&how.Local, "local", false, "rebalance this edge only, not all edges of the gossip cluster")
 	return cmd

@@ -35,7 +35,7 @@ Exit codes: 0 reloaded, 1 mqedge did not respond or the configuration has errors
 			})
 		},
 	}
-	f.addToken(cmd)
+	f.add(cmd)
 	return cmd
 }
 

@@ -63,7 +63,7 @@ share, write the word "file" as SHARE.`,
 			})
 		},
 	}
-	f.addToken(cmd)
+	f.add(cmd)
 	jsonFlag(cmd, &asJSON)
 	cmd.Flags().BoolVar(&local, "local", false, "set the share on this edge only, not on all edges of the gossip cluster")
 	return cmd

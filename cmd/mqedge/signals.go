@@ -26,7 +26,7 @@ func newReopen() *cobra.Command {
 			})
 		},
 	}
-	f.addToken(cmd)
+	f.add(cmd)
 	return cmd
 }
 
@@ -55,6 +55,6 @@ Exit codes: 0 mqedge has exited, 1 mqedge did not respond.`,
 			})
 		},
 	}
-	f.addToken(cmd)
+	f.add(cmd)
 	return cmd
 }

@@ -34,6 +34,6 @@ continues.`,
 			})
 		},
 	}
-	f.addToken(cmd)
+	f.add(cmd)
 	return cmd
 }

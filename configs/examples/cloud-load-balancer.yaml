@@ -10,6 +10,7 @@
 admin:
   bind: 0.0.0.0:9901                # for the load balancer's health check: HTTP, /readyz
   token_file: certs/admin-token     # without it, API calls that change something are refused
+  protect_reads: true               # reading needs the token too; /readyz stays open
 
 drain:
   delay: 20s                        # time for the load balancer to see that /readyz returns 503

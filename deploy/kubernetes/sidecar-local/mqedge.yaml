@@ -5,6 +5,7 @@ auto_reload: true
 admin:
   bind: "[::]:9901"
   token_file: /secrets/admin/token
+  protect_reads: false              # with true, Prometheus must send the token
 
 drain: {over: 1s, deadline: 15s}
 
