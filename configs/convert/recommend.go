@@ -9,15 +9,15 @@ import (
 	"github.com/mqedge/mqedge/configs"
 )
 
-// clusters returns the names of the upstreams that send MQTT clients to several brokers.
-func (d *Draft) clusters() map[string]bool {
-	found := map[string]bool{}
+// clusters returns the protocols of the upstreams that send MQTT clients to several brokers, by name.
+func (d *Draft) clusters() map[string]string {
+	found := map[string]string{}
 	for _, l := range d.Config.Listeners {
 		for name, protocol := range l.Protocols() {
 			u := d.Config.Upstreams[name]
 			several := u != nil && (len(u.Endpoints) > 1 || u.DNS != nil)
 			if several && (protocol == "mqtt" || protocol == "mqtt_ws") {
-				found[name] = true
+				found[name] = max(found[name], protocol)
 			}
 		}
 	}
@@ -45,21 +45,22 @@ func (d *Draft) recommend(printed []byte) []byte {
 	blocks := strings.Split(strings.TrimSuffix(string(printed), "\n"), "\n\n")
 	for i, block := range blocks {
 		entry, first := strings.CutPrefix(block, "upstreams:\n")
-		inUpstreams = first || inUpstreams && strings.HasPrefix(block, " ")
+		inUpstreams = first || (inUpstreams && strings.HasPrefix(block, " "))
 		key, _, _ := strings.Cut(entry, ":")
-		if name := strings.Trim(key, ` "'`); inUpstreams && clusters[name] {
-			blocks[i] = withRecommended(block, d.Config.Upstreams[name])
+		if name := strings.Trim(key, ` "'`); inUpstreams && clusters[name] != "" {
+			blocks[i] = withRecommended(block, d.Config.Upstreams[name], clusters[name])
 		}
 	}
 	return []byte(strings.Join(blocks, "\n\n") + "\n")
 }
 
-func withRecommended(block string, u *configs.Upstream) string {
+func withRecommended(block string, u *configs.Upstream, protocol string) string {
 	if !strings.Contains(block, "\n    health:") {
 		block += "\n    #health:"
 	}
 	if u.Health.Active.Type == "none" {
-		block += "\n      #active: {type: mqtt}"
+		checks := map[string]string{"mqtt": "mqtt", "mqtt_ws": "tcp"} // The check mqtt does not speak WebSocket.
+		block += "\n      #active: {type: " + checks[protocol] + "}"
 	}
 	return block + "\n      #delivery: {} # These keys are recommended if the brokers are a cluster." +
 		"\n    #move: live\n    #live_move: {translate: true, session_expiry: 2h}"

@@ -92,7 +92,7 @@ upstreams:
       - {address: node1.emqx.io:8083, name: emqx-1}
       - {address: node2.emqx.io:8083, name: emqx-2}
     #health:
-      #active: {type: mqtt}
+      #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
     #live_move: {translate: true, session_expiry: 2h}
@@ -105,7 +105,7 @@ upstreams:
       - {address: node1.emqx.io:8083, name: emqx-1}
       - {address: node2.emqx.io:8083, name: emqx-2}
     #health:
-      #active: {type: mqtt}
+      #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
     #live_move: {translate: true, session_expiry: 2h}

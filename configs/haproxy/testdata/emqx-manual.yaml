@@ -77,7 +77,7 @@ upstreams:
       - {address: emqx2-cluster.emqx.io:8083, name: emqx2}
       - {address: emqx3-cluster.emqx.io:8083, name: emqx3}
     #health:
-      #active: {type: mqtt}
+      #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
     #live_move: {translate: true, session_expiry: 2h}

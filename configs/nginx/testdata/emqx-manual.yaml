@@ -55,7 +55,7 @@ upstreams:
       - {address: emqx2-cluster.emqx.io:8083}
     health:
       passive: {max_fails: 1}
-      #active: {type: mqtt}
+      #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
     #live_move: {translate: true, session_expiry: 2h}

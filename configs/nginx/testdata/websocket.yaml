@@ -88,7 +88,7 @@ upstreams:
       - {address: 10.0.0.2:8083}
     health:
       passive: {max_fails: 1}
-      #active: {type: mqtt}
+      #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
     #live_move: {translate: true, session_expiry: 2h}
@@ -103,7 +103,7 @@ upstreams:
       - {address: 10.0.0.2:8083}
     health:
       passive: {max_fails: 1}
-      #active: {type: mqtt}
+      #active: {type: tcp}
       #delivery: {} # These keys are recommended if the brokers are a cluster.
     #move: live
     #live_move: {translate: true, session_expiry: 2h}
