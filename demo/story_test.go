@@ -81,7 +81,7 @@ func TestDisconnectTimesAreMeasuredFromTheFirst(t *testing.T) {
 }
 
 func TestTheErrorNamesBrokenPromises(t *testing.T) {
-	p := &promises{}
+	p := newPromises()
 	for i, each := range p.all() {
 		each.text = string(rune('a' + i))
 		each.record(true, "fine")

@@ -19,6 +19,9 @@ type tlsDevice struct{ options, excuse string }
 
 const lackingSuites = "stricter than before: devices that support only"
 
+// generalLimits is in the line that names the suites which no listener has.
+const generalLimits = "no cipher suites with DHE, CCM, CAMELLIA, ARIA, or AES-256 with CBC and SHA-2"
+
 func tlsDevices() []tlsDevice {
 	const (
 		suites = "looser than before: the cipher suites of TLS 1.3"
@@ -27,7 +30,7 @@ func tlsDevices() []tlsDevice {
 	all := []tlsDevice{
 		{"-tls1_2", ""}, {"-tls1_3", ""},
 		{"-tls1_2 -cipher ECDHE-RSA-AES128-GCM-SHA256:ECDHE-ECDSA-AES128-GCM-SHA256", pinned},
-		{"-tls1_2 -cipher AES256-SHA256:ECDHE-RSA-AES256-SHA384", lackingSuites}, {"-tls1_2 -cipher DHE", lackingSuites}, {"-tls1_2 -cipher AESCCM", lackingSuites},
+		{"-tls1_2 -cipher AES256-SHA256:ECDHE-RSA-AES256-SHA384", generalLimits}, {"-tls1_2 -cipher DHE", generalLimits}, {"-tls1_2 -cipher AESCCM", generalLimits},
 		{"-tls1_3 -ciphersuites TLS_CHACHA20_POLY1305_SHA256", suites},
 		{"-tls1_3 -groups X25519", ""}, {"-tls1_3 -groups P-256", ""}, {"-tls1_3 -groups P-384", ""},
 		{"-tls1_2 -alpn mqtt", ""}, {"-tls1_2 -alpn x-vendor", ""},

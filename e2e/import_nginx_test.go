@@ -61,7 +61,8 @@ func TestAnImportedNginxConfigurationServesClients(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^`+regexp.QuoteMeta(conf)+`:\d+: (\w+): `).FindAllStringSubmatch(stderr, -1) {
 		reported = append(reported, m[1])
 	}
-	if want := []string{"error_log", "listen", "ssl_protocols", "ssl_ciphers", "ssl_ciphers"}; !slices.Equal(reported, want) || strings.Count(stderr, "\n") != len(want)+2 { // The table has two lines.
+	const otherLines = 3 // The limits of TLS, and the table.
+	if want := []string{"error_log", "listen", "ssl_protocols", "ssl_ciphers"}; !slices.Equal(reported, want) || strings.Count(stderr, "\n") != len(want)+otherLines {
 		t.Errorf("messages about %v, want %v:\n%s", reported, want, stderr)
 	}
 

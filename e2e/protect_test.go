@@ -1,0 +1,40 @@
+package e2e
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/mqedge/mqedge/internal/must"
+)
+
+func TestAReloadProtectsReadingButNotTheProbes(t *testing.T) {
+	t.Parallel()
+	rest := mqttTo("emqx", "endpoints: "+endpoints(startBroker(t).Addr()))
+	e := newEdge(t, "admin: {bind: 127.0.0.1:0, token_file: token}\n"+rest)
+	mustWrite(t, e.path("token"), []byte("secret\n"))
+	e.launch()
+	e.awaitReady()
+	if _, errs, code := run(t, "status", "--admin", e.admin); code != 0 {
+		t.Fatalf("reading is not open by default: %s", errs)
+	}
+	e.configure("admin: {bind: 127.0.0.1:0, token_file: token, protect_reads: true}\n" + rest)
+	e.hup()
+	eventually(t, func() string {
+		if out, errs, code := run(t, "status", "--admin", e.admin); code == 0 || !strings.Contains(errs, "--token-file") {
+			return "without the token: " + out + errs
+		}
+		return ""
+	})
+	if _, errs, code := run(t, "connections", "--admin", e.admin, "--token-file", e.path("token")); code != 0 {
+		t.Errorf("with the token: %s", errs)
+	}
+	fresh := http.Client{Transport: &http.Transport{DisableKeepAlives: true}} // Open connections stay with the previous server for a moment.
+	for path, want := range map[string]int{"/livez": 200, "/readyz": 200, "/metrics": 401, "/debug/pprof/": 401} {
+		r := must.Value(fresh.Get("http://" + e.admin + path))(t)
+		r.Body.Close()
+		if r.StatusCode != want {
+			t.Errorf("%s: %d", path, r.StatusCode)
+		}
+	}
+}
