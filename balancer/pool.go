@@ -46,6 +46,8 @@ type PickInfo struct {
 	// Unfit are endpoints that cannot take this connection for reasons that only the caller knows. They are never picked, but picking
 	// another one is not a retry.
 	Unfit []NodeID
+	// Harmless means that a refusal would cost the client nothing, so endpoints lose no turn for earlier ones.
+	Harmless bool
 }
 
 // NodeID identifies an endpoint within its pool. It is never 0, and never reused.
@@ -238,6 +240,7 @@ func republish[T any](p *Pool, before, after map[string]T) []Change {
 		}
 		if n := p.known[addr]; n != nil {
 			n.startSlowly()
+			n.refusals.forget()
 		}
 	}
 	s := p.current.Load()

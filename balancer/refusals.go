@@ -69,7 +69,7 @@ func (r *refusals) losesTurn(key Key) bool {
 func (t *tier) pick(q query) *node {
 	first := t.picker.pick(q)
 	fixedOrder := q.snapshot.Strict || q.snapshot.Policy == First
-	if first == nil || fixedOrder || !first.refusals.losesTurn(q.Key) {
+	if first == nil || fixedOrder || q.Harmless || !first.refusals.losesTurn(q.Key) {
 		return first
 	}
 	other := t.pickInstead(q)

@@ -105,3 +105,18 @@ func TestAWrongPasswordDoesNotMoveOtherHashedClients(t *testing.T) {
 		}
 	}
 }
+
+func TestALiveMoveOrAnEnableReachesARepairedEndpointAtOnce(t *testing.T) {
+	p := poolOfThree(Options{})
+	for range 100 {
+		logIn(t, p, 0, "a")
+	}
+	if l := must.Value(p.Pick(PickInfo{Harmless: true}))(t); l.Addr() != "a" {
+		t.Errorf("a live move went to %s", l.Addr())
+	}
+	p.SetDrains(func(addr, _, _ string) (string, bool) { return "drained", addr == "a" })
+	p.SetDrains(nil)
+	if addr, _ := logIn(t, p, 0); addr != "a" {
+		t.Errorf("after the drain, a client went to %s", addr)
+	}
+}

@@ -16,9 +16,10 @@ type Picker interface {
 // An endpoint that was left because it was silent does not use up a try: it may only be slow. If the other endpoints fail, the search
 // returns to it, and then waits for as long as the caller allows.
 type Search struct {
-	Key   Key      // as in [PickInfo]
-	Unfit []NodeID // as in [PickInfo]
-	Tries int      // how many endpoints may fail, and how many may be skipped; 0 means all
+	Key      Key      // as in [PickInfo]
+	Unfit    []NodeID // as in [PickInfo]
+	Harmless bool     // as in [PickInfo]
+	Tries    int      // how many endpoints may fail, and how many may be skipped; 0 means all
 
 	picked   []NodeID
 	skipped  []*node // silent endpoints to return to
@@ -29,7 +30,7 @@ type Search struct {
 // Next reserves a connection to the next endpoint. The caller must call [Lease.Done] once. The error is ErrNoEndpoint.
 func (s *Search) Next(p Picker) (Lease, error) {
 	if !s.returned && s.withinTries(s.failures) {
-		if lease, err := p.Pick(PickInfo{Key: s.Key, Avoid: s.picked, Unfit: s.Unfit}); err == nil {
+		if lease, err := p.Pick(PickInfo{Key: s.Key, Avoid: s.picked, Unfit: s.Unfit, Harmless: s.Harmless}); err == nil {
 			return lease, nil
 		}
 	}

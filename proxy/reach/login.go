@@ -98,6 +98,7 @@ func (e *Endpoint) Release() {
 // Run tries endpoints until one accepts the connection, and has responded if there is a CONNECT. The error is an [*Error] if all that were
 // tried have failed. Otherwise it is [balancer.ErrNoEndpoint], [ErrCanceled], [ErrClientLeft] or [ErrClientSilent].
 func (l *Login) Run() (Endpoint, Response, error) {
+	l.Search.Harmless = l.Takeover != nil // A live move continues with the next endpoint.
 	e, r, err := l.tryEach()
 	accepted := err == nil && r.Complete && r.ReasonCode == 0
 	for i := range l.suspects {
