@@ -66,6 +66,7 @@ func TestTheFileOfInitKeepsADefaultClientConnectedInADrain(t *testing.T) {
 
 func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 	t.Parallel()
+	refuse := func(context.Context, packets.Packet, net.Addr) byte { return packets.ErrNotAuthorized.Code }
 	plain := func(t *testing.T) string { return startBrokerWith(t, broker.Options{}).Addr() }
 	for name, c := range map[string]struct {
 		args          func(*testing.T) []string
@@ -77,11 +78,13 @@ func TestInitWritesWhatWorksAndSaysHowToGetTheRest(t *testing.T) {
 			return []string{plain(t), startBroker(t).Addr()}
 		}, "the nodes disagree", ""},
 		"a login is needed": {func(t *testing.T) []string {
-			nodes, _ := startNodesForInit(t, fakecluster.Options{Authenticate: func(context.Context, packets.Packet, net.Addr) byte {
-				return packets.ErrNotAuthorized.Code
-			}})
+			nodes, _ := startNodesForInit(t, fakecluster.Options{Authenticate: refuse})
 			return nodes
 		}, "create a user mqedge", "#delivery: {username"},
+		"one node needs a login": {func(t *testing.T) []string {
+			nodes, _ := startNodesForInit(t, fakecluster.Options{Authenticate: refuse})
+			return nodes[:1]
+		}, "-u USER -P PASSWORD", "#delivery: {}"},
 		"a node outside its cluster": {func(t *testing.T) []string {
 			nodes, last := startNodesForInit(t, fakecluster.Options{})
 			last.SetFault(fakecluster.Alone)

@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -87,7 +88,7 @@ func completeSetup(s *starter.Setup, nodes []string) error {
 	if (s.Cert == "") != (s.Key == "") {
 		return errors.New("--cert and --key belong together: give both, or neither for a test certificate")
 	}
-	for _, node := range nodes {
+	for node := range strings.SplitSeq(strings.Join(nodes, ","), ",") { // As with --hooks.
 		address := starter.WithPort(node, "1883")
 		if slices.Contains(s.Nodes, address) {
 			return fmt.Errorf("the node %s is given twice", address)
@@ -101,14 +102,29 @@ func completeSetup(s *starter.Setup, nodes []string) error {
 	_, problems := configs.Parse(initFile, s.File())
 	var mistakes []error
 	for _, p := range problems {
-		if !p.Warning { // The position would be one in a file that does not exist.
-			mistakes = append(mistakes, fmt.Errorf("%s: %s", p.Path, p.Message))
+		if !p.Warning {
+			mistakes = append(mistakes, fmt.Errorf("%s: %s", argumentOf(p.Path), p.Message))
 		}
 	}
 	if len(mistakes) > 0 {
 		return &failure{exitUsage, errors.Join(mistakes...)}
 	}
 	return nil
+}
+
+// argumentOf returns the part of the command line that a key of the file comes from.
+func argumentOf(key string) string {
+	switch {
+	case strings.HasPrefix(key, "upstreams.hooks"):
+		return "--hooks"
+	case strings.HasPrefix(key, "upstreams."):
+		return "NODE"
+	case strings.HasSuffix(key, "key_file"):
+		return "--key"
+	case strings.Contains(key, ".tls"):
+		return "--cert"
+	}
+	return "--bind"
 }
 
 // checkAbsent fails early if a file is in the way, so that no node is asked in vain.

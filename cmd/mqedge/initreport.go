@@ -26,6 +26,8 @@ const enableProxy = "listeners.tcp.default.proxy_protocol = true    # EMQX 4: li
 type initReport struct {
 	out    io.Writer
 	advice []string
+
+	needsLogin bool // No node accepts a client without one.
 }
 
 func (r *initReport) say(format string, args ...any) { fmt.Fprintf(r.out, format+"\n", args...) }
@@ -61,6 +63,7 @@ func (r *initReport) survey(ctx context.Context, s *starter.Setup) error {
 		r.advise("EMQX will see mqedge's address for every client. To pass on the real ones, set send_proxy: v2, and on each node:", "  "+enableProxy,
 			"That listener then refuses clients that connect directly.")
 	}
+	r.needsLogin = !slices.ContainsFunc(nodes, func(n doctor.NodeSurvey) bool { return !n.NeedsLogin })
 	if len(nodes) > 1 {
 		r.surveyDelivery(ctx, s, nodes)
 	}
@@ -88,7 +91,7 @@ func (r *initReport) surveyDelivery(ctx context.Context, s *starter.Setup, nodes
 	}
 	var result *delivery.Result
 	allowed := false
-	if len(s.Hooks) > 0 {
+	if len(s.Hooks) > 0 && !r.needsLogin {
 		if result, allowed = try(starter.HookSafeTopic); allowed {
 			s.Topic = starter.HookSafeTopic
 		} else {
@@ -148,12 +151,12 @@ func (r *initReport) conclude(s starter.Setup) {
 	} else {
 		l.Close()
 	}
-	r.advise("Start the edge, and send a first message from another terminal:", "  mqedge run", "  "+firstMessage(s))
+	r.advise("Start the edge, and send a first message from another terminal:", "  mqedge run", "  "+r.firstMessage(s))
 	r.say("\n%s", strings.Join(r.advice, "\n\n"))
 }
 
 // firstMessage returns a command that publishes a message and receives it back.
-func firstMessage(s starter.Setup) string {
+func (r *initReport) firstMessage(s starter.Setup) string {
 	host, port, _ := net.SplitHostPort(s.Bind)
 	if ip := net.ParseIP(host); ip == nil || ip.IsUnspecified() {
 		host = "localhost"
@@ -166,7 +169,7 @@ func firstMessage(s starter.Setup) string {
 		trust = cmp.Or(trustOption(chain), trust)
 	}
 	login := ""
-	if s.CheckRefused {
+	if r.needsLogin {
 		login = " -u USER -P PASSWORD"
 	}
 	return fmt.Sprintf("mosquitto_rr -h %s -p %s %s%s -t test/hello -e test/hello -m hello", shellWord(host), port, trust, login)

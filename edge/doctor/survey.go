@@ -19,6 +19,7 @@ type NodeSurvey struct {
 	Address      string
 	Failure      string // Why it does not respond as an MQTT broker, or "".
 	ExpectsProxy bool
+	NeedsLogin   bool // It does not accept a client without a user name.
 }
 
 // SurveyNodes asks each node whether it expects the PROXY protocol.
@@ -31,10 +32,27 @@ func SurveyNodes(ctx context.Context, addresses []string) []NodeSurvey {
 			ctx, cancel := context.WithTimeout(ctx, askTimeout)
 			defer cancel()
 			all[i] = surveyOf(address, prober.Probe(ctx, address))
+			all[i].NeedsLogin = all[i].Failure == "" && !all[i].acceptsAnonymous(ctx)
 		})
 	}
 	probes.Wait()
 	return all
+}
+
+func (n NodeSurvey) dialer() dial.Dialer {
+	if n.ExpectsProxy {
+		return dial.Dialer{Proxy: 2}
+	}
+	return dial.Dialer{}
+}
+
+func (n NodeSurvey) acceptsAnonymous(ctx context.Context) bool {
+	client, err := probe.Login{Dialer: n.dialer(), ClientID: probeName()}.Open(ctx, n.Address)
+	if err != nil {
+		return false
+	}
+	client.Close()
+	return true
 }
 
 func surveyOf(address string, err error) NodeSurvey {
@@ -49,19 +67,15 @@ func surveyOf(address string, err error) NodeSurvey {
 	return NodeSurvey{Address: address, Failure: cause(err)}
 }
 
-// SurveyDelivery runs the delivery check once, without a login.
+// SurveyDelivery runs the delivery check once, without a login. The nodes must agree about the PROXY protocol.
 func SurveyDelivery(ctx context.Context, nodes []NodeSurvey, topic string) *delivery.Result {
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
-	var dialer dial.Dialer
 	var endpoints []balancer.Endpoint
 	for _, n := range nodes {
 		endpoints = append(endpoints, balancer.Endpoint{Addr: n.Address})
-		if n.ExpectsProxy {
-			dialer.Proxy = 2
-		}
 	}
-	return checkOnce(ctx, "emqx", endpoints, delivery.Account{Topic: topic}, dialer)
+	return checkOnce(ctx, "emqx", endpoints, delivery.Account{Topic: topic}, nodes[0].dialer())
 }
 
 func checkOnce(ctx context.Context, upstream string, endpoints []balancer.Endpoint, account delivery.Account, dialer dial.Dialer) *delivery.Result {
