@@ -4,8 +4,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/mqedge/mqedge/internal/must"
 )
 
 func TestAReloadProtectsReadingButNotTheProbes(t *testing.T) {
@@ -29,12 +27,17 @@ func TestAReloadProtectsReadingButNotTheProbes(t *testing.T) {
 	if _, errs, code := run(t, "connections", "--admin", e.admin, "--token-file", e.path("token")); code != 0 {
 		t.Errorf("with the token: %s", errs)
 	}
-	fresh := http.Client{Transport: &http.Transport{DisableKeepAlives: true}} // Open connections stay with the previous server for a moment.
 	for path, want := range map[string]int{"/livez": 200, "/readyz": 200, "/metrics": 401, "/debug/pprof/": 401} {
-		r := must.Value(fresh.Get("http://" + e.admin + path))(t)
-		r.Body.Close()
-		if r.StatusCode != want {
-			t.Errorf("%s: %d", path, r.StatusCode)
-		}
+		eventually(t, func() string { // The previous server responds too, for a second.
+			r, err := http.Get("http://" + e.admin + path)
+			if err != nil {
+				return err.Error()
+			}
+			r.Body.Close()
+			if r.StatusCode != want {
+				return path + ": " + r.Status
+			}
+			return ""
+		})
 	}
 }
