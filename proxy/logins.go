@@ -48,7 +48,10 @@ func (s *setup) noteRelayed() {
 func (s *setup) noteRefusal(r *refusal, x refused.Explanation, f refused.Facts) {
 	device := f.Progress >= refused.SentConnect || r.commonName != "" || reason.ForOperators(r.reason) || refused.RejectsServer(r.err)
 	switch r.reason {
-	case reason.Blocked, reason.Kicked, reason.Revoked, reason.Shutdown:
+	case reason.Blocked:
+		s.listener.logins.Block(s.client.forLogins())
+		return
+	case reason.Kicked, reason.Revoked, reason.Shutdown:
 		return
 	case reason.Denied:
 		if f.InDeny {

@@ -172,9 +172,7 @@ func (r *Result) problem() error {
 		case Split:
 			all = append(all, about(problem.NodeOutsideCluster, "node %s may be outside its cluster: %s%s", n.Label, n.Reason, r.effectOn(n)))
 		case Unchecked:
-			remedy := "unless the node hangs, has not joined its cluster or has used up its licence, set health.delivery.username and password " +
-				"to a login that EMQX allows to publish and subscribe to " + r.topic + "/#"
-			all = append(all, about(problem.NodeUnchecked, "the delivery of node %s cannot be checked: %s%s", n.Label, n.Reason, r.effectOn(n)).WithRemedy(remedy))
+			all = append(all, about(problem.NodeUnchecked, "the delivery of node %s cannot be checked: %s%s", n.Label, n.Reason, r.effectOn(n)).WithRemedy(r.remedyForUnchecked()))
 		case Down:
 			if n.serves { // Otherwise the pool agrees, and its endpoint is listed as down.
 				all = append(all, about(problem.NodeUnchecked, "the delivery check cannot reach node %s: %s", n.Label, n.Reason))
@@ -182,6 +180,14 @@ func (r *Result) problem() error {
 		}
 	}
 	return errors.Join(all...)
+}
+
+func (r *Result) remedyForUnchecked() string {
+	if slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Verdict == Passes }) {
+		return "other nodes pass with the same login, so check `emqx ctl cluster status`, and whether the node hangs or the licence is used up"
+	}
+	return "unless the nodes hang or the licence is used up, give health.delivery.username and password a login that EMQX allows to " +
+		"publish and subscribe to " + r.topic + "/#, and reload"
 }
 
 // effectOn says what a node that does not pass still gets.

@@ -70,14 +70,19 @@ func TestNoHealthyEdgeIsEverCritical(t *testing.T) {
 		night    = func(s *site, fleet group) { s.sleep(fleet, minute) }
 	)
 	for name, c := range map[string]situation{
-		"retired devices beside a fleet":        {[]kind{fleet}, adds(retired)},
-		"retired devices that back off":         {[]kind{fleet}, adds(kind{count: 40, fault: password})},
-		"more retired devices than good ones":   {[]kind{{count: 30}}, adds(kind{count: 100, fault: password})},
-		"retired devices and visitors":          {[]kind{fleet, wakers}, adds(retired)},
-		"retired devices behind the same NAT":   {[]kind{{count: 100, shared: true}}, adds(kind{count: 12, fault: certificate, shared: true})},
-		"a night with retired devices":          {[]kind{fleet, retired, wakers}, night},
-		"a night without any login":             {[]kind{fleet, retired}, night},
-		"a night of a small fleet":              {[]kind{{count: 20}, retired, wakers}, night},
+		"retired devices beside a fleet":      {[]kind{fleet}, adds(retired)},
+		"retired devices that back off":       {[]kind{fleet}, adds(kind{count: 40, fault: password})},
+		"more retired devices than good ones": {[]kind{{count: 30}}, adds(kind{count: 100, fault: password})},
+		"retired devices and visitors":        {[]kind{fleet, wakers}, adds(retired)},
+		"retired devices behind the same NAT": {[]kind{{count: 100, shared: true}}, adds(kind{count: 12, fault: certificate, shared: true})},
+		"a night with retired devices":        {[]kind{fleet, retired, wakers}, night},
+		"a night without any login":           {[]kind{fleet, retired}, night},
+		"a night of a small fleet":            {[]kind{{count: 20}, retired, wakers}, night},
+		"a night soon after a retirement": {[]kind{{count: 40}}, func(s *site, g group) {
+			s.add(retired)
+			s.run(minute, func(time.Duration) {})
+			night(s, g)
+		}},
 		"a night with scanners":                 {[]kind{fleet, scanners, wakers}, night},
 		"a night with a new bad device":         {[]kind{fleet}, func(s *site, g group) { night(s, g); s.add(kind{count: 1, fault: password}) }},
 		"a sleepy fleet with retired devices":   {[]kind{{count: 200, every: 5 * minute}}, adds(retired)},
@@ -161,6 +166,13 @@ func TestEveryOutageStaysListedUntilClientsAreServedAgain(t *testing.T) {
 			situation{one(kind{count: 600}), func(s *site, _ group) { s.breakNode("emqx:2", true) }},
 			"endpoint_logins_failing endpoint emqx:2 of emqx",
 		},
+		"a node refuses from the start": {
+			situation{nil, func(s *site, _ group) {
+				s.breakNode("emqx:2", false)
+				s.reconnect(s.add(kind{count: 100}), 1)
+			}},
+			"endpoint_logins_failing endpoint emqx:2 of emqx",
+		},
 		"a node refuses and keeps its clients": {
 			situation{[]kind{{count: 300}, {count: 200, every: 20 * second}}, func(s *site, _ group) { s.breakNode("emqx:2", false) }},
 			"logins_refused endpoint emqx:2 of emqx",
@@ -186,4 +198,22 @@ func TestEveryOutageStaysListedUntilClientsAreServedAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBlockingRetiredDevicesEndsTheWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite()
+		s.add(kind{count: 50})
+		retired := s.add(kind{count: 12, fault: password, retry: 3 * second})
+		s.run(5*minute, neverCritical(t, s))
+		before := s.listed()
+		s.sleep(retired, second)
+		for _, d := range retired {
+			s.logs["mqtt"].Block(s.identify(d))
+		}
+		s.run(minute, neverCritical(t, s))
+		if before == "" || s.listed() != "" {
+			t.Errorf("the list had %q, and has %q", before, s.listed())
+		}
+	})
 }

@@ -41,6 +41,7 @@ type History struct {
 	Began     time.Time `json:"began"`              // This period.
 	WholeAt   time.Time `json:"whole_at,omitzero"`  // When nearly all of the fleet was last connected.
 	ServedAt  time.Time `json:"served_at,omitzero"` // The latest login that was served.
+	FineAt    time.Time `json:"fine_at,omitzero"`   // When the level was last Fine.
 	Lead      int       `json:"lead,omitempty"`     // Positive if most of the latest attempts have failed.
 }
 
@@ -76,20 +77,30 @@ func (h *History) observe(connected int, t Tally, now time.Time) {
 	h.Lead = min(max(h.Lead+t.Failed-t.Served, minLead), maxLead)
 }
 
-// judge sets the level. Only a served client can lower it, because devices that are locked out try less and less often.
-func (h *History) judge(all failures, anyServed bool, now time.Time) {
+// judge sets the level. A pause of the attempts does not lower it, because devices that are locked out try less and less often.
+func (h *History) judge(all failures, t Tally, now time.Time) {
+	if h.hasGotMovedClients() {
+		h.Level, h.Lead = Fine, 0
+	}
 	level, failing := Fine, failures(nil)
 	if h.mostFail() || h.Level == LockedOut { // A few backends may log in more often than the fleet still tries.
 		failing = all.credible(h.lost(), now)
 		level = h.levelOf(failing)
 	}
-	if level < h.Level && !anyServed {
+	if level < h.Level && t.Served+t.Blocked == 0 {
 		return
 	}
 	h.Level, h.Clients, h.Cause = level, 0, Failure{}
-	if level != Fine {
-		h.Clients, h.Cause = failing.clients(), failing.cause()
+	if level == Fine {
+		h.FineAt = now
+		return
 	}
+	h.Clients, h.Cause = failing.clients(), failing.cause()
+}
+
+// hasGotMovedClients reports whether an endpoint that was locked out serves clients again. Those that have moved live are in no log.
+func (h *History) hasGotMovedClients() bool {
+	return h.Endpoint != "" && h.Level == LockedOut && !h.isMissingFleet() && h.Connected >= maxLockedOut
 }
 
 func (h *History) levelOf(failing failures) Level {
@@ -110,9 +121,9 @@ func (h *History) levelOf(failing failures) Level {
 // isLockedOut reports whether the failures explain why the fleet is missing. It may also be asleep, or have gone to another edge.
 func (h *History) isLockedOut(failing failures) bool {
 	// Clients that already failed while the fleet was served are not part of it.
+	nobodyGetsIn := failing.since(later(h.WholeAt, h.ServedAt)).devices() >= h.enoughForLockout()
 	ofFleet := failing.since(h.WholeAt.Add(-deadConnectionTime))
-	nobodyGetsIn := ofFleet.since(h.ServedAt).devices() >= h.enoughForLockout()
-	lostOnesFail := h.lost() >= minFleet && ofFleet.devices() >= min(h.lost()/2, maxMany)
+	lostOnesFail := h.lost() >= minFleet && ofFleet.devices() >= min(h.Peak()/2, maxMany)
 	return nobodyGetsIn || lostOnesFail
 }
 

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// lastingTime is how long a trouble must last to explain those of narrower subjects.
+const lastingTime = 10 * time.Second
+
 // Subject is a listener, an upstream, or an endpoint with its upstream.
 type Subject struct {
 	Listener string `json:"listener,omitempty"`
@@ -26,7 +29,7 @@ func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now
 	for s, n := range connected {
 		h := j.histories[s]
 		if h == nil {
-			h = &History{Subject: s, Began: now}
+			h = &History{Subject: s, Began: now, FineAt: now}
 		}
 		h.observe(n, tallies[s], now)
 		h.Through = cmp.Or(through[s], h.Through)
@@ -34,14 +37,15 @@ func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now
 	}
 	j.histories = histories
 	for s, h := range histories {
-		h.judge(failing[s], tallies[s].Served > 0, now)
+		h.judge(failing[s], tallies[s], now)
 	}
 	var covered []*History
 	for _, h := range histories {
 		switch {
 		case h.Level == Fine:
-		case j.widerLevel(h) >= h.Level: // The failures are not its own, so they must not count once the wider trouble ends.
+		case j.widerLevel(h, now.Add(-lastingTime)) >= h.Level: // The failures are not its own, so they must not count once that trouble ends.
 			covered = append(covered, h)
+		case j.widerLevel(h, now) >= h.Level: // That may pass, because failures are known sooner than successes.
 		case h.Endpoint == "" || j.othersSucceed(h):
 			troubled = append(troubled, *h)
 		}
@@ -52,22 +56,21 @@ func (j *Judge) Update(reports map[string]Report, connected map[Subject]int, now
 	return troubled
 }
 
-// widerLevel returns the highest level of the subjects through which clients reach this one.
-func (j *Judge) widerLevel(h *History) Level {
+// widerLevel returns the highest level of the subjects through which clients reach this one, and whose trouble had begun by a time.
+func (j *Judge) widerLevel(h *History, begun time.Time) Level {
+	levelOf := func(s Subject) Level {
+		if wider := j.histories[s]; wider != nil && !wider.FineAt.After(begun) {
+			return wider.Level
+		}
+		return Fine
+	}
 	switch {
 	case h.Listener != "":
 		return Fine
 	case h.Endpoint == "":
-		return j.levelOf(Subject{Listener: h.Through})
+		return levelOf(Subject{Listener: h.Through})
 	}
-	return max(j.levelOf(Subject{Listener: h.Through}), j.levelOf(Subject{Upstream: h.Upstream}))
-}
-
-func (j *Judge) levelOf(s Subject) Level {
-	if h := j.histories[s]; h != nil {
-		return h.Level
-	}
-	return Fine
+	return max(levelOf(Subject{Listener: h.Through}), levelOf(Subject{Upstream: h.Upstream}))
 }
 
 // othersSucceed reports whether the other endpoints of the upstream serve most attempts, and have served one since this endpoint did.
@@ -144,6 +147,6 @@ func subjectsOf(listener string, p Place) []Subject {
 func (t Tally) plus(other Tally) Tally {
 	return Tally{
 		Served: t.Served + other.Served, Failed: t.Failed + other.Failed, Unsettled: t.Unsettled + other.Unsettled,
-		ServedAt: later(t.ServedAt, other.ServedAt),
+		Blocked: t.Blocked + other.Blocked, ServedAt: later(t.ServedAt, other.ServedAt),
 	}
 }

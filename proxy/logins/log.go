@@ -40,6 +40,7 @@ type Report struct {
 // Tally counts the attempts since the previous report.
 type Tally struct {
 	Served, Failed int
+	Blocked        int       // Failing clients that an operator has shut out.
 	ServedAt       time.Time // When the latest of the served clients logged in.
 	Unsettled      int       // Open connections that are refused, or too young to count as served.
 }
@@ -58,6 +59,20 @@ func (l *Log) Fail(a Attempt, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.record(login{a, now})
+}
+
+// Block forgets the failures of a client that is now refused on purpose.
+func (l *Log) Block(c Client) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f, found := l.failing[c.identity()]
+	if !found {
+		return
+	}
+	delete(l.failing, c.identity())
+	t := l.tallies[f.Place]
+	t.Blocked++
+	put(&l.tallies, f.Place, t)
 }
 
 // Begin records an attempt that has a connection to an endpoint. Unless it has failed, its result is open until that has lasted or ended.
