@@ -4,10 +4,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"math"
-	"time"
 
 	"github.com/mqedge/mqedge/bench/load"
 	"github.com/mqedge/mqedge/bench/report"
@@ -16,71 +13,42 @@ import (
 
 const (
 	capacityConns = 4000
-	capacityBound = 10 * time.Millisecond // for the 99th percentile of round trips
-	capacityStep  = time.Second
-	lowestRate    = 20_000 // messages a second
+	// saturated is the share of its core that a proxy must use. With less it has waited for messages.
+	saturated = 0.9
 )
 
-// capacity measures the highest rate of messages that the proxy relays in time. If every message came back, the generator and the sink
-// would have as much work as the proxy. So only those of the witnesses do, and the others end at the sink.
-func capacity(ctx context.Context, b *bed, _ settings) (report.Measurement, error) {
-	m, err := b.connect(witnesses, 0)
+// capacity measures the rate of messages that the proxy sustains with one core, and the round trip at that rate.
+func capacity(ctx context.Context, b *bed, s settings) (report.Measurement, error) {
+	m, err := b.connect(capacityConns, 0)
 	if err != nil {
 		return m, err
 	}
-	if err := b.startCrowd(ctx); err != nil {
-		return m, err
-	}
-	opts := b.client(capacityConns-witnesses, 0)
-	reply, err := b.crowd.generate(load.Request{Connect: &opts})
+	opts := load.SaturateOptions{For: s.warmUp, MinPayload: 64, MaxPayload: 256, Seed: b.seed}
+	warmUp, err := b.ask(load.Request{Saturate: &opts})
 	if err != nil {
 		return m, err
 	}
-	reply.Outcome.OK += m.Connections
-	if err := connected(&m, capacityConns, reply.Outcome); err != nil {
-		return m, err
-	}
-	var sent int64
-	limited := false // At the latest failure, the proxy was in time but the generator was not.
-	rate, err := highestRate(func(rate float64) (bool, error) {
-		crowd, witnessed, err := b.flood(rate)
-		if err != nil {
-			return false, err
-		}
-		sent += crowd.Sent + witnessed.Sent
-		if err := b.awaitPublishes(ctx, sent); err != nil {
-			return false, err
-		}
-		inTime := witnessed.P99 < capacityBound && witnessed.Received == witnessed.Due && crowd.Sent == crowd.Due
-		// A crowd that is late sends bursts, which only makes it harder. But its rate is too low once it cannot catch up.
-		if !inTime || crowd.LateP99 > capacityStep/20 {
-			limited = inTime
-			return false, nil
-		}
-		m.P50, m.P99, m.LateP99 = micros(witnessed.P50), micros(witnessed.P99), micros(crowd.LateP99)
-		return true, nil
+	opts.For = 2 * s.window
+	var r *load.SaturateResult
+	cost, err := b.meter(func() error {
+		reply, err := b.ask(load.Request{Saturate: &opts})
+		r = reply.Saturate
+		return err
 	})
-	if m.Value = rate / 1000; limited {
-		m.Remark("the generator was the limit: too low")
+	if err != nil {
+		return m, err
 	}
-	return m, err
+	m.Value, m.Messages = r.Rate/1000, r.Sent
+	m.P50, m.P99 = micros(r.P50), micros(r.P99)
+	cost.shares(&m)
+	cost.others(&m)
+	if m.ProxyCPU < saturated {
+		m.Remark("the proxy used only %.0f %% of its core: too low", 100*m.ProxyCPU)
+	}
+	return m, b.awaitPublishes(ctx, warmUp.Saturate.Sent+r.Sent)
 }
 
-// flood sends messages at a rate for one step. The round trip of a witness counts as two.
-func (b *bed) flood(rate float64) (crowd, witnessed *load.RunResult, err error) {
-	opts := load.RunOptions{Rate: rate - 2*witnessRate, For: capacityStep, MinPayload: 64, MaxPayload: 256, Seed: b.seed, Grace: 10 * time.Second, OneWay: true}
-	done := make(chan error, 1)
-	go func() {
-		reply, err := b.crowd.generate(load.Request{Run: &opts})
-		crowd = reply.Result
-		done <- err
-	}()
-	witnessed, err = b.witness(capacityStep)
-	err = errors.Join(err, <-done)
-	return crowd, witnessed, err
-}
-
-// awaitPublishes waits until the sink has got n messages in all, so that none is lost, and none is left for the next step.
+// awaitPublishes waits until the sink has got n messages in all, which shows that none was lost.
 func (b *bed) awaitPublishes(ctx context.Context, n int64) error {
 	ctx, cancel := context.WithTimeout(ctx, calmWithin)
 	defer cancel()
@@ -93,27 +61,4 @@ func (b *bed) awaitPublishes(ctx context.Context, n int64) error {
 			return fmt.Errorf("the sink has got only %d of %d messages", seen.Publishes, n)
 		}
 	}
-}
-
-// highestRate returns the highest rate that passes, to within 5 %. A rate has failed after two attempts, because a single pause of the
-// host can spoil one.
-func highestRate(passes func(rate float64) (bool, error)) (float64, error) {
-	passed, failed := 0.0, math.Inf(1)
-	for rate := float64(lowestRate); failed > passed*1.05; rate = min(passed*1.4, math.Sqrt(passed*failed)) {
-		ok, err := passes(rate)
-		if err == nil && !ok {
-			ok, err = passes(rate)
-		}
-		switch {
-		case err != nil:
-			return 0, err
-		case ok:
-			passed = rate
-		case passed == 0:
-			return 0, fmt.Errorf("not even %.0f messages a second were relayed in time", rate)
-		default:
-			failed = rate
-		}
-	}
-	return passed, nil
 }

@@ -69,7 +69,7 @@ func (r *runner) present(ctx context.Context, result *report.Report) (present []
 			leaveOut(err)
 		}
 	}
-	all := peers.All(binary)
+	all := peers.All(binary, r.root)
 	if wanted(r.peers, peers.Libcrypto) && slices.ContainsFunc(r.chosen(), func(sc scenario) bool { return sc.key == rsaKey }) {
 		if binary = r.libcrypto; binary == "" {
 			binary, err = build(ctx, r.dir, "libcrypto")
@@ -117,7 +117,7 @@ func build(ctx context.Context, dir string, tags ...string) (string, error) {
 
 // scenario measures all peers in each round. The order rotates, so that slow changes of the host affect all peers equally.
 func (r *runner) scenario(ctx context.Context, sc scenario, present []peers.Peer) (report.Scenario, error) {
-	measured := report.Scenario{Name: sc.name, Title: sc.title, Unit: sc.unit, MoreIsBetter: sc.more}
+	measured := report.Scenario{Name: sc.name, Title: sc.title, Unit: sc.unit, MoreIsBetter: sc.more, ShowsLatency: sc.latency}
 	var taking []peers.Peer
 	for _, p := range present {
 		if !sc.takes(p, r.settings) {

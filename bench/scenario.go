@@ -26,6 +26,7 @@ type scenario struct {
 	http              bool     // requests to a site
 	apart             bool     // the proxy has one core, and everything else the others
 	more              bool     // more is better
+	latency           bool     // the summary has the round trip beside the figure
 	against           []string // the variants of nginx and HAProxy that take part
 	memory            bool     // varies little, so few rounds are enough
 	slow              bool     // not with --quick
@@ -51,6 +52,8 @@ func idleScenarios() []scenario {
 		{name: "idle-tls", title: "memory per idle TLS connection", unit: "KiB", key: ecdsaKey, against: leanest, memory: true, measure: idle},
 		{name: "idle-tls12", title: "memory per idle TLS 1.2 connection", unit: "KiB", key: ecdsaKey, tls12: true, against: leanest, memory: true, extra: true, measure: idle},
 		{name: "idle-plain", title: "memory per idle plain connection", unit: "KiB", against: leanest, memory: true, measure: idle},
+		{name: "burst-traffic", title: "memory per TLS connection after a burst, with traffic", unit: "KiB", key: ecdsaKey, against: leanest, memory: true, extra: true, measure: afterBurst(0)},
+		{name: "burst-churn", title: "memory per TLS connection after a burst, with traffic and churn", unit: "KiB", key: ecdsaKey, against: leanest, memory: true, extra: true, measure: afterBurst(20)},
 		{name: "idle-cpu", title: "CPU of an idle edge", unit: "ms/s", against: leanest, slow: true, measure: idleCPU},
 		{name: "broadcast", title: "CPU per client of a broadcast to idle TLS clients", unit: "µs", key: ecdsaKey, against: leanest, slow: true, measure: broadcast},
 	}
@@ -94,7 +97,7 @@ func limitScenarios() []scenario {
 		{name: "storm-resumed", title: "time until 99 % of 8,000 clients are connected, with tickets", unit: "s", key: ecdsaKey, measure: storm(resumed)},
 		{name: "storm-impatient-rsa", title: "share of the full connect rate with clients that give up, RSA-2048 (more is better)", unit: "%", key: rsaKey, more: true, measure: impatientStorm},
 		{name: "storm-latency", title: "round trip of connected clients during a storm, p99", unit: "ms", key: ecdsaKey, measure: stormLatency},
-		{name: "capacity-tls", title: "TLS messages with a p99 under 10 ms (more is better)", unit: "k/s", key: ecdsaKey, more: true, measure: capacity},
+		{name: "capacity-tls", title: "TLS messages that one core sustains (more is better)", unit: "k/s", key: ecdsaKey, more: true, latency: true, measure: capacity},
 	}
 	for i := range all {
 		all[i].apart, all[i].slow, all[i].against = true, true, leanest

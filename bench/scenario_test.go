@@ -14,7 +14,7 @@ func TestVariantsTakePartWhereTheyCanBeTheBest(t *testing.T) {
 	taking := func(name string, s settings) string {
 		i := slices.IndexFunc(scenarios(), func(sc scenario) bool { return sc.name == name })
 		var all []string
-		for _, p := range peers.All("mqedge") {
+		for _, p := range peers.All("mqedge", "") {
 			if wanted(s.peers, p.Name) && scenarios()[i].takes(p, s) {
 				all = append(all, p.Name)
 			}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/mqedge/mqedge/bench/peers"
 )
 
 // settings select what is measured, and for how long.
@@ -21,6 +23,7 @@ type settings struct {
 
 	libcrypto string   // path of the binary with the tag libcrypto; "" to build it
 	compare   []string // paths of other builds of mqedge
+	root      peers.Root
 
 	idleConns int
 	settle    time.Duration // between the last message and the measurement of memory
@@ -57,6 +60,7 @@ func parse(args []string) (settings, error) {
 	binary := flags.String("mqedge", "", "mqedge binary; built from ./cmd/mqedge when empty")
 	libcrypto := flags.String("mqedge-libcrypto", "", "mqedge binary with the tag libcrypto, for the scenarios with RSA; built when empty")
 	compare := flags.String("compare", "", "other mqedge binaries to measure in the same rounds, separated by commas")
+	root := flags.String("peers-root", "", "directory made by debootstrap, whose nginx and HAProxy run instead of the host's")
 	if err := flags.Parse(args); err != nil {
 		return settings{}, err
 	}
@@ -75,6 +79,10 @@ func parse(args []string) (settings, error) {
 	}
 	s.only, s.peers, s.out, s.mqedge, s.libcrypto = list(*only), list(*chosen), *out, *binary, *libcrypto
 	s.compare = list(*compare)
+	s.root = peers.Root(*root)
+	if err := s.root.Check(); err != nil {
+		return settings{}, fmt.Errorf("--peers-root: %w", err)
+	}
 	for _, name := range s.only {
 		if !slices.Contains(names(), name) {
 			return settings{}, fmt.Errorf("no scenario %q; there are %s", name, strings.Join(names(), ", "))

@@ -81,3 +81,9 @@ func TestASinkProcessReportsAddressesAndStatistics(t *testing.T) {
 		t.Errorf("figures %+v, %v", seen, err)
 	}
 }
+
+func TestADirectoryWithoutDebianIsNoRootOfPeers(t *testing.T) {
+	if _, err := parse([]string{"--peers-root", t.TempDir()}); err == nil {
+		t.Error("an empty directory was accepted")
+	}
+}

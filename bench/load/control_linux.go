@@ -23,20 +23,22 @@ type Request struct {
 	Again   bool           `json:"again,omitempty"`
 	Close   bool           `json:"close,omitempty"` // closes the connected clients
 
-	Broadcast int           `json:"broadcast,omitempty"` // size of the payload
-	HTTP      time.Duration `json:"http,omitempty"`      // for how long requests are sent
+	Saturate  *SaturateOptions `json:"saturate,omitempty"`
+	Broadcast int              `json:"broadcast,omitempty"` // size of the payload
+	HTTP      time.Duration    `json:"http,omitempty"`      // for how long requests are sent
 }
 
 // Reply is the answer to a Request.
 type Reply struct {
-	Outcome *Outcome       `json:"outcome,omitempty"` // to Connect, Bulk, Ping, Broadcast, Dial and Again
-	Result  *RunResult     `json:"result,omitempty"`  // to Run
-	Setup   *SetupResult   `json:"setup,omitempty"`
-	Storm   *StormResult   `json:"storm,omitempty"`
-	Soak    *SoakResult    `json:"soak,omitempty"`
-	Calls   *CallResult    `json:"calls,omitempty"`
-	HTTP    *RequestResult `json:"http,omitempty"`
-	Error   string         `json:"error,omitempty"`
+	Outcome  *Outcome        `json:"outcome,omitempty"` // to Connect, Bulk, Ping, Broadcast, Dial and Again
+	Result   *RunResult      `json:"result,omitempty"`  // to Run
+	Setup    *SetupResult    `json:"setup,omitempty"`
+	Storm    *StormResult    `json:"storm,omitempty"`
+	Soak     *SoakResult     `json:"soak,omitempty"`
+	Calls    *CallResult     `json:"calls,omitempty"`
+	HTTP     *RequestResult  `json:"http,omitempty"`
+	Saturate *SaturateResult `json:"saturate,omitempty"`
+	Error    string          `json:"error,omitempty"`
 }
 
 // Serve answers requests in JSON until in ends. Then it closes the connections.
@@ -86,6 +88,9 @@ func (s *state) answer(ctx context.Context, r Request) (Reply, error) {
 	case r.Run != nil:
 		result, err := s.clients.Run(*r.Run)
 		return Reply{Result: &result}, err
+	case r.Saturate != nil:
+		result, err := s.clients.Saturate(*r.Saturate)
+		return Reply{Saturate: &result}, err
 	case r.Bulk != nil:
 		outcome := s.clients.Bulk(*r.Bulk)
 		return Reply{Outcome: &outcome}, nil

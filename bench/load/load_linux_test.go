@@ -157,15 +157,15 @@ func listen(t *testing.T) *sink.Sink {
 	return s
 }
 
-func TestMessagesOneWayAreCountedButNotReturned(t *testing.T) {
+func TestTheSinkCountsEveryMessageOfASaturation(t *testing.T) {
 	s := listen(t)
-	clients, _, err := load.Connect(t.Context(), load.Options{Addr: s.Addrs()[0], Conns: 3})
+	clients, _, err := load.Connect(t.Context(), load.Options{Addr: s.Addrs()[0], Conns: 100})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer clients.Close()
-	r, err := clients.Run(load.RunOptions{Rate: 1000, For: 100 * time.Millisecond, MinPayload: 64, MaxPayload: 64, Grace: time.Minute, OneWay: true})
-	if err != nil || r.Sent == 0 || r.Received != 0 {
+	r, err := clients.Saturate(load.SaturateOptions{For: 100 * time.Millisecond, MinPayload: 64, MaxPayload: 256})
+	if err != nil || r.Sent == 0 || r.Rate <= 0 || r.P99 <= 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	testwait.Until(t, "the sink has counted all", func() bool { return s.Stats().Publishes == r.Sent })

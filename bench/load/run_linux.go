@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/bench/mqtt"
-	"github.com/mqedge/mqedge/bench/sink"
 	"github.com/mqedge/mqedge/bench/stats"
 )
 
@@ -25,7 +24,6 @@ type RunOptions struct {
 	MaxPayload int           `json:"max_payload"`
 	Seed       uint64        `json:"seed"` // equal seeds give equal schedules
 	Grace      time.Duration `json:"grace"`
-	OneWay     bool          `json:"one_way"` // the sink returns none; those of each millisecond are sent together
 }
 
 // RunResult has the results of a run. Latency and delay count from the scheduled time of a message.
@@ -69,7 +67,7 @@ func (cs *Clients) Run(opts RunOptions) (RunResult, error) {
 		late   stats.Histogram
 	)
 	cs.send(opts, current, &result, &late)
-	awaitAll(func() bool { return opts.OneWay || current.received.Load() >= result.Sent }, opts.Grace)
+	awaitAll(func() bool { return current.received.Load() >= result.Sent }, opts.Grace)
 
 	result.Received = current.received.Load()
 	result.Failed = cs.broken.byError()
@@ -87,10 +85,6 @@ func (cs *Clients) send(opts RunOptions, current *run, result *RunResult, late *
 		_ = c.SetWriteDeadline(current.epoch.Add(opts.For + opts.Grace))
 	}
 	random := rand.New(rand.NewPCG(opts.Seed, 1))
-	topic, grain := topic, time.Nanosecond
-	if opts.OneWay { // A sleep costs more than a message.
-		topic, grain = sink.OneWayTopic, time.Millisecond
-	}
 	payload, packet := make([]byte, opts.MaxPayload), []byte(nil)
 	for due := time.Duration(0); ; {
 		due += time.Duration(random.ExpFloat64() / opts.Rate * float64(time.Second))
@@ -103,7 +97,7 @@ func (cs *Clients) send(opts RunOptions, current *run, result *RunResult, late *
 		binary.BigEndian.PutUint64(payload[4:], uint64(due))
 		packet = mqtt.AppendPublish(packet[:0], topic, 0, 0, payload[:size])
 
-		sleepUntil(current.epoch.Add(due.Truncate(grain)))
+		sleepUntil(current.epoch.Add(due))
 		result.Due++
 		if c.dead.Load() {
 			continue

@@ -5,7 +5,6 @@ import (
 	"embed"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -25,6 +24,7 @@ type Peer struct {
 	// OneWorker replaces the two workers of nginx, or the two threads of HAProxy, with one. That often costs less CPU time.
 	OneWorker bool
 
+	root       Root
 	binary     string
 	template   string
 	arguments  func(config string) []string
@@ -33,16 +33,16 @@ type Peer struct {
 	bufferSize int
 }
 
-// All returns the peers in the order of tables. mqedge is the path of its binary; "" omits it.
-func All(mqedge string) []Peer {
+// All returns the peers in the order of tables. mqedge is the path of its binary; "" omits it. The other programs are those of root.
+func All(mqedge string, root Root) []Peer {
 	nginx := Peer{
-		Name: "nginx", Family: "nginx", binary: "nginx", template: "nginx.conf",
-		arguments: func(config string) []string { return []string{"-c", config} },
+		Name: "nginx", Family: "nginx", root: root, binary: "nginx", template: "nginx.conf",
+		arguments: func(config string) []string { return []string{"-e", "stderr", "-c", config} },
 		version:   []string{"-V"},
 		remedy:    "apt-get install nginx libnginx-mod-stream",
 	}
 	haproxy := Peer{
-		Name: "haproxy", Family: "haproxy", binary: "haproxy", template: "haproxy.cfg",
+		Name: "haproxy", Family: "haproxy", root: root, binary: "haproxy", template: "haproxy.cfg",
 		arguments: func(config string) []string { return []string{"-db", "-f", config} },
 		version:   []string{"-vv"},
 		remedy:    "apt-get install haproxy",
@@ -112,12 +112,12 @@ func (p Peer) buffers(kib int) Peer {
 
 // Version returns the version of the program and its TLS library. The error for a missing program says how to install it.
 func (p Peer) Version(ctx context.Context) (string, error) {
-	out, err := exec.CommandContext(ctx, p.path(), p.version...).CombinedOutput()
+	out, err := p.root.command(ctx, p.binary, p.version...).CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("%s does not run: %w; %s", p.Name, err, p.remedy)
 	}
 	if p.template == "nginx.conf" {
-		if _, err := streamModule(ctx, p.path()); err != nil {
+		if _, err := p.streamModule(ctx); err != nil {
 			return "", fmt.Errorf("%w; %s", err, p.remedy)
 		}
 	}
@@ -136,14 +136,6 @@ func tlsLibrary(build string) string {
 		}
 	}
 	return ""
-}
-
-// path also searches the system's folders, which not every PATH has.
-func (p Peer) path() string {
-	if path, err := exec.LookPath(p.binary); err == nil {
-		return path
-	}
-	return filepath.Join("/usr/sbin", filepath.Base(p.binary))
 }
 
 // Options describe the work of a proxy.
@@ -171,7 +163,7 @@ type settings struct {
 
 func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err error) {
 	if p.template == "nginx.conf" && !s.Calls && !s.HTTP {
-		if s.Module, err = streamModule(ctx, p.path()); err != nil {
+		if s.Module, err = p.streamModule(ctx); err != nil {
 			return "", err
 		}
 	}
@@ -205,8 +197,8 @@ func (p Peer) writeConfig(ctx context.Context, s settings) (path string, err err
 }
 
 // streamModule returns the path of nginx's stream module, or "" if it is built in.
-func streamModule(ctx context.Context, nginx string) (string, error) {
-	out, err := exec.CommandContext(ctx, nginx, "-V").CombinedOutput()
+func (p Peer) streamModule(ctx context.Context) (string, error) {
+	out, err := p.root.command(ctx, p.binary, "-V").CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("nginx -V: %w", err)
 	}
@@ -219,7 +211,7 @@ func streamModule(ctx context.Context, nginx string) (string, error) {
 	}
 	_, rest, _ := strings.Cut(build, "--modules-path=")
 	folder, _, _ := strings.Cut(rest, " ")
-	module := filepath.Join(folder, "ngx_stream_module.so")
+	module := p.root.path(filepath.Join(folder, "ngx_stream_module.so"))
 	if _, err := os.Stat(module); err != nil {
 		return "", fmt.Errorf("nginx without its stream module: %w", err)
 	}

@@ -41,7 +41,7 @@ func installedVersion(t *testing.T, p Peer) string {
 }
 
 func TestInstalledPeersRelayConnectionsAndStop(t *testing.T) {
-	for _, p := range All("") {
+	for _, p := range All("", "") {
 		t.Run(p.Name, func(t *testing.T) {
 			if installedVersion(t, p) == "" {
 				t.Errorf("%s has no version", p.Name)
@@ -81,7 +81,7 @@ func TestInstalledPeersRelayConnectionsAndStop(t *testing.T) {
 }
 
 func TestInstalledPeersRelayCallsToAllHookServers(t *testing.T) {
-	for _, p := range All("") {
+	for _, p := range All("", "") {
 		if p.Tuned != "" && p.Tuned != "grpc" {
 			continue
 		}
@@ -303,7 +303,7 @@ func TestAMissingProgramIsReportedWithItsPackage(t *testing.T) {
 
 func named(t *testing.T, name string) Peer {
 	t.Helper()
-	all := All("mqedge")
+	all := All("mqedge", "")
 	i := slices.IndexFunc(all, func(p Peer) bool { return p.Name == name })
 	if i < 0 {
 		t.Fatalf("no peer %s", name)

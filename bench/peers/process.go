@@ -56,7 +56,7 @@ func (p Peer) Start(ctx context.Context, opts Options) (*Process, error) {
 	}
 	defer output.Close()
 
-	cmd := exec.Command(p.path(), p.arguments(config)...)
+	cmd := p.root.command(context.WithoutCancel(ctx), p.binary, p.arguments(config)...)
 	cmd.Stdout, cmd.Stderr = output, output
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that Stop can end its workers too
 	if err := cmd.Start(); err != nil {

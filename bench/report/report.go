@@ -41,6 +41,7 @@ type Scenario struct {
 	Rows  []Row  `json:"rows"`
 
 	MoreIsBetter bool `json:"more_is_better,omitempty"`
+	ShowsLatency bool `json:"shows_latency,omitempty"` // in the summary
 }
 
 // better reports whether a is better than b. Any number is better than NaN.

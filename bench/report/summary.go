@@ -72,6 +72,9 @@ func (s Scenario) cell(r Row) string {
 	if variant, ok := strings.CutPrefix(r.Peer, r.Family+"-"); ok {
 		text += " (" + variant + ")"
 	}
+	if s.ShowsLatency {
+		text += ", p99 " + figure(stats.Median(r.each(Measurement.p99))/1000) + " ms"
+	}
 	if n := stats.Median(r.each(Measurement.endpointConnections)); n > 0 {
 		text += fmt.Sprintf(", %.0f connections", n)
 	}
