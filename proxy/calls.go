@@ -18,6 +18,8 @@ type callGate struct {
 	conn    *conn
 	home    Calls
 	counted bool // the connection has counted as a client of its route, so its calls do not
+
+	admitted admitted
 }
 
 // callsPair is the pair of a gRPC connection, with what its gate knows of the peer.
@@ -41,9 +43,20 @@ func (g *callGate) serve(add func(done func(relay.Result)) (relay.Pair, error)) 
 	return &callsPair{pair, g}, nil
 }
 
-// Admit decides anew for each call, because reloads and changed files can change the result at any time.
+// Admit applies the current rules to each call, because reloads, changed files and blocks can change the result at any time.
 func (g *callGate) Admit(h *grpcrelay.Header) grpcrelay.Admission {
 	s := g.conn.listener.settings.Load()
+	if a, found := g.admitted.find(s, &g.sender, h); found {
+		return a
+	}
+	a := g.decide(s, h)
+	if a.Code == codes.OK {
+		g.admitted.add(s, &g.sender, h, a)
+	}
+	return a
+}
+
+func (g *callGate) decide(s *Settings, h *grpcrelay.Header) grpcrelay.Admission {
 	fields := h.Forwarded()
 	d, release, refused := g.conn.listener.decideRequest(s, &g.sender, &access.Request{Protocol: string(GRPC), Forwarded: &fields, Host: h.Authority(), Target: h.Path()})
 	if why := g.needsHandshake(s, &d.Client, refused); why != "" && g.endsForHandshake(h.Path(), refused) && !g.conn.closing.Swap(true) {

@@ -65,6 +65,13 @@ func (c *Call) admit() bool {
 	return true
 }
 
+// Repeats reports whether the header is small, and later calls with the same fields will probably have the same *Header. A gate can then
+// remember its decision by the pointer.
+func (h *Header) Repeats() bool {
+	const small = 1 << 10
+	return h.shared && h.size <= small
+}
+
 // Authority returns the host of a request, with its port.
 func (h *Header) Authority() string { return h.authority }
 

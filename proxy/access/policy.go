@@ -131,6 +131,16 @@ func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, er
 	return c, nil
 }
 
+// Upholds reports whether Decide would repeat each decision by which it has admitted a request of the peer. It applies the rules that follow
+// files or commands. It returns false where the whole decision can change in that way: with routes, and for the clients of a load balancer.
+func (p *Policy[U]) Upholds(peer *Peer) bool {
+	if p.Routes != nil || p.Forwards(peer) {
+		return false
+	}
+	address := peer.Addr().Addr()
+	return p.Allows(address) && !p.Bans("", "", address)
+}
+
 // behind returns an unnamed client of a load balancer. A certificate in the connection is the load balancer's, and says nothing
 // about the client.
 func behind(balancer *Peer) Client {
