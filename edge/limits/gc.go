@@ -1,58 +1,95 @@
 package limits
 
 import (
+	"context"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"sync/atomic"
+	"time"
+
+	"github.com/mqedge/mqedge/internal/beat"
 )
 
-// A heap may hold this much garbage before it is collected: a share of what is in
-// use (GOGC), but at least minGarbage. Relaying allocates nothing, so half is
-// enough. A new process however has so little in use that a burst of handshakes
-// would trigger one collection after another, at a tenth of their cost.
+// How much garbage the heap may hold before it is collected. The largest of three amounts applies.
 const (
+	// A share of the memory in use. Relaying allocates almost nothing, so half is enough.
 	garbageShare = 50 // percent
-	minGarbage   = 12 << 20
+
+	// What the process allocates in a second, up to maxBusyGarbage. A small heap would otherwise be collected all the time.
+	maxBusyGarbage = 12 << 20
+
+	// What the connections that are being set up will leave, up to maxStormGarbage and a share of the free memory. Each collection delays the
+	// messages of connected clients by milliseconds, and a storm would otherwise cause ten a second.
+	garbagePerSetup = 48 << 10
+	maxStormGarbage = 128 << 20
+	stormShare      = 25 // percent
 )
 
-// pacer sets GOGC after each collection.
+// heapLoad is what decides how much garbage is allowed. The amounts are bytes.
+type heapLoad struct {
+	inUse     uint64 // at the last collection
+	perSecond uint64 // allocated since the previous reading
+	starting  uint64 // connections that are being set up
+	free      uint64 // according to the budget
+}
+
+// gcPercent returns the value for GOGC.
+func (h heapLoad) gcPercent() int {
+	whileBusy := min(h.perSecond, maxBusyGarbage)
+	inStorm := min(h.starting*garbagePerSetup, maxStormGarbage, percentOf(h.free, stormShare))
+
+	const minHeap = 4 << 20 // The runtime computes its goal for a smaller heap from this size.
+	percent := max(whileBusy, inStorm) * 100 / max(h.inUse, minHeap)
+	return int(max(percent, garbageShare))
+}
+
+// pacer sets GOGC by the load of the heap.
 type pacer struct {
-	percent int
-	stopped atomic.Bool
+	starting func() int
+	free     func() uint64
+
+	readAt    time.Time
+	allocated uint64 // since the start of the process, at readAt
 }
 
-// paceGC starts a pacer. The function it returns ends it and restores GOGC.
-func paceGC() (stop func()) {
-	p := &pacer{}
-	before := debug.SetGCPercent(garbageShare)
-	p.set()
-	return func() {
-		p.stopped.Store(true)
-		debug.SetGCPercent(before)
+// run sets GOGC after each collection, and regularly in between, because a high value puts off the next collection. It restores GOGC when
+// ctx ends.
+func (p *pacer) run(ctx context.Context) {
+	percent := garbageShare
+	defer debug.SetGCPercent(debug.SetGCPercent(percent))
+	collected := nextCollection()
+	for {
+		if wanted := p.read().gcPercent(); wanted != percent {
+			percent = wanted
+			debug.SetGCPercent(percent)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-collected:
+			collected = nextCollection()
+		case <-beat.After(beat.Calm):
+		}
 	}
 }
 
-// set adapts GOGC to what was in use at the last collection. It runs again after
-// the next one.
-func (p *pacer) set() {
-	if p.stopped.Load() {
-		return
-	}
-	if percent := percentFor(inUse()); percent != p.percent {
-		p.percent = percent
-		debug.SetGCPercent(percent)
-	}
-	runtime.AddCleanup(new([2]*pacer), (*pacer).set, p) // nothing refers to the object, so the next collection finds it
-}
-
-func percentFor(inUse uint64) int {
-	const minHeap = 4 << 20 // the runtime does not collect a heap below this size
-	return int(max(garbageShare, minGarbage*100/max(inUse, minHeap)))
-}
-
-func inUse() uint64 {
-	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+func (p *pacer) read() heapLoad {
+	sample := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(sample)
-	return sample[0].Value.Uint64()
+	inUse := sample[0].Value.Uint64()
+	allocated := sample[1].Value.Uint64()
+
+	elapsed := max(time.Since(p.readAt), time.Millisecond)
+	perSecond := float64(allocated-p.allocated) / elapsed.Seconds()
+	p.readAt = time.Now()
+	p.allocated = allocated
+	return heapLoad{inUse: inUse, perSecond: uint64(perSecond), starting: uint64(p.starting()), free: p.free()}
+}
+
+// nextCollection returns a channel that is closed after the next collection.
+func nextCollection() <-chan struct{} {
+	done := make(chan struct{})
+	unreachable := new([2]*int)
+	runtime.AddCleanup(unreachable, func(c chan struct{}) { close(c) }, done)
+	return done
 }

@@ -3,6 +3,7 @@ package limits
 import (
 	"context"
 	"log/slog"
+	"math"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -64,7 +65,8 @@ func (l *Limits) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	if l.options.PaceGC {
-		defer paceGC()()
+		p := &pacer{starting: l.options.Budget.Starting, free: l.freeMemory}
+		running.Go(func() { p.run(ctx) })
 	}
 	if l.options.BoundConnections {
 		running.Go(func() { l.admit(ctx) })
@@ -96,6 +98,15 @@ type Usage struct {
 func (l *Limits) Usage() Usage {
 	s := l.latest.Load()
 	return Usage{Memory: s.memory.needed(), MemoryLimit: s.memory.limit, Files: s.files.open, FileLimit: s.files.limit}
+}
+
+// freeMemory returns how much memory the budget had left at the last check.
+func (l *Limits) freeMemory() uint64 {
+	s := l.latest.Load()
+	if s.memory.limit == 0 {
+		return math.MaxUint64
+	}
+	return uint64(max(s.left.Memory, 0))
 }
 
 // estimateFiles returns the open files of connections and requests. It is too high for clients that have no connection of their own to an

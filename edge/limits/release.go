@@ -14,6 +14,8 @@ const (
 	// A burst is at least minBurst connections that come or go within burstInterval.
 	minBurst      = 200
 	burstInterval = 2 * time.Second
+	// It is over when the number has fallen to this share of its peak. A fleet never becomes quiet.
+	calmShare = 25 // percent
 	// idleAfter is when connections that came in a burst and became idle have
 	// released all buffers that they can do without.
 	idleAfter = 10 * time.Second
@@ -26,7 +28,7 @@ func releaseMemory(ctx context.Context, connections func() (accepted uint64, act
 	idle.Stop()
 	defer idle.Stop()
 	var accepted, active uint64
-	burst := false // one is under way
+	var peak uint64 // of the current burst; 0 if there is none
 	for {
 		select {
 		case <-ctx.Done():
@@ -40,14 +42,14 @@ func releaseMemory(ctx context.Context, connections func() (accepted uint64, act
 		came := total - min(accepted, total) // the count shrinks when a listener is removed
 		left := active + came - min(uint64(n), active+came)
 		accepted, active = total, uint64(n)
-		switch {
-		case came >= minBurst || left >= minBurst:
-			burst = true
-			idle.Stop()
-		case burst && came < minBurst/10 && left < minBurst/10:
-			burst = false
+		switch changes := max(came, left); {
+		case changes < percentOf(peak, calmShare):
+			peak = 0
 			free()
 			idle.Reset(idleAfter)
+		case changes >= minBurst:
+			peak = max(peak, changes)
+			idle.Stop()
 		}
 	}
 }

@@ -33,3 +33,20 @@ func TestMemoryIsReleasedAfterABurstAndAgainWhenItsConnectionsAreIdle(t *testing
 		}
 	})
 }
+
+func TestMemoryIsReleasedAfterABurstAlthoughClientsKeepComingAndGoing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const fleet, churnPerSecond = 4000, 50
+		began := time.Now()
+		connections := func() (accepted uint64, active int) {
+			return fleet + uint64(time.Since(began).Seconds()*churnPerSecond), fleet
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		var released []time.Duration
+		releaseMemory(ctx, connections, func() { released = append(released, time.Since(began)) })
+		if want := []time.Duration{4 * time.Second, 14 * time.Second}; !slices.Equal(released, want) {
+			t.Errorf("memory was released after %v, want %v", released, want)
+		}
+	})
+}
