@@ -265,11 +265,11 @@ func eachFaultIsAProblem(t *testing.T, recommended bool, page func(admin string)
 		}, "endpoint_slow", "to respond"},
 		"a paused drain": {func(s *busyEdge) func() {
 			s.with("", "send_proxy: v2, health: {active: {type: mqtt, interval: 1s, timeout: 10s, fall: 1}}")
-			crowd(s.t, s.edge, 4)
 			for _, n := range s.nodes[1:] {
 				n.SetFault(fakecluster.Full)
 				s.awaitState(n.Addr(), false, "check failed")
 			}
+			crowd(s.t, s.edge, 4) // Only now are they certain to reach the node that is drained.
 			s.command("drain", "emqx", s.nodes[0].Addr())
 			return func() {
 				s.nodes[1].SetFault(fakecluster.Healthy)
