@@ -41,7 +41,7 @@ type bedOptions struct {
 // newBed starts the three processes. Call close even after an error.
 func newBed(ctx context.Context, opts bedOptions) (*bed, error) {
 	b := &bed{clean: opts.peer.Tuned == "translate", tls12: opts.tls12, http: opts.http, seed: opts.seed}
-	proxied, upstream := peers.Options{Dir: opts.dir, Calls: opts.grpc, HTTP: opts.http}, "sink"
+	proxied, upstream := peers.Options{Dir: opts.dir, TLS12: opts.tls12, Calls: opts.grpc, HTTP: opts.http}, "sink"
 	switch {
 	case opts.grpc:
 		upstream = "provider"

@@ -143,6 +143,7 @@ type Options struct {
 	Dir       string   // for its files; must exist
 	Endpoints []string // host:port
 	Cert, Key string   // PEM files; Cert has the key too, as HAProxy requires; "" for plain TCP
+	TLS12     bool     // the clients use TLS 1.2, for which HAProxy would prefer P-256 to X25519
 	Calls     bool     // plain gRPC to hook servers instead of connections
 	HTTP      bool     // plain HTTP/1.1 requests instead of connections
 	// WebSockets are endpoints for MQTT over WebSocket. With them, which only mqedge supports, it has four listeners. See Process.Addrs.
