@@ -122,13 +122,7 @@ func (p *Policy[U]) Identify(peer *Peer, fields *forwarded.Fields) (c Client, er
 			return c, fmt.Errorf("%w: %w", ErrBadRequest, err)
 		}
 	}
-	if !p.Allows(c.Addr().Addr()) {
-		return c, ErrDenied
-	}
-	if p.Bans("", "", c.Addr().Addr()) {
-		return c, ErrBanned
-	}
-	return c, nil
+	return c, p.checkAddress(c.Addr().Addr())
 }
 
 // Upholds reports whether Decide would repeat each decision by which it has admitted a request of the peer. It applies the rules that follow
@@ -137,8 +131,18 @@ func (p *Policy[U]) Upholds(peer *Peer) bool {
 	if p.Routes != nil || p.Forwards(peer) {
 		return false
 	}
-	address := peer.Addr().Addr()
-	return p.Allows(address) && !p.Bans("", "", address)
+	return p.checkAddress(peer.Addr().Addr()) == nil
+}
+
+// checkAddress applies allow, deny and the bans of networks.
+func (p *Policy[U]) checkAddress(client netip.Addr) error {
+	if !p.Allows(client) {
+		return ErrDenied
+	}
+	if p.Bans("", "", client) {
+		return ErrBanned
+	}
+	return nil
 }
 
 // behind returns an unnamed client of a load balancer. A certificate in the connection is the load balancer's, and says nothing
