@@ -1,6 +1,10 @@
 package proxy
 
-import "github.com/mqedge/mqedge/exhook/grpcrelay"
+import (
+	"weak"
+
+	"github.com/mqedge/mqedge/exhook/grpcrelay"
+)
 
 // maxAdmitted is more than the number of EMQX's hooks, each of which has a header of its own.
 const maxAdmitted = 32
@@ -8,14 +12,14 @@ const maxAdmitted = 32
 // admitted remembers how the calls of one connection were admitted under one version of the settings. A decision for every call would be
 // a tenth of its cost, although EMQX repeats the same few headers.
 type admitted struct {
-	settings *Settings
+	settings weak.Pointer[Settings] // An idle connection must not keep the settings from before a reload in memory.
 	byHeader map[*grpcrelay.Header]grpcrelay.Admission
 }
 
 // find returns the admission of an earlier call with the same header, if it still holds.
 func (m *admitted) find(s *Settings, from *sender, h *grpcrelay.Header) (grpcrelay.Admission, bool) {
 	a, found := m.byHeader[h]
-	if !found || m.settings != s || !s.upholdsDecisions(from) {
+	if !found || m.settings.Value() != s || !s.upholdsDecisions(from) {
 		return grpcrelay.Admission{}, false
 	}
 	return a, true
@@ -26,8 +30,8 @@ func (m *admitted) add(s *Settings, from *sender, h *grpcrelay.Header, a grpcrel
 	if !h.Repeats() || !s.upholdsDecisions(from) {
 		return
 	}
-	if m.settings != s || len(m.byHeader) >= maxAdmitted {
-		m.settings = s
+	if m.settings.Value() != s || len(m.byHeader) >= maxAdmitted {
+		m.settings = weak.Make(s)
 		m.byHeader = make(map[*grpcrelay.Header]grpcrelay.Admission)
 	}
 	m.byHeader[h] = a
