@@ -28,7 +28,7 @@ func releaseMemory(ctx context.Context, connections func() (accepted uint64, act
 	idle.Stop()
 	defer idle.Stop()
 	var accepted, active uint64
-	var peak uint64 // of the current burst; 0 if there is none
+	var peak uint64 // The maximum number of changes in one interval of the current burst, or 0 if there is no burst.
 	for {
 		select {
 		case <-ctx.Done():
