@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -112,11 +111,6 @@ func TestCompatAKeyThatAReleasedEdgeHasSharedIsUsedOnlyWhileThatEdgeRuns(t *test
 	})
 	current.terminate()
 	old.terminate()
-	eventually(t, func() string {
-		if log := c.agent.stderr.String(); strings.Count(log, "gossip member left") < 2 {
-			return "the agent has not seen both edges leave:\n" + log
-		}
-		return ""
-	})
+	c.agent.awaitMetric("mqedge_gossip_members", 1)
 	awaitSame(t, c.ca, stolen, c.startEdge(1, mqedge, t.TempDir()))
 }
