@@ -99,8 +99,7 @@ func TestAConnectionIsDescribedInEachState(t *testing.T) {
 	if got := c.Info(); got != want {
 		t.Errorf("after the CONNACK: %+v, want %+v", got, want)
 	}
-	client.Close()
-	node.Close()
+	hangUp(t, client, node)
 	r.lines(t, 1)
 	if want.State = served.Closing; c.Info() != want {
 		t.Errorf("after the end: %+v, want %+v", c.Info(), want)
