@@ -66,7 +66,7 @@ var allowed = map[string][]string{
 	"proxy/dial":           {"balancer", "certs", "proxy/budget", "proxy/forwarded", "proxy/ports", "proxy/relay"},
 	"proxy/livemove":       {"internal/panics", "balancer", "proxy/budget", "proxy/dial", "proxy/mqtt", "proxy/proxyheader", "proxy/reach", "proxy/relay", "proxy/served", "proxy/takeover", "proxy/translate", "proxy/ws"},
 	"proxy/mqtt":           {},
-	"proxy/ws":             {"proxy/forwarded", "proxy/mqtt", "proxy/takeover"},
+	"proxy/ws":             {"proxy/forwarded", "proxy/mqtt"},
 	"proxy/takeover":       {"proxy/mqtt"},
 	"proxy/translate":      {"proxy/mqtt", "proxy/ws"},
 	"proxy/web":            {"internal/panics", "balancer", "proxy/access", "proxy/accesslog", "proxy/budget", "proxy/dial", "proxy/forwarded", "proxy/reason", "proxy/relay"},

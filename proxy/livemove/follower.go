@@ -89,7 +89,7 @@ func (f *Follower) Obstacle() takeover.Reason { return f.session.Obstacle() }
 
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) {
 	if frames, ok := f.packets.(*ws.Follower); ok {
-		return frames.ObserveClient(p, &f.session)
+		return frames.ObserveClient(p, sessionObserver{&f.session})
 	}
 	f.session.FromClient(p)
 	return f.packets.FromClient(p)
@@ -97,7 +97,7 @@ func (f *Follower) FromClient(p []byte) (messages int, ok bool) {
 
 func (f *Follower) FromServer(p []byte) (messages int, ok bool) {
 	if frames, ok := f.packets.(*ws.Follower); ok {
-		return frames.ObserveServer(p, &f.session)
+		return frames.ObserveServer(p, sessionObserver{&f.session})
 	}
 	f.session.FromServer(p)
 	return f.packets.FromServer(p)
@@ -126,3 +126,8 @@ func (f *Follower) AtClientBoundary() bool { return f.packets.AtClientBoundary()
 func (f *Follower) AtServerBoundary() bool { return f.packets.AtServerBoundary() }
 
 func (f *Follower) QoS2Open() bool { return f.packets.QoS2Open() }
+
+// sessionObserver shows a session the packets in WebSocket frames. It is a [ws.Observer].
+type sessionObserver struct{ *takeover.Session }
+
+func (o sessionObserver) FromClient(u ws.Unmasked) { o.Session.FromClient(u.Bytes()) }

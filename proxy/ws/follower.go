@@ -1,9 +1,28 @@
 package ws
 
-import (
-	"github.com/mqedge/mqedge/proxy/mqtt"
-	"github.com/mqedge/mqedge/proxy/takeover"
-)
+import "github.com/mqedge/mqedge/proxy/mqtt"
+
+// Observer reads the packets in the frames together with a [Follower].
+type Observer interface {
+	// ClientSkippable returns how many of the client's next bytes the observer need not see.
+	ClientSkippable() int
+	// SkipClient accounts for n bytes from the client that were not shown.
+	SkipClient(n int)
+	// FromClient is shown the next bytes from the client.
+	FromClient(Unmasked)
+	// FromServer is shown the next bytes from the server.
+	FromServer(p []byte)
+}
+
+// Unmasked holds a part of a client's payload without its mask. It is passed by value, because a slice that is passed to an interface would
+// have to be allocated for each message.
+type Unmasked struct {
+	buf [128]byte
+	n   int
+}
+
+// Bytes returns the part of the payload.
+func (u *Unmasked) Bytes() []byte { return u.buf[:u.n] }
 
 // Follower is [mqtt.Follower] for packets in WebSocket frames. Its methods mean the same, but bytes include the frame
 // headers. It must be shown both directions from their first frames on: the client's from those that [ReadConnect]
@@ -23,10 +42,10 @@ func (f *Follower) Packets() *mqtt.Follower { return &f.packets }
 // that stream cannot be followed any more.
 func (f *Follower) FromClient(p []byte) (messages int, ok bool) { return f.ObserveClient(p, nil) }
 
-// ObserveClient is FromClient, and also shows the packets to o unless that is nil. With an interface in its place, each call would allocate.
-func (f *Follower) ObserveClient(p []byte, o *takeover.Session) (messages int, ok bool) {
+// ObserveClient is FromClient, and also shows the packets to o unless that is nil.
+func (f *Follower) ObserveClient(p []byte, o Observer) (messages int, ok bool) {
 	f.client.flags |= masked
-	var plain [128]byte
+	var plain Unmasked
 	for len(p) > 0 {
 		var payload []byte
 		payload, p = f.client.next(p)
@@ -43,16 +62,16 @@ func (f *Follower) ObserveClient(p []byte, o *takeover.Session) (messages int, o
 				payload = payload[skip:]
 				continue
 			}
-			n := f.client.unmask(plain[:], payload)
+			plain.n = f.client.unmask(plain.buf[:], payload)
 			if o != nil {
-				o.FromClient(plain[:n])
+				o.FromClient(plain)
 			}
-			began, ok := f.packets.FromClient(plain[:n])
+			began, ok := f.packets.FromClient(plain.Bytes())
 			messages += began
 			if !ok {
 				return messages, false
 			}
-			payload = payload[n:]
+			payload = payload[plain.n:]
 		}
 	}
 	return messages, !f.client.broken()
@@ -62,7 +81,7 @@ func (f *Follower) ObserveClient(p []byte, o *takeover.Session) (messages int, o
 func (f *Follower) FromServer(p []byte) (messages int, ok bool) { return f.ObserveServer(p, nil) }
 
 // ObserveServer is like ObserveClient, for bytes from the server.
-func (f *Follower) ObserveServer(p []byte, o *takeover.Session) (messages int, ok bool) {
+func (f *Follower) ObserveServer(p []byte, o Observer) (messages int, ok bool) {
 	for len(p) > 0 {
 		var payload []byte
 		payload, p = f.server.next(p)
