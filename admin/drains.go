@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 // Change is the response to a drain, to its preview, and to its end. It has Host, or Node, or Upstream and Endpoint. A request for an endpoint that

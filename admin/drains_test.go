@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 func TestTargetsAndOptionsOfDrainsReachTheProcess(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/group"

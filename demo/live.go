@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 // moveLive drains a node of a cluster with move: live.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/route"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/handover"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/statefile"
 	"github.com/mqedge/mqedge/internal/records"
 )

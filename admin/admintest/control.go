@@ -9,8 +9,8 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/group"

@@ -13,8 +13,8 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/terminal"
-	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 func newDrain() *cobra.Command {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/terminal"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/group"
 )
 

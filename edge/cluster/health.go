@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/internal/records"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unique"
 
-	"github.com/mqedge/mqedge/edge/evict"
+	"github.com/mqedge/mqedge/edge/maintenance/evict"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 // countTimeout is how long the other edges may take to count their clients. It is shorter than the time limit of the commands.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/evict"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/evict"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )

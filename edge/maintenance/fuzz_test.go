@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/internal/testfuzz"

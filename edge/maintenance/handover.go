@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/evict"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/evict"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 

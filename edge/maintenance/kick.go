@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/served"

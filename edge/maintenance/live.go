@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/edge/evict"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/evict"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 // LiveMoves is what has become of the clients that an upstream was to move live, since mqedge started. An upgrade keeps the numbers.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/edge/evict"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/evict"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/reason"
 )

@@ -3,8 +3,8 @@ package maintenance
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/mqedge/mqedge/edge/evict"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/evict"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 var (

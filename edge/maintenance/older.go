@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 // targetsFor returns the targets about which another edge is asked in place of t. A version that knows no nodes would find none of their clients, and report that

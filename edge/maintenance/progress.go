@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 // Progress is how far all edges are with a drain command. It is the response of /api/v1/drains/{command}.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 // bannableClients is small, so that commands often concern the same client.

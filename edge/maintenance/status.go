@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/evict"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/evict"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 // Drains is the response of /api/v1/drains: which edges a drain by hand affects, and what is drained now.

@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/edge/datapath"
 	"github.com/mqedge/mqedge/edge/endpoints"
-	"github.com/mqedge/mqedge/edge/intent"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/maintenance/datapath"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/mqtt"

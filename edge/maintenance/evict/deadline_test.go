@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 

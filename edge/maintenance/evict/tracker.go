@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 

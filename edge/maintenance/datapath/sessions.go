@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 )
 
 const (

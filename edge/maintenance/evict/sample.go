@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 

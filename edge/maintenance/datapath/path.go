@@ -13,7 +13,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/endpoints"
-	"github.com/mqedge/mqedge/edge/intent"
+	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/route"
 	"github.com/mqedge/mqedge/proxy/served"
