@@ -14,9 +14,9 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/handover"
-	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
+	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 	"github.com/mqedge/mqedge/proxy"
 )
 

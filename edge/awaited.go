@@ -12,7 +12,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/sockets"
+	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"github.com/mqedge/mqedge/discovery/gossip"
 	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/handover"
-	"github.com/mqedge/mqedge/edge/sockets"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
+	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/handover"
-	"github.com/mqedge/mqedge/edge/handover/conns"
-	"github.com/mqedge/mqedge/edge/sockets"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
+	"github.com/mqedge/mqedge/edge/upgrade/handover/conns"
+	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/budget"
 	"github.com/mqedge/mqedge/proxy/ports"

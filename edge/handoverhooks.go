@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/mqedge/mqedge/edge/handover/conns"
+	"github.com/mqedge/mqedge/edge/upgrade/handover/conns"
 	"github.com/mqedge/mqedge/exhook"
 )
 

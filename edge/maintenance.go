@@ -11,12 +11,12 @@ import (
 	"github.com/mqedge/mqedge/balancer/probe"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/datapath"
 	"github.com/mqedge/mqedge/edge/maintenance/evict"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/statefile"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/internal/records"
 	"github.com/mqedge/mqedge/proxy/served"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/sockets"
+	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 )
 
 // planner adds the components of one generation to a plan, and connects them to each other and to the residents.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
 	"github.com/mqedge/mqedge/edge/statefile"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/internal/records"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/statefile"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/internal/records"
 )
 

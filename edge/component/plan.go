@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 )
 
 // Spec says how a component is made and run. Name, Open, and either State or Stateless are required.

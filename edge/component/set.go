@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 )
 
 // Set has the components that run. It is not safe for concurrent use, except for the methods that only concern

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 )
 
 // ErrUndeclared is returned for a component that does not say what becomes of its state in an upgrade.

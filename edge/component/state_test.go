@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/edge/component"
-	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/internal/must"
 )
 

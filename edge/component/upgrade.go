@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 )
 
 // Resident is a component that lives as long as the process and is not part of any plan. The set only manages its state in upgrades.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/edge/handover"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 )
 
 func put(t *testing.T, s *handover.State, value any, path ...string) {

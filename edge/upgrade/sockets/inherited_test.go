@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/mqedge/mqedge/edge/sockets"
+	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 )
 
 // listening adds a listening socket and returns its address.

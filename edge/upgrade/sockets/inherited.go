@@ -9,8 +9,8 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/mqedge/mqedge/edge/handover"
 	"github.com/mqedge/mqedge/edge/upgrade"
+	"github.com/mqedge/mqedge/edge/upgrade/handover"
 )
 
 // Role is what a socket is for. It is part of the handover between processes.
