@@ -15,9 +15,9 @@ import (
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/admit"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/livemove/translate"
 	"github.com/mqedge/mqedge/proxy/ports"
 	"github.com/mqedge/mqedge/proxy/relay"
-	"github.com/mqedge/mqedge/proxy/translate"
 )
 
 // The functions here translate a checked configuration into the options of other packages.

@@ -26,10 +26,10 @@ import (
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/livemove"
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
-	"github.com/mqedge/mqedge/proxy/takeover"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 

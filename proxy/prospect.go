@@ -2,11 +2,11 @@ package proxy
 
 import (
 	"github.com/mqedge/mqedge/proxy/livemove"
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
+	"github.com/mqedge/mqedge/proxy/livemove/translate"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
-	"github.com/mqedge/mqedge/proxy/takeover"
-	"github.com/mqedge/mqedge/proxy/translate"
 )
 
 // Prospect implements [served.Conn].

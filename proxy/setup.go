@@ -6,11 +6,11 @@ import (
 	"github.com/mqedge/mqedge/internal/panics"
 	"github.com/mqedge/mqedge/proxy/access"
 	"github.com/mqedge/mqedge/proxy/budget"
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
-	"github.com/mqedge/mqedge/proxy/takeover"
 )
 
 // setup is a connection that is not served yet. It is blocking code in one coroutine, which alone uses its fields. Other goroutines see

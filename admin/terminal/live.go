@@ -11,8 +11,8 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/internal/numtext"
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
 	"github.com/mqedge/mqedge/proxy/served"
-	"github.com/mqedge/mqedge/proxy/takeover"
 )
 
 // DryRun says what a drain would do to the clients. With keep, the drain would leave them where they are. Each line ends with a newline.

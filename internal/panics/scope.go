@@ -50,17 +50,17 @@ var scopes = map[string]scope{
 
 	"proxy.(*requests).continueWithMQTT": shared,
 
-	"proxy/access.":      own,
-	"proxy/forwarded.":   own,
-	"proxy/mqtt.":        own,
-	"proxy/proxyheader.": own,
-	"proxy/reach.":       own,
-	"proxy/route.":       own,
-	"proxy/sniff.":       own,
-	"proxy/takeover.":    own,
-	"proxy/translate.":   own,
-	"proxy/web.":         own,
-	"proxy/ws.":          own,
+	"proxy/access.":             own,
+	"proxy/forwarded.":          own,
+	"proxy/mqtt.":               own,
+	"proxy/proxyheader.":        own,
+	"proxy/reach.":              own,
+	"proxy/route.":              own,
+	"proxy/sniff.":              own,
+	"proxy/livemove/takeover.":  own,
+	"proxy/livemove/translate.": own,
+	"proxy/web.":                own,
+	"proxy/ws.":                 own,
 
 	"proxy/dial.(*Dialer).AppendHeader": own,
 

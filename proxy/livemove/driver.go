@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/internal/panics"
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
 	"github.com/mqedge/mqedge/proxy/reach"
 	"github.com/mqedge/mqedge/proxy/relay"
 	"github.com/mqedge/mqedge/proxy/served"
-	"github.com/mqedge/mqedge/proxy/takeover"
 )
 
 // stage is the progress of a driver.

@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"unique"
 
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
 	"github.com/mqedge/mqedge/proxy/proxyheader"
 	"github.com/mqedge/mqedge/proxy/relay"
-	"github.com/mqedge/mqedge/proxy/takeover"
 	"github.com/mqedge/mqedge/proxy/ws"
 )
 

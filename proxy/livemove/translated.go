@@ -1,8 +1,8 @@
 package livemove
 
 import (
+	"github.com/mqedge/mqedge/proxy/livemove/translate"
 	"github.com/mqedge/mqedge/proxy/relay"
-	"github.com/mqedge/mqedge/proxy/translate"
 )
 
 // Translating returns the follower for the pair of a client whose bytes pass through t, which may be nil.

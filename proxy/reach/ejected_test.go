@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/proxy/takeover"
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
 )
 
 var sessionPresent = []byte{0x20, 2, 1, 0}

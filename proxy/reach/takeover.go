@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
 	"github.com/mqedge/mqedge/proxy/mqtt"
-	"github.com/mqedge/mqedge/proxy/takeover"
 )
 
 // Takeover is a live move: the client has a session on another endpoint, and an endpoint that does not find it has failed.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
+	"github.com/mqedge/mqedge/proxy/livemove/translate"
 	"github.com/mqedge/mqedge/proxy/mqtt"
-	"github.com/mqedge/mqedge/proxy/translate"
 )
 
 // logoutTimeout is how long an endpoint may take to close after a DISCONNECT.

@@ -13,8 +13,8 @@ import (
 	"github.com/mqedge/mqedge/internal/testport"
 	"github.com/mqedge/mqedge/internal/testwait"
 	"github.com/mqedge/mqedge/proxy/dial"
+	"github.com/mqedge/mqedge/proxy/livemove/translate"
 	"github.com/mqedge/mqedge/proxy/mqtt"
-	"github.com/mqedge/mqedge/proxy/translate"
 )
 
 // What a [scriptedEndpoint] does with a CONNECT.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/proxy/livemove/translate"
 	"github.com/mqedge/mqedge/proxy/mqtt"
-	"github.com/mqedge/mqedge/proxy/translate"
 )
 
 // eachRewritingRig runs a test with the pair of a translated client, in each variant that has event loops.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/proxy/takeover"
-	"github.com/mqedge/mqedge/proxy/translate"
+	"github.com/mqedge/mqedge/proxy/livemove/takeover"
+	"github.com/mqedge/mqedge/proxy/livemove/translate"
 )
 
 // login describes a client. Its will delay is -1 without a will.
