@@ -41,7 +41,7 @@ DOCKER_TESTS     = TestDocker
 LONG_TESTS       = Soak|Simulat
 LONG_PACKAGES    = $(sort $(dir $(shell grep -rlE --include='*_test.go' '^func Test[A-Za-z0-9]*($(LONG_TESTS))' .)))
 
-# $(call wanted,NAME) is a command that fails if MQEDGE_TEST_WITHOUT switches NAME off, as it does in package internal/testneed.
+# $(call wanted,NAME) is a command that fails if MQEDGE_TEST_WITHOUT switches NAME off, as it does in package internal/test/testneed.
 comma  := ,
 wanted  = test -z '$(filter all $(1),$(subst $(comma), ,$(MQEDGE_TEST_WITHOUT)))'
 

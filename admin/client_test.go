@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestTheClientReadsWhatTheServerSays(t *testing.T) {

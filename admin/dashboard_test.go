@@ -20,7 +20,7 @@ import (
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/exhook"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // TestTheDashboard looks at the page in a real browser.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/group"
 	"github.com/mqedge/mqedge/proxy/refused"

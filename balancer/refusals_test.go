@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // logIn returns the endpoint that a client gets, and whether the client is accepted there. It then stays connected.

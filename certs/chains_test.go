@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 func TestLaterCRLsApplyToTheChainsOfFullAndResumedHandshakes(t *testing.T) {

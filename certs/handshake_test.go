@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 func TestClientCertificatesAreIgnoredRequestedOrRequired(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // issueLike issues a client certificate with the template's subject, serial number and extensions.

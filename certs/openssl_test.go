@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testcert"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testcert"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 func TestLegacyServesOpenSSLClientsThatOnlySupportSHA1(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/testcert"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testcert"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 // numberOf returns how many blocks are read, and -1 if the file is refused.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 func sharedSecret(period int64, fill byte) SharedSecret {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // mutual is a listener's options with client certificates and what the parts are made of.

@@ -3,7 +3,7 @@ package configs
 import (
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/forwarded"
 )
 

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestGeneratedFilesAreUpToDate(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/mqedge/mqedge/internal/filecache"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 // windowsText encodes text as PowerShell's > does.

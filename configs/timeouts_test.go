@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // withKeys returns a file whose listener and upstream have these further keys.

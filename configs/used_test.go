@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // A key without effect is one that edge does not pass on. Fields are compared by name, so a new field with a common name is not noticed.

@@ -15,8 +15,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/mqedge/mqedge/internal/testlog"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testlog"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // goValue matches what fmt makes of a struct, a map, a pointer, a wrong verb and a duration that is not rounded.

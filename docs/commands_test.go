@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/e2e/program"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 var onlyPages = flag.String("pages", "", "run only the commands of the pages that match this regular expression")

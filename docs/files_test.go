@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // writeFiles writes the files that a configuration names. All get the same certificate and key, since that certificate is also a CA.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 const keyRecords = `mqedge_gossip_facts{kind="certificate"}`

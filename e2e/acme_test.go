@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/acme/pebble"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 const hostOfEdges = "mqtt.example.com"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // frequentChecks find a failure within a second. The long timeout prevents false alarms on a busy machine.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // remoteBroker is a broker on a host of its own. It records when the connections of its clients begin and end.

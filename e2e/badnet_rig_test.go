@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // The addresses of a badNetwork. Both proxies run on one host, so that their devices share each outage and the broker.

@@ -6,9 +6,9 @@ import (
 	"net"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestAnEndpointThatNeverAnswersOnlyDelaysClients(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 const bulk = 64 << 20

@@ -5,8 +5,8 @@ import (
 	"io"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 func TestATemporaryRefusalHasNoConnackUnlessTheFileAsksForOne(t *testing.T) {

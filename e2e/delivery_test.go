@@ -13,8 +13,8 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/demo/fakecluster"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // checkedCluster is three nodes, which the configuration calls n1, n2 and n3.

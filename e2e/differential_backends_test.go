@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // Backends listen on these ports of each address in backendIPs. The importers take the ports as evidence of the protocol.

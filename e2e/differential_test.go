@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // The differential test generates a configuration for nginx or HAProxy from each seed, imports it, and sends the same probes to mqedge

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // tlsDevice is a kind of device, as options of openssl s_client. If the import has a note with the excuse, mqedge may treat it differently.

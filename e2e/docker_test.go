@@ -11,8 +11,8 @@ import (
 
 	paho5 "github.com/eclipse/paho.golang/paho"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 // dockerService is the service that the containers announce.

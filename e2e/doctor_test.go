@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // fitHost writes the files of a suitable host for --root.

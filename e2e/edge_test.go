@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testlog"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testlog"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // edge is a running mqedge with its own configuration.

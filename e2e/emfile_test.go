@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 func TestWithoutFreeDescriptorsClientsWaitAndTheAdminAddressAnswers(t *testing.T) {

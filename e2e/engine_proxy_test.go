@@ -18,7 +18,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // watched is a proxy for the socket of the Engine. It can be stopped, and refuses everything except reads. It shows only the

@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/e2e/program"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 const engineSocket = "/var/run/docker.sock"

@@ -15,7 +15,7 @@ import (
 
 	paho5 "github.com/eclipse/paho.golang/paho"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 type memberState struct {

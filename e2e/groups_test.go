@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 // loginAs connects a client with a user name, and reports whether it is accepted.

@@ -9,7 +9,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // EMQX does not connect again after a failed handshake, so a closed connection would turn a corrected mistake into a lasting outage.

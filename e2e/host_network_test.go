@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // instancePorts returns the ports of an instance, as in configs/examples/host-network-agent.yaml.

@@ -15,8 +15,8 @@ import (
 
 	paho3 "github.com/eclipse/paho.mqtt.golang"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // startSite answers every request with its name and what was asked for.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/broker"
 	"github.com/mqedge/mqedge/demo/fakecluster"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // runInit runs init in a directory, and returns its output and the configuration, which is "" if there is none.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // instanceVariable makes a process of the test binary an instance with these addresses.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/fakecluster"
 	"github.com/mqedge/mqedge/edge/maintenance"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // forecast makes a dry run of the drain of a node.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/demo/fakecluster"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 const (

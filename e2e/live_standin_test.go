@@ -7,7 +7,7 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/demo/codec"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // This test has no edge. It passes with a real cluster too, which shows that the stand-in behaves as EMQX does.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/mqedge/mqedge/demo/codec"
 	"github.com/mqedge/mqedge/demo/fakecluster"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 const translating = "move: live, live_move: {translate: true, session_expiry: 2h}"

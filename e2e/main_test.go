@@ -13,9 +13,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/mqedge/mqedge/e2e/program"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // parallelTests is the default of -parallel. It is far above the number of cores, because most tests wait most of the time.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // chosenIdentity checks that routes get the field of tls.identity, also from a resumed session, and that a client without it is refused.

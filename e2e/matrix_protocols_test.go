@@ -9,7 +9,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 // protocol is what the tests of the matrix need to know about a protocol.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"text/tabwriter"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // The protocol matrix checks each promise (a row) for each protocol and each way in which its clients arrive (a column).

@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestALargeListIsUsedAndOneThatDoesNotFitIsPostponed(t *testing.T) {

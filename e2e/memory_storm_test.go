@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // paused is a connection whose client waits after the first answer of the server.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // startReverser starts OpenSSL's server that sends each line back in reverse. It serves one connection after the other.

@@ -10,8 +10,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 func TestOpenSSLGetsACertificateThatItCanVerify(t *testing.T) {

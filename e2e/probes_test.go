@@ -15,8 +15,8 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	checks "github.com/mqedge/mqedge/balancer/probe"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	dialling "github.com/mqedge/mqedge/proxy/dial"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 const oneUpstream = "listeners:\n  front: {bind: 127.0.0.1:0, protocol: %s, upstream: %s}\nupstreams:\n  %[2]s: {endpoints: %s, %s}\n"

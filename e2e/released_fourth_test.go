@@ -11,8 +11,8 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/fakecluster"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 // These tests cover the formats that the fourth release has added: translated connections, drains of nodes, blocks of groups, the verdicts

@@ -13,7 +13,7 @@ import (
 
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // restarting is a configuration with fixed addresses, which the next process needs too.

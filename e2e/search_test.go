@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 func TestSearchesFindClientsAndAdmitWhatTheyCannotKnow(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // startSource starts a server that sends so many line ends to each client and closes.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 // With the default limits, clients that stall in any phase of their setup do not keep others from being served. Here they never time out.

@@ -12,8 +12,8 @@ import (
 
 	paho5 "github.com/eclipse/paho.golang/paho"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // booted is a container in which systemd runs the service with the units of deploy/systemd. Its programs are those of this host.

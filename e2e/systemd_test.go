@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // manager receives the notifications for systemd.

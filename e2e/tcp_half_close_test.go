@@ -7,7 +7,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // halfCloser is a TCP or TLS connection.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestTheBrokerSeesTheAddressAndTheTLSDetailsOfClients(t *testing.T) {

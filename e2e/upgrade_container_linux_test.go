@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // childOfInit is an init process such as tini: it passes signals to its child and ends with it.

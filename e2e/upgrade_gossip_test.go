@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestUpgradingAnAgentDrainsNoEndpoint(t *testing.T) {

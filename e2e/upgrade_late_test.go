@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // startWithSlowClient returns an edge, and a TLS client of it that has finished its handshake and has not sent CONNECT yet.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestConnectionsToEndpointsUseMutualTLSAfterThePROXYHeader(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // A program that reads the API may loop over every list without a check.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func TestChecksOfAnnouncedAndOfUsedEndpointsHaveDifferentClientIDs(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func TestTheCountersOfALiveEdgeAreSampled(t *testing.T) {

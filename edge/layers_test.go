@@ -87,7 +87,7 @@ var allowed = map[string][]string{
 	"certs/acme":                  {"internal/atomicfile", "internal/fileerror", "internal/watch", "certs"},
 	"configs":                     {"internal/filecache", "internal/listfile", "internal/watch", "certs", "internal/editdistance", "internal/fileerror", "internal/wordwrap", "proxy/forwarded", "proxy/route", "internal/textfile"},
 	"configs/convert":             {"certs", "configs", "proxy/route"},
-	"configs/golden":              {"certs/ca", "configs", "configs/convert", "internal/must"}, // for tests
+	"configs/golden":              {"certs/ca", "configs", "configs/convert", "internal/test/must"}, // for tests
 	"configs/haproxy":             {"configs", "configs/convert", "internal/fileerror", "proxy/route", "internal/textfile"},
 	"configs/nginx":               {"certs", "configs", "configs/convert", "internal/fileerror", "proxy/route", "internal/textfile"},
 	"discovery":                   {"balancer"},
@@ -97,45 +97,45 @@ var allowed = map[string][]string{
 	"discovery/gossip":            {"balancer", "internal/atomicfile", "internal/fileerror", "internal/records", "internal/problem", "internal/textfile"},
 	"discovery/kubernetes":        {},
 	"e2e":                         {}, // tests only
-	"e2e/gotest":                  {"internal/testneed"},
+	"e2e/gotest":                  {"internal/test/testneed"},
 	"e2e/program":                 {},
 	"docs":                        {}, // tests only
 	"deploy":                      {}, // tests only
 	"deploy/release":              {}, // a module of its own
 	"deploy/standin":              {"demo/broker"},
-	"deploy/validate":             {},                                                                                          // tests only, and a module of its own
-	"certs/acme/pebble":           {"certs/ca", "internal/must", "internal/testcert", "internal/testlog", "internal/testwait"}, // for tests
+	"deploy/validate":             {},                                                                                                              // tests only, and a module of its own
+	"certs/acme/pebble":           {"certs/ca", "internal/test/must", "internal/test/testcert", "internal/test/testlog", "internal/test/testwait"}, // for tests
 
-	"discovery/kubernetes/kubetest": {"internal/must"}, // for tests
+	"discovery/kubernetes/kubetest": {"internal/test/must"}, // for tests
 
 	"deploy/kubetest":          {},
 	"deploy/kubetest/workload": {"demo/codec", "demo/hooks", "deploy/kubetest"},
 
-	"internal/atomicfile":   {"internal/fileerror"},
-	"internal/beat":         {},
-	"internal/editdistance": {},
-	"internal/emqxenv":      {},
-	"internal/filecache":    {"internal/fileerror", "internal/watch"},
-	"internal/fileerror":    {},
-	"internal/listfile":     {"internal/filecache", "proxy/route"},
-	"internal/freebind":     {},
-	"internal/must":         {}, // for tests
-	"internal/numtext":      {},
-	"internal/panics":       {},
-	"internal/portset":      {},
-	"internal/records":      {},
-	"internal/safetext":     {},
-	"internal/testcert":     {"certs/ca", "internal/must"}, // for tests
-	"internal/testfuzz":     {},                            // for tests
-	"internal/testlog":      {},                            // for tests
-	"internal/testmqtt":     {},                            // for tests
-	"internal/testneed":     {},                            // for tests
-	"internal/testport":     {"internal/must"},             // for tests
-	"internal/testwait":     {},                            // for tests
-	"internal/textfile":     {},
-	"internal/watch":        {"internal/beat"},
-	"internal/wordwrap":     {},
-	"internal/problem":      {},
+	"internal/atomicfile":    {"internal/fileerror"},
+	"internal/beat":          {},
+	"internal/editdistance":  {},
+	"internal/emqxenv":       {},
+	"internal/filecache":     {"internal/fileerror", "internal/watch"},
+	"internal/fileerror":     {},
+	"internal/listfile":      {"internal/filecache", "proxy/route"},
+	"internal/freebind":      {},
+	"internal/test/must":     {}, // for tests
+	"internal/numtext":       {},
+	"internal/panics":        {},
+	"internal/portset":       {},
+	"internal/records":       {},
+	"internal/safetext":      {},
+	"internal/test/testcert": {"certs/ca", "internal/test/must"}, // for tests
+	"internal/test/testfuzz": {},                                 // for tests
+	"internal/test/testlog":  {},                                 // for tests
+	"internal/test/testmqtt": {},                                 // for tests
+	"internal/test/testneed": {},                                 // for tests
+	"internal/test/testport": {"internal/test/must"},             // for tests
+	"internal/test/testwait": {},                                 // for tests
+	"internal/textfile":      {},
+	"internal/watch":         {"internal/beat"},
+	"internal/wordwrap":      {},
+	"internal/problem":       {},
 }
 
 func TestEveryPackageImportsOnlyWhatItsLayerMay(t *testing.T) {

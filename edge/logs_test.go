@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 // syslogServer returns the address of a TCP server, and a function that returns its next message.

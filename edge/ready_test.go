@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/upgrade"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestAnEdgeIsReadyOnceAnyUpstreamHasWorked(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/upgrade"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/reconnect"
 )
 

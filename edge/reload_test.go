@@ -10,7 +10,7 @@ import (
 	"testing"
 	"weak"
 
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func TestAReloadReleasesThePreviousConfiguration(t *testing.T) {

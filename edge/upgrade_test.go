@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // successor is a program that takes a process's place as soon as a word is written to the file that is returned, and that ends

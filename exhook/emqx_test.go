@@ -16,7 +16,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // emqx plays EMQX's client: it sends the same frames, and records every frame that it receives.

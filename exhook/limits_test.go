@@ -15,7 +15,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // manyCalls are more than are tried in one turn of the event loop when none of them can be sent.

@@ -16,7 +16,7 @@ import (
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
 	"github.com/mqedge/mqedge/exhook/hook"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // node returns the status of an EMQX node.

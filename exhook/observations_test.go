@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // observation waits until the only node has or lacks its hooks.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/exhook/hook"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // The provider that never responded may be the one that wants the hook.

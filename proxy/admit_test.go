@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func TestAllowAndDenyDecideByTheClientsAddress(t *testing.T) {

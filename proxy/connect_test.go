@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 func TestAConnectIsForwardedUnchangedAndWhatFollowsAfterItsConnack(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // Connections are moved at any moment of their lives, from a process that still accepts to another one and back.

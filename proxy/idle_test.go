@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 // chatter accepts a client and sends it a byte now and then until the connection ends.

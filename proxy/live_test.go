@@ -4,8 +4,8 @@ import (
 	"net"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func TestLiveConnectionsAreListed(t *testing.T) {

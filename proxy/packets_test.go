@@ -1,6 +1,6 @@
 package proxy
 
-import "github.com/mqedge/mqedge/internal/testmqtt"
+import "github.com/mqedge/mqedge/internal/test/testmqtt"
 
 // connack accepts a client of MQTT 3.1.1.
 var connack = []byte{0x20, 2, 0, 0}

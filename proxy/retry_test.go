@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/internal/testmqtt"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/proxy/served"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/balancer"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestALiveMoveLeavesASilentEndpoint(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testport"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testport"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 

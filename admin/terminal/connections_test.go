@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 	"github.com/mqedge/mqedge/proxy"
 )
 

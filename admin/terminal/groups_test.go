@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/admin"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/group"
 )
 

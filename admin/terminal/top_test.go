@@ -23,7 +23,7 @@ import (
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/internal/problem"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 // patience bounds every wait for something that has to happen.

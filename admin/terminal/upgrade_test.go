@@ -11,7 +11,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/upgrade"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestTheClientFollowsAnUpgradeFromTheOldProcessToTheNewOne(t *testing.T) {

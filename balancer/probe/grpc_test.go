@@ -15,7 +15,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/balancer/probe"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testport"
 	"github.com/mqedge/mqedge/proxy/dial"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing/iotest"
 
 	"github.com/mqedge/mqedge/bench/h2"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 func TestFramesHaveTheBytesOfTheSpecification(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/mqedge/mqedge/bench/h2"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 func TestARepeatedBlockHasAByteForEachField(t *testing.T) {

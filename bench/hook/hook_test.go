@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/bench/hook"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 func TestTheAuthenticateAnswerIsAValuedResponse(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"github.com/mqedge/mqedge/bench/load"
 	"github.com/mqedge/mqedge/bench/provider"
 	"github.com/mqedge/mqedge/bench/sink"
-	"github.com/mqedge/mqedge/internal/testport"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testport"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqedge/mqedge/bench/load"
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 func TestConnectionsAreOpenedAndClosed(t *testing.T) {

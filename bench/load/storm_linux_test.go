@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/bench/load"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func stormAt(addr string, conns int) load.StormOptions {

@@ -10,7 +10,7 @@ import (
 	"testing/iotest"
 
 	"github.com/mqedge/mqedge/bench/mqtt"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 func TestPacketsHaveTheBytesOfTheSpecification(t *testing.T) {

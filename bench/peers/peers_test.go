@@ -23,8 +23,8 @@ import (
 	"github.com/mqedge/mqedge/bench/sink"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/internal/testcert"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/testcert"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // behaviour is what a fakeCA does that Pebble cannot.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testcert"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testcert"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 // FuzzBundle checks the certificates that other edges send.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func newKey(t *testing.T, bits int) *rsa.PrivateKey {

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // wrapped returns a key that libcrypto signs with. The test fails if Go has to sign instead.

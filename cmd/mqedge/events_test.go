@@ -14,7 +14,7 @@ import (
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/journal"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestSinceLeavesOutEarlierEvents(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin/admintest"
 	"github.com/mqedge/mqedge/edge/maintenance"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/edge/doctor"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestASignalIsOnlySuggestedForAProcessWithoutAKnownAdminAddress(t *testing.T) {

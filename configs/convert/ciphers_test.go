@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 func TestCipherStringsMeanWhatTheyMeanToOpenSSL(t *testing.T) {

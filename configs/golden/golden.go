@@ -12,7 +12,7 @@ import (
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/configs"
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // Folder returns a directory with the files of testdata and, in certs, those that they name: ca.pem and crl.pem, cert.pem with key.pem for RSA,

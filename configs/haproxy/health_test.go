@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestClientsLeaveServersThatAreMarkedDown(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestVeryManyRulesOfAKindGetOneNote(t *testing.T) {

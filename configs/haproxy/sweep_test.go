@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // swept has a frontend on port 8443 with every kind of section in its scope, and a bystander on port 1883.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // TestWhoMayConnectIsAsInNginx compares allow and deny with nginx's rule, the first that fits, for addresses near

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // withUpgrades replaces UPGRADE by the directive that passes WebSockets on.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs/convert"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 const (

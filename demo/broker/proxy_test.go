@@ -10,7 +10,7 @@ import (
 	"github.com/pires/go-proxyproto/tlvparse"
 
 	"github.com/mqedge/mqedge/demo/broker"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 const v1 = "PROXY TCP4 203.0.113.7 198.51.100.1 50123 8883\r\n"

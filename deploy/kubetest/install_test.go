@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/admin"
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // Selectors of pods.

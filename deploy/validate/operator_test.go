@@ -11,7 +11,7 @@ import (
 	core "k8s.io/api/core/v1"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 var crd = flag.String("crd", "", "also check EMQX resources against this `file`, apps.emqx.io_emqxes.yaml of the EMQX operator")

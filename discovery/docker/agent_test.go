@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testfuzz"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func TestAContainerHasEndpointsFromItsStartToItsEnd(t *testing.T) {

@@ -16,10 +16,10 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/goleak"
 
-	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
-	"github.com/mqedge/mqedge/internal/testlog"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testlog"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // memberlist's own timers sleep on for up to a few probe intervals after it was shut down.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testlog"
+	"github.com/mqedge/mqedge/internal/test/testlog"
 )
 
 func TestManyMembersThatDieTogetherCauseOneOrTwoLogLines(t *testing.T) {

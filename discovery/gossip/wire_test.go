@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 func sampleMessages(t testing.TB) [][]byte {

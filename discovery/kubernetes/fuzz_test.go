@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 func FuzzWatch(f *testing.F) {

@@ -19,7 +19,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/mqedge/mqedge/discovery/kubernetes/kubetest"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

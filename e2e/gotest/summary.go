@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // testID names a test or a subtest. Without a name it stands for the package.

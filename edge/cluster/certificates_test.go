@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/acme"
-	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 // parts returns the list of a certificate.

@@ -13,9 +13,9 @@ import (
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/certs/ca"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // newServingEdge returns an edge with encrypted gossip that serves a certificate, which it does not have yet, and data for that certificate.

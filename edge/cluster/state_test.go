@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // edge is an edge with an upstream emqx.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
-	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 func secretRecord(period int64, owner string, stamp uint64) records.Record {

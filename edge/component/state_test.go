@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func newSet() *component.Set { return component.NewSet(slog.New(slog.DiscardHandler)) }

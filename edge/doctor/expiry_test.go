@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 func TestDoctorAndCheckReportTheSameExpiries(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func TestAnEMQXCheckOnTheWrongPortIsFound(t *testing.T) {

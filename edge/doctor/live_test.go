@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/internal/testneed"
-	"github.com/mqedge/mqedge/internal/testport"
+	"github.com/mqedge/mqedge/internal/test/testneed"
+	"github.com/mqedge/mqedge/internal/test/testport"
 )
 
 func listen(t *testing.T, network, address string) *net.TCPListener {

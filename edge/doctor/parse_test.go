@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/internal/portset"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 const header = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"

@@ -11,7 +11,7 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/internal/testlog"
+	"github.com/mqedge/mqedge/internal/test/testlog"
 )
 
 // newGossip returns one with a pool that has these endpoints from the file.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/balancer/probe"
-	"github.com/mqedge/mqedge/internal/testlog"
+	"github.com/mqedge/mqedge/internal/test/testlog"
 )
 
 func TestAMismatchIsShownWhileItIsRecentAndOnlyOnce(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/internal/records"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 // FuzzReportsOfOtherEdges checks that a report excludes endpoints only if it says that a node lacks the hooks which check clients.

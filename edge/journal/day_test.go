@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // addActive adds the samples with the numbers from+1 to to.

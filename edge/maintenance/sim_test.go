@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 	"github.com/mqedge/mqedge/proxy/reason"
 	"github.com/mqedge/mqedge/proxy/served"
 )

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func writerTo(t *testing.T, server net.Addr, rfc3164 bool) *Writer {

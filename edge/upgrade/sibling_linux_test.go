@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func TestUnderSystemdTheNewProcessHasTheSameParent(t *testing.T) {

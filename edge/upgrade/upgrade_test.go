@@ -15,8 +15,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/mqedge/mqedge/internal/testfuzz"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // TestMain also runs as the new process.

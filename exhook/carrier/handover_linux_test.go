@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/net/http2"
 
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // Two peers with windows of all sizes, sockets that are full at times, and bytes that are split anywhere: each stream

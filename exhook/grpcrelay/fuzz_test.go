@@ -9,8 +9,8 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/codes"
 
-	"github.com/mqedge/mqedge/internal/testfuzz"
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 // ledger is a handler that checks that each call and each forward ends once.

@@ -21,7 +21,7 @@ import (
 	grpcstatus "google.golang.org/grpc/status"
 
 	"github.com/mqedge/mqedge/exhook/grpcrelay"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/relay"
 )
 

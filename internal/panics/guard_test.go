@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testlog"
+	"github.com/mqedge/mqedge/internal/test/testlog"
 )
 
 func TestAPanicIsLoggedWithItsStackAndCounted(t *testing.T) {

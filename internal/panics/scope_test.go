@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // ownLocks are the types whose lock belongs to one connection. They release it with defer, unless they only assign fields under it.

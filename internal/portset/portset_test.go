@@ -3,7 +3,7 @@ package portset
 import (
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 func TestReservedPortsAreMergedInOrder(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 func open(t *testing.T, path string, o Options) *Log {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestAFormatNeedsOnlyTheDetailsThatItPrints(t *testing.T) {

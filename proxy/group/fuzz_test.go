@@ -4,7 +4,7 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 // FuzzParseStrictly checks the filters of the API, which also reach other edges in the records of kicks.

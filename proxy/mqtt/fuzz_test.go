@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testfuzz"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 )
 
 func FuzzReadPacket(f *testing.F) {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/pires/go-proxyproto"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
 )
 
 // pieces reads b in two pieces, the second with the end of the stream.

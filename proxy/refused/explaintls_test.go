@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 	"github.com/mqedge/mqedge/proxy/reason"
 )
 

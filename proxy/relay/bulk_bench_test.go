@@ -5,7 +5,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 	"github.com/mqedge/mqedge/proxy/relay/record"
 )
 

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testport"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testport"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 )
 
 // serveInCoroutines has each connection to the address served by f.

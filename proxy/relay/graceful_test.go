@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testwait"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testwait"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/ws"
 )

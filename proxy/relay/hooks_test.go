@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/certs/ca"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // shake makes a handshake and returns how often full was called.

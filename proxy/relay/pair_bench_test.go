@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 // The benchmarks are round trips of 200 bytes on loopback, most of which is the

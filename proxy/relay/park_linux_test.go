@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/testcert"
+	"github.com/mqedge/mqedge/internal/test/testcert"
 )
 
 func TestParkWaitsForWakeForTheSocketOrForAbort(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"io"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/proxy/livemove/translate"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // splitAndJoin takes the pair of g apart, relays its streams for some turns, and joins them again.

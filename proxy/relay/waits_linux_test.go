@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestASetupKnowsForWhomItHasWaited(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/mqedge/mqedge/internal/testfuzz"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 

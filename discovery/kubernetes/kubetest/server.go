@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // The Service whose slices the server has. Its port has the name Port.

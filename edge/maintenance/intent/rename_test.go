@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
-	"github.com/mqedge/mqedge/internal/must"
 	"github.com/mqedge/mqedge/internal/records"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 func TestEnableReachesAnEdgeThatStillHasTheFormerNameOfTheUpstream(t *testing.T) {

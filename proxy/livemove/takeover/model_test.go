@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 )
 

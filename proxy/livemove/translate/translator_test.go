@@ -13,9 +13,9 @@ import (
 	"github.com/mochi-mqtt/server/v2/packets"
 
 	"github.com/mqedge/mqedge/demo/codec"
-	"github.com/mqedge/mqedge/internal/must"
-	"github.com/mqedge/mqedge/internal/testfuzz"
-	"github.com/mqedge/mqedge/internal/testmqtt"
+	"github.com/mqedge/mqedge/internal/test/must"
+	"github.com/mqedge/mqedge/internal/test/testfuzz"
+	"github.com/mqedge/mqedge/internal/test/testmqtt"
 	"github.com/mqedge/mqedge/proxy/livemove/translate"
 	"github.com/mqedge/mqedge/proxy/mqtt"
 	"github.com/mqedge/mqedge/proxy/ws"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // Reserve returns an address on 127.0.0.1 that stays reserved until the end of the test. Connections to it are refused, unless the test

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // recorder is a test that records how it would have ended.
@@ -118,12 +118,12 @@ func TestANewNeedAfterTheStartOfAProgramFailsOnEveryHost(t *testing.T) {
 
 func TestNoOtherPackageSkipsTests(t *testing.T) {
 	skips := regexp.MustCompile(`\b(t|b|f|tb)\.Skip(f|Now)?\(`)
-	root := os.DirFS("../..")
+	root := os.DirFS("../../..")
 	must.Succeed(t, fs.WalkDir(root, ".", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (path == "internal/testneed" || path != "." && strings.HasPrefix(d.Name(), ".")):
+		case d.IsDir() && (path == "internal/test/testneed" || path != "." && strings.HasPrefix(d.Name(), ".")):
 			return fs.SkipDir
 		case d.IsDir() || !strings.HasSuffix(path, ".go"):
 			return nil

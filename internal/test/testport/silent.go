@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/must"
+	"github.com/mqedge/mqedge/internal/test/must"
 )
 
 // Silent makes Linux ignore attempts to connect to addr until the end of the test, as happens at the address of a deleted pod. It

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqedge/mqedge/internal/testneed"
+	"github.com/mqedge/mqedge/internal/test/testneed"
 )
 
 func TestAPortRefusesConnectionsAndStaysBoundAfterItsListenerIsClosed(t *testing.T) {
