@@ -25,7 +25,7 @@ func (p *planner) useACME() error {
 			Name: "acme." + o.File(), Settings: o,
 			Stateless: "the account, the certificate and the recent orders are in state_dir, and an upgrade tries a failed order again as a reload does",
 			Open: func(*acme.Certificate) (*acme.Certificate, error) {
-				return acme.New(o, &p.answers, p.cluster, p.log), nil
+				return acme.New(o, &p.answers, p.peers, p.log), nil
 			},
 			Configure: (*acme.Certificate).Retry, // a reload tries again sooner
 			Run:       func(ctx context.Context, c *acme.Certificate) { c.Run(ctx) },

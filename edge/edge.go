@@ -14,12 +14,12 @@ import (
 
 	"github.com/mqedge/mqedge/certs"
 	"github.com/mqedge/mqedge/configs"
-	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/peers"
 	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/sampler"
 	"github.com/mqedge/mqedge/edge/upgrade"
@@ -103,9 +103,9 @@ func New(o Options) *Edge {
 		e.guard = panics.NewGuard(e.log)
 	}
 	e.records = records.New(ownerWithoutGossip())
-	e.cluster = cluster.New(cluster.Options{Log: e.log, Answers: &e.answers})
+	e.peers = peers.New(peers.Options{Log: e.log, Answers: &e.answers})
 	e.maintenance = maintenance.New(maintenance.Options{
-		Store: e.records, Path: &e.path, Peers: e.cluster, Save: e.current.saveCommand, Process: e.process, Log: e.log,
+		Store: e.records, Path: &e.path, Peers: e.peers, Save: e.current.saveCommand, Process: e.process, Log: e.log,
 		Random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
 	})
 	e.hookGate = hookgate.New(hookgate.Options{Store: e.records, Resolve: lookUp, Log: e.log})

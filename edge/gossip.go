@@ -16,8 +16,8 @@ import (
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/docker"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/component"
+	"github.com/mqedge/mqedge/edge/peers"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
 	"github.com/mqedge/mqedge/edge/upgrade/sockets"
 )
@@ -47,13 +47,13 @@ type member struct {
 // useGossip adds the member, if one is configured, and the state that it shares with other edges.
 func (p *planner) useGossip() (err error) {
 	inForce := p.g.inForce
-	_, err = component.Use(p.plan, component.Spec[*cluster.State]{
+	_, err = component.Use(p.plan, component.Spec[*peers.State]{
 		Name: gossipShare, Settings: inForce, // it runs anew for each generation
-		Stateless: "it only runs the cluster state, which is a resident",
-		Open:      func(*cluster.State) (*cluster.State, error) { return p.cluster, nil },
+		Stateless: "it only runs the state shared with peers, which is a resident",
+		Open:      func(*peers.State) (*peers.State, error) { return p.peers, nil },
 		// The first records arrive before the generation is in force, and the certificates decide which of them are kept.
-		Configure: func(s *cluster.State) { s.Serve(slices.Collect(maps.Values(p.g.automatic))) },
-		Run: func(ctx context.Context, s *cluster.State) {
+		Configure: func(s *peers.State) { s.Serve(slices.Collect(maps.Values(p.g.automatic))) },
+		Run: func(ctx context.Context, s *peers.State) {
 			select {
 			case <-inForce:
 				s.Run(ctx)
@@ -65,7 +65,7 @@ func (p *planner) useGossip() (err error) {
 		return err
 	}
 	if c := p.g.config.Gossip; c == nil || p.g.awaits(sockets.GossipStreams, "") {
-		p.plan.Then(func() { p.cluster.Join(cluster.Member{}) })
+		p.plan.Then(func() { p.peers.Join(peers.Member{}) })
 	} else if p.g.gossip, err = p.useMember(c); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (p *planner) useGossip() (err error) {
 		if m := p.g.gossip; m != nil && p.first() && len(m.config.Join) > 0 && !upgraded { // after an upgrade the process knows the drains already
 			m.waitForOthers()
 		}
-		p.cluster.Configure(clusterConfig(p.g))
+		p.peers.Configure(peersConfig(p.g))
 	})
 	return nil
 }
@@ -122,7 +122,7 @@ func (p *planner) useNode(c *configs.Gossip) (*gossip.Node, error) {
 					p.log.Error("cannot reload the gossip keys; the previous keys stay in use", "error", err)
 				}
 			}
-			p.cluster.Join(cluster.Member{Node: n, Share: c.Share})
+			p.peers.Join(peers.Member{Node: n, Share: c.Share})
 			useLabel(p.records, c.Label, p.log)
 			p.records.SetOwner(n.Name())
 			n.Restore() // Clients are served before the node runs, so its records are needed now.
@@ -145,7 +145,7 @@ func (p *planner) openNode(c *configs.Gossip, replaced *gossip.Node, known []byt
 	node, err := gossip.New(gossip.Options{
 		Predecessor: before,
 		Name:        c.Name, Bind: c.Bind, Advertise: c.Advertise, Join: c.Join, KeyFile: c.KeyFile, Label: c.Label,
-		Allow: c.Allow, StateFile: c.StateFile, Records: p.records, Admit: p.cluster.Admit, Receive: p.receive, Log: p.log,
+		Allow: c.Allow, StateFile: c.StateFile, Records: p.records, Admit: p.peers.Admit, Receive: p.receive, Log: p.log,
 	})
 	if err != nil {
 		return nil, err
@@ -225,10 +225,10 @@ func announcedEndpoint(c configs.Announcement) announce.Endpoint {
 	return ep
 }
 
-func clusterConfig(g *generation) cluster.Config {
-	c := cluster.Config{Upstreams: make(map[string]cluster.Upstream)}
+func peersConfig(g *generation) peers.Config {
+	c := peers.Config{Upstreams: make(map[string]peers.Upstream)}
 	for name, up := range g.upstreams {
-		c.Upstreams[name] = cluster.Upstream{Pool: up.pool, Probe: up.prober(g.config.Upstreams[name].Health.Active.Timeout)}
+		c.Upstreams[name] = peers.Upstream{Pool: up.pool, Probe: up.prober(g.config.Upstreams[name].Health.Active.Timeout)}
 	}
 	for _, l := range g.config.Listeners {
 		c.Tickets = c.Tickets || l.TLS != nil && l.TLS.TicketKeysFile == ""

@@ -102,7 +102,7 @@ func (p *planner) useCertificates(name string, l *listener) (err error) {
 		Name:  "listeners." + name + ".tickets",
 		State: component.Carry(&keys, (*certs.Tickets).Keys, "tickets", name),
 		Open: func(*certs.Tickets) (*certs.Tickets, error) {
-			t := certs.NewSharedTickets(name, p.cluster.TicketSecrets())
+			t := certs.NewSharedTickets(name, p.peers.TicketSecrets())
 			t.Restore(keys)
 			return t, nil
 		},

@@ -12,12 +12,12 @@ import (
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/announce"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/delivery"
 	"github.com/mqedge/mqedge/edge/endpoints"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/maintenance"
+	"github.com/mqedge/mqedge/edge/peers"
 	"github.com/mqedge/mqedge/exhook"
 	"github.com/mqedge/mqedge/proxy"
 	"github.com/mqedge/mqedge/proxy/accesslog"
@@ -54,7 +54,7 @@ func (e *Edge) registerMetrics() {
 		info, readiness, e.reloader.metrics.results, e.reloader.metrics.lastSuccess, e.upgrades, e.problems, stalls, recovered, reconnecting, journal.NewCollector(e.journal),
 		e.proxyMetrics, accesslog.NewCollector(now.accessLog), ports.NewCollector(now.ports), certs.NewCollector(now.certificates), acme.NewCollector(now.automatic),
 		balancer.NewCollector(now.pools), exhook.NewCollector(now.calls), endpoints.NewCollector(now.checks), delivery.NewCollector(now.deliveryChecks),
-		gossip.NewCollector(now.node, slices.Concat(maintenance.Kinds(), cluster.Kinds(), []string{hookgate.Kind})...), announce.NewCollector(now.announcer), e.cluster, e.maintenance,
+		gossip.NewCollector(now.node, slices.Concat(maintenance.Kinds(), peers.Kinds(), []string{hookgate.Kind})...), announce.NewCollector(now.announcer), e.peers, e.maintenance,
 	)
 }
 

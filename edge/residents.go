@@ -8,13 +8,13 @@ import (
 	"github.com/mqedge/mqedge/balancer"
 	"github.com/mqedge/mqedge/certs/acme"
 	"github.com/mqedge/mqedge/discovery/gossip"
-	"github.com/mqedge/mqedge/edge/cluster"
 	"github.com/mqedge/mqedge/edge/component"
 	"github.com/mqedge/mqedge/edge/hookgate"
 	"github.com/mqedge/mqedge/edge/journal"
 	"github.com/mqedge/mqedge/edge/limits"
 	"github.com/mqedge/mqedge/edge/maintenance"
 	"github.com/mqedge/mqedge/edge/maintenance/datapath"
+	"github.com/mqedge/mqedge/edge/peers"
 	"github.com/mqedge/mqedge/edge/problems"
 	"github.com/mqedge/mqedge/edge/upgrade"
 	"github.com/mqedge/mqedge/edge/upgrade/handover"
@@ -38,7 +38,7 @@ type residents struct {
 	names            *dial.Names   // of endpoints
 	proxyMetrics     *proxy.Metrics
 	records          *records.Store
-	cluster          *cluster.State
+	peers            *peers.State
 	answers          acme.Answers // to the CAs that issue certificates
 	maintenance      *maintenance.Coordinator
 	hookGate         *hookgate.Gate
@@ -77,7 +77,7 @@ func (r *residents) declare() []component.Resident {
 		{Name: "logins", Value: r.problems, State: component.Keep(r.problems.SaveLogins, r.problems.RestoreLogins, "logins").Optional()},
 		{Name: "generation", Value: &r.current, Stateless: "the next process reads the configuration itself"},
 		{Name: "data path", Value: &r.path, Stateless: "it only joins the listeners and pools"},
-		{Name: "cluster", Value: r.cluster, Stateless: "what it shares is in the store of records"},
+		{Name: "peers", Value: r.peers, Stateless: "what it shares is in the store of records"},
 		{Name: "relay", Value: r.relay, Stateless: "its connections are handed over one by one, after the state"},
 		{Name: "panics", Value: r.guard, Stateless: "the bugs of this version say nothing about the next one"},
 		{Name: "limits", Value: r.limits, Stateless: "each process measures its own memory and files"},
@@ -95,7 +95,7 @@ func (r *residents) takesClients() bool {
 
 // receive passes a direct message of another member to its owner.
 func (r *residents) receive(from string, message []byte) {
-	if !r.cluster.Receive(from, message) {
+	if !r.peers.Receive(from, message) {
 		r.maintenance.Receive(from, message, time.Now())
 	}
 }

@@ -1,4 +1,4 @@
-package cluster
+package peers
 
 import (
 	"context"
@@ -90,7 +90,7 @@ func (s *State) Join(m Member) {
 	s.member = m
 }
 
-// Configure puts a configuration and what is known of the cluster in force. Call it between two runs.
+// Configure puts a configuration and what is known of the other edges in force. Call it between two runs.
 func (s *State) Configure(c Config) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,4 +1,4 @@
-package cluster
+package peers
 
 import (
 	"github.com/mqedge/mqedge/discovery/gossip"
