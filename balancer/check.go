@@ -80,22 +80,22 @@ func (p *Pool) Check(ctx context.Context, o CheckOptions) {
 	c := &checker{CheckOptions: o.withDefaults(), slots: make(chan struct{}, maxProbes)}
 	p.checked.Store(true)
 	defer p.checked.Store(false)
-	watched := make(map[*node]context.CancelFunc)
+	watched := make(map[*endpointState]context.CancelFunc)
 	var watchers sync.WaitGroup
 	for ctx.Err() == nil {
-		present := make(map[*node]bool)
+		present := make(map[*endpointState]bool)
 		for _, m := range p.current.Load().members {
-			present[m.node] = true
-			if watched[m.node] == nil {
+			present[m.state] = true
+			if watched[m.state] == nil {
 				watching, cancel := context.WithCancel(ctx)
-				watched[m.node] = cancel
-				watchers.Go(func() { c.watch(watching, m.node) })
+				watched[m.state] = cancel
+				watchers.Go(func() { c.watch(watching, m.state) })
 			}
 		}
-		for n, cancel := range watched {
-			if !present[n] {
+		for e, cancel := range watched {
+			if !present[e] {
 				cancel()
-				delete(watched, n)
+				delete(watched, e)
 			}
 		}
 		select {
@@ -104,9 +104,9 @@ func (p *Pool) Check(ctx context.Context, o CheckOptions) {
 		}
 	}
 	watchers.Wait()
-	for n, cancel := range watched {
+	for e, cancel := range watched {
 		cancel()
-		n.endCheck()
+		e.endCheck()
 	}
 }
 
@@ -118,14 +118,14 @@ type checker struct {
 }
 
 // late records how long a probe waited for its turn, if that was longer than the interval.
-func (c *checker) late(n *node, waited time.Duration) {
+func (c *checker) late(e *endpointState, waited time.Duration) {
 	if waited < c.Interval {
-		n.between.Store(0)
+		e.between.Store(0)
 		return
 	}
 	between := c.Interval + waited
-	n.between.Store(int64(between))
-	now, reported := int64(n.pool.now()), c.reported.Load()
+	e.between.Store(int64(between))
+	now, reported := int64(e.pool.now()), c.reported.Load()
 	if c.OnLate != nil && (reported == 0 || now-reported > int64(time.Minute)) && c.reported.CompareAndSwap(reported, now) {
 		c.OnLate(between)
 	}
@@ -133,10 +133,10 @@ func (c *checker) late(n *node, waited time.Duration) {
 
 // watch probes one endpoint until the context ends. It begins at a random time within the interval, which varies by a tenth, so that neither
 // endpoints nor edges synchronise.
-func (c *checker) watch(ctx context.Context, n *node) {
+func (c *checker) watch(ctx context.Context, e *endpointState) {
 	next := time.NewTimer(rand.N(c.Interval))
 	defer next.Stop()
-	defer n.between.Store(0)
+	defer e.between.Store(0)
 	for {
 		select {
 		case <-ctx.Done():
@@ -150,9 +150,9 @@ func (c *checker) watch(ctx context.Context, n *node) {
 			return
 		case c.slots <- struct{}{}:
 		}
-		c.late(n, time.Since(due))
-		began := n.pool.now()
-		err := probeWithin(ctx, c.Timeout, c.Prober, n.addr)
+		c.late(e, time.Since(due))
+		began := e.pool.now()
+		err := probeWithin(ctx, c.Timeout, c.Prober, e.addr)
 		<-c.slots
 		if ctx.Err() != nil {
 			return // the probe was interrupted, which says nothing about the endpoint
@@ -160,7 +160,7 @@ func (c *checker) watch(ctx context.Context, n *node) {
 		if IsInconclusive(err) {
 			continue
 		}
-		n.recordCheck(err, began, c.Rise, c.Fall)
+		e.recordCheck(err, began, c.Rise, c.Fall)
 	}
 }
 
@@ -190,23 +190,23 @@ func isAlive(err error) bool {
 	return err == nil || drains
 }
 
-// verdict is the result of the active check. Only an endpoint that is passing gets connections.
-type verdict uint32
+// checkStatus is the result of the active check. Only an endpoint that is passing gets connections.
+type checkStatus uint32
 
 const (
-	passing verdict = iota
-	leaving         // wants no new connections
+	passing checkStatus = iota
+	leaving             // wants no new connections
 	failing
 )
 
 // check is the state of an endpoint's active check. The zero value is that of a new endpoint.
 type check struct {
-	verdict verdict
-	rises   int    // successes in a row
-	falls   int    // failures in a row
-	reason  string // why the latest probe did not succeed; empty if the endpoint is passing
+	status checkStatus
+	rises  int    // successes in a row
+	falls  int    // failures in a row
+	reason string // why the latest probe did not succeed; empty if the endpoint is passing
 
-	began time.Duration // the pool time at which the latest probe began; 0 if the verdict does not come from a probe of Check
+	began time.Duration // the pool time at which the latest probe began; 0 if the status does not come from a probe of Check
 }
 
 // after returns the state after one more probe. Draining is the endpoint's own statement, so it takes effect at the first answer, and so
@@ -216,17 +216,17 @@ func (c check) after(err error, rise, fall int) check {
 	switch {
 	case err == nil:
 		c.rises, c.falls = c.rises+1, 0
-		if c.verdict != failing || c.rises >= rise {
-			c.verdict, c.reason = passing, ""
+		if c.status != failing || c.rises >= rise {
+			c.status, c.reason = passing, ""
 		}
 	case drains:
-		return check{verdict: leaving, reason: "draining: " + draining.Reason}
+		return check{status: leaving, reason: "draining: " + draining.Reason}
 	default:
 		c.rises, c.falls = 0, c.falls+1
 		if c.falls >= fall {
-			c.verdict = failing
+			c.status = failing
 		}
-		if c.verdict != leaving {
+		if c.status != leaving {
 			c.reason = fmt.Sprintf("check failed: %s (%d of %d)", Describe(err), min(c.falls, fall), fall)
 		}
 	}
@@ -237,61 +237,61 @@ func (c check) after(err error, rise, fall int) check {
 //
 // The check may use another port, so its success does not end an ejection. But after Rise successes [Pool.Verify] probes at once, if the
 // endpoint was ejected because it could not be reached.
-func (n *node) recordCheck(err error, began time.Duration, rise, fall int) {
-	n.mu.Lock()
-	if !n.present.Load() {
-		n.mu.Unlock()
+func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall int) {
+	e.mu.Lock()
+	if !e.present.Load() {
+		e.mu.Unlock()
 		return
 	}
-	n.recordProbe(err)
-	before := n.check.verdict
-	n.check = n.check.after(err, rise, fall)
-	n.check.began = began
-	if retryAt := n.retryAt.Load(); retryAt != 0 && n.why == ConnectFailed && n.check.rises == rise {
-		n.retryAt.CompareAndSwap(retryAt, min(retryAt, int64(n.pool.now())))
-		n.pool.requestProbes()
+	e.recordProbe(err)
+	before := e.check.status
+	e.check = e.check.after(err, rise, fall)
+	e.check.began = began
+	if retryAt := e.retryAt.Load(); retryAt != 0 && e.why == ConnectFailed && e.check.rises == rise {
+		e.retryAt.CompareAndSwap(retryAt, min(retryAt, int64(e.pool.now())))
+		e.pool.requestProbes()
 	}
-	changed := n.applyVerdict(before)
-	reason := n.check.reason
-	n.mu.Unlock()
+	changed := e.publishCheckStatus(before)
+	reason := e.check.reason
+	e.mu.Unlock()
 	if changed {
-		n.notifyCheck(reason, "the check succeeded")
+		e.notifyCheck(reason, "the check succeeded")
 	}
 }
 
 // endCheck discards the result when the endpoint is not checked any more.
-func (n *node) endCheck() {
-	n.mu.Lock()
-	before := n.check.verdict
-	n.check = check{}
-	changed := n.applyVerdict(before)
-	n.mu.Unlock()
+func (e *endpointState) endCheck() {
+	e.mu.Lock()
+	before := e.check.status
+	e.check = check{}
+	changed := e.publishCheckStatus(before)
+	e.mu.Unlock()
 	if changed {
-		n.notifyCheck("", "the endpoint is no longer checked")
+		e.notifyCheck("", "the endpoint is no longer checked")
 	}
 }
 
-// applyVerdict makes the verdict visible to picks and reports whether it changed. n.mu is held.
-func (n *node) applyVerdict(before verdict) bool {
-	now := n.check.verdict
+// publishCheckStatus makes the status of the check visible to picks and reports whether it changed. e.mu is held.
+func (e *endpointState) publishCheckStatus(before checkStatus) bool {
+	now := e.check.status
 	if now == before {
 		return false
 	}
 	if now == passing {
-		n.startSlowly() // first, so that no pick comes in between
+		e.startSlowly() // first, so that no pick comes in between
 	}
-	n.verdict.Store(uint32(now))
-	n.noteDown()
+	e.checkStatus.Store(uint32(now))
+	e.noteDown()
 	return true
 }
 
 // notifyCheck reports a change of the check: that the endpoint fails, with the reason, or that it is restored, if nothing else keeps it out
 // of use.
-func (n *node) notifyCheck(failure, success string) {
+func (e *endpointState) notifyCheck(failure, success string) {
 	switch {
 	case failure != "":
-		n.pool.notify([]Change{n.change(false, failure)})
-	case !n.unhealthy():
-		n.pool.notify([]Change{n.change(true, success)})
+		e.pool.notify([]Change{e.change(false, failure)})
+	case !e.unhealthy():
+		e.pool.notify([]Change{e.change(true, success)})
 	}
 }

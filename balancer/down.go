@@ -26,13 +26,13 @@ func (p *Pool) Down() []string {
 	var since time.Duration
 	known := false
 	for _, m := range s.members {
-		if verdict(m.node.verdict.Load()) != failing {
+		if checkStatus(m.state.checkStatus.Load()) != failing {
 			continue
 		}
 		if !known {
 			since, known = s.takingSince(), true
 		}
-		if m.node.failedProbeSince(since) {
+		if m.state.failedProbeSince(since) {
 			down = append(down, m.Addr)
 		}
 	}
@@ -40,22 +40,22 @@ func (p *Pool) Down() []string {
 }
 
 func (m *member) takes() bool {
-	return m.serves() && m.excluded == "" && !m.node.full(m.node.active.Load())
+	return m.serves() && m.excluded == "" && !m.state.full(m.state.active.Load())
 }
 
 // serves reports whether the endpoint is healthy, and neither drained nor terminating.
-func (m *member) serves() bool { return !m.draining && !m.Terminating && !m.node.unhealthy() }
+func (m *member) serves() bool { return !m.draining && !m.Terminating && !m.state.unhealthy() }
 
 // takingSince returns the earliest pool time since which one of the endpoints that take clients has been up, or 0 if none takes clients.
 func (s *snapshot) takingSince() time.Duration {
 	const never = time.Duration(math.MaxInt64)
 	since := never
 	for _, m := range s.members {
-		m.node.mu.Lock()
+		m.state.mu.Lock()
 		if m.takes() {
-			since = min(since, time.Duration(m.node.upAt.Load()))
+			since = min(since, time.Duration(m.state.upAt.Load()))
 		}
-		m.node.mu.Unlock()
+		m.state.mu.Unlock()
 	}
 	if since == never {
 		return 0
@@ -63,9 +63,9 @@ func (s *snapshot) takingSince() time.Duration {
 	return since
 }
 
-// failedProbeSince reports whether the node fails its check, and its latest probe failed and began no earlier than the given pool time.
-func (n *node) failedProbeSince(since time.Duration) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.check.verdict == failing && n.check.rises == 0 && n.check.began >= since
+// failedProbeSince reports whether the endpoint fails its check, and its latest probe failed and began no earlier than the given pool time.
+func (e *endpointState) failedProbeSince(since time.Duration) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.check.status == failing && e.check.rises == 0 && e.check.began >= since
 }

@@ -71,7 +71,7 @@ func (s *snapshot) inUse() *snapshot {
 // hasAlternative reports whether an endpoint that is not excluded lets the weakest exclusions hold.
 func (s *snapshot) hasAlternative() bool {
 	for i := range s.members {
-		if m := &s.members[i]; m.excluded == "" && m.node.up() && (s.weakest == WhileOthersAreUp || m.serves()) {
+		if m := &s.members[i]; m.excluded == "" && m.state.up() && (s.weakest == WhileOthersAreUp || m.serves()) {
 			return true
 		}
 	}
@@ -80,5 +80,5 @@ func (s *snapshot) hasAlternative() bool {
 
 // keepsOut reports whether an exclusion keeps new connections from a member now.
 func (s *snapshot) keepsOut(m member) bool {
-	return m.excluded != "" && s.inUse().member(m.node.id).excluded != ""
+	return m.excluded != "" && s.inUse().member(m.state.id).excluded != ""
 }

@@ -15,13 +15,13 @@ func (p *Pool) Failing() bool {
 	var worked int64
 	usable := false
 	for _, c := range candidates {
-		at := c.node.workedAt.Load()
+		at := c.endpoint.workedAt.Load()
 		worked = max(worked, at)
-		usable = usable || !c.node.unhealthy() && c.node.failedAt.Load() <= at
+		usable = usable || !c.endpoint.unhealthy() && c.endpoint.failedAt.Load() <= at
 	}
 	failed := 0
 	for _, c := range candidates {
-		if c.node.failedAt.Load() > worked {
+		if c.endpoint.failedAt.Load() > worked {
 			failed++
 		}
 	}

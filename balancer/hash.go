@@ -48,10 +48,10 @@ func KeyOfAddr(a netip.Addr) Key {
 // 2005): for a key, every candidate draws u in (0,1) by a hash of both, and the lowest -ln(u)/weight wins. So each candidate wins the share
 // of the keys that its weight gives it, and the relative order of candidates is the same on every edge.
 type rendezvous struct {
-	nodes   []*node  // by weight and address
-	seeds   []uint64 // of the nodes; a separate slice, since a pick mostly reads these
-	groups  []group
-	keyless *randomTwo
+	endpoints []*endpointState // by weight and address
+	seeds     []uint64         // of the endpoints; a separate slice, since a pick mostly reads these
+	groups    []group
+	keyless   *randomTwo
 }
 
 // group is the candidates of one weight. Among them the highest hash wins, so only one of them needs a logarithm.
@@ -63,11 +63,11 @@ type group struct {
 func newRendezvous(candidates []candidate) *rendezvous {
 	sorted := slices.Clone(candidates)
 	slices.SortFunc(sorted, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.weight, b.weight), cmp.Compare(a.node.addr, b.node.addr))
+		return cmp.Or(cmp.Compare(a.weight, b.weight), cmp.Compare(a.endpoint.addr, b.endpoint.addr))
 	})
 	r := &rendezvous{keyless: newRandomTwo(candidates)}
 	for i, c := range sorted {
-		r.nodes = append(r.nodes, c.node)
+		r.endpoints = append(r.endpoints, c.endpoint)
 		r.seeds = append(r.seeds, c.seed)
 		if i == 0 || c.weight != sorted[i-1].weight {
 			r.groups = append(r.groups, group{weight: float64(c.weight), start: i})
@@ -77,38 +77,38 @@ func newRendezvous(candidates []candidate) *rendezvous {
 	return r
 }
 
-func (r *rendezvous) pick(q query) *node {
+func (r *rendezvous) pick(q query) *endpointState {
 	if q.Key == 0 {
 		return r.keyless.pick(q)
 	}
 	for {
-		n := r.first(&q, !q.snapshot.Strict)
-		if n == nil {
-			n = r.first(&q, false)
+		e := r.first(&q, !q.snapshot.Strict)
+		if e == nil {
+			e = r.first(&q, false)
 		}
-		if n == nil || q.take(n) {
-			return n
+		if e == nil || q.take(e) {
+			return e
 		}
 	}
 }
 
 // first returns the first candidate in the key's order that is available and, if bounded, not overloaded. It only checks candidates that
 // would win.
-func (r *rendezvous) first(q *query, bounded bool) *node {
-	var best *node
+func (r *rendezvous) first(q *query, bounded bool) *endpointState {
+	var best *endpointState
 	var lowest, share float64
 	for _, g := range r.groups {
-		var winner *node
+		var winner *endpointState
 		var highest uint64
 		for i := g.start; i < g.end; i++ {
 			h := mix(uint64(q.Key) ^ r.seeds[i])
 			if h < highest {
 				continue
 			}
-			n := r.nodes[i]
-			active := n.active.Load()
-			if q.available(n, active) && !(bounded && r.overloaded(q, &share, g.weight, active+1)) {
-				winner, highest = n, h
+			e := r.endpoints[i]
+			active := e.active.Load()
+			if q.available(e, active) && !(bounded && r.overloaded(q, &share, g.weight, active+1)) {
+				winner, highest = e, h
 			}
 		}
 		if winner == nil {
@@ -146,9 +146,9 @@ func (r *rendezvous) overloaded(q *query, share *float64, weight float64, connec
 func (r *rendezvous) fairShare(q *query) float64 {
 	connections, weights := int64(1), 0.0
 	for _, g := range r.groups {
-		for _, n := range r.nodes[g.start:g.end] {
-			active := n.active.Load()
-			if !n.full(active) && (n.unrestricted() || q.healthy(n) && !q.slow(n)) {
+		for _, e := range r.endpoints[g.start:g.end] {
+			active := e.active.Load()
+			if !e.full(active) && (e.unrestricted() || q.healthy(e) && !q.slow(e)) {
 				connections += active
 				weights += g.weight
 			}

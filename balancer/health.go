@@ -48,55 +48,55 @@ func (p *passive) forgetRefusals() {
 	p.recent = slices.DeleteFunc(p.recent, func(f failure) bool { return f.client != 0 })
 }
 
-// fail counts a failure and ejects the node if it reached the threshold.
-func (n *node) fail(f failure, o Outcome, err error) {
-	n.failures.Add(1)
-	n.failedAt.Store(max(int64(n.pool.now()), 1))
-	n.pool.signalFailure()
-	n.beginBackoff(o)
-	if reason, ejected := n.judge(f, o, cause(o, err)); ejected {
-		n.pool.notify([]Change{n.change(false, reason)})
+// fail counts a failure and ejects the endpoint if it reached the threshold.
+func (e *endpointState) fail(f failure, o Outcome, err error) {
+	e.failures.Add(1)
+	e.failedAt.Store(max(int64(e.pool.now()), 1))
+	e.pool.signalFailure()
+	e.beginBackoff(o)
+	if reason, ejected := e.judge(f, o, cause(o, err)); ejected {
+		e.pool.notify([]Change{e.change(false, reason)})
 	}
 }
 
-// judge reports whether this failure ejected the node, and why.
-func (n *node) judge(f failure, o Outcome, cause string) (reason string, ejected bool) {
-	n.pool.ejecting.Lock()
-	defer n.pool.ejecting.Unlock()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	s := n.pool.current.Load() // read under the lock: what publish has just restored must not be ejected by older options
-	if s.MaxFails == 0 || !n.present.Load() {
+// judge reports whether this failure ejected the endpoint, and why.
+func (e *endpointState) judge(f failure, o Outcome, cause string) (reason string, ejected bool) {
+	e.pool.ejecting.Lock()
+	defer e.pool.ejecting.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	s := e.pool.current.Load() // read under the lock: what publish has just restored must not be ejected by older options
+	if s.MaxFails == 0 || !e.present.Load() {
 		return "", false
 	}
-	n.why, n.cause = o, cause
-	if n.retryAt.Load() != 0 {
+	e.why, e.cause = o, cause
+	if e.retryAt.Load() != 0 {
 		return "", false
 	}
-	now := n.pool.now()
+	now := e.pool.now()
 	f.at = now
-	n.add(f, s)
-	if !f.decisive && len(n.recent) < n.threshold(s.MaxFails) || s.single || o != ConnectFailed && s.atMaxEjected() {
+	e.add(f, s)
+	if !f.decisive && len(e.recent) < e.threshold(s.MaxFails) || s.single || o != ConnectFailed && s.atMaxEjected() {
 		return "", false
 	}
 	if f.decisive {
-		n.recent = nil // the reason would show a count below the threshold
+		e.recent = nil // the reason would show a count below the threshold
 	}
-	n.eject(now, s.FailTimeout)
-	return n.reason(s, now), true
+	e.eject(now, s.FailTimeout)
+	return e.reason(s, now), true
 }
 
-// eject takes the node out of use until Verify or a connection finds that it works. n.mu is held.
-func (n *node) eject(now, failTimeout time.Duration) {
-	n.probe = ""
-	n.trialDue.Store(false)
-	n.check.rises = 0 // only later probes can restore it sooner
-	n.slowUntil.Store(0)
-	n.backoff.Store(0)
-	n.ejections.Add(1)
-	n.retryAt.Store(int64(now + failTimeout))
-	n.noteDown()
-	n.pool.requestProbes()
+// eject takes the endpoint out of use until Verify or a connection finds that it works. e.mu is held.
+func (e *endpointState) eject(now, failTimeout time.Duration) {
+	e.probe = ""
+	e.trialDue.Store(false)
+	e.check.rises = 0 // only later probes can restore it sooner
+	e.slowUntil.Store(0)
+	e.backoff.Store(0)
+	e.ejections.Add(1)
+	e.retryAt.Store(int64(now + failTimeout))
+	e.noteDown()
+	e.pool.requestProbes()
 }
 
 // proof is evidence that an endpoint works.
@@ -110,71 +110,71 @@ const (
 
 // restore ends an ejection if it is still the same one and the proof is sufficient: an endpoint that was ejected for refusing clients has to
 // do more than accept a connection.
-func (n *node) restore(ejection uint32, p proof, why string) {
-	allWereOut := n.pool.current.Load().allUnhealthy()
-	if !n.endEjection(ejection, p) {
+func (e *endpointState) restore(ejection uint32, p proof, why string) {
+	allWereOut := e.pool.current.Load().allUnhealthy()
+	if !e.endEjection(ejection, p) {
 		return
 	}
 	if allWereOut {
-		n.pool.probeEjectedNow() // the others may work again too
+		e.pool.probeEjectedNow() // the others may work again too
 	}
-	if !n.unhealthy() {
-		n.pool.notify([]Change{n.change(true, why)})
+	if !e.unhealthy() {
+		e.pool.notify([]Change{e.change(true, why)})
 	}
 }
 
-func (n *node) endEjection(ejection uint32, p proof) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.retryAt.Load() == 0 || n.ejections.Load() != ejection || p == connects && n.why != ConnectFailed {
+func (e *endpointState) endEjection(ejection uint32, p proof) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.retryAt.Load() == 0 || e.ejections.Load() != ejection || p == connects && e.why != ConnectFailed {
 		return false
 	}
-	n.startSlowly() // first, so that no pick comes between
-	n.retryAt.Store(0)
-	n.noteDown()
-	n.failedProbes = 0
-	if p != probes || n.why == ConnectFailed {
-		n.recent = nil
+	e.startSlowly() // first, so that no pick comes between
+	e.retryAt.Store(0)
+	e.noteDown()
+	e.failedProbes = 0
+	if p != probes || e.why == ConnectFailed {
+		e.recent = nil
 		return true
 	}
-	n.recent = n.recent[min(1, len(n.recent)):] // so that the next failure ejects it again
-	for i := range n.recent {
-		n.recent[i].at = n.pool.now()
+	e.recent = e.recent[min(1, len(e.recent)):] // so that the next failure ejects it again
+	for i := range e.recent {
+		e.recent[i].at = e.pool.now()
 	}
 	return true
 }
 
-// reinstate restores an ejected node without proof and reports whether it was ejected.
-func (n *node) reinstate() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.backoff.Store(0)
-	wasEjected := n.retryAt.Load() != 0
+// reinstate restores an ejected endpoint without proof and reports whether it was ejected.
+func (e *endpointState) reinstate() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.backoff.Store(0)
+	wasEjected := e.retryAt.Load() != 0
 	if wasEjected {
-		n.retryAt.Store(0)
-		n.noteDown()
-		n.recent, n.failedProbes = nil, 0
+		e.retryAt.Store(0)
+		e.noteDown()
+		e.recent, e.failedProbes = nil, 0
 	}
 	return wasEjected
 }
 
 // forget resets the health of an endpoint that leaves the pool: it may be different when the endpoint returns.
-func (n *node) forget() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.retryAt.Store(0)
-	n.verdict.Store(uint32(passing))
-	n.slowUntil.Store(0)
-	n.backoff.Store(0)
-	n.silentUntil.Store(0)
-	n.suspected.Store(false)
-	n.refusals.forget()
-	n.answer.Store(0)
-	n.workedAt.Store(0)
-	n.failedAt.Store(0)
-	n.workedBefore.Store(false)
-	n.failedBefore.Store(false)
-	n.passive, n.check, n.downAt = passive{}, check{}, 0
+func (e *endpointState) forget() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.retryAt.Store(0)
+	e.checkStatus.Store(uint32(passing))
+	e.slowUntil.Store(0)
+	e.backoff.Store(0)
+	e.silentUntil.Store(0)
+	e.suspected.Store(false)
+	e.refusals.forget()
+	e.answer.Store(0)
+	e.workedAt.Store(0)
+	e.failedAt.Store(0)
+	e.workedBefore.Store(false)
+	e.failedBefore.Store(false)
+	e.passive, e.check, e.downAt = passive{}, check{}, 0
 }
 
 // atMaxEjected reports whether MaxEjected forbids taking one more endpoint out of use.
@@ -183,7 +183,7 @@ func (s *snapshot) atMaxEjected() bool {
 	for _, t := range s.tiers {
 		for _, c := range t.candidates {
 			all++
-			if c.node.unhealthy() {
+			if c.endpoint.unhealthy() {
 				out++
 			}
 		}

@@ -15,32 +15,32 @@ func (p *Pool) HealthReports(within time.Duration) []HealthReport {
 	now := p.now()
 	out := make([]HealthReport, 0, len(s.members))
 	for _, m := range s.members {
-		out = append(out, m.node.healthReport(now, within))
+		out = append(out, m.state.healthReport(now, within))
 	}
 	return out
 }
 
-func (n *node) healthReport(now, within time.Duration) HealthReport {
-	n.mu.Lock()
-	unhealthy := n.retryAt.Load() != 0 || n.check.verdict == failing
-	n.mu.Unlock()
-	good, bad := time.Duration(n.workedAt.Load()), time.Duration(n.failedAt.Load())
+func (e *endpointState) healthReport(now, within time.Duration) HealthReport {
+	e.mu.Lock()
+	unhealthy := e.retryAt.Load() != 0 || e.check.status == failing
+	e.mu.Unlock()
+	good, bad := time.Duration(e.workedAt.Load()), time.Duration(e.failedAt.Load())
 	recent := func(t time.Duration) bool { return t != 0 && now-t <= within }
 	return HealthReport{
-		Addr: n.addr,
+		Addr: e.addr,
 		Good: !unhealthy && recent(good) && good >= bad,
 		Bad:  unhealthy && recent(bad) && bad >= good,
 	}
 }
 
 // recordProbe records the result of a probe for health reports.
-func (n *node) recordProbe(err error) {
-	now := max(int64(n.pool.now()), 1)
+func (e *endpointState) recordProbe(err error) {
+	now := max(int64(e.pool.now()), 1)
 	if isAlive(err) {
-		n.noteWorked(time.Duration(now))
+		e.noteWorked(time.Duration(now))
 	} else {
-		n.failedAt.Store(now)
-		n.pool.signalFailure()
+		e.failedAt.Store(now)
+		e.pool.signalFailure()
 	}
 }
 
@@ -55,44 +55,44 @@ func (p *Pool) Corroborate(addr string, err error) bool {
 	s := p.current.Load()
 	for _, m := range s.members {
 		if m.Addr == addr {
-			return m.node.corroborate(err)
+			return m.state.corroborate(err)
 		}
 	}
 	return false
 }
 
-func (n *node) corroborate(err error) bool {
-	n.recordProbe(err)
+func (e *endpointState) corroborate(err error) bool {
+	e.recordProbe(err)
 	if isAlive(err) {
 		return false // if it is draining, the check finds that out
 	}
-	reason, out := n.confirmDown(Describe(err) + ", and on other edges, too")
+	reason, out := e.confirmDown(Describe(err) + ", and on other edges, too")
 	if out {
-		n.pool.notify([]Change{n.change(false, reason)})
+		e.pool.notify([]Change{e.change(false, reason)})
 	}
 	return out
 }
 
-func (n *node) confirmDown(cause string) (reason string, out bool) {
-	n.pool.ejecting.Lock()
-	defer n.pool.ejecting.Unlock()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	s := n.pool.current.Load()
-	if !n.present.Load() || n.unhealthy() || s.single || s.atMaxEjected() {
+func (e *endpointState) confirmDown(cause string) (reason string, out bool) {
+	e.pool.ejecting.Lock()
+	defer e.pool.ejecting.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	s := e.pool.current.Load()
+	if !e.present.Load() || e.unhealthy() || s.single || s.atMaxEjected() {
 		return "", false
 	}
-	if n.pool.checked.Load() {
-		n.check = check{verdict: failing, falls: n.check.falls + 1, reason: "check failed: " + cause}
-		n.verdict.Store(uint32(failing))
-		n.noteDown()
-		return n.check.reason, true
+	if e.pool.checked.Load() {
+		e.check = check{status: failing, falls: e.check.falls + 1, reason: "check failed: " + cause}
+		e.checkStatus.Store(uint32(failing))
+		e.noteDown()
+		return e.check.reason, true
 	}
 	if s.MaxFails == 0 {
 		return "", false
 	}
-	now := n.pool.now()
-	n.why, n.cause, n.recent = ConnectFailed, ConnectFailed.String()+": "+cause, nil
-	n.eject(now, s.FailTimeout)
-	return n.reason(s, now), true
+	now := e.pool.now()
+	e.why, e.cause, e.recent = ConnectFailed, ConnectFailed.String()+": "+cause, nil
+	e.eject(now, s.FailTimeout)
+	return e.reason(s, now), true
 }

@@ -28,18 +28,18 @@ func (p *Pool) HealthStates() []HealthState {
 	var out []HealthState
 	now := p.now()
 	for _, m := range p.current.Load().members {
-		n := m.node
-		s := HealthState{Addr: m.Addr, Worked: n.hasWorked(), NeverWorked: n.neverWorked()}
-		n.mu.Lock()
-		s.Failing, s.Leaving, s.Check = n.check.verdict == failing, n.check.verdict == leaving, n.check.reason
-		if retryAt := time.Duration(n.retryAt.Load()); retryAt != 0 {
-			s.Ejected, s.Unreachable, s.Cause = true, n.why == ConnectFailed, n.cause
+		e := m.state
+		s := HealthState{Addr: m.Addr, Worked: e.hasWorked(), NeverWorked: e.neverWorked()}
+		e.mu.Lock()
+		s.Failing, s.Leaving, s.Check = e.check.status == failing, e.check.status == leaving, e.check.reason
+		if retryAt := time.Duration(e.retryAt.Load()); retryAt != 0 {
+			s.Ejected, s.Unreachable, s.Cause = true, e.why == ConnectFailed, e.cause
 			s.RetryIn = max(retryAt-now, 0)
 		}
-		if n.downAt != 0 {
-			s.DownFor = max(now-time.Duration(n.downAt), 0)
+		if e.downAt != 0 {
+			s.DownFor = max(now-time.Duration(e.downAt), 0)
 		}
-		n.mu.Unlock()
+		e.mu.Unlock()
 		if s.Failing || s.Leaving || s.Ejected || s.Worked || s.NeverWorked {
 			out = append(out, s)
 		}
@@ -53,47 +53,47 @@ func (p *Pool) HealthStates() []HealthState {
 func (p *Pool) Adopt(standings []HealthState, checked bool) {
 	for _, s := range standings {
 		p.mu.Lock()
-		n, now := p.known[s.Addr], p.current.Load()
+		e, now := p.known[s.Addr], p.current.Load()
 		p.mu.Unlock()
-		if n == nil || !n.present.Load() {
+		if e == nil || !e.present.Load() {
 			continue
 		}
-		n.mu.Lock()
-		n.adopt(s, checked, now)
-		n.mu.Unlock()
+		e.mu.Lock()
+		e.adopt(s, checked, now)
+		e.mu.Unlock()
 	}
 }
 
-// adopt applies a health state. n.mu is held.
-func (n *node) adopt(s HealthState, checked bool, now *snapshot) {
+// adopt applies a health state. e.mu is held.
+func (e *endpointState) adopt(s HealthState, checked bool, now *snapshot) {
 	defer func() {
-		if n.noteDown(); n.downAt != 0 {
-			n.downAt -= int64(max(s.DownFor, 0)) // before this pool, so it may be negative
+		if e.noteDown(); e.downAt != 0 {
+			e.downAt -= int64(max(s.DownFor, 0)) // before this pool, so it may be negative
 		}
 	}()
 	if s.Worked {
-		n.pool.worked.Store(true)
+		e.pool.worked.Store(true)
 	}
 	if s.NeverWorked {
-		n.failedBefore.Store(true)
+		e.failedBefore.Store(true)
 	} else {
-		n.workedBefore.Store(true)
+		e.workedBefore.Store(true)
 	}
 	if checked && (s.Failing || s.Leaving) {
-		n.check = check{verdict: leaving, reason: s.Check}
+		e.check = check{status: leaving, reason: s.Check}
 		if s.Failing {
-			n.check.verdict = failing
+			e.check.status = failing
 		}
-		n.verdict.Store(uint32(n.check.verdict))
+		e.checkStatus.Store(uint32(e.check.status))
 	}
 	if !s.Ejected || now.MaxFails == 0 || now.single {
 		return
 	}
-	n.why, n.cause = Refused, s.Cause
+	e.why, e.cause = Refused, s.Cause
 	if s.Unreachable {
-		n.why = ConnectFailed
+		e.why = ConnectFailed
 	}
-	n.ejections.Add(1)
-	n.retryAt.Store(max(int64(n.pool.now()+min(max(s.RetryIn, 0), now.FailTimeout)), 1))
-	n.pool.requestProbes()
+	e.ejections.Add(1)
+	e.retryAt.Store(max(int64(e.pool.now()+min(max(s.RetryIn, 0), now.FailTimeout)), 1))
+	e.pool.requestProbes()
 }

@@ -5,18 +5,18 @@ import "time"
 // Lease is the right to one connection to one endpoint. It is a small value that may be copied, but Done must be called on one copy only.
 // The zero Lease belongs to no endpoint, and its methods do nothing.
 type Lease struct {
-	node      *node
+	endpoint  *endpointState
 	ejection  uint32 // the ejection that this connection may end; 0 if the endpoint was not ejected when picked
 	done      bool
 	backedOff bool // the endpoint was in backoff when picked
 	otherPort bool // see UseOtherPort
 }
 
-// newLease returns the lease of a connection that is reserved on the node.
-func newLease(n *node) Lease {
-	l := Lease{node: n, backedOff: n.backoff.Load() != 0}
-	if n.retryAt.Load() != 0 {
-		l.ejection = n.ejections.Load()
+// newLease returns the lease of a connection that is reserved on the endpoint.
+func newLease(e *endpointState) Lease {
+	l := Lease{endpoint: e, backedOff: e.backoff.Load() != 0}
+	if e.retryAt.Load() != 0 {
+		l.ejection = e.ejections.Load()
 	}
 	return l
 }
@@ -62,26 +62,26 @@ func (o Outcome) String() string {
 
 // Addr returns the endpoint's address. It stays valid after Done.
 func (l *Lease) Addr() string {
-	if l.node == nil {
+	if l.endpoint == nil {
 		return ""
 	}
-	return l.node.addr
+	return l.endpoint.addr
 }
 
 // Upstream returns the name of the endpoint's pool. It stays valid after Done.
 func (l *Lease) Upstream() string {
-	if l.node == nil {
+	if l.endpoint == nil {
 		return ""
 	}
-	return l.node.pool.name
+	return l.endpoint.pool.name
 }
 
 // ID identifies the endpoint in [PickInfo].Avoid, so that the next pick takes another one. It stays valid after Done.
 func (l *Lease) ID() NodeID {
-	if l.node == nil {
+	if l.endpoint == nil {
 		return 0
 	}
-	return l.node.id
+	return l.endpoint.id
 }
 
 // UseOtherPort declares that the connection goes to another port of the endpoint's host. It still counts as a connection of the endpoint,
@@ -91,57 +91,57 @@ func (l *Lease) UseOtherPort() { l.otherPort = true }
 // Established reports that the endpoint accepted the connection, and how long that took. It restores an endpoint that was ejected because it
 // could not be reached. It is separate from Done because an MQTT connection may last for days. Done must still be called.
 func (l *Lease) Established(took time.Duration) {
-	if l.node == nil {
+	if l.endpoint == nil {
 		return
 	}
-	now := l.node.pool.now()
-	l.node.port(l.otherPort).accepted(now, took)
+	now := l.endpoint.pool.now()
+	l.endpoint.port(l.otherPort).accepted(now, took)
 	if l.otherPort {
-		l.node.pool.worked.Store(true)
+		l.endpoint.pool.worked.Store(true)
 		return
 	}
-	l.node.connect.Store(int64(took))
-	l.node.noteWorked(now)
-	l.node.silentUntil.Store(0)
-	l.node.endBackoff(false)
+	l.endpoint.connect.Store(int64(took))
+	l.endpoint.noteWorked(now)
+	l.endpoint.silentUntil.Store(0)
+	l.endpoint.endBackoff(false)
 	l.succeed(connects)
 }
 
 // Answered reports that the endpoint serves the connection, for MQTT by its CONNACK, and how long the answer took. It restores an endpoint
 // whatever it was ejected for, so callers that report Refused must also report this. Done must still be called.
 func (l *Lease) Answered(took time.Duration) {
-	n := l.node
-	if n == nil || l.otherPort {
+	e := l.endpoint
+	if e == nil || l.otherPort {
 		return
 	}
-	n.answeredAt.Store(max(int64(n.pool.now()), 1))
-	n.mu.Lock()
-	n.answer.Store(int64(n.answers.add(max(took, 1))))
-	n.forgetRefusals()
-	n.mu.Unlock()
-	n.endBackoff(true)
+	e.answeredAt.Store(max(int64(e.pool.now()), 1))
+	e.mu.Lock()
+	e.answer.Store(int64(e.answers.add(max(took, 1))))
+	e.forgetRefusals()
+	e.mu.Unlock()
+	e.endBackoff(true)
 	l.succeed(serves)
 }
 
 // AnsweredWithin reports whether the endpoint has served any connection within that time.
 func (l *Lease) AnsweredWithin(d time.Duration) bool {
-	if l.node == nil {
+	if l.endpoint == nil {
 		return false
 	}
-	at := time.Duration(l.node.answeredAt.Load())
-	return at != 0 && l.node.pool.now()-at <= d
+	at := time.Duration(l.endpoint.answeredAt.Load())
+	return at != 0 && l.endpoint.pool.now()-at <= d
 }
 
 // Suspect requests a probe of an endpoint that should have answered by now. Done must still be called.
 func (l *Lease) Suspect() {
-	if l.node != nil {
-		l.node.suspect()
+	if l.endpoint != nil {
+		l.endpoint.suspect()
 	}
 }
 
 // Ejected reports whether the endpoint has been ejected since it was picked.
 func (l *Lease) Ejected() bool {
-	return l.node != nil && l.ejection == 0 && l.node.retryAt.Load() != 0
+	return l.endpoint != nil && l.ejection == 0 && l.endpoint.retryAt.Load() != 0
 }
 
 // LastResort reports whether the endpoint was picked although it was ejected.
@@ -150,7 +150,7 @@ func (l *Lease) LastResort() bool { return l.ejection != 0 }
 // succeed ends the ejection during which the endpoint was picked, if there was one.
 func (l *Lease) succeed(p proof) {
 	if l.ejection != 0 {
-		l.node.restore(l.ejection, p, "a connection succeeded")
+		l.endpoint.restore(l.ejection, p, "a connection succeeded")
 	}
 }
 
@@ -174,33 +174,33 @@ func (l *Lease) RefusedTo(client Key, err error) {
 }
 
 func (l *Lease) end(o Outcome, client Key, err error) {
-	if l.node == nil || l.done {
+	if l.endpoint == nil || l.done {
 		return
 	}
 	l.done = true
 	if l.otherPort {
 		if o != Served && o != Broken {
-			l.node.suspect()
+			l.endpoint.suspect()
 		}
-		l.node.release()
+		l.endpoint.release()
 		return
 	}
 	// Update the health first, so that the next pick knows it when the connection is released.
 	switch o {
 	case ConnectFailed, Refused:
-		l.node.fail(failure{client: client}, o, err)
+		l.endpoint.fail(failure{client: client}, o, err)
 	case Unserved:
-		l.node.failures.Add(1)
-		l.node.beginBackoff(o)
-		l.node.suspect()
+		l.endpoint.failures.Add(1)
+		l.endpoint.beginBackoff(o)
+		l.endpoint.suspect()
 	case Silent:
-		l.node.beginSilence()
-		l.node.suspect()
+		l.endpoint.beginSilence()
+		l.endpoint.suspect()
 	case Served:
 		if l.backedOff { // Answered of an earlier connection may have come before the backoff
-			l.node.endBackoff(true)
+			l.endpoint.endBackoff(true)
 		}
 		l.succeed(serves)
 	}
-	l.node.release()
+	l.endpoint.release()
 }

@@ -36,18 +36,18 @@ func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 		s := p.current.Load()
 		for _, m := range s.members {
 			states[s.stateLabel(m)]++
-			n := m.node
+			e := m.state
 			send := func(d *prometheus.Desc, t prometheus.ValueType, value float64) {
 				metrics <- prometheus.MustNewConstMetric(d, t, value, p.name, m.Addr)
 			}
 			up := 0.0
-			if n.up() {
+			if e.up() {
 				up = 1
 			}
-			send(c.active, prometheus.GaugeValue, float64(n.active.Load()))
-			send(c.connects, prometheus.CounterValue, float64(n.connects.Load()))
-			send(c.failures, prometheus.CounterValue, float64(n.failures.Load()))
-			send(c.retries, prometheus.CounterValue, float64(n.retries.Load()))
+			send(c.active, prometheus.GaugeValue, float64(e.active.Load()))
+			send(c.connects, prometheus.CounterValue, float64(e.connects.Load()))
+			send(c.failures, prometheus.CounterValue, float64(e.failures.Load()))
+			send(c.retries, prometheus.CounterValue, float64(e.retries.Load()))
 			send(c.up, prometheus.GaugeValue, up)
 		}
 		for state, n := range states {
@@ -58,9 +58,9 @@ func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 
 func (s *snapshot) stateLabel(m member) string {
 	switch {
-	case !m.node.up():
+	case !m.state.up():
 		return "down"
-	case m.draining || m.Terminating || s.keepsOut(m) || verdict(m.node.verdict.Load()) == leaving:
+	case m.draining || m.Terminating || s.keepsOut(m) || checkStatus(m.state.checkStatus.Load()) == leaving:
 		return "draining"
 	}
 	return "up"

@@ -8,35 +8,35 @@ import (
 
 // Name returns the endpoint's name, or "" if it has none. It stays valid after Done.
 func (l *Lease) Name() string {
-	if l.node == nil {
+	if l.endpoint == nil {
 		return ""
 	}
-	return l.node.nameOrNone()
+	return l.endpoint.nameOrNone()
 }
 
 // Node returns the endpoint's node, or "" if it is its own. It stays valid after Done.
 func (l *Lease) Node() string {
-	if l.node == nil {
+	if l.endpoint == nil {
 		return ""
 	}
-	return l.node.labelOrNone().node
+	return l.endpoint.labelOrNone().node
 }
 
 // label is the latest Name and Node of an [Endpoint].
 type label struct{ name, node string }
 
-func (n *node) labelOrNone() label {
-	if l := n.label.Load(); l != nil {
+func (e *endpointState) labelOrNone() label {
+	if l := e.label.Load(); l != nil {
 		return *l
 	}
 	return label{}
 }
 
-func (n *node) nameOrNone() string { return n.labelOrNone().name }
+func (e *endpointState) nameOrNone() string { return e.labelOrNone().name }
 
-func (n *node) setLabel(l label) {
-	if l != n.labelOrNone() {
-		n.label.Store(&l)
+func (e *endpointState) setLabel(l label) {
+	if l != e.labelOrNone() {
+		e.label.Store(&l)
 	}
 }
 
@@ -44,8 +44,8 @@ func (n *node) setLabel(l label) {
 func (p *Pool) NameOf(addr string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := p.known[addr]; n != nil {
-		return n.nameOrNone()
+	if e := p.known[addr]; e != nil {
+		return e.nameOrNone()
 	}
 	return ""
 }

@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// picker is a policy over a fixed set of candidates. pick reserves a connection on the node that it returns, and returns nil only if no
+// picker is a policy over a fixed set of candidates. pick reserves a connection on the endpoint that it returns, and returns nil only if no
 // candidate is available. The query is passed by value, since a pointer would be an allocation behind an interface.
 type picker interface {
-	pick(query) *node
+	pick(query) *endpointState
 }
 
 type candidate struct {
-	node   *node
-	weight uint32
-	seed   uint64 // for Hash
+	endpoint *endpointState
+	weight   uint32
+	seed     uint64 // for Hash
 }
 
 func newPicker(policy Policy, candidates []candidate, turns *atomic.Uint64) picker {
@@ -39,7 +39,7 @@ type query struct {
 	PickInfo
 	pool            *Pool
 	snapshot        *snapshot
-	own             *node // It has the connection that the query is about, so it has capacity for it.
+	own             *endpointState // It has the connection that the query is about, so it has capacity for it.
 	ignoreSlowStart bool
 	ignoreBackoff   bool // and silence
 	ignoreHealth    bool
@@ -55,47 +55,47 @@ func (q *query) now() time.Duration {
 	return q.at
 }
 
-// available reports whether the node, with that many connections, may be picked. It reserves nothing.
-func (q *query) available(n *node, active int64) bool {
-	return (!n.full(active) || n == q.own) &&
-		(n.unrestricted() || q.healthy(n) && q.mayRetry(n) && !q.avoidsSilent(n) && !q.paced(n)) &&
-		!(q.avoidRefusing && n.refusals.losesTurn(q.Key)) &&
-		!slices.Contains(q.Avoid, n.id) && !slices.Contains(q.Unfit, n.id)
+// available reports whether the endpoint, with that many connections, may be picked. It reserves nothing.
+func (q *query) available(e *endpointState, active int64) bool {
+	return (!e.full(active) || e == q.own) &&
+		(e.unrestricted() || q.healthy(e) && q.mayRetry(e) && !q.avoidsSilent(e) && !q.paced(e)) &&
+		!(q.avoidRefusing && e.refusals.losesTurn(q.Key)) &&
+		!slices.Contains(q.Avoid, e.id) && !slices.Contains(q.Unfit, e.id)
 }
 
-// healthy reports whether the node's health allows it for this query.
-func (q *query) healthy(n *node) bool { return q.ignoreHealth || !n.unhealthy() }
+// healthy reports whether the endpoint's health allows it for this query.
+func (q *query) healthy(e *endpointState) bool { return q.ignoreHealth || !e.unhealthy() }
 
-// take reserves a connection on an available node. It fails if another pick took the last one.
-func (q *query) take(n *node) bool {
-	if !n.acquire() {
+// take reserves a connection on an available endpoint. It fails if another pick took the last one.
+func (q *query) take(e *endpointState) bool {
+	if !e.acquire() {
 		return false
 	}
-	return q.keep(n)
+	return q.keep(e)
 }
 
-// keep completes a reservation on a node that may be in slow start. If it fails, the reservation is undone.
-func (q *query) keep(n *node) bool {
-	if q.spend(n) {
+// keep completes a reservation on an endpoint that may be in slow start. If it fails, the reservation is undone.
+func (q *query) keep(e *endpointState) bool {
+	if q.spend(e) {
 		return true
 	}
-	n.release()
+	e.release()
 	return false
 }
 
 // takeAny reserves a connection on a random available candidate, with a probability according to its weight. Policies use it if drawing a
 // few candidates found none that is available.
-func (q *query) takeAny(candidates []candidate) *node {
+func (q *query) takeAny(candidates []candidate) *endpointState {
 	for {
-		var chosen *node
+		var chosen *endpointState
 		var total uint64
 		for _, c := range candidates {
-			if !q.available(c.node, c.node.active.Load()) {
+			if !q.available(c.endpoint, c.endpoint.active.Load()) {
 				continue
 			}
 			total += uint64(c.weight)
 			if rand.Uint64N(total) < uint64(c.weight) {
-				chosen = c.node
+				chosen = c.endpoint
 			}
 		}
 		if chosen == nil || q.take(chosen) {

@@ -23,15 +23,15 @@ type Pool struct {
 	worked   atomic.Bool   // see HasWorked
 	checked  atomic.Bool   // Check is running
 	updated  chan struct{} // signals Check that endpoints appeared or disappeared
-	ejecting sync.Mutex    // makes MaxEjected hold for endpoints that fail at the same time; taken before node.mu
+	ejecting sync.Mutex    // makes MaxEjected hold for endpoints that fail at the same time; taken before endpointState.mu
 
 	probeRequests chan struct{} // signals Verify that an endpoint needs a probe
 	failures      chan struct{} // see Failures
 
-	mu     sync.Mutex        // serializes the building of snapshots
-	known  map[string]*node  // by address; also endpoints that left and still have connections or a drain
-	rule   DrainRule         // nil if nothing is drained manually
-	drains map[string]string // its reasons for the known endpoints, by address
+	mu     sync.Mutex                // serializes the building of snapshots
+	known  map[string]*endpointState // by address; also endpoints that left and still have connections or a drain
+	rule   DrainRule                 // nil if nothing is drained manually
+	drains map[string]string         // its reasons for the known endpoints, by address
 	lastID NodeID
 	began  time.Duration // when it got its first endpoints; 0 before
 
@@ -62,7 +62,7 @@ type Member struct {
 // New returns an empty pool. The name is that of the upstream.
 func New(name string, o Options) *Pool {
 	p := &Pool{
-		name: name, started: time.Now(), known: make(map[string]*node), exclusions: make(map[string]Exclusion),
+		name: name, started: time.Now(), known: make(map[string]*endpointState), exclusions: make(map[string]Exclusion),
 		updated: make(chan struct{}, 1), probeRequests: make(chan struct{}, 1), failures: make(chan struct{}, 1),
 	}
 	for i := range p.turns {
@@ -77,15 +77,15 @@ func (p *Pool) Name() string { return p.name }
 
 // Pick chooses an endpoint and reserves a connection to it. The caller must call [Lease.Done] once. The error is ErrNoEndpoint.
 func (p *Pool) Pick(info PickInfo) (Lease, error) {
-	n := p.current.Load().pick(query{PickInfo: info, pool: p})
-	if n == nil {
+	e := p.current.Load().pick(query{PickInfo: info, pool: p})
+	if e == nil {
 		return Lease{}, ErrNoEndpoint
 	}
-	n.connects.Add(1)
+	e.connects.Add(1)
 	if len(info.Avoid) > 0 {
-		n.retries.Add(1)
+		e.retries.Add(1)
 	}
-	return newLease(n), nil
+	return newLease(e), nil
 }
 
 // Take reserves a connection to an endpoint that the caller chose, regardless of its health and slow start. It is for callers that pool
@@ -93,11 +93,11 @@ func (p *Pool) Pick(info PickInfo) (Lease, error) {
 // left the pool, is drained manually, or has its MaxConnections.
 func (p *Pool) Take(id NodeID) (Lease, error) {
 	m := p.current.Load().member(id)
-	if m == nil || m.draining || !m.node.acquire() {
+	if m == nil || m.draining || !m.state.acquire() {
 		return Lease{}, ErrNoEndpoint
 	}
-	m.node.connects.Add(1)
-	return newLease(m.node), nil
+	m.state.connects.Add(1)
+	return newLease(m.state), nil
 }
 
 // InUse reports whether an endpoint is in the pool, healthy, and neither drained nor terminating.
@@ -112,14 +112,14 @@ func (p *Pool) InUse(id NodeID) bool {
 func (p *Pool) AdoptConnection(addr, name, node string) Lease {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := p.node(addr)
-	if !n.present.Load() && name+node != "" {
-		n.setLabel(label{name, node})
+	e := p.stateOf(addr)
+	if !e.present.Load() && name+node != "" {
+		e.setLabel(label{name, node})
 	}
-	n.workedBefore.Store(true)
+	e.workedBefore.Store(true)
 	p.worked.Store(true)
-	n.active.Add(1) // under the lock, as Update forgets endpoints without connections
-	return Lease{node: n}
+	e.active.Add(1) // under the lock, as Update forgets endpoints without connections
+	return Lease{endpoint: e}
 }
 
 // Members returns the endpoints in the order of Update. The slice must not be changed. While the same slice is returned, no endpoint has
@@ -142,32 +142,32 @@ func (p *Pool) Update(endpoints []Endpoint) {
 	beginning := p.now()-p.began < p.current.Load().SlowStart.For
 	members := make([]member, 0, len(endpoints))
 	present := make(map[string]bool, len(endpoints))
-	for _, e := range endpoints {
-		if present[e.Addr] {
+	for _, spec := range endpoints {
+		if present[spec.Addr] {
 			continue
 		}
-		present[e.Addr] = true
-		e.Weight = max(e.Weight, 1)
-		n := p.node(e.Addr)
-		if !n.present.Load() {
-			n.upAt.Store(max(int64(p.now()), 1))
+		present[spec.Addr] = true
+		spec.Weight = max(spec.Weight, 1)
+		e := p.stateOf(spec.Addr)
+		if !e.present.Load() {
+			e.upAt.Store(max(int64(p.now()), 1))
 			if !beginning {
-				n.startSlowly()
+				e.startSlowly()
 			}
 		}
-		n.limit.Store(int64(max(e.MaxConnections, 0)))
-		n.setLabel(label{e.Name, e.Node})
-		members = append(members, member{node: n, Endpoint: e})
+		e.limit.Store(int64(max(spec.MaxConnections, 0)))
+		e.setLabel(label{spec.Name, spec.Node})
+		members = append(members, member{state: e, Endpoint: spec})
 	}
 	p.drains, p.excluded = p.drained(), p.exclude(members)
-	for addr, n := range p.known {
+	for addr, e := range p.known {
 		if present[addr] {
-			n.present.Store(true)
+			e.present.Store(true)
 			continue
 		}
-		n.present.Store(false)
-		n.forget()
-		if _, drained := p.drains[addr]; n.active.Load() == 0 && !drained {
+		e.present.Store(false)
+		e.forget()
+		if _, drained := p.drains[addr]; e.active.Load() == 0 && !drained {
 			delete(p.known, addr)
 		}
 	}
@@ -180,15 +180,15 @@ func (p *Pool) Update(endpoints []Endpoint) {
 	p.notify(changes)
 }
 
-// node returns the state of the endpoint at addr, also if it is new. p.mu is held.
-func (p *Pool) node(addr string) *node {
-	n := p.known[addr]
-	if n == nil {
+// stateOf returns the state of the endpoint at addr, also if it is new. p.mu is held.
+func (p *Pool) stateOf(addr string) *endpointState {
+	e := p.known[addr]
+	if e == nil {
 		p.lastID++
-		n = &node{id: p.lastID, addr: addr, seed: xxhash.Sum64String(addr), pool: p}
-		p.known[addr] = n
+		e = &endpointState{id: p.lastID, addr: addr, seed: xxhash.Sum64String(addr), pool: p}
+		p.known[addr] = e
 	}
-	return n
+	return e
 }
 
 // Configure replaces the options. Endpoints, their connections, counters and health are kept, except that ejected endpoints are restored
@@ -224,8 +224,8 @@ func (p *Pool) drained() map[string]string {
 		return nil
 	}
 	drains := make(map[string]string)
-	for addr, n := range p.known {
-		if reason, drained := p.rule(addr, n.nameOrNone(), n.labelOrNone().node); drained {
+	for addr, e := range p.known {
+		if reason, drained := p.rule(addr, e.nameOrNone(), e.labelOrNone().node); drained {
 			drains[addr] = reason
 		}
 	}
@@ -238,9 +238,9 @@ func republish[T any](p *Pool, before, after map[string]T) []Change {
 		if _, still := after[addr]; still {
 			continue
 		}
-		if n := p.known[addr]; n != nil {
-			n.startSlowly()
-			n.refusals.forget()
+		if e := p.known[addr]; e != nil {
+			e.startSlowly()
+			e.refusals.forget()
 		}
 	}
 	s := p.current.Load()
@@ -251,8 +251,8 @@ func republish[T any](p *Pool, before, after map[string]T) []Change {
 func (p *Pool) Connections(addr string) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := p.known[addr]; n != nil {
-		return n.active.Load()
+	if e := p.known[addr]; e != nil {
+		return e.active.Load()
 	}
 	return 0
 }
@@ -277,8 +277,8 @@ func (p *Pool) publish(o Options, members []member) []Change {
 	}
 	var changes []Change
 	for _, m := range s.members {
-		if m.node.reinstate() && !m.node.unhealthy() {
-			changes = append(changes, m.node.change(true, reason))
+		if m.state.reinstate() && !m.state.unhealthy() {
+			changes = append(changes, m.state.change(true, reason))
 		}
 	}
 	return changes

@@ -22,16 +22,16 @@ func newRandomTwo(candidates []candidate) *randomTwo {
 	return &randomTwo{candidates, newAliasTable(candidates)}
 }
 
-func (r *randomTwo) pick(q query) *node {
+func (r *randomTwo) pick(q query) *endpointState {
 	var best candidate
 	var bestActive int64
 	for range maxDraws {
 		c := r.candidates[r.draw()]
-		active := c.node.active.Load()
-		if c.node == best.node || !q.available(c.node, active) {
+		active := c.endpoint.active.Load()
+		if c.endpoint == best.endpoint || !q.available(c.endpoint, active) {
 			continue
 		}
-		if best.node == nil {
+		if best.endpoint == nil {
 			best, bestActive = c, active
 			continue
 		}
@@ -40,8 +40,8 @@ func (r *randomTwo) pick(q query) *node {
 		}
 		break
 	}
-	if best.node != nil && q.take(best.node) {
-		return best.node
+	if best.endpoint != nil && q.take(best.endpoint) {
+		return best.endpoint
 	}
 	return q.takeAny(r.candidates)
 }

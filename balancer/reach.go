@@ -18,7 +18,7 @@ func (p *Pool) HasWorked() bool { return p.worked.Load() }
 func (p *Pool) NeverWorked() bool {
 	members := p.current.Load().members
 	for _, m := range members {
-		if !m.node.neverWorked() {
+		if !m.state.neverWorked() {
 			return false
 		}
 	}
@@ -36,17 +36,17 @@ func (p *Pool) Reach(ctx context.Context, prober Prober, timeout time.Duration, 
 	step := time.NewTicker(reachStep)
 	defer step.Stop()
 	for ctx.Err() == nil && !p.HasWorked() {
-		if n := p.nextToReach(); n != nil {
-			n.reachAt.Store(int64(p.now() + timeout + reachPause))
+		if e := p.nextToReach(); e != nil {
+			e.reachAt.Store(int64(p.now() + timeout + reachPause))
 			probes.Go(func() {
-				err := probeWithin(ctx, timeout, prober, n.addr)
-				n.reachAt.Store(int64(p.now() + reachPause))
+				err := probeWithin(ctx, timeout, prober, e.addr)
+				e.reachAt.Store(int64(p.now() + reachPause))
 				switch {
 				case isAlive(err):
 					p.worked.Store(true)
 					cancel()
 				case ctx.Err() == nil:
-					onFailure(n.addr, err)
+					onFailure(e.addr, err)
 				}
 			})
 		}
@@ -58,21 +58,21 @@ func (p *Pool) Reach(ctx context.Context, prober Prober, timeout time.Duration, 
 }
 
 // nextToReach returns the endpoint whose probe has been due for longest, or nil.
-func (p *Pool) nextToReach() *node {
-	var next *node
+func (p *Pool) nextToReach() *endpointState {
+	var next *endpointState
 	earliest := int64(p.now()) + 1
 	for _, m := range p.current.Load().members {
-		if at := m.node.reachAt.Load(); at < earliest {
-			next, earliest = m.node, at
+		if at := m.state.reachAt.Load(); at < earliest {
+			next, earliest = m.state, at
 		}
 	}
 	return next
 }
 
-// noteWorked records that the node has accepted a connection or passed a probe.
-func (n *node) noteWorked(now time.Duration) {
-	n.workedAt.Store(max(int64(now), 1))
-	if !n.pool.worked.Load() { // reading is cheaper than writing for what all connections share
-		n.pool.worked.Store(true)
+// noteWorked records that the endpoint has accepted a connection or passed a probe.
+func (e *endpointState) noteWorked(now time.Duration) {
+	e.workedAt.Store(max(int64(now), 1))
+	if !e.pool.worked.Load() { // reading is cheaper than writing for what all connections share
+		e.pool.worked.Store(true)
 	}
 }

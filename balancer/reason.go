@@ -10,16 +10,16 @@ import (
 	"time"
 )
 
-// reason describes the failures that still count. n.mu is held.
-func (n *node) reason(s *snapshot, now time.Duration) string {
-	retryAt := time.Duration(n.retryAt.Load())
+// reason describes the failures that still count. e.mu is held.
+func (e *endpointState) reason(s *snapshot, now time.Duration) string {
+	retryAt := time.Duration(e.retryAt.Load())
 	if retryAt == 0 {
-		count := len(within(n.recent, now, s.FailTimeout))
-		text := n.describeFailures(count, s)
+		count := len(within(e.recent, now, s.FailTimeout))
+		text := e.describeFailures(count, s)
 		switch {
 		case count == 0:
 			return ""
-		case count < n.threshold(s.MaxFails):
+		case count < e.threshold(s.MaxFails):
 			return text
 		case s.single:
 			return text + ", in use as the only endpoint"
@@ -30,19 +30,19 @@ func (n *node) reason(s *snapshot, now time.Duration) string {
 	if wait := retryAt - now; wait > 0 {
 		next = "in " + max(wait.Round(time.Second), time.Second).String()
 	}
-	text := n.describeFailures(len(n.recent), s) + ", next try " + next
-	if !strings.Contains(n.cause, n.probe) {
-		text += ", the last probe failed: " + n.probe
+	text := e.describeFailures(len(e.recent), s) + ", next try " + next
+	if !strings.Contains(e.cause, e.probe) {
+		text += ", the last probe failed: " + e.probe
 	}
 	return text
 }
 
 // describeFailures returns the cause and, unless the endpoint was ejected for something else, the number of failures.
-func (n *node) describeFailures(failures int, s *snapshot) string {
+func (e *endpointState) describeFailures(failures int, s *snapshot) string {
 	if failures == 0 {
-		return n.cause
+		return e.cause
 	}
-	return fmt.Sprintf("%s (%d of %d within %v)", n.cause, failures, n.threshold(s.MaxFails), s.FailTimeout)
+	return fmt.Sprintf("%s (%d of %d within %v)", e.cause, failures, e.threshold(s.MaxFails), s.FailTimeout)
 }
 
 // within returns the failures that are not older than the window. It does not change the slice.

@@ -24,13 +24,13 @@ type refusals struct {
 // LoginRefused reports that the endpoint has refused a client for a reason that may be the client's, such as its password. That does not
 // affect the endpoint's health. key is that of the pick.
 func (l *Lease) LoginRefused(key Key) {
-	if l.node == nil {
+	if l.endpoint == nil {
 		return
 	}
-	r := &l.node.refusals
+	r := &l.endpoint.refusals
 	turns := int32(1)
 	// While all endpoints refuse, none is worse than another. The first to recover would otherwise get the whole fleet.
-	accepted := l.node.pool.accepted.Load()
+	accepted := l.endpoint.pool.accepted.Load()
 	if anotherAccepted := r.accepted.Swap(accepted) != accepted; anotherAccepted {
 		turns <<= min(r.doublings.Add(1)-1, maxDoublings)
 	}
@@ -40,9 +40,9 @@ func (l *Lease) LoginRefused(key Key) {
 
 // LoginAccepted reports that the endpoint has accepted a client, so the clients that it refused were probably at fault.
 func (l *Lease) LoginAccepted() {
-	if l.node != nil {
-		l.node.pool.accepted.Add(1)
-		l.node.refusals.forget()
+	if l.endpoint != nil {
+		l.endpoint.pool.accepted.Add(1)
+		l.endpoint.refusals.forget()
 	}
 }
 
@@ -66,7 +66,7 @@ func (r *refusals) losesTurn(key Key) bool {
 
 // pick applies the policy, and passes over an endpoint that loses its turn. It stays within the tier, because wrong passwords must not send
 // anybody to a backup.
-func (t *tier) pick(q query) *node {
+func (t *tier) pick(q query) *endpointState {
 	first := t.picker.pick(q)
 	fixedOrder := q.snapshot.Strict || q.snapshot.Policy == First
 	if first == nil || fixedOrder || q.Harmless || !first.refusals.losesTurn(q.Key) {
@@ -81,17 +81,17 @@ func (t *tier) pick(q query) *node {
 }
 
 // pickInstead picks among the endpoints that lose no turn, or at random if all do. Each of the others has then lost one.
-func (t *tier) pickInstead(q query) *node {
+func (t *tier) pickInstead(q query) *endpointState {
 	notRefusing := q
 	notRefusing.avoidRefusing = true
-	n := t.picker.pick(notRefusing)
+	e := t.picker.pick(notRefusing)
 	for _, c := range t.candidates {
-		if c.node.refusals.losesTurn(q.Key) {
-			c.node.refusals.turnsLost.Add(-1)
+		if c.endpoint.refusals.losesTurn(q.Key) {
+			c.endpoint.refusals.turnsLost.Add(-1)
 		}
 	}
-	if n == nil {
+	if e == nil {
 		return q.takeAny(t.candidates)
 	}
-	return n
+	return e
 }

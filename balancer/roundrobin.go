@@ -31,15 +31,15 @@ func newRoundRobin(candidates []candidate, turns *atomic.Uint64) *roundRobin {
 //
 // A retry takes no turn. Otherwise, with one of two endpoints dead, the retries would take all turns of the live one, and nearly every
 // connection would begin with the dead one.
-func (r *roundRobin) pick(q query) *node {
+func (r *roundRobin) pick(q query) *endpointState {
 	if len(q.Avoid) > 0 {
 		return q.takeAny(r.candidates)
 	}
 	for range min(len(r.cycle), maxTurns) {
 		turn := r.turns.Add(1) % uint64(len(r.cycle))
-		n := r.candidates[r.cycle[turn]].node
-		if q.available(n, n.active.Load()) && q.take(n) {
-			return n
+		e := r.candidates[r.cycle[turn]].endpoint
+		if q.available(e, e.active.Load()) && q.take(e) {
+			return e
 		}
 	}
 	return q.takeAny(r.candidates)

@@ -22,7 +22,7 @@ type Search struct {
 	Tries    int      // how many endpoints may fail, and how many may be skipped; 0 means all
 
 	picked   []NodeID
-	skipped  []*node // silent endpoints to return to
+	skipped  []*endpointState // silent endpoints to return to
 	failures int
 	returned bool // the search has gone back to the skipped endpoints
 }
@@ -36,9 +36,9 @@ func (s *Search) Next(p Picker) (Lease, error) {
 	}
 	s.returned = true
 	for len(s.skipped) > 0 {
-		n := s.skipped[0]
+		e := s.skipped[0]
 		s.skipped = s.skipped[1:]
-		if lease, err := n.pool.Take(n.id); err == nil {
+		if lease, err := e.pool.Take(e.id); err == nil {
 			return lease, nil
 		}
 	}
@@ -49,7 +49,7 @@ func (s *Search) Next(p Picker) (Lease, error) {
 func (s *Search) Failed(l *Lease, err error) {
 	s.picked = append(s.picked, l.ID())
 	if errors.Is(err, ErrSilent) {
-		s.skipped = append(s.skipped, l.node)
+		s.skipped = append(s.skipped, l.endpoint)
 		return
 	}
 	s.failures++
@@ -58,7 +58,7 @@ func (s *Search) Failed(l *Lease, err error) {
 // Watch returns what decides whether the attempt with the latest lease leaves a silent endpoint.
 func (s *Search) Watch(l *Lease) Watch {
 	return Watch{
-		node: l.node, otherPort: l.otherPort, picked: slices.Clip(s.picked), unfit: s.Unfit,
+		endpoint: l.endpoint, otherPort: l.otherPort, picked: slices.Clip(s.picked), unfit: s.Unfit,
 		mayLeave: !s.returned && s.Tries != 1 && s.withinTries(len(s.skipped)),
 	}
 }

@@ -44,17 +44,17 @@ func isRecent(at *atomic.Int64, now, d time.Duration) bool {
 }
 
 // port returns the state of the endpoint's own port, or of the one of [Lease.UseOtherPort].
-func (n *node) port(other bool) *portState {
+func (e *endpointState) port(other bool) *portState {
 	if other {
-		return &n.otherPort
+		return &e.otherPort
 	}
-	return &n.ownPort
+	return &e.ownPort
 }
 
 // Watch decides whether an attempt to connect goes on waiting. It is immutable, so the attempt may run in another goroutine than its
 // [Search].
 type Watch struct {
-	node          *node
+	endpoint      *endpointState
 	picked, unfit []NodeID
 	otherPort     bool
 	mayLeave      bool
@@ -65,16 +65,16 @@ type Watch struct {
 // That requires that the endpoint accepts no other connections either, and that another endpoint has no overdue attempts. A full accept
 // queue also drops SYN, and in a reconnect storm clients that go from one full queue to the next would only add to the load.
 func (w Watch) Unanswered(waited time.Duration) error {
-	if w.node == nil {
+	if w.endpoint == nil {
 		return nil
 	}
-	port, now := w.node.port(w.otherPort), w.node.pool.now()
+	port, now := w.endpoint.port(w.otherPort), w.endpoint.pool.now()
 	patience := port.patience()
 	if waited < patience {
 		return nil
 	}
 	port.overdueAt.Store(max(int64(now), 1))
-	if !w.mayLeave || w.node.pool.current.Load().Strict || isRecent(&port.acceptedAt, now, patience) || !w.hasAlternative(waited, now) {
+	if !w.mayLeave || w.endpoint.pool.current.Load().Strict || isRecent(&port.acceptedAt, now, patience) || !w.hasAlternative(waited, now) {
 		return nil
 	}
 	return ErrSilent
@@ -82,41 +82,41 @@ func (w Watch) Unanswered(waited time.Duration) error {
 
 // hasAlternative reports whether another endpoint can be expected to accept the connection at once.
 func (w Watch) hasAlternative(waited, now time.Duration) bool {
-	for _, t := range w.node.pool.current.Load().tiers {
-		if slices.ContainsFunc(t.candidates, func(c candidate) bool { return w.isAlternative(c.node, now) }) {
+	for _, t := range w.endpoint.pool.current.Load().tiers {
+		if slices.ContainsFunc(t.candidates, func(c candidate) bool { return w.isAlternative(c.endpoint, now) }) {
 			return true
 		}
-		if waited < backupPatience && slices.ContainsFunc(t.candidates, func(c candidate) bool { return c.node == w.node }) {
+		if waited < backupPatience && slices.ContainsFunc(t.candidates, func(c candidate) bool { return c.endpoint == w.endpoint }) {
 			return false
 		}
 	}
 	return false
 }
 
-func (w Watch) isAlternative(n *node, now time.Duration) bool {
-	return n != w.node && !slices.Contains(w.picked, n.id) && !slices.Contains(w.unfit, n.id) &&
-		!n.unhealthy() && !n.full(n.active.Load()) && time.Duration(max(n.backoff.Load(), n.silentUntil.Load())) <= now &&
-		!isRecent(&n.port(w.otherPort).overdueAt, now, congestionTime)
+func (w Watch) isAlternative(e *endpointState, now time.Duration) bool {
+	return e != w.endpoint && !slices.Contains(w.picked, e.id) && !slices.Contains(w.unfit, e.id) &&
+		!e.unhealthy() && !e.full(e.active.Load()) && time.Duration(max(e.backoff.Load(), e.silentUntil.Load())) <= now &&
+		!isRecent(&e.port(w.otherPort).overdueAt, now, congestionTime)
 }
 
-// beginSilence makes picks avoid the node for a while.
-func (n *node) beginSilence() { n.silentUntil.Store(int64(n.pool.now() + silenceTime)) }
+// beginSilence makes picks avoid the endpoint for a while.
+func (e *endpointState) beginSilence() { e.silentUntil.Store(int64(e.pool.now() + silenceTime)) }
 
 // probedInSilence ends or prolongs a silence by the result of a probe. If the probe succeeded, the endpoint may be distant, so later attempts
 // allow for the time that it took.
-func (n *node) probedInSilence(alive bool, took time.Duration) {
+func (e *endpointState) probedInSilence(alive bool, took time.Duration) {
 	switch {
-	case n.silentUntil.Load() == 0:
+	case e.silentUntil.Load() == 0:
 	case alive:
-		n.ownPort.took.Store(int64(took))
-		n.silentUntil.Store(0)
+		e.ownPort.took.Store(int64(took))
+		e.silentUntil.Store(0)
 	default:
-		n.beginSilence()
+		e.beginSilence()
 	}
 }
 
-// avoidsSilent reports whether the query skips the node because it is silent.
-func (q *query) avoidsSilent(n *node) bool {
-	until := time.Duration(n.silentUntil.Load())
+// avoidsSilent reports whether the query skips the endpoint because it is silent.
+func (q *query) avoidsSilent(e *endpointState) bool {
+	until := time.Duration(e.silentUntil.Load())
 	return until != 0 && !q.ignoreBackoff && until > q.now()
 }

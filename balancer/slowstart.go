@@ -25,46 +25,46 @@ func (s SlowStart) next(spent, now time.Duration) (after time.Duration, ok bool)
 }
 
 // startSlowly begins a slow start, if the pool has one.
-func (n *node) startSlowly() {
-	s := n.pool.current.Load().SlowStart
+func (e *endpointState) startSlowly() {
+	s := e.pool.current.Load().SlowStart
 	if !s.on() {
 		return
 	}
-	n.spent.Store(0)
-	n.slowUntil.Store(int64(n.pool.now() + s.For))
+	e.spent.Store(0)
+	e.slowUntil.Store(int64(e.pool.now() + s.For))
 }
 
-// slow reports whether the node is in slow start. It ends a slow start that is over, so that later picks need no clock.
-func (q *query) slow(n *node) bool {
-	until := n.slowUntil.Load()
+// slow reports whether the endpoint is in slow start. It ends a slow start that is over, so that later picks need no clock.
+func (q *query) slow(e *endpointState) bool {
+	until := e.slowUntil.Load()
 	if until == 0 || q.ignoreSlowStart {
 		return false
 	}
 	if q.snapshot.SlowStart.on() && q.now() < time.Duration(until) {
 		return true
 	}
-	n.slowUntil.CompareAndSwap(until, 0)
+	e.slowUntil.CompareAndSwap(until, 0)
 	return false
 }
 
-// paced reports whether slow start allows no connection to the node at the moment.
-func (q *query) paced(n *node) bool {
-	if !q.slow(n) {
+// paced reports whether slow start allows no connection to the endpoint at the moment.
+func (q *query) paced(e *endpointState) bool {
+	if !q.slow(e) {
 		return false
 	}
-	_, ok := q.snapshot.SlowStart.next(time.Duration(n.spent.Load()), q.now())
+	_, ok := q.snapshot.SlowStart.next(time.Duration(e.spent.Load()), q.now())
 	return !ok
 }
 
-// spend takes a connection from the node's slow start. It fails if none is left.
-func (q *query) spend(n *node) bool {
-	for q.slow(n) {
-		spent := n.spent.Load()
+// spend takes a connection from the endpoint's slow start. It fails if none is left.
+func (q *query) spend(e *endpointState) bool {
+	for q.slow(e) {
+		spent := e.spent.Load()
 		after, ok := q.snapshot.SlowStart.next(time.Duration(spent), q.now())
 		if !ok {
 			return false
 		}
-		if n.spent.CompareAndSwap(spent, int64(after)) {
+		if e.spent.CompareAndSwap(spent, int64(after)) {
 			break
 		}
 	}

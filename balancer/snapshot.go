@@ -1,6 +1,6 @@
 package balancer
 
-// snapshot is the state of a pool at one moment. It is immutable, except for the nodes that it points to.
+// snapshot is the state of a pool at one moment. It is immutable, except for the endpoints that it points to.
 type snapshot struct {
 	Options
 	members []member // in the order of Update
@@ -16,10 +16,10 @@ type snapshot struct {
 	lastResort *snapshot // the same without the weakest exclusions; nil if all of them always hold
 }
 
-// member is a node with the properties that may change from one snapshot to the next.
+// member is an endpoint with the properties that may change from one snapshot to the next.
 type member struct {
 	Endpoint
-	node     *node
+	state    *endpointState
 	draining bool
 	drained  string // the reason, if draining
 	excluded string // the reason; "" if it is not excluded
@@ -46,8 +46,8 @@ func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snaps
 		if e, found := p.excluded[m.Addr]; found && e.holds >= minimum {
 			m.excluded, s.weakest = e.reason, min(s.weakest, e.holds)
 		}
-		s.members[i], s.public[i] = m, Member{m.node.id, m.Addr}
-		c := candidate{node: m.node, weight: m.Weight, seed: m.node.seed}
+		s.members[i], s.public[i] = m, Member{m.state.id, m.Addr}
+		c := candidate{endpoint: m.state, weight: m.Weight, seed: m.state.seed}
 		if o.Strict && m.Node != "" { // A key then gets the same node in the pools for all of its ports.
 			c.seed = uint64(KeyOf(m.Node))
 		}
@@ -75,32 +75,32 @@ func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snaps
 // member returns the endpoint with this ID, or nil.
 func (s *snapshot) member(id NodeID) *member {
 	for i := range s.members {
-		if s.members[i].node.id == id {
+		if s.members[i].state.id == id {
 			return &s.members[i]
 		}
 	}
 	return nil
 }
 
-// pick reserves a connection on a node, or returns nil.
-func (s *snapshot) pick(q query) *node {
+// pick reserves a connection on an endpoint, or returns nil.
+func (s *snapshot) pick(q query) *endpointState {
 	s = s.inUse()
 	q.snapshot = s
 	for _, ignoreBackoff := range [...]bool{false, true} {
 		q.ignoreBackoff, q.ignoreSlowStart = ignoreBackoff || s.Strict, false
-		if n := s.byPolicy(q); n != nil {
-			return n
+		if e := s.byPolicy(q); e != nil {
+			return e
 		}
 		q.ignoreSlowStart = true
 		if !s.SlowStart.on() {
 			continue
 		}
-		if n := s.byPolicy(q); n != nil {
-			return n
+		if e := s.byPolicy(q); e != nil {
+			return e
 		}
 	}
-	if n := q.takeAny(s.terminating); n != nil {
-		return n
+	if e := q.takeAny(s.terminating); e != nil {
+		return e
 	}
 	if !s.allUnhealthy() {
 		return nil
@@ -110,8 +110,8 @@ func (s *snapshot) pick(q query) *node {
 		return s.byPolicy(q)
 	}
 	for _, t := range s.tiers {
-		if n := q.takeAny(t.candidates); n != nil { // random, since dead endpoints have the fewest connections and a policy would prefer them
-			return n
+		if e := q.takeAny(t.candidates); e != nil { // random, since dead endpoints have the fewest connections and a policy would prefer them
+			return e
 		}
 	}
 	return nil
@@ -121,18 +121,18 @@ func (s *snapshot) pick(q query) *node {
 func (s *snapshot) ranks(key Key) bool { return s.Policy == First || s.Policy == Hash && key != 0 }
 
 // byPolicy tries one tier after the other. A first attempt does not use a backup only because all primaries are in backoff or silent.
-func (s *snapshot) byPolicy(q query) *node {
+func (s *snapshot) byPolicy(q query) *endpointState {
 	for i, t := range s.tiers {
-		if n := t.pick(q); n != nil {
-			return n
+		if e := t.pick(q); e != nil {
+			return e
 		}
 		if i+1 == len(s.tiers) || len(q.Avoid) > 0 || q.ignoreBackoff {
 			continue
 		}
 		all := q
 		all.ignoreBackoff = true
-		if n := t.pick(all); n != nil {
-			return n
+		if e := t.pick(all); e != nil {
+			return e
 		}
 	}
 	return nil
@@ -142,7 +142,7 @@ func (s *snapshot) byPolicy(q query) *node {
 func (s *snapshot) allUnhealthy() bool {
 	for _, t := range s.tiers {
 		for _, c := range t.candidates {
-			if !c.node.unhealthy() {
+			if !c.endpoint.unhealthy() {
 				return false
 			}
 		}

@@ -62,18 +62,18 @@ func (p *Pool) Absent() []EndpointStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var absent []EndpointStatus
-	for addr, n := range p.known {
-		if n.present.Load() {
+	for addr, e := range p.known {
+		if e.present.Load() {
 			continue
 		}
-		active := n.active.Load()
+		active := e.active.Load()
 		if active == 0 {
 			continue
 		}
 		why, drained := p.drains[addr]
 		absent = append(absent, EndpointStatus{
-			Address: addr, Name: n.nameOrNone(), Node: n.labelOrNone().node, Up: true, Draining: drained, Drained: drained, Reason: why, Connections: active,
-			ConnectsTotal: n.connects.Load(), FailuresTotal: n.failures.Load(), RetriesTotal: n.retries.Load(),
+			Address: addr, Name: e.nameOrNone(), Node: e.labelOrNone().node, Up: true, Draining: drained, Drained: drained, Reason: why, Connections: active,
+			ConnectsTotal: e.connects.Load(), FailuresTotal: e.failures.Load(), RetriesTotal: e.retries.Load(),
 		})
 	}
 	slices.SortFunc(absent, func(a, b EndpointStatus) int { return strings.Compare(a.Address, b.Address) })
@@ -81,20 +81,20 @@ func (p *Pool) Absent() []EndpointStatus {
 }
 
 func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
-	n := m.node
+	e := m.state
 	now := p.now()
-	n.mu.Lock()
-	ejected := n.retryAt.Load() != 0
-	failures := n.reason(s, now)
-	probes := n.check
-	refusing := ejected && n.why == Refused && len(n.recent) > 0 && probes.verdict != failing
+	e.mu.Lock()
+	ejected := e.retryAt.Load() != 0
+	failures := e.reason(s, now)
+	probes := e.check
+	refusing := ejected && e.why == Refused && len(e.recent) > 0 && probes.status != failing
 	var downSince time.Time
-	if n.downAt != 0 {
-		downSince = time.Now().Add(time.Duration(n.downAt) - now)
+	if e.downAt != 0 {
+		downSince = time.Now().Add(time.Duration(e.downAt) - now)
 	}
-	n.mu.Unlock()
+	e.mu.Unlock()
 
-	active := n.active.Load()
+	active := e.active.Load()
 	var reasons []string
 	if m.draining {
 		reasons = append(reasons, m.drained)
@@ -111,24 +111,24 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	if probes.reason != "" {
 		reasons = append(reasons, probes.reason)
 	}
-	if between := time.Duration(n.between.Load()); between != 0 {
+	if between := time.Duration(e.between.Load()); between != 0 {
 		reasons = append(reasons, fmt.Sprintf("checked only every %v: there are too many endpoints for health.active.interval", between.Round(time.Second)))
 	}
 	if failures != "" {
 		reasons = append(reasons, failures)
 	}
-	if !ejected && time.Duration(n.silentUntil.Load()) > now {
+	if !ejected && time.Duration(e.silentUntil.Load()) > now {
 		reasons = append(reasons, "silent: a connection attempt got no response, so other endpoints are preferred")
 	}
-	if rest := time.Duration(n.slowUntil.Load()) - now; rest > 0 && s.SlowStart.on() {
+	if rest := time.Duration(e.slowUntil.Load()) - now; rest > 0 && s.SlowStart.on() {
 		rest = max(rest.Round(time.Second), time.Second)
 		reasons = append(reasons, fmt.Sprintf("slow start: %d connections/s for %v", s.SlowStart.ConnectsPerSecond, rest))
 	}
-	if n.full(active) {
+	if e.full(active) {
 		reasons = append(reasons, fmt.Sprintf("full: %d of %d connections", active, m.MaxConnections))
 	}
-	up := !ejected && probes.verdict != failing
-	drained := m.draining || m.Terminating || probes.verdict == leaving
+	up := !ejected && probes.status != failing
+	drained := m.draining || m.Terminating || probes.status == leaving
 	return EndpointStatus{
 		Address:        m.Addr,
 		Name:           m.Name,
@@ -146,10 +146,10 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		DownSince:      downSince,
 		Connections:    active,
 		MaxConnections: m.MaxConnections,
-		ConnectsTotal:  n.connects.Load(),
-		FailuresTotal:  n.failures.Load(),
-		RetriesTotal:   n.retries.Load(),
-		ConnectSeconds: time.Duration(n.connect.Load()).Seconds(),
-		AnswerSeconds:  time.Duration(n.answer.Load()).Seconds(),
+		ConnectsTotal:  e.connects.Load(),
+		FailuresTotal:  e.failures.Load(),
+		RetriesTotal:   e.retries.Load(),
+		ConnectSeconds: time.Duration(e.connect.Load()).Seconds(),
+		AnswerSeconds:  time.Duration(e.answer.Load()).Seconds(),
 	}
 }

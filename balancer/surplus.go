@@ -23,7 +23,7 @@ func (p *Pool) Surplus(threshold int, all bool) (surplus map[string]int, waitsFo
 	}
 	var total, primaryWeights, backupWeights float64
 	for _, m := range counted {
-		total += float64(m.node.active.Load())
+		total += float64(m.state.active.Load())
 		if m.Backup {
 			backupWeights += float64(m.Weight)
 		} else {
@@ -32,7 +32,7 @@ func (p *Pool) Surplus(threshold int, all bool) (surplus map[string]int, waitsFo
 	}
 	surplus = make(map[string]int)
 	for _, m := range counted {
-		connections := m.node.active.Load()
+		connections := m.state.active.Load()
 		active, share := float64(connections), 0.0
 		switch {
 		case s.Strict:
@@ -41,7 +41,7 @@ func (p *Pool) Surplus(threshold int, all bool) (surplus map[string]int, waitsFo
 		case primaryWeights == 0:
 			share = total * float64(m.Weight) / backupWeights
 		}
-		if m.node.full(connections) && active < math.Floor(share) {
+		if m.state.full(connections) && active < math.Floor(share) {
 			return nil, m.sentence("is full")
 		}
 		excess := active - math.Ceil(share)
@@ -58,14 +58,14 @@ func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor stri
 	q := query{pool: p, snapshot: s}
 	for i := range s.members {
 		switch m := &s.members[i]; {
-		case m.node.neverWorked(), !all && (m.draining || m.Terminating || m.excluded != "" || m.node.unhealthy()):
+		case m.state.neverWorked(), !all && (m.draining || m.Terminating || m.excluded != "" || m.state.unhealthy()):
 		case m.excluded != "":
 			return nil, m.sentence("is excluded: " + m.excluded)
-		case m.draining, m.Terminating, verdict(m.node.verdict.Load()) == leaving:
+		case m.draining, m.Terminating, checkStatus(m.state.checkStatus.Load()) == leaving:
 			return nil, m.sentence("is drained")
-		case m.node.unhealthy():
+		case m.state.unhealthy():
 			return nil, m.sentence("is down")
-		case q.slow(m.node):
+		case q.slow(m.state):
 			return nil, m.sentence("is in slow start")
 		default:
 			counted = append(counted, m)
@@ -84,15 +84,15 @@ func (m *member) sentence(predicate string) string {
 // Misplaced reports whether the key belongs to another endpoint than that of l, and that one has capacity. Without a key, and for policies that
 // have no order, all endpoints are equal, and it returns true.
 func (l *Lease) Misplaced(key Key) bool {
-	if l.node == nil {
+	if l.endpoint == nil {
 		return true
 	}
-	p := l.node.pool
+	p := l.endpoint.pool
 	s := p.current.Load()
 	if !s.ranks(key) || len(s.tiers) == 0 {
 		return true
 	}
-	q := query{PickInfo: PickInfo{Key: key}, pool: p, snapshot: s, own: l.node}
+	q := query{PickInfo: PickInfo{Key: key}, pool: p, snapshot: s, own: l.endpoint}
 	for _, t := range s.tiers {
 		r, ok := t.picker.(ranking)
 		if !ok {
@@ -100,7 +100,7 @@ func (l *Lease) Misplaced(key Key) bool {
 		}
 		// Not bounded, since l's own endpoint may be overloaded by its surplus.
 		if home := r.first(&q, false); home != nil {
-			return home != l.node && home == r.first(&q, !s.Strict)
+			return home != l.endpoint && home == r.first(&q, !s.Strict)
 		}
 	}
 	return false

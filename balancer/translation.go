@@ -17,11 +17,11 @@ const (
 
 // Translation returns what was last found out about the endpoint, unless that was long ago or before it was down.
 func (l *Lease) Translation() Translation {
-	at, found := l.node.translation.Load(), Translated
+	at, found := l.endpoint.translation.Load(), Translated
 	if at < 0 {
 		at, found = -at, Untranslated
 	}
-	if at == 0 || at < l.node.upAt.Load() || l.node.pool.now()-time.Duration(at) > translationMemory {
+	if at == 0 || at < l.endpoint.upAt.Load() || l.endpoint.pool.now()-time.Duration(at) > translationMemory {
 		return Untried
 	}
 	return found
@@ -29,5 +29,5 @@ func (l *Lease) Translation() Translation {
 
 // SetTranslation remembers what the endpoint has stated.
 func (l *Lease) SetTranslation(t Translation) {
-	l.node.translation.Store(int64(t) * max(int64(l.node.pool.now()), 1))
+	l.endpoint.translation.Store(int64(t) * max(int64(l.endpoint.pool.now()), 1))
 }

@@ -51,7 +51,7 @@ func (p *Pool) requestProbes() {
 // probeEjectedNow makes Verify probe every ejected endpoint at once.
 func (p *Pool) probeEjectedNow() {
 	for _, m := range p.current.Load().members {
-		m.node.retryNow()
+		m.state.retryNow()
 	}
 	p.requestProbes()
 }
@@ -60,17 +60,17 @@ func (p *Pool) probeEjectedNow() {
 func (p *Pool) Recheck(changed func(Endpoint) bool) {
 	for _, m := range p.current.Load().members {
 		if changed(m.Endpoint) {
-			m.node.retryNow()
-			m.node.suspect()
+			m.state.retryNow()
+			m.state.suspect()
 		}
 	}
 }
 
 // retryNow makes the next probe of an ejected endpoint due.
-func (n *node) retryNow() {
-	now := max(int64(n.pool.now()), 1)
-	if at := n.retryAt.Load(); at > now {
-		n.retryAt.CompareAndSwap(at, now)
+func (e *endpointState) retryNow() {
+	now := max(int64(e.pool.now()), 1)
+	if at := e.retryAt.Load(); at > now {
+		e.retryAt.CompareAndSwap(at, now)
 	}
 }
 
@@ -91,115 +91,115 @@ func (v *verifier) round(ctx context.Context) {
 	first := v.next
 	for i := range s.members {
 		at := (first + i) % len(s.members)
-		n := s.members[at].node
-		retryAt := time.Duration(n.retryAt.Load())
-		if retryAt == 0 && !n.suspected.Load() {
+		e := s.members[at].state
+		retryAt := time.Duration(e.retryAt.Load())
+		if retryAt == 0 && !e.suspected.Load() {
 			continue
 		}
 		v.pool.requestProbes()
-		if retryAt > soon || !n.verifying.CompareAndSwap(false, true) {
+		if retryAt > soon || !e.verifying.CompareAndSwap(false, true) {
 			continue
 		}
 		select {
 		case v.slots <- struct{}{}:
 		default:
-			n.verifying.Store(false)
+			e.verifying.Store(false)
 			v.next = at
 			return
 		}
 		v.probes.Go(func() {
-			v.verify(ctx, n)
-			n.verifying.Store(false)
+			v.verify(ctx, e)
+			e.verifying.Store(false)
 			<-v.slots
 		})
 	}
 }
 
-func (v *verifier) verify(ctx context.Context, n *node) {
-	began, ejection := v.pool.now(), n.ejections.Load()
-	n.suspected.Store(false)
-	err := probeWithin(ctx, verifyTimeout, v.prober, n.addr)
+func (v *verifier) verify(ctx context.Context, e *endpointState) {
+	began, ejection := v.pool.now(), e.ejections.Load()
+	e.suspected.Store(false)
+	err := probeWithin(ctx, verifyTimeout, v.prober, e.addr)
 	switch {
 	case ctx.Err() != nil, IsInconclusive(err): // the result says nothing, so the probe is still needed
-		n.suspect()
+		e.suspect()
 	case isAlive(err):
-		n.probedInSilence(true, v.pool.now()-began)
-		n.probeSucceeded(ejection)
+		e.probedInSilence(true, v.pool.now()-began)
+		e.probeSucceeded(ejection)
 	default:
-		n.probedInSilence(false, 0)
-		n.recordProbe(err)
-		if reason, ejected := n.probeFailed(err, began); ejected {
-			n.pool.notify([]Change{n.change(false, reason)})
+		e.probedInSilence(false, 0)
+		e.recordProbe(err)
+		if reason, ejected := e.probeFailed(err, began); ejected {
+			e.pool.notify([]Change{e.change(false, reason)})
 		}
 	}
 }
 
 // suspect requests a probe. For the only endpoint of a pool the probe has no effect, but its result may explain why clients are not served.
-func (n *node) suspect() {
-	s := n.pool.current.Load()
-	if s.MaxFails > 0 && n.present.Load() && n.suspected.CompareAndSwap(false, true) {
-		n.pool.requestProbes()
+func (e *endpointState) suspect() {
+	s := e.pool.current.Load()
+	if s.MaxFails > 0 && e.present.Load() && e.suspected.CompareAndSwap(false, true) {
+		e.pool.requestProbes()
 	}
 }
 
 // probeSucceeded records a successful probe that began during that ejection, if there was one.
-func (n *node) probeSucceeded(ejection uint32) {
-	n.mu.Lock()
-	n.failedProbes = 0
-	n.mu.Unlock()
-	n.recordProbe(nil)
-	n.passedAt.Store(max(int64(n.pool.now()), 1))
-	n.endBackoff(true)
-	if !n.offerTrial() {
-		n.restore(ejection, probes, "a probe succeeded")
+func (e *endpointState) probeSucceeded(ejection uint32) {
+	e.mu.Lock()
+	e.failedProbes = 0
+	e.mu.Unlock()
+	e.recordProbe(nil)
+	e.passedAt.Store(max(int64(e.pool.now()), 1))
+	e.endBackoff(true)
+	if !e.offerTrial() {
+		e.restore(ejection, probes, "a probe succeeded")
 	}
 }
 
-// probeFailed counts a failed probe that began at that time. It reports whether that ejected the node, and why.
-func (n *node) probeFailed(err error, began time.Duration) (reason string, ejected bool) {
-	n.pool.ejecting.Lock()
-	defer n.pool.ejecting.Unlock()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	s := n.pool.current.Load()
-	if s.MaxFails == 0 || !n.present.Load() {
+// probeFailed counts a failed probe that began at that time. It reports whether that ejected the endpoint, and why.
+func (e *endpointState) probeFailed(err error, began time.Duration) (reason string, ejected bool) {
+	e.pool.ejecting.Lock()
+	defer e.pool.ejecting.Unlock()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	s := e.pool.current.Load()
+	if s.MaxFails == 0 || !e.present.Load() {
 		return "", false
 	}
-	if n.retryAt.Load() != 0 {
-		n.probe = Describe(err)
-		n.retryAt.Store(int64(began + s.FailTimeout))
+	if e.retryAt.Load() != 0 {
+		e.probe = Describe(err)
+		e.retryAt.Store(int64(began + s.FailTimeout))
 		return "", false
 	}
-	if n.failedProbes++; n.failedProbes < failedProbesThatEject {
-		n.suspect()
+	if e.failedProbes++; e.failedProbes < failedProbesThatEject {
+		e.suspect()
 		return "", false
 	}
 	if s.single {
 		return "", false
 	}
-	if s.atMaxEjected() && !s.anotherReacted(n, began-verifyTimeout) { // which may have been in the previous round
-		n.failedProbes-- // the next failure decides
-		n.suspect()
+	if s.atMaxEjected() && !s.anotherReacted(e, began-verifyTimeout) { // which may have been in the previous round
+		e.failedProbes-- // the next failure decides
+		e.suspect()
 		return "", false
 	}
-	n.failedProbes = 0
-	n.why, n.cause, n.recent = Refused, "probe failed: "+Describe(err), nil
-	n.eject(began, s.FailTimeout)
-	return n.reason(s, n.pool.now()), true
+	e.failedProbes = 0
+	e.why, e.cause, e.recent = Refused, "probe failed: "+Describe(err), nil
+	e.eject(began, s.FailTimeout)
+	return e.reason(s, e.pool.now()), true
 }
 
-// anotherReacted reports whether an endpoint in use, other than n, has served a client or passed a probe since that time. If so, n hangs,
+// anotherReacted reports whether an endpoint in use, other than e, has served a client or passed a probe since that time. If so, e hangs,
 // and not this host or something that all endpoints depend on. If none has, they are probed to find out.
-func (s *snapshot) anotherReacted(n *node, since time.Duration) bool {
+func (s *snapshot) anotherReacted(e *endpointState, since time.Duration) bool {
 	for _, t := range s.tiers {
 		for _, c := range t.candidates {
-			if c.node == n || c.node.unhealthy() {
+			if c.endpoint == e || c.endpoint.unhealthy() {
 				continue
 			}
-			if time.Duration(max(c.node.answeredAt.Load(), c.node.passedAt.Load())) > since {
+			if time.Duration(max(c.endpoint.answeredAt.Load(), c.endpoint.passedAt.Load())) > since {
 				return true
 			}
-			c.node.suspect()
+			c.endpoint.suspect()
 		}
 	}
 	return false

@@ -1,0 +1,126 @@
+package balancer
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// endpointState is the state of an endpoint. It survives updates of the pool, and lives until its last lease is done. Pick only reads atomics.
+type endpointState struct {
+	active      atomic.Int64  // connections, reserved ones included
+	limit       atomic.Int64  // the maximum of active; 0 means no limit
+	retryAt     atomic.Int64  // the pool time of the next probe if the endpoint is ejected; else 0
+	slowUntil   atomic.Int64  // the pool time at which the slow start ends; else 0
+	spent       atomic.Int64  // connections given in slow start, see SlowStart.next
+	backoff     atomic.Int64  // the pool time until which retries avoid the endpoint; else 0. See refusing
+	checkStatus atomic.Uint32 // copy of check.status for picks
+
+	silentUntil atomic.Int64 // the pool time until which picks avoid the endpoint, because a client left it for its silence; else 0
+
+	between atomic.Int64 // time between the last two probes of Check if that was too long; else 0
+
+	translation atomic.Int64 // the pool time of Lease.SetTranslation, with the sign of its value
+
+	connects   atomic.Uint64
+	failures   atomic.Uint64
+	retries    atomic.Uint64
+	ejections  atomic.Uint32 // counts ejections, so that a lease can tell which one it ended
+	present    atomic.Bool   // in the current set of endpoints
+	suspected  atomic.Bool   // a probe is needed
+	verifying  atomic.Bool   // a probe is running
+	trialDue   atomic.Bool   // see Pool.TakeTrial
+	connect    atomic.Int64  // duration of the latest connect
+	answer     atomic.Int64  // median of answers; 0 while there are too few
+	answeredAt atomic.Int64  // the pool time of the latest answer to a client; 0 before
+	passedAt   atomic.Int64  // the pool time of the latest successful probe of Verify; 0 before
+
+	refusals refusals
+
+	ownPort, otherPort portState
+	reachAt            atomic.Int64 // the pool time from which Reach may probe the endpoint
+
+	id    NodeID
+	addr  string
+	label atomic.Pointer[label] // nil = none
+	seed  uint64                // a hash of addr
+	pool  *Pool
+
+	workedAt atomic.Int64 // the pool time at which it last worked; 0 before
+	failedAt atomic.Int64 // the pool time at which it last failed; 0 before
+	upAt     atomic.Int64 // the pool time at which it joined the pool or last came up again
+
+	// What the previous process knew; see [endpointState.neverWorked].
+	workedBefore, failedBefore atomic.Bool
+
+	mu sync.Mutex // guards the fields below, checkStatus, and every change of retryAt except to an earlier time
+	passive
+	check  check
+	downAt int64 // the pool time since when it is not up; 0 while it is
+}
+
+// unrestricted reports whether neither health, backoff, silence nor slow start limits the endpoint. It is the fast path of most picks.
+func (e *endpointState) unrestricted() bool {
+	return e.retryAt.Load()|e.slowUntil.Load()|e.backoff.Load()|e.silentUntil.Load()|int64(e.checkStatus.Load()) == 0
+}
+
+// noteDown remembers since when the endpoint is down, or up again. e.mu is held.
+func (e *endpointState) noteDown() {
+	switch {
+	case e.up() && e.downAt != 0:
+		e.downAt = 0
+		e.upAt.Store(max(int64(e.pool.now()), 1))
+	case !e.up() && e.downAt == 0:
+		e.downAt = max(int64(e.pool.now()), 1)
+	}
+}
+
+// up reports whether the endpoint is neither ejected nor failing its check.
+func (e *endpointState) up() bool {
+	return e.retryAt.Load() == 0 && checkStatus(e.checkStatus.Load()) != failing
+}
+
+func (e *endpointState) change(up bool, reason string) Change {
+	return Change{Upstream: e.pool.name, Address: e.addr, Name: e.nameOrNone(), Up: up, Reason: reason}
+}
+
+// unhealthy reports whether health keeps the endpoint out of use.
+func (e *endpointState) unhealthy() bool {
+	return e.retryAt.Load() != 0 || checkStatus(e.checkStatus.Load()) != passing
+}
+
+// hasWorked reports whether the endpoint has accepted a connection or passed a probe, in this process or an earlier one.
+func (e *endpointState) hasWorked() bool { return e.workedAt.Load() != 0 || e.workedBefore.Load() }
+
+// neverWorked reports whether the endpoint has been tried and has only ever failed, like a port that is listed for an instance that does not
+// run yet.
+func (e *endpointState) neverWorked() bool {
+	return !e.hasWorked() && (e.failedAt.Load() != 0 || e.failedBefore.Load())
+}
+
+// acquire reserves a connection unless the endpoint is full.
+func (e *endpointState) acquire() bool {
+	limit := e.limit.Load()
+	if limit == 0 {
+		e.active.Add(1)
+		return true
+	}
+	for {
+		active := e.active.Load()
+		if active >= limit {
+			return false
+		}
+		if e.active.CompareAndSwap(active, active+1) {
+			return true
+		}
+	}
+}
+
+func (e *endpointState) release() {
+	e.active.Add(-1)
+}
+
+// full reports whether an endpoint with that many connections is at its limit.
+func (e *endpointState) full(active int64) bool {
+	limit := e.limit.Load()
+	return limit != 0 && active >= limit
+}
