@@ -7,33 +7,42 @@ import "time"
 // dead endpoint to the next.
 const backoffTime = time.Second
 
-// refusing is a flag in endpointState.backoff: the endpoint accepted the connection but did not serve it. Accepting another connection does not end
-// the backoff then.
-const refusing = 1
+// refusedFlag is a flag in endpointState.backoff: the endpoint accepted the connection but did not serve it. Accepting another connection
+// does not end the backoff then.
+const refusedFlag = 1
 
 // beginBackoff begins or prolongs a backoff. Ejected endpoints do not need one.
 func (e *endpointState) beginBackoff(o Outcome) {
 	s := e.pool.current.Load()
-	if s.MaxFails == 0 || e.retryAt.Load() != 0 || !e.present.Load() {
+	if !s.countsFailuresOf(e) || e.ejected() {
 		return
 	}
-	until := int64(e.pool.now()+backoffTime) &^ refusing
+	until := int64(e.pool.now()+backoffTime) &^ refusedFlag
 	if o != ConnectFailed {
-		until |= refusing
+		until |= refusedFlag
 	}
 	e.backoff.Store(until)
 }
 
-// endBackoff is called when the endpoint has accepted or served a connection.
+// endBackoff is called when the endpoint has accepted or served a connection. Serving one ends any backoff. Only accepting one does not end
+// a backoff that began with a refusal.
 func (e *endpointState) endBackoff(served bool) {
-	if d := e.backoff.Load(); d != 0 && (served || d&refusing == 0) {
-		e.backoff.CompareAndSwap(d, 0)
+	until := e.backoff.Load()
+	if until == 0 {
+		return
+	}
+	afterRefusal := until&refusedFlag != 0
+	if served || !afterRefusal {
+		e.backoff.CompareAndSwap(until, 0)
 	}
 }
 
-// mayRetry reports whether backoff allows the endpoint for this query. First attempts ignore it: they find out whether the endpoint works, and have
-// other tries left.
-func (q *query) mayRetry(e *endpointState) bool {
-	d := e.backoff.Load()
-	return d == 0 || q.ignoreBackoff || len(q.Avoid) == 0 || time.Duration(d) <= q.now()
+// avoidsBackoff reports whether the query skips the endpoint because it is in backoff. Only retries do. First attempts find out whether the
+// endpoint works, and have other tries left.
+func (q *query) avoidsBackoff(e *endpointState) bool {
+	until := time.Duration(e.backoff.Load())
+	if until == 0 || q.ignoreBackoff {
+		return false
+	}
+	return q.isRetry() && until > q.now()
 }

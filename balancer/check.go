@@ -117,16 +117,21 @@ type checker struct {
 	reported atomic.Int64  // the pool time of the latest call of OnLate
 }
 
-// late records how long a probe waited for its turn, if that was longer than the interval.
-func (c *checker) late(e *endpointState, waited time.Duration) {
+// noteWait records how long a probe waited for its turn, if that was at least the interval. It then calls OnLate, at most once a minute.
+func (c *checker) noteWait(e *endpointState, waited time.Duration) {
 	if waited < c.Interval {
-		e.between.Store(0)
+		e.checkedEvery.Store(0)
 		return
 	}
 	between := c.Interval + waited
-	e.between.Store(int64(between))
-	now, reported := int64(e.pool.now()), c.reported.Load()
-	if c.OnLate != nil && (reported == 0 || now-reported > int64(time.Minute)) && c.reported.CompareAndSwap(reported, now) {
+	e.checkedEvery.Store(int64(between))
+	now := int64(e.pool.now())
+	reported := c.reported.Load()
+	reportedRecently := reported != 0 && now-reported <= int64(time.Minute)
+	if c.OnLate == nil || reportedRecently {
+		return
+	}
+	if c.reported.CompareAndSwap(reported, now) {
 		c.OnLate(between)
 	}
 }
@@ -136,7 +141,7 @@ func (c *checker) late(e *endpointState, waited time.Duration) {
 func (c *checker) watch(ctx context.Context, e *endpointState) {
 	next := time.NewTimer(rand.N(c.Interval))
 	defer next.Stop()
-	defer e.between.Store(0)
+	defer e.checkedEvery.Store(0)
 	for {
 		select {
 		case <-ctx.Done():
@@ -150,7 +155,7 @@ func (c *checker) watch(ctx context.Context, e *endpointState) {
 			return
 		case c.slots <- struct{}{}:
 		}
-		c.late(e, time.Since(due))
+		c.noteWait(e, time.Since(due))
 		began := e.pool.now()
 		err := probeWithin(ctx, c.Timeout, c.Prober, e.addr)
 		<-c.slots
@@ -170,15 +175,20 @@ var errBusy = errors.New("mqedge did not get enough CPU time to read the respons
 // ownDelay is how much longer than its timeout a probe may take before the delay is attributed to this process.
 const ownDelay = 250 * time.Millisecond
 
+// probeWithin runs one probe with a time limit. A timeout that is noticed much too late is inconclusive, because this process was stalled.
 func probeWithin(ctx context.Context, limit time.Duration, prober Prober, addr string) error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := prober.Probe(ctx, addr)
-	switch {
-	case IsInconclusive(err), !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, os.ErrDeadlineExceeded):
+	if IsInconclusive(err) {
 		return err
-	case time.Since(began) > limit+ownDelay:
+	}
+	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+	if !timedOut {
+		return err
+	}
+	if time.Since(began) > limit+ownDelay {
 		return Inconclusive{errBusy}
 	}
 	return fmt.Errorf("no answer within %v", limit)
@@ -209,26 +219,40 @@ type check struct {
 	began time.Duration // the pool time at which the latest probe began; 0 if the status does not come from a probe of Check
 }
 
-// after returns the state after one more probe. Draining is the endpoint's own statement, so it takes effect at the first answer, and so
-// does the next success.
+// after returns the state after one more probe. Draining is the endpoint's own statement, so it takes effect at the first answer.
 func (c check) after(err error, rise, fall int) check {
-	draining, drains := errors.AsType[Draining](err)
-	switch {
-	case err == nil:
-		c.rises, c.falls = c.rises+1, 0
-		if c.status != failing || c.rises >= rise {
-			c.status, c.reason = passing, ""
-		}
-	case drains:
+	if err == nil {
+		return c.afterSuccess(rise)
+	}
+	if draining, ok := errors.AsType[Draining](err); ok {
 		return check{status: leaving, reason: "draining: " + draining.Reason}
-	default:
-		c.rises, c.falls = 0, c.falls+1
-		if c.falls >= fall {
-			c.status = failing
-		}
-		if c.status != leaving {
-			c.reason = fmt.Sprintf("check failed: %s (%d of %d)", Describe(err), min(c.falls, fall), fall)
-		}
+	}
+	return c.afterFailure(err, fall)
+}
+
+// afterSuccess returns the state after a successful probe. A failing endpoint passes after rise successes in a row, any other at once.
+func (c check) afterSuccess(rise int) check {
+	c.rises++
+	c.falls = 0
+	needsMoreSuccesses := c.status == failing && c.rises < rise
+	if needsMoreSuccesses {
+		return c
+	}
+	c.status = passing
+	c.reason = ""
+	return c
+}
+
+// afterFailure returns the state after a failed probe. An endpoint is failing after fall failures in a row. Until then, one that is leaving
+// keeps the reason that it has stated.
+func (c check) afterFailure(err error, fall int) check {
+	c.rises = 0
+	c.falls++
+	if c.falls >= fall {
+		c.status = failing
+	}
+	if c.status != leaving {
+		c.reason = fmt.Sprintf("check failed: %s (%d of %d)", Describe(err), min(c.falls, fall), fall)
 	}
 	return c
 }
@@ -247,7 +271,9 @@ func (e *endpointState) recordCheck(err error, began time.Duration, rise, fall i
 	before := e.check.status
 	e.check = e.check.after(err, rise, fall)
 	e.check.began = began
-	if retryAt := e.retryAt.Load(); retryAt != 0 && e.why == ConnectFailed && e.check.rises == rise {
+	retryAt := e.retryAt.Load()
+	ejectedAsUnreachable := retryAt != 0 && e.wasUnreachable()
+	if ejectedAsUnreachable && e.check.rises == rise {
 		e.retryAt.CompareAndSwap(retryAt, min(retryAt, int64(e.pool.now())))
 		e.pool.requestProbes()
 	}
@@ -273,15 +299,15 @@ func (e *endpointState) endCheck() {
 
 // publishCheckStatus makes the status of the check visible to picks and reports whether it changed. e.mu is held.
 func (e *endpointState) publishCheckStatus(before checkStatus) bool {
-	now := e.check.status
-	if now == before {
+	status := e.check.status
+	if status == before {
 		return false
 	}
-	if now == passing {
+	if status == passing {
 		e.startSlowly() // first, so that no pick comes in between
 	}
-	e.checkStatus.Store(uint32(now))
-	e.noteDown()
+	e.checkStatus.Store(uint32(status))
+	e.noteUpOrDown()
 	return true
 }
 

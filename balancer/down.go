@@ -24,13 +24,14 @@ func (p *Pool) Down() []string {
 	s := p.current.Load()
 	var down []string
 	var since time.Duration
-	known := false
+	sinceIsKnown := false // It takes the lock of every endpoint, so it is computed only if one fails.
 	for _, m := range s.members {
-		if checkStatus(m.state.checkStatus.Load()) != failing {
+		if m.state.checkResult() != failing {
 			continue
 		}
-		if !known {
-			since, known = s.takingSince(), true
+		if !sinceIsKnown {
+			since = s.takingSince()
+			sinceIsKnown = true
 		}
 		if m.state.failedProbeSince(since) {
 			down = append(down, m.Addr)
@@ -39,12 +40,19 @@ func (p *Pool) Down() []string {
 	return down
 }
 
+// takes reports whether the endpoint serves, and is neither excluded nor full.
 func (m *member) takes() bool {
 	return m.serves() && m.excluded == "" && !m.state.full(m.state.active.Load())
 }
 
 // serves reports whether the endpoint is healthy, and neither drained nor terminating.
 func (m *member) serves() bool { return !m.draining && !m.Terminating && !m.state.unhealthy() }
+
+// outOnPurpose reports whether the endpoint, with this status of its check, is drained: by a command, because its pod is terminating, or
+// because it asked for it when checked.
+func (m *member) outOnPurpose(status checkStatus) bool {
+	return m.draining || m.Terminating || status == leaving
+}
 
 // takingSince returns the earliest pool time since which one of the endpoints that take clients has been up, or 0 if none takes clients.
 func (s *snapshot) takingSince() time.Duration {
@@ -67,5 +75,6 @@ func (s *snapshot) takingSince() time.Duration {
 func (e *endpointState) failedProbeSince(since time.Duration) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.check.status == failing && e.check.rises == 0 && e.check.began >= since
+	latestProbeFailed := e.check.status == failing && e.check.rises == 0
+	return latestProbeFailed && e.check.began >= since
 }

@@ -82,7 +82,9 @@ func (o Options) withDefaults() Options {
 	default:
 		o.Policy = LeastConn
 	}
-	if o.Strict = o.Policy == First || o.Policy == Hash && o.Strict; o.Strict {
+	strictHash := o.Policy == Hash && o.Strict
+	o.Strict = o.Policy == First || strictHash
+	if o.Strict {
 		o.SlowStart = SlowStart{}
 	}
 	if o.FailTimeout <= 0 {
@@ -91,7 +93,7 @@ func (o Options) withDefaults() Options {
 	if o.MaxEjected <= 0 {
 		o.MaxEjected = 50
 	}
-	if !(o.BalanceFactor > 1) {
+	if !(o.BalanceFactor > 1) { // This form also replaces NaN.
 		o.BalanceFactor = 1.25
 	}
 	o.MaxFails = max(o.MaxFails, 0)

@@ -12,12 +12,12 @@ type endpointState struct {
 	retryAt     atomic.Int64  // the pool time of the next probe if the endpoint is ejected; else 0
 	slowUntil   atomic.Int64  // the pool time at which the slow start ends; else 0
 	spent       atomic.Int64  // connections given in slow start, see SlowStart.next
-	backoff     atomic.Int64  // the pool time until which retries avoid the endpoint; else 0. See refusing
+	backoff     atomic.Int64  // the pool time until which retries avoid the endpoint; else 0. See refusedFlag
 	checkStatus atomic.Uint32 // copy of check.status for picks
 
 	silentUntil atomic.Int64 // the pool time until which picks avoid the endpoint, because a client left it for its silence; else 0
 
-	between atomic.Int64 // time between the last two probes of Check if that was too long; else 0
+	checkedEvery atomic.Int64 // time between the last two probes of Check if that was too long; else 0
 
 	translation atomic.Int64 // the pool time of Lease.SetTranslation, with the sign of its value
 
@@ -63,39 +63,47 @@ func (e *endpointState) unrestricted() bool {
 	return e.retryAt.Load()|e.slowUntil.Load()|e.backoff.Load()|e.silentUntil.Load()|int64(e.checkStatus.Load()) == 0
 }
 
-// noteDown remembers since when the endpoint is down, or up again. e.mu is held.
-func (e *endpointState) noteDown() {
+// noteUpOrDown records the time if the endpoint has just gone down or come up again. e.mu is held.
+func (e *endpointState) noteUpOrDown() {
+	wasDown := e.downAt != 0
 	switch {
-	case e.up() && e.downAt != 0:
+	case e.up() && wasDown:
 		e.downAt = 0
-		e.upAt.Store(max(int64(e.pool.now()), 1))
-	case !e.up() && e.downAt == 0:
-		e.downAt = max(int64(e.pool.now()), 1)
+		e.upAt.Store(timestamp(e.pool.now()))
+	case !e.up() && !wasDown:
+		e.downAt = timestamp(e.pool.now())
 	}
 }
 
+// ejected reports whether passive health keeps the endpoint out of use.
+func (e *endpointState) ejected() bool { return e.retryAt.Load() != 0 }
+
+// checkResult returns the status of the active check. It needs no lock.
+func (e *endpointState) checkResult() checkStatus { return checkStatus(e.checkStatus.Load()) }
+
 // up reports whether the endpoint is neither ejected nor failing its check.
 func (e *endpointState) up() bool {
-	return e.retryAt.Load() == 0 && checkStatus(e.checkStatus.Load()) != failing
+	return !e.ejected() && e.checkResult() != failing
 }
 
 func (e *endpointState) change(up bool, reason string) Change {
 	return Change{Upstream: e.pool.name, Address: e.addr, Name: e.nameOrNone(), Up: up, Reason: reason}
 }
 
-// unhealthy reports whether health keeps the endpoint out of use.
+// unhealthy reports whether health keeps the endpoint out of use: it is ejected, fails its check, or has told the check that it is draining.
 func (e *endpointState) unhealthy() bool {
-	return e.retryAt.Load() != 0 || checkStatus(e.checkStatus.Load()) != passing
+	return e.ejected() || e.checkResult() != passing
 }
 
 // hasWorked reports whether the endpoint has accepted a connection or passed a probe, in this process or an earlier one.
 func (e *endpointState) hasWorked() bool { return e.workedAt.Load() != 0 || e.workedBefore.Load() }
 
+// hasFailed reports whether a connection or a probe has failed in this process, or the previous process has seen only failures.
+func (e *endpointState) hasFailed() bool { return e.failedAt.Load() != 0 || e.failedBefore.Load() }
+
 // neverWorked reports whether the endpoint has been tried and has only ever failed, like a port that is listed for an instance that does not
 // run yet.
-func (e *endpointState) neverWorked() bool {
-	return !e.hasWorked() && (e.failedAt.Load() != 0 || e.failedBefore.Load())
-}
+func (e *endpointState) neverWorked() bool { return !e.hasWorked() && e.hasFailed() }
 
 // acquire reserves a connection unless the endpoint is full.
 func (e *endpointState) acquire() bool {

@@ -31,19 +31,24 @@ type excluded struct {
 // Exclude replaces the exclusion of one owner. An endpoint is excluded as long as any owner says so.
 func (p *Pool) Exclude(owner string, e Exclusion) {
 	p.mu.Lock()
-	if p.exclusions[owner] = e; e.Reason == nil {
+	if e.Reason == nil {
 		delete(p.exclusions, owner)
+	} else {
+		p.exclusions[owner] = e
 	}
+	before := p.excluded
+	after := p.exclude(p.current.Load().members)
 	var changes []Change
-	if before, now := p.excluded, p.exclude(p.current.Load().members); !maps.Equal(before, now) {
-		p.excluded = now
-		changes = republish(p, before, now)
+	if !maps.Equal(before, after) {
+		p.excluded = after
+		changes = republish(p, before, after)
 	}
 	p.mu.Unlock()
 	p.notify(changes)
 }
 
-// exclude applies the exclusions to some members. p.mu is held.
+// exclude returns the firmest exclusion of each member that has one. Among equally firm ones, the owner whose name sorts first gives the
+// reason. p.mu is held.
 func (p *Pool) exclude(members []member) map[string]excluded {
 	all := make(map[string]excluded)
 	for _, owner := range slices.Sorted(maps.Keys(p.exclusions)) {
@@ -60,7 +65,8 @@ func (p *Pool) exclude(members []member) map[string]excluded {
 	return all
 }
 
-// inUse returns the snapshot whose exclusions hold now.
+// inUse returns the snapshot whose exclusions hold now. While there is no alternative to the excluded endpoints, the weakest exclusions are
+// dropped.
 func (s *snapshot) inUse() *snapshot {
 	for s.lastResort != nil && !s.hasAlternative() {
 		s = s.lastResort
@@ -68,10 +74,15 @@ func (s *snapshot) inUse() *snapshot {
 	return s
 }
 
-// hasAlternative reports whether an endpoint that is not excluded lets the weakest exclusions hold.
+// hasAlternative reports whether an endpoint that is not excluded lets the weakest exclusions hold. That endpoint has to be up, and for
+// [WhileOthersServe] it must not be drained or terminating either.
 func (s *snapshot) hasAlternative() bool {
 	for i := range s.members {
-		if m := &s.members[i]; m.excluded == "" && m.state.up() && (s.weakest == WhileOthersAreUp || m.serves()) {
+		m := &s.members[i]
+		if m.excluded != "" || !m.state.up() {
+			continue
+		}
+		if s.weakest == WhileOthersAreUp || m.serves() {
 			return true
 		}
 	}

@@ -12,20 +12,23 @@ func (p *Pool) Failing() bool {
 		return true
 	}
 	candidates := s.tiers[0].candidates
-	var worked int64
-	usable := false
+	var latestSuccess int64
+	anyUsable := false
 	for _, c := range candidates {
-		at := c.endpoint.workedAt.Load()
-		worked = max(worked, at)
-		usable = usable || !c.endpoint.unhealthy() && c.endpoint.failedAt.Load() <= at
-	}
-	failed := 0
-	for _, c := range candidates {
-		if c.endpoint.failedAt.Load() > worked {
-			failed++
+		workedAt := c.endpoint.workedAt.Load()
+		latestSuccess = max(latestSuccess, workedAt)
+		failedWhenLastTried := c.endpoint.failedAt.Load() > workedAt
+		if !c.endpoint.unhealthy() && !failedWhenLastTried {
+			anyUsable = true
 		}
 	}
-	return !usable || failed >= failuresInARow
+	failedSince := 0
+	for _, c := range candidates {
+		if c.endpoint.failedAt.Load() > latestSuccess {
+			failedSince++
+		}
+	}
+	return !anyUsable || failedSince >= failuresInARow
 }
 
 // Failures receives a value when [Pool.Failing] may have become true. It is for one receiver.

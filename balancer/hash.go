@@ -31,8 +31,9 @@ func KeyOfBytes(b []byte) Key {
 
 // KeyOfNetwork returns the key of the /24 network of an IPv4 address, or of the /64 network of an IPv6 address.
 func KeyOfNetwork(a netip.Addr) Key {
+	a = a.Unmap()
 	bits := 64
-	if a = a.Unmap(); a.Is4() {
+	if a.Is4() {
 		bits = 24
 	}
 	return KeyOfAddr(netip.PrefixFrom(a, bits).Masked().Addr())
@@ -69,7 +70,8 @@ func newRendezvous(candidates []candidate) *rendezvous {
 	for i, c := range sorted {
 		r.endpoints = append(r.endpoints, c.endpoint)
 		r.seeds = append(r.seeds, c.seed)
-		if i == 0 || c.weight != sorted[i-1].weight {
+		beginsGroup := i == 0 || c.weight != sorted[i-1].weight
+		if beginsGroup {
 			r.groups = append(r.groups, group{weight: float64(c.weight), start: i})
 		}
 		r.groups[len(r.groups)-1].end = i + 1
@@ -77,16 +79,21 @@ func newRendezvous(candidates []candidate) *rendezvous {
 	return r
 }
 
+// pick takes the first available candidate in the key's order. Unless the pool is strict, it skips overloaded ones while there are others.
 func (r *rendezvous) pick(q query) *endpointState {
 	if q.Key == 0 {
 		return r.keyless.pick(q)
 	}
+	bounded := !q.snapshot.Strict
 	for {
-		e := r.first(&q, !q.snapshot.Strict)
+		e := r.first(&q, bounded)
 		if e == nil {
 			e = r.first(&q, false)
 		}
-		if e == nil || q.take(e) {
+		if e == nil {
+			return nil
+		}
+		if q.take(e) {
 			return e
 		}
 	}
@@ -96,7 +103,8 @@ func (r *rendezvous) pick(q query) *endpointState {
 // would win.
 func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 	var best *endpointState
-	var lowest, share float64
+	var bestScore float64 // The lowest score wins.
+	var share float64     // See overloaded.
 	for _, g := range r.groups {
 		var winner *endpointState
 		var highest uint64
@@ -107,15 +115,22 @@ func (r *rendezvous) first(q *query, bounded bool) *endpointState {
 			}
 			e := r.endpoints[i]
 			active := e.active.Load()
-			if q.available(e, active) && !(bounded && r.overloaded(q, &share, g.weight, active+1)) {
-				winner, highest = e, h
+			if !q.available(e, active) {
+				continue
 			}
+			if bounded && r.overloaded(q, &share, g.weight, active+1) {
+				continue
+			}
+			winner = e
+			highest = h
 		}
 		if winner == nil {
 			continue
 		}
-		if score := -math.Log(unit(highest)) / g.weight; best == nil || score < lowest {
-			best, lowest = winner, score
+		score := -math.Log(unit(highest)) / g.weight
+		if best == nil || score < bestScore {
+			best = winner
+			bestScore = score
 		}
 	}
 	return best
@@ -144,14 +159,19 @@ func (r *rendezvous) overloaded(q *query, share *float64, weight float64, connec
 // fairShare spreads the connections of the candidates that accept more over their weights. Full and unhealthy candidates would distort it,
 // because the others must carry their load. The same applies to one in slow start.
 func (r *rendezvous) fairShare(q *query) float64 {
-	connections, weights := int64(1), 0.0
+	connections := int64(1) // The connection that is being placed.
+	weights := 0.0
 	for _, g := range r.groups {
 		for _, e := range r.endpoints[g.start:g.end] {
 			active := e.active.Load()
-			if !e.full(active) && (e.unrestricted() || q.healthy(e) && !q.slow(e)) {
-				connections += active
-				weights += g.weight
+			if e.full(active) {
+				continue
 			}
+			if !e.unrestricted() && !q.takesFullShare(e) {
+				continue
+			}
+			connections += active
+			weights += g.weight
 		}
 	}
 	if weights == 0 {
@@ -159,6 +179,9 @@ func (r *rendezvous) fairShare(q *query) float64 {
 	}
 	return float64(connections) / weights
 }
+
+// takesFullShare reports whether neither health nor slow start keeps connections from the endpoint.
+func (q *query) takesFullShare(e *endpointState) bool { return q.healthy(e) && !q.slow(e) }
 
 // mix is the finalizer of SplitMix64 (Stafford's variant 13): every bit of x changes half of the bits of the result.
 func mix(x uint64) uint64 {

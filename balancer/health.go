@@ -11,7 +11,7 @@ type passive struct {
 	why          Outcome   // the latest failure
 	cause        string    // why the latest connection failed, in words
 	failedProbes int       // probes of Verify that failed in a row
-	probe        string    // why the latest probe failed, if the endpoint is ejected
+	probeError   string    // why the latest probe failed, if the endpoint is ejected
 	answers      answers
 }
 
@@ -25,22 +25,29 @@ type failure struct {
 // threshold is how many failures eject an endpoint. A refusal may be the client's fault, for example if it reconnects faster than EMQX
 // cleans up. So a single client never ejects an endpoint, not even with a MaxFails of 1.
 func (p *passive) threshold(maxFails int) int {
-	if len(p.recent) > 0 && p.recent[len(p.recent)-1].client != 0 {
+	latestIsRefusal := len(p.recent) > 0 && p.recent[len(p.recent)-1].client != 0
+	if latestIsRefusal {
 		return max(maxFails, 2)
 	}
 	return maxFails
 }
 
+// wasUnreachable reports whether the latest failure was that no connection could be established. Otherwise the endpoint accepted a
+// connection and did not serve it, or failed its probes.
+func (p *passive) wasUnreachable() bool { return p.why == ConnectFailed }
+
 // add counts a failure. Only the latest one of each client counts.
 func (p *passive) add(f failure, s *snapshot) {
 	kept := p.recent[:0]
-	for _, r := range within(p.recent, f.at, s.FailTimeout) {
-		if f.client == 0 || r.client != f.client {
-			kept = append(kept, r)
+	for _, earlier := range within(p.recent, f.at, s.FailTimeout) {
+		sameClient := f.client != 0 && earlier.client == f.client
+		if !sameClient {
+			kept = append(kept, earlier)
 		}
 	}
 	p.recent = append(kept, f)
-	p.recent = p.recent[max(0, len(p.recent)-p.threshold(s.MaxFails)):]
+	beyondThreshold := max(0, len(p.recent)-p.threshold(s.MaxFails))
+	p.recent = p.recent[beyondThreshold:]
 }
 
 // forgetRefusals is called when the endpoint serves a client: then the clients that it refused were probably at fault.
@@ -51,7 +58,7 @@ func (p *passive) forgetRefusals() {
 // fail counts a failure and ejects the endpoint if it reached the threshold.
 func (e *endpointState) fail(f failure, o Outcome, err error) {
 	e.failures.Add(1)
-	e.failedAt.Store(max(int64(e.pool.now()), 1))
+	e.failedAt.Store(timestamp(e.pool.now()))
 	e.pool.signalFailure()
 	e.beginBackoff(o)
 	if reason, ejected := e.judge(f, o, cause(o, err)); ejected {
@@ -59,24 +66,27 @@ func (e *endpointState) fail(f failure, o Outcome, err error) {
 	}
 }
 
-// judge reports whether this failure ejected the endpoint, and why.
+// judge adds a failure to those of the endpoint, and ejects the endpoint if it has failed often enough and the pool can do without it. It
+// reports whether this failure ejected the endpoint, and why.
 func (e *endpointState) judge(f failure, o Outcome, cause string) (reason string, ejected bool) {
 	e.pool.ejecting.Lock()
 	defer e.pool.ejecting.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.pool.current.Load() // read under the lock: what publish has just restored must not be ejected by older options
-	if s.MaxFails == 0 || !e.present.Load() {
+	if !s.countsFailuresOf(e) {
 		return "", false
 	}
-	e.why, e.cause = o, cause
-	if e.retryAt.Load() != 0 {
+	e.why = o
+	e.cause = cause
+	if e.ejected() {
 		return "", false
 	}
 	now := e.pool.now()
 	f.at = now
 	e.add(f, s)
-	if !f.decisive && len(e.recent) < e.threshold(s.MaxFails) || s.single || o != ConnectFailed && s.atMaxEjected() {
+	failedOftenEnough := f.decisive || len(e.recent) >= e.threshold(s.MaxFails)
+	if !failedOftenEnough || !s.mayEjectFor(o) {
 		return "", false
 	}
 	if f.decisive {
@@ -88,14 +98,14 @@ func (e *endpointState) judge(f failure, o Outcome, cause string) (reason string
 
 // eject takes the endpoint out of use until Verify or a connection finds that it works. e.mu is held.
 func (e *endpointState) eject(now, failTimeout time.Duration) {
-	e.probe = ""
+	e.probeError = ""
 	e.trialDue.Store(false)
 	e.check.rises = 0 // only later probes can restore it sooner
 	e.slowUntil.Store(0)
 	e.backoff.Store(0)
 	e.ejections.Add(1)
 	e.retryAt.Store(int64(now + failTimeout))
-	e.noteDown()
+	e.noteUpOrDown()
 	e.pool.requestProbes()
 }
 
@@ -108,8 +118,7 @@ const (
 	serves                // it serves a client
 )
 
-// restore ends an ejection if it is still the same one and the proof is sufficient: an endpoint that was ejected for refusing clients has to
-// do more than accept a connection.
+// restore ends an ejection as [endpointState.endEjection] allows, and reports the change if the endpoint is then in use.
 func (e *endpointState) restore(ejection uint32, p proof, why string) {
 	allWereOut := e.pool.current.Load().allUnhealthy()
 	if !e.endEjection(ejection, p) {
@@ -123,25 +132,37 @@ func (e *endpointState) restore(ejection uint32, p proof, why string) {
 	}
 }
 
+// endEjection ends an ejection if it is still the same one and the proof is sufficient, and reports whether it did. An endpoint that was
+// ejected for refusing clients has to do more than accept a connection. If it has only passed a probe, its next failure ejects it again.
 func (e *endpointState) endEjection(ejection uint32, p proof) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.retryAt.Load() == 0 || e.ejections.Load() != ejection || p == connects && e.why != ConnectFailed {
+	sameEjection := e.ejected() && e.ejections.Load() == ejection
+	if !sameEjection {
+		return false
+	}
+	refusedClients := !e.wasUnreachable()
+	if refusedClients && p == connects {
 		return false
 	}
 	e.startSlowly() // first, so that no pick comes between
 	e.retryAt.Store(0)
-	e.noteDown()
+	e.noteUpOrDown()
 	e.failedProbes = 0
-	if p != probes || e.why == ConnectFailed {
+	if refusedClients && p == probes {
+		e.keepAllButOneFailure()
+	} else {
 		e.recent = nil
-		return true
 	}
-	e.recent = e.recent[min(1, len(e.recent)):] // so that the next failure ejects it again
+	return true
+}
+
+// keepAllButOneFailure drops the oldest of the failures that ejected the endpoint, and counts the others as new. e.mu is held.
+func (e *endpointState) keepAllButOneFailure() {
+	e.recent = e.recent[min(1, len(e.recent)):]
 	for i := range e.recent {
 		e.recent[i].at = e.pool.now()
 	}
-	return true
 }
 
 // reinstate restores an ejected endpoint without proof and reports whether it was ejected.
@@ -149,11 +170,12 @@ func (e *endpointState) reinstate() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.backoff.Store(0)
-	wasEjected := e.retryAt.Load() != 0
+	wasEjected := e.ejected()
 	if wasEjected {
 		e.retryAt.Store(0)
-		e.noteDown()
-		e.recent, e.failedProbes = nil, 0
+		e.noteUpOrDown()
+		e.recent = nil
+		e.failedProbes = 0
 	}
 	return wasEjected
 }
@@ -174,12 +196,29 @@ func (e *endpointState) forget() {
 	e.failedAt.Store(0)
 	e.workedBefore.Store(false)
 	e.failedBefore.Store(false)
-	e.passive, e.check, e.downAt = passive{}, check{}, 0
+	e.passive = passive{}
+	e.check = check{}
+	e.downAt = 0
+}
+
+// countsFailuresOf reports whether passive health applies to the endpoint: it is turned on, and the endpoint is in the pool.
+func (s *snapshot) countsFailuresOf(e *endpointState) bool {
+	return s.MaxFails > 0 && e.present.Load()
+}
+
+// mayEjectFor reports whether the pool can do without one more endpoint, which has failed in this way. It cannot do without its only
+// endpoint. MaxEjected does not protect an endpoint that cannot be reached.
+func (s *snapshot) mayEjectFor(o Outcome) bool {
+	if s.single {
+		return false
+	}
+	return o == ConnectFailed || !s.atMaxEjected()
 }
 
 // atMaxEjected reports whether MaxEjected forbids taking one more endpoint out of use.
 func (s *snapshot) atMaxEjected() bool {
-	out, all := 1, 0
+	out := 1 // The endpoint in question.
+	all := 0
 	for _, t := range s.tiers {
 		for _, c := range t.candidates {
 			all++

@@ -20,22 +20,22 @@ func (p *Pool) HealthReports(within time.Duration) []HealthReport {
 	return out
 }
 
+// healthReport calls an endpoint good or bad only if its latest observation is recent and agrees with its state.
 func (e *endpointState) healthReport(now, within time.Duration) HealthReport {
 	e.mu.Lock()
-	unhealthy := e.retryAt.Load() != 0 || e.check.status == failing
+	down := e.ejected() || e.check.status == failing
 	e.mu.Unlock()
-	good, bad := time.Duration(e.workedAt.Load()), time.Duration(e.failedAt.Load())
+	workedAt := time.Duration(e.workedAt.Load())
+	failedAt := time.Duration(e.failedAt.Load())
 	recent := func(t time.Duration) bool { return t != 0 && now-t <= within }
-	return HealthReport{
-		Addr: e.addr,
-		Good: !unhealthy && recent(good) && good >= bad,
-		Bad:  unhealthy && recent(bad) && bad >= good,
-	}
+	workedLast := recent(workedAt) && workedAt >= failedAt
+	failedLast := recent(failedAt) && failedAt >= workedAt
+	return HealthReport{Addr: e.addr, Good: !down && workedLast, Bad: down && failedLast}
 }
 
 // recordProbe records the result of a probe for health reports.
 func (e *endpointState) recordProbe(err error) {
-	now := max(int64(e.pool.now()), 1)
+	now := timestamp(e.pool.now())
 	if isAlive(err) {
 		e.noteWorked(time.Duration(now))
 	} else {
@@ -73,26 +73,35 @@ func (e *endpointState) corroborate(err error) bool {
 	return out
 }
 
+// confirmDown takes an endpoint that is in use out of use, if the pool can do without it. That is a failed check while Check runs, and
+// otherwise an ejection.
 func (e *endpointState) confirmDown(cause string) (reason string, out bool) {
 	e.pool.ejecting.Lock()
 	defer e.pool.ejecting.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.pool.current.Load()
-	if !e.present.Load() || e.unhealthy() || s.single || s.atMaxEjected() {
+	inUse := e.present.Load() && !e.unhealthy()
+	if !inUse {
+		return "", false
+	}
+	indispensable := s.single || s.atMaxEjected()
+	if indispensable {
 		return "", false
 	}
 	if e.pool.checked.Load() {
 		e.check = check{status: failing, falls: e.check.falls + 1, reason: "check failed: " + cause}
 		e.checkStatus.Store(uint32(failing))
-		e.noteDown()
+		e.noteUpOrDown()
 		return e.check.reason, true
 	}
 	if s.MaxFails == 0 {
 		return "", false
 	}
 	now := e.pool.now()
-	e.why, e.cause, e.recent = ConnectFailed, ConnectFailed.String()+": "+cause, nil
+	e.why = ConnectFailed
+	e.cause = ConnectFailed.String() + ": " + cause
+	e.recent = nil
 	e.eject(now, s.FailTimeout)
 	return e.reason(s, now), true
 }

@@ -28,72 +28,99 @@ func (p *Pool) HealthStates() []HealthState {
 	var out []HealthState
 	now := p.now()
 	for _, m := range p.current.Load().members {
-		e := m.state
-		s := HealthState{Addr: m.Addr, Worked: e.hasWorked(), NeverWorked: e.neverWorked()}
-		e.mu.Lock()
-		s.Failing, s.Leaving, s.Check = e.check.status == failing, e.check.status == leaving, e.check.reason
-		if retryAt := time.Duration(e.retryAt.Load()); retryAt != 0 {
-			s.Ejected, s.Unreachable, s.Cause = true, e.why == ConnectFailed, e.cause
-			s.RetryIn = max(retryAt-now, 0)
-		}
-		if e.downAt != 0 {
-			s.DownFor = max(now-time.Duration(e.downAt), 0)
-		}
-		e.mu.Unlock()
-		if s.Failing || s.Leaving || s.Ejected || s.Worked || s.NeverWorked {
-			out = append(out, s)
+		h := m.state.healthState(now)
+		unhealthy := h.Failing || h.Leaving || h.Ejected
+		tried := h.Worked || h.NeverWorked
+		if unhealthy || tried {
+			out = append(out, h)
 		}
 	}
 	return out
 }
 
+func (e *endpointState) healthState(now time.Duration) HealthState {
+	h := HealthState{Addr: e.addr, Worked: e.hasWorked(), NeverWorked: e.neverWorked()}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	h.Failing = e.check.status == failing
+	h.Leaving = e.check.status == leaving
+	h.Check = e.check.reason
+	if retryAt := time.Duration(e.retryAt.Load()); retryAt != 0 {
+		h.Ejected = true
+		h.Unreachable = e.wasUnreachable()
+		h.Cause = e.cause
+		h.RetryIn = max(retryAt-now, 0)
+	}
+	if e.downAt != 0 {
+		h.DownFor = max(now-time.Duration(e.downAt), 0)
+	}
+	return h
+}
+
 // Adopt applies the health states of another process's pool to the endpoints that this pool has, as far as its options allow. Results of
 // checks are only applied if this pool is checked, because nothing else would restore the endpoint. It does not call OnChange, since nothing
 // has changed for observers. Call it before the first Pick.
-func (p *Pool) Adopt(standings []HealthState, checked bool) {
-	for _, s := range standings {
+func (p *Pool) Adopt(states []HealthState, checked bool) {
+	for _, h := range states {
 		p.mu.Lock()
-		e, now := p.known[s.Addr], p.current.Load()
+		e := p.known[h.Addr]
+		s := p.current.Load()
 		p.mu.Unlock()
 		if e == nil || !e.present.Load() {
 			continue
 		}
 		e.mu.Lock()
-		e.adopt(s, checked, now)
+		e.adopt(h, checked, s)
 		e.mu.Unlock()
 	}
 }
 
-// adopt applies a health state. e.mu is held.
-func (e *endpointState) adopt(s HealthState, checked bool, now *snapshot) {
-	defer func() {
-		if e.noteDown(); e.downAt != 0 {
-			e.downAt -= int64(max(s.DownFor, 0)) // before this pool, so it may be negative
-		}
-	}()
-	if s.Worked {
+// adopt applies a health state. It takes over the result of the check only if this pool is checked, and an ejection only if this pool
+// ejects endpoints. e.mu is held.
+func (e *endpointState) adopt(h HealthState, checked bool, s *snapshot) {
+	if h.Worked {
 		e.pool.worked.Store(true)
 	}
-	if s.NeverWorked {
+	if h.NeverWorked {
 		e.failedBefore.Store(true)
 	} else {
 		e.workedBefore.Store(true)
 	}
-	if checked && (s.Failing || s.Leaving) {
-		e.check = check{status: leaving, reason: s.Check}
-		if s.Failing {
-			e.check.status = failing
-		}
-		e.checkStatus.Store(uint32(e.check.status))
+	if checked {
+		e.adoptCheck(h)
 	}
-	if !s.Ejected || now.MaxFails == 0 || now.single {
+	poolEjects := s.MaxFails > 0 && !s.single
+	if h.Ejected && poolEjects {
+		e.adoptEjection(h, s.FailTimeout)
+	}
+	e.noteUpOrDown()
+	if e.downAt != 0 {
+		e.downAt -= int64(max(h.DownFor, 0)) // before this pool, so it may be negative
+	}
+}
+
+// adoptCheck takes over the result of a check that keeps the endpoint out of use. e.mu is held.
+func (e *endpointState) adoptCheck(h HealthState) {
+	switch {
+	case h.Failing:
+		e.check = check{status: failing, reason: h.Check}
+	case h.Leaving:
+		e.check = check{status: leaving, reason: h.Check}
+	default:
 		return
 	}
-	e.why, e.cause = Refused, s.Cause
-	if s.Unreachable {
+	e.checkStatus.Store(uint32(e.check.status))
+}
+
+// adoptEjection continues an ejection. The next probe is due when it was in the other process, but within failTimeout. e.mu is held.
+func (e *endpointState) adoptEjection(h HealthState, failTimeout time.Duration) {
+	e.why = Refused
+	if h.Unreachable {
 		e.why = ConnectFailed
 	}
+	e.cause = h.Cause
 	e.ejections.Add(1)
-	e.retryAt.Store(max(int64(e.pool.now()+min(max(s.RetryIn, 0), now.FailTimeout)), 1))
+	retryIn := min(max(h.RetryIn, 0), failTimeout)
+	e.retryAt.Store(timestamp(e.pool.now() + retryIn))
 	e.pool.requestProbes()
 }

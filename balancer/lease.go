@@ -15,7 +15,7 @@ type Lease struct {
 // newLease returns the lease of a connection that is reserved on the endpoint.
 func newLease(e *endpointState) Lease {
 	l := Lease{endpoint: e, backedOff: e.backoff.Load() != 0}
-	if e.retryAt.Load() != 0 {
+	if e.ejected() {
 		l.ejection = e.ejections.Load()
 	}
 	return l
@@ -114,7 +114,7 @@ func (l *Lease) Answered(took time.Duration) {
 	if e == nil || l.otherPort {
 		return
 	}
-	e.answeredAt.Store(max(int64(e.pool.now()), 1))
+	e.answeredAt.Store(timestamp(e.pool.now()))
 	e.mu.Lock()
 	e.answer.Store(int64(e.answers.add(max(took, 1))))
 	e.forgetRefusals()
@@ -141,7 +141,7 @@ func (l *Lease) Suspect() {
 
 // Ejected reports whether the endpoint has been ejected since it was picked.
 func (l *Lease) Ejected() bool {
-	return l.endpoint != nil && l.ejection == 0 && l.endpoint.retryAt.Load() != 0
+	return l.endpoint != nil && !l.LastResort() && l.endpoint.ejected()
 }
 
 // LastResort reports whether the endpoint was picked although it was ejected.
@@ -168,18 +168,21 @@ func (l *Lease) DoneError(o Outcome, err error) {
 // RefusedTo is Done for an endpoint that seems to be at fault for not serving a client. All refusals of one client count as one failure, and
 // none counts once the endpoint has served a client. So it takes several clients in a row to eject an endpoint, or the probes that this requests.
 func (l *Lease) RefusedTo(client Key, err error) {
-	if l.end(Refused, client, err); !l.Ejected() {
+	l.end(Refused, client, err)
+	if !l.Ejected() {
 		l.Suspect()
 	}
 }
 
+// end records the outcome and releases the connection, once. A failure at another port of the host only requests a probe.
 func (l *Lease) end(o Outcome, client Key, err error) {
 	if l.endpoint == nil || l.done {
 		return
 	}
 	l.done = true
 	if l.otherPort {
-		if o != Served && o != Broken {
+		failed := o != Served && o != Broken
+		if failed {
 			l.endpoint.suspect()
 		}
 		l.endpoint.release()
@@ -197,7 +200,8 @@ func (l *Lease) end(o Outcome, client Key, err error) {
 		l.endpoint.beginSilence()
 		l.endpoint.suspect()
 	case Served:
-		if l.backedOff { // Answered of an earlier connection may have come before the backoff
+		// A connection that was picked before the backoff began does not show that the endpoint works again.
+		if l.backedOff {
 			l.endpoint.endBackoff(true)
 		}
 		l.succeed(serves)

@@ -19,7 +19,10 @@ func (l *leastConn) pick(q query) *endpointState {
 			return nil
 		}
 		// If another pick changed the count in between, choose again, so that concurrent picks spread.
-		if e.active.CompareAndSwap(active, active+1) && q.keep(e) {
+		if !e.active.CompareAndSwap(active, active+1) {
+			continue
+		}
+		if q.keep(e) {
 			return e
 		}
 	}
@@ -31,7 +34,8 @@ func (l *leastConn) lowest(q *query, first candidate) (*endpointState, int64) {
 	var best candidate
 	var bestActive int64
 	if active := first.endpoint.active.Load(); q.available(first.endpoint, active) {
-		best, bestActive = first, active
+		best = first
+		bestActive = active
 	}
 	equals := uint32(1)
 	for _, c := range l.candidates {
@@ -39,14 +43,19 @@ func (l *leastConn) lowest(q *query, first candidate) (*endpointState, int64) {
 		if c.endpoint == first.endpoint || !q.available(c.endpoint, active) {
 			continue
 		}
-		load, lowest := uint64(active+1)*uint64(best.weight), uint64(bestActive+1)*uint64(c.weight)
+		// Each load is multiplied by the other's weight, which saves dividing it by its own.
+		load := uint64(active+1) * uint64(best.weight)
+		bestLoad := uint64(bestActive+1) * uint64(c.weight)
 		switch {
-		case best.endpoint == nil || load < lowest:
-			best, bestActive, equals = c, active, 1
-		case load == lowest && best.endpoint != first.endpoint:
+		case best.endpoint == nil || load < bestLoad:
+			best = c
+			bestActive = active
+			equals = 1
+		case load == bestLoad && best.endpoint != first.endpoint:
 			equals++
 			if rand.Uint32N(equals) == 0 {
-				best, bestActive = c, active
+				best = c
+				bestActive = active
 			}
 		}
 	}

@@ -50,17 +50,18 @@ func (c *collector) Collect(metrics chan<- prometheus.Metric) {
 			send(c.retries, prometheus.CounterValue, float64(e.retries.Load()))
 			send(c.up, prometheus.GaugeValue, up)
 		}
-		for state, n := range states {
-			metrics <- prometheus.MustNewConstMetric(c.states, prometheus.GaugeValue, n, p.name, state)
+		for state, count := range states {
+			metrics <- prometheus.MustNewConstMetric(c.states, prometheus.GaugeValue, count, p.name, state)
 		}
 	}
 }
 
+// stateLabel returns the state of an endpoint for the metrics. One that is up counts as draining if it is drained or excluded.
 func (s *snapshot) stateLabel(m member) string {
 	switch {
 	case !m.state.up():
 		return "down"
-	case m.draining || m.Terminating || s.keepsOut(m) || checkStatus(m.state.checkStatus.Load()) == leaving:
+	case m.outOnPurpose(m.state.checkResult()), s.keepsOut(m):
 		return "draining"
 	}
 	return "up"

@@ -64,11 +64,20 @@ func IsOnHost(addr, host string) bool {
 	if i := strings.LastIndexByte(addr, ':'); i >= 0 {
 		own = addr[:i]
 	}
-	own, host = strings.Trim(own, "[]"), strings.Trim(host, "[]")
-	if own == "" || strings.EqualFold(own, host) {
-		return own != ""
+	own = strings.Trim(own, "[]")
+	host = strings.Trim(host, "[]")
+	if own == "" {
+		return false
 	}
-	a, err := netip.ParseAddr(own)
-	b, err2 := netip.ParseAddr(host)
-	return err == nil && err2 == nil && a.Unmap() == b.Unmap()
+	return strings.EqualFold(own, host) || isSameIP(own, host)
+}
+
+// isSameIP reports whether both texts are notations of one IP address.
+func isSameIP(a, b string) bool {
+	ipA, errA := netip.ParseAddr(a)
+	ipB, errB := netip.ParseAddr(b)
+	if errA != nil || errB != nil {
+		return false
+	}
+	return ipA.Unmap() == ipB.Unmap()
 }

@@ -41,9 +41,9 @@ type query struct {
 	snapshot        *snapshot
 	own             *endpointState // It has the connection that the query is about, so it has capacity for it.
 	ignoreSlowStart bool
-	ignoreBackoff   bool // and silence
+	ignoreBackoff   bool // Silence is then ignored as well.
 	ignoreHealth    bool
-	avoidRefusing   bool
+	avoidRefusing   bool          // Endpoints that lose their turn for refused logins are skipped.
 	at              time.Duration // the time of this query, read when first needed
 }
 
@@ -55,12 +55,28 @@ func (q *query) now() time.Duration {
 	return q.at
 }
 
-// available reports whether the endpoint, with that many connections, may be picked. It reserves nothing.
+// isRetry reports whether the connection has already failed at another endpoint.
+func (q *query) isRetry() bool { return len(q.Avoid) > 0 }
+
+// available reports whether the endpoint, with that many connections, may be picked: it has capacity, none of its restrictions applies to
+// this query, it does not lose its turn for refused logins, and the caller has not ruled it out. It reserves nothing.
 func (q *query) available(e *endpointState, active int64) bool {
-	return (!e.full(active) || e == q.own) &&
-		(e.unrestricted() || q.healthy(e) && q.mayRetry(e) && !q.avoidsSilent(e) && !q.paced(e)) &&
-		!(q.avoidRefusing && e.refusals.losesTurn(q.Key)) &&
-		!slices.Contains(q.Avoid, e.id) && !slices.Contains(q.Unfit, e.id)
+	if e.full(active) && e != q.own {
+		return false
+	}
+	if !e.unrestricted() && q.isRestricted(e) {
+		return false
+	}
+	if q.avoidRefusing && e.refusals.losesTurn(q.Key) {
+		return false
+	}
+	ruledOut := slices.Contains(q.Avoid, e.id) || slices.Contains(q.Unfit, e.id)
+	return !ruledOut
+}
+
+// isRestricted reports whether health, backoff, silence or slow start keeps this query from the endpoint.
+func (q *query) isRestricted(e *endpointState) bool {
+	return !q.healthy(e) || q.avoidsBackoff(e) || q.avoidsSilent(e) || q.paced(e)
 }
 
 // healthy reports whether the endpoint's health allows it for this query.
@@ -98,7 +114,10 @@ func (q *query) takeAny(candidates []candidate) *endpointState {
 				chosen = c.endpoint
 			}
 		}
-		if chosen == nil || q.take(chosen) {
+		if chosen == nil {
+			return nil
+		}
+		if q.take(chosen) {
 			return chosen
 		}
 	}

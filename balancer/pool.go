@@ -93,7 +93,10 @@ func (p *Pool) Pick(info PickInfo) (Lease, error) {
 // left the pool, is drained manually, or has its MaxConnections.
 func (p *Pool) Take(id NodeID) (Lease, error) {
 	m := p.current.Load().member(id)
-	if m == nil || m.draining || !m.state.acquire() {
+	if m == nil || m.draining {
+		return Lease{}, ErrNoEndpoint
+	}
+	if !m.state.acquire() {
 		return Lease{}, ErrNoEndpoint
 	}
 	m.state.connects.Add(1)
@@ -113,7 +116,8 @@ func (p *Pool) AdoptConnection(addr, name, node string) Lease {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	e := p.stateOf(addr)
-	if !e.present.Load() && name+node != "" {
+	hasLabel := name != "" || node != ""
+	if !e.present.Load() && hasLabel {
 		e.setLabel(label{name, node})
 	}
 	e.workedBefore.Store(true)
@@ -136,41 +140,10 @@ func (p *Pool) Members() []Member {
 // would overload those that it finds first.
 func (p *Pool) Update(endpoints []Endpoint) {
 	p.mu.Lock()
-	if p.began == 0 && len(endpoints) > 0 {
-		p.began = max(p.now(), 1)
-	}
-	beginning := p.now()-p.began < p.current.Load().SlowStart.For
-	members := make([]member, 0, len(endpoints))
-	present := make(map[string]bool, len(endpoints))
-	for _, spec := range endpoints {
-		if present[spec.Addr] {
-			continue
-		}
-		present[spec.Addr] = true
-		spec.Weight = max(spec.Weight, 1)
-		e := p.stateOf(spec.Addr)
-		if !e.present.Load() {
-			e.upAt.Store(max(int64(p.now()), 1))
-			if !beginning {
-				e.startSlowly()
-			}
-		}
-		e.limit.Store(int64(max(spec.MaxConnections, 0)))
-		e.setLabel(label{spec.Name, spec.Node})
-		members = append(members, member{state: e, Endpoint: spec})
-	}
-	p.drains, p.excluded = p.drained(), p.exclude(members)
-	for addr, e := range p.known {
-		if present[addr] {
-			e.present.Store(true)
-			continue
-		}
-		e.present.Store(false)
-		e.forget()
-		if _, drained := p.drains[addr]; e.active.Load() == 0 && !drained {
-			delete(p.known, addr)
-		}
-	}
+	members, present := p.admit(endpoints)
+	p.drains = p.drained()
+	p.excluded = p.exclude(members)
+	p.markPresent(present)
 	changes := p.publish(p.current.Load().Options, members)
 	p.mu.Unlock()
 	select {
@@ -178,6 +151,53 @@ func (p *Pool) Update(endpoints []Endpoint) {
 	default:
 	}
 	p.notify(changes)
+}
+
+// admit returns one member for each address among the endpoints, and the set of these addresses. Endpoints that join the pool start slowly,
+// unless the pool itself has only just begun. p.mu is held.
+func (p *Pool) admit(endpoints []Endpoint) (members []member, present map[string]bool) {
+	if p.began == 0 && len(endpoints) > 0 {
+		p.began = max(p.now(), 1)
+	}
+	poolIsNew := p.now()-p.began < p.current.Load().SlowStart.For
+	members = make([]member, 0, len(endpoints))
+	present = make(map[string]bool, len(endpoints))
+	for _, spec := range endpoints {
+		if present[spec.Addr] {
+			continue
+		}
+		present[spec.Addr] = true
+		spec.Weight = max(spec.Weight, 1)
+		e := p.stateOf(spec.Addr)
+		if joins := !e.present.Load(); joins {
+			e.upAt.Store(timestamp(p.now()))
+			if !poolIsNew {
+				e.startSlowly()
+			}
+		}
+		e.limit.Store(int64(max(spec.MaxConnections, 0)))
+		e.setLabel(label{spec.Name, spec.Node})
+		members = append(members, member{state: e, Endpoint: spec})
+	}
+	return members, present
+}
+
+// markPresent records which of the known endpoints are in the pool. The others lose their health, and are remembered only while they have
+// connections or a manual drain. p.mu is held.
+func (p *Pool) markPresent(present map[string]bool) {
+	for addr, e := range p.known {
+		if present[addr] {
+			e.present.Store(true)
+			continue
+		}
+		e.present.Store(false)
+		e.forget()
+		_, drained := p.drains[addr]
+		stillNeeded := e.active.Load() != 0 || drained
+		if !stillNeeded {
+			delete(p.known, addr)
+		}
+	}
 }
 
 // stateOf returns the state of the endpoint at addr, also if it is new. p.mu is held.
@@ -260,10 +280,12 @@ func (p *Pool) Connections(addr string) int64 {
 // Changed returns a channel that is closed at the next change of the endpoints or of their availability.
 func (p *Pool) Changed() <-chan struct{} { return p.current.Load().replaced }
 
-// publish makes a new snapshot the current one and returns the resulting changes of ejected endpoints. p.mu is held.
+// publish makes a new snapshot the current one. If that snapshot allows no ejections, publish restores the ejected endpoints, and returns
+// a change for each one that is then in use. p.mu is held.
 func (p *Pool) publish(o Options, members []member) []Change {
 	s := newSnapshot(p, o, members)
-	close(p.current.Swap(s).replaced)
+	previous := p.current.Swap(s)
+	close(previous.replaced)
 	p.signalFailure() // the last endpoint that works may be gone or drained
 
 	var reason string
@@ -277,7 +299,8 @@ func (p *Pool) publish(o Options, members []member) []Change {
 	}
 	var changes []Change
 	for _, m := range s.members {
-		if m.state.reinstate() && !m.state.unhealthy() {
+		wasEjected := m.state.reinstate()
+		if wasEjected && !m.state.unhealthy() {
 			changes = append(changes, m.state.change(true, reason))
 		}
 	}
@@ -302,3 +325,6 @@ func (p *Pool) notify(changes []Change) {
 func (p *Pool) now() time.Duration {
 	return time.Since(p.started)
 }
+
+// timestamp returns a pool time as it is stored in an atomic. It is never 0, which means that the event has not happened.
+func timestamp(now time.Duration) int64 { return max(int64(now), 1) }

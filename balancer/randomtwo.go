@@ -22,6 +22,8 @@ func newRandomTwo(candidates []candidate) *randomTwo {
 	return &randomTwo{candidates, newAliasTable(candidates)}
 }
 
+// pick draws until it has two different available candidates, and takes the one with fewer connections for its weight. If the draws find only
+// one, it takes that. If they find none, or the reservation fails, it looks at every candidate.
 func (r *randomTwo) pick(q query) *endpointState {
 	var best candidate
 	var bestActive int64
@@ -32,10 +34,12 @@ func (r *randomTwo) pick(q query) *endpointState {
 			continue
 		}
 		if best.endpoint == nil {
-			best, bestActive = c, active
+			best = c
+			bestActive = active
 			continue
 		}
-		if uint64(active)*uint64(best.weight) < uint64(bestActive)*uint64(c.weight) {
+		lessLoaded := uint64(active)*uint64(best.weight) < uint64(bestActive)*uint64(c.weight)
+		if lessLoaded {
 			best = c
 		}
 		break
@@ -78,13 +82,14 @@ func newAliasTable(candidates []candidate) []aliasCell {
 		table[i].alias = uint32(i)
 	}
 	for len(small) > 0 && len(large) > 0 {
-		s, l := small[len(small)-1], large[len(large)-1]
+		light := small[len(small)-1]
+		heavy := large[len(large)-1]
 		small = small[:len(small)-1]
-		table[s] = aliasCell{uint32(float64(left[s]) / float64(sum) * (1 << 32)), l}
-		left[l] -= sum - left[s]
-		if left[l] < sum {
+		table[light] = aliasCell{uint32(float64(left[light]) / float64(sum) * (1 << 32)), heavy}
+		left[heavy] -= sum - left[light]
+		if left[heavy] < sum {
 			large = large[:len(large)-1]
-			small = append(small, l)
+			small = append(small, heavy)
 		}
 	}
 	return table

@@ -63,7 +63,8 @@ func (p *Pool) nextToReach() *endpointState {
 	earliest := int64(p.now()) + 1
 	for _, m := range p.current.Load().members {
 		if at := m.state.reachAt.Load(); at < earliest {
-			next, earliest = m.state, at
+			next = m.state
+			earliest = at
 		}
 	}
 	return next
@@ -71,7 +72,7 @@ func (p *Pool) nextToReach() *endpointState {
 
 // noteWorked records that the endpoint has accepted a connection or passed a probe.
 func (e *endpointState) noteWorked(now time.Duration) {
-	e.workedAt.Store(max(int64(now), 1))
+	e.workedAt.Store(timestamp(now))
 	if !e.pool.worked.Load() { // reading is cheaper than writing for what all connections share
 		e.pool.worked.Store(true)
 	}

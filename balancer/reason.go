@@ -14,25 +14,36 @@ import (
 func (e *endpointState) reason(s *snapshot, now time.Duration) string {
 	retryAt := time.Duration(e.retryAt.Load())
 	if retryAt == 0 {
-		count := len(within(e.recent, now, s.FailTimeout))
-		text := e.describeFailures(count, s)
-		switch {
-		case count == 0:
-			return ""
-		case count < e.threshold(s.MaxFails):
-			return text
-		case s.single:
-			return text + ", in use as the only endpoint"
-		}
-		return text + ", in use because too many others are out"
+		return e.reasonInUse(s, now)
 	}
+	return e.reasonEjected(s, retryAt-now)
+}
+
+// reasonInUse describes the recent failures of an endpoint that is not ejected. If they are enough to eject it, it says why they have not.
+func (e *endpointState) reasonInUse(s *snapshot, now time.Duration) string {
+	count := len(within(e.recent, now, s.FailTimeout))
+	if count == 0 {
+		return ""
+	}
+	text := e.describeFailures(count, s)
+	switch {
+	case count < e.threshold(s.MaxFails):
+		return text
+	case s.single:
+		return text + ", in use as the only endpoint"
+	}
+	return text + ", in use because too many others are out"
+}
+
+// reasonEjected says why an endpoint was ejected and when it is probed next. It adds the error of the latest probe if that is news.
+func (e *endpointState) reasonEjected(s *snapshot, untilProbe time.Duration) string {
 	next := "now"
-	if wait := retryAt - now; wait > 0 {
-		next = "in " + max(wait.Round(time.Second), time.Second).String()
+	if untilProbe > 0 {
+		next = "in " + max(untilProbe.Round(time.Second), time.Second).String()
 	}
 	text := e.describeFailures(len(e.recent), s) + ", next try " + next
-	if !strings.Contains(e.cause, e.probe) {
-		text += ", the last probe failed: " + e.probe
+	if !strings.Contains(e.cause, e.probeError) {
+		text += ", the last probe failed: " + e.probeError
 	}
 	return text
 }

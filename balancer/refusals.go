@@ -31,8 +31,10 @@ func (l *Lease) LoginRefused(key Key) {
 	turns := int32(1)
 	// While all endpoints refuse, none is worse than another. The first to recover would otherwise get the whole fleet.
 	accepted := l.endpoint.pool.accepted.Load()
-	if anotherAccepted := r.accepted.Swap(accepted) != accepted; anotherAccepted {
-		turns <<= min(r.doublings.Add(1)-1, maxDoublings)
+	acceptedAtLastRefusal := r.accepted.Swap(accepted)
+	if anotherAccepted := accepted != acceptedAtLastRefusal; anotherAccepted {
+		doublings := r.doublings.Add(1) - 1
+		turns <<= min(doublings, maxDoublings)
 	}
 	r.keys.Or(key.bit())
 	r.turnsLost.Store(min(r.turnsLost.Load()+turns, maxTurnsLost))
@@ -68,8 +70,12 @@ func (r *refusals) losesTurn(key Key) bool {
 // anybody to a backup.
 func (t *tier) pick(q query) *endpointState {
 	first := t.picker.pick(q)
+	if first == nil {
+		return nil
+	}
 	fixedOrder := q.snapshot.Strict || q.snapshot.Policy == First
-	if first == nil || fixedOrder || q.Harmless || !first.refusals.losesTurn(q.Key) {
+	ignoresRefusals := fixedOrder || q.Harmless
+	if ignoresRefusals || !first.refusals.losesTurn(q.Key) {
 		return first
 	}
 	other := t.pickInstead(q)
@@ -80,7 +86,8 @@ func (t *tier) pick(q query) *endpointState {
 	return other
 }
 
-// pickInstead picks among the endpoints that lose no turn, or at random if all do. Each of the others has then lost one.
+// pickInstead picks among the endpoints that lose no turn, or at random if all do. Each endpoint that had a turn to lose has one fewer
+// afterwards.
 func (t *tier) pickInstead(q query) *endpointState {
 	notRefusing := q
 	notRefusing.avoidRefusing = true

@@ -32,7 +32,7 @@ func newRoundRobin(candidates []candidate, turns *atomic.Uint64) *roundRobin {
 // A retry takes no turn. Otherwise, with one of two endpoints dead, the retries would take all turns of the live one, and nearly every
 // connection would begin with the dead one.
 func (r *roundRobin) pick(q query) *endpointState {
-	if len(q.Avoid) > 0 {
+	if q.isRetry() {
 		return q.takeAny(r.candidates)
 	}
 	for range min(len(r.cycle), maxTurns) {

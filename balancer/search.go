@@ -27,9 +27,11 @@ type Search struct {
 	returned bool // the search has gone back to the skipped endpoints
 }
 
-// Next reserves a connection to the next endpoint. The caller must call [Lease.Done] once. The error is ErrNoEndpoint.
+// Next reserves a connection to the next endpoint: a new one while tries and endpoints are left, and then the skipped ones in their order.
+// The caller must call [Lease.Done] once. The error is ErrNoEndpoint.
 func (s *Search) Next(p Picker) (Lease, error) {
-	if !s.returned && s.withinTries(s.failures) {
+	mayPickAnother := !s.returned && s.withinTries(s.failures)
+	if mayPickAnother {
 		if lease, err := p.Pick(PickInfo{Key: s.Key, Avoid: s.picked, Unfit: s.Unfit, Harmless: s.Harmless}); err == nil {
 			return lease, nil
 		}
@@ -55,11 +57,16 @@ func (s *Search) Failed(l *Lease, err error) {
 	s.failures++
 }
 
-// Watch returns what decides whether the attempt with the latest lease leaves a silent endpoint.
+// Watch returns what decides whether the attempt with the latest lease leaves a silent endpoint. It may not if the search has a single try,
+// has skipped as many endpoints as it has tries, or has returned to the skipped ones.
 func (s *Search) Watch(l *Lease) Watch {
+	maySkipMore := s.Tries != 1 && s.withinTries(len(s.skipped))
 	return Watch{
-		endpoint: l.endpoint, otherPort: l.otherPort, picked: slices.Clip(s.picked), unfit: s.Unfit,
-		mayLeave: !s.returned && s.Tries != 1 && s.withinTries(len(s.skipped)),
+		endpoint:  l.endpoint,
+		otherPort: l.otherPort,
+		picked:    slices.Clip(s.picked),
+		unfit:     s.Unfit,
+		mayLeave:  !s.returned && maySkipMore,
 	}
 }
 

@@ -28,7 +28,7 @@ type portState struct {
 }
 
 func (p *portState) accepted(now, took time.Duration) {
-	p.acceptedAt.Store(max(int64(now), 1))
+	p.acceptedAt.Store(timestamp(now))
 	p.took.Store(int64(took))
 }
 
@@ -68,35 +68,56 @@ func (w Watch) Unanswered(waited time.Duration) error {
 	if w.endpoint == nil {
 		return nil
 	}
-	port, now := w.endpoint.port(w.otherPort), w.endpoint.pool.now()
+	port := w.endpoint.port(w.otherPort)
+	now := w.endpoint.pool.now()
 	patience := port.patience()
 	if waited < patience {
 		return nil
 	}
-	port.overdueAt.Store(max(int64(now), 1))
-	if !w.mayLeave || w.endpoint.pool.current.Load().Strict || isRecent(&port.acceptedAt, now, patience) || !w.hasAlternative(waited, now) {
+	port.overdueAt.Store(timestamp(now))
+	mustStay := !w.mayLeave || w.endpoint.pool.current.Load().Strict
+	if mustStay {
+		return nil
+	}
+	acceptsOthers := isRecent(&port.acceptedAt, now, patience)
+	if acceptsOthers || !w.hasAlternative(waited, now) {
 		return nil
 	}
 	return ErrSilent
 }
 
-// hasAlternative reports whether another endpoint can be expected to accept the connection at once.
+// hasAlternative reports whether another endpoint can be expected to accept the connection at once. A backup is an alternative to a primary
+// endpoint only after backupPatience.
 func (w Watch) hasAlternative(waited, now time.Duration) bool {
+	isAlternative := func(c candidate) bool { return w.isAlternative(c.endpoint, now) }
+	isWatched := func(c candidate) bool { return c.endpoint == w.endpoint }
+	tooEarlyForBackup := waited < backupPatience
 	for _, t := range w.endpoint.pool.current.Load().tiers {
-		if slices.ContainsFunc(t.candidates, func(c candidate) bool { return w.isAlternative(c.endpoint, now) }) {
+		if slices.ContainsFunc(t.candidates, isAlternative) {
 			return true
 		}
-		if waited < backupPatience && slices.ContainsFunc(t.candidates, func(c candidate) bool { return c.endpoint == w.endpoint }) {
+		if tooEarlyForBackup && slices.ContainsFunc(t.candidates, isWatched) {
 			return false
 		}
 	}
 	return false
 }
 
+// isAlternative reports whether the search may still try this endpoint, and nothing suggests that it would fail or be slow as well.
 func (w Watch) isAlternative(e *endpointState, now time.Duration) bool {
-	return e != w.endpoint && !slices.Contains(w.picked, e.id) && !slices.Contains(w.unfit, e.id) &&
-		!e.unhealthy() && !e.full(e.active.Load()) && time.Duration(max(e.backoff.Load(), e.silentUntil.Load())) <= now &&
-		!isRecent(&e.port(w.otherPort).overdueAt, now, congestionTime)
+	tried := e == w.endpoint || slices.Contains(w.picked, e.id)
+	if tried || slices.Contains(w.unfit, e.id) {
+		return false
+	}
+	if e.unhealthy() || e.full(e.active.Load()) {
+		return false
+	}
+	avoidedUntil := time.Duration(max(e.backoff.Load(), e.silentUntil.Load()))
+	if avoidedUntil > now {
+		return false
+	}
+	congested := isRecent(&e.port(w.otherPort).overdueAt, now, congestionTime)
+	return !congested
 }
 
 // beginSilence makes picks avoid the endpoint for a while.
@@ -106,7 +127,7 @@ func (e *endpointState) beginSilence() { e.silentUntil.Store(int64(e.pool.now() 
 // allow for the time that it took.
 func (e *endpointState) probedInSilence(alive bool, took time.Duration) {
 	switch {
-	case e.silentUntil.Load() == 0:
+	case e.silentUntil.Load() == 0: // The endpoint is not silent.
 	case alive:
 		e.ownPort.took.Store(int64(took))
 		e.silentUntil.Store(0)

@@ -38,21 +38,43 @@ func newSnapshot(p *Pool, o Options, members []member) *snapshot {
 
 // snapshotFrom ignores the exclusions that are less firm than minimum.
 func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snapshot {
-	s := &snapshot{replaced: make(chan struct{}), Options: o, members: make([]member, len(members)), public: make([]Member, len(members)), single: len(members) == 1, weakest: Always}
-	var primary, backup []candidate
+	s := &snapshot{
+		Options:  o,
+		members:  make([]member, len(members)),
+		public:   make([]Member, len(members)),
+		single:   len(members) == 1,
+		replaced: make(chan struct{}),
+		weakest:  Always,
+	}
 	for i, m := range members {
 		m.drained, m.draining = p.drains[m.Addr]
 		m.excluded = ""
-		if e, found := p.excluded[m.Addr]; found && e.holds >= minimum {
-			m.excluded, s.weakest = e.reason, min(s.weakest, e.holds)
+		if exclusion, found := p.excluded[m.Addr]; found && exclusion.holds >= minimum {
+			m.excluded = exclusion.reason
+			s.weakest = min(s.weakest, exclusion.holds)
 		}
-		s.members[i], s.public[i] = m, Member{m.state.id, m.Addr}
+		s.members[i] = m
+		s.public[i] = Member{m.state.id, m.Addr}
+	}
+	s.buildTiers(p)
+	if s.weakest < Always {
+		s.lastResort = snapshotFrom(s.weakest+1, p, o, members)
+	}
+	return s
+}
+
+// buildTiers sorts the members that are neither drained manually nor excluded into primary, backup and terminating candidates.
+func (s *snapshot) buildTiers(p *Pool) {
+	var primary, backup []candidate
+	for _, m := range s.members {
+		if m.draining || m.excluded != "" {
+			continue
+		}
 		c := candidate{endpoint: m.state, weight: m.Weight, seed: m.state.seed}
-		if o.Strict && m.Node != "" { // A key then gets the same node in the pools for all of its ports.
+		if s.Strict && m.Node != "" { // A key then gets the same node in the pools for all of its ports.
 			c.seed = uint64(KeyOf(m.Node))
 		}
 		switch {
-		case m.draining, m.excluded != "":
 		case m.Terminating:
 			s.terminating = append(s.terminating, c)
 		case m.Backup:
@@ -63,13 +85,9 @@ func snapshotFrom(minimum Firmness, p *Pool, o Options, members []member) *snaps
 	}
 	for i, candidates := range [][]candidate{primary, backup} {
 		if len(candidates) > 0 {
-			s.tiers = append(s.tiers, tier{candidates, newPicker(o.Policy, candidates, &p.turns[i])})
+			s.tiers = append(s.tiers, tier{candidates, newPicker(s.Policy, candidates, &p.turns[i])})
 		}
 	}
-	if s.weakest < Always {
-		s.lastResort = snapshotFrom(s.weakest+1, p, o, members)
-	}
-	return s
 }
 
 // member returns the endpoint with this ID, or nil.
@@ -82,12 +100,14 @@ func (s *snapshot) member(id NodeID) *member {
 	return nil
 }
 
-// pick reserves a connection on an endpoint, or returns nil.
+// pick reserves a connection on an endpoint, or returns nil. While it finds none, it gives up one preference after the other: slow start,
+// then backoff and silence, then sparing the terminating endpoints, and, if all endpoints are unhealthy, health.
 func (s *snapshot) pick(q query) *endpointState {
 	s = s.inUse()
 	q.snapshot = s
 	for _, ignoreBackoff := range [...]bool{false, true} {
-		q.ignoreBackoff, q.ignoreSlowStart = ignoreBackoff || s.Strict, false
+		q.ignoreBackoff = ignoreBackoff || s.Strict
+		q.ignoreSlowStart = false
 		if e := s.byPolicy(q); e != nil {
 			return e
 		}
@@ -105,12 +125,18 @@ func (s *snapshot) pick(q query) *endpointState {
 	if !s.allUnhealthy() {
 		return nil
 	}
+	return s.pickUnhealthy(q)
+}
+
+// pickUnhealthy picks regardless of health. A connection with a fixed order of endpoints keeps that order. For any other the choice is
+// random, since dead endpoints have the fewest connections and a policy would prefer them.
+func (s *snapshot) pickUnhealthy(q query) *endpointState {
 	q.ignoreHealth = true
 	if s.ranks(q.Key) {
 		return s.byPolicy(q)
 	}
 	for _, t := range s.tiers {
-		if e := q.takeAny(t.candidates); e != nil { // random, since dead endpoints have the fewest connections and a policy would prefer them
+		if e := q.takeAny(t.candidates); e != nil {
 			return e
 		}
 	}
@@ -118,7 +144,10 @@ func (s *snapshot) pick(q query) *endpointState {
 }
 
 // ranks reports whether the pickers have a fixed order of endpoints for a connection with this key; see [ranking].
-func (s *snapshot) ranks(key Key) bool { return s.Policy == First || s.Policy == Hash && key != 0 }
+func (s *snapshot) ranks(key Key) bool {
+	hashesKey := s.Policy == Hash && key != 0
+	return s.Policy == First || hashesKey
+}
 
 // byPolicy tries one tier after the other. A first attempt does not use a backup only because all primaries are in backoff or silent.
 func (s *snapshot) byPolicy(q query) *endpointState {
@@ -126,12 +155,14 @@ func (s *snapshot) byPolicy(q query) *endpointState {
 		if e := t.pick(q); e != nil {
 			return e
 		}
-		if i+1 == len(s.tiers) || len(q.Avoid) > 0 || q.ignoreBackoff {
+		backupIsNext := i+1 < len(s.tiers)
+		staysWithPrimaries := backupIsNext && !q.isRetry()
+		if !staysWithPrimaries || q.ignoreBackoff {
 			continue
 		}
-		all := q
-		all.ignoreBackoff = true
-		if e := t.pick(all); e != nil {
+		despiteBackoff := q
+		despiteBackoff.ignoreBackoff = true
+		if e := t.pick(despiteBackoff); e != nil {
 			return e
 		}
 	}

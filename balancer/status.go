@@ -80,21 +80,36 @@ func (p *Pool) Absent() []EndpointStatus {
 	return absent
 }
 
-func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
+// observation is the state of an endpoint at one moment, so that the fields of its status agree with the reasons.
+type observation struct {
+	now       time.Duration
+	ejected   bool
+	refusing  bool   // as in [EndpointStatus]
+	failures  string // the failures that still count, in words
+	check     check
+	downSince time.Time
+	active    int64
+	excluded  bool // An exclusion keeps new connections away now.
+}
+
+func (s *snapshot) observe(m member, now time.Duration) observation {
 	e := m.state
-	now := p.now()
 	e.mu.Lock()
-	ejected := e.retryAt.Load() != 0
-	failures := e.reason(s, now)
-	probes := e.check
-	refusing := ejected && e.why == Refused && len(e.recent) > 0 && probes.status != failing
-	var downSince time.Time
+	o := observation{now: now, ejected: e.ejected(), failures: e.reason(s, now), check: e.check}
+	ejectedForRefusals := o.ejected && e.why == Refused && len(e.recent) > 0 // An ejection by probes or by a trial leaves no recent failures.
+	o.refusing = ejectedForRefusals && o.check.status != failing
 	if e.downAt != 0 {
-		downSince = time.Now().Add(time.Duration(e.downAt) - now)
+		o.downSince = time.Now().Add(time.Duration(e.downAt) - now)
 	}
 	e.mu.Unlock()
+	o.active = e.active.Load()
+	o.excluded = s.keepsOut(m)
+	return o
+}
 
-	active := e.active.Load()
+// reasons lists everything that gives an endpoint no or few connections, or soon may.
+func (s *snapshot) reasons(m member, o observation) []string {
+	e := m.state
 	var reasons []string
 	if m.draining {
 		reasons = append(reasons, m.drained)
@@ -102,33 +117,41 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 	if m.Terminating {
 		reasons = append(reasons, "pod is terminating")
 	}
-	excluded := s.keepsOut(m)
-	if excluded {
+	if o.excluded {
 		reasons = append(reasons, m.excluded)
 	} else if m.excluded != "" {
 		reasons = append(reasons, m.excluded+", in use because there is no alternative")
 	}
-	if probes.reason != "" {
-		reasons = append(reasons, probes.reason)
+	if o.check.reason != "" {
+		reasons = append(reasons, o.check.reason)
 	}
-	if between := time.Duration(e.between.Load()); between != 0 {
+	if between := time.Duration(e.checkedEvery.Load()); between != 0 {
 		reasons = append(reasons, fmt.Sprintf("checked only every %v: there are too many endpoints for health.active.interval", between.Round(time.Second)))
 	}
-	if failures != "" {
-		reasons = append(reasons, failures)
+	if o.failures != "" {
+		reasons = append(reasons, o.failures)
 	}
-	if !ejected && time.Duration(e.silentUntil.Load()) > now {
+	silent := time.Duration(e.silentUntil.Load()) > o.now
+	if silent && !o.ejected {
 		reasons = append(reasons, "silent: a connection attempt got no response, so other endpoints are preferred")
 	}
-	if rest := time.Duration(e.slowUntil.Load()) - now; rest > 0 && s.SlowStart.on() {
-		rest = max(rest.Round(time.Second), time.Second)
-		reasons = append(reasons, fmt.Sprintf("slow start: %d connections/s for %v", s.SlowStart.ConnectsPerSecond, rest))
+	slowFor := time.Duration(e.slowUntil.Load()) - o.now
+	if slowFor > 0 && s.SlowStart.on() {
+		slowFor = max(slowFor.Round(time.Second), time.Second)
+		reasons = append(reasons, fmt.Sprintf("slow start: %d connections/s for %v", s.SlowStart.ConnectsPerSecond, slowFor))
 	}
-	if e.full(active) {
-		reasons = append(reasons, fmt.Sprintf("full: %d of %d connections", active, m.MaxConnections))
+	if e.full(o.active) {
+		reasons = append(reasons, fmt.Sprintf("full: %d of %d connections", o.active, m.MaxConnections))
 	}
-	up := !ejected && probes.status != failing
-	drained := m.draining || m.Terminating || probes.status == leaving
+	return reasons
+}
+
+func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
+	e := m.state
+	o := s.observe(m, p.now())
+	up := !o.ejected && o.check.status != failing
+	drained := m.outOnPurpose(o.check.status)
+	excludedAlthoughUp := o.excluded && up
 	return EndpointStatus{
 		Address:        m.Addr,
 		Name:           m.Name,
@@ -137,14 +160,14 @@ func (p *Pool) endpointStatus(s *snapshot, m member) EndpointStatus {
 		Source:         m.Source,
 		Backup:         m.Backup,
 		Up:             up,
-		Draining:       drained || (excluded && up),
+		Draining:       drained || excludedAlthoughUp,
 		Drained:        drained,
-		Excluded:       excluded,
-		Ejected:        ejected,
-		Refusing:       refusing,
-		Reason:         strings.Join(reasons, "; "),
-		DownSince:      downSince,
-		Connections:    active,
+		Excluded:       o.excluded,
+		Ejected:        o.ejected,
+		Refusing:       o.refusing,
+		Reason:         strings.Join(s.reasons(m, o), "; "),
+		DownSince:      o.downSince,
+		Connections:    o.active,
 		MaxConnections: m.MaxConnections,
 		ConnectsTotal:  e.connects.Load(),
 		FailuresTotal:  e.failures.Load(),

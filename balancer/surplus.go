@@ -21,35 +21,54 @@ func (p *Pool) Surplus(threshold int, all bool) (surplus map[string]int, waitsFo
 	if waitsFor != "" {
 		return nil, waitsFor
 	}
-	var total, primaryWeights, backupWeights float64
-	for _, m := range counted {
-		total += float64(m.state.active.Load())
-		if m.Backup {
-			backupWeights += float64(m.Weight)
-		} else {
-			primaryWeights += float64(m.Weight)
-		}
-	}
+	sums := totalsOf(counted)
 	surplus = make(map[string]int)
 	for _, m := range counted {
 		connections := m.state.active.Load()
-		active, share := float64(connections), 0.0
-		switch {
-		case s.Strict:
-		case !m.Backup:
-			share = total * float64(m.Weight) / primaryWeights
-		case primaryWeights == 0:
-			share = total * float64(m.Weight) / backupWeights
+		share := 0.0
+		if !s.Strict {
+			share = sums.shareOf(m)
 		}
-		if m.state.full(connections) && active < math.Floor(share) {
+		belowShare := float64(connections) < math.Floor(share)
+		if belowShare && m.state.full(connections) {
 			return nil, m.sentence("is full")
 		}
-		excess := active - math.Ceil(share)
-		if excess >= 1 && excess > share*float64(threshold)/100 {
+		excess := float64(connections) - math.Ceil(share)
+		tolerated := share * float64(threshold) / 100
+		if excess >= 1 && excess > tolerated {
 			surplus[m.Addr] = int(excess)
 		}
 	}
 	return surplus, ""
+}
+
+// totals are the sums over the endpoints that share the connections.
+type totals struct {
+	connections, primaryWeights, backupWeights float64
+}
+
+func totalsOf(members []*member) totals {
+	var t totals
+	for _, m := range members {
+		t.connections += float64(m.state.active.Load())
+		if m.Backup {
+			t.backupWeights += float64(m.Weight)
+		} else {
+			t.primaryWeights += float64(m.Weight)
+		}
+	}
+	return t
+}
+
+// shareOf returns the connections that an endpoint's weight gives it. A backup gets none while there are primary endpoints.
+func (t totals) shareOf(m *member) float64 {
+	switch {
+	case !m.Backup:
+		return t.connections * float64(m.Weight) / t.primaryWeights
+	case t.primaryWeights == 0:
+		return t.connections * float64(m.Weight) / t.backupWeights
+	}
+	return 0
 }
 
 // balanced returns the endpoints over which Surplus spreads the connections, or the one for which it has to wait.
@@ -57,11 +76,18 @@ func (p *Pool) balanced(s *snapshot, all bool) (counted []*member, waitsFor stri
 	counted = make([]*member, 0, len(s.members))
 	q := query{pool: p, snapshot: s}
 	for i := range s.members {
-		switch m := &s.members[i]; {
-		case m.state.neverWorked(), !all && (m.draining || m.Terminating || m.excluded != "" || m.state.unhealthy()):
+		m := &s.members[i]
+		if m.state.neverWorked() {
+			continue
+		}
+		inUse := m.serves() && m.excluded == ""
+		if !inUse && !all {
+			continue
+		}
+		switch {
 		case m.excluded != "":
 			return nil, m.sentence("is excluded: " + m.excluded)
-		case m.draining, m.Terminating, checkStatus(m.state.checkStatus.Load()) == leaving:
+		case m.outOnPurpose(m.state.checkResult()):
 			return nil, m.sentence("is drained")
 		case m.state.unhealthy():
 			return nil, m.sentence("is down")
@@ -98,10 +124,17 @@ func (l *Lease) Misplaced(key Key) bool {
 		if !ok {
 			break
 		}
-		// Not bounded, since l's own endpoint may be overloaded by its surplus.
-		if home := r.first(&q, false); home != nil {
-			return home != l.endpoint && home == r.first(&q, !s.Strict)
+		// The search ignores load, since the client's own endpoint may be overloaded by its surplus.
+		home := r.first(&q, false)
+		if home == nil {
+			continue
 		}
+		if home == l.endpoint {
+			return false
+		}
+		// If its home is overloaded, a pick would not send the client there.
+		wouldPick := r.first(&q, !s.Strict)
+		return wouldPick == home
 	}
 	return false
 }

@@ -17,17 +17,27 @@ const (
 
 // Translation returns what was last found out about the endpoint, unless that was long ago or before it was down.
 func (l *Lease) Translation() Translation {
-	at, found := l.endpoint.translation.Load(), Translated
-	if at < 0 {
-		at, found = -at, Untranslated
-	}
-	if at == 0 || at < l.endpoint.upAt.Load() || l.endpoint.pool.now()-time.Duration(at) > translationMemory {
+	e := l.endpoint
+	statedAt := e.translation.Load()
+	if statedAt == 0 {
 		return Untried
 	}
-	return found
+	stated := Translated
+	if statedAt < 0 {
+		stated = Untranslated
+		statedAt = -statedAt
+	}
+	wasDownSince := statedAt < e.upAt.Load()
+	if wasDownSince {
+		return Untried
+	}
+	if age := e.pool.now() - time.Duration(statedAt); age > translationMemory {
+		return Untried
+	}
+	return stated
 }
 
 // SetTranslation remembers what the endpoint has stated.
 func (l *Lease) SetTranslation(t Translation) {
-	l.endpoint.translation.Store(int64(t) * max(int64(l.endpoint.pool.now()), 1))
+	l.endpoint.translation.Store(int64(t) * timestamp(l.endpoint.pool.now()))
 }

@@ -4,7 +4,11 @@ package balancer
 // caller tests the endpoint and calls [Lease.Done] once. With [Served] that restores the endpoint.
 func (p *Pool) TakeTrial(id NodeID) (lease Lease, due bool) {
 	m := p.current.Load().member(id)
-	if m == nil || !m.state.trialDue.CompareAndSwap(true, false) || m.state.retryAt.Load() == 0 {
+	if m == nil {
+		return Lease{}, false
+	}
+	offered := m.state.trialDue.CompareAndSwap(true, false)
+	if !offered || !m.state.ejected() {
 		return Lease{}, false
 	}
 	m.state.active.Add(1) // also if it is drained, so that it is ready when the drain ends
@@ -26,10 +30,11 @@ func (e *endpointState) offerTrial() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.pool.current.Load()
-	if !s.Trials || e.retryAt.Load() == 0 || e.why == ConnectFailed {
+	ejectedForRefusing := e.ejected() && !e.wasUnreachable()
+	if !s.Trials || !ejectedForRefusing {
 		return false
 	}
-	e.probe = ""
+	e.probeError = ""
 	e.retryAt.Store(int64(e.pool.now() + s.FailTimeout))
 	e.trialDue.Store(true)
 	return true

@@ -68,7 +68,7 @@ func (p *Pool) Recheck(changed func(Endpoint) bool) {
 
 // retryNow makes the next probe of an ejected endpoint due.
 func (e *endpointState) retryNow() {
-	now := max(int64(e.pool.now()), 1)
+	now := timestamp(e.pool.now())
 	if at := e.retryAt.Load(); at > now {
 		e.retryAt.CompareAndSwap(at, now)
 	}
@@ -83,22 +83,26 @@ type verifier struct {
 	next   int // index of the member with which the next round begins
 }
 
-// round starts the probes that are due, and requests another round if any endpoint needs one. If there are too many, the next round begins with those that had no
-// turn.
+// round starts the probes that are due, and requests another round if any endpoint needs one. If there are too many, the next round begins
+// with those that had no turn.
 func (v *verifier) round(ctx context.Context) {
 	s := v.pool.current.Load()
-	soon := v.pool.now() + s.verifyEvery() // the next round would be too late
+	nextRound := v.pool.now() + s.verifyEvery()
 	first := v.next
 	for i := range s.members {
 		at := (first + i) % len(s.members)
 		e := s.members[at].state
 		retryAt := time.Duration(e.retryAt.Load())
-		if retryAt == 0 && !e.suspected.Load() {
+		needsProbe := retryAt != 0 || e.suspected.Load()
+		if !needsProbe {
 			continue
 		}
 		v.pool.requestProbes()
-		if retryAt > soon || !e.verifying.CompareAndSwap(false, true) {
+		if retryAt > nextRound { // A later round is early enough.
 			continue
+		}
+		if !e.verifying.CompareAndSwap(false, true) {
+			continue // Its previous probe is still running.
 		}
 		select {
 		case v.slots <- struct{}{}:
@@ -115,8 +119,10 @@ func (v *verifier) round(ctx context.Context) {
 	}
 }
 
+// verify probes one endpoint and records the result.
 func (v *verifier) verify(ctx context.Context, e *endpointState) {
-	began, ejection := v.pool.now(), e.ejections.Load()
+	began := v.pool.now()
+	ejection := e.ejections.Load()
 	e.suspected.Store(false)
 	err := probeWithin(ctx, verifyTimeout, v.prober, e.addr)
 	switch {
@@ -136,8 +142,10 @@ func (v *verifier) verify(ctx context.Context, e *endpointState) {
 
 // suspect requests a probe. For the only endpoint of a pool the probe has no effect, but its result may explain why clients are not served.
 func (e *endpointState) suspect() {
-	s := e.pool.current.Load()
-	if s.MaxFails > 0 && e.present.Load() && e.suspected.CompareAndSwap(false, true) {
+	if !e.pool.current.Load().countsFailuresOf(e) {
+		return
+	}
+	if e.suspected.CompareAndSwap(false, true) {
 		e.pool.requestProbes()
 	}
 }
@@ -148,42 +156,47 @@ func (e *endpointState) probeSucceeded(ejection uint32) {
 	e.failedProbes = 0
 	e.mu.Unlock()
 	e.recordProbe(nil)
-	e.passedAt.Store(max(int64(e.pool.now()), 1))
+	e.passedAt.Store(timestamp(e.pool.now()))
 	e.endBackoff(true)
 	if !e.offerTrial() {
 		e.restore(ejection, probes, "a probe succeeded")
 	}
 }
 
-// probeFailed counts a failed probe that began at that time. It reports whether that ejected the endpoint, and why.
+// probeFailed counts a failed probe that began at that time. It reports whether that ejected the endpoint, and why. Two failures in a row
+// eject an endpoint unless it is the only one. Beyond MaxEjected they do so only if another endpoint is seen to work.
 func (e *endpointState) probeFailed(err error, began time.Duration) (reason string, ejected bool) {
 	e.pool.ejecting.Lock()
 	defer e.pool.ejecting.Unlock()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.pool.current.Load()
-	if s.MaxFails == 0 || !e.present.Load() {
+	if !s.countsFailuresOf(e) {
 		return "", false
 	}
-	if e.retryAt.Load() != 0 {
-		e.probe = Describe(err)
+	if e.ejected() {
+		e.probeError = Describe(err)
 		e.retryAt.Store(int64(began + s.FailTimeout))
 		return "", false
 	}
-	if e.failedProbes++; e.failedProbes < failedProbesThatEject {
+	e.failedProbes++
+	if e.failedProbes < failedProbesThatEject {
 		e.suspect()
 		return "", false
 	}
 	if s.single {
 		return "", false
 	}
-	if s.atMaxEjected() && !s.anotherReacted(e, began-verifyTimeout) { // which may have been in the previous round
+	previousRound := began - verifyTimeout // The other endpoints may have been probed then.
+	if s.atMaxEjected() && !s.anotherReacted(e, previousRound) {
 		e.failedProbes-- // the next failure decides
 		e.suspect()
 		return "", false
 	}
 	e.failedProbes = 0
-	e.why, e.cause, e.recent = Refused, "probe failed: "+Describe(err), nil
+	e.why = Refused
+	e.cause = "probe failed: " + Describe(err)
+	e.recent = nil
 	e.eject(began, s.FailTimeout)
 	return e.reason(s, e.pool.now()), true
 }
@@ -196,7 +209,8 @@ func (s *snapshot) anotherReacted(e *endpointState, since time.Duration) bool {
 			if c.endpoint == e || c.endpoint.unhealthy() {
 				continue
 			}
-			if time.Duration(max(c.endpoint.answeredAt.Load(), c.endpoint.passedAt.Load())) > since {
+			reactedAt := time.Duration(max(c.endpoint.answeredAt.Load(), c.endpoint.passedAt.Load()))
+			if reactedAt > since {
 				return true
 			}
 			c.endpoint.suspect()
