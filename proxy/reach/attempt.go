@@ -28,59 +28,88 @@ type attempt struct {
 	conn    dial.Conn
 	lease   balancer.Lease
 	client  Client
-	connect []byte        // The CONNECT that it gets,
-	level   byte          // and its protocol level.
-	took    time.Duration // Until CONNECT was sent, or that failed.
-	held    time.Duration // Not part of that: how long [Takeover].Hold was awaited.
+	connect []byte        // The CONNECT that the endpoint gets.
+	level   byte          // The protocol level in connect.
+	took    time.Duration // The time until CONNECT was sent, or that failed. It does not include held.
+	held    time.Duration // How long [Takeover].Hold was awaited.
 	asked   bool          // The endpoint may have received CONNECT.
 	sent    int
 	unread  []byte    // as in [Endpoint]
 	until   time.Time // When Read gives up.
 }
 
-// awaitConnack reads the endpoint's response to CONNECT. The client does not get it while another endpoint may accept.
+// awaitConnack reads the endpoint's response to CONNECT, after any exchange of AUTH packets. The client does not get it while another endpoint
+// may accept.
 func (l *Login) awaitConnack() (Response, error) {
-	a, asked := &l.current, time.Now()
+	a := &l.current
 	if len(a.connect) == 0 {
 		return Response{}, nil
 	}
+	askedAt := time.Now()
 	r, err := l.readConnack()
 	for errors.Is(err, mqtt.ErrAuthFirst) {
-		a.lease.Answered(time.Since(asked))
+		a.lease.Answered(time.Since(askedAt))
 		l.authenticating = true
-		if err = l.Client.Authenticate(a, r.Bytes); err != nil {
+		err = l.Client.Authenticate(a, r.Bytes)
+		if err != nil {
 			break
 		}
-		asked = time.Now()
+		askedAt = time.Now()
 		r, err = l.readConnack()
 	}
 	switch {
-	case errors.Is(err, mqtt.ErrTooLarge): // The client and the endpoint continue.
-	case errors.Is(err, mqtt.ErrNotConnack), err == errSilent, err == errEjected, err == ErrClientLeft, err == ErrClientSilent:
+	case err == nil:
+		return l.judgeConnack(r, askedAt)
+	case errors.Is(err, mqtt.ErrTooLarge): // The packet is passed on unparsed, and the client and the endpoint continue.
+		l.recordResponse(r.ReasonCode, askedAt)
+		return r, nil
+	case errors.Is(err, mqtt.ErrNotConnack), endedWaiting(err):
 		return Response{}, err
-	case err != nil:
-		return Response{}, closedEarly(err)
-	case l.Takeover != nil && r.ReasonCode != 0: // A node has accepted these credentials before, so the fault may be this node's.
+	}
+	return Response{}, closedEarly(err)
+}
+
+// judgeConnack returns a CONNACK that the client is to get, or an error if the attempt has failed. A live move fails unless the endpoint
+// accepts the client and has found its session. Any other login fails only at a refusal that another endpoint may not repeat, and only if
+// another endpoint may be tried.
+func (l *Login) judgeConnack(r Response, askedAt time.Time) (Response, error) {
+	a := &l.current
+	liveMove := l.Takeover != nil
+	refused := r.ReasonCode != 0
+	switch {
+	case liveMove && refused: // A node has accepted these credentials before, so the fault may be this node's.
 		return Response{}, &Declined{a.level, r.ReasonCode, r.Bytes}
+	case liveMove && !r.SessionPresent:
+		return Response{}, errNoSession
 	case mqtt.Retryable(a.level, r.ReasonCode):
-		d := &Declined{a.level, r.ReasonCode, r.Bytes}
-		if !l.OneEndpoint && !l.authenticating {
-			return Response{}, d
+		declined := &Declined{a.level, r.ReasonCode, r.Bytes}
+		boundToEndpoint := l.OneEndpoint || l.authenticating
+		if !boundToEndpoint {
+			return Response{}, declined
 		}
-		if mayBeClientFault(d) {
+		if isBlameOpen(declined) {
 			a.lease.Suspect()
 		}
 		return r, nil
-	case l.Takeover != nil && !r.SessionPresent:
-		return Response{}, errNoSession
 	}
-	a.lease.Answered(time.Since(asked))
-	if r.ReasonCode == 0 {
-		a.lease.LoginAccepted()
-	} else {
-		a.lease.LoginRefused(l.Search.Key)
-	}
+	l.recordResponse(r.ReasonCode, askedAt)
 	return r, nil
+}
+
+// recordResponse tells the pool that the endpoint has answered, and whether it has accepted the login.
+func (l *Login) recordResponse(reasonCode byte, askedAt time.Time) {
+	lease := &l.current.lease
+	lease.Answered(time.Since(askedAt))
+	if reasonCode == 0 {
+		lease.LoginAccepted()
+	} else {
+		lease.LoginRefused(l.Search.Key)
+	}
+}
+
+// endedWaiting reports whether mqedge has stopped waiting for CONNACK although the endpoint's connection was still open.
+func endedWaiting(err error) bool {
+	return err == errSilent || err == errEjected || isClientGone(err)
 }
 
 // readConnack reads the next packet of the endpoint, which should be CONNACK.
@@ -92,7 +121,8 @@ func (l *Login) readConnack() (r Response, err error) {
 	} else {
 		r.Connack, r.Bytes, err = ws.ReadConnack(a, a.unread, a.level, l.MaxResponse)
 	}
-	a.unread, r.Complete = nil, err == nil
+	a.unread = nil
+	r.Complete = err == nil
 	return r, err
 }
 
@@ -124,6 +154,16 @@ func (a *attempt) Write(b []byte) (int, error) {
 	n, err := a.conn.Write(b)
 	a.sent += n
 	return n, err
+}
+
+// sendConnect writes CONNECT, if there is one, after the part of the PROXY header that is still unsent.
+func (a *attempt) sendConnect(unsent []byte) error {
+	a.asked = true
+	_, err := a.Write(append(unsent, a.connect...))
+	if err != nil && len(a.connect) > 0 { // CONNECT may be the cause.
+		return closedEarly(err)
+	}
+	return err
 }
 
 // abandon ends an attempt that failed. No message is lost by a reset, because those after CONNECT are still held.

@@ -67,7 +67,8 @@ func (e *Error) Explain() refused.Explanation {
 func (e *Error) next(l *balancer.Lease, err error) *Error {
 	n := &Error{upstream: l.Upstream(), addr: l.Addr(), err: err, tried: 1, alike: true}
 	if e != nil {
-		n.tried, n.alike = e.tried+1, e.alike && balancer.Describe(e.err) == balancer.Describe(err)
+		n.tried = e.tried + 1
+		n.alike = e.alike && balancer.Describe(e.err) == balancer.Describe(err)
 	}
 	return n
 }

@@ -125,13 +125,15 @@ func (l *Login) Failed() []accesslog.Attempt { return l.failed }
 // Started returns when the last attempt of Run began.
 func (l *Login) Started() time.Time { return l.started }
 
+// tryEach tries one endpoint after the other, until one has served the client, the client is gone, or no other may be tried.
 func (l *Login) tryEach() (Endpoint, Response, error) {
-	a, began := &l.current, time.Now()
+	a := &l.current
+	began := time.Now()
 	var last *Error
 	for !l.Caller.Canceled() {
 		lease, err := l.Search.Next(l.Upstream)
 		switch {
-		case err != nil && last != nil:
+		case err != nil && last != nil: // The failure of the last endpoint says more than that none is left.
 			return Endpoint{}, Response{}, last
 		case err != nil:
 			return Endpoint{}, Response{}, err
@@ -147,24 +149,29 @@ func (l *Login) tryEach() (Endpoint, Response, error) {
 		}
 		lasted := time.Since(l.started)
 		l.failed = append(l.failed, accesslog.Attempt{Addr: lease.Addr(), Name: lease.Name(), ConnectTime: a.took, Failed: true, Lasted: lasted})
-		if err == ErrClientLeft || err == ErrClientSilent || err == ErrCanceled {
+		if isClientGone(err) || err == ErrCanceled {
 			a.lease.Done(balancer.Broken)
 			return Endpoint{}, Response{}, err
 		}
 		last = last.next(&lease, err)
 		l.Search.Failed(&lease, err)
-		if len(l.Connect) > 0 && mayBeClientFault(err) {
-			l.suspects = append(l.suspects, suspect{lease: a.lease, client: l.refusedClient(), err: err, waited: lasted - a.took - a.held})
-			a.lease = balancer.Lease{}
-		} else {
-			a.lease.DoneError(outcomeOf(err), err)
-		}
-		final := l.authenticating || l.OneEndpoint && a.sent > 0 // The endpoint may have received CONNECT.
-		if final || time.Since(began) > l.Timeout+moreTries || dial.IsExhausted(err) {
+		l.blameOrDefer(err, lasted)
+		if !l.mayTryAnother(err, began) {
 			return Endpoint{}, Response{}, last
 		}
 	}
 	return Endpoint{}, Response{}, ErrCanceled
+}
+
+// mayTryAnother reports whether the search goes on after the current attempt has failed. It ends if the client is bound to this endpoint,
+// if the time is up, or if the process can open no more files.
+func (l *Login) mayTryAnother(err error, began time.Time) bool {
+	usedItsOneEndpoint := l.OneEndpoint && l.current.sent > 0 // The endpoint may have received CONNECT.
+	if l.authenticating || usedItsOneEndpoint {
+		return false
+	}
+	timeIsUp := time.Since(began) > l.Timeout+moreTries
+	return !timeIsUp && !dial.IsExhausted(err)
 }
 
 // Frame returns a packet as the endpoints expect it.
@@ -175,15 +182,20 @@ func (l *Login) Frame(packet []byte) []byte {
 	return packet
 }
 
-// logIn connects to the endpoint of the current attempt, and waits for the response to a CONNECT, if there is one.
-func (l *Login) logIn(connect []byte, level byte, began time.Time) (r Response, err error) {
-	a, addr := &l.current, l.address()
-	a.connect, a.level = connect, level
-	if err = l.connect(l.Dialer.Watched(l.Search.Watch(&a.lease)), addr, began); err != nil {
-		return r, err
+// logIn connects to the endpoint of the current attempt, and waits for the response to a CONNECT, if there is one. After an error the connection
+// is closed, except after errNoSession: the caller has to log out then.
+func (l *Login) logIn(connect []byte, level byte, began time.Time) (Response, error) {
+	a := &l.current
+	addr := l.address()
+	a.connect = connect
+	a.level = level
+	dialer := l.Dialer.Watched(l.Search.Watch(&a.lease))
+	if err := l.connect(dialer, addr, began); err != nil {
+		return Response{}, err
 	}
 	a.lease.Established(a.took)
-	if r, err = l.awaitConnack(); err != nil && err != errNoSession {
+	r, err := l.awaitConnack()
+	if err != nil && err != errNoSession {
 		a.abandon(err)
 	}
 	return r, err
@@ -205,44 +217,54 @@ func (l *Login) address() string {
 }
 
 // connect dials addr, and sends the PROXY header, the request for a WebSocket and CONNECT. The client has waited since began.
-func (l *Login) connect(d *dial.Dialer, addr string, began time.Time) (err error) {
-	a, start := &l.current, time.Now()
+func (l *Login) connect(d *dial.Dialer, addr string, began time.Time) error {
+	a := &l.current
+	start := time.Now()
 	defer func() { a.took = time.Since(start) - a.held }()
-	var unsent []byte
-	if a.conn, unsent, err = l.Caller.Open(d, addr, l.Header); err != nil {
+	conn, unsent, err := l.Caller.Open(d, addr, l.Header)
+	a.conn = conn
+	if err != nil {
 		return err
 	}
 	a.sent = len(l.Header) - len(unsent)
 	if l.Upgrade != nil {
-		err, unsent = l.upgrade(unsent), nil
+		if err := l.upgrade(unsent); err != nil {
+			a.abandon(err)
+			return certs.Explain(err)
+		}
+		unsent = nil
 	}
-	if err == nil && l.Takeover != nil {
-		if err = l.hold(); err != nil {
+	if l.Takeover != nil {
+		if err := l.hold(); err != nil {
 			a.conn.Close()
 			return err
 		}
 	}
-	if err == nil && len(a.connect) > 0 && time.Since(began) > StaleAfter && l.Client.Left() {
+	if l.isConnectStale(began) {
 		a.conn.Close() // The endpoint has nothing to act on.
 		return ErrClientLeft
 	}
-	if err == nil {
-		a.asked = true
-		if _, err = a.Write(append(unsent, a.connect...)); err != nil && len(a.connect) > 0 { // CONNECT may be the cause.
-			err = closedEarly(err)
-		}
-	}
-	if err != nil {
+	if err := a.sendConnect(unsent); err != nil {
 		a.abandon(err)
 		return certs.Explain(err)
 	}
 	return nil
 }
 
+// isConnectStale reports whether there is a CONNECT whose client has given up. That is checked only once it has waited for [StaleAfter].
+func (l *Login) isConnectStale(began time.Time) bool {
+	if len(l.current.connect) == 0 {
+		return false
+	}
+	return time.Since(began) > StaleAfter && l.Client.Left()
+}
+
 // upgrade requests a WebSocket from the endpoint.
-func (l *Login) upgrade(header []byte) (err error) {
-	a, key := &l.current, ws.NewKey()
-	if _, err = a.Write(l.Upgrade.AppendRequest(header, key, l.From)); err == nil {
+func (l *Login) upgrade(header []byte) error {
+	a := &l.current
+	key := ws.NewKey()
+	_, err := a.Write(l.Upgrade.AppendRequest(header, key, l.From))
+	if err == nil {
 		a.unread, err = ws.ReadAccepted(a.conn.Conn, key)
 	}
 	if err != nil && !hasAnswered(err) { // The request may be the cause: Mosquitto closes the connection if the cookies are large.

@@ -22,25 +22,47 @@ type Takeover interface {
 	CleanConnect() []byte
 }
 
-// takeOver is try for a live move.
+// takeOver is try for a live move. Each CONNECT that may have reached the endpoint and has not taken the session over is reported to the move.
 func (l *Login) takeOver(began time.Time) (Response, error) {
 	a := &l.current
-	if a.lease.LastResort() { // This client has a working endpoint.
+	if a.lease.LastResort() { // An ejected endpoint is not worth trying, because this client has a working one.
 		return Response{}, errEjected
 	}
 	r, err := l.logIn(l.Connect, l.Level, began)
-	if err == nil && !r.Complete {
+	if err == nil && !r.Complete { // A CONNACK that is too large to parse does not show whether the session was found.
 		err = mqtt.ErrNotConnack
 		a.abandon(err)
 	}
-	if !a.asked || err == nil {
-		return r, err
-	}
-	why, leftEmpty := takeover.TimedOut, false
 	switch {
+	case err == nil, !a.asked:
+		return r, err
 	case err == errNoSession:
-		l.logOut(r)
-		why, leftEmpty = takeover.SessionMissing, l.Level != mqtt.Level5 && !l.discard(a.lease)
+		return r, l.undoEmptyLogin(r)
+	}
+	return r, l.reportFailedTakeover(err)
+}
+
+// undoEmptyLogin logs out of an endpoint that has accepted the client without finding its session, discards the empty session, and reports
+// the failure. It returns the error of the attempt.
+func (l *Login) undoEmptyLogin(r Response) error {
+	a := &l.current
+	l.logOut(r)
+	discarded := l.Level == mqtt.Level5 // Only a DISCONNECT of MQTT 5 can end the session.
+	if !discarded {
+		discarded = l.discard(a.lease)
+	}
+	l.Takeover.Failed(takeover.SessionMissing, a.lease.Addr(), !discarded)
+	if !l.Takeover.Hold() { // If the session has ended, the endpoint is right.
+		return ErrCanceled
+	}
+	return errNoSession
+}
+
+// reportFailedTakeover tells the move why the endpoint has not accepted CONNECT. It returns the error of the attempt, which is ErrCanceled if
+// the caller has caused the failure.
+func (l *Login) reportFailedTakeover(err error) error {
+	why := takeover.TimedOut
+	switch {
 	case hasAnswered(err):
 		why = takeover.Refused
 	case err == ErrClientLeft:
@@ -52,16 +74,14 @@ func (l *Login) takeOver(began time.Time) (Response, error) {
 	case errors.Is(err, mqtt.ErrNotConnack):
 		why = takeover.UnexpectedPacket
 	}
-	l.Takeover.Failed(why, a.lease.Addr(), leftEmpty)
-	if err == errNoSession && !l.Takeover.Hold() { // If the session has ended, the endpoint is right.
-		err = ErrCanceled
-	}
-	return r, err
+	l.Takeover.Failed(why, l.current.lease.Addr(), false)
+	return err
 }
 
 // hold returns nil when CONNECT may be sent.
 func (l *Login) hold() error {
-	a, start := &l.current, time.Now()
+	a := &l.current
+	start := time.Now()
 	ready := l.Takeover.Hold()
 	a.held = time.Since(start)
 	switch {
@@ -79,23 +99,24 @@ func (l *Login) discard(at balancer.Lease) bool {
 	if connect == nil {
 		return false
 	}
-	v, r, ok := l.visit(at, connect)
-	if ok {
-		v.logOut(r)
+	visitor, r, accepted := l.visit(at, connect)
+	if accepted {
+		visitor.logOut(r)
 	}
-	return ok
+	return accepted
 }
 
 // PublishWill logs in at the endpoint of a lease that the caller holds, and closes without DISCONNECT. resumes says whether the client would ask
 // for its session again.
 func (l *Login) PublishWill(at balancer.Lease, resumes bool) {
-	v, r, ok := l.visit(at, l.Connect)
-	if !ok {
+	visitor, r, accepted := l.visit(at, l.Connect)
+	if !accepted {
 		return
 	}
-	c := &v.current.conn
+	c := &visitor.current.conn
 	defer c.Close()
-	if resumes && !r.SessionPresent { // A DISCONNECT that ends the session would lose the will. A clean login publishes it.
+	madeEmptySession := resumes && !r.SessionPresent
+	if madeEmptySession { // A DISCONNECT that ends the session would lose the will. A clean login publishes it.
 		c.SetDeadline(time.Now().Add(logoutTimeout))
 		c.CloseWrite()
 		io.Copy(io.Discard, c)
@@ -105,7 +126,8 @@ func (l *Login) PublishWill(at balancer.Lease, resumes bool) {
 
 // visit logs in at one endpoint without judging it. If the endpoint accepts, the caller has to close the connection of the returned Login.
 func (l Login) visit(at balancer.Lease, connect []byte) (_ *Login, r Response, accepted bool) {
-	l.Takeover, l.current = nil, attempt{lease: at, client: l.Client, connect: connect, level: l.Level}
+	l.Takeover = nil
+	l.current = attempt{lease: at, client: l.Client, connect: connect, level: l.Level}
 	err := l.connect(l.Dialer, l.address(), time.Now())
 	if err != nil {
 		return nil, r, false
@@ -120,8 +142,11 @@ func (l Login) visit(at balancer.Lease, connect []byte) (_ *Login, r Response, a
 	responded = true
 	if err != nil {
 		l.current.abandon(err)
-	} else if r.ReasonCode != 0 {
-		l.current.conn.Close()
+		return &l, r, false
 	}
-	return &l, r, err == nil && r.ReasonCode == 0
+	if r.ReasonCode != 0 {
+		l.current.conn.Close()
+		return &l, r, false
+	}
+	return &l, r, true
 }

@@ -13,25 +13,28 @@ import (
 // logoutTimeout is how long an endpoint may take to close after a DISCONNECT.
 const logoutTimeout = time.Second
 
-// try logs in at the endpoint of the current attempt. The client has waited since began.
+// try logs in at the endpoint of the current attempt. The client has waited since began. If there is a translated CONNECT, that is sent first,
+// unless the endpoint is known to rule it out. The client's own CONNECT follows if the translation may be what has failed.
 func (l *Login) try(began time.Time) (Response, error) {
 	a := &l.current
 	if l.Takeover != nil {
 		return l.takeOver(began)
 	}
-	if l.Translated == nil || a.lease.Translation() == balancer.Untranslated {
+	translates := l.Translated != nil && a.lease.Translation() != balancer.Untranslated
+	if !translates {
 		return l.logIn(l.Connect, l.Level, began)
 	}
 	r, err := l.logIn(l.Translated, mqtt.Level5, began)
-	stated := err == nil && l.rulesOutTranslation(r)
-	if stated || l.mayBeDueToTranslation(r, err) {
-		if err == nil {
+	responded := err == nil
+	ruledOut := responded && l.rulesOutTranslation(r)
+	if ruledOut || l.mayBeDueToTranslation(r, err) {
+		if responded {
 			l.logOut(r)
 		}
-		return l.fallBack(began, stated)
+		return l.fallBack(began, ruledOut)
 	}
-	r.Translated = err == nil
-	if r.Translated && r.ReasonCode == 0 {
+	r.Translated = responded
+	if responded && r.ReasonCode == 0 {
 		a.lease.SetTranslation(balancer.Translated)
 	}
 	return r, err
@@ -61,13 +64,13 @@ func (l *Login) mayBeDueToTranslation(r Response, err error) bool {
 
 // fallBack logs in at the same endpoint with the client's own CONNECT. Later clients are affected only if the endpoint has stated that it rules
 // out translation. A close or an unspecific refusal may have any cause, and clients that are not translated cannot move live.
-func (l *Login) fallBack(began time.Time, stated bool) (Response, error) {
+func (l *Login) fallBack(began time.Time, ruledOut bool) (Response, error) {
 	a := &l.current
 	*a = attempt{lease: a.lease, client: a.client}
 	r, err := l.logIn(l.Connect, l.Level, began)
 	// If the endpoint refuses both versions, the cause is this client.
 	accepted := err == nil && r.ReasonCode == 0
-	if stated && accepted {
+	if ruledOut && accepted {
 		a.lease.SetTranslation(balancer.Untranslated)
 	}
 	return r, err
