@@ -32,7 +32,7 @@ func TestPickAllocatesNothing(t *testing.T) {
 			p := newPool(balancer.Options{Policy: policy, MaxFails: 1, FailTimeout: time.Hour}, set)
 			last := pick(t, p)
 			prepare(p, set)
-			info := balancer.PickInfo{Key: 1, Avoid: []balancer.NodeID{last.ID()}}
+			info := balancer.PickInfo{Key: 1, Avoid: []balancer.EndpointID{last.ID()}}
 			if allocs := testing.AllocsPerRun(1000, func() {
 				l, _ := p.Pick(info)
 				l.Done(balancer.Broken)

@@ -39,7 +39,7 @@ type endpointState struct {
 	ownPort, otherPort portState
 	reachAt            atomic.Int64 // the pool time from which Reach may probe the endpoint
 
-	id    NodeID
+	id    EndpointID
 	addr  string
 	label atomic.Pointer[label] // nil = none
 	seed  uint64                // a hash of addr

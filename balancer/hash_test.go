@@ -278,7 +278,7 @@ func TestAnOverloadedEndpointIsUsedIfThereIsNoOther(t *testing.T) {
 	for status(t, p, order[1]).Connections == 0 {
 		connectAs(t, p, "everybody")
 	}
-	var others []balancer.NodeID
+	var others []balancer.EndpointID
 	for _, id := range clients(50) {
 		l := connectAs(t, p, id)
 		if l.Addr() != order[0] && !slices.Contains(others, l.ID()) {

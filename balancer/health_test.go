@@ -131,7 +131,7 @@ func TestHealthSurvivesAnUpdate(t *testing.T) {
 func TestWhenAllAreOutAllAreTried(t *testing.T) {
 	inBubble(t, func(t *testing.T, p *balancer.Pool) {
 		ejectAll(t, p)
-		var tried []balancer.NodeID
+		var tried []balancer.EndpointID
 		for range 3 {
 			l := pick(t, p, tried...)
 			tried = append(tried, l.ID())

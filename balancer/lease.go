@@ -77,7 +77,7 @@ func (l *Lease) Upstream() string {
 }
 
 // ID identifies the endpoint in [PickInfo].Avoid, so that the next pick takes another one. It stays valid after Done.
-func (l *Lease) ID() NodeID {
+func (l *Lease) ID() EndpointID {
 	if l.endpoint == nil {
 		return 0
 	}

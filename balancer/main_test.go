@@ -52,7 +52,7 @@ func newPool(o balancer.Options, set []balancer.Endpoint) *balancer.Pool {
 	return p
 }
 
-func pick(t testing.TB, p *balancer.Pool, avoid ...balancer.NodeID) balancer.Lease {
+func pick(t testing.TB, p *balancer.Pool, avoid ...balancer.EndpointID) balancer.Lease {
 	t.Helper()
 	l, err := p.Pick(balancer.PickInfo{Avoid: avoid})
 	if err != nil {
@@ -61,7 +61,7 @@ func pick(t testing.TB, p *balancer.Pool, avoid ...balancer.NodeID) balancer.Lea
 	return l
 }
 
-func mustFindNone(t testing.TB, p *balancer.Pool, avoid ...balancer.NodeID) {
+func mustFindNone(t testing.TB, p *balancer.Pool, avoid ...balancer.EndpointID) {
 	t.Helper()
 	if l, err := p.Pick(balancer.PickInfo{Avoid: avoid}); err != balancer.ErrNoEndpoint {
 		t.Fatalf("picked %q, %v; want ErrNoEndpoint", l.Addr(), err)

@@ -26,7 +26,7 @@ func TestMembersAreTheEndpointsInTheirOrder(t *testing.T) {
 func TestUnfitEndpointsAreNeverPickedAndAreNoRetry(t *testing.T) {
 	eachPolicy(t, func(t *testing.T, policy balancer.Policy) {
 		p := newPool(balancer.Options{Policy: policy}, endpoints(1, 1, 1))
-		unfit := []balancer.NodeID{p.Members()[0].ID, p.Members()[1].ID}
+		unfit := []balancer.EndpointID{p.Members()[0].ID, p.Members()[1].ID}
 		for key := range balancer.Key(50) {
 			l, err := p.Pick(balancer.PickInfo{Key: key, Unfit: unfit})
 			if err != nil || l.Addr() != "C" {
@@ -37,7 +37,7 @@ func TestUnfitEndpointsAreNeverPickedAndAreNoRetry(t *testing.T) {
 		if c := status(t, p, "C"); c.RetriesTotal != 0 {
 			t.Errorf("%d retries counted", c.RetriesTotal)
 		}
-		if _, err := p.Pick(balancer.PickInfo{Unfit: unfit, Avoid: []balancer.NodeID{p.Members()[2].ID}}); !errors.Is(err, balancer.ErrNoEndpoint) {
+		if _, err := p.Pick(balancer.PickInfo{Unfit: unfit, Avoid: []balancer.EndpointID{p.Members()[2].ID}}); !errors.Is(err, balancer.ErrNoEndpoint) {
 			t.Errorf("picked though each is unfit or avoided: %v", err)
 		}
 	})

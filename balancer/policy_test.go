@@ -221,7 +221,7 @@ func TestRetriesTakeNoTurnsOfRoundRobin(t *testing.T) {
 		}
 		first[l.Addr()]++
 		if l.Addr() == "dead" {
-			again, err := p.Pick(balancer.PickInfo{Avoid: []balancer.NodeID{l.ID()}})
+			again, err := p.Pick(balancer.PickInfo{Avoid: []balancer.EndpointID{l.ID()}})
 			if err != nil || again.Addr() != "live" {
 				t.Fatalf("the retry went to %q, %v", again.Addr(), err)
 			}

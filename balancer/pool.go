@@ -32,7 +32,7 @@ type Pool struct {
 	known  map[string]*endpointState // by address; also endpoints that left and still have connections or a drain
 	rule   DrainRule                 // nil if nothing is drained manually
 	drains map[string]string         // its reasons for the known endpoints, by address
-	lastID NodeID
+	lastID EndpointID
 	began  time.Duration // when it got its first endpoints; 0 before
 
 	exclusions map[string]Exclusion // by owner
@@ -41,21 +41,21 @@ type Pool struct {
 
 // PickInfo is the input of a policy for one connection. The zero value accepts any endpoint.
 type PickInfo struct {
-	Key   Key      // for Hash; 0 means none
-	Avoid []NodeID // endpoints already tried for this connection, never picked again; read only during Pick
+	Key   Key          // for Hash; 0 means none
+	Avoid []EndpointID // endpoints already tried for this connection, never picked again; read only during Pick
 	// Unfit are endpoints that cannot take this connection for reasons that only the caller knows. They are never picked, but picking
 	// another one is not a retry.
-	Unfit []NodeID
+	Unfit []EndpointID
 	// Harmless means that a refusal would cost the client nothing, so endpoints lose no turn for earlier ones.
 	Harmless bool
 }
 
-// NodeID identifies an endpoint within its pool. It is never 0, and never reused.
-type NodeID uint64
+// EndpointID identifies an endpoint within its pool. It is never 0, and never reused.
+type EndpointID uint64
 
 // Member is an endpoint of the pool, for callers that keep their own state for each.
 type Member struct {
-	ID   NodeID
+	ID   EndpointID
 	Addr string
 }
 
@@ -91,7 +91,7 @@ func (p *Pool) Pick(info PickInfo) (Lease, error) {
 // Take reserves a connection to an endpoint that the caller chose, regardless of its health and slow start. It is for callers that pool
 // connections themselves and report how they fare. The caller must call [Lease.Done] once. The error is ErrNoEndpoint if the endpoint has
 // left the pool, is drained manually, or has its MaxConnections.
-func (p *Pool) Take(id NodeID) (Lease, error) {
+func (p *Pool) Take(id EndpointID) (Lease, error) {
 	m := p.current.Load().member(id)
 	if m == nil || m.draining {
 		return Lease{}, ErrNoEndpoint
@@ -104,7 +104,7 @@ func (p *Pool) Take(id NodeID) (Lease, error) {
 }
 
 // InUse reports whether an endpoint is in the pool, healthy, and neither drained nor terminating.
-func (p *Pool) InUse(id NodeID) bool {
+func (p *Pool) InUse(id EndpointID) bool {
 	m := p.current.Load().member(id)
 	return m != nil && m.serves()
 }

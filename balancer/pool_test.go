@@ -107,7 +107,7 @@ func TestAPickNeverReturnsWhatItIsToAvoid(t *testing.T) {
 	eachPolicy(t, func(t *testing.T, policy balancer.Policy) {
 		p := newPool(balancer.Options{Policy: policy}, endpoints(5, 1, 1, 2))
 		for range 100 {
-			var tried []balancer.NodeID
+			var tried []balancer.EndpointID
 			var addrs []string
 			for range 4 {
 				l := pick(t, p, tried...)

@@ -16,12 +16,12 @@ type Picker interface {
 // An endpoint that was left because it was silent does not use up a try: it may only be slow. If the other endpoints fail, the search
 // returns to it, and then waits for as long as the caller allows.
 type Search struct {
-	Key      Key      // as in [PickInfo]
-	Unfit    []NodeID // as in [PickInfo]
-	Harmless bool     // as in [PickInfo]
-	Tries    int      // how many endpoints may fail, and how many may be skipped; 0 means all
+	Key      Key          // as in [PickInfo]
+	Unfit    []EndpointID // as in [PickInfo]
+	Harmless bool         // as in [PickInfo]
+	Tries    int          // how many endpoints may fail, and how many may be skipped; 0 means all
 
-	picked   []NodeID
+	picked   []EndpointID
 	skipped  []*endpointState // silent endpoints to return to
 	failures int
 	returned bool // the search has gone back to the skipped endpoints

@@ -55,7 +55,7 @@ func (e *endpointState) port(other bool) *portState {
 // [Search].
 type Watch struct {
 	endpoint      *endpointState
-	picked, unfit []NodeID
+	picked, unfit []EndpointID
 	otherPort     bool
 	mayLeave      bool
 }

@@ -91,7 +91,7 @@ func (s *snapshot) buildTiers(p *Pool) {
 }
 
 // member returns the endpoint with this ID, or nil.
-func (s *snapshot) member(id NodeID) *member {
+func (s *snapshot) member(id EndpointID) *member {
 	for i := range s.members {
 		if s.members[i].state.id == id {
 			return &s.members[i]

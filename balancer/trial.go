@@ -2,7 +2,7 @@ package balancer
 
 // TakeTrial reserves a connection to an ejected endpoint whose probe has succeeded since the last call; see [Options].Trials. The
 // caller tests the endpoint and calls [Lease.Done] once. With [Served] that restores the endpoint.
-func (p *Pool) TakeTrial(id NodeID) (lease Lease, due bool) {
+func (p *Pool) TakeTrial(id EndpointID) (lease Lease, due bool) {
 	m := p.current.Load().member(id)
 	if m == nil {
 		return Lease{}, false

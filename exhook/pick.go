@@ -16,8 +16,8 @@ type requirements struct {
 	early   bool // an acknowledged notification
 	key     balancer.Key
 	topic   []byte
-	node    *node             // the caller; nil: unknown
-	tried   []balancer.NodeID // have failed this call
+	node    *node                 // the caller; nil: unknown
+	tried   []balancer.EndpointID // have failed this call
 
 	path        string // of a call that is not a hook
 	anyProvider bool   // no provider is known to implement path, so try any

@@ -21,16 +21,16 @@ type providerSet struct {
 	endpoints   []balancer.Member
 	all         []*provider // in the order of endpoints
 	emptySince  time.Time   // when all last became empty
-	byID        map[balancer.NodeID]*provider
+	byID        map[balancer.EndpointID]*provider
 	connections map[*grpcrelay.Provider]struct{} // including those of removed providers that still have calls
-	unfit       []balancer.NodeID                // scratch of pick
+	unfit       []balancer.EndpointID            // scratch of pick
 	stopping    bool
 	woken       bool // see wake
 }
 
 // provider is an endpoint of the pool and its connection. A connection that was replaced finishes its calls.
 type provider struct {
-	id      balancer.NodeID
+	id      balancer.EndpointID
 	addr    string
 	removed bool // from the pool
 
@@ -109,7 +109,7 @@ func (s *providerSet) syncEndpoints(now time.Time, slots int) {
 		s.emptySince = now
 	}
 	before := s.byID
-	s.all, s.byID = nil, make(map[balancer.NodeID]*provider, len(members))
+	s.all, s.byID = nil, make(map[balancer.EndpointID]*provider, len(members))
 	for _, m := range members {
 		p := before[m.ID]
 		if p == nil {

@@ -114,7 +114,7 @@ func prepare(o Options) (*Move, string) {
 		login.Upgrade = opening.WebSocket
 	}
 	m.search.Move = m
-	login.Caller, login.Client, login.Takeover, login.Search.Unfit = &m.search, &m.search, &m.search, []balancer.NodeID{o.From.ID()}
+	login.Caller, login.Client, login.Takeover, login.Search.Unfit = &m.search, &m.search, &m.search, []balancer.EndpointID{o.From.ID()}
 	connect, level := follower.session.Connect()
 	login.Connect, login.Level = login.Frame(connect), level
 	var err error
