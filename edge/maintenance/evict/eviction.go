@@ -161,8 +161,8 @@ func (e *eviction) refill(found map[string][]served.Conn, now time.Time) {
 }
 
 // waitsForSetup reports whether a connection may still end up where the goal does not want it, although no counter of a pool would show that.
-func (e *eviction) waitsForSetup(i *served.Info) bool {
-	return e.goal.Reason == reason.Rerouted && i.State == served.Connecting && e.goal.Reroute.Concerns(i.Listener) && !i.Since.After(e.Began)
+func (e *eviction) waitsForSetup(info *served.Info) bool {
+	return e.goal.Reason == reason.Rerouted && info.State == served.Connecting && e.goal.Reroute.Concerns(info.Listener) && !info.Since.After(e.Began)
 }
 
 func (e *eviction) status() Status {

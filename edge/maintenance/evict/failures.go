@@ -27,13 +27,13 @@ const (
 
 // failure is a client that has stayed where it was.
 type failure struct {
-	since, latest time.Time // Its first and its latest failure.
-	retry         time.Time // When it may be tried again.
-	pause         time.Duration
-	reason        string // The latest one.
-	rejections    int    // In a row, up to the latest failure.
-	own           bool   // Others have moved just after one of its failures.
-	hopeless      bool   // It is to reconnect.
+	since, latest  time.Time // Its first and its latest failure.
+	retry          time.Time // When it may be tried again.
+	pause          time.Duration
+	reason         string // The latest one.
+	rejections     int    // In a row, up to the latest failure.
+	clientSpecific bool   // Others have moved just after one of its failures.
+	mustReconnect  bool   // It is to reconnect.
 }
 
 // isRejection reports whether nodes have responded to the client's CONNECT and not taken it. Waiting is unlikely to change that.
@@ -41,13 +41,13 @@ func isRejection(reason string) bool {
 	return reason == served.Refused || reason == served.SessionMissing
 }
 
-// record is how the live moves within an upstream have fared lately. It tells the failures of single clients from an outage.
-type record struct {
-	moved       time.Time // When the latest success began.
-	reconnected time.Time // When the latest client that had to reconnect was accepted.
-	lastLive    time.Time // When the latest live move succeeded.
-	relented    time.Time // The same for a client that had been rejected before.
-	outageEnded time.Time // The failures until then say nothing about their clients.
+// moveHistory is how the live moves within an upstream have fared lately. It tells the failures of single clients from an outage.
+type moveHistory struct {
+	successBegan   time.Time // When the latest success began.
+	reconnected    time.Time // When the latest client that had to reconnect was accepted.
+	lastLive       time.Time // When the latest live move succeeded.
+	rejectionEnded time.Time // The same for a client that had been rejected before.
+	outageEnded    time.Time // The failures until then say nothing about their clients.
 
 	run failureRun
 }
@@ -60,119 +60,119 @@ type failureRun struct {
 }
 
 // isStuck reports whether nobody can move.
-func (r *record) isStuck(now time.Time) bool {
-	return r.run.clients >= minStuck && now.Sub(r.run.since) >= stuckAfter
+func (h *moveHistory) isStuck(now time.Time) bool {
+	return h.run.clients >= minStuck && now.Sub(h.run.since) >= stuckAfter
 }
 
 // succeeded takes a live move or a login that began at a time. It says nothing about later failures.
-func (r *record) succeeded(began, now time.Time) {
-	if began.After(r.moved) {
-		r.moved = began
+func (h *moveHistory) succeeded(began, now time.Time) {
+	if began.After(h.successBegan) {
+		h.successBegan = began
 	}
-	if began.Before(r.run.since) {
+	if began.Before(h.run.since) {
 		return
 	}
-	if r.isStuck(now) {
-		r.outageEnded = now
+	if h.isStuck(now) {
+		h.outageEnded = now
 	}
-	r.run = failureRun{}
+	h.run = failureRun{}
 }
 
 // movedLive takes a live move that has succeeded. before is the client's latest failure, or zero.
-func (r *record) movedLive(before failure, began, now time.Time) {
-	r.succeeded(began, now)
-	r.lastLive = now
+func (h *moveHistory) movedLive(before failure, began, now time.Time) {
+	h.succeeded(began, now)
+	h.lastLive = now
 	if before.rejections > 0 {
-		r.relented = now
+		h.rejectionEnded = now
 	}
 }
 
 // blames reports whether what has happened since a client's latest failure shows that the cause lies with that client.
-func (r *record) blames(f failure) bool {
-	othersMoved := f.latest.After(r.outageEnded) && !r.moved.Before(f.latest)
-	return f.own || othersMoved || r.onlyReconnectsWork(f)
+func (h *moveHistory) blames(f failure) bool {
+	othersMoved := f.latest.After(h.outageEnded) && !h.successBegan.Before(f.latest)
+	return f.clientSpecific || othersMoved || h.onlyReconnectsWork(f)
 }
 
 // onlyReconnectsWork reports whether the nodes accept the new logins of clients but none that is repeated, as when all tokens have expired.
-func (r *record) onlyReconnectsWork(f failure) bool {
-	return f.rejections > 0 && !r.reconnected.Before(f.latest) && r.lastLive.Before(f.since)
+func (h *moveHistory) onlyReconnectsWork(f failure) bool {
+	return f.rejections > 0 && !h.reconnected.Before(f.latest) && h.lastLive.Before(f.since)
 }
 
 // failed takes a failed attempt, and returns the client's new state. before is zero for its first failure. isLast says that no other client is
 // left whose success could show more.
-func (r *record) failed(before failure, reason string, isLast bool, now time.Time) failure {
+func (h *moveHistory) failed(before failure, reason string, isLast bool, now time.Time) failure {
 	f := failure{since: now, latest: now, pause: firstRetry, reason: reason}
 	if !before.since.IsZero() {
-		f.since, f.pause, f.own = before.since, min(2*before.pause, lastRetry), r.blames(before)
+		f.since, f.pause, f.clientSpecific = before.since, min(2*before.pause, lastRetry), h.blames(before)
 	}
 	f.retry = now.Add(f.pause)
 	if isRejection(reason) {
 		f.rejections = before.rejections + 1
 	}
-	counted := r.run.clients > 0 && !before.latest.Before(r.run.since)
-	if !f.own && !counted {
-		r.count(reason, now)
+	counted := h.run.clients > 0 && !before.latest.Before(h.run.since)
+	if !f.clientSpecific && !counted {
+		h.count(reason, now)
 	}
-	amongLastFew := isLast && r.run.clients < minStuck
-	othersMove := f.own && !r.isStuck(now)
-	f.hopeless = r.persists(before, f, now) && (othersMove || amongLastFew)
+	amongLastFew := isLast && h.run.clients < minStuck
+	othersMove := f.clientSpecific && !h.isStuck(now)
+	f.mustReconnect = h.persists(before, f, now) && (othersMove || amongLastFew)
 	return f
 }
 
 // persists reports whether further attempts with a client are unlikely to end differently.
-func (r *record) persists(before, f failure, now time.Time) bool {
+func (h *moveHistory) persists(before, f failure, now time.Time) bool {
 	if now.Sub(f.since) >= maxFailing {
 		return true
 	}
-	if rejectionsPass := now.Sub(r.relented) < maxFailing; rejectionsPass {
+	if rejectionsPass := now.Sub(h.rejectionEnded) < maxFailing; rejectionsPass {
 		return false
 	}
-	needsNewLogin := f.rejections > 1 && r.onlyReconnectsWork(before)
+	needsNewLogin := f.rejections > 1 && h.onlyReconnectsWork(before)
 	return f.rejections >= maxRejections || needsNewLogin
 }
 
-func (r *record) count(reason string, now time.Time) {
-	if r.run.clients == 0 {
-		r.run.since = now
+func (h *moveHistory) count(reason string, now time.Time) {
+	if h.run.clients == 0 {
+		h.run.since = now
 	}
-	r.run.clients++
-	r.run.reason = reason
+	h.run.clients++
+	h.run.reason = reason
 }
 
-func (m *liveMoves) recordOf(upstream string) *record {
-	if m.records[upstream] == nil {
-		m.records[upstream] = new(record)
+func (m *liveMoves) historyOf(upstream string) *moveHistory {
+	if m.histories[upstream] == nil {
+		m.histories[upstream] = new(moveHistory)
 	}
-	return m.records[upstream]
+	return m.histories[upstream]
 }
 
 // noteReturns adds the clients that had to reconnect and have been accepted since the previous call.
 func (r *Reconciler) noteReturns(now time.Time) {
-	for upstream, rec := range r.live.records {
-		if at := r.tracker.latestReturn(upstream); at.After(rec.reconnected) {
-			rec.reconnected = at
-			rec.succeeded(at, now)
+	for upstream, history := range r.live.histories {
+		if at := r.tracker.latestReturn(upstream); at.After(history.reconnected) {
+			history.reconnected = at
+			history.succeeded(at, now)
 		}
 	}
 }
 
 // failureOf returns the zero value for a client that has not failed.
 func (m *liveMoves) failureOf(c served.Conn) failure {
-	i := c.Info()
-	return m.failed[idOf(&i)]
+	info := c.Info()
+	return m.failed[idOf(&info)]
 }
 
 // isExcused reports whether a client has been rejected while others have moved live. If it is refused when it reconnects, that says nothing new
 // about the upstream.
-func (m *liveMoves) isExcused(i *served.Info) bool {
-	f, rec := m.failed[idOf(i)], m.records[i.Upstream]
-	return f.hopeless && f.own && f.rejections > 0 && rec != nil && rec.lastLive.After(f.since)
+func (m *liveMoves) isExcused(info *served.Info) bool {
+	f, history := m.failed[idOf(info)], m.histories[info.Upstream]
+	return f.mustReconnect && f.clientSpecific && f.rejections > 0 && history != nil && history.lastLive.After(f.since)
 }
 
 // giveUp makes a client that has failed reconnect at its next turn.
 func (m *liveMoves) giveUp(c served.Conn) {
-	i := c.Info()
-	f := m.failed[idOf(&i)]
-	f.hopeless = true
-	m.failed[idOf(&i)] = f
+	info := c.Info()
+	f := m.failed[idOf(&info)]
+	f.mustReconnect = true
+	m.failed[idOf(&info)] = f
 }

@@ -125,35 +125,35 @@ func (g *Goal) unconditional() bool { return g.keepsOut() || g.Reason == reason.
 func (g *Goal) keepsOut() bool { return g.Reason == reason.Kicked || g.Reason == reason.Revoked }
 
 // selects reports whether a connection has to leave, and to which upstream its client would then go. That is empty if it does not matter.
-func (g *Goal) selects(c served.Conn, i *served.Info) (destination string, selected bool) {
+func (g *Goal) selects(c served.Conn, info *served.Info) (destination string, selected bool) {
 	switch {
 	case g.Reason == reason.Revoked: // This includes a connection that is closing, which may take long.
 		return "", c.Revoked()
-	case i.State == served.Closing:
+	case info.State == served.Closing:
 		return "", false
 	case g.Kick != nil:
 		t := c.Traits()
-		return "", !i.Since.After(g.began) && g.Kick.Filter.Matches(&t)
+		return "", !info.Since.After(g.began) && g.Kick.Filter.Matches(&t)
 	case g.ID == BansGoal:
 		t := c.Traits()
 		return "", !g.bans.Until(t.ClientID, t.Username, t.Address).IsZero()
 	case g.Reason == reason.Shutdown:
-		return "", !i.Calls
-	case i.State != served.Open || i.Upstream == "":
+		return "", !info.Calls
+	case info.State != served.Open || info.Upstream == "":
 		return "", false
 	case g.Reroute != nil:
-		if !g.Reroute.Concerns(i.Listener) {
+		if !g.Reroute.Concerns(info.Listener) {
 			return "", false
 		}
 		to, byShare := c.Destination()
-		return to, g.Reroute.Evicts(i.Upstream, to, byShare)
+		return to, g.Reroute.Evicts(info.Upstream, to, byShare)
 	case g.Rebalance != nil:
-		if i.Upstream != g.Rebalance.Upstream || !c.Misplaced() {
+		if info.Upstream != g.Rebalance.Upstream || !c.Misplaced() {
 			return "", false
 		}
 		to, _ := c.Destination()
-		return to, to == i.Upstream // Otherwise the client would leave the upstream, which a rebalance must not cause.
-	case i.Endpoint != g.Place.Address || i.Upstream != g.Place.Upstream:
+		return to, to == info.Upstream // Otherwise the client would leave the upstream, which a rebalance must not cause.
+	case info.Endpoint != g.Place.Address || info.Upstream != g.Place.Upstream:
 		return "", false
 	}
 	to, _ := c.Destination()

@@ -27,10 +27,10 @@ type connID struct {
 	accepted int64
 }
 
-func idOf(i *served.Info) connID { return connID{i.Key, i.Since.UnixNano()} }
+func idOf(info *served.Info) connID { return connID{info.Key, info.Since.UnixNano()} }
 
-func placeOf(i *served.Info) intent.Place {
-	return intent.Place{Upstream: i.Upstream, Address: i.Endpoint}
+func placeOf(info *served.Info) intent.Place {
+	return intent.Place{Upstream: info.Upstream, Address: info.Endpoint}
 }
 
 // attempt is a live move of one connection.
@@ -68,18 +68,18 @@ func (f *finishedAttempts) take() []*attempt {
 
 // liveMoves is what the reconciler knows about its live moves.
 type liveMoves struct {
-	inFlight map[connID]*attempt
-	finished *finishedAttempts
-	window   window
-	failed   map[connID]failure
-	records  map[string]*record   // By upstream.
-	totals   map[string]LiveStats // By upstream.
+	inFlight  map[connID]*attempt
+	finished  *finishedAttempts
+	window    window
+	failed    map[connID]failure
+	histories map[string]*moveHistory // By upstream.
+	totals    map[string]LiveStats    // By upstream.
 }
 
 func newLiveMoves() liveMoves {
 	return liveMoves{
 		inFlight: make(map[connID]*attempt), finished: new(finishedAttempts), failed: make(map[connID]failure),
-		records: make(map[string]*record), totals: make(map[string]LiveStats),
+		histories: make(map[string]*moveHistory), totals: make(map[string]LiveStats),
 	}
 }
 
@@ -116,16 +116,16 @@ const (
 )
 
 // moveLive begins the live move of a connection if it can.
-func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, i *served.Info, now time.Time) course {
-	id, from := idOf(i), placeOf(i)
+func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.Info, now time.Time) course {
+	id, from := idOf(info), placeOf(info)
 	if e.goal.Live && r.live.moving(id) {
 		return moving // Two goals have selected it, or a later scan has found it again.
 	}
-	if !e.goal.Live || !r.path.MovesLive(i.Upstream) {
+	if !e.goal.Live || !r.path.MovesLive(info.Upstream) {
 		return closeNow
 	}
 	transient := c.Prospect().Transient
-	if why := r.whyReconnect(e, l, c, i, transient, now); why != "" {
+	if why := r.whyReconnect(e, l, c, info, transient, now); why != "" {
 		r.count(e, from, served.MoveResult{Reason: why})
 		return closeNow
 	}
@@ -144,7 +144,7 @@ func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, i *served.Inf
 	}
 	a := &attempt{conn: c, id: id, from: from, eviction: e, sample: e.sampleFor(l.destination), began: now, transient: transient}
 	r.live.inFlight[id] = a
-	r.tracker.movingLive(i, a.sample, now) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
+	r.tracker.movingLive(info, a.sample, now) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
 	finished := r.live.finished
 	c.Move(e.goal.Reason, func(result served.MoveResult) {
 		a.result = result
@@ -154,9 +154,9 @@ func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, i *served.Inf
 }
 
 // whyReconnect returns why a client of an eviction with live moves has to reconnect, or "".
-func (r *Reconciler) whyReconnect(e *eviction, l *lane, c served.Conn, i *served.Info, transient bool, now time.Time) string {
-	from, failed := placeOf(i), r.live.failed[idOf(i)]
-	if obstacle := cmp.Or(Obstacle(c, i, l.destination), r.origins.obstacle(from, now)); obstacle != "" {
+func (r *Reconciler) whyReconnect(e *eviction, l *lane, c served.Conn, info *served.Info, transient bool, now time.Time) string {
+	from, failed := placeOf(info), r.live.failed[idOf(info)]
+	if obstacle := cmp.Or(Obstacle(c, info, l.destination), r.origins.obstacle(from, now)); obstacle != "" {
 		return obstacle
 	}
 	endsSessions := now.Sub(r.origins.of(from).ended) < endingLifetime
@@ -166,7 +166,7 @@ func (r *Reconciler) whyReconnect(e *eviction, l *lane, c served.Conn, i *served
 		return served.SessionEnded
 	case drainsLastEndpoint:
 		return served.NoEndpoint
-	case failed.hopeless:
+	case failed.mustReconnect:
 		return failed.reason
 	case !e.hasTimeToMove(max(failed.retry.Sub(now), 0)):
 		return cmp.Or(failed.reason, OutOfTime)
@@ -197,9 +197,9 @@ func (r *Reconciler) endOverdue(e *eviction) {
 }
 
 // Obstacle returns why a client that would now reach destination cannot move live, or "" if it can. It disregards whether its upstream has `move: live`.
-func Obstacle(c served.Conn, i *served.Info, destination string) string {
+func Obstacle(c served.Conn, info *served.Info, destination string) string {
 	obstacle := ownObstacle(c)
-	if obstacle == "" && destination != i.Upstream {
+	if obstacle == "" && destination != info.Upstream {
 		return OtherUpstream
 	}
 	return obstacle
@@ -242,7 +242,7 @@ func (r *Reconciler) left(a *attempt, now time.Time) {
 		return
 	}
 	e.moveTimes = [...]time.Duration{took, e.moveTimes[0], e.moveTimes[1], e.moveTimes[2]}
-	r.live.recordOf(a.from.Upstream).movedLive(before, a.began, now)
+	r.live.historyOf(a.from.Upstream).movedLive(before, a.began, now)
 	r.tracker.movedLive(a.id.key, a.from.Upstream, a.result.Endpoint, now)
 }
 
@@ -264,7 +264,7 @@ func (r *Reconciler) stayed(a *attempt, now time.Time) {
 		before.retry = now.Add(firstRetry)
 		r.live.failed[a.id] = before
 	default:
-		r.live.failed[a.id] = r.live.recordOf(upstream).failed(before, a.result.Reason, len(l.queue) == 0, now)
+		r.live.failed[a.id] = r.live.historyOf(upstream).failed(before, a.result.Reason, len(l.queue) == 0, now)
 	}
 	if l.paused != "" {
 		l.queue = append(l.queue, a.conn)
@@ -290,6 +290,6 @@ func (r *Reconciler) forgetMoves(now time.Time) {
 	}
 	if !slices.ContainsFunc(r.evictions, func(e *eviction) bool { return e.goal.Connections > 0 }) {
 		r.live.window = window{}
-		clear(r.live.records)
+		clear(r.live.histories)
 	}
 }

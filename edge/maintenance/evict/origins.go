@@ -28,10 +28,10 @@ type origin struct {
 	silent   time.Time // The latest of them.
 
 	// These are about transient sessions, which EMQX 6 ends at a takeover.
-	ends       bool
-	ended      time.Time // When it last did. It is zero if the node has been down since.
-	handedOver time.Time
-	probed     time.Time // When the latest attempt began that has no result yet.
+	endsSessions bool
+	ended        time.Time // When it last did. It is zero if the node has been down since.
+	handedOver   time.Time
+	probed       time.Time // When the latest attempt began that has no result yet.
 }
 
 // origins knows which nodes can hand their clients over.
@@ -85,17 +85,17 @@ func (o *origins) learn(a *attempt, now time.Time) {
 	switch {
 	case a.result.Outcome == served.Moved:
 		if n.silences = 0; a.transient {
-			n.ends, n.ended, n.handedOver = false, time.Time{}, now
+			n.endsSessions, n.ended, n.handedOver = false, time.Time{}, now
 		}
 	case a.result.Reason == served.OldNodeSilent && a.result.Outcome == served.Stayed: // It has responded in the end.
 		n.silences = 0
 	case a.result.Reason == served.OldNodeSilent:
 		n.silences, n.silent = n.silences+1, now
 	case a.result.Reason == served.SessionEnded:
-		if !n.ends {
+		if !n.endsSessions {
 			o.learned = append(o.learned, o.name(a.from))
 		}
-		n.ends, n.ended, n.handedOver = true, now, time.Time{}
+		n.endsSessions, n.ended, n.handedOver = true, now, time.Time{}
 	}
 }
 
@@ -108,14 +108,14 @@ func (n *origin) awaitsProbe(began, now time.Time) bool {
 
 // Origin returns why no client of an endpoint can move live now, or "", and whether its node ends transient sessions at a takeover.
 func (r *Reconciler) Origin(p intent.Place, now time.Time) (obstacle string, endsSessions bool) {
-	return r.origins.obstacle(p, now), r.origins.of(p).ends
+	return r.origins.obstacle(p, now), r.origins.of(p).endsSessions
 }
 
 // EndingNodes returns the nodes that end transient sessions at a takeover, for the next process.
 func (r *Reconciler) EndingNodes() map[string]time.Time {
 	ending := make(map[string]time.Time)
 	for name, n := range r.origins.nodes {
-		if n.ends {
+		if n.endsSessions {
 			ending[name] = n.ended
 		}
 	}
@@ -125,7 +125,7 @@ func (r *Reconciler) EndingNodes() map[string]time.Time {
 // RestoreEndingNodes takes the result of [Reconciler.EndingNodes] from the previous process.
 func (r *Reconciler) RestoreEndingNodes(ending map[string]time.Time) {
 	for name, at := range ending {
-		r.origins.nodes[name] = &origin{ends: true, ended: at}
+		r.origins.nodes[name] = &origin{endsSessions: true, ended: at}
 	}
 }
 

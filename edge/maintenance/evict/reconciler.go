@@ -250,36 +250,36 @@ func (r *Reconciler) evict(e *eviction, l *lane, now time.Time) bool {
 
 // takeTurn closes a connection or moves it live if it still has to leave, unless it waits for other live moves or for its next attempt.
 func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, now time.Time) (leaves, waits bool) {
-	i := c.Info()
-	destination, selected := e.goal.selects(c, &i)
+	info := c.Info()
+	destination, selected := e.goal.selects(c, &info)
 	switch {
-	case !selected, e.goal.Rebalance != nil && e.surplus[i.Endpoint] == 0:
+	case !selected, e.goal.Rebalance != nil && e.surplus[info.Endpoint] == 0:
 		return false, false
 	case destination != l.destination: // A list file has changed its route, and the guard has not judged the new one.
 		e.stale = true
 		return false, false
-	case i.Orphaned: // Its client may have its session on another node already, and then never returns.
+	case info.Orphaned: // Its client may have its session on another node already, and then never returns.
 		c.Close(e.goal.Reason, 0)
 		return false, false
 	}
-	if next := r.moveLive(e, l, c, &i, now); next != closeNow {
+	if next := r.moveLive(e, l, c, &info, now); next != closeNow {
 		return next != retryLater, next == waitForMove
 	}
-	excused := r.live.isExcused(&i)
-	delete(r.live.failed, idOf(&i))
+	excused := r.live.isExcused(&info)
+	delete(r.live.failed, idOf(&info))
 	within := l.remaining()
-	if !e.goal.keepsOut() && r.live.moving(idOf(&i)) { // Its login should not be abandoned.
+	if !e.goal.keepsOut() && r.live.moving(idOf(&info)) { // Its login should not be abandoned.
 		within = max(within, withdrawalOvertime)
 	}
-	if !e.goal.keepsOut() && i.State == served.Open {
-		r.tracker.evicted(&i, e.sampleFor(destination), now) // This comes first, because the client may be back at once.
+	if !e.goal.keepsOut() && info.State == served.Open {
+		r.tracker.evicted(&info, e.sampleFor(destination), now) // This comes first, because the client may be back at once.
 	}
 	if excused {
-		r.tracker.excuse(i.Key)
+		r.tracker.excuse(info.Key)
 	}
 	c.Close(e.goal.Reason, within)
 	e.Closed++
-	if i.Assigned {
+	if info.Assigned {
 		e.assigned++
 	}
 	return true, false

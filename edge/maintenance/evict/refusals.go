@@ -39,7 +39,7 @@ func (r *refusals) add(a served.Arrival) {
 	r.Outcomes = append(slices.Delete(r.Outcomes, 0, max(len(r.Outcomes)+1-maxOutcomes, 0)), next)
 }
 
-func (r *refusals) most() bool {
+func (r *refusals) mostAreRefused() bool {
 	refused := 0
 	for _, o := range r.Outcomes {
 		if o.Refused {
@@ -65,7 +65,7 @@ func (t *Tracker) refusing(upstream string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.refusals[upstream]
-	return r != nil && r.most()
+	return r != nil && r.mostAreRefused()
 }
 
 // excuse keeps the refusals of an evicted client from pausing an eviction.
@@ -83,7 +83,7 @@ func (t *Tracker) excuse(key uint64) {
 func (t *Tracker) movedLive(key uint64, upstream, endpoint string, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if r := t.refusals[upstream]; r != nil && r.most() {
+	if r := t.refusals[upstream]; r != nil && r.mostAreRefused() {
 		r.add(served.Arrival{Key: key, At: now, Endpoint: endpoint})
 	}
 }

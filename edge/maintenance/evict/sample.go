@@ -38,14 +38,14 @@ type sample struct {
 }
 
 // sent counts a client with a session that is about to leave. s may be nil.
-func (s *sample) sent(i *served.Info, now time.Time) {
+func (s *sample) sent(info *served.Info, now time.Time) {
 	if s == nil {
 		return
 	}
 	if s.Began.IsZero() {
 		s.Began = now
 	}
-	s.From = placeOf(i)
+	s.From = placeOf(info)
 	s.Pending++
 }
 
@@ -93,8 +93,8 @@ func (t *Tracker) forgetSamples(needed func(goal string) bool) {
 	maps.DeleteFunc(t.samples, func(goal string, _ *sample) bool { return !needed(goal) })
 }
 
-// change calls f with the lock that guards the samples.
-func (t *Tracker) change(f func()) {
+// withLock calls f with the lock that guards the samples.
+func (t *Tracker) withLock(f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	f()
@@ -108,12 +108,12 @@ func (r *Reconciler) judgeSample(e *eviction) string {
 	}
 	var misses map[string]int
 	var from intent.Place
-	r.tracker.change(func() { misses, from = maps.Clone(s.Misses), s.From })
+	r.tracker.withLock(func() { misses, from = maps.Clone(s.Misses), s.From })
 	var lacking []string
 	for endpoint, n := range misses {
 		switch name, offered := r.path.Offers(intent.Place{Upstream: e.goal.Cluster, Address: endpoint}); {
 		case !offered: // It does no more harm, and may have been repaired when it returns.
-			r.tracker.change(func() { delete(s.Misses, endpoint) })
+			r.tracker.withLock(func() { delete(s.Misses, endpoint) })
 		case n >= minMisses:
 			lacking = append(lacking, name)
 		}
@@ -122,10 +122,10 @@ func (r *Reconciler) judgeSample(e *eviction) string {
 		return ""
 	}
 	if keeps, _ := r.path.KeepsSessions(from); !keeps {
-		r.tracker.change(func() { clear(s.Misses) })
+		r.tracker.withLock(func() { clear(s.Misses) })
 		return ""
 	}
-	r.tracker.change(func() { s.Began, s.Back = time.Time{}, 0 }) // It is to begin slowly again after the pause.
+	r.tracker.withLock(func() { s.Began, s.Back = time.Time{}, 0 }) // It is to begin slowly again after the pause.
 	slices.Sort(lacking)
 	remedy := "drain that node if it is outside its cluster"
 	if len(lacking) > 1 { // One lone node is likelier than several.
@@ -141,7 +141,7 @@ func (r *Reconciler) awaitsSample(e *eviction, l *lane, now time.Time) (waits bo
 	if s == nil {
 		return false
 	}
-	r.tracker.change(func() {
+	r.tracker.withLock(func() {
 		limit := firstSessions
 		if len(s.Misses) == 0 {
 			limit += sessionsPerReturn * s.Back
@@ -161,7 +161,7 @@ func (r *Reconciler) awaitsSample(e *eviction, l *lane, now time.Time) (waits bo
 // joined its cluster.
 func (r *Reconciler) trySession(e *eviction, l *lane, now time.Time) {
 	s, due := e.sample, false
-	r.tracker.change(func() {
+	r.tracker.withLock(func() {
 		if due = !now.Before(s.NextTrial); due {
 			s.OnTrial = true
 			s.postponeTrial(now)
@@ -169,7 +169,7 @@ func (r *Reconciler) trySession(e *eviction, l *lane, now time.Time) {
 	})
 	for due {
 		if !slices.ContainsFunc(l.queue, hasSession) { // No session is left to save.
-			r.tracker.change(func() { clear(s.Misses) })
+			r.tracker.withLock(func() { clear(s.Misses) })
 			return
 		}
 		at := r.live.pickTrial(l.queue, hasSession, now)
@@ -182,6 +182,6 @@ func (r *Reconciler) trySession(e *eviction, l *lane, now time.Time) {
 }
 
 func hasSession(c served.Conn) bool {
-	i := c.Info()
-	return i.Persistent && i.State == served.Open
+	info := c.Info()
+	return info.Persistent && info.State == served.Open
 }

@@ -29,14 +29,14 @@ func (r *Reconciler) scan(searches []*search, now time.Time) {
 			others = append(others, s)
 		}
 	}
-	var i served.Info
+	var info served.Info
 	for c := range r.path.Conns() {
-		i = c.Info()
-		for _, s := range byEndpoint[i.Endpoint] {
-			s.consider(c, &i)
+		info = c.Info()
+		for _, s := range byEndpoint[info.Endpoint] {
+			s.consider(c, &info)
 		}
 		for _, s := range others {
-			s.consider(c, &i)
+			s.consider(c, &info)
 		}
 	}
 	for _, s := range searches {
@@ -51,17 +51,17 @@ func (r *Reconciler) scan(searches []*search, now time.Time) {
 	}
 }
 
-func (s *search) consider(c served.Conn, i *served.Info) {
-	if s.goal.Rebalance != nil && s.quota[i.Endpoint] == 0 {
+func (s *search) consider(c served.Conn, info *served.Info) {
+	if s.goal.Rebalance != nil && s.quota[info.Endpoint] == 0 {
 		return
 	}
-	destination, selected := s.goal.selects(c, i)
+	destination, selected := s.goal.selects(c, info)
 	switch {
 	case !selected:
-		s.unsettled = s.unsettled || s.waitsForSetup(i)
+		s.unsettled = s.unsettled || s.waitsForSetup(info)
 	case s.goal.Rebalance != nil:
-		rank := rankOf(s.live && ownObstacle(c) == "", i.Persistent)
-		s.candidates = append(s.candidates, candidate{c, i.Endpoint, rank, i.Since.UnixNano(), len(s.candidates)})
+		rank := rankOf(s.live && ownObstacle(c) == "", info.Persistent)
+		s.candidates = append(s.candidates, candidate{c, info.Endpoint, rank, info.Since.UnixNano(), len(s.candidates)})
 	default:
 		if s.found == nil {
 			s.found = make(map[string][]served.Conn)

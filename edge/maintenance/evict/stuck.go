@@ -18,8 +18,8 @@ const (
 
 // whyStuck returns why a lane of an eviction has to pause because nobody can move, or "".
 func (r *Reconciler) whyStuck(e *eviction, destination string) string {
-	rec := r.live.records[destination]
-	if rec == nil || !rec.isStuck(r.clock) {
+	history := r.live.histories[destination]
+	if history == nil || !history.isStuck(r.clock) {
 		return ""
 	}
 	// A node that is about to stop cannot keep its clients anyway, and neither can the last one.
@@ -27,7 +27,7 @@ func (r *Reconciler) whyStuck(e *eviction, destination string) string {
 	if !canWait {
 		return ""
 	}
-	return "no client can move live, because " + explain(rec.run.reason)
+	return "no client can move live, because " + explain(history.run.reason)
 }
 
 // explain returns the reason of a failure as a clause for operators.
@@ -55,14 +55,14 @@ func (r *Reconciler) tryStuck(e *eviction, l *lane, now time.Time) {
 		return
 	}
 	e.nextTrial = now.Add(stuckTrialInterval)
-	rec := r.live.recordOf(l.destination)
+	history := r.live.historyOf(l.destination)
 	canMove := func(c served.Conn) bool { return c.Info().State == served.Open && ownObstacle(c) == "" }
 	if !slices.ContainsFunc(l.queue, canMove) && len(r.live.inFlight) == 0 {
-		rec.run = failureRun{} // The pause would save no connection any more.
+		history.run = failureRun{} // The pause would save no connection any more.
 		return
 	}
 	// The tokens of a whole fleet may have expired. Only a client that reconnects shows whether the nodes accept a new one.
-	rejectsAll := isRejection(rec.run.reason) && now.Sub(rec.run.since) >= reconnectTrialAfter
+	rejectsAll := isRejection(history.run.reason) && now.Sub(history.run.since) >= reconnectTrialAfter
 	if rejectsAll && r.tracker.takeTrial(l.destination, now) {
 		rejected := func(c served.Conn) bool { return isRejection(r.live.failureOf(c).reason) && canMove(c) }
 		if at := slices.IndexFunc(l.queue, rejected); at >= 0 {

@@ -199,7 +199,7 @@ func (c *tally) snapshot() Count {
 }
 
 // evicted is called before a client's connection is closed. The sample may be nil.
-func (t *Tracker) evicted(i *served.Info, s *sample, now time.Time) { t.follow(i, s, false, now) }
+func (t *Tracker) evicted(info *served.Info, s *sample, now time.Time) { t.follow(info, s, false, now) }
 
 // count adds the result of a live move to its endpoint, if that is watched.
 func (t *Tracker) count(from intent.Place, result served.MoveResult) {
@@ -211,7 +211,9 @@ func (t *Tracker) count(from intent.Place, result served.MoveResult) {
 }
 
 // movingLive is called before a live move. The client counts as away until [Tracker.settled] is called.
-func (t *Tracker) movingLive(i *served.Info, s *sample, now time.Time) { t.follow(i, s, true, now) }
+func (t *Tracker) movingLive(info *served.Info, s *sample, now time.Time) {
+	t.follow(info, s, true, now)
+}
 
 // settled is called after a live move. A client that has lost its connection stays away until it is back.
 func (t *Tracker) settled(id connID, s *sample, result served.MoveResult, now time.Time) {
@@ -242,22 +244,22 @@ func (t *Tracker) settled(id connID, s *sample, result served.MoveResult, now ti
 	}
 }
 
-func (t *Tracker) follow(i *served.Info, s *sample, live bool, now time.Time) {
+func (t *Tracker) follow(info *served.Info, s *sample, live bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	from := t.watched[placeOf(i)]
-	if from != nil && i.Opaque {
+	from := t.watched[placeOf(info)]
+	if from != nil && info.Opaque {
 		from.Opaque++
 	}
-	a := absence{accepted: i.Since.UnixNano(), seen: now.UnixNano(), live: live}
-	if i.Persistent {
+	a := absence{accepted: info.Since.UnixNano(), seen: now.UnixNano(), live: live}
+	if info.Persistent {
 		a.from, a.sample = from, s
-		s.sent(i, now)
+		s.sent(info, now)
 	}
-	if i.Persistent && i.Expiry > 0 {
-		a.expires = now.Add(i.Expiry).UnixNano()
+	if info.Persistent && info.Expiry > 0 {
+		a.expires = now.Add(info.Expiry).UnixNano()
 	}
-	t.add(i.Key, a)
+	t.add(info.Key, a)
 }
 
 // add begins to follow a client. t.mu is held.
