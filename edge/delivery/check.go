@@ -32,7 +32,7 @@ type Config struct {
 	Policy Policy
 	// Known returns the endpoints of the upstream, including those that are down or not ready.
 	Known func() []balancer.Endpoint
-	// Pool is that of the upstream. Followers are the pools of other upstreams, in which the same nodes are withheld.
+	// Pool is the pool of the upstream. Followers are the pools of other upstreams, in which the same nodes are withheld.
 	Pool      *balancer.Pool
 	Followers []*balancer.Pool
 }
@@ -168,7 +168,8 @@ func (c *Check) endRound() {
 	c.apply()
 }
 
-// findNodes follows the endpoints of the upstream. It needs c.mu, as do the following methods.
+// findNodes updates the nodes from the endpoints of the upstream. It drops the link to a node that is gone or has another address, and takes
+// the latter as a restart. It needs c.mu, as do the following methods.
 func (c *Check) findNodes() {
 	c.nodes = nodesOf(c.config.Known())
 	byName := make(map[string]node)
@@ -178,15 +179,15 @@ func (c *Check) findNodes() {
 	c.judge.setNodes(slices.Collect(maps.Keys(byName)))
 	c.dropLinks(func(l *link) bool {
 		n, known := byName[l.node]
-		moved := known && !slices.Contains(n.addresses, l.addresses[0])
-		if moved {
+		hasNewAddress := known && !slices.Contains(n.addresses, l.addresses[0])
+		if hasNewAddress {
 			c.judge.restarted(l.node)
 		}
-		return !known || moved
+		return !known || hasNewAddress
 	})
 }
 
-// publish tests all pairs of nodes, or only those with the hub.
+// publish sends the messages of a round. If hub is nil, it tests all pairs of nodes, and otherwise only those with the hub.
 func (c *Check) publish(hub *link) {
 	t := c.topics()
 	for _, l := range c.links {
@@ -198,6 +199,7 @@ func (c *Check) publish(hub *link) {
 	}
 }
 
+// startLink connects to a node in the first free slot. If it has to add a slot, the other links subscribe to the topics of that slot.
 func (c *Check) startLink(ctx context.Context, links *sync.WaitGroup, n node) {
 	if !slices.Contains(c.slots, nil) {
 		c.slots = append(c.slots, nil)
@@ -222,6 +224,9 @@ func (c *Check) dropLinks(drop func(*link) bool) {
 	}
 }
 
+// hasDropped reports whether a link is no longer that of its node. Its goroutine may still be running.
+func (c *Check) hasDropped(l *link) bool { return c.links[l.node] != l }
+
 func (c *Check) topics() topics {
 	return topics{prefix: c.config.Topic + "/" + c.name + "/", slots: len(c.slots)}
 }
@@ -240,17 +245,21 @@ func (c *Check) apply() {
 	for _, p := range c.config.Followers {
 		p.Exclude(c.owner(), balancer.Exclusion{Reason: r.exclusionOfKnown})
 	}
-	c.report(before, r)
-	if r.logChanges(before, c.o.Log) && c.o.Changed != nil {
+	c.recheckEndpoints(before, r)
+	r.logChanges(before, c.o.Log)
+	if c.o.Changed != nil && r.changesExclusions(before) {
 		c.o.Changed()
 	}
 }
 
-// report tells the pools which nodes have stopped or started. No client finds that out for them while a node is withheld.
-func (c *Check) report(before, now *Result) {
+// recheckEndpoints makes the pools probe the endpoints of each node that has stopped or started. While a node is withheld, no client's
+// connection would show that.
+func (c *Check) recheckEndpoints(before, now *Result) {
 	for _, n := range now.Nodes {
 		was, _ := before.node(n.Name)
-		if (n.Verdict == Down) == (was.Verdict == Down) {
+		isDown := n.Verdict == Down
+		wasDown := was.Verdict == Down
+		if isDown == wasDown {
 			continue
 		}
 		for _, p := range c.pools() {
@@ -263,30 +272,37 @@ func (c *Check) report(before, now *Result) {
 func (c *Check) login(l *link) (probe.Login, topics) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	a, t := c.config.Account, c.topics()
+	account := c.config.Account
+	t := c.topics()
 	return probe.Login{
-		Dialer: c.config.Dialer, WebSocket: a.WebSocket, ClientID: c.o.ClientID + "-" + randomName(), Username: a.Username, Password: a.Password,
-		Topics: t.receivedBy(l.slot),
+		Dialer:    c.config.Dialer,
+		WebSocket: account.WebSocket,
+		ClientID:  c.o.ClientID + "-" + randomName(),
+		Username:  account.Username,
+		Password:  account.Password,
+		Topics:    t.receivedBy(l.slot),
 	}, t
 }
 
-// opened is for a new connection. It tests the node at once, so that it does not have to wait another round for its clients.
+// opened is called when a link has a new connection. It tests the node at once, so that the node does not wait another round for its clients.
 func (c *Check) opened(l *link) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.links[l.node] == l {
-		l.subscribe(c.topics()) // Nodes may have appeared during its login.
-		c.publish(l)
+	if c.hasDropped(l) {
+		return
 	}
+	l.subscribe(c.topics()) // Nodes may have appeared during its login.
+	c.publish(l)
 }
 
-// lost is for the end of a connection on which the node has heard itself. It withholds the node at once, because its clients are
-// reconnecting now, and it may come back alone.
+// lost is called at the end of a connection on which the node has heard itself. It withholds the node at once, because its clients are
+// reconnecting now, and the node may come back without its cluster.
 func (c *Check) lost(l *link) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.links[l.node] == l {
-		c.judge.restarted(l.node)
-		c.apply()
+	if c.hasDropped(l) {
+		return
 	}
+	c.judge.restarted(l.node)
+	c.apply()
 }

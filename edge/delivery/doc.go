@@ -2,7 +2,7 @@
 //
 // A [Check] keeps one MQTT connection to each node of an upstream (link.go). In each round it publishes on all of them, and notes which node
 // has heard which (round.go). The judge turns that into a [Verdict] for each node (judge.go). It does no I/O and reads no clock. A [Result] has
-// the verdicts, and says which nodes get no clients (result.go).
+// the verdicts (result.go), and says which nodes get no clients (withhold.go).
 //
 // Everything that is in doubt is only reported, because a wrong exclusion overloads the other nodes.
 package delivery

@@ -37,8 +37,8 @@ type Judgement struct {
 	// Returned is set if the node has not been heard since this edge saw it appear or lost its connection.
 	Returned bool `json:"returned,omitempty"`
 
-	latest Verdict // What the latest round has found,
-	rounds int     // and how many rounds in a row have.
+	latest Verdict // What the latest round has found.
+	rounds int     // How many rounds in a row have found that.
 }
 
 // finding is what one round says about a node.
@@ -56,13 +56,13 @@ type judge struct {
 	stalled int // The rounds in a row without a majority in which a login was outstanding.
 }
 
-// setNodes adds and removes nodes.
+// setNodes adds and removes nodes. A node that is added later than the first ones has appeared while this edge was watching.
 func (j *judge) setNodes(names []string) {
-	first := len(j.nodes) == 0
+	appearsLater := len(j.nodes) > 0
 	maps.DeleteFunc(j.nodes, func(name string, _ *Judgement) bool { return !slices.Contains(names, name) })
 	for _, name := range names {
 		if j.nodes[name] == nil {
-			j.nodes[name] = &Judgement{Verdict: Waiting, Returned: !first}
+			j.nodes[name] = &Judgement{Verdict: Waiting, Returned: appearsLater}
 		}
 	}
 }
@@ -70,26 +70,46 @@ func (j *judge) setNodes(names []string) {
 // restarted forgets what is known about a node.
 func (j *judge) restarted(name string) { *j.nodes[name] = Judgement{Verdict: Waiting, Returned: true} }
 
-// round updates the verdicts. seen has every node.
+// round updates the verdicts after a round. seen has the observations of all nodes.
 func (j *judge) round(r *rounds, seen map[string]observation) {
-	checked := slices.DeleteFunc(slices.Sorted(maps.Keys(seen)), func(name string) bool { return !r.linked(name, name) })
-	majority := r.core(checked)
-	if 2*len(majority) <= len(seen) {
-		majority = nil
-	}
-	// A missing majority means nothing while this edge cannot log in, as after an upgrade during a partition.
-	j.stalled++
-	if majority != nil || !slices.ContainsFunc(slices.Collect(maps.Values(seen)), func(o observation) bool { return o.contact == loggingIn }) {
+	// A node can be checked only if it hears its own messages.
+	checked := slices.DeleteFunc(slices.Sorted(maps.Keys(seen)), func(name string) bool { return !r.hearsItself(name) })
+	majority := r.majority(checked, len(seen))
+	if majority == nil && hasOutstandingLogin(seen) {
+		j.stalled++
+	} else {
 		j.stalled = 0
 	}
 	for name, o := range seen {
-		n, f := j.nodes[name], find(r, name, o, checked, majority)
-		if f.certain || j.stalled == 0 || j.stalled > maxStalledRounds || !slices.Contains([]Verdict{Passes, Outside, Split}, n.Verdict) {
-			n.update(f)
+		node := j.nodes[name]
+		found := find(r, name, o, checked, majority)
+		if !j.ignores(found, node) {
+			node.update(found)
 		}
 	}
 }
 
+func hasOutstandingLogin(seen map[string]observation) bool {
+	for _, o := range seen {
+		if o.contact == loggingIn {
+			return true
+		}
+	}
+	return false
+}
+
+// ignores reports whether a node keeps its verdict in spite of a finding. A missing majority means nothing while this edge cannot log in, as
+// after an upgrade during a partition. So for up to maxStalledRounds, only a certain finding changes a verdict that rests on messages.
+func (j *judge) ignores(f finding, node *Judgement) bool {
+	loginsStall := j.stalled > 0 && j.stalled <= maxStalledRounds
+	restsOnMessages := node.Verdict == Passes || node.Verdict == Outside || node.Verdict == Split
+	return loginsStall && restsOnMessages && !f.certain
+}
+
+// find returns what the latest round says about a node. checked are the nodes that hear themselves, and majority is nil if there is none.
+//
+// A node that can be checked is outside if it lacks a link to a node of the majority. It is split if it does not belong to a majority and lacks
+// a link to another checked node. Otherwise it passes.
 func find(r *rounds, name string, o observation, checked, majority []string) finding {
 	switch {
 	case o.contact == unreachable:
@@ -98,45 +118,67 @@ func find(r *rounds, name string, o observation, checked, majority []string) fin
 		return finding{verdict: Unchecked, reason: o.err.Error(), certain: true}
 	case o.contact == loggingIn:
 		return finding{verdict: Unchecked, reason: "it does not answer the login"}
-	case !r.linked(name, name):
+	case !r.hearsItself(name):
 		return finding{verdict: Unchecked, reason: "it does not deliver its own message"}
 	}
-	if lacking := r.unlinked(name, majority); len(lacking) > 0 {
-		return finding{verdict: Outside, reason: describe(r, name, lacking)}
+	if cutOff := r.unlinked(name, majority); len(cutOff) > 0 {
+		return finding{verdict: Outside, reason: describe(r, name, cutOff)}
 	}
-	if lacking := r.unlinked(name, checked); len(lacking) > 0 && !slices.Contains(majority, name) {
-		return finding{verdict: Split, reason: describe(r, name, lacking)}
+	inMajority := slices.Contains(majority, name)
+	if cutOff := r.unlinked(name, checked); len(cutOff) > 0 && !inMajority {
+		return finding{verdict: Split, reason: describe(r, name, cutOff)}
 	}
 	return finding{verdict: Passes, witnessed: len(checked) > 1}
 }
 
+// update applies the finding of a round. It becomes the verdict if it is certain, if verdictRounds rounds in a row agree, or if another node has
+// heard this one for the first time. Until then the old verdict stays, unless it is plainly out of date: then the node is waiting.
 func (n *Judgement) update(f finding) {
-	// A small round cannot tell whether the hub or the other node is outside, so the full round after it continues its count.
-	if f.verdict != n.latest && (f.verdict != Outside || n.latest != Split || n.rounds > 1) {
-		n.rounds = 0
-	}
-	n.latest, n.rounds = f.verdict, n.rounds+1
+	n.countRound(f.verdict)
+
+	confirmed := f.certain || n.rounds >= verdictRounds
+	firstHeard := f.witnessed && !n.Heard
+	noLongerDown := n.Verdict == Down // If it still is, the finding is certain.
+	noLongerUnchecked := n.Verdict == Unchecked && f.verdict != Unchecked && !n.Heard
 	switch {
-	case f.certain, n.rounds >= verdictRounds, f.witnessed && !n.Heard:
-		n.Verdict, n.Reason = f.verdict, f.reason
-	case n.Verdict == Down, n.Verdict == Unchecked && f.verdict != Unchecked && !n.Heard:
-		n.Verdict, n.Reason = Waiting, ""
+	case confirmed, firstHeard:
+		n.Verdict = f.verdict
+		n.Reason = f.reason
+	case noLongerDown, noLongerUnchecked:
+		n.Verdict = Waiting
+		n.Reason = ""
 	}
+
 	switch n.Verdict {
 	case Passes:
-		n.Heard, n.Returned = true, false
+		n.Heard = true
+		n.Returned = false
 	case Down:
-		n.Heard, n.Returned = false, true
+		n.Heard = false
+		n.Returned = true
 	}
+}
+
+// countRound counts the rounds in a row that have found the same verdict.
+func (n *Judgement) countRound(found Verdict) {
+	// A small round cannot tell whether the hub or the other node is outside, so the full round after it continues its count.
+	settlesSmallRound := found == Outside && n.latest == Split && n.rounds <= 1
+	if found != n.latest && !settlesSmallRound {
+		n.rounds = 0
+	}
+	n.latest = found
+	n.rounds++
 }
 
 // describe says which messages between a node and others are lost.
 func describe(r *rounds, name string, others []string) string {
+	someMissIt := slices.ContainsFunc(others, func(other string) bool { return !r.heard[pair{from: name, to: other}] })
+	itMissesSome := slices.ContainsFunc(others, func(other string) bool { return !r.heard[pair{from: other, to: name}] })
 	format := "messages between it and %s are lost"
 	switch {
-	case !slices.ContainsFunc(others, func(other string) bool { return !r.heard[pair{name, other}] }):
+	case !someMissIt:
 		format = "messages from %s do not reach it"
-	case !slices.ContainsFunc(others, func(other string) bool { return !r.heard[pair{other, name}] }):
+	case !itMissesSome:
 		format = "its messages do not reach %s"
 	}
 	list := strings.Join(others[:min(len(others), maxNamed)], ", ")

@@ -15,7 +15,8 @@ import (
 
 const (
 	// A login that stalls is given up early at first. During a split, it depends on the client id whether a login stalls, and the next has another.
-	minLoginTime, maxLoginTime = 3 * time.Second, 30 * time.Second
+	minLoginTime = 3 * time.Second
+	maxLoginTime = 30 * time.Second
 	// maxPauses limits the time after a refusal, in multiples of the time between attempts to reach a node that is down.
 	maxPauses = 8
 )
@@ -38,6 +39,28 @@ type observation struct {
 	heard   map[string]bool // The nodes whose messages have arrived.
 }
 
+func (o *observation) setOpen() {
+	o.contact = open
+	o.err = nil
+}
+
+// backoff is the timing of a link's attempts to connect.
+type backoff struct {
+	loginTime time.Duration // How long the next login may take.
+	pause     time.Duration // Until the next attempt.
+	minPause  time.Duration
+}
+
+func newBackoff(minPause time.Duration) backoff {
+	return backoff{loginTime: minLoginTime, pause: minPause, minPause: minPause}
+}
+
+func (b *backoff) reset() { *b = newBackoff(b.minPause) }
+
+func (b *backoff) extendLogin() { b.loginTime = min(2*b.loginTime, maxLoginTime) }
+
+func (b *backoff) extendPause() { b.pause = min(2*b.pause, maxPauses*b.minPause) }
+
 // link keeps a connection to one node.
 type link struct {
 	node      string
@@ -50,42 +73,52 @@ type link struct {
 	mu         sync.Mutex
 	client     *probe.Client // Nil between connections.
 	subscribed []string      // The topics of the client.
-	seen       observation   // Without the nodes that it has heard,
-	heard      map[int]bool  // which are here, by slot.
+	seen       observation   // Its field heard is not used.
+	heard      map[int]bool  // The slots whose messages have arrived in this round.
 }
 
-// run connects again and again until ctx ends.
+// run connects again and again until ctx ends. It tries the addresses of the node in turn.
 func (l *link) run(ctx context.Context) {
-	loginTime, pause := minLoginTime, l.minPause
+	timing := newBackoff(l.minPause)
 	for attempt := 0; ; attempt++ {
-		worked, err := l.connect(ctx, l.addresses[attempt%len(l.addresses)], loginTime)
+		address := l.addresses[attempt%len(l.addresses)]
+		worked, err := l.connect(ctx, address, timing.loginTime)
 		if ctx.Err() != nil {
 			return
 		}
-		result := loggingIn
+		var result contact
 		switch {
 		case worked:
-			loginTime, pause = minLoginTime, l.minPause
+			result = loggingIn // Nothing is known about the node until the next login.
+			timing.reset()
 		case errors.Is(err, probe.ErrUnreachable):
-			result, loginTime, pause = unreachable, minLoginTime, l.minPause
+			result = unreachable
+			timing.reset()
 		case dial.IsTimeout(err):
-			loginTime = min(2*loginTime, maxLoginTime)
+			result = loggingIn
+			timing.extendLogin()
 		default:
-			result, pause = refused, min(2*pause, maxPauses*l.minPause)
+			result = refused
+			timing.extendPause()
 		}
-		l.mu.Lock()
-		l.seen = observation{contact: result, err: err, lost: l.seen.lost || worked}
-		l.heard = nil
-		l.mu.Unlock()
+		l.noteEnd(result, err, worked)
 		if worked {
 			l.check.lost(l)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(pause):
+		case <-time.After(timing.pause):
 		}
 	}
+}
+
+// noteEnd notes how an attempt has ended, and forgets the messages that its connection has received.
+func (l *link) noteEnd(result contact, err error, worked bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.seen = observation{contact: result, err: err, lost: l.seen.lost || worked}
+	l.heard = nil
 }
 
 // connect is the life of one connection. It reports whether the node has heard itself on it.
@@ -107,28 +140,36 @@ func (l *link) connect(ctx context.Context, address string, loginTime time.Durat
 		if err != nil {
 			return worked, err
 		}
-		if from, ok := topics.sender(topic); ok {
-			worked = worked || from == l.slot
-			l.hear(from)
+		from, ok := topics.sender(topic)
+		if !ok {
+			continue
 		}
+		if from == l.slot {
+			worked = true
+		}
+		l.hear(from)
 	}
 }
 
+// setClient notes the beginning of a connection, or with nil its end.
 func (l *link) setClient(c *probe.Client, subscribed []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.client = c
 	l.subscribed = subscribed
-	if c != nil && l.seen.contact != refused { // EMQX can be set to accept the login, and to disconnect for the first message.
-		l.seen.contact, l.seen.err = open, nil
+	// EMQX can be set to accept the login, and to disconnect for the first message. So a refusal stands until the node has heard itself.
+	wasRefused := l.seen.contact == refused
+	if c != nil && !wasRefused {
+		l.seen.setOpen()
 	}
 }
 
+// hear notes a message from the link with a slot.
 func (l *link) hear(from int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if from == l.slot {
-		l.seen.contact, l.seen.err = open, nil
+		l.seen.setOpen()
 	}
 	if l.heard == nil {
 		l.heard = make(map[int]bool)
@@ -170,7 +211,8 @@ func (l *link) take(slots []*link) observation {
 			seen.heard[sender.node] = true
 		}
 	}
-	l.seen.lost, l.heard = false, nil
+	l.seen.lost = false
+	l.heard = nil
 	return seen
 }
 

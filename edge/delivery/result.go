@@ -20,17 +20,20 @@ const (
 	Close  Policy = "close"  // Its clients are also disconnected.
 )
 
+// unheard is why a node is withheld that is not known to be outside its cluster.
 const unheard = "it gets clients once the other nodes have heard it"
 
 // node is a node of the upstream with its endpoints there.
 type node struct {
-	name      string // As from nameOf.
-	label     string // For people.
+	name      string // See nameOf.
+	label     string // The name and the address, for messages.
 	addresses []string
 }
 
+// nameOf returns the name of the node of an endpoint. An endpoint without one is its own node, and is named by its address.
 func nameOf(node, address string) string { return cmp.Or(node, address) }
 
+// nodesOf groups endpoints by their node, in the order of the endpoints.
 func nodesOf(endpoints []balancer.Endpoint) (nodes []node) {
 	for _, e := range endpoints {
 		name := nameOf(e.Node, e.Addr)
@@ -53,7 +56,7 @@ type Result struct {
 	Nodes  []Node `json:"nodes"` // In the order of the endpoints.
 
 	upstream, topic string
-	newcomers       bool // A node that appears now is withheld.
+	withholdsNew    bool // A node that appears now is withheld.
 }
 
 // Node is the result for one node.
@@ -67,62 +70,26 @@ type Node struct {
 	serves bool   // It would get clients without the check.
 }
 
+func (n Node) losesMessages() bool { return n.Verdict == Outside || n.Verdict == Split }
+
+// newResult combines the verdicts with the state of the pool. Unless the policy is [Report], it also decides which nodes are withheld.
 func newResult(upstream string, c *Config, nodes []node, judgements map[string]*Judgement) *Result {
 	r := &Result{Policy: c.Policy, Nodes: []Node{}, upstream: upstream, topic: c.Topic}
 	var serving []string
-	for _, m := range c.Pool.Members() {
-		if c.Pool.InUse(m.ID) {
-			serving = append(serving, m.Addr)
+	for _, member := range c.Pool.Members() {
+		if c.Pool.InUse(member.ID) {
+			serving = append(serving, member.Addr)
 		}
 	}
 	for _, n := range nodes {
 		j := judgements[n.name]
-		serves := slices.ContainsFunc(n.addresses, func(a string) bool { return slices.Contains(serving, a) })
+		serves := slices.ContainsFunc(n.addresses, func(address string) bool { return slices.Contains(serving, address) })
 		r.Nodes = append(r.Nodes, Node{Name: n.name, Verdict: j.Verdict, Reason: j.Reason, Label: n.label, serves: serves})
 	}
 	if c.Policy != Report {
 		r.withhold(judgements)
 	}
 	return r
-}
-
-// withhold decides which nodes get no clients.
-func (r *Result) withhold(judgements map[string]*Judgement) {
-	passing := 0
-	for _, n := range r.Nodes {
-		if n.Verdict == Passes {
-			passing++
-		}
-	}
-	majority := 2*passing > len(r.Nodes)
-	withheld, left, trusted := 0, 0, 0
-	for i := range r.Nodes {
-		n, j := &r.Nodes[i], judgements[r.Nodes[i].Name]
-		unproven := !j.Heard
-		if len(r.Nodes) == 2 { // There is no majority against one of two. But a node that has just returned has no sessions to lose.
-			other := judgements[r.Nodes[1-i].Name]
-			n.Withheld = unproven && j.Returned && other.Heard && other.Verdict != Unchecked
-		} else {
-			n.Withheld = majority && (unproven || j.Verdict == Outside)
-		}
-		switch {
-		case !n.serves || n.Verdict == Down:
-		case n.Withheld:
-			withheld++
-		case j.Heard && j.Verdict != Unchecked:
-			trusted++
-			fallthrough
-		default:
-			left++
-		}
-	}
-	// If no node is left, the pool gives new clients to the withheld ones, and evictions pause. But a few must not carry the load of many.
-	overloads := left > 0 && withheld > left
-	for i := range r.Nodes {
-		n := &r.Nodes[i]
-		n.Withheld = n.Withheld && !overloads && (trusted > 0 || n.Verdict == Outside || n.Verdict == Split)
-	}
-	r.newcomers = trusted > 0 && withheld < left && (2*passing > len(r.Nodes)+1 || len(r.Nodes) == 1)
 }
 
 // Outside reports whether the node of an endpoint is withheld because it is outside its cluster, and whether its clients have to leave.
@@ -139,16 +106,18 @@ func (r *Result) node(name string) (Node, bool) {
 	return Node{}, false
 }
 
-// exclusion is the rule for the pool of the upstream, which may have got an endpoint that the check does not know yet.
+// exclusion returns why an endpoint of the checked upstream gets no clients, or "". Its pool may have an endpoint that the check does not know yet.
 func (r *Result) exclusion(e balancer.Endpoint) string {
-	if _, known := r.node(nameOf(e.Node, e.Addr)); !known && r.newcomers {
+	if _, known := r.node(nameOf(e.Node, e.Addr)); !known && r.withholdsNew {
 		return unheard
 	}
 	return r.exclusionOfKnown(e)
 }
 
+// exclusionOfKnown returns why the node of an endpoint is withheld, or "". It never excludes a node that the check does not know.
 func (r *Result) exclusionOfKnown(e balancer.Endpoint) string {
-	switch n, _ := r.node(nameOf(e.Node, e.Addr)); {
+	n, _ := r.node(nameOf(e.Node, e.Addr))
+	switch {
 	case !n.Withheld:
 		return ""
 	case n.Verdict == Outside:
@@ -159,7 +128,7 @@ func (r *Result) exclusionOfKnown(e balancer.Endpoint) string {
 	return unheard
 }
 
-// problem has a problem for each node that does not pass.
+// problem joins the problems of the nodes that do not pass. A node that is waiting is no problem.
 func (r *Result) problem() error {
 	var all []error
 	for _, n := range r.Nodes {
@@ -182,6 +151,7 @@ func (r *Result) problem() error {
 	return errors.Join(all...)
 }
 
+// remedyForUnchecked blames the node if the same login works on another one, and otherwise the login.
 func (r *Result) remedyForUnchecked() string {
 	if slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Verdict == Passes }) {
 		return "other nodes pass with the same login, so check `emqx ctl cluster status`, and whether the node hangs or the licence is used up"
@@ -190,38 +160,67 @@ func (r *Result) remedyForUnchecked() string {
 		"publish and subscribe to " + r.topic + "/#, and reload"
 }
 
-// effectOn says what a node that does not pass still gets.
+// effectOn says which clients a node that does not pass still gets, as the end of a sentence.
 func (r *Result) effectOn(n Node) string {
-	switch {
-	case !n.serves:
+	if !n.serves {
 		return ""
-	case !n.Withheld:
+	}
+	if !n.Withheld {
 		return "; it still gets clients"
-	case !slices.ContainsFunc(r.Nodes, func(other Node) bool { return other.serves && !other.Withheld }):
+	}
+	anotherServes := slices.ContainsFunc(r.Nodes, func(other Node) bool { return other.serves && !other.Withheld })
+	if !anotherServes {
 		return "; it gets new clients because no other node is in service, but no moved ones"
 	}
 	return "; it gets no new clients"
 }
 
-// logChanges logs the nodes whose verdict differs from an earlier result, and reports whether any is withheld or restored.
-func (r *Result) logChanges(before *Result, log *slog.Logger) (changed bool) {
+// logChanges logs the nodes that differ from an earlier result.
+func (r *Result) logChanges(before *Result, log *slog.Logger) {
 	for _, n := range r.Nodes {
 		was, _ := before.node(n.Name)
-		changed = changed || n.Withheld != was.Withheld || n.Withheld && n.Verdict != was.Verdict
-		fields := []any{"upstream", r.upstream, "node", n.Label}
-		switch same := n.Verdict == was.Verdict; {
-		case n.Verdict == Outside && (!same || n.Withheld != was.Withheld):
-			log.Warn("node is outside its cluster", append(fields, "reason", n.Reason, "excluded", n.Withheld)...)
-		case n.Verdict == Split && (!same || n.Withheld != was.Withheld):
-			log.Warn("nodes do not deliver each other's messages, and it is unclear which is outside the cluster", append(fields, "reason", n.Reason, "excluded", n.Withheld)...)
-		case same:
-		case n.Verdict == Unchecked:
-			log.Warn("the delivery check cannot check a node; allow its login, and publishing and subscribing below its topic", append(fields, "reason", n.Reason, "topic", r.topic+"/#")...)
-		case n.Verdict == Down:
-			log.Warn("the delivery check cannot connect to a node", append(fields, "reason", n.Reason)...)
-		case n.Verdict == Passes && was.Verdict != "":
+		if isNews(was, n) {
+			r.logVerdict(was, n, log)
+		}
+	}
+}
+
+// isNews reports whether a node has another verdict, or whether one that loses messages has been withheld or restored.
+func isNews(was, now Node) bool {
+	if now.Verdict != was.Verdict {
+		return true
+	}
+	return now.losesMessages() && now.Withheld != was.Withheld
+}
+
+// logVerdict logs the verdict of a node. was is zero if the earlier result did not have the node.
+func (r *Result) logVerdict(was, n Node, log *slog.Logger) {
+	fields := []any{"upstream", r.upstream, "node", n.Label}
+	switch n.Verdict {
+	case Outside:
+		log.Warn("node is outside its cluster", append(fields, "reason", n.Reason, "excluded", n.Withheld)...)
+	case Split:
+		log.Warn("nodes do not deliver each other's messages, and it is unclear which is outside the cluster", append(fields, "reason", n.Reason, "excluded", n.Withheld)...)
+	case Unchecked:
+		log.Warn("the delivery check cannot check a node; allow its login, and publishing and subscribing below its topic", append(fields, "reason", n.Reason, "topic", r.topic+"/#")...)
+	case Down:
+		log.Warn("the delivery check cannot connect to a node", append(fields, "reason", n.Reason)...)
+	case Passes:
+		if wasKnown := was.Verdict != ""; wasKnown {
 			log.Info("node passes the delivery check", fields...)
 		}
 	}
-	return changed
+}
+
+// changesExclusions reports whether a node has been withheld or restored since an earlier result, or is withheld with another verdict.
+func (r *Result) changesExclusions(before *Result) bool {
+	for _, n := range r.Nodes {
+		was, _ := before.node(n.Name)
+		withheldOrRestored := n.Withheld != was.Withheld
+		withheldForAnotherReason := n.Withheld && n.Verdict != was.Verdict
+		if withheldOrRestored || withheldForAnotherReason {
+			return true
+		}
+	}
+	return false
 }

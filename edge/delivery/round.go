@@ -25,29 +25,64 @@ type rounds struct {
 
 // end takes the observations of the round that has passed, and plans the next one.
 func (r *rounds) end(seen map[string]observation) {
-	heard, contacts := make(map[pair]bool), make(map[string]contact)
+	contacts := make(map[string]contact)
 	var connected []string
-	for to, o := range seen {
-		if contacts[to] = o.contact; o.contact != open {
-			continue
+	for name, o := range seen {
+		contacts[name] = o.contact
+		if o.contact == open {
+			connected = append(connected, name)
 		}
-		connected = append(connected, to)
-		for from, sender := range seen {
-			tested := r.hub == "" || r.hub == from || r.hub == to || o.lost || sender.lost
-			if p := (pair{from, to}); sender.contact == open && (o.heard[from] || !tested && r.heard[p]) {
+	}
+	heard := r.heardAfter(seen, connected)
+
+	unchanged := maps.Equal(heard, r.heard) && maps.Equal(contacts, r.contacts)
+	if unchanged {
+		r.quiet++
+	} else {
+		r.quiet = 0
+	}
+	r.heard = heard
+	r.contacts = contacts
+	r.hub = r.nextHub(connected)
+}
+
+// heardAfter returns the pairs of connected nodes whose latest message has arrived. A pair that a small round has not tested keeps its earlier
+// result, unless one of the two nodes may have restarted.
+func (r *rounds) heardAfter(seen map[string]observation, connected []string) map[pair]bool {
+	heard := make(map[pair]bool)
+	for _, to := range connected {
+		for _, from := range connected {
+			p := pair{from, to}
+			arrived := seen[to].heard[from]
+			mayHaveRestarted := seen[from].lost || seen[to].lost
+			stillHolds := r.heard[p] && !r.tests(p) && !mayHaveRestarted
+			if arrived || stillHolds {
 				heard[p] = true
 			}
 		}
 	}
-	if r.quiet++; !maps.Equal(heard, r.heard) || !maps.Equal(contacts, r.contacts) {
-		r.quiet = 0
-	}
-	r.heard, r.contacts, r.hub = heard, contacts, ""
-	if len(connected) > maxAlwaysFull && r.quiet >= verdictRounds {
-		slices.Sort(connected)
-		r.hub = connected[r.quiet%len(connected)]
-	}
+	return heard
 }
+
+// tests reports whether the current round sends a message in a direction: a full round does for all, and a small one for those of its hub.
+func (r *rounds) tests(p pair) bool {
+	isFull := r.hub == ""
+	return isFull || p.from == r.hub || p.to == r.hub
+}
+
+// nextHub returns the hub of the next round, or "" if that has to be a full one. It may sort connected.
+func (r *rounds) nextHub(connected []string) string {
+	isSmallCluster := len(connected) <= maxAlwaysFull
+	changedLately := r.quiet < verdictRounds
+	if isSmallCluster || changedLately {
+		return ""
+	}
+	slices.Sort(connected)
+	return connected[r.quiet%len(connected)]
+}
+
+// hearsItself reports whether a node delivers the check's own message back to it.
+func (r *rounds) hearsItself(node string) bool { return r.heard[pair{node, node}] }
 
 // linked reports whether two nodes hear each other in both directions.
 func (r *rounds) linked(a, b string) bool { return r.heard[pair{a, b}] && r.heard[pair{b, a}] }
@@ -57,12 +92,24 @@ func (r *rounds) unlinked(node string, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(others), func(other string) bool { return r.linked(node, other) })
 }
 
+// majority returns those of the checked nodes that all hear each other, if they are more than half of all known nodes. Otherwise it returns nil.
+func (r *rounds) majority(checked []string, known int) []string {
+	core := r.core(checked)
+	if !isMajority(len(core), known) {
+		return nil
+	}
+	return core
+}
+
+func isMajority(some, all int) bool { return 2*some > all }
+
 // core returns nodes that all hear each other. It repeatedly leaves out those with the most missing links. If several have equally many, it
 // leaves out all of them, so that chance decides nothing.
 func (r *rounds) core(nodes []string) []string {
 	nodes = slices.Clone(nodes)
 	for {
-		missing, worst := make(map[string]int), 0
+		missing := make(map[string]int)
+		worst := 0
 		for _, n := range nodes {
 			missing[n] = len(r.unlinked(n, nodes))
 			worst = max(worst, missing[n])

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// topics are those of one check. A topic names the sender and the receiver, because a hook may change payloads. Both are named by a slot,
+// topics names the topics of one check. A topic names the sender and the receiver, because a hook may change payloads. Both are named by a slot,
 // which is a number from 0 that a link has for its lifetime. There are no wildcards, since a broker may forbid them.
 type topics struct {
 	prefix string // It ends with a slash.
@@ -32,8 +32,8 @@ func (t topics) receivedBy(slot int) (all []string) {
 
 // sender returns the slot that has published to a topic. An automatic subscription may bring other topics too.
 func (t topics) sender(topic string) (slot int, ok bool) {
-	levels, ok := strings.CutPrefix(topic, t.prefix)
+	levels, isOwn := strings.CutPrefix(topic, t.prefix)
 	from, _, _ := strings.Cut(levels, "/")
 	slot, err := strconv.Atoi(from)
-	return slot, ok && err == nil
+	return slot, isOwn && err == nil
 }
