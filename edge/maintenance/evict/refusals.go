@@ -20,25 +20,32 @@ const (
 
 // refusals holds the latest outcomes of evicted clients at an upstream. Its JSON is part of the handover state.
 type refusals struct {
-	Outcomes []outcome `json:"outcomes"` // The oldest first.
-	Trial    time.Time `json:"trial,omitzero"`
+	Outcomes []outcome `json:"outcomes"`       // The oldest first.
+	Trial    time.Time `json:"trial,omitzero"` // When the latest client was evicted as a trial.
 }
 
+// outcome is the latest attempt of an evicted client to connect.
 type outcome struct {
 	Key     uint64    `json:"key"`
 	At      time.Time `json:"at"`
 	Refused bool      `json:"refused,omitempty"`
 }
 
+// add replaces the outcome of a client, and keeps the latest maxOutcomes. A client that is accepted also disproves all refusals that are at least
+// trialInterval old.
 func (r *refusals) add(a served.Arrival) {
-	next := outcome{a.Key, a.At, a.Endpoint == ""}
+	latest := outcome{Key: a.Key, At: a.At, Refused: a.Endpoint == ""}
 	r.Outcomes = slices.DeleteFunc(r.Outcomes, func(o outcome) bool {
-		disproved := o.Refused && !next.Refused && a.At.Sub(o.At) >= trialInterval
-		return o.Key == a.Key || disproved
+		isOldRefusal := o.Refused && latest.At.Sub(o.At) >= trialInterval
+		disproved := isOldRefusal && !latest.Refused
+		return o.Key == latest.Key || disproved
 	})
-	r.Outcomes = append(slices.Delete(r.Outcomes, 0, max(len(r.Outcomes)+1-maxOutcomes, 0)), next)
+	excess := max(len(r.Outcomes)+1-maxOutcomes, 0)
+	r.Outcomes = slices.Delete(r.Outcomes, 0, excess)
+	r.Outcomes = append(r.Outcomes, latest)
 }
 
+// mostAreRefused reports whether more than half of the clients were refused, and at least minRefused of them.
 func (r *refusals) mostAreRefused() bool {
 	refused := 0
 	for _, o := range r.Outcomes {
@@ -47,6 +54,11 @@ func (r *refusals) mostAreRefused() bool {
 		}
 	}
 	return refused >= minRefused && 2*refused > len(r.Outcomes)
+}
+
+// refusedLately reports whether a client has been refused within trialInterval.
+func (r *refusals) refusedLately(now time.Time) bool {
+	return slices.ContainsFunc(r.Outcomes, func(o outcome) bool { return o.Refused && now.Sub(o.At) < trialInterval })
 }
 
 // refusalsOf returns the outcomes at an upstream. t.mu is held.
@@ -78,8 +90,8 @@ func (t *Tracker) excuse(key uint64) {
 	}
 }
 
-// movedLive takes a live move as the result of a trial. Otherwise live moves do not count, because they would hide the refusals of the clients
-// that have to reconnect.
+// movedLive counts a live move as an accepted client, but only while the upstream refuses most clients, when it is the result of a trial.
+// At other times live moves would hide the refusals of the clients that have to reconnect.
 func (t *Tracker) movedLive(key uint64, upstream, endpoint string, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -89,11 +101,13 @@ func (t *Tracker) movedLive(key uint64, upstream, endpoint string, now time.Time
 }
 
 // takeTrial reports whether one client is to be sent to a refusing upstream, because nothing has shown for a while that it still refuses.
+// If so, the trial counts as made.
 func (t *Tracker) takeTrial(upstream string, now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.refusalsOf(upstream)
-	if now.Sub(r.Trial) < trialInterval || slices.ContainsFunc(r.Outcomes, func(o outcome) bool { return o.Refused && now.Sub(o.At) < trialInterval }) {
+	triedLately := now.Sub(r.Trial) < trialInterval
+	if triedLately || r.refusedLately(now) {
 		return false
 	}
 	r.Trial = now

@@ -18,7 +18,8 @@ type EmptySession struct {
 	At       time.Time `json:"at"`
 }
 
-// Arrived takes note of a client that an upstream of this edge has accepted or refused.
+// Arrived takes note of a client that an upstream of this edge has accepted or refused. An evicted client is back once a new connection of it
+// has an endpoint other than the watched one that it has left.
 func (t *Tracker) Arrived(arrival served.Arrival) {
 	if !t.following.Load() {
 		return
@@ -26,22 +27,30 @@ func (t *Tracker) Arrived(arrival served.Arrival) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a, known := t.away[arrival.Key]
-	later, moved := arrival.At.UnixNano() > a.accepted, a.from == nil || a.from.Address != arrival.Endpoint
+	if !known {
+		return
+	}
+	accepted := arrival.Endpoint != ""
+	isNewConnection := a.precedes(arrival)
+	atOldEndpoint := a.from != nil && a.from.Address == arrival.Endpoint
+	isBack := accepted && isNewConnection && !atOldEndpoint
+
 	// The previous process may have passed on a connection that was in a live move. Wherever it is now, the pool of that endpoint counts it.
-	if a.live && arrival.Endpoint != "" && (!later || !moved) {
+	if a.live && accepted && !isBack {
 		t.remove(arrival.Key, a)
 		return
 	}
-	if !known || !later {
+	if !isNewConnection {
 		return
 	}
 	if !a.excused {
 		t.refusalsOf(arrival.Upstream).add(arrival)
 	}
-	switch {
-	case arrival.Endpoint != "" && moved:
+	if isBack {
 		t.returned(a, arrival, arrival.At)
-	case arrival.Endpoint == "" && !a.back:
+		return
+	}
+	if !accepted && !a.back { // The client keeps trying, so it is followed for longer.
 		a.seen = arrival.At.UnixNano()
 		t.away[arrival.Key] = a
 	}
@@ -52,37 +61,43 @@ func (t *Tracker) ArrivedElsewhere(arrival served.Arrival, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	// An arrival before the closed connection says nothing, because that connection has taken the session over since.
-	if a, known := t.away[arrival.Key]; known && arrival.At.UnixNano() > a.accepted {
+	if a, known := t.away[arrival.Key]; known && a.precedes(arrival) {
 		t.returned(a, arrival, now)
 	}
 }
 
 // returned decides whether a client is back or has lost its session. It has arrived no later than latest. t.mu is held.
 func (t *Tracker) returned(a absence, arrival served.Arrival, latest time.Time) {
-	key, at, found := arrival.Key, arrival.At.UnixNano(), arrival.Session
-	switch empty, left := t.empty[key]; {
-	case a.expires != 0 && at >= a.expires:
-		found = served.Untold
-	case left && empty.Endpoint == arrival.Endpoint:
-		found = served.Missing
-	}
-	if a.back && (found != served.Missing || at > a.seen) {
+	session := t.sessionFound(a, arrival)
+	lost := session == served.Missing
+	// For a client that is already back, the only news is that it had lost its session before that.
+	isEarlierLoss := lost && arrival.At.UnixNano() <= a.seen
+	if a.back && !isEarlierLoss {
 		return
 	}
-	delete(t.empty, key)
-	t.observe(a.sample, arrival.Endpoint, found, latest)
-	if found != served.Missing {
+	delete(t.empty, arrival.Key)
+	t.observe(a.sample, arrival.Endpoint, session, latest)
+	if !lost {
 		t.noteReturn(a, arrival, latest)
-		t.markBack(key, a, latest)
+		t.markBack(arrival.Key, a, latest)
 		return
 	}
-	t.remove(key, a)
+	t.remove(arrival.Key, a)
 	if a.from != nil {
-		if a.from.Lost == nil {
-			a.from.Lost = make(map[string]int)
-		}
-		a.from.Lost[cmp.Or(arrival.Name, arrival.Endpoint)]++
+		a.from.addLost(cmp.Or(arrival.Name, arrival.Endpoint))
 	}
+}
+
+// sessionFound returns what an arrival shows about a client's session. That is what the endpoint has told the client, with two exceptions: a
+// session that has expired shows nothing, and an empty one that a live move has left there is missing. t.mu is held.
+func (t *Tracker) sessionFound(a absence, arrival served.Arrival) served.Session {
+	if a.hasExpired(arrival.At) {
+		return served.Untold
+	}
+	if empty, exists := t.empty[arrival.Key]; exists && empty.Endpoint == arrival.Endpoint {
+		return served.Missing
+	}
+	return arrival.Session
 }
 
 // noteReturn remembers that an upstream accepts clients that reconnect. Other edges do not say which upstream it was. t.mu is held.
@@ -104,15 +119,18 @@ func (t *Tracker) latestReturn(upstream string) time.Time {
 	return t.returns[upstream]
 }
 
-// markBack ends the wait for a client. t.mu is held.
+// markBack ends the wait for a client. Only a client of a watched endpoint is remembered afterwards. t.mu is held.
 func (t *Tracker) markBack(key uint64, a absence, at time.Time) {
 	if a.from == nil {
 		t.remove(key, a)
 		return
 	}
-	a.back, a.live, a.seen = true, false, at.UnixNano()
+	a.back = true
+	a.live = false
+	a.seen = at.UnixNano()
 	t.away[key] = a
-	if a.from.Away--; at.After(a.from.Returned) {
+	a.from.Away--
+	if at.After(a.from.Returned) {
 		a.from.Returned = at
 	}
 }
@@ -132,7 +150,8 @@ func (t *Tracker) observe(s *sample, endpoint string, found served.Session, now 
 	if s == nil {
 		return
 	}
-	if found == served.Resumed && s.Misses[endpoint] >= minMisses { // EMQX drops the sessions of a node when it joins its cluster.
+	hasJoinedCluster := found == served.Resumed && s.Misses[endpoint] >= minMisses
+	if hasJoinedCluster { // EMQX drops the sessions of a node when it joins its cluster.
 		maps.DeleteFunc(t.empty, func(_ uint64, e EmptySession) bool { return e.Endpoint == endpoint })
 	}
 	s.add(endpoint, found, now)

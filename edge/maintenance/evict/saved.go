@@ -27,7 +27,7 @@ type SavedTracker struct {
 type savedSample struct {
 	sample
 	Goal string `json:"goal"`
-	Keys []byte `json:"keys,omitempty"` // Of some of its absences, in the form of Absences.
+	Keys []byte `json:"keys,omitempty"` // Up to maxOthers of its absences, encoded as savedTally.Absences.
 }
 
 type savedTally struct {
@@ -41,7 +41,9 @@ func (t *Tracker) Save() SavedTracker {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := SavedTracker{Refusals: make(map[string]*refusals), Empty: maps.Clone(t.empty)}
-	absences, back, sampled := make(map[*tally][]byte), make(map[*tally][]byte), make(map[*sample][]byte)
+	absences := make(map[*tally][]byte)
+	back := make(map[*tally][]byte)
+	sampled := make(map[*sample][]byte)
 	for key, a := range t.away {
 		if a.back {
 			back[a.from] = appendPair(back[a.from], key, a.accepted)
@@ -57,7 +59,8 @@ func (t *Tracker) Save() SavedTracker {
 		if a.expires != 0 {
 			s.Expiries = appendPair(s.Expiries, key, a.expires)
 		}
-		if a.sample != nil && !a.back && len(sampled[a.sample]) < maxOthers*pairSize {
+		pendingInSample := a.sample != nil && !a.back
+		if pendingInSample && len(sampled[a.sample]) < maxOthers*pairSize {
 			sampled[a.sample] = appendPair(sampled[a.sample], key, a.accepted)
 		}
 	}
@@ -80,15 +83,18 @@ func (t *Tracker) Save() SavedTracker {
 func (t *Tracker) Restore(s SavedTracker, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	expiries, samples := maps.Collect(pairs(s.Expiries)), make(map[uint64]*sample)
-	t.empty, t.samples = s.Empty, make(map[string]*sample)
+	t.empty = s.Empty
+	t.samples = make(map[string]*sample)
+	samples := make(map[uint64]*sample) // By the key of the client.
 	for _, saved := range s.Samples {
 		t.samples[saved.Goal] = &saved.sample
 		for key := range pairs(saved.Keys) {
 			samples[key] = &saved.sample
 		}
 	}
-	live, excused := setOf(s.Live), setOf(s.Excused)
+	expiries := maps.Collect(pairs(s.Expiries))
+	live := setOf(s.Live)
+	excused := setOf(s.Excused)
 	restore := func(from *tally, absences []byte, back bool) {
 		for key, accepted := range pairs(absences) {
 			t.add(key, absence{
@@ -137,13 +143,20 @@ func setOf(keys []uint64) map[uint64]bool {
 }
 
 func appendPair(b []byte, key uint64, at int64) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, key), uint64(at))
+	b = binary.BigEndian.AppendUint64(b, key)
+	return binary.BigEndian.AppendUint64(b, uint64(at))
 }
 
+// pairs decodes what appendPair has encoded.
 func pairs(b []byte) iter.Seq2[uint64, int64] {
 	return func(yield func(uint64, int64) bool) {
-		for ; len(b) >= pairSize && yield(binary.BigEndian.Uint64(b), int64(binary.BigEndian.Uint64(b[8:]))); b = b[pairSize:] {
-			continue
+		for len(b) >= pairSize {
+			key := binary.BigEndian.Uint64(b)
+			at := int64(binary.BigEndian.Uint64(b[8:]))
+			if !yield(key, at) {
+				return
+			}
+			b = b[pairSize:]
 		}
 	}
 }

@@ -1,9 +1,7 @@
 package evict
 
 import (
-	"cmp"
 	"maps"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,12 +17,6 @@ const (
 	maxOthers = 1 << 14
 	// otherMemory is how long those are followed after their latest attempt to connect, and how long a client that is back is remembered.
 	otherMemory = 2 * time.Minute
-	// sweepInterval is how often they are forgotten.
-	sweepInterval = 30 * time.Second
-	// expiryInterval is the minimum time between two sweeps while sessions expire.
-	expiryInterval = time.Second
-	// sweepBatch is how many clients a sweep visits with the lock held. Event loops need the lock for every client that connects.
-	sweepBatch = 1024
 )
 
 // Tracker follows evicted clients until they are back. It is safe for concurrent use, and its zero value is ready.
@@ -44,7 +36,7 @@ type Tracker struct {
 	returns    map[string]time.Time    // When an evicted client was last accepted, by upstream.
 	nextSweep  time.Time
 	swept      time.Time
-	nextExpiry int64 // Of any absence, or 0.
+	nextExpiry int64 // When the first session on a watched endpoint expires, or 0.
 }
 
 // absence is an evicted client. Its times are in nanoseconds since the epoch.
@@ -61,6 +53,15 @@ type absence struct {
 	// excused is set if its refusals are known to be its own, so that they do not count for the guard.
 	excused bool
 }
+
+// precedes reports whether the evicted connection was accepted before an arrival, so that the arrival is that of a new connection.
+func (a absence) precedes(arrival served.Arrival) bool { return a.accepted < arrival.At.UnixNano() }
+
+// hasExpired reports whether the client's session has expired by a time.
+func (a absence) hasExpired(at time.Time) bool { return a.expires != 0 && a.expires <= at.UnixNano() }
+
+// isAwaited reports whether the client's session is still on a watched endpoint, whose drain waits for it.
+func (a absence) isAwaited() bool { return a.from != nil && !a.back }
 
 // Watched is an endpoint whose sessions are counted.
 type Watched struct {
@@ -85,14 +86,15 @@ type Count struct {
 	Returned time.Time `json:"returned,omitzero"`
 	// Opaque is the number of closed connections of which it is unknown whether they had a session.
 	Opaque int `json:"opaque,omitempty"`
-	// Results are those of the live moves from the endpoint. It is nil if none was considered.
+	// Results are the results of the live moves from the endpoint. It is nil if none was considered.
 	Results *LiveStats `json:"live,omitempty"`
 }
 
+// tally is the count of a watched endpoint. The lock of the tracker guards it.
 type tally struct {
 	Count
 	wanted  time.Time // When it was last among the endpoints to watch.
-	dropped bool
+	dropped bool      // It is no longer watched, so the next sweep forgets its clients.
 }
 
 // Watch sets the endpoints whose sessions are counted. The counts of others are forgotten, but not at once while clients are away: an endpoint
@@ -105,18 +107,23 @@ func (t *Tracker) Watch(places []Watched, now time.Time) {
 	for _, p := range places {
 		t.watch(p, before[p.Place]).wanted = now
 	}
-	sweep := now.After(t.nextSweep) || t.nextExpiry != 0 && t.nextExpiry <= now.UnixNano() && now.Sub(t.swept) >= expiryInterval
-	for p, counts := range before {
-		switch {
-		case t.watched[p] != nil:
-		case counts.Away > 0 && now.Sub(counts.wanted) < otherMemory:
-			t.watch(counts.Watched, counts)
-			counts.Results, counts.Lost = nil, nil // A later drain reports only its own.
-		default:
-			counts.dropped, sweep = true, true
+	droppedSome := false
+	for place, counts := range before {
+		if t.watched[place] != nil {
+			continue
 		}
+		wantedLately := now.Sub(counts.wanted) < otherMemory
+		if counts.Away > 0 && wantedLately {
+			t.watch(counts.Watched, counts)
+			// A later drain reports only its own results and losses.
+			counts.Results = nil
+			counts.Lost = nil
+			continue
+		}
+		counts.dropped = true
+		droppedSome = true
 	}
-	if sweep {
+	if droppedSome || t.isSweepDue(now) {
 		t.sweep(now)
 	}
 }
@@ -131,35 +138,6 @@ func (t *Tracker) watch(p Watched, counts *tally) *tally {
 	}
 	t.watched[p.Place] = counts
 	return counts
-}
-
-// sweep forgets the clients that nobody waits for. t.mu is held, but released in between.
-func (t *Tracker) sweep(now time.Time) {
-	t.swept, t.nextSweep, t.nextExpiry = now, now.Add(sweepInterval), 0
-	maps.DeleteFunc(t.empty, func(_ uint64, e EmptySession) bool { return now.Sub(e.At) > emptyMemory })
-	oldest := now.Add(-otherMemory).UnixNano()
-	visited := 0
-	for key, a := range t.away {
-		switch {
-		case a.from != nil && a.from.dropped, (a.from == nil || a.back) && a.seen < oldest:
-			t.remove(key, a)
-		case a.from == nil, a.back, a.live, a.expires == 0:
-		case a.expires <= now.UnixNano():
-			t.markBack(key, a, now)
-		default:
-			t.expectExpiry(a)
-		}
-		if visited++; visited%sweepBatch == 0 { // A map may change during its iteration.
-			t.mu.Unlock()
-			runtime.Gosched()
-			t.mu.Lock()
-		}
-	}
-	if len(t.away) == 0 {
-		t.away = nil // A map does not shrink.
-		t.returns = nil
-		t.following.Store(false)
-	}
 }
 
 // Expects reports whether a client is away whose session matters, to a watched endpoint or to the guard.
@@ -184,11 +162,26 @@ func (t *Tracker) Counts() (counts []Count) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, c := range t.watched {
-		if c.Away+c.Opaque+len(c.Lost) > 0 || c.Results != nil || !c.Returned.IsZero() {
+		if !c.isEmpty() {
 			counts = append(counts, c.snapshot())
 		}
 	}
 	return counts
+}
+
+// isEmpty reports whether nothing has been counted for an endpoint.
+func (c *tally) isEmpty() bool {
+	hasClients := c.Away+c.Opaque+len(c.Lost) > 0
+	hasReturns := !c.Returned.IsZero()
+	return !hasClients && !hasReturns && c.Results == nil
+}
+
+// addLost counts a client whose session was missing on an endpoint.
+func (c *tally) addLost(endpoint string) {
+	if c.Lost == nil {
+		c.Lost = make(map[string]int)
+	}
+	c.Lost[endpoint]++
 }
 
 // snapshot returns a copy that shares nothing which may change. The lock of the tracker is held.
@@ -205,9 +198,15 @@ func (t *Tracker) evicted(info *served.Info, s *sample, now time.Time) { t.follo
 func (t *Tracker) count(from intent.Place, result served.MoveResult) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if counts := t.watched[from]; counts != nil {
-		counts.Results = new(cmp.Or(counts.Results, &LiveStats{}).with(result))
+	counts := t.watched[from]
+	if counts == nil {
+		return
 	}
+	var results LiveStats
+	if counts.Results != nil {
+		results = *counts.Results
+	}
+	counts.Results = new(results.with(result)) // Snapshots share the old value, so it must not change.
 }
 
 // movingLive is called before a live move. The client counts as away until [Tracker.settled] is called.
@@ -215,35 +214,51 @@ func (t *Tracker) movingLive(info *served.Info, s *sample, now time.Time) {
 	t.follow(info, s, true, now)
 }
 
-// settled is called after a live move. A client that has lost its connection stays away until it is back.
+// settled is called after a live move. The sample may be nil.
 func (t *Tracker) settled(id connID, s *sample, result served.MoveResult, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.observeMove(id.key, s, result, now)
+	t.endMove(id, result.Outcome, now)
+}
+
+// observeMove notes what a live move has shown about the client's session. t.mu is held.
+func (t *Tracker) observeMove(key uint64, s *sample, result served.MoveResult, now time.Time) {
 	switch {
 	case result.Outcome == served.Moved:
-		delete(t.empty, id.key)
+		delete(t.empty, key)
 		t.observe(s, result.Endpoint, served.Resumed, now)
 	case result.Reason == served.SessionMissing:
 		if result.LeftEmpty {
-			t.leftEmpty(id.key, result.Endpoint, now)
+			t.leftEmpty(key, result.Endpoint, now)
 		}
 		t.observe(s, result.Endpoint, served.Missing, now)
 	case result.Outcome == served.Stayed:
 		t.observe(s, "", served.Untold, now)
 	}
-	switch a := t.away[id.key]; {
-	case !a.live || a.accepted != id.accepted:
-	case result.Outcome != served.Ended:
-		t.remove(id.key, a)
-	default:
-		if a.live = false; a.expires != 0 {
-			a.expires += now.UnixNano() - a.seen // The connection has only just ended.
-		}
-		t.away[id.key] = a
-		t.expectExpiry(a)
-	}
 }
 
+// endMove stops following a client that is still connected after its live move. One that has lost its connection stays away until it is back.
+// t.mu is held.
+func (t *Tracker) endMove(id connID, outcome served.MoveOutcome, now time.Time) {
+	a := t.away[id.key]
+	followsThisMove := a.live && a.accepted == id.accepted
+	if !followsThisMove {
+		return
+	}
+	if outcome != served.Ended {
+		t.remove(id.key, a)
+		return
+	}
+	a.live = false
+	if a.expires != 0 {
+		a.expires += now.UnixNano() - a.seen // The connection has only just ended.
+	}
+	t.away[id.key] = a
+	t.expectExpiry(a)
+}
+
+// follow notes that a client is about to leave. It counts for its endpoint and for the sample only if it has a persistent session.
 func (t *Tracker) follow(info *served.Info, s *sample, live bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -253,27 +268,35 @@ func (t *Tracker) follow(info *served.Info, s *sample, live bool, now time.Time)
 	}
 	a := absence{accepted: info.Since.UnixNano(), seen: now.UnixNano(), live: live}
 	if info.Persistent {
-		a.from, a.sample = from, s
+		a.from = from
+		a.sample = s
 		s.sent(info, now)
-	}
-	if info.Persistent && info.Expiry > 0 {
-		a.expires = now.Add(info.Expiry).UnixNano()
+		if info.Expiry > 0 {
+			a.expires = now.Add(info.Expiry).UnixNano()
+		}
 	}
 	t.add(info.Key, a)
 }
 
-// add begins to follow a client. t.mu is held.
+// add begins to follow a client, as far as maxSessions and maxOthers allow. It replaces an earlier absence of the client, unless only the
+// earlier one has a session on a watched endpoint. t.mu is held.
 func (t *Tracker) add(key uint64, a absence) {
 	before, known := t.away[key]
-	if a.from == nil && (before.from != nil && !before.back || !known && len(t.away)-t.sessions >= maxOthers) {
-		return
+	if a.from == nil {
+		if before.isAwaited() {
+			return
+		}
+		othersAreFull := len(t.away)-t.sessions >= maxOthers
+		if !known && othersAreFull {
+			return
+		}
 	}
 	t.remove(key, before) // If it was away, it has returned to a watched endpoint, and its session with it.
 	if a.from != nil {
 		if !a.back {
 			a.from.Away++
 		}
-		if t.sessions >= maxSessions {
+		if t.sessions >= maxSessions { // The client is counted but not followed, so it never counts as back.
 			return
 		}
 		t.sessions++
@@ -286,20 +309,14 @@ func (t *Tracker) add(key uint64, a absence) {
 	t.following.Store(true)
 }
 
-// expectExpiry makes a sweep due when the session of a client expires. t.mu is held.
-func (t *Tracker) expectExpiry(a absence) {
-	if a.from != nil && a.expires != 0 && (t.nextExpiry == 0 || a.expires < t.nextExpiry) {
-		t.nextExpiry = a.expires
-	}
-}
-
 // remove stops following a client. t.mu is held.
 func (t *Tracker) remove(key uint64, a absence) {
 	delete(t.away, key)
 	if a.from == nil {
 		return
 	}
-	if t.sessions--; !a.back {
+	t.sessions--
+	if !a.back {
 		a.from.Away--
 	}
 }
