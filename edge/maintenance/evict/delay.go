@@ -10,16 +10,19 @@ import (
 // waitsFor returns why an eviction that is not paused takes longer than its time, or "".
 func (r *Reconciler) waitsFor(e *eviction) string {
 	for _, l := range e.lanes {
-		switch {
-		case l.paused != "":
-		case len(l.waiting) > 0:
+		if l.paused != "" {
+			continue
+		}
+		if len(l.waiting) > 0 {
 			return r.live.describeLogins(r.clock)
-		case len(l.retries) > 0:
+		}
+		if len(l.retries) > 0 {
 			why := explain(r.live.failureOf(l.retries[0].conn).reason)
 			return fmt.Sprintf("another attempt with %s, because %s", numtext.Count(len(l.retries), "client"), why)
 		}
 	}
-	if e.Remaining == 0 && len(e.lanes) == 0 && r.hasMovesInFlight(e) {
+	shouldBeOver := e.Remaining == 0 && len(e.lanes) == 0
+	if shouldBeOver && r.hasMovesInFlight(e) {
 		return r.live.describeLogins(r.clock)
 	}
 	return ""
@@ -34,6 +37,7 @@ func (r *Reconciler) hasMovesInFlight(e *eviction) bool {
 	return false
 }
 
+// describeLogins says how many live moves are in flight, and how long the slowest has taken so far.
 func (m *liveMoves) describeLogins(now time.Time) string {
 	var longest time.Duration
 	for _, a := range m.inFlight {

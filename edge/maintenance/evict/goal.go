@@ -19,7 +19,7 @@ const BansGoal = "bans"
 
 // Goal is a set of connections that have to leave.
 type Goal struct {
-	// ID is the same for as long as the goal is, also in the next process. A goal with a new ID gets its whole time again.
+	// ID stays the same for as long as the goal exists, also in the next process. A goal with a new ID gets its whole time again.
 	ID     string
 	Reason string        // As in the access log.
 	Time   time.Duration // How long the eviction is to take. It sets the pace, and live moves may need longer.
@@ -27,7 +27,7 @@ type Goal struct {
 	// Place is the endpoint that is to be emptied, and Connections is how many it has. Both are zero for other goals.
 	Place       intent.Place
 	Connections int
-	ByHand      bool // The goal is a drain by hand.
+	ByHand      bool // The goal is an operator's drain.
 	// Live is set if the clients may move live: they stay in their upstream, and their endpoint is not known to be dead or outside its cluster.
 	Live bool
 	// Overtime is how long after Time the live moves from Place are ended. It is 0 if they have no deadline.
@@ -39,46 +39,29 @@ type Goal struct {
 	Reroute   *intent.Reroute
 	Rebalance *intent.Rebalance
 	Kick      *intent.Kick
-	began     time.Time // When its eviction began. A kick spares later connections.
-	bans      intent.Bans
-	crls      uint64 // The version of the CRLs, for the goal of [Revocations].
+	began     time.Time   // When its eviction began. A kick spares later connections.
+	bans      intent.Bans // For the goal [BansGoal].
+	crls      uint64      // The version of the CRLs, for the goal of [Revocations].
 }
 
-// Goals returns the goals of a state.
+// Goals returns the goals of a state. over is the time of an eviction for which no command has given one.
 func Goals(s *intent.State, over time.Duration) (goals []Goal) {
-	for _, e := range s.Endpoints {
-		if e.Connections == 0 {
-			continue
-		}
-		g := Goal{Reason: reason.EndpointDrained, Time: over, Place: e.Place, Connections: e.Connections, Live: !e.Down && !e.Outside}
-		if !e.Withdrawn {
-			g.Cluster = clusterOf(s, e)
-		}
-		if d := e.Drain; d != nil && !d.Keep {
-			drain := g
-			drain.ID, drain.Time, drain.ByHand = fmt.Sprint("drain ", e.Key(), " ", d.Stamp), d.Over, true
-			goals = append(goals, drain)
-		}
-		switch {
-		case e.Withdrawn:
-			g.ID, g.Overtime = "withdrawal "+e.Key(), withdrawalOvertime
-			goals = append(goals, g)
-		case e.Down && e.Outside:
-			g.ID, g.Reason = "outside "+e.Key(), reason.OutsideCluster
-			goals = append(goals, g)
-		case e.Down:
-			g.ID, g.Reason = "down "+e.Key(), reason.EndpointDown
-			goals = append(goals, g)
+	for _, endpoint := range s.Endpoints {
+		if endpoint.Connections > 0 {
+			goals = appendEndpointGoals(goals, s, endpoint, over)
 		}
 	}
-	for i, r := range s.Reroutes {
-		goals = append(goals, Goal{ID: fmt.Sprint("share ", r.Listener, " ", r.Stamp), Reason: reason.Rerouted, Time: over, Reroute: &s.Reroutes[i]})
+	for i, reroute := range s.Reroutes {
+		id := fmt.Sprint("share ", reroute.Listener, " ", reroute.Stamp)
+		goals = append(goals, Goal{ID: id, Reason: reason.Rerouted, Time: over, Reroute: &s.Reroutes[i]})
 	}
-	for i, r := range s.Rebalances {
-		goals = append(goals, Goal{ID: fmt.Sprint("rebalance ", r.Stamp, " ", r.Upstream), Reason: reason.Rebalanced, Time: r.Over, Rebalance: &s.Rebalances[i], Live: true, Cluster: r.Upstream})
+	for i, rebalance := range s.Rebalances {
+		id := fmt.Sprint("rebalance ", rebalance.Stamp, " ", rebalance.Upstream)
+		goals = append(goals, Goal{ID: id, Reason: reason.Rebalanced, Time: rebalance.Over, Rebalance: &s.Rebalances[i], Live: true, Cluster: rebalance.Upstream})
 	}
-	for i, k := range s.Kicks {
-		goals = append(goals, Goal{ID: fmt.Sprint("kick ", k.Stamp, " ", k.Filter.Query().Encode()), Reason: reason.Kicked, Kick: &s.Kicks[i]})
+	for i, kick := range s.Kicks {
+		id := fmt.Sprint("kick ", kick.Stamp, " ", kick.Filter.Query().Encode())
+		goals = append(goals, Goal{ID: id, Reason: reason.Kicked, Kick: &s.Kicks[i]})
 	}
 	if s.Bans.Len() > 0 {
 		goals = append(goals, Goal{ID: BansGoal, Reason: reason.Kicked, bans: s.Bans})
@@ -86,11 +69,46 @@ func Goals(s *intent.State, over time.Duration) (goals []Goal) {
 	return goals
 }
 
+// appendEndpointGoals appends the goals that empty an endpoint. An operator's drain is one, unless it keeps the clients. An endpoint that is
+// withdrawn or down has one for that, whether it is drained or not.
+func appendEndpointGoals(goals []Goal, s *intent.State, e intent.EndpointState, over time.Duration) []Goal {
+	canHandOver := !e.Down && !e.Outside
+	g := Goal{Reason: reason.EndpointDrained, Time: over, Place: e.Place, Connections: e.Connections, Live: canHandOver}
+	if !e.Withdrawn {
+		g.Cluster = clusterOf(s, e)
+	}
+	if e.Drain != nil && !e.Drain.Keep {
+		drain := g
+		drain.ID = fmt.Sprint("drain ", e.Key(), " ", e.Drain.Stamp)
+		drain.Time = e.Drain.Over
+		drain.ByHand = true
+		goals = append(goals, drain)
+	}
+	switch {
+	case e.Withdrawn:
+		g.ID = "withdrawal " + e.Key()
+		g.Overtime = withdrawalOvertime
+	case e.Down && e.Outside:
+		g.ID = "outside " + e.Key()
+		g.Reason = reason.OutsideCluster
+	case e.Down:
+		g.ID = "down " + e.Key()
+		g.Reason = reason.EndpointDown
+	default:
+		return goals
+	}
+	return append(goals, g)
+}
+
 // clusterOf returns the upstream of an endpoint. Connections keep the name of an upstream that was renamed, so for them it is the one that has the
 // endpoint now.
 func clusterOf(s *intent.State, e intent.EndpointState) string {
+	if !e.Removed {
+		return e.Upstream
+	}
 	for _, other := range s.Endpoints {
-		if e.Removed && !other.Removed && !other.Gone && other.Address == e.Address {
+		isCurrent := !other.Removed && !other.Gone
+		if isCurrent && other.Address == e.Address {
 			return other.Upstream
 		}
 	}
@@ -121,41 +139,63 @@ func (g *Goal) hasDeadline() bool { return g.Overtime > 0 }
 // unconditional reports whether the clients of a goal have to leave even if they have nowhere to go.
 func (g *Goal) unconditional() bool { return g.keepsOut() || g.Reason == reason.Shutdown }
 
-// keepsOut reports whether the clients of a goal are not expected back, or at least not waited for.
+// keepsOut reports whether a goal is a kick, a ban or a revocation. Nobody waits for its clients to return.
 func (g *Goal) keepsOut() bool { return g.Reason == reason.Kicked || g.Reason == reason.Revoked }
 
 // selects reports whether a connection has to leave, and to which upstream its client would then go. That is empty if it does not matter.
 func (g *Goal) selects(c served.Conn, info *served.Info) (destination string, selected bool) {
-	switch {
-	case g.Reason == reason.Revoked: // This includes a connection that is closing, which may take long.
+	if g.Reason == reason.Revoked { // This includes a connection that is closing, which may take long.
 		return "", c.Revoked()
-	case info.State == served.Closing:
-		return "", false
-	case g.Kick != nil:
-		t := c.Traits()
-		return "", !info.Since.After(g.began) && g.Kick.Filter.Matches(&t)
-	case g.ID == BansGoal:
-		t := c.Traits()
-		return "", !g.bans.Until(t.ClientID, t.Username, t.Address).IsZero()
-	case g.Reason == reason.Shutdown:
-		return "", !info.Calls
-	case info.State != served.Open || info.Upstream == "":
-		return "", false
-	case g.Reroute != nil:
-		if !g.Reroute.Concerns(info.Listener) {
-			return "", false
-		}
-		to, byShare := c.Destination()
-		return to, g.Reroute.Evicts(info.Upstream, to, byShare)
-	case g.Rebalance != nil:
-		if info.Upstream != g.Rebalance.Upstream || !c.Misplaced() {
-			return "", false
-		}
-		to, _ := c.Destination()
-		return to, to == info.Upstream // Otherwise the client would leave the upstream, which a rebalance must not cause.
-	case info.Endpoint != g.Place.Address || info.Upstream != g.Place.Upstream:
+	}
+	if info.State == served.Closing {
 		return "", false
 	}
-	to, _ := c.Destination()
-	return to, true
+
+	// These goals close a connection wherever it is, even while it is being set up.
+	switch {
+	case g.Kick != nil:
+		client := c.Traits()
+		connectedAfterKick := info.Since.After(g.began)
+		return "", !connectedAfterKick && g.Kick.Filter.Matches(&client)
+	case g.ID == BansGoal:
+		client := c.Traits()
+		bannedUntil := g.bans.Until(client.ClientID, client.Username, client.Address)
+		return "", !bannedUntil.IsZero()
+	case g.Reason == reason.Shutdown:
+		return "", !info.Calls // gRPC connections stay until all others have ended.
+	}
+
+	// The other goals send a client from one endpoint to another.
+	hasEndpoint := info.State == served.Open && info.Upstream != ""
+	switch {
+	case !hasEndpoint:
+		return "", false
+	case g.Reroute != nil:
+		return g.selectsForReroute(c, info)
+	case g.Rebalance != nil:
+		return g.selectsForRebalance(c, info)
+	case placeOf(info) != g.Place:
+		return "", false
+	}
+	destination, _ = c.Destination()
+	return destination, true
+}
+
+// selectsForReroute selects a client of the goal's listener that a changed share sends to another upstream.
+func (g *Goal) selectsForReroute(c served.Conn, info *served.Info) (destination string, selected bool) {
+	if !g.Reroute.Concerns(info.Listener) {
+		return "", false
+	}
+	destination, shareDecides := c.Destination()
+	return destination, g.Reroute.Evicts(info.Upstream, destination, shareDecides)
+}
+
+// selectsForRebalance selects a client that might get another endpoint of the goal's upstream. A rebalance must not make a client leave the upstream.
+func (g *Goal) selectsForRebalance(c served.Conn, info *served.Info) (destination string, selected bool) {
+	if info.Upstream != g.Rebalance.Upstream || !c.Misplaced() {
+		return "", false
+	}
+	destination, _ = c.Destination()
+	staysInUpstream := destination == info.Upstream
+	return destination, staysInUpstream
 }

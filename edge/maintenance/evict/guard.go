@@ -36,33 +36,39 @@ type Conditions struct {
 	Shortage string
 	// Emptied are the upstreams in which the operator has knowingly drained every endpoint that exists.
 	Emptied []string
-	// Endpoints are those of the desired state.
+	// Endpoints are the endpoints of the desired state.
 	Endpoints []intent.EndpointState
 	// Routes changes whenever a client may have got another destination.
 	Routes uint64
 }
 
-// guardLane is like guard, but also considers what has become of the sessions that an eviction has moved, and of its live moves.
+// guardLane returns why the lane of an eviction to an upstream has to pause, or "". In addition to the reasons of [Reconciler.guard], a lane
+// pauses while its clients lose their sessions, and while none of them can move live.
 func (r *Reconciler) guardLane(e *eviction, destination string) string {
 	if why := r.guard(&e.goal, destination); why != "" {
 		return why
 	}
-	if e.losing != "" && e.sampleFor(destination) != nil {
+	losesSessions := e.losing != "" && e.sampleFor(destination) != nil
+	if losesSessions {
 		return e.losing
 	}
 	return r.whyStuck(e, destination)
 }
 
-// guard returns why the clients of a goal must not be sent to an upstream now, or "" if they may.
+// guard returns why the clients of a goal must not be sent to an upstream now, or "" if they may. Without a destination, it checks only
+// whether this process could accept them again.
 func (r *Reconciler) guard(g *Goal, destination string) string {
-	c := &r.conditions
-	switch {
-	case g.unconditional(), g.ByHand && slices.Contains(c.Emptied, destination):
+	if g.unconditional() {
 		return ""
-	case c.Upgrading:
+	}
+	emptiedOnPurpose := g.ByHand && slices.Contains(r.conditions.Emptied, destination)
+	switch {
+	case emptiedOnPurpose:
+		return ""
+	case r.conditions.Upgrading:
 		return "an upgrade is running"
-	case c.Shortage != "":
-		return c.Shortage
+	case r.conditions.Shortage != "":
+		return r.conditions.Shortage
 	case destination == "": // The configuration refuses these clients, so there is nothing to wait for.
 		return ""
 	case !r.path.Takes(destination):

@@ -14,11 +14,11 @@ type lane struct {
 	queue       []served.Conn
 	interval    time.Duration // Between two turns.
 	wait        time.Duration // Until the next turn. It is negative if turns are overdue.
-	paused      string        // Why, or "".
+	paused      string        // Why the lane is paused, or "".
 
-	// These have had their turn.
-	waiting []served.Conn // For other live moves. The first has waited longest.
-	retries []retry       // The first is due first.
+	// These connections have had their turn, but have not left yet.
+	waiting []served.Conn // They wait for other live moves to finish. The first has waited longest.
+	retries []retry       // They wait for their next attempt. The first is due first.
 }
 
 // retry is a connection whose live move has failed.
@@ -35,7 +35,7 @@ func (l *lane) retryAt(c served.Conn, due time.Time) {
 	l.retries = slices.Insert(l.retries, at, retry{c, due})
 }
 
-// wakeRetries makes the connections whose next attempt is due wait for it.
+// wakeRetries moves the connections whose next attempt is due to the waiting ones.
 func (l *lane) wakeRetries(now time.Time) {
 	for len(l.retries) > 0 && !now.Before(l.retries[0].due) {
 		l.waiting = append(l.waiting, l.retries[0].conn)
@@ -57,7 +57,8 @@ func (l *lane) recall() {
 		}
 		l.spread(remaining)
 	}
-	l.waiting, l.retries = nil, nil
+	l.waiting = nil
+	l.retries = nil
 }
 
 // remaining returns the time that the lane still has.
@@ -76,6 +77,16 @@ func (l *lane) promote(at int) { l.queue[0], l.queue[at] = l.queue[at], l.queue[
 
 func (l *lane) pop() served.Conn {
 	c := l.queue[0]
-	l.queue[0], l.queue = nil, l.queue[1:] // An eviction may take hours, and must not keep closed connections in memory.
+	l.queue[0] = nil // An eviction may take hours, and must not keep closed connections in memory.
+	l.queue = l.queue[1:]
 	return c
 }
+
+// dropFirstWaiting removes the connection that has waited longest.
+func (l *lane) dropFirstWaiting() {
+	l.waiting[0] = nil
+	l.waiting = l.waiting[1:]
+}
+
+// isDue reports whether the turn of the first connection in the queue has come.
+func (l *lane) isDue() bool { return l.wait <= 0 && len(l.queue) > 0 }

@@ -41,7 +41,7 @@ type attempt struct {
 	eviction  *eviction
 	sample    *sample // Nil unless the eviction pauses for lost sessions.
 	began     time.Time
-	transient bool
+	transient bool              // The session has expiry 0, so that a takeover may end it.
 	overdue   bool              // It was closed at a deadline.
 	result    served.MoveResult // The connection sets it before it adds the attempt to finished.
 }
@@ -78,8 +78,11 @@ type liveMoves struct {
 
 func newLiveMoves() liveMoves {
 	return liveMoves{
-		inFlight: make(map[connID]*attempt), finished: new(finishedAttempts), failed: make(map[connID]failure),
-		histories: make(map[string]*moveHistory), totals: make(map[string]LiveStats),
+		inFlight:  make(map[connID]*attempt),
+		finished:  new(finishedAttempts),
+		failed:    make(map[connID]failure),
+		histories: make(map[string]*moveHistory),
+		totals:    make(map[string]LiveStats),
 	}
 }
 
@@ -102,73 +105,77 @@ func (r *Reconciler) RestoreLiveTotals(totals map[string]LiveStats) { maps.Copy(
 
 // saturated reports whether a client of a lane might have to wait for live moves to finish.
 func (r *Reconciler) saturated(e *eviction, l *lane) bool {
-	return len(r.live.inFlight) >= r.live.window.limit() && e.goal.Live && r.path.MovesLive(l.destination)
+	windowIsFull := len(r.live.inFlight) >= r.live.window.limit()
+	return windowIsFull && r.movesLive(e, l.destination)
 }
 
-// course is what happens to a connection whose turn has come.
-type course int
+// movesLive reports whether both the goal of an eviction and the configuration of an upstream allow live moves.
+func (r *Reconciler) movesLive(e *eviction, upstream string) bool {
+	return e.goal.Live && r.path.MovesLive(upstream)
+}
 
-const (
-	closeNow course = iota
-	moving
-	waitForMove
-	retryLater
-)
-
-// moveLive begins the live move of a connection if it can.
-func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.Info, now time.Time) course {
-	id, from := idOf(info), placeOf(info)
+// moveLive begins the live move of a connection if it can. If the result is reconnects, the caller has to close the connection.
+func (r *Reconciler) moveLive(e *eviction, l *lane, c served.Conn, info *served.Info, now time.Time) turnResult {
+	id := idOf(info)
+	from := placeOf(info)
 	if e.goal.Live && r.live.moving(id) {
 		return moving // Two goals have selected it, or a later scan has found it again.
 	}
-	if !e.goal.Live || !r.path.MovesLive(info.Upstream) {
-		return closeNow
+	if !r.movesLive(e, info.Upstream) {
+		return reconnects
 	}
 	transient := c.Prospect().Transient
 	if why := r.whyReconnect(e, l, c, info, transient, now); why != "" {
 		r.count(e, from, served.MoveResult{Reason: why})
-		return closeNow
+		return reconnects
 	}
 	if due := r.live.failed[id].retry; now.Before(due) {
 		l.retryAt(c, due)
-		return retryLater
+		return retriesLater
 	}
 	node := r.origins.of(from)
 	awaitsProbe := transient && node.awaitsProbe(e.Began, now)
 	awaitsGuard := !r.path.Takes(l.destination) // The guard is about to pause the lane.
 	if awaitsProbe || awaitsGuard || !r.admits(e, l) {
-		return waitForMove
+		return waitsToMove
 	}
 	if transient {
 		node.probed = now
 	}
-	a := &attempt{conn: c, id: id, from: from, eviction: e, sample: e.sampleFor(l.destination), began: now, transient: transient}
-	r.live.inFlight[id] = a
-	r.tracker.movingLive(info, a.sample, now) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
+	r.beginMove(&attempt{conn: c, id: id, from: from, eviction: e, sample: e.sampleFor(l.destination), began: now, transient: transient}, info)
+	return moving
+}
+
+// beginMove asks a connection to move. [Reconciler.collect] takes the result.
+func (r *Reconciler) beginMove(a *attempt, info *served.Info) {
+	r.live.inFlight[a.id] = a
+	r.tracker.movingLive(info, a.sample, a.began) // This comes first, because the live move may cost the client its connection, and the client may be back at once.
 	finished := r.live.finished
-	c.Move(e.goal.Reason, func(result served.MoveResult) {
+	a.conn.Move(a.eviction.goal.Reason, func(result served.MoveResult) {
 		a.result = result
 		finished.add(a)
 	})
-	return moving
 }
 
 // whyReconnect returns why a client of an eviction with live moves has to reconnect, or "".
 func (r *Reconciler) whyReconnect(e *eviction, l *lane, c served.Conn, info *served.Info, transient bool, now time.Time) string {
-	from, failed := placeOf(info), r.live.failed[idOf(info)]
+	from := placeOf(info)
 	if obstacle := cmp.Or(Obstacle(c, info, l.destination), r.origins.obstacle(from, now)); obstacle != "" {
 		return obstacle
 	}
-	endsSessions := now.Sub(r.origins.of(from).ended) < endingLifetime
+	failed := r.live.failed[idOf(info)]
+	untilRetry := max(failed.retry.Sub(now), 0)
+	wouldEndSession := transient && r.origins.of(from).endedSessionLately(now)
+	// The guard lets an eviction go on without a usable endpoint only if the operator has knowingly drained them all.
 	drainsLastEndpoint := !r.path.Takes(l.destination) && r.guard(&e.goal, l.destination) == ""
 	switch {
-	case transient && endsSessions:
+	case wouldEndSession:
 		return served.SessionEnded
 	case drainsLastEndpoint:
 		return served.NoEndpoint
 	case failed.mustReconnect:
 		return failed.reason
-	case !e.hasTimeToMove(max(failed.retry.Sub(now), 0)):
+	case !e.hasTimeToMove(untilRetry):
 		return cmp.Or(failed.reason, OutOfTime)
 	}
 	return ""
@@ -183,13 +190,19 @@ func (r *Reconciler) admits(e *eviction, l *lane) bool {
 
 // endOverdue ends the live moves from the endpoint of an eviction that has reached its deadline, whichever eviction has begun them.
 func (r *Reconciler) endOverdue(e *eviction) {
-	if !e.goal.hasDeadline() || e.Overtime < e.goal.Overtime || r.guard(&e.goal, e.goal.Place.Upstream) != "" {
+	if !e.isPastDeadline() {
+		return
+	}
+	if paused := r.guard(&e.goal, e.goal.Place.Upstream) != ""; paused {
 		return
 	}
 	// The order makes a simulation repeatable.
 	byKey := func(a, b *attempt) int { return cmp.Compare(a.id.key, b.id.key) }
 	for _, a := range slices.SortedFunc(maps.Values(r.live.inFlight), byKey) {
-		if a.from == e.goal.Place && !a.overdue && a.conn.Info().State == served.Open {
+		if a.from != e.goal.Place || a.overdue {
+			continue
+		}
+		if a.conn.Info().State == served.Open {
 			a.overdue = true
 			a.conn.Close(e.goal.Reason, 0)
 		}
@@ -198,11 +211,13 @@ func (r *Reconciler) endOverdue(e *eviction) {
 
 // Obstacle returns why a client that would now reach destination cannot move live, or "" if it can. It disregards whether its upstream has `move: live`.
 func Obstacle(c served.Conn, info *served.Info, destination string) string {
-	obstacle := ownObstacle(c)
-	if obstacle == "" && destination != info.Upstream {
+	if obstacle := ownObstacle(c); obstacle != "" {
+		return obstacle
+	}
+	if destination != info.Upstream {
 		return OtherUpstream
 	}
-	return obstacle
+	return ""
 }
 
 // ownObstacle returns the lasting obstacle of an open connection, or "". One that is busy with a live move can have another afterwards.
@@ -230,9 +245,10 @@ func (r *Reconciler) collect(now time.Time) {
 	}
 }
 
-// left takes an attempt after which the client's old connection has ended.
+// left counts an attempt after which the client is no longer at its old endpoint: it has moved live, or has lost its connection.
 func (r *Reconciler) left(a *attempt, now time.Time) {
-	e, took := a.eviction, now.Sub(a.began)
+	e := a.eviction
+	took := now.Sub(a.began)
 	before := r.live.failed[a.id]
 	delete(r.live.failed, a.id)
 	r.count(e, a.from, a.result)
@@ -241,31 +257,22 @@ func (r *Reconciler) left(a *attempt, now time.Time) {
 		e.Closed++
 		return
 	}
-	e.moveTimes = [...]time.Duration{took, e.moveTimes[0], e.moveTimes[1], e.moveTimes[2]}
+	e.noteMoveTime(took)
 	r.live.historyOf(a.from.Upstream).movedLive(before, a.began, now)
 	r.tracker.movedLive(a.id.key, a.from.Upstream, a.result.Endpoint, now)
 }
 
 // stayed gives a client whose attempt has failed another turn, which decides what becomes of it.
 func (r *Reconciler) stayed(a *attempt, now time.Time) {
-	e, upstream := a.eviction, a.from.Upstream
+	e := a.eviction
+	upstream := a.from.Upstream
 	l := e.laneTo(upstream)
 	if l == nil {
 		l = &lane{destination: upstream, wait: e.Remaining, paused: r.guardLane(e, upstream)}
 		e.lanes = append(e.lanes, l)
 	}
-	before, others := r.live.failed[a.id], len(r.live.inFlight)
-	tooManyAtOnce := a.result.Reason == served.LocalLimit && others > 0 && !e.goal.hasDeadline()
-	windingDown := a.result.Reason == served.Busy && !before.since.IsZero() && now.Sub(before.since) < maxFailing
-	switch {
-	case tooManyAtOnce:
-		r.live.window.shrinkTo(others)
-	case windingDown: // Its previous attempt has not let go of the connection yet, so this was none.
-		before.retry = now.Add(firstRetry)
-		r.live.failed[a.id] = before
-	default:
-		r.live.failed[a.id] = r.live.historyOf(upstream).failed(before, a.result.Reason, len(l.queue) == 0, now)
-	}
+	isLast := len(l.queue) == 0
+	r.live.noteFailure(a, isLast, now)
 	if l.paused != "" {
 		l.queue = append(l.queue, a.conn)
 	} else {
@@ -273,22 +280,26 @@ func (r *Reconciler) stayed(a *attempt, now time.Time) {
 	}
 }
 
+// count adds the result of a live move to the statistics of its eviction, its upstream and its endpoint.
 func (r *Reconciler) count(e *eviction, from intent.Place, result served.MoveResult) {
-	e.Results, r.live.totals[from.Upstream] = e.Results.with(result), r.live.totals[from.Upstream].with(result)
+	e.Results = e.Results.with(result)
+	r.live.totals[from.Upstream] = r.live.totals[from.Upstream].with(result)
 	r.tracker.count(from, result)
 }
 
 // forgetMoves forgets how live moves have fared once no connection waits for one, so that a later eviction begins afresh. Of a recent failure
 // the time of the next attempt is kept, because flapping detection remembers its CONNECT too.
 func (r *Reconciler) forgetMoves(now time.Time) {
-	if len(r.live.inFlight) > 0 || slices.ContainsFunc(r.evictions, func(e *eviction) bool { return len(e.lanes) > 0 }) {
+	someAreQueued := slices.ContainsFunc(r.evictions, func(e *eviction) bool { return len(e.lanes) > 0 })
+	if someAreQueued || len(r.live.inFlight) > 0 {
 		return
 	}
 	maps.DeleteFunc(r.live.failed, func(_ connID, f failure) bool { return now.After(f.retry) })
 	for id, f := range r.live.failed {
 		r.live.failed[id] = failure{retry: f.retry, reason: f.reason}
 	}
-	if !slices.ContainsFunc(r.evictions, func(e *eviction) bool { return e.goal.Connections > 0 }) {
+	stillEmptying := slices.ContainsFunc(r.evictions, func(e *eviction) bool { return e.goal.Connections > 0 })
+	if !stillEmptying {
 		r.live.window = window{}
 		clear(r.live.histories)
 	}

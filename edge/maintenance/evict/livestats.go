@@ -31,7 +31,8 @@ type LiveStats struct {
 func (s LiveStats) PauseWithin(percent int) time.Duration {
 	seen := 0
 	for i, bound := range PauseBounds() {
-		if seen += s.Pauses[i]; seen*100 >= s.Moved*percent {
+		seen += s.Pauses[i]
+		if seen*100 >= s.Moved*percent {
 			return min(bound, s.PauseMax)
 		}
 	}
@@ -48,7 +49,8 @@ func (s LiveStats) with(result served.MoveResult) LiveStats {
 		return s
 	}
 	s.Moved++
-	s.PauseSum, s.PauseMax = s.PauseSum+result.Pause, max(s.PauseMax, result.Pause)
+	s.PauseSum += result.Pause
+	s.PauseMax = max(s.PauseMax, result.Pause)
 	for i, bound := range PauseBounds() {
 		if result.Pause <= bound {
 			s.Pauses[i]++

@@ -24,13 +24,13 @@ const (
 
 // origin is what live moves have shown about the node that their clients leave.
 type origin struct {
-	silences int
+	silences int       // The live moves in a row to which it has not responded.
 	silent   time.Time // The latest of them.
 
 	// These are about transient sessions, which EMQX 6 ends at a takeover.
-	endsSessions bool
+	endsSessions bool      // It has ended one, and has handed over none since.
 	ended        time.Time // When it last did. It is zero if the node has been down since.
-	handedOver   time.Time
+	handedOver   time.Time // When it last handed one over.
 	probed       time.Time // When the latest attempt began that has no result yet.
 }
 
@@ -48,15 +48,17 @@ func (o *origins) update(endpoints []intent.EndpointState, now time.Time) {
 	for _, e := range endpoints {
 		o.endpoints[e.Place] = e
 		name := o.name(e.Place)
-		if listed[name] = true; e.Failing && o.nodes[name] != nil {
-			o.nodes[name].ended = time.Time{}
+		listed[name] = true
+		if node := o.nodes[name]; node != nil && e.Failing {
+			node.ended = time.Time{} // It may come back with another version.
 		}
 	}
-	maps.DeleteFunc(o.nodes, func(name string, n *origin) bool { return !listed[name] && now.Sub(n.ended) >= endingLifetime })
+	maps.DeleteFunc(o.nodes, func(name string, n *origin) bool { return !listed[name] && !n.endedSessionLately(now) })
 }
 
 func (o *origins) name(p intent.Place) string { return cmp.Or(o.endpoints[p].Node, p.Address) }
 
+// of returns what is known about the node of an endpoint. It adds the node if it is new.
 func (o *origins) of(p intent.Place) *origin {
 	name := o.name(p)
 	if o.nodes[name] == nil {
@@ -67,43 +69,73 @@ func (o *origins) of(p intent.Place) *origin {
 
 // obstacle returns why an endpoint cannot hand over any client, or "".
 func (o *origins) obstacle(p intent.Place, now time.Time) string {
-	switch n := o.of(p); {
+	node := o.of(p)
+	switch {
 	case o.endpoints[p].Failing:
 		return reason.EndpointDown
-	case n.silences >= maxSilences && now.Sub(n.silent) < resultLifetime:
+	case node.isHung(now):
 		return served.OldNodeSilent
 	}
 	return ""
 }
 
-// learn takes the result of an attempt.
+// learn notes what an attempt has shown about the client's old node: whether it responds, and whether it hands over transient sessions.
 func (o *origins) learn(a *attempt, now time.Time) {
-	n := o.of(a.from)
-	if a.transient && a.began.Equal(n.probed) {
-		n.probed = time.Time{}
+	node := o.of(a.from)
+	wasProbe := a.transient && a.began.Equal(node.probed)
+	if wasProbe {
+		node.probed = time.Time{}
 	}
 	switch {
 	case a.result.Outcome == served.Moved:
-		if n.silences = 0; a.transient {
-			n.endsSessions, n.ended, n.handedOver = false, time.Time{}, now
+		node.silences = 0
+		if a.transient {
+			node.noteHandedOver(now)
 		}
 	case a.result.Reason == served.OldNodeSilent && a.result.Outcome == served.Stayed: // It has responded in the end.
-		n.silences = 0
+		node.silences = 0
 	case a.result.Reason == served.OldNodeSilent:
-		n.silences, n.silent = n.silences+1, now
+		node.silences++
+		node.silent = now
 	case a.result.Reason == served.SessionEnded:
-		if !n.endsSessions {
+		if !node.endsSessions {
 			o.learned = append(o.learned, o.name(a.from))
 		}
-		n.endsSessions, n.ended, n.handedOver = true, now, time.Time{}
+		node.noteEnded(now)
 	}
 }
 
-// awaitsProbe reports whether a transient session has to wait for the result of another. Each eviction asks anew, because the node may have
-// been upgraded.
-func (n *origin) awaitsProbe(began, now time.Time) bool {
-	proven := !n.handedOver.Before(began) && now.Sub(n.handedOver) < resultLifetime
-	return !proven && now.Sub(n.probed) < probeInterval
+// noteHandedOver notes that a transient session has survived a takeover.
+func (n *origin) noteHandedOver(now time.Time) {
+	n.endsSessions = false
+	n.ended = time.Time{}
+	n.handedOver = now
+}
+
+// noteEnded notes that a takeover has ended a transient session.
+func (n *origin) noteEnded(now time.Time) {
+	n.endsSessions = true
+	n.ended = now
+	n.handedOver = time.Time{}
+}
+
+// isHung reports whether a node has lately left several live moves in a row without a response.
+func (n *origin) isHung(now time.Time) bool {
+	return n.silences >= maxSilences && now.Sub(n.silent) < resultLifetime
+}
+
+// endedSessionLately reports whether a node has ended a transient session within endingLifetime, and has not been down since.
+func (n *origin) endedSessionLately(now time.Time) bool { return now.Sub(n.ended) < endingLifetime }
+
+// awaitsProbe reports whether a transient session has to wait for the result of another, because the node has not lately shown that it hands
+// them over. Each eviction needs its own proof, because the node may have been upgraded.
+func (n *origin) awaitsProbe(evictionBegan, now time.Time) bool {
+	provenInEviction := !n.handedOver.Before(evictionBegan)
+	proofIsRecent := now.Sub(n.handedOver) < resultLifetime
+	if provenInEviction && proofIsRecent {
+		return false
+	}
+	return now.Sub(n.probed) < probeInterval
 }
 
 // Origin returns why no client of an endpoint can move live now, or "", and whether its node ends transient sessions at a takeover.
@@ -131,6 +163,7 @@ func (r *Reconciler) RestoreEndingNodes(ending map[string]time.Time) {
 
 // NewEndingNodes returns the nodes that have been found to end transient sessions since the previous call.
 func (r *Reconciler) NewEndingNodes() (names []string) {
-	names, r.origins.learned = r.origins.learned, nil
+	names = r.origins.learned
+	r.origins.learned = nil
 	return names
 }

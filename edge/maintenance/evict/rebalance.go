@@ -12,9 +12,9 @@ import (
 const (
 	// roundPause is the time between two rounds. It lets the evicted clients connect again and be counted at their new endpoint.
 	roundPause = 5 * time.Second
-	// maxRounds ends a rebalance by hand. One round is enough with least_conn and hash. With other policies, some clients return to an endpoint that has too many.
+	// maxRounds ends a manual rebalance. One round is enough with least_conn and hash. With other policies, some clients return to an endpoint that has too many.
 	maxRounds = 10
-	// maxIdle ends a rebalance by hand in which no client can be evicted. For automatic rebalancing it is the longest interval between two searches.
+	// maxIdle ends a manual rebalance in which no client can be evicted. For automatic rebalancing it is the longest interval between two searches.
 	maxIdle = time.Minute
 )
 
@@ -27,34 +27,59 @@ type rounds struct {
 }
 
 // planRebalance updates a rebalance from the surplus of its endpoints. It returns how many connections a scan is to select at each of them, or nil if no scan is
-// needed.
+// needed. A new round begins once the previous one has no connections left and its pause is over, if an endpoint then exceeds the threshold.
 func (e *eviction) planRebalance(path DataPath, now time.Time) (quota map[string]int) {
-	upstream, automatic := e.goal.Rebalance.Upstream, e.goal.Rebalance.Rate > 0
-	var waitsFor string
-	if e.surplus, waitsFor = path.Surplus(upstream, false); e.paused != "" {
+	upstream := e.goal.Rebalance.Upstream
+	surplus, waitsFor := path.Surplus(upstream, false)
+	e.surplus = surplus
+	if e.paused != "" {
 		return nil
 	}
 	if waitsFor != "" {
 		e.pause(waitsFor)
 		return nil
 	}
-	if e.Rounds.Open && e.stale && len(e.surplus) > 0 {
-		return e.surplus // The round goes on after a reload or an upgrade, even if the surplus is below the threshold by now.
+
+	// A round goes on after a reload or an upgrade, even if the surplus is below the threshold by now.
+	roundInterrupted := e.Rounds.Open && e.stale
+	if roundInterrupted && len(surplus) > 0 {
+		return surplus
 	}
-	if e.Rounds.Open = len(e.lanes) > 0; e.Rounds.Open {
+	e.Rounds.Open = len(e.lanes) > 0
+	if e.Rounds.Open || !e.isRoundDue(now) {
 		return nil
 	}
-	first := !automatic && e.scanned.IsZero() && e.Rounds.Count == 0
-	if !first && (e.Rounds.Idle < roundPause || now.Sub(e.scanned) < e.backoff) {
+	e.done = e.hasRebalancedEnough()
+	if e.done {
 		return nil
 	}
-	if e.done = !automatic && (e.Rounds.Count >= maxRounds || e.Rounds.Idle >= maxIdle); e.done {
-		return nil
-	}
-	if quota, _ = path.Surplus(upstream, true); len(quota) == 0 {
+	quota, _ = path.Surplus(upstream, true)
+	if len(quota) == 0 {
 		return nil
 	}
 	return quota
+}
+
+// isAutomatic reports whether a rebalance comes from the configuration, and not from an operator's command.
+func (e *eviction) isAutomatic() bool { return e.goal.Rebalance.Rate > 0 }
+
+// isRoundDue reports whether the next round of a rebalance may begin. The first round of a manual one begins at once.
+func (e *eviction) isRoundDue(now time.Time) bool {
+	isFirstRound := e.scanned.IsZero() && e.Rounds.Count == 0
+	if isFirstRound && !e.isAutomatic() {
+		return true
+	}
+	clientsHaveSettled := e.Rounds.Idle >= roundPause
+	backoffIsOver := now.Sub(e.scanned) >= e.backoff
+	return clientsHaveSettled && backoffIsOver
+}
+
+// hasRebalancedEnough reports whether a manual rebalance has had all its rounds, or has long found no client to evict. An automatic one never ends.
+func (e *eviction) hasRebalancedEnough() bool {
+	if e.isAutomatic() {
+		return false
+	}
+	return e.Rounds.Count >= maxRounds || e.Rounds.Idle >= maxIdle
 }
 
 // pause pauses all lanes.
@@ -85,16 +110,36 @@ func rankOf(movable, persistent bool) (rank int) {
 	return rank
 }
 
-// beginRound queues at most the quota of each endpoint, by rank, and of each rank the newest.
+// beginRound queues the candidates that are to leave. If there are none, the next search comes later than this one did.
 func (e *eviction) beginRound(candidates []candidate, quota map[string]int, now time.Time) {
+	limit := len(candidates)
+	if e.isAutomatic() {
+		limit = e.goal.Rebalance.Rate * int(roundPause/time.Second)
+	}
+	queue := chooseLeavers(candidates, quota, limit)
+	e.stale = false
+	e.scanned = now
+	if len(queue) == 0 {
+		e.lanes = nil
+		e.Rounds.Open = false
+		e.extendBackoff(roundPause, maxIdle)
+		return
+	}
+	if continuesRound := e.Rounds.Open; !continuesRound {
+		e.Rounds.Count++
+	}
+	e.Rounds.Open = true
+	e.Rounds.Idle = 0
+	e.Rounds.Interval = e.roundInterval(len(queue))
+	e.backoff = 0
+	e.lanes = []*lane{{destination: e.goal.Rebalance.Upstream, queue: queue, interval: e.Rounds.Interval}}
+}
+
+// chooseLeavers returns at most limit connections, and of each endpoint at most its quota. It chooses by rank, and of each rank the newest.
+func chooseLeavers(candidates []candidate, quota map[string]int, limit int) (queue []served.Conn) {
 	slices.SortFunc(candidates, func(a, b candidate) int { // A stable sort of a million would take seconds.
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.since, a.since), cmp.Compare(a.found, b.found))
 	})
-	rate, limit := e.goal.Rebalance.Rate, len(candidates)
-	if rate > 0 {
-		limit = rate * int(roundPause/time.Second)
-	}
-	var queue []served.Conn
 	quota = maps.Clone(quota)
 	for _, c := range candidates {
 		if quota[c.endpoint] > 0 && len(queue) < limit {
@@ -102,18 +147,18 @@ func (e *eviction) beginRound(candidates []candidate, quota map[string]int, now 
 			queue = append(queue, c.conn)
 		}
 	}
-	e.lanes, e.stale, e.scanned = nil, false, now
-	if len(queue) == 0 {
-		e.Rounds.Open, e.backoff = false, min(max(2*e.backoff, roundPause), maxIdle)
-		return
+	return queue
+}
+
+// roundInterval returns the time between two turns of a round. An automatic rebalance has a rate. A manual one spreads its first round over
+// the time that the operator has given, and keeps that pace in later rounds.
+func (e *eviction) roundInterval(queued int) time.Duration {
+	interval := e.Rounds.Interval
+	if e.isAutomatic() {
+		interval = time.Second / time.Duration(e.goal.Rebalance.Rate)
 	}
-	if rate > 0 {
-		e.Rounds.Interval = time.Second / time.Duration(rate)
+	if interval != 0 {
+		return interval
 	}
-	if !e.Rounds.Open {
-		e.Rounds.Count++
-	}
-	e.Rounds.Interval = cmp.Or(e.Rounds.Interval, max(e.Over, time.Second)/time.Duration(len(queue)))
-	e.Rounds.Open, e.Rounds.Idle, e.backoff = true, 0, 0
-	e.lanes = []*lane{{destination: e.goal.Rebalance.Upstream, queue: queue, interval: e.Rounds.Interval}}
+	return max(e.Over, time.Second) / time.Duration(queued)
 }

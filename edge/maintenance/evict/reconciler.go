@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/mqedge/mqedge/edge/maintenance/intent"
-	"github.com/mqedge/mqedge/proxy/served"
 )
 
 // inheritedFor is how long the progress of the previous process is kept for a goal that has not come back yet. An endpoint counts as down only after this process
@@ -46,19 +45,15 @@ func (r *Reconciler) Reconcile(goals []Goal, c Conditions, now time.Time) {
 	var searches []*search
 	for _, e := range r.evictions {
 		r.applyGuard(e)
-		if e.goal.Rebalance != nil {
-			if quota := e.planRebalance(r.path, now); quota != nil {
-				searches = append(searches, &search{eviction: e, quota: quota, live: r.path.MovesLive(e.goal.Rebalance.Upstream)})
-			}
-		} else if (!c.Upgrading || e.scanned.IsZero() || e.goal.unconditional() || e.goal.ByHand) && e.needsScan(now) {
-			searches = append(searches, &search{eviction: e})
+		if s := r.planSearch(e, now); s != nil {
+			searches = append(searches, s)
 		}
 	}
 	if len(searches) > 0 {
 		r.scan(searches, now)
 	}
 	for _, s := range searches {
-		r.applyGuard(s.eviction)
+		r.applyGuard(s.eviction) // The scan has replaced its lanes.
 	}
 	if !c.Upgrading {
 		r.tracker.forgetRefusals(r.hasLaneTo)
@@ -80,7 +75,7 @@ func (r *Reconciler) Advance(now time.Time) {
 		}
 		e.lanes = slices.DeleteFunc(e.lanes, func(l *lane) bool { return l.size() == 0 })
 		if e.goal.Reroute != nil {
-			e.done = len(e.lanes) == 0 && !e.unsettled && !e.stale && !r.conditions.Upgrading
+			e.done = e.hasNothingLeft() && !r.conditions.Upgrading
 		}
 	}
 }
@@ -116,49 +111,80 @@ func (r *Reconciler) Save() map[string]Progress {
 // Restore lets the goals of the previous process continue with the time that they had left.
 func (r *Reconciler) Restore(saved map[string]Progress) { r.inherited = saved }
 
+// elapse lets the time since the previous call pass for all evictions. It ignores a clock that has gone back.
 func (r *Reconciler) elapse(now time.Time) {
-	if d := now.Sub(r.clock); d > 0 {
-		for _, e := range r.evictions {
-			e.elapse(d)
-		}
-		r.clock = now
+	passed := now.Sub(r.clock)
+	if passed <= 0 {
+		return
 	}
+	for _, e := range r.evictions {
+		e.elapse(passed)
+	}
+	r.clock = now
 }
 
-// adopt keeps the evictions whose goal still exists, and begins the others.
+// adopt replaces the goals and the conditions. It keeps the evictions whose goal still exists, begins one for each new goal, and ends the others.
 func (r *Reconciler) adopt(goals []Goal, c Conditions, now time.Time) {
-	changed := c.Routes != r.conditions.Routes || r.conditions.Upgrading && !c.Upgrading
-	if c.Upgrading || r.inheritedUntil.IsZero() {
-		r.inheritedUntil = now.Add(inheritedFor)
-	} else if now.After(r.inheritedUntil) {
-		r.inherited = nil
-	}
-	before := make(map[string]*eviction, len(r.evictions))
-	for _, e := range r.evictions {
-		before[e.goal.ID] = e
-	}
+	routesChanged := c.Routes != r.conditions.Routes
+	upgradeEnded := r.conditions.Upgrading && !c.Upgrading
+	r.conditions = c
+	r.expireInherited(now)
+
 	previous := r.evictions
-	r.evictions, r.ended, r.conditions = nil, nil, c
+	withoutGoal := make(map[string]*eviction, len(previous))
+	for _, e := range previous {
+		withoutGoal[e.goal.ID] = e
+	}
+	r.evictions = nil
 	for _, g := range goals {
-		e := before[g.ID]
+		e := withoutGoal[g.ID]
+		delete(withoutGoal, g.ID)
 		if e == nil {
 			e = r.begin(g, now)
 		}
-		e.stale = e.stale || changed || e.goal.crls != g.crls || hasNewBan(&e.goal.bans, &g.bans)
-		g.began = e.Began
-		if e.goal, e.sample = g, nil; g.Live && g.Cluster != "" && r.path.SharesSessions(g.Cluster) {
-			e.sample = r.tracker.sampleOf(g.ID)
+		if routesChanged || upgradeEnded {
+			e.stale = true
 		}
+		r.updateGoal(e, g)
 		r.evictions = append(r.evictions, e)
-		delete(before, g.ID)
 	}
+	r.ended = nil
 	for _, e := range previous {
-		if before[e.goal.ID] != nil {
+		if withoutGoal[e.goal.ID] != nil {
 			r.ended = append(r.ended, e.status())
 		}
 	}
 }
 
+// expireInherited drops the unused progress of the previous process, inheritedFor after the first call or after the end of the upgrade.
+func (r *Reconciler) expireInherited(now time.Time) {
+	isFirstCall := r.inheritedUntil.IsZero()
+	if isFirstCall || r.conditions.Upgrading {
+		r.inheritedUntil = now.Add(inheritedFor)
+		return
+	}
+	if now.After(r.inheritedUntil) {
+		r.inherited = nil
+	}
+}
+
+// updateGoal gives an eviction the current version of its goal. Other CRLs or a new ban call for another scan.
+func (r *Reconciler) updateGoal(e *eviction, g Goal) {
+	if !e.stale {
+		crlsChanged := e.goal.crls != g.crls
+		e.stale = crlsChanged || hasNewBan(&e.goal.bans, &g.bans)
+	}
+	g.began = e.Began
+	e.goal = g
+
+	e.sample = nil
+	pauseCanSaveSessions := g.Live && g.Cluster != ""
+	if pauseCanSaveSessions && r.path.SharesSessions(g.Cluster) {
+		e.sample = r.tracker.sampleOf(g.ID)
+	}
+}
+
+// begin returns the eviction for a new goal. It continues the progress that the previous process has made with that goal, if any.
 func (r *Reconciler) begin(g Goal, now time.Time) *eviction {
 	progress, inherited := r.inherited[g.ID]
 	if !inherited {
@@ -168,26 +194,23 @@ func (r *Reconciler) begin(g Goal, now time.Time) *eviction {
 	return &eviction{goal: g, Progress: progress, stale: true}
 }
 
+// hasNewBan reports whether a ban has been added or renewed.
 func hasNewBan(before, now *intent.Bans) bool {
-	for f, ban := range now.All() {
-		if earlier, _ := before.Of(f); earlier.Stamp != ban.Stamp {
+	for filter, ban := range now.All() {
+		if earlier, _ := before.Of(filter); earlier.Stamp != ban.Stamp {
 			return true
 		}
 	}
 	return false
 }
 
+// applyGuard pauses or resumes an eviction and each of its lanes.
 func (r *Reconciler) applyGuard(e *eviction) {
 	e.paused = r.guard(&e.goal, "")
 	e.losing = r.judgeSample(e)
 	for _, l := range e.lanes {
 		l.paused = r.guardLane(e, l.destination)
 	}
-}
-
-// isOnlyRefusing reports whether a paused lane waits for nothing but the end of refusals.
-func (r *Reconciler) isOnlyRefusing(e *eviction, l *lane) bool {
-	return e.paused == "" && r.tracker.refusing(l.destination) && r.path.Takes(l.destination)
 }
 
 func (r *Reconciler) hasGoal(id string) bool {
@@ -198,89 +221,4 @@ func (r *Reconciler) hasLaneTo(upstream string) bool {
 	return slices.ContainsFunc(r.evictions, func(e *eviction) bool {
 		return slices.ContainsFunc(e.lanes, func(l *lane) bool { return l.destination == upstream })
 	})
-}
-
-// advanceLane gives the connections of a lane the turns that are due.
-func (r *Reconciler) advanceLane(e *eviction, l *lane, now time.Time) {
-	if l.paused != "" {
-		l.recall()
-		r.tryPaused(e, l, now)
-		return
-	}
-	l.wakeRetries(now)
-	for len(l.waiting) > 0 && !r.awaitsSample(e, l, now) {
-		if _, waits := r.takeTurn(e, l, l.waiting[0], now); waits {
-			break
-		}
-		l.waiting[0], l.waiting = nil, l.waiting[1:]
-	}
-	for l.wait <= 0 && len(l.queue) > 0 && !r.awaitsSample(e, l, now) {
-		l.wait += l.interval
-		r.evict(e, l, now)
-	}
-}
-
-// tryPaused evicts a client of a paused lane if that is due, and if nothing else would show that the cause has gone.
-func (r *Reconciler) tryPaused(e *eviction, l *lane, now time.Time) {
-	switch {
-	case r.saturated(e, l):
-	case r.isOnlyRefusing(e, l):
-		if !r.tracker.takeTrial(l.destination, now) {
-			return
-		}
-		for len(l.queue) > 0 && !r.evict(e, l, now) {
-			continue // The trial needs a client that is still connected.
-		}
-	case l.paused == e.losing:
-		r.trySession(e, l, now)
-	case l.paused == r.whyStuck(e, l.destination):
-		r.tryStuck(e, l, now)
-	}
-}
-
-// evict takes the next connection of a lane, and reports whether that leaves now.
-func (r *Reconciler) evict(e *eviction, l *lane, now time.Time) bool {
-	c := l.pop()
-	leaves, waits := r.takeTurn(e, l, c, now)
-	if waits {
-		l.waiting = append(l.waiting, c)
-	}
-	return leaves
-}
-
-// takeTurn closes a connection or moves it live if it still has to leave, unless it waits for other live moves or for its next attempt.
-func (r *Reconciler) takeTurn(e *eviction, l *lane, c served.Conn, now time.Time) (leaves, waits bool) {
-	info := c.Info()
-	destination, selected := e.goal.selects(c, &info)
-	switch {
-	case !selected, e.goal.Rebalance != nil && e.surplus[info.Endpoint] == 0:
-		return false, false
-	case destination != l.destination: // A list file has changed its route, and the guard has not judged the new one.
-		e.stale = true
-		return false, false
-	case info.Orphaned: // Its client may have its session on another node already, and then never returns.
-		c.Close(e.goal.Reason, 0)
-		return false, false
-	}
-	if next := r.moveLive(e, l, c, &info, now); next != closeNow {
-		return next != retryLater, next == waitForMove
-	}
-	excused := r.live.isExcused(&info)
-	delete(r.live.failed, idOf(&info))
-	within := l.remaining()
-	if !e.goal.keepsOut() && r.live.moving(idOf(&info)) { // Its login should not be abandoned.
-		within = max(within, withdrawalOvertime)
-	}
-	if !e.goal.keepsOut() && info.State == served.Open {
-		r.tracker.evicted(&info, e.sampleFor(destination), now) // This comes first, because the client may be back at once.
-	}
-	if excused {
-		r.tracker.excuse(info.Key)
-	}
-	c.Close(e.goal.Reason, within)
-	e.Closed++
-	if info.Assigned {
-		e.assigned++
-	}
-	return true, false
 }

@@ -11,14 +11,33 @@ type search struct {
 	*eviction
 	found map[string][]served.Conn // By destination.
 
-	quota      map[string]int // Of a rebalance, by endpoint.
-	live       bool           // Its upstream moves clients live.
+	// These are for a rebalance.
+	quota      map[string]int // How many connections are to leave each endpoint.
+	live       bool           // The upstream moves clients live.
 	candidates []candidate
+}
+
+// planSearch returns the search that an eviction needs now, or nil. For a rebalance it also updates the progress.
+func (r *Reconciler) planSearch(e *eviction, now time.Time) *search {
+	if e.goal.Rebalance != nil {
+		quota := e.planRebalance(r.path, now)
+		if quota == nil {
+			return nil
+		}
+		return &search{eviction: e, quota: quota, live: r.path.MovesLive(e.goal.Rebalance.Upstream)}
+	}
+	if r.conditions.Upgrading && !e.mayScanDuringUpgrade() {
+		return nil
+	}
+	if !e.needsScan(now) {
+		return nil
+	}
+	return &search{eviction: e}
 }
 
 // scan visits all connections once, for all evictions that need it.
 func (r *Reconciler) scan(searches []*search, now time.Time) {
-	// The drain of a host has a goal for each of its endpoints. A connection is compared only with that of its own.
+	// The drain of a host has a goal for each of its endpoints. A connection is compared only with the goals of its own endpoint.
 	byEndpoint := make(map[string][]*search)
 	var others []*search
 	for _, s := range searches {
@@ -40,32 +59,50 @@ func (r *Reconciler) scan(searches []*search, now time.Time) {
 		}
 	}
 	for _, s := range searches {
-		if s.goal.Rebalance != nil {
-			s.beginRound(s.candidates, s.quota, now)
-			continue
-		}
-		s.refill(s.found, now)
-		for _, l := range s.lanes { // Connections are listed by age, and neighbours often belong to one site or application.
-			r.random.Shuffle(len(l.queue), func(i, j int) { l.queue[i], l.queue[j] = l.queue[j], l.queue[i] })
-		}
+		r.queueFound(s, now)
 	}
 }
 
+// queueFound replaces the queues of an eviction by what its search has found.
+func (r *Reconciler) queueFound(s *search, now time.Time) {
+	if s.goal.Rebalance != nil {
+		s.beginRound(s.candidates, s.quota, now)
+		return
+	}
+	s.refill(s.found, now)
+	for _, l := range s.lanes { // Connections are listed by age, and neighbours often belong to one site or application.
+		r.random.Shuffle(len(l.queue), func(i, j int) { l.queue[i], l.queue[j] = l.queue[j], l.queue[i] })
+	}
+}
+
+// consider keeps a connection if the goal selects it. A rebalance looks only at the endpoints that have a quota.
 func (s *search) consider(c served.Conn, info *served.Info) {
-	if s.goal.Rebalance != nil && s.quota[info.Endpoint] == 0 {
+	isRebalance := s.goal.Rebalance != nil
+	if isRebalance && s.quota[info.Endpoint] == 0 {
 		return
 	}
 	destination, selected := s.goal.selects(c, info)
-	switch {
-	case !selected:
+	if !selected {
 		s.unsettled = s.unsettled || s.waitsForSetup(info)
-	case s.goal.Rebalance != nil:
-		rank := rankOf(s.live && ownObstacle(c) == "", info.Persistent)
-		s.candidates = append(s.candidates, candidate{c, info.Endpoint, rank, info.Since.UnixNano(), len(s.candidates)})
-	default:
-		if s.found == nil {
-			s.found = make(map[string][]served.Conn)
-		}
-		s.found[destination] = append(s.found[destination], c)
+		return
 	}
+	if isRebalance {
+		s.addCandidate(c, info)
+		return
+	}
+	if s.found == nil {
+		s.found = make(map[string][]served.Conn)
+	}
+	s.found[destination] = append(s.found[destination], c)
+}
+
+func (s *search) addCandidate(c served.Conn, info *served.Info) {
+	movable := s.live && ownObstacle(c) == ""
+	s.candidates = append(s.candidates, candidate{
+		conn:     c,
+		endpoint: info.Endpoint,
+		rank:     rankOf(movable, info.Persistent),
+		since:    info.Since.UnixNano(),
+		found:    len(s.candidates),
+	})
 }

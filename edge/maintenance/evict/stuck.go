@@ -22,9 +22,11 @@ func (r *Reconciler) whyStuck(e *eviction, destination string) string {
 	if history == nil || !history.isStuck(r.clock) {
 		return ""
 	}
-	// A node that is about to stop cannot keep its clients anyway, and neither can the last one.
-	canWait := e.goal.Live && !e.goal.hasDeadline() && r.path.MovesLive(destination) && r.path.Takes(destination)
-	if !canWait {
+	if e.goal.hasDeadline() { // A node that is about to stop cannot keep its clients anyway.
+		return ""
+	}
+	couldMoveLater := r.movesLive(e, destination) && r.path.Takes(destination)
+	if !couldMoveLater {
 		return ""
 	}
 	return "no client can move live, because " + explain(history.run.reason)
@@ -49,34 +51,47 @@ func explain(reason string) string {
 	return "the move has ended as " + reason
 }
 
-// tryStuck makes the attempts of a lane that is paused because nobody can move. Nothing else would show that this has changed.
+// tryStuck makes one attempt each stuckTrialInterval in a lane that is paused because nobody can move. Nothing else would show that this has changed.
 func (r *Reconciler) tryStuck(e *eviction, l *lane, now time.Time) {
 	if now.Before(e.nextTrial) {
 		return
 	}
 	e.nextTrial = now.Add(stuckTrialInterval)
 	history := r.live.historyOf(l.destination)
-	canMove := func(c served.Conn) bool { return c.Info().State == served.Open && ownObstacle(c) == "" }
-	if !slices.ContainsFunc(l.queue, canMove) && len(r.live.inFlight) == 0 {
+	nobodyLeftToMove := !slices.ContainsFunc(l.queue, canMove) && len(r.live.inFlight) == 0
+	if nobodyLeftToMove {
 		history.run = failureRun{} // The pause would save no connection any more.
 		return
 	}
-	// The tokens of a whole fleet may have expired. Only a client that reconnects shows whether the nodes accept a new one.
 	rejectsAll := isRejection(history.run.reason) && now.Sub(history.run.since) >= reconnectTrialAfter
-	if rejectsAll && r.tracker.takeTrial(l.destination, now) {
-		rejected := func(c served.Conn) bool { return isRejection(r.live.failureOf(c).reason) && canMove(c) }
-		if at := slices.IndexFunc(l.queue, rejected); at >= 0 {
-			r.live.giveUp(l.queue[at])
-			l.promote(at)
-			r.evict(e, l, now)
-			return
-		}
+	if rejectsAll && r.tryReconnect(e, l, now) {
+		return
 	}
 	if at := r.live.pickTrial(l.queue, canMove, now); at >= 0 {
 		l.promote(at)
 		r.evict(e, l, now)
 	}
 }
+
+// tryReconnect makes one rejected client reconnect if a trial is due, and reports whether it has found one. The tokens of a whole fleet may have
+// expired, and only a client that reconnects shows whether the nodes accept a new one.
+func (r *Reconciler) tryReconnect(e *eviction, l *lane, now time.Time) bool {
+	if !r.tracker.takeTrial(l.destination, now) {
+		return false
+	}
+	rejected := func(c served.Conn) bool { return isRejection(r.live.failureOf(c).reason) && canMove(c) }
+	at := slices.IndexFunc(l.queue, rejected)
+	if at < 0 {
+		return false
+	}
+	r.live.giveUp(l.queue[at])
+	l.promote(at)
+	r.evict(e, l, now)
+	return true
+}
+
+// canMove reports whether a connection is open and has no lasting obstacle to a live move.
+func canMove(c served.Conn) bool { return c.Info().State == served.Open && ownObstacle(c) == "" }
 
 // pickTrial returns the index of a suitable client that may be tried now, or -1. One that has not failed comes first, because its result says
 // more about the nodes.

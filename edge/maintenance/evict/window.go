@@ -27,19 +27,25 @@ type window struct {
 
 func (w *window) limit() int { return cmp.Or(w.size, minWindow) }
 
-// admits reports whether another move may begin.
+// admits reports whether another move may begin. If not, it notes that the window was too small in this round.
 func (w *window) admits(inFlight int) bool {
-	full := inFlight >= w.limit()
-	w.filled = w.filled || full
-	return !full
+	if inFlight < w.limit() {
+		return true
+	}
+	w.filled = true
+	return false
 }
 
-// observe takes the time of a move that has included a login.
+// observe notes the time of a move that has included a login, and ends the round if that was its last move.
 func (w *window) observe(took time.Duration) {
 	w.round = append(w.round, took)
-	if len(w.round) < w.limit() {
-		return
+	if len(w.round) >= w.limit() {
+		w.endRound()
 	}
+}
+
+// endRound halves the window if the moves have become slower, and otherwise doubles it if a move has had to wait.
+func (w *window) endRound() {
 	slices.Sort(w.round)
 	typical := w.round[len(w.round)/2]
 	if !w.measured || typical < w.quickest {
@@ -48,12 +54,14 @@ func (w *window) observe(took time.Duration) {
 	congested := typical > w.quickest*3/2+jitter
 	switch {
 	case congested:
-		w.size = min(max(w.limit()/2, minWindow), w.limit())
+		halved := max(w.limit()/2, minWindow)
+		w.size = min(halved, w.limit()) // shrinkTo may have set it below minWindow.
 	case w.filled:
 		w.size = 2 * w.limit()
 	}
 	w.round = w.round[:0]
-	w.filled, w.measured = false, true
+	w.filled = false
+	w.measured = true
 }
 
 // shrinkTo is called when this process has had no resources for more moves than those in flight.
