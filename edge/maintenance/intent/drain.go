@@ -71,16 +71,16 @@ func (b *Book) Drain(t Target, how How) (Command, error) {
 func (s *State) describe(v *drainValue, e EndpointState, t Target, all []EndpointState) {
 	v.Name, v.Node, v.Pod, v.Source, v.Former = e.Name, e.Node, e.Pod, s.Drains.listed[e.Place].Source, s.Drains.former[e.Upstream]
 	if unnamedOn(e.Subject(), strings.Fields(t.Addresses)) {
-		v.Beside = t.Host
+		v.DrainedWithHost = t.Host
 	}
-	v.Unique, v.Spared = e.Name+e.Node != "" && !balancer.IsOnHost(e.Address, t.Host), []string{}
+	v.Unique, v.SkippedUpstreams = e.Name+e.Node != "" && !balancer.IsOnHost(e.Address, t.Host), []string{}
 	for _, other := range s.Endpoints {
 		switch {
 		case other.Place == e.Place, other.Gone, other.Removed:
 		case other.Upstream == e.Upstream:
 			v.Unique = v.Unique && other.Subject().label() != e.Subject().label()
 		case other.Address == e.Address && !slices.ContainsFunc(all, func(own EndpointState) bool { return own.Place == other.Place }):
-			v.Spared = append(v.Spared, other.Upstream)
+			v.SkippedUpstreams = append(v.SkippedUpstreams, other.Upstream)
 		}
 	}
 }

@@ -39,16 +39,16 @@ type drainValue struct {
 	Guarded bool `json:"guarded,omitempty"`
 
 	// These describe the endpoint as the command has found it.
-	Name   string `json:"name,omitempty"`
-	Node   string `json:"node,omitempty"`
-	Pod    string `json:"pod,omitempty"` // Its UID.
-	Source string `json:"source,omitempty"`
-	Unique bool   `json:"unique,omitempty"` // The name and the node identify it in its upstream, so the drain can follow it to another address.
-	Beside string `json:"beside,omitempty"` // It has no name, and is drained because it has the address of the host with this name.
+	Name            string `json:"name,omitempty"`
+	Node            string `json:"node,omitempty"`
+	Pod             string `json:"pod,omitempty"` // Its UID.
+	Source          string `json:"source,omitempty"`
+	Unique          bool   `json:"unique,omitempty"` // The name and the node identify it in its upstream, so the drain can follow it to another address.
+	DrainedWithHost string `json:"beside,omitempty"` // It has no name, and is drained because it has the address of the host with this name.
 
-	Hosts  []string `json:"hosts,omitempty"`  // The keys of the groups that this drain is part of.
-	Former []string `json:"former,omitempty"` // Former names of the upstream, which other edges may still use.
-	Spared []string `json:"spared,omitzero"`  // The other upstreams that had the address. It is nil in the records of released versions.
+	Hosts            []string `json:"hosts,omitempty"`  // The keys of the groups that this drain is part of.
+	Former           []string `json:"former,omitempty"` // Former names of the upstream, which other edges may still use.
+	SkippedUpstreams []string `json:"spared,omitzero"`  // The other upstreams that had the address. It is nil in the records of released versions.
 
 	Addresses string `json:"addresses,omitempty"` // For a host, as in [Target].
 	pin

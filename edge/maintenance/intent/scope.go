@@ -77,11 +77,11 @@ func (d *Drains) reaches(r *drainRecord, upstream string) bool {
 	if d.names(r, upstream) {
 		return true
 	}
-	if !r.live || slices.ContainsFunc(d.former.all(upstream), func(name string) bool { return slices.Contains(r.Spared, name) }) {
+	if !r.live || slices.ContainsFunc(d.former.all(upstream), func(name string) bool { return slices.Contains(r.SkippedUpstreams, name) }) {
 		return false
 	}
 	own, listed := d.listed[r.place]
-	return r.Stamp <= d.added[upstream] || r.Spared != nil && r.Stamp < d.changed && !(listed && own.exists())
+	return r.Stamp <= d.added[upstream] || r.SkippedUpstreams != nil && r.Stamp < d.changed && !(listed && own.exists())
 }
 
 // excludes reports whether an endpoint has only taken the address or the name of the one that was drained.
@@ -91,7 +91,7 @@ func (d *Drains) excludes(r *drainRecord, e Subject) bool {
 		return true
 	}
 	was := r.subject().label()
-	if r.moved && (r.Beside != "" || was != e.label()) {
+	if r.moved && (r.DrainedWithHost != "" || was != e.label()) {
 		return true
 	}
 	// A name in a file may be changed at will, and each source has its own names.
@@ -101,8 +101,8 @@ func (d *Drains) excludes(r *drainRecord, e Subject) bool {
 
 // locate notes whether the endpoint of a drain has left its address.
 func (d *Drains) locate(r *drainRecord) {
-	if r.Beside != "" {
-		hosts := d.hostsOf(r.Beside)
+	if r.DrainedWithHost != "" {
+		hosts := d.hostsOf(r.DrainedWithHost)
 		r.moved = len(hosts) > 0 && !slices.Contains(hosts, hostOf(r.place.Address))
 	}
 	if !r.Unique {
