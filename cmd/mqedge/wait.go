@@ -71,7 +71,7 @@ func (w wait) until(ctx context.Context, progress func(context.Context) (mainten
 }
 
 // conclude writes the result of a wait, and returns an error with the exit code unless the drain is finished.
-func (w wait) conclude(verdict maintenance.Verdict, p maintenance.Progress, out io.Writer) error {
+func (w wait) conclude(verdict maintenance.WaitResult, p maintenance.Progress, out io.Writer) error {
 	if verdict == maintenance.Ended {
 		return errors.New("the drain was ended by another command, or by a restart")
 	}

@@ -14,17 +14,17 @@ const (
 	maxSilence = 5 * time.Second
 )
 
-// Verdict is the result of waiting for a drain.
-type Verdict uint8
+// WaitResult is the result of waiting for a drain.
+type WaitResult uint8
 
-// The verdicts. All but Waiting are final.
+// The results. All but Waiting are final.
 const (
-	Waiting    Verdict = iota
-	Done               // Every edge has reported that the endpoints are empty and that their clients are back.
-	Ended              // Another command has enabled an endpoint.
-	Unreported         // The edges that report are done, but another one is silent or too old to report.
-	NotBack            // The endpoints are empty, but some clients have not come back in time.
-	Lost               // Clients have returned without their sessions. The endpoints are empty, or the eviction has paused for that reason.
+	Waiting    WaitResult = iota
+	Done                  // Every edge has reported that the endpoints are empty and that their clients are back.
+	Ended                 // Another command has enabled an endpoint.
+	Unreported            // The edges that report are done, but another one is silent or too old to report.
+	NotBack               // The endpoints are empty, but some clients have not come back in time.
+	Lost                  // Clients have returned without their sessions. The endpoints are empty, or the eviction has paused for that reason.
 )
 
 // Wait decides when a drain is finished.
@@ -106,8 +106,8 @@ func (w *Wait) Complete(p Progress) Progress {
 	return p
 }
 
-// Judge returns the verdict after another look at the progress.
-func (w *Wait) Judge(p Progress, now time.Time) Verdict {
+// Judge returns the result after another look at the progress.
+func (w *Wait) Judge(p Progress, now time.Time) WaitResult {
 	s := p.Sum()
 	if len(s.Hosts[Enabled]) > 0 {
 		return Ended

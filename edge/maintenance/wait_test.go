@@ -12,7 +12,7 @@ func TestAWaitDoesNotSucceedBecauseAbsentClientsAreNoLongerReported(t *testing.T
 	}
 	for name, c := range map[string]struct {
 		later []EdgeProgress
-		want  Verdict
+		want  WaitResult
 	}{
 		"they are back":            {later: []EdgeProgress{own, other(Report{Run: 2})}, want: Done},
 		"their edge has restarted": {later: []EdgeProgress{own, other(Report{Run: 3})}, want: NotBack},
@@ -30,7 +30,7 @@ func TestADeadEdgeCountsOnlyIfItDiedDuringTheWaitBeforeItWasEmpty(t *testing.T) 
 	own := EdgeProgress{"edge-1", Report{State: Complete, Connections: 1}}
 	for name, c := range map[string]struct {
 		before []EdgeProgress
-		want   Verdict
+		want   WaitResult
 	}{
 		"it was dead before": {[]EdgeProgress{own}, Done},
 		"it was empty":       {[]EdgeProgress{own, {"edge-2", Report{State: Complete, Member: "two"}}}, Done},
