@@ -7,10 +7,10 @@ import (
 	"github.com/mqedge/mqedge/internal/records"
 )
 
-// kindAbandonedShare is that of a shared record which says that no edge uses a share any more. An edge writes it when the share ends there, and every edge
-// that still uses the share deletes it. To delete the share itself would end it on edges that are stopped or cut off.
+// kindAbandonedShare is the kind of the mark, a shared record which says that no edge uses a share any more. An edge writes the mark when the share ends
+// there, and every edge that still uses the share deletes the mark. Deleting the share itself would also end it on edges that are stopped or cut off.
 //
-// Gossip sends records in the order of their kinds, so a new member gets this one before the share.
+// Gossip sends records in the order of their kinds, so a new member gets the mark before the share.
 const kindAbandonedShare = "abandoned_share"
 
 // unusedShare is the value of the records of kindEndedShare and kindAbandonedShare. They have the key of the share.
@@ -20,59 +20,141 @@ type unusedShare struct {
 	Pending bool `json:"pending,omitempty"`
 }
 
-// endShares ends each share on this edge whose route is not in the file, or has another share there. Loaded says that the file has just been loaded.
-func (b *Book) endShares(upstreams names, loaded bool) (err error) {
-	inFile := make(map[string]int)
+// shareSituation is what an edge knows about a share that was set manually for all edges.
+type shareSituation struct {
+	fileMatches bool // The edge's file has the route, with the same share as the file on which the command was based.
+	justLoaded  bool // The edge has just loaded that file.
+
+	ended   bool // The share has ended on this edge for good.
+	pending bool // The edge has not used the share yet, because its file differed when the command arrived.
+
+	abandoned          bool // A mark says that no edge uses the share any more.
+	joinedAfterMark    bool // The edge joined the others after that mark was written. It matters only if abandoned is set.
+	joinedAfterCommand bool // The edge joined the others after the share was set.
+}
+
+// shareAction is what an edge does about a share that was set manually for all edges.
+type shareAction uint8
+
+const (
+	shareUnchanged  shareAction = iota
+	shareEndHere                // The share ends on this edge, where it was never in force. The other edges are not told.
+	shareAbandon                // The share ends on this edge, which has used it, and the edge writes the mark.
+	shareAwaitFile              // The share becomes pending until the edge loads its next file.
+	shareTakeUp                 // The pending share comes into force.
+	shareDeleteMark             // The edge still uses the share, so it deletes the mark of another edge.
+)
+
+// action decides what the edge does about the share. The edge uses the share while its file matches, but it never starts to use a share that the other
+// edges have abandoned, and it never returns to a share that has ended.
+func (s shareSituation) action() shareAction {
+	neverUsedHere := s.pending || s.joinedAfterMark
+	switch {
+	case s.ended:
+		return shareUnchanged
+	case s.abandoned && neverUsedHere:
+		return shareEndHere
+	case !s.fileMatches:
+		return s.actionForDifferentFile()
+	case s.pending:
+		return shareTakeUp
+	case s.abandoned:
+		return shareDeleteMark
+	}
+	return shareUnchanged
+}
+
+// actionForDifferentFile decides about a share that does not match the edge's file. A file that is newer than the command ends the share on this edge.
+// With an older file the edge waits for the next one, because the operator may be about to give it the file of the other edges.
+func (s shareSituation) actionForDifferentFile() shareAction {
+	switch {
+	case s.justLoaded && s.pending: // The file that the edge has waited for differs too.
+		return shareEndHere
+	case s.justLoaded: // The new file replaces a share that was in force here.
+		return shareAbandon
+	case s.joinedAfterCommand: // The edge has joined with this file, so the file counts as newer than the command.
+		return shareEndHere
+	case s.pending:
+		return shareUnchanged
+	}
+	return shareAwaitFile
+}
+
+// endShares ends each share on this edge whose route is not in the file, or has another share there. JustLoaded says that the file has just been loaded.
+func (b *Book) endShares(upstreams names, justLoaded bool) (err error) {
+	sizesInFile := make(map[string]int) // By the key of a share's record.
 	b.eachRoute(upstreams, func(_ Route, size int, about []records.Record) {
 		for _, r := range about {
-			inFile[r.Key] = size
+			sizesInFile[r.Key] = size
 		}
 	})
-	for _, r := range b.list(KindShare) {
-		size, routed := inFile[r.Key]
-		switch matches := routed && size == decode[shareValue](r).File; {
-		case !r.Applies(b.Now):
-		case !r.Local:
-			err = errors.Join(err, b.followSharedShare(r, matches, loaded))
-		case !matches:
-			_, failed := b.Store.Write(deletion(KindShare, r.Key, true, b.Now.Add(shareTTL)), b.Now)
+	for _, share := range b.list(KindShare) {
+		if !share.Applies(b.Now) {
+			continue
+		}
+		size, hasRoute := sizesInFile[share.Key]
+		fileMatches := hasRoute && size == decode[shareValue](share).File
+		switch {
+		case !share.Local:
+			err = errors.Join(err, b.followSharedShare(share, fileMatches, justLoaded))
+		case !fileMatches:
+			_, failed := b.Store.Write(deletion(KindShare, share.Key, true, b.Now.Add(shareTTL)), b.Now)
 			err = errors.Join(err, failed)
 		}
 	}
 	return err
 }
 
-// followSharedShare notes whether this edge uses a shared share. It leaves the share's record to the other edges.
-func (b *Book) followSharedShare(r records.Record, matches, loaded bool) error {
-	unused, _ := note[unusedShare](b, kindEndedShare, r.Key)
-	pending := unused.Stamp == r.Stamp
-	if pending && !unused.Pending {
-		return nil // It has ended for good.
+// followSharedShare notes whether this edge uses a shared share. It never changes the share's own record, which other edges may still need.
+func (b *Book) followSharedShare(share records.Record, fileMatches, justLoaded bool) error {
+	switch b.situationOf(share, fileMatches, justLoaded).action() {
+	case shareEndHere:
+		return b.noteShareEnded(share)
+	case shareAbandon:
+		return errors.Join(b.markAbandoned(share), b.noteShareEnded(share))
+	case shareAwaitFile:
+		return b.writeNote(kindEndedShare, share.Key, unusedShare{Stamp: share.Stamp, Pending: true})
+	case shareTakeUp:
+		return b.dropNote(kindEndedShare, share.Key)
+	case shareDeleteMark:
+		_, err := b.Store.Write(deletion(kindAbandonedShare, share.Key, false, b.Now), b.Now)
+		return err
 	}
-	mark, _ := b.Store.Get(kindAbandonedShare, r.Key, false, b.Now)
-	abandoned := mark.Applies(b.Now) && decode[unusedShare](mark).Stamp == r.Stamp
-	ended := unusedShare{Stamp: r.Stamp}
-	var err error
-	switch {
-	case abandoned && (pending || b.cameAfter(mark, r)), !matches && (loaded && pending || !loaded && b.cameAfter(r, r)):
-		err = b.writeNote(kindEndedShare, r.Key, ended) // It was never in force here.
-	case !matches && loaded:
-		// The record outlasts the share's, which no edge prolongs any more.
-		_, err = b.Store.Write(records.Record{Kind: kindAbandonedShare, Key: r.Key, Value: encode(ended), Until: b.Now.Add(shareTTL + time.Hour)}, b.Now)
-		err = errors.Join(err, b.writeNote(kindEndedShare, r.Key, ended))
-	case !matches && !pending:
-		err = b.writeNote(kindEndedShare, r.Key, unusedShare{Stamp: r.Stamp, Pending: true})
-	case matches && pending:
-		err = b.dropNote(kindEndedShare, r.Key)
-	case matches && abandoned:
-		_, err = b.Store.Write(deletion(kindAbandonedShare, r.Key, false, b.Now), b.Now)
-	}
-	return err
+	return nil
 }
 
-// cameAfter reports whether this edge began to share commands after a record was written, and did not bring a copy of the share along.
-func (b *Book) cameAfter(r, share records.Record) bool {
+// situationOf reads what the store says about a shared share. A note or a mark with another stamp is about another command, and does not count.
+func (b *Book) situationOf(share records.Record, fileMatches, justLoaded bool) shareSituation {
+	unused, _ := note[unusedShare](b, kindEndedShare, share.Key)
+	unusedHere := unused.Stamp == share.Stamp
+	mark, _ := b.Store.Get(kindAbandonedShare, share.Key, false, b.Now)
+	return shareSituation{
+		fileMatches:        fileMatches,
+		justLoaded:         justLoaded,
+		ended:              unusedHere && !unused.Pending,
+		pending:            unusedHere && unused.Pending,
+		abandoned:          mark.Applies(b.Now) && decode[unusedShare](mark).Stamp == share.Stamp,
+		joinedAfterMark:    b.joinedAfter(mark.Stamp, share),
+		joinedAfterCommand: b.joinedAfter(share.Stamp, share),
+	}
+}
+
+// joinedAfter reports whether this edge began to share commands after a stamp. An edge that has brought a local copy of the share along, for example
+// through an upgrade, has used the share before, and does not count as new.
+func (b *Book) joinedAfter(stamp uint64, share records.Record) bool {
 	sharing, _ := b.Store.Get(kindSharing, "drains", true, b.Now)
-	own, _ := b.Store.Get(KindShare, share.Key, true, b.Now)
-	return sharing.Stamp > r.Stamp && own.Stamp != share.Stamp
+	local, _ := b.Store.Get(KindShare, share.Key, true, b.Now)
+	broughtCopy := local.Stamp == share.Stamp
+	return sharing.Stamp > stamp && !broughtCopy
+}
+
+func (b *Book) noteShareEnded(share records.Record) error {
+	return b.writeNote(kindEndedShare, share.Key, unusedShare{Stamp: share.Stamp})
+}
+
+// markAbandoned tells the other edges that this one has stopped using a share. The mark outlasts the share's record if no edge prolongs that any more.
+func (b *Book) markAbandoned(share records.Record) error {
+	mark := records.Record{Kind: kindAbandonedShare, Key: share.Key, Value: encode(unusedShare{Stamp: share.Stamp}), Until: b.Now.Add(shareTTL + time.Hour)}
+	_, err := b.Store.Write(mark, b.Now)
+	return err
 }

@@ -1,0 +1,30 @@
+package intent
+
+import "testing"
+
+func TestWhatAnEdgeDoesAboutASharedShare(t *testing.T) {
+	for name, c := range map[string]struct {
+		situation shareSituation
+		want      shareAction
+	}{
+		"the share is in use":                   {shareSituation{fileMatches: true}, shareUnchanged},
+		"a reload keeps the share of the file":  {shareSituation{fileMatches: true, justLoaded: true}, shareUnchanged},
+		"a reload changes the share":            {shareSituation{justLoaded: true}, shareAbandon},
+		"the old file returns after the end":    {shareSituation{fileMatches: true, justLoaded: true, ended: true}, shareUnchanged},
+		"a mark arrives after the end":          {shareSituation{fileMatches: true, ended: true, abandoned: true}, shareUnchanged},
+		"the command finds another file":        {shareSituation{}, shareAwaitFile},
+		"the next file has not come yet":        {shareSituation{pending: true}, shareUnchanged},
+		"the next file matches":                 {shareSituation{fileMatches: true, justLoaded: true, pending: true}, shareTakeUp},
+		"the next file differs too":             {shareSituation{justLoaded: true, pending: true}, shareEndHere},
+		"the others abandon a pending share":    {shareSituation{pending: true, abandoned: true}, shareEndHere},
+		"another edge abandons a share in use":  {shareSituation{fileMatches: true, abandoned: true}, shareDeleteMark},
+		"a new edge has a matching file":        {shareSituation{fileMatches: true, joinedAfterCommand: true}, shareUnchanged},
+		"a new edge has another file":           {shareSituation{joinedAfterCommand: true}, shareEndHere},
+		"a new edge finds the share abandoned":  {shareSituation{fileMatches: true, abandoned: true, joinedAfterMark: true, joinedAfterCommand: true}, shareEndHere},
+		"a new edge later loads a changed file": {shareSituation{justLoaded: true, joinedAfterCommand: true}, shareAbandon},
+	} {
+		if got := c.situation.action(); got != c.want {
+			t.Errorf("%s: the action is %d, want %d", name, got, c.want)
+		}
+	}
+}
